@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Input: the changes that another node hands on. Within the limits, in order, and the same after
- * writing and reading them. */
+/* Input: history entries from another node. The result must be within the limits, in order, and the
+ * same after writing and reading it. */
 #include "announce/history_wire.h"
 
 #include "fuzz.h"
@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     struct wr w = wr_to(out, sizeof(out));
     size_t written;
 
-    require(history_read(h, &r, INT64_MAX) <= 0); /* what comes before a malformed one is kept */
+    require(history_read(h, &r, INT64_MAX) <= 0); /* entries before a malformed one are kept */
     check(h);
     written = history_write(&w, h);
     require(!w.bad);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Input: a keepalived.conf. What it gives is an address and interfaces as options take them. */
+/* Input: a keepalived.conf. The resulting address and interfaces must be usable as options. */
 #include "fuzz.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Input: an IP packet that passed the kernel's filter. What another node gets of it must say the
- * same. */
+/* Input: an IP packet that passed the kernel's filter. The copy that is forwarded to another node
+ * must have the same meaning. */
 #include "announce/path_mtu_wire.h"
 
 #include "fuzz.h"

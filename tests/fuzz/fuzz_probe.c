@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Input: an Ethernet frame that passed the kernel's filter. What is read must concern a probe. */
+/* Input: an Ethernet frame that passed the kernel's filter. A decoded frame must concern a
+ * probe. */
 #include "probe/probe_wire.h"
 
 #include "fuzz.h"

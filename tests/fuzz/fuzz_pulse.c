@@ -40,7 +40,7 @@ static void check_machine(struct heartbeat *m, struct heartbeat_packet *k,
     k->head.from = heartbeat_id("peer");
     k->head.to = heartbeat_id("me");
     for (unsigned i = 0; i < 3; i++) {
-        k->head.to_boot = 9; /* the machine's */
+        k->head.to_boot = 9; /* the state machine's boot ID */
         k->head.echo = i + 1;
         k->head.seq += i;
         for (size_t e = 0; e < k->count; e++)

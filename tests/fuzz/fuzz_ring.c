@@ -38,7 +38,7 @@ static void check_machine(struct ring *r, struct ring_packet *k, const struct he
     for (size_t i = 0; i < k->verdict_count; i++)
         k->verdicts[i].id = i % 3 == 0 ? k->head.from : i % 3 == 1 ? k->head.to : k->verdicts[i].id;
     for (unsigned i = 0; i < 4; i++) {
-        k->head.to_boot = 9; /* the machine's */
+        k->head.to_boot = 9; /* the state machine's boot ID */
         k->head.echo = i + 1;
         k->head.seq += i;
         k->subject = i % 2 == 0 ? 0 : k->head.from;

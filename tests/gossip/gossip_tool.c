@@ -5,7 +5,7 @@
  *     gossip_tool NAME IP PORT SECRET
  *
  *     join IP...     its outcome is in the log
- *     seeds IP...    where members should be
+ *     seeds IP...    addresses at which members are expected
  *     members        prints "members NAME..."
  *     leave          "left" follows
  *     drops          prints "drops" and the number of messages that were dropped

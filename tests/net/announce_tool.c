@@ -53,7 +53,7 @@ static bool put(struct tool *t, const struct announcement *entry)
     return found;
 }
 
-/* One word of "set", cut in place. */
+/* Parses one argument of "set", and modifies it in place. */
 static bool parse_announcement(struct announcement *ret, const char **names, char *word)
 {
     char *at = strchr(word, '@'), *save = NULL;
@@ -80,7 +80,7 @@ static bool is_among(struct ip ip, const struct ip *ips, size_t count)
     return false;
 }
 
-/* These and no others. */
+/* Replaces the set of announced addresses. */
 static void set(struct tool *t, const struct announcement *entries, size_t count)
 {
     struct ip *ips = xcalloc(count + 1, sizeof(*ips));

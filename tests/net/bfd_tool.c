@@ -9,7 +9,7 @@
  *     leave NAME
  *     admin-down                        all
  *     view [NAME]                       one line of JSON
- *     stall MS                          does nothing else for so long
+ *     stall MS                          blocks the event loop for that time
  *     quit
  *
  * Every other command is answered with "ok", or "error" and a text. Events come between the
@@ -103,7 +103,7 @@ static bool set_param(struct bfd_params *p, const char *name, const char *value)
     return true;
 }
 
-/* The words that are left, cut in place. */
+/* Parses the remaining WORD=VALUE arguments, and modifies them in place. */
 static bool set_words(struct entry *e, char **save)
 {
     for (char *w = strtok_r(NULL, " ", save); w != NULL; w = strtok_r(NULL, " ", save)) {

@@ -2,7 +2,7 @@
 /*
  * The BGP engine alone, driven by lines on stdin, for tests in network namespaces and benchmarks.
  *
- *     bgp_tool [-l PORT] [-i] [-b]    -l: listens; -i: "complete" is said by a command; -b: the
+ *     bgp_tool [-l PORT] [-i] [-b]    -l: listens; -i: waits for the command "complete"; -b: the
  *                                     node has just booted
  *
  *     peer NAME ADDRESS|INTERFACE [WORD [VALUE]]...   adds the peer, or changes it:
@@ -12,13 +12,13 @@
  *     unpeer NAME
  *     found NAME ADDRESS|none INTERFACE               of a peer named by its interface
  *     block NAME [WHY]    bfd NAME up|down
- *     route PREFIX [WORD VALUE]...                    to all peers that are there:
+ *     route PREFIX [WORD VALUE]...                    to all current peers:
  *         local-pref N  med N  prepend N  community A:B|A:B:C
  *     routes FIRST COUNT [WORD VALUE]...              host routes from that address on
  *     withdraw PREFIX|all    withdraw-range FIRST COUNT
  *     prepare PREFIX [WORD VALUE]...                  a route for + and -
  *     +    -                                          puts it, withdraws it; not answered
- *     complete                                        all that should be announced was given
+ *     complete                                        marks the initial routes as complete
  *     status                                          one line of JSON
  *     shutdown cease|restart [TEXT]                   ends the program when it is done
  *     quit
@@ -43,7 +43,7 @@ enum { TOOL_PEERS_MAX = BGP_PEERS_MAX, TOOL_COMMUNITIES_MAX = 1000 };
 
 struct tool {
     struct event_base *base;
-    struct event *say; /* what was printed leaves after what the engine sends */
+    struct event *say; /* flushes stdout after the engine has sent its messages */
     struct interfaces *interfaces;
     struct bgp *bgp;
     struct bgp_peer_options peers[TOOL_PEERS_MAX]; /* texts are never freed */
@@ -72,7 +72,7 @@ static struct ip next_ip(char **rest)
 {
     struct ip ip = {0};
 
-    (void)ip_parse(&ip, next_word(rest)); /* IP_NONE then */
+    (void)ip_parse(&ip, next_word(rest)); /* IP_NONE on failure */
     return ip;
 }
 
@@ -107,7 +107,7 @@ static void set_family(struct bgp_fsm_options *f, const char *word)
     f->family[BGP_IPV6] = strcmp(word, "ipv4") != 0;
 }
 
-/* Words about the session. */
+/* Parses a session option. */
 static bool set_session_word(struct bgp_fsm_options *f, const char *word, char **rest)
 {
     if (strcmp(word, "local-as") == 0)
@@ -137,7 +137,7 @@ static bool set_session_word(struct bgp_fsm_options *f, const char *word, char *
     return true;
 }
 
-/* Words about the connection. */
+/* Parses a connection option. */
 static bool set_socket_word(struct bgp_peer_options *p, const char *word, char **rest)
 {
     if (strcmp(word, "port") == 0)
@@ -292,7 +292,7 @@ static int by_id(const void *a, const void *b)
     return x->peer < y->peer ? -1 : x->peer > y->peer;
 }
 
-/* To all peers alike. */
+/* An offer with the same attributes for all peers. */
 static struct bgp_offer *make_offer(struct tool *t, const struct bgp_attrs *attrs)
 {
     struct bgp_share *shares = xcalloc(t->peer_count + 1, sizeof(*shares));
@@ -345,7 +345,7 @@ static void command_prepare(struct tool *t, char **rest)
     puts("ok");
 }
 
-/* What benchmarks time: no word is looked up, and none answered. */
+/* Fast path for benchmarks: no command lookup and no reply. */
 static bool change_prepared(struct tool *t, char sign)
 {
     if (t->prepared_offer == NULL || (sign != '+' && sign != '-'))
@@ -537,7 +537,7 @@ static void command(void *arg, char *line)
     if (change_prepared(t, line[0]))
         return;
     run_command(t, line);
-    event_active(t->say, 0, 0); /* behind what the engine has made active */
+    event_active(t->say, 0, 0); /* runs after the events that the engine has activated */
 }
 
 static void on_say(evutil_socket_t fd, short what, void *arg)

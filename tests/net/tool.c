@@ -12,7 +12,7 @@ enum { READ_MAX = 4096 };
 struct tool_input {
     struct event_base *base;
     struct event *readable;
-    char *bytes; /* from the beginning of a line */
+    char *bytes; /* unprocessed input; starts at the beginning of a line */
     size_t len, cap;
     void (*on_line)(void *arg, char *line);
     void *arg;

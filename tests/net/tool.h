@@ -6,8 +6,8 @@
 
 struct tool_input;
 
-/* Calls for each line, which may be cut in place, once nothing else is due. NULL: what comes is not
- * looked at. The loop, of loop_new(), breaks at the end of stdin. */
+/* Calls `on_line` for each line when no other event is due; the callback may modify the line. If it
+ * is NULL, input is discarded. `base` must come from loop_new(); its loop ends at EOF on stdin. */
 struct tool_input *tool_input_new(struct event_base *base, void (*on_line)(void *arg, char *line),
                                   void *arg);
 void tool_input_free(struct tool_input *t);

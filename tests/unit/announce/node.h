@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The announcing core of the node oak with its engines. Clock, interfaces and sockets are the
- * test's: routers answer as in peering/bench.h, other hosts ask as in l2/fake_responders.h, and
+ * The announcer of the node oak with its engines. Clock, interfaces and sockets are simulated:
+ * routers reply as in peering/bench.h, other hosts send requests as in l2/fake_responders.h, and
  * another member can join.
  */
 #pragma once
@@ -21,16 +21,16 @@ struct node_under_test {
     struct announced services[NODE_SERVICES];
     struct membership *elm; /* the other member; NULL: none */
     unsigned begins, ends, again;
-    size_t heard; /* bytes that the other member was handed */
+    size_t heard; /* bytes handed over to the other member */
 };
 
-/* With the interface eth0. `has_members`: it takes part in the gossip. */
+/* Starts the node with the interface eth0. With `has_members` it takes part in the gossip. */
 void node_begin(struct node_under_test *n, bool has_members);
 void node_end(struct node_under_test *n);
 
-/* The other member begins to listen; `knows`: it joins oak. */
+/* Starts the other member, elm. With `knows` it joins oak. */
 void node_start_elm(struct node_under_test *n, bool knows);
-void node_join_elm(struct node_under_test *n); /* oak does, once */
+void node_join_elm(struct node_under_test *n); /* oak joins elm, once */
 
 /* Applies the peers of the fixture. `me`: see announcer_configure. */
 void node_configure(struct node_under_test *n, const struct object *me);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The announcing core with its engines: what it tells them, and when. */
+/* The announcer with its engines: what it passes to them, and when. */
 #include "announce/announcer.h"
 
 #include "base/log.h"
@@ -49,7 +49,8 @@ static void starts_the_engines(void **state)
     assert_true(n->again > 0);
 }
 
-/* Another node announces an address of ours: it may not know of us. Here it has forgotten. */
+/* A node that announces one of our addresses may not know us, so we contact it. Here it has
+ * restarted. */
 static void a_rival_is_sought(void **state)
 {
     struct node_under_test *n = *state;
@@ -90,7 +91,7 @@ static void tells_the_peering_of_our_node(void **state)
     assert_string_equal(bench_peers(&n->b), "");
 }
 
-/* Two Services exchange their addresses: each is answered for at any time. */
+/* Two Services swap their addresses: the node answers for both without interruption. */
 static void addresses_that_move_are_answered(void **state)
 {
     struct node_under_test *n = *state;
@@ -108,13 +109,13 @@ static void addresses_that_move_are_answered(void **state)
     assert_true(node_answers("192.0.2.1") && node_answers("192.0.2.2"));
     assert_int_equal(n->begins, 4);
     assert_int_equal(n->ends, 2);
-    /* each by its new owner */
+    /* each address now belongs to the other Service */
     announcer_drop(n->a, &n->services[0], "serviceDeleted");
     announcer_flush(n->a, true);
     assert_true(node_answers("192.0.2.1") && !node_answers("192.0.2.2"));
 }
 
-/* There and back between two flushes: nothing is to be dropped. */
+/* An address that changes and changes back between two flushes is not dropped. */
 static void an_address_that_returns_is_kept(void **state)
 {
     struct node_under_test *n = *state;
@@ -127,7 +128,7 @@ static void an_address_that_returns_is_kept(void **state)
     assert_true(node_answers("192.0.2.1"));
 }
 
-/* As a feed does it that has thousands. */
+/* Withdraws addresses incrementally, like a feed with thousands of Services. */
 static void addresses_end_one_by_one(void **state)
 {
     struct node_under_test *n = *state;

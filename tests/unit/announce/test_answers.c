@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whether addresses answer, with the real probes: the test is the other hosts of the link. */
+/* Reachability checks of addresses, with the real probes. The test simulates the other hosts. */
 #include "announce/answers.h"
 
 #include "../net/fake_clock.h"
@@ -40,7 +40,7 @@ static struct ip ip(const char *text)
     return ret;
 }
 
-/* --- what the announcing core does --- */
+/* --- stand-in for the announcer --- */
 
 static struct ip router_of(void *arg, enum ip_family family)
 {
@@ -49,7 +49,7 @@ static struct ip router_of(void *arg, enum ip_family family)
     return f->router.family == family ? f->router : (struct ip){0};
 }
 
-/* Every host but oak is known to be another one. */
+/* Identifies every host except oak as an unexpected owner. */
 static bool name_hosts(void *arg, uint32_t announcer, const struct probe_fsm *probe,
                        struct probe_hosts *ret)
 {
@@ -80,7 +80,7 @@ static void on_changed(void *arg, const void *holder, const struct answer_change
                 change->text);
 }
 
-/* --- the tests' tools --- */
+/* --- test utilities --- */
 
 static int set_up(void **state)
 {
@@ -204,7 +204,7 @@ static void an_address_answers(void **state)
     assert_string_equal(told(f), "");
 }
 
-/* Asked after 1 s, and twice more 5 s after a failure, which takes 2 s. */
+/* The first probe starts after 1 s. A failure takes 2 s; two retries follow, each after 5 s. */
 static void an_address_is_lost_and_comes_back(void **state)
 {
     struct fixture *f = *state;
@@ -268,7 +268,7 @@ static void dropped_while_it_is_asked(void **state)
     assert_string_equal(told(f), "");
 }
 
-/* What was reported of it does not stay. */
+/* Dropping a lost address clears its report. */
 static void dropped_while_it_is_lost(void **state)
 {
     struct fixture *f = *state;
@@ -301,7 +301,7 @@ static void asked_through_a_router(void **state)
     pass(f, 30000);
     assert_string_equal(views(f), FAR " answers, 0 owners\n");
     assert_int_equal(f->hosts[ELM].syns, 1);
-    f->hosts[ELM].returns = true; /* this node announces it, too, by now: nothing is proved */
+    f->hosts[ELM].returns = true; /* this node now announces it, too: inconclusive */
     pass(f, 120000);
     assert_string_equal(views(f), FAR " answers, 0 owners\n");
     assert_true(f->hosts[ELM].syns >= 4);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What `steellb status` is told of BGP. The test is the routers. */
+/* The BGP data for `steellb status`. The test simulates the routers. */
 #include "announce/announce_status.h"
 
 #include "../decide/fixture.h"
@@ -187,7 +187,7 @@ static void lists_many(void **state)
     json_decref(routes);
 }
 
-/* The whole status has the first ones only. */
+/* The full status lists only the first routes. */
 static void reports_some_routes(void **state)
 {
     struct world *w = *state;
@@ -201,7 +201,7 @@ static void reports_some_routes(void **state)
 
 /* --- peers --- */
 
-/* The only peer. */
+/* Returns the report of the only peer. */
 static json_t *peer_report(const struct world *w)
 {
     CLEANUP(text_done) struct text t = {0};
@@ -227,7 +227,7 @@ static void expect(json_t *o_take, const char *want)
     json_decref(o_take);
 }
 
-/* Takes a member that depends on time and chance. */
+/* Removes and returns a member whose value depends on timing or randomness. */
 static json_int_t take_number(json_t *o, const char *name)
 {
     const json_t *number = json_object_get(o, name);
@@ -256,8 +256,8 @@ static void send_update(uint8_t last_byte)
                      sizeof(bytes));
 }
 
-/* It had three sessions. The second one ended in silence, the last one when the interface lost the
- * address in the peer's network. */
+/* The peer had three sessions. The second one timed out; the last one ended when the interface lost
+ * the address in the peer's network. */
 static void reports_an_idle_peer(void **state)
 {
     struct world *w = *state;
@@ -313,7 +313,7 @@ static void announce_too_much(struct world *w)
     bench_run(&w->b);
 }
 
-/* BFD has ended the first one. */
+/* BFD has ended the first session. */
 static void reports_a_session(void **state)
 {
     static const struct bfd profile = {.name = "fast"};

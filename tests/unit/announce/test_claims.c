@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whether an address that is new is free, with the real probes: the test is the other hosts. */
+/* Conflict detection for new addresses, with the real probes. The test simulates the other
+ * hosts. */
 #include "announce/claims.h"
 
 #include "../net/fake_clock.h"
@@ -44,7 +45,7 @@ static struct ip ip(const char *text)
     return ret;
 }
 
-/* --- what the announcing core does --- */
+/* --- stand-in for the announcer --- */
 
 static const struct pool *pool_of(void *arg, struct ip address)
 {
@@ -86,7 +87,7 @@ static void on_changed(void *arg, const void *holder, struct ip address, enum cl
     text_add(&f->told, "\n");
 }
 
-/* --- the tests' tools --- */
+/* --- test utilities --- */
 
 static int set_up(void **state)
 {
@@ -151,7 +152,7 @@ static void pass(struct fixture *f, int64_t ms)
     }
 }
 
-/* What was told since the last call. */
+/* Returns the reports since the last call. */
 static const char *told(struct fixture *f)
 {
     text_done(&f->shown);
@@ -192,7 +193,7 @@ static void another_host_has_it_for_a_while(void **state)
     f->hosts[ELM].ips[1] = ip(V6);
     assert_int_equal(claims_look(f->claims, f, ip(V4)), CLAIM_ASKED);
     assert_int_equal(claims_look(f->claims, f, ip(V6)), CLAIM_ASKED);
-    pass(f, 600); /* the second question: does it answer for a free address, too? */
+    pass(f, 600); /* second probe: does the host answer for a free address, too? */
     assert_string_equal(told(f),
                         V6 " taken by 02:00:00:00:00:0e\n" V4 " taken by 02:00:00:00:00:0e\n");
     pass(f, 60000);
@@ -230,7 +231,7 @@ static void the_holder_goes_meanwhile(void **state)
     assert_string_equal(told(f), "");
 }
 
-/* Nothing is left of a flood of claims by forged addresses but a few places. */
+/* A flood of claims from forged MAC addresses occupies only a few entries. */
 static void forged_stations_are_bounded(void **state)
 {
     enum { FORGED = 5000 };
@@ -242,7 +243,7 @@ static void forged_stations_are_bounded(void **state)
 
         assert_int_equal(stations_look(f->stations, mac, ip(V4), &node), STATION_SUSPECT);
     }
-    pass(f, 1000); /* one question for all */
+    pass(f, 1000); /* one probe for all of them */
     assert_string_equal(told(f), "");
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The control socket: what clients ask, and answers that leave in portions. */
+/* The control socket: client requests, and replies that are sent in portions. */
 #include "announce/control.h"
 
 #include "base/fd.h"
@@ -32,11 +32,11 @@
 
 enum { MANY = 200, EMPTY = 30, QUEUE = 30 };
 
-/* An answer of `left` portions, all of one letter; the request says of which kind. */
+/* A reply of `left` portions, filled with one letter; the request selects the kind of reply. */
 struct counted {
     struct control_answer answer;
     struct server *server;
-    unsigned left, empty; /* empty: portions without anything, before each */
+    unsigned left, empty; /* empty: number of empty portions before each full one */
     unsigned told_empty;
 };
 
@@ -155,7 +155,7 @@ static void turn(const struct server *s)
     assert_true(event_base_loop(s->base, EVLOOP_ONCE | EVLOOP_NONBLOCK) >= 0);
 }
 
-/* Until the server closes: what it said. */
+/* Reads the reply until the server closes the connection. */
 static struct text answer_to(const struct server *s, int fd)
 {
     struct mono begin = mono_now();
@@ -180,7 +180,7 @@ static struct text answer_to(const struct server *s, int fd)
 
 static const struct {
     const char *name, *words;
-    bool ends;         /* its side, after the words */
+    bool ends;         /* the client half-closes after sending */
     const char *asked; /* NULL: it is dropped */
 } requests[] = {
     {"a line", "routes peer tor\n", false, "routes peer tor"},
@@ -212,8 +212,7 @@ static void asks(void **state)
     }
 }
 
-/* In no file system, so that it needs no folder. */
-/* The time for a request is over before the loop looks again. */
+/* The request timeout expires while the event loop is stalled. */
 static void answers_after_a_stall(void **state)
 {
     struct server *s = *state;
@@ -221,7 +220,7 @@ static void answers_after_a_stall(void **state)
     CLEANUP(text_done) struct text said = {0};
 
     for (int i = 0; i < 3; i++)
-        turn(s); /* it is accepted, and its time begins */
+        turn(s); /* accepts the client and starts its timeout */
     say(fd, "bgp\n");
     poll(NULL, 0, 300);
     said = answer_to(s, fd);
@@ -229,6 +228,7 @@ static void answers_after_a_stall(void **state)
     assert_non_null(strstr(text_str(&said), "\"asked\": \"bgp\""));
 }
 
+/* An abstract socket address needs no folder. */
 static void answers_at_an_abstract_address(void **state)
 {
     const struct server *s = *state;
@@ -263,7 +263,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     *((struct server *)arg)->may_go = true;
 }
 
-/* The loop lets the answer go: were it not to run meanwhile, this would never end. */
+/* A timer releases the reply, so the test hangs if the event loop is blocked meanwhile. */
 static void goes_on_meanwhile(void **state)
 {
     const struct timeval soon = {.tv_usec = 20000};
@@ -285,7 +285,7 @@ static void goes_on_meanwhile(void **state)
     munmap(s->may_go, sizeof(*s->may_go));
 }
 
-/* More than have a process at a time: all are answered. */
+/* More clients than concurrent child processes: all get a reply. */
 static void answers_a_queue(void **state)
 {
     const struct server *s = *state;
@@ -366,7 +366,7 @@ static void leaves_in_portions(void **state)
     assert_int_equal(s->ended, 1);
 }
 
-/* Others have their turn also while there is nothing to tell. */
+/* Other events are handled between portions, even if these are empty. */
 static void looks_in_portions(void **state)
 {
     struct server *s = *state;
@@ -376,13 +376,13 @@ static void looks_in_portions(void **state)
     say(fd, "many empty\n");
     while (s->portions == 0)
         turn(s);
-    assert_true(s->portions <= 2); /* of two events at most: read, and its own */
+    assert_true(s->portions <= 2); /* at most two events: the read, and the reply's own */
     got = answer_to(s, fd);
     assert_int_equal(got.len, (size_t)MANY * CONTROL_PORTION);
     assert_int_equal(s->portions, (EMPTY + 1) * MANY);
 }
 
-/* What waits for it is what the kernel takes, and one portion. */
+/* Pending output is limited to the socket buffer plus one portion. */
 static void waits_for_a_client_that_does_not_read(void **state)
 {
     struct server *s = *state;
@@ -421,7 +421,7 @@ static void forgets_a_client_that_is_gone(void **state)
     assert_true(s->portions < MANY);
 }
 
-/* The oldest go first. */
+/* The oldest clients are dropped first. */
 static void bounds_its_clients(void **state)
 {
     enum { CROWD = 100 };

@@ -29,7 +29,7 @@ static void on_yielded(void *arg)
     struct fixture *f = arg;
 
     f->yielded++;
-    assert_true(f->clock.has_yielded); /* it is asked for at once */
+    assert_true(f->clock.has_yielded); /* must be set before the callback */
 }
 
 static void begin(struct fixture *f, int64_t delay_ns)
@@ -44,7 +44,7 @@ static void end(struct fixture *f)
     event_base_free(f->base);
 }
 
-/* Until nothing is left that could happen. */
+/* Runs the loop until no event is pending. */
 static void run(const struct fixture *f)
 {
     assert_true(event_base_dispatch(f->base) >= 0);
@@ -68,7 +68,7 @@ static void yields_after_its_delay(void **state)
     end(&f);
 }
 
-/* Whoever repeats it, or presses for it, does not make it begin anew. */
+/* Repeating or forcing the drain does not restart the delay. */
 static void runs_once(void **state)
 {
     struct fixture f;
@@ -98,7 +98,7 @@ static void stops_when_the_node_stays(void **state)
     assert_false(f.clock.is_draining || f.clock.has_yielded);
     run(&f);
     assert_int_equal(f.yielded, 0);
-    drain_clock_set(&f.clock, NODE_DRAIN, false); /* and begins from the start */
+    drain_clock_set(&f.clock, NODE_DRAIN, false); /* restarts the delay */
     assert_true(f.clock.is_draining && !f.clock.has_yielded);
     run(&f);
     assert_int_equal(f.yielded, 1);
@@ -107,7 +107,7 @@ static void stops_when_the_node_stays(void **state)
     end(&f);
 }
 
-/* Nothing was announced, so that there is nothing to yield slowly. */
+/* At startup nothing is announced yet, so the node yields without delay. */
 static void a_start_waits_for_nothing(void **state)
 {
     struct fixture f;
@@ -117,7 +117,7 @@ static void a_start_waits_for_nothing(void **state)
     drain_clock_set(&f.clock, NODE_DRAIN, true);
     assert_true(f.clock.is_draining && f.clock.has_yielded);
     run(&f);
-    assert_int_equal(f.yielded, 0); /* nobody has to evaluate anew */
+    assert_int_equal(f.yielded, 0); /* no callback: nothing must be evaluated again */
     end(&f);
 }
 

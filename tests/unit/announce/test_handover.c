@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The end of a speaker: addresses and routes are both given away before the loop ends, in whatever
+/* Speaker shutdown: addresses and routes are both handed over before the loop ends, in either
  * order. */
 #include "announce/handover.h"
 
@@ -102,12 +102,11 @@ static void addresses_end_last(void **state)
     assert_true(!node_answers("192.0.2.1") && node_answers("192.0.2.2"));
     fake_announce(fixture_ip("192.0.2.2"), NODE_IFINDEX);
     n->b.has_ended = event_base_got_break(n->b.base);
-    bench_pass(&n->b,
-               500); /* the farewell may still be on its way, the wait for owners is longer */
+    bench_pass(&n->b, 500); /* enough for the leave message; shorter than the takeover timeout */
     assert_true(n->b.has_ended);
 }
 
-/* Nor does a node wait longer for the next owner. */
+/* The node stops waiting for the next owner after a timeout. */
 static void nobody_takes_over(void **state)
 {
     struct node_under_test *n = *state;

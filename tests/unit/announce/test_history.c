@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What is kept of the changes of addresses, and how a speaker hands it on. The time is the test's.
- */
+/* The history of address changes, and its handover to another speaker. The test sets the time. */
 #include "announce/history.h"
 
 #include "announce/history_wire.h"
@@ -125,7 +124,7 @@ static void the_oldest_make_room(void **state)
     assert_string_equal(history_at(h, 0).service, "late");
 }
 
-/* Whatever is added: the limits hold, and nothing newer was dropped than is there. */
+/* For any input the limits hold, and the newest entry is kept. */
 static void limits_hold(void **state)
 {
     CLEANUP(history_freep) struct history *h = history_new();
@@ -150,7 +149,7 @@ static void limits_hold(void **state)
     assert_true(history_count(h) > 500);
 }
 
-/* --- handing it on --- */
+/* --- handover --- */
 
 static size_t hand_on(struct history *to, const struct history *from, int64_t now_ms)
 {
@@ -180,7 +179,7 @@ static void joins_what_is_there(void **state)
     assert_string_equal(services(oak), "a b c");
 }
 
-/* It does not displace what is newer. */
+/* Received entries do not displace newer ones. */
 static void hands_on_the_newest(void **state)
 {
     CLEANUP(history_freep) struct history *elm = history_new(), *oak = history_new(), *fir = NULL;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Why an address moved, as its new node notes it, from real elections. The clock is the test's. */
+/* The reason that the new node records when an address moves. Real elections, simulated clock. */
 #include "announce/moves.h"
 
 #include "../decide/fixture.h"
@@ -42,7 +42,7 @@ static struct decide_node *node(const struct world *w, const char *name)
     return &w->f.nodes[fixture_node(&w->f, name)];
 }
 
-/* The first has the address, and our node has been a member for long. */
+/* The first node has the address, and our node has been a member for a long time. */
 static int set_up(void **state)
 {
     struct world *w = xcalloc(1, sizeof(*w));
@@ -53,7 +53,7 @@ static int set_up(void **state)
     w->service = fixture_service(&w->f, &spec);
     w->ip = fixture_ip(ADDRESS);
     decide(w);
-    assert(w->answer.l2.candidates != NULL); /* the analyzer does not know cmocka's */
+    assert(w->answer.l2.candidates != NULL); /* the analyzer does not know cmocka's asserts */
     w->first = w->f.cfg.nodes.items[w->answer.l2.candidates[0].node];
     w->second = w->f.cfg.nodes.items[w->answer.l2.candidates[1].node];
     moves_init(&w->moves, w->second, 30 * NS_PER_SEC);
@@ -90,7 +90,7 @@ static struct history_change newest(const struct world *w)
     return history_at(w->moves.history, history_count(w->moves.history) - 1);
 }
 
-/* It begins on our node; "FROM: REASON", and what was edited if that matters. */
+/* Records a move to our node. Returns "FROM: REASON", and the edited object if relevant. */
 static const char *begin(struct world *w)
 {
     const struct move v = the_service(w);
@@ -143,7 +143,7 @@ static void a_new_member_is_the_reason(void **state)
     assert_string_equal(begin(w), ": joined");
 }
 
-/* Of a node without an object only the name is left. */
+/* Only the name of a deleted Node is still known. */
 static void a_deleted_node_is_the_reason(void **state)
 {
     struct world *w = *state;
@@ -202,7 +202,7 @@ static void an_end_names_the_next_node(void **state)
     assert_string_equal(newest(w).edited, "");
 }
 
-/* Two more questions, five seconds apart, come before an address counts as lost. */
+/* An address counts as lost after two retries, five seconds apart. */
 static void silence_is_measured(void **state)
 {
     struct world *w = *state;

@@ -57,7 +57,7 @@ static void test_read_and_write(void **state)
     }
 }
 
-/* What was passed on once is not passed on again. */
+/* A forwarded error is not forwarded again. */
 static void test_hops(void **state)
 {
     (void)state;
@@ -95,7 +95,7 @@ static void test_others(void **state)
         const struct sample *s = &samples[i];
 
         assert_int_equal(read_changed(s, s->type_at, 0x80), -ENOMSG);
-        assert_int_equal(read_changed(s, s->source_at + 1, 0xee), -EBADMSG); /* another's packet */
+        assert_int_equal(read_changed(s, s->source_at + 1, 0xee), -EBADMSG); /* other source */
         for (size_t len = 0; len < s->ip_header + 8 + 20 + 8; len++)
             assert_true(path_mtu_read(&e, s->packet, len) < 0);
     }

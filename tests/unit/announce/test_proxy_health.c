@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A server of the test, on the loopback interface, stands for kube-proxy. */
+/* A test server on the loopback interface simulates kube-proxy. */
 #include "announce/proxy_health.h"
 
 #include "../net/fake_clock.h"
@@ -22,7 +22,7 @@ struct fixture {
     struct event_base *base;
     struct evhttp *server;
     uint16_t port;
-    int status; /* of its answers */
+    int status; /* HTTP status of its responses */
     unsigned asked;
     struct proxy_health *health;
     struct text ended;

@@ -15,7 +15,7 @@
 
 struct fake_bfd fake_bfd;
 
-/* What is written for the engine: the addresses and the bytes. */
+/* A datagram for the engine: addresses and payload. */
 struct parcel {
     struct bfd_datagram head; /* its pointer is not used */
     uint8_t bytes[BFD_PACKET_LEN];

@@ -39,7 +39,7 @@ struct bgp_open script_peer(void)
     };
 }
 
-/* --- what it does --- */
+/* --- actions --- */
 
 static void note(struct script *s, const char *prefix, const char *word)
 {
@@ -115,7 +115,7 @@ static void drain(struct script *s)
         note_action(s, &a);
 }
 
-/* --- words --- */
+/* --- script events --- */
 
 static void start(struct script *s)
 {

@@ -261,7 +261,7 @@ static void test_enhanced_refresh(void **state)
 
 /* --- delays --- */
 
-/* Seconds until the next dial, before jitter: a power of two, or `unit`. */
+/* Seconds until the next dial, before jitter: one of `steps`, or 0 if none matches. */
 static unsigned delay_s(const struct script *s)
 {
     int64_t ns = mono_sub(bgp_fsm_next_dial(s->fsm), s->now);

@@ -46,7 +46,7 @@ struct side {
     bool listens, up;
     enum bgp_side up_conn;
     unsigned ups, downs;
-    struct mono heard; /* since it is up, or the last message */
+    struct mono heard; /* time of session start or of the last message */
 };
 
 struct world {

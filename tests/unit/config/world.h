@@ -46,7 +46,7 @@ struct world_row {
  * difference. */
 bool world_check(const struct world_row *row);
 
-/* What config_build says about the lines: "Kind name: message\n" each, newlines inside as "|".
- * world_faults returns its result. */
+/* The faults or warnings of config_build for the lines: "Kind name: message\n" each, newlines
+ * inside as "|". world_faults returns the result of config_build. */
 int world_faults(struct text *t, const char *lines);
 void world_warnings(struct text *t, const char *lines);

@@ -19,7 +19,7 @@ enum { NAMES = 6, ROUNDS = 300, STEPS = 12 };
 struct life {
     struct world w;
     uint64_t seed;
-    char *ips[NAMES]; /* when everything had settled last */
+    char *ips[NAMES]; /* addresses in the last settled state */
     bool touched[NAMES];
     bool pools_touched;
 };
@@ -34,7 +34,7 @@ static uint32_t draw(struct life *l, uint32_t below)
 
 static const char *const names[NAMES] = {"a", "b", "c", "d", "e", "f"};
 
-/* --- people --- */
+/* --- user actions --- */
 
 static const char *const specs[] = {
     "{}",
@@ -121,7 +121,7 @@ static void step(struct life *l)
     }
 }
 
-/* --- at rest --- */
+/* --- checks of the settled state --- */
 
 static const struct object *find(const struct life *l, size_t i)
 {

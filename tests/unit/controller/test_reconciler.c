@@ -124,7 +124,7 @@ static void stop(evutil_socket_t fd, short what, void *base)
     event_base_loopbreak(base);
 }
 
-/* The work that is due now, and none that it has made due. */
+/* Runs the work that is due now, but not the work that it schedules. */
 static void one_turn(const struct world *w)
 {
     struct event *end = event_new(w->cluster.base, -1, 0, stop, w->cluster.base);
@@ -135,7 +135,8 @@ static void one_turn(const struct world *w)
     event_free(end);
 }
 
-/* All Services are decided at once, and told in turns of the loop. Changes come in between. */
+/* All Services are decided at once, but written over several turns of the loop. Changes arrive in
+ * between. */
 static void test_turns(void **state)
 {
     enum { COUNT = 500 };
@@ -271,7 +272,7 @@ static void test_wakes(void **state)
     check_wakes(by_replacement);
 }
 
-/* Everything goes on until that Service is written, which fails. */
+/* Runs until that Service is written, and makes the write fail. */
 static void fail_write(struct world *w, const char *name)
 {
     CLEANUP(xfreep)
@@ -544,7 +545,7 @@ static void test_deprecated_annotations(void **state)
     assert_null(world_annotation("a", OLD_KEY));
     assert_int_equal(
         count_told("a Warning deprecatedAnnotation: Service uses deprecated annotation "), 2);
-    /* of any type, once */
+    /* removed from a Service of any type, with one write */
     world_service_meta(&w, "inner", "{\"annotations\":{\"" OLD_KEY "\":\"home\"}}", CLUSTER_IP);
     world_settle(&w);
     assert_null(world_annotation("inner", OLD_KEY));

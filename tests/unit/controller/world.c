@@ -14,7 +14,7 @@
 
 enum { QUIET_TURNS = 3, STEP_MS = 50, PAUSE_MS = 5 };
 
-/* --- life --- */
+/* --- setup and teardown --- */
 
 static void start(struct world *w)
 {
@@ -71,7 +71,7 @@ void world_restart(struct world *w)
     start(w);
 }
 
-/* --- people --- */
+/* --- user actions --- */
 
 static enum object_kind kind_of(const char *name)
 {
@@ -98,7 +98,7 @@ static void keep_pool_annotation(json_t *metadata, const json_t *was)
 /* Sets the fields that the server sets. */
 static void complete(json_t *document, const json_t *old)
 {
-    static unsigned uids; /* an object that is created again has another one */
+    static unsigned uids; /* a recreated object gets a new UID */
     json_t *metadata = json_object_get(document, "metadata");
     const json_t *was = json_object_get(old, "metadata");
     json_int_t generation = json_integer_value(json_object_get(was, "generation"));
@@ -205,7 +205,7 @@ static bool is_answered(const struct world *w, size_t request)
     return !is_open(request);
 }
 
-/* SIZE_MAX: there are not so many. */
+/* Index of the n-th pending request; SIZE_MAX if there are fewer. */
 static size_t nth(struct world *w, size_t n)
 {
     while (w->answered < fake_server.count && !is_open(w->answered))
@@ -289,7 +289,7 @@ bool world_reply(struct world *w)
 
 /* --- time --- */
 
-/* The ConfigurationState is no concern of most tests: it is written and watched at once. */
+/* Most tests ignore the ConfigurationState, so its writes and watch events are not delayed. */
 static void serve_reports(struct world *w)
 {
     for (size_t i = w->answered; i < fake_server.count; i++) {
@@ -378,7 +378,7 @@ void world_settle_pools(struct world *w)
     } while (w->pool_puts != before);
 }
 
-/* --- what is there --- */
+/* --- server state --- */
 
 json_t *world_document(enum object_kind kind, const char *name)
 {

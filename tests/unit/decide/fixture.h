@@ -49,18 +49,18 @@ void fixture_scores(struct fixture *f, struct l2_adv *adv, const char *scores);
 void fixture_communities(struct fixture *f, struct bgp_adv *adv, const char *communities);
 
 /* The configuration as it is now, in the arena; later changes of the fixture do not affect it. The
- * caller has its only reference, and leaves it. */
+ * caller has its only reference, and must not release it. */
 struct snapshot *fixture_snapshot(struct fixture *f);
 
 struct service_spec {
-    const char *labels, *annotations; /* as of fixture_labels */
+    const char *labels, *annotations; /* format of fixture_labels */
     const char *policy;               /* NULL: Cluster */
     const char *addrs;                /* words; NULL: 10.20.30.1 */
 
     /*
-     * Slices parted by "|", in them NODE/CONDITIONS: r ready, n not ready, s not ready but serving,
-     * x ready but not serving, a nothing set, f only serving=false, t terminating; 0 means without
-     * address. NODE - is no node. NULL: no slice.
+     * Slices separated by "|", in them NODE/CONDITIONS: r ready, n not ready, s not ready but
+     * serving, x ready but not serving, a nothing set, f only serving=false, t terminating; 0 means
+     * without address. NODE - is no node. NULL: no slice.
      */
     const char *endpoints;
 };

@@ -82,7 +82,7 @@ static void test_rank_vectors(void **state)
 /* Two speakers, iris1 and iris2, and the result of each. */
 struct election_row {
     const char *name;
-    const char *advs; /* "NODES;SERVICESELECTORS" parted by blanks: "iris1+iris2;app=web"; NODES
+    const char *advs; /* "NODES;SERVICESELECTORS" separated by blanks: "iris1+iris2;app=web"; NODES
                          "all", "none" */
     struct service_spec service;
     const char *excluded; /* nodes with the label */

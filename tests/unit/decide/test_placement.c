@@ -23,7 +23,7 @@ static void begin(struct fixture *f)
     fixture_l2(f, "lan", NULL)->is_steady = true;
 }
 
-/* Service `i`, with the home if it has one. */
+/* Service `i` with the home node `home`; -1: none. */
 static struct decide_service service(struct fixture *f, size_t i, int home, const char *more)
 {
     char address[32], annotations[64] = "";
@@ -80,9 +80,9 @@ static void addresses_spread(void **state)
 }
 
 /*
- * Nodes fail and return at random, and sometimes the API server cannot be written: homes are then
- * as they were. An address moves only if its node cannot serve it, or if its home has returned
- * before the controller could write another one.
+ * Nodes fail and return at random, and sometimes writes to the API server fail, which leaves the
+ * home nodes unchanged. An address moves only if its node cannot serve it, or if its home node has
+ * returned before the controller could write another one.
  */
 static void addresses_stay(void **state)
 {
@@ -130,7 +130,7 @@ static void the_fewest_moves_make_it_even(void **state)
     (void)state;
     begin(&f);
     p = placement_new(&f.world, f.arena);
-    for (size_t i = 0; i < ADDRESSES; i++) { /* n4 is new: nothing lives there */
+    for (size_t i = 0; i < ADDRESSES; i++) { /* n4 is new and has no addresses */
         services[i] = service(&f, i, (int)(i % 4), "");
         placed[i] = (struct placed){&services[i], (int)(i % 4)};
         p.counts[i % 4]++;
@@ -144,7 +144,7 @@ static void the_fewest_moves_make_it_even(void **state)
     fixture_done(&f);
 }
 
-/* All speakers must elect the same node: with one that does not know homes, the hash decides. */
+/* All speakers must elect the same node: if one does not support home nodes, the hash decides. */
 static void other_speakers(void **state)
 {
     struct fixture f;

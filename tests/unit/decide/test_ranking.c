@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What is remembered of many nodes leads to the same elections, whichever nodes join and leave. */
+/* The cached ranking of many nodes gives the same elections, whichever nodes join and leave. */
 #include "decide/ranking.h"
 
 #include "base/random.h"
@@ -21,7 +21,7 @@ struct world {
     uint64_t dice;
     bool has[NAMES];
     size_t count;
-    struct fixture *f; /* the ranking has its nodes until it follows those of the next */
+    struct fixture *f; /* the ranking borrows its nodes until the next fixture replaces it */
 };
 
 static uint64_t roll(struct world *w, uint64_t sides)
@@ -116,7 +116,7 @@ static void compare(const struct fixture *f, const struct decide_service *s,
     assert_memory_equal(x.nodes, y.nodes, sizeof(x.nodes));
 }
 
-/* Other nodes, and what the ranking makes of them. */
+/* Changes the set of nodes, and updates the ranking. */
 static void next_cluster(struct world *w)
 {
     struct fixture *f = xcalloc(1, sizeof(*f)), *before = w->f;

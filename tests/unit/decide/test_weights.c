@@ -126,7 +126,7 @@ static void test_dual_stack(void **state)
     fixture_init(&f, "A");
     fixture_bgp(&f, "main", NULL)->by_endpoints = true;
     s = fixture_service(&f, &spec);
-    /* The fixture's objects are its own. */
+    /* The fixture owns the objects, so const may be cast away. */
     ((struct object *)(uintptr_t)s.slices.items[1])->slice.address_type = "IPv6";
     decide_bgp(&f.world, &s, f.arena, &v);
     assert_int_equal(v.nodes[0].endpoints, 3);

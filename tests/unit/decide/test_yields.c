@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policy Local: which nodes announce while Pods end and others are ready. */
+/* Policy Local: which nodes announce while some Pods terminate and others are ready. */
 #include "fixture.h"
 
 #include "base/text.h"
@@ -14,12 +14,12 @@
 #define EARLY "steellb.io/yield=early"
 #define LATE "steellb.io/yield=late"
 
-/* The nodes a, b and c; s: its only endpoint terminates, and serves still; r: one is ready. */
+/* The nodes a, b and c; s: its only endpoint is terminating but serving; r: one is ready. */
 static const struct row {
     const char *name, *endpoints, *annotation, *policy;
     const char *new_speakers; /* nodes whose speakers have the rule; the others are older */
     const char *down;         /* a node without a speaker */
-    const char *want;         /* may announce */
+    const char *want;         /* nodes that may announce */
 } rows[] = {
     {"the Pod moves to another node", "a/s b/r", "", "Local", "a b c", "", "b"},
     {"all Pods end", "a/s b/s", "", "Local", "a b c", "", "a,b"},

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Snapshots and Services from rows of text, for the tests of this room. */
+/* Snapshots and Services from rows of text, for the tests of this module. */
 #pragma once
 
 #include "ipam/ipam.h"
@@ -51,7 +51,7 @@ struct service_row {
     const char *ports;                         /* "TCP/80,UDP/53" */
     const char *local;  /* traffic policy Local with this selector, "k=v"; "": without one */
     const char *status; /* "1.2.3.4,@host,junk" */
-    bool in_force;      /* it goes first; for ipam_settle */
+    bool in_force;      /* ipam_settle handles it first */
 };
 
 /* The caller frees it with object_free. */
@@ -64,7 +64,7 @@ const char *ips_text(struct arena *a, const struct ip *ips, size_t count);
 const char *reason_text(struct arena *a, const struct ipam_reason *r);
 const char *event_text(struct arena *a, const struct ipam_event *e);
 
-/* What "namespace/name" holds: "pool: ip ip" or "-". */
+/* The allocation of "namespace/name": "pool: ip ip" or "-". */
 const char *holding_text(struct arena *a, const struct ipam *m, const char *namespace,
                          const char *name);
 

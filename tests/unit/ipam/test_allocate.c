@@ -541,8 +541,8 @@ static void come_and_go(struct ipam *m, uint64_t seed)
     assert_true(ipam_release(m, "default", "last"));
 }
 
-/* Nothing is left of Services that are gone: further rounds need no more memory than the first,
- * whose tables stay. Sanitizers have a heap of their own, and see no growth. */
+/* Deleted Services leak no memory: further rounds need no more than the first, whose tables stay.
+ * Sanitizers have their own heap, so no growth is measured with them. */
 static void test_scattered(void **state)
 {
     enum { GROWTH_MAX = 64 * 1024 };

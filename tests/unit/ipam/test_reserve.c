@@ -8,7 +8,7 @@
 
 #define DUAL "1.2.3.4,3000::1"
 
-/* Decides about a new Service, and compares what it holds then or, without an address, why. */
+/* Converges a new Service, and checks its addresses or the reason why it has none. */
 static void expect(struct ipam *m, const char *step, const struct service_row *row,
                    const char *want)
 {
@@ -61,7 +61,7 @@ static void a_service_keeps_an_address_that_is_reserved_for_another(void **state
     (void)state;
     use_snapshot(m, POOLS(POOL("p", "1.2.3.0/30", .reserved = "1.2.3.0=default/web")));
     EXPECT(m, "1.2.3.0", .name = "old", .status = "1.2.3.0");
-    EXPECT(m, "1.2.3.1", .name = "web"); /* better another one than none */
+    EXPECT(m, "1.2.3.1", .name = "web"); /* falls back to another address */
     ipam_release(m, "default", "old");
     EXPECT(m, "1.2.3.1", .name = "web", .status = "1.2.3.1");
     ipam_release(m, "default", "web");
@@ -140,8 +140,8 @@ static void kept_addresses_stay_with_another_configuration(void **state)
     EXPECT(m, "1.2.3.0", .name = "b");
 }
 
-/* Whatever comes and goes, a Service that comes back within the time has its address again, as long
- * as there is room. */
+/* A Service that is recreated in time gets its address back, regardless of other changes, unless
+ * the pool is exhausted. */
 static void services_that_come_back(void **state)
 {
     enum { SERVICES = 100, STEPS = 20000 };

@@ -34,7 +34,7 @@ struct kube_call {
     const struct kube_handlers *handlers;
     void *arg;
     bool has_begun;
-    uint64_t since; /* the last change that its initial objects have */
+    uint64_t since; /* the last change included in its initial objects */
 };
 
 struct change {
@@ -58,10 +58,10 @@ static struct {
     json_t *objects; /* by path */
     json_int_t version;
     uint64_t last_change;
-    struct change *news; /* of which watches are to be told, with `is_slow` */
+    struct change *news; /* changes not yet sent to watches, with `is_slow` */
     size_t news_count, news_cap;
     struct kube_call *calls;
-    struct kube_fetch *fetches; /* not looked at yet */
+    struct kube_fetch *fetches; /* not processed yet */
     json_t *told;               /* the texts of Events by their names */
 } server;
 
@@ -449,7 +449,7 @@ int kube_client_new(struct kube_client **ret, const struct kube_client_options *
     c->fd = eventfd(1, EFD_CLOEXEC);
     assert_true(c->fd >= 0);
     (void)event_assign(&c->turn, options->base, c->fd, EV_READ | EV_PERSIST, on_turn, c);
-    /* The lowest one: it must not keep others from running. */
+    /* Lowest priority, so that it does not starve other events. */
     event_priority_set(&c->turn, event_base_get_npriorities(options->base) - 1);
     (void)event_add(&c->turn, NULL);
     *ret = c;

@@ -22,13 +22,13 @@ struct fake_server {
     size_t count, cap;
     const char *holds;       /* a part of the path; NULL: none */
     const char *passes;      /* a part of paths that do not wait, although they contain `holds` */
-    const char *late;        /* the watch of this collection says nothing; NULL: all speak */
+    const char *late;        /* the watch of this collection sends nothing; NULL: none */
     const char *forbidden;   /* the collection that may not be read; NULL: none */
-    bool is_slow;            /* watches are told of changes by server_tell */
+    bool is_slow;            /* watch events wait for server_tell */
     struct text events;      /* "web Normal nodeAssigned: why", one a line, with repetitions */
     const char *pods;        /* the items of lists of Pods; NULL: none */
-    unsigned busy;           /* grows with everything that the server does */
-    void (*each_turn)(void); /* of the loop; NULL: none */
+    unsigned busy;           /* counts the server's actions */
+    void (*each_turn)(void); /* called in each turn of the loop; NULL: none */
 };
 
 extern struct fake_server fake_server;
@@ -38,8 +38,8 @@ extern struct fake_server fake_server;
 void server_put(const char *path, const char *json);
 void server_delete(const char *path);    /* may be unknown */
 json_t *server_object(const char *path); /* borrowed, not to be changed; NULL: none */
-/* With `is_slow`: tells the watches of the oldest change; false: none. */
+/* With `is_slow`: sends the oldest pending change to the watches; false if there is none. */
 bool server_tell(void);
-void server_lose_last(void); /* the newest change, of which watches are then never told */
+void server_lose_last(void); /* drops the watch event of the newest change */
 void server_answer(size_t request, int code, unsigned status, const char *body);
 void server_reset(void); /* forgets objects and requests */

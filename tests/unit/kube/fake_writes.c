@@ -18,7 +18,7 @@ static const json_t *metadata_of(const json_t *object)
     return json_object_get(object, "metadata");
 }
 
-/* Takes the object. */
+/* Takes ownership of the object. */
 static unsigned put(const char *path, unsigned status, json_t *object, char **ret_body)
 {
     CLEANUP(xfreep) char *json = NULL;
@@ -50,8 +50,8 @@ static unsigned create(const char *collection, const json_t *body, char **ret_bo
     return put(path, 201, object, ret_body);
 }
 
-/* A write of the object leaves its status, and the other way round: but the annotations of a
- * Service can be written with either. */
+/* A write of the object keeps its status, and vice versa. The annotations of a Service can be
+ * written with either. */
 static unsigned replace(const char *path, const json_t *old, const json_t *body, bool of_status,
                         char **ret_body)
 {

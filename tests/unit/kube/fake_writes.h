@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What an API server does with requests for single objects: for those that fake_server.c holds. */
+/* Executes the requests for single objects that fake_server.c holds, as an API server would. */
 #pragma once
 
 /*

@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 static const struct {
-    const char *name, *in, *want; /* NULL: as it came; "": refused */
+    const char *name, *in, *want; /* want NULL: unchanged; "": refused */
 } rows[] = {
     {"nothing", "{}", NULL},
     {"order of keys", "{\"z\":1,\"a\":2,\"m\":{\"y\":[],\"b\":null}}", NULL},
@@ -60,7 +60,7 @@ static void keeps_what_it_reads(void **state)
     }
 }
 
-/* All control characters are in use: only then an odd number cannot be kept. */
+/* A number such as 0.7 is refused only if no control character is free to mark it. */
 static void refuses_when_no_mark_is_free(void **state)
 {
     char with_real[512] = "{\"s\":\"", with_int[512];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How long a client waits for the sake of the others. */
+/* How long a client waits to spread the load of many clients. */
 #include "kube/kube_crowd.h"
 
 #include "base/macro.h"

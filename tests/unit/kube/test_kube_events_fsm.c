@@ -270,7 +270,7 @@ static void queue_is_bounded(void **state)
     assert_int_equal(events_fsm_stats(x->f).queued, 0);
 }
 
-/* --- whatever happens --- */
+/* --- invariants under random input --- */
 
 static uint32_t random_below(uint32_t *seed, uint32_t n)
 {

@@ -200,7 +200,7 @@ static void test_in_place(void **state)
     assert_int_equal(len, 7);
 }
 
-/* Events leave no bytes but those of the next one, wherever a piece ends. */
+/* After an event, only bytes of the next one remain, wherever a piece ends. */
 static void test_events(void **state)
 {
     (void)state;

@@ -76,8 +76,8 @@ struct world {
     struct store *store;
     struct kube_watch *watch;
     struct text told;
-    bool is_unstored; /* the selection */
-    bool keeps;       /* data of the objects */
+    bool is_unstored; /* the selection does not use the store */
+    bool keeps;       /* the caller keeps data of the objects */
     unsigned completed;
 };
 
@@ -475,7 +475,7 @@ static void test_one_object_is_read_in_full(void **state)
     world_done(&w);
 }
 
-/* A role may have only the verbs of a watch. */
+/* An RBAC role may permit only list and watch. */
 static void test_all_are_read_in_full_when_get_is_refused(void **state)
 {
     (void)state;
@@ -516,7 +516,7 @@ static void test_all_are_read_in_full_when_they_are_wanted(void **state)
     say_head(&w, 200);
     say(&w, NODE_LIST(NODE("ours", "1", "") "," NODE("other", "2", OFFLINE)));
     say_end(&w, 0);
-    /* the same version, but more of it */
+    /* the same version, but now the full object */
     assert_told(&w, "new ours " NODE("ours", "1", "") ", change other " NODE("other", "2",
                                                                              OFFLINE) ", synced");
     assert_true(is_offline(&w, "other"));

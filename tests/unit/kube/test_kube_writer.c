@@ -149,7 +149,7 @@ static void puts_what_is_known(void **state)
     assert_int_equal(r.status, 404);
 }
 
-/* What is the same as before is not sent, unless the caller knows better. */
+/* An unchanged object is not sent, unless `is_exact` skips the comparison. */
 static void compares_unless_exact(void **state)
 {
     struct fixture *f = *state;

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-enum { INTERFACES_MAX = 16 }; /* ifindexes below it */
+enum { INTERFACES_MAX = 16 }; /* exclusive upper limit of ifindexes */
 
 struct arp_session {
     struct arp_session_options o;

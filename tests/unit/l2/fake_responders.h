@@ -5,7 +5,7 @@
 #include "base/ip.h"
 
 struct fake_responders {
-    unsigned sessions, rounds; /* open ones; gratuitous rounds since the last reset */
+    unsigned sessions, rounds; /* open sessions; gratuitous rounds since the last reset */
 };
 
 extern struct fake_responders fake_responders;

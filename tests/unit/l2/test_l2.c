@@ -213,7 +213,7 @@ uint64_t ndp_session_dropped(const struct ndp_session *s)
     return 0;
 }
 
-/* --- the tests' tools --- */
+/* --- test utilities --- */
 
 static struct ip ip(const char *text)
 {
@@ -328,7 +328,7 @@ static void add_unwanted(const struct l2_address_status *s, void *arg)
     u->ips[u->ip_count++] = s->ip;
 }
 
-/* These and no others, for one holder. */
+/* Replaces the set of announced addresses, for one holder. */
 static void declare_all(struct fixture *f, const struct announcement *entries, size_t count)
 {
     CLEANUP(xfreep) struct unwanted *u = xcalloc(1, sizeof(*u));
@@ -774,7 +774,7 @@ static void counts_holders(void **state)
     static const char web[] = "web", db[] = "db";
 
     put(f, web, "198.18.0.1", NULL);
-    assert_int_equal(arps[1]->rounds, 1); /* in the call */
+    assert_int_equal(arps[1]->rounds, 1); /* sent within the call */
     put(f, web, "198.18.0.2", NULL);
     put(f, web, "2001:db8::1", NULL);
     put(f, db, "198.18.0.1", NULL);

@@ -67,7 +67,7 @@ bool sim_agrees(const struct sim *s);
 /* Runs until they agree. Returns the time, or -1 if it takes longer than `max_ns`. */
 int64_t sim_run_until_agreed(struct sim *s, int64_t max_ns);
 
-/* The member `of` as `by` has it; name NULL: unknown. */
+/* The member `of` as seen by node `by`; name NULL: unknown. */
 struct gossip_member sim_view(const struct sim *s, size_t by, size_t of);
 
 void sim_random_bytes(void *arg, void *bytes, size_t len); /* a gossip_random_fn; arg: struct sim */

@@ -16,7 +16,7 @@ struct sim_node {
     char name[8];
     struct mono stalled_until; /* until then, heartbeats wait in its socket */
     bool silent;               /* no power or no network */
-    uint64_t version;          /* at the last look */
+    uint64_t version;          /* at the last check */
     struct mono out_at[SIM_NODES_MAX], back_at[SIM_NODES_MAX]; /* as this node sees it */
     unsigned outs; /* how often it saw a node go out, including itself */
     bool sees_out[SIM_NODES_MAX];

@@ -18,7 +18,7 @@
 
 enum { SEEDS = 2, NODES = 150 };
 
-/* More than a mesh has. */
+/* A number of nodes above the limit of the mesh. */
 static size_t many(void)
 {
     return sim_net_setting("CROWD_NODES", 1000);
@@ -48,7 +48,7 @@ static void expect_calm(struct crowd *c, const char *after)
                  (unsigned)crowd_alarms(c), crowd_errors(c));
 }
 
-/* Three intervals and a half after the last heartbeat, which is up to one interval old. */
+/* A failure is detected 3.5 intervals after the last heartbeat, which is up to one interval old. */
 static void expect_detected(struct crowd *c, size_t node)
 {
     struct crowd_times t;
@@ -104,8 +104,8 @@ static void bears_loss_delay_and_stalls(void **state)
     crowd_free(c);
 }
 
-/* It is back after it was heard for 3 s; also with a clock that is an hour late, so that what it
- * says seems older than what the others know. */
+/* A restarted node is back after 3 s of heartbeats, even if its clock is an hour behind, so that
+ * its messages seem older than the state of the other nodes. */
 static void a_restarted_node_is_back(void **state)
 {
     static const int64_t errors_us[] = {0, -INT64_C(3600000000), INT64_C(3600000000)};
@@ -125,7 +125,7 @@ static void a_restarted_node_is_back(void **state)
     }
 }
 
-/* As long as gossip has it as alive, the verdict stands. */
+/* The node stays out while gossip still considers it alive. */
 static void a_silent_node_stays_out(void **state)
 {
     struct crowd *c = lan(1, NODES);
@@ -164,7 +164,8 @@ static void members_come_and_go(void **state)
     }
 }
 
-/* A mesh takes longer than all rings, and test_heartbeat_cluster.c has smaller ones. */
+/* Simulating a full mesh takes longer than all ring tests; test_heartbeat_cluster.c covers smaller
+ * meshes. */
 static void skip_if_small(void)
 {
     if (many() < 1000) {

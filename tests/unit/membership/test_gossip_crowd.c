@@ -24,15 +24,15 @@
 /* Connections that a node opens while all start. Three for a join, one a second for seeds. */
 enum { START_STREAMS = 24 };
 
-/* A node that has news tells them to three others in each round, so that those who know double in a
- * round at least, until most do. The last ones are told by chance. */
+/* Time for an update to spread. Each informed node sends it to three others per round, so their
+ * number at least doubles until most have it. The last ones are reached by chance. */
 static int64_t spread_ns(const struct gossip_profile *p, size_t nodes)
 {
     return (int64_t)(4 * ceil(log2((double)nodes))) * p->gossip_interval_ns;
 }
 
-/* After the start each node has news of all others to tell, and sends each once before it sends one
- * again: the time for that. */
+/* Time for one pass through the gossip queue. After startup it has an update about every other
+ * node, and each is sent once before any is repeated. */
 static int64_t turn_ns(const struct gossip_profile *p, size_t nodes)
 {
     const size_t alive_len = 100, in_a_round = p->udp_buffer_size / alive_len * p->gossip_nodes;
@@ -40,8 +40,8 @@ static int64_t turn_ns(const struct gossip_profile *p, size_t nodes)
     return (int64_t)(nodes / in_a_round + 1) * p->gossip_interval_ns;
 }
 
-/* From a death until it is declared: its suspicion runs out, when three nodes have probed it. In
- * each interval one does on average. */
+/* Time until a failed node is declared dead: the suspicion expires once three nodes have probed it.
+ * On average one node does so per interval. */
 static int64_t death_ns(const struct gossip_profile *p, int64_t suspicion_ns)
 {
     return suspicion_ns + 12 * p->probe_interval_ns;
@@ -55,7 +55,7 @@ static void check(const char *what, int64_t ns, int64_t min_ns, int64_t max_ns)
     assert_true(ns <= max_ns);
 }
 
-/* One cluster for all, since it takes the most time to start. */
+/* All scenarios share one cluster, since its startup takes most of the time. */
 static void knows_what_happens(void **state)
 {
     const struct gossip_profile p = gossip_profile_lan();
@@ -107,7 +107,7 @@ static void heals_after_a_partition(void **state)
     assert_int_equal(crowd_dropped(c), 0);
 }
 
-/* In a second a node sends a ping and an answer, and hardly more for the address of a dead one. */
+/* A node sends one ping and one ack per second; a dead node adds hardly any traffic. */
 static void is_calm_beside_a_dead_node(void **state)
 {
     enum { SECONDS = 30 };

@@ -148,7 +148,7 @@ static void sends_late_messages_after_all_others(void **state)
     assert_string_equal(pick(q, 12, 3, t), "dead late"); /* where there is room */
     assert_string_equal(pick(q, 100, 3, t), "dead late and long late");
     assert_string_equal(pick(q, 100, 3, t), "late and long late");
-    put(q, "1", "dead"); /* news replaces it, and is no longer late */
+    put(q, "1", "dead"); /* an update replaces it, and is not marked late */
     assert_string_equal(pick(q, 8, 3, t), "dead");
 }
 

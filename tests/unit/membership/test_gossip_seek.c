@@ -168,7 +168,7 @@ static size_t pings_within(struct gossip *g, struct mono *now, int64_t ns)
     return sent;
 }
 
-/* Most seeds that are silent do not run. When some answer, a partition may have ended. */
+/* Most seeds that do not reply are not running. When some reply, a partition may have ended. */
 static void asks_more_when_some_answer(void **state)
 {
     enum { MANY = 1000, BATCH = 64, ANSWERS = 20, MORE = 8, PORT = 7946 };

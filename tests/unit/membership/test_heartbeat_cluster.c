@@ -69,7 +69,7 @@ static void stays_calm(void **state)
     for_all(case_calm);
 }
 
-/* A judge errs only if three heartbeats in a row are lost: with 1 % loss once in a million. */
+/* A node votes wrongly only if three heartbeats in a row are lost: one in a million at 1 % loss. */
 static void case_lossy(struct sim *s, uint64_t seed)
 {
     (void)seed;
@@ -147,7 +147,7 @@ static void case_own_stall(struct sim *s, uint64_t seed)
         sim_run(s, 400 * MS);
         assert_int_equal(sim_outs(s), 0);
     }
-    /* The others rightly regard it as out; for itself all others are in. */
+    /* The others rightly regard it as out; it regards none of them as out. */
     sim_stall(s, 0, 3 * SEC);
     sim_run(s, 2500 * MS);
     assert_true(sim_all_say_out(s, 0));
@@ -235,7 +235,7 @@ static void those_out_have_no_vote(void **state)
     sim_run(s, 500 * MS);
     assert_true(s->nodes[2].sees_out[3] && s->nodes[2].sees_out[4]);
     for (size_t i = 1; i < 5; i++)
-        sim_cut(s, 0, i, i != 2); /* n1 of n1 and n2 misses n0 */
+        sim_cut(s, 0, i, i != 2); /* of the voters n1 and n2, only n1 misses n0 */
     sim_run(s, 1 * SEC);
     assert_false(s->nodes[2].sees_out[0]);
     sim_free(s);
@@ -326,7 +326,7 @@ static void flapping_is_damped(void **state)
     sim_free(s);
 }
 
-/* A gap while a node is out starts the time until it is back again. */
+/* A gap in the heartbeats of a node that is out restarts its probation. */
 static void probation_begins_anew(void **state)
 {
     struct sim *s = set_up(1, 3);
@@ -384,7 +384,7 @@ static void a_quick_restart_is_not_noticed(void **state)
     for_all(case_quick_restart);
 }
 
-/* A node that has left by gossip is neither missed nor a judge. When it joins again, it is in. */
+/* A node that has left by gossip is not missed and has no vote. When it joins again, it is in. */
 static void a_farewell_is_no_outage(void **state)
 {
     struct sim *s = set_up(1, 4);

@@ -357,7 +357,7 @@ static bool others_know_it_left(const struct fixture *f)
            f->members[2].messages == 1;
 }
 
-/* What it hands on is heard, too. */
+/* The data that the leaving node hands over arrives, too. */
 static void a_farewell_is_heard(void **state)
 {
     struct fixture f;

@@ -60,7 +60,7 @@ static void reads_annotations(void **state)
     }
 }
 
-/* Nodes of two releases must mean the same Service. */
+/* The ID of a Service must not change between releases. */
 static void names_a_service(void **state)
 {
     (void)state;

@@ -189,7 +189,8 @@ static void test_odd_slices(void **state)
     assert_list(store_slices(s, "a", "b"), "");
 }
 
-/* Objects of the lower store are visible where none lies over them, and remain its property. */
+/* Objects of the lower store are visible unless the upper one overrides them. The lower store still
+ * owns them. */
 static void test_lay_over(void **state)
 {
     (void)state;

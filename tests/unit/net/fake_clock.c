@@ -7,7 +7,7 @@
 
 struct fake_clock fake_clock = {.ns = 1000 * NS, .up_s = 1000};
 
-/* As with epoll_wait in net/loop.c: libraries call the function of the program. */
+/* Overrides the libc function for shared libraries, too, like epoll_wait in net/loop.c. */
 __attribute__((visibility("default"))) int clock_gettime(clockid_t id, struct timespec *ret)
 {
     if (id == CLOCK_BOOTTIME) {

@@ -10,7 +10,7 @@
 
 struct fake_clock {
     int64_t ns;    /* CLOCK_MONOTONIC, and all others */
-    int64_t look;  /* so long each look at the clock takes */
+    int64_t look;  /* ns added each time the clock is read */
     int64_t up_s;  /* CLOCK_BOOTTIME */
     bool no_boots; /* the kernel has no CLOCK_BOOTTIME */
 };

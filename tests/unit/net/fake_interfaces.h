@@ -9,9 +9,9 @@ void fake_interfaces_reset(void);
 
 /* `addresses`: "198.18.0.1/24 2001:db8::1/64". The interface is up. */
 void fake_interface_put(const char *name, uint32_t ifindex, const char *addresses);
-struct interface *fake_interface(const char *name); /* to be changed */
+struct interface *fake_interface(const char *name); /* the caller may modify it */
 void fake_interface_del(const char *name);
-void fake_interfaces_changed(void); /* tells who monitors them */
+void fake_interfaces_changed(void); /* calls the monitor's callback */
 
 /* Removes the routes to the networks of that interface, and reports it; 0: all are back. */
 void fake_route_del(uint32_t ifindex);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Replaces net/packet.c: no frame leaves the test, which is the rest of each link. The kernel runs
- * the filters. Only sockets with a program that does not change can be opened: those of ARP and NDP
- * have a stand-in of their own, l2/fake_responders.c.
+ * Replaces net/packet.c: frames stay in the process, and the test simulates the other hosts. The
+ * kernel runs the filters. Only sockets with a fixed filter program can be opened; ARP and NDP have
+ * their own fake, l2/fake_responders.c.
  */
 #pragma once
 
@@ -24,4 +24,4 @@ struct fake_frame {
 bool fake_packet_take(struct fake_frame *ret);
 /* A frame for the node: sockets of its interface and EtherType get it. */
 void fake_packet_put(const struct fake_frame *f);
-void fake_packet_reset(void); /* when the node has closed its sockets */
+void fake_packet_reset(void); /* call after the node has closed its sockets */

@@ -202,7 +202,7 @@ struct sockaddr_storage endpoint_to_sockaddr(struct endpoint e, socklen_t *ret_l
     return storage;
 }
 
-/* One that connects has no name. */
+/* A connecting socket has no name. */
 struct endpoint endpoint_from_sockaddr(const struct sockaddr_storage *a)
 {
     struct endpoint e = {.ip = ip_v4(0)};
@@ -227,7 +227,7 @@ int endpoint_bind(struct endpoint e, int type)
     return fd;
 }
 
-/* --- for what is linked, and not used --- */
+/* --- stubs that only the linker needs --- */
 
 int endpoint_bind_device(int fd, const char *device)
 {

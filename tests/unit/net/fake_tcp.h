@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Replaces net/tcp.c. For the engine of BGP, a dial gives it one end of a pair of sockets, and the
- * test has the other one, as the peer; no peer connects to its listeners. Members reach each other
- * in the process of the test. Needs fake_interfaces.c, which chooses the source address.
+ * Replaces net/tcp.c. When the BGP engine dials, it gets one end of a socket pair, and the test
+ * acts as the peer on the other; no peer connects to its listeners. Members connect to each other
+ * within the test process. Needs fake_interfaces.c, which chooses the source address.
  */
 #pragma once
 
@@ -12,7 +12,7 @@
 
 enum { FAKE_MD5_MAX = 80 };
 
-/* Without net/tcp.h: its `struct endpoint` is another one than that of model/object.h. */
+/* Does not use net/tcp.h, whose `struct endpoint` conflicts with that of model/object.h. */
 struct fake_conn {
     struct ip to, from;
     uint16_t port;
@@ -27,7 +27,7 @@ struct fake_tcp {
     struct fake_conn *conns; /* those that the engine has not closed, in the order of the dials */
     size_t count, cap;
     uint16_t listens; /* the port of the last listener; 0: none */
-    bool refuses;     /* connections, from now on */
+    bool refuses;     /* refuse new connections */
     bool has_no_md5;
 };
 

@@ -38,7 +38,7 @@ static bool is_of(const struct bgp_peer_view *v, const struct fake_conn *c)
 }
 
 struct search {
-    const char *name; /* or */
+    const char *name; /* search by either `name` or `conn` */
     const struct fake_conn *conn;
     struct peering_peer_view found;
     bool is_found;
@@ -139,7 +139,7 @@ static enum bfd_state answer_to(enum bfd_state state)
     return BFD_DOWN;
 }
 
-/* It is sent again and again. */
+/* AdminDown is sent repeatedly; record it only once. */
 static void note_admin_down(struct bench *b, struct ip from)
 {
     CLEANUP(text_done) struct text t = {0};
@@ -184,7 +184,7 @@ void bench_run(struct bench *b)
     for (int quiet = 0; quiet < QUIET_TURNS; quiet++) {
         event_base_loop(b->base, EVLOOP_NONBLOCK);
         b->has_ended = b->has_ended || event_base_got_break(b->base);
-        if (serve_bgp(b) || serve_bfd(b)) /* what is left has its turn next */
+        if (serve_bgp(b) || serve_bfd(b)) /* the next turn serves the rest */
             quiet = -1;
     }
 }
@@ -199,7 +199,7 @@ void bench_pass(struct bench *b, int64_t ms)
     }
 }
 
-/* --- begin and end --- */
+/* --- setup and teardown --- */
 
 static void on_event(void *arg, enum bgp_event event, const char *peer, const char *text)
 {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The peering of a node with the real engines of BGP, BFD and router advertisements. Clock,
- * interfaces and sockets are the test's. Behind every address that the node dials there is a router
+ * interfaces and sockets are simulated. Behind every address that the node dials there is a router
  * with the AS that the node expects: it accepts the session, and answers BFD.
  *
- * The texts that functions return are valid until the next call of one.
+ * A returned string is valid until the next call that returns one.
  */
 #pragma once
 
@@ -36,13 +36,13 @@ struct bench {
 /* The options without `base` and `event`. */
 void bench_begin(struct bench *b, const struct peering_options *options);
 void bench_end(struct bench *b); /* also removes the interfaces; the peering may be gone */
-/* Another peering on the same node. */
+/* Replaces the peering with a new one on the same node. */
 void bench_restart(struct bench *b, const struct peering_options *options);
 
-void bench_run(struct bench *b); /* until nothing is left to be done now */
+void bench_run(struct bench *b); /* runs the loop until nothing is due */
 void bench_pass(struct bench *b, int64_t ms);
 
-/* --- texts; each event and message is told once --- */
+/* --- texts; each event and message is returned once --- */
 
 /* Sessions that began and ended: "a up; b down: hold timer expired". */
 const char *bench_told(struct bench *b);
@@ -64,5 +64,5 @@ const char *bench_routes(struct bench *b);
 
 /* The view of a peer; its texts are valid until the peering changes. */
 struct peering_peer_view bench_view(struct bench *b, const char *peer);
-/* Its connection. Fails the test if there is none. */
+/* The connection of a peer. Fails the test if there is none. */
 const struct fake_conn *bench_conn(struct bench *b, const char *peer);

@@ -4,7 +4,7 @@
 
 #include "peering/ra_socket.h"
 
-enum { FAKE_RA_INTERFACES = 16 }; /* ifindexes below it */
+enum { FAKE_RA_INTERFACES = 16 }; /* exclusive upper limit of ifindexes */
 
 struct fake_ra {
     int other_end;

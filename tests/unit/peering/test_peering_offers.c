@@ -221,7 +221,7 @@ static void test_merging(void **state)
     expect_routes(w, "");
 }
 
-/* Repeated puts, and further holders with the same wish, are no news for the peers. */
+/* Repeated puts, and further holders with the same attributes, cause no UPDATE. */
 static void test_no_news(void **state)
 {
     struct world *w = *state;
@@ -451,8 +451,8 @@ static void test_many(void **state)
     expect_updates(w, "198.18.0.2 -501; 198.18.0.3 -501");
 }
 
-/* Nothing is left of attributes that are not in use any more. Sanitizers have a heap of their own,
- * and see no growth. */
+/* Unused attributes are freed. Sanitizers have their own heap, so no growth is measured with
+ * them. */
 static void test_memory(void **state)
 {
     enum { ROUNDS = 3000, GROWTH_MAX = 16 * 1024 };

@@ -74,7 +74,7 @@ static void make_ibgp(struct peer *p)
     p->peer_asn = p->my_asn;
 }
 
-/* Sessions that begin and end with the configuration. */
+/* Applies the configuration, and checks which sessions go up or down. */
 static void expect_config(struct world *w, const char *told)
 {
     w->cfg = fixture_snapshot(&w->f);
@@ -272,7 +272,7 @@ static void hear(struct world *w, uint32_t ifindex, const char *router, const ch
     assert_string_equal(bench_told(&w->b), told);
 }
 
-/* The router that the peer is. */
+/* Checks the router that was discovered for the peer. */
 static void expect_router(struct world *w, const char *name, const char *address, uint32_t ifindex)
 {
     struct peering_peer_view v = bench_view(&w->b, name);

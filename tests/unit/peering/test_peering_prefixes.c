@@ -45,7 +45,7 @@ static int teardown(void **state)
     return 0;
 }
 
-/* Announces these, and no others. */
+/* Announces exactly the prefixes in `w->all`. */
 static void announce(struct world *w)
 {
     struct bgp_ad ads[ALL];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* To which routers replies go back. tests/bgp/test_return.py tests with the kernel. */
+/* Selection of the routers for reply traffic. tests/bgp/test_return.py tests with the kernel. */
 #include "../decide/fixture.h"
 #include "../net/fake_return_path.h"
 #include "base/mem.h"
@@ -91,7 +91,7 @@ static void test_families(void **state)
               "4 dev 3 198.18.1.2" POOL);
 }
 
-/* One without a session counts as long as there is no other on its interface. */
+/* A router without a session stays in use as long as there is no other on its interface. */
 static void test_sessions_end(void **state)
 {
     struct world *w = *state;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How long an interface without a route to the peer is still regarded as leading there. */
+/* How long an interface still counts as the path to a peer after its route is gone. */
 #include "../decide/fixture.h"
 #include "base/log.h"
 #include "bench.h"
@@ -76,7 +76,7 @@ static int setup(void **state)
     bench_begin(&w->b, &(struct peering_options){.node = "A", .defaults = {180, 60, 1}});
     fixture_init(&w->f, "A");
     p = fixture_peer(&w->f, "a", "198.18.0.2", NULL);
-    /* That of the loopback interface, so that the session depends on the way alone. */
+    /* The loopback interface's address, so that the session depends only on the route. */
     p->source_address = fixture_ip("192.0.2.1");
     p->bfd = &profile;
     peering_set_config(w->b.peering, fixture_snapshot(&w->f), 0, (struct ip){0}, (struct ip){0});
@@ -105,7 +105,7 @@ static void set_interfaces(struct world *w, enum look eth0, enum look eth1)
     peering_on_interfaces(w->b.peering);
 }
 
-/* BFD names the interface. */
+/* The BFD session shows which interface is selected. */
 static void follows_the_routes(void **state)
 {
     struct world *w = *state;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Weights of routes, and how often peers are told that one has changed. */
+/* Weights of routes, and the rate limit for sending their changes to peers. */
 #include "peering/peering.h"
 
 #include "../decide/fixture.h"
@@ -91,7 +91,7 @@ static void test_sum(void **state)
     peering_drop(w->b.peering, &w->holders[0]);
     bench_pass(&w->b, 1000);
     expect(w, TOLD, "10.20.30.1/32 ext weight=2");
-    put(w, 2, "10.20.30.1", 7, false); /* the number of the node; at once, as it rarely changes */
+    put(w, 2, "10.20.30.1", 7, false); /* the node's weight: sent at once, as it rarely changes */
     expect(w, TOLD, "10.20.30.1/32 ext weight=7");
     put(w, 0, "10.20.30.1", 7, false);
     expect(w, "", "10.20.30.1/32 ext weight=7");
@@ -130,8 +130,7 @@ static void test_back_in_time(void **state)
     expect(w, "", "10.20.30.1/32 ext weight=5");
 }
 
-/* The end of a route, and other attributes, do not wait; the next weight waits a second from then.
- */
+/* Withdrawals and other attributes are sent at once; the next weight waits a second from then. */
 static void test_urgent(void **state)
 {
     struct world *w = *state;
@@ -156,7 +155,7 @@ static void test_urgent(void **state)
     expect(w, TOLD, "10.20.30.1/32 ext med=9 weight=2");
 }
 
-/* More routes than one turn of the loop changes; some end while they wait. */
+/* More routes than one turn of the loop updates; some are withdrawn while pending. */
 static void test_many(void **state)
 {
     enum { MANY = 1000 };
@@ -215,7 +214,7 @@ static void test_view(void **state)
 
     put(w, 0, "10.20.30.1", 0, false);
     put(w, 1, "10.20.30.2", 4, true);
-    put(w, 1, "10.20.30.2", 5, true); /* not told yet */
+    put(w, 1, "10.20.30.2", 5, true); /* not sent yet */
     peering_each_weight(w->b.peering, add_weight, &t);
     assert_string_equal(text_str(&t), "10.20.30.2/32=4 ");
 }

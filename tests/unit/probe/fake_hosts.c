@@ -68,7 +68,7 @@ static void exchange(uint8_t *a, uint8_t *b, size_t len)
     memcpy(b, was, len);
 }
 
-/* The answer is the segment with everything the other way round. */
+/* Builds the reply by swapping the segment's source and destination. */
 static void accept_syn(const struct fake_frame *f, uint8_t *ip, uint8_t *tcp)
 {
     bool is_v4 = ip[0] >> 4 == 4;

@@ -14,12 +14,11 @@ enum { FAKE_HOST_IPS = 2 };
 struct fake_host {
     uint8_t mac;                  /* the last byte of 02:00:00:00:00:xx */
     struct ip ips[FAKE_HOST_IPS]; /* IP_NONE: none */
-    /* Of any address: the host is its owner, or a router that leads there. 0: SYNs get no answer.
-     */
+    /* Open port for any address, as its owner or as a router to it. 0: SYNs get no reply. */
     uint16_t port;
     bool returns;          /* it sends SYNs back to where they come from */
     bool is_proxy;         /* it answers ARP and Neighbor Discovery for every address */
-    unsigned syns, resets; /* that it got */
+    unsigned syns, resets; /* number received */
 };
 
 /* Reads all frames, and answers; false: there was none. */

@@ -50,7 +50,7 @@ static void finds_each_line(void **state)
         check(0, 0, (uint8_t)(2 * i + 1), NULL);
     }
     check(0x24, 0, 0, NULL);
-    check(2, 0, 0, NULL); /* chosen by software */
+    check(2, 0, 0, NULL); /* locally administered */
 }
 
 static void a_list_without_use(void **state)

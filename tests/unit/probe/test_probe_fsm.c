@@ -29,7 +29,7 @@ static void take(struct bench *b, enum probe_act act)
     b->rsts += act == PROBE_SEND_RST;
 }
 
-/* To `ns` after the start, with a tick at each due time. */
+/* Advances to `ns` after the start, with a tick at each due time. */
 static void run_until(struct bench *b, int64_t ns)
 {
     struct mono end = mono_add(b->start, ns);
@@ -180,7 +180,7 @@ static void test_foreign_answers(void **state)
     assert_int_equal(b.rsts, 0);
 }
 
-/* Whatever is heard and whenever: it ends within 4.1 s, sends at most 3 requests and 3 SYN, and has
+/* For any input and timing, a probe ends within 4.1 s, sends at most 3 requests and 3 SYNs, and has
  * a result. */
 static void test_invariants(void **state)
 {

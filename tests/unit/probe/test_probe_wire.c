@@ -27,7 +27,7 @@ static const struct {
     const char *from, *to;
 } families[] = {{"192.0.2.1", "192.0.2.240"}, {"2001:db8::1", "2001:db8::f0"}};
 
-/* What a responder of ours answers to a request is heard as a station. */
+/* The probe decodes a reply of our own responder as PROBE_HEARD_STATION. */
 static enum arp_result claim_arp(void *arg, struct ip target)
 {
     (void)arg;
@@ -49,7 +49,7 @@ static void test_station(void **state)
     (void)state;
     for (size_t i = 0; i < 4; i++) {
         struct ip target = ip(families[i / 2].to);
-        bool has_source = i % 2 == 0; /* else as before a host takes the address */
+        bool has_source = i % 2 == 0; /* otherwise as in duplicate address detection */
         const struct probe_source from = {.mac = {2, 0, 0, 0, 0, 1},
                                           .ip = has_source ? ip(families[i / 2].from)
                                                            : (struct ip){0}};
@@ -82,7 +82,7 @@ static void test_station(void **state)
     }
 }
 
-/* Our own SYN, as a router that sends it back; with another mark it belongs to a connection. */
+/* Our own SYN, sent back by a router; with another mark it belongs to a connection. */
 static void test_segment(void **state)
 {
     (void)state;

@@ -20,7 +20,7 @@ static struct mono after(int64_t seconds)
     return mono_add(start, seconds * NS_PER_SEC);
 }
 
-/* Each address once in an interval, in an even flow. */
+/* Each address is probed once per interval, and the probes are evenly spaced. */
 static void test_even(void **state)
 {
     enum { COUNT = 1000 };
@@ -77,7 +77,7 @@ static void test_lost_and_back(void **state)
     assert_int_equal(probe(&s, PROBE_RETURNED, SCHEDULE_SAME).ns, after(76).ns);
     assert_true(a.is_lost);
     assert_int_equal(probe(&s, PROBE_ANSWERS, SCHEDULE_BACK).ns, after(106).ns);
-    /* Two failures and an answer: nothing is told. */
+    /* Two failures, then a reply: nothing is reported. */
     (void)probe(&s, PROBE_SILENT, SCHEDULE_SAME);
     (void)probe(&s, PROBE_SILENT, SCHEDULE_SAME);
     (void)probe(&s, PROBE_ANSWERS, SCHEDULE_SAME);
@@ -86,7 +86,7 @@ static void test_lost_and_back(void **state)
     assert_false(a.is_lost);
 }
 
-/* Adding, moving and removing at any time leave the queues whole. */
+/* Adding, moving and removing at any time leave the queues consistent. */
 static void test_random(void **state)
 {
     enum { COUNT = 50 };

@@ -68,7 +68,7 @@ __attribute__((visibility("default"))) int event_base_dispatch(struct event_base
     return 0;
 }
 
-/* The client is not the real one, but the role wants to know where the server is. */
+/* The client is simulated, but the speaker still requires a server address. */
 static int kubeconfig(void)
 {
     static const char text[] = "{apiVersion: v1, kind: Config, current-context: c,\n"
@@ -199,7 +199,7 @@ void drop_slice(const char *name)
     server_delete(path);
 }
 
-/* --- what it does --- */
+/* --- observed behaviour --- */
 
 bool is_answered(const char *address)
 {

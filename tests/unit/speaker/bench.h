@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `steellb speaker` on the node iris1, whole, in the process of the test. Clock, interfaces, ARP,
- * NDP and the client of the API server are the test's, and no frame leaves it. The test is called
- * in place of the loop, and lets it run.
+ * A complete `steellb speaker` for the node iris1, in the test process. Clock, interfaces, ARP, NDP
+ * and the API client are simulated, and no frame is sent. The test function is called in place of
+ * the event loop, and drives it.
  */
 #pragma once
 
@@ -13,12 +13,12 @@
 #include "base/text.h"
 
 /* Runs the speaker with these flags besides the usual ones, "--a=b --c". The objects of the server
- * stay for the next one. */
+ * stay for the next run. */
 void speaker_live(void (*test)(void), const char *flags);
-/* Who else acts in each turn of the loop; returns whether there was anything to do. */
+/* Sets a callback for each turn of the loop; it returns true if it did any work. */
 void speaker_serve(bool (*serve)(void));
 
-void speaker_run(void); /* until nothing is left to be done now; no effect without a speaker */
+void speaker_run(void); /* runs the loop until nothing is due; no effect without a speaker */
 void speaker_pass(int64_t ms);
 
 /* --- objects; NULL stands for a default --- */
@@ -35,7 +35,7 @@ void drop_service(const char *name);
 void drop_slice(const char *name);
 void drop_pool(const char *name);
 
-/* --- what it does --- */
+/* --- observed behaviour --- */
 
 bool is_answered(const char *address); /* by ARP or NDP */
 /* How many Events there were that contain the text, repetitions included. */

@@ -118,14 +118,14 @@ static void send_action(struct sim *s, size_t from, const struct gossip_action *
     struct delivery *d;
 
     if (!hears(s, from, to) || (a->kind == GOSSIP_DO_CONNECT && s->tcp_blocked))
-        return; /* a stream runs into its time-out */
+        return; /* a stream times out */
     d = deliver(s, a->kind == GOSSIP_DO_SEND ? DATAGRAM : REQUEST, from, to);
     d->stream = a->stream;
     d->opener = s->nodes[from].g;
     set_bytes(d, a->bytes.bytes, a->bytes.len);
 }
 
-/* --- what membership.c and the role do around the machines --- */
+/* --- stand-in for membership.c and the speaker --- */
 
 static void update_fast(struct sim *s, struct sim_node *n)
 {
@@ -156,7 +156,7 @@ static void tell_meta(struct sim *s, struct sim_node *n)
     gossip_set_meta(n->g, s->now, (struct gossip_part){bytes, w.len});
 }
 
-/* --- the folder, and what the nodes agree on: as evaluate.c and holdings.c --- */
+/* --- the folder, and the exchange of holdings, as in `steellb run` --- */
 
 static bool is_held(const struct sim_table *t, size_t below, int address)
 {
@@ -286,7 +286,7 @@ static void edited(struct sim *s)
     }
 }
 
-/* The rest is news for the log. */
+/* Ignores the actions that the speaker only logs. */
 static void on_action(struct sim *s, size_t node, const struct gossip_action *a)
 {
     struct sim_node *n = &s->nodes[node];
@@ -316,7 +316,7 @@ static bool can_serve(const struct sim_node *by, const struct sim_node *n)
            (m->is_self ? n->carrier : m->meta->interfaces.cut_off_count == 0);
 }
 
-/* As decide_l2: of those that can serve, the lowest rank. */
+/* Like decide_l2: elects the eligible node with the lowest rank. */
 static void elect(struct sim *s, struct sim_node *n)
 {
     n->has_counted = n->has_counted || roster_is_alive(n->r, n->name);
@@ -352,7 +352,7 @@ static void act(struct sim *s, size_t node)
     elect(s, n);
 }
 
-/* --- what happens to them --- */
+/* --- node and network events --- */
 
 static void note(struct sim *s, bool loss)
 {
@@ -408,7 +408,7 @@ void sim_kill(struct sim *s, size_t node)
 void sim_set_group(struct sim *s, size_t node, unsigned group)
 {
     s->nodes[node].group = group;
-    note(s, true); /* who leaves a group is missed there */
+    note(s, true); /* the old group loses this node */
 }
 
 void sim_set_carrier(struct sim *s, size_t node, bool carrier)
@@ -441,7 +441,7 @@ void sim_set_pool(struct sim *s, int first)
     note(s, false);
 }
 
-/* --- what must hold --- */
+/* --- invariants --- */
 
 static bool is_first_of_group(const struct sim *s, size_t node)
 {
@@ -455,7 +455,7 @@ static bool is_first_of_group(const struct sim *s, size_t node)
 static void judge(struct sim *s, size_t first, size_t address)
 {
     struct mono *since = &s->wrong[first][address];
-    size_t owners = 0, able = 0; /* those that would answer if they were elected */
+    size_t owners = 0, able = 0; /* able: nodes that would answer if elected */
     int64_t ns, bound_ns;
 
     for (size_t i = 0; i < s->count; i++) {

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Nodes on a LAN that exists only here: the machines of gossip and heartbeats, the roster and the
- * election of each, with time that jumps from event to event. The same seed gives the same run.
+ * Nodes on a simulated LAN, each with its gossip and heartbeat state machines, roster and election.
+ * Time jumps from event to event. The same seed gives the same run.
  *
- * All have a copy of one folder, with Services and the beginning of a pool, and read it a little
- * after each edit. A Service keeps its address; a new one gets the first that is free. So what a
- * node gives depends on its history, and the nodes have to agree by what they share.
+ * Each node has a copy of one folder, with Services and the first address of a pool, and reads it
+ * shortly after each edit. A Service keeps its address; a new one gets the first free one. A node's
+ * allocations thus depend on its history, and the nodes must exchange them to agree.
  *
- * After each event every group of nodes that hear each other is looked at: no address that one of
- * them gave may have two owners, or none, for longer than the bounds below.
+ * After each event, every group of connected nodes is checked: no address that one of them has
+ * allocated may have two owners, or none, for longer than the bounds below.
  */
 #pragma once
 
@@ -19,15 +19,15 @@
 
 enum { SIM_NODES_MAX = 5, SIM_SERVICES = 6, SIM_ADDRESSES = 16, SIM_NO_ADDRESS = -1 };
 
-#define SIM_HEAL_NS (2 * NS_PER_SEC)  /* from when the nodes can hear each other */
+#define SIM_HEAL_NS (2 * NS_PER_SEC)  /* after connectivity is restored */
 #define SIM_LOSS_NS (60 * NS_PER_SEC) /* until memberlist notices that the others are silent */
 
 struct sim_folder {
     bool has[SIM_SERVICES];
-    int first; /* address of the pool */
+    int first; /* first address of the pool */
 };
 
-/* By Service; SIM_NO_ADDRESS for those that are not there. */
+/* The address of each Service; SIM_NO_ADDRESS if the Service does not exist. */
 struct sim_table {
     int address[SIM_SERVICES];
 };
@@ -38,15 +38,15 @@ struct sim_node {
     struct roster *r;
     char name[8];
     struct gossip_addr addr;
-    unsigned group; /* those of one group hear each other */
+    unsigned group; /* nodes of the same group can reach each other */
     bool carrier;
-    uint64_t version; /* of the pulse, as seen last */
+    uint64_t version; /* unused */
     bool has_counted;
-    struct mono read_at; /* the folder was edited; never: it is known */
+    struct mono read_at; /* when to read the edited folder; unset: up to date */
     struct sim_folder folder;
     struct sim_table table;
-    struct mono since;    /* of its holdings */
-    struct mono share_at; /* with all */
+    struct mono since;    /* the age of its holdings counts from here */
+    struct mono share_at; /* when to send its holdings to all nodes */
     bool owns[SIM_ADDRESSES];
     uint8_t rank[SIM_ADDRESSES][32];
 };
@@ -65,10 +65,10 @@ struct sim {
     struct delivery *deliveries; /* an array, in no order */
     size_t delivery_count, delivery_cap;
     struct mono lost, changed; /* when something was last lost; when anything last changed */
-    /* Since when a group has not exactly one owner, by its first node. */
+    /* When an address ceased to have exactly one owner in a group, by the group's first node. */
     struct mono wrong[SIM_NODES_MAX][SIM_ADDRESSES];
     int64_t longest_two_ns, longest_none_ns;
-    char fault[160]; /* the first one; "" */
+    char fault[160]; /* the first fault; "": none */
 };
 
 struct sim *sim_new(uint64_t seed, size_t count, bool fast);
@@ -82,7 +82,7 @@ void sim_set_carrier(struct sim *s, size_t node, bool carrier);
 
 void sim_toggle_service(struct sim *s, size_t service);
 void sim_set_pool(struct sim *s, int first);
-/* All processes that run have given the same addresses. */
+/* True if all running processes have allocated the same addresses. */
 bool sim_tables_agree(const struct sim *s);
 
 void sim_run(struct sim *s, int64_t ns); /* ends early at a fault */

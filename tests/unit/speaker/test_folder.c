@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What `run` assumes of its folder: the family of a Service without a cluster IP, and no more. */
+/* `run` infers only one thing in its folder: the family of a Service without a cluster IP. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -46,8 +46,7 @@ static void check_address(const struct folder_state *f, const char *want)
     assert_string_equal(ip_format(v->addrs[0]).s, want);
 }
 
-/* A pool of the other family does not move an address that is in force, as long as it has a pool.
- */
+/* A pool of the other family does not move an assigned address that still has a pool. */
 static void test_family(void **state)
 {
     CLEANUP(folder_state_freep)
@@ -64,7 +63,7 @@ static void test_family(void **state)
     check_address(four, "192.0.2.0");
 }
 
-/* Nothing answers for a Service of which the folder names no endpoint. */
+/* No node announces a Service that has no endpoint in the folder. */
 static void test_endpoints_are_not_assumed(void **state)
 {
     CLEANUP(folder_state_freep)

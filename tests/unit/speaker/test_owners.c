@@ -3,7 +3,7 @@
  * One owner for each address, whatever happens to nodes, network and folder (owner_sim.h): random
  * sequences of cuts, lost carriers, kills, restarts and edits, each healed in the end.
  *
- * OWNER_SEQUENCES=10000 runs more of them, OWNER_SEED=N begins with another one.
+ * OWNER_SEQUENCES=10000 runs more of them, OWNER_SEED=N begins with another seed.
  */
 #include "owner_sim.h"
 #include "sim_net.h"
@@ -25,7 +25,7 @@ static void disturb(struct sim *s)
 {
     size_t node = sim_random(s, s->count);
 
-    /* Without TCP they do not agree about edits. */
+    /* No edits if TCP is blocked: the nodes need it to agree on them. */
     switch (sim_random(s, s->tcp_blocked ? 6 : 9)) {
     case 0:
     case 1:
@@ -34,7 +34,7 @@ static void disturb(struct sim *s)
     case 2:
         sim_set_carrier(s, node, !s->nodes[node].carrier);
         return;
-    case 3: /* the switch */
+    case 3: /* the network switch fails */
         for (size_t i = 0; i < s->count; i++)
             sim_set_carrier(s, i, false);
         return;
@@ -69,7 +69,7 @@ static void heal(struct sim *s)
     }
 }
 
-/* Short pauses above all: half-way states are the hard ones. */
+/* Mostly short pauses, since intermediate states are the difficult cases. */
 static int64_t pause_ns(struct sim *s)
 {
     const int64_t most_ns[] = {500 * MS, 5 * SEC, 15 * SEC, 40 * SEC};
@@ -119,14 +119,14 @@ static void one_owner_by_gossip(void **state)
     run_sequences(false, sim_net_setting("OWNER_SEQUENCES", SEQUENCES));
 }
 
-/* Heartbeats cost more time here than all the rest. */
+/* Fewer sequences, since heartbeats dominate the run time. */
 static void one_owner_with_fast_detection(void **state)
 {
     (void)state;
     run_sequences(true, sim_net_setting("OWNER_SEQUENCES", SEQUENCES) / 10);
 }
 
-/* Each took the others for dead. Nobody announces before it has heard them. */
+/* Each node considered the others failed. None announces before it has heard from them again. */
 static void a_dark_switch_leaves_one_owner(void **state)
 {
     (void)state;

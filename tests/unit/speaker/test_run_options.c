@@ -16,7 +16,7 @@
 
 enum { WORDS = 2, FIXED = 5 };
 
-/* What is never used, by the options given: its count, and the first expression. */
+/* The excluded interfaces for the given options: the number of expressions, and the first one. */
 static void test_exclude(void **state)
 {
     static const struct {
@@ -58,7 +58,7 @@ static void test_exclude(void **state)
 
 static const struct {
     const char *name;
-    const char *given[4]; /* behind "status" */
+    const char *given[4]; /* arguments after "status" */
     enum status_part part;
     const char *within, *peer;
     int exit; /* 2: refused */
@@ -81,7 +81,7 @@ static const struct {
 static void test_status(void **state)
 {
     (void)state;
-    assert_non_null(freopen("/dev/null", "w", stderr)); /* of the refusals */
+    assert_non_null(freopen("/dev/null", "w", stderr)); /* hides the error messages */
     for (size_t i = 0; i < ARRAY_SIZE(asked); i++) {
         struct status_options o = {0};
         char *argv[6] = {xstrdup("status")};

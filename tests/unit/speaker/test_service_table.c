@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What is kept of objects, and what they are when they are made anew. */
+/* Which fields of objects the table stores, and the objects that it rebuilds from them. */
 #include "l2/l2_rule.h"
 #include "speaker/service_table.h"
 
@@ -43,7 +43,7 @@ static void keeps_what_decides_on_a_service(void **state)
     assert_non_null(annotation_find(&o->meta, "allow-shared-ip"));
     assert_string_equal(o->service.type, "LoadBalancer");
     assert_string_equal(o->service.external_traffic_policy, "Local");
-    assert_string_equal(o->service.load_balancer_class, ""); /* which is not absent */
+    assert_string_equal(o->service.load_balancer_class, ""); /* empty, not absent */
     assert_int_equal(o->service.ingress_count, 2);
     assert_string_equal(o->service.ingress[1].ip, "2001:db8::1");
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Services as they come and go. What is announced must depend on what is there now, never on the
- * way that led there.
+ * Services are created, changed and deleted. Announcements must depend only on the current state,
+ * never on the order of the changes.
  */
 #include "announce/control.h"
 #include "base/mem.h"
@@ -83,8 +83,8 @@ static void announces_once(void)
     assert_int_equal(events_with(BY_LAYER2), 3); /* regained */
 }
 
-/* Services without an address, since the recorder remembers Events for a while. Sanitizers have a
- * heap of their own, and see no growth. */
+/* Uses Services without an address, since the recorder caches Events for a while. Sanitizers have
+ * their own heap, so no growth is measured with them. */
 static void forgets_what_is_gone(void)
 {
     enum { ROUNDS = 3000, GROWTH_MAX = 24 * 1024 };
@@ -131,8 +131,8 @@ static void count_progress(void)
     progress.answered = n;
 }
 
-/* Everything is evaluated in steps, so that the loop is never held up for long. By this clock a
- * millisecond has passed after each batch, which is enough. */
+/* Evaluation runs in steps, so that it never blocks the loop for long. The fake clock advances by a
+ * millisecond after each batch, which is enough to end a step. */
 static void works_in_steps(void)
 {
     put_pool("many", "10.21.0.0/16");
@@ -157,7 +157,7 @@ static void works_in_steps(void)
     assert_int_equal(progress.turns, TURNS);
 }
 
-/* --- what hinders --- */
+/* --- conditions that prevent announcing --- */
 
 static void tells_of_absent_interfaces(void)
 {
@@ -190,7 +190,7 @@ static void guards_announced_services(void)
     speaker_run();
     assert_true(is_answered("10.20.30.1"));
     assert_false(is_answered("10.20.31.1"));
-    put_service("web", "", "Local"); /* what was refused fits now */
+    put_service("web", "", "Local"); /* the refused configuration is acceptable now */
     speaker_run();
     assert_true(is_answered("10.20.31.1"));
     put_service("web", "10.20.30.1", "Local");
@@ -209,7 +209,7 @@ static void announces_by_both(void)
     put_slice("web-a", "web", "iris1", true);
     speaker_run();
     assert_string_equal(router_has(), "10.20.30.1/32 ");
-    assert_int_equal(events_with(BY_BGP), 1); /* .1 is iris2's by Layer 2 */
+    assert_int_equal(events_with(BY_BGP), 1); /* iris2 announces .1 by Layer 2 */
     assert_int_equal(events_with(BY_LAYER2), 0);
     put_node("iris2", EXCLUDED, NULL, NULL);
     speaker_run();
@@ -237,7 +237,7 @@ static void another_address_is_another_announcement(void)
     assert_string_equal(router_has(), "");
 }
 
-/* All nodes send them. */
+/* Every node sends BGP Events, so the limit for each one depends on the cluster size. */
 static void sends_few_events_among_many_nodes(void)
 {
     enum { NODES = 2500, CREATED = 50, EVENTS_MAX = 100000 / NODES };
@@ -308,7 +308,7 @@ static void weighs_its_routes(void)
     assert_string_equal(router_has(), "10.20.30.1/32 ");
 }
 
-/* --- many things in any order --- */
+/* --- random sequences of changes --- */
 
 enum { NAMES = 5, SLICES = 8, ADDRESSES = 4, STEPS = 60, ROUNDS = 400 };
 
@@ -318,7 +318,7 @@ static const char *const addresses[ADDRESSES] = {"", "10.20.30.1", "10.20.30.2",
 static const char *const nodes[] = {"iris1", "iris2"};
 
 static unsigned seed = 1;
-static struct text claims; /* who answers for what, and the routes */
+static struct text claims; /* the Layer 2 announcements and the routes */
 
 static unsigned pick(unsigned n)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which changes of a Node lead to what. */
+/* The effects of changes to a Node. */
 #include "base/mem.h"
 #include "bench.h"
 
@@ -15,7 +15,7 @@
 
 #include <cmocka.h>
 
-enum { SERVICES = 800, EVALUATED_MIN = SERVICES / 16 }; /* one look at the clock for 16 */
+enum { SERVICES = 800, EVALUATED_MIN = SERVICES / 16 }; /* one clock read per 16 Services */
 
 #define ADDRESS(ip) "\"addresses\":[{\"type\":\"InternalIP\",\"address\":\"" ip "\"}]"
 #define CONDITION(type, status) "\"conditions\":[{\"type\":\"" type "\",\"status\":\"" status "\"}]"
@@ -39,7 +39,7 @@ struct look {
 static const struct {
     const char *name;
     struct look old, new;
-    bool evaluates; /* all Services */
+    bool evaluates; /* all Services are evaluated */
     bool announces; /* afterwards */
 } cases[] = {
     {"heartbeat",
@@ -75,7 +75,7 @@ static void set_node(const struct look *look)
     speaker_run();
 }
 
-/* With this clock, the time that passes is the number of looks at it. */
+/* The fake clock advances with each read, so the elapsed time counts the reads. */
 static void takes_note(void)
 {
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -117,7 +117,7 @@ static void test_takes_note(void **state)
 
 static int member; /* a socket of another speaker, at 127.0.0.2 */
 
-/* How often the node has called that speaker. */
+/* Returns the number of new connections from the node to that speaker. */
 static unsigned calls(void)
 {
     unsigned n = 0;
@@ -127,7 +127,7 @@ static unsigned calls(void)
     return n;
 }
 
-/* Each change of our own Node that matters joins the gossip again, as in MetalLB. */
+/* Each relevant change of our own Node causes a new gossip join, as in MetalLB. */
 static void joins_again_for_our_node(void)
 {
     speaker_run();
@@ -135,7 +135,7 @@ static void joins_again_for_our_node(void)
     put_node("iris1", "\"a\":\"1\"", NULL, NULL);
     speaker_run();
     assert_int_equal(calls(), 1);
-    put_node("iris1", "\"a\":\"1\"", NULL, NULL); /* nothing that matters */
+    put_node("iris1", "\"a\":\"1\"", NULL, NULL); /* no relevant change */
     speaker_run();
     assert_int_equal(calls(), 0);
     put_node("iris2", "\"a\":\"1\"", NULL, NULL);

@@ -45,7 +45,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* --- the tests' tools --- */
+/* --- test utilities --- */
 
 /* A Service is announced while it has an endpoint. */
 static void announce(const char *name, bool announced)
@@ -85,7 +85,7 @@ static void answer(size_t i, int code, unsigned status, const char *body)
     speaker_run();
 }
 
-/* The last request begins like this, and is of that number. */
+/* Checks that the last request has index `i` and starts with `begin`. */
 static void check_last(size_t i, const char *begin)
 {
     assert_int_equal(fake_server.count, i + 1);
@@ -116,13 +116,13 @@ static void creates_and_then_patches(void)
     check_has(1, "\"interfaces\":null");
     answer(1, 0, 200, "{}");
     announce("web", true);
-    check_last(1, PATCH_A); /* the watch is late: not again */
+    check_last(1, PATCH_A); /* the watch lags: no second write */
     put_status(L2 "/l2-a", "iris1", "", WRITTEN);
     announce("web", true);
     check_last(1, PATCH_A);
 }
 
-/* The watch may show the bare object when the status is written already. */
+/* The watch may deliver the object without status after the status was written. */
 static void is_not_misled_by_a_late_feed(void)
 {
     announce("web", true);
@@ -137,16 +137,16 @@ static void is_not_misled_by_a_late_feed(void)
 
 static void writes_what_changed_meanwhile(void)
 {
-    assert_int_equal(fake_server.count, 0); /* it is as it should be */
+    assert_int_equal(fake_server.count, 0); /* already up to date */
     put_advertisement("l2advertisements", "all", "{\"interfaces\":[\"eth0\"]}");
     speaker_run();
     check_last(0, PATCH_A);
     check_has(0, "\"interfaces\":[{\"name\":\"eth0\"}]");
     put_advertisement("l2advertisements", "all", "{}");
-    speaker_run(); /* while the first is under way */
+    speaker_run(); /* while the first write is pending */
     check_last(0, PATCH_A);
     answer(0, 0, 200, "{}");
-    check_last(0, PATCH_A); /* as the watch still has it, which is what is wanted again */
+    check_last(0, PATCH_A); /* no write: the watch still shows the wanted state */
 }
 
 static void deletes_what_it_left_behind(void)
@@ -209,10 +209,10 @@ static void waits_while_nobody_answers(void)
 
     announce_many(100);
     under_way = fake_server.count;
-    assert_in_range(under_way, 2, 99); /* a window */
+    assert_in_range(under_way, 2, 99); /* concurrent requests are limited */
     for (size_t i = 0; i < under_way; i++)
         answer(i, -ECONNREFUSED, 0, "");
-    assert_int_equal(fake_server.count, under_way); /* not each in turn */
+    assert_int_equal(fake_server.count, under_way); /* the others are not tried yet */
     speaker_pass(1000);
     assert_int_equal(fake_server.count, under_way * 2);
 }
@@ -221,7 +221,7 @@ static void tries_a_refused_one_again(void)
 {
     announce("web", true);
     answer(0, 0, 403, "{}");
-    announce("other", true); /* is not held up by it */
+    announce("other", true); /* not delayed by the refused write */
     assert_int_equal(fake_server.count, 2);
     answer(1, 0, 201, "{\"metadata\":{\"name\":\"l2-x\"}}");
     speaker_pass(2000);
@@ -229,7 +229,8 @@ static void tries_a_refused_one_again(void)
     check_has(3, "\"web\"");
 }
 
-/* Without the right or the type nothing goes well: the server is not asked for each Service. */
+/* Without the permission or the CRD all writes fail: the speaker pauses instead of trying every
+ * Service. */
 static void pauses_when_all_are_refused(void)
 {
     size_t refused;
@@ -240,7 +241,7 @@ static void pauses_when_all_are_refused(void)
     assert_in_range(refused, 64, 150);
 }
 
-/* An object that the watch has not shown yet would be made twice. */
+/* An object that the watch has not delivered yet would be created twice. */
 static void waits_until_all_objects_are_known(void)
 {
     announce("web", true);
@@ -272,7 +273,7 @@ static void tells_the_peers(void)
     check_has(1, "\"peers\":[\"rack1\",\"rack2\"]");
     answer(1, 0, 200, "{}");
     put_status(BGP "/bgp-a", "iris1", "", WRITTEN ",\"peers\":[\"rack1\",\"rack2\"]");
-    assert_int_equal(fake_server.count, 2); /* as it should be */
+    assert_int_equal(fake_server.count, 2); /* already up to date */
     server_delete(PEER("rack2"));
     speaker_run();
     check_last(2, PATCH_BGP);
@@ -287,12 +288,12 @@ static void tells_the_peers(void)
 static void leaves_the_others_alone(void)
 {
     assert_string_equal(router_has(), "10.20.30.1/32 ");
-    assert_int_equal(fake_server.count, 0); /* ours is as it should be */
+    assert_int_equal(fake_server.count, 0); /* ours is up to date */
 }
 
 /* --- Events on BGPPeers --- */
 
-/* The last Events since the last call. */
+/* Checks the Events since the last call. */
 static void expect_events(const char *want)
 {
     speaker_run();
@@ -325,7 +326,7 @@ static void tells_of_errors(void)
         "tor Warning notificationReceived: node \"iris1\": 0x0602 (administrative shutdown): "
         "why\n");
     speaker_pass(60000);
-    assert_int_equal(shutdown(fake_tcp.conns[0].peer, SHUT_RDWR), 0); /* it is down, that is all */
+    assert_int_equal(shutdown(fake_tcp.conns[0].peer, SHUT_RDWR), 0); /* no NOTIFICATION */
     expect_events("");
     server_delete(PEER("tor"));
     expect_events("");
@@ -337,7 +338,7 @@ static void tells_of_errors(void)
                   "nor the Node has a global IPv6 address\n");
 }
 
-/* --- what is there before the speaker starts --- */
+/* --- objects that exist before the speaker starts --- */
 
 static void is_announced_and_written(void)
 {

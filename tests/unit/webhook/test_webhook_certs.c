@@ -55,7 +55,7 @@ static void knows_its_end(void **state)
     }
 }
 
-/* `from` replaces `key`; both NULL: an empty Secret. */
+/* Each row replaces the entry `key` of the Secret with `text`, or with the entry `from`. */
 static const struct {
     const char *name;
     enum webhook_certs_key key;
@@ -135,7 +135,7 @@ static void renews_the_server_alone(void **state)
     assert_int_equal(webhook_certs_need(&c, server, NOW_S + 600 * DAY_S), WEBHOOK_CERTS_FINE);
 }
 
-/* --- the authority in other objects --- */
+/* --- the CA certificate in other objects --- */
 
 static const struct {
     const char *name;
