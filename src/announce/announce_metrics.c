@@ -102,7 +102,7 @@ static const struct metric_family announced_families[] = {
      emit_moves, 0},
 };
 
-/* --- metallb_layer2_*: the addresses, and what the interfaces did not take --- */
+/* --- metallb_layer2_*: counters per address, and dropped or failed frames per interface --- */
 
 struct l2_metrics_walk {
     struct exposition *x;
@@ -197,8 +197,8 @@ enum { NUMBER_TEXT_MAX = 12 };
 /* --- labels --- */
 
 /*
- * `peer` is the address or the interface, without a port. Where that would name two sessions, the
- * later one (by the name of its BGPPeer) has its port, too, and where it still would, its name.
+ * `peer` is the address or the interface, without a port. If two sessions would get the same label,
+ * the later one (by BGPPeer name) has its port appended and, if still ambiguous, its name.
  */
 struct bgp_metrics_walk {
     struct exposition *x;
@@ -261,7 +261,7 @@ enum bgp_fact {
     BGP_HOLD_EXPIRATIONS,
 };
 
-/* The mark of the end of the routes is an UPDATE, too. */
+/* An End-of-RIB marker counts as an UPDATE. */
 static uint64_t updates_sent(const struct bgp_peer_view *v)
 {
     return v->updates_sent + v->end_of_rib_sent;
@@ -586,7 +586,7 @@ static struct metric_group member_metrics_group(const struct membership *owner)
                                  owner};
 }
 
-/* --- whether the addresses of other nodes answer --- */
+/* --- probes of addresses that other nodes announce --- */
 
 enum answer_fact { ANSWERS, OWNERS };
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The announcing core as metrics: MetalLB's families for Layer 2, BGP and BFD, and those of the
- * membership. */
+/*
+ * Metrics of the announcing core: MetalLB's families for Layer 2, BGP and BFD, and those of the
+ * membership.
+ */
 #pragma once
 
 #include "announce/announcer.h"
@@ -8,5 +10,5 @@
 
 enum { ANNOUNCER_METRICS_MAX = 6 };
 
-/* Returns how many there are. */
+/* Returns the number of groups. */
 size_t announcer_metrics(const struct announcer *a, struct metric_group ret[ANNOUNCER_METRICS_MAX]);

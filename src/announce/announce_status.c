@@ -10,8 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The announcing core as JSON: addresses, interfaces, members, BGP peers and routes; then the
- * questions about BGP that a client may ask. */
+/*
+ * The announcing core as JSON: addresses, interfaces, members, BGP peers and routes; then the BGP
+ * requests of the control socket.
+ */
 
 /* --- addresses --- */
 
@@ -117,7 +119,7 @@ static void member_report(json_t *root, const struct membership *m)
     json_object_set_new(root, "fastDetection", json_string(obstacle == NULL ? "on" : obstacle));
 }
 
-/* --- addresses of other nodes, which this one asks --- */
+/* --- probes of addresses that other nodes announce --- */
 
 struct service_report {
     json_t *array;
@@ -369,7 +371,7 @@ json_t *bgp_report_routes(const struct peering *r)
     return routes;
 }
 
-/* --- the whole --- */
+/* --- the full status --- */
 
 /* {"peers": [...], "prefixes": how many have routes}; a new reference. */
 static json_t *bgp_report(const struct peering *r)
@@ -414,16 +416,16 @@ json_t *announcer_status(const struct announcer *a, struct mono started)
 }
 
 enum {
-    PAGE = 1024,       /* prefixes that are found at once */
-    TURN_ROUTES = 512, /* looked at for one portion, listed or not */
+    PAGE = 1024,       /* prefixes fetched at a time */
+    TURN_ROUTES = 512, /* routes examined per portion, listed or not */
 };
 
-/* --- the bgp_answer_listing of routes --- */
+/* --- route listing --- */
 
 struct bgp_answer_listing {
     struct control_answer answer;
     const struct peering *peering;
-    struct peering_range range; /* `after`: what was told */
+    struct peering_range range; /* `after`: the last prefix fetched */
     char *peer;                 /* owned; NULL: all */
     bool has_begun, told_any;
     struct prefix page[PAGE];
@@ -506,7 +508,7 @@ bool bgp_answer_parse_prefix(struct prefix *ret, const char *text)
     return true;
 }
 
-/* Takes the pairs of a key and a value that `words` has left. NULL, or what is wrong. */
+/* Parses the remaining key-value pairs of `words`. Returns NULL or an error message. */
 static const char *read_filters(struct bgp_answer_listing *l, char **words)
 {
     for (char *key = strtok_r(NULL, " ", words); key != NULL; key = strtok_r(NULL, " ", words)) {

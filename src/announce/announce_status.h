@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the announcing core does, for `steellb status`. */
+/* The state of the announcing core, for `steellb status`. */
 #pragma once
 
 #include <jansson.h>
@@ -8,29 +8,33 @@
 #include "announce/control.h"
 #include "base/mono.h"
 
-/* The whole status, to which the role adds what it knows; a new reference. */
+/* Returns the full status as a new reference; the caller adds the fields of its role. */
 json_t *announcer_status(const struct announcer *a, struct mono started);
 
 enum { BGP_REPORT_ROUTES = 1000 };
 
-/* Of the first prefixes: [...], about BGP_REPORT_ROUTES at most; a new reference. */
+/* Returns a new array with the routes of the first prefixes, up to about BGP_REPORT_ROUTES. */
 json_t *bgp_report_routes(const struct peering *r);
 
 /*
- * What a client of the control socket may ask of BGP:
+ * BGP requests on the control socket:
  *
  *     bgp                                       {"peers": [...], "prefixes": N}
- *     routes [within PREFIX] [peer NAME]        [ROUTE, ...], by prefix and peer, one a line
+ *     routes [within PREFIX] [peer NAME]        [ROUTE, ...], by prefix and peer, one per line
  *
- * PREFIX may be an address; routes are listed that have an address in common with it.
+ * PREFIX may be an address; the routes that overlap it are listed.
  */
 
-/* NULL for an empty request; an unknown one gets an answer that refuses it. The peering must
- * outlive the answer. */
+/*
+ * Returns NULL for an empty request, an error reply for an unknown one. The peering must outlive
+ * the reply.
+ */
 struct control_answer *bgp_answer(const struct peering *r, const char *request);
 
-/* The same for what a client may ask of the core: that, history_answer.h, and "waiting": [SERVICE,
- * ...], for whose addresses this node will answer as soon as its proxy forwards them. */
+/*
+ * Like bgp_answer, but also handles the request of history_answer.h, and "waiting": [SERVICE, ...],
+ * the Services that this node will announce as soon as its proxy forwards them.
+ */
 struct control_answer *announcer_answer(const struct announcer *a, const char *request);
 
 /* An address, or a prefix. */

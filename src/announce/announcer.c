@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From the answer about a Service to the engines; then membership, configuration, start and end. */
+/* Passes decisions to the engines; then membership, configuration, startup and shutdown. */
 #include "announce/announcer.h"
 
 #include "announce/claims.h"
@@ -20,7 +20,7 @@
 #include <string.h>
 
 #define RIVAL_NS                                                                                   \
-    (1 * NS_PER_SEC) /* between looks at who claims our addresses: a flood costs no more */
+    (1 * NS_PER_SEC) /* between checks of hosts that claim our addresses; bounds floods */
 
 /* An address that a Service no longer has, and that is still answered for. */
 struct replaced {
@@ -37,19 +37,19 @@ struct announcer {
     struct membership *membership; /* NULL: off */
     struct answers *answers;       /* NULL: off; the same for the next two */
     struct stations *stations;
-    struct claims *claims; /* of addresses that are new */
+    struct claims *claims; /* conflict checks of new addresses */
     struct log_limit rivals_told;
     struct proxy_health *proxies; /* NULL: does not wait for them */
     struct yielding yielding;
     struct ip node_ip;    /* an address of ours; set when there is a configuration */
-    struct snapshot *cfg; /* in force; NULL before */
+    struct snapshot *cfg; /* current; NULL before the first */
     struct map rules;     /* of the Services: l2_rule.h */
     struct replaced *replaced;
     struct drain_clock drain;
     struct handover handover;
     struct moves moves;
     struct path_mtu *path_mtu;          /* NULL: off */
-    bool is_complete;                   /* every Service was decided once */
+    bool is_complete;                   /* every Service was evaluated once */
     struct ip held[HELD_ADDRESSES_MAX]; /* by other processes of this host */
     size_t held_count;
 };
@@ -132,7 +132,7 @@ static void log_conflict(const struct announcer *a, struct announced *s,
                   answer->bgp.conflict == ADV_CONFLICT_LOCAL_PREF ? "localPref" : "asPathPrepend"));
 }
 
-/* The peering compares with what it has. */
+/* The peering detects unchanged routes itself. */
 static void put_routes(struct announcer *a, struct announced *s,
                        const struct announce_answer *answer)
 {
@@ -146,13 +146,13 @@ static void drop_routes(struct announcer *a, struct announced *s)
 
 /* --- Layer 2 --- */
 
-/* Returns whether the interfaces are others than before. */
+/* Returns whether the interfaces changed. */
 static bool set_rule(struct announcer *a, struct announced *s, const struct announce_answer *answer)
 {
     struct rule *rule = rule_ref(&a->rules, answer->all_interfaces, &answer->interfaces);
     bool changes = rule != s->rule;
 
-    rule_unref(s->rule); /* it lives on if it is the same */
+    rule_unref(s->rule); /* not freed if it is the same rule */
     s->rule = rule;
     return changes;
 }
@@ -180,7 +180,7 @@ static void drop_addresses(struct announcer *a, struct announced *s)
 
 /* --- the history --- */
 
-/* `ended`: the reason; NULL: it begins. */
+/* `ended`: why the announcement ends; NULL: it begins. */
 static void note(struct announcer *a, const struct announced *s, enum announce_protocol protocol,
                  const char *ended)
 {
@@ -228,7 +228,7 @@ static void withdraw(struct announcer *a, struct announced *s, enum announce_pro
     tell(a, s, protocol, ANNOUNCE_ENDS);
 }
 
-/* The order of the addresses may have changed, which elects anew but announces nothing else. */
+/* Reordered addresses cause a new election, but do not change the announcement. */
 static void announce(struct announcer *a, struct announced *s, enum announce_protocol protocol,
                      const struct announce_answer *answer)
 {
@@ -265,7 +265,7 @@ static void log_skip(const struct announcer *a, const struct announced *s,
                   F_S("protocol", announce_protocol_name(protocol)), F_S("reason", reason));
 }
 
-/* --- whether its addresses answer --- */
+/* --- address probes --- */
 
 static void watch(struct announcer *a, struct announced *s, const struct announce_answer *answer)
 {
@@ -334,7 +334,7 @@ static struct ip router_of(void *arg, enum ip_family family)
     return s.found;
 }
 
-/* --- whether its addresses are free --- */
+/* --- address conflict detection --- */
 
 static const struct pool *pool_of(void *arg, struct ip ip)
 {
@@ -439,7 +439,7 @@ static bool is_held(const struct announcer *a, const struct announced *s,
     return false;
 }
 
-/* In the first pass the process has just been restarted, and the proxy has not. */
+/* Does not wait during the first pass: this process has restarted, but the proxy has not. */
 static bool is_served(const struct announcer *a, const struct announced *s,
                       const struct announce_answer *answer)
 {
@@ -448,8 +448,10 @@ static bool is_served(const struct announcer *a, const struct announced *s,
                PROXY_ASKED;
 }
 
-/* What was just withdrawn is answered for until the next owner announces it: that may wait for its
- * proxy. */
+/*
+ * Keeps answering for withdrawn addresses until the next owner announces them, since that node may
+ * be waiting for its proxy.
+ */
 static void yield_addresses(struct announcer *a, struct announced *s)
 {
     struct replaced **at = &a->replaced;
@@ -475,7 +477,7 @@ static void on_yield_ended(void *arg, const void *holder, struct ip ip)
     l2_drop(a->l2, holder, ip);
 }
 
-/* From now on it is not new. */
+/* Ends conflict detection: the addresses no longer count as new. */
 static void end_claims(struct announcer *a, struct announced *s)
 {
     if (s->is_given && a->claims != NULL)
@@ -525,7 +527,7 @@ void announcer_put(struct announcer *a, struct announced *s, const struct announ
     a->moves.answer = NULL;
 }
 
-/* Nothing more is to be found out about it. */
+/* Cancels all probes and waits of the Service. */
 static void end_waiting(struct announcer *a, struct announced *s)
 {
     watch(a, s, NULL);
@@ -648,7 +650,7 @@ static void on_shared(void *arg, const uint8_t *bytes, size_t len, int64_t age_n
     a->feed->shared(a->feed->arg, bytes, len, age_ns);
 }
 
-/* What a speaker that ends knows of the past, or the report of a router. */
+/* A member sent a path MTU report, or its history before shutting down. */
 static void on_message(void *arg, const uint8_t *bytes, size_t len)
 {
     struct announcer *a = arg;
@@ -660,7 +662,7 @@ static void on_message(void *arg, const uint8_t *bytes, size_t len)
 
 /* --- the engines --- */
 
-/* Sessions and next hops depend on them, and members are told what this node no longer reaches. */
+/* Sessions and next hops depend on interfaces; members are told of unreachable networks. */
 static void on_interfaces(void *arg)
 {
     struct announcer *a = arg;
@@ -824,7 +826,7 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
         r = open_answers(a, err);
     if (r == 0)
         r = open_path_mtu(a, err);
-    a->options.membership = NULL; /* the caller's */
+    a->options.membership = NULL; /* owned by the caller */
     a->options.exclude = (struct string_list){0};
     if (r < 0) {
         announcer_free(a);
@@ -877,7 +879,7 @@ static void leave(struct announcer *a, struct membership *members)
                        .membership = members,
                        .peering = a->peering,
                        .history = a->moves.history,
-                       /* Nothing is to be kept of a drained node. */
+                       /* Routers must not keep the routes of a drained node. */
                        .routes = a->drain.is_draining ? BGP_SHUTDOWN_CEASE : BGP_SHUTDOWN_RESTART,
                    });
 }
@@ -892,7 +894,7 @@ void announcer_leave_routes(struct announcer *a)
     leave(a, NULL);
 }
 
-/* --- questions --- */
+/* --- queries --- */
 
 bool announcer_is_leaving(const struct announcer *a)
 {

@@ -3,10 +3,10 @@
  * The announcing core: what this node announces, by Layer 2 and by BGP.
  *
  * It owns the Layer 2 engine, the peering and the membership, and is the only caller of their
- * functions that change something. A feed (speaker/speaker_feed.c for a cluster,
- * speaker/run_feed.c for a folder) knows the Services, decides about each (decide/decide_node.h)
- * and puts the answers here. Draining, the wait for the next owner at the end and what members know
- * of each other are the same for both.
+ * functions that change something. A feed (speaker/speaker_feed.c for a cluster, speaker/run_feed.c
+ * for a folder) knows the Services, evaluates each (decide/decide_node.h) and passes the results to
+ * the core. Draining, the handover at shutdown and the information that members exchange are the
+ * same for both feeds.
  */
 #pragma once
 
@@ -20,39 +20,41 @@
 #include "membership/membership.h"
 #include "peering/peering.h"
 
-struct announcer; /* one a process */
+struct announcer; /* one per process */
 
 enum announce_change {
     ANNOUNCE_BEGINS,
-    ANNOUNCE_DIFFERS, /* other peers, or other interfaces */
+    ANNOUNCE_DIFFERS, /* the peers or interfaces changed */
     ANNOUNCE_ENDS,
 };
 
 typedef void (*announced_fn)(void *arg, const struct announced *s, const char *service);
 
-/* What the core tells a feed. The functions must not call the core, but for its questions. */
+/* Callbacks from the core to a feed. They may call only the query functions of the core. */
 struct announce_feed {
     /* "namespace/name" */
     const char *(*name)(const struct announced *s);
-    /* Members, their interfaces or the draining are others: decide about all Services again. */
+    /* Members, their interfaces or the drain state changed: evaluate all Services again. */
     void (*again)(void *arg);
     /* For statuses and Events; may be NULL. */
     void (*changed)(void *arg, struct announced *s, enum announce_protocol protocol,
                     enum announce_change change);
-    /* Adds the object whose edit led to the decision under way about the Service, as "Node elm";
-     * nothing if there was none. May be NULL. */
+    /*
+     * Appends the object whose edit caused the current evaluation of the Service, as "Node elm";
+     * nothing if there was none. May be NULL.
+     */
     void (*edited)(void *arg, const struct announced *s, struct text *to);
     /* None of the interfaces that its L2Advertisements name is on this node. */
     void (*no_interface)(void *arg, struct announced *s, struct ip ip);
     /* Interfaces, addresses or carriers of this node changed. May be NULL. */
     void (*interfaces)(void *arg);
-    /* What happened to a BGP peer. May be NULL. */
+    /* Reports an event of a BGP peer. May be NULL. */
     void (*peer)(void *arg, enum bgp_event event, const char *peer, const char *text);
     /* membership_options.shared; may be NULL. */
     void (*shared)(void *arg, const uint8_t *bytes, size_t len, int64_t age_ns);
     /* An address does not answer any more, or answers again. */
     void (*answers)(void *arg, struct announced *s, const struct answer_change *change);
-    /* Decide about that Service again: its address was found to be free, or in use. */
+    /* Evaluate that Service again: its address was found to be free, or in use. */
     void (*again_one)(void *arg, struct announced *s);
     /* Every address that a Service has, announced here or not. */
     void (*each_address)(const void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg);
@@ -74,60 +76,65 @@ struct announcer_options {
     struct peering_defaults bgp;
     uint16_t bgp_listen_port;  /* 0: does not listen */
     bool return_path;          /* peering_options */
-    int64_t probe_interval_ns; /* in which each address is asked; 0: none is */
+    int64_t probe_interval_ns; /* between probes of an address; 0: no probes */
     int64_t drain_delay_ns;    /* how long a drained node yields before it withdraws */
     int64_t proxy_wait_ns; /* how long a Service with policy Local waits for the node's proxy, where
                               no other node serves it (proxy_health.h); 0: not at all */
     bool shares_path_mtu;  /* path_mtu.h */
-    bool yields_to_host;   /* leaves out what other processes of this host serve:
+    bool yields_to_host;   /* skips addresses that other processes of this host serve:
                               net/held_addresses.h */
     const struct announce_feed *feed; /* outlives the core */
 };
 
-/* Opens all sockets, so before privileges are dropped. */
+/* Opens all sockets: call it before privileges are dropped. */
 NODISCARD int announcer_new(struct announcer **ret, const struct announcer_options *options,
                             struct err *err);
-/* Answers and sessions end at once, without a farewell; then the records may be freed. */
+/* Stops answering and ends sessions at once, without a handover; records may then be freed. */
 void announcer_stop(struct announcer *a);
 struct announcer *announcer_free(struct announcer *a); /* accepts and returns NULL */
 
-/* The configuration in force, of which it keeps a reference; may be repeated. `me`: our Node
- * object, or NULL. */
+/*
+ * Applies the configuration and keeps a reference; may be repeated. `me`: our Node object, or NULL.
+ */
 void announcer_configure(struct announcer *a, struct snapshot *cfg, const struct object *me);
-/* What is known of a node beside its object: whether it has a live speaker, and what that reaches.
- * Copied into the arena. */
+/*
+ * Fills in the membership's data about a node: whether it has a live speaker, and which networks it
+ * reaches. Copied into the arena.
+ */
 void announcer_know(const struct announcer *a, const char *node, struct decide_node *ret,
                     struct arena *to);
-/* A drained node has yielded for long enough: its routes may go (struct announce_question). */
+/* True once the drain delay has passed: routes may be withdrawn (struct announce_question). */
 bool announcer_has_yielded(const struct announcer *a);
 
 /*
- * Announced from now on as the answer says, by each protocol that it does not refuse. The first
- * frames leave with announcer_flush, UPDATEs when the callback has returned.
+ * Announces the Service by each protocol that `answer` does not refuse. The first frames are sent
+ * by announcer_flush, UPDATEs after the current callback has returned.
  */
 void announcer_put(struct announcer *a, struct announced *s, const struct announce_answer *answer);
 void announcer_drop(struct announcer *a, struct announced *s, const char *reason);
 /*
- * After the puts and drops of a turn. An address that a Service no longer has is answered for until
- * a flush that settles: one that moves to another Service is never without an answer, if that was
- * put before.
+ * Call after the puts and drops of a loop iteration. An address that a Service no longer has is
+ * answered for until a flush with `settles`, so it moves to another Service without a gap if that
+ * Service was put before.
  */
 void announcer_flush(struct announcer *a, bool settles);
-/* The same for one address, where there may be thousands. */
+/* Releases one such address, so that thousands can be spread over loop iterations. */
 void announcer_settle_one(struct announcer *a);
 bool announcer_is_settled(const struct announcer *a);
-void announcer_complete(struct announcer *a); /* every Service was decided once; may be repeated */
+void announcer_complete(struct announcer *a); /* all Services were evaluated; may be repeated */
 /* Before a record is freed, unless announcer_stop was called. */
 void announcer_forget(struct announcer *a, struct announced *s);
 
-/* Gives routes and addresses away, then ends the loop. When it is called twice, at once. */
+/* Hands over routes and addresses, then ends the loop. A second call ends it at once. */
 void announcer_leave(struct announcer *a);
-/* Before a restart: gives the routes away, then ends the loop. Other nodes take the addresses only
- * if they miss this one. */
+/*
+ * Before a restart: hands over the routes, then ends the loop. Other nodes take over the addresses
+ * only if they consider this node failed.
+ */
 void announcer_leave_routes(struct announcer *a);
 bool announcer_is_leaving(const struct announcer *a); /* accepts NULL: false */
 
-/* For questions, and for finding the members. */
+/* Accessors, for queries and member discovery. */
 const struct l2 *announcer_l2(const struct announcer *a);
 const struct peering *announcer_peering(const struct announcer *a);
 struct membership *announcer_membership(const struct announcer *a); /* NULL: off */

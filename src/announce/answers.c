@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Thousands of addresses may be watched: what is needed only while one is asked is in struct
- * asking. */
+/* Kept small, since there may be thousands: the state of a running probe is in struct asking. */
 #include "announce/answers.h"
 
 #include "base/log.h"
@@ -58,7 +57,7 @@ static void arm(struct answers *a, struct mono now)
     (void)event_add(&a->timer, &delay); /* fails only without memory */
 }
 
-/* --- asking --- */
+/* --- probing --- */
 
 static void count_time(struct answers *a, int64_t took_ns)
 {
@@ -70,7 +69,7 @@ static void count_time(struct answers *a, int64_t took_ns)
     a->sum_ns += took_ns;
 }
 
-/* Ends the question that is under way about it, if there is one. */
+/* Cancels the running probe of the address, if any. */
 static void stop_asking(struct answers *a, const struct watched *w)
 {
     struct asking **at = &a->asking;
@@ -120,7 +119,7 @@ static void on_end(void *arg, const struct probe_fsm *f)
                        });
 }
 
-/* Without a way to the address, or without a socket, nothing is proved. */
+/* Returns false without a path to the address or a socket: the probe is inconclusive. */
 static bool ask(struct answers *a, struct watched *w)
 {
     struct probe_question q = {.ip = w->ip, .port = w->port};
@@ -155,7 +154,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     arm(a, now);
 }
 
-/* --- what is told --- */
+/* --- reporting --- */
 
 const char *answer_event(const struct answer_change *c)
 {
@@ -190,7 +189,7 @@ void answer_log(const char *service, const struct answer_change *c)
                  F_S("reason", c->text));
 }
 
-/* --- what is watched --- */
+/* --- watched addresses --- */
 
 static void forget(struct answers *a, struct watched *w)
 {
@@ -286,7 +285,7 @@ struct watched *watched_free(struct watched *first)
     return NULL;
 }
 
-/* --- questions --- */
+/* --- queries --- */
 
 const struct asking_tools *answers_tools(const struct answers *a)
 {
@@ -331,7 +330,7 @@ void answers_emit_times(struct exposition *x, unsigned which, const void *answer
     exposition_durations(x, bounds_ns, a->counts, ARRAY_SIZE(bounds_ns), a->sum_ns);
 }
 
-/* --- life --- */
+/* --- lifecycle --- */
 
 int answers_new(struct answers **ret, const struct answers_options *options, struct err *err)
 {
@@ -347,7 +346,7 @@ int answers_new(struct answers **ret, const struct answers_options *options, str
     a->tools.interfaces = options->interfaces;
     a->tools.prober = prober_new(options->base);
     schedule_init(&a->schedule, options->interval_ns);
-    (void)evtimer_assign(&a->timer, options->base, on_timer, a); /* fails only for a wrong event */
+    (void)evtimer_assign(&a->timer, options->base, on_timer, a); /* fails only for bad arguments */
     (void)event_priority_set(&a->timer, LOOP_PRIORITY_WORK);
     *ret = a;
     return 0;

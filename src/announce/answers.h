@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Does each address of a Service answer? One node that does not announce it asks, the way a client
- * does (probe/probe.h). The result is reported, and changes no announcement.
+ * Monitors whether the addresses of Services answer. One node that does not announce an address
+ * probes it as a client would (probe/probe.h). Results are reported, and change no announcement.
  */
 #pragma once
 
@@ -13,7 +13,7 @@
 #include "base/text.h"
 
 struct answers;
-struct watched; /* an address that this node asks */
+struct watched; /* an address that this node probes */
 
 struct answer_change {
     struct ip ip;
@@ -21,13 +21,13 @@ struct answer_change {
         ANSWER_LOST,
         ANSWER_CONTESTED, /* another host has the address */
         ANSWER_BACK,
-        ANSWER_NOT_ASKED, /* it was lost, and this node does not ask for it any more */
+        ANSWER_NOT_ASKED, /* it was lost, and this node no longer probes it */
         ANSWER_IN_USE,    /* another host had it before it was announced here */
     } kind;
     const char *text; /* what a client sees; "" for ANSWER_NOT_ASKED */
 };
 
-/* Of the Event and the log line: "addressSilent"; NULL: none. */
+/* The name for the Event and the log line, such as "addressSilent"; NULL: none. */
 const char *answer_event(const struct answer_change *c);
 void answer_log(const char *service, const struct answer_change *c);
 
@@ -37,8 +37,10 @@ struct answers_options {
     int64_t interval_ns;                 /* --probe-interval */
     /* The address of a router to which this node has a BGP session; IP_NONE: none. */
     struct ip (*router)(void *arg, enum ip_family family);
-    /* Names the stations of a probe. Returns whether one is certainly another host than the
-     * announcer, which is what answers_wish has. */
+    /*
+     * Identifies the hosts that replied to a probe. Returns true if one is certainly not the
+     * announcing node (answers_wish.announcer).
+     */
     bool (*hosts)(void *arg, uint32_t announcer, const struct probe_fsm *f,
                   struct probe_hosts *ret);
     void (*changed)(void *arg, const void *holder, const struct answer_change *change);
@@ -48,18 +50,18 @@ struct answers_options {
 NODISCARD int answers_new(struct answers **ret, const struct answers_options *options,
                           struct err *err);
 struct answers *answers_free(struct answers *a);                   /* accepts and returns NULL */
-const struct asking_tools *answers_tools(const struct answers *a); /* for other questions */
+const struct asking_tools *answers_tools(const struct answers *a); /* for other probes */
 
-/* What a holder still has after answers_free. Returns NULL. */
+/* Frees the list that a holder still has after answers_free. Returns NULL. */
 struct watched *watched_free(struct watched *first);
 
-/* What this node is to ask for a holder (a Service). */
+/* The addresses that this node must probe for a holder (a Service). */
 struct answers_wish {
     const struct ip *ips;
     size_t ip_count;    /* 0: nothing */
-    uint16_t port;      /* TCP; 0: only who has the address */
-    bool is_routed;     /* announced by BGP alone: ask through the router */
-    uint32_t announcer; /* a hash of the node that announces: another value means that it moved */
+    uint16_t port;      /* TCP; 0: ARP or NDP only */
+    bool is_routed;     /* announced by BGP alone: probe through the router */
+    uint32_t announcer; /* hash of the announcing node; changes when the address moves */
 };
 
 /* `of` is in the holder's record, NULL at first. Costs little when nothing has changed. */
@@ -72,10 +74,9 @@ struct answer_view {
     const void *holder;
     struct ip ip;
     uint16_t port;
-    enum probe_result result; /* PROBE_UNDECIDED: not asked yet */
+    enum probe_result result; /* PROBE_UNDECIDED: not probed yet */
     bool is_lost, is_routed;
-    unsigned
-        owners; /* not when it is routed: stations that answered the last request for the address */
+    unsigned owners; /* hosts that replied to the last ARP or NDP request; 0 if routed */
     int64_t took_ns;
 };
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  *   state  event                              next   done
- *   ASKED  0.3 s without a stranger's answer  FREE   tell
- *   ASKED  a stranger answers                 TAKEN  tell
- *   ASKED  a suspect answers (stations.h)     ASKED  wait for what it is
- *   TAKEN  after 10 s                         TAKEN  ask again
- *   TAKEN  0.3 s without a stranger's answer  FREE   tell
+ *   ASKED  0.3 s without a stranger's answer  FREE   call `changed`
+ *   ASKED  a stranger answers                 TAKEN  call `changed`
+ *   ASKED  a suspect answers (stations.h)     ASKED  wait until it is classified
+ *   TAKEN  after 10 s                         TAKEN  probe again
+ *   TAKEN  0.3 s without a stranger's answer  FREE   call `changed`
  */
 #include "announce/claims.h"
 
@@ -28,7 +28,7 @@ struct claim {
     bool is_asking;
     bool awaits_station; /* the last answer came from a suspect */
     uint8_t mac[ETH_ALEN];
-    struct mono again_at; /* unset: while it is asked */
+    struct mono again_at; /* next probe; unset while one is running */
 };
 
 struct claims {
@@ -65,7 +65,7 @@ static void settle(struct claim *i, enum claim_state state)
         c->options.changed(c->options.arg, i->holder, i->ip, state, i->mac);
 }
 
-/* Looks at the station whose address is in `mac`; false: it is to be disregarded. */
+/* Classifies the host with the address `mac`. Returns false if it is to be ignored. */
 static bool is_taken(struct claim *i)
 {
     const char *node;
@@ -169,7 +169,7 @@ struct claims *claims_new(const struct claims_options *options)
 
     c->options = *options;
     (void)evtimer_assign(&c->timer, options->tools->base, on_timer,
-                         c); /* fails only for a wrong event */
+                         c); /* fails only for bad arguments */
     (void)event_priority_set(&c->timer, LOOP_PRIORITY_WORK);
     return c;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Before an address that a Service has just been given is announced: has another host taken it? It
- * is asked for as a host does before it takes an address (probe_question.is_claim), for 0.3 s. What
- * follows from the answer is decided by the caller.
+ * Address conflict detection: before a newly assigned address is announced, probes for 0.3 s
+ * whether another host uses it (probe_question.is_claim). The caller decides how to act on the
+ * result.
  */
 #pragma once
 
@@ -13,14 +13,16 @@ struct claims;
 enum claim_state {
     CLAIM_ASKED,
     CLAIM_FREE,
-    CLAIM_TAKEN, /* by a station that is no node of ours; it is asked again from time to time */
+    CLAIM_TAKEN, /* by a host that is not one of our nodes; probed again periodically */
 };
 
 struct claims_options {
     const struct asking_tools *tools;
     struct stations *stations;
-    /* The state has changed. `mac`: of the other host, with CLAIM_TAKEN. Must not free the object,
-     * and may call claims_look and claims_forget only later. */
+    /*
+     * The state has changed. `mac`: of the other host, with CLAIM_TAKEN. Must not free the object,
+     * or call claims_look or claims_forget.
+     */
     void (*changed)(void *arg, const void *holder, struct ip ip, enum claim_state state,
                     const uint8_t mac[ETH_ALEN]);
     void *arg;
@@ -29,9 +31,10 @@ struct claims_options {
 struct claims *claims_new(const struct claims_options *options);
 struct claims *claims_free(struct claims *c); /* before the prober; accepts and returns NULL */
 
-/* The first call for an address begins to ask. CLAIM_FREE where that is of no use: the address is
- * in no network of this node, or hosts cannot be told from nodes. */
+/*
+ * The first call for an address starts the probe. Returns CLAIM_FREE if probing is pointless: the
+ * address is in no network of this node, or nodes cannot be distinguished from other hosts.
+ */
 enum claim_state claims_look(struct claims *c, const void *holder, struct ip ip);
-void claims_forget(struct claims *c,
-                   const void *holder);  /* it announces them, or does not want to */
-void claims_found_out(struct claims *c); /* stations_options.found_out */
+void claims_forget(struct claims *c, const void *holder); /* once announced, or no longer wanted */
+void claims_found_out(struct claims *c);                  /* stations_options.found_out */

@@ -23,7 +23,7 @@ enum { CONTROL_CHILDREN_MAX = 8 };
 struct control_children {
     pid_t pids[CONTROL_CHILDREN_MAX];
     size_t count;
-    bool held; /* there may be no new one */
+    bool held; /* no new child may be started */
     struct event ended;
     void (*has_room)(void *arg); /* after some have ended */
     void *arg;
@@ -66,15 +66,15 @@ bool control_address_trusts(int fd)
 
 /*
  * Long answers of the control socket. With 10,000 Services the whole status takes longer to make
- * than the detection time of a fast BFD session. So a forked child makes it of the state at the
+ * than the detection time of a fast BFD session. So a forked child builds it from the state at the
  * fork and waits for the client, while the loop goes on.
  */
 
-enum { CHILD_S = 10 }; /* for the client to read */
+enum { CHILD_S = 10 }; /* timeout for the client to read */
 
 /* --- in the child --- */
 
-/* The signals that end the speaker end the child without a farewell. */
+/* Termination signals kill the child at once, without the speaker's shutdown sequence. */
 static void reset_signals(void)
 {
     static const int ends[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM};
@@ -145,8 +145,8 @@ static void control_children_done(struct control_children *c)
 }
 
 /*
- * A child answers the client with what `answer` returns there, as one document. The caller closes
- * its own copy of `client`. 0; -EBUSY: too many are at work, or they are held; else -errno.
+ * Forks a child that sends the result of `answer` to the client as one document. The caller closes
+ * its own copy of `client`. 0; -EBUSY: too many children, or control_hold is active; else -errno.
  */
 NODISCARD static int control_children_answer(struct control_children *c, int client,
                                              json_t *(*answer)(void *arg), void *arg)
@@ -168,7 +168,7 @@ enum { CLIENTS_MAX = 64 };
 
 /* A client sends its request with the connection, or none. */
 static const struct timeval request_timeout = {.tv_usec = 200000};
-/* Peeks, without reading: a person may be looking at a page of the listing. */
+/* How long a client may stop reading: a user may be viewing the listing in a pager. */
 static const struct timeval read_timeout = {.tv_sec = 30};
 static const struct timeval at_once = {0};
 static const struct timeval accept_pause = {.tv_sec = 1};
@@ -190,8 +190,8 @@ struct client {
     struct control *control;
     struct bufferevent *stream;
     bool has_asked, waits;
-    struct control_answer *answer; /* owned; NULL: not asked yet, or all was told */
-    struct event turn;             /* of an answer without a portion so far */
+    struct control_answer *answer; /* owned; NULL: no request yet, or the reply is complete */
+    struct event turn;             /* continues a reply that produced no portion */
 };
 
 /* --- answers of one portion --- */
@@ -281,7 +281,7 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
     client_go_on(arg);
 }
 
-/* The whole status. The client waits while too many children are at work, or none may start. */
+/* Forks for the whole status. The client waits while there are too many children, or a hold. */
 static void client_hand_over(struct client *k)
 {
     struct control *c = k->control;
@@ -352,9 +352,9 @@ static void on_client_taken(struct bufferevent *stream, void *arg)
 }
 
 /*
- * The limit has passed without a whole line: what has arrived is the request. If this process
- * itself was stalled for that long, the request is still in the socket; read it, since closing a
- * socket with unread data resets the connection.
+ * Timeout or EOF without a whole line: what has arrived is the request. If this process itself was
+ * stalled for that long, the request is still in the socket; read it, since closing a socket with
+ * unread data resets the connection.
  */
 static void ask_without_line(struct client *k)
 {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* When a drained node may withdraw its routes (decide/decide_node.h): some time after routers were
- * told to prefer others. */
+/*
+ * Delays the withdrawal of a drained node's routes (decide/decide_node.h) until some time after
+ * routers were told to prefer other nodes.
+ */
 #pragma once
 
 #include <event2/event_struct.h>
@@ -15,10 +17,10 @@ struct drain_clock {
     void *arg;
 };
 
-/* `yielded` is called when has_yielded has become true: decide about all Services again. */
+/* `yielded` is called when has_yielded has become true: evaluate all Services again. */
 void drain_clock_init(struct drain_clock *c, struct event_base *base, int64_t delay_ns,
                       void (*yielded)(void *arg), void *arg);
-void drain_clock_done(struct drain_clock *c); /* also of a zeroed one */
+void drain_clock_done(struct drain_clock *c); /* accepts a zeroed struct */
 
 /* The annotation of our Node; may be repeated. `is_start`: nothing is announced yet, so that the
  * node counts as drained at once. */

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 
-/* Counted from the farewell. The next owner needs milliseconds, unless its machine is busy. */
+/* Counted from the leave message. The next owner needs milliseconds, unless its machine is busy. */
 static const struct timeval longest = {.tv_sec = 1};
 
 static void end_when_given(const struct handover *h)

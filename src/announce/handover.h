@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How a speaker ends without a gap: it says farewell to the members, and answers for each address
- * until its next owner announces it, or for a second. Meanwhile BGP peers are told to prefer others
- * or, with graceful restart, to keep the routes until it is back.
+ * Shutdown without an outage: the speaker sends a leave message to the members, and answers for
+ * each address until its next owner announces it, for at most a second. Meanwhile BGP peers are
+ * told to prefer other nodes or, with graceful restart, to keep the routes until it is back.
  */
 #pragma once
 
@@ -18,13 +18,13 @@ struct handover_parts {
     struct membership *membership; /* NULL: no other node takes over */
     struct peering *peering;
     enum bgp_shutdown routes;
-    const struct history *history; /* other members get the newest of it */
+    const struct history *history; /* its newest entries are sent to other members */
 };
 
 struct handover {
-    struct event_base *base; /* its loop ends when everything is given away */
+    struct event_base *base; /* its loop ends when everything is handed over */
     struct l2 *l2;
-    bool is_leaving; /* announcements are only given away from here on */
+    bool is_leaving; /* the handover has begun: no new announcements */
     bool addresses_given, routes_given;
     struct event bound;
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Each change is one piece of memory, with its texts one after the other. */
+/* Each change is one allocation, with its strings stored consecutively. */
 #include "announce/history.h"
 
 #include "base/mem.h"
@@ -10,7 +10,7 @@
 
 enum {
     WORDS = 6,
-    ALLOCATION = 16, /* what an allocation costs beside its size */
+    ALLOCATION = 16, /* overhead per allocation, in bytes */
 };
 
 struct record {
@@ -48,7 +48,7 @@ struct history *history_free(struct history *h)
 
 /* --- a change as a record --- */
 
-/* Other members and terminals get printable ASCII alone. */
+/* Only printable ASCII is passed to other members and terminals. */
 static void copy_word(char *to, const char *from, size_t len)
 {
     for (size_t i = 0; i < len; i++)
@@ -104,7 +104,7 @@ static void drop_oldest(struct history *h)
     memmove(&h->items[0], &h->items[1], h->count * sizeof(h->items[0]));
 }
 
-/* After those of the same time. */
+/* The insertion index: after entries with the same time. */
 static size_t place_of(const struct history *h, int64_t at_ms)
 {
     size_t i = h->count;
@@ -151,7 +151,7 @@ void history_add_heard(struct history *h, const struct history_change *c)
         insert_take(h, r);
 }
 
-/* --- questions --- */
+/* --- queries --- */
 
 size_t history_count(const struct history *h)
 {

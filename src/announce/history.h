@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What happened to the addresses of Services, as this node saw it: the newest changes, in the order
- * of their time. Pure: the caller reads the clock.
- *
- * A speaker that ends hands its changes to other members (history_wire.h), so those of other nodes
- * are here, too. moves.h says when a change is added.
+ * A chronological log of recent changes to the addresses of Services, as seen by this node. Pure:
+ * the caller reads the clock. At shutdown a speaker sends its entries to other members
+ * (history_wire.h), so the log also has entries of other nodes. moves.h says when one is added.
  */
 #pragma once
 
@@ -18,15 +16,14 @@ struct history;
 
 enum {
     HISTORY_CHANGES = 1000,      /* at most */
-    HISTORY_BYTES = 256 * 1024,  /* at most, for all of it */
+    HISTORY_BYTES = 256 * 1024,  /* limit of the total size */
     HISTORY_WORDS_MAX = 1 << 10, /* bytes of the texts of a change; longer ones are cut */
 };
 
 enum history_kind {
     HISTORY_BEGAN, /* the node announces the addresses from then on */
     HISTORY_ENDED, /* it no longer does */
-    HISTORY_ASKED, /* it asked for an address of another node, and the answer was another one than
-                      before: answers.h */
+    HISTORY_ASKED, /* the probe result for another node's address changed: answers.h */
 };
 enum { HISTORY_KINDS = HISTORY_ASKED + 1 };
 
@@ -35,15 +32,15 @@ enum { HISTORY_PROTOCOLS = HISTORY_BGP + 1 };
 
 struct history_change {
     int64_t at_ms; /* since 1970 UTC, by the clock of the node */
-    /* How long no node answered before, as far as the node can tell; -1: it cannot. */
+    /* Length of the preceding outage, as far as the node can tell; -1: unknown. */
     int64_t silent_ms;
     enum history_kind kind;
-    enum history_protocol protocol; /* not of HISTORY_ASKED */
-    /* The others are "" where they are not known. What is not printable ASCII becomes '?'. */
+    enum history_protocol protocol; /* unused for HISTORY_ASKED */
+    /* The strings are "" if unknown. Bytes other than printable ASCII become '?'. */
     const char *service;   /* "namespace/name" */
     const char *addresses; /* "192.0.2.1,2001:db8::1" */
     const char *node;
-    /* Who announced the addresses before, or does from then on; for HISTORY_ASKED: who does. */
+    /* The previous or next node to announce the addresses; for HISTORY_ASKED the current one. */
     const char *other;
     /* HISTORY_ENDED: why, as in the log ("notOwner"). HISTORY_BEGAN: why the other node no longer
      * has them (moves.h). HISTORY_ASKED: the event of the log ("addressSilent"). */
@@ -57,8 +54,10 @@ DEFINE_CLEANUP(struct history, history_free);
 
 /* A change of this node; copied. The oldest changes make room for it. */
 void history_add(struct history *h, const struct history_change *c);
-/* A change that another member has handed on: ignored if it is known, or older than all of a full
- * history. */
+/*
+ * Adds a change received from another member. Ignored if it is a duplicate, or if the history is
+ * full and all its entries are newer.
+ */
 void history_add_heard(struct history *h, const struct history_change *c);
 
 size_t history_count(const struct history *h);

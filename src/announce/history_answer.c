@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { TURN_CHANGES = 64 }; /* told in one portion */
+enum { TURN_CHANGES = 64 }; /* changes per portion */
 
 static const char *const events[HISTORY_KINDS] = {
     [HISTORY_BEGAN] = "began",
@@ -21,7 +21,7 @@ static const char *const protocols[HISTORY_PROTOCOLS] = {
     [HISTORY_BGP] = "bgp",
 };
 
-/* What is not known is left out. */
+/* Omits unknown (empty) values. */
 static void put(json_t *o, const char *name, const char *value)
 {
     if (*value != '\0')

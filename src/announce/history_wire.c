@@ -40,7 +40,7 @@ size_t history_write(struct wr *w, const struct history *h)
     return count;
 }
 
-/* The next text, where it is; NULL if it has no end or other characters. */
+/* Returns the next string in place; NULL if it is unterminated or not printable ASCII. */
 static const char *read_word(struct rd *r)
 {
     const char *word = (const char *)r->pos;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The newest changes of a history, as a speaker that ends hands them to other members:
+ * The message in which a speaker sends its newest history entries to other members at shutdown:
  *
  *     "SLBC" | each: length 2, then in as many bytes: kind 1, protocol 1, time in ms since 1970 8,
  *     ms without an answer 8 (-1: unknown), texts
@@ -20,8 +20,7 @@ enum { HISTORY_MESSAGE_MAX = 64 * 1024 };
 size_t history_write(struct wr *w, const struct history *h);
 
 /*
- * Adds the changes that are not from after `now_ms`: a node whose clock is ahead must not displace
- * what happens from now on. Returns 0; -EBADMSG at the first malformed one, with those before it
- * added.
+ * Adds the changes dated up to `now_ms`: a node whose clock is ahead must not displace later
+ * entries. Returns 0; -EBADMSG at the first malformed change, with those before it added.
  */
 NODISCARD int history_read(struct history *h, struct rd *r, int64_t now_ms);

@@ -12,9 +12,9 @@
 #include <string.h>
 #include <time.h>
 
-/* A decision so soon after this node has become a member follows from that. */
+/* A decision within this time after this node became a member is attributed to the join. */
 #define JOINED_NS (3 * NS_PER_SEC)
-#define AHEAD_MS 60000 /* that clocks of other nodes may be */
+#define AHEAD_MS 60000 /* how far the clocks of other nodes may be ahead */
 
 void moves_init(struct moves *m, const char *node, int64_t probe_interval_ns)
 {
@@ -38,7 +38,7 @@ void moves_done(struct moves *m)
     free(m->counts);
 }
 
-/* --- who had it before --- */
+/* --- the previous owner --- */
 
 uint32_t moves_holder(const char *node, struct ip first)
 {
@@ -103,7 +103,7 @@ void moves_configure(struct moves *m, const struct snapshot *cfg)
         m->joined = mono_now();
 }
 
-/* --- why --- */
+/* --- reasons --- */
 
 /* L2_OK for a node without an object, which no advertisement selects. */
 static enum l2_reason reason_of(const struct moves *m, const char *node)
@@ -120,7 +120,7 @@ static bool has_just_joined(const struct moves *m, const struct move *v)
            mono_sub(mono_now(), m->joined) < JOINED_NS;
 }
 
-/* Why the node that had it does not have it any more; ms since it was heard, or -1. */
+/* Why the previous owner lost the address. Stores the ms since it was last heard, if known. */
 static const char *why_lost(const struct moves *m, const struct move *v, const char *node,
                             int64_t *ret_silent_ms)
 {
@@ -140,7 +140,7 @@ static const char *why_lost(const struct moves *m, const struct move *v, const c
     return has_left ? "left" : "silent";
 }
 
-/* Does the reason say enough, so that an edit at the same time means nothing? */
+/* True if the reason fully explains the move, so that a simultaneous edit is irrelevant. */
 static bool is_enough(const char *reason)
 {
     static const char *const reasons[] = {
@@ -155,7 +155,7 @@ static bool is_enough(const char *reason)
     return false;
 }
 
-/* --- notes --- */
+/* --- history entries --- */
 
 static int64_t wall_ms(void)
 {
@@ -178,7 +178,7 @@ static void add(struct moves *m, const struct move *v, struct history_change c)
     history_add(m->history, &c);
 }
 
-/* How long an address that is lost has not answered this node; -1: that is forgotten. */
+/* How long a lost address has not answered this node; -1: no longer in the history. */
 static int64_t silence_ms(const struct moves *m, const struct move *v)
 {
     for (size_t i = history_count(m->history); i > 0; i--) {
@@ -211,7 +211,7 @@ static const char *note_begin(struct moves *m, const struct move *v, struct hist
     return c.reason;
 }
 
-/* Is the decision about the same addresses? Others end for the Service, not for this node. */
+/* True if the decision is about the same addresses. Otherwise the Service itself lost them. */
 static bool is_election(const struct moves *m, const struct move *v)
 {
     return m->answer != NULL &&
@@ -223,7 +223,7 @@ static const char *note_end(struct moves *m, const struct move *v, struct histor
     if (c.protocol == HISTORY_LAYER2 && is_election(m, v)) {
         if (elected(m) != NULL)
             c.other = elected(m);
-        /* The log has one word for all that an election may tell. */
+        /* The log says "notOwner" for every lost election; record the specific reason. */
         if (str_eq(c.reason, "notOwner") && reason_of(m, m->node) != L2_OK)
             c.reason = l2_reason_name(reason_of(m, m->node));
     }
@@ -231,7 +231,7 @@ static const char *note_end(struct moves *m, const struct move *v, struct histor
     return c.reason;
 }
 
-/* There are some thirty reasons. */
+/* A linear search suffices: there are about thirty reasons. */
 static void count_move(struct moves *m, enum announce_protocol protocol, bool is_end,
                        const char *reason)
 {

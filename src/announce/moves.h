@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Why an address moved. The node that takes it over compares the node that the last decision
- * elected with what this one says of it, which is the same on all nodes; members tell since when it
- * is silent. BGP has no single owner: there a node notes only what itself announces.
+ * Records why an address moved. The node that takes it over looks up the previously elected node in
+ * the current decision, which is the same on all nodes; the membership reports how long that node
+ * has been silent. BGP has no single owner, so there a node records only its own announcements.
  *
  * Reasons in the history, beside those of the log and of l2_reason_name:
  *
  *     silent         the other node does not answer any more
- *     left           its speaker has ended, with a farewell
+ *     left           its speaker has shut down and sent a leave message
  *     node-deleted   its Node object is gone
  *     joined         this node has just become a live member
  *     elected        both may announce it: the election prefers this node
@@ -32,12 +32,12 @@ struct move_count {
 
 struct moves {
     const char *node; /* ours; borrowed */
-    int64_t doubt_ms; /* from the first question without an answer until an address is lost */
+    int64_t doubt_ms; /* from the first failed probe until an address counts as lost */
     const struct membership *membership;  /* borrowed; NULL: off */
     struct history *history;              /* owned */
     const struct announce_answer *answer; /* the decision under way; NULL: none */
     const struct snapshot *cfg;           /* in force; borrowed */
-    struct mono joined;        /* when this node became a live member; unset: it is none */
+    struct mono joined;        /* when this node became a live member; unset: not a member */
     char *gone[MOVES_GONE];    /* the last nodes that were deleted; owned */
     size_t gone_count;         /* so far */
     struct move_count *counts; /* owned; one for each reason */
@@ -50,26 +50,26 @@ void moves_done(struct moves *m);
 /* The configuration in force, before the decisions that follow from it. */
 void moves_configure(struct moves *m, const struct snapshot *cfg);
 
-/* The Service that is decided about. */
+/* The Service being evaluated. */
 struct move {
     const char *service; /* "namespace/name" */
     const struct ip *ips;
     size_t ip_count;
     const char *edited; /* the object whose edit led to the decision; "": none, or unknown */
-    uint32_t holder;    /* what moves_holder said after the last decision; 0: no node */
-    bool is_lost;       /* this node asks for its addresses, without an answer */
+    uint32_t holder;    /* moves_holder of the previous decision; 0: no node */
+    bool is_lost;       /* this node's probes of its addresses fail */
 };
 
-/* Who answers for the address by Layer 2, in a few bytes: NODE of the configuration, or NULL. */
+/* Hashes the node that announces the address by Layer 2; 0 if `node` is NULL. */
 uint32_t moves_holder(const char *node, struct ip first);
-/* The same of the decision under way. */
+/* moves_holder of the current decision. */
 uint32_t moves_next_holder(const struct moves *m);
 
-/* This node announces the Service from now on; or no longer, for the reason `ended` of the log. */
+/* Records that this node starts announcing the Service, or stops for the logged reason `ended`. */
 void moves_note(struct moves *m, const struct move *v, enum announce_protocol protocol,
                 const char *ended);
-/* An address of another node does not answer any more, or again. */
+/* Records that an address of another node stopped or resumed answering. */
 void moves_asked(struct moves *m, const char *service, uint32_t holder,
                  const struct answer_change *change);
-/* What another member hands on at its end (history_wire.h). */
+/* Merges the history that another member sent at shutdown (history_wire.h). */
 void moves_heard(struct moves *m, const uint8_t *bytes, size_t len);

@@ -18,12 +18,12 @@
 #include <unistd.h>
 
 enum {
-    PER_SECOND = 100, /* reports that are passed on, and as many that are taken */
-    NODES_MAX = 128,  /* that get a report: more next hops than routers have for a route */
+    PER_SECOND = 100, /* limit for forwarded reports, and for accepted ones */
+    NODES_MAX = 128,  /* recipients of a report: more than a router's next hops per route */
     FAMILIES = 2,
 };
 
-/* How many have come in this second. */
+/* The number of reports in the current second. */
 struct quota {
     int64_t second;
     unsigned used;
@@ -42,7 +42,7 @@ struct path_mtu {
     struct path_mtu_counts counts;
 };
 
-/* --- what the kernel hands out: classic BPF from the IP header --- */
+/* --- socket filters: classic BPF, offsets from the IP header --- */
 
 #define LOAD(size, at) BPF_STMT(BPF_LD | (size) | BPF_ABS, at)
 #define UNLESS_EQUAL(value, skipped) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 0, skipped)
@@ -92,7 +92,7 @@ static bool take_quota(struct quota *q)
     return q->used++ < PER_SECOND;
 }
 
-/* --- whose address it is --- */
+/* --- finding the Service of an address --- */
 
 struct search {
     struct ip ip;
@@ -200,7 +200,7 @@ struct path_mtu_counts path_mtu_counts(const struct path_mtu *p)
 
 /* --- start and end --- */
 
-/* IPPROTO_RAW: what is sent has its IP header. */
+/* With IPPROTO_RAW, we supply the IP header. */
 static int open_family(struct path_mtu *p, int i)
 {
     struct family *f = &p->families[i];
@@ -212,7 +212,7 @@ static int open_family(struct path_mtu *p, int i)
     if (f->sent < 0)
         return errno == EAFNOSUPPORT ? 0 : -errno; /* without IPv6 */
     (void)event_assign(&f->event, p->options.base, f->heard, EV_READ | EV_PERSIST, on_packet,
-                       f);            /* fails only for a wrong event */
+                       f);            /* fails only for bad arguments */
     (void)event_add(&f->event, NULL); /* fails only without memory */
     return 0;
 }

@@ -3,7 +3,8 @@
  * Path MTU discovery behind a router with several next hops. A router further on reports that a
  * packet of ours is too big, and the report has other addresses and ports than the connection: it
  * may reach another node that announces the address. That node passes it on to the others, which
- * hand it to their own stacks. There connection tracking knows the connection, or nothing happens.
+ * inject it into their own network stacks. It takes effect only where connection tracking knows the
+ * connection.
  */
 #pragma once
 
@@ -23,12 +24,12 @@ NODISCARD int path_mtu_new(struct path_mtu **ret, const struct path_mtu_options 
                            struct err *err);
 struct path_mtu *path_mtu_free(struct path_mtu *p); /* accepts and returns NULL */
 
-/* A message of another member. False: it is about something else. `p` may be NULL. */
+/* Handles a member's message. Returns false if it is not a path MTU report. `p` may be NULL. */
 bool path_mtu_heard(struct path_mtu *p, const uint8_t *bytes, size_t len);
 
 struct path_mtu_counts {
-    uint64_t passed; /* reports of routers: each counts once, however many nodes get it */
-    uint64_t taken;  /* from other nodes */
+    uint64_t passed; /* reports forwarded: each counts once, however many nodes get it */
+    uint64_t taken;  /* reports accepted from other nodes */
 };
 
 struct path_mtu_counts path_mtu_counts(const struct path_mtu *p);

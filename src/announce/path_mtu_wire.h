@@ -20,21 +20,25 @@ enum {
     PATH_MTU_QUOTED_MAX = 128, /* both IP and TCP header, with options */
     PATH_MTU_PACKET_MAX = 40 + 8 + PATH_MTU_QUOTED_MAX,
     PATH_MTU_MESSAGE_MAX = 4 + PATH_MTU_PACKET_MAX,
-    /* Hop limit of what a node has got from another. One that leaves the node by mistake and comes
-     * back is recognized by it; packets of routers start with 64 or 255. */
+    /*
+     * Hop limit of a report injected for another node. It identifies a report that leaves the node
+     * by mistake and comes back; packets of routers start with 64 or 255.
+     */
     PATH_MTU_HOPS = 8,
 };
 
 struct path_mtu_error {
-    struct ip router;  /* that reports it */
-    struct ip address; /* from which the packet came */
+    struct ip router;  /* sender of the ICMP error */
+    struct ip address; /* source of the packet that was too big */
     uint32_t mtu;
     const uint8_t *quoted; /* the beginning of that packet; borrowed */
     size_t quoted_len;
 };
 
-/* From an IP packet. 0; -ENOMSG when it is another packet, or one with PATH_MTU_HOPS or fewer;
- * -EBADMSG for a malformed one. */
+/*
+ * Parses an IP packet. 0; -ENOMSG for another kind of packet, or a hop limit of PATH_MTU_HOPS or
+ * less; -EBADMSG for a malformed one.
+ */
 NODISCARD int path_mtu_read(struct path_mtu_error *ret, const uint8_t *packet, size_t len);
 /* The IP packet, from the router to the address. */
 void path_mtu_write(struct wr *w, const struct path_mtu_error *e, uint8_t hops);

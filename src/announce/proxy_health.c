@@ -38,7 +38,7 @@ static void end(struct question *q, enum proxy_state state)
     p->options.ended(p->options.arg, q->holder, state);
 }
 
-/* A proxy that refuses knows better; one that does not answer may have no such port. */
+/* Trust a proxy that reports not ready for longer: one that is silent may have no such port. */
 static bool is_overdue(const struct question *q, struct mono now)
 {
     int64_t limit =
@@ -70,7 +70,7 @@ static void on_answer(struct evhttp_request *request, void *arg)
         ask_later(q);
 }
 
-/* Without memory or a socket it is asked again. */
+/* Retries later if there is no memory or socket. */
 static void ask(struct question *q)
 {
     struct ip_text address = ip_format(q->node);
@@ -143,8 +143,8 @@ enum proxy_state proxy_health_look(struct proxy_health *p, const void *holder, s
                            .since = mono_now()};
     p->first = q;
     (void)evtimer_assign(&q->again, p->options.base, on_again,
-                         q);       /* fails only for a wrong event */
-    event_active(&q->again, 0, 0); /* not from within the caller */
+                         q);       /* fails only for bad arguments */
+    event_active(&q->again, 0, 0); /* deferred: no callback from within this call */
     return q->state;
 }
 
@@ -155,7 +155,7 @@ void proxy_health_forget(struct proxy_health *p, const void *holder)
     if (q == NULL)
         return;
     q->holder = NULL;
-    event_active(&q->again, 0, 0); /* its connection may be calling */
+    event_active(&q->again, 0, 0); /* free later: its connection's callback may be running */
 }
 
 void proxy_health_each(const struct proxy_health *p, void (*fn)(void *arg, const void *holder),

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Does the proxy of this node (kube-proxy, or a network plugin in its place) forward a Service yet?
- * With externalTrafficPolicy Local it says so at the Service's healthCheckNodePort: 200 when its
- * rules lead to an endpoint here, 503 before. It may lag behind the EndpointSlices by seconds.
+ * Checks whether the proxy of this node (kube-proxy, or a network plugin in its place) forwards a
+ * Service yet. With externalTrafficPolicy Local it reports this at the Service's
+ * healthCheckNodePort: 200 when its rules lead to an endpoint here, 503 before. It may lag behind
+ * the EndpointSlices by seconds.
  */
 #pragma once
 
@@ -15,7 +16,7 @@ struct proxy_health;
 enum proxy_state {
     PROXY_ASKED,
     PROXY_SERVES,
-    PROXY_OVERDUE, /* it did not say so in time: announce all the same */
+    PROXY_OVERDUE, /* timeout: announce anyway */
 };
 
 struct proxy_health_options {
@@ -27,14 +28,16 @@ struct proxy_health_options {
     void *arg;
 };
 
-/* As long as another node may serve it, and the proxy here says that it does not. */
+/* The timeout if another node may serve the Service and the local proxy reports not ready. */
 #define PROXY_WAIT_MAX_NS (10 * NS_PER_SEC)
 
 struct proxy_health *proxy_health_new(const struct proxy_health_options *options);
 struct proxy_health *proxy_health_free(struct proxy_health *p); /* accepts and returns NULL */
 
-/* The first call for a holder (a Service) begins to ask, at the node's own address. `has_others`:
- * another node may serve it. */
+/*
+ * The first call for a holder (a Service) starts polling at the node's own address. `has_others`:
+ * another node may serve it.
+ */
 enum proxy_state proxy_health_look(struct proxy_health *p, const void *holder, struct ip node,
                                    uint16_t port, bool has_others);
 void proxy_health_forget(struct proxy_health *p, const void *holder);

@@ -30,7 +30,7 @@ void reach_heard(struct decide_node *ret, const struct membership *m, const char
     ret->dark = copy_names(&l->dark, a);
     ret->absent = copy_names(&l->absent, a);
     ret->reach = r->is_told ? REACH_TOLD : REACH_NOT_TOLD;
-    ret->yields = r->mac_count > 0; /* the releases that tell them have the rule */
+    ret->yields = r->mac_count > 0; /* releases that send MACs implement decide_yields */
     ret->knows_homes = r->knows_homes;
     ret->answers_v4 = r->v4;
     ret->answers_v6 = r->v6;
@@ -39,7 +39,7 @@ void reach_heard(struct decide_node *ret, const struct membership *m, const char
     ret->address_count = r->count;
 }
 
-/* --- what we tell and report --- */
+/* --- interface data for members --- */
 
 /* May an L2Advertisement use the interface? Without a configuration, each counts. */
 static bool is_used(const struct snapshot *cfg, const char *name)
@@ -71,7 +71,7 @@ static void add_interface(void *arg, const struct l2_interface_view *i)
 
     r->v4 = r->v4 || (used && i->v4);
     r->v6 = r->v6 || (used && i->v6);
-    /* Interfaces of Pods change with every Pod, which is not to be told each time. */
+    /* Interfaces of Pods change with every Pod, which must not cause a message each time. */
     if (used && (i->v4 || i->v6) && (!i->leads_to_pod || i->address_count > 0) &&
         r->mac_count < MEMBER_MACS_MAX)
         memcpy(r->macs[r->mac_count++], i->mac, ETH_ALEN);
@@ -83,11 +83,11 @@ static void add_interface(void *arg, const struct l2_interface_view *i)
     }
 }
 
-/* --- what we report --- */
+/* --- the report in the ConfigurationState --- */
 
 struct reporting {
     struct text text;
-    struct string_list absent; /* told already; items owned, names borrowed */
+    struct string_list absent; /* already reported; items owned, names borrowed */
     const struct snapshot *cfg;
     bool has_more;
 };
@@ -172,9 +172,9 @@ char *reach_report(const struct l2 *a, const struct snapshot *cfg, const char *p
     return text;
 }
 
-/* --- what we tell --- */
+/* --- the message to members --- */
 
-/* Names that do not fit into the message are taken to exist and to work. */
+/* Names that do not fit into the message are assumed to exist and to work. */
 static void add_name(struct member_interfaces *l, const struct l2 *a, const char *name)
 {
     enum l2_interface_use state = l2_interface_state(a, name);
@@ -198,7 +198,9 @@ static void add_named(struct member_interfaces *l, const struct l2 *a, const str
     }
 }
 
-/* They are addresses of this node, though no interface has them: no other node may announce them.
+/*
+ * Held addresses belong to this node, though no interface has them: no other node may announce
+ * them.
  */
 static void add_held(struct member_reach *r, const struct ip *held, size_t count)
 {

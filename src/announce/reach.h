@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The interfaces, addresses and carriers of a node. Each node tells them to all members
- * (member_wire.h), which decide with them (struct decide_node). */
+/*
+ * The interfaces, addresses and carriers of a node. Each node sends them to all members
+ * (member_wire.h), which use them in their decisions (struct decide_node).
+ */
 #pragma once
 
 #include "decide/decide.h"
 #include "l2/l2.h"
 #include "membership/membership.h"
 
-/* What the node has said, copied into the arena. */
+/* Copies the data that the node has sent into `ret` and the arena. */
 void reach_heard(struct decide_node *ret, const struct membership *m, const char *node,
                  struct arena *a);
 

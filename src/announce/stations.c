@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SUSPECTS_MAX = 16 };              /* forged frames push out others, no more */
-#define REMEMBERED_NS (600 * NS_PER_SEC) /* a router may be configured anew */
+enum { SUSPECTS_MAX = 16 };              /* forged frames can only evict other entries */
+#define REMEMBERED_NS (600 * NS_PER_SEC) /* cache lifetime: a router may be reconfigured */
 
 struct suspect {
     uint8_t mac[ETH_ALEN];
@@ -22,7 +22,7 @@ struct stations {
     struct stations_options options;
     struct suspect suspects[SUSPECTS_MAX];
     size_t next;    /* to be overwritten */
-    bool is_asking; /* one question at a time */
+    bool is_asking; /* one probe at a time */
     bool is_alone;
 };
 
@@ -48,7 +48,7 @@ static int by_address(const void *a, const void *b)
     return ip_cmp(*(const struct ip *)a, *(const struct ip *)b);
 }
 
-/* From the end, as Services get the first ones. */
+/* Searches from the end, since Services get the first addresses. */
 static struct ip find_free(const struct pool *p, enum ip_family family, const struct used *u)
 {
     for (size_t i = 0; i < p->prefix_count; i++) {
@@ -105,7 +105,7 @@ static bool has_answered(const struct probe_fsm *f, const uint8_t mac[ETH_ALEN])
     return false;
 }
 
-/* The answers to the question who has the free address. */
+/* The probe of the unused address has ended: suspects that replied use proxy ARP. */
 static void on_end(void *arg, const struct probe_fsm *f)
 {
     struct stations *s = arg;
@@ -120,7 +120,7 @@ static void on_end(void *arg, const struct probe_fsm *f)
     s->options.found_out(s->options.arg);
 }
 
-/* False when it cannot be found out. */
+/* Probes an unused address of the pool. Returns false if that is not possible. */
 static bool ask(struct stations *s, struct ip ip)
 {
     const struct asking_tools *t = s->options.tools;
@@ -160,7 +160,7 @@ struct search {
     const struct stations *stations;
     const uint8_t *mac;
     const char *found;
-    bool all_tell; /* every live node tells its addresses */
+    bool all_tell; /* every live node reports its MAC addresses */
 };
 
 static void find_node(const struct membership_peer *p, void *arg)
@@ -171,7 +171,7 @@ static void find_node(const struct membership_peer *p, void *arg)
 
     if (!p->alive || str_eq(p->node, o->node))
         return;
-    /* A full list may lack some. */
+    /* A full list may be truncated. */
     s->all_tell =
         s->all_tell && l != NULL && l->reach.mac_count > 0 && l->reach.mac_count < MEMBER_MACS_MAX;
     for (size_t i = 0; l != NULL && i < l->reach.mac_count; i++) {
@@ -222,7 +222,7 @@ static bool name_one(struct stations *s, const char *expected, const struct prob
     case STATION_PROXY:
         ret->names[i] = "a router with proxy ARP";
         return false;
-    case STATION_SUSPECT: /* it counts once only, if it is a router */
+    case STATION_SUSPECT: /* if it is a router, only this one probe fails */
     case STATION_STRANGER:
         ret->names[i] = "an unknown host";
         (void)mac_vendor(ret->vendors[i], MAC_VENDORS, f->stations[i]);
@@ -242,7 +242,7 @@ bool stations_name(struct stations *s, const char *expected, const struct probe_
     return is_contested && expected != NULL;
 }
 
-/* --- life --- */
+/* --- lifecycle --- */
 
 void stations_set_alone(struct stations *s, bool is_alone)
 {

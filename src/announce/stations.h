@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Whose hardware address is that? Nodes tell theirs to all members (member_wire.h). Another one
- * belongs to a host that has an address of ours as well, or to a router with proxy ARP: that
- * answers for every address, also for one that no Service has.
+ * Classifies MAC addresses. Nodes send theirs to all members (member_wire.h). Any other belongs to
+ * a host that also uses one of our addresses (a "stranger"), or to a router with proxy ARP, which
+ * is recognized because it also answers for an address that no Service has.
  */
 #pragma once
 
@@ -16,7 +16,7 @@
 #include "probe/probe.h"
 #include "probe/probe_text.h"
 
-/* What asks the link; all of it is borrowed. */
+/* The objects needed to send probes; all borrowed. */
 struct asking_tools {
     struct event_base *base;
     const struct interfaces *interfaces;
@@ -25,9 +25,9 @@ struct asking_tools {
 };
 
 enum station_kind {
-    STATION_NODE,    /* of ours */
-    STATION_UNKNOWN, /* perhaps: the speaker of some node does not tell its addresses */
-    STATION_SUSPECT, /* another host, or a router with proxy ARP: it is being found out */
+    STATION_NODE,    /* one of our nodes */
+    STATION_UNKNOWN, /* may be a node: some speaker does not report its MAC addresses */
+    STATION_SUSPECT, /* another host, or a router with proxy ARP: a probe is pending */
     STATION_PROXY,
     STATION_STRANGER,
 };
@@ -41,7 +41,7 @@ struct stations_options {
     const struct pool *(*pool_of)(void *arg, struct ip ip); /* NULL: none */
     /* Every address that a Service has. */
     void (*each_address)(void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg);
-    void (*found_out)(void *arg); /* there is one suspect less */
+    void (*found_out)(void *arg); /* the pending suspects have been classified */
     void *arg;
 };
 
@@ -49,16 +49,18 @@ struct stations *stations_new(const struct stations_options *options);
 struct stations *
 stations_free(struct stations *s); /* before the prober; accepts and returns NULL */
 
-/* Can nodes be told from other hosts? All live nodes must tell their hardware addresses. */
+/* True if nodes can be distinguished from other hosts: all live nodes report their MACs. */
 bool stations_tell_apart(const struct stations *s);
-/* There is no other node: without a membership, all others are strangers. */
+/* Sets whether this is the only node. If so, other hosts are strangers even without membership. */
 void stations_set_alone(struct stations *s, bool is_alone);
 
 /* `ip`: an address of ours that it claims. *ret_node: the name of a STATION_NODE, else NULL. */
 enum station_kind stations_look(struct stations *s, const uint8_t mac[ETH_ALEN], struct ip ip,
                                 const char **ret_node);
 
-/* Names the stations of a probe. Returns whether one is another host than `expected`, a node or
- * NULL, and no router with proxy ARP. */
+/*
+ * Identifies the hosts that replied to a probe. Returns true if one is neither the node `expected`
+ * nor a router with proxy ARP; false if `expected` is NULL.
+ */
 bool stations_name(struct stations *s, const char *expected, const struct probe_fsm *f,
                    struct probe_hosts *ret);

@@ -17,7 +17,7 @@ struct yielded {
     struct mono until;
 };
 
-/* Which of them: one of a holder, or of any; with any address, or one. */
+/* Selects entries by holder, address and deadline. */
 struct choice {
     const void *holder; /* NULL: any */
     struct ip ip;       /* IP_NONE: any */
@@ -84,7 +84,7 @@ void yielding_init(struct yielding *y, struct event_base *base,
                    void (*ended)(void *arg, const void *holder, struct ip ip), void *arg)
 {
     *y = (struct yielding){.ended = ended, .arg = arg};
-    (void)evtimer_assign(&y->timer, base, on_timer, y); /* fails only for a wrong event */
+    (void)evtimer_assign(&y->timer, base, on_timer, y); /* fails only for bad arguments */
 }
 
 void yielding_done(struct yielding *y)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Addresses that another node is to answer for, once its proxy serves them (proxy_health.h). Until
- * it announces them, this node goes on answering, but for no longer than it may wait.
+ * it announces them, this node goes on answering, at most as long as the other node may wait for
+ * its proxy.
  */
 #pragma once
 
@@ -14,16 +15,19 @@ struct yielded;
 struct yielding {
     struct yielded *first;
     struct event timer;
-    void (*ended)(void *arg, const void *holder, struct ip ip); /* answer no longer */
+    void (*ended)(void *arg, const void *holder, struct ip ip); /* stop answering */
     void *arg;
 };
 
 void yielding_init(struct yielding *y, struct event_base *base,
                    void (*ended)(void *arg, const void *holder, struct ip ip), void *arg);
-void yielding_done(struct yielding *y); /* also of a zeroed one; without calls */
+void yielding_done(struct yielding *y); /* accepts a zeroed struct; does not call `ended` */
 
 void yielding_add(struct yielding *y, const void *holder, struct ip ip);
-/* Without a call: the holder has it again, or for good no longer. Returns whether it was there. */
+/*
+ * Removes an entry without calling `ended`: the holder has the address again, or has lost it
+ * permanently. Returns whether the entry existed.
+ */
 bool yielding_take(struct yielding *y, const void *holder, struct ip ip);
 void yielding_forget(struct yielding *y, const void *holder); /* ends all of them */
 void yielding_on_rival(struct yielding *y, struct ip ip);     /* another node announces it */

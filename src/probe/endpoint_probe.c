@@ -25,13 +25,13 @@ struct endpoint_probe {
     char *path; /* owned */
     struct event tick, limit;
     SSL_CTX *tls;                   /* NULL: not HTTPS */
-    struct evhttp_connection *http; /* while it is asked; NULL: not */
+    struct evhttp_connection *http; /* NULL unless a probe is running */
     struct bufferevent *tcp;        /* the same */
-    bool is_known, is_ready;        /* what `changed` was told */
+    bool is_known, is_ready;        /* as last reported to `changed` */
     unsigned good, bad;             /* answers in a row */
 };
 
-/* --- what answers mean --- */
+/* --- results --- */
 
 static void tell(struct endpoint_probe *p, bool is_ready, const char *why)
 {
@@ -50,7 +50,7 @@ static void note_good(struct endpoint_probe *p)
         tell(p, true, NULL);
 }
 
-/* `needed`: how many of them in a row count. */
+/* `needed`: consecutive failures after which the endpoint is not ready. */
 static void note_bad(struct endpoint_probe *p, unsigned needed, const char *why)
 {
     p->good = 0;
@@ -59,7 +59,7 @@ static void note_bad(struct endpoint_probe *p, unsigned needed, const char *why)
         tell(p, false, why);
 }
 
-/* --- one question --- */
+/* --- one probe --- */
 
 static int64_t limit_ns(const struct endpoint_probe *p)
 {
@@ -154,7 +154,7 @@ static void ask_tcp(struct endpoint_probe *p)
     p->tcp = bufferevent_socket_new(p->options.base, -1,
                                     BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS);
     bufferevent_setcb(p->tcp, NULL, NULL, on_tcp, p);
-    (void)bufferevent_socket_connect(p->tcp, (struct sockaddr *)&to, (int)len); /* on_tcp tells */
+    (void)bufferevent_socket_connect(p->tcp, (struct sockaddr *)&to, (int)len); /* see on_tcp */
 }
 
 static void on_tick(evutil_socket_t fd, short what, void *arg)
@@ -165,7 +165,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     if (p->http != NULL || p->tcp != NULL)
-        return;                           /* the last question is not answered yet */
+        return;                           /* the previous probe is still pending */
     (void)evtimer_add(&p->limit, &limit); /* fails only without memory */
     if (p->options.probe.kind == READINESS_TCP)
         ask_tcp(p);
@@ -173,7 +173,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
         ask_http(p);
 }
 
-/* --- life --- */
+/* --- lifecycle --- */
 
 struct endpoint_probe *endpoint_probe_new(const struct endpoint_probe_options *options)
 {

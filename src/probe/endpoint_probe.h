@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Asks an endpoint of this node at an interval whether it is ready, by TCP, HTTP or HTTPS. The
+ * Periodically probes whether an endpoint of this node is ready, by TCP, HTTP or HTTPS. The
  * certificate is not verified, and no credentials are sent. A status of 2xx means ready; 401 and
- * 403 do too, since a server that refuses strangers works.
+ * 403 do too, since a server that rejects anonymous clients is working.
  *
  * A refused connection, or no answer within the time limit, means at once that the endpoint is not
  * ready; another status must come twice in a row. An endpoint that has failed is ready again after
@@ -22,8 +22,10 @@ struct endpoint_probe_options {
     struct event_base *base;
     struct ip ip;
     struct readiness_probe probe; /* the path is copied */
-    /* After the first answer, and when it has changed; `why` it is not ready, or NULL. Must not
-     * free the probe. */
+    /*
+     * Called after the first result and on every change. `why`: the reason for not being ready, or
+     * NULL. Must not free the probe.
+     */
     void (*changed)(void *arg, const char *why);
     void *arg;
 };

@@ -10,7 +10,7 @@
 enum {
     KEY_LEN = 6, /* three bytes in hexadecimal, then a blank */
     LINE_MAX_LEN = KEY_LEN + 1 + MAC_VENDOR_MAX,
-    LOCAL = 2, /* bit of the first byte: chosen by software (IEEE 802 section 8.4) */
+    LOCAL = 2, /* bit of the first byte: locally administered (IEEE 802 section 8.4) */
 };
 
 struct line {
@@ -37,7 +37,7 @@ static bool read_line(int fd, off_t at, struct line *ret)
     return true;
 }
 
-/* Halves the part of the file in which the line begins. */
+/* Binary search over file offsets. */
 static bool find(int fd, off_t size, const char *key, struct line *ret)
 {
     off_t low = 0, high = size;

@@ -50,7 +50,7 @@ struct prober {
 
 /* --- sending --- */
 
-/* A frame that is not sent is one that is lost: it is sent again. */
+/* A frame that cannot be sent is treated as lost, and retransmitted. */
 static void send_frame(const struct run *r, const uint8_t *frame, size_t len)
 {
     int e = probe_ear_send(r->at->ear, frame, len);
@@ -163,7 +163,7 @@ static void on_heard(void *arg, const struct probe_heard *h)
     arm(at->prober, now);
 }
 
-/* --- asking --- */
+/* --- starting probes --- */
 
 static bool is_used(const struct prober *p, const struct ear_of *at)
 {
@@ -236,7 +236,7 @@ int prober_ask(struct prober *p, const struct probe_path *path, const struct pro
     run->fn = fn;
     run->arg = arg;
     run->fsm.from_port = (uint16_t)(PORT_FIRST + p->port++ % PORTS);
-    /* One below the end, so that an answer, which adds 1, has the mark. */
+    /* The lower half is below 0xffff, so that the acknowledgement (+1) still has the mark. */
     run->fsm.sequence = (uint32_t)p->mark << 16 | (uint32_t)random_below(&p->random, 0xffff);
     probe_fsm_start(&run->fsm, q, now);
     act(run, probe_fsm_tick(&run->fsm, now));
@@ -255,7 +255,7 @@ void prober_cancel(struct prober *p, const void *arg)
     }
 }
 
-/* --- life --- */
+/* --- lifecycle --- */
 
 struct prober *prober_new(struct event_base *base)
 {
@@ -266,7 +266,7 @@ struct prober *prober_new(struct event_base *base)
         p->random = (uint64_t)mono_now().ns;
     p->mark = (uint16_t)random_next(&p->random);
     p->port = (uint16_t)random_next(&p->random);
-    (void)evtimer_assign(&p->timer, base, on_timer, p); /* fails only for a wrong event */
+    (void)evtimer_assign(&p->timer, base, on_timer, p); /* fails only for bad arguments */
     return p;
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Asks addresses the way a client does: who has the address, then a SYN from a packet socket to
- * that station. The node's own stack is not used, since its kube-proxy would answer for every
- * Service. The connection is reset at once, so that no application sees it.
+ * Probes addresses as a client would: an ARP request or Neighbor Solicitation, then a SYN from a
+ * packet socket to the host that replied. The node's own stack is not used, since its kube-proxy
+ * would answer for every Service. The connection is reset at once, so that no application sees it.
  */
 #pragma once
 
@@ -16,14 +16,14 @@ struct prober;
 
 /* The loop must outlive the object. */
 struct prober *prober_new(struct event_base *base);
-struct prober *prober_free(struct prober *p); /* without further calls; accepts NULL */
+struct prober *prober_free(struct prober *p); /* runs no callbacks; accepts NULL */
 DEFINE_CLEANUP(struct prober, prober_free);
 
-/* The probe has ended; `f` is valid during the call. It may ask again. */
+/* The probe has ended; `f` is valid during the call. The callback may start another probe. */
 typedef void (*probe_fn)(void *arg, const struct probe_fsm *f);
 
 /* 0; -EAGAIN when too many probes are under way; else the error of a socket. */
 NODISCARD int prober_ask(struct prober *p, const struct probe_path *path,
                          const struct probe_question *q, probe_fn fn, void *arg);
-/* No call for the probes with that argument. */
+/* Cancels the probes with that argument; their callbacks are not called. */
 void prober_cancel(struct prober *p, const void *arg);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  *   step      event                         next      done
- *   asking    start; 0.25 s and 1 s later   asking    ask who has `via`
+ *   asking    start; 0.25 s and 1 s later   asking    resolve `via`
  *   asking    2 s without an answer         done      PROBE_NO_STATION
  *   asking    a station answers             knocking  send a SYN to it
  *                                           waiting   without a port: PROBE_HAS_STATION
@@ -11,9 +11,9 @@
  *   knocking  RST, ICMP error, own SYN      waiting   the result of that name
  *   waiting   SYN, ACK once more            waiting   send a RST
  *   waiting   0.1 s after the first request done
- *
- * A claim asks 0.1 and 0.2 s later, and ends after 0.3 s.
  *   any       another station answers       the same  remember it
+ *
+ * With is_claim, the request is repeated after 0.1 and 0.2 s, and the probe ends after 0.3 s.
  */
 #include "probe/probe_fsm.h"
 
@@ -22,7 +22,7 @@
 static const int64_t retry_ns[] = {250 * NS_PER_MS, 750 * NS_PER_MS, 1000 * NS_PER_MS};
 enum { TRIES = sizeof(retry_ns) / sizeof(retry_ns[0]) };
 #define CLAIM_RETRY_NS (100 * NS_PER_MS)
-#define STATIONS_NS (100 * NS_PER_MS) /* in which other owners answer, too */
+#define STATIONS_NS (100 * NS_PER_MS) /* wait for replies of further hosts */
 
 const char *probe_result_name(enum probe_result result)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The state machine of one probe: does an address answer, the way a client asks it? Pure. */
+/* The state machine of one probe, which tests an address as a client would. Pure. */
 #pragma once
 
 #include <linux/if_ether.h>
@@ -13,9 +13,11 @@
 struct probe_question {
     struct ip ip;
     struct ip via; /* the station to which the packet goes: a router, or `ip` itself */
-    uint16_t port; /* TCP; 0: ask only who has `via` */
-    /* Ask as a host does before it takes an address: without one of its own, three times in 0.3 s
-     * (RFC 5227 section 2.1.1; for IPv6 duplicate address detection, RFC 4862 section 5.4). */
+    uint16_t port; /* TCP; 0: only resolve `via` */
+    /*
+     * Address conflict detection: requests without a source address, three times in 0.3 s (RFC 5227
+     * section 2.1.1; for IPv6 duplicate address detection, RFC 4862 section 5.4).
+     */
     bool is_claim;
 };
 
@@ -23,13 +25,13 @@ struct probe_question {
 enum probe_result {
     PROBE_UNDECIDED,
     PROBE_ANSWERS,     /* the port accepts connections */
-    PROBE_HAS_STATION, /* a station has the address; no port was to be asked */
+    PROBE_HAS_STATION, /* a station has the address; no port was to be probed */
     PROBE_NO_STATION,  /* no ARP reply, no Neighbor Advertisement */
     PROBE_SILENT,      /* a station has the address, and the SYN gets no answer */
     PROBE_RESET,       /* the connection is refused by a RST */
     PROBE_REJECTED,    /* the connection is refused by an ICMP error */
-    PROBE_RETURNED,    /* the router sends the packet back to this node: nothing is proved */
-    PROBE_FOREIGN,     /* another host than the one that announces it (set by the caller) */
+    PROBE_RETURNED,    /* the router sends the packet back to this node: inconclusive */
+    PROBE_FOREIGN,     /* a host other than the announcing node replied (set by the caller) */
 };
 enum { PROBE_RESULTS = PROBE_FOREIGN + 1 };
 
@@ -42,8 +44,8 @@ struct probe_fsm {
     uint32_t sequence; /* of the SYN, with the mark */
     uint16_t from_port;
     enum probe_step {
-        PROBE_ASKING,   /* for the station */
-        PROBE_KNOCKING, /* at its port */
+        PROBE_ASKING,   /* resolving the MAC address */
+        PROBE_KNOCKING, /* sending SYNs to the port */
         PROBE_WAITING,  /* for other stations that claim the address */
         PROBE_DONE,
     } step;
@@ -68,5 +70,5 @@ enum probe_act {
 void probe_fsm_start(struct probe_fsm *f, const struct probe_question *q, struct mono now);
 /* Call it at `due`, and after probe_fsm_hear, until it returns PROBE_SEND_NOTHING. */
 enum probe_act probe_fsm_tick(struct probe_fsm *f, struct mono now);
-/* Something that concerns the address of the question, or `via`. */
+/* Handles a received frame; ignores it unless it concerns the probed address or `via`. */
 enum probe_act probe_fsm_hear(struct probe_fsm *f, const struct probe_heard *h, struct mono now);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The way from this node to an address, as another host of the network would send. */
+/* The path from this node to an address, as another host on the network would choose it. */
 #pragma once
 
 #include <net/if.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The result of a probe in a sentence, and what to look at. Pure. */
+/* Describes the result of a probe in a sentence, with a troubleshooting hint. Pure. */
 #pragma once
 
 #include "base/text.h"

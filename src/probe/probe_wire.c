@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Written frames, then read ones. */
+/* Encoding of frames, then decoding. */
 #include "probe/probe_wire.h"
 
 #include "base/wire.h"
@@ -52,7 +52,7 @@ static void write_head6(struct wr *w, const struct probe_source *from, struct ip
     write_ip(w, to);
 }
 
-/* --- who has an address --- */
+/* --- address resolution --- */
 
 static size_t write_arp(uint8_t ret[PROBE_FRAME_MAX], const struct probe_source *from,
                         struct ip target)
@@ -74,7 +74,7 @@ static size_t write_solicitation(uint8_t ret[PROBE_FRAME_MAX], const struct prob
     struct wr w = wr_to(ret, PROBE_FRAME_MAX);
     struct ip group = ndp_group(target);
     bool has_source = from->ip.family != IP_NONE;
-    /* No option of a source that it does not have (RFC 4861 section 4.3). */
+    /* No link-layer address option without a source address (RFC 4861 section 4.3). */
     uint16_t len = has_source ? NDP_SOLICIT_LEN : NDP_SOLICIT_LEN - 8;
     const struct probe_source unspecified = {.ip = {.family = IP_V6}};
     size_t icmp, checksum;
@@ -157,7 +157,7 @@ size_t probe_write_segment(uint8_t ret[PROBE_FRAME_MAX], const struct probe_sour
     return w.len;
 }
 
-/* --- what is heard --- */
+/* --- received frames --- */
 
 static struct ip read_ip(struct rd *r, enum ip_family family)
 {
@@ -175,7 +175,7 @@ struct packet {
     struct rd body;
 };
 
-/* Fragments are not read: a segment without data is never one. */
+/* Ignores fragments: a segment without data is never fragmented. */
 static int read_packet4(struct rd r, struct packet *p)
 {
     uint8_t first = rd_u8(&r);
@@ -218,7 +218,7 @@ static int read_packet(struct rd r, enum ip_family family, struct packet *p)
     return family == IP_V4 ? read_packet4(r, p) : read_packet6(r, p);
 }
 
-/* What an ICMP error quotes is the beginning of our own packet. */
+/* An ICMP error quotes the beginning of our own packet. */
 static int read_quoted(struct rd r, enum ip_family family, uint16_t mark, struct probe_heard *h)
 {
     struct packet p;

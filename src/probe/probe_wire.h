@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The frames of a probe: who has an address (ARP, or Neighbor Discovery, RFC 4861), and a TCP
+ * The frames of a probe: address resolution (ARP, or Neighbor Discovery, RFC 4861), and a TCP
  * segment without options to one of its ports. Pure.
  *
  * The upper half of a segment's sequence number is a mark, by which the kernel's filter and
- * probe_read know what belongs to a probe: an answer repeats it, and so does an ICMP error.
+ * probe_read recognize the frames of a probe: an answer repeats it, and so does an ICMP error.
  */
 #pragma once
 
@@ -23,8 +23,10 @@ struct probe_source {
     struct ip ip; /* of the family of the target; IP_NONE: a request without a source address */
 };
 
-/* Who has `target`? Returns the length of the frame, which goes to all stations (ARP) or to the
- * solicited-node group. */
+/*
+ * Writes a request that resolves `target`. Returns the length of the frame, which goes to all
+ * stations (ARP) or to the solicited-node group.
+ */
 size_t probe_write_request(uint8_t ret[PROBE_FRAME_MAX], const struct probe_source *from,
                            struct ip target);
 
@@ -53,7 +55,7 @@ struct probe_heard {
     enum probe_heard_kind kind;
     uint8_t mac[ETH_ALEN]; /* of the sender */
     struct ip ip;          /* the address that was probed */
-    /* Of our SYN; 0 for PROBE_HEARD_STATION. */
+    /* Ports and sequence number of our SYN; 0 for PROBE_HEARD_STATION. */
     uint16_t from_port, to_port;
     uint32_t sequence;
 };

@@ -3,7 +3,7 @@
  *   state     event                    next      done
  *   (none)    added, or it has moved   fresh     probe after 1 s
  *   any       answers                  answers   probe after the interval; SCHEDULE_BACK if lost
- *   any       nothing is proved        the same  probe after the interval
+ *   any       inconclusive             the same  probe after the interval
  *   any       fails, less than thrice  failing   probe after 5 s
  *   failing   fails for the third time lost      probe after 5 s; SCHEDULE_LOST
  *   lost      fails                    lost      probe after the interval
@@ -45,7 +45,7 @@ void schedule_init(struct schedule *s, int64_t interval_ns)
     s->failed.end = &s->failed.first;
 }
 
-/* --- who is next --- */
+/* --- the next probe --- */
 
 void schedule_add(struct schedule *s, struct scheduled *a, struct mono now)
 {

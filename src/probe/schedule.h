@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * When to probe which address, and whether it answers. Pure.
+ * Schedules probes, and tracks whether each address answers. Pure.
  *
  * An address is probed a second after it was added, or has moved, and then once in each interval;
  * if it does not answer, again after a few seconds. Probes leave at least SCHEDULE_GAP_NS apart,
@@ -21,12 +21,12 @@
 
 enum { SCHEDULE_FAILURES = 3 }; /* in a row: the address does not answer */
 
-/* The first member of what the caller keeps of an address; zeroed before it is added. */
+/* The first member of the caller's record of an address; zeroed before it is added. */
 struct scheduled {
     struct scheduled *next, **link; /* in one of the queues; NULL: being probed */
     struct mono due;
     uint8_t failures; /* in a row, up to SCHEDULE_FAILURES */
-    uint8_t result;   /* enum probe_result of the last probe that proved something */
+    uint8_t result;   /* enum probe_result of the last conclusive probe */
     bool is_lost;     /* does not answer */
 };
 
@@ -36,8 +36,8 @@ struct schedule_queue {
 
 struct schedule {
     int64_t interval_ns;
-    struct schedule_queue fresh, regular, failed; /* each in the order of their times */
-    struct mono last;                             /* probe */
+    struct schedule_queue fresh, regular, failed; /* each sorted by due time */
+    struct mono last;                             /* time of the last probe */
 };
 
 void schedule_init(struct schedule *s, int64_t interval_ns);
