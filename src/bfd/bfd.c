@@ -259,7 +259,7 @@ static struct bfd_listener *listener_new(struct bfd_engine *e, const struct bfd_
     return l;
 }
 
-/* NULL: failed */
+/* Returns NULL on failure. */
 static struct bfd_listener *bfd_listener_join(struct bfd_engine *e, const struct bfd_key *key,
                                               bool multihop, struct err *err)
 {
@@ -274,7 +274,7 @@ static struct bfd_listener *bfd_listener_join(struct bfd_engine *e, const struct
     return l;
 }
 
-/* accepts NULL */
+/* Accepts NULL. */
 static void bfd_listener_leave(struct bfd_listener *l)
 {
     struct bfd_listener **at;
@@ -606,7 +606,7 @@ static void bfd_session_change(struct bfd_session *s, const struct bfd_params *p
     bfd_session_perform(s, now, acts);
 }
 
-/* AdminDown */
+/* Sets the session to AdminDown. */
 static void bfd_session_hold(struct bfd_session *s)
 {
     struct mono now = mono_now();
@@ -628,7 +628,7 @@ static void bfd_session_leave(struct bfd_session *s)
     bfd_session_perform(s, now, bfd_fsm_admin_down(&s->fsm, now));
 }
 
-/* a user joined before it ended */
+/* Resumes a session that a user joined before it ended. */
 static void bfd_session_return(struct bfd_session *s)
 {
     struct mono now = mono_now();

@@ -114,5 +114,3 @@ void bfd_session_send_echo(struct bfd_session *s);
 /* Returns whether echoes can be sent from now on: their timer is to be set. */
 bool bfd_session_read_echo(struct bfd_session *s);
 void bfd_session_close_echo(struct bfd_session *s);
-
-/* bfd.c */

@@ -56,7 +56,7 @@ void arp_write(uint8_t ret[ARP_FRAME_LEN], const struct arp_packet *p)
 /* --- the responder --- */
 
 /*
- * Every valid request for an announced address is answered, whoever sent it. This includes the
+ * Every valid request for an announced address is answered, from any sender. This includes the
  * probes of RFC 5227 (sender 0.0.0.0), which defends the address against a second owner, and
  * unicast requests, with which neighbours refresh their caches (RFC 1122 section 2.3.2.1).
  *

@@ -334,11 +334,11 @@ static void holders_changed(struct l2 *l2, struct address *address)
         address_regroup(l2, address, rule);
         burst_address(l2->burst, address->ip, mono_now());
     }
-    rule_unref(address->rule); /* it lives on if it is the same */
+    rule_unref(address->rule); /* not freed if it is the same rule */
     address->rule = rule;
 }
 
-/* Is one of them there, up or down? */
+/* True if one of the rule's interfaces exists, up or down. */
 static bool has_interface(const struct l2 *l2, const struct rule *r)
 {
     if (r->all_interfaces)

@@ -47,7 +47,7 @@ void l2_drop(struct l2 *l2, const void *holder, struct ip ip); /* no effect for 
                                                                  or address */
 void l2_flush(struct l2 *l2);
 
-/* Stops answering for one address, whoever holds it. No effect when it is not announced. */
+/* Stops answering for one address, for all its holders. No effect when it is not announced. */
 void l2_withdraw(struct l2 *l2, struct ip ip);
 size_t l2_count(const struct l2 *l2); /* number of addresses */
 

@@ -71,7 +71,7 @@ static void put_is_family(struct nlmsghdr *nlh, enum ip_family family)
     nft_put_equals(nlh, &protocol, sizeof(protocol));
 }
 
-/* One of `left` clients gets this endpoint. */
+/* Matches one in `left` clients, by a hash of the source address. */
 static void put_is_share(struct nlmsghdr *nlh, enum ip_family family, uint32_t left)
 {
     const uint32_t first = 0, len = ip_bits(family) / 8;
@@ -174,7 +174,7 @@ static void fill(struct nft_batch *b, const void *arg)
     }
 }
 
-/* --- the whole --- */
+/* --- the table --- */
 
 static int replace(const struct forward_rules *f, const struct forward *all, size_t count)
 {
@@ -215,7 +215,7 @@ struct forward_rules *forward_rules_free(struct forward_rules *f)
     if (f == NULL)
         return NULL;
     if (f->nl != NULL) {
-        (void)replace(f, NULL, 0); /* the table also ends with the socket */
+        (void)replace(f, NULL, 0); /* closing the socket also deletes the table */
         mnl_socket_close(f->nl);
     }
     free(f);

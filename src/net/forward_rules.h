@@ -25,15 +25,15 @@ struct forward {
     uint16_t port;
     uint8_t protocol; /* IPPROTO_TCP or _UDP */
     const struct forward_endpoint *endpoints;
-    size_t count; /* several: by the client's address; 0: none, as if there were no rule */
+    size_t count; /* several: chosen by client address; 0: as if there were no rule */
 };
 
 struct forward_rules;
 
 /*
- * Removes what a killed process has left. `owner` is the same text at each start, and another one
- * for each process on this host: a table belongs to one of them. -EPERM without the capability
- * NET_ADMIN, -EBUSY when another process with this text runs.
+ * Removes the table left by a killed process. `owner` identifies the table: it must be stable
+ * across restarts, and unique per process on this host. -EPERM without the capability NET_ADMIN,
+ * -EBUSY when another process with this owner runs.
  */
 NODISCARD int forward_rules_new(struct forward_rules **ret, const char *owner, struct err *err);
 /* Removes all rules; connections that exist go on. Accepts and returns NULL. */
@@ -44,6 +44,6 @@ DEFINE_CLEANUP(struct forward_rules, forward_rules_free);
 NODISCARD int forward_rules_set(struct forward_rules *f, const struct forward *all, size_t count,
                                 struct err *err);
 
-/* stray_packets_set; not every kernel can do it. */
+/* Calls stray_packets_set; not every kernel supports it. */
 int forward_rules_pass_on(struct forward_rules *f, const struct forward *all, size_t count,
                           struct ip to);

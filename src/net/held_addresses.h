@@ -18,9 +18,11 @@ enum { HELD_ADDRESSES_MAX = 16 };
 struct held_addresses *held_addresses_new(void);
 struct held_addresses *held_addresses_free(struct held_addresses *h); /* accepts NULL */
 
-/* Replaces those of this process; more than HELD_ADDRESSES_MAX are left out. Returns an address
- * that another process holds, or IP_NONE. */
+/*
+ * Replaces the addresses of this process; more than HELD_ADDRESSES_MAX are left out. Returns an
+ * address that another process holds, or IP_NONE.
+ */
 struct ip held_addresses_set(struct held_addresses *h, const struct ip *ips, size_t count);
 
-/* All that processes of this host hold. Returns their number. */
+/* Lists the addresses held by all processes of this host. Returns their number. */
 size_t held_addresses_list(struct ip ret[HELD_ADDRESSES_MAX]);

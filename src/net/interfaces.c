@@ -47,7 +47,7 @@ struct interface_address {
     struct prefix network;
     bool usable, tentative, deprecated, seen;
     bool gone;            /* removed while there was no carrier */
-    int64_t preferred_ns; /* until then, by the monotonic clock; INT64_MAX: for ever */
+    int64_t preferred_ns; /* monotonic end of the preferred lifetime; near INT64_MAX: infinite */
 };
 
 struct interface_entry {

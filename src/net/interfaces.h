@@ -33,8 +33,7 @@ struct interface {
                              IP_NONE */
     struct ip global_v6;  /* the same of the other IPv6 addresses; does not change while it is
                              usable */
-    struct prefix prefix; /* of its global IPv6 addresses the network that is preferred for longest;
-                             or len 0 */
+    struct prefix prefix; /* the global IPv6 /64 with the longest preferred lifetime; or len 0 */
 };
 
 struct interfaces;

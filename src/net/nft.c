@@ -9,7 +9,7 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <sys/socket.h>
 
-enum { EDGE_ROOM = 1024 }; /* bytes for the edges of a transaction, and for tables */
+enum { EDGE_ROOM = 1024 }; /* bytes for the batch begin and end messages, and for tables */
 
 size_t netlink_write_ip(uint8_t ret[16], struct ip a)
 {
@@ -215,7 +215,7 @@ void nft_put_chain(struct nft_batch *b, const char *name, const char *type, uint
     mnl_attr_put_strz(nlh, NFTA_CHAIN_TYPE, type);
 }
 
-/* --- the whole --- */
+/* --- the transaction --- */
 
 /* A table can only be deleted if it exists, so it is made first. */
 static int replace_table(struct mnl_socket *nl, struct nft_batch b, size_t room, uint32_t flags,

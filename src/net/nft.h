@@ -46,7 +46,7 @@ void nft_put_equals(struct nlmsghdr *nlh, const void *value, size_t len);
 void nft_put_payload(struct nlmsghdr *nlh, uint32_t base, uint32_t offset, uint32_t len);
 /* The register becomes (register & mask) ^ flip. */
 void nft_put_bitwise(struct nlmsghdr *nlh, uint32_t mask, uint32_t flip);
-/* The packet is to that address; to that port. */
+/* Match the destination address, or the protocol and destination port. */
 void nft_put_is_to(struct nlmsghdr *nlh, struct ip ip);
 void nft_put_is_to_port(struct nlmsghdr *nlh, uint8_t protocol, uint16_t port);
 
@@ -54,9 +54,9 @@ void nft_put_is_to_port(struct nlmsghdr *nlh, uint8_t protocol, uint16_t port);
 void nft_put_load(struct nlmsghdr *nlh, uint32_t reg, const void *bytes, size_t len);
 
 /*
- * Replaces the table in one step by what `fill` writes; NULL: there is none afterwards. `room`:
- * bytes that it writes at most. While `nl`, a socket for NETLINK_NETFILTER, is open, only its owner
- * can change the table, which ends with it (Linux 5.12). 0 or -errno.
+ * Atomically replaces the table with the content that `fill` writes; NULL deletes it. `room`: the
+ * maximum size of that content in bytes. Only `nl`, a NETLINK_NETFILTER socket, can change the
+ * table, and closing it deletes the table (Linux 5.12). 0 or -errno.
  */
 int nft_replace_table(struct mnl_socket *nl, const char *table, uint8_t family, size_t room,
                       void (*fill)(struct nft_batch *b, const void *arg), const void *arg);

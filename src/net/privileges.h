@@ -26,7 +26,7 @@ struct caps_user {
  */
 NODISCARD int caps_drop(uint64_t keep, const struct caps_user *user, struct err *err);
 
-/* Whether this process may have the capability. */
+/* Whether the capability is in the permitted set of this process. */
 bool caps_has(unsigned cap);
 
 /*

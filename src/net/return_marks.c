@@ -17,7 +17,7 @@
  *
  * MASK is ~0x3000: the other bits of a mark stay.
  *
- * Priority mangle is behind connection tracking, and before destination NAT, so requests still have
+ * Priority mangle is after connection tracking, and before destination NAT, so requests still have
  * the Service's address. A chain of type route looks for the route again when the mark has changed.
  */
 #include "net/return_marks.h"
@@ -34,7 +34,7 @@ enum {
     FIXED_ROOM = 8192, /* bytes for all messages but those of addresses */
     ADDRESS_ROOM = 256,
     SET_ID = 1,
-    /* Of the nft program, so that it prints the addresses as such. */
+    /* Data types of the nft program, so that it prints the keys as addresses. */
     NFT_TYPE_IPADDR = 7,
     NFT_TYPE_IP6ADDR = 8,
 };
@@ -66,7 +66,7 @@ static void put_element(struct nlmsghdr *nlh, const uint8_t bytes[16], size_t le
     mnl_attr_nest_end(nlh, nest);
 }
 
-/* Adds one; false if there is no higher address. */
+/* Increments the address; false on overflow. */
 static bool step(uint8_t bytes[16], size_t len)
 {
     while (len > 0 && ++bytes[len - 1] == 0)
@@ -74,7 +74,7 @@ static bool step(uint8_t bytes[16], size_t len)
     return len > 0;
 }
 
-/* An interval is its first address, and the first one behind it with a flag. */
+/* An interval is two elements: its first address, and the one after its last with an end flag. */
 static void put_prefix(struct nft_batch *b, struct prefix p)
 {
     struct nlmsghdr *nlh = nft_begin(b, NFT_MSG_NEWSETELEM, NLM_F_CREATE);
@@ -86,7 +86,7 @@ static void put_prefix(struct nft_batch *b, struct prefix p)
     list = mnl_attr_nest_start(nlh, NFTA_SET_ELEM_LIST_ELEMENTS);
     len = netlink_write_ip(bytes, prefix_first(p));
     put_element(nlh, bytes, len, 0);
-    (void)netlink_write_ip(bytes, prefix_last(p)); /* as long */
+    (void)netlink_write_ip(bytes, prefix_last(p)); /* same length */
     if (step(bytes, len))
         put_element(nlh, bytes, len, NFT_SET_ELEM_INTERVAL_END);
     mnl_attr_nest_end(nlh, list);
@@ -146,7 +146,7 @@ static void put_reply_rule(struct nft_batch *b, const char *chain, uint32_t mark
     mnl_attr_nest_end(nlh, list);
 }
 
-/* --- the whole --- */
+/* --- the table --- */
 
 struct content {
     enum ip_family family;

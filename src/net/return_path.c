@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rules and tables of routing; return_marks.c has the marks that lead to them. */
+/* Policy routing rules and tables; return_marks.c sets the marks that select them. */
 #include "net/return_path.h"
 
 #include "base/fd.h"
@@ -21,7 +21,7 @@
 #include <unistd.h>
 
 enum {
-    /* Behind the rule of VRFs, 1000, and before the numbers that the ip program gives. */
+    /* After the VRF rule (1000), and before the priorities that `ip rule` assigns. */
     MAIN_PRIORITY = 1790,
     WAY_PRIORITY,
     TABLE = 17900, /* of the first interface */
@@ -116,7 +116,7 @@ static void put_router(struct nlmsghdr *nlh, const struct return_route *r)
     hop->rtnh_len = (uint16_t)((uint8_t *)mnl_nlmsg_get_payload_tail(nlh) - (uint8_t *)hop);
 }
 
-/* --- the way of one interface and family --- */
+/* --- the route and rules of one interface and family --- */
 
 static bool is_of(const struct return_route *r, uint32_t ifindex, enum ip_family family)
 {
@@ -132,8 +132,7 @@ static bool has_way(const struct return_path *p, size_t i, enum ip_family family
     return false;
 }
 
-/* `flags`: NLM_F_REPLACE, or NLM_F_EXCL, with which a route that is there stays without an event.
- */
+/* `flags`: NLM_F_REPLACE, or NLM_F_EXCL, which keeps an existing route and causes no event. */
 static int put_route(const struct return_path *p, size_t i, enum ip_family family, uint16_t flags)
 {
     CLEANUP(xfreep) void *buffer = xcalloc(ROUTE_ROOM + p->route_count * ROUTER_ROOM, 1);
@@ -159,7 +158,7 @@ static int put_way(const struct return_path *p, size_t i, enum ip_family family,
     return r == -EEXIST ? 0 : r;
 }
 
-/* -EPERM when that is not allowed; that there is nothing to remove is no error. */
+/* Returns -EPERM without permission; a missing rule or route is not an error. */
 static int remove_way(const struct return_path *p, size_t i, enum ip_family family)
 {
     _Alignas(struct nlmsghdr) uint8_t bytes[ROUTE_ROOM] = {0};
@@ -172,7 +171,7 @@ static int remove_way(const struct return_path *p, size_t i, enum ip_family fami
     return 0;
 }
 
-/* --- all of them --- */
+/* --- all interfaces --- */
 
 static int remove_all(const struct return_path *p)
 {
@@ -209,7 +208,7 @@ static size_t place_of(const struct return_path *p, uint32_t ifindex)
     return i;
 }
 
-/* An interface keeps its mark, which established connections have. */
+/* An interface keeps its mark, because established connections carry it. */
 static void give_marks(struct return_path *p)
 {
     for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++) {
@@ -225,7 +224,7 @@ static void give_marks(struct return_path *p)
     }
 }
 
-/* What differs from the state in force, or has failed before. */
+/* The parts to rewrite, because they changed or the last attempt failed. */
 struct news {
     bool routes, addresses;
 };
@@ -237,7 +236,7 @@ static bool is_passing(int error)
     return error == -EHOSTUNREACH || error == -ENETUNREACH || error == -ENETDOWN;
 }
 
-/* The error to remember: one that passes counts less. */
+/* Selects the error to keep: a permanent one takes precedence over a transient one. */
 static int worse(int a, int b)
 {
     return a == 0 || (b < 0 && is_passing(a)) ? b : a;
@@ -269,7 +268,7 @@ static int put_family(struct return_path *p, size_t f, struct news news)
     return any ? worse(result, r) : result; /* a kernel without IPv6 has no table to remove */
 }
 
-/* --- what may stand in the way --- */
+/* --- diagnostics --- */
 
 struct policy_rule {
     uint32_t mark, mask, priority;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Sends replies back by the interface by which their requests came, where the node would send them
- * to the default route of another network.
+ * Sends replies back through the interface on which their requests arrived, where the node would
+ * send them to the default route of another network.
  *
  * Only requests to given addresses count. A rule for the source address of a reply would miss most:
  * the kernel looks for the route before NAT gives the reply the Service's address, so it still
@@ -15,10 +15,10 @@
  *     rule 1791 for the mark     the table of the interface: the routers there
  *
  * The mark is in the bits 0x3000; the others stay as they are. kube-proxy has 0x4000 and 0x8000,
- * Calico 0xffff0000, and Cilium 0xffff0fff. Two users do no harm. Cilium keeps the number of a key
- * in 0xf000 of packets to be encrypted, for which it has a rule with a higher priority. The CNI
- * plugin portmap has 0x2000, but looks at it only in the first packet of a connection, which is no
- * reply.
+ * Calico 0xffff0000, and Cilium 0xffff0fff. Two other uses of our bits are harmless. Cilium keeps
+ * the number of a key in 0xf000 of packets to be encrypted, for which it has a rule with a higher
+ * priority. The CNI plugin portmap has 0x2000, but looks at it only in the first packet of a
+ * connection, which is never a reply.
  */
 #pragma once
 
@@ -33,23 +33,25 @@ struct return_path;
 
 enum { RETURN_INTERFACES_MAX = 3 };
 
-/* Requests that come by the interface are answered by this router. If there are several, the kernel
- * distributes the connections. */
+/*
+ * Replies to requests that arrive on the interface go through this router. If there are several,
+ * the kernel distributes the connections.
+ */
 struct return_route {
     uint32_t ifindex;
     enum ip_family family; /* of the replies */
     struct ip router;      /* IPv4 replies may have an IPv6 router */
 };
 
-/* Removes what a killed process has left. -EPERM without the capability NET_ADMIN. */
+/* Removes the state left by a killed process. -EPERM without the capability NET_ADMIN. */
 NODISCARD int return_path_new(struct return_path **ret, struct err *err);
 /* Removes all routes, rules and marks. Accepts and returns NULL. */
 struct return_path *return_path_free(struct return_path *p);
 DEFINE_CLEANUP(struct return_path, return_path_free);
 
 /*
- * Replaces all routes, and the addresses whose replies take them; copies both. Puts back what
- * others have removed, so call it after changes of routes and rules. Logs errors.
+ * Replaces all routes, and the addresses whose replies take them; copies both. Restores entries
+ * that other programs have removed, so call it after changes of routes and rules. Logs errors.
  */
 void return_path_set(struct return_path *p, const struct return_route *routes, size_t count,
                      const struct prefix *addresses, size_t address_count);

@@ -17,7 +17,7 @@ struct routes;
  * full routing table, changes are constant. */
 typedef void (*routes_fn)(void *arg);
 
-/* `fn` NULL: only questions are asked. */
+/* `fn` NULL: queries only, without change notifications. */
 NODISCARD int routes_new(struct routes **ret, struct event_base *base, routes_fn fn, void *arg,
                          struct err *err);
 struct routes *routes_free(struct routes *r);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The table, for a node 192.0.2.1 that has ended:
+ * The table, for a node 192.0.2.1 that is shutting down:
  *
  *     table ip steellb_stray_HASH {
  *         chain arriving {
@@ -10,7 +10,7 @@
  *         }
  *     }
  *
- * Priority mangle is behind connection tracking, and before destination NAT.
+ * Priority mangle is after connection tracking, and before destination NAT.
  */
 #include "net/stray_packets.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * When an address moves to this node because another one ends as planned, clients still send the
- * packets of open connections here. They are passed on to that node, which answers the clients
+ * When an address moves to this node because another one shuts down gracefully, clients still send
+ * the packets of open connections here. They are passed on to that node, which answers the clients
  * itself until those connections have ended.
  */
 #pragma once

@@ -25,7 +25,7 @@ struct worker {
     struct job *first, *last; /* the first one is running */
 };
 
-/* Once the end is written, `w` may be freed. */
+/* Once done_fd is written, `w` may be freed. */
 static void *run(void *arg)
 {
     struct worker *w = arg;

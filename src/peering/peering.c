@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The peering: tells the engines for BGP and BFD about the peers, and connects their events with
- * the other files of this module (see peering_int.h).
+ * Configures the peers in the BGP and BFD engines, and connects their events with the other files
+ * of this module (see peering_int.h).
  */
 #include "peering/peering.h"
 

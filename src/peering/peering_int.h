@@ -105,7 +105,7 @@ struct vrf_id {
     uint32_t id;
 };
 
-/* A route whose weight has changed, and when peers are told. */
+/* A route whose weight has changed, and when to send the update. */
 struct late_route {
     struct route *route;
     struct mono at;
@@ -125,7 +125,7 @@ struct offers {
     struct event late_due;
 };
 
-/* Replies that leave the way their requests came (peering_return.c). */
+/* State of the return path: replies leave by the interface of the request (peering_return.c). */
 struct returns {
     struct return_path *path; /* NULL: not on this node */
     const char *missing;      /* why not */
@@ -196,7 +196,7 @@ struct way_question {
     uint32_t routed; /* the interface of a direct route to the address; 0: none */
 };
 
-/* Updates the way to a peer; false if the peer was directly connected and no longer is. */
+/* Updates the interface to a peer; false if the peer was directly connected and no longer is. */
 bool host_find_way(const struct host *h, const struct interfaces *interfaces,
                    const struct way_question *q, struct mono now, struct peering_way *w);
 
@@ -204,7 +204,7 @@ bool host_find_way(const struct host *h, const struct interfaces *interfaces,
 
 /* Takes the peers of peering.cfg, and tells the engines for BGP, BFD and router advertisements. */
 void peering_peers_set(struct peering *r);
-/* The same after a change of interfaces or routes; true if the BGP engine has another list now. */
+/* The same after a change of interfaces or routes; true if the BGP engine's peer list changed. */
 bool peering_peers_place(struct peering *r);
 void peering_peers_done(struct peering *r);
 /* An eBGP peer without ebgpMultiHop that is not directly connected. */

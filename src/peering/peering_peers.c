@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The peers: what the engines for BGP, BFD and router advertisements are told about each, where it
- * is as seen from this host, and the list of all.
+ * The list of peers: locates each peer as seen from this host, and configures it in the engines for
+ * BGP, BFD and router advertisements.
  */
 #include "base/log.h"
 #include "base/mem.h"
@@ -191,7 +191,7 @@ static void tell_bfd(struct peering *r, struct peering_peer *p)
     p->bfd_params = params;
 }
 
-/* What has changed about the peer: reachability, address, BFD. */
+/* Passes changes of the peer's reachability, address and BFD settings to the engines. */
 static void tell_engines(struct peering *r, struct peering_peer *p)
 {
     tell_bgp(r, p);
@@ -772,7 +772,7 @@ bool peering_peer_is_far(const struct peering *r, const struct peering_peer *p)
            !p->cfg->ebgp_multi_hop && p->cfg->ttl_security_hops == 0;
 }
 
-/* Why this node cannot have the peer at all; `blocked` is for what may change. */
+/* Why this node cannot use the peer at all; `blocked` is for temporary conditions. */
 static const char *why_refused(const struct peering *r, const struct peering_peer *p)
 {
     if (!r->has_md5 && !str_empty(p->cfg->password))
@@ -822,7 +822,7 @@ static void tell_all(struct peering *r)
         tell_engines(r, r->peers[i]);
 }
 
-/* --- all of it --- */
+/* --- entry points --- */
 
 void peering_peers_set(struct peering *r)
 {

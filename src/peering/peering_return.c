@@ -3,9 +3,9 @@
  * Peers with the annotation steellb.io/return get the replies to requests that come by their
  * interface (net/return_path.h).
  *
- * A peer without a session counts as long as no other on its interface has one. So replies go on to
- * take that way while a router keeps the routes of a session that has ended (graceful restart); and
- * if it does not, no requests come from there.
+ * A peer without a session is used only if no other peer on its interface has one. So replies keep
+ * that path while a router keeps the routes of a session that has ended (graceful restart); and if
+ * it does not, no requests come from there.
  */
 #include "peering/peering_int.h"
 
@@ -47,7 +47,7 @@ static bool find_router(struct peering *r, const struct peering_peer *p, struct 
     return ret->router.family != IP_NONE && ret->ifindex != r->host.loopback;
 }
 
-/* Whether one of the first `count` routes has that way, and that router unless it is NULL. */
+/* Whether one of the first `count` routes has that interface, family and (unless NULL) router. */
 static bool has_route(const struct route_list *l, size_t count, const struct return_route *route,
                       const struct ip *router)
 {
@@ -91,7 +91,7 @@ static void add_routes(struct peering *r, struct route_list *l, bool with_sessio
 
 /* --- the addresses --- */
 
-/* Of pools that are announced by BGP. */
+/* The prefixes of pools that are announced by BGP. */
 static struct prefix *collect_addresses(const struct snapshot *cfg, size_t *ret_count)
 {
     struct prefix *list = NULL;
@@ -109,7 +109,7 @@ static struct prefix *collect_addresses(const struct snapshot *cfg, size_t *ret_
     return list;
 }
 
-/* --- all of it --- */
+/* --- updates --- */
 
 static const char *find_obstacle(struct peering *r, const struct peering_peer *p)
 {

@@ -10,8 +10,8 @@
  *   and demands are interned: their number does not grow with the number of Services.
  *
  * The weight of a route changes with every Pod that comes or goes, and each change moves
- * connections at the routers. So a change of the weight alone is told a second later, with all that
- * followed.
+ * connections at the routers. So a change of the weight alone is sent a second later, combined with
+ * any further changes.
  */
 #include "peering/peering_routes.h"
 
@@ -91,8 +91,8 @@ static void chains_done(struct chains *t)
 
 struct wish {
     unsigned refs;
-    uint16_t weight; /* the same for all holders; 0 if it adds up */
-    bool adds_up;    /* the weights of holders, see struct part */
+    uint16_t weight; /* the same for all holders; 0 with adds_up */
+    bool adds_up;    /* the weights of holders are summed, see struct part */
     char *key;
     struct arena *arena;
     struct bgp_adv adv; /* only the fields that concern a route; in the arena */
@@ -149,6 +149,7 @@ static struct wish *wish_new(const struct bgp_ad *ad, char *key_take)
     return w;
 }
 
+/* The wish of an advertisement: a new reference; equal ones are one object. */
 static struct wish *wish_get(struct offers *o, const struct bgp_ad *ad)
 {
     CLEANUP(text_done) struct text key = {0};
@@ -164,7 +165,6 @@ static struct wish *wish_get(struct offers *o, const struct bgp_ad *ad)
     return w;
 }
 
-/* The wish of an advertisement: a new reference; equal ones are one object. */
 static void wish_unref(struct offers *o, struct wish *w)
 {
     if (--w->refs > 0)
@@ -277,6 +277,7 @@ static struct demand *demand_new(struct peering *r, struct prefix p,
     return d;
 }
 
+/* Returns a new reference. `parts` are sorted by wish, at least one. */
 static struct demand *demand_get(struct peering *r, struct prefix p,
                                  const struct demand_part *parts, size_t count)
 {
@@ -312,7 +313,6 @@ static void demand_renew(struct peering *r, struct demand *d)
     bgp_offer_unref(r->rib, old);
 }
 
-/* Returns a new reference. `parts` are sorted by wish, at least one. */
 static void demands_renew(struct peering *r)
 {
     for (size_t f = 0; f < BGP_FAMILIES; f++) {
@@ -323,8 +323,10 @@ static void demands_renew(struct peering *r)
 
 /* --- routes and holders: types and hashes --- */
 
-/* A wish for a prefix, and how many holders have it; `draining`: of these. `weight`: the sum of
- * their weights that add up. */
+/*
+ * A wish for a prefix. `total`: the holders that have it; `draining`: how many of these are
+ * draining; `weight`: the sum of their weights, with wish.adds_up.
+ */
 struct part {
     struct wish *wish; /* a reference; NULL: the route has no holders */
     uint32_t total, draining;
@@ -353,7 +355,7 @@ struct holder {
     void *id;
     uint32_t count;
     bool draining;
-    uint16_t weight; /* that adds up with those of others, the same for each of its routes */
+    uint16_t weight; /* added to the weights of other holders; the same for all its routes */
     struct holder_route routes[]; /* by prefix */
 };
 
@@ -606,7 +608,7 @@ static void route_offer(struct peering *r, struct route *route, size_t count)
     demand_unref(r, old);
 }
 
-/* Updates the route in the RIB, or will do so; without holders, removes and frees it. */
+/* Updates the route in the RIB, now or deferred; without holders, removes and frees it. */
 static void route_settle(struct peering *r, struct route *route)
 {
     struct offers *o = &r->offers;

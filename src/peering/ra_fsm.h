@@ -30,7 +30,7 @@ enum ra_kind { RA_SOLICITATION, RA_ADVERTISEMENT };
 
 struct ra_message {
     enum ra_kind kind;
-    uint16_t lifetime_s; /* of an advertisement, as a default router; 0: it is none */
+    uint16_t lifetime_s; /* router lifetime of an advertisement; 0: not a default router */
     bool has_source_mac; /* source link-layer address option */
 };
 
