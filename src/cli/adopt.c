@@ -125,7 +125,6 @@ static void print_unknown(const struct term *t, const struct adopt_plan *p)
             unknown);
 }
 
-/* adopt.c */
 static void adopt_plan_print_text(const struct term *t, const struct adopt_plan *p)
 {
     report_faults(t, &p->in->plan->faults);

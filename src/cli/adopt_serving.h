@@ -17,7 +17,7 @@ struct adopt_serving {
     size_t count;         /* number of announcements expected */
     size_t missing;       /* those not reported yet */
     struct mono progress; /* time at which `missing` last decreased */
-    struct mono quiet;    /* since when no other node reports any */
+    struct mono quiet;    /* since then, no other node has reported any */
 };
 
 void adopt_serving_done(struct adopt_serving *s); /* accepts a zeroed one */

@@ -68,7 +68,7 @@ static const struct option longopts[] = {
     {"control-socket", required_argument, NULL, OPT_CONTROL_SOCKET},
     {"history", no_argument, NULL, OPT_HISTORY},
     {"all-nodes", no_argument, NULL, OPT_ALL_NODES},
-    {"all", no_argument, NULL, OPT_ALL_NODES}, /* of `reserve`; elsewhere an abbreviation */
+    {"all", no_argument, NULL, OPT_ALL_NODES}, /* for `reserve`; else an abbreviation */
     {"apply", no_argument, NULL, OPT_APPLY},
     {"a", required_argument, NULL, OPT_AGAINST}, /* was an abbreviation before --all-nodes */
     {"help", no_argument, NULL, OPT_HELP},

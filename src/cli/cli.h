@@ -20,7 +20,7 @@ int cli_explain(int argc, char **argv);
 int cli_reserve(int argc, char **argv);
 int cli_rebalance(int argc, char **argv);      /* writes to the cluster with --apply */
 int cli_status(int argc, char **argv);         /* asks a cluster, or calls status_here */
-int cli_probe(int argc, char **argv);          /* asks the network */
+int cli_probe(int argc, char **argv);          /* sends probe packets */
 int cli_drain(int argc, char **argv);          /* it writes to the cluster */
 int cli_adopt(int argc, char **argv);          /* writes to the cluster with --apply and --undo */
 int cli_configmaptocrs(int argc, char **argv); /* writes a file */

@@ -145,7 +145,7 @@ static char *name_for(struct maker *m, const char *key, const char *old)
     if (is_good_name(old))
         return name;
     for (const char *c = name; *c != '\0'; c++) {
-        if ((*c & 0xc0) != 0x80) /* else a further byte of a character of UTF-8 */
+        if ((*c & 0xc0) != 0x80) /* not a UTF-8 continuation byte */
             *to++ = *c == '_' || (*c & 0x80) != 0 ? '-' : (char)tolower((unsigned char)*c);
     }
     *to = '\0';

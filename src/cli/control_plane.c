@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: values of options, what belongs together, the command line. All faults of a
- * command line are reported at once, each with the option, the value and the right form. */
+/* In this order: option values, checks across options, the command line. All faults of a command
+ * line are reported at once, each with the option, the value and the expected format. */
 #include "cli/control_plane.h"
 
 #include "base/mem.h"
@@ -57,7 +57,7 @@ static const char help[] =
     "\n"
     "Exit status: 0; 1 when the files cannot be written; 2 when the command line is wrong.\n";
 
-/* --- what belongs together --- */
+/* --- checks across options --- */
 
 static void check_nodes(const struct control_plane *c, struct fault_list *faults)
 {
@@ -95,7 +95,7 @@ static void check_ports(const struct control_plane *c, struct fault_list *faults
                       "--gossip-port: %d and %d are for the gossip, but --port has %d",
                       c->gossip_port, c->gossip_port + 1, port);
     }
-    /* The speaker of the cluster has 7946 and 7947. */
+    /* The cluster's speaker uses ports 7946 and 7947. */
     if (c->gossip_port >= 7945 && c->gossip_port <= 7947)
         fault_add(faults, NULL,
                   "--gossip-port: %d and %d are not free: the speakers of the cluster use 7946 and "
@@ -190,7 +190,7 @@ static const struct option longopts[] = {
     {0},
 };
 
-/* Options whose value is checked. False for any other. */
+/* Handles the options whose value is validated. Returns false for any other option. */
 static bool take_value(struct control_plane *c, int opt, struct fault_list *faults)
 {
     static const struct {
@@ -217,7 +217,7 @@ static bool take_value(struct control_plane *c, int opt, struct fault_list *faul
     return false;
 }
 
-/* Shells complete the name of a folder with a slash. */
+/* Strips trailing slashes, which shell completion appends to folder names. */
 static const char *without_slash(struct control_plane *c, const char *folder)
 {
     size_t len = strlen(folder);
@@ -270,7 +270,7 @@ static int report(const struct fault_list *faults)
     return CLI_UNREADABLE;
 }
 
-/* The file of --from, whichever it is. */
+/* Reads the --from file, a keepalived or kube-vip configuration. */
 NODISCARD static int read_other(struct control_plane *c, struct change *ret,
                                 struct fault_list *faults, struct err *err)
 {

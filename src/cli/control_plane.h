@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `steellb control-plane`: one address for several API servers, announced by a `steellb run` of its
- * own on each of their nodes.
+ * `steellb control-plane`: one address for several API servers, announced by a dedicated `steellb
+ * run` on each of their nodes.
  *
- * control_plane.c reads the command line by control_plane_values.c, control_plane_objects.c makes
- * the texts of the files, and control_plane_files.c writes them.
+ * control_plane.c parses the command line using control_plane_values.c, control_plane_objects.c
+ * generates the file contents, and control_plane_files.c writes them.
  */
 #pragma once
 
@@ -38,7 +38,7 @@ struct control_plane_node {
     struct control_plane_ips ips;
 };
 
-/* That of the address, and that of the API servers. */
+/* A port of the announced address, and the target port on the API servers. */
 struct control_plane_port {
     uint16_t port, target;
 };
@@ -48,13 +48,13 @@ struct control_plane_router {
     struct ip ip;
 };
 
-/* What the user asks for. Strings are borrowed from argv, constants or `words`. */
+/* The user's options. Strings are borrowed from argv, constants or `words`. */
 struct control_plane {
     struct arena *words; /* owned */
     struct control_plane_ips ips;
     struct control_plane_node nodes[CONTROL_PLANE_NODES_MAX];
     size_t node_count;
-    struct control_plane_port ports[CONTROL_PLANE_PORTS_MAX]; /* the first is that of the API */
+    struct control_plane_port ports[CONTROL_PLANE_PORTS_MAX]; /* the API port is first */
     size_t port_count;
     const char *interfaces[CONTROL_PLANE_INTERFACES_MAX];
     size_t interface_count;
@@ -67,12 +67,12 @@ struct control_plane {
     const char *image;
     uint16_t gossip_port;
     bool shares;     /* --all: connections go to every API server */
-    bool is_systemd; /* a unit instead of a static Pod */
-    bool is_talos;   /* a patch of the machine configuration, with everything in it */
+    bool is_systemd; /* a systemd unit instead of a static Pod */
+    bool is_talos;   /* a self-contained patch of the Talos machine configuration */
 
     const char *pods;        /* folder of static Pods; NULL: `manifests` in `folder` */
     const char *folder;      /* --write; NULL: print */
-    const char *secret_file; /* NULL: keep the one that is there, or make one */
+    const char *secret_file; /* NULL: keep the existing secret, or generate one */
     const char *from;        /* configuration of kube-vip or keepalived; NULL without */
     bool force;
 };
@@ -84,8 +84,8 @@ enum { CONTROL_PLANE_PORT = 6443, CONTROL_PLANE_GOSSIP_PORT = 7956 };
 
 /* --- control_plane_values.c --- */
 
-/* Each takes a value as on the command line, and adds what is wrong with it to the faults. A list
- * is separated by commas. */
+/* Each function parses a value in command-line syntax and adds errors to `faults`. Lists are
+ * comma-separated. */
 void control_plane_take_ips(struct control_plane *c, const char *text, struct fault_list *faults);
 void control_plane_take_nodes(struct control_plane *c, const char *text, struct fault_list *faults);
 void control_plane_take_ports(struct control_plane *c, const char *text, struct fault_list *faults);
@@ -104,7 +104,7 @@ void control_plane_take_gossip_port(struct control_plane *c, const char *text,
                                     struct fault_list *faults);
 void control_plane_take_image(struct control_plane *c, const char *text, struct fault_list *faults);
 
-/* Where the address of a family is in the list; `count` without one. */
+/* Returns the index of the address of that family, or `count` if there is none. */
 size_t control_plane_find_family(const struct control_plane_ips *ips, enum ip_family family);
 const char *control_plane_family_name(enum ip_family family);
 const struct control_plane_node *control_plane_node_with(const struct control_plane *c,
@@ -112,8 +112,8 @@ const struct control_plane_node *control_plane_node_with(const struct control_pl
 
 /* --- control_plane_objects.c --- */
 
-/* The folder of manifests, the static Pod, and the options of the unit, as files have them.
- * `folder` is where the node has the manifests. */
+/* Append the file contents of the manifests, the static Pod, and the systemd unit's options.
+ * `folder` is the location of the manifests on the node. */
 void control_plane_add_manifests(struct text *t, const struct control_plane *c);
 void control_plane_add_pod(struct text *t, const struct control_plane *c, const char *folder);
 void control_plane_add_unit_options(struct text *t, const struct control_plane *c);

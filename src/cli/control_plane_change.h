@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `steellb control-plane --from`: from the configuration of kube-vip or keepalived to the command
- * that replaces it, what to know about the other settings, and the steps of the change.
+ * `steellb control-plane --from`: reads a kube-vip or keepalived configuration, and prints the
+ * equivalent command, notes on the remaining settings, and the migration steps.
  */
 #pragma once
 
 #include "cli/control_plane.h"
 #include "manifest/manifest_documents.h"
 
-/* What a setting became, or why no option equals it. */
+/* How a setting was converted, or why it has no equivalent option. */
 struct change_note {
     char *setting, *text; /* owned */
 };
 
-/* A setting without an option, and why. '*' at the end of the name stands for any letters. */
+/* A setting without an equivalent option, and the reason. A trailing '*' in `name` is a
+ * wildcard. */
 struct change_reason {
     const char *name, *text;
 };
@@ -21,22 +22,22 @@ struct change_reason {
 struct change {
     struct change_note *notes;
     size_t count, cap;
-    const char *settings;  /* what they are called */
-    const char *hint;      /* a line after them; may be NULL */
-    const char *program;   /* that ends */
-    const char *ends_all;  /* the command that ends it on all nodes; NULL: there is none */
-    const char *ends_here; /* the command that ends it on one node, without `ends_all` */
+    const char *settings;  /* the program's term for its settings: "Variables" */
+    const char *hint;      /* printed after the notes; may be NULL */
+    const char *program;   /* the program being replaced */
+    const char *ends_all;  /* command to stop it on all nodes; NULL: none */
+    const char *ends_here; /* command to stop it on one node, if `ends_all` is NULL */
 };
 
 PRINTF_LIKE(3, 4)
 void change_add_note(struct change *ch, const char *setting, const char *fmt, ...);
 void change_done(struct change *ch);
-/* The text of the first that fits; NULL: none does. */
+/* Returns the text of the first entry that matches `name`, or NULL. */
 const char *change_reason_of(const struct change_reason *all, size_t count, const char *name);
 
-/* Each takes settings where the command line says nothing. Strings of `ret` other than the notes
- * are borrowed from `c->words` or constants. -errno with `err` when the file is another one's, or
- * serves another purpose. */
+/* Both functions import the settings that the command line does not give. Strings of `ret` other
+ * than the notes are borrowed from `c->words` or constants. -errno with `err` when the file belongs
+ * to another program, or serves another purpose. */
 NODISCARD int control_plane_read_kube_vip(struct control_plane *c, struct input_bytes *file,
                                           struct change *ret, struct fault_list *faults,
                                           struct err *err);

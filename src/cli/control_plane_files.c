@@ -30,7 +30,7 @@ struct file {
     enum file_state state;
 };
 
-/* The kubelet starts the Pod as soon as it is there: its file is the last. */
+/* The kubelet starts the Pod as soon as its manifest exists, so that file is written last. */
 enum { FILE_SECRET, FILE_MANIFESTS, FILE_START, FILES };
 
 struct files {
@@ -49,8 +49,8 @@ static void files_done(struct files *f)
 
 /* --- the files --- */
 
-/* The manifests may hold the password of a BGP peer. The unit reads them by the group of their
- * folder, and gets the secret from systemd. */
+/* The manifests may hold the password of a BGP peer. The unit reads them through the group
+ * permission of their folder, and gets the secret from systemd. */
 static void files_make(struct files *f, const struct control_plane *c)
 {
     const char *top = c->folder != NULL ? c->folder : c->is_systemd ? "/etc" : "/etc/kubernetes";
@@ -87,7 +87,7 @@ int control_plane_print(const struct control_plane *c)
 
 /* --- comparison --- */
 
-/* -ENOENT without the file. */
+/* Returns -ENOENT if the file does not exist. */
 NODISCARD static int read_file(struct text *ret, const char *path, struct err *err)
 {
     CLEANUP(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -118,7 +118,7 @@ NODISCARD static int make_secret(struct text *ret, struct err *err)
     return 0;
 }
 
-/* The one of --secret-file. */
+/* Reads the --secret-file, which must not be empty. */
 NODISCARD static int read_secret(struct text *ret, const char *path, struct err *err)
 {
     int r = read_file(ret, path, err);
@@ -175,7 +175,7 @@ NODISCARD static int compare_all(struct files *f, const struct control_plane *c,
 
 /* --- writing --- */
 
-/* Makes the folder of `path`, with all above it. */
+/* Creates all parent folders of `path`. */
 NODISCARD static int make_folder(const char *path, struct err *err)
 {
     CLEANUP(xfreep) char *folder = xstrdup(path);
@@ -189,8 +189,7 @@ NODISCARD static int make_folder(const char *path, struct err *err)
     return 0;
 }
 
-/* Under a name with a dot, which kubelet and `steellb run` skip, and renamed when it is complete.
- */
+/* Writes to a dot file, which kubelet and `steellb run` skip, and renames it when complete. */
 NODISCARD static int write_file(const struct file *f, struct err *err)
 {
     const char *name = strrchr(f->path, '/') + 1;
@@ -201,7 +200,7 @@ NODISCARD static int write_file(const struct file *f, struct err *err)
 
     if (r < 0)
         return r;
-    (void)unlink(scratch); /* of a run that was interrupted; it may have other rights */
+    (void)unlink(scratch); /* left by an interrupted run; may have other permissions */
     fd = open(scratch, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
         return err_set(err, -errno, "%s: %s", scratch, strerror(errno));
@@ -285,7 +284,7 @@ int control_plane_write(const struct control_plane *c)
     return CLI_OK;
 }
 
-/* The configuration of Talos is YAML, and has no other place for it than a text. */
+/* The Talos configuration is YAML, so the secret must be valid text. */
 NODISCARD static int check_text(const struct text *secret, const char *path, struct err *err)
 {
     json_t *text = json_string(text_str(secret));

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads keepalived.conf(5): statements of words, one a line, some with a block in braces. In this
- * order: settings without an option, the file, the options.
+ * Reads keepalived.conf(5): one statement per line, some with a block in braces. In this order:
+ * settings without an option, the file, the options.
  *
- * Not done: `include`, and variables, which stay as they are written.
+ * Not supported: `include`, and variables, which are not expanded.
  */
 #include "cli/control_plane_change.h"
 
@@ -20,7 +20,7 @@ enum { WORDS_MAX = 32, DEPTH_MAX = 8, ADDRESSES_MAX = 64 };
 #define SEE_NODES "not needed: --nodes has the addresses"
 #define SEE_PROBE "not needed: each node asks its own API server; see --probe"
 
-/* Settings of other names change nothing here. */
+/* Settings that are not listed here get no note. */
 static const struct change_reason others[] = {
     {"state", BY_GOSSIP},
     {"priority", BY_GOSSIP},
@@ -42,7 +42,7 @@ static const struct change_reason others[] = {
     {"include", "this file was not read"},
 };
 
-/* Once, however many instances have it. */
+/* Adds one note per setting, even if several instances have it. */
 static void note_setting(struct change *ch, const char *name)
 {
     const char *text = change_reason_of(others, ARRAY_SIZE(others), name);
@@ -63,14 +63,14 @@ struct statement {
 };
 
 struct virtual_ip {
-    const char *ip, *interface; /* the latter NULL: that of its instance */
+    const char *ip, *interface; /* interface NULL: use the vrrp_instance's */
     size_t instance;
 };
 
 struct reader {
     struct control_plane *c;
     struct change *change;
-    const char *blocks[DEPTH_MAX]; /* first words of the blocks around */
+    const char *blocks[DEPTH_MAX]; /* keywords of the enclosing blocks */
     size_t depth;
     struct statement now;
     size_t instance;                      /* the number of the vrrp_instance, from 1 */
@@ -138,7 +138,7 @@ static void take_word(struct reader *r, const char *word)
         take_statement(r);
         r->depth -= r->depth > 0;
     } else if (r->now.count < WORDS_MAX && (r->now.count > 0 || word[0] != '@')) {
-        r->now.words[r->now.count++] = word; /* "@NODE" in front: for this node alone */
+        r->now.words[r->now.count++] = word; /* a leading "@NODE" limits it to that node */
     }
 }
 

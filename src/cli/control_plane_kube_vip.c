@@ -66,7 +66,7 @@ static const struct change_reason others[] = {
     {"backend_health_check_interval", "see --probe-interval"},
 };
 
-/* Those that become options, and the one that every kube-vip has for itself. */
+/* Variables that are converted to options, and the per-node vip_nodename. */
 static const char *const taken[] = {
     "address",    "vip_address", "port",         "vip_interface", "vip_arp",
     "cp_enable",  "bgp_enable",  "bgp_as",       "bgp_peers",     "bgp_peeraddress",
@@ -143,7 +143,7 @@ NODISCARD static int find_env(struct search *ret, struct input_bytes *file, stru
     return r;
 }
 
-/* NULL when it is absent or empty, as kube-vip sees it. */
+/* Returns NULL if the variable is unset or empty; kube-vip treats both alike. */
 static const char *value_of(const json_t *env, const char *name)
 {
     const json_t *item;
@@ -270,7 +270,7 @@ int control_plane_read_kube_vip(struct control_plane *c, struct input_bytes *fil
 
     if (r < 0)
         return r;
-    /* The first releases served nothing but the control plane, and had neither variable. */
+    /* Early kube-vip releases served only the control plane, and had neither variable. */
     serves = value_of(s.env, "cp_enable");
     if (serves != NULL ? !is_true(serves) : is_true(value_of(s.env, "svc_enable")))
         return err_set(err, -EINVAL,

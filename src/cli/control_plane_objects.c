@@ -15,7 +15,7 @@
 #define SOCKET_FOLDER "/run/steellb"
 #define SOCKET SOCKET_FOLDER "/control-plane.sock"
 #define TALOS_FOLDER "/var/lib/steellb" /* Talos writes files below /var only */
-#define SYSTEM_NODE_CRITICAL 2000001000 /* the priority that the class of this name has */
+#define SYSTEM_NODE_CRITICAL 2000001000 /* value of that PriorityClass */
 
 /* --- the command line of `steellb run` --- */
 
@@ -139,7 +139,7 @@ static void set_addresses(json_t *service, const struct control_plane *c)
     json_object_set_new(spec, "ipFamilies", families);
     json_object_set_new(spec, "ipFamilyPolicy",
                         json_string(c->ips.count > 1 ? "RequireDualStack" : "SingleStack"));
-    if (c->ips.count > 1) { /* spec.loadBalancerIP has room for one */
+    if (c->ips.count > 1) { /* spec.loadBalancerIP holds only one address */
         CLEANUP(text_done) struct text both = {0};
 
         text_add_ip_field(&both, c->ips.items, c->ips.count);
@@ -240,8 +240,8 @@ static json_t *container(const struct control_plane *c, const char *folder)
                                   "allowPrivilegeEscalation", false, "readOnlyRootFilesystem", true,
                                   "capabilities", "drop", "ALL", "add", "NET_ADMIN", "NET_RAW",
                                   "SYS_NICE"));
-    /* Without a request the kubelet gives a Pod next to no CPU while others need it all, as API
-     * servers do when they start, and heartbeats would be late. */
+    /* Without a CPU request, the Pod gets almost no CPU time under contention, for example while
+     * API servers start, and heartbeats would be late. */
     json_object_set_new(o, "resources",
                         json_pack("{s:{s:s, s:s}}", "requests", "cpu", "100m", "memory", "16Mi"));
     json_object_set_new(o, "volumeMounts",
@@ -288,8 +288,8 @@ static json_t *talos_file(const char *name, mode_t mode, const char *content)
                      "content", content);
 }
 
-/* The kubelet of Talos runs in a container, in which it does not find the folders: it must not
- * check them, and the container runtime makes the one that is missing. */
+/* On Talos the kubelet runs in a container and cannot see the host folders. Omit the hostPath type
+ * so that it does not check them; the container runtime creates the missing one. */
 static json_t *talos_pod(const struct control_plane *c)
 {
     json_t *o = pod(c, TALOS_FOLDER), *volume;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The values of options. Each fault has the option, the value and the right form. */
+/* Parses option values. Each fault names the option, the value and the expected format. */
 #include "cli/control_plane.h"
 
 #include "base/mem.h"
@@ -57,7 +57,8 @@ const char *control_plane_family_name(enum ip_family family)
     return family == IP_V6 ? "IPv6" : "IPv4";
 }
 
-/* Can hosts of a network reach it? Not 0.0.0.0, loopback, link-local and multicast addresses. */
+/* Returns false for 0.0.0.0, loopback, link-local and multicast addresses, which are not
+ * routable. */
 static bool is_usable(struct ip ip)
 {
     static const char *const others[] = {"0.0.0.0/8",   "127.0.0.0/8", "169.254.0.0/16",
@@ -96,7 +97,7 @@ void control_plane_take_ips(struct control_plane *c, const char *text, struct fa
     each_part(c, text, take_ip, faults);
 }
 
-/* The node of that name, new if need be; NULL when there are too many. */
+/* Finds or adds the node with that name. Returns NULL if there are too many nodes. */
 static struct control_plane_node *node_named(struct control_plane *c, const char *name)
 {
     for (size_t i = 0; i < c->node_count; i++) {
@@ -199,7 +200,7 @@ void control_plane_take_ports(struct control_plane *c, const char *text, struct 
     each_part(c, text, take_port, faults);
 }
 
-/* Words reach a shell and a systemd unit, where blanks, quotes and the like would need care. */
+/* Values are passed to a shell and a systemd unit, so reject characters that need quoting. */
 static bool is_plain(const char *text)
 {
     return *text != '\0' && strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -250,7 +251,7 @@ void control_plane_take_local_as(struct control_plane *c, const char *text,
         fault_add(faults, NULL, "--local-as: '%s' is no AS number, such as 64512", text);
 }
 
-/* Would the nodes understand a Service with these annotations? */
+/* Returns true if both values are valid as probe annotations of a Service. */
 static bool is_readable(const char *probe, const char *interval)
 {
     struct label annotations[] = {{ANNOTATION_PROBE, probe}, {ANNOTATION_PROBE_INTERVAL, interval}};

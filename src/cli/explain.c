@@ -168,7 +168,8 @@ static void add_sent(struct plan_steps *h, const struct plan *plan, const char *
         fprintf(stderr, "steellb explain: %s\n", err_text(&err));
 }
 
-/* From the speaker on this machine, or from all of the cluster. NULL: stderr says why not. */
+/* Fetches the history from the local speaker or from all speakers of the cluster. On failure,
+ * prints the error on stderr and returns NULL. */
 static json_t *history_of(const struct input *in, const struct object *service,
                           const struct cli_options *o)
 {
@@ -213,7 +214,7 @@ static int explain_in(const struct question *q, const struct input *in, const st
     CLEANUP(plan_steps_done) struct plan_steps h = {0};
     const struct object *service = store_find(in->manifest.store, OBJ_SERVICE, namespace, name);
 
-    if (service == NULL) { /* "web#2": a part of one with several addresses */
+    if (service == NULL) { /* "web#2": a part of a Service with several addresses */
         int i = plan_find(in->plan, namespace, name);
 
         service = i >= 0 ? in->plan->allocations[i].service : NULL;

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <jansson.h>
 
-/* --- nodes that wait --- */
+/* --- nodes that wait for their proxy --- */
 
 enum { NODES_ASKED = 16 };
 
@@ -21,7 +21,7 @@ static bool is_announcer(const struct plan *plan, int service, size_t node)
            (bgp != NULL && bgp[node].reason == BGP_OK);
 }
 
-/* A speaker of an earlier release does not know the question, and does not wait. */
+/* Speakers of earlier releases do not support this request, and never wait for the proxy. */
 static void add_if_waiting(struct plan_steps *h, struct pod_exec *run, const char *node,
                            const char *service)
 {
@@ -77,7 +77,7 @@ static void explain_waiting(struct plan_steps *h, const struct plan *plan,
         add_if_waiting(h, &runs[i], nodes[i], service);
 }
 
-/* --- whether they answer --- */
+/* --- probing the addresses --- */
 
 /* "192.0.2.240:443", "[2001:db8::1]:443", or without a port. */
 static const char *target(struct ip ip, uint16_t port, struct arena *a)
@@ -105,7 +105,7 @@ static void add_answer(struct plan_steps *h, const json_t *answer, const char *n
         plan_step_add(h, "answer", mark, "asked from %s: %s", node, text);
 }
 
-/* Returns whether that node could ask. */
+/* Probes the addresses from that speaker Pod. Returns 0, or -errno if the probe could not run. */
 static int ask_from(struct plan_steps *h, const struct object *pod, const struct decide_service *s,
                     uint16_t port, const struct cluster_access *access, struct err *err)
 {

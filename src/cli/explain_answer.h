@@ -8,9 +8,9 @@
 
 /*
  * With externalTrafficPolicy Local, asks the nodes whether they wait for their proxy
- * (announce/proxy_health.h). Then asks the addresses, through the speaker of a node that does not
- * announce the Service, as the speakers do all the time (announce/answers.h); not when the Service
- * is not announced.
+ * (announce/proxy_health.h). Then, if the Service is announced, probes its addresses from the
+ * speaker of a node that does not announce it, as the speakers do periodically
+ * (announce/answers.h).
  */
 void explain_asked(struct plan_steps *h, const struct plan *plan,
                    const struct cluster_access *access);

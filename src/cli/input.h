@@ -35,9 +35,9 @@ struct question {
     struct input files; /* the files of -f, applied to the cluster if any; zeroed without */
 };
 
-/* Reads the input. Returns the objects that the command is about, with files those, otherwise the
- * cluster; NULL with `err` on failure. *ret must be zeroed before, and passed to question_done in
- * any case. */
+/* Reads the input. Returns the objects that the command operates on: the files if any were given,
+ * otherwise the cluster; NULL with `err` on failure. *ret must be zeroed before, and passed to
+ * question_done in any case. */
 NODISCARD const struct input *question_read(struct question *ret, const struct cli_options *o,
                                             struct err *err);
 /*

@@ -71,7 +71,7 @@ static int start(pid_t *ret, char **argv, const int out[2], const int errors[2])
     return -r;
 }
 
-/* Reads both streams to their ends. False when that takes too long. */
+/* Reads both streams until EOF. Returns false on timeout. */
 static bool read_both(const int fds[2], struct text *const texts[2])
 {
     struct pollfd polled[2] = {{.fd = fds[0], .events = POLLIN}, {.fd = fds[1], .events = POLLIN}};

@@ -14,22 +14,22 @@
  * preferred. */
 const struct object *pod_exec_find(struct store *store, const char *node);
 
-/* The command line, which ends with NULL; `words` are arguments of steellb. */
+/* Builds the NULL-terminated command line; `words` are the arguments of steellb. */
 char **pod_exec_argv(const struct object *pod, const struct cluster_access *access,
                      const char *const *words, size_t count, struct arena *a);
 
-/* A command that runs. */
+/* A running command. */
 struct pod_exec {
     pid_t pid;
-    int out, errors; /* what it prints */
-    int failure;     /* -errno: it does not run */
+    int out, errors; /* its stdout and stderr */
+    int failure;     /* -errno if it could not be started */
 };
 
 /* Several may run at a time; pod_exec_end must follow for each. */
 void pod_exec_begin(struct pod_exec *ret, char **argv);
 
-/* What the command prints. -errno when it cannot be started or takes longer than 20 s; -EIO when it
- * prints nothing, with its last error. */
+/* Waits for the command and collects its output. -errno when it cannot be started or takes longer
+ * than 20 s; -EIO when it prints nothing, with its last error. */
 NODISCARD int pod_exec_end(struct pod_exec *x, struct text *ret, struct err *err);
-/* Both at once. */
+/* pod_exec_begin followed by pod_exec_end. */
 NODISCARD int pod_exec_read(struct text *ret, char **argv, struct err *err);

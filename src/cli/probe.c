@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `steellb probe`: asks addresses the way a client of this network does. */
+/* `steellb probe`: tests addresses as a client on this network would. */
 #include "probe/probe.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -47,7 +47,7 @@ struct target {
 struct probing {
     struct event_base *base;
     struct target targets[TARGETS_MAX];
-    size_t count, open; /* `open` have not ended */
+    size_t count, open; /* open: probes still pending */
     bool json;
 };
 
@@ -109,7 +109,7 @@ static int parse(struct probing *p, int argc, char **argv)
     return -1;
 }
 
-/* --- asking --- */
+/* --- probing --- */
 
 static void on_end(void *arg, const struct probe_fsm *f)
 {

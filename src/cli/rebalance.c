@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `steellb rebalance`: moves addresses that stay in place, until the nodes have equally many. */
+/* `steellb rebalance`: spreads addresses with steady placement evenly over the nodes. */
 #include "base/mono.h"
 #include "base/text.h"
 #include "cli/input.h"

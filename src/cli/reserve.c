@@ -57,7 +57,8 @@ static void add_in_use(struct lines *l, const struct plan *e, const struct pool 
     }
 }
 
-/* Those of Services that are not there; an address in use belongs to the Service that has it. */
+/* Adds the pool's existing reservations, unless the address is in use or the Service has an address
+ * of that family: current assignments take precedence. */
 static void add_listed(struct lines *l, const struct pool *p, struct arena *a)
 {
     for (size_t i = 0; i < p->reserved_count; i++) {

@@ -269,7 +269,7 @@ static int status_node(int argc, char **argv)
     return CLI_UNREADABLE;
 }
 
-/* --- the past, as all speakers know it --- */
+/* --- history, merged from all speakers --- */
 
 static int print_history(struct store *store, const struct cluster_access *access,
                          const struct status_options *o)

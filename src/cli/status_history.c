@@ -11,7 +11,7 @@
 #include <string.h>
 #include <time.h>
 
-/* The clocks of two nodes, and the times of their decisions, may differ by less. */
+/* Maximum time between two nodes' records of one move: clock skew plus decision delay. */
 enum { PAIR_MS = 5000 };
 
 static const char *word(const json_t *change, const char *key)
@@ -29,7 +29,7 @@ static json_int_t time_of(const json_t *change)
 /* --- merging --- */
 
 struct entry {
-    json_t *change; /* borrowed; NULL: another one tells the same */
+    json_t *change; /* borrowed; NULL: duplicate of another entry */
     json_int_t at_ms;
     size_t serial;
 };
@@ -53,7 +53,7 @@ static void drop_copies(struct entry *e, size_t count)
     }
 }
 
-/* Does `began` tell on the new node what `ended` tells on the old one? */
+/* Do `ended` on the old node and `began` on the new node record the same move? */
 static bool is_same_move(const json_t *ended, const json_t *began)
 {
     const char *from = word(began, "from");
@@ -65,7 +65,7 @@ static bool is_same_move(const json_t *ended, const json_t *began)
            json_equal(json_object_get(ended, "addresses"), json_object_get(began, "addresses"));
 }
 
-/* The new node knows more about the move; what it does not know is added. */
+/* Completes the new node's record, which has more detail, with fields from the old node's. */
 static void complete(json_t *began, const json_t *ended)
 {
     bool has_reason = json_object_get(began, "reason") != NULL;
@@ -78,7 +78,8 @@ static void complete(json_t *began, const json_t *ended)
         json_object_set(began, "edited", json_object_get(ended, "edited"));
 }
 
-/* Leaves out what the new node tells, too: of several changes, the nearest in time. */
+/* Merges entry `i` into the new node's record of the same move; the nearest in time if several
+ * match. */
 static void pair(struct entry *e, size_t count, size_t i)
 {
     struct entry *found = NULL;
@@ -129,7 +130,7 @@ json_t *status_history_merge_take(json_t *changes_take)
 /* A reason as a sentence about the node that had the address, or that has it now. */
 static const struct {
     const char *reason, *before;
-    const char *whom; /* the member with the node; NULL: none */
+    const char *whom; /* JSON member that names the node; NULL: none */
     const char *after;
 } sentences[] = {
     {"silent", "", "from", " is silent"},
@@ -208,7 +209,7 @@ static void add_time(struct text *out, json_int_t at_ms)
     struct tm tm;
 
     if (gmtime_r(&seconds, &tm) != NULL)
-        (void)strftime(stamp, sizeof(stamp), "%Y-%m-%d %H:%M:%S", &tm); /* it has room */
+        (void)strftime(stamp, sizeof(stamp), "%Y-%m-%d %H:%M:%S", &tm); /* it fits */
     text_printf(out, "%s.%03d", stamp, (int)(at_ms % 1000));
 }
 

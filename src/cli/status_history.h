@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What happened to addresses (announce/history_answer.h): the changes of several speakers as one
- * list, and a line for each. */
+/* Address history (announce/history_answer.h): merges the changes that several speakers recorded
+ * into one list, and prints one line per change. */
 #pragma once
 
 #include <jansson.h>
@@ -11,15 +11,17 @@
 #include "model/store.h"
 
 /*
- * In the order of time, each once: a speaker may tell what another one has handed on, and where an
- * address moves, the old node and the new one tell the same. Takes an array, returns a new one.
+ * Sorts changes by time and removes duplicates: a speaker may report changes that it received from
+ * another one, and both the old and the new node record a move. Takes ownership of the array and
+ * returns a new one.
  */
 json_t *status_history_merge_take(json_t *changes_take);
 
 /* Asks all speakers whose Pods are in the store, for a Service ("namespace/name") or with NULL for
- * all. Returns the merged changes; NULL if none answers. stderr says which do not. */
+ * all. Returns the merged changes; NULL if none answers. Speakers that do not answer are reported
+ * on stderr. */
 json_t *status_history_ask(struct store *store, const struct cluster_access *access,
                            const char *service);
 
-/* A line each. `of_one`: all are of one Service, whose name is left out. */
+/* Prints one line per change. `of_one`: all belong to one Service, whose name is omitted. */
 void status_history_print(const json_t *changes, bool of_one);

@@ -516,7 +516,7 @@ static void add_addresses(struct text *out, const json_t *announcing)
     }
 }
 
-/* Only what does not answer is listed. */
+/* Prints the probe counts, and lists only the addresses that do not answer. */
 static void add_asked(struct text *out, const json_t *asked)
 {
     const json_t *a;
@@ -681,10 +681,10 @@ static void put_json(const json_t *json)
     fputs("\n", stdout);
 }
 
-/* A part of what the speaker answers. */
+/* How to request and print one part of the speaker's status. */
 struct answer_form {
     const char *request;
-    const char *member; /* what JSON has of the answer; NULL: all */
+    const char *member; /* member of the answer to print as JSON; NULL: all */
     void (*add)(struct text *out, const json_t *answer);
 };
 
@@ -785,8 +785,8 @@ static int show(const struct status_options *o, struct err *err)
     return 0;
 }
 
-/* On a node of the control plane, the process that has its address runs beside the speaker, or
- * alone. */
+/* On a control-plane node, a separate process announces the control-plane address, with or without
+ * a speaker next to it. */
 static int show_both(const struct status_options *o, struct err *err)
 {
     struct status_options second = *o;

@@ -40,9 +40,8 @@ struct status_options {
  */
 int status_options_parse(struct status_options *ret, int argc, char **argv, int *ret_exit);
 
-/* What the speaker on this machine knows of the past (status_history.h) about a Service,
- * "namespace/name", or with "" about all. Returns the merged changes, a new reference, or NULL with
- * `err`. */
+/* Asks the local speaker for the history (status_history.h) of a Service, "namespace/name", or of
+ * all Services with "". Returns the merged changes, a new reference, or NULL with `err`. */
 json_t *status_history_here(const char *control_socket, const char *service, struct err *err);
 
 /* Asks the speaker on this machine and prints its answer. Returns the exit status. */
