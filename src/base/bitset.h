@@ -17,7 +17,7 @@ struct bitset {
 struct bitset bitset_new(struct arena *a, size_t size);
 void bitset_add(struct bitset *s, size_t i);
 bool bitset_has(const struct bitset *s, size_t i);       /* false outside the set's size */
-size_t bitset_next(const struct bitset *s, size_t from); /* the first member from there; or size */
+size_t bitset_next(const struct bitset *s, size_t from); /* first member >= from, else the size */
 bool bitset_is_empty(const struct bitset *s);
-bool bitset_meets(const struct bitset *a, const struct bitset *b); /* is a member common? */
+bool bitset_meets(const struct bitset *a, const struct bitset *b); /* is any member in both? */
 bool bitset_eq(const struct bitset *a, const struct bitset *b);

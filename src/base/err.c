@@ -6,7 +6,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
-#undef err_set /* what clang's analyzer is told elsewhere */
+#undef err_set /* err.h defines these as macros for clang's analyzer */
 #undef err_wrap
 
 int err_set(struct err *err, int code, const char *fmt, ...)

@@ -24,8 +24,8 @@ const char *err_text(const struct err *err);
 
 void err_done(struct err *err); /* frees the text; the struct can be used again */
 
-/* clang's analyzer looks at one file at a time. So it is told here that the results are negative:
- * it would follow a function that fails as if it had succeeded. */
+/* clang's analyzer sees one file at a time. These macros tell it that the results are negative;
+ * otherwise it would treat a failed function as successful. */
 #ifdef __clang_analyzer__
 #    define err_set(...) ((void)err_set(__VA_ARGS__), -1)
 #    define err_wrap(...) ((void)err_wrap(__VA_ARGS__), -1)

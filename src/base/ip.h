@@ -57,7 +57,7 @@ struct host_ip {
     uint8_t len;
 };
 
-/* A hardware address of Ethernet: "02:00:00:00:00:01". */
+/* An Ethernet MAC address: "02:00:00:00:00:01". */
 enum { MAC_LEN = 6, MAC_TEXT_MAX = 18 };
 
 struct mac_text {

@@ -16,7 +16,7 @@
         took_;                                                                                     \
     })
 
-/* The same for a struct: leaves zeros behind, which its destructor accepts. */
+/* The same for a struct: zeroes the variable, which its destructor accepts. */
 #define TAKE_STRUCT(v)                                                                             \
     ({                                                                                             \
         __typeof__(v) took_ = (v);                                                                 \

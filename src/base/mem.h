@@ -48,6 +48,6 @@ void *arena_calloc(struct arena *a, size_t count, size_t size);
 void *arena_memdup(struct arena *a, const void *bytes, size_t len);
 char *arena_strdup(struct arena *a, const char *text);
 char *arena_strndup(struct arena *a, const char *text, size_t len);
-/* The same without blanks at both ends. */
+/* The same without leading and trailing blanks. */
 char *arena_trimmed(struct arena *a, const char *s, size_t len);
 PRINTF_LIKE(2, 3) char *arena_printf(struct arena *a, const char *fmt, ...);

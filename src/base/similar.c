@@ -46,7 +46,7 @@ static unsigned distance(const char *a, const char *b)
 {
     uint8_t rows[3][LEN_MAX + 1];
     size_t a_len = strlen(a), b_len = strlen(b);
-    unsigned found = (unsigned)b_len; /* from an empty text */
+    unsigned found = (unsigned)b_len; /* distance from the empty string */
 
     if (a_len > LEN_MAX || b_len > LEN_MAX)
         return NOT_SIMILAR;

@@ -29,8 +29,8 @@ void rd_copy(struct rd *r, void *to, size_t n); /* zeroes `to` when it fails */
 void rd_skip(struct rd *r, size_t n);
 struct rd rd_sub(struct rd *r, size_t n); /* a child limited to the next n bytes */
 
-/* The Internet checksum (RFC 1071): the sum of words, to which those of other parts may be added,
- * and what stands in the packet. */
+/* The Internet checksum (RFC 1071). rd_sum sums the 16-bit words; the sums of several parts may be
+ * added. sum_to_checksum converts the total to the value for the packet. */
 uint32_t rd_sum(struct rd r);
 uint16_t sum_to_checksum(uint32_t sum);
 

@@ -30,7 +30,7 @@ struct config_input config_input_from(struct store *s, const char *namespace)
     struct config_input in = {.namespace = namespace};
     const struct {
         enum object_kind kind;
-        bool is_of_cluster; /* not only those of that namespace */
+        bool is_of_cluster; /* not filtered by namespace */
         struct object_list *list;
     } lists[] = {
         {OBJ_IP_ADDRESS_POOL, false, &in.pools},
@@ -61,7 +61,7 @@ static int by_name(const void *a, const void *b)
     return cmp != 0 ? cmp : strcmp((*x)->meta.namespace, (*y)->meta.namespace);
 }
 
-/* The snapshot does not depend on the order of the objects. */
+/* Sorts the lists by name, so that the snapshot does not depend on the input order. */
 static struct config_input sorted(const struct config_input *given, struct arena *a)
 {
     struct config_input in = *given;

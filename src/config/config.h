@@ -12,14 +12,14 @@
 #include "model/store.h"
 
 /*
- * Builds it from all objects of a store. Returns 0 and a snapshot with one reference, or -EINVAL
- * and at least one fault. Warnings are added in both cases: references to pools and peers that do
- * not exist, selectors that match nothing, settings without effect.
+ * Builds the snapshot from all objects of a store. Returns 0 and a snapshot with one reference, or
+ * -EINVAL and at least one fault. Warnings are added in both cases: references to pools and peers
+ * that do not exist, selectors that match nothing, settings without effect.
  */
 NODISCARD int config_build_from_store(struct snapshot **ret, struct store *s, const char *namespace,
                                       struct fault_list *faults, struct fault_list *warnings);
 
-/* --- the same from a choice of objects --- */
+/* --- building from selected objects --- */
 
 struct config_input {
     const char *namespace; /* MetalLB's own; Secrets are looked up here */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What peers, pools and advertisements share: reports, copies, duplicates, selectors. */
+/* Helpers for peers, pools and advertisements: fault reports, copies, duplicates, selectors. */
 #include "base/err.h"
 #include "config/config_int.h"
 #include "model/selector.h"

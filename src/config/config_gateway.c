@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The addresses that Gateways ask for, for the Services that were made for them. */
+/* Collects the addresses that Gateways request for their generated Services. */
 #include "config/config_int.h"
 
 #include <string.h>

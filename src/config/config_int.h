@@ -28,7 +28,7 @@ struct peer_draft {
 
 struct builder {
     struct config_input in; /* lists by name; those of Secrets and namespaces in any order */
-    struct arena *arena;    /* becomes the snapshot's */
+    struct arena *arena;    /* ownership passes to the snapshot */
     struct arena *scratch;  /* temporary memory, freed when config_build returns */
     struct snapshot *snap;
     struct fault_list *faults, *warnings;
@@ -93,7 +93,7 @@ struct selector_list config_selectors(struct subject *s, enum selector_use use,
 bool config_node_set(struct bitset *ret, struct subject *s, enum selector_use use,
                      const struct selector_list *selectors);
 
-/* What the annotations of a pool reserve. Its prefixes must be set. */
+/* Reads the reservations from a pool's annotations. The pool's prefixes must be set. */
 void config_add_reservations(struct subject *s, struct pool *p);
 
 /* The steps of config_build, in the order of their dependencies. */

@@ -119,8 +119,8 @@ static bool parse_address(struct address *a)
     return dash == NULL ? parse_cidr(a) : parse_range(a, dash);
 }
 
-/* Puts the host parts of the entry under the prefix that the pool follows. False: that is not known
- * yet. */
+/* Combines the entry's host parts with the prefix that the pool follows. Returns false if that
+ * prefix is not known yet. */
 static bool complete(struct subject *s, const struct pool *p, struct address *a)
 {
     struct prefix now = p->follows.now;

@@ -259,7 +259,7 @@ static void print_pool_annotations(struct text *t, const struct pool *p)
         text_add(t, "\n    " ANNOTATION_PREFIX_FROM ": ");
         text_quote(t, p->follows.interface);
     }
-    if (p->follows.now.len > 0) /* with the former one, until the controller removes it */
+    if (p->follows.now.len > 0) /* with the former prefix, until the controller removes it */
         text_printf(t, "\n    " ANNOTATION_PREFIX ": \"%s%s%s\"", prefix_format(p->follows.now).s,
                     p->follows.former.len > 0 ? " " : "",
                     p->follows.former.len > 0 ? prefix_format(p->follows.former).s : "");

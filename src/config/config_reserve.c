@@ -48,9 +48,9 @@ static bool parse_entry(struct subject *s, struct reservation *ret, const char *
     return true;
 }
 
-/* Warns, and returns false, unless the Service can have the address besides those before it, whose
- * number `seen` has by family and Service. Services that share an address are listed with it each.
- */
+/* Warns and returns false if the address is outside the pool or the Service has too many
+ * reservations. `seen` counts them by family and Service. A shared address is listed once per
+ * Service. */
 static bool may_reserve(struct subject *s, const struct pool *p, struct map *seen,
                         const struct reservation *r)
 {

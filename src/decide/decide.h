@@ -58,37 +58,39 @@ struct decide_node {
     struct string_list interfaces;      /* all that it may use, if reported */
     struct ip internal_v4, internal_v6; /* from the Node object, or IP_NONE */
     enum node_drain drain;              /* used only by decide/decide_node.h */
-    uint16_t weight;                    /* of struct node */
-    bool yields;                        /* its speaker has the rule of decide_yields */
-    bool knows_homes;                   /* its speaker follows ANNOTATION_HOME */
-    /* Services whose endpoints there are not ready, whatever the slices say: readiness_id. */
+    uint16_t weight;                    /* copied from struct node */
+    bool yields;                        /* its speaker implements decide_yields */
+    bool knows_homes;                   /* its speaker supports ANNOTATION_HOME */
+    /* readiness_id of each Service whose endpoints on this node are not ready; overrides the
+     * slices. */
     const uint32_t *unready;
     size_t unready_count;
 };
 
-/* Whether the Service is one of them. */
+/* Returns true if the Service is in n->unready. */
 bool decide_is_unready(const struct decide_node *n, const struct object *service);
 
 struct decide_world {
     const struct snapshot *cfg;
     const struct decide_node *nodes; /* one for each of cfg->nodes, same order */
     bool ignore_exclude_lb;          /* --ignore-exclude-lb */
-    bool lists_all_nodes;            /* in each struct l2_verdict, however many there are */
-    /* For a speaker, which decides about all Services again and again; else NULL. With `ranking`,
-     * every verdict is short, and may count only the eligible nodes that were looked at: two at
-     * least, if there are so many. */
-    const struct node_facts *facts; /* decide_remember */
+    bool lists_all_nodes;            /* in each struct l2_verdict, even in large clusters */
+    /* Caches for a speaker, which evaluates all Services repeatedly; otherwise NULL. With
+     * `ranking`, every verdict is short and may count only the eligible nodes that were evaluated:
+     * at least two, if that many exist. */
+    const struct node_facts *facts; /* set by decide_remember */
     struct ranking *ranking;
 };
 
-/* Computes once what follows from all nodes together; call it again when they change. */
+/* Caches data derived from all nodes in w->facts. Call it again when a node changes. */
 void decide_remember(struct decide_world *w, struct arena *a);
 
 /* The annotation with a speaker's interfaces, see decide_world.c. */
 #define DECIDE_REPORT_ANNOTATION "steellb.io/interfaces"
-#define DECIDE_KNOWS_HOMES "homes" /* a word of each interface there */
-#define DECIDE_PREFIX "prefix="    /* begins one, if a pool follows the prefix of the interface */
-/* Beside it: the addresses that do not answer this node, a line each, "NAMESPACE/NAME ADDRESS". */
+#define DECIDE_KNOWS_HOMES "homes" /* flag on each interface line */
+#define DECIDE_PREFIX "prefix="    /* precedes the interface's prefix, if a pool follows it */
+/* Annotation with the addresses that fail this node's probes, one "NAMESPACE/NAME ADDRESS" per
+ * line. */
 #define DECIDE_SILENT_ANNOTATION "steellb.io/silent"
 
 /*
@@ -100,7 +102,7 @@ void decide_remember(struct decide_world *w, struct arena *a);
 struct decide_world decide_world_from(struct store *store, const struct snapshot *cfg,
                                       const char *namespace, struct arena *a);
 
-/* The prefix that the report tells of an interface; len 0: none. */
+/* Returns the prefix of an interface from a speaker's report; len 0: none. */
 struct prefix decide_reported_prefix(const char *report, const char *interface);
 
 /* Does the Pod belong to that component ("speaker", "controller") of MetalLB's namespace? */
@@ -120,7 +122,7 @@ struct decide_service {
     const struct pool *pool; /* of its addresses; NULL without, and every verdict is empty */
     const struct ip *addrs;  /* in the order of the status; the first decides the election */
     size_t addr_count;
-    const char *home; /* the node that it will get, before its annotation has it; may be NULL */
+    const char *home; /* planned home node, not yet in the annotation; may be NULL */
 };
 
 /* --- layer 2 --- */
@@ -150,7 +152,7 @@ struct l2_candidate {
     size_t node; /* index in cfg->nodes */
     enum l2_reason reason;
     bool is_near; /* with L2_RULES_REACH: it has an address in the first address's network */
-    bool is_home; /* the address stays there (placement.h) */
+    bool is_home; /* it is the address's home node (placement.h) */
     int64_t score;
     uint8_t rank[32]; /* SHA-256 of NODE#IP, lowest wins; set if several are L2_OK */
 };
@@ -181,7 +183,7 @@ struct l2_verdict {
     struct l2_candidate *candidates;
     size_t candidate_count;
     size_t eligible_count;       /* 0: no node announces; else candidates[0] does */
-    uint32_t counts[L2_REASONS]; /* of all nodes */
+    uint32_t counts[L2_REASONS]; /* number of nodes per reason */
     bool is_short;
     /* No node announces, because none has a named interface. As in MetalLB, candidates[0] is
      * elected nevertheless: it reports that, and answers as soon as the interface appears. */
@@ -199,7 +201,7 @@ void decide_rank(uint8_t ret[32], const char *node, struct ip first_address);
 void decide_l2(const struct decide_world *w, const struct decide_service *s, struct arena *a,
                struct l2_verdict *ret);
 
-/* What one node has to know of that. */
+/* The Layer 2 verdict for a single node. */
 struct l2_own {
     const char *refusal; /* MetalLB's word for why it does not announce; NULL: it does, or it waits
                             for an interface */
@@ -211,10 +213,10 @@ struct l2_own {
 /* `node`: an index, or -1. */
 struct l2_own decide_l2_own(const struct decide_world *w, const struct decide_service *s, int node,
                             struct arena *a, struct l2_verdict *ret);
-/* The same from a verdict. */
+/* The same, from an existing verdict. */
 struct l2_own l2_own_of(const struct l2_verdict *v, int node, struct arena *a);
 
-/* The reason of any node, from the verdict about the Service. */
+/* Returns the reason for any node, given the Service's verdict. */
 enum l2_reason decide_l2_reason(const struct decide_world *w, const struct decide_service *s,
                                 const struct l2_verdict *v, size_t node);
 
@@ -253,7 +255,7 @@ const char *bgp_reason_name(enum bgp_reason r);
 
 struct bgp_node_verdict {
     enum bgp_reason reason;
-    uint16_t endpoints, weight; /* by which the routes are weighed, see struct bgp_ad; 0: not */
+    uint16_t endpoints, weight; /* inputs of the route weight, see struct bgp_ad; 0: none */
     const struct bgp_adv *conflict_a, *conflict_b; /* BGP_CONFLICTING_ADVERTISEMENTS */
     enum adv_conflict conflict;
 };
@@ -265,7 +267,7 @@ struct bgp_verdict {
 void decide_bgp(const struct decide_world *w, const struct decide_service *s, struct arena *a,
                 struct bgp_verdict *ret);
 
-/* What one node has to know of that. */
+/* The BGP verdict for a single node. */
 struct bgp_own {
     struct bgp_node_verdict ours;
     bool by_others; /* another node may announce it */
@@ -274,7 +276,7 @@ struct bgp_own {
 /* `node`: an index, or -1. */
 struct bgp_own decide_bgp_own(const struct decide_world *w, const struct decide_service *s,
                               int node, struct arena *a);
-/* The same from a verdict about all nodes. */
+/* The same, from an existing verdict about all nodes. */
 struct bgp_own bgp_own_of(const struct bgp_verdict *v, size_t nodes, int node);
 
 /*
@@ -296,7 +298,7 @@ struct bgp_ad {
     bool adds_up;
 };
 
-/* A larger one would not fit into the link bandwidth of routers (bgp/bgp_update.h). */
+/* Larger weights overflow the link bandwidth value in routers (bgp/bgp_update.h). */
 enum { ROUTE_WEIGHT_MAX = 30000 };
 
 /* The prefixes that a node announces for a Service, sorted by prefix and name, unique. None unless

@@ -49,9 +49,9 @@ static size_t ring_begin(const struct node_facts *f, uint64_t at)
     return low;
 }
 
-/* A live node for each address, which spreads them evenly, without the two in `but`; -1: none.
- * Node and address have places on a ring of 64-bit numbers; the next node takes the address. So a
- * node that joins or leaves changes only what it takes. */
+/* Picks a live node for the address, other than the two in `but`; -1: none. Uses consistent
+ * hashing: the next node after the address on a 64-bit ring is chosen. This spreads addresses
+ * evenly, and a node that joins or leaves affects only its own share. */
 static int next_node(const struct decide_world *w, struct ip address, const int but[2])
 {
     const struct node_facts *f = w->facts;
@@ -90,7 +90,7 @@ struct decide_askers decide_askers(const struct decide_world *w, const struct de
         const int owner[2] = {(int)l2->candidates[0].node, -1};
 
         a.announcer = decide_announcer_hash(w->cfg->nodes.items[owner[0]]);
-        /* The second in the election would answer next, so it is in the right network. */
+        /* The runner-up of the election would take over, so it is in the right network. */
         a.nodes[0] =
             l2->eligible_count > 1 ? (int)l2->candidates[1].node : next_node(w, s->addrs[0], owner);
         return a;

@@ -410,7 +410,7 @@ struct bgp_question {
     size_t clash_count;
     struct endpoint_sum endpoints;
     bool local;
-    bool any_weight; /* a Node has one */
+    bool any_weight; /* at least one Node has a weight */
 };
 
 const struct bgp_adv *const *decide_bgp_covering(const struct decide_service *s, struct arena *a,
@@ -544,7 +544,7 @@ static bool any_by_endpoints(const struct bgp_question *q)
     return false;
 }
 
-/* By endpoints, and by the number of the Node. `ready`: NULL, or from ready_counts. */
+/* Sets the endpoint count and the Node's weight. `ready`: from ready_counts, or NULL. */
 static void weigh_node(struct bgp_node_verdict *v, const struct bgp_question *q, size_t node,
                        const uint16_t *ready)
 {
@@ -560,14 +560,14 @@ static const uint16_t *weights_of(const struct bgp_question *q, const struct dec
     return q->local && any_by_endpoints(q) ? ready_counts(q->w, s, a) : NULL;
 }
 
-/* --- the whole --- */
+/* --- the complete verdict --- */
 
 static bool may_announce(const struct bgp_question *q, size_t node)
 {
     return node_verdict(q, node).reason == BGP_OK;
 }
 
-/* Whether another node than that may announce. */
+/* Returns true if a node other than `but` may announce. */
 static bool may_any_announce(const struct bgp_question *q, int but)
 {
     const struct bitset *local = &q->endpoints.nodes;
@@ -613,7 +613,7 @@ static void ask(struct bgp_question *q, const struct decide_world *w,
         return;
     serving = q->endpoints.nodes;
     q->endpoints.nodes = q->endpoints.ready;
-    if (!may_any_announce(q, -1)) /* the nodes with ready endpoints may not */
+    if (!may_any_announce(q, -1)) /* no node with ready endpoints may announce */
         q->endpoints.nodes = serving;
 }
 

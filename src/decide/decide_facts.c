@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Remembers what follows from all nodes together. The functions that use it stand where they are
- * needed: in decide_l2.c, decide_bgp.c and decide_asker.c. */
+/* Caches data derived from all nodes. decide_l2.c, decide_bgp.c and decide_asker.c use the
+ * cache. */
 #include "decide/decide_int.h"
 
 #include <stdlib.h>
@@ -32,7 +32,7 @@ static void add_holder(struct node_facts *f, struct ip address, size_t node)
         f->holders[f->holder_count++] = (struct node_holder){address, (uint32_t)node};
 }
 
-/* Nodes are in the same few networks, so a new one is mostly among the last. */
+/* Nodes share a few networks, so checking the last entries catches most duplicates. */
 static void add_network(struct node_facts *f, struct prefix p)
 {
     enum { LAST = 4 };
@@ -78,7 +78,7 @@ void decide_remember(struct decide_world *w, struct arena *a)
 {
     struct node_facts *f = arena_calloc(a, 1, sizeof(*f));
 
-    w->facts = NULL; /* so that all nodes are looked at */
+    w->facts = NULL; /* makes the calls below scan all nodes */
     f->rules = decide_l2_rules(w);
     f->all_yield = decide_all_yield(w);
     f->all_know_homes = decide_all_know_homes(w);

@@ -21,24 +21,24 @@ void decide_endpoints(struct endpoint_sum *ret, const struct decide_world *w,
                       const struct decide_service *s, enum endpoint_need need, struct arena *a);
 
 /*
- * With policy Local, does a node whose endpoints all terminate yield to those with ready ones? New
- * connections then go where Pods still listen when the last one here ends; long ones are cut, so
- * that a Service chooses (ANNOTATION_YIELD). By default it does where every live speaker has this
- * rule: those of MetalLB and of earlier releases would elect another node.
+ * With policy Local, returns true if a node whose endpoints are all terminating yields to nodes
+ * with ready ones. New connections then reach Pods that outlive the local ones, but long-lived
+ * connections break, so a Service can choose (ANNOTATION_YIELD). The default is to yield if every
+ * live speaker implements this rule: MetalLB and earlier releases would elect a different node.
  */
 bool decide_yields(const struct decide_world *w, const struct decide_service *s);
 
 /*
- * Does the address stay on one node? If an advertisement for the Service is steady, and every live
- * speaker knows that: those of MetalLB and of earlier releases would elect another node. Services
- * that share an address go by its hash, since they must elect the same node.
+ * Returns true if the address stays on its home node: an advertisement for the Service is steady,
+ * and every live speaker supports that (MetalLB and earlier releases would elect a different node).
+ * Services that share an address use its hash instead, since they must elect the same node.
  */
 bool decide_is_steady(const struct decide_world *w, const struct decide_service *s,
                       const struct l2_verdict *v);
-/* The same whatever the speakers know. */
+/* The same, regardless of speaker support. */
 bool decide_wants_home(const struct decide_service *s, const struct l2_verdict *v);
 
-/* Do all live speakers elect as this release does? Rules that a Service asks for depend on it. */
+/* Do all live speakers use this release's election? Per-Service election rules require that. */
 bool decide_all_are_ours(const struct decide_world *w, enum l2_rules rules);
 
 /* True for externalTrafficPolicy Local; any other value means Cluster. */
@@ -48,7 +48,7 @@ bool decide_has_address(const struct decide_service *s);
 /* The node has the exclude label, and --ignore-exclude-lb is not set. */
 bool decide_is_excluded(const struct decide_world *w, size_t node);
 
-/* --- what follows from all nodes together --- */
+/* --- data derived from all nodes --- */
 
 /* A node's address. */
 struct node_holder {
@@ -62,7 +62,7 @@ struct node_place {
     uint32_t node;
 };
 
-/* What follows from all nodes together, so that a question costs little, however many there are. */
+/* Cached data derived from all nodes, which keeps queries cheap in large clusters. */
 struct node_facts {
     enum l2_rules rules;
     bool all_yield, all_know_homes, any_weight;
@@ -75,14 +75,14 @@ struct node_facts {
     size_t live_count;
 };
 
-/* Each looks at every node, unless decide_remember was called. */
-bool decide_all_yield(const struct decide_world *w); /* every live speaker has that rule */
+/* These functions scan all nodes, unless decide_remember was called. */
+bool decide_all_yield(const struct decide_world *w); /* every live speaker supports yielding */
 bool decide_all_know_homes(const struct decide_world *w);
 bool decide_any_weight(const struct decide_world *w); /* a Node has a weight */
 /* The first node to which the address belongs, or -1. */
 int decide_address_holder(const struct decide_world *w, struct ip address);
 
-uint64_t decide_place(const struct decide_world *w, size_t node); /* on that ring */
+uint64_t decide_place(const struct decide_world *w, size_t node); /* position on the ring */
 
 /* --- ranking.c --- */
 
@@ -95,10 +95,10 @@ struct ip decide_foreign_address(const struct decide_world *w, const struct deci
                                  size_t node);
 
 /* The election for the addresses of one announcement. They stay on the node `home` while it may
- * announce them; -1: as the Service says. */
+ * announce them; -1: use the Service's own home. */
 void decide_l2_one(const struct decide_world *w, const struct decide_service *s, int home,
                    struct arena *a, struct l2_verdict *ret);
-/* Of the advertisements of the verdict: does one select the node, and what do all score it? */
+/* Whether any advertisement of the verdict selects the node, and the node's total score. */
 bool decide_l2_selects(const struct l2_verdict *v, size_t node);
 int64_t decide_l2_score(const struct l2_verdict *v, size_t node);
 

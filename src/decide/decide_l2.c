@@ -255,7 +255,7 @@ static bool decide_interface_is_down(const struct l2_verdict *v, const struct de
 
 /* --- interfaces --- */
 
-/* Has the node an interface allowed by an advertisement that selects the node? */
+/* Does the node have an interface allowed by an advertisement that selects the node? */
 static bool decide_has_interface(const struct l2_verdict *v, const struct decide_world *w,
                                  size_t node)
 {
@@ -302,7 +302,7 @@ static bool node_has(const struct decide_node *n, struct ip address)
     return ip_eq(n->internal_v4, address) || ip_eq(n->internal_v6, address);
 }
 
-/* The first holder of the address, or the place where it would be. */
+/* Returns the index of the first holder of the address, or its insertion point. */
 static size_t find_holder(const struct node_facts *f, struct ip address)
 {
     size_t low = 0, high = f->holder_count;
@@ -336,7 +336,7 @@ int decide_address_holder(const struct decide_world *w, struct ip address)
     return -1;
 }
 
-/* Has the node an address in the network of that address? */
+/* Does the node have an address in the same network as `address`? */
 static bool is_near(const struct decide_node *n, struct ip address)
 {
     for (size_t i = 0; i < n->address_count; i++) {
@@ -535,7 +535,7 @@ static void count_candidate(struct l2_verdict *v, const struct l2_candidate *c)
     v->eligible_count += c->reason == L2_OK ? 1 : 0;
 }
 
-/* --- the election among few nodes: all are candidates --- */
+/* --- small clusters: list all nodes --- */
 
 /* A single candidate needs no hash, so that a process without elections never loads libcrypto. */
 static void sort_candidates(struct l2_verdict *v, const struct l2_question *q)
@@ -563,11 +563,11 @@ static void list_all(struct l2_verdict *v, const struct l2_question *q)
     sort_candidates(v, q);
 }
 
-/* --- the election among many: the first ones, and one for each reason --- */
+/* --- large clusters: list the best nodes, and one for each reason --- */
 
 enum { FIRST = 3, SHORT_ROOM = FIRST + L2_REASONS };
 
-/* Puts an eligible node in its place among the first ones, if it is one of them. */
+/* Inserts an eligible node into the sorted candidates, keeping only the best FIRST. */
 static void insert_first(struct l2_verdict *v, struct l2_candidate c)
 {
     size_t at = v->candidate_count;
@@ -606,7 +606,7 @@ static void list_few(struct l2_verdict *v, const struct l2_question *q)
     }
 }
 
-/* --- the election among many, for a speaker: who is elected, and who comes next --- */
+/* --- fast path for a speaker: only the winner and the runners-up --- */
 
 static void consider(struct l2_verdict *v, const struct l2_question *q, size_t node,
                      const char *address)
@@ -661,7 +661,7 @@ static void elect_ranked(struct l2_verdict *v, const struct l2_question *q)
     v->eligible_count = v->candidate_count;
 }
 
-/* False: all nodes have to be looked at. */
+/* Returns false if all nodes must be evaluated. */
 static bool elect_quickly(struct l2_verdict *v, const struct l2_question *q)
 {
     if (!v->is_short || q->w->ranking == NULL)

@@ -90,7 +90,7 @@ static bool parse_ips(struct announce_answer *ret, const struct service *s, stru
     return true;
 }
 
-/* Where the pool has followed another prefix, adds the addresses that the Service had there. */
+/* If the pool's prefix has changed, adds the Service's addresses under the former prefix. */
 static void add_former(struct announce_answer *ret, struct arena *a)
 {
     const struct followed_prefix *f = &ret->pool->follows;
@@ -144,7 +144,7 @@ struct inquiry {
 
 /* --- BGP --- */
 
-/* `v`: about all nodes, if that is known. */
+/* `v`: the verdict about all nodes, or NULL if not computed. */
 static const char *refuse_bgp(struct inquiry *in, const struct decide_world *w,
                               const struct bgp_verdict *v, struct announce_answer *ret)
 {
@@ -206,7 +206,7 @@ static bool reaches_a_peer(const struct inquiry *in, const struct announce_answe
     return false;
 }
 
-/* `w`: with our node alive. */
+/* `w`: the world with our node marked alive. */
 static void find_missing_step(const struct inquiry *in, const struct decide_world *w,
                               struct announce_answer *ret)
 {

@@ -43,7 +43,7 @@ struct announce_question {
     const struct object *service;     /* NULL: deleted */
     struct object_list slices;
     bool has_yielded, others_unknown; /* see struct drain_question */
-    bool are_asked; /* some node asks whether the addresses answer: --probe-interval is not 0 */
+    bool are_asked;                   /* addresses are probed: --probe-interval is not 0 */
 };
 
 enum announce_action {
@@ -73,19 +73,17 @@ struct announce_answer {
     struct bgp_node_verdict bgp; /* our node's verdict, with the conflict */
 
     /* Layer 2 */
-    bool is_elsewhere;    /* another node is elected */
-    struct l2_verdict l2; /* in the arena */
-    const struct decide_world
-        *world; /* from which it follows, with the Service: decide_l2_reason */
+    bool is_elsewhere;                /* another node is elected */
+    struct l2_verdict l2;             /* in the arena */
+    const struct decide_world *world; /* input for decide_l2_reason, with `service` */
     struct decide_service service;
     bool all_interfaces;
     struct string_list interfaces; /* sorted */
 
-    bool asks; /* this node asks whether the addresses answer, as `askers` say */
+    bool asks; /* this node is one of `askers` and probes the addresses */
     struct decide_askers askers;
 
-    /* With policy Local, where the node's proxy says whether it forwards the Service; 0: nowhere.
-     */
+    /* With policy Local, the health check port of the node's proxy for the Service; 0: none. */
     uint16_t health_port;
     bool has_others; /* other nodes may serve it, too */
 

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The election for a Service, and for each part of one with several addresses (model/several.h),
- * which other nodes than those of the other parts announce, as long as there are enough.
+ * The election for a Service, and for each part of a Service with several addresses
+ * (model/several.h). Parts are announced by different nodes as long as there are enough nodes.
  *
- * Each speaker decides about one part, and must know where the others are. So it elects for all of
- * them, in the same order as every other speaker:
+ * To decide about one part, a speaker must know the nodes of the others. So every speaker runs the
+ * election for all parts, in the same order:
  *
- * 1. Each part has a home: the best node by score and rank that is not home to a part before. Which
- *    nodes are alive and have endpoints does not matter. So when a node fails, only its own address
- *    moves, and it moves back later.
- * 2. A part whose home may not announce it goes to the first node in its election that has no
- *    other part, or else to the first one.
+ * 1. Each part has a home: the best node by score and rank that is not the home of an earlier part.
+ *    Liveness and endpoints are ignored here. So when a node fails, only its own address moves, and
+ *    it moves back later.
+ * 2. A part whose home may not announce it goes to the first node in its election that has no other
+ *    part, or else to the first one.
  *
  * Speakers of MetalLB and of earlier releases announce all addresses of a Service from the node
- * that they elect by its first one. While such a speaker is alive, all do.
+ * elected for its first address. While such a speaker is alive, all speakers do the same.
  */
 #include "decide/decide_int.h"
 #include "model/several.h"
@@ -22,7 +22,7 @@
 
 /* --- homes --- */
 
-/* Among more nodes, the next best one for an address is hardly ever that of another part. */
+/* With more nodes than this, two parts rarely elect the same node. */
 enum { HOMES_NODES_MAX = L2_NODES_LISTED };
 
 static bool has(const int *nodes, size_t count, int node)
@@ -34,7 +34,7 @@ static bool has(const int *nodes, size_t count, int node)
     return false;
 }
 
-/* `others`: the homes of the parts before. */
+/* `others`: the homes of the earlier parts. */
 static int find_home(const struct decide_world *w, const struct l2_verdict *v, struct ip first,
                      const int *others, size_t other_count)
 {
@@ -78,7 +78,7 @@ static int elected(const struct l2_verdict *v)
     return v->eligible_count > 0 ? (int)v->candidates[0].node : -1;
 }
 
-/* Puts the first candidate that has no other part before the others. */
+/* Moves the first candidate that announces no other part to the front. */
 static void prefer_free(struct l2_verdict *v, const int *taken, size_t count)
 {
     for (size_t i = 0; i < v->candidate_count; i++) {
@@ -94,7 +94,7 @@ static void prefer_free(struct l2_verdict *v, const int *taken, size_t count)
     }
 }
 
-/* Only who is elected matters to others, not why. */
+/* Clears the home: callers need only the elected node, not the reason. */
 static void forget_home(struct l2_verdict *v)
 {
     v->home = -1;

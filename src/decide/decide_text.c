@@ -266,7 +266,7 @@ static void add_advice(struct text *t, enum decide_step l)
     text_printf(t, "; %s", decide_step_advice(l));
 }
 
-/* The node has endpoints that serve, but terminate, and others have ready ones. */
+/* True if the node's endpoints are serving but terminating, while other nodes have ready ones. */
 static bool has_yielded(const struct decide_world *w, const struct decide_service *s, size_t node)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();

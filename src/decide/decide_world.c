@@ -5,11 +5,11 @@
  * A speaker reports its interfaces in the annotation steellb.io/interfaces of its
  * ConfigurationState, for programs that are not members of the speakers' gossip:
  *
- *     speaker-x7k2p                      the speaker's Pod, which must be the one that runs
+ *     speaker-x7k2p                      the speaker's Pod, which must be the running one
  *     eth0 02:00:00:00:00:03 192.0.2.3/24 2001:db8::3/64
  *                                        an interface and its addresses; earlier releases leave
- *                                        out the first
- *     eth1 02:00:00:00:00:04 homes       the speaker follows ANNOTATION_HOME
+ *                                        out the MAC address
+ *     eth1 02:00:00:00:00:04 homes       the speaker supports ANNOTATION_HOME
  *     eth2 … prefix=2001:db8:1::/64      a pool follows its prefix (model/followed_prefix.h)
  *     ens4 no-ipv6                       it cannot answer for IPv6
  *     !eno1                              named by an L2Advertisement, but missing

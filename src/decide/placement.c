@@ -49,9 +49,9 @@ bool placement_applies(const struct placement *p, const struct decide_service *s
     return placement_is_wanted(s, a) && placement_is_possible(p);
 }
 
-/* --- who could have it --- */
+/* --- eligible nodes --- */
 
-/* An endpoint on no node: with policy Cluster, one anywhere is enough. */
+/* Makes a dummy endpoint without a node: with policy Cluster, any endpoint suffices. */
 static const struct object *any_endpoint(struct arena *a)
 {
     struct endpoint *e = arena_alloc(a, sizeof(*e));
@@ -79,7 +79,7 @@ static void ask(struct l2_verdict *ret, const struct placement *p, const struct 
     decide_l2(p->world, &unbound, a, ret);
 }
 
-/* Among the eligible nodes, only those that are as near and as much preferred as the first. */
+/* True if candidate `i` is eligible and equals the first one in `is_near` and score. */
 static bool is_equal(const struct l2_verdict *v, size_t i)
 {
     const struct l2_candidate *first = &v->candidates[0], *c = &v->candidates[i];
@@ -108,7 +108,7 @@ int placement_choose(const struct placement *p, const struct decide_service *s, 
     return least_used(p, &v);
 }
 
-/* --- moves that make it even --- */
+/* --- rebalancing --- */
 
 /* The nodes that could have the address of each Service. */
 static struct bitset *eligible_of_all(const struct placement *p, const struct placed *placed,
@@ -129,7 +129,7 @@ static struct bitset *eligible_of_all(const struct placement *p, const struct pl
     return sets;
 }
 
-/* The emptiest node of the set, or -1. */
+/* The node of the set with the fewest addresses, or -1. */
 static int emptiest(const struct placement *p, const struct bitset *set)
 {
     int best = -1;
@@ -141,7 +141,8 @@ static int emptiest(const struct placement *p, const struct bitset *set)
     return best;
 }
 
-/* The move that takes most from the difference between two nodes; false: none is worth it. */
+/* Finds the move between the two nodes whose counts differ most. False if no move improves the
+ * balance. */
 static bool find_move(const struct placement *p, const struct placed *placed, size_t count,
                       const struct bitset *sets, struct placement_move *ret)
 {

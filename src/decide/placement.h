@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Where addresses live that an L2Advertisement keeps in place (steellb.io/placement: steady).
+ * Assigns nodes to addresses that an L2Advertisement keeps in place (steellb.io/placement: steady).
  *
- * The controller gives each address a home, the eligible node that is home to the fewest, and
- * writes it into the annotation steellb.io/home of the Service. Speakers elect that node while it
- * is eligible, and otherwise by the usual rules (decide_l2). The node that then announces says so
- * in its ServiceL2Status, and becomes the new home: so the address does not move back.
+ * The controller gives each address a home, the eligible node with the fewest addresses, and writes
+ * it into the annotation steellb.io/home of the Service. Speakers elect that node while it is
+ * eligible, and otherwise by the usual rules (decide_l2). The node that then announces reports that
+ * in its ServiceL2Status, and becomes the new home, so the address does not move back.
  */
 #pragma once
 
 #include "decide/decide.h"
 
-/* How many addresses live on each node of the snapshot. */
+/* The number of addresses placed on each node of the snapshot. */
 struct placement {
     const struct decide_world *world;
     uint32_t *counts; /* in the arena */
@@ -21,13 +21,13 @@ struct placement placement_new(const struct decide_world *w, struct arena *a);
 
 /* Should the address stay on one node? `s` must have its address. */
 bool placement_is_wanted(const struct decide_service *s, struct arena *a);
-/* Does every live speaker know how? */
+/* Does every live speaker support steady placement? */
 bool placement_is_possible(const struct placement *p);
-/* Both. */
+/* True if steady placement is both wanted and possible. */
 bool placement_applies(const struct placement *p, const struct decide_service *s, struct arena *a);
 
 void placement_add(struct placement *p, const char *home);    /* no effect for unknown nodes */
-void placement_remove(struct placement *p, const char *home); /* what placement_add counted */
+void placement_remove(struct placement *p, const char *home); /* undoes placement_add */
 
 /* The home for an address that has none, or -1 while no node is eligible. Whether a Service with
  * policy Cluster has endpoints does not matter. */
@@ -46,8 +46,9 @@ struct placement_move {
 };
 
 /*
- * The fewest moves after which no node is home to more than one address above another one that
- * could have it. Updates `placed` and the counts. Returns the moves, in the arena.
+ * Finds the fewest moves after which no address could move to an eligible node that has at least
+ * two addresses fewer than its home. Updates `placed` and the counts. Returns the moves, in the
+ * arena.
  */
 struct placement_move *placement_even(struct placement *p, struct placed *placed, size_t count,
                                       struct arena *a, size_t *ret_count);

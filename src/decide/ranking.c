@@ -17,10 +17,10 @@
 /* --- ranks --- */
 
 /* Most names and addresses fit into one block of SHA-256, which is hashed without buffering. The
- * rank is then in ret->h, in the order of this machine. */
+ * rank is then in ret->h, in host byte order. */
 static bool hash_block(SHA256_CTX *ret, const char *node, const char *address)
 {
-    enum { ROOM = SHA256_CBLOCK - 9 }; /* behind the message: 0x80, and its length in bits */
+    enum { ROOM = SHA256_CBLOCK - 9 }; /* padding: 0x80 and the message length in bits */
     uint8_t block[SHA256_CBLOCK] = {0};
     size_t node_len = strlen(node), address_len = strlen(address), len = node_len + 1 + address_len;
     uint32_t bits = htobe32((uint32_t)(len * 8));
@@ -60,14 +60,14 @@ void decide_rank(uint8_t ret[32], const char *node, struct ip first_address)
     decide_rank_text(ret, node, ip_format(first_address).s);
 }
 
-/* --- the first nodes of each address --- */
+/* --- cache of the best nodes per address --- */
 
-/* Nodes that join together: with more, hashing all again when needed costs less. */
+/* If this many nodes join at once, rehashing on demand is cheaper than updating the cache. */
 enum { JOINS_MAX = 64 };
 
 #define GONE UINT32_MAX
 
-/* What is known of an address: the first `count` of all nodes. */
+/* Cache entry of an address: the `count` nodes with the lowest ranks. */
 struct ranked {
     struct ip_key key;
     struct ip address;
@@ -79,7 +79,7 @@ struct ranked {
 
 struct ranking {
     struct map addresses;
-    struct ranked last; /* among few nodes, where nothing is remembered */
+    struct ranked last; /* result buffer for small clusters, which use no cache */
     struct snapshot *cfg;
 };
 
@@ -122,7 +122,7 @@ static uint64_t rank_of(const struct ranking *r, uint32_t node, const char *addr
     return first;
 }
 
-/* Puts the node in its place, if it is before the last one, or if there is `room` behind it. */
+/* Inserts the node in rank order. It is appended after the last entry only if `room` is set. */
 static void insert(struct ranked *k, uint32_t node, uint64_t rank, bool room)
 {
     size_t at = k->count;
@@ -178,12 +178,12 @@ const uint32_t *ranking_of(struct ranking *r, struct ip address, size_t *ret_cou
     return k->nodes;
 }
 
-/* --- other nodes --- */
+/* --- changes of the node list --- */
 
 struct change {
-    uint32_t *now; /* by the index before; GONE: the node has left */
+    uint32_t *now; /* new index by old index; GONE: the node has left */
     uint32_t joined[JOINS_MAX];
-    size_t join_count; /* JOINS_MAX: or more */
+    size_t join_count; /* saturates at JOINS_MAX */
 };
 
 /* Both lists are sorted. */

@@ -15,7 +15,7 @@
 #include "model/snapshot.h"
 
 enum { IPAM_MAX_ADDRS = 2 };
-/* With several parts (model/several.h). */
+/* The limit for a Service with several parts (model/several.h). */
 enum { SERVICE_MAX_ADDRS = IPAM_MAX_ADDRS * SERVICE_PARTS_MAX };
 
 /* Why a request was refused, as data. ipam_reason_text converts it to a message, MetalLB's where
@@ -88,9 +88,9 @@ enum ipam_sharing_rule {
  * arena of the call, names of pools in the snapshot. */
 struct ipam_reason {
     enum ipam_code code;
-    const char *pool; /* the pool in question */
-    const char *text; /* what the user wrote, the Service that has the port or the address, or the
-                         one refused */
+    const char *pool;       /* the pool in question */
+    const char *text;       /* the user's input, the Service that holds the port or address, or the
+                               refused Service */
     const struct ip *addrs; /* the addresses in question; IP_NONE prints as "<nil>" */
     size_t addr_count;
     struct string_list names;       /* cluster IPs as written, other Services (sorted) */
@@ -119,7 +119,7 @@ enum ipam_event_kind {
     IPAM_EVENT_ALLOCATED,              /* IPAllocated */
     IPAM_EVENT_NO_POOLS,      /* SteelLB only: MetalLB releases the address without an Event */
     IPAM_EVENT_NO_CLUSTER_IP, /* SteelLB only */
-    IPAM_EVENT_GATEWAY,       /* SteelLB only: not what its Gateway asks for */
+    IPAM_EVENT_GATEWAY,       /* SteelLB only: the address differs from the Gateway's request */
     IPAM_EVENT_RENUMBERED,    /* SteelLB only: its pool follows a prefix, which has changed */
 };
 
@@ -188,8 +188,8 @@ void ipam_converge(struct ipam *m, const struct object *service, struct ipam_hel
 /*
  * Reserves the addresses that a Service has or had, so that it gets them again; they replace those
  * of an earlier call. They remain free: a Service that requests one gets it, and when no other is
- * free, the one that has been kept for longest is given away. `since_ns`: when the Service went,
- * since 1970 UTC; INT64_MAX while it is there.
+ * free, the one that has been kept longest is reassigned. `since_ns`: deletion time of the Service,
+ * since 1970 UTC; INT64_MAX while it exists.
  */
 void ipam_keep(struct ipam *m, const char *service /* "namespace/name" */, const struct ip *ips,
                size_t count, int64_t since_ns);

@@ -41,11 +41,11 @@ struct holder {
     struct port_use *ports[]; /* followed by the key */
 };
 
-/* Addresses of a Service that is gone, or that has them. */
+/* Addresses kept for a deleted or existing Service. */
 struct kept {
     struct ip ips[SERVICE_MAX_ADDRS];
     size_t count;
-    int64_t since_ns; /* when it went, since 1970 UTC; INT64_MAX: it is there */
+    int64_t since_ns; /* deletion time, since 1970 UTC; INT64_MAX: the Service exists */
     char service[];   /* "namespace/name" */
 };
 
@@ -105,7 +105,7 @@ struct claim_port {
 struct claim {
     const struct object *service;
     const char *key;     /* "namespace/name" */
-    const char *owner;   /* the same of the Service, if it is a part: for reservations */
+    const char *owner;   /* key of the whole Service if this is a part; for reservations */
     const char *sharing; /* value of allow-shared-ip; "": does not share */
     const char *backend;
     const char *group_key;
@@ -114,7 +114,7 @@ struct claim {
     struct claim_port *ports;  /* unique */
     size_t port_count;
 
-    /* What it asks for; only of type LoadBalancer. An invalid request is refused when an address is
+    /* The request; only for type LoadBalancer. An invalid request is refused when an address is
      * chosen, and until then the Service may keep what it holds. */
     enum policy policy;
     enum stack families;                   /* of the cluster IPs */
@@ -123,9 +123,9 @@ struct claim {
     const char *pool;                      /* "": any */
     const struct ip *ips;                  /* 0 or more addresses */
     size_t ip_count;                       /* 0: any */
-    bool takes_kept;                       /* no other address is free */
-    const struct gateway_request *gateway; /* asks for addresses in its place; NULL: none does */
-    enum stack ip_families;                /* of these addresses */
+    bool takes_kept;                       /* may take a kept address: no other is free */
+    const struct gateway_request *gateway; /* requests addresses for the Service; or NULL */
+    enum stack ip_families;                /* of `ips` */
     struct ipam_reason bad_ips;            /* IPAM_OK, or why they are invalid */
 };
 
@@ -161,7 +161,7 @@ struct ip span_address(const struct span *s, struct ip position);
 /* The index of the pool that has the address, or -1. */
 int ipam_pool_index(const struct ipam *m, struct ip ip);
 bool ipam_is_free_in(const struct ipam *m, struct ip ip, size_t pool);
-/* The search for a free address passes over this one, or no longer; no effect outside the pools. */
+/* Sets whether the search for a free address skips this one. No effect outside the pools. */
 void ipam_hold_back(struct ipam *m, struct ip ip, bool is_held_back);
 
 /* ipam_place.c: chooses addresses for a claim, and assigns them. Its cluster IPs must determine a
@@ -170,21 +170,21 @@ NODISCARD enum ipam_code claim_from_pool(struct ipam *m, struct claim *c, const 
                                          struct arena *a, struct ipam_reason *why);
 NODISCARD enum ipam_code claim_from_any(struct ipam *m, struct claim *c, struct arena *a,
                                         struct ipam_reason *why);
-/* The same with an address that is reserved for the Service. False: there is none for it. */
+/* Assigns an address that is reserved for the Service. Returns false if none is usable. */
 bool claim_reserved(struct ipam *m, struct claim *c, struct arena *a);
-/* Adds an address of the other family than `held`, its only one, from the same pool. */
+/* Adds an address of the other family from the pool of `held`, the Service's only address. */
 NODISCARD enum ipam_code claim_second_family(struct ipam *m, struct claim *c, struct ip held,
                                              struct arena *a, struct ipam_reason *why);
 
 /* ipam_reserve.c */
-enum { RESERVED_MAX = 8 }; /* of one Service, over all pools; further ones are not looked at */
+enum { RESERVED_MAX = 8 }; /* per Service, over all pools; further ones are ignored */
 
 void reserves_set_snapshot(struct ipam *m); /* after the spans were set */
 void reserves_drop_snapshot(struct reserves *r);
 void reserves_done(struct reserves *r);
 /* The addresses that are reserved for the Service, listed ones first. Returns their number. */
 size_t reserve_of(const struct ipam *m, const char *service, struct ip *ret, size_t max);
-/* Does the annotation of a pool list the address, for that Service or for others alone? */
+/* Does a pool's annotation reserve the address for this Service, or only for others? */
 enum listed { LISTED_NOT, LISTED_FOR_IT, LISTED_FOR_OTHERS };
 enum listed reserve_listed(const struct ipam *m, struct ip ip, const char *service,
                            const char **ret_other);

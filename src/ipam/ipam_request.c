@@ -168,7 +168,7 @@ static void read_ips(struct claim *c, const struct snapshot *cfg, struct arena *
 {
     struct ip *ips;
 
-    (void)read_ips_as_written(c, a, &c->bad_ips); /* the code is in there, too */
+    (void)read_ips_as_written(c, a, &c->bad_ips); /* bad_ips also has the error code */
     if (c->ip_count == 0 || cfg == NULL)
         return;
     ips = arena_memdup(a, c->ips, c->ip_count * sizeof(*ips));
@@ -179,7 +179,7 @@ static void read_ips(struct claim *c, const struct snapshot *cfg, struct arena *
     c->ips = ips;
 }
 
-/* A Service that asks for an address or a pool does not follow its Gateway, which asks for one. */
+/* A Service's own request for an address or a pool overrides that of its Gateway. */
 static void read_gateway(struct claim *c, const struct snapshot *cfg)
 {
     if (cfg != NULL && c->service->service.part == 0 && c->ip_count == 0 &&

@@ -2,7 +2,7 @@
 /*
  * Addresses that are reserved for a Service: those that the annotation of their pool lists, and
  * those that are kept for a Service that had them (steellb.io/keep). The search for a free address
- * passes over both.
+ * skips both.
  */
 #include "base/text.h"
 #include "ipam/ipam_int.h"
@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* --- listed addresses: two indexes of those in the snapshot --- */
+/* --- listed addresses: two indexes of the snapshot's reservations --- */
 
 static int by_address(const void *a, const void *b)
 {
@@ -19,7 +19,7 @@ static int by_address(const void *a, const void *b)
     return ip_cmp((*x)->ip, (*y)->ip);
 }
 
-/* Those of one Service keep the order of the pools, which is that of their place in memory. */
+/* Orders by Service, then by address. */
 static int by_service(const void *a, const void *b)
 {
     const struct reservation *const *x = a, *const *y = b;
@@ -47,7 +47,7 @@ static void index_listed(struct reserves *r, const struct snapshot *cfg)
     qsort(r->by_service, n, sizeof(*r->by_service), by_service);
 }
 
-/* The first one in that order that is not before the key, or the end. */
+/* Binary search: the index of the first entry not less than `key`, or the number of entries. */
 static size_t first_from(const struct reserves *r, const struct reservation **sorted,
                          const struct reservation *key, int (*order)(const void *, const void *))
 {
@@ -64,7 +64,7 @@ static size_t first_from(const struct reserves *r, const struct reservation **so
     return low;
 }
 
-/* The first one with the address, or the place where it would be. */
+/* The index of the first reservation of the address, or its insertion point. */
 static size_t first_with(const struct reserves *r, struct ip ip)
 {
     return first_from(r, r->by_address, &(struct reservation){.ip = ip}, by_address);
@@ -93,7 +93,7 @@ enum listed reserve_listed(const struct ipam *m, struct ip ip, const char *servi
     return LISTED_FOR_OTHERS;
 }
 
-/* The first listed address of the Service, or the place where it would be. */
+/* The index of the first reservation of the Service, or its insertion point. */
 static size_t first_listed(const struct reserves *r, const char *service)
 {
     return first_from(r, r->by_service, &(struct reservation){.service = service}, by_service);
@@ -149,7 +149,7 @@ struct ip reserve_oldest_kept(const struct ipam *m, size_t pool, enum ip_family 
     return ret;
 }
 
-/* --- both --- */
+/* --- listed and kept addresses --- */
 
 size_t reserve_of(const struct ipam *m, const char *service, struct ip *ret, size_t max)
 {

@@ -276,12 +276,12 @@ static enum ipam_code assign_requested(struct ipam *m, struct claim *c, struct a
 /* --- the addresses of a Gateway --- */
 
 /*
- * A Service that is made for a Gateway gets the addresses of spec.addresses there. Most
- * implementations do not pass them on, and before there was this rule such a Service got any
- * address: so it still does if those cannot be had, and keeps an address that it has.
+ * A Service generated for a Gateway gets the Gateway's spec.addresses, which most implementations
+ * do not copy to the Service. For backward compatibility, such a Service keeps an address that it
+ * already has, and gets any address if the requested ones are unavailable.
  */
 
-/* Those of the families that the Service has. */
+/* Collects the Gateway's addresses of the Service's families. Returns their number. */
 static size_t gateway_ips(const struct claim *c, struct ip ret[IPAM_MAX_ADDRS])
 {
     size_t n = 0;
@@ -298,7 +298,7 @@ static void emit_gateway(struct run *r, const struct ipam_reason *why)
     emit(r, IPAM_EVENT_GATEWAY, why)->gateway = r->claim.gateway;
 }
 
-/* False: `why` not. */
+/* Returns false on failure, with the reason in `why`. */
 static bool assign_for_gateway(struct run *r, struct ipam_reason *why)
 {
     struct claim asks = r->claim;
@@ -464,7 +464,7 @@ static bool adopt_held(struct ipam *m, const struct object *service, struct ipam
     return true;
 }
 
-/* --- what was released: other Services may need it --- */
+/* --- released resources, which other Services may need --- */
 
 struct before {
     struct ip ips[IPAM_MAX_ADDRS];

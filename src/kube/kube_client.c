@@ -106,7 +106,7 @@ static void on_head(void *arg, const struct kube_head *head)
 
     call->last_rx = mono_now();
     call->is_answered = true;
-    kube_client_pump(call->client); /* another one may be sent */
+    kube_client_pump(call->client); /* another call may be sent now */
     if (head->status == UNAUTHORIZED && !call->is_second &&
         kube_auth_refresh(call->client->auth, call->last_rx)) {
         call->is_second = true;
@@ -541,7 +541,7 @@ static void redial_after(struct kube_client *c, int64_t ns)
     event_add(&c->redial, &pause);
 }
 
-/* True when the pause before a new connection begins with this call. */
+/* Starts the random delay before a reconnect. Returns false if none is due. */
 static bool begins_pause(struct kube_client *c)
 {
     int64_t pause =

@@ -40,9 +40,9 @@ struct kube_client *kube_client_free(struct kube_client *c);
 DEFINE_CLEANUP(struct kube_client, kube_client_free);
 
 /*
- * How many clients of this kind the cluster has; 0 until it is called. Many of them lose their API
- * server together, so each waits for kube_crowd_pause before it replaces a lost HTTP/2 connection,
- * and no more than kube_crowd_reads of its GET requests are sent and not answered.
+ * Sets the number of such clients in the cluster; initially 0. Many of them lose their API server
+ * at the same time, so each waits for kube_crowd_pause before it replaces a lost HTTP/2 connection,
+ * and has at most kube_crowd_reads GET requests pending.
  */
 void kube_client_set_crowd(struct kube_client *c, size_t clients);
 

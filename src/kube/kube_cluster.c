@@ -243,13 +243,13 @@ NODISCARD static int find_own_pod(struct cluster *c)
     return p.code;
 }
 
-/* --- our turn to start --- */
+/* --- staggered start --- */
 
-#define LIST_PATIENCE_NS (200 * NS_PER_MS) /* after our own Pod is read */
+#define LIST_PATIENCE_NS (200 * NS_PER_MS) /* timeout, counted after our own Pod is read */
 
 struct turn {
     struct cluster *cluster;
-    struct kube_fetch *fetch; /* NULL: not asked, or answered */
+    struct kube_fetch *fetch; /* NULL: no request pending */
     struct event timer;
     bool is_waiting; /* for the timer */
 };
@@ -271,7 +271,7 @@ static void turn_wait(struct turn *t, int64_t ns)
     t->is_waiting = true;
 }
 
-/* An error is left to the next list, which the speaker requests and reports. */
+/* Errors are ignored here: the speaker lists the Pods again later, and reports them then. */
 static void turn_on_pods(void *arg, const struct kube_reply *reply)
 {
     CLEANUP(err_done) struct err err = {0};
@@ -320,7 +320,7 @@ NODISCARD static int turn_end(struct turn *t)
     return 0;
 }
 
-/* --- who we are --- */
+/* --- identity of this process --- */
 
 static char *random_identity(const char *name)
 {

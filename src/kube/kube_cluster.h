@@ -19,9 +19,10 @@ struct cluster_options {
     const char *component;  /* of Events: "metallb-controller" */
     const char *host;       /* of Events: the node's name, or "" */
     const char *user_agent;
-    /* Of the Pods of this role, if there may be thousands; NULL: there are few. When more than a
-     * hundred of them start together, as after a power failure, cluster_open ends after a random
-     * time of up to 20 seconds, so that not all read the cluster at once. */
+    /* Label selector for the Pods of this role, if there may be thousands; NULL: there are few.
+     * When more than a hundred of them start together, as after a power failure, cluster_open
+     * returns after a random delay of up to 20 seconds, so that not all read the cluster at
+     * once. */
     const char *pod_labels;
 };
 
@@ -37,7 +38,7 @@ struct cluster {
     const char *pod_name, *pod_uid; /* for owner references; "" outside a Pod */
     const char *identity;           /* unique to this process, for Leases */
     struct kube_pods peers;         /* the Pods with pod_labels, when this one started */
-    bool has_peers;                 /* false: they could not be read, or this is no Pod */
+    bool has_peers;                 /* false: the list failed, or we do not run in a Pod */
 };
 
 /*

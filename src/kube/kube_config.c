@@ -643,7 +643,7 @@ static const char oidc_token[] =
     "printf '{\"apiVersion\":\"%s\",\"kind\":\"ExecCredential\",\"status\":{\"token\":\"%s\"}}' "
     "\"$2\" \"$token\"";
 
-/* The files as KUBECONFIG names them. */
+/* Joins the file paths with colons, as in KUBECONFIG. */
 static const char *paths(const struct kubeconfig_docs *docs, struct arena *arena)
 {
     const char *joined = docs->texts[0].path;
@@ -655,8 +655,8 @@ static const char *paths(const struct kubeconfig_docs *docs, struct arena *arena
 
 /*
  * auth-provider `oidc` is written by `kubectl config set-credentials --auth-provider=oidc`. A
- * refresh token is often valid once, and its successor belongs into the same file: kubectl, which
- * does both, runs as the exec plugin. Since 1.26 kubectl knows no other provider.
+ * refresh token is often single-use, and its replacement must be saved to the same file. kubectl
+ * handles that, so it runs as the exec plugin. Since 1.26 kubectl knows no other provider.
  */
 static int read_auth_provider(const struct kubeconfig_entry *e, const struct kubeconfig_docs *docs,
                               const char *context, struct kube_config *c, struct err *err)

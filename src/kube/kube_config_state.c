@@ -454,7 +454,7 @@ static void on_retry(evutil_socket_t fd, short what, void *arg)
     reconcile(arg);
 }
 
-/* --- life --- */
+/* --- lifecycle --- */
 
 struct config_state *config_state_new(struct cluster *c, enum config_state_of of, const char *node)
 {

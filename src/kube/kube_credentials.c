@@ -259,7 +259,7 @@ static void watch_folder_of(const struct kube_reload *r, const char *file)
 
     if (slash != NULL)
         slash[slash == folder ? 1 : 0] = '\0';
-    /* On failure the poll remains. */
+    /* On failure, polling still detects changes. */
     (void)inotify_add_watch(r->fd, slash != NULL ? folder : ".", FOLDER_MASK);
 }
 

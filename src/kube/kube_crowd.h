@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Thousands of speakers start together after a power failure, and lose their API server together
- * when it restarts. So that it can serve them all, each waits for a random time before it comes
- * back, and then does not ask for everything at once. Fewer than a hundred clients need neither.
- * Pure.
+ * Limits the load that many clients put on the API server. Thousands of speakers start together
+ * after a power failure, and reconnect together when the server restarts. So each waits for a
+ * random delay before it connects, and limits its concurrent requests. Fewer than a hundred clients
+ * need neither. Pure.
  */
 #pragma once
 
@@ -14,8 +14,8 @@
 int64_t kube_crowd_pause(uint64_t *random, size_t clients);
 
 /*
- * How many of its GET requests a client should let wait for a response at a time. All speakers have
- * the same ServiceAccount, and with its default settings the API server queues 300 requests of one
- * user. It answers more with 429, whatever its size.
+ * The maximum number of pending GET requests per client. All speakers have the same ServiceAccount,
+ * and with its default settings the API server queues 300 requests of one user. It rejects further
+ * ones with 429, regardless of its capacity.
  */
 size_t kube_crowd_reads(size_t clients);

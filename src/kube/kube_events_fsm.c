@@ -113,7 +113,7 @@ static struct queued *queued_new(const struct events_input *in)
     return q;
 }
 
-/* --- life --- */
+/* --- lifecycle --- */
 
 struct events_fsm *events_fsm_new(const char *component, const char *host, uint64_t seed)
 {

@@ -351,7 +351,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     timer_arm(h, now);
 }
 
-/* --- life --- */
+/* --- lifecycle --- */
 
 static void session_start(struct kube_h2 *h)
 {

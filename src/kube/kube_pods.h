@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The addresses of the Pods with some labels, requested as a Table (as `kubectl get` does): a row
- * has 150 bytes, where a Pod has 5,000 to 10,000. Each speaker reads them, so that the bytes grow
- * with the square of the number of nodes.
+ * has 150 bytes, where a Pod has 5,000 to 10,000. Each speaker reads them, so the total traffic
+ * grows with the square of the number of nodes.
  */
 #pragma once
 
@@ -18,7 +18,7 @@ struct kube_pods {
 
 void kube_pods_done(struct kube_pods *p);
 
-/* From the server's watch cache, in one response: it costs etcd nothing. */
+/* Lists the Pods from the server's watch cache, in one response, without load on etcd. */
 struct kube_fetch *kube_pods_list(struct kube_client *c, const char *namespace,
                                   const char *label_selector, kube_reply_fn done, void *arg);
 

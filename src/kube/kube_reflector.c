@@ -51,7 +51,7 @@
 #define RETRY_AFTER_MAX_NS (120 * NS_PER_SEC) /* upper limit, in case a proxy asks for more */
 #define WATCH_LIST_AGAIN_NS (3600 * NS_PER_SEC)
 #define SERVER_ERRORS_MAX 5 /* consecutive 5xx errors of watches before a new list */
-#define REFUSALS_MAX 5      /* the same of 403, after a watch that was allowed */
+#define REFUSALS_MAX 5      /* the same for 403, after a permitted watch */
 
 enum { ACTIONS_MAX = 8 };
 
@@ -105,7 +105,7 @@ struct kube_reflector {
     char *request;
 };
 
-/* --- life --- */
+/* --- lifecycle --- */
 
 struct kube_reflector *kube_reflector_new(const struct kube_reflector_options *options)
 {
@@ -456,8 +456,8 @@ static void on_forbidden(struct kube_reflector *r, struct mono now, const struct
         wait_long(r, now);
 }
 
-/* An API server that has just started refuses all that it will allow as soon as it has read the
- * roles. All clients would then list at the same time. */
+/* A newly started API server answers 403 until it has loaded the RBAC roles. Retry the watch;
+ * otherwise all clients would list at the same time. */
 static bool is_starting_up(struct kube_reflector *r, const struct failure *f)
 {
     return f->status == 403 && r->phase == PHASE_WATCH && r->may_watch &&

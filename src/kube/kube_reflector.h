@@ -5,8 +5,8 @@
  * last resource version. It handles bookmarks, backoff, 410 and 429. Pure: the server's responses
  * and the time go in, actions come out; it keeps no objects.
  *
- * After every call, take actions until there are none. An object leads to none: what is to be done
- * with it is returned. `now` is monotonic.
+ * After every call, take actions until there are none. Passing in an object queues no action: the
+ * return value says what to do with it. `now` is monotonic.
  */
 #pragma once
 

@@ -54,11 +54,11 @@ struct subscription {
                           that were not in it yet; the values are the keys, owned */
     uint64_t lists, watches, events, undecodable;
     struct kube_fetch *whole; /* the request for selection.whole; NULL: none */
-    struct event whole_timer; /* before it is repeated */
-    unsigned whole_refusals;  /* in succession */
+    struct event whole_timer; /* delay before its retry */
+    unsigned whole_refusals;  /* consecutive 403 responses */
     bool is_whole_old;        /* it has changed since it was requested, or was not read yet */
     bool is_complete;
-    bool is_partly_stored; /* as metadata, and whole objects are on the way */
+    bool is_partly_stored; /* only metadata is stored; full objects are pending */
     struct kube_lack lack;
 };
 
@@ -188,8 +188,8 @@ static void whole_take(struct subscription *s, const struct kube_reply *reply)
     arena_reset(scratch);
 }
 
-/* After a 404, its deletion follows. A role that allows watches may refuse to read one object: then
- * all are read in full. An API server that has just started refuses it, too, but not for long. */
+/* After a 404, the watch will report the deletion. A role may permit watch but not get; then all
+ * objects are watched in full. A newly started API server also answers 403, but only briefly. */
 static void whole_on_reply(void *arg, const struct kube_reply *reply)
 {
     const struct timeval pause = delay_from_ns(WHOLE_AGAIN_NS);
@@ -232,7 +232,7 @@ static void whole_request(struct subscription *s)
     s->whole = kube_fetch_start(s->watch->options.client, &request, whole_on_reply, s);
 }
 
-/* True for the metadata of the object that is read in full, which is requested. */
+/* If `item` is the metadata of selection.whole, requests the full object and returns true. */
 static bool is_read_whole(struct subscription *s, const struct kube_item *item)
 {
     if (!s->selection.only_metadata || !str_eq(item->name, s->selection.whole))
@@ -557,7 +557,7 @@ static void pass_event(struct subscription *s, struct kube_watch_event *e)
     }
 }
 
-/* Returns whether there was one. */
+/* Processes the next event. Returns false if there is none, or it is invalid. */
 static bool pass_next(struct subscription *s, struct kube_bytes *bytes)
 {
     CLEANUP(err_done) struct err err = {0};
@@ -683,7 +683,7 @@ static void on_end(void *arg, const struct kube_end *end)
     arm_timer(s, now);
 }
 
-/* --- life --- */
+/* --- lifecycle --- */
 
 static void subscription_start(struct subscription *s, struct kube_watch *w,
                                const struct kube_selection *what)

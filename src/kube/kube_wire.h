@@ -63,8 +63,8 @@ struct kube_item {
 /* -EBADMSG */
 NODISCARD int kube_item_read(struct kube_item *ret, struct arena *a, const char *bytes, size_t len,
                              struct err *err);
-/* Removes metadata.managedFields, in place, if the object is written as the server does. Returns
- * the new length. */
+/* Removes metadata.managedFields, in place, if the object is formatted as the server sends it.
+ * Returns the new length. */
 size_t kube_cut_managed_fields(char *json, size_t len);
 /* The resource version of an object in JSON, found without parsing the rest. The caller frees it;
  * NULL when there is none. */
@@ -80,7 +80,7 @@ enum kube_watch_type {
     KUBE_WATCH_BOOKMARK,
     KUBE_WATCH_ERROR, /* the object is a Status */
     KUBE_WATCH_UNKNOWN,
-    KUBE_WATCH_LISTED, /* no event: an item of a list */
+    KUBE_WATCH_LISTED, /* a list item, not a watch event */
 };
 
 struct kube_watch_event {
@@ -101,8 +101,8 @@ struct kube_bytes {
 
 /*
  * The next event of a watch, or item of a list of `kind`, instead of kube_scan_feed and
- * kube_scan_next. Takes its bytes from `bytes`: all of them, when more are needed. Returns 1, 0 or
- * an error like kube_scan_next; an object that cannot be read is an error, too.
+ * kube_scan_next. Consumes input from `bytes`; all of it if the object is incomplete. Returns 1, 0
+ * or an error like kube_scan_next; an object that cannot be read is an error, too.
  */
 NODISCARD int kube_scan_event(struct kube_scan *s, struct kube_bytes *bytes, struct arena *a,
                               enum object_kind kind, struct kube_watch_event *ret, struct err *err);

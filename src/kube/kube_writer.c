@@ -304,8 +304,8 @@ static void add_type(json_t *object, enum object_kind kind)
         json_object_set_new(object, "kind", json_string(object_kind_name(kind)));
 }
 
-/* Parses the object to edit: requires a resource version, removes managedFields. These are half of
- * it, so they are cut out before if possible. */
+/* Parses the object to edit: requires a resource version, removes managedFields. These make up half
+ * of the object, so they are cut out before parsing if possible. */
 NODISCARD static int read_object(struct kube_body *ret, const char *bytes, size_t len,
                                  struct err *err)
 {

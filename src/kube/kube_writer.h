@@ -35,7 +35,7 @@ struct kube_edit_request {
     const char *subresource; /* "status"; NULL: the object itself */
     const char *known;       /* the current object if available; NULL: it is read first */
     size_t known_len;
-    bool is_exact; /* `edit` writes only what differs: it need not be compared */
+    bool is_exact; /* `edit` requests a write only after a change: skip the comparison */
     kube_edit_fn edit;
     kube_written_fn done;
     void *arg;

@@ -31,7 +31,7 @@ struct manifest_reader {
     struct err err;
 };
 
-/* Once the end is written, `r` may be freed. */
+/* The loop may free `r` as soon as done_fd is written. */
 static void *read_all(void *arg)
 {
     struct manifest_reader *r = arg;
@@ -49,7 +49,8 @@ static void *read_all(void *arg)
 
 /*
  * Starts the thread with all signals blocked, since the loop handles them. If that fails, reads in
- * the loop itself. The thread is not joined: the loop would wait until it has a processor to exit.
+ * the loop itself. The thread is not joined: that would block the loop until the thread is
+ * scheduled and exits.
  */
 static void start(struct manifest_reader *r)
 {
@@ -69,7 +70,7 @@ static void start(struct manifest_reader *r)
         (void)read_all(r);
 }
 
-/* Waits for the end of the reading, after which its data belongs to the loop. */
+/* Waits until the thread has finished reading; the loop then owns its data. */
 static void await_end(struct manifest_reader *r)
 {
     struct pollfd done = {.fd = r->done_fd, .events = POLLIN};

@@ -133,7 +133,7 @@ static void check_name_is_given(struct reader *r, const struct path *at, const s
 }
 
 /* Reads name and namespace before all other fields, because every fault names its object. False
- * when the metadata is no mapping. */
+ * when the metadata is not a mapping. */
 static bool read_identity(struct reader *r, const struct path *metadata,
                           const struct value *mapping, struct object *o)
 {

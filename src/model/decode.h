@@ -139,7 +139,7 @@ struct field {
     const char *initial;        /* default of the schema */
     const char *like;           /* expected instead of a number: "an address such as 192.0.2.1" */
     bool required;
-    bool or_name;          /* of a number: a string is ignored */
+    bool or_name;          /* for integer fields: a string is ignored */
     bool null_is_empty;    /* FIELD_LABELS: null is read as "", as in Go's decoder */
     unsigned since, until; /* first and last API version that has the field; 0: no limit */
     field_check_fn *check; /* FIELD_DURATION */
@@ -163,8 +163,8 @@ struct table {
         .fields = (fields_), .count = ARRAY_SIZE(fields_), .item_size = sizeof(struct type_)       \
     }
 
-/* Fills the zeroed struct at `base`. `mapping` may be NULL: all fields take their defaults. They do
- * so, too, when it has another type: false, after reader_expect_mapping. */
+/* Fills the zeroed struct at `base`. `mapping` may be NULL: all fields take their defaults. If it
+ * is not a mapping, they do too, reader_expect_mapping reports a fault, and the result is false. */
 bool table_read(struct reader *r, const struct path *up, const struct value *mapping,
                 const struct table *table, void *base);
 

@@ -2,9 +2,9 @@
 #include "model/gateway.h"
 
 /*
- * The labels by which the implementations mark what they make. GEP-1762 defines the first one:
- * Istio, NGINX Gateway Fabric 2, Cilium, Contour, kgateway and Kong's operator use it. Traefik
- * makes no Services: one that its chart installs serves all Gateways.
+ * The labels that Gateway implementations put on the Services they create. GEP-1762 defines the
+ * first one: Istio, NGINX Gateway Fabric 2, Cilium, Contour, kgateway and Kong's operator use it.
+ * Traefik creates no Services: the one that its chart installs serves all Gateways.
  */
 static const struct {
     const char *name_label;
@@ -14,7 +14,7 @@ static const struct {
     {"gateway.envoyproxy.io/owning-gateway-name", "gateway.envoyproxy.io/owning-gateway-namespace"},
     {"gateway.networking.k8s.io/gateway-name", NULL},
     {"io.cilium.gateway/owning-gateway", NULL},      /* earlier releases of Cilium */
-    {"projectcontour.io/owning-gateway-name", NULL}, /* and of Contour */
+    {"projectcontour.io/owning-gateway-name", NULL}, /* earlier releases of Contour */
 };
 
 struct gateway_name gateway_of_service(const struct meta *service)

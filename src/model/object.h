@@ -159,7 +159,7 @@ struct community {
 struct service_port {
     const char *protocol, *name; /* protocol defaults to TCP */
     uint16_t port;
-    uint16_t target; /* of the endpoints; 0: a name, or the same as `port` */
+    uint16_t target; /* targetPort; 0: a named port, or the same as `port` */
 };
 
 struct ingress {
@@ -172,7 +172,7 @@ struct service {
     struct string_list cluster_ips, ip_families;
     const char *ip_family_policy; /* "" is SingleStack */
     const char *load_balancer_ip;
-    const char *load_balancer_class; /* NULL when absent: differs from "" (spec controller 1.2) */
+    const char *load_balancer_class;     /* NULL when absent, which differs from "" */
     const char *external_traffic_policy; /* anything but "Local" is Cluster */
     struct label_set selector;
     struct string_list source_ranges; /* loadBalancerSourceRanges */
@@ -183,8 +183,8 @@ struct service {
     struct ingress *ingress; /* status.loadBalancer.ingress */
     size_t ingress_count;
     bool is_pinned;          /* the ingress comes from a pin, not from the object */
-    uint8_t part;            /* its index, with `several` */
-    struct several *several; /* NULL; else the object is a part of a Service (model/several.h) */
+    uint8_t part;            /* index of this part, if `several` is set */
+    struct several *several; /* not NULL if the object is a part of a Service (model/several.h) */
 };
 
 struct endpoint {
@@ -243,7 +243,7 @@ struct config_map {
     struct label_set data;
 };
 
-/* Of Gateway API: what spec.addresses asks for. */
+/* An entry of a Gateway's spec.addresses. */
 struct gateway_address {
     const char *type; /* "IPAddress" unless given */
     const char *value;
@@ -332,7 +332,7 @@ bool label_set_eq(const struct label_set *a, const struct label_set *b);
 #define ANNOTATION_POOL "address-pool"
 #define ANNOTATION_SHARING "allow-shared-ip"
 #define ANNOTATION_FROM_POOL "ip-allocated-from-pool" /* the controller writes it */
-/* On an IPAddressPool: what to do when another host has an address that is new (enum in_use). */
+/* On an IPAddressPool: what to do when another host already uses a new address (enum in_use). */
 #define ANNOTATION_IN_USE "steellb.io/in-use"
 /* On an IPAddressPool: "192.0.2.1=shop/web, …", and how long addresses are kept for their Services.
  */
@@ -342,11 +342,11 @@ bool label_set_eq(const struct label_set *a, const struct label_set *b);
  * which the controller writes (decide/placement.h). */
 #define ANNOTATION_PLACEMENT "steellb.io/placement"
 #define ANNOTATION_HOME "steellb.io/home"
-/* On a Service: how many addresses it gets, each on another node (model/several.h). */
+/* On a Service: how many addresses it gets, each on a different node (model/several.h). */
 #define ANNOTATION_ADDRESSES "steellb.io/addresses"
-/* On a ServiceL2Status: that node could not serve the address, and this one does in its place. */
+/* On a ServiceL2Status: names the node that could not serve the address and was replaced. */
 #define ANNOTATION_INSTEAD_OF "steellb.io/instead-of"
-/* On a BGPPeer: "same-way" sends replies back by the interface by which their requests came. */
+/* On a BGPPeer: "same-way" sends replies through the interface on which the requests arrived. */
 #define ANNOTATION_RETURN "steellb.io/return"
 /* On a Service with policy Local: "early" or "late", see decide_yields. */
 #define ANNOTATION_YIELD "steellb.io/yield"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The annotations of a Service by which each node asks its own endpoint whether it is ready, where
- * no kubelet does. They have an effect in `steellb run`, with externalTrafficPolicy Local.
+ * Service annotations that make each node probe the readiness of its local endpoint, where there is
+ * no kubelet to do so. They apply to `steellb run`, with externalTrafficPolicy Local.
  */
 #pragma once
 
@@ -13,14 +13,14 @@
 struct object;
 
 #define ANNOTATION_PROBE "steellb.io/probe"                   /* https:6443/readyz, tcp:5432 */
-#define ANNOTATION_PROBE_INTERVAL "steellb.io/probe-interval" /* 1s without it */
+#define ANNOTATION_PROBE_INTERVAL "steellb.io/probe-interval" /* default: 1s */
 
 enum readiness_kind { READINESS_TCP, READINESS_HTTP, READINESS_HTTPS };
 
 struct readiness_probe {
     enum readiness_kind kind;
     uint16_t port;
-    const char *path; /* from the annotation; "/" without, and for READINESS_TCP */
+    const char *path; /* from the annotation; "/" by default and for READINESS_TCP */
     int64_t interval_ns;
 };
 
@@ -28,5 +28,5 @@ struct readiness_probe {
 NODISCARD int readiness_probe_of(struct readiness_probe *ret, const struct object *service,
                                  struct err *err);
 
-/* Names a Service among the nodes, which have the same folder. */
+/* An ID of the Service that is the same on all nodes that read the same folder. */
 uint32_t readiness_id(const char *namespace, const char *name);

@@ -29,7 +29,7 @@ const char *several_service(const struct object *o)
     return o->service.several != NULL ? o->service.several->service : o->meta.name;
 }
 
-/* --- how many --- */
+/* --- number of parts --- */
 
 bool several_read(size_t *ret, const struct object *o, const char **ret_why)
 {
@@ -51,7 +51,7 @@ bool several_read(size_t *ret, const struct object *o, const char **ret_why)
 /* Each part has at most one address of each family. */
 struct sorter {
     size_t part;
-    unsigned families; /* that it has */
+    unsigned families; /* those already in the current part */
 };
 
 static size_t part_of_next(struct sorter *s, enum ip_family family)
@@ -64,7 +64,7 @@ static size_t part_of_next(struct sorter *s, enum ip_family family)
     return s->part;
 }
 
-/* SteelLB gave it addresses, and more than one of a family: MetalLB never does. */
+/* True if SteelLB assigned it several addresses of one family, which MetalLB never does. */
 static bool has_several(const struct object *o)
 {
     struct sorter sorter = {0};
@@ -113,8 +113,8 @@ static void share_ingress(struct object **parts, size_t count, const struct serv
     }
 }
 
-/* The addresses that it asks for, too. A list that cannot be read stays with the first part, which
- * reports it. */
+/* Distributes the requested addresses over the parts. An invalid list stays with the first part,
+ * which reports the error. */
 static bool share_request(const char **texts, size_t count, const char *list, struct arena *a)
 {
     struct sorter sorter = {0};
@@ -135,7 +135,7 @@ static bool share_request(const char **texts, size_t count, const char *list, st
     return true;
 }
 
-/* Replaces the value of that annotation, "metallb.io/…" or "metallb.universe.tf/…"; NULL: removes
+/* Replaces the value of ANNOTATION_IPS, "metallb.io/…" or "metallb.universe.tf/…"; NULL: removes
  * it. */
 static void set_request(struct label_set *set, const char *value, struct arena *a)
 {

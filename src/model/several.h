@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Services with several addresses (steellb.io/addresses), each announced by another node.
+ * Services with several addresses (steellb.io/addresses), each announced by a different node.
  *
- * Everywhere else a Service has one address, or one of each family. So such a Service is taken
- * apart: each part is an object like the Service, but with one of its addresses. The first part has
- * the name of the Service, the others are called "web#2" and "web#3"; no Kubernetes object can have
- * such a name. Addresses are allocated, announced and explained for each part; only what the API
- * server gets to see is put together again.
+ * Everywhere else a Service has one address, or one of each family. So such a Service is split:
+ * each part is an object like the Service, but with one of its addresses. The first part has the
+ * name of the Service, the others are called "web#2" and "web#3"; no Kubernetes object can have
+ * such a name. Addresses are allocated, announced and explained for each part; the parts are merged
+ * again only for writes to the API server.
  */
 #pragma once
 
@@ -14,7 +14,7 @@
 
 enum { SERVICE_PARTS_MAX = 3 };
 
-/* What the parts of a Service share. */
+/* Data shared by the parts of a Service. */
 struct several {
     const char *service; /* its name */
     struct part_addresses {
@@ -25,21 +25,20 @@ struct several {
 };
 
 /*
- * How many parts the Service has; 0: it is not taken apart. One, if the annotation was removed: it
- * then keeps its first address.
+ * Returns the number of parts; 0 if the Service is not split. Returns 1 after the annotation was
+ * removed: the Service then keeps its first address.
  */
 size_t several_count(const struct object *service);
-/* What the annotation says; false: it cannot be read, or does not apply, for the reason *ret_why.
- */
+/* Parses the annotation. Returns false, with *ret_why, if it is invalid or does not apply. */
 bool several_read(size_t *ret, const struct object *service, const char **ret_why);
 
-/* Its parts, with the addresses that are in its status. `count`: several_count. */
+/* Splits the Service and the addresses in its status into parts. `count`: from several_count. */
 struct object **several_parts(const struct object *service, size_t count, struct arena *a);
 
 /* The name of the Service of which the object is a part; else its own. */
 const char *several_service(const struct object *o);
-/* The name of another part than the first. */
+/* The name of a part other than the first: "web#2". */
 const char *several_name(const char *service, size_t part, struct arena *a);
-/* The same from a name or "namespace/name": the length without "#2", and the index of the part. */
+/* Parse a part's name or "namespace/name": the length without "#2", and the index of the part. */
 size_t several_len(const char *name);
 size_t several_part(const char *name);

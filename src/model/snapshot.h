@@ -77,12 +77,12 @@ struct pool_entry {
     size_t prefix_count;
 };
 
-/* The annotation steellb.io/in-use: an address that is new here, and that another host has, is
- * announced with a warning, not announced, or not looked for. */
+/* The annotation steellb.io/in-use, for a new address that another host already uses: announce it
+ * with a warning, do not announce it, or skip the check. */
 enum in_use { IN_USE_WARN, IN_USE_HOLD, IN_USE_IGNORE };
 
 /* The annotation steellb.io/reserve: only that Service gets the address, unless another one has it
- * already. Services that share an address are listed with it each. */
+ * already. A shared address is listed once per Service. */
 struct reservation {
     struct ip ip;
     const char *service; /* "namespace/name" */
@@ -100,10 +100,10 @@ struct pool {
      * gets it. Empty when nodes have all addresses of the pool, which must be intended. */
     const struct ip *node_addresses;
     size_t node_address_count;
-    struct followed_prefix follows;     /* of whose host parts `prefixes` are made */
+    struct followed_prefix follows;     /* combined with host parts to form `prefixes` */
     const struct reservation *reserved; /* as listed */
     size_t reserved_count;
-    /* steellb.io/keep: how long an address stays reserved for a Service that is gone. 0: not. */
+    /* steellb.io/keep: how long an address stays reserved for a deleted Service. 0: disabled. */
     int64_t keep_ns;
 
     bool is_scoped; /* serviceAllocation is present */
@@ -120,7 +120,7 @@ struct pool {
     size_t bgp_count;
 };
 
-/* The addresses that a Gateway asks for in its spec, one a family. */
+/* The addresses that a Gateway requests in its spec, one per family. */
 struct gateway_request {
     const char *namespace, *name;
     struct ip ips[2];
@@ -146,18 +146,19 @@ struct snapshot *snapshot_unref(struct snapshot *c); /* accepts NULL, returns NU
 DEFINE_CLEANUP(struct snapshot, snapshot_unref);
 
 const struct pool *snapshot_pool_find(const struct snapshot *c, const char *name);
-/* What the Gateway asks for that the Service was made for, or NULL. */
+/* The request of the Gateway for which the Service was created, or NULL. */
 const struct gateway_request *snapshot_gateway_of(const struct snapshot *c,
                                                   const struct meta *service);
 const struct peer *snapshot_peer_find(const struct snapshot *c, const char *name);
 int snapshot_node_index(const struct snapshot *c, const char *name); /* -1 when unknown */
 
-/* The address that takes the place of one under another prefix, where a pool follows its prefix;
- * or the address itself. */
+/* Maps an address under another prefix to the current prefix of the pool that follows one. Returns
+ * other addresses unchanged. */
 struct ip snapshot_renumber(const struct snapshot *c, struct ip ip);
 
 /* The pool that contains all of the addresses, respecting avoidBuggyIPs, or NULL. If the pool
- * follows a prefix, also under another one: the Service gets its new address soon. */
+ * follows a prefix, addresses under another prefix match too: the Service gets its new address
+ * soon. */
 const struct pool *snapshot_pool_of(const struct snapshot *c, const struct ip *ips, size_t count);
 
 bool pool_contains(const struct pool *p, struct ip ip); /* ignores avoidBuggyIPs */

@@ -221,8 +221,8 @@ size_t value_count(const struct value *v)
     return has_items(v) ? items_of(v)->count : 0;
 }
 
-/* The names of fields are constants of this program on both sides when the document was protobuf,
- * and the linker merges equal ones. */
+/* Compares pointers first: in a document from protobuf, both keys are string constants of this
+ * program, and the linker merges equal ones. */
 static bool has_key(const struct value *v, const char *key)
 {
     return v->key == key ||

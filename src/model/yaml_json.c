@@ -23,8 +23,8 @@
 
 enum {
     YAML_DEPTH_MAX = 512,
-    /* Of one document with its aliases expanded. A value weighs 1, and a string 1 more for every 64
-     * bytes. */
+    /* Limits of one document with its aliases expanded. A value weighs 1, and a string 1 more for
+     * every 64 bytes. */
     YAML_WEIGHT_MAX = 4000000,
 };
 

@@ -213,7 +213,7 @@ static void add_service(struct plan *e, const struct object *o, struct object_li
     e->services[e->count++] = (struct decide_service){.service = o, .slices = slices};
 }
 
-/* A Service with several addresses becomes one for each. */
+/* Adds a Service; one with several addresses is added as its parts. */
 static void add_parts(struct plan *e, const struct object *o, struct object_list slices,
                       const struct plan_options *options)
 {

@@ -158,7 +158,7 @@ static const char *who_reports(const struct object *state)
     return node != NULL ? node : "the controller";
 }
 
-/* Reports everyone who refuses the configuration for the same reason in one sentence. */
+/* Reports all components that reject the configuration for the same reason in one sentence. */
 static void add_refusals(struct cluster_status *s, struct object_list states, size_t first)
 {
     const char *reason = states.items[first]->configuration_state.error_summary;
@@ -219,7 +219,7 @@ static struct map reporters(struct cluster_status *s, const struct plan *e, enum
     return m;
 }
 
-/* Several nodes announce it, each one of its addresses. */
+/* True if the Service is split into parts, which different nodes announce. */
 static bool is_apart(const struct plan *e, const struct service_status *s)
 {
     int i = plan_find(e, s->service_namespace, s->service);
@@ -287,7 +287,7 @@ static bool has_address(const struct plan *e, const char *line, size_t len)
     return false;
 }
 
-/* Addresses that speakers asked for without an answer. */
+/* Reports addresses that did not answer the speakers' probes. */
 static void check_answers(struct cluster_status *s, const struct plan *e)
 {
     struct object_list states = store_list(e->store, OBJ_CONFIGURATION_STATE);

@@ -349,7 +349,7 @@ static struct string_list owners_of(const struct view *v, size_t service, struct
         const struct l2_verdict *l2 = &v->plan->l2[i];
         const char *owner = v->plan->cfg != NULL ? plan_owner(v->plan, i) : NULL;
 
-        if (l2->awaits_interface) /* it reports that */
+        if (l2->awaits_interface) /* the waiting node still reports the Service */
             owner = v->nodes[l2->candidates[0].node];
         if (owner != NULL && !string_list_has(&list, owner))
             list.items[list.count++] = owner;
@@ -652,7 +652,7 @@ static void explain_endpoints(struct plan_steps *h, const struct view *v)
 
 /* --- layer 2 --- */
 
-/* The nodes that are not named, because there are many. */
+/* Summarizes the nodes that a short verdict does not list. */
 static void explain_other_nodes(struct plan_steps *h, const struct l2_verdict *v)
 {
     size_t named[L2_REASONS] = {0};
@@ -770,7 +770,7 @@ static void verdict_announced(struct plan_steps *h, const struct view *v)
                               v->service->meta.name, text_str(&how));
 }
 
-/* Each has steps of its own: `explain web#2`. */
+/* Adds one line per further part; `explain web#2` shows the steps of a part. */
 static void explain_other_parts(struct plan_steps *h, const struct view *first)
 {
     const struct plan *e = first->plan;

@@ -31,7 +31,7 @@ static struct map announcers(const struct plan *e)
     return m;
 }
 
-/* Where the address lives now, or NULL. */
+/* The current home node of the address, or NULL. */
 static const char *home_now(const struct plan *e, const struct map *announcers,
                             const struct meta *service)
 {
