@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Which of the two machines is in force follows from the number of nodes. The former one goes on
- * for a while: heartbeats of the mesh for MESH_LINGER_NS, since its releases know no goodbye;
- * those of the rings for as long as it says goodbye.
+ * The number of nodes selects the active state machine, mesh or ring. After a switch the previous
+ * one keeps running: the mesh for MESH_LINGER_NS, since mesh-only releases have no goodbye message;
+ * the ring until it has sent its goodbyes.
  */
 #include "membership/detector.h"
 
@@ -12,14 +12,14 @@
 
 #include <stdlib.h>
 
-#define MESH_LINGER_NS (10 * NS_PER_SEC) /* longer than gossip needs to reach all */
+#define MESH_LINGER_NS (10 * NS_PER_SEC) /* longer than gossip needs to reach all nodes */
 
 enum kind { KIND_NONE, KIND_MESH, KIND_RING };
 
 struct detector {
     enum kind kind;
     struct heartbeat *mesh;
-    struct mono mesh_ends; /* unset: it is in force, or has ended */
+    struct mono mesh_ends; /* unset: the mesh is active, or has stopped */
     struct ring *ring;
     uint64_t changes; /* of `kind` */
 };
@@ -44,7 +44,7 @@ struct detector *detector_free(struct detector *d)
     return NULL;
 }
 
-/* --- which kind --- */
+/* --- selecting mesh or ring --- */
 
 static bool all_know_rings(const struct heartbeat_peer *peers, size_t count)
 {
@@ -77,7 +77,7 @@ const char *detector_set_peers(struct detector *d, struct mono now,
            : all_know_rings(peers, count) ? KIND_RING
                                           : KIND_NONE);
     if (d->kind == KIND_MESH)
-        (void)heartbeat_set_peers(d->mesh, now, peers, count); /* they fit */
+        (void)heartbeat_set_peers(d->mesh, now, peers, count); /* within the node limit */
     if (d->kind == KIND_RING)
         ring_set_peers(d->ring, now, peers, count);
     return d->kind == KIND_NONE ? "a member runs a release that has it only for 96 nodes" : NULL;
@@ -108,7 +108,7 @@ static void end_mesh(struct detector *d, struct mono now)
     if (!mono_is_due(d->mesh_ends, now))
         return;
     d->mesh_ends = (struct mono){0};
-    (void)heartbeat_set_peers(d->mesh, now, NULL, 0); /* it fits */
+    (void)heartbeat_set_peers(d->mesh, now, NULL, 0); /* cannot fail without peers */
 }
 
 void detector_tick(struct detector *d, struct mono now)

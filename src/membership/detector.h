@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fast failure detection, for clusters of any size: up to HEARTBEAT_NODES_MAX nodes, each exchanges
- * heartbeats with each other (heartbeat_fsm.h); in larger clusters, with its neighbours on two
- * rings (ring_fsm.h). Releases that know only the first have no fast detection in large clusters,
- * so there it takes part only when all nodes know the second. Pure.
+ * Fast failure detection for clusters of any size. Up to HEARTBEAT_NODES_MAX nodes exchange
+ * heartbeats in a full mesh (heartbeat_fsm.h); in larger clusters, only with their neighbours on
+ * two rings (ring_fsm.h). Mesh-only releases have no fast detection in large clusters, so rings are
+ * used only if all nodes support them. Pure.
  */
 #pragma once
 
@@ -16,8 +16,8 @@ struct detector *detector_free(struct detector *d);
 
 /*
  * Sets the other nodes that take part; copies them. Returns NULL, or a constant that says why there
- * is no fast detection. Not all nodes learn of a change at the same time, so after a change between
- * the two kinds the other nodes can still rely on our heartbeats of the former one.
+ * is no fast detection. Not all nodes learn of a change at the same time, so after a switch between
+ * mesh and ring, heartbeats of the previous kind continue for a while.
  */
 const char *detector_set_peers(struct detector *d, struct mono now,
                                const struct heartbeat_peer *peers, size_t count);
@@ -34,14 +34,14 @@ struct mono detector_deadline(const struct detector *d); /* unset: there is noth
 /* The next heartbeat to send; false: none. Call it after every function above. */
 bool detector_next(struct detector *d, struct heartbeat_datagram *ret);
 
-/* Another number after each change of a verdict, and of whether we hear a node. */
+/* Changes whenever a verdict changes, or we start or stop hearing a node. */
 uint64_t detector_version(const struct detector *d);
 
-/* Nodes by heartbeat_id of their name, our own among them. False: in, or unknown. */
+/* `id`: heartbeat_id of a node's name, which may be ours. False if the node is in, or unknown. */
 bool detector_is_out(const struct detector *d, uint64_t id);
-/* False: nothing is known of it. */
+/* Returns false if nothing is known about the node. */
 bool detector_view(const struct detector *d, uint64_t id, struct heartbeat_view *ret);
-/* The last heartbeat of any node; unset: none. */
+/* Time of the last heartbeat from any node; unset: none. */
 struct mono detector_heard(const struct detector *d);
 
 uint64_t detector_dropped(const struct detector *d, enum heartbeat_drop why);

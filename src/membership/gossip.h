@@ -29,10 +29,10 @@ struct gossip_session_options {
     /* The others may be NULL. None may free the session. */
     void (*joined)(void *arg, size_t count, size_t expected); /* a join has ended */
     void (*answered)(void *arg);                              /* a seed has answered a ping */
-    /* After a push/pull: what the peer shares, and since when. */
+    /* After a push/pull: the shared bytes of the peer, and their age. */
     void (*shared)(void *arg, struct gossip_part bytes, int64_t age_ns);
     void (*message)(void *arg,
-                    struct gossip_part bytes); /* gossip_hand_on and gossip_note of a peer */
+                    struct gossip_part bytes); /* from a peer's gossip_hand_on or gossip_note */
     void (*left)(void *arg); /* after gossip_session_leave: the others have been told */
     void *arg;
 };

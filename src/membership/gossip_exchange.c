@@ -21,9 +21,9 @@
 enum {
     USER_HEADER_ROOM = 64,
     PUSH_PULL_SCALE_FROM = 32, /* with more nodes, periodic push/pulls are less frequent */
-    JOIN_PARALLEL = 8,         /* streams of a join at a time */
-    JOIN_PARALLEL_LARGE = 3,   /* the same with GOSSIP_LARGE addresses */
-    JOIN_ENOUGH = 3,           /* push/pulls of such a join */
+    JOIN_PARALLEL = 8,         /* concurrent streams of a join */
+    JOIN_PARALLEL_LARGE = 3,   /* the same with GOSSIP_LARGE addresses or more */
+    JOIN_ENOUGH = 3,           /* successful push/pulls that end such a join */
 };
 
 static uint32_t exchange_open(struct gossip *g, const struct exchange *e,
@@ -127,7 +127,7 @@ static bool has_live_member_at(const struct gossip *g, struct gossip_addr addr)
 
 enum {
     SEEK_BATCH = 64,     /* pings at a time */
-    SEEK_GROWTH = 8,     /* more of them for each answer to the last ones */
+    SEEK_GROWTH = 8,     /* additional pings per reply to the previous batch */
     SEEK_EXCHANGES = 8,  /* push/pulls with seeds at a time */
     SEEKERS = 8,         /* nodes that ping a seed at a time, on average */
     GUESS_MIN = 16,      /* first guess of an incarnation: more than usual */
@@ -136,7 +136,7 @@ enum {
 #define SEEK_SOON_NS (100 * NS_PER_MS) /* between pings while they are answered */
 #define EXCHANGE_NS (5 * NS_PER_SEC)   /* between push/pulls with a seed that is silent */
 #define SEEK_ALL_NS (60 * NS_PER_SEC)  /* after a change, each node pings all missing seeds */
-#define BLOCKED_NS (30 * NS_PER_SEC)   /* the same if only TCP fails */
+#define BLOCKED_NS (30 * NS_PER_SEC)   /* like EXCHANGE_NS, if only TCP fails */
 #define LARGE_NS (1 * NS_PER_SEC)      /* between push/pulls in a large cluster, with any seed */
 #define STRANGER_NS (1 * NS_PER_SEC)   /* time for a push/pull to tell the name of a seed */
 
@@ -205,7 +205,7 @@ static void seed_ping(struct gossip *g, struct seed *s)
     gossip_send(g, s->addr, (struct gossip_part){bytes, w.len}, false);
 }
 
-/* Those with silent seeds are counted apart: they wait for a timeout, and others must not. */
+/* Push/pulls with silent seeds are counted separately, so their timeouts do not delay others. */
 static size_t exchanges_under_way(const struct gossip *g, bool is_unanswered)
 {
     size_t count = 0;
@@ -221,8 +221,8 @@ static uint32_t push_pull_with_seed(struct gossip *g, struct gossip_addr to)
         g, (struct exchange){.kind = EXCHANGE_SEEK, .addr = to, .key = gossip_key_of(g, to.ip)});
 }
 
-/* In a large cluster one tells of thousands of nodes, and seeds that answer pings are found
- * without: with one for each, all nodes would do nothing else when a partition ends. */
+/* Rate-limited in a large cluster: a push/pull lists thousands of nodes, so one per seed would
+ * overload all nodes when a partition ends. Seeds that answer pings are found without it. */
 static void seed_exchange(struct gossip *g, struct seed *s)
 {
     bool is_unanswered = !mono_is_set(s->answers);
@@ -237,8 +237,8 @@ static void seed_exchange(struct gossip *g, struct seed *s)
     s->stream = push_pull_with_seed(g, s->addr);
 }
 
-/* Sometimes also tries a push/pull, since a firewall may drop UDP. Not with many members, which
- * prove that it passes: the message would be large, and most seeds that are silent do not run. */
+/* Pings the seed, and sometimes tries a push/pull, since a firewall may drop UDP. Not with many
+ * live members: UDP evidently works, the message is large, and most silent seeds are down. */
 static void seed_seek(struct gossip *g, struct seed *s, size_t live)
 {
     seed_ping(g, s);
@@ -246,8 +246,9 @@ static void seed_seek(struct gossip *g, struct seed *s, size_t live)
         seed_exchange(g, s);
 }
 
-/* When nothing has changed for a while, the members share the work: one that finds a seed tells the
- * others. Else a machine that is off would cost a large cluster more datagrams than all probes. */
+/* Whether this node pings the seed. After SEEK_ALL_NS without a change only a random subset of
+ * members does, and gossips the result. Otherwise one host that is down would cause more datagrams
+ * in a large cluster than all probes. */
 static bool seed_is_ours(struct gossip *g, size_t live)
 {
     return live <= SEEKERS || mono_sub(g->now, g->seeds_changed) < SEEK_ALL_NS ||
@@ -263,8 +264,8 @@ static size_t live_seeds(const struct gossip *g)
     return count;
 }
 
-/* Most missing seeds do not run, and are pinged slowly. When some answer again, a partition may
- * have ended, and all others are pinged within a few tenths of a second. */
+/* Most missing seeds are down, and are pinged slowly. When some answer again, a partition may have
+ * ended, and all others are pinged within a few tenths of a second. */
 void gossip_seek_tick(struct gossip *g)
 {
     size_t budget = SEEK_BATCH + SEEK_GROWTH * g->seek_answers, live;
@@ -430,9 +431,9 @@ void gossip_seed_on_ping(struct gossip *g, struct gossip_addr from, const struct
 /*
  * --- joins ---
  *
- * The first push/pull with a running cluster tells of all its members. In one that is just starting
- * some are still unknown to all members. They join by themselves, and a node with thousands
- * of addresses does not contact them all, but leaves the rest to gossip and to the pings of seeds.
+ * The first push/pull with a running cluster returns all its members. While a cluster starts, some
+ * nodes are still unknown to every member. They join by themselves, so a node with thousands of
+ * addresses does not contact them all, but leaves the rest to gossip and to the pings of seeds.
  */
 
 static size_t join_parallel(const struct join *j)
@@ -445,8 +446,7 @@ static bool join_has_enough(const struct join *j)
     return j->next == j->count || (j->count >= GOSSIP_LARGE && j->exchanged >= JOIN_ENOUGH);
 }
 
-/* The next address, at random: else all nodes of a cluster that starts would turn to the same
- * one. */
+/* Picks the next address at random, so that starting nodes do not all contact the same peer. */
 static struct gossip_addr join_next(struct gossip *g)
 {
     struct join *j = &g->join;
@@ -487,7 +487,7 @@ static void join_go_on(struct gossip *g)
     *j = (struct join){0};
 }
 
-/* Adds an address without a live member, unless it is there. links[i] is for todo[i]. */
+/* Adds an address unless it is listed or has a live member. links[i] belongs to todo[i]. */
 static void join_add(struct gossip *g, struct gossip_index *listed, struct gossip_link *links,
                      struct gossip_addr addr)
 {
@@ -621,7 +621,7 @@ void gossip_on_reply(struct gossip *g, struct mono now, uint32_t stream, struct 
         return;
     e = exchange_del(g, found);
     if (e.kind == EXCHANGE_MESSAGE)
-        return; /* an error, which changes nothing */
+        return; /* the reply is an error; ignore it */
     o = gossip_frame_open(&m, &u, frame);
     if (o != GOSSIP_OPENED) {
         exchange_failed(g, &e, gossip_opened_text(o));

@@ -15,14 +15,14 @@
  *   dead, left      alive message with news               alive    GOSSIP_TELL_JOIN
  *   dead, left      GossipToTheDeadTime is over           unknown  at the end of a round of probes
  *
- * Each change is gossiped. A node raises its incarnation to say something new of itself: an alive
- * message is news if its incarnation is higher than the known one; suspect and dead messages with a
- * lower one are ignored. An alive message with another address is accepted only if the node has
- * left. A push/pull counts as such messages, but what the peer takes for dead becomes suspect.
+ * Each change is gossiped. A node raises its incarnation to publish a change of its own state: an
+ * alive message is news if its incarnation is higher than the known one; suspect and dead messages
+ * with a lower one are ignored. An alive message with another address is accepted only if the node
+ * has left. A push/pull counts as such messages, but what the peer considers dead becomes suspect.
  *
  * We refute messages about ourselves with an alive message of a higher incarnation, unless we are
- * leaving. Nothing is stored across a restart: a node that comes back learns from the others what
- * they believe of it, and refutes that.
+ * leaving. Nothing is stored across a restart: a node that comes back learns from the others which
+ * state they have for it, and refutes that.
  *
  * What differs from memberlist, without effect on the wire format: messages are handled in the
  * order of arrival (memberlist handles its queues last in, first out), random members are chosen
@@ -335,7 +335,7 @@ static struct mono probe_deadline(const struct gossip *g)
 
 /* --- rounds of gossip --- */
 
-/* Who gets gossip. Also recently dead nodes, so that a node that is alive can refute. */
+/* Selects the recipients of gossip. Includes recently dead nodes, so that they can refute. */
 static bool is_listener(const struct gossip *g, const struct member *m, const void *arg)
 {
     (void)arg;
@@ -504,7 +504,7 @@ static bool is_live_member(const struct gossip *g, struct ip ip)
     return false;
 }
 
-/* gossip_note */
+/* Handles a datagram from a peer's gossip_note. */
 static void on_note(const struct arrival *a, struct rd body)
 {
     struct gossip_blob copy;

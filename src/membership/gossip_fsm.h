@@ -64,16 +64,16 @@ void gossip_tick(struct gossip *g, struct mono now);
 struct mono gossip_deadline(const struct gossip *g);
 
 /*
- * Begins a push/pull with every address without a live member; with some of them, if there are many
- * and these answer. If there is one, GOSSIP_TELL_JOIN_DONE follows. False during another join: then
- * does nothing.
+ * Starts a push/pull with every address that has no live member; with many addresses, only until a
+ * few have succeeded. GOSSIP_TELL_JOIN_DONE follows if there is any such address. Returns false and
+ * does nothing while another join is in progress.
  */
 bool gossip_join(struct gossip *g, struct mono now, const struct gossip_addr *addrs, size_t count);
 
 /*
  * Sets the addresses at which members should be; copies them. Those without a live member get a
- * ping every half second; in a large cluster only from some members, a minute after the last
- * change. When one answers, both sides learn by UDP that the other is alive, and exchange their
+ * ping every half second; in a large cluster, after a minute without a change, only from some
+ * members. When one answers, both sides learn by UDP that the other is alive, and exchange their
  * member lists by TCP. Our own address may be among them.
  */
 void gossip_set_seeds(struct gossip *g, struct mono now, const struct gossip_addr *addrs,
@@ -101,9 +101,9 @@ void gossip_set_shared(struct gossip *g, struct mono now, struct gossip_part byt
 void gossip_share(struct gossip *g, struct mono now);
 
 /*
- * Sends bytes, at most GOSSIP_SHARED_MAX, to some live members once, as GOSSIP_TELL_MESSAGE. They
- * are a user message of memberlist, which speakers ignore that do not know them: those of MetalLB,
- * which have no metadata, get none. Whether it arrives is not reported.
+ * Sends up to GOSSIP_SHARED_MAX bytes once to some live members, which get GOSSIP_TELL_MESSAGE.
+ * This is a memberlist user message; speakers that do not support it ignore it. MetalLB's speakers,
+ * which have no metadata, are skipped. Delivery is not confirmed.
  */
 void gossip_hand_on(struct gossip *g, struct mono now, struct gossip_part bytes);
 
@@ -137,7 +137,7 @@ enum gossip_action_kind {
     GOSSIP_TELL_ANSWER,      /* the seed at `addr` answered our ping */
     GOSSIP_TELL_STATE,       /* a push/pull with the peer at `addr`, which shares `bytes` */
     GOSSIP_TELL_MESSAGE,     /* the peer at `addr` sends `bytes` */
-    GOSSIP_TELL_FULL,        /* `name` is one node too many, and is ignored */
+    GOSSIP_TELL_FULL,        /* the node limit is reached: `name` is ignored */
     GOSSIP_TELL_UDP_ONLY,    /* the seed at `addr` answers over UDP, but not over TCP */
 };
 
@@ -146,7 +146,7 @@ struct gossip_action {
     struct gossip_addr addr;
     uint32_t stream;
     size_t count, expected;
-    int64_t age_ns; /* GOSSIP_TELL_STATE: since when the peer shares these bytes */
+    int64_t age_ns; /* GOSSIP_TELL_STATE: how long the peer has shared these bytes */
     /* Valid until the next call of gossip_next_action. */
     struct gossip_part bytes;
     const char *name, *text; /* "": none */
@@ -160,7 +160,7 @@ struct gossip_member {
     enum gossip_state state;
     uint32_t incarnation;
     struct gossip_part meta; /* its metadata, valid as long as the name */
-    /* Since when it is suspect, or was before it was declared dead; unset: it was not. */
+    /* When it became suspect; kept after it is declared dead. Unset: it was not suspect. */
     struct mono suspected;
 };
 

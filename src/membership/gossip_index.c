@@ -80,7 +80,7 @@ struct gossip_link *gossip_index_next(const struct gossip_index *x, const struct
     return link;
 }
 
-/* The low bits of both hashes are the ones that count. */
+/* The table uses only the low bits of these two hashes. */
 uint32_t gossip_hash_text(const char *text)
 {
     uint64_t hash = hash_text(HASH_START, text);

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A hash table of structs that have a link in them. Unlike base/map.h it needs no memory for an
- * entry beside the link, which counts in clusters of thousands of nodes, and several structs may
- * have the same key.
+ * An intrusive hash table: each struct embeds a link. Unlike base/map.h it needs no other memory
+ * per entry, which matters with thousands of nodes, and it allows duplicate keys.
  */
 #pragma once
 
@@ -21,13 +20,13 @@ struct gossip_index {
     size_t size, count;
 };
 
-/* Frees the table, and each struct with `free_one`; NULL: they belong to others. */
+/* Frees the table, and calls `free_one` for each entry unless it is NULL. */
 void gossip_index_done(struct gossip_index *x, void (*free_one)(struct gossip_link *link));
 
 void gossip_index_add(struct gossip_index *x, struct gossip_link *link, uint32_t hash);
 void gossip_index_del(struct gossip_index *x, struct gossip_link *link); /* it must be there */
 
-/* The next one with that hash, which the caller compares; `after` NULL: the first. NULL: none. */
+/* The next entry with that hash (the first if `after` is NULL), or NULL. Keys are not compared. */
 struct gossip_link *gossip_index_next(const struct gossip_index *x, const struct gossip_link *after,
                                       uint32_t hash);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the gossip_*.c files of the state machine share. */
+/* Internal declarations of the gossip state machine (gossip_*.c). */
 #pragma once
 
 #include "membership/gossip_fsm.h"
@@ -8,7 +8,7 @@
 
 enum {
     GOSSIP_RELAYS_MAX = 256,   /* pings on behalf of other nodes at a time */
-    GOSSIP_LARGE = 64,         /* nodes; from here on a push/pull costs a lot, and brings a lot */
+    GOSSIP_LARGE = 64,         /* nodes; from this size on, push/pulls are expensive and rationed */
     GOSSIP_SHARE_PARTNERS = 8, /* members that gossip_share and gossip_hand_on contact */
     GOSSIP_KEY_MEMORY = 16384, /* addresses whose key we remember */
     GOSSIP_CHOICE_MAX = 100,   /* members chosen at once: the limit of membership_options.c */
@@ -28,7 +28,7 @@ struct member {
     enum gossip_state state;
     uint32_t incarnation;
     struct mono changed;                /* when it entered that state */
-    struct mono suspected;              /* since when it is suspect, or was before it died */
+    struct mono suspected;              /* when it became suspect; kept when it is declared dead */
     struct gossip_suspicion *suspicion; /* while the timer runs */
     char name[];
 };
@@ -75,7 +75,7 @@ struct join {
     struct gossip_addr *todo; /* owned */
     size_t count, next;       /* those before `next` have been contacted, or need not be */
     size_t under_way, joined;
-    size_t exchanged; /* push/pulls that went well */
+    size_t exchanged; /* successful push/pulls */
     bool active;
 };
 
@@ -88,14 +88,14 @@ struct seed {
     bool is_live;        /* a live member has the address */
     uint32_t seq;        /* of the last ping, until it is answered; 0: none */
     uint32_t stream;     /* of the current push/pull; 0: none */
-    struct mono answers; /* since when pings are answered; unset: the last one was not */
+    struct mono answers; /* when it began to answer pings; unset: the last one got no reply */
     bool is_unanswered;  /* the push/pull began without an answer to a ping */
     bool tcp_failed;     /* the last push/pull failed */
     bool udp_only;       /* ... although pings are answered */
     struct mono next_exchange;
 };
 
-/* The last push/pull message of a large cluster. */
+/* Cache of the last push/pull frame, used in large clusters. */
 struct kept_frame {
     struct gossip_blob frame; /* empty: none */
     size_t key;
@@ -134,7 +134,7 @@ struct gossip {
     struct gossip_blob shared; /* gossip_set_shared, and when */
     struct mono shared_at;
     struct kept_frame kept;
-    bool merges_many; /* nodes, from a push/pull */
+    bool merges_many; /* a push/pull with GOSSIP_LARGE nodes or more is being merged */
     struct gossip_queue *queue;
     uint32_t seq;
     struct probe probe;
@@ -150,10 +150,10 @@ struct gossip {
     struct seed *seeds; /* owned */
     size_t seed_count, seed_next;
     struct gossip_index seeds_by_ip;
-    struct mono seeds_changed;     /* when one was new, found or lost */
+    struct mono seeds_changed;     /* when a seed was last added, found or lost */
     struct mono next_seek;         /* unset while every seed is a live member */
-    size_t seek_answers;           /* of seeds since the last pings */
-    struct mono next_exchange;     /* with a seed, in a large cluster */
+    size_t seek_answers;           /* replies from seeds since the last batch of pings */
+    struct mono next_exchange;     /* earliest push/pull with a seed, in a large cluster */
     uint32_t guess;                /* see gossip_seed_on_ping */
     struct gossip_index peer_keys; /* of struct peer_key, owned: the keys that peers use */
     size_t other_key_peers;        /* how many use another key than ours */
@@ -167,7 +167,7 @@ struct gossip {
     uint64_t dropped[GOSSIP_DROPS];
 };
 
-/* --- gossip_fsm.c --- */
+/* --- gossip_send.c: actions, keys, datagrams --- */
 
 uint64_t gossip_random_below(struct gossip *g, uint64_t n); /* 0 .. n - 1; n > 0 */
 
@@ -206,10 +206,10 @@ void gossip_on_dead(struct gossip *g, const struct gossip_accusation *a);
 void gossip_reset_members(struct gossip *g);
 void gossip_fire_suspicions(struct gossip *g);
 void gossip_add_health(struct gossip *g, int delta);
-/* Gossips an alive message of ours that overrides that we are dead, unless it was done just now. */
+/* Gossips our alive message with a higher incarnation, to override a dead state. Rate-limited. */
 void gossip_raise_incarnation(struct gossip *g);
 void gossip_send_alive(struct gossip *g, struct gossip_addr to); /* an alive message of ours */
-/* The same to every live member, since gossip takes some rounds. */
+/* Sends our alive message directly to every live member, since gossip takes some rounds. */
 void gossip_present(struct gossip *g);
 struct gossip_record gossip_record_of(const struct member *m);
 void gossip_members_done(struct gossip *g);
@@ -239,24 +239,24 @@ void gossip_seek_done(struct gossip *g);
 
 /* --- gossip_state.c --- */
 
-/* Frames for a stream. Empty if the crypto library fails: it is then closed without an answer. */
+/* Build a frame. It is empty if encryption fails; the stream is then closed without a reply. */
 struct gossip_blob gossip_frame(struct gossip *g, size_t key, struct gossip_part message);
 struct gossip_blob gossip_state_frame(struct gossip *g, size_t key, bool join);
 void gossip_state_tick(struct gossip *g);
 
-/* The push/pull message of a peer; points into it. */
+/* A parsed push/pull message of a peer; points into the message buffer. */
 struct gossip_remote {
     struct gossip_header header;
     struct rd states, shared;
 };
 
-/* Checks all of it before it is merged. Returns 0; -EBADMSG if it is malformed; -EPROTONOSUPPORT if
- * the nodes on both sides have no common version: then also sets *ret. */
+/* Validates the whole message before a merge. Returns 0; -EBADMSG if it is malformed;
+ * -EPROTONOSUPPORT if the nodes on both sides have no common version: then also sets *ret. */
 int gossip_state_check(struct gossip_remote *ret, const struct gossip *g, struct rd body);
 void gossip_state_merge(struct gossip *g, struct gossip_addr from, const struct gossip_remote *r);
-const char *gossip_state_refusal(int e); /* of gossip_state_check */
+const char *gossip_state_refusal(int e); /* text for an error of gossip_state_check */
 
-/* --- gossip_send.c --- */
+/* --- gossip_send.c: compound messages --- */
 
 /* Takes messages from the queue that fit into a datagram with `used` bytes. */
 size_t gossip_pick(struct gossip *g, struct gossip_part *ret, size_t used, size_t max);

@@ -227,8 +227,8 @@ static void broadcast_alive(struct gossip *g, const char *subject, const struct 
     (void)gossip_queue_put(g->queue, subject, write_alive(bytes, a));
 }
 
-/* Unlike memberlist, after all other news if it came with a large push/pull: hardly a node lacks
- * it, and thousands of such messages would hold up the news of a death for half a minute. */
+/* Gossips an alive message. Unlike in memberlist, a new node from a large push/pull gets the lowest
+ * priority: most peers know it, and thousands of these would delay a dead message by 30 s. */
 static void pass_on_alive(struct gossip *g, const struct member *m, const struct gossip_record *a)
 {
     uint8_t bytes[GOSSIP_MESSAGE_MAX];
@@ -264,8 +264,8 @@ void gossip_present(struct gossip *g)
     gossip_send_to_all(g, write_alive(bytes, &a));
 }
 
-/* Between a new incarnation of ours and its death for others a suspicion has to run out. So another
- * one before that would say nothing new, but all nodes would gossip it. */
+/* At most once per minimum suspicion timeout: peers cannot declare the new incarnation dead any
+ * sooner, so another increase would only cause gossip on all nodes. */
 void gossip_raise_incarnation(struct gossip *g)
 {
     const struct gossip_profile *p = &g->options.profile;
@@ -491,7 +491,7 @@ static void suspicion_fire(struct gossip *g, struct member *m)
     gossip_on_dead(g, &a);
 }
 
-/* Looks at the members only when a timer may have expired. That one may have been stopped since. */
+/* Scans the members only when the earliest timer is due, though it may have been stopped since. */
 void gossip_fire_suspicions(struct gossip *g)
 {
     struct mono next = {0};
@@ -551,7 +551,7 @@ static bool is_chosen(const struct member *m, struct member *const *chosen, size
     return false;
 }
 
-/* In a large cluster random tries usually find enough, without a look at every member. */
+/* In a large cluster, random sampling usually finds enough members without a full scan. */
 static bool choose_by_tries(struct gossip *g, struct member **ret, size_t max,
                             gossip_choice_fn choice, const void *arg)
 {
@@ -569,7 +569,7 @@ static bool choose_by_tries(struct gossip *g, struct member **ret, size_t max,
     return count == max;
 }
 
-/* The second way is reservoir sampling: one pass, with equal probabilities. */
+/* Falls back to reservoir sampling: one pass, with equal probabilities. */
 size_t gossip_choose(struct gossip *g, struct member **ret, size_t max, gossip_choice_fn choice,
                      const void *arg)
 {

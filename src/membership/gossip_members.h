@@ -54,7 +54,7 @@ DEFINE_CLEANUP(struct gossip_queue, gossip_queue_free);
 
 /* Copies the message, which replaces one with the same subject. Returns its ticket. */
 uint64_t gossip_queue_put(struct gossip_queue *q, const char *subject, struct gossip_part message);
-/* The same for a message that is sent only if all others have been, or do not fit. */
+/* The same with low priority: sent only if all other messages have been sent, or do not fit. */
 void gossip_queue_put_late(struct gossip_queue *q, const char *subject, struct gossip_part message);
 
 bool gossip_queue_has(const struct gossip_queue *q, uint64_t ticket); /* still to be sent */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What leaves a memberlist node: the queue of messages to gossip, actions for the caller, keys, and
+/* Output of a memberlist node: the queue of messages to gossip, actions for the caller, keys, and
  * datagrams. */
 #include "base/mem.h"
 #include "base/random.h"
@@ -15,9 +15,9 @@
 /* --- the queue of messages to gossip --- */
 
 struct item {
-    struct gossip_link by_subject; /* `next` also links what was sent for the last time */
+    struct gossip_link by_subject; /* `next` is reused for the `spent` list */
     uint64_t ticket;
-    bool late; /* after all that are not */
+    bool late; /* low priority: sent after all other items */
     uint32_t transmissions, len;
     uint8_t bytes[]; /* the message, then the subject with its final NUL */
 };
@@ -80,7 +80,7 @@ static bool goes_before(const struct item *a, const struct item *b)
     return a->ticket > b->ticket;
 }
 
-/* The place of an item, which need not be in the queue: those before it go before it. */
+/* Binary search for the position of an item, which need not be in the queue. */
 static size_t queue_place(const struct gossip_queue *q, const struct item *i)
 {
     size_t low = 0, high = q->count;
@@ -177,7 +177,7 @@ unsigned gossip_queue_limit(unsigned retransmit_mult, size_t n)
 }
 
 /* The first message from `at` on that has at most `room` bytes; q->count: none. Those sent equally
- * often are sorted by length, so that only the first that fits is to be found among them. */
+ * often are sorted by length, so a binary search finds the first of them that fits. */
 static size_t queue_next(const struct gossip_queue *q, size_t at, size_t room)
 {
     while (at < q->count && q->order[at]->len > room) {
@@ -191,7 +191,7 @@ static size_t queue_next(const struct gossip_queue *q, size_t at, size_t room)
     return at;
 }
 
-/* After a transmission. */
+/* Counts a transmission, and requeues the item unless it has reached the limit. */
 static void queue_put_back(struct gossip_queue *q, struct item *i, unsigned limit)
 {
     i->transmissions++;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What two nodes tell each other in a push/pull: all nodes that they know, and the shared bytes. */
+/* Encoding and merging of push/pull messages: all known nodes, and the shared bytes. */
 #include "base/mem.h"
 #include "membership/gossip_int.h"
 
@@ -13,7 +13,7 @@ enum {
     SHARED_HEAD = 8, /* precedes the shared bytes: their age in ms */
 };
 #define AGE_MAX_MS INT64_C(1000000000000) /* 31 years */
-#define KEPT_NS (20 * NS_PER_US)          /* for each known node */
+#define KEPT_NS (20 * NS_PER_US)          /* lifetime of a cached frame, per known node */
 
 /* --- our state --- */
 
@@ -53,10 +53,10 @@ struct gossip_blob gossip_frame(struct gossip *g, size_t key, struct gossip_part
 }
 
 /*
- * A frame with thousands of nodes takes milliseconds to make, and a node needs many at a time: it
- * joins several addresses at once, and is joined by all that start when it does. So a frame is sent
- * again while it is young; what is new since then will be gossiped. The bytes are the same, so the
- * nonce may be the same, too.
+ * Whether the cached frame can be reused. A frame with thousands of nodes takes milliseconds to
+ * build, and many are needed at once: a node joins several addresses in parallel, and is joined by
+ * all nodes that start with it. Changes since it was built will be gossiped. Reusing the nonce is
+ * safe because the bytes are identical.
  */
 static bool may_send_again(const struct gossip *g, size_t key, bool join)
 {
@@ -109,7 +109,7 @@ struct range {
     uint8_t pcur_min, pcur_max, dcur_min, dcur_max;
 };
 
-/* `speaks`: its versions limit those of the others. */
+/* `speaks`: the node's minimum and maximum versions narrow the common range. */
 static void range_add(struct range *r, const struct gossip_vsn *v, bool speaks)
 {
     r->pcur_min = v->pcur < r->pcur_min ? v->pcur : r->pcur_min;
@@ -157,7 +157,7 @@ int gossip_state_check(struct gossip_remote *ret, const struct gossip *g, struct
     return range_fits(&range) ? 0 : -EPROTONOSUPPORT;
 }
 
-/* A node that is dead for the peer becomes suspect for us, so that it can refute. */
+/* A node that the peer considers dead becomes suspect for us, so that it can refute. */
 static void merge_state(struct gossip *g, const struct gossip_record *s)
 {
     struct gossip_accusation a = {.incarnation = s->incarnation, .node = s->name, .from = s->name};

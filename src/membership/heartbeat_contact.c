@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "membership/heartbeat_contact.h"
 
-enum { SLACK_DIV = 2 }; /* a heartbeat may be late by this part of an interval */
+enum { SLACK_DIV = 2 }; /* a heartbeat may be late by interval / SLACK_DIV */
 
 #define HOLD_NS (3 * NS_PER_SEC)
 #define HOLD_MAX_NS (60 * NS_PER_SEC)

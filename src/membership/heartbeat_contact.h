@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Another speaker of ours with which we exchange heartbeats: whether one is new and for this
- * process, and whether the speaker is silent. Pure.
+ * Heartbeat state for one peer: replay protection and timeout detection. Pure.
  *
  *   state    event                                      next
  *   not met  heartbeat that answers one of ours         heard
@@ -36,49 +35,48 @@ struct heartbeat_contact {
     uint64_t boot, seq;  /* of the last heartbeat; not trustworthy before `met` */
     uint64_t echo_floor; /* a new process must answer a heartbeat with a higher seq */
     uint64_t sent_seq;
-    int64_t interval_ns; /* its own */
+    int64_t interval_ns; /* the peer's heartbeat interval */
     struct mono heard;   /* the last heartbeat */
-    struct mono steady;  /* heard without a gap since then */
+    struct mono steady;  /* start of the current run of heartbeats without a gap */
 };
 
 enum contact_news {
     CONTACT_OLD,    /* replayed, or out of order */
     CONTACT_EARLY,  /* from a process that has not heard us yet */
     CONTACT_BEATS,  /* as expected */
-    CONTACT_BACK,   /* was missed */
-    CONTACT_IS_MET, /* the first one of that process */
+    CONTACT_BACK,   /* the peer was missed until now */
+    CONTACT_IS_MET, /* first accepted heartbeat of that process */
 };
 
-/* Takes a heartbeat that its sender addressed to us. `boot`: ours. */
+/* Processes a heartbeat addressed to this node. `boot` is our own boot id. */
 enum contact_news contact_hear(struct heartbeat_contact *c, struct mono now,
                                const struct heartbeat_head *h, uint64_t boot);
 
-/* The head of the next heartbeat to it: `from`, `boot`, `seq` and `interval_us` are set in `own`.
- */
+/* Builds the header of the next heartbeat. `own` supplies from, boot, seq and interval_us. */
 struct heartbeat_head contact_address(struct heartbeat_contact *c,
                                       const struct heartbeat_head *own);
 
-/* When it is missed, without another heartbeat; unset: it is not awaited. */
+/* When the peer times out unless a heartbeat arrives; unset: none is expected. */
 struct mono contact_missed_at(const struct heartbeat_contact *c, unsigned count);
 
-/* Our process was stalled for that time, in which heartbeats could not be read. */
+/* Extends the timeout by `stall_ns`, during which our process could not read heartbeats. */
 void contact_excuse(struct heartbeat_contact *c, struct mono now, int64_t stall_ns);
 
 /* How long a node that was out must be heard without a gap before it is back, by the number of its
  * recent outages. */
 int64_t heartbeat_hold_ns(uint8_t level);
 
-/* An outage within this time after the last one is a repeated one. */
+/* An outage within this time after the previous one counts as flapping. */
 #define HEARTBEAT_FLAP_NS (300 * NS_PER_SEC)
 
-/* --- what the state machines take and return --- */
+/* --- inputs and outputs of the state machines --- */
 
 struct heartbeat_options {
     const char *name;    /* copied */
     int64_t interval_ns; /* within HEARTBEAT_INTERVAL_MIN_US and _MAX_US */
     unsigned count;      /* at least 1 */
     uint64_t boot;       /* random, not 0 */
-    uint64_t clock_us;   /* the wall clock: verdicts of ring_fsm.h have its time */
+    uint64_t clock_us;   /* wall clock at the start, for the verdict stamps of ring_fsm.h */
     struct heartbeat_key key;
 };
 
@@ -99,8 +97,7 @@ struct heartbeat_view {
     bool met;    /* we exchange heartbeats with its present process */
     bool missed; /* by us */
     bool out;
-    struct mono
-        heard; /* the last heartbeat, or when it fell silent as others say; unset: unknown */
+    struct mono heard; /* last heartbeat, or start of silence as peers report it; unset: unknown */
     uint8_t level;
 };
 

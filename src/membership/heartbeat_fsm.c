@@ -29,7 +29,7 @@ struct node {
     struct heartbeat_contact c;
     char *name;       /* owned; NULL: the slot is free */
     bool present;     /* takes part; of other nodes only the verdict is kept */
-    struct mono gone; /* since when not */
+    struct mono gone; /* when it stopped taking part */
 
     /* The verdict. */
     uint32_t epoch;   /* odd: out */
@@ -129,7 +129,7 @@ static enum vote vote_of(const struct heartbeat *h, const struct node *judge, si
         return !s->c.met ? VOTE_NONE : s->c.missed ? VOTE_MISSES : VOTE_HEARS;
     if (!judge->c.met)
         return VOTE_NONE;
-    /* The vote of a judge that we miss itself does not count against others. */
+    /* The vote of a judge that is itself silent does not count against other nodes. */
     return judge->votes[subject] == VOTE_MISSES && judge->c.missed ? VOTE_HEARS
                                                                    : judge->votes[subject];
 }
@@ -268,7 +268,7 @@ struct heartbeat *heartbeat_free(struct heartbeat *h)
     return NULL;
 }
 
-/* --- who takes part --- */
+/* --- peers --- */
 
 static struct node *node_find(struct heartbeat *h, uint64_t id)
 {

@@ -59,7 +59,7 @@ bool heartbeat_is_out(const struct heartbeat *h, uint64_t id);
 /* False for unknown nodes. */
 bool heartbeat_view(const struct heartbeat *h, uint64_t id, struct heartbeat_view *ret);
 
-/* The last heartbeat of any node; unset: none. */
+/* Time of the last heartbeat from any node; unset: none. */
 struct mono heartbeat_heard(const struct heartbeat *h);
 
 uint64_t heartbeat_dropped(const struct heartbeat *h, enum heartbeat_drop why);

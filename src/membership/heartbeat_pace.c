@@ -2,8 +2,8 @@
 #include "membership/heartbeat_pace.h"
 
 enum {
-    LATE_DIV = 4,   /* a call that is later than this part of an interval was a stall */
-    URGENT_DIV = 20 /* most urgent rounds in an interval */
+    LATE_DIV = 4,   /* a call late by more than interval / LATE_DIV indicates a stall */
+    URGENT_DIV = 20 /* maximum number of urgent rounds per interval */
 };
 
 static void sent(struct heartbeat_pace *p, struct mono now)

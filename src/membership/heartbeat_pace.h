@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * When heartbeats are sent to all: once in an interval, and before that when there is news. Pure.
+ * Schedules rounds of heartbeats: one per interval, and an urgent one after a change. Pure.
  */
 #pragma once
 
@@ -12,18 +12,18 @@ struct heartbeat_pace {
     int64_t interval_ns;
     struct mono next;   /* the next interval */
     struct mono last;   /* when heartbeats were last sent */
-    struct mono urgent; /* news is sent then; unset: there is none */
+    struct mono urgent; /* time of the pending urgent round; unset: none */
 };
 
 enum pace_turn { PACE_WAIT, PACE_URGENT, PACE_INTERVAL };
 
-/* There is news. True: it is to be sent now; else pace_take says when. */
+/* Requests an urgent round. Returns true if it is due now; otherwise pace_take reports it later. */
 bool pace_hurry(struct heartbeat_pace *p, struct mono now);
 
 /* Whether heartbeats are to be sent now. */
 enum pace_turn pace_take(struct heartbeat_pace *p, struct mono now);
 
-/* When to ask again. */
+/* When to call pace_take again. */
 struct mono pace_deadline(const struct heartbeat_pace *p);
 
 /* How long our process was stalled, if it had to act at `deadline`; 0: it was not. */

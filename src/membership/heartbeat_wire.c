@@ -62,7 +62,7 @@ struct heartbeat_key heartbeat_key_from_secret(const uint8_t *secret, size_t len
     return key;
 }
 
-/* --- what all kinds have --- */
+/* --- common to all kinds --- */
 
 void heartbeat_head_write(struct wr *w, enum heartbeat_kind kind, const struct heartbeat_head *h,
                           size_t count, const struct heartbeat_key *key)

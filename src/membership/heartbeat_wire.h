@@ -51,7 +51,7 @@ struct heartbeat_key {
 /* `len` 0: no secret. */
 struct heartbeat_key heartbeat_key_from_secret(const uint8_t *secret, size_t len);
 
-/* --- what all kinds have --- */
+/* --- common to all kinds --- */
 
 enum heartbeat_kind { HEARTBEAT_OF_MESH = 1, HEARTBEAT_OF_RING = 2 };
 
@@ -66,7 +66,7 @@ struct heartbeat_head {
 
 enum heartbeat_reading {
     HEARTBEAT_READ,
-    HEARTBEAT_BAD_FORM, /* not a heartbeat, another kind, or invalid values */
+    HEARTBEAT_BAD_FORM, /* not a heartbeat, wrong kind, or invalid values */
     HEARTBEAT_BAD_TAG,  /* forged, damaged, or from a node with another secret */
 };
 
@@ -75,7 +75,7 @@ void heartbeat_head_write(struct wr *w, enum heartbeat_kind kind, const struct h
                           size_t count, const struct heartbeat_key *key);
 void heartbeat_seal(struct wr *w, const struct heartbeat_key *key);
 
-/* Checks kind, tag and head. *ret_entries is left with what follows the head. */
+/* Checks kind, tag and header. Sets *ret_entries to the bytes after the header. */
 enum heartbeat_reading heartbeat_open(struct rd *ret_entries, struct heartbeat_head *ret,
                                       size_t *ret_count, enum heartbeat_kind kind,
                                       const uint8_t *bytes, size_t len,
@@ -86,7 +86,7 @@ bool heartbeat_is(enum heartbeat_kind kind, const uint8_t *bytes, size_t len);
 
 /* --- kind 1 --- */
 
-/* What the sender reports about one node. */
+/* The sender's report about one node. */
 struct heartbeat_entry {
     uint64_t id;
     uint32_t epoch; /* counter of the verdict: grows by one with each change; odd: out */

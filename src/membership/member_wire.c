@@ -9,7 +9,7 @@
 
 enum { REACH_V4 = 1, REACH_V6 = 2, REACH_HAS_MORE = 4, KNOWS_RINGS = 8, KNOWS_HOMES = 16 };
 enum { REACH_LEN = 2 };                      /* without the addresses */
-enum { UNREADY_LEN = 6, UNREADY_FIRST = 4 }; /* as many are more important than MACs */
+enum { UNREADY_LEN = 6, UNREADY_FIRST = 4 }; /* the first 4 entries take priority over MACs */
 
 static void write_address(struct wr *w, struct ip ip, uint8_t len)
 {
@@ -104,7 +104,7 @@ static size_t count_addresses(const struct wr *w, const struct member_interfaces
     return count;
 }
 
-/* Services that are not ready follow: then there is a number in any case. */
+/* If unready Services follow, the count is written even when it is 0. */
 static void write_macs(struct wr *w, const struct member_reach *r, const struct member_unready *u)
 {
     size_t first = u->count < UNREADY_FIRST ? u->count : UNREADY_FIRST;
@@ -207,7 +207,7 @@ static bool read_names(struct member_names *ret, struct rd *r)
     return true;
 }
 
-/* Releases before did not send them. */
+/* Earlier releases do not send MAC addresses. */
 static void read_macs(struct member_reach *ret, struct rd *r)
 {
     size_t count = rd_u8(r);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a speaker of ours reports of its node, as memberlist's metadata. MetalLB's speakers have
- * none, and ignore it.
+ * The node information that a SteelLB speaker publishes as memberlist metadata. MetalLB's speakers
+ * have none, and ignore it.
  *
  *     "SLB1" | port of fast detection 2, 0: none | prefixes 1 | each: family 1 (4 or 6), length 1,
  *     address 4 or 16
@@ -10,7 +10,7 @@
  *
  *     names 1 | each: length 1, name 1 to 15
  *
- * then the addresses of the node, which elections depend on; releases before did not send them:
+ * then the addresses of the node, which elections depend on; earlier releases do not send them:
  *
  *     flags 1: 1 answers for IPv4, 2 for IPv6, 4 there are more addresses, 8 knows ring_fsm.h,
  *     16 follows ANNOTATION_HOME |
@@ -20,7 +20,7 @@
  *
  *     addresses 1 | each: 6
  *
- * then the Services whose endpoint on the node is not ready, of `steellb run`:
+ * then the Services whose endpoint on the node is not ready (`steellb run` only):
  *
  *     services 1 | each: readiness_id 4, order 2
  *
@@ -49,7 +49,7 @@ struct member_names {
     char names[MEMBER_NAMES_MAX][MEMBER_NAME_SIZE];
 };
 
-/* What a node can answer for. */
+/* The address families and networks for which a node can answer. */
 struct member_reach {
     bool is_told;     /* the node reports it */
     bool knows_homes; /* its release follows ANNOTATION_HOME */
@@ -76,7 +76,7 @@ struct member_unready {
     size_t count;
     struct {
         uint32_t service; /* readiness_id */
-        uint16_t order;   /* higher than those of the nodes that had failed before */
+        uint16_t order;   /* failure order: higher than on nodes that failed earlier */
     } items[MEMBER_UNREADY_MAX];
 };
 

@@ -32,7 +32,7 @@ struct membership {
     bool join_again;    /* requested during a join */
     struct mono sought; /* last membership_seek */
     bool events_ready;
-    struct event members; /* once for all that a packet brings: there may be thousands */
+    struct event members; /* runs once for all changes in a packet, which may be thousands */
     struct event rejoin, report, settle, returned, share, leave_bound;
     void (*left)(void *arg); /* NULL: not leaving, or already called */
     void *left_arg;
@@ -531,7 +531,7 @@ static void watch(struct membership *m)
     evtimer_assign(&m->returned, base, on_returned, m);
     evtimer_assign(&m->share, base, on_share, m);
     evtimer_assign(&m->leave_bound, base, on_leave_bound, m);
-    event_priority_set(&m->members, 0); /* before heartbeats are missed */
+    event_priority_set(&m->members, 0); /* before heartbeats time out */
     /* The lowest priority: one report for all changes of a round. */
     event_priority_set(&m->report, event_base_get_npriorities(base) - 1);
     m->events_ready = true;

@@ -37,11 +37,11 @@ struct membership_options {
      * so that hosts still send to it. Called half a second later, when it knows the owners again.
      * May be NULL; must not free the membership. */
     void (*returned)(void *arg);
-    /* The bytes that another speaker shares (membership_share), and since when. Called before
+    /* The bytes that another speaker shares (membership_share), and their age. Called before
      * `changed` for a new member. May be NULL; must not free the membership. */
     void (*shared)(void *arg, const uint8_t *bytes, size_t len, int64_t age_ns);
-    /* What another speaker hands on (membership_hand_on) or sends us (membership_note). May be
-     * NULL; must not free the membership. */
+    /* A message from a peer's membership_hand_on or membership_note. May be NULL; must not free the
+     * membership. */
     void (*message)(void *arg, const uint8_t *bytes, size_t len);
     void *arg;
 };
@@ -57,7 +57,7 @@ void membership_admit(struct membership *m);
 
 /*
  * The addresses of the other speakers; copied. They are joined at once, and contacted again as long
- * as they are no members. Our own address may be among them.
+ * as they are not members. Our own address may be among them.
  */
 void membership_set_peers(struct membership *m, const struct gossip_addr *addrs, size_t count);
 void membership_rejoin(struct membership *m); /* joins now, not at the next minute */
@@ -71,9 +71,8 @@ void membership_seek(struct membership *m);
  */
 bool membership_is_alive(const struct membership *m, const char *node);
 
-/* How a node was lost that does not count as alive; false: it does, or is unknown. *ret_silent_ns:
- * since its last sign of life, as far as known; -1: it has left with a farewell, or it is not
- * known. */
+/* Reports how a node was lost; returns false if it is alive or unknown. *ret_silent_ns: time since
+ * it was last heard; -1 if it sent a leave message, or if the time is unknown. */
 bool membership_loss(const struct membership *m, const char *node, bool *ret_has_left,
                      int64_t *ret_silent_ns);
 
@@ -94,8 +93,8 @@ void membership_set_interfaces(struct membership *m, const struct member_interfa
  * most GOSSIP_SHARED_MAX. */
 void membership_share(struct membership *m, const uint8_t *bytes, size_t len);
 
-/* Bytes that some other speakers of ours get, once: what would be lost when this one ends. Call it
- * before membership_leave. At most GOSSIP_SHARED_MAX. */
+/* Sends up to GOSSIP_SHARED_MAX bytes once to some other SteelLB speakers, for state that would be
+ * lost when this process exits. Call it before membership_leave. */
 void membership_hand_on(struct membership *m, const uint8_t *bytes, size_t len);
 
 /* The same for one speaker of ours, in one datagram: at most GOSSIP_NOTE_MAX. */

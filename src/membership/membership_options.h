@@ -54,15 +54,15 @@ void membership_secret_done(struct membership_secret *s); /* wipes it */
 struct membership_files {
     const char *secret;        /* NULL: the file `secretkey` in secret_folder */
     const char *secret_folder; /* NULL or "": no encryption */
-    const char *profile;       /* NULL, or without that file: memberlist's own for a LAN or a WAN */
+    const char *profile;       /* NULL or missing file: memberlist's LAN or WAN defaults */
     bool is_wan;               /* --ml-wan-config; no effect if the profile exists */
 };
 
 struct membership_options; /* membership.h */
 
 /*
- * Sets secret and profile of the options, which point to `secret` afterwards. The secret is read
- * first: after an error it has no bytes if it is the file at fault. -errno with `err`.
+ * Reads the secret, then the profile, into *ret, which points into `secret` afterwards. On failure
+ * returns -errno with `err`; `secret` is empty if the secret file caused the error.
  */
 NODISCARD int membership_files_read(struct membership_options *ret,
                                     struct membership_secret *secret,
@@ -75,6 +75,6 @@ NODISCARD int membership_addr_parse(struct gossip_addr *ret, const char *text,
 NODISCARD int membership_addrs_parse(struct gossip_addr **ret, size_t *ret_count, const char *text,
                                      uint16_t default_port, struct err *err);
 
-/* The one of these addresses that this host has, with its port. -EADDRNOTAVAIL: none. */
+/* Finds the entry of `addrs` whose IP address is local to this host. -EADDRNOTAVAIL: none. */
 NODISCARD int membership_find_own(struct gossip_addr *ret, const struct gossip_addr *addrs,
                                   size_t count, struct err *err);

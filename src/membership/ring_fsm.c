@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The state machine of large clusters. Whether we hear a neighbour is in heartbeat_contact.h. What
- * becomes of the neighbour itself:
+ * The state machine of large clusters. Whether we hear a neighbour is in heartbeat_contact.h. The
+ * states of a neighbour:
  *
  *   state      event                             next       done
  *   -          next to us on a ring              neighbour  exchange heartbeats
@@ -38,14 +38,14 @@ enum {
     GOODBYES = 3,
     VERDICTS_KEPT_MAX = 16384, /* as many as gossip has members */
 };
-#define LINGER_NS (10 * NS_PER_SEC) /* longer than gossip needs to reach all */
+#define LINGER_NS (10 * NS_PER_SEC) /* longer than gossip needs to reach all nodes */
 #define OUT_VALID_NS (15 * NS_PER_SEC)
-#define RENEW_NS (10 * NS_PER_SEC)     /* left when a verdict is renewed */
+#define RENEW_NS (10 * NS_PER_SEC)     /* remaining validity at which a verdict is renewed */
 #define VOTE_PAUSE_NS (1 * NS_PER_SEC) /* between votes about a node that is out already */
 #define VOTE_VALID_NS (3 * NS_PER_SEC)
 #define TENTH_NS (100 * NS_PER_MS)
 
-/* Another node that watches the same neighbour as we. */
+/* Another node that monitors one of our neighbours. */
 struct watcher {
     struct ring_watcher is;
     uint64_t seq;       /* of its last vote */
@@ -55,17 +55,17 @@ struct watcher {
 
 struct contact {
     struct heartbeat_contact c;
-    bool is_near;                               /* a neighbour, not a former one */
-    struct mono until;                          /* of a former one: when it gets goodbyes */
-    unsigned goodbyes;                          /* of them sent */
-    struct watcher watchers[RING_WATCHERS_MAX]; /* as it names them; we are one */
+    bool is_near;      /* a neighbour, not a former one */
+    struct mono until; /* former neighbour: when to start sending goodbyes */
+    unsigned goodbyes; /* goodbyes sent so far */
+    struct watcher watchers[RING_WATCHERS_MAX]; /* as listed in its heartbeats; includes us */
     size_t watcher_count;
     struct mono voted; /* when we last sent a vote about it */
 };
 
 struct verdict {
     struct ring_verdict is;
-    struct mono until; /* valid */
+    struct mono until; /* expiry time */
     struct mono since; /* when we learned it */
 };
 
@@ -133,7 +133,7 @@ static void verdict_free(struct ring *r, struct verdict *v)
     free(v);
 }
 
-/* The node is in or out from now on. */
+/* Called when a node changes between in and out. */
 static void verdict_turned(struct ring *r, struct mono now, struct verdict *v)
 {
     struct contact *n = contact_find(r, v->is.id);
@@ -209,7 +209,7 @@ static void forget_old_verdicts(struct ring *r, struct mono now)
 
 /* --- votes --- */
 
-/* Whether our own network is probably the cause. */
+/* True if most neighbours are silent, which suggests a fault in our own network. */
 static bool misses_most(struct ring *r)
 {
     unsigned met = 0, missed = 0;
@@ -232,7 +232,7 @@ static void vote(struct ring *r, struct mono now, struct contact *n)
 
 enum majority { MOST_HEAR, MOST_MISS, ALL_MISS };
 
-/* What the watchers of the node say of it. */
+/* Counts the votes of the node's watchers. */
 static enum majority count_votes(const struct ring *r, struct mono now, const struct contact *n,
                                  int64_t valid_ns)
 {
@@ -254,8 +254,8 @@ static enum majority count_votes(const struct ring *r, struct mono now, const st
 }
 
 /*
- * When more than half of the watchers are enough. One interval earlier all must agree: a node that
- * stalls for two intervals, just after some of its heartbeats were lost, is not out.
+ * The time from which a majority of the watchers is enough. In the interval before, all must agree,
+ * so that a node that stalls for two intervals just after some packet loss is not declared out.
  */
 static struct mono majority_at(const struct ring *r, const struct contact *n)
 {
@@ -294,7 +294,7 @@ struct ring *ring_new(const struct heartbeat_options *options, struct mono now)
 
     assert(options->boot != 0 && options->count > 0);
     r->options = *options;
-    r->options.name = NULL; /* the caller's */
+    r->options.name = NULL; /* owned by the caller */
     r->id = heartbeat_id(options->name);
     r->members = 1;
     r->seq = options->clock_us;
@@ -317,7 +317,7 @@ struct ring *ring_free(struct ring *r)
 
 /* --- neighbours --- */
 
-/* Where a node stands on each ring. All releases must agree on it. */
+/* The position of a node on a ring. Must be the same in all releases. */
 static uint64_t place_of(uint64_t id, size_t ring)
 {
     uint64_t state = id;
@@ -336,7 +336,7 @@ static void consider(struct neighbour *n, const struct heartbeat_peer *peer, uin
         *n = (struct neighbour){peer, distance};
 }
 
-/* The next ones in both directions on each ring; a node may be among them twice. */
+/* Finds the nearest node in each direction on each ring; a node may appear twice. */
 static void find_neighbours(const struct ring *r, const struct heartbeat_peer *peers, size_t count,
                             struct neighbour ret[NEIGHBOURS])
 {
@@ -352,7 +352,7 @@ static void find_neighbours(const struct ring *r, const struct heartbeat_peer *p
     }
 }
 
-/* A free entry, or that of the former neighbour whose time ends first. */
+/* A free entry, or that of the former neighbour that expires first. */
 static struct contact *contact_slot(struct ring *r)
 {
     struct contact *first = NULL;
@@ -397,7 +397,7 @@ static void contact_drop(struct ring *r, struct contact *n)
     r->version++;
 }
 
-/* Until contact_enter takes some of them back. */
+/* Marks all neighbours as former, and drops lost peers. contact_enter restores the current ones. */
 static void contacts_leave(struct ring *r, struct mono now, const struct heartbeat_peer *peers,
                            size_t count)
 {
@@ -433,7 +433,7 @@ static void drop(struct ring *r, enum heartbeat_drop why)
     r->dropped[why]++;
 }
 
-/* Who watches the sender; votes of those that did before stay. */
+/* Updates the sender's list of watchers. Those that remain keep their votes. */
 static void take_watchers(struct contact *n, const struct ring_packet *k)
 {
     struct watcher now[RING_WATCHERS_MAX] = {0};
@@ -465,15 +465,15 @@ static void take_heartbeat(struct ring *r, struct mono now, struct contact *n,
     if (news != CONTACT_BEATS)
         r->version++;
     if (news == CONTACT_BACK)
-        vote(r, now, n); /* that we hear it again */
+        vote(r, now, n); /* report that we hear it again */
     for (size_t i = k->verdict_count; i > 0; i--)
         verdict_take(r, now, &k->verdicts[i - 1]);
     if (k->is_last)
-        n->c.met = false; /* its silence means nothing from now on */
+        n->c.met = false; /* no more heartbeats are expected */
 }
 
-/* A vote must be newer than the last one of the same process, and meant for ours. Both boots are
- * known from the node that it is about. */
+/* A vote must be newer than the last one from the same process, and addressed to our process. Both
+ * boot ids are known from the heartbeats of the vote's subject. */
 static void take_vote(struct ring *r, struct mono now, const struct ring_packet *k)
 {
     struct contact *n = contact_find(r, k->subject);
@@ -535,7 +535,7 @@ struct mono ring_deadline(const struct ring *r)
     return deadline;
 }
 
-/* If the call is late, our process was stalled: adds the delay for all. */
+/* If the call is late, our process was stalled: extends all timeouts by the delay. */
 static void extend_after_stall(struct ring *r, struct mono now)
 {
     int64_t stall_ns = pace_stall_ns(&r->pace, ring_deadline(r), now);
@@ -608,7 +608,7 @@ void ring_tick(struct ring *r, struct mono now)
 
 /* --- sending --- */
 
-/* Grows with each datagram, and with the time: verdicts are compared by it. */
+/* Increases with each datagram and follows the wall clock, since it also orders verdicts. */
 static uint64_t next_seq(struct ring *r)
 {
     uint64_t clock_us = r->options.clock_us + (uint64_t)(mono_sub(r->now, r->start) / NS_PER_US);
@@ -637,7 +637,7 @@ static void add_watchers(const struct ring *r, struct ring_packet *k, bool near)
     }
 }
 
-/* The newest ones. */
+/* Adds the newest verdicts, up to RING_VERDICTS_MAX. */
 static void add_verdicts(const struct ring *r, struct ring_packet *k)
 {
     size_t skip = r->verdicts.count > RING_VERDICTS_MAX ? r->verdicts.count - RING_VERDICTS_MAX : 0;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Heartbeats of kind 2, between the neighbours on two rings (ring_fsm.h). After the head of
- * heartbeat_wire.h, whose number of entries is that of the verdicts:
+ * Heartbeats of kind 2, between the neighbours on two rings (ring_fsm.h). The header is that of
+ * heartbeat_wire.h, where `entries` is the number of verdicts. It is followed by:
  *
- *     subject 8 | flags 1 | watchers 1 | watchers: id 8, boot 8, port 2, address length 1 (4 or
- * 16), address | verdicts, 19 each: id 8, stamp 8, flags 1, valid for 2
+ *     subject 8 | flags 1 | watchers 1 | watchers: id 8, boot 8, port 2, address length 1
+ *     (4 or 16), address | verdicts, 19 each: id 8, stamp 8, flags 1, valid for 2
  *
  * A heartbeat has subject 0. With a subject it is a vote: whether the sender misses that node.
  */
@@ -34,7 +34,7 @@ struct ring_verdict {
 struct ring_packet {
     struct heartbeat_head head;
     uint64_t subject;
-    bool is_missed; /* of a vote */
+    bool is_missed; /* in a vote: the sender misses `subject` */
     bool is_last;   /* the sender will send no more heartbeats to this receiver */
     size_t watcher_count, verdict_count;
     struct ring_watcher watchers[RING_WATCHERS_MAX];

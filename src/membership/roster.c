@@ -37,7 +37,7 @@ struct node {
     uint64_t id;            /* heartbeat_id(name) */
     bool live;              /* gossip has it as alive or suspect */
     bool counted;           /* was alive at the last roster_count */
-    bool farewell;          /* has left by itself */
+    bool farewell;          /* it sent a leave message */
     struct member_meta meta;
 };
 
@@ -55,7 +55,7 @@ struct roster {
     bool join_done;     /* a join has ended */
     bool exchanged;     /* a push/pull has brought what the others share */
     bool must_answer;   /* a peer must answer: our members may not regard us as one */
-    struct mono unsure; /* since when we wait */
+    struct mono unsure; /* start of the wait */
     struct mono heard;  /* when the first peer was heard since then */
     struct mono bound;  /* the end of the wait */
 };
@@ -176,7 +176,7 @@ static bool is_member_at(const struct roster *r, struct gossip_addr addr)
     return false;
 }
 
-/* one of them has no live member */
+/* True if a peer address has no live member. */
 static bool roster_lacks_peers(const struct roster *r)
 {
     for (size_t i = 0; i < r->peer_count; i++) {

@@ -64,13 +64,13 @@ const char *roster_obstacle(const struct roster *r);
 
 bool roster_is_alive(const struct roster *r, const char *name);
 
-/* How a node was lost that does not count as alive. */
+/* Details about a node that no longer counts as alive. */
 struct roster_loss {
-    bool has_left;     /* by itself, with a farewell */
+    bool has_left;     /* it sent a leave message */
     struct mono heard; /* the last sign of life, or when it began to be missed; unset: unknown */
 };
 
-/* False: it counts as alive, or is unknown. */
+/* Returns false if the node is alive or unknown. */
 bool roster_loss(const struct roster *r, const char *name, struct roster_loss *ret);
 
 struct roster_member {
