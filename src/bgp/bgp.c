@@ -26,7 +26,7 @@ enum {
 };
 #define STRANGER_INTERVAL_NS (10 * NS_PER_SEC)
 
-/* The peer has a password, but the kernel not its key: signatures would not be checked. */
+/* The peer has a password, but the kernel lacks its key: signatures would not be checked. */
 static bool lacks_key(const struct bgp_session *s)
 {
     return s->options.password[0] != '\0' && !ip_eq(s->listen_key, s->address);
@@ -40,8 +40,8 @@ static bool is_from(const struct bgp_session *s, const struct bgp_listener *l, s
     return !ip_is_link_local(ip) || s->ifindex == scope;
 }
 
-/* The peer of a new connection. Several may have the same address: then the one whose source
- * address is ours of the connection, and rather one without a session. */
+/* Finds the peer of a new connection. If several have that address, selects the one whose source
+ * address is the local address of the connection, preferably one without a session. */
 static struct bgp_session *find_peer(const struct bgp_listener *l, int fd, struct ip ip,
                                      uint32_t scope)
 {
@@ -153,7 +153,7 @@ NODISCARD static int listener_add(struct bgp *b, const char *vrf, enum ip_family
     return 0;
 }
 
-/* in the default VRF */
+/* Opens the listeners of the default VRF. */
 NODISCARD static int bgp_listener_open(struct bgp *b, struct err *err)
 {
     int r;
@@ -270,7 +270,7 @@ static bool same_key(const struct bgp_peer_key *a, const struct bgp_peer_key *b)
     return a->port == b->port && ip_eq(a->source, b->source) && same_peer(a, b);
 }
 
-/* NULL: unknown */
+/* Returns NULL if there is no session with that name. */
 static struct bgp_session *bgp_session_find(const struct bgp *b, const char *name)
 {
     size_t from = 0, to = b->session_count;
@@ -289,7 +289,7 @@ static struct bgp_session *bgp_session_find(const struct bgp *b, const char *nam
     return NULL;
 }
 
-/* The session with the same key; first tries that of the same name, which is nearly always it. */
+/* The session with the same key; first tries that of the same name, which nearly always matches. */
 static struct bgp_session *find_key(const struct bgp *b, const struct bgp_peer_options *o)
 {
     struct bgp_session *named = bgp_session_find(b, o->name);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What bgp_fsm.c (timers, connections, collisions, actions) and bgp_fsm_message.c (messages that
- * arrive) share.
+ * Internal declarations for bgp_fsm.c (timers, connections, collisions, actions) and
+ * bgp_fsm_message.c (received messages).
  */
 #pragma once
 
@@ -15,7 +15,7 @@ enum {
     BGP_RETRY_MAX_S = 120,     /* ... to here */
     BGP_DIAL_MIN_S = 5,        /* least time for a dial: TCP repeats its SYN after 1 s and 3 s */
     BGP_STABLE_S = 60,         /* a session of this length resets the idle hold */
-    BGP_REFUSED_S = 120,       /* so long after a session, failed dials do not lengthen delays */
+    BGP_REFUSED_S = 120,       /* for this long after a session, failed dials add no backoff */
     BGP_COLLISION_S = 5,       /* connections that begin within this time may collide */
     BGP_OWN_MESSAGE_MAX = 29 + 255, /* our OPEN; a NOTIFICATION has at most 21 + 260 */
 };

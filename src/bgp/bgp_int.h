@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What bgp.c, bgp_session.c and bgp_conn.c share.
+ * Internal declarations for bgp.c, bgp_session.c and bgp_conn.c.
  *
  * struct bgp owns one session for each peer. A session owns a state machine (bgp_fsm.h) and up to
  * two connections, one in each direction. Every event of a session goes to its state machine, and
@@ -28,7 +28,7 @@ enum {
     LINGER_PEER_MAX = 8, /* ... of one peer */
     LINGER_S = 1,
     SHUTDOWN_S = 2,
-    COMPLETE_S = 60, /* End-of-RIB waits so long for bgp_routes_complete */
+    COMPLETE_S = 60, /* longest wait of End-of-RIB for bgp_routes_complete */
     VRF_NAME_MAX = 16,
 };
 
@@ -105,7 +105,7 @@ struct bgp_listener {
     struct event readable, pause;
 };
 
-/* What a connection tells its session. */
+/* Callbacks from a connection to its session. */
 struct bgp_conn_owner {
     void (*act)(struct bgp_session *s); /* the machine was called */
     void (*run)(struct bgp_session *s); /* the same, without setting the timer */
@@ -153,7 +153,7 @@ void bgp_session_act(struct bgp_session *s); /* after every call into the machin
 void bgp_session_run(struct bgp_session *s); /* the same, without setting the timer */
 /* The peer has connected; takes the descriptor. */
 void bgp_session_accept(struct bgp_session *s, int fd_take);
-void bgp_session_start(struct bgp_session *s); /* a new one */
+void bgp_session_start(struct bgp_session *s); /* starts a new session */
 /* Call it after `options`, `address` or `blocked` have changed. */
 void bgp_session_check_reachable(struct bgp_session *s);
 void bgp_session_choose_next_hops(struct bgp_session *s, bool first);
@@ -181,7 +181,7 @@ void bgp_send_last(struct bgp_session *s); /* at once, as much as the socket acc
 /* Takes the descriptor of a connection that the peer has opened. Then attach or close it. */
 struct bgp_conn *bgp_conn_new(const struct bgp_session *s, int fd_take, enum bgp_side which);
 void bgp_conn_attach(struct bgp_session *s, struct bgp_conn *c);
-void bgp_conn_dial(struct bgp_session *s, int fd_take); /* takes that of a dial, and attaches it */
+void bgp_conn_dial(struct bgp_session *s, int fd_take); /* takes and attaches a connecting socket */
 void bgp_conn_read(struct bgp_conn *c);                 /* one chunk */
 void bgp_conn_send(struct bgp_conn *c, const uint8_t *bytes, size_t len); /* ahead of updates */
 /* Sends whole messages of the RIB. Not while bgp_conn_is_full. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What our OPEN offers, and what two OPENs agree on. Pure. */
+/* Builds our OPEN, and negotiates the session parameters from both OPENs. Pure. */
 #pragma once
 
 #include "bgp/bgp_fsm.h"

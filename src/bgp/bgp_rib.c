@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The RIB, from the inside out: attribute sets and offers, the Adj-RIB-Out of a peer, batches that
- * are sent to it, and the routes. bgp_rib_int.h explains the data.
+ * The RIB, bottom-up: attribute sets and offers, the Adj-RIB-Out of a peer, batches that are sent
+ * to it, and the routes. bgp_rib_int.h explains the data.
  */
 #include "bgp/bgp_rib.h"
 
@@ -214,7 +214,7 @@ static struct bgp_offer *offer_of(struct bgp_interned *o)
     return container_of(o, struct bgp_offer, head);
 }
 
-/* NULL for 0 */
+/* Returns NULL for id 0. */
 static struct bgp_offer *bgp_offer_at(const struct bgp_rib *r, uint32_t id)
 {
     return id != 0 ? offer_of(r->offers.by_id[id]) : NULL;
@@ -496,7 +496,7 @@ bool bgp_rib_peer_pending(const struct bgp_rib *r, uint32_t peer)
  * the others wait for the next batch.
  */
 
-enum { KEPT_MAX = 64 }; /* a batch of up to so many slots and runs keeps its memory for the next */
+enum { KEPT_MAX = 64 }; /* batches up to this many slots and runs keep their memory for reuse */
 
 static void forget_memory(struct bgp_batch *b)
 {

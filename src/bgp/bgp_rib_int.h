@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What bgp_rib.c and bgp_rib_table.c share.
+ * Internal declarations for bgp_rib.c and bgp_rib_table.c.
  *
  * Each family has a table, which gives every prefix a slot: a small index. struct bgp_adj is the
  * Adj-RIB-Out of one peer and family. For each slot it has the id of the attribute set that the

@@ -108,7 +108,7 @@ void bgp_adj_resize(struct bgp_adj *a, uint32_t old_cap, uint32_t cap)
     bgp_slot_marks_resize(&a->marks, cap);
 }
 
-/* `to` is unused */
+/* The slot `to` must be unused. */
 static void bgp_adj_move(struct bgp_adj *a, uint32_t from, uint32_t to)
 {
     a->told[to] = a->told[from];

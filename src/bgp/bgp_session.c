@@ -263,7 +263,7 @@ static void bgp_send_refresh(struct bgp_session *s, enum bgp_family f, bool enha
     bgp_routes_changed(s->engine);
 }
 
-/* Established */
+/* Called when the session reaches Established. */
 static void bgp_send_start(struct bgp_session *s)
 {
     for (int f = 0; f < BGP_FAMILIES; f++)

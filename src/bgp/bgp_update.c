@@ -16,7 +16,7 @@ enum { NLRI_MAX = 17 }; /* prefix length and IPv6 address */
 
 enum { END_OF_RIB_MAX = 30 };
 
-/* Type and subtype of the extended community; bytes a second for a weight of 1. */
+/* Type and subtype of the extended community; bytes per second for a weight of 1. */
 #define LINK_BANDWIDTH UINT32_C(0x4004)
 #define WEIGHT_RATE 125000.0F
 
@@ -102,7 +102,7 @@ static void write_community(struct wr *w, struct bgp_community c)
         wr_u32(w, c.c);
 }
 
-/* `more`: a community beside those of `a`, or NULL. */
+/* `more`: a community in addition to those of `a`, or NULL. */
 static void write_communities(struct wr *w, const struct bgp_attrs *a, enum bgp_community_kind kind,
                               const struct bgp_community *more)
 {
@@ -122,7 +122,7 @@ static void write_communities(struct wr *w, const struct bgp_attrs *a, enum bgp_
         write_community(w, *more);
 }
 
-/* The link bandwidth, non-transitive: our AS in 2 bytes, and bytes a second as an IEEE 754 number
+/* The link bandwidth, non-transitive: our AS in 2 bytes, and bytes per second as an IEEE 754 number
  * (draft-ietf-idr-link-bandwidth section 2). */
 static void write_extended_communities(struct wr *w, const struct bgp_attrs *a,
                                        const struct bgp_path *path)

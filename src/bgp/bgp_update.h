@@ -14,8 +14,8 @@ struct bgp_attrs {
     uint32_t local_pref; /* iBGP only; default 100 */
     uint32_t med;
     uint8_t prepend; /* additional copies of our AS; eBGP only */
-    /* The share of the traffic beside other next hops: a link bandwidth of so many Mbit/s. 0: not
-     * sent. Above 34,359 it does not fit into the 32 bits that FRR has for bytes a second. */
+    /* The share of traffic relative to other next hops, as a link bandwidth in Mbit/s; 0: not sent.
+     * Values above 34,359 overflow the 32 bits in which FRR stores bytes per second. */
     uint16_t weight;
     const struct bgp_community *communities; /* sorted, unique, of every kind */
     size_t community_count;

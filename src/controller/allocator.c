@@ -15,14 +15,14 @@ struct waiter {
     char key[];        /* "namespace/name" */
 };
 
-/* What was decided together: a row for each Service, or for each part of it. */
+/* A batch of decisions: a row for each Service, or for each part of it. */
 struct rows {
     struct ipam_service *items;
-    const struct object **services; /* parallel; NULL: another part of the Service before */
+    const struct object **services; /* parallel to `items`; NULL: next part of the same Service */
     size_t count;
 };
 
-/* Their verdicts are told in turns, in this order. */
+/* A pass reports its verdicts in row order, over several turns of the loop. */
 struct pass {
     struct arena *arena; /* NULL: none is under way */
     struct rows rows;
@@ -198,7 +198,7 @@ static bool is_ours(const struct allocator *a, const struct object *o)
 
 /* --- Services with several addresses --- */
 
-/* Releases what parts hold from that one on: the Service has fewer by now. */
+/* Releases the addresses of the parts from index `from` on, which the Service no longer has. */
 static void release_parts(struct allocator *a, const struct object *o, size_t from)
 {
     CLEANUP(arena_freep) struct arena *scratch = NULL;
@@ -211,7 +211,7 @@ static void release_parts(struct allocator *a, const struct object *o, size_t fr
             ipam_release(a->ipam, o->meta.namespace, several_name(o->meta.name, i, scratch));
 }
 
-/* When an address has gone from the status, those behind it have moved to other parts. */
+/* Removing an address from the status shifts the later ones to other parts: release those. */
 static void release_moved(const struct allocator *a, const struct ipam_service *parts, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -274,7 +274,7 @@ static void add_part(struct ipam_verdict *all, const struct ipam_verdict *v)
     all->released |= v->released;
 }
 
-/* The verdict about the whole Service whose first row that is. */
+/* Merges the verdicts of all parts of the Service that starts at row `first`. */
 static struct ipam_verdict verdict_of(const struct rows *r, size_t first, struct arena *a)
 {
     struct ipam_verdict all = r->items[first].verdict;
@@ -318,9 +318,9 @@ static void decide(struct allocator *a, const struct object *o, bool is_own)
     conclude(a, o, &v, !is_own);
 }
 
-/* --- telling the verdicts of a pass --- */
+/* --- reporting the verdicts of a pass --- */
 
-/* In a call: log lines, Events and writes of so many take about a millisecond. */
+/* Verdicts per call: their log lines, Events and writes take about a millisecond. */
 enum { TOLD_AT_ONCE = 200 };
 
 static void tell_one(struct allocator *a, const struct object **service)
@@ -343,7 +343,7 @@ static void tell_some(struct allocator *a)
     }
 }
 
-/* The object is about to be freed. If the Service lives on, its verdict is told before the next. */
+/* `old` is about to be freed. If the Service still exists, reports its pending verdict first. */
 static void tell_before(struct allocator *a, const struct object *old, const struct object *new)
 {
     const struct object **service = map_del(&a->pass.untold, &old, sizeof(old));
@@ -435,7 +435,7 @@ static void begin_pass(struct allocator *a)
     for (size_t i = 0; i < p->rows.count; i++) {
         const struct object **service = &p->rows.services[i];
 
-        if (*service != NULL) /* each is there once */
+        if (*service != NULL) /* keys are unique */
             (void)map_put(&p->untold, service, sizeof(*service), service);
     }
 }

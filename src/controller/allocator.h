@@ -47,7 +47,7 @@ enum allocator_step {
 };
 
 /*
- * Begins the pass that is due, over all Services or the waiting ones, and tells its verdicts, a
+ * Begins the pass that is due, over all Services or the waiting ones, and reports its verdicts, a
  * limited number in each call.
  */
 enum allocator_step allocator_run(struct allocator *a);

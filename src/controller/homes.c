@@ -12,19 +12,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ASKED_AT_ONCE = 50 }; /* Services in a turn of the loop */
+enum { ASKED_AT_ONCE = 50 }; /* Services per turn of the loop */
 
 /* A Service whose address has a home, or waits for one. */
 struct resident {
-    char *home; /* owned; NULL: none is eligible, or a speaker does not know homes */
+    char *home; /* owned; NULL: no node is eligible, or a speaker does not support homes */
     char service[];
 };
 
 /* The node that announces a Service. */
 struct announcer {
     const char *node;
-    const char
-        *instead_of; /* the home that could not when it began, or ""; both point behind the key */
+    const char *instead_of; /* the home that it stands in for, or ""; both stored after the key */
     char service[];
 };
 
@@ -34,7 +33,7 @@ struct homes {
     struct kube_watch *watch;
     bool is_synced;
 
-    /* What the objects say; NULL: to be read again. */
+    /* Cached from the objects; NULL: must be rebuilt. */
     struct arena *arena;
     struct snapshot *cfg;
     struct decide_world world;
@@ -42,12 +41,12 @@ struct homes {
 
     struct map residents;  /* "namespace/name" -> struct resident, owned */
     struct map announcers; /* "namespace/name" -> struct announcer, owned */
-    struct map due;        /* Services to ask about; owned keys */
+    struct map due;        /* Services to re-evaluate; owned keys */
     bool all_are_due;
     struct event work;
 };
 
-/* --- Services that have to be decided about again --- */
+/* --- Services to re-evaluate --- */
 
 static void ask_again(struct homes *h, const char *key)
 {
@@ -165,7 +164,7 @@ void homes_on_gone(struct homes *h, const struct object *service)
     resident_del(h, key);
 }
 
-/* --- the world --- */
+/* --- cached configuration and nodes --- */
 
 static void world_forget(struct homes *h)
 {
@@ -226,7 +225,7 @@ static void announcer_put(struct homes *h, const char *key, const char *node,
     (void)map_put_str(&h->announcers, a->service, a);
 }
 
-/* Its annotation does not change after it was created. */
+/* Ignores updates: the annotation of a status does not change after its creation. */
 static void on_status(struct homes *h, const struct kube_change *c)
 {
     const struct object *o = c->new != NULL ? c->new : c->old;
@@ -248,8 +247,8 @@ static void on_status(struct homes *h, const struct kube_change *c)
 
 /* --- the home of a Service --- */
 
-/* What the objects say: the annotation, or the node that serves the address in its place. An
- * address that was in use before it got a home stays where it is. */
+/* The current home: the annotation, or the node that serves the address in its place. An address
+ * that was in use before it got a home stays where it is. */
 static const char *home_now(struct homes *h, const struct object *service, const char *key)
 {
     const char *home = label_find(&service->meta.annotations, ANNOTATION_HOME);
@@ -308,7 +307,7 @@ const char *homes_of(struct homes *h, const struct object *service, const struct
     if (placement_is_possible(&h->placement))
         find_home(h, r, &s, a);
     else
-        set_home(h, r, NULL); /* until every speaker has said that it knows homes */
+        set_home(h, r, NULL); /* until every speaker reports support for homes */
     return r->home;
 }
 
@@ -336,14 +335,14 @@ static void on_change(void *arg, const struct kube_change *c)
         world_forget(h);
         ask_homeless(h);
     }
-    /* The Services may have been asked about while this watch had the old one. */
+    /* Services may have been evaluated while this watch still had the old object. */
     if (h->is_synced && (c->kind == OBJ_L2_ADVERTISEMENT || c->kind == OBJ_IP_ADDRESS_POOL)) {
         h->all_are_due = true;
         event_active(&h->work, 0, 0);
     }
 }
 
-/* Without the rights or the types, there are no homes; the log says what is missing. */
+/* If permissions or CRDs are missing, no homes are assigned; the log has the details. */
 static void on_synced(void *arg)
 {
     struct homes *h = arg;

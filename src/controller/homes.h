@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Gives addresses a home, where an L2Advertisement keeps them in place (decide/placement.h).
+ * Assigns a home node to each address that an L2Advertisement keeps in place (decide/placement.h).
  *
  * For that the controller has to know nodes, speakers and endpoints. It watches them only while
- * there is such an advertisement, in a store of their own.
+ * there is such an advertisement, in a separate store.
  */
 #pragma once
 
@@ -14,7 +14,7 @@ struct homes;
 
 struct homes_options {
     const struct cluster *cluster; /* all members are borrowed */
-    /* The home of the Service may be another one now: it is to be decided about again. */
+    /* The home of the Service may have changed: it must be re-evaluated. */
     void (*again)(void *arg, const struct object *service);
     void *arg;
 };

@@ -17,21 +17,21 @@
 
 enum {
     TEXT_MAX = 1000000, /* bytes; the API limits a ConfigMap to 1 MiB */
-    TOLD_AT_ONCE = 200, /* Services in a turn of the loop */
+    TOLD_AT_ONCE = 200, /* Services per turn of the loop */
 };
 #define BETWEEN_WRITES_NS (100 * NS_PER_MS)
 #define LATER_NS NS_PER_SEC /* for a change that no Service waits for */
 #define LONGEST_PAUSE_NS (1000 * NS_PER_SEC)
-#define LOOK_NS NS_PER_SEC /* at least, until what has been kept for long enough is looked for */
-/* For addresses that are in no pool: one that is renamed is created again soon. */
+#define LOOK_NS NS_PER_SEC /* minimum delay before a scan for expired entries */
+/* Retention of addresses that are in no pool: a pool that is being renamed reappears soon. */
 #define WITHOUT_POOL_NS (3600 * NS_PER_SEC)
 
 struct entry {
     struct ip ips[SERVICE_MAX_ADDRS];
     struct ip_key keys[SERVICE_MAX_ADDRS];
     size_t count;
-    int64_t since_ns; /* when the Service went; INT64_MAX: it is there */
-    uint64_t change;  /* stored, if not later than `stored` */
+    int64_t since_ns; /* when the Service was deleted; INT64_MAX: it exists */
+    uint64_t change;  /* change number; the entry is in the ConfigMap if <= `stored` */
     bool is_awaited;  /* the Service gets its addresses when they are stored */
     char service[];   /* "namespace/name" */
 };
@@ -46,7 +46,7 @@ struct kept_addresses {
     int64_t pause_ns;       /* after a failure */
     bool is_writing, is_missing, is_stopped;
     bool is_refused; /* the last write failed: no Service waits for the next */
-    bool is_full;    /* told */
+    bool is_full;    /* TEXT_MAX was exceeded, and that was logged */
     char *version;   /* resource version of the last write */
     struct kube_lack lack;
 };
@@ -288,7 +288,7 @@ static bool status_has(const struct object *service, const struct ipam_verdict *
     return true;
 }
 
-/* An address that the Service has got is kept for another one no longer. */
+/* Drops the entries that keep the newly assigned addresses for other, deleted Services. */
 static void take_from_others(struct kept_addresses *k, const struct object *service,
                              const char *key, const struct ipam_verdict *v)
 {
@@ -323,7 +323,7 @@ static struct entry *replace(struct kept_addresses *k, struct entry *old, const 
     return e;
 }
 
-/* It has its addresses no longer, or again. The stored addresses are right. */
+/* Records that the Service has released or regained the addresses of its entry. */
 static void set_gone(struct kept_addresses *k, struct entry *e, bool gone)
 {
     if (e == NULL || is_gone(e) == gone)
@@ -381,9 +381,9 @@ void kept_addresses_compare(struct kept_addresses *k)
     }
 }
 
-/* --- the end of the time --- */
+/* --- expiry --- */
 
-/* How long the addresses are kept; 0: not, or no longer. */
+/* The retention time of the entry's addresses; 0: they are not kept. */
 static int64_t time_of(const struct kept_addresses *k, const struct entry *e)
 {
     const struct pool *p = snapshot_pool_of(k->cfg, e->ips, e->count);
@@ -426,7 +426,7 @@ void kept_addresses_set_snapshot(struct kept_addresses *k, const struct snapshot
     look(k);
 }
 
-/* --- what is stored --- */
+/* --- loading the ConfigMap --- */
 
 static void take_lines(struct kept_addresses *k, const char *text, struct map *named)
 {
@@ -460,7 +460,7 @@ void kept_addresses_load(struct kept_addresses *k, const struct object *config_m
         if (is_gone(e) && map_find_str(&named, e->service) == NULL)
             entry_del(k, e);
     }
-    if (named.count < k->by_service.count) { /* of Services that are there */
+    if (named.count < k->by_service.count) { /* entries of existing Services are missing */
         k->changes++;
         schedule_write(k, LATER_NS);
     }

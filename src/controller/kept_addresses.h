@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Remembers which Service had which address, in pools with the annotation steellb.io/keep, so that
- * a Service that is deleted and created again has its address again.
+ * a Service that is deleted and created again gets its address back.
  *
- * What is remembered is stored in a ConfigMap (ipam/kept_wire.h) before the Service gets to know
- * its address. So it is complete wherever the controller ends, and a Service that is deleted
- * meanwhile is found missing at the next start.
+ * Each assignment is stored in a ConfigMap (ipam/kept_wire.h) before the Service gets its address.
+ * So the ConfigMap is complete whenever the controller exits, and a Service that is deleted
+ * meanwhile is detected at the next start.
  */
 #pragma once
 
@@ -22,8 +22,8 @@ struct kept_addresses_options {
     struct kube_events *events;
     const struct store *store;
     const char *namespace;
-    struct ipam *ipam; /* is told what to keep */
-    /* The address of a Service for which kept_addresses_note returned false is stored by now. */
+    struct ipam *ipam; /* receives the addresses to keep */
+    /* Called once the address is stored, if kept_addresses_note had returned false. */
     void (*stored)(void *arg, const struct object *service);
     void *arg;
 };
@@ -32,23 +32,22 @@ struct kept_addresses *kept_addresses_new(const struct kept_addresses_options *o
 struct kept_addresses *kept_addresses_free(struct kept_addresses *k);
 DEFINE_CLEANUP(struct kept_addresses, kept_addresses_free);
 
-/* Takes what an earlier controller stored, or what a user has edited. NULL: there is no such
- * ConfigMap. */
+/* Loads the ConfigMap, as written by an earlier controller or a user. NULL: it does not exist. */
 void kept_addresses_load(struct kept_addresses *k, const struct object *config_map);
 
-/* All Services are in the store: those that are not have gone. */
+/* Call it once the store has all Services: marks the missing ones as deleted. */
 void kept_addresses_compare(struct kept_addresses *k);
 
-/* Notes a verdict. False: the Service must not get its address yet, see `stored`. */
+/* Records a verdict. Returns false if the Service must not get its address yet; see `stored`. */
 bool kept_addresses_note(struct kept_addresses *k, const struct object *service,
                          const struct ipam_verdict *v);
 void kept_addresses_on_gone(struct kept_addresses *k, const struct object *service);
 
-/* Another configuration: forgets what its pools do not keep. */
+/* Applies a new configuration, and drops the entries that its pools do not keep. */
 void kept_addresses_set_snapshot(struct kept_addresses *k, const struct snapshot *cfg);
 
-void kept_addresses_stop(struct kept_addresses *k); /* writes no more */
+void kept_addresses_stop(struct kept_addresses *k); /* starts no more writes */
 void kept_addresses_resume(struct kept_addresses *k);
 
-/* How many Services are gone and have an address kept. */
+/* The number of deleted Services for which an address is kept. */
 size_t kept_addresses_count(const struct kept_addresses *k);

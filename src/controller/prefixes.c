@@ -21,7 +21,7 @@ struct prefixes {
     const struct cluster *cluster;
     struct store *store; /* of the watch */
     struct kube_watch *watch;
-    struct event timer; /* looks at all pools */
+    struct event timer; /* checks all pools */
     bool is_synced, is_stopped;
 };
 
@@ -39,7 +39,7 @@ struct vote {
     size_t count;
 };
 
-/* The prefix that most of them have; a tie changes nothing. len 0: none reports one. */
+/* The prefix that most speakers report; the current one wins a tie. len 0: none is known. */
 static struct prefix elect(const struct prefixes *p, const struct followed_prefix *f)
 {
     struct object_list states = store_list(p->store, OBJ_CONFIGURATION_STATE);

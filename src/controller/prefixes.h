@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Completes pools that follow an IPv6 prefix (model/followed_prefix.h): writes the prefix that most
- * speakers report into the annotation of the pool, and for an hour the one before it.
+ * speakers report into the annotation of the pool, and keeps the previous prefix for an hour.
  *
  * The reports are watched only while there is such a pool.
  */
@@ -18,5 +18,5 @@ DEFINE_CLEANUP(struct prefixes, prefixes_free);
 /* The IPAddressPools in the store have changed. */
 void prefixes_on_pools(struct prefixes *p);
 
-void prefixes_stop(struct prefixes *p); /* writes no more */
+void prefixes_stop(struct prefixes *p); /* starts no more writes */
 void prefixes_resume(struct prefixes *p);

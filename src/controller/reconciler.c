@@ -201,7 +201,7 @@ static void report_event(struct kube_events *events, const struct object *servic
                ipam_event_reason(e->kind), "%s", text_str(&t));
 }
 
-/* Whoever looks at the Gateway should see it, too. */
+/* Also records the Event on the Gateway, so that its users see it. */
 static void tell_gateway(const struct reconciler *r, const struct ipam_event *e)
 {
     const struct object *gateway =
@@ -242,7 +242,7 @@ static void service_report_deprecated(struct kube_events *events, const struct o
     }
 }
 
-/* The annotation `key` has a value without effect; told when it is written. `old` may be NULL. */
+/* Warns about an invalid value of the annotation `key` when it changes. `old` may be NULL. */
 static void report_slip(const struct reconciler *r, const struct object *old,
                         const struct object *new, const char *key, const char *remedy)
 {
@@ -308,8 +308,8 @@ static bool is_under_way(void *arg, const struct object *service)
     return reconciler_is_writing(arg, service);
 }
 
-/* Its address was held back until now (kept_addresses_note), or may have another home (homes_of).
- */
+/* Re-evaluates a Service whose address was held back (kept_addresses_note), or whose home may have
+ * changed (homes_of). */
 static void on_again(void *arg, const struct object *service)
 {
     struct reconciler *r = arg;
@@ -375,7 +375,7 @@ static bool has_other_annotations(const struct kube_change *change)
            !label_set_eq(&change->old->meta.annotations, &change->new->meta.annotations);
 }
 
-/* Of a pool its spec and annotations matter, of namespaces the labels. */
+/* Only the spec and annotations of a pool matter, and only the labels of a Namespace. */
 static bool concerns_config(struct reconciler *r, const struct kube_change *change)
 {
     if (change->kind == OBJ_IP_ADDRESS_POOL)
@@ -492,7 +492,7 @@ static bool is_about_annotation(const struct fault *f)
            strncmp(f->message, "annotation ", strlen("annotation ")) == 0;
 }
 
-/* Annotations of pools that cannot be read have no effect; an Event tells each of them once. */
+/* Invalid annotations of pools have no effect; reports them in Events whenever the set changes. */
 static void report_slips(struct reconciler *r, const struct fault_list *warnings)
 {
     uint64_t hash = HASH_START;
@@ -538,9 +538,8 @@ static void read_config(struct reconciler *r)
     config_state_report(r->config_state, r->is_stale ? text_str(&fault) : NULL);
 }
 
-/* The copies of Services that were offered for writing stay until a pass has told all its verdicts.
- * It needs much memory and may not recur for a long time, so free heap is returned to the kernel.
- */
+/* The cached JSON of Services is kept until a pass has reported all its verdicts. A pass needs much
+ * memory and may not recur for a long time, so free heap is returned to the kernel. */
 static void on_work(evutil_socket_t fd, short what, void *arg)
 {
     struct reconciler *r = arg;
@@ -634,7 +633,7 @@ struct reconciler *reconciler_free(struct reconciler *r)
     return NULL;
 }
 
-/* Of Namespaces only the labels matter. */
+/* Only the labels of Namespaces matter. */
 void reconciler_start(struct reconciler *r)
 {
     const char *home = r->cluster->namespace;

@@ -382,7 +382,7 @@ void service_writer_forget(struct service_writer *w)
     kept_bytes_forget(&w->kept);
 }
 
-/* --- the list of waiting ones --- */
+/* --- the list of pending writes --- */
 
 static void waiting_add(struct service_writer *w, struct unwritten *u)
 {
@@ -399,7 +399,7 @@ static void waiting_del(struct service_writer *w, struct unwritten *u)
     *(u->next == NULL ? &w->last : &u->next->previous) = u->previous;
 }
 
-/* --- the end of one --- */
+/* --- finishing a write --- */
 
 static void drop(struct service_writer *w, struct unwritten *u)
 {
@@ -563,7 +563,7 @@ static void hand_over(struct service_writer *w, struct unwritten *u)
         .subresource = "status",
         .known = known.bytes,
         .known_len = known.len,
-        .is_exact = true, /* service_status_edit */
+        .is_exact = true, /* see service_status_edit */
         .edit = on_edit,
         .done = on_written,
         .arg = u,

@@ -30,7 +30,7 @@ struct service_want {
     struct ip ips[SERVICE_MAX_ADDRS];
     size_t count;
     const char *pool; /* NULL: no addresses */
-    const char *home; /* ANNOTATION_HOME; NULL: as it is */
+    const char *home; /* ANNOTATION_HOME; NULL: leave unchanged */
 };
 
 struct service_want service_want_of(const struct ipam_verdict *v); /* `pool` is borrowed */

@@ -78,7 +78,7 @@ static void add_service(struct text *t, const struct object *o)
                 several_service(o), o->meta.namespace);
 }
 
-/* Are they parts of one Service? `a` NULL: no. */
+/* True if both are parts of the same Service; false if `a` is NULL. */
 static bool is_same_service(const struct object *a, const struct object *b)
 {
     return a != NULL && a->service.several != NULL && a->service.several == b->service.several;

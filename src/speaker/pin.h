@@ -21,10 +21,9 @@ struct folder_state *folder_state_new(struct manifest *m, const struct plan_opti
  * else. */
 
 /*
- * Replaces FOLDER/pins.yaml by what the evaluation allocated: written beside it, fsynced, renamed
- * over it. On failure the old file is untouched. Returns the number of pinned Services, or -errno.
- * A file that says the same already is not written again, so that watchers of the folder stay
- * asleep.
+ * Replaces FOLDER/pins.yaml with the allocated addresses: written beside it, fsynced, renamed over
+ * it. On failure the old file is untouched. Returns the number of pinned Services, or -errno. An
+ * unchanged file is not rewritten, so that watchers of the folder are not triggered.
  */
 NODISCARD int pins_write(const char *folder, const struct plan *e, struct err *err);
 

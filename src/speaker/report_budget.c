@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * By BGP every node announces each Service, and its speaker writes a ServiceBGPStatus and an Event
- * about it. So the cluster gets nodes times Services of both, which etcd and the API server have to
- * hold: a thousand Services on a thousand nodes are a gigabyte.
+ * With BGP every node announces each Service, and writes a ServiceBGPStatus and an Event for it. So
+ * etcd and the API server hold nodes times Services of both: a gigabyte for a thousand Services on
+ * a thousand nodes.
  *
- * The API server keeps an Event for an hour. Beyond CLUSTER_MAX in that time no more are written:
- * the log has the same. A status tells programs which nodes announce a Service, so all are written,
- * and the speaker warns.
+ * The API server keeps an Event for an hour. Events beyond CLUSTER_MAX per hour are dropped; the
+ * log has the same information. Programs use the statuses to find the announcing nodes, so all are
+ * written, and the speaker only logs a warning.
  */
 #include "base/log.h"
 #include "speaker/speaker_int.h"

@@ -13,19 +13,19 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* A process that ends soon after each start has a fault that starting it does not mend. The first
- * one ends too then, and the kubelet or systemd waits before the next attempt. */
+/* If the child repeatedly dies soon after its start, restarting does not help. The parent then
+ * exits too, and the kubelet or systemd applies its backoff. */
 enum { SOON_SECONDS = 10, SOON_MAX = 3 };
 
-enum { SIGNALLED = 128 }; /* the exit status after a signal, as of a shell */
+enum { SIGNALLED = 128 }; /* added to the signal number in the exit status, as in a shell */
 
 static const int passed_on[] = {SIGHUP, SIGINT, SIGTERM, SIGUSR1};
 
 struct second {
     pid_t pid;
-    int signals; /* its pipe */
+    int signals; /* pipe that forwards signals to the child */
     struct mono since;
-    unsigned soon; /* how often in a row it ended soon */
+    unsigned soon; /* consecutive deaths within SOON_SECONDS of the start */
     bool shall_end;
 };
 
@@ -34,7 +34,7 @@ static void log_no_process(void)
     log_error("cannot start a process", F_S("op", "startup"), F_S("error", strerror(errno)));
 }
 
-/* Returns in both: 0 in the new one, with its end of the pipe. Or -1. */
+/* Forks, and returns like fork(). The child gets the read end of the pipe in *ret_signals. */
 static pid_t start(struct second *s, int *ret_signals)
 {
     int ends[2];
@@ -62,8 +62,7 @@ static void pass_on(struct second *s, int number)
         log_warn("the process that does the work has ended", F_I("signal", number));
 }
 
-/* Until it has ended; its status. The first process of a container also inherits others that end.
- */
+/* Waits for the child and returns its wait status. Also reaps orphans, as PID 1 of a container. */
 static int wait_for(struct second *s, const sigset_t *waited)
 {
     for (;;) {
@@ -79,7 +78,7 @@ static int wait_for(struct second *s, const sigset_t *waited)
     }
 }
 
-/* Whether to start it again after this end. */
+/* Whether to restart a child that ended with this wait status. */
 static bool goes_on(struct second *s, int status)
 {
     bool is_soon = mono_sub(mono_now(), s->since) < SOON_SECONDS * NS_PER_SEC;

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * `steellb run --respawn`: a first process that only waits starts a second one, which does the
- * work, and starts it again when it ends by a signal, such as that of the OOM killer. What the
- * first one has open stays open, so the nftables rules of a socket are in force all the time.
+ * `steellb run --respawn`: a supervising parent forks a child that does the work, and restarts it
+ * when a signal kills it, such as that of the OOM killer. The parent's descriptors stay open, so
+ * the nftables rules that a socket owns stay in effect across restarts.
  */
 #pragma once
 
 #include <stdbool.h>
 
 /*
- * True in the process that does the work. Signals for the first process arrive as bytes from
- * *ret_signals; end of file: the first process is gone. A terminal or systemd sends signals to both
- * processes, so this one ignores those that it gets itself.
+ * Returns true in the child. Signals sent to the parent arrive as bytes on *ret_signals; end of
+ * file means that the parent has died. A terminal or systemd signals both processes, so the child
+ * ignores signals that it receives directly.
  *
- * False in the first process, when the work has ended: *ret_exit is its exit status.
+ * Returns false in the parent when the last child has ended; *ret_exit is the exit status.
  */
 bool respawn(int *ret_signals, int *ret_exit);

@@ -81,7 +81,7 @@ static json_t *bgp_nodes(const struct plan *e, size_t i)
     return names;
 }
 
-/* Services of the folder that this node does not announce: who does, or why they wait. */
+/* A Service that this node does not announce: which node does, or why it is pending. */
 static json_t *service_entry(const struct run *run, size_t i)
 {
     const struct plan *e = run->state->plan;
@@ -162,10 +162,10 @@ static void on_folder_change(void *arg)
 
 static const int handled[RUN_SIGNALS] = {SIGHUP, SIGINT, SIGTERM, SIGUSR1};
 
-/* What systemd needs to end the process and to start the next one. */
+/* The time that systemd needs to restart the process. */
 #define RESTART_NS (400 * NS_PER_MS)
 
-/* Whether the other nodes would miss this one meanwhile. Then the addresses move as planned. */
+/* Whether peers would consider this node failed during a restart. If so, it hands over first. */
 static bool is_missed_soon(const struct fast_detect *fast)
 {
     return fast->interval_ns > 0 && fast->interval_ns * fast->count < RESTART_NS;
@@ -189,7 +189,7 @@ static void on_signal(evutil_socket_t signal, short what, void *arg)
         announcer_leave(run->announcer);
 }
 
-/* With --respawn. */
+/* With --respawn: handles a signal that the parent has forwarded. */
 static void on_passed_signal(evutil_socket_t fd, short what, void *arg)
 {
     uint8_t number;
@@ -197,7 +197,7 @@ static void on_passed_signal(evutil_socket_t fd, short what, void *arg)
     if (read(fd, &number, 1) == 1)
         on_signal(number, what, arg);
     else
-        _exit(1); /* the first process was killed, so this one ends in the same way */
+        _exit(1); /* the parent was killed: exit without cleanup, too */
 }
 
 static void add_event(struct run *run, struct event *e, int of, short what, event_callback_fn fn)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * With --forward: the connections to the addresses reach the endpoints, also those that are open
- * when an address moves because its owner ends as planned.
+ * --forward: forwards connections from the Service addresses to the endpoints. Open connections
+ * survive when an address moves because its owner shuts down gracefully.
  */
 #include "base/log.h"
 #include "base/mem.h"
@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-/* Whichever node announces them. */
+/* Registers all addresses of the plan, regardless of which node announces them. */
 static void hold_addresses(const struct run *run)
 {
     const struct plan *p = run->state->plan;
@@ -28,10 +28,9 @@ static void hold_addresses(const struct run *run)
                  F_S("ip", ip_format(other).s));
 }
 
-/* --- connections that began at the last owner --- */
+/* --- connections established through the previous owner --- */
 
-/* How long packets are passed on. The process of the last owner ends before: see
- * let_connections_end. */
+/* How long packets are relayed to the previous owner. It exits sooner: see let_connections_end. */
 static const struct timeval pass_on_time = {.tv_sec = 5};
 
 static struct ip endpoint_on(const struct decide_service *s, const char *node)
@@ -45,14 +44,14 @@ static struct ip endpoint_on(const struct decide_service *s, const char *node)
             const struct endpoint *e = &slice->endpoints[k];
 
             if (str_eq(e->node, node) && e->addresses.count > 0)
-                (void)ip_parse(&ip, e->addresses.items[0]); /* else it has none */
+                (void)ip_parse(&ip, e->addresses.items[0]); /* stays IP_NONE on failure */
         }
     }
     return ip;
 }
 
-/* The node from which an address has just come to ours because its process ends as planned: its
- * endpoint there. */
+/* If an address has just moved here because its owner shut down gracefully, returns the Service's
+ * endpoint on that node; otherwise IP_NONE. */
 static struct ip last_owner(const struct run *run, const struct plan *old)
 {
     const struct plan *new = run->state->plan;
@@ -78,7 +77,7 @@ static void on_passed_on(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    (void)forward_rules_pass_on(run->forward, NULL, 0, (struct ip){0}); /* ends with the process */
+    (void)forward_rules_pass_on(run->forward, NULL, 0, (struct ip){0}); /* at worst, ends on exit */
 }
 
 static void pass_on(struct run *run, const struct plan *old, const struct forward *all,
@@ -129,17 +128,17 @@ int run_connections_open(struct run *run, struct err *err)
     evtimer_assign(&run->passed_on, run->base, on_passed_on, run);
     if (run->forward == NULL)
         return run_connections_keep(run, err);
-    /* A process before this one may have been killed while it passed packets on. */
+    /* The previous child process may have been killed while it was relaying packets. */
     (void)forward_rules_pass_on(run->forward, NULL, 0, (struct ip){0});
     return 0;
 }
 
-/* The next owner passes on the packets of connections that began here. They are translated by our
- * rules, until those end with the process. */
+/* Delays the exit. The next owner relays packets of connections established here; our rules
+ * translate them, and disappear when the process exits. */
 static void let_connections_end(void)
 {
     const struct timeval wait = {.tv_sec = 2};
-    struct event_base *idle = loop_new(); /* the other one has events of parts that are freed */
+    struct event_base *idle = loop_new(); /* the main loop has events of freed modules */
 
     if (idle == NULL)
         return;

@@ -21,8 +21,8 @@ struct probed {
     size_t node_count;
     struct endpoint_probe *probe; /* NULL: this node has no endpoint */
     bool is_unready;
-    uint16_t order; /* of `is_unready`: struct member_unready */
-    bool is_kept;   /* by run_endpoints_follow */
+    uint16_t order; /* failure order if `is_unready`: see struct member_unready */
+    bool is_kept;   /* seen in the current pass of run_endpoints_follow */
 };
 
 struct run_endpoints {
@@ -30,9 +30,9 @@ struct run_endpoints {
     struct map services; /* by key: struct probed */
 };
 
-/* --- what nodes report --- */
+/* --- readiness reported by the nodes --- */
 
-/* 0: ready; else one more than the order in which the nodes have failed. */
+/* Returns 0 if the node's endpoint is ready, otherwise its failure order plus 1. */
 static unsigned failure_on(const struct run_endpoints *e, const struct probed *s, const char *node)
 {
     const struct member_unready *u;
@@ -53,8 +53,8 @@ static bool is_alive(const struct run_endpoints *e, const char *node)
            membership_is_alive(e->options.membership, node);
 }
 
-/* The live node that failed last; NULL: the endpoint of one is ready. Of equal ones, the first by
- * name: all nodes must find the same. */
+/* The live node whose endpoint failed last; NULL if any live node has a ready one. Ties go to the
+ * first name, so that all nodes agree. */
 static const char *last_to_fail(const struct run_endpoints *e, const struct probed *s)
 {
     const char *last = NULL;
@@ -122,7 +122,7 @@ static void on_probed(void *arg, const char *why)
     report(e);
 }
 
-/* --- the Services in force --- */
+/* --- the current Services --- */
 
 static void forget_nodes(struct probed *s)
 {
@@ -164,7 +164,7 @@ static struct probed *probed_get(struct run_endpoints *e, const struct object *s
     return s;
 }
 
-/* Notes the nodes with endpoints. Returns the first address of ours, or NULL. */
+/* Records the nodes with endpoints. Returns the first endpoint address on this node, or NULL. */
 static const char *take_slices(struct run_endpoints *e, struct probed *s, struct object_list slices)
 {
     const char *ours = NULL;
@@ -193,7 +193,7 @@ static void begin_probe(struct run_endpoints *e, struct probed *s, const char *a
         .base = e->options.base, .probe = *how, .changed = on_probed, .arg = s};
 
     if (!ip_parse(&o.ip, address))
-        return; /* the slice has names: nothing can be asked */
+        return; /* a host name cannot be probed */
     s->is_unready = true;
     s->order = 0;
     s->probe = endpoint_probe_new(&o);
@@ -242,7 +242,7 @@ void run_endpoints_follow(struct run_endpoints *e, struct store *store)
     }
 }
 
-/* --- questions --- */
+/* --- queries --- */
 
 bool run_endpoints_any(const struct run_endpoints *e)
 {
@@ -275,7 +275,7 @@ void run_endpoints_know(const struct run_endpoints *e, const char *node, struct 
     }
 }
 
-/* --- life --- */
+/* --- start and end --- */
 
 struct run_endpoints *run_endpoints_new(const struct run_endpoints_options *options)
 {

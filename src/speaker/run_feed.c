@@ -58,7 +58,7 @@ static struct holdings holdings_of(const struct plan *e, struct arena *a)
     return (struct holdings){.items = items, .count = count};
 }
 
-/* --- what we share --- */
+/* --- sending our addresses --- */
 
 /* Called when a state has taken effect: shares its addresses if they changed. */
 static void holdings_share(struct run *run)
@@ -94,7 +94,7 @@ static void holdings_share(struct run *run)
     membership_share(members, w.start, w.len);
 }
 
-/* --- what we hear --- */
+/* --- receiving offers from peers --- */
 
 /* An offer that came before the folder was read: the best one is kept until then. */
 static void keep_first(struct run *run, struct offer offer_take)
@@ -154,12 +154,12 @@ void holdings_done(struct run *run)
 struct decision {
     struct run *run;
     struct plan_options how;
-    bool is_again;            /* the objects in force, once more */
+    bool is_again;            /* evaluate the current objects again */
     struct manifest manifest; /* otherwise */
     struct offer offer;       /* of other nodes; there may be none */
-    struct holdings own;      /* in what was made, if there are members */
+    struct holdings own;      /* addresses of the new plan; only with membership */
     struct arena *known;      /* owned: the nodes below */
-    struct map nodes;         /* by name: struct decide_node, as far as members tell of them */
+    struct map nodes;         /* by name: struct decide_node, as reported by the members */
     struct folder_state *made;
 };
 
@@ -179,7 +179,7 @@ static struct offer offer_take(struct offer *o)
     return taken;
 }
 
-/* --- what members tell --- */
+/* --- reports of members --- */
 
 static void copy_known(struct decision *d, struct store *store)
 {
@@ -241,7 +241,7 @@ static void work(void *arg)
     arena_defer(d->made->plan->arena, free_arena, TAKE(d->known));
 }
 
-/* --- its end --- */
+/* --- after the thread has finished --- */
 
 static void refuse(struct run *run, char *why_take)
 {
@@ -340,10 +340,10 @@ static void on_decided(void *arg)
     run_go_on(run);
 }
 
-/* --- what is next --- */
+/* --- starting the next plan --- */
 
-/* `m` NULL: the objects in force are used again, with the offer before what they hold. `store`
- * belongs to either. */
+/* If `m` is NULL, the current objects are reused, and the offer takes precedence over their
+ * addresses. `store` belongs to `m` or to the current state. */
 static void begin(struct run *run, struct manifest *m, struct store *store, struct offer offer)
 {
     struct decision *d = xcalloc(1, sizeof(*d));
@@ -426,13 +426,13 @@ void run_decide(struct run *run, struct manifest *m, const char *why)
  * is done one at a time, in turns of the loop.
  */
 
-enum { BATCH = 8 }; /* between looks at the clock */
+enum { BATCH = 8 }; /* items between clock checks */
 
 struct applying {
     struct run *run;
     struct folder_state *old;          /* owned; NULL: there was none */
     struct arena *arena;               /* for all turns */
-    struct arena *scratch;             /* for one */
+    struct arena *scratch;             /* for one turn */
     struct announce_question question; /* about each Service */
     struct decide_world alive;         /* the same, with our node alive, for BGP */
     bool has_node;                     /* the folder has our Node */
@@ -512,7 +512,7 @@ const char *run_service_name(const struct announced *announced)
     return s->key;
 }
 
-/* Not after news of members alone, which lead to another plan of the same objects. */
+/* Reports no edit if only the membership changed: the new plan then has the same objects. */
 void run_on_edited(void *arg, const struct announced *announced, struct text *to)
 {
     const struct run *run = arg;
@@ -572,7 +572,7 @@ static bool is_idle(const struct announced *s)
     return s->protocols == 0 && s->watched == NULL && !s->is_given;
 }
 
-/* Not in the first plan: then the process has just started. */
+/* Always false for the first plan after the process has started. */
 static bool has_new_address(const struct applying *a, const struct decide_service *s)
 {
     const struct plan *old = a->report.old;
@@ -585,7 +585,7 @@ static bool has_new_address(const struct applying *a, const struct decide_servic
                                        s->addrs, s->addr_count);
 }
 
-/* A record that was not needed has forgotten who announced the Service: the plan before tells. */
+/* Looks up the previous owner in the old plan, since records of idle Services are not kept. */
 static uint32_t holder_before(const struct applying *a, const struct object *service)
 {
     const struct plan *old = a->report.old;
@@ -734,7 +734,7 @@ static size_t old_warnings(const struct applying *a)
     return a->report.old != NULL ? a->report.old->warnings.count : 0;
 }
 
-/* One more than was taken, as long as there is one. */
+/* Item count of the settling step: stays one ahead of `at` until the announcer is settled. */
 static size_t replaced(const struct applying *a)
 {
     return a->at + (announcer_is_settled(a->run->announcer) ? 0 : 1);
@@ -837,7 +837,7 @@ static void on_work(evutil_socket_t fd, short what, void *arg)
     run_go_on(run);
 }
 
-/* --- life --- */
+/* --- start and end --- */
 
 static void begin_announcing(struct applying *a)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which rules a plan needs so that this node forwards the connections of its Services
- * (net/forward_rules.h), as kube-proxy does in a cluster. */
+/* Derives from a plan the rules (net/forward_rules.h) with which this node forwards connections to
+ * endpoints, as kube-proxy does in a cluster. */
 #pragma once
 
 #include "net/forward_rules.h"

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the files of `steellb run` share.
+ * Internal declarations of `steellb run`.
  *
- * run.c              starts and ends it, reads the folder (manifest/manifest_reader), answers
- * questions run_feed.c         makes a plan of what was read, and announces it run_connections.c
- * forwards connections to the endpoints run_report.c       logs what has changed
+ *   run.c              startup, shutdown, status; reads the folder (manifest/manifest_reader)
+ *   run_feed.c         makes a plan from the objects, and announces it
+ *   run_connections.c  forwards connections to the endpoints
+ *   run_report.c       logs the changes
  */
 #pragma once
 
@@ -29,18 +30,18 @@
 #include "speaker/run_forward.h"
 #include "speaker/run_options.h"
 
-/* What other nodes hold, to be taken over. */
+/* Address assignments of other nodes, which this node may adopt. */
 struct offer {
     struct arena *arena; /* owned: `theirs`; NULL: there is no offer */
     struct holdings theirs;
-    struct mono since; /* they hold it */
+    struct mono since; /* when they began to hold these addresses */
 };
 
-/* What the nodes agree on: run_feed.h. */
+/* The address assignments that the nodes agree on; see run_feed.h. */
 struct agreed {
-    struct mono since; /* since when the oldest live node holds these addresses */
+    struct mono since; /* when the oldest live node began to hold these addresses */
     bool has_counted;  /* this node has been a live member, so it may have announced addresses */
-    uint8_t *shared;   /* as told last; owned */
+    uint8_t *shared;   /* the bytes last shared; owned */
     size_t shared_len;
     struct mono shared_since;
     struct offer first;  /* before the first state is in force */
@@ -57,7 +58,7 @@ struct run_service {
     char key[];                 /* "namespace/name" */
 };
 
-/* What was read last, until it is decided. */
+/* The latest result of reading the folder, pending evaluation. */
 struct run_reading {
     bool waits;
     struct manifest manifest; /* unless it has failed */
@@ -73,9 +74,9 @@ struct run {
     struct announcer *announcer;
     struct announce_feed feed;
     struct run_endpoints *endpoints;
-    struct forward_rules *forward; /* NULL without --forward, as the next one */
+    struct forward_rules *forward; /* NULL without --forward, like `held` */
     struct held_addresses *held;   /* for the speaker of a cluster on this node */
-    struct event passed_on;        /* when connections to the last owner have ended */
+    struct event passed_on;        /* timer: stops relaying packets to the previous owner */
     struct map services; /* by key: struct run_service, of Services that are announced here */
     uint32_t round;
     struct manifest_watch *watch;
@@ -94,13 +95,13 @@ struct run {
     struct config_metrics config_metrics;
     struct event on_signal[RUN_SIGNALS];
     int passed_signals; /* with --respawn: see respawn.h */
-    bool is_restarting; /* ends, and another process comes in its place */
+    bool is_restarting; /* exiting, to be replaced by a new process */
     bool is_closing;
 
     struct folder_state *state; /* the last good one; NULL before */
     char *refused;              /* why the newest reading is not in force; NULL when it is */
     struct mono started;
-    time_t applied_at; /* wall clock, for people */
+    time_t applied_at; /* wall clock, for display */
     uint64_t readings, refusals;
 };
 
@@ -116,8 +117,7 @@ static inline bool run_is_ending(const struct run *run)
 void run_decide_again(struct run *run);
 /* The same with the addresses of an offer; see run_feed.c. */
 void run_decide_with(struct run *run, struct offer offer_take);
-/* What was read; NULL: `why`. It is decided when its turn comes, unless something newer was read.
- */
+/* Queues a manifest for evaluation, replacing a pending one. `m` NULL: `why` is the read error. */
 void run_decide(struct run *run, struct manifest *m, const char *why);
 /* Starts the next plan if one is due and none is under way; until then, requests for the status
  * wait. */
@@ -126,8 +126,8 @@ void run_reading_done(struct run_reading *r);
 
 /* --- run_feed.c --- */
 
-/* The state takes effect from now on; then run_go_on is called. `old_take` is what it replaces, of
- * which the store is NULL when it goes on to be used; may be NULL. */
+/* Applies the current state, then calls run_go_on. `old_take` is the replaced state, or NULL; its
+ * store is NULL if the new state reuses it. */
 void run_apply(struct run *run, struct folder_state *old_take);
 void applying_free(struct applying *a); /* stops where it is; accepts NULL */
 void run_free_state(struct run *run, struct folder_state *state_take); /* in a thread */
@@ -144,21 +144,21 @@ void run_each_bgp_node(const void *arg, const struct announced *s,
 
 /* --- run_connections.c --- */
 
-/* Before the process that does the work starts: its rules are in force until the first one ends. */
+/* With --respawn, call it before the fork: the rules then last until the parent exits. */
 NODISCARD int run_connections_keep(struct run *run, struct err *err);
 NODISCARD int run_connections_open(struct run *run, struct err *err);
-/* The plan in force is another one than `old`, which may be NULL. Before the first frame: clients
- * connect as soon as they know the owner. */
+/* Updates the rules after the plan has replaced `old`, which may be NULL. Call it before
+ * announcing: clients connect as soon as they know the owner. */
 void run_connections_follow(struct run *run, const struct plan *old);
-void run_connections_close(struct run *run); /* after the addresses are given away; may wait */
+void run_connections_close(struct run *run); /* after the addresses are handed over; may block */
 
-/* --- run.c: log lines about the way from one good state to the next --- */
+/* --- run_report.c: logs the differences between two valid states --- */
 
 struct report {
     const struct run *run;
     const struct plan *old, *new; /* `old` may be NULL */
     struct arena *keys;
-    struct map told; /* warnings of the old one, by all that they say */
+    struct map told; /* warnings of the old plan, keyed by their full text */
 };
 
 /* The index is one of the old or the new evaluation, as the name says. First all old warnings. */

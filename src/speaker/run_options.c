@@ -243,7 +243,7 @@ static const char *take_fast_detect(struct run_options *o, const char *text)
                : NULL;
 }
 
-/* NULL when all is well, or the option is none of these: then *ret_known is false. */
+/* Returns NULL on success. For any other option, returns NULL and sets *ret_known to false. */
 static const char *take_member_option(struct run_options *o, int c, bool *ret_known)
 {
     *ret_known = true;

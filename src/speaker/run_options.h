@@ -28,7 +28,7 @@ struct run_options {
 
     /* Membership; without `peers` every node of the folder is assumed to be alive. */
     const char *peers, *secret_file, *memberlist_config; /* NULL when not given */
-    struct gossip_addr bind; /* IP_NONE: that of `peers` which this host has */
+    struct gossip_addr bind; /* IP_NONE: the entry of `peers` that is local to this host */
     struct fast_detect fast;
 };
 
@@ -40,5 +40,5 @@ int run_options_parse(struct run_options *ret, int argc, char **argv, int *ret_e
 int pin_options_parse(struct run_options *ret, int argc, char **argv, int *ret_exit);
 void run_options_done(struct run_options *o);
 
-/* What the command line says about evaluating. */
+/* The options for a plan, from the command line. */
 struct plan_options run_evaluation_options(const struct run_options *o);

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Log lines about the way from one plan to the next: each appears when what it says has become
- * true, and not again. */
+/* Logs the differences between two plans. Each condition is logged once, when it becomes true. */
 #include "base/log.h"
 #include "base/map.h"
 #include "base/text.h"
@@ -23,7 +22,7 @@ static bool same_addresses(const struct ipam_verdict *a, const struct ipam_verdi
     return true;
 }
 
-/* All of a fault as one text. No part but the last holds a line break. */
+/* Joins all fields of a fault into a key. Only the last field may contain a line break. */
 static char *fault_key(struct arena *a, const struct fault *f)
 {
     return arena_printf(a, "%s\n%s\n%s\n%s", f->kind, f->namespace, f->name, f->message);

@@ -11,15 +11,15 @@
 #include <string.h>
 
 /*
- * What the speaker keeps of Services, EndpointSlices and statuses. A cluster may have 10,000 of
- * each, so a record has only what decisions and statuses need, in one allocation with its strings.
- * To decide, objects are made of the records, with those members only.
+ * The speaker's cache of Services, EndpointSlices and statuses. A cluster may have 10,000 of each,
+ * so a record has only what decisions and statuses need, in one allocation with its strings. For an
+ * evaluation, objects with only those members are built from the records.
  */
 
 #define LABEL_NODE "metallb.io/node"
 
-/* Of an endpoint: three conditions in two bits each, whether it has an address, and whether its
- * slice is of IPv6. */
+/* The flags byte of an endpoint: three conditions in two bits each, whether it has an address, and
+ * whether its slice is IPv6. */
 enum {
     READY_SHIFT = 0,
     SERVING_SHIFT = 2,
@@ -284,7 +284,7 @@ static struct endpoint read_endpoint(const char **at, struct arena *a)
     };
 }
 
-/* Of its strings. */
+/* The total length of the record's strings. */
 static size_t slice_record_len(const struct slice_record *r)
 {
     const char *at = r->strings;
@@ -292,7 +292,7 @@ static size_t slice_record_len(const struct slice_record *r)
     (void)take(&at);
     (void)take(&at);
     for (size_t i = 0; i < r->endpoint_count; i++) {
-        at++; /* facts_of */
+        at++; /* the flags byte; see facts_of */
         (void)take(&at);
     }
     return (size_t)(at - r->strings);
@@ -444,7 +444,7 @@ static void record_append(struct record_link **list, struct record_link *new,
     *list = new;
 }
 
-/* In the place of the record of that name, if there is one; `strings` are those of the new one. */
+/* Replaces the record of that name, if any; `strings` are those of the new record. */
 static struct speaker_service *record_put(struct map *records, size_t list_at,
                                           const struct meta *of, struct record_link *new_take,
                                           const char *strings, struct speaker_service *s)
@@ -559,7 +559,7 @@ const struct object *service_object(const struct speaker_service *s, struct aren
     return o;
 }
 
-/* Those of a part belong to the entry of the whole. */
+/* The slices of a part are stored in the entry of the whole Service. */
 static const struct record_link *slices_of(const struct service_table *t,
                                            const struct speaker_service *s)
 {
@@ -592,7 +592,7 @@ size_t service_namespace_len(const struct speaker_service *s)
     return strcspn(s->key, "/");
 }
 
-/* --- the parts of one with several addresses --- */
+/* --- parts of a Service with several addresses --- */
 
 struct speaker_service *service_table_whole(struct service_table *t, struct speaker_service *s)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the speaker keeps of Services, EndpointSlices and statuses. A cluster may have 10,000 of
- * each, so a record has only what decisions and statuses need, in one allocation with its strings.
- * To decide, objects are made of the records, with those members only.
+ * The speaker's cache of Services, EndpointSlices and statuses. A cluster may have 10,000 of each,
+ * so a record has only what decisions and statuses need, in one allocation with its strings. For an
+ * evaluation, objects with only those members are built from the records.
  */
 #pragma once
 
@@ -10,7 +10,7 @@
 
 struct speaker_service;
 
-/* Of a Service, without its name. */
+/* A cached Service, without its name. */
 struct service_record {
     uint32_t label_count, ingress_count;
     uint16_t asked_port; /* decide_asked_port */
@@ -27,14 +27,14 @@ struct record_link {
     struct speaker_service *service;
 };
 
-/* Of an EndpointSlice. */
+/* A cached EndpointSlice. */
 struct slice_record {
     struct record_link link;
     uint32_t endpoint_count;
     char strings[]; /* namespace, name; of each endpoint a byte (conditions) and its node */
 };
 
-/* Of a ServiceL2Status or a ServiceBGPStatus. */
+/* A cached ServiceL2Status or ServiceBGPStatus. */
 struct status_record {
     struct record_link link;
     uint64_t says; /* status_hash */
@@ -50,11 +50,11 @@ struct status_record *status_record_new(const struct object *status, const char 
 /* The name in "namespace\0name", with which the strings begin. */
 const char *record_name(const char *strings);
 
-/* They live in the arena, and are valid as long as the record. */
+/* The objects are allocated in the arena, and are valid as long as the record. */
 struct object *service_record_read(const struct service_record *r, struct arena *a);
 struct object_list slice_records_read(const struct record_link *first, struct arena *a);
 
-/* Was it made of this version of the Service? `r` may be NULL. */
+/* True if the record was built from this version of the Service. `r` may be NULL. */
 bool service_record_is_of(const struct service_record *r, const struct object *service);
 
 bool slice_record_eq(const struct slice_record *a, const struct slice_record *b);
@@ -62,9 +62,9 @@ bool slice_record_eq(const struct slice_record *a, const struct slice_record *b)
 /* The addresses of a Service; `r` NULL: none. */
 void service_record_each_address(const struct service_record *r,
                                  void (*fn)(void *arg, struct ip ip), void *arg);
-/* Has `r`, or that part of it, an address that `before` lacks? Each may be NULL. */
+/* True if `r`, or the given part of it, has an address that `before` lacks. Either may be NULL. */
 bool service_record_gains_address(const struct service_record *r,
                                   const struct service_record *before, size_t part);
 
-/* Of what a status says. */
+/* Hashes the contents of a status. */
 uint64_t status_hash(const struct service_status *s);

@@ -163,7 +163,7 @@ static void wait_for_ports(const struct speaker *sp)
 /* --- the announcing core --- */
 
 /* A secret that cannot be read is an error even when there is no membership, as in MetalLB.
- * *ret_on: whether there is one. */
+ * *ret_on: whether membership is enabled. */
 static int read_membership(struct membership_options *ret, struct membership_secret *secret,
                            const struct speaker_options *o, bool *ret_on, struct err *err)
 {
@@ -223,7 +223,7 @@ static int open_announcer(struct speaker *sp, struct err *err)
     return r;
 }
 
-/* What needs no API server, in MetalLB's order of startup errors. */
+/* The startup steps that need no API server, in MetalLB's order of startup errors. */
 static int open_node(struct speaker *sp, struct err *err)
 {
     int r = open_announcer(sp, err);
@@ -287,7 +287,7 @@ static void speaker_close(struct speaker *sp)
     metrics_server_free(sp->metrics);
     control_close(sp->control);
     if (sp->announcer != NULL)
-        announcer_stop(sp->announcer); /* answers end with the farewell */
+        announcer_stop(sp->announcer); /* stop answering when the leave message is sent */
     discovery_free(sp->discovery);
     config_state_free(sp->config_state);
     health_free(sp->health);

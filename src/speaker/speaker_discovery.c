@@ -5,13 +5,14 @@
  * 2, 4 ... seconds: without any list a speaker is alone and announces every address.
  *
  * Later lists find speakers that gossip has lost, as after a partition of the network. One speaker
- * that finds them is enough, so the pause grows with the number of live members, and all speakers
- * together list as often as a hundred. One that has lost the others asks after five minutes again.
+ * that finds them is enough, so the interval grows with the number of live members, and all
+ * speakers together list no more often than a hundred would. An isolated speaker returns to five
+ * minutes.
  *
  * The speaker joins only after it has read everything: from then on the others leave to it the
  * addresses that it wins, and it must be able to answer for them. Services wait until all Pods have
- * joined, or for half a second: a speaker that believes to be alone would announce every address. A
- * Pod that refuses the connection may be starting, too.
+ * joined, or for half a second: a speaker that considers itself alone would announce every address.
+ * A Pod that refuses the connection may be starting, too.
  */
 #include "base/log.h"
 #include "base/random.h"
@@ -31,14 +32,14 @@ struct discovery {
     unsigned retry_s;         /* the pause after the last failure; 0: there was none */
     uint64_t random;
 
-    bool may_join;             /* everything else is there */
+    bool may_join;             /* all other objects have been read */
     struct gossip_addr *peers; /* of the last complete list */
     size_t peer_count;
 
     void (*settled)(struct speaker *sp); /* NULL once it was called */
 };
 
-/* --- the end of the start --- */
+/* --- end of startup --- */
 
 struct member_question {
     const struct gossip_addr *addr;
@@ -99,7 +100,7 @@ static void count_alive(const struct membership_peer *p, void *arg)
     *count += p->alive;
 }
 
-/* Up to half as long again, so that speakers that started together do not list together. */
+/* Adds up to 50% of jitter, so that speakers that started together do not list together. */
 static long pause_after_success(struct discovery *d)
 {
     unsigned alive = 0;

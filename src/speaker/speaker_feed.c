@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The feed of a cluster: from changes of objects to announcements. Nodes and the configuration come
- * first, then Services; on_change, which takes every change of the watch, and on_work, which does
- * what they have made necessary, stand below.
+ * The cluster feed: turns changes of objects into announcements. Nodes and the configuration come
+ * first, then Services. The entry points are near the end: on_change receives every watch event,
+ * and on_work does the pending work.
  */
 #include "announce/reach.h"
 #include "base/hash.h"
@@ -19,7 +19,7 @@
 #include <malloc.h>
 #include <stdlib.h>
 
-/* --- which Services are to be decided about --- */
+/* --- marking Services for evaluation --- */
 
 /*
  * A change of a Service or of one of its slices leads to a decision about that Service; a change of
@@ -61,7 +61,7 @@ static void mark_all(struct speaker *sp)
     }
 }
 
-/* --- what was edited, for the history --- */
+/* --- edited objects, for the history --- */
 
 enum { EDITS_MAX = 200 }; /* characters */
 
@@ -71,13 +71,13 @@ static void note_edit(struct speaker *sp, const struct kube_change *c)
     struct text *t = &sp->edits.noted;
 
     if (!sp->synced || t->len > EDITS_MAX)
-        return; /* the first list is no edit; more names tell nothing more */
+        return; /* the initial list is not an edit; further names add little */
     text_printf(t, "%s%s %s%s%s", t->len > 0 ? ", " : "", object_kind_name(c->kind),
                 str_empty(m->namespace) ? "" : m->namespace, str_empty(m->namespace) ? "" : "/",
                 m->name);
 }
 
-/* Decisions about all Services follow from what was noted, and from nothing before. */
+/* Makes the edits noted so far the cause of the next full evaluation, replacing earlier ones. */
 static void take_edits(struct speaker *sp)
 {
     text_done(&sp->edits.now);
@@ -99,10 +99,9 @@ static void on_edited(void *arg, const struct announced *s, struct text *to)
 /* --- nodes --- */
 
 /*
- * Of a Node, its labels decide which advertisements apply, the exclude label and the condition
+ * The labels of a Node decide which advertisements apply, the exclude label and the condition
  * NetworkUnavailable whether it is a candidate, and annotations whether it is drained, and how much
- * traffic it gets.
- * Heartbeats, taints, Ready and schedulability do not matter, as in MetalLB.
+ * traffic it gets. Heartbeats, taints, Ready and schedulability do not matter, as in MetalLB.
  */
 
 /* Next hops are taken from them. */
@@ -214,10 +213,9 @@ static void read_config(struct speaker *sp, struct reading *r)
         read_ours(sp, r);
 }
 
-/* --- the same again? --- */
+/* --- detecting an unchanged configuration --- */
 
-/* Of all that the configuration says and whether it is partial. Its printed form has no passwords.
- * */
+/* Hashes the whole configuration and whether it is partial. Its printed form has no passwords. */
 static uint64_t config_hash(const struct reading *r)
 {
     CLEANUP(text_done) struct text t = {0};
@@ -234,7 +232,7 @@ static uint64_t config_hash(const struct reading *r)
     return hash;
 }
 
-/* --- taking it --- */
+/* --- applying the configuration --- */
 
 static void log_faults(const struct fault_list *faults)
 {
@@ -343,7 +341,7 @@ static const struct speaker_service *service_without_pool(const struct speaker *
     return NULL;
 }
 
-/* Returns whether another configuration is in force, for the nodes as they are now. */
+/* Returns true if a different configuration was applied, with the current state of the nodes. */
 static bool rebuild_config(struct speaker *sp)
 {
     CLEANUP(reading_done) struct reading r = {0};
@@ -386,8 +384,8 @@ static void on_config_map(const struct kube_change *c)
 /* --- EndpointSlices and Services --- */
 
 /*
- * When the API server no longer knows the version from which a watch goes on, it lists all objects
- * again. Most are as before, and need no decision.
+ * When the resource version of a watch has expired, all objects are listed again. Most are
+ * unchanged, and need no evaluation.
  */
 
 /* `new` NULL: the Service, or that part of it, does not exist any more. */
@@ -447,7 +445,7 @@ static void on_slice(struct speaker *sp, const struct kube_change *c)
 
 /* --- evaluating --- */
 
-enum { BATCH = 16 }; /* between looks at the clock */
+enum { BATCH = 16 }; /* items between clock checks */
 
 /* Half of a turn of the loop; the first frames of what is announced are sent in the other half. */
 #define EVALUATION_NS (LOOP_SLICE_NS / 2)
@@ -541,7 +539,7 @@ static void evaluate_batch(struct speaker *sp)
     }
 }
 
-/* True when some are left. */
+/* Returns true if marked Services remain. */
 static bool evaluate(struct speaker *sp)
 {
     struct mono begin = mono_now();
@@ -684,9 +682,9 @@ static void each_kept(void *arg, enum object_kind kind, kube_name_fn fn, void *f
 
 /*
  * A kubelet writes the status of its Node every five minutes, 10 KB with the names of all images,
- * and every speaker gets it. Of other nodes' statuses only elections by Layer 2 need something, the
- * condition NetworkUnavailable. So among many speakers, Nodes are watched as metadata until there
- * is an L2Advertisement.
+ * and every speaker gets it. Only Layer 2 elections need the status of other nodes, for the
+ * condition NetworkUnavailable. So with many speakers, Nodes are watched as metadata until there is
+ * an L2Advertisement.
  */
 enum { NODES_MANY = 100 };
 
@@ -745,7 +743,7 @@ static void watch(struct speaker *sp)
                                 });
 }
 
-/* --- what the core tells --- */
+/* --- callbacks of the announcer --- */
 
 static const char *name_of(const struct announced *s)
 {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What the files of `steellb speaker` share.
+ * Internal declarations of `steellb speaker`.
  *
  * Objects come from the watch. Each function that takes a change notes what has to be done, and one
- * event of the lowest priority (speaker.c) does it, in this order: the configuration, the nodes,
- * the Services, their statuses.
+ * event of the lowest priority (speaker_feed.c) does it, in this order: the configuration, the
+ * nodes, the Services, their statuses.
  */
 #pragma once
 
@@ -32,7 +32,7 @@ struct status_task {
                                      status_record, of any node; owned */
     struct speaker_service *next; /* in the list of those to reconcile */
     uint64_t written;             /* hash of what was written and not seen yet; 0: nothing */
-    uint64_t version;             /* the object's, since then */
+    uint64_t version;             /* the object's resource version after that write */
     uint32_t busy;                /* requests under way */
     bool is_queued;
     bool again;      /* changed while requests were under way */
@@ -51,11 +51,11 @@ struct speaker_service {
     /* speaker_feed.c */
     struct speaker_service *next_dirty;
     bool is_dirty;  /* in the list of those to evaluate */
-    bool is_edited; /* the Service itself, since it was evaluated last */
+    bool is_edited; /* the Service object has changed since its last evaluation */
 
     /* speaker_reports.c */
-    bool is_unreported;    /* in the list of those whose missing link will be told */
-    uint64_t missing_hash; /* of the text that was told last, or will be; 0: none is missing */
+    bool is_unreported;    /* in the list of pending notAnnounced Events */
+    uint64_t missing_hash; /* of the last or pending notAnnounced text; 0: none */
 
     struct status_task status[ANNOUNCE_PROTOCOLS];
 
@@ -75,22 +75,22 @@ struct service_table {
 
 void service_table_done(struct service_table *t);
 struct speaker_service *service_table_get(struct service_table *t, const char *namespace,
-                                          const char *name); /* makes it */
+                                          const char *name); /* creates a missing entry */
 /* Frees the entry if nothing is left that concerns it. */
 void service_table_release(struct service_table *t, struct speaker_service *s);
 
-/* Does the table have all that matters of this EndpointSlice? */
+/* True if the table already has the relevant fields of this EndpointSlice. */
 bool service_table_has_slice(const struct service_table *t, const struct object *slice);
 /*
- * Takes the change of an EndpointSlice. Returns the Service to which it belongs now, and in
- * *ret_before the one to which it did; each may be NULL.
+ * Applies the change of an EndpointSlice. Returns its current Service, and its previous one in
+ * *ret_before; either may be NULL.
  */
 struct speaker_service *service_table_change_slice(struct service_table *t,
                                                    const struct kube_change *c,
                                                    struct speaker_service **ret_before);
 /*
- * The status of that name becomes `new_take`, of the Service `s`; both NULL: there is none any
- * more. Returns the Service that had the old one, or NULL.
+ * Replaces the status of that name with `new_take`, which belongs to `s`; deletes it if both are
+ * NULL. Returns the Service that had the old status, or NULL.
  */
 struct speaker_service *service_table_put_status(struct service_table *t,
                                                  enum announce_protocol protocol,
@@ -98,11 +98,11 @@ struct speaker_service *service_table_put_status(struct service_table *t,
                                                  struct status_record *new_take,
                                                  struct speaker_service *s);
 
-/* The names of which the table has something, for the feed. */
+/* Calls `fn` with the name of each cached object of that kind, for the feed. */
 void service_table_each_kept(const struct service_table *t, enum object_kind kind, kube_name_fn fn,
                              void *fn_arg);
 
-/* The Service as an object, in the arena; NULL when it does not exist. Of a part, the whole. */
+/* Builds the Service in the arena (for a part, the whole Service); NULL if it does not exist. */
 const struct object *service_object(const struct speaker_service *s, struct arena *a);
 /* The Service or the part, with its EndpointSlices, which may exist without it. */
 const struct object *service_with_slices(const struct service_table *t,
@@ -116,8 +116,8 @@ size_t service_namespace_len(const struct speaker_service *s);
  * record. Slices and statuses belong to the first one, which has the name of the Service.
  */
 struct speaker_service *service_table_whole(struct service_table *t,
-                                            struct speaker_service *s); /* that one */
-/* Another part than the first; NULL: there is no entry. */
+                                            struct speaker_service *s); /* the first entry */
+/* The entry of a part other than the first, or NULL. */
 struct speaker_service *service_part(const struct service_table *t, const struct speaker_service *s,
                                      size_t part);
 /* The first part that this node announces by the protocol, or NULL. */
@@ -129,14 +129,14 @@ const struct announced *service_announced_by(const struct service_table *t,
 
 struct speaker_config {
     struct snapshot *cfg; /* in force; NULL until one was accepted */
-    uint64_t hash;        /* of what it says */
+    uint64_t hash;        /* of its contents */
     bool is_partial;      /* only the BGP objects of this node: others have faults */
     bool is_stale;        /* the newest set is not in force */
     uint64_t refusals;    /* how often `is_refused` became true */
     bool is_refused;      /* the newest set would leave an announced Service without a pool */
 
     struct decide_node *nodes; /* of cfg->nodes, as they are now */
-    struct arena *heard;       /* what they point to */
+    struct arena *heard;       /* memory that `nodes` point to */
     bool has_yielded;          /* announcer_has_yielded */
     struct decide_world world;
     struct ranking *ranking; /* of `world` */
@@ -152,8 +152,8 @@ static inline struct speaker_service *service_of_announced(struct announced *s)
 
 /* The objects whose edits lead to decisions about all Services, as "Node elm, Node oak". */
 struct edits {
-    struct text noted; /* since the last decision about all */
-    struct text now;   /* what the decisions under way follow from */
+    struct text noted; /* since the last full evaluation */
+    struct text now;   /* the edits that caused the current evaluation */
 };
 
 enum speaker_todo {
@@ -162,10 +162,10 @@ enum speaker_todo {
     TODO_EVALUATE = 1 << 2, /* evaluate all Services */
 };
 
-/* Of what all nodes together write about Services: report_budget.c. */
+/* Limits the statuses and Events that all nodes together write; see report_budget.c. */
 struct report_budget {
-    bool has_warned;   /* of the statuses */
-    struct mono since; /* the hour in which `events` are counted */
+    bool has_warned;   /* about the number of statuses */
+    struct mono since; /* start of the hour in which `events` are counted */
     size_t events;
 };
 
@@ -191,7 +191,7 @@ struct speaker {
     bool synced;     /* the feed has everything */
     bool settled;    /* the first join has succeeded or timed out */
     bool passed;     /* all Services were evaluated once */
-    bool is_leaving; /* the process is to end */
+    bool is_leaving; /* the process is shutting down */
 
     struct speaker_config config;
     struct service_table services;
@@ -202,8 +202,7 @@ struct speaker {
     /* Why no node announces the Service, if this node is the one to tell; NULL otherwise. The
      * caller frees it. */
     char *(*missing_step)(const struct speaker *sp, const struct speaker_service *s);
-    /* The node where the address would stay, if that one cannot serve it; NULL otherwise. Likewise.
-     */
+    /* The address's home node if it cannot serve the address, else NULL. The caller frees it. */
     char *(*lost_home)(const struct speaker *sp, const struct speaker_service *s);
     struct event report_timer;
     struct report_budget budget;
@@ -227,7 +226,7 @@ void speaker_feed_init(struct speaker *sp);  /* sp->feed, before the announcer i
 void speaker_feed_start(struct speaker *sp); /* finds other speakers, and reads the cluster */
 void speaker_feed_done(struct speaker *sp);
 
-/* --- what the users of a Service are told: speaker_reports.c --- */
+/* --- Events on Services: speaker_reports.c --- */
 
 void service_events_init(struct speaker *sp);
 void service_events_done(struct speaker *sp);
@@ -239,7 +238,7 @@ void service_event_answers(void *arg, struct announced *announced,
 /* `missing` NULL: a node announces it, or another speaker reports it. */
 void service_note_missing(struct speaker *sp, struct speaker_service *s, const char *missing);
 
-/* --- what does not fit the nodes: speaker_reports.c --- */
+/* --- warnings about a configuration that does not fit the nodes: speaker_reports.c --- */
 
 void advice_init(struct speaker *sp);
 void advice_schedule(struct speaker *sp); /* the nodes or the configuration have changed */
@@ -251,17 +250,17 @@ void statuses_init(struct speaker *sp);
 void statuses_done(struct speaker *sp);
 void status_on_change(struct speaker *sp, enum announce_protocol protocol,
                       const struct kube_change *c);
-/* The feed has told of all objects of that protocol: they are kept in step from here on. */
+/* The feed has delivered all status objects of that protocol: reconciliation can start. */
 void statuses_on_complete(struct speaker *sp, enum announce_protocol protocol);
-/* What this node announces of the Service by that protocol has changed. */
+/* This node's announcement of the Service by that protocol has changed. */
 void status_touch(struct speaker *sp, enum announce_protocol protocol, struct speaker_service *s);
 void statuses_work(struct speaker *sp); /* nothing before all Services were evaluated once */
 
-/* --- what every node writes: report_budget.c --- */
+/* --- limits for objects that every node writes: report_budget.c --- */
 
 /* This node has, or will have, `ours` status objects of a kind that every node writes. */
 void budget_note_statuses(struct speaker *sp, size_t ours);
-/* Counts an Event that every node sends; false: it is one too many. */
+/* Counts an Event that every node sends. Returns false if it exceeds the budget. */
 bool budget_takes_event(struct speaker *sp);
 
 /* --- Events on BGPPeers: speaker_reports.c --- */
@@ -270,8 +269,8 @@ void peer_event(void *arg, enum bgp_event event, const char *peer, const char *t
 
 /* --- other speakers --- */
 
-/* speaker_discovery.c: finds the other speakers; `settled` comes once, when the first join had its
- * time. */
+/* speaker_discovery.c: finds the other speakers; `settled` is called once, when the first join has
+ * succeeded or timed out. */
 struct discovery *discovery_new(struct speaker *sp, void (*settled)(struct speaker *sp));
 struct discovery *discovery_free(struct discovery *d);
 DEFINE_CLEANUP(struct discovery, discovery_free);

@@ -124,7 +124,7 @@ int speaker_read_exclude(struct string_list *ret, const struct speaker_options *
 
 enum { DEFAULT_METRICS_PORT = 9120, DEFAULT_HEALTH_PORT = 17472 };
 
-/* Flags that are checked and have no effect. */
+/* Flags that are needed only during parsing; some are validated and have no effect. */
 struct side_flags {
     const char *host, *log_level, *log_format, *pprof;
     const char *bgp_debounce, *frrk8s_namespace;

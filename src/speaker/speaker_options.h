@@ -32,7 +32,7 @@ struct speaker_options {
     struct peering_defaults bgp; /* of METALLB_BGP_TYPE */
     uint16_t bgp_listen_port;    /* 0: does not listen */
     int64_t proxy_wait_ns;       /* --wait-for-proxy; 0: off */
-    int64_t probe_interval_ns;   /* in which each address is asked whether it answers; 0: off */
+    int64_t probe_interval_ns;   /* between probes of each address; 0: off */
     int64_t drain_delay_ns;      /* how long a drained node yields before it withdraws */
 };
 

@@ -116,8 +116,8 @@ struct status_kind {
     const char *list;                  /* the field of status that has the names */
     json_t *(*item)(const char *name); /* of that list; a new reference */
     bool is_exclusive;                 /* one node announces: it deletes those that others left */
-    /* What our node should report of the Service; false: nothing. The names live in the arena, or
-     * as long as the Service does not change. */
+    /* The status that this node should report; false: none. The names live in the arena, or as long
+     * as the Service does not change. */
     bool (*wish)(const struct speaker *sp, const struct speaker_service *s, struct arena *a,
                  struct string_list *ret);
 };
@@ -223,7 +223,7 @@ const struct status_kind l2_status_kind = {
 
 #define REPORT_AFTER_NS (5 * NS_PER_SEC)
 
-/* A Service whose notAnnounced is due, unless a node announces it until then. */
+/* A pending notAnnounced Event; cancelled if a node announces the Service first. */
 struct report {
     struct report *next;
     struct speaker_service *service;
@@ -259,7 +259,7 @@ void service_event_no_interface(void *arg, struct announced *announced, struct i
         text.s, sp->options->node);
 }
 
-/* --- whether addresses answer --- */
+/* --- results of address probes --- */
 
 enum { SILENT_MAX = 100 }; /* in the annotation */
 
@@ -290,7 +290,7 @@ static void report_silent(const struct speaker *sp)
     text_done(&l.text);
 }
 
-/* Who watches over the pools may not be who owns the Service. */
+/* Also records the Event on the pool, whose administrator may not own the Service. */
 static void tell_pool(const struct speaker *sp, const struct speaker_service *s,
                       const struct answer_change *change)
 {
@@ -324,7 +324,7 @@ void service_event_answers(void *arg, struct announced *announced,
     report_silent(sp);
 }
 
-/* --- the missing link --- */
+/* --- notAnnounced Events --- */
 
 static void report_arm(struct speaker *sp, struct mono now)
 {
@@ -461,9 +461,9 @@ struct status_writer {
     const struct status_kind *kind;
     struct event timer;
     struct service_list queue;
-    bool is_complete; /* what the feed has told of the objects is all there is */
+    bool is_complete; /* the feed has delivered all status objects */
     struct kube_lack lack;
-    unsigned refusals; /* for want of a right or of the type, since a write went well */
+    unsigned refusals; /* for a missing permission or CRD, since the last successful write */
     size_t busy;       /* Services with requests under way */
     bool paused;       /* the timer ends it */
     long pause_s;      /* of the last pause; 0: the last request was answered */
@@ -486,7 +486,7 @@ static struct status_task *task_of(const struct status_writer *w, struct speaker
     return &s->status[w->protocol];
 }
 
-/* --- what should be --- */
+/* --- desired state --- */
 
 /* The status of our node; false: there should be none. Lives in the arena. */
 static bool status_writer_wish(const struct status_writer *w, const struct speaker_service *s,
@@ -553,8 +553,8 @@ static void pause_all(struct status_writer *w, const char *why)
     timer_arm(w, w->pause_s);
 }
 
-/* If the right or the type is missing, every write is refused, which is logged once. An admission
- * webhook may refuse a single one with the same status. */
+/* If the permission or the CRD is missing, every write is refused, which is logged once. An
+ * admission webhook may refuse a single one with the same status. */
 static void tell_refusal(struct status_writer *w, const struct speaker_service *s,
                          const struct kube_reply *reply)
 {
@@ -629,14 +629,14 @@ static void call_free(struct status_call *call)
     free(call);
 }
 
-/* A 404 of a patch: the object is gone, and its event, on the way, leads to a new one. Of a create:
- * the type is gone, or the namespace, and no event tells when it comes back. */
+/* 404 for a patch: the object was deleted, and the pending watch event will recreate it. 404 for a
+ * create: the CRD or the namespace is missing, and no event reports its return. */
 static bool is_fine(const struct status_call *call, const struct kube_reply *reply)
 {
     return reply->status < 300 || (reply->status == 404 && !call->is_create);
 }
 
-/* Resource versions are numbers, and grow. 0 when it is none. */
+/* Resource versions are increasing numbers. Returns 0 if `text` is not a number. */
 static uint64_t version_of(const char *text)
 {
     char *end;
@@ -655,7 +655,7 @@ static uint64_t version_of_reply(const struct kube_reply *reply)
     return version;
 }
 
-/* What the answer means for the next attempt. */
+/* Decides from the reply whether and when to retry. */
 static void call_judge(const struct status_call *call, const struct kube_reply *reply)
 {
     struct status_task *t = task_of(call->w, call->s);
@@ -747,8 +747,8 @@ static void send_status(struct status_writer *w, struct speaker_service *s,
 
 /* --- creating --- */
 
-/* An object is created when a node begins to announce. If it does so because the home of the
- * address cannot, the controller makes it the new home. */
+/* A status is created when a node starts to announce. If the node stands in for the address's home
+ * node, this annotation lets the controller make it the new home. */
 static json_t *annotations_json(const struct status_writer *w, const struct speaker_service *s)
 {
     CLEANUP(xfreep)
@@ -819,13 +819,13 @@ static void send_create(struct status_writer *w, struct speaker_service *s)
 
 /* --- one Service --- */
 
-/* One node announces the Service, and none another part of it. */
+/* True if only one node announces the Service: the protocol is exclusive, and there is one part. */
 static bool is_ours_alone(const struct status_writer *w, const struct speaker_service *s)
 {
     return w->kind->is_exclusive && (s->record == NULL || s->record->parts < 2);
 }
 
-/* Returns our object, if there should be one. All that should not be are deleted. */
+/* Deletes surplus status objects. Returns ours, if one is wanted. */
 static const struct status_record *delete_surplus(struct status_writer *w,
                                                   struct speaker_service *s, bool any)
 {
@@ -883,7 +883,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
         timer_arm(w, 1);
 }
 
-/* --- what happens --- */
+/* --- events --- */
 
 void status_touch(struct speaker *sp, enum announce_protocol protocol, struct speaker_service *s)
 {
@@ -902,7 +902,7 @@ static struct speaker_service *service_of(struct speaker *sp, const struct objec
     return service_table_get(&sp->services, namespace, name);
 }
 
-/* `version` 0: of an object that is gone. */
+/* `version` is 0 for a deleted object. */
 static void objects_changed(struct status_writer *w, struct speaker_service *s, uint64_t version)
 {
     struct status_task *t = task_of(w, s);
