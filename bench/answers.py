@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""What it costs a node to ask whether the addresses of another one answer.
+"""Measure the cost of probing the addresses that another node announces.
 
     bench/answers.py [--steellb build/src/steellb] [--addresses 1000] [--seconds 60]
 
 Two speakers have the same cluster, from stand-ins for the API server: Services whose only endpoints are on the other node, whose kernel
-has the addresses and a TCP server. One speaker asks for each every 30 s, the other has --probe-interval=0. Goal, for 1,000 addresses:
+has the addresses and a TCP server. One speaker probes each address every 30 s, the other has --probe-interval=0. Goal, for 1,000 addresses:
 less than 0.5 % of a processor, and less than 100 KiB.
 """
 import os
@@ -21,7 +21,7 @@ PROBES_A_SECOND = 50
 
 
 def cpu_ns(pid):
-    """Of all threads, as the scheduler counts it."""
+    """CPU time of all threads, from the scheduler's statistics."""
     total = 0
     for task in os.listdir("/proc/%d/task" % pid):
         with open("/proc/%d/task/%s/schedstat" % (pid, task), encoding="ascii") as f:
@@ -30,7 +30,7 @@ def cpu_ns(pid):
 
 
 def answer_all(net, ns, addresses):
-    """The kernel of that namespace has the addresses, and accepts connections."""
+    """Adds the addresses to the namespace and starts a TCP server there."""
     batch = "".join("addr add %s/32 dev lo\n" % a for a in addresses)
     subprocess.run(net.command(ns, "ip", "-batch", "-"), input=batch, text=True, check=True)
     server = subprocess.Popen(net.command(ns, "/usr/bin/python3", "-c", SERVER), stdout=subprocess.PIPE, text=True)
@@ -60,7 +60,7 @@ def main():
     addresses = [str(busy.FIRST + i) for i in range(a.addresses)]
     with common.open_net() as net:
         askers = {"asks": Asker(net, a.steellb, "ours", addresses, "30s"), "does not ask": Asker(net, a.steellb, "peer", addresses, "0")}
-        time.sleep(START_S + a.addresses / PROBES_A_SECOND)  # not until the metrics tell: their text would stay in the heap
+        time.sleep(START_S + a.addresses / PROBES_A_SECOND)  # do not poll the metrics: their text would stay in the heap
         before = [cpu_ns(x.process.pid) for x in askers.values()]
         time.sleep(a.seconds)
         used = [(cpu_ns(x.process.pid) - b) / a.seconds / 1e7 for x, b in zip(askers.values(), before, strict=True)]

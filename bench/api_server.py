@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""What one speaker and one controller cost the API server: watches, bytes at a start, bytes of each event.
+"""Measure the API server load of one speaker and one controller: watches, bytes at startup, bytes per event.
 
     bench/api_server.py [--steellb build/src/steellb] [--services 200] [--nodes 100] [--contestants steellb,metallb] [--idle 0] [--bgp]
 
-A real API server, and the role on a node of its own, whose TCP sockets count what arrives. A start is measured in an almost empty
-cluster, again with more Services, and again with more Nodes, each with a speaker Pod, so that the bytes of each object follow.
+The API server is real. The role runs on its own node, whose TCP sockets count received bytes. A start is measured in an almost empty
+cluster, again with more Services, and again with more Nodes, each with a speaker Pod, which gives the bytes per object.
 Nodes have 50 images in their status, as many as a kubelet reports. From 100 speakers on, and without an L2Advertisement (--bgp),
 speakers of SteelLB watch only the metadata of Nodes. At the end the figures are multiplied for 100, 1,000 and
 5,000 nodes.
@@ -65,13 +65,13 @@ def add_services(client: Client, numbers: range, kind: str = "LoadBalancer") -> 
 
 
 def add_node(client: Client, name: str) -> None:
-    """Its status is written apart, so that managedFields lists all of it, as those of a kubelet do."""
+    """Writes the status separately, so that managedFields lists all of it, as with a kubelet."""
     node = full_node(name)
     client.set_status(client.create({k: v for k, v in node.items() if k != "status"}), node["status"])
 
 
 def add_nodes(lab: ControlPlane, count: int) -> None:
-    """Each with a Pod of the DaemonSet's own size."""
+    """Adds Nodes, each with a speaker Pod of realistic size, made from the DaemonSet's template."""
     template = next(o for o in documents(DEPLOY / "layer2" / "speaker.yaml") if o["kind"] == "DaemonSet")["spec"]["template"]
     for i in range(count):
         name = "node-%05d" % i
@@ -116,7 +116,7 @@ class Run:
                 lab.admin.delete("Lease", "steellb-controller", NAMESPACE)
             lab.create_pod(objects.pod("controller-0", HERE, "controller", {"app": "metallb", "component": "controller"}), PLANE)
             self.program = contestant.run(lab, "controller", "controller-0", ["--webhook-mode=disabled"], {}, lab.net, HERE)
-        self.program.until_log("onfig", "oaded")  # each has words of its own for that
+        self.program.until_log("onfig", "oaded")  # matches the log messages of both contestants
         witness.until_idle([self.program.pid(), *pids], QUIET_S, QUIET_SHARE, PATIENCE_S)
         assert self.program.running(), self.program.tail()
         self.cpu_ms = (witness.cpu_ns(lab.apiserver.pid()) - spent) / 1e6
@@ -171,7 +171,7 @@ def cost_of_events(lab: ControlPlane, idle_s: int) -> Sizes:
     return found
 
 
-# --- the whole ---
+# --- main ---
 
 def prepare(lab: ControlPlane, by_bgp: bool) -> None:
     lab.install()
@@ -197,7 +197,7 @@ def start(lab: ControlPlane, contestant: roles.Roles, role: str) -> Run:
 
 
 def starts(lab: ControlPlane, found: list[roles.Roles]) -> dict[str, int]:
-    """Of a speaker. No Service has an address, so that it writes next to nothing."""
+    """Bytes that each contestant's speaker receives at startup. No Service has an address, so it writes almost nothing."""
     result = {}
     for contestant in found:
         run = start(lab, contestant, "speaker")

@@ -1,12 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""ARP: replies a second, CPU a reply, and what requests for other addresses cost.
+"""ARP: replies per second, CPU time per reply, and the cost of requests for other addresses.
 
     bench/arp.py [--steellb build/src/steellb] [--rounds 3] [--seconds 2] [--rate 20000] [--flood-seconds 5]
 
-Answering: `steellb run`, the kernel for an address of its own, and arp_unfiltered, a responder as MetalLB's is built, which
-every ARP frame wakes. Each has a cable of its own; arp_load asks with 32 requests under way. The kernel answers without
-waking anybody, so its rate is the bound; its CPU time is booked on whoever runs at the moment and is not given.
+The responders are `steellb run`, the kernel for a local address, and arp_unfiltered, which like MetalLB wakes up for every ARP frame. Each
+has its own veth pair; arp_load keeps 32 requests in flight. The kernel replies without waking a process, so its rate is the upper bound;
+its CPU time is charged to the running process and is not reported.
 
 Then a flood of requests for an address that no host has. Goal: not one context switch, no CPU tick. The helpers arp_load
 and arp_unfiltered are in the folder bench of the build that steellb is from.

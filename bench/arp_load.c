@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Asks for an IPv4 address over ARP as fast as it is answered, or at a fixed rate without waiting.
+ * Sends ARP requests for an IPv4 address as fast as replies arrive, or at a fixed rate.
  *
  *     arp_load ask IFNAME ADDRESS SECONDS        prints "replies N seconds S"
  *     arp_load flood IFNAME ADDRESS RATE SECONDS  prints "sent N seconds S"
@@ -64,7 +64,7 @@ static int asker_open(struct asker *a, const char *ifname, struct ip target)
     return 0;
 }
 
-/* ARP replies that arrive until `wanted` of them did, or nothing came for a while. */
+/* Counts ARP replies until there are `wanted`, or none arrives for PATIENCE_MS. */
 static int collect(struct asker *a, int wanted)
 {
     struct pollfd p = {.fd = a->fd, .events = POLLIN};

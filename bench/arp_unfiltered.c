@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The yardstick of bench/arp.py: a responder without a kernel-side filter, built as MetalLB's is
- * (spec speaker-l2 4.4): every ARP frame of the interface wakes the process, which looks whether
- * the address is its own.
+ * The baseline of bench/arp.py: a responder without a kernel-side filter, like MetalLB's. Every ARP
+ * frame on the interface wakes the process, which then checks the target address.
  *
  *     arp_unfiltered IFNAME ADDRESS
  */
@@ -62,7 +61,7 @@ static void answer(int fd, const uint8_t mac[6], const struct request *q)
     wr_bytes(&w, q->sender_mac, 6);
     wr_u32(&w, q->sender_ip);
     wr_zeros(&w, REPLY_LEN - w.len);
-    (void)!send(fd, frame, sizeof(frame), 0); /* the asker counts what arrives */
+    (void)!send(fd, frame, sizeof(frame), 0); /* arp_load counts the replies */
 }
 
 int main(int argc, char **argv)

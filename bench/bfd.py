@@ -1,10 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""What BFD sessions cost while nothing happens: our engine and BIRD's, with BIRD as the peer of both.
+"""Measure the steady-state cost of BFD sessions in our engine and in BIRD, with BIRD as the peer of both.
 
     bench/bfd.py [--steellb build/src/steellb] [--sessions 1,20] [--intervals 300,50,10] [--seconds 10]
 
-CPU of all threads in milliseconds a second, context switches a second (of those that slept), packets a second in both
+CPU of all threads in milliseconds a second, context switches a second, packets a second in both
 directions, private memory, and how many sessions went down meanwhile. The engine runs in tests/net/bfd_tool, beside steellb in
 its build folder. Goal: not more CPU than BIRD.
 """
@@ -61,7 +61,7 @@ class Bird:
         return sum(line.split()[2:3] == ["Up"] for line in out.splitlines())
 
     def mark(self):
-        """Times of the last changes; another one in the place of one of them is a session that went down."""
+        """Time of each session's last state change; if it differs later, the session went down."""
         out = self.net.run(self.ns, "birdc", "-s", self.folder + "/ctl", "show", "bfd", "sessions")
         return {line.split()[0]: line.split()[3] for line in out.splitlines() if line.startswith("192.0.2.")}
 
@@ -103,7 +103,7 @@ class Ours:
 
 
 def cpu_ns(pid):
-    """Of all threads: proc_pid_schedstat, first field."""
+    """CPU time of all threads: proc_pid_schedstat, first field."""
     total = 0
     for task in os.listdir("/proc/%d/task" % pid):
         with open("/proc/%d/task/%s/schedstat" % (pid, task), encoding="ascii") as f:
@@ -112,7 +112,7 @@ def cpu_ns(pid):
 
 
 def packets(net):
-    """Sent and received at the end of the cable."""
+    """Number of packets sent and received on the node's interface."""
     out = json.loads(net.run("node", "ip", "-j", "-s", "link", "show", "eth0"))[0]["stats64"]
     return out["rx"]["packets"] + out["tx"]["packets"]
 

@@ -8,15 +8,15 @@
 
     memory    PSS with 100 routes, 1 peer and 10
     dial      from the start of the program to the last of 10 sessions Established, where the peers listen
-    latency   from the order to announce one route more to that route in the kernel of the router
+    latency   from the command to announce one more route to that route in the kernel of the router
     changes   CPU of the announcer for 10,000 routes announced, and withdrawn, to 2 peers
     table     --table routes to 10 peers: PSS, CPU and time until all hold them
     scale     a quarter, a half, all of --services Services, 2 peers: from the start to the last UPDATE
     silent    a node that stops (SIGSTOP), with BFD: until the router's kernel has lost the route
 
-The receiver is bgp_sink, which is all the peers in one process and only counts; a router with a kernel's routes is BIRD.
-bgp_ideal has its UPDATE written before it is asked for. Every measurement starts an announcer with a cable of its own;
-announcers take turns. Goals of `table` are for --table 100000, which takes some minutes, and needs --patience 600.
+The receiver is bgp_sink, which acts as all peers and only counts routes; BIRD is the router where kernel routes are needed. bgp_ideal
+encodes its UPDATE in advance. Each measurement starts an announcer on its own veth pair; announcers take turns. Goals of `table` are for
+--table 100000, which takes some minutes, and needs --patience 600.
 """
 import contextlib
 import os
@@ -48,7 +48,7 @@ def cpu_ns(pids):
 
 @contextlib.contextmanager
 def first():
-    """This script, and all that it starts, at real-time priority: else the scheduler is measured on a shared machine."""
+    """Runs this script and its children at real-time priority, to exclude scheduling delays on a shared machine."""
     common.favour([os.getpid()])
     try:
         yield
@@ -61,7 +61,7 @@ def spread(values):
 
 
 class Bench:
-    """Who takes part, and how often."""
+    """The contestants and the options of a run."""
 
     def __init__(self, a):
         self.args = a
@@ -106,7 +106,7 @@ class Bench:
 
 
 def figure(key, value, peer):
-    """In the words of its key, "NAME, UNIT"; its ratio to the peer's figure in brackets."""
+    """Formats a value whose key is "NAME, UNIT", with its ratio to the peer's value in brackets."""
     name, unit = key.split(", ")
     ratio = " (%.2f)" % (value / peer[key]) if peer and peer[key] else ""
     return "%s %s %s%s" % (name, "%.0f" % value if value >= 1000 else "%.2f" % value, unit, ratio)
@@ -203,7 +203,7 @@ def scale(bench):
 # --- with a router ---
 
 class Race:
-    """An announcer of one route more, and its router."""
+    """An announcer that adds and withdraws one extra route, and its router."""
 
     def __init__(self, bench, net, contestant):
         self.cable = Cable(net, 1)
@@ -227,7 +227,7 @@ class Race:
 
 
 def race(bench, rounds):
-    """{name: [milliseconds]}; the announcers take turns, all of them there all the time."""
+    """{name: [milliseconds]}. All announcers keep running, and are measured in turn."""
     nets, runners = [], {}
     try:
         for contestant in [Ideal, *bench.contestants]:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who announces routes in the BGP benchmark, each driven by its own means:
+"""The announcers of the BGP benchmark, and how each is controlled:
 
     engine       the BGP engine of steellb alone (tests/net/bgp_tool), commands on stdin
     steellb run  a folder: a Service, with its endpoints, for each route
@@ -9,12 +9,12 @@
     OpenBGPD     "network" of its configuration and "bgpctl reload"; one route with "bgpctl network"
     ExaBGP       its API
 
-All speak from 192.0.2.1, AS 64512, and dial the peers, which are one AS. Route i is host i of 198.18.0.0/15.
+All connect from 192.0.2.1, AS 64512, to peers in a single AS. Route i is host i of 198.18.0.0/15.
 
     one = Bird(cable, Setup(build, peers=10, routes=100))
     before = one.start()
 
-Times are those of CLOCK_MONOTONIC in ns, from before the order was given.
+Times are CLOCK_MONOTONIC in ns, taken just before the command is given.
 """
 import dataclasses
 import ipaddress
@@ -51,7 +51,7 @@ def routes(count):
 
 @dataclasses.dataclass
 class Setup:
-    """What is announced to whom, and the programs of the build."""
+    """The build folder, the numbers of peers and routes, and the BFD interval."""
     build: pathlib.Path
     peers: int = 1
     routes: int = 0
@@ -59,11 +59,11 @@ class Setup:
 
 
 class Announcer:
-    """`self.count` routes now, and perhaps one more."""
+    """Base class. Announces `self.count` routes, and optionally one more."""
 
     name: str
-    patience = PATIENCE  # seconds for many routes
-    most = 1 << 17  # routes that it takes in bearable time
+    patience = PATIENCE  # timeout in seconds for a large table
+    most = 1 << 17  # most routes that it handles in acceptable time
 
     def __init__(self, cable, setup):
         self.net, self.ns, self.setup = cable.net, cable.node, setup
@@ -78,21 +78,21 @@ class Announcer:
         return None
 
     def start(self):
-        """Returns the time before the program was started, which is as late as can be."""
+        """Returns a timestamp taken immediately before the program starts."""
         raise NotImplementedError
 
     def pids(self):
         return [self.process.pid]
 
     def change(self, count):
-        """From now on so many routes, from the first."""
+        """Announces exactly the first `count` routes from now on."""
         raise NotImplementedError
 
     def prepare(self, address):
-        """What announce() and withdraw() will be about."""
+        """Sets the address for later calls of announce() and withdraw()."""
 
     def announce(self, address):
-        """One more."""
+        """Announces one additional route."""
         raise NotImplementedError
 
     def withdraw(self, address):
@@ -106,7 +106,7 @@ class Announcer:
         return self.of(name)
 
     def spawn(self, *argv, **options):
-        """Without `ip netns exec`, which would be part of a start."""
+        """Starts the program without `ip netns exec`, which would add to its startup time."""
         with open(self.of("log"), "ab") as log, InNamespace(self.net._name(self.ns)):
             for channel in ("stdout", "stderr"):
                 options.setdefault(channel, log)
@@ -117,7 +117,7 @@ class Announcer:
         return before
 
     def tell(self, data):
-        """To its standard input. Returns the time before."""
+        """Writes to the program's standard input. Returns the time before the write."""
         assert self.process.stdin
         before = time.monotonic_ns()
         self.process.stdin.write(data)
@@ -177,7 +177,7 @@ class Steellb(Announcer):
                           "--control-socket", self.of("control"))
 
     def write(self, name, *objects):
-        """Returns the time before it began, with the text at hand."""
+        """Returns the time after formatting the text and before writing the file."""
         text = folder.documents(*objects)
         before = time.monotonic_ns()
         self.put("objects/%s.yaml" % name, text)
@@ -241,7 +241,7 @@ class Bird(Announcer):
         yield 'include "%s";' % self.of("routes.conf")
 
     def put_routes(self, *more):
-        """Returns the time before it began, with the text at hand."""
+        """Returns the time after formatting the text and before writing the file."""
         text = "protocol static { ipv4;\n%s}\n" % "".join(
             "route %s/32 blackhole;\n" % address for address in [*routes(self.count), *more])
         before = time.monotonic_ns()
@@ -299,7 +299,7 @@ class Frr(Announcer):
         return [p.pid for p in self.daemon.processes]
 
     def vty(self, *lines):
-        """To bgpd, as vtysh does: commands end with a NUL, answers with three and a status, 0 of success."""
+        """Sends commands to bgpd like vtysh: a command ends with a NUL, a reply with three NULs and a status (0: success)."""
         commands = ["enable", "configure terminal", "router bgp %d" % LOCAL_AS, "address-family ipv4 unicast", *lines]
         with socket.socket(socket.AF_UNIX) as s:
             s.connect(self.daemon.of("bgpd.vty"))
@@ -309,7 +309,7 @@ class Frr(Announcer):
                 said = b""
                 while len(said) < 4 * len(some):
                     said += s.recv(65536)
-                if said.strip(b"\0"):  # nothing but that is said where all is well
+                if said.strip(b"\0"):  # a successful reply contains only NULs
                     raise AssertionError(said)
 
     def changed(self, *lines):
@@ -425,7 +425,7 @@ class ExaBgp(Announcer):
         return before
 
     def pids(self):
-        """Without the process of the API, which is of the test."""
+        """Excludes the API process, which belongs to the test harness."""
         return [self.daemon.processes[0].pid]
 
     def say(self, verb, first, end):

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The few BGP messages (RFC 4271 4) that the programs of the benchmark speak. On their own, without
- * src/bgp: what is measured does not judge itself.
+ * Encoders for the few BGP messages (RFC 4271 4) that the benchmark programs send. They do not use
+ * src/bgp, so that they are independent of the code being measured.
  */
 #pragma once
 
@@ -16,7 +16,7 @@ enum {
     BGP_BYTES_KEEPALIVE = 4
 };
 
-/* Header with an open length; returns the place for bytes_end. */
+/* Writes a header without its length; returns the offset to pass to bytes_end. */
 size_t bytes_begin(struct wr *w, uint8_t type);
 void bytes_end(struct wr *w, size_t at);
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The other end of an announcer's cable in the BGP benchmark: a sink, or BIRD as a router, and an ear for the kernel's routes.
+"""The receiving side of the BGP benchmark: a sink or BIRD as a router, and a monitor of kernel routes.
 Times are those of CLOCK_MONOTONIC in ns."""
 import select
 import socket
@@ -34,18 +34,18 @@ class Sink:
         assert self.process.stdout and self.process.stdout.readline() == b"ready\n"
 
     def ask(self, question, patience):
-        """The time that is answered."""
+        """Sends a query to bgp_sink and returns the timestamp in its reply."""
         self.process.stdin.write(question.encode() + b"\n")
         if not select.select([self.process.stdout], [], [], patience)[0]:
             raise AssertionError("after %d s still not: %s" % (patience, question))
         return int(self.process.stdout.readline().split()[1])
 
     def established(self, sessions, patience=PATIENCE):
-        """When the last of the sessions was."""
+        """Returns the time at which the last session was established."""
         return self.ask("established %d" % sessions, patience)
 
     def holds(self, sessions, routes, patience=PATIENCE):
-        """When the last of the sessions came to hold exactly so many routes."""
+        """Returns the time at which the last session reached exactly `routes` routes."""
         return self.ask("holds %d %d" % (sessions, routes), patience)
 
 
@@ -59,14 +59,14 @@ class Router(daemons.Bird):
 
 
 class KernelRoutes:
-    """Hears the changes of the far end's routes."""
+    """Monitors kernel route changes in the peers' namespace."""
 
     def __init__(self, cable):
         self.socket = cable.net.socket(cable.far, None, socket.AF_NETLINK, socket.SOCK_RAW, 0)
         self.socket.bind((0, RTMGRP_IPV4_ROUTE))
 
     def wait(self, kind, address, patience=PATIENCE):
-        """When a message of that kind about the host route came."""
+        """Waits for a netlink message of that kind about the host route; returns its arrival time."""
         wanted = struct.pack("=HH", 8, RTA_DST) + socket.inet_aton(address)
         self.socket.settimeout(patience)
         while True:
@@ -87,7 +87,7 @@ class KernelRoutes:
 
 
 class Ideal(Announcer):
-    """bench/bgp_ideal, which has one UPDATE ready, after those of the others."""
+    """bench/bgp_ideal: announces the same initial routes as the others, then sends prepared UPDATEs."""
 
     name = "ideal"
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The ideal announcer: one session, one route to be asked for, and both its UPDATEs are there
- * before. A line on stdin writes one. Nothing that decides, packs or keeps a table can be faster.
+ * The ideal announcer: one session, and one route whose two UPDATEs are encoded in advance. Input
+ * on stdin sends one of them. This is the lower bound for any real implementation.
  *
  *     bgp_ideal PEER LOCAL AS ROUTE FIRST COUNT      the route is ROUTE/32, its next hop LOCAL
  *
- * COUNT routes from FIRST/32 on are announced at once: the router has as many as from the others.
+ * COUNT routes from FIRST/32 on are announced at startup, as the other announcers do.
  *
  * Prints "ready" when Established. Then "+" announces the route, "-" withdraws it.
  */
@@ -27,7 +27,7 @@ struct ideal {
     size_t announce_len, withdraw_len;
 };
 
-/* -1 where it does not listen. */
+/* Returns -1 if the peer is not listening. */
 static int dial(struct ip peer)
 {
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(BGP_PORT)};
@@ -64,7 +64,7 @@ static bool establish(int fd, uint32_t asn, struct ip id)
     struct wr w = wr_to(bytes, sizeof(bytes));
 
     bytes_open(&w, asn, ip_to_v4(id), 0);
-    bytes_keepalive(&w); /* whatever the peer says */
+    bytes_keepalive(&w); /* without waiting for the peer's OPEN */
     return send(fd, bytes, w.len, 0) == (ssize_t)w.len && receive(fd) == BGP_BYTES_OPEN &&
            receive(fd) == BGP_BYTES_KEEPALIVE;
 }

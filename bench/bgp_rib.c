@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What routes cost in the BGP engine's RIB: memory, and time to put and to drain them.
+ * Measures the BGP engine's RIB: memory, and the time to insert and drain routes.
  *
  *     bgp_rib ROUTES PEERS RUNS
  *
- * Two scenes take turns: every peer with one attribute set, and a hundred sets. A line a run, all
- * times in nanoseconds of CPU: a put, a (route, peer) drained into messages, the same without the
- * writer of messages (whose time is measured alone, over the same prefixes), and a route that
- * changes its attributes and is drained.
+ * Two scenarios alternate: one attribute set for every peer, and a hundred sets. Each run prints
+ * one line of CPU times in nanoseconds: a put, a (route, peer) drained into messages, the same
+ * minus the message encoder (measured separately on the same prefixes), and a route that changes
+ * its attributes and is drained.
  */
 #include "bgp/bgp_rib.h"
 
@@ -24,7 +24,7 @@ enum { SETS_MAX = 100, CHANGES = 10000 };
 struct scene {
     uint32_t routes, peers, sets;
     struct bgp_rib *r;
-    struct bgp_offer *offers[SETS_MAX + 1]; /* the last one: of routes that have changed */
+    struct bgp_offer *offers[SETS_MAX + 1]; /* the last one is for changed routes */
     size_t start_bytes;
     uint64_t messages;
 };
@@ -47,7 +47,7 @@ static struct prefix nth(uint32_t n)
     return prefix_of(ip_v4(UINT32_C(0xc6120000) + n), 32);
 }
 
-/* Of this process, so that others on the machine do not count. */
+/* CPU time of this process, which excludes other load on the machine. */
 static int64_t cpu_ns(void)
 {
     struct timespec t;

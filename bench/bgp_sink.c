@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The receiver of the benchmark: it takes every session that is dialled to port 179, on any of its
- * addresses, and keeps of the routes only which of 198.18.0.0/15 it holds, a bit each. So it is
- * faster than what it measures, and the same for all.
+ * The receiver of the benchmark. It accepts every session on port 179 of any local address, and
+ * stores only one bit per route in 198.18.0.0/15. It is therefore faster than the announcers, and
+ * the same for all of them.
  *
- *     established N     answered "established T" when N sessions are, with the time of the Nth
- *     holds N ROUTES    answered "holds T" when N sessions hold so many routes each, with the time
+ *     established N     prints "established T" when N sessions are up, with the time of the Nth
+ *     holds N ROUTES    prints "holds T" when N sessions hold ROUTES routes each, with the time
  *                       of the last change
  *
- * Lines on stdin; times are CLOCK_MONOTONIC in ns. One question at a time.
+ * Queries are lines on stdin, one at a time; times are CLOCK_MONOTONIC in ns.
  */
 #include "base/ip.h"
 #include "base/mem.h"
@@ -50,7 +50,7 @@ struct sink {
     int listener;
     struct session *sessions[SESSIONS_MAX];
     size_t count;
-    struct mono established, changed; /* the last of these */
+    struct mono established, changed; /* time of the latest such event */
     struct mono kept_alive;
     enum question question;
     size_t want_sessions;
@@ -249,7 +249,7 @@ static bool turn(struct sink *k)
         p[i + 2] = (struct pollfd){.fd = k->sessions[i]->fd, .events = POLLIN};
     if (poll(p, k->count + 2, KEEPALIVE_MS) < 0)
         return false;
-    for (size_t i = k->count; i-- > 0;) /* from the end: one that ends is replaced by the last */
+    for (size_t i = k->count; i-- > 0;) /* backwards: the last replaces a closed session */
         if (p[i + 2].revents != 0 && !read_session(k, k->sessions[i]))
             end_session(k, i);
     if (p[1].revents != 0)

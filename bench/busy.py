@@ -1,13 +1,13 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""How long an ARP request waits while everything is decided anew.
+"""Measure ARP latency while all Services are re-evaluated.
 
     bench/busy.py [--steellb build/src/steellb] [--services 10000] [--nodes 50] [--rounds 5]
 
-`steellb run` on a folder and `steellb speaker` beside a stand-in for the API server are one node of that many, and announce their
-share of the Services. A round adds a pool, after which every Service is decided anew; meanwhile requests for one address follow each
-other. Beside them stand the same requests while nothing changes, and the longest turn of the loop, from steellb_loop_busy_seconds.
-Goal: no turn above 5 ms. All run at real-time priority.
+`steellb run` on a folder and `steellb speaker` with a mock API server each act as one of --nodes nodes, and announce their share of the
+Services. Each round adds a pool, which re-evaluates every Service, while ARP requests for one address are sent in sequence. Also reported
+are the latency while nothing changes, and the longest turn of the loop, from steellb_loop_busy_seconds. Goal: no turn above 5 ms. All run
+at real-time priority.
 """
 import http.client
 import ipaddress
@@ -26,14 +26,14 @@ from lab.turns import FAMILY, samples
 
 POOL = ipaddress.IPv4Network("198.18.0.0/15")
 FIRST = POOL[2**14]  # before it are the addresses of the hosts
-PAUSE_S = 0.0005  # between requests: the processors are for the change
+PAUSE_S = 0.0005  # between requests, to leave CPU time for the change
 WINDOW_S = 1
-QUIET_TICKS = 10  # of CPU in a window: what the requests cost, but no change
+QUIET_TICKS = 10  # CPU ticks per window; below this, only requests are being handled
 PATIENCE_S = 300
 
 
 def objects(count, nodes, on=slice(2), **spec):
-    """The cluster, by resource. `on`: which nodes have endpoints; `spec` is more of each Service."""
+    """The cluster, by resource. `on`: which nodes have endpoints; `spec` has extra fields for each Service."""
     names = ["s%05d" % i for i in range(count)]
     nodes = ["ours"] + ["node%d" % i for i in range(1, nodes)]
     return {"nodes": [node(name) for name in nodes], "ipaddresspools": [pool("home", "%s-%s" % (FIRST, POOL[-1]))],
@@ -57,7 +57,7 @@ class Contestant:
                                           stdout=log, stderr=log, env=ENV)
 
     def change(self, i):
-        """The i-th pool more."""
+        """Adds the i-th extra pool."""
         raise NotImplementedError
 
     def pids(self):
@@ -76,7 +76,7 @@ class Contestant:
         return samples(text)
 
     def wait_announced(self):
-        """Until there are no more of them; one address."""
+        """Waits until the number of announced addresses is stable; returns one of them."""
         seen = []
 
         def announced():
@@ -120,7 +120,7 @@ class Speaker(Contestant):
 
 
 def ask(contestant, address, seconds):
-    """Seconds until each answer, whose time is that of the kernel: this process is busy too, with the API."""
+    """Seconds until each reply. Uses kernel timestamps, because this process is also busy serving the API."""
     far, found = contestant.node, []
     mac = contestant.net.mac(contestant.node.far, "eth0")
     frame = request(bytes.fromhex(mac.replace(":", "")), address, "198.18.0.2")
@@ -139,7 +139,7 @@ def ask(contestant, address, seconds):
 
 
 def ask_during(contestant, address, change):
-    """From before the change until it is done."""
+    """Makes the change, and measures ARP latency until it has been processed."""
     found, used = [], QUIET_TICKS
     change()
     while used >= QUIET_TICKS:

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""`steellb controller` and `steellb speaker` beside MetalLB 0.16.2, against the real API server.
+"""`steellb controller` and `steellb speaker` compared with MetalLB 0.16.2, against the real API server.
 
     bench/cluster.py [--steellb build/src/steellb] [--services 100,1000] [--rounds 1] [--only controller,speaker,latency,idle]
                      [--patience 300] [--created 50] [--seconds 60]
@@ -10,12 +10,12 @@ of one that was written before (worlds.py). A controller runs beside the API ser
 the kernel at the other end of the node's cable times its frames. They take turns.
 
     memory   in a cluster where nothing is left to do: when nothing was written for 5 s, or after a minute
-    start    until a watch has shown the last result; CPU and writes until nothing more is written. A speaker has company
+    start    until a watch has shown the last result; CPU and writes until nothing more is written. A second speaker is running
     latency  Services created one by one in a cluster of at most 1,000, with their endpoints there before
     idle     a minute in the largest cluster, with a controller and speakers on two nodes
 
 MetalLB sends 20 requests a second at most, Events among them, and rewrites the status of every Service when it starts. That is
-most of its time. What takes longer than --patience is ended, and its figures are printed as the bounds that they are.
+most of its time. A measurement is stopped after --patience seconds, and its figures are printed as lower bounds.
 """
 import os
 import statistics
@@ -46,7 +46,7 @@ def contestants(steellb):
 
 
 class Setting:
-    """What all measurements of a run share."""
+    """Settings shared by all measurements of a run."""
 
     def __init__(self, args, made, found):
         self.worlds, self.contestants = made, found
@@ -64,18 +64,18 @@ class Setting:
 # --- printing ---
 
 class Row:
-    """One figure: its key in a measurement, its words, its unit, and the goal: a part of MetalLB's, or a limit of our own."""
+    """One result: its key in a measurement, label, unit, and goal (at most 1/`part` of MetalLB's, or an absolute `limit`)."""
 
     def __init__(self, key, words, unit, part=None, limit=None):
         self.key, self.words, self.unit, self.part, self.limit = key, words, unit, part, limit
 
     def goal(self):
-        """In words."""
+        """The goal as text."""
         parts = ["<= 1/%d" % self.part] if self.part else []
         return " and ".join(parts + (["<= " + number(self.limit, self.unit)] if self.limit else []))
 
     def met(self, ours, peer):
-        """None when a bound does not tell: more of ours could miss the goal, more of the peer's could meet it."""
+        """Whether the goal is met; None if that is unknown because a value is only a lower bound."""
         part = not self.part or ours * self.part <= peer
         limit = not self.limit or ours <= self.limit
         if part and limit:
@@ -188,7 +188,7 @@ def latency_count(args):
 
 
 def minutes(args, found):
-    """A guess at the whole: worlds that are written and entered, and contestants until they are quiet."""
+    """Estimates the total run time: writing and restoring clusters, and waiting until contestants are idle."""
     enter, write = 12, 3 / 50
     total = sum(enter + write * count for count in args.services)
     for c in found:
@@ -218,7 +218,7 @@ def parse():
 
 
 def build():
-    """The programs of the cluster, which takes minutes on the first run; the end of the script where they cannot be had."""
+    """Builds the cluster's programs (minutes on the first run); exits as skipped if they are unavailable."""
     try:
         for module in ("kube", "metallb"):
             folder_of(module)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the bench scripts share: a node with one cable, a cluster of N Services in a folder, the two load balancers that
-announce it, the frames at the other end of the cable, and what /proc says about a process.
+"""Shared code of the benchmarks: a node with one veth pair, a folder with N Services, the two load balancers that announce them, frame
+capture at the other end of the link, and process statistics from /proc.
 
     with common.open_net("keepalived") as net:
         node = common.Node(net, "ours")
@@ -99,7 +99,7 @@ def parser(doc):
 
 
 def open_net(*programs):
-    """A netns.Net, or the end of the script with the reason why there can be none, or which of the programs is not there."""
+    """Returns a netns.Net. Exits as skipped, with the reason, if namespaces or one of the programs are unavailable."""
     absent = [program for program in programs if shutil.which(program, path=netns.ENV["PATH"]) is None]
     reason = netns.missing() or ("%s is not installed" % absent[0] if absent else None)
     if reason:
@@ -113,7 +113,7 @@ def addresses(count):
 
 
 def write(path, text):
-    """As an editor does: beside the file, then renamed over it. Returns the time before the rename, in ns since 1970."""
+    """Writes a temporary file and renames it to `path`. Returns the time before the rename, in ns since 1970."""
     scratch = os.path.join(os.path.dirname(path), "." + os.path.basename(path))
     with open(scratch, "w", encoding="utf-8") as f:
         f.write(text)
@@ -170,7 +170,7 @@ class Node:
             missing.discard(self.gratuitous(timeout)[1])
 
     def drain(self):
-        """Forgets the frames that came so far."""
+        """Discards the frames received so far."""
         self.wire.setblocking(False)
         try:
             while True:
@@ -179,7 +179,7 @@ class Node:
             pass
 
 
-# --- who announces ---
+# --- announcers ---
 
 class Steellb:
     """`steellb run` on a folder with one file for each address."""
@@ -214,7 +214,7 @@ class Steellb:
 
 
 class Keepalived:
-    """keepalived as VRRP master of the same addresses: what fits its advertisement, and the rest excluded from it."""
+    """keepalived as VRRP master of the same addresses; those that do not fit its advertisement are excluded from it."""
 
     def __init__(self, net, node, announced):
         self.net, self.node, self.announced = net, node, announced
@@ -241,7 +241,7 @@ class Keepalived:
             return [pid] + [int(child) for child in f.read().split()]
 
     def add(self, address):
-        """The same by its means: a new configuration and SIGHUP."""
+        """Like Steellb.add(), with a new configuration and SIGHUP."""
         before = self.write([address])
         self.process.send_signal(signal.SIGHUP)
         return before
@@ -293,7 +293,7 @@ def ticks(pids):
 
 
 def favour(pids):
-    """Real time: before the other work of the machine, which would otherwise be most of what is measured."""
+    """Gives the processes real-time priority; otherwise other load on the machine would dominate the results."""
     try:
         for pid in pids:
             os.sched_setscheduler(pid, os.SCHED_RR, os.sched_param(1))
@@ -303,8 +303,8 @@ def favour(pids):
 
 @contextlib.contextmanager
 def apart(near, far):
-    """The processes of `near` on one CPU, those of `far` and this script on the others: as on two machines, none waits for the
-    other to leave its CPU."""
+    """Pins the processes `near` to one CPU, and `far` and this script to the others, so that they do not compete for a CPU, as on two
+    machines."""
     all_cpus = os.sched_getaffinity(0)
     *others, own = sorted(all_cpus)
     for pids, cpus in ((near, [own]), ([0, *far], others or [own])):

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Opens new TCP connections at a steady rate, sends an HTTP request in each, and counts those that
- * do not go well.
+ * fail or are late.
  *
  *     connect ADDRESS PORT RATE SOURCE        until SIGTERM
  *
@@ -9,8 +9,8 @@
  * the same port of the same host would be the same connection to a server with several addresses.
  *
  * Prints "begun N late N lost N gap N": a late one was answered, but its first SYN was lost, which
- * costs a second; the gap is the longest time in ms between two starts of connections that went
- * well.
+ * costs a second; the gap is the longest time in ms between two starts of connections that were
+ * neither late nor lost.
  */
 #include "base/mem.h"
 #include "base/mono.h"

@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Fast failure detection of a large cluster on a simulated network: how soon all know of a silent node, and how often it errs in a day.
+"""Simulate fast failure detection in a large cluster: time until all nodes detect a silent one, and false alarms per day.
 
     bench/detector.py [--nodes 5000] [--hours 24] [--seed 1]
 
-The machines of all nodes run in one process, with a clock that jumps from event to event: build/bench/detector_cluster and
-build/bench/detector_day, which say how.
+The state machines of all nodes run in one process, with a clock that jumps from event to event: build/bench/detector_cluster and
+build/bench/detector_day, whose sources have the details.
 """
 import argparse
 import pathlib

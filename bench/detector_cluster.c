@@ -55,7 +55,7 @@ static void print_cost(struct crowd *c, size_t nodes)
            (cpu_s() - start) * 1e6 / (double)nodes / WATCHED_S);
 }
 
-/* Each time another node falls silent, for good. */
+/* Each round silences another node permanently. */
 static void print_outages(struct crowd *c, const char *network)
 {
     int64_t first_ns[OUTAGES], all_ns[OUTAGES];

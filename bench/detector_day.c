@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A day of a large cluster: how often fast failure detection takes a living node for a silent one.
+ * Simulates a day in a large cluster, and counts the false alarms of fast failure detection.
  *
  *     detector_day [NODES [HOURS [SEED]]]      5000 24 1
  *
@@ -8,9 +8,10 @@
  * an hour. Heartbeats are sent every 50 ms, and three may be missing.
  *
  * Most of the day nothing can go wrong: a watcher misses a node only after three heartbeats in a
- * row were lost, or after some were lost close to a stall. So chance says how many such moments the
- * day has, and only these are run, one after the other, with the real machines and codecs: the node
- * concerned among eight others, four of which watch it. Between them the state does not change.
+ * row were lost, or after some were lost close to a stall. The number of such moments is therefore
+ * drawn at random, and only these are simulated, in sequence, with the real state machines and
+ * codecs: the node concerned among eight others, four of which watch it. Between them the state
+ * does not change.
  */
 #include "base/random.h"
 #include "membership/ring_fsm.h"
@@ -23,22 +24,22 @@
 
 #define INTERVAL_NS (50 * NS_PER_MS)
 #define STALL_NS (100 * NS_PER_MS)
-#define MOMENT_NS (400 * NS_PER_MS) /* until all that was lost has its effect */
+#define MOMENT_NS (400 * NS_PER_MS) /* until all losses have taken effect */
 #define LOSS 0.01
 
 enum {
     MACHINES = 9,
-    SUBJECT = 0, /* to whom it happens */
+    SUBJECT = 0, /* the node that stalls or loses packets */
     WATCHERS = 4,
     RUN = 3,        /* heartbeats lost in a row */
-    NEAR_STALL = 5, /* heartbeats of which one that is lost can matter */
+    NEAR_STALL = 5, /* heartbeats around a stall whose loss can matter */
 };
 
 struct day {
     struct sim_net *net;
     struct ring *machines[MACHINES];
     struct heartbeat_peer peers[MACHINES];
-    unsigned lose[MACHINES]; /* of the subject's next packets to each: a bit for each one, lost */
+    unsigned lose[MACHINES]; /* per receiver: bit n drops the subject's n-th next packet */
     uint64_t moments, missed, alarms;
     uint64_t random;
 };
@@ -119,7 +120,7 @@ static double chance(struct day *d)
     return (double)(random_next(&d->random) >> 11) / (double)(UINT64_C(1) << 53);
 }
 
-/* How many of so many tries succeed, each with that small probability (a Poisson distribution). */
+/* Draws from a Poisson distribution with the mean `expected`. */
 static uint64_t successes(struct day *d, double expected)
 {
     double at = -log(1 - chance(d));

@@ -1,10 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Time from a changed file to the first gratuitous ARP frame, beside a reload of keepalived.
+"""Time from a changed file to the first gratuitous ARP frame, compared with a reload of keepalived.
 
     bench/edit.py [--steellb build/src/steellb] [--services 100] [--rounds 6] [--edits 10]
 
-Both hold 100 addresses. An edit announces one address more, and is taken back after it was measured: for us one file of
+Both hold 100 addresses. An edit announces one more address, and is reverted after it was measured: for us one file of
 the folder is replaced; keepalived gets its configuration with one more virtual address, and SIGHUP. The clock starts
 before the rename and stops at the kernel's receive time stamp at the other end of the cable. Goal: a median below 5 ms.
 

@@ -6,8 +6,8 @@
 
 The network of demo/run. In each round the link of the owner is cut, which it sees and tells the others on its second
 interface; then steellb is asked to end (SIGTERM). The gap is from the last answer of the lost node to the first one of the
-next. Then the node comes back, and the address with it. The client asks every 5 ms and waits 20 ms for a connection, so a gap
-includes up to 25 ms of waiting that are its own. A node that dies without a word is the subject of bench/fast_detect.py.
+next. Then the node comes back, and the address with it. The client connects every 5 ms with a timeout of 20 ms, so it adds up to 25 ms to a
+gap. bench/fast_detect.py measures nodes that fail silently.
 """
 import statistics
 import time

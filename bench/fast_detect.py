@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""From a node that falls silent to the first gratuitous frame of the next, the cost of it, and false alarms under load.
+"""Measure the time from a silent node failure to the new owner's first gratuitous frame, CPU cost, and false alarms under load.
 
     bench/fast_detect.py [--steellb build/src/steellb] [--rounds 6] [--fast-detect 50msx3] [--busy 30] [--hogs 4]
 
@@ -8,7 +8,7 @@ The network of demo/run. In each round the owner's process is stopped (SIGSTOP) 
 clock stops at the kernel's time stamp of the frame at the client. Each outage makes the next return later, so rounds get
 longer, up to a minute. Goals: every round below 250 ms with 50msx3, below 60 ms with 10msx3.
 
-Then CPU for each peer while nothing happens, and false alarms while --hogs processes that only compute share the CPUs for
+Then CPU for each peer while nothing happens, and false alarms while --hogs CPU-bound processes share the CPUs for
 --busy seconds. Goal: none in 10 minutes on two CPUs.
 """
 import random
@@ -30,7 +30,7 @@ HOG = "while True: pass"
 
 
 class Ear:
-    """Hears gratuitous ARP for the address at the client."""
+    """Captures gratuitous ARP for the address at the client."""
 
     def __init__(self, net):
         self.socket = net.socket("client", "eth0", socket.AF_PACKET, socket.SOCK_RAW, socket.htons(common.ETH_P_ARP))
@@ -75,7 +75,7 @@ def detect(net, speakers, ear, interval_s):
 
 
 def alarms(net):
-    """How often any speaker has given or taken an address, in all logs."""
+    """Number of announcements and withdrawals in the logs of all speakers."""
     count = 0
     for node in NODES:
         with open(three_nodes.log_path(net, node), encoding="utf-8") as f:
@@ -84,7 +84,7 @@ def alarms(net):
 
 
 def verdicts(net):
-    """Names that some speaker does not have for alive."""
+    """Names of the nodes that at least one speaker considers failed."""
     return {m["node"] for n in NODES for m in three_nodes.status(net, n)["members"] if not m["alive"]}
 
 

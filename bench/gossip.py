@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Gossip of a large cluster on a simulated network, and of a small one beside memberlist, the library of MetalLB's speakers.
+"""Gossip of a large cluster on a simulated network, and of a small one compared with memberlist, the library of MetalLB's speakers.
 
     bench/gossip.py [--nodes 5000] [--apart 1000] [--beside 100] [--seed 1]
 
@@ -18,12 +18,12 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 OURS = ROOT / "build" / "bench" / "gossip_cluster"
-BYTES_OF_PAIR = 450  # what a node keeps of another, with what it gossips after the start
+BYTES_OF_PAIR = 450  # memory per node and member, including the gossip queued at startup
 SKIPPED = 77
 
 
 def run(command: list[str]) -> str:
-    """What it prints, also as it comes."""
+    """Returns the command's output, and prints it as it arrives."""
     lines = []
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         for line in process.stdout or ():

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Gossip in a large cluster, on a simulated network: how long it takes until all nodes know of a
- * join, a death, a farewell and the end of a partition, and what a node sends.
+ * join, a failure, a leave and the end of a partition, and what a node sends.
  *
  *     gossip_cluster [--nodes 1000] [--seed N] [--loss PPM] ...      --help lists all
  *
@@ -55,7 +55,7 @@ static void print_traffic(const char *what, const struct sim_traffic *t, double 
            (double)t->streams / seconds, (double)t->stream_bytes / seconds);
 }
 
-/* Since the last time. */
+/* Prints the traffic since the last crowd_take_cost. */
 static void print_cost(struct crowd *c, int64_t ns)
 {
     struct crowd_cost cost = crowd_take_cost(c);

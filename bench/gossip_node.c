@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What gossip costs one node of a large cluster: memory of its state, and CPU time of each event.
+ * Measures the cost of gossip for one node of a large cluster: memory, and CPU time per event.
  *
  *     gossip_node [NODES]      5000
  *
  * The node learns all members from the answer to its join, with the metadata that speakers of ours
- * report. "quiet" is the time when everything has been gossiped on; "busy" the time before that.
+ * report. It is "busy" while broadcasts are pending, and "quiet" after that.
  */
 #include "base/mem.h"
 #include "membership/gossip_fsm.h"
@@ -17,9 +17,9 @@
 #include <time.h>
 
 enum {
-    ROOM = 512, /* for a node in a push/pull */
+    ROOM = 512, /* bytes per node in a push/pull */
     SOME = 2000,
-    ENOUGH = 20000, /* pings, whose answers take along all that is to be gossiped */
+    ENOUGH = 20000, /* enough pings for their acks to carry all pending broadcasts */
 };
 
 struct scene {
@@ -37,7 +37,7 @@ static size_t heap_bytes(void)
     return m.uordblks + m.hblkhd;
 }
 
-/* Of this process, so that others on the machine do not count. */
+/* CPU time of this process, which excludes other load on the machine. */
 static int64_t cpu_ns(void)
 {
     struct timespec t;
@@ -136,7 +136,7 @@ static void pass(struct scene *s, int64_t ns)
     s->now = end;
 }
 
-/* Datagrams of all members in turn: pings, or news of the sender. */
+/* Times datagrams from all members in turn: pings, or alive messages if `news`. */
 static void time_packets(struct scene *s, const char *what, bool news, unsigned times)
 {
     struct gossip_wrap wrap = {.key = &s->keys.keys[0]};

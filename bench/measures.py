@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What cluster.py measures. Each function enters a world, runs the roles of a contestant there, and returns {what: figure}."""
+"""The measurements of cluster.py. Each restores a cluster (worlds.py), runs a contestant's roles, and returns {name: value}."""
 import contextlib
 import itertools
 import os
@@ -17,7 +17,7 @@ MEMORY_S = 60  # MetalLB may rewrite statuses for many minutes, and its memory s
 
 
 class AtLeast(float):
-    """What there was when patience ended."""
+    """A lower bound: the value reached at the timeout."""
 
 
 def seconds(ns):
@@ -31,7 +31,7 @@ def bound(value, complete):
 # --- running ---
 
 class Stage:
-    """The programs of one contestant in a world that was entered. They end with the block."""
+    """Context manager that restores a world, and kills the contestant's programs on exit."""
 
     def __init__(self, setting, contestant, kind, count):
         self.worlds, self.plane = setting.worlds, setting.worlds.plane
@@ -75,7 +75,7 @@ class Stage:
         return time.monotonic() + self.patience
 
     def check(self):
-        """A contestant that ended would be the fastest of all."""
+        """Fails if a program has exited, which would otherwise look like a good result."""
         for program in self.running:
             assert program.running(), program.tail()
 
@@ -84,7 +84,7 @@ class Stage:
         assert complete, "%s announces %d of %d" % (self.contestant.name, len(ear.first), count)
 
     def until_quiet(self, deadline):
-        """Nothing is written for 5 s, and next to no CPU used; whether that came true in time."""
+        """Waits for 5 s without writes and with almost no CPU use. Returns False on timeout."""
         while time.monotonic() < deadline:
             before = witness.writes(self.plane.admin)
             idle = witness.until_idle(self.pids(), QUIET_S, QUIET_SHARE, deadline - time.monotonic())
@@ -139,7 +139,7 @@ def start_controller(setting, contestant, count):
 
 
 def start_speaker(setting, contestant, count):
-    """In the company of another speaker: ours waits for the others before it decides who announces."""
+    """Runs with a second speaker, because ours waits for its peers before it elects owners."""
     with Stage(setting, contestant, "assigned", count) as stage, stage.ear() as ear, \
             stage.tail("ServiceL2Status", NAMESPACE, with_node) as tail:
         stage.neighbour()
@@ -168,7 +168,7 @@ def of_service(obj):
 
 @contextlib.contextmanager
 def ahead():
-    """This script before all others, so that it looks at the clock in time. What it starts meanwhile would be too."""
+    """Runs this script at real-time priority, for accurate timestamps. Processes started meanwhile would inherit it."""
     common.favour([0])
     try:
         yield
@@ -182,7 +182,7 @@ class Put:
     def __init__(self, client):
         self.client, self.trips = client, []
         self.service = client.create(worlds.objects.service("foreign", loadBalancerClass="bench.invalid/none"))
-        self.addresses = itertools.cycle(("203.0.113.1", "203.0.113.2"))  # what changes nothing is not written
+        self.addresses = itertools.cycle(("203.0.113.1", "203.0.113.2"))  # the server skips writes that change nothing
 
     def __call__(self):
         new = worlds.assigned(next(self.addresses))
@@ -193,7 +193,7 @@ class Put:
 
 
 def create_services(client, count):
-    """One by one, slower than MetalLB may write. Returns {name: when its creation was sent} and the round trips beside."""
+    """Creates Services one by one, below MetalLB's rate limit. Returns {name: time of the request} and the PUT round-trip times."""
     put, sent = Put(client), {}
     for i in range(count):
         name = "late-%03d" % i
@@ -229,7 +229,7 @@ def latency(setting, contestant, count, created):
 # --- idle ---
 
 def idle(setting, contestant, count, length):
-    """Of the controller and of the speaker that announces: CPU seconds and wake-ups in a minute."""
+    """CPU seconds and wake-ups per minute of the controller and of the announcing speaker."""
     with Stage(setting, contestant, "settled", count) as stage, stage.ear() as ear:
         stage.neighbour()
         pids = [stage.controller().pid(), stage.speaker().pid()]

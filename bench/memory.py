@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Memory of `steellb run` with 100 addresses, and what wakes it when nothing happens, beside keepalived.
+"""Measure memory and idle wake-ups of `steellb run` with 100 addresses, compared with keepalived.
 
     bench/memory.py [--steellb build/src/steellb] [--addresses 100] [--edits 10] [--seconds 10]
 
 Each runs on a node of its own and announces the same addresses. Their memory is read after the start, and again after
-some edits: an address more, and taken back (for keepalived a reload). When the bursts that follow are over, both are left
+some edits: an address is added and removed (for keepalived a reload). When the bursts that follow are over, both are left
 alone for the same seconds. Goal: less than 4 MiB, and no wake-up at all.
 
 PSS counts a page that N processes map as 1/N of a page, so a library costs less where others use it too; RSS counts it in
@@ -19,7 +19,7 @@ PAUSE_S = 0.05  # after an edit was taken back
 
 
 def idle(contestants, seconds):
-    """What each does while nothing happens: [(wake-ups, CPU ticks)]."""
+    """[(wake-ups, CPU ticks)] of each contestant while idle."""
     before = [(common.switches(c.pids()), common.ticks(c.pids())) for c in contestants]
     time.sleep(seconds)
     after = [(common.switches(c.pids()), common.ticks(c.pids())) for c in contestants]

@@ -1,4 +1,4 @@
-# Helpers of the bench scripts; built with the rest so that they never rot.
+# Helpers of the bench scripts; built with the rest so that they keep compiling.
 foreach name : ['arp_load', 'arp_unfiltered', 'connect']
   executable(name, name + '.c', dependencies: base)
 endforeach

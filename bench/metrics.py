@@ -1,12 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""What a scrape of `steellb controller` and `steellb speaker` costs in a cluster of many Services.
+"""Measure the cost of scraping `steellb controller` and `steellb speaker` in a cluster of many Services.
 
     bench/metrics.py [--steellb build/src/steellb] [--services 10000] [--rounds 20] [--patience 1800]
 
-Prometheus keeps its connection, and so does this client: a round is one GET /metrics over TLS, with a token that the role knows
-from the first one. Its time is until the last byte was read. The memory is the highest resident size during the scrape, less
-that before it. Goals, for 10,000 Services: 20 ms, and 2 MiB.
+Prometheus keeps its connection, and so does this client: a round is one GET /metrics over TLS, with a token that the role has cached from
+the first one. Its time is until the last byte was read. The memory is the highest resident size during the scrape, less that before it.
+Goals, for 10,000 Services: 20 ms, and 2 MiB.
 """
 import os
 import ssl
@@ -28,7 +28,7 @@ READER = "metrics-reader"
 
 
 def token(plane):
-    """Of an account that may read everything."""
+    """Returns the token of an account that may read everything."""
     plane.create_account(READER)
     plane.admin.apply({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding", "metadata": {"name": READER},
                        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "cluster-admin"},

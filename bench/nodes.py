@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""What it costs a speaker that a node joins or leaves a large cluster.
+"""Measure the cost to a speaker when a node joins or leaves a large cluster.
 
     bench/nodes.py [--steellb build/src/steellb] [--services 10000] [--nodes 5000] [--rounds 5]
 
@@ -23,7 +23,7 @@ def spent_ns(pid: int) -> int:
 
 
 def cost_ms(speaker: busy.Speaker) -> float:
-    """Until it has rested for a while."""
+    """CPU time that the speaker uses until it is idle again."""
     pid = speaker.pids()[0]
     first = before = spent_ns(pid)
     while True:

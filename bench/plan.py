@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
-"""Time and peak memory of `steellb plan` on a large cluster, beside Python's json.load of the same file.
+"""Time and peak memory of `steellb plan` on a large cluster, compared with Python's json.load of the same file.
 
     bench/plan.py [--steellb build/src/steellb] [--services 10000] [--nodes 50] [--pools 100] [--rounds 3]
 
 The input is one JSON List: Services that hold no address yet, one EndpointSlice of 10 endpoints each, Nodes, pools with
-an L2Advertisement for all. Both programs read the same file, one after the other, in every round; the ratio is what
-compares between machines.
+an L2Advertisement for all. Both programs read the same file, one after the other, in every round; the ratio is comparable between machines.
 """
 import argparse
 import json

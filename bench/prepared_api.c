@@ -8,9 +8,9 @@
  * The folder has a file for each resource: RESOURCE.json with one object a line, or RESOURCE.pb
  * with the whole list as protobuf. Resources without a file are empty. Lists, watches and
  * watch-lists are served, and each Service by name. A write to the status of a Service is kept, and
- * reaches the watches of Services; all other writes are answered with what came. "ready" is printed
- * when the port is open, and "written" when each Service was. A line
- * "RESOURCE JSON" on stdin is an object that is new.
+ * reaches the watches of Services; all other writes are echoed. "ready" is printed
+ * when the port is open, and "written" when every Service has been written. A line "RESOURCE JSON"
+ * on stdin sends an ADDED event to the watches.
  */
 #include <arpa/inet.h>
 #include <event2/buffer.h>
@@ -46,7 +46,7 @@ struct resource {
     struct text proto;         /* the whole list; empty: there is none */
     struct text list, initial; /* the same as JSON, and as the events of a watch-list */
     struct map by_path;        /* struct document */
-    size_t written;            /* how many of them */
+    size_t written;            /* number of documents with is_written */
 };
 
 struct peer;
@@ -61,7 +61,7 @@ struct server {
     uint64_t version;
 };
 
-/* Bytes that are sent; `owned` NULL: of a resource. */
+/* Bytes to send. If `owned` is NULL, they belong to a resource. */
 struct piece {
     STAILQ_ENTRY(piece) link;
     const char *bytes;
@@ -333,7 +333,7 @@ static void tell_watches(struct server *server, const struct resource *r, const 
     }
 }
 
-/* What came, with the next resource version. */
+/* Stores and returns the request body, with the next resource version. */
 static void put_service(struct server *server, struct stream *s, const struct target *t)
 {
     static const char member_name[] = "\"resourceVersion\":\"";
@@ -343,7 +343,7 @@ static void put_service(struct server *server, struct stream *s, const struct ta
     struct document *d;
 
     if (at == NULL)
-        abort(); /* the controller has to say what it edited */
+        abort(); /* the controller must send a resourceVersion */
     at += sizeof(member_name) - 1;
     text_add_n(&new, json, (size_t)(at - json));
     text_printf(&new, "%llu%s", (unsigned long long)++server->version, at + strcspn(at, "\""));
@@ -368,7 +368,7 @@ static void on_request(struct stream *s)
         get(server, s, &t);
     else if (str_eq(method, "PUT") && str_eq(t.resource, "services") && t.is_status)
         put_service(server, s, &t);
-    else if (strstr(t.resource, "reviews") != NULL) /* of who asks for metrics */
+    else if (strstr(t.resource, "reviews") != NULL) /* authorizes metrics clients */
         answer_json(s, "201", allowed, sizeof(allowed) - 1);
     else
         answer_json(s, str_eq(method, "POST") ? "201" : "200", text_str(&s->body), s->body.len);
@@ -536,7 +536,7 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struc
     peer_write(p);
 }
 
-/* An object that is new: "RESOURCE JSON". */
+/* Sends an ADDED event for each line "RESOURCE JSON". */
 static void on_line(struct bufferevent *input, void *arg)
 {
     struct server *server = arg;

@@ -5,7 +5,7 @@
     bench/rolling.py [--steellb build/src/steellb] [--only OPERATION,...] [--rate 50] [--services 0]
                      [--proxy-mode nftables|iptables] [--metallb] [--yields late] [--speaker FLAG ...]
 
-Two Services with the same Pods, one announced by Layer 2, the other by BGP to FRR, are asked at once, each with new connections at a
+Two Services with the same Pods, one announced by Layer 2, the other by BGP to FRR, both receive new connections at a
 steady rate. An operation is:
 
     rollout    a rolling update of 2 Pods: nodes get their first one, and lose their last
@@ -62,7 +62,7 @@ def metallb() -> list[dict]:
 
 
 def deployment(replicas: int) -> dict:
-    """The program answers for as long as the hook runs: it is the Pod's own clock, as the image has no `sleep`."""
+    """The server keeps answering during the preStop hook, which uses the sleep action because the image has no `sleep`."""
     container = {"name": "web", "image": images.name_of("web"), "lifecycle": {"preStop": {"sleep": {"seconds": HOOK_S}}},
                  "readinessProbe": {"tcpSocket": {"port": 8080}, "periodSeconds": 1}}
     spread = {"maxSkew": 1, "topologyKey": "kubernetes.io/hostname", "whenUnsatisfiable": "ScheduleAnyway",
@@ -132,7 +132,7 @@ class Cluster:
             self.lab.kubectl("rollout", "status", workload, "-n", namespace, f"--timeout={2 * PATIENCE}s")
 
     def calm(self, replicas: int) -> None:
-        """All Pods are ready, no old one is left, and a while has passed."""
+        """Waits until all Pods are ready and the old ones are gone, then for CALM_S."""
         self.settle("deployment/web")
         until(lambda: len(self.admin.list("Pod", "default")) == replicas, 2 * PATIENCE, "the old Pods have ended")
         time.sleep(CALM_S)

@@ -4,15 +4,15 @@
 
     bench/scale.py [--steellb build/src/steellb] [--only speaker,controller] [--services 25000,50000,100000] [--nodes 50] [--rounds 1]
 
-Their API server is bench/prepared_api.c, which has all lists ready: the processor time that it takes stands beside theirs.
+Their API server is bench/prepared_api.c, which has all lists ready: its CPU time is reported too.
 
-    speaker     one node of that many, which share the addresses. From its start until each of its addresses had a gratuitous frame, and
-                until the last one of all: every address is sent for 5 s. Memory after that, and its peak. Then a pool more, after which
+    speaker     one of --nodes nodes, which share the addresses. From its start until each of its addresses had a gratuitous frame, and
+                until the last one of all: every address is sent for 5 s. Memory after that, and its peak. Then a pool is added, after which
                 all Services are decided again, and how long ARP requests wait meanwhile
     controller  Services without an address: from its start until every Service is written
 
-All run at real-time priority. There, who computes for 0.95 s has to pause for 0.05 s, which counts as a long turn of the loop. So does the
-TLS handshake of this script's question for such turns.
+All run at real-time priority. The kernel then throttles a process for 0.05 s after 0.95 s of CPU time, which counts as a long turn of the
+loop. So does the TLS handshake of this script's metrics request.
 """
 import http.client
 import json
@@ -32,12 +32,12 @@ from lab.netns import ENV, InNamespace, until
 from lab.turns import FAMILY, samples
 
 PORT = 6443
-VERSION, LATEST = 7, 2_000_000  # resource versions: of what is there first, and of what comes
+VERSION, LATEST = 7, 2_000_000  # resource versions of the initial objects and of later ones
 PATIENCE_S = 120
 QUIET_S = 2  # without a gratuitous frame: rounds are 1.1 s apart
 POOL = pool("home", f"{busy.FIRST}-{busy.POOL[-1]}")
 
-# What the server keeps of who wrote which field. The roles do not read it, but it is half of what they get.
+# managedFields. The roles do not read it, but it is half of the data that they receive.
 MANAGED = json.dumps({"f:spec": {
     "f:allocateLoadBalancerNodePorts": {}, "f:externalTrafficPolicy": {}, "f:internalTrafficPolicy": {},
     "f:ports": {".": {}, 'k:{"port":80,"protocol":"TCP"}': {".": {}, "f:port": {}, "f:protocol": {}, "f:targetPort": {}}},
@@ -198,7 +198,7 @@ class Contest(busy.Contestant):
         self.api.stdin.flush()
 
     def long_turns(self) -> float:
-        """How many turns of the loop took more than 5 ms. Always by the same connection: its handshake is such a turn, too."""
+        """How many turns of the loop took more than 5 ms. Reuses the connection, because a TLS handshake is such a turn."""
         if self.asker is None:
             self.asker = self.connect()
             with InNamespace(self.net._name(self.node.name)):

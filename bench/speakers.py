@@ -19,7 +19,7 @@ from lab.programs import Cannot
 
 
 def bytes_of(crowd: Crowd, name: str) -> int:
-    """What the interface of a node has received and sent."""
+    """Bytes received and sent on a node's interface."""
     text = crowd.net.run(name, "cat", *("/sys/class/net/eth0/statistics/%s_bytes" % way for way in ("rx", "tx")))
     return sum(map(int, text.split()))
 
@@ -37,7 +37,7 @@ def fill(lab: ControlPlane, crowd: Crowd, services: int) -> None:
 
 
 def print_complaints(crowd: Crowd) -> None:
-    """The lines of all logs that are warnings or errors, by their number."""
+    """Prints the most frequent warnings and errors of all logs."""
     seen = collections.Counter((e["level"], e["msg"], e.get("error", "")[:80]) for name in crowd.nodes for e in crowd.log(name)
                                if e["level"] in ("warn", "error"))
     for (level, message, error), count in seen.most_common(12):
@@ -91,7 +91,7 @@ def measure(lab: ControlPlane, crowd: Crowd, args) -> None:
 
 
 def until_watched(lab: ControlPlane, crowd: Crowd, began: float) -> None:
-    """The API server was started again: when its watches of Nodes are those of all speakers."""
+    """After an API server restart, waits until all speakers watch Nodes again, and prints the times."""
     times: list[float] = []
     while len(times) < len(crowd.programs):
         seen = lab.admin.request("GET", "/metrics").decode().split("\n")

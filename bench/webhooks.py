@@ -1,13 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""The webhooks of `steellb controller` beside those of MetalLB 0.16.2's controller, asked as the API server asks them.
+"""Compare the webhooks of `steellb controller` and MetalLB 0.16.2, with requests like those of the API server.
 
     bench/webhooks.py [--steellb build/src/steellb] [--requests 200] [--nodes 50]
 
 Both run at the same time, with --webhook-mode=onlywebhook and a certificate that is given to them, beside the same real API
-server, from which they read the objects that exist. They are asked in turn, over connections that stay, with a pause between:
-MetalLB's client reads 20 lists a second at most. All of it has real-time priority meanwhile. CPU is what the process used
-beyond its idleness.
+server, from which they read the objects that exist. Requests alternate between them over persistent connections, with pauses, because
+MetalLB's client reads 20 lists a second at most. All processes have real-time priority. Idle CPU use is subtracted.
 """
 import json
 import os
@@ -108,14 +107,14 @@ def in_turn(servers, question, requests):
 
 
 def idle(servers):
-    """{contestant: its CPU seconds of a second without questions}"""
+    """{contestant: CPU seconds per second while idle}"""
     before = {name: server.cpu() for name, server in servers.items()}
     time.sleep(IDLE_S)
     return {name: (server.cpu() - before[name]) / IDLE_S for name, server in servers.items()}
 
 
 def made_namespace(net):
-    """With an address, which only an API server needs."""
+    """Creates the namespace "plane", with an address that only the API server needs."""
     for ns in ("plane", "wire"):
         net.add_ns(ns)
     net.veth("plane", "eth0", "wire", "eth0")

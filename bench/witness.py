@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who sees what a controller and a speaker do, and when. All times are in ns since 1970, of one clock.
+"""Observers that record and timestamp the actions of a controller and a speaker. All times are in ns since 1970, of one clock.
 
     with Tail(client, "Service", "default", names) as tail, Ear(net, "wire", "oak") as ear:
         ...
@@ -31,7 +31,7 @@ POLL_S = 0.2
 GRATUITOUS = ((0x28, 0, 0, 12), (0x15, 0, 5, common.ETH_P_ARP), (0x20, 0, 0, 28), (0x07, 0, 0, 0), (0x20, 0, 0, 38),
               (0x1d, 0, 1, 0), (0x06, 0, 0, 64), (0x06, 0, 0, 0))
 
-# What the server writes for itself (leases, roles, flow schemas) is of other groups and resources.
+# The server's own writes (leases, roles, flow schemas) are in other groups and resources.
 WRITTEN = re.compile(rb'^apiserver_request_total\{[^}]*\bgroup="([^"]*)",resource="([^"]*)",[^}]*'
                      rb'\bverb="(?:POST|PUT|PATCH|APPLY|DELETE)",[^}]*\} (\S+)$', re.M)
 OF_CORE = (b"services", b"events", b"secrets")
@@ -42,12 +42,12 @@ def now():
 
 
 def cpu_ns(pid):
-    """Of all threads, past ones too: the clock of the process, as clock_getcpuclockid(3) makes it."""
+    """CPU time of all threads, including exited ones. The clock id is built as in clock_getcpuclockid(3)."""
     return time.clock_gettime_ns(~pid << 3 | 2)
 
 
 def until_idle(pids, seconds, share, patience):
-    """Until none of them used more than a share of a CPU for so many seconds; whether that came true in time."""
+    """Waits until each process uses less than `share` of a CPU for `seconds`. Returns False on timeout."""
     deadline = time.monotonic() + patience
     while time.monotonic() < deadline:
         before = [cpu_ns(pid) for pid in pids]
@@ -82,7 +82,7 @@ class Reader:
         self.close()
 
     def read(self):
-        """Takes what came, or waits for a moment until TimeoutError."""
+        """Processes pending input; raises TimeoutError if none arrives soon."""
         raise NotImplementedError
 
     def close(self):
@@ -95,11 +95,11 @@ class Reader:
                     self.read()
                 except TimeoutError:
                     pass
-        except Exception as e:  # told by wait()
+        except Exception as e:  # re-raised by wait()
             self.failure = e
 
     def wait(self, passed, deadline):
-        """Until passed(first), or the deadline of the monotonic clock; whether it passed."""
+        """Waits until passed(first). Returns False after `deadline`, a time of the monotonic clock."""
         while not passed(self.first):
             if self.failure:
                 raise self.failure
@@ -113,7 +113,7 @@ class Reader:
 
 
 class Tail(Reader):
-    """The objects of a kind in a namespace, from now on. keys(object) are what an event is noted under."""
+    """Watches one kind in a namespace from now on. keys(object) returns the keys under which an event is recorded."""
 
     def __init__(self, client, kind, namespace, keys):
         super().__init__()
@@ -129,7 +129,7 @@ class Tail(Reader):
     def read(self):
         more = self.watch.socket.recv(1 << 16)
         at = now()
-        if not more:  # the server ends those of a custom resource when it finds time for its definition
+        if not more:  # the server closes the watches of a custom resource when it processes the CRD
             self.watch.close()
             self._open()
             return
@@ -162,7 +162,7 @@ class Ear(Reader):
             self.first.setdefault(socket.inet_ntoa(frame[28:32]), seconds * 10**9 + ns)
 
     def lost(self):
-        """Frames that found no room since the last call."""
+        """Number of frames dropped for lack of buffer space since the last call."""
         return struct.unpack("II", self.socket.getsockopt(SOL_PACKET, PACKET_STATISTICS, 8))[1]
 
     def close(self):

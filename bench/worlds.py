@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clusters of N Services that can be entered again and again, each time the same.
+"""Snapshots ("worlds") of clusters with N Services, so that every measurement starts from the same state.
 
     with lab.open_net() as net, Worlds(net) as worlds:
         worlds.enter("assigned", 1000)
         ... worlds.plane ...
 
-A world is a folder of etcd. It is written once, and every measurement starts the API server on a copy of it. They build upon
+A world is an etcd data directory. It is written once, and every measurement starts the API server on a copy of it. They build upon
 each other:
 
-    base        two nodes, the Pods of a controller and of a speaker, a pool, an L2Advertisement; our resource types, rights
+    base        two nodes, the Pods of a controller and of a speaker, a pool, an L2Advertisement; our CRDs and RBAC
     new         Services of type LoadBalancer without an address, each with an endpoint on either node
     assigned    every Service has its address, and says from which pool
     settled     every Service has its ServiceL2Status too: a controller and a speaker find nothing to do
@@ -42,7 +42,7 @@ CONNECTIONS = 4
 STEPS = ("new", "assigned", "settled")
 LISTED = ("Service", "EndpointSlice", "IPAddressPool", "L2Advertisement", "BGPAdvertisement", "BGPPeer", "BFDProfile",
           "Community", "ServiceL2Status", "ServiceBGPStatus", "ConfigurationState")
-REST_S, REST_SHARE = 1.0, 0.1  # the API server is at rest: for so long, less than this part of a CPU
+REST_S, REST_SHARE = 1.0, 0.1  # the API server is idle if it uses less than this share of a CPU for this long
 
 
 def service_name(i):
@@ -50,7 +50,7 @@ def service_name(i):
 
 
 def address(i):
-    """Of Service i, where it has one."""
+    """The address assigned to Service i."""
     return str(POOL_RANGE[1 + i])
 
 
@@ -62,7 +62,7 @@ def endpoint_slice(service):
 
 
 def assigned(at):
-    """What a controller writes into a Service."""
+    """The patch that a controller applies to a Service."""
     return {"metadata": {"annotations": {"metallb.io/ip-allocated-from-pool": POOL}},
             "status": {"loadBalancer": {"ingress": [{"ip": at}]}}}
 
@@ -88,7 +88,7 @@ class Worlds:
     # --- entering ---
 
     def enter(self, kind, count):
-        """Starts the API server on a copy of a world, which is written at the first time. Returns when it is at rest."""
+        """Starts the API server on a copy of a world, which is created on first use. Returns when the server is idle."""
         if not os.path.exists(self._copy("base")):
             self.plane.start()
             self._write_base()
@@ -107,7 +107,7 @@ class Worlds:
         return os.path.join(self.copies, "-".join(map(str, of)))
 
     def _keep(self, *of):
-        """A copy of what is there now. It is as after a loss of power; etcd begins with its log."""
+        """Copies etcd's data while it is paused. etcd recovers the copy from its log, as after a power failure."""
         self.plane.etcd.pause()
         shutil.copytree(self._etcd(), self._copy(*of))
         self.plane.etcd.resume()
@@ -187,7 +187,7 @@ class Worlds:
                 pass
 
     def new_client(self):
-        """As the admin, over a connection of its own."""
+        """Returns an admin client with its own connection."""
         plane = self.plane
         pair = [plane.authority.path("admin." + end) for end in ("crt", "key")]
         return Client(plane.address, plane.port, plane.authority.path("ca.crt"), pair, namespace=plane.namespace)

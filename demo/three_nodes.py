@@ -53,7 +53,7 @@ kind: Node
 metadata: {name: %s}
 """
 
-# Asks again and again, with little patience, and writes down when which node answered.
+# Sends requests in a loop with a short timeout, and prints the time and the node of each reply.
 WATCHER = r"""
 import socket, sys, time
 while True:
@@ -90,7 +90,7 @@ http.server.ThreadingHTTPServer((sys.argv[1], 80), Handler).serve_forever()
 
 
 def write(folder, name, text):
-    """As an editor does: beside the file, then renamed over it."""
+    """Writes a temporary file and renames it to `name`."""
     scratch = os.path.join(folder, "." + name)
     with open(scratch, "w", encoding="utf-8") as f:
         f.write(text)
@@ -135,14 +135,14 @@ def log_path(net, node):
 
 
 def start_backend(net, node):
-    """It listens on the Service's address, as kube-proxy would bring it there; the kernel must not answer ARP."""
+    """Starts a server on the Service's address, in place of kube-proxy. The kernel must not answer ARP for that address."""
     net.run(node, "sh", "-c", "cd /proc/sys/net/ipv4/conf/all && echo 1 >arp_ignore && echo 2 >arp_announce")
     net.run(node, "ip", "addr", "add", ADDRESS + "/32", "dev", "lo")
     net.popen(node, PYTHON, "-c", SERVER, ADDRESS, node)
 
 
 def start_speaker(net, node, folder, program=STEELLB, fast="50msx3"):
-    """Returns the process. `fast` None: gossip alone notices who dies."""
+    """Returns the process. If `fast` is None, only gossip detects failures."""
     options = ["--fast-detect", fast] if fast else []
     with open(log_path(net, node), "a", encoding="utf-8") as log:
         return net.popen(node, program, "run", "-f", folder, "--node-name", node, "--control-socket",
@@ -166,7 +166,7 @@ def print_logs(net):
 
 
 def watch(net):
-    """The client asks without end. Returns the file where the answers are written down."""
+    """Starts the client's request loop. Returns the file in which it records the replies."""
     record = os.path.join(net.folder, "answers")
     with open(record, "w", encoding="utf-8") as f:
         net.popen("client", PYTHON, "-c", WATCHER, ADDRESS, stdout=f)
@@ -186,7 +186,7 @@ def gap(seen, lost, since):
 
 
 def cut(net, node):
-    """Its link towards the addresses, at the switch's end: the node sees that the carrier is gone."""
+    """Takes the node's LAN link down at the switch, so that the node sees the loss of carrier."""
     net.run("lan", "ip", "link", "set", node, "down")
 
 
@@ -195,7 +195,7 @@ def mend(net, node):
 
 
 def status(net, node):
-    """What its speaker says of itself."""
+    """Returns the status of the node's speaker."""
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as s:
         s.connect(control_socket(net, node))
         return json.loads(b"".join(iter(lambda: s.recv(65536), b"")))
