@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A stand-in for the API server, for roles whose cluster is larger than a test could write into a real one: lists and watches of
-the objects that it is given, by plain HTTP. Writes are answered with what came, and kept nowhere. Whoever asks for metrics may.
+"""A mock API server for clusters too large to create in a real one during a test. It serves lists and watches of the given objects over
+plain HTTP. Writes are echoed and not stored. All token and access reviews (for metrics) succeed.
 
     with InNamespace(net._name("oak")):
         api = ApiServer(("127.0.0.1", 8001))
@@ -22,7 +22,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     disable_nagle_algorithm = True
 
     def log_message(self, *_):
-        """The log of the role tells what is wrong."""
+        """Logs nothing: errors appear in the role's log."""
 
     def answer(self, status, document):
         body = json.dumps(document).encode()
@@ -81,7 +81,7 @@ class ApiServer(http.server.ThreadingHTTPServer):
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def handle_error(self, request, client_address):
-        """A role that ends leaves its watches."""
+        """Ignores errors: a role that exits breaks its watch connections."""
 
     def put(self, resource, *objects):
         """Adds or replaces."""
@@ -110,7 +110,7 @@ class ApiServer(http.server.ThreadingHTTPServer):
                     "metadata": {"resourceVersion": str(self.version)}, "items": items}
 
     def events(self, resource, since):
-        """Without end."""
+        """Yields watch events forever."""
         at = 0
         while True:
             with self.changed:

@@ -5,7 +5,7 @@
         plane.start()
         plane.servers["cp1"].kill()
 
-An API server asks the etcd of its own node.
+An API server uses the etcd of its own node.
 """
 import os
 import shutil
@@ -18,7 +18,7 @@ from lab.programs import PATIENCE, Program, folder_of, remove_leftovers, tmpfs
 
 PREFIX = "steellb-servers-"
 NODES = {"cp1": ("192.0.2.1", "2001:db8::1"), "cp2": ("192.0.2.2", "2001:db8::2"), "cp3": ("192.0.2.3", "2001:db8::3")}
-ADDRESSES = ("192.0.2.10", "2001:db8::10")  # one for all
+ADDRESSES = ("192.0.2.10", "2001:db8::10")  # virtual addresses shared by all servers
 CLIENT = ("192.0.2.99", "2001:db8::99")
 
 
@@ -76,21 +76,21 @@ class ApiServers:
                 "--service-account-key-file=" + pki("accounts.pub"), "--service-account-signing-key-file=" + pki("accounts.key"),
                 "--profiling=false"]
 
-    # --- life ---
+    # --- lifecycle ---
 
     def start(self):
-        """Whatever does not run. Returns before they are ready."""
+        """Starts the programs that are not running. Does not wait until they are ready."""
         for program in (*self.etcd.values(), *self.servers.values()):
             if not program.running():
                 program.start()
 
     def stop(self):
-        """At once; what etcd has written stays."""
+        """Kills all programs; etcd's data is kept."""
         for program in (*self.servers.values(), *self.etcd.values()):
             program.kill()
 
     def is_ready(self, node, place="client"):
-        """By its own address."""
+        """Checks /readyz at the node's own address."""
         return self.ask(NODES[node][0], place) == "ok"
 
     def ask(self, address, place="client"):
@@ -105,7 +105,7 @@ class ApiServers:
     # --- the network ---
 
     def silence(self, node, is_silent=True):
-        """The switch passes nothing on, and the node's link stays up."""
+        """Makes the switch drop the node's frames while its link stays up."""
         self.net.run("lan", "bridge", "link", "set", "dev", node, "state", "0" if is_silent else "3")
 
     def until_answered(self, address=ADDRESSES[0]):

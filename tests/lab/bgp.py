@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Wires between a speaker and a router, the objects that make it announce, and an ear that lets tshark judge what we send.
+"""BGP fixtures: topologies with a speaker and a router, configuration objects, and a tshark check of the packets that we send.
 
     cable(net)                                     # speaker - router: 192.0.2.2 and .1, 2001:db8::2 and ::1
     router = Frr(net, "router", 64513, "192.0.2.1", [Neighbor(SPEAKER, asn=64512)]).start()
@@ -22,7 +22,7 @@ MY_AS, PEER_AS = 64512, 64513
 SPEAKER, ROUTER = "192.0.2.2", "192.0.2.1"
 SPEAKER6, ROUTER6 = "2001:db8::2", "2001:db8::1"
 UNUSED = "198.51.100.77"
-WHOLE = 1 << 17  # octets of a capture: also of the longest segment
+WHOLE = 1 << 17  # snaplen that covers the longest segment
 FAR, FAR6 = "203.0.113.1", "2001:db8:1::1"  # of a router behind the router
 
 
@@ -80,19 +80,19 @@ def blackhole(net, ns):
 
 
 def connections(net):
-    """That are established, of the speaker."""
+    """Number of established BGP connections of the speaker."""
     out = net.run("speaker", "ss", "-Htn", "state", "established", "( sport = :179 or dport = :179 )")
     return len(out.splitlines())
 
 
 def tcp_dropped(net, counter):
-    """How many segments the router's TCP has not taken, for that reason."""
+    """Number of TCP segments that the router dropped, from the counter TcpExtTCP<counter>."""
     return int(net.run("router", "nstat", "-asz", "TcpExtTCP" + counter).split()[-2])
 
 
 @contextlib.contextmanager
 def kernel_changes(router, *options):
-    """Yields a function that returns what `ip monitor` has told of the router's routes meanwhile, line by line."""
+    """Yields a function that returns the lines that `ip monitor` has printed about the router's routes."""
     path = router.of("monitor")
     with open(path, "wb") as out:
         monitor = router.net.popen(router.ns, "ip", *options, "-o", "monitor", "route", stdout=out)
@@ -124,12 +124,12 @@ def frr(net, *neighbors, asn=PEER_AS, ns="router", router_id=ROUTER, **options):
 
 
 def start(net, daemon, address=SPEAKER, of=PEER_AS, far=False, lines=(), **options):
-    """A daemon of the AS `of` that waits for us, at the far end of a cable or behind the router there."""
+    """Starts a daemon in AS `of`, passive by default: directly connected, or with `far` behind the router."""
     if daemon.missing():
         pytest.skip(daemon.missing())
     (two_hops if far else cable)(net)
     options = {"passive": True, **options}
-    if daemon is ExaBgp:  # it wants its own end named
+    if daemon is ExaBgp:  # needs an explicit local address
         options["source"] = FAR if far else ROUTER6 if ":" in address else ROUTER
     return daemon(net, "far" if far else "router", of, ROUTER, [to_speaker(address, **options)], lines=lines).start()
 
@@ -149,7 +149,7 @@ def bgp_peer(name, where, peer_asn=PEER_AS, my_asn=MY_AS, **spec):
 
 
 def peer(where=ROUTER, **spec):
-    """One that is dialled often."""
+    """A BGPPeer with a short connect retry time."""
     return bgp_peer("router", where, **{"connectTime": "1s", **spec})
 
 
@@ -162,14 +162,14 @@ def bfd_profile(name="fast", **spec):
 
 
 def drained(value, name="speaker"):
-    """A node whose speaker gives its routes away, as the annotation wants it."""
+    """A Node with the drain annotation set to `value`."""
     n = node(name)
     n["metadata"]["annotations"] = {"steellb.io/drain": value}
     return n
 
 
 def with_address(svc, *addresses):
-    """Asks for these; `steellb run` gives them."""
+    """Makes the Service request these addresses; `steellb run` assigns them."""
     svc["metadata"]["annotations"]["metallb.io/loadBalancerIPs"] = ",".join(addresses)
     return svc
 
@@ -231,7 +231,7 @@ def speaker(net, *objects, **options):
 
 
 def reread(s, *objects):
-    """New objects, and they are in force."""
+    """Replaces the objects, and waits until the speaker has read them."""
     before = s.status()["readings"]
     s.put(*objects)
     s.until_status(lambda x: x["readings"] > before, "the folder is read")
@@ -240,13 +240,13 @@ def reread(s, *objects):
 # --- what we send ---
 
 
-# TCP's own affairs, and a message longer than 4,096 octets, which tshark 4.0 does not expect (RFC 8654).
+# Warnings to ignore: TCP resets, D-SACKs, and a message longer than 4,096 octets, which tshark 4.0 does not expect (RFC 8654).
 HARMLESS = "tcp.flags.reset == 1 || tcp.options.sack.dsack || (bgp.length.invalid && bgp.length > 4096)"
 
 
 @contextlib.contextmanager
 def dissected(net, ns="speaker", interface="eth0", sender=(SPEAKER, SPEAKER6), ports="tcp port 179 or udp port 3784 or udp port 4784"):
-    """tshark finds nothing to complain of in what `sender` sent meanwhile. Yields the capture."""
+    """Yields a capture; then asserts that tshark has no warning about the packets from `sender`."""
     with net.capture(ns, interface, ports, snaplen=WHOLE) as capture:
         yield capture
     from_us = " || ".join(("ipv6.src == " if ":" in a else "ip.src == ") + a for a in sender)

@@ -18,7 +18,7 @@ def hierarchies():
 
 
 def missing():
-    """Why there can be none here, or None."""
+    """Why cgroups are unavailable here, or None."""
     version_2 = TOP / "cgroup.controllers"
     found = version_2.read_text().split() if version_2.exists() else [path.name for path in TOP.glob("*")]
     lost = [name for name in CONTROLLERS if name not in found]
@@ -42,7 +42,7 @@ def make(name):
                 (group / "cgroup.subtree_control").write_text(" ".join("+" + c for c in CONTROLLERS))
             parent, group = group, group / part
             group.mkdir(exist_ok=True)
-            if top.name == "cpuset":  # of version 1: no process can enter while these are empty
+            if top.name == "cpuset":  # cgroup v1: no process can join while these are empty
                 for file in ("cpuset.cpus", "cpuset.mems"):
                     (group / file).write_text((parent / file).read_text())
 
@@ -54,7 +54,7 @@ def processes(name, below):
 
 
 def remove(name):
-    """With all below it. The kernel needs a moment after the end of the last process."""
+    """Removes a group recursively. Retries, because the kernel needs a moment after the last process exits."""
     for top in hierarchies():
         for folder, _, _ in os.walk(top / name, topdown=False):
             netns.until(lambda folder=folder: _is_removed(folder), PATIENCE, f"{folder} is empty")
@@ -71,7 +71,7 @@ def _is_removed(folder):
 
 
 def remove_leftovers():
-    """Of runs that were killed; the process is in the name."""
+    """Removes the groups of killed runs, identified by the PID in their name."""
     for name in {path.name for top in hierarchies() for path in top.glob(netns.PREFIX + "*")}:
         pid = name[len(netns.PREFIX):].split("-")[0]
         if pid.isdigit() and not os.path.exists(f"/proc/{pid}"):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A small client of the API server, over one connection that stays.
+"""A small API server client that uses one persistent connection.
 
     client.create(service("web"))
     client.get("Service", "web")["status"]
@@ -51,11 +51,11 @@ class ApiError(Exception):
 
 
 class Silence(AssertionError):
-    """A watch without the event that was waited for."""
+    """Raised when waiting for a watch event times out."""
 
 
 def warning_text(header):
-    """Of `299 - "text"`, in which quotes are escaped."""
+    """Extracts the text of a Warning header `299 - "text"`, in which quotes are escaped."""
     return header[header.index('"') + 1:header.rindex('"')].replace('\\"', '"').replace("\\\\", "\\")
 
 
@@ -113,7 +113,7 @@ class Client:
         except (OSError, http.client.HTTPException):
             self.close()
             raise
-        if answer.status == 429:  # a storage that is made anew says so, and any server that has too much to do
+        if answer.status == 429:  # the server's storage is initializing, or it is overloaded
             time.sleep(float(answer.getheader("Retry-After", "1")))
             return self.request(method, path, body, content_type)
         if answer.status >= 300:
@@ -131,7 +131,7 @@ class Client:
         return base, *self.resources[api, kind]
 
     def path(self, kind, namespace=None, name=None, api=None, sub=None, query=()):
-        """Of an object, or of the collection without a name. Without a namespace: `default`, or all for a collection."""
+        """URL path of an object, or of the collection without a name. Without a namespace: `default`, or all for a collection."""
         base, plural, namespaced = self.resource(kind, api)
         if namespaced and (namespace or name):
             base += "/namespaces/" + (namespace or "default")
@@ -200,7 +200,7 @@ class Client:
     # --- waiting ---
 
     def until(self, check, kind, name, namespace=None, api=None, timeout=PATIENCE):
-        """The object once it exists and passes."""
+        """Waits until the object exists and check(object) is true; returns it."""
         def passed():
             obj = self.find(kind, name, namespace, api)
             return obj if obj is not None and check(obj) else None
@@ -213,7 +213,7 @@ class Client:
         until(lambda: self.find(kind, name, namespace, api) is None, timeout, f"{kind} {name} is gone")
 
     def remove_all(self, kind):
-        """Until there is nothing left. A server that has just started may not know yet what it has, nor who may do what."""
+        """Deletes all objects of a kind. Retries, because a server that has just started may not have loaded objects and permissions."""
         def gone():
             try:
                 left = [o["metadata"] for o in self.list(kind) if o["metadata"]["name"] != "kubernetes"]
@@ -225,7 +225,7 @@ class Client:
         until(gone, PATIENCE, f"there is no {kind}")
 
     def watch(self, kind, namespace=None, api=None, version=None, **query):
-        """From a resourceVersion on; without one, first what is there as ADDED."""
+        """Watches from a resourceVersion; without one, existing objects come first as ADDED events."""
         query = dict(query, watch="true", **({"resourceVersion": version} if version else {}))
         return Watch(self, self.path(kind, namespace, None, api, None, query))
 
@@ -258,7 +258,7 @@ class Watch:
         self.socket.close()
 
     def _until(self, end, timeout):
-        """What comes before `end`; None when the server closes instead."""
+        """Returns the bytes before `end`, or None if the server closes the connection first."""
         deadline = time.monotonic() + timeout
         while end not in self.data:
             self.socket.settimeout(max(0.001, deadline - time.monotonic()))
@@ -292,7 +292,7 @@ class Watch:
                 return event
 
     def silent(self, seconds):
-        """Whether nothing comes for so long."""
+        """Returns True if no event arrives within `seconds`."""
         try:
             self.next(seconds)
             return False

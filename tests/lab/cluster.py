@@ -2,11 +2,11 @@
 """A control plane of the real kube-apiserver and etcd, and what runs beside it.
 
     with ControlPlane() as plane:                      # on loopback; ControlPlane(net=net, ns="lan", address="198.18.0.2")
-        plane.install()                                # our resources and rights, in metallb-system
+        plane.install()                                # our CRDs and RBAC, in metallb-system
         plane.admin.create(service("web"))
         path = plane.kubeconfig("controller")          # of the service account of that name
 
-Any number of them run at the same time. Everything of one lies in plane.folder, in memory where that can be.
+Several can run at the same time. Each keeps its files in plane.folder, on tmpfs if possible.
 """
 import atexit
 import base64
@@ -32,14 +32,14 @@ CONTROLLERS = ("serviceaccount-controller", "root-ca-certificate-publisher-contr
                "endpoints-controller", "endpointslice-controller", "endpointslice-mirroring-controller",
                "garbage-collector-controller")
 TOKEN_SECONDS = 24 * 3600
-METALLB = "0.16.2"  # whose types and rights are the model of ours
+METALLB = "0.16.2"  # the release on which our CRDs and RBAC are based
 TYPES_AND_RIGHTS = ("Namespace", "CustomResourceDefinition", "ServiceAccount", "Role", "ClusterRole", "RoleBinding",
                     "ClusterRoleBinding")
-ORDER = {"Namespace": 0, "CustomResourceDefinition": 1}  # before what needs them
+ORDER = {"Namespace": 0, "CustomResourceDefinition": 1}  # applied before the objects that need them
 
 
 class Port:
-    """A free port that stays reserved: the server that uses it shares the address, and no other program gets it by chance."""
+    """Reserves a free port. The server shares it through SO_REUSEPORT; the kernel does not assign it to other programs."""
 
     def __init__(self, address, namespace=None):
         family = socket.AF_INET6 if ":" in address else socket.AF_INET
@@ -61,7 +61,7 @@ class ControlPlane:
     a namespace, at an address that is there already. `manager` adds the controllers of CONTROLLERS, or those it lists. `args` are
     more flags of the API server.
 
-    In it: etcd, apiserver, manager (Programs), admin (a Client), authority (certificates), server (its URL)."""
+    Attributes: etcd, apiserver, manager (Programs), admin (a Client), authority (certificates), server (its URL)."""
 
     _serial = 0
     _open = set()
@@ -82,7 +82,7 @@ class ControlPlane:
         self.authority = self._certificates()
         self.admin = self._client(certificate=[self.authority.path("admin." + e) for e in ("crt", "key")])
         self.accounts = {}  # (namespace, name) -> token
-        self.clients = []  # what run() started
+        self.clients = []  # programs started by run()
         self.proxies = {}  # run_proxy() by node, if the lab has them
         self.etcd = self._program("etcd", binary, self._etcd_flags())
         self.apiserver = self._program("kube-apiserver", server, [*self._apiserver_flags(), *args])
@@ -104,7 +104,7 @@ class ControlPlane:
             self.print_logs()
         self.close()
 
-    # --- life ---
+    # --- lifecycle ---
 
     def programs(self):
         return [p for p in (self.etcd, self.apiserver, self.manager) if p]
@@ -115,7 +115,7 @@ class ControlPlane:
         return self.clients[-1].start()
 
     def start(self):
-        """All of it; on return it answers, and the admin's first requests are allowed."""
+        """Starts all programs. On return the API server is ready and authorizes the admin's requests."""
         self.etcd.start()
         self.apiserver.start()
         self.until_ready()
@@ -136,19 +136,19 @@ class ControlPlane:
             raise AssertionError(f"{e}\n{self.etcd.tail()}") from None
 
     def stop(self):
-        """In good order; start() continues with the same objects. The API server would wait a minute for those who watch."""
+        """Stops gracefully, with a short timeout: the API server would wait a minute for open watches. Objects are kept for start()."""
         self.admin.close()
         for program in reversed(self.programs()):
             program.stop(2)
 
     def kill(self):
-        """At once, as a machine that loses power, but what etcd has written stays. start() continues."""
+        """Kills all programs, as in a power failure. etcd's data is kept for start()."""
         self.admin.close()
         for program in reversed(self.programs()):
             program.kill()
 
     def restart(self, keep=True):
-        """With keep=False all objects are gone, and with them the rights and the tokens."""
+        """With keep=False all objects are lost, including permissions and tokens."""
         self.stop()
         if not keep:
             shutil.rmtree(self._path("etcd"))
@@ -177,7 +177,7 @@ class ControlPlane:
             if program.process:
                 print(program.tail())
 
-    # --- what it is made of ---
+    # --- components ---
 
     def _path(self, *names):
         return os.path.join(self.folder, *names)
@@ -221,13 +221,13 @@ class ControlPlane:
                 "--service-account-private-key-file=" + pki("accounts.key"), "--root-ca-file=" + pki("ca.crt"),
                 "--profiling=false"]
 
-    # --- who talks to it ---
+    # --- clients ---
 
     def _client(self, certificate=None, token=None):
         return Client(self.address, self.port, self.authority.path("ca.crt"), certificate, token, self.namespace)
 
     def token(self, name, namespace=NAMESPACE, seconds=TOKEN_SECONDS):
-        """Of a service account, for this many seconds (600 at least)."""
+        """Returns a service account token that is valid for `seconds` (at least 600)."""
         request = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "metadata": {},
                    "spec": {"expirationSeconds": seconds}}
         path = self.admin.path("ServiceAccount", namespace, name, sub="token")
@@ -239,7 +239,7 @@ class ControlPlane:
         return self.accounts[namespace, name]
 
     def client(self, name, namespace=NAMESPACE):
-        """As a service account."""
+        """Returns a client that authenticates as a service account."""
         return self._client(token=self._token_of(name, namespace))
 
     def kubeconfig(self, name, namespace=NAMESPACE):
@@ -274,17 +274,17 @@ class ControlPlane:
         return {"KUBERNETES_SERVICE_HOST": self.address, "KUBERNETES_SERVICE_PORT": str(self.port)}
 
     def _write(self, name, text):
-        """Beside it, then renamed over it: readers see the old or the new."""
+        """Replaces a file atomically."""
         path = self._path(name)
         with open(path + ".part", "w", encoding="utf-8", opener=lambda p, flags: os.open(p, flags, 0o600)) as f:
             f.write(text)
         os.rename(path + ".part", path)
         return path
 
-    # --- what is in it ---
+    # --- objects ---
 
     def create_namespace(self, name, labels=None):
-        """With its default service account, which Pods need and which a controller makes elsewhere."""
+        """Also creates the default service account, which Pods need and a controller normally creates."""
         self.admin.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": labels or {}}})
         self.create_account("default", name)
 
@@ -292,7 +292,7 @@ class ControlPlane:
         self.admin.apply({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name, "namespace": namespace}})
 
     def create_pod(self, pod, ip):
-        """Running and ready at an address, as if a kubelet had said so. Takes the place of an older one of that name."""
+        """Creates a Pod and marks it running and ready at `ip`, as a kubelet would. Replaces a Pod of the same name."""
         meta = pod["metadata"]
         if self.admin.find("Pod", meta["name"], meta["namespace"]):
             self.admin.delete("Pod", meta["name"], meta["namespace"], gracePeriodSeconds="0")
@@ -301,7 +301,7 @@ class ControlPlane:
                                             "conditions": [{"type": "Ready", "status": "True"}]})
 
     def apply(self, *paths):
-        """The objects of YAML files, and of all files of folders. Resource types are established on return."""
+        """Applies YAML files, or all such files in folders. CRDs are established on return."""
         self.apply_objects([o for p in paths for file in yaml_files(p) for o in documents(file)])
 
     def apply_objects(self, objects):
@@ -312,7 +312,7 @@ class ControlPlane:
                 self.until_established(obj)
 
     def until_established(self, crd):
-        """The server says so, and serves the newest version."""
+        """Waits until the CRD is Established and its newest version is served."""
         name, spec = crd["metadata"]["name"], crd["spec"]
 
         def established(found):
@@ -323,19 +323,19 @@ class ControlPlane:
             try:
                 self.admin.list(spec["names"]["kind"], api=f"{spec['group']}/{spec['versions'][-1]['name']}", limit="1")
                 return True
-            except (ApiError, KeyError):  # KeyError: not in the list of what is served
+            except (ApiError, KeyError):  # KeyError: not yet in API discovery
                 return False
         self.admin.until(established, "CustomResourceDefinition", name)
         until(served, PATIENCE, f"{name} is served")
 
     def install(self, crds=DEPLOY / "crds", rbac=DEPLOY / "rbac"):
-        """What has to be there before our controller and speakers, or MetalLB's: its namespace, resource types, rights."""
+        """Installs the namespace, CRDs and RBAC that our controller and speakers, or MetalLB's, need."""
         self.create_namespace(NAMESPACE, {f"pod-security.kubernetes.io/{mode}": "privileged"
                                           for mode in ("enforce", "audit", "warn")})
         self.apply(crds, rbac)
 
     def install_release(self, version):
-        """The namespace, resource types and rights of a release of MetalLB, as its manifests have them, and nothing of ours."""
+        """Installs only the namespace, CRDs and RBAC from the manifests of a MetalLB release."""
         module = "metallb-chart" if version == METALLB else "metallb-" + version
         manifest = folder_of(module) / "manifests" / "metallb-native.yaml"
         self.apply_objects([o for o in documents(manifest) if o["kind"] in TYPES_AND_RIGHTS])
@@ -352,7 +352,7 @@ class ControlPlane:
 
 
 def plane_or_skip(module):
-    """A control plane with the API server of that module; skips the test if its programs cannot be had."""
+    """A control plane with the API server of that module; skips the test if its programs are unavailable."""
     folder_or_skip(module)
     return ControlPlane(module=module)
 

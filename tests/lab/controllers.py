@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Our controllers in one control plane, and what is there for them."""
+"""Runs our controllers in one control plane, and manages the objects that they work on."""
 import time
 
 from lab.client import ApiError
@@ -11,7 +11,7 @@ from lab.programs import PATIENCE
 
 
 class Controllers:
-    """They have the rights of deploy/rbac."""
+    """The controllers have the permissions of deploy/rbac."""
 
     def __init__(self, plane):
         self.plane, self.admin = plane, plane.admin
@@ -25,7 +25,7 @@ class Controllers:
         return self.controllers[-1]
 
     def reset(self):
-        """No controller, and nothing for it to do."""
+        """Kills all controllers and deletes the objects that they work on."""
         for c in self.controllers:
             c.kill()
         self.controllers.clear()
@@ -49,7 +49,7 @@ class Controllers:
         try:
             self.admin.delete(kind, meta["name"], meta.get("namespace"))
         except ApiError as e:
-            if e.code != 404:  # a list may be from before
+            if e.code != 404:  # the list may be stale
                 raise
 
     def pools(self, *pools):
@@ -105,12 +105,12 @@ class Controllers:
               PATIENCE, f"ConfigurationState {result} {summary}: {self.state()}")
 
     def versions(self):
-        """Of everything that the controller writes."""
+        """Resource versions of the objects that the controller writes."""
         return {(k, o["metadata"].get("namespace"), o["metadata"]["name"]): o["metadata"]["resourceVersion"]
                 for k in ("Service", "IPAddressPool", "ConfigurationState", "Event", "Secret") for o in self.admin.list(k)}
 
     def until_quiet(self):
-        """Nothing has been written for a while, as far as the controller's objects go."""
+        """Waits until the controller's objects stop changing; returns their versions."""
         deadline = time.monotonic() + PATIENCE
         while True:
             before = self.versions()

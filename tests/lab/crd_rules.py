@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""For every rule of the schemas a value that keeps it, one that breaks it, and what the API server then says."""
+"""For every rule of the CRD schemas: a valid value, an invalid one, and the API server's error message."""
 import copy
 import dataclasses
 
 
 class Missing:
-    """In the place of a value: the field is not there."""
+    """Placeholder for an absent field."""
 
     def __repr__(self):
         return "missing"
@@ -18,7 +18,7 @@ CONDITION = {"type": "configReconcilerValid", "status": "True", "reason": "Recon
 COUNTERS = {"assignedIPv4": 1, "assignedIPv6": 2, "availableIPv4": 3, "availableIPv6": 2**63 - 1}
 HOLDER = {"node": "north", "serviceName": "web", "serviceNamespace": "default"}
 
-# The least that each kind takes.
+# The minimal valid object of each kind.
 BASES = {
     ("IPAddressPool", "v1beta1"): {"spec": {"addresses": ["192.0.2.0/24"]}, "status": COUNTERS},
     ("L2Advertisement", "v1beta1"): {"spec": {}, "status": {}},
@@ -38,7 +38,7 @@ class Rule:
     kind: str
     version: str
     path: str  # of the field that has the rule; [] is the first item of a list
-    word: str  # of the schema
+    word: str  # schema keyword
     good: object
     bad: object
     text: str
@@ -57,7 +57,7 @@ class Rule:
 
 
 def put(o, path, value):
-    """Sets a field, or takes it away; the way there is made where it is missing."""
+    """Sets a field, or removes it if `value` is MISSING. Creates missing parents."""
     *way, last = path.split(".")
     for name in way:
         o = o.setdefault(name.removesuffix("[]"), [{}] if name.endswith("[]") else {})
@@ -183,7 +183,7 @@ def change(kind, version, path, old, bad, text):
     return Rule(kind, version, path, "cel", old, bad, text, old=old)
 
 
-# About what was there before.
+# Transition rules, which compare with the previous value.
 CHANGE_RULES = [
     change("BGPPeer", "v1beta2", "spec.enableGracefulRestart", True, False, CHANGED),
     change("BGPPeer", "v1beta2", "spec.enableGracefulRestart", False, True, CHANGED),

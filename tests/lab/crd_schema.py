@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The CRD manifests, said in one line a field.
+"""Summarizes the CRD manifests in one line per field.
 
 `crd KIND PLURAL` begins a resource, `version NAME` one of its versions; then come its printer columns (name, type, path) and its
 fields (path, type, then what the schema says of it). `[]` in a path goes into the items of a list. A LabelSelector is always the
-one of Kubernetes, so it takes one word. Every word of a schema is either in such a line or an error, but for descriptions.
+one of Kubernetes, so it takes one word. Any schema keyword that these lines do not cover is an error, except descriptions.
 """
 import pathlib
 import shlex
@@ -34,10 +34,10 @@ LABEL_SELECTOR = {
         },
     },
 }
-# What every object has, and the API server looks after itself.
+# Fields common to all objects, which the API server handles itself.
 IDENTITY = {"apiVersion": STRING, "kind": STRING, "metadata": {"type": "object"}}
 
-# What a line says of a field, in this order. `x-kubernetes-` is left out.
+# Keywords shown in a field's line, in this order, without the prefix `x-kubernetes-`.
 WORDS = ["format", "default", "minimum", "maximum", "minItems", "minLength", "maxLength", "enum", "pattern",
          "x-kubernetes-list-type", "x-kubernetes-list-map-keys", "x-kubernetes-map-type"]
 
@@ -74,7 +74,7 @@ def plain_text(value):
 
 
 def take_type(schema):
-    """Takes out of a schema what says the type: the word for it, and the object whose fields have lines of their own, if any."""
+    """Removes the type keywords from a schema. Returns the type's name, and the nested object whose fields get own lines, or None."""
     if is_selector(schema):
         schema.clear()
         return "LabelSelector", None

@@ -21,7 +21,7 @@ from lab.objects import NAMESPACE, pod, service
 
 NET = ipaddress.ip_network("198.18.0.0/16")
 PLANE, CLIENT = NET[1], NET[2]
-FIRST_NODE, FIRST_SERVICE = 1 << 8, 1 << 12  # places in the network
+FIRST_NODE, FIRST_SERVICE = 1 << 8, 1 << 12  # offsets in NET
 LABELS = {"app": "metallb", "component": "speaker"}
 PATIENCE = 300
 
@@ -74,7 +74,7 @@ class Crowd:
                 ",".join("%s=%s" % label for label in LABELS.items()), *flags, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=ENV)
 
     def kill(self, name):
-        """At once: no farewell."""
+        """Sends SIGKILL, so there is no leave message."""
         process = self.programs.pop(name)
         process.kill()
         process.wait()
@@ -93,14 +93,14 @@ class Crowd:
         return json.loads(run.stdout) if run.returncode == 0 else None
 
     def members(self, name):
-        """The others that it takes for alive."""
+        """Names of the members that this speaker considers alive."""
         status = self.status(name)
         return {m["node"] for m in status["members"] if m["alive"]} if status else set()
 
-    # --- what they agree on ---
+    # --- convergence ---
 
     def until_met(self, timeout=PATIENCE):
-        """Every speaker knows every other one."""
+        """Waits until every speaker knows all others."""
         waiting = list(self.programs)
 
         def met():
@@ -112,7 +112,7 @@ class Crowd:
         until(met, timeout, "all know each other", step=0.1)
 
     def elected(self, ip):
-        """Whom all should choose (spec speaker-l2 3.4)."""
+        """The node that all speakers should elect for the address."""
         return min(self.programs, key=lambda n: hashlib.sha256(f"{n}#{ip}".encode()).digest())
 
     def owners(self, patience=0.5):
@@ -130,7 +130,7 @@ class Crowd:
         return found
 
     def until_shared(self, timeout=PATIENCE):
-        """Every address has exactly one owner: the node that all elect."""
+        """Waits until every address is answered by exactly one node, the elected one."""
         wanted = {ip: {self.elected(ip)} for ip in self.addresses}
         last = {}
 

@@ -18,10 +18,10 @@ struct node {
     struct detector *d; /* NULL: silent */
     char name[32];
     uint64_t id;
-    bool is_member;      /* gossip has it as alive */
-    struct mono changed; /* since when */
-    uint64_t version;    /* at the last look */
-    bool is_told;        /* that it is out itself */
+    bool is_member;      /* alive according to gossip */
+    struct mono changed; /* last change of is_member */
+    uint64_t version;    /* detector version at the last check */
+    bool is_told;        /* it was told that it is considered failed */
     bool is_obstructed;
     bool has_seen; /* the verdict that crowd_until waits for */
 };
@@ -39,7 +39,7 @@ struct crowd {
     size_t seen;
 };
 
-/* --- machines on the network --- */
+/* --- state machines on the network --- */
 
 static void look(struct crowd *c, struct node *n)
 {
@@ -95,9 +95,9 @@ static void on_timer(void *arg, size_t host)
     act(c, host);
 }
 
-/* --- who takes part --- */
+/* --- membership --- */
 
-/* The news about a node reaches each of the others at another time. */
+/* A membership change reaches each node after a different delay. */
 static bool is_told_of(const struct crowd *c, size_t by, size_t of)
 {
     uint64_t state = by * c->options.nodes + of;
@@ -302,7 +302,7 @@ void crowd_pass(struct crowd *c, int64_t ns, const struct crowd_stalls *stalls)
     sim_net_run(c->net, mono_sub(end, sim_net_now(c->net)));
 }
 
-/* --- what has come of it --- */
+/* --- results --- */
 
 uint64_t crowd_alarms(const struct crowd *c)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Up to thousands of machines of fast failure detection on a simulated network (sim_net.h): how
- * long it takes until all know that a node is silent, and whether a living one is ever taken for
- * dead. All bytes are those of the real codecs.
+ * Runs up to thousands of fast failure detectors on a simulated network (sim_net.h), to measure how
+ * long all take to detect a silent node, and whether a live node is ever considered failed. Packets
+ * use the real codecs.
  */
 #pragma once
 
@@ -18,7 +18,7 @@ struct crowd_options {
     uint64_t seed;
     int64_t delay_ns, jitter_ns; /* sim_net.h */
     unsigned loss_ppm;
-    int64_t gossip_ns; /* until the news that a node has come or gone has reached all others */
+    int64_t gossip_ns; /* time for a join or leave to reach all nodes */
 };
 
 /* All processes start within an interval, and know each other. Runs until they exchange heartbeats:
@@ -28,15 +28,15 @@ struct crowd *crowd_free(struct crowd *c);
 DEFINE_CLEANUP(struct crowd, crowd_free);
 
 struct sim_net *crowd_net(struct crowd *c);
-size_t crowd_any(struct crowd *c); /* a node that runs, chosen by chance */
+size_t crowd_any(struct crowd *c); /* a random running node */
 
-/* The nodes that come later start. Returns when gossip has told all. */
+/* Starts the `later` nodes. Returns when gossip has reached all nodes. */
 void crowd_join(struct crowd *c);
-/* From now on nothing is heard of the node. Gossip does not notice. */
+/* Stops the node. Gossip still considers it alive. */
 void crowd_silence(struct crowd *c, size_t node);
-/* Gossip has noticed that a node is silent. Returns when all know. */
+/* Makes gossip declare a silent node failed. Returns when all nodes know. */
 void crowd_bury(struct crowd *c, size_t node);
-/* Another process of a silent node starts, and its clock is wrong by that much. */
+/* Restarts a silent node, with its clock off by `clock_error_us`. */
 void crowd_restart(struct crowd *c, size_t node, int64_t clock_error_us);
 
 struct crowd_times {
@@ -53,9 +53,9 @@ struct crowd_stalls {
 
 void crowd_pass(struct crowd *c, int64_t ns, const struct crowd_stalls *stalls); /* NULL: none */
 
-/* How often a running node was told that it is out itself. */
+/* How often a running node was told that it is considered failed. */
 uint64_t crowd_alarms(const struct crowd *c);
-/* Verdicts of "out" that running nodes have about running nodes. */
+/* Number of pairs of running nodes in which one considers the other failed. */
 size_t crowd_errors(const struct crowd *c);
 /* Nodes without fast detection, for the reason that detector_set_peers gives. */
 size_t crowd_obstructed(const struct crowd *c);

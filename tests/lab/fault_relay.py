@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Stands between the roles and the API server, speaks HTTP/1.1 with both, and does to it what it is told.
+"""An HTTP/1.1 proxy between the roles and the API server that injects faults.
 
     with FaultRelay(plane) as relay:
         plane.run(..., env={"KUBECONFIG": kubeconfig_with(server=relay.url)})
         relay.set(answer(500, "InternalError", "etcdserver: request timed out"))
-        relay.set(None)                            # as a good proxy again
+        relay.set(None)                            # forward normally again
 """
 import contextlib
 import json
@@ -17,8 +17,8 @@ from lab.probe import Relay
 
 
 class FaultRelay(Relay):
-    """At the address of the server, in its namespace. `fault` is None, or a function that gets the client's socket and one
-    to make a socket to the server with; it returns when it is done with the client."""
+    """Listens at the server's address, in its namespace. `fault` is None, or a callback that gets the client's socket and a function that
+    connects to the server; it returns when it is done with the client."""
 
     def __init__(self, plane):
         self.plane, self.fault = plane, None
@@ -32,7 +32,7 @@ class FaultRelay(Relay):
         self.url = f"https://{plane.address}:{self.port}"
 
     def set(self, fault):
-        """For all connections from now on; those that are open end."""
+        """Sets the fault for new connections, and closes the open ones."""
         self.fault = fault
         self.cut()
 
@@ -86,20 +86,20 @@ def read_request(client):
 
 
 def refuse(_client, _connect):
-    """No TLS even. Never called: it stands for itself."""
+    """Closes the connection before the TLS handshake. Only a marker; never called."""
 
 
 def half_close(client, _connect):
-    """The server says no more, and listens on."""
+    """Shuts down the sending side, and keeps reading."""
     read_request(client)
-    socket.socket.shutdown(client, socket.SHUT_WR)  # without the farewell of TLS
+    socket.socket.shutdown(client, socket.SHUT_WR)  # without a TLS close_notify
     with contextlib.suppress(OSError):
         while client.recv(65536):
             pass
 
 
 def answer(status, reason, message, **headers):
-    """A Status object instead of what was asked for."""
+    """Returns a fault that replies with a Status object."""
     body = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure", "message": message, "reason": reason,
             "code": status}
     return answer_bytes(status, json.dumps(body).encode(), headers)
@@ -118,7 +118,7 @@ def answer_bytes(status, body, headers=()):
 
 
 def pass_one(limit=None, pause=0.0, piece=65536):
-    """One request goes to the server. Its answer comes in pieces, each after a pause, and ends after so many bytes."""
+    """Returns a fault that forwards one request, relays the reply in pieces with a pause before each, and stops after `limit` bytes."""
     def fault(client, connect):
         head, body = read_request(client)
         with connect() as server:

@@ -47,7 +47,7 @@ def l2_advertisement(name="lan", **spec):
 
 
 def service(name, *families, annotations=None, **spec):
-    """Families are IPv4 and IPv6; IPv4 alone without."""
+    """Families are "IPv4" and "IPv6"; the default is IPv4 only."""
     of = {"IPv4": "198.18.255.1", "IPv6": "2001:db8:ff::1"}
     ips = [of[f] for f in families or ("IPv4",)]
     return {"apiVersion": "v1", "kind": "Service",
@@ -86,7 +86,7 @@ class Folder:
         self.write(name, documents(*objects))
 
     def write(self, name, text):
-        """Beside it, under a name that is not read, then renamed over it."""
+        """Writes a hidden file, which steellb ignores, and renames it to `name`."""
         scratch = self.of("." + name)
         with open(scratch, "w", encoding="utf-8") as f:
             f.write(text)
@@ -155,7 +155,7 @@ class Process:
         return ask(self.socket_path)
 
     def ready(self):
-        """Past the first reading."""
+        """Waits until the folder has been read once."""
         def asked():
             assert self.process.poll() is None, f"it ended early\n{self.log()}"
             try:
@@ -172,7 +172,7 @@ class Process:
             raise AssertionError(f"{e}\n{json.dumps(self.status(), indent=1)}\n{self.log()}") from None
 
     def until_log(self, *words):
-        """One line that has all the words."""
+        """Waits for a log line that has all the words."""
         def found():
             return [x for x in self.log().splitlines() if all(w in x for w in words)]
         try:

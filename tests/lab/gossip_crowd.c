@@ -13,23 +13,23 @@ enum {
     PORT = 7946,
     PERCENT = 100,
     MOST_PERCENT = 99,
-    ROOM = 256, /* for a node in a push/pull */
+    ROOM = 256, /* bytes per node in a push/pull */
 };
 #define REJOIN_NS (60 * NS_PER_SEC) /* as membership.c does, and MetalLB */
 
-/* Without power it answers nothing; after its end the kernel refuses connections. */
+/* NODE_DARK: powered off, no replies. NODE_ENDED: exited, the kernel refuses connections. */
 enum node_state { NODE_ENDED, NODE_RUNS, NODE_DARK };
 
-/* Sides of the network: those without power have one of their own. */
+/* Network partitions; powered-off nodes are in a separate one. */
 enum side { SIDE_A, SIDE_B, SIDE_DARK };
 
 struct node {
     struct gossip *g; /* NULL unless it runs */
     enum node_state state;
     char name[32];
-    uint32_t boot; /* a process does not get answers for the one before */
+    uint32_t boot; /* start count, to drop replies to an earlier process */
     struct mono rejoin;
-    size_t seen_by; /* running nodes for which it is alive, itself too */
+    size_t seen_by; /* running nodes that consider it alive, including itself */
     bool has_left;
 };
 
@@ -38,16 +38,16 @@ struct crowd {
     struct sim_net *net;
     struct gossip_keyring keys;
     struct node *nodes;
-    size_t count; /* with the one of crowd_join */
+    size_t count; /* including the node of crowd_join */
     struct gossip_addr *addrs;
     size_t listed;             /* of `addrs`: those that the API server has */
     struct sim_traffic *costs; /* of each node at the last crowd_take_cost */
     size_t running;
     size_t right, wrong; /* sums of seen_by, of running nodes and of others */
-    uint64_t failures;   /* of nodes that run */
+    uint64_t failures;   /* times that a running node was declared failed */
 };
 
-/* --- who knows whom --- */
+/* --- membership views --- */
 
 static void see(struct crowd *c, const char *name, int change)
 {
@@ -76,14 +76,14 @@ static bool agrees(const struct crowd *c)
     return c->wrong == 0 && c->right == c->running * c->running;
 }
 
-/* --- actions of the machines --- */
+/* --- actions of the state machines --- */
 
 static uint64_t tag_of(const struct node *n, uint32_t stream)
 {
     return (uint64_t)n->boot << 32 | stream;
 }
 
-/* Without a connection its bytes are not sent. */
+/* Stream data is not sent if the connection would fail. */
 static void send(struct crowd *c, size_t from, const struct gossip_action *a,
                  enum sim_carrier carrier)
 {
@@ -187,7 +187,7 @@ static void set_meta(struct crowd *c, size_t i)
                     (struct gossip_part){meta, c->options.meta_len});
 }
 
-/* With the addresses of all Pods, or some of them. */
+/* Joins with the addresses of all Pods, or `contacts` random ones. */
 static void join(struct crowd *c, size_t i)
 {
     size_t contacts = c->options.contacts;
@@ -197,7 +197,7 @@ static void join(struct crowd *c, size_t i)
     c->nodes[i].rejoin = mono_add(now, REJOIN_NS);
     if (contacts == 0) {
         gossip_set_seeds(c->nodes[i].g, now, c->addrs, c->listed);
-        (void)gossip_join(c->nodes[i].g, now, c->addrs, c->listed); /* may still be at it */
+        (void)gossip_join(c->nodes[i].g, now, c->addrs, c->listed); /* one may be pending */
         return;
     }
     chosen = xcalloc(contacts, sizeof(*chosen));
@@ -420,7 +420,7 @@ int64_t crowd_start(struct crowd *c, int64_t max_ns)
     return run_until_agreed(c, now, max_ns);
 }
 
-/* The answer of a node that knows all. */
+/* A push/pull reply that lists all nodes. */
 static struct gossip_blob frame_with_all(struct crowd *c)
 {
     size_t room = (c->options.nodes + 1) * (ROOM + c->options.meta_len);
@@ -448,7 +448,7 @@ static struct gossip_blob frame_with_all(struct crowd *c)
     return frame;
 }
 
-/* The others know the node already: what it tells them is not sent. */
+/* The other nodes already know this one, so its messages to them are dropped. */
 static void learn_all(struct crowd *c, size_t i, const struct gossip_blob *frame)
 {
     struct node *n = &c->nodes[i];
@@ -564,7 +564,7 @@ void crowd_set_loss(struct crowd *c, unsigned ppm)
     sim_net_set_loss(c->net, ppm);
 }
 
-/* --- what it costs --- */
+/* --- traffic --- */
 
 static uint64_t larger(uint64_t a, uint64_t b)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Thousands of gossip machines on a simulated network (sim_net.h), and how long it takes until they
- * know what has happened. All bytes are those of the real codecs.
+ * Runs thousands of gossip state machines on a simulated network (sim_net.h), and measures how fast
+ * events propagate. Packets use the real codecs.
  *
  * A cluster is made by crowd_new, and crowd_start or crowd_form. Each scene then begins and ends
  * with a cluster whose nodes agree; if they do not within the time given to the scene, a time is
@@ -22,7 +22,7 @@ struct crowd_options {
     bool encrypt, compress;
     size_t meta_len;  /* bytes of metadata of each node */
     size_t contacts;  /* addresses that a node is given, chosen at random; 0: those of all nodes */
-    int64_t start_ns; /* in which all processes start */
+    int64_t start_ns; /* period within which all processes start */
 };
 
 struct crowd *crowd_new(const struct crowd_options *options);
@@ -36,14 +36,14 @@ struct crowd_times {
 
 /* Starts all nodes. Returns the time until each knows all. */
 int64_t crowd_start(struct crowd *c, int64_t max_ns);
-/* Instead of that: all nodes run and know all, as after a push/pull with a running cluster. That
- * takes much less time of the CPU, which grows with the square of the number of nodes. */
+/* Alternative to crowd_start: all nodes run and know each other, as after a push/pull with a
+ * running cluster. Saves much CPU time, which is quadratic in the number of nodes. */
 void crowd_form(struct crowd *c);
 /* A new node starts. */
 struct crowd_times crowd_join(struct crowd *c, int64_t max_ns);
 /* A node loses its power. */
 struct crowd_times crowd_death(struct crowd *c, int64_t max_ns);
-/* A node says farewell, and ends when it was told that the others know. */
+/* A node sends a leave message, and exits when its state machine reports the leave complete. */
 struct crowd_times crowd_leave(struct crowd *c, int64_t max_ns);
 /* Half of the nodes cannot reach the others for `apart_ns`. Returns the time from the end of that
  * until each node knows all. */
@@ -57,17 +57,17 @@ struct crowd_stalls {
     int64_t every_ns; /* on average, for each node */
 };
 
-/* Lets time pass; NULL: without stalls. Returns how often a node was declared dead that runs. */
+/* Advances time; `stalls` may be NULL. Returns how often a running node was declared dead. */
 uint64_t crowd_pass(struct crowd *c, int64_t ns, const struct crowd_stalls *stalls);
 void crowd_set_loss(struct crowd *c, unsigned ppm);
 
-/* --- what it costs --- */
+/* --- traffic --- */
 
 struct crowd_cost {
-    struct sim_traffic mean, most; /* of one node; `most` has each maximum by itself */
+    struct sim_traffic mean, most; /* per node; `most` has the maximum of each field */
 };
 
-/* What the running nodes have sent since the last call. */
+/* Traffic sent by the running nodes since the last call. */
 struct crowd_cost crowd_take_cost(struct crowd *c);
 /* Datagrams and frames that a node could not read, or had no room for. */
 uint64_t crowd_dropped(const struct crowd *c);

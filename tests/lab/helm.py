@@ -28,12 +28,12 @@ atexit.register(_home.cleanup)
 
 
 class Refused(Exception):
-    """What the program said on stderr."""
+    """The program failed; the message is its stderr."""
 
 
 def run(program, *args, config=os.devnull, stdin=None, folder=None, module="kubectl"):
-    """What it prints; `config` is a kubeconfig. The program can be `sh`, which finds kubectl, and helm: that of Helm 3, or with the
-    module `helm-4`, that of Helm 4."""
+    """Returns the program's output; `config` is a kubeconfig. The program can be `sh`, with kubectl and Helm 3 on its PATH, or Helm 4 with
+    the module `helm-4`."""
     env = dict(ENV, HOME=_home.name, KUBECONFIG=str(config),
                PATH=f"{folder_of(module)}/bin:{folder_of('kubectl')}:{ENV['PATH']}")
     done = subprocess.run([program, *map(str, args)], env=env, input=stdin, text=True, timeout=5 * PATIENCE, cwd=folder,
@@ -48,7 +48,7 @@ def objects(text):
 
 
 def helm(command, folder, values, *flags, name="metallb", **where):
-    """`values` is what a values file has."""
+    """`values` is the content of a values file."""
     return run("helm", command, name, folder, "--namespace", NAMESPACE, "--values", "-", *flags,
                stdin=yaml.safe_dump(values), **where)
 
@@ -64,7 +64,7 @@ def _chart(folder, values, name):
 
 
 def notes(values, config):
-    """What helm would say in the end, in a cluster that has the resource types."""
+    """The NOTES that `helm install` would print in a cluster that has the CRDs."""
     values = merged(values, {"crds": {"enabled": False}})
     return helm("install", OURS, values, "--dry-run=client", config=config).split("\nNOTES:\n")[1]
 
@@ -74,18 +74,18 @@ def kustomize(base):
 
 
 def one(made, kind, end=""):
-    """The object of a kind whose name ends so."""
+    """The only object of that kind whose name ends with `end`."""
     found = [o for o in made if o["kind"] == kind and o["metadata"]["name"].endswith(end)]
     assert len(found) == 1, f"{len(found)} objects {kind} *{end}"
     return found[0]
 
 
 def container(workload):
-    """Ours, among those that a user may have added."""
+    """Our container of a workload, to which a user may have added others."""
     return workload["spec"]["template"]["spec"]["containers"][0]
 
 
 def merged(values, more):
-    """Of two values files, as helm reads them one after the other."""
+    """Merges two values files as helm does; `more` takes precedence."""
     both = {k: merged(values.get(k) or {}, more[k]) for k in more if isinstance(more[k], dict)}
     return {**values, **more, **both}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Container images for the nodes, as archives that `ctr images import` takes. No registry is asked.
+"""Container images for the nodes, as archives that `ctr images import` takes. No registry is used.
 
     make("pause", folder)                                            the program of pause.c alone, as registry.example/pause:1
     pack(folder / "x.tar", "registry.example/x:1", {"x": path})      any other static program
@@ -24,7 +24,7 @@ OURS = "steellb.tar"
 
 
 def make_ours(folder):
-    """Out of the release build, and apart from build/image, where another run may be making it."""
+    """Builds our image from the release build. Avoids build/image, which another run may be writing."""
     with tempfile.TemporaryDirectory(dir=folder) as scratch:
         subprocess.run([ROOT / "tools" / "image", "--folder", scratch], check=True, stdout=subprocess.DEVNULL)
         shutil.move(pathlib.Path(scratch, OURS), folder)

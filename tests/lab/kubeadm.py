@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Machines on which nothing of Kubernetes runs yet, as its packages leave them, and a client on the same network.
+"""Machines with Kubernetes installed but not yet running, and a client on the same network.
 
     with Machines() as machines:
         printed = machines.run("cp1", "kubeadm init")
 
-Each has containerd, kubeadm, and a kubelet that waits for what kubeadm configures. Images of Kubernetes are there under the names
-that kubeadm asks for: no registry is.
+Each has containerd, kubeadm, and a kubelet that waits for its configuration from kubeadm. The Kubernetes images are preloaded under the
+names that kubeadm expects, so no registry is used.
 """
 import json
 import os
@@ -22,10 +22,10 @@ from lab.programs import PATIENCE, Program, folder_of, remove_leftovers, tmpfs
 
 PREFIX = "steellb-kubeadm-"
 PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubeadm", "kubelet")
-# What the machines of a test lack, and kubeadm insists on.
+# Preflight checks of kubeadm that fail on the test machines.
 ACCEPTED = "SystemVerification"
 HOSTS = "\\n".join(f"{address} {name}" for name, (address, _) in NODES.items())
-# kubeadm, told what is special here. The network of Pods is no concern of the control plane.
+# A kubeadm wrapper with the lab's options. The control plane does not need a Pod network.
 KUBEADM = """#!/bin/sh
 case $1 in
 init) set -- "$@" --skip-phases=addon --kubernetes-version={version} ;;
@@ -85,7 +85,7 @@ class Machines:
         configure_containerd(folder, self.runtime)
         group = f"{self.net.tag}/{name}"
         cgroups.make(group)
-        self.net.run(name, "ip", "route", "add", "default", "via", CLIENT[0])  # kubeadm takes the address that has one
+        self.net.run(name, "ip", "route", "add", "default", "via", CLIENT[0])  # kubeadm selects its address by the default route
         self.net.run(name, "sysctl", "-qw", "net.ipv4.ip_forward=1")
         (folder / "patches").mkdir()
         (folder / "patches" / "kubeletconfiguration+merge.json").write_text(json.dumps(for_this_machine("/" + group)))
@@ -98,7 +98,7 @@ class Machines:
         self.nodes[name] = Program("node " + name, node(self.net, name, folder, self.runtime, [HERE / "kubelet_unit", self.kube]),
                                    folder / "node.log").start()
 
-    # --- who uses it ---
+    # --- commands ---
 
     def command(self, name, command):
         path = f"{self.folder}/nodes/{name}/bin:{folder_of('kubectl')}:{netns.ENV['PATH']}"
@@ -106,7 +106,7 @@ class Machines:
                 "env", "-i", "PATH=" + path, "HOME=/root", "sh", "-ec", command]
 
     def run(self, name, command, given=None):
-        """What it prints, in bytes if it is given bytes."""
+        """Returns the command's output; as bytes if `given` has bytes for its stdin."""
         done = subprocess.run(self.command(name, command), input=given, text=given is None, timeout=3 * PATIENCE,
                               stdin=subprocess.DEVNULL if given is None else None, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         assert done.returncode == 0, f"{command}: exit status {done.returncode}\n{done.stdout}"

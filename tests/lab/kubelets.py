@@ -50,7 +50,7 @@ state = "/run/containerd"
 
 
 class Plane(ControlPlane):
-    """One that knows kubelets: it asks them for logs and `exec`, and lets them in."""
+    """A control plane that authorizes kubelets, and connects to them for logs and `exec`."""
 
     def _apiserver_flags(self):
         pki = self.authority.path
@@ -84,7 +84,7 @@ class Lab:
             self.print_logs()
         self.close()
 
-    # --- life ---
+    # --- lifecycle ---
 
     def start(self):
         """All nodes are ready on return."""
@@ -101,7 +101,7 @@ class Lab:
             self._start_node(name)
         for name in self.names:
             self.plane.admin.until(is_ready, "Node", name)
-            # It ends when the addresses of its node change, as they do at first.
+            # Start kube-proxy only now: it exits when its node's addresses change, as they do at first.
             self.plane.run_proxy(name, self.net, name, self.proxy_mode)
         return self
 
@@ -119,7 +119,7 @@ class Lab:
             self.plane.print_logs()
         print_node_logs(self.folder, self.nodes)
 
-    # --- what it is made of ---
+    # --- components ---
 
     def _build_network(self):
         """One network for all, and a route to the Pods of each node. The bridge is in a namespace without kube-proxy: with
@@ -132,7 +132,7 @@ class Lab:
             net.veth(ns, "eth0", "lan", ns)
             net.run(ns, "ip", "addr", "add", address + "/24", "dev", "eth0")
         net.bridge("lan", "br0", *hosts)
-        net.run("plane", "ip", "route", "add", SERVICES, "dev", "eth0")  # kube-proxy rewrites what has a route
+        net.run("plane", "ip", "route", "add", SERVICES, "dev", "eth0")  # kube-proxy only rewrites packets that have a route
         for name in self.names:
             net.run(name, "sysctl", "-qw", "net.ipv4.ip_forward=1")
             net.run(name, "ip", "route", "add", "default", "via", PLANE)
@@ -171,7 +171,7 @@ class Lab:
                                    "x509": {"clientCAFile": self.plane.authority.path("ca.crt")}},
                 "authorization": {"mode": "Webhook"}}
 
-    # --- who uses it ---
+    # --- commands ---
 
     def environment(self):
         """For the commands of docs/: steellb, kubectl with it as a plugin, helm, the admin's kubeconfig. CLIENT is the client's
@@ -188,7 +188,7 @@ class Lab:
         return self.net.command(ns, *argv)
 
     def run(self, ns, *argv, timeout=2 * PATIENCE):
-        """What a command prints, in a namespace: `client`, `plane` or a node."""
+        """Runs a command in a namespace (`client`, `plane` or a node), and returns its output."""
         done = subprocess.run(self.command(ns, *argv), env=self.environment(), cwd=images.ROOT, text=True, timeout=timeout,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         assert done.returncode == 0, f"{' '.join(map(str, argv))}: exit status {done.returncode}\n{done.stdout}"
@@ -198,7 +198,7 @@ class Lab:
         return self.run("plane", "kubectl", *argv)
 
     def signal(self, pod, number):
-        """To all processes of a Pod."""
+        """Sends a signal to all processes of a Pod."""
         for pid in cgroups.processes(self.net.tag, "pod" + pod["metadata"]["uid"]):
             os.kill(pid, number)
 
@@ -227,20 +227,20 @@ def node(net, ns, folder, tree, kubelet):
 
 
 def for_this_machine(group):
-    """What a kubelet has to know of it. It shares its disk with others: nothing is evicted for what they fill."""
+    """Kubelet settings for the test host. Its disk is shared, so eviction on disk pressure is off."""
     filled = ("imagefs.available", "nodefs.available", "nodefs.inodesFree", "imagefs.inodesFree")
     return {"cgroupDriver": "cgroupfs", "cgroupRoot": group, "failCgroupV1": False, "failSwapOn": False, "resolvConf": "",
             "localStorageCapacityIsolation": False, "imageGCHighThresholdPercent": 100, "evictionHard": dict.fromkeys(filled, "0%")}
 
 
 def first_process(program):
-    """Of a node: the id of the one that the program has started in the node's namespaces."""
+    """PID of the first process in the namespaces of the node that `program` runs."""
     pid = program.pid()
     return int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()[0])
 
 
 def end_tree(program):
-    """A node with all that runs on it: the end of the first process in its PID namespace is complete when the others are gone."""
+    """Kills a node and all its processes. The init process of a PID namespace finishes exiting only after all others."""
     with contextlib.suppress(OSError, IndexError):
         os.kill(first_process(program), signal.SIGKILL)
         program.process.wait(PATIENCE)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Three nodes and a client on one bridge, who look at a folder each, or all at the same.
+"""Three nodes and a client on one bridge. The nodes read separate folders, or a shared one.
 
     cluster.folder.put("cluster.yaml", pool("home", "198.18.0.10-198.18.0.19"), l2_advertisement())
     cluster.folder.put("web.yaml", service("web"), endpoints("web"))
@@ -24,7 +24,7 @@ CLIENT6 = "2001:db8::1"
 
 
 def without_dad(net, ns):
-    """Links that come later have a link-local address at once."""
+    """Disables duplicate address detection, so that new links have a link-local address at once."""
     net.run(ns, "sh", "-c", "for i in all default; do echo 0 >/proc/sys/net/ipv6/conf/$i/accept_dad; "
             "echo 0 >/proc/sys/net/ipv6/conf/$i/dad_transmits; done")
 
@@ -95,7 +95,7 @@ def arp_fields(frame):
 
 
 class Ear:
-    """Hears the frames of one kind that arrive at an interface, from now on."""
+    """Captures the frames of one protocol that arrive at an interface, from now on."""
 
     def __init__(self, net, interface="eth0", protocol=ETH_P_ARP, ns="client"):
         self.socket = net.socket(ns, interface, socket.AF_PACKET, socket.SOCK_RAW,
@@ -110,7 +110,7 @@ class Ear:
         self.socket.close()
 
     def frames(self):
-        """What came since the last call."""
+        """Frames received since the last call."""
         found = []
         while True:
             try:
@@ -120,7 +120,7 @@ class Ear:
             except OSError as e:
                 if e.errno != errno.ENETDOWN:
                     raise
-                continue  # said once, when the interface went down
+                continue  # reported once when the interface goes down
             if address[2] != PACKET_OUTGOING:
                 found.append(frame)
 
@@ -141,8 +141,8 @@ class Wire:
         self.mac = mac_bytes(net.mac("client", interface))
 
     def repliers_of(self, ips):
-        """The hardware addresses that answer one ARP request, for each of some addresses. A process
-        that has told its status has handled the requests before."""
+        """The hardware addresses that answer one ARP request, for each of some addresses. A process that has replied to a status query has
+        handled all earlier ARP requests."""
         self.ear.frames()
         for ip in ips:
             self.ear.socket.send(request(self.mac, ip))
@@ -162,7 +162,7 @@ class Wire:
             until(lambda: self.repliers(ip) == want, PATIENCE, f"{ip} from {want}")
         except AssertionError as e:
             raise AssertionError(f"{e}, not from {self.repliers(ip)}") from None
-        assert self.repliers(ip) == want  # and not by chance
+        assert self.repliers(ip) == want  # the result must be stable
 
 
 class Cluster(Wire):
@@ -186,16 +186,16 @@ class Cluster(Wire):
         return mac_bytes(self.net.mac(name, "eth0"))
 
     def until_answered(self, ip, *names):
-        """By these nodes and by no other."""
+        """Waits until exactly these nodes answer for the address."""
         self.until_repliers(ip, {self.mac_of(n) for n in names})
 
     def until_adopted(self, check):
-        """All processes have a state that passes."""
+        """Waits until check(status) is true for all processes."""
         for p in self.processes.values():
             p.until_status(check)
 
     def close(self):
-        """All processes must end cleanly, and do end."""
+        """Stops all processes and asserts a clean exit; kills any that remain."""
         self.ear.socket.close()
         try:
             for p in self.processes.values():

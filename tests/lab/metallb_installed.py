@@ -5,8 +5,8 @@
     with Lab(lambda folder: pack_images(folder, release)) as lab:
         release.install(lab.plane, pool("home", "192.0.2.240-192.0.2.249"), l2_advertisement())
 
-The programs of 0.14.9 and 0.15.2 are not built: those of 0.13.12 run in their place. The programs of 0.16.2 cannot, as they end
-without ServiceBGPStatus and without the right to read the controller's Pod.
+The programs of 0.14.9 and 0.15.2 are not built: those of 0.13.12 run in their place. The programs of 0.16.2 cannot, as they exit
+without ServiceBGPStatus and without permission to read the controller's Pod.
 """
 import copy
 import functools
@@ -38,7 +38,7 @@ def until_rolled_out(lab, prefix=""):
 
 class Release:
     def __init__(self, version, manifests, programs):
-        """Modules of tools/build-cluster."""
+        """`manifests` and `programs` name modules of tools/build-cluster."""
         self.version, self.manifests, self.programs = version, manifests, programs
 
     @functools.cached_property
@@ -52,7 +52,7 @@ class Release:
                 for c in w["spec"]["template"]["spec"]["containers"]}
 
     def install(self, plane, *configuration):
-        """The configuration comes before the webhooks, which refuse everything while nothing answers."""
+        """Applies the configuration before the webhooks, which reject everything until their server runs."""
         plane.create_namespace(NAMESPACE)
         plane.apply_objects([o for o in [*self.objects, *self.additions()] if o["kind"] not in LATER])
         for obj in configuration:
@@ -60,7 +60,7 @@ class Release:
         plane.apply_objects([quickly_probed(o) if o["kind"] in WORKLOADS else o for o in self.objects if o["kind"] in LATER])
 
     def remove(self, plane):
-        """With its configuration, and with types that were added. The namespace takes with it what is there."""
+        """Removes the release, its configuration and any added CRDs. Deleting the namespace deletes its objects."""
         types = [o["metadata"]["name"] for o in plane.admin.list("CustomResourceDefinition")]
         gone = [*(("CustomResourceDefinition", name) for name in types if name.endswith(".metallb.io")), ("Namespace", NAMESPACE)]
         webhooks = [("ValidatingWebhookConfiguration", o["metadata"]["name"]) for o in self.objects
@@ -81,8 +81,8 @@ class Release:
 
 
 class ReleaseWithEarlierPrograms(Release):
-    """They do not start without the type AddressPool, which 0.14 removed; clusters that were upgraded still have it. They do not know
-    the flag for TLS, nor the name of the webhooks' certificate."""
+    """Uses the programs of 0.13.12. They need the CRD AddressPool, which 0.14 removed; upgraded clusters still have it. They support
+    neither the TLS flag nor the new name of the webhook certificate."""
 
     def __init__(self, version):
         super().__init__(version, "metallb-" + version, EARLIER)

@@ -21,5 +21,5 @@ def board():
 
 
 def panels():
-    """Those that ask for something."""
+    """The panels that have queries."""
     return [panel for panel in board()["panels"] if panel["type"] != "row"]

@@ -27,7 +27,7 @@ import time
 
 PREFIX = "steellb-"
 ENV = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "HOME": "/"}
-# A sanitizer that only prints lets a test pass.
+# Pass on the sanitizer options; otherwise a sanitizer may only print its error, and the test passes.
 ENV.update((name, os.environ[name]) for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", "ASAN_SYMBOLIZER_PATH")
            if name in os.environ)
 TIMEOUT = 30
@@ -72,12 +72,12 @@ def mac_bytes(text):
 
 
 class Capture:
-    """A running tcpdump. Leaving the block waits for what is on its way and stops it."""
+    """A running tcpdump. Leaving the block stops it."""
 
     def __init__(self, net, ns, interface, expression, path, snaplen):
         self.net, self.path = net, path
-        # Immediate mode and -U: what was seen is in the file at once. Slots of the ring are as large
-        # as a packet may be, so a small limit makes room for many.
+        # Immediate mode and -U write each packet to the file at once. Ring slots are as large as the snaplen, so a small one lets the ring
+        # hold more packets.
         self.process = net.popen(
             ns, "tcpdump", "-i", interface, "-n", "-U", "--immediate-mode", "-s", str(snaplen), "-B", "16384",
             "-w", path,
@@ -154,7 +154,7 @@ class Net:
             self.run(ns, "ip", "link", "set", port, "master", name)
         self.run(ns, "ip", "link", "set", name, "up")
 
-    # --- looking ---
+    # --- queries ---
 
     def mac(self, ns, interface):
         out = self.run(ns, "cat", f"/sys/class/net/{interface}/address")
@@ -176,7 +176,7 @@ class Net:
         return ["ip", "netns", "exec", self._name(ns), *map(str, argv)]
 
     def run(self, ns, *argv, check=True, timeout=TIMEOUT, stdin=None):
-        """Runs to the end and returns its output; both channels in the error when it fails."""
+        """Runs a command and returns its stdout and stderr, which are also in the error if it fails."""
         r = subprocess.run(self.command(ns, *argv), env=ENV, text=True, timeout=timeout, input=stdin,
                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         if check and r.returncode != 0:
@@ -184,14 +184,14 @@ class Net:
         return r.stdout
 
     def popen(self, ns, *argv, **options):
-        """Starts a process, in its own group; ended by cleanup unless by stop before."""
+        """Starts a process in its own group; stop() or cleanup() terminates it."""
         options.setdefault("env", ENV)
         p = subprocess.Popen(self.command(ns, *argv), start_new_session=True, **options)
         self.processes.append(p)
         return p
 
     def stop(self, process, signum=signal.SIGTERM):
-        """`ip netns exec` has become the program itself, so its pid is the right one."""
+        """`ip netns exec` execs the program, so the signal reaches it directly."""
         if process.poll() is None:
             process.send_signal(signum)
             try:
@@ -206,7 +206,7 @@ class Net:
             self.processes.remove(process)
 
     def capture(self, ns, interface, expression="", snaplen=2048):
-        """A veth carries segments of up to 64 KiB in one piece: who looks into long ones needs a larger snaplen."""
+        """A veth carries segments of up to 64 KiB in one piece: capturing those in full needs a larger snaplen."""
         path = os.path.join(self.folder, f"{len(self.files)}.pcap")
         self.files.append(path)
         return Capture(self, ns, interface, expression, path, snaplen)
@@ -271,7 +271,7 @@ def _on_signal(signum, _frame):
 
 
 def _remove_leftovers():
-    """Of runs that were killed: their process is gone."""
+    """Removes the namespaces of killed runs, whose process no longer exists."""
     if os.geteuid() != 0 or not os.path.isdir("/run/netns"):
         return
     for name in os.listdir("/run/netns"):

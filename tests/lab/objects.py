@@ -1,26 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Objects for a cluster, as short as the tests need them. What a folder of manifests has too comes from tests/net."""
+"""Minimal Kubernetes objects for cluster tests. Those also used in folders of manifests come from folder.py."""
 from lab.folder import endpoints, l2_advertisement, node, pool  # noqa: F401
 
 NAMESPACE = "metallb-system"
 
 
 def node_at(name, ip):
-    """With an address, as a kubelet reports it; without one kube-proxy waits for it."""
+    """A Node with an address, as a kubelet reports it; kube-proxy waits until there is one."""
     made = node(name)
     made["status"]["addresses"] = [{"type": "InternalIP", "address": ip}]
     return made
 
 
 def service(name, namespace="default", annotations=None, **spec):
-    """Of type LoadBalancer, with TCP port 80; the server gives it a cluster IP."""
+    """A Service of type LoadBalancer, with TCP port 80; the server gives it a cluster IP."""
     return {"apiVersion": "v1", "kind": "Service",
             "metadata": {"name": name, "namespace": namespace, "annotations": annotations or {}},
             "spec": {"type": "LoadBalancer", "ports": [{"port": 80, "protocol": "TCP"}], **spec}}
 
 
 def pod(name, node_name, account="speaker", labels=None, namespace=NAMESPACE):
-    """Where no kubelet runs; its status is written with Client.set_status()."""
+    """A Pod for clusters without kubelets; its status is written with Client.set_status()."""
     return {"apiVersion": "v1", "kind": "Pod",
             "metadata": {"name": name, "namespace": namespace,
                          "labels": labels or {"app": "metallb", "component": "speaker"}},

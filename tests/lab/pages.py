@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What README.md and the pages under docs/ hold between their sentences.
+"""Parses the code blocks and links of README.md and the pages under docs/.
 
     ```sh           commands, each of which succeeds
-    ```console      commands behind `$ `, each with what it prints; `...` stands for any lines
+    ```console      commands after `$ `, each with its output; `...` stands for any lines
     ```yaml         an object; with a first line `# NAME.yaml`, a file that later commands read
     ```text         anything else
 """
@@ -29,7 +29,7 @@ class Block:
         return f"{self.page}:{self.line}"
 
     def file(self):
-        """(name, text) if it is one."""
+        """(name, text) if the block is a file, else None."""
         first = re.match(r"# ([\w./-]+\.(?:yaml|conf))\n", self.text)
         return (first[1], self.text) if first else None
 
@@ -51,7 +51,7 @@ def without_blocks(text):
 
 @functools.cache
 def blocks(page):
-    """Of a path, in their order."""
+    """The code blocks of the page at that path, in order."""
     found, section, inside = [], "", None
     for number, line in enumerate(page.read_text().splitlines(), 1):
         if inside:
@@ -70,7 +70,7 @@ def blocks(page):
 
 
 def anchors(page):
-    """Those that GitHub makes of the headings."""
+    """The anchors that GitHub generates for the headings."""
     headings = re.findall(r"^#+ (.*)$", without_blocks(page.read_text()), re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", re.sub(r"\[(.*?)\]\(.*?\)", r"\1", h)).strip().lower().replace(" ", "-") for h in headings}
 

@@ -7,7 +7,7 @@
     router.until_established("192.0.2.2")
     router.routes("ipv4")["198.18.0.10/32"][0].next_hops
 
-Every one answers the same questions in the same words:
+All have the same interface:
 
     state(neighbor)      "Established", "Active" ...
     routes(family)       {prefix: [Route]} as the daemon holds them, best first where it has a best one
@@ -35,7 +35,7 @@ OPENBGPD = "/usr/sbin/bgpd"  # FRR's is elsewhere
 
 @dataclasses.dataclass
 class Neighbor:
-    """One neighbor as its daemon is told. What a daemon does not know is an error, never ignored."""
+    """The configuration of one neighbor. Not every daemon supports every field."""
     address: str = ""  # or
     interface: str = ""  # unnumbered
     asn: object = None  # a number, "internal" or "external"
@@ -70,14 +70,14 @@ class Route:
     origin: str = ""
     communities: tuple = ()
     large_communities: tuple = ()
-    extended_communities: tuple = ()  # in the daemon's own words
+    extended_communities: tuple = ()  # in the daemon's own notation
     stale: bool = False
     peer: str = ""
     raw: object = None
 
 
 class Daemon:
-    """What all have in common. `lines`: more of the daemon's own configuration."""
+    """Base class of the daemons. `lines`: extra configuration in the daemon's own syntax."""
 
     programs = ()
 
@@ -87,7 +87,7 @@ class Daemon:
         Daemon.serial += 1
         self.folder = os.path.join(net.folder, f"{type(self).__name__.lower()}{Daemon.serial}")
         os.makedirs(self.folder)
-        os.chmod(net.folder, 0o755)  # some daemons give up their rights before they open their files
+        os.chmod(net.folder, 0o755)  # some daemons drop privileges before they open their files
         os.chmod(self.folder, 0o777)
         self.processes = []
 
@@ -133,7 +133,7 @@ class Daemon:
         self.until_state(neighbor, "Established", timeout)
 
     def until_routes(self, family, prefixes, timeout=PATIENCE):
-        """Exactly these, all fresh. Returns them."""
+        """Waits until the daemon has exactly these prefixes, none stale. Returns the routes."""
         wanted = {str(ipaddress.ip_network(p)) for p in prefixes}
 
         def held():
@@ -148,7 +148,7 @@ class Daemon:
             raise AssertionError(f"routes at {self.ns}: want {sorted(wanted)[:20]}, have {sorted(self.routes(family))[:20]}") from None
 
     def until_stale(self, prefixes, timeout=PATIENCE):
-        """Exactly these of IPv4, and none of them is fresh."""
+        """Waits until the daemon has exactly these IPv4 prefixes, all stale."""
         def stale():
             routes = self.routes("ipv4")
             return set(routes) == set(prefixes) and all(r.stale for rs in routes.values() for r in rs)
@@ -230,7 +230,7 @@ class Frr(Daemon):
         return "\n".join(lines + self.lines) + "\n"
 
     def bfd_config(self):
-        """In a file of its own: a daemon that does not know a block takes its `exit` for the end of the file."""
+        """Needs a separate file: a daemon that does not know a block treats its `exit` as the end of the file."""
         profiles = [n.bfd for n in self.neighbors if isinstance(n.bfd, dict)]
         lines = ["hostname " + self.ns, "log stdout debugging"]
         if profiles:
@@ -278,11 +278,11 @@ class Frr(Daemon):
         return self.neighbor(who).get("bgpState", "")
 
     def prefix(self, family, prefix):
-        """All that FRR knows of one prefix: communities are told nowhere else."""
+        """FRR's details of one prefix; only this output includes communities."""
         return self.show(f"show bgp {family} unicast {prefix} json")
 
     def routes(self, family):
-        """Without communities: FRR tells those one prefix at a time, see details()."""
+        """Without communities: FRR shows those one prefix at a time, see details()."""
         table = self.show(f"show bgp {family} unicast json").get("routes", {})
         return {prefix: [self._route(prefix, p) for p in sorted(paths, key=lambda p: not p.get("bestpath", False))]
                 for prefix, paths in table.items()}
@@ -311,7 +311,7 @@ class Frr(Daemon):
         return json.loads(text[text.index("["):]) if "[" in text else []
 
     def until_bfd(self, status="up"):
-        """The only session of BFD, once it is so."""
+        """Waits until the only BFD session has that status; returns the session."""
         def found():
             peers = self.bfd_peers()
             return len(peers) == 1 and peers[0]["status"] == status and peers[0]
@@ -519,7 +519,7 @@ class ExaBgp(Daemon):
     """It keeps no table: what arrived is read from its JSON. Commands of its API go in through send()."""
 
     programs = ("exabgp",)
-    talks = True  # logs all that it does
+    talks = True  # verbose logging
 
     def _neighbor(self, n):
         yield f"neighbor {n.address} {{"
@@ -595,7 +595,7 @@ class ExaBgp(Daemon):
         return state
 
     def neighbor(self, who):
-        """The OPEN that came from there last."""
+        """The last OPEN received from the neighbor."""
         opens = [e for e in self.events() if e.get("type") == "open" and e["neighbor"].get("direction") == "receive" and
                  e["neighbor"]["address"]["peer"] == who]
         return opens[-1]["neighbor"]["open"] if opens else {}
@@ -671,7 +671,7 @@ class OpenBgpd(Daemon):
         lines += ["allow from any", "deny to any", *self.lines]
         path = self.write("bgpd.conf", "\n".join(lines) + "\n")
         os.chmod(path, 0o600)
-        os.makedirs(pwd.getpwnam("_openbgpd").pw_dir, exist_ok=True)  # it changes its root to that, which its service would make
+        os.makedirs(pwd.getpwnam("_openbgpd").pw_dir, exist_ok=True)  # its chroot, normally created by its service
         self.spawn(OPENBGPD, "-d", "-v", "-f", path)
         until(lambda: "Neighbor" in self.bgpctl("show", check=False), PATIENCE, "OpenBGPD")
         return self

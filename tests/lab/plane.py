@@ -11,7 +11,7 @@ from lab.folder import NODES
 from lab.netns import mac_bytes, until
 
 PLANE = "192.0.2.1"
-LAB = (*NODES, "ash")  # where one more is needed
+LAB = (*NODES, "ash")  # for tests that need a fourth node
 MANAGEMENT = {name: f"192.0.2.{11 + i}" for i, name in enumerate((*LAB, "yew"))}
 
 
@@ -28,7 +28,7 @@ def build_lab(net, nodes=NODES):
 
 
 class Asker:
-    """The client, who asks by ARP and does not know who will answer."""
+    """A client that uses ARP to find the owner of an address."""
 
     def __init__(self, net):
         self.net = net

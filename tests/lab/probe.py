@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The API client alone: kube_probe, and what stands between it and the server."""
+"""Runs the API client on its own (kube_probe), and provides proxies to put between it and the server."""
 import base64
 import collections
 import os
@@ -23,7 +23,7 @@ class Probe:
     def __init__(self, folder, kubeconfig, *args, env=()):
         self.number = 0
         self.log_path = os.path.join(folder, "kube_probe.log")
-        self.lines = []  # of its output, the last one perhaps incomplete
+        self.lines = []  # complete lines of its output
         self.rest = b""
         argv = ["setpriv", "--pdeathsig", "KILL", "--", TOOL, "--debug", "--kubeconfig", str(kubeconfig), *map(str, args)]
         with open(self.log_path, "wb") as log:
@@ -61,7 +61,7 @@ class Probe:
         self.lines += [line.decode(errors="replace") for line in lines]
 
     def find(self, *words):
-        """The rest of the first line that begins with the words, which is taken away; None without one."""
+        """Removes the first line that begins with the words, and returns the rest of it; None if there is no such line."""
         start = " ".join(map(str, words))
         for i, line in enumerate(self.lines):
             if line == start or line.startswith(start + " "):
@@ -78,7 +78,7 @@ class Probe:
             assert time.monotonic() < deadline, f"no line {words}\n{self.log()[-8000:]}"
             self._read(deadline - time.monotonic())
 
-    # --- what it can do ---
+    # --- commands ---
 
     def tell(self, *words):
         self.process.stdin.write((" ".join(map(str, words)) + "\n").encode())
@@ -97,7 +97,7 @@ class Probe:
         return self.reply(self._ask("get", path))
 
     def body(self, path):
-        """Of one line."""
+        """Returns the response body, which must be a single line."""
         number = self._ask("show", path)
         self.reply(number)
         return self.until("body", number)
@@ -111,7 +111,7 @@ class Probe:
         return tuple(map(int, self.until("many").split()))
 
     def watch(self, path):
-        """Its number; the head has come."""
+        """Starts a watch, waits for the response headers, and returns the request number."""
         number = self._ask("watch", path)
         assert self.until("head", number) == "200"
         return number
@@ -121,11 +121,11 @@ class Probe:
         return {name: int(value) for name, value in (x.split("=") for x in self.until("stats").split())}
 
 
-# --- what stands between ---
+# --- proxies ---
 
 
 class Relay:
-    """Listens, on loopback if nothing else is said, and passes bytes on to the server and back."""
+    """A TCP relay to the server. Listens on loopback by default."""
 
     def __init__(self, target, port=0, address="127.0.0.1"):
         self.target, self.pairs, self.lock = target, [], threading.Lock()
@@ -165,7 +165,7 @@ class Relay:
 
     @staticmethod
     def _pass_on(pair):
-        """One thread for both ways: TLS sockets are not for two at the same time."""
+        """One thread serves both directions, because TLS sockets are not thread-safe."""
         try:
             while True:
                 ready = [s for s in pair if isinstance(s, ssl.SSLSocket) and s.pending()]
@@ -225,7 +225,7 @@ class ConnectProxy(Relay):
         return client, server
 
     def end_sending(self):
-        """As a server that says no more but keeps the connection: half-closed."""
+        """Half-closes the client connections."""
         with self.lock:
             for client, _ in self.pairs:
                 client.shutdown(socket.SHUT_WR)
@@ -271,7 +271,7 @@ class SocksProxy(Relay):
 
 
 class TlsRelay(Relay):
-    """Ends TLS with a certificate of `authority`, and speaks to the server as `account`, a (certificate, key)."""
+    """Terminates TLS with a certificate of `authority`, and connects to the server as `account`, a (certificate, key)."""
 
     def __init__(self, target, authority, server_ca, account, protocols):
         self.front = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -292,7 +292,7 @@ class TlsRelay(Relay):
 
 
 def until_stats(probe, check, what, timeout=PATIENCE):
-    """The figures once they pass."""
+    """Waits until check(stats) is true; returns the stats."""
     def passed():
         stats = probe.stats()
         return stats if check(stats) else None

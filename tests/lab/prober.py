@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clients that ask all the time, so that every gap and every change of the owner is seen.
+"""Clients that send requests continuously, to detect every outage and every change of owner.
 
     with Prober(net, ["198.18.0.10"]) as prober: ...                      # by ARP
     with HttpProber(net, "client", "198.18.0.10") as prober: ...          # each time by a new connection
@@ -14,7 +14,7 @@ from lab import lan
 from lab.netns import InNamespace, mac_bytes
 
 PROBE_S = 0.02
-ANSWER_S = 0.2  # patience for one answer by HTTP
+ANSWER_S = 0.2  # timeout for one HTTP reply
 
 
 def longest_gap(edges):
@@ -38,7 +38,7 @@ class _Asking:
 
 
 class Prober(_Asking):
-    """Asks for some addresses by ARP, and remembers who answered when."""
+    """Sends ARP requests for some addresses, and records the time and sender of each reply."""
 
     def __init__(self, net, addresses):
         self.ear = lan.Ear(net)

@@ -27,7 +27,7 @@ _folders = {}
 
 
 class Cannot(Exception):
-    """What is missing on this machine."""
+    """A prerequisite is unavailable on this machine; the message says why."""
 
 
 def folder_of(module):
@@ -43,7 +43,7 @@ def folder_of(module):
 
 
 def folder_or_skip(module):
-    """The same; skips the test if the programs cannot be had."""
+    """Like folder_of(), but skips the test if the programs are unavailable."""
     try:
         return folder_of(module)
     except Cannot as reason:
@@ -51,7 +51,7 @@ def folder_or_skip(module):
 
 
 def only_child(pid):
-    """The process id of the one that a process has started; waits for it."""
+    """Waits until the process has a child, which must be the only one; returns its PID."""
     def found():
         with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as f:
             return f.read().split()
@@ -98,13 +98,13 @@ class Program:
         self.signal(signal.SIGCONT)
 
     def kill(self):
-        """At once, and it is gone on return."""
+        """Sends SIGKILL and waits for the exit."""
         if self.running():
             self.process.kill()
         self._reap()
 
     def stop(self, patience=10):
-        """Asks it to end; kills it when it does not. A paused one hears of it too. Returns the exit status."""
+        """Sends SIGTERM, and SIGCONT in case it is paused; SIGKILL after `patience` seconds. Returns the exit status."""
         if self.running():
             self.process.terminate()
             self.resume()
@@ -159,8 +159,7 @@ atexit.register(_kill_all)
 
 
 def tmpfs():
-    """A folder in memory, or None for the usual one. Containers often have one that is too small: etcd sets 64 MB aside at
-    once."""
+    """A tmpfs folder, or None for the default. In containers it is often too small: etcd preallocates 64 MB."""
     if not os.access(SHARED_MEMORY, os.W_OK):
         return None
     room = os.statvfs(SHARED_MEMORY)
@@ -168,7 +167,7 @@ def tmpfs():
 
 
 def remove_leftovers(prefix):
-    """Folders of runs that were killed; the process is in the name."""
+    """Removes the folders of killed runs, identified by the PID in their name."""
     for parent in (SHARED_MEMORY, tempfile.gettempdir()):
         for name in os.listdir(parent) if os.path.isdir(parent) else ():
             pid = name[len(prefix):].split("-")[0] if name.startswith(prefix) else ""

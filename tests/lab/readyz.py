@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A client that asks https://ADDRESS:PORT/readyz every 10 ms, each time by a new connection, and writes what became of it.
+"""A client that requests https://ADDRESS:PORT/readyz every 10 ms on a new connection, and records the results.
 
     with Readyz(net, "client", "192.0.2.10", ca) as client: ...
     assert client.longest_silence() < 1 and not client.failures()
@@ -16,13 +16,13 @@ import sys
 import time
 
 EVERY = 0.01
-PATIENCE = 5  # seconds for one answer: a SYN that is lost comes again after one
-AT_ONCE = 200  # requests without an answer
+PATIENCE = 5  # request timeout in seconds; a lost SYN is retransmitted after 1 s
+AT_ONCE = 200  # maximum of pending requests
 
 
 @dataclasses.dataclass(frozen=True)
 class Asked:
-    begun: float  # of time.monotonic(), as the test has it
+    begun: float  # time.monotonic(), comparable with that of the test
     ended: float
     result: str  # "200", or an error
 
@@ -74,7 +74,7 @@ class Readyz:
         return [Asked(float(begun), float(ended), result) for begun, ended, result in lines]
 
     def answers(self, since=0.0):
-        """The times of the answers that an API server is ready."""
+        """The times of the replies with status 200."""
         return sorted(a.ended for a in self.asked() if a.result == "200" and a.ended > since)
 
     def failures(self, since=0.0):

@@ -27,7 +27,7 @@ class Roles:
         self.name, self.program = name, program
 
     def run(self, plane, kind, pod_name, flags, env, net, ns):
-        """For a Pod that is there."""
+        """Starts a role whose Pod object already exists."""
         env = {"KUBECONFIG": plane.kubeconfig(kind), "METALLB_NAMESPACE": NAMESPACE, "METALLB_POD_NAME": pod_name,
                "METALLB_BGP_TYPE": "native", **env}
         # Metrics on any port that is free, probes on none: many of them run on one machine.

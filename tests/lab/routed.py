@@ -5,7 +5,7 @@
                                            192.0.2.0/24: the nodes reach the API server
 
     with built() as (net, plane, router): ...
-    ask(net, VIP)       # ("oak", "203.0.113.12"): who answered, and whom it took for the client
+    ask(net, VIP)       # ("oak", "203.0.113.12"): the server, and the client address that it saw
 
 Each node has a server at an address of its own, which the others reach through it: what a Pod network would do.
 """
@@ -28,7 +28,7 @@ AT = {name: f"203.0.113.{11 + i}" for i, name in enumerate(NODES)}
 AT6 = {name: f"2001:db8::{11 + i}" for i, name in enumerate(NODES)}
 ENDPOINTS = {name: f"198.18.254.{1 + i}" for i, name in enumerate(NODES)}
 PORT = 80
-ANSWER_S = 3  # a missing route is told at once; a SYN that a busy machine lost is sent again after a second
+ANSWER_S = 3  # a missing route is reported at once; a SYN lost on a busy machine is retransmitted after a second
 
 
 # --- wires ---
@@ -59,7 +59,7 @@ def build_wires(net):
 
 
 def cut(net, node):
-    """Its cable to the router's network is dead, and neither end sees that."""
+    """Disconnects the node from the router's network without loss of carrier."""
     net.run("lan", "ip", "link", "set", node, "nomaster")
 
 
@@ -67,13 +67,13 @@ def mend(net, node):
     net.run("lan", "ip", "link", "set", node, "master", "br0")
 
 
-# --- who answers ---
+# --- servers and clients ---
 
 
 def serve(net, name):
-    """Tells everybody its name and whom it takes the other for. Ends when its socket is closed.
+    """Starts a server that replies with its name and the client's address. Ends when its socket is closed.
 
-    The client closes first: connections that wait for their end here would meet new ones, whose ports kube-proxy draws."""
+    The client closes first: TIME_WAIT sockets here would collide with new connections, whose ports kube-proxy picks at random."""
     with InNamespace(net._name(name)):
         listener = socket.create_server((ENDPOINTS[name], PORT))
 
@@ -108,7 +108,7 @@ def ask(net, address):
 
 
 class Asking:
-    """A client who asks over and over, in the background. `unanswered` are the times of requests without an answer.
+    """A client that sends requests in the background. `unanswered` are the times of requests without an answer.
 
     With `again`, a request without an answer is repeated once: a router that gets another set of next hops moves connections to
     nodes that do not know them, and FRR is without a route for a moment."""
@@ -146,7 +146,7 @@ class Asking:
 
 
 def neighbors():
-    """One for each node. With BFD, which a node is free to leave."""
+    """One neighbor for each node. BFD is enabled, but a node need not use it."""
     return [Neighbor(address, asn=MY_AS, passive=True, graceful=True, bfd=True, families=("ipv4", "ipv6")) for address in AT.values()]
 
 

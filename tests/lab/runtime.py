@@ -15,7 +15,7 @@ TOOLS = ("ip", "runc", "nft", "gcc", "openssl", "umoci", "skopeo", "curl")
 
 
 def missing():
-    """Why there can be no nodes here, or None."""
+    """Why nodes cannot run on this machine, or None."""
     reason = netns.missing(TOOLS)
     if reason:
         return reason

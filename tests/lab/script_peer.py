@@ -2,7 +2,7 @@
 """A BGP peer that does exactly what a test tells it to, right or wrong. Its sockets are inside a namespace.
 
     with Ear(net, "hostile") as ear:
-        wire = ear.accept("192.0.2.100")  # the speaker's dial to that address
+        wire = ear.accept("192.0.2.100")  # the speaker's connection to that address
         wire.establish(64666)
         wire.send(message(UPDATE, b"\\0\\0\\0\\0"))
         wire.until_notification()  # (code, subcode, data)
@@ -42,7 +42,7 @@ def graceful(seconds=120, *families, restarting=False):
 
 
 def usual(asn):
-    """The capabilities of a peer of today."""
+    """The capabilities of a typical modern peer."""
     return family(*IPV4) + capability(2) + capability(6) + capability(70) + capability(65, struct.pack(">I", asn))
 
 
@@ -177,7 +177,7 @@ class Wire:
         return theirs
 
     def until_prefixes(self, count):
-        """Until so many IPv4 prefixes were announced; End-of-RIB is no UPDATE here."""
+        """Waits until `count` IPv4 prefixes have been announced; End-of-RIB does not count."""
         seen = 0
         while seen < count:
             body = self.until(UPDATE)
@@ -191,7 +191,7 @@ class Wire:
 
 
 class Ear:
-    """Listens on port 179 of all addresses of a namespace, and keeps apart who is meant."""
+    """Listens on port 179 of all addresses of a namespace, and tells connections apart by destination address."""
 
     def __init__(self, net, ns, port=179, receive_buffer=0):
         self.sock = net.socket(ns, None, socket.AF_INET, socket.SOCK_STREAM)

@@ -22,11 +22,11 @@ from lab.plane import MANAGEMENT
 from lab.programs import PATIENCE
 
 VIP = "198.18.0.10"  # of the Service that assign() makes
-SETTLED = 0.3  # seconds in which everybody who answers has answered
+SETTLED = 0.3  # seconds to wait for all ARP replies
 
 
 def natural_owner(ip, nodes):
-    """Whom the election chooses where all are equal (spec speaker-l2 3.4)."""
+    """The node that wins the election if no node is preferred."""
     return min(nodes, key=lambda n: hashlib.sha256(f"{n}#{ip}".encode()).digest())
 
 
@@ -91,7 +91,7 @@ class Speakers:
         return found
 
     def until_owned(self, ip, *names, timeout=PATIENCE):
-        """By these nodes and by no other."""
+        """Waits until exactly these nodes answer for the address."""
         last = []
 
         def owned():
@@ -104,7 +104,7 @@ class Speakers:
         assert self.owners(ip) == set(names)
 
 
-# --- what they work on, and what they write ---
+# --- input objects and statuses ---
 
 
 def configure(plane, nodes=("oak", "elm"), **adv):
@@ -128,7 +128,7 @@ def statuses(plane):
 
 
 def until_statuses(plane, *wanted):
-    """Exactly these: (node, service, interfaces)."""
+    """Waits for exactly these statuses, each (node, service, interfaces)."""
     def found():
         have = [(o.get("status", {}).get("node"), o.get("status", {}).get("serviceName"),
                  [i["name"] for i in o.get("status", {}).get("interfaces", [])]) for o in statuses(plane)]

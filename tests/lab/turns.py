@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How long the event loop of a role was busy between two looks at its network, from its metrics.
+"""Checks how long a role's event loop was busy between two polls of its sockets, from its metrics.
 
     Turns(samples(text)).check()
 """
@@ -7,7 +7,7 @@ from lab.folder import is_sanitizer_build
 
 FAMILY = "steellb_loop_busy_seconds"
 LONGEST = 0.05  # seconds, where a turn should take 0.002: the machine has other work
-SLOWER = 10  # is a build with sanitizers
+SLOWER = 10  # factor for sanitizer builds
 
 
 def samples(text):
@@ -23,5 +23,5 @@ class Turns:
         self.long = metrics[FAMILY + "_count"] - metrics[f'{FAMILY}_bucket{{le="{longest:g}"}}']
 
     def check(self):
-        """There was work, and none of its turns was long."""
+        """Asserts that the loop did some work, and that no turn was too long."""
         assert self.seconds > 0.1 and self.long == 0, self.all

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A Service of type LoadBalancer with a Pod on each node, and a client who asks it."""
+"""A Service of type LoadBalancer with a Pod on each node, and a client for it."""
 from lab import images
 from lab.folder import NODES
 from lab.netns import until
@@ -14,12 +14,12 @@ DEPLOYMENT = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name"
 
 
 def of_pods(name):
-    """A Service of them."""
+    """A Service that selects the web Pods."""
     return service(name, selector=LABELS, ports=[{"port": 80, "targetPort": 8080}])
 
 
 def start(lab):
-    """Its address, at which it answers. The Pods may be there already."""
+    """Creates the Service, and the Pods if needed. Returns its address once it answers."""
     lab.plane.admin.apply(DEPLOYMENT)
     lab.plane.admin.create(of_pods("web"))
     lab.kubectl("rollout", "status", "deployment/web", f"--timeout={PATIENCE}s")
