@@ -34,7 +34,7 @@ def install(package: str) -> pathlib.Path:
                 part = pathlib.Path(scratch, "part")
                 try:
                     asyncio.run(_fetch(part, package))
-                except Exception as reason:  # those of the library have no common type
+                except Exception as reason:  # the library's exceptions have no common base class
                     raise Cannot("%s cannot be had from %s: %s" % (package, CHANNEL, str(reason).split("\n")[0])) from reason
                 part.rename(folder)
     return folder

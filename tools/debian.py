@@ -9,7 +9,7 @@ TIME_64 = "t64"
 
 
 class Archive:
-    """Where packages of one architecture come from: what the machine's apt knows, or lists of their own, kept in build/apt-ARCH."""
+    """The package source for one architecture: the host's apt lists, or separate lists in build/apt-ARCH."""
 
     def __init__(self, folder, arch):
         self.debs = pathlib.Path(folder, "debs")
@@ -29,7 +29,7 @@ class Archive:
         return {name: next(self.debs.glob(name + "_*.deb")) for name in here}
 
     def fetch(self, names):
-        """The path of each package by its name in this release. The lists are read anew when they name what is no longer there."""
+        """Downloads packages; returns {name in this release: path}. Updates the package lists and retries if that fails."""
         for old in self.debs.glob("*.deb"):
             old.unlink()
         with contextlib.suppress(subprocess.CalledProcessError):
@@ -57,5 +57,5 @@ def control(deb):
 
 
 def fields(text):
-    """Those of one line."""
+    """Parses the single-line fields of a control file."""
     return dict(line.split(": ", 1) for line in text.splitlines() if ": " in line and not line.startswith(" "))

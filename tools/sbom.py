@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What an image is made of, as an SPDX 2.3 document."""
+"""Generates the SBOM of an image as an SPDX 2.3 document."""
 import datetime
 import hashlib
 import urllib.parse
@@ -13,7 +13,7 @@ def package(name, version, licence, **more):
 
 
 def purl(of, arch):
-    """By which scanners find a Debian package."""
+    """The package URL by which scanners identify a Debian package."""
     return "pkg:deb/debian/%s@%s?arch=%s&distro=debian-12" % (
         of["Package"], urllib.parse.quote(of["Version"], safe=""), of["Architecture"] if of["Architecture"] == "all" else arch)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the checks of the source have in common: which files there are, C text without its comments, and the cache."""
+"""Shared code of the source checks: file lists, removal of C comments, and the cache."""
 import os
 import pathlib
 import re
@@ -7,12 +7,12 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-# What checks and tests fetch or build once for all trees.
+# Downloads and builds of checks and tests, shared by all checkouts.
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "steellb-tests"
 
 
 class Cannot(Exception):
-    """What a check or a test needs cannot be had on this machine, and why."""
+    """A prerequisite is unavailable on this machine; the message says why."""
 
 
 TOKEN = re.compile(
@@ -57,7 +57,7 @@ def without_comments(text, keep_strings=False):
 
 
 def complaints(tree: pathlib.Path, files: list[pathlib.Path], *command: str | pathlib.Path) -> list[str]:
-    """What a program that looks at the files prints about them, by line; why it could not, if so."""
+    """Runs a linter on the files. Returns its findings as lines, or its error if it could not run."""
     if not files:
         return []
     run = subprocess.run([*command, "--", *files], cwd=tree, capture_output=True, text=True, check=False)
