@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The front door. The work is done by meson and by the scripts in tools/, which run alone just as well.
+# Entry points. The work is done by meson and by the scripts in tools/, which can also be run directly.
 
 .PHONY: help deps build demo image deb check test fuzz bench clean
 .DEFAULT_GOAL := help
@@ -12,7 +12,7 @@ help:
 	@echo 'make demo    see it work in network namespaces (root)'
 	@echo 'make image   the container image, in build/image; ARCH=arm64 for the other one'
 	@echo 'make deb     the Debian package, in build/deb'
-	@echo 'make check   what needs no root and no minute: unit tests, plan cases, command line, style'
+	@echo 'make check   quick tests without root: unit tests, plan cases, command line, style'
 	@echo 'make test    everything: both compilers, sanitizers, network namespaces (root), fuzzing'
 	@echo 'make fuzz    each fuzz target for FUZZ_SECONDS (10)'
 	@echo 'make bench   measure'

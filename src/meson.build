@@ -1,4 +1,4 @@
-# One static library a room, in the order of the arrows: a room links only rooms above it in this list.
+# One static library per module, in dependency order: a module links only modules above it in this list.
 src_inc = include_directories('.')
 
 subdir('base')

@@ -1,7 +1,7 @@
-# What a peer reads in our UPDATEs: for unit tests and fuzz targets.
+# Decodes UPDATE messages as a peer would: for unit tests and fuzz targets.
 rib_message = declare_dependency(include_directories: include_directories('unit/bgp'), dependencies: [bgp],
   link_with: static_library('rib_message', 'unit/bgp/rib_message.c', dependencies: [bgp]))
-# Pure machines on a simulated network: for unit tests and benchmarks.
+# State machines on a simulated network: for unit tests and benchmarks.
 sim_net = declare_dependency(include_directories: include_directories('lab'), dependencies: [base],
   link_with: static_library('sim_net', 'lab/sim_net.c', dependencies: [base]))
 detector_crowd = declare_dependency(dependencies: [sim_net, membership],

@@ -1,7 +1,7 @@
 commit = vcs_tag(input: 'commit.c.in', output: 'commit.c', fallback: 'unknown',
   command: ['sh', '-c', 'git describe --always --exclude="*" --abbrev=12 --dirty 2>/dev/null'])
 
-# What `steellb adopt` creates where MetalLB is older than these types and rights.
+# Resource definitions and roles that `steellb adopt` creates if the installed MetalLB lacks them.
 adopt_objects = custom_target('adopt_objects',
   input: ['../../deploy/crds/metallb.io_configurationstates.yaml',
     '../../deploy/crds/metallb.io_servicebgpstatuses.yaml',

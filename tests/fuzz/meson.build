@@ -1,4 +1,4 @@
-# One target a decoder. With -Dfuzzing=true (clang) each is a libFuzzer program; otherwise a plain driver replays the
+# One target per decoder. With -Dfuzzing=true (clang) each is a libFuzzer program; otherwise a plain driver replays the
 # saved corpus, tests/fuzz/corpus/NAME, in every test run and with both compilers.
 fuzz_targets = {
   'admission_review': [webhook],

@@ -1,4 +1,4 @@
-# Beside nodes of the real memberlist, which is built with Go on the first run.
+# Interoperability with memberlist, which is built with Go on the first run.
 gossip_tool = executable('gossip_tool', 'gossip_tool.c', dependencies: [membership, tool])
 
 test('gossip_memberlist', python, suite: 'gossip', is_parallel: false, timeout: 300, depends: gossip_tool,

@@ -2,7 +2,7 @@
 # namespaces. The program that a test drives is named in its environment: NAME_TOOL.
 python = find_program('/usr/bin/python3', 'python3')
 
-# What all of them have in common.
+# Code shared by the test programs.
 tool = declare_dependency(link_with: static_library('tool', 'tool.c', dependencies: [net]),
   include_directories: include_directories('.'), dependencies: [net])
 announce_tool = executable('announce_tool', 'announce_tool.c', dependencies: [announce, tool])

@@ -1,5 +1,5 @@
-# One program a file, named by its module; it includes public headers only (tools/check-layers). A stand-in replaces a file of src, or
-# files: it is linked before their library. New ones replace whole files at the edge: sockets, interfaces, the client of the API server.
+# One program per source file, named after its module; it includes public headers only (tools/check-layers). A stand-in replaces whole
+# files of src at the edge (sockets, interfaces, the clock, the client of the API server), and is linked before their library.
 
 # --- stand-ins and fixtures ---
 
