@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exit code 77, which run-tests counts as "skipped", when namespaces cannot be had."""
+"""Exit code 77, which run-tests counts as "skipped", when namespaces are unavailable."""
 
 import pytest
 

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How long a router goes without the route, or sends into a hole, when a speaker ends or the path to it does.
+"""How long a router lacks the route, or black-holes traffic, when a speaker exits or the path to it fails.
 
-Every case of BFD and graceful restart, beside what FRR does in the speaker's place, which is never better. CASES has what it did;
+Each combination of BFD and graceful restart must do no worse than FRR in the speaker's place. CASES holds FRR's results;
 
     PYTHONPATH=tests python3 tests/bgp/test_bfd_restart.py
 
-measures that again.
+measures them again.
 """
 import concurrent.futures
 import dataclasses
@@ -23,7 +23,7 @@ from lab.peers import PATIENCE, Frr, Neighbor
 
 INTERVAL_MS, HOLD = 1000, 9  # BFD notices after 3 s, BGP after 9 s
 DETECTION = 3 * INTERVAL_MS / 1000
-SLACK = 1  # seconds: timers have jitter, and machines other things to do
+SLACK = 1  # seconds, for timer jitter and machine load
 NODES = {"neither": (False, False), "bfd": (True, False), "graceful": (False, True), "both": (True, True)}  # BFD, graceful restart
 
 pytestmark = pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missing()))
@@ -37,7 +37,7 @@ def route(node):
     return f"198.18.0.{11 + list(NODES).index(node)}"
 
 
-# --- who stands in the speaker's place ---
+# --- speaker implementations ---
 
 
 class Ours:
@@ -72,11 +72,11 @@ class Theirs:
             p.wait(PATIENCE)
 
 
-# --- what happens ---
+# --- scenarios ---
 
 
 def all_nodes(work):
-    """At the same time, so that it takes no longer than one."""
+    """Runs work(node) for all nodes in parallel."""
     with concurrent.futures.ThreadPoolExecutor(len(NODES)) as pool:
         return dict(zip(NODES, pool.map(work, NODES), strict=True))
 
@@ -91,7 +91,7 @@ def restarted(signum, pause):
     def happens(net, there, kind):
         def again(node):
             there[node].end(signum)
-            time.sleep(pause)  # as long as the case wants it to be away
+            time.sleep(pause)  # downtime of this scenario
             there[node] = kind(net, node)
         all_nodes(again)
     return happens
@@ -107,10 +107,10 @@ def lost(*hooks):
 @dataclasses.dataclass
 class Case:
     happens: object
-    window: int  # seconds that are looked at; graceful restart keeps routes for 120 s
+    window: int  # seconds of observation; graceful restart keeps routes for 120 s
     hole: tuple  # nodes to which the router should stop sending; it should go on with the others
-    # What FRR 8.4 cost there, in the order of NODES: seconds of sending into a hole, or without the route. Where a timer ends it, the
-    # whole of that: it began with the last packet that got through, up to an interval before.
+    # Results of FRR 8.4, in the order of NODES: seconds of black-holing, or without the route. If a timer ends the outage, its full
+    # duration is listed: it started with the last packet that got through, up to one interval earlier.
     frr: tuple
 
 
@@ -128,7 +128,7 @@ CASES = {  # .................................................... neither, BFD, 
 
 
 def parsed(lines):
-    """[(time, prefix, is there)] of what kernel_changes() tells."""
+    """Parses the output of kernel_changes() into [(time, prefix, present)]."""
     words = [line.replace("[ROUTE]", "").split() for line in lines if line.endswith("\n")]
     return [(datetime.datetime.fromisoformat(w[0].strip("[]")).timestamp(), w[2] if w[1] == "Deleted" else w[1], w[1] != "Deleted")
             for w in words if len(w) > 2]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What BIRD alone can show (spec speaker-bgp 6.3): BFD, unnumbered peers, RFC 8950, the kernel's routes, both ends dialling."""
+"""Tests specific to BIRD: BFD, unnumbered peers, RFC 8950, kernel routes, connection collisions."""
 import time
 
 import pytest
@@ -17,7 +17,7 @@ BOTH = ("ipv4", "ipv6")
 
 
 def test_three_speakers(net):
-    """One route with three next hops in the kernel; of a speaker that ends, however it does, none is left."""
+    """One kernel route with three next hops; a speaker's next hop is removed whether it is stopped or killed."""
     nodes = ("oak", "elm", "fir")
     bridge(net, nodes)
     hops = [f"192.0.2.{11 + i}" for i in range(3)]
@@ -50,7 +50,7 @@ def test_one_family_each_way(net):
 
 
 def test_unnumbered(net):
-    """Link-local addresses alone; its advertisements tell us where it is. A cable that is pulled out and put back."""
+    """Link-local addresses only; the peer is found by its router advertisements. The session recovers from a link flap."""
     ours, _ = unnumbered(net)
     router = Bird(net, "router", PEER_AS, ROUTER, [Neighbor(interface="eth0", asn="external", families=BOTH, extended_next_hop=True)],
                   lines=['protocol radv { interface "eth0" { min ra interval 3; max ra interval 4; }; }']).start()
@@ -67,7 +67,7 @@ def test_unnumbered(net):
 @pytest.mark.parametrize("timers", [True, {"min rx interval": "50 ms", "min tx interval": "50 ms", "multiplier": 3}],
                          ids=["defaults", "50 ms"])
 def test_bfd(net, timers):
-    """The wire dies: the session ends long before its hold time, and comes back."""
+    """On a path failure the session ends long before its hold time expires, and recovers afterwards."""
     router = start(net, Bird, bfd=timers)
     profile = bfd_profile("fast", receiveInterval=50, transmitInterval=50, detectMultiplier=3)
     peer = bgp_peer("router", ROUTER, connectTime="1s", holdTime="90s", keepaliveTime="30s", bfdProfile="fast")
@@ -84,7 +84,7 @@ def test_bfd(net, timers):
 
 
 def test_killed_under_bfd(net):
-    """Nobody says goodbye: BIRD sees the connection end, or BFD."""
+    """No NOTIFICATION is sent: BIRD detects the closed connection, or a BFD timeout."""
     router = start(net, Bird, bfd=True)
     peer = bgp_peer("router", ROUTER, bfdProfile="fast")
     with speaker(net, peer, bfd_profile("fast"), *announced(WEB4)) as s:
@@ -102,7 +102,7 @@ def test_without_capabilities(net):
 
 
 def test_without_as4(net):
-    """Our AS number needs 32 bits, the peer's AS_PATH has 16: AS_TRANS, and the truth in AS4_PATH."""
+    """Our AS number needs 32 bits, the peer's AS_PATH has 16: AS_TRANS, and the real number in AS4_PATH."""
     router = start(net, Bird, asn="external", extra=("enable as4 off;",))
     with dissected(net) as capture, speaker(net, bgp_peer("router", ROUTER, my_asn=4200000001), *announced(WEB4)):
         assert router.until_routes("ipv4", [WEB4_NET])[WEB4_NET][0].as_path == "4200000001"
@@ -117,7 +117,7 @@ def test_no_family_in_common(net):
 
 
 def test_fast_timers(net):
-    """A hold time of 3 s and keepalives each second: no flap (spec I36, shortened)."""
+    """A hold time of 3 s and keepalives each second: no flap."""
     router = start(net, Bird, hold=3, keepalive=1)
     peer = bgp_peer("router", ROUTER, holdTime="3s", keepaliveTime="1s")
     with dissected(net), speaker(net, peer, *announced(WEB4)) as s:
@@ -129,7 +129,7 @@ def test_fast_timers(net):
 
 @pytest.mark.parametrize("router_id", ["1.0.0.1", "254.0.0.1"])
 def test_both_dial(net, router_id):
-    """Whoever has the larger router ID: one connection is left, over and over."""
+    """Collision resolution leaves one connection after each restart, whichever side has the larger router ID."""
     cable(net)
     router = Bird(net, "router", PEER_AS, router_id, [to_speaker()]).start()
     objects = [bgp_peer("router", ROUTER, connectTime="1s", routerID="10.0.0.1"), *announced(WEB4)]

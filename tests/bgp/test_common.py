@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What every daemon must see of a speaker in the same way: one table over BIRD, GoBGP, ExaBGP and OpenBGPD."""
+"""Interoperability tests that run against each of BIRD, GoBGP, ExaBGP and OpenBGPD."""
 import os
 import signal
 
@@ -18,7 +18,7 @@ WEB4_NET, WEB6_NET, SHOP_NET = WEB4 + "/32", WEB6 + "/128", SHOP + "/32"
 daemons = pytest.mark.parametrize("daemon", DAEMONS, ids=lambda d: d.__name__)
 
 
-# --- what is told ---
+# --- advertised routes ---
 
 
 @daemons
@@ -44,7 +44,7 @@ def test_external(net, daemon):
 
 
 def next_hop6(net, daemon):
-    """Of two, the global and the link-local one, ExaBGP tells the last."""
+    """The expected IPv6 next hop. ExaBGP reports only the link-local one, not the global one."""
     return net.link_local("speaker", "eth0") if daemon is ExaBgp else SPEAKER6
 
 
@@ -80,13 +80,13 @@ def test_one_family_of_two(net, daemon):
         s.until_status(lambda all: {r["prefix"]: r["state"] for r in all["bgp"]["routes"]} == {WEB4_NET: "sent", WEB6_NET: "no-family"})
 
 
-# --- who may talk to whom ---
+# --- authentication, AS numbers, TTL ---
 
 
 @daemons
 @pytest.mark.parametrize("ours,theirs", [(SPEAKER, ROUTER), (SPEAKER6, ROUTER6)], ids=["IPv4", "IPv6"])
 def test_password(net, daemon, ours, theirs):
-    """Without it, with a wrong one, with the right one."""
+    """With no password, a wrong one, then the right one."""
     family, prefix, web = ("ipv6", WEB6_NET, WEB6) if ":" in ours else ("ipv4", WEB4_NET, WEB4)
     router = start(net, daemon, ours, password="of the router", families=(family,))
 
@@ -125,13 +125,13 @@ def test_wrong_as(net, daemon):
         router.until_routes("ipv4", [WEB4_NET])
 
 
-# How to tell a daemon of two hops; ExaBGP sends with the kernel's TTL anyway.
+# Multihop settings per daemon; ExaBGP needs none, as it sends with the kernel's default TTL.
 HOPS = {Bird: {"multihop": 2}, GoBgp: {"multihop": 2}, ExaBgp: {}, OpenBgpd: {"multihop": 2}}
 
 
 @daemons
 def test_two_hops(net, daemon):
-    """An external peer behind a router needs to be called that; an internal one does not."""
+    """An external peer behind a router needs ebgpMultiHop; an internal one does not."""
     router = start(net, daemon, far=True, **HOPS[daemon])
 
     def objects(**more):
@@ -150,7 +150,7 @@ def test_internal_two_hops(net, daemon):
         router.until_routes("ipv4", [WEB4_NET])
 
 
-# ExaBGP sets no TTL of connections that it accepts, OpenBGPD its minimum late. GoBGP may miss the first messages, too.
+# ExaBGP sets no TTL on accepted connections; OpenBGPD sets its minimum TTL late. GoBGP may miss the first messages, too.
 @pytest.mark.parametrize("daemon", (Bird, GoBgp), ids=lambda d: d.__name__)
 def test_ttl_security(net, daemon):
     """RFC 5082: without it our segments are dropped, with it there is a session."""
@@ -164,11 +164,11 @@ def test_ttl_security(net, daemon):
         router.until_routes("ipv4", [WEB4_NET])
 
 
-# --- what a session lives through ---
+# --- events during a session ---
 
 
 def refresh(router):
-    """The neighbor asks for everything again."""
+    """Makes the router request a route refresh."""
     if isinstance(router, Bird):
         router.birdc("reload in n0")
     elif isinstance(router, ExaBgp):
@@ -177,7 +177,7 @@ def refresh(router):
         router.bgpctl("neighbor", SPEAKER, "refresh")
 
 
-# GoBGP keeps what it received and asks nobody.
+# GoBGP stores received routes and never requests a refresh.
 @pytest.mark.parametrize("daemon", (Bird, ExaBgp, OpenBgpd), ids=lambda d: d.__name__)
 def test_refresh(net, daemon):
     router = start(net, daemon)
@@ -195,7 +195,7 @@ QUICK = {"holdTime": "3s", "keepaliveTime": "1s", "connectTime": "1s"}
 
 @daemons
 def test_hold_time(net, daemon):
-    """The peer sleeps while its kernel goes on acknowledging."""
+    """The peer process is stopped while its kernel keeps acknowledging segments."""
     router = start(net, daemon, hold=9)
     with dissected(net) as capture, speaker(net, bgp_peer("router", ROUTER, **QUICK), *announced(WEB4)) as s:
         router.until_routes("ipv4", [WEB4_NET])
@@ -224,9 +224,9 @@ def test_peer_restarts(net, daemon, graceful):
         assert s.bgp()["router"]["established"] == 2
 
 
-# --- what a peer does at the end of a session (spec speaker-bgp F29b) ---
+# --- peer behaviour at the end of a session ---
 
-# What we do; the daemons that keep our routes as stale.
+# How the session ends -> the daemons that keep our routes as stale.
 ENDINGS = {
     "killed": {Bird, GoBgp, OpenBgpd},  # a reset
     "restart": {Bird, GoBgp, OpenBgpd},  # an orderly end without a NOTIFICATION
@@ -275,7 +275,7 @@ def test_endings(net, daemon, how):
 
 @daemons
 def test_killed_without_graceful_restart(net, daemon):
-    """Routes are gone at once, whatever the peer could."""
+    """Routes are removed at once, even though the peer supports graceful restart."""
     router = start(net, daemon, graceful=True)
     with speaker(net, bgp_peer("router", ROUTER), *announced(WEB4)) as s:
         router.until_routes("ipv4", [WEB4_NET])

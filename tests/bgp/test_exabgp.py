@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What ExaBGP alone can show (spec speaker-bgp 6.5): our messages one by one, as JSON."""
+"""Tests specific to ExaBGP, which reports each of our messages as JSON."""
 import pytest
 
 from lab.bgp import MY_AS, ROUTER, SPEAKER, announced, bgp_advertisement, bgp_peer, dissected, speaker, start
@@ -40,7 +40,7 @@ def test_open(net, graceful):
 
 
 def test_what_changes(net):
-    """The fewest messages: of an attribute that changes one, of a Service that goes one withdrawal."""
+    """An attribute change causes one UPDATE; a deleted Service causes one withdrawal."""
     router = start(net, ExaBgp)
     shop = announced("198.18.0.11", name="shop")[2:]
 
@@ -60,7 +60,7 @@ def test_what_changes(net):
 
 
 def test_without_as4(net):
-    """AS_TRANS, and the truth in AS4_PATH."""
+    """AS_TRANS, and the real AS number in AS4_PATH."""
     router = start(net, ExaBgp, asn=23456, extra=("capability { asn4 disable; }",))
     with dissected(net), speaker(net, bgp_peer("router", ROUTER, my_asn=4200000001), *announced(WEB4)):
         route = router.until_routes("ipv4", [WEB4_NET])[WEB4_NET][0]

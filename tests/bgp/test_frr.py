@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One session with FRR: what it is told, and everything a BGPPeer can say about the session itself."""
+"""One session with FRR: the advertised routes, and all session settings of a BGPPeer."""
 import signal
 import time
 
@@ -13,7 +13,7 @@ from lab.netns import Net, until
 from lab.peers import PATIENCE, Frr
 
 ADDRESS, ROUTE = "198.18.0.10", "198.18.0.10/32"
-STILL = 3  # seconds in which something that must not happen would have happened
+STILL = 3  # seconds to wait when checking that nothing happens
 
 pytestmark = pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missing()))
 
@@ -24,7 +24,7 @@ def web(**advertisement):
 
 
 def next_session(router, act, who=SPEAKER):
-    """Does what ends the session, and waits for the next one."""
+    """Calls act(), which ends the session, and waits for the next session."""
     before = router.neighbor(who)["connectionsEstablished"]
     act()
 
@@ -35,7 +35,7 @@ def next_session(router, act, who=SPEAKER):
 
 
 def until_detail(router, check, prefix=ROUTE, family="ipv4"):
-    """The first path of the prefix, once check() is content with it."""
+    """The first path of the prefix, once check() accepts it."""
     def found():
         paths = router.details(family, prefix)
         return paths and check(paths[0]) and paths[0]
@@ -60,7 +60,7 @@ class Pair:
         self.speaker.until_peer("router")
 
     def put(self, *objects, **spec):
-        """The peer as in `spec`, and what it is told."""
+        """Configures the peer with `spec` and the objects to advertise, and waits for the session."""
         reread(self.speaker, peer(**spec), *objects or web())
         self.established()
 
@@ -236,7 +236,7 @@ def test_shutdown_texts_both_ways(pair):
 
 
 def test_another_port(pair):
-    """It counts from the next connection on: the session on 179 stays until it ends."""
+    """A new port applies to the next connection; the session on port 179 is not reset."""
     pair.put()
     other = frr(pair.net, to_speaker(), ns="router", port=180)
     try:
@@ -291,7 +291,7 @@ def test_a_change_of_preference_replaces_the_route(net):
 
 
 def test_updates_of_advertisements(net):
-    """Preference, community, then the aggregate in place of the address: of both families only that one is withdrawn, at last."""
+    """Changes preference, community, then aggregation. In both families, only the last step withdraws a route: the host route."""
     cable(net)
     families = ("ipv4", "ipv6")
     router = frr(net, to_speaker(families=families), asn=MY_AS)
@@ -349,7 +349,7 @@ def test_a_peer_that_refuses_our_as(net):
         assert s.bgp()["router"]["established"] == 0
 
 
-# --- distance ---
+# --- multihop and TTL ---
 
 
 def test_multihop_needs_its_option(net):
@@ -373,7 +373,7 @@ def test_ibgp_over_two_hops_needs_no_option(net):
 
 
 def test_local_as_over_two_hops_needs_no_option(net):
-    """The router is of myASN, localASN makes the session an external one; the distance still goes by myASN, as FRR's does."""
+    """The router is in myASN, and localASN makes the session external; the hop limit still depends on myASN, as in FRR."""
     two_hops(net)
     router = frr(net, to_speaker(asn=64520, multihop=2, bfd=True), ns="far", router_id=FAR, asn=MY_AS)
     with dissected(net), speaker(net, peer(FAR, peer_asn=MY_AS, localASN=64520, bfdProfile="fast"), bfd_profile(), *web(localPref=50)):
@@ -387,7 +387,7 @@ def test_ttl_security(net):
     cable(net)
     router = frr(net, to_speaker(ttl_security=1))
     with dissected(net), speaker(net, peer(), *web()) as s:
-        # FRR sets the minimum after it has accepted, so that an OPEN may slip through before
+        # FRR sets the minimum TTL only after accept(), so an OPEN may get through first
         until(lambda: tcp_dropped(net, "MinTTLDrop"), PATIENCE, "FRR takes nothing that may have come from far away")
         s.put(peer(ttlSecurityHops=1), *web())
         router.until_established(SPEAKER)
@@ -424,7 +424,7 @@ def test_password(net, at, of):
 
 
 def test_password_of_a_secret_that_ends_a_line(net):
-    """`echo secret | base64`: the router has no such line end in its password."""
+    """The trailing newline from `echo secret | base64` is not part of the router's password."""
     cable(net)
     router = frr(net, to_speaker(password="secret"))
     secret = {"apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/basic-auth", "metadata": {"name": "bgp", "namespace": NAMESPACE},
@@ -434,7 +434,7 @@ def test_password_of_a_secret_that_ends_a_line(net):
         assert s.log().count("line break") == 1
 
 
-# --- endings, as the peer is told of them ---
+# --- notifications at the end of a session ---
 
 
 def test_a_peer_that_is_deconfigured(net):
@@ -464,12 +464,12 @@ def test_the_end_of_the_process_is_told_with_a_text(net):
 
 
 def hard_resets(capture):
-    """The errors inside (RFC 8538 3.1): code, subcode, data. FRR understands them, or a plain cease would be sent."""
+    """Errors inside Hard Resets (RFC 8538 3.1): code, subcode, data. FRR supports them, or a plain cease would be sent."""
     lines = dissect(capture, f"bgp.notify.minor_error_cease == 9 && ip.src == {SPEAKER}", "-T", "fields", "-e", "bgp.notify.minor_data")
     return [bytes.fromhex(line.replace(":", "")) for line in lines]
 
 
-# --- what a router may ask for ---
+# --- router requirements ---
 
 
 def test_dynamic_neighbors(net):
@@ -483,7 +483,7 @@ def test_dynamic_neighbors(net):
         router.until_routes("ipv4", [ROUTE])
 
 
-STRICT = [  # lines of FRR's -> whether there is a session
+STRICT = [  # FRR configuration lines -> whether a session is established
     ("enforce-first-as", True),
     ("strict-capability-match", True),
     ("capability extended-nexthop", True),
@@ -505,7 +505,7 @@ def test_strict_neighbors(net, line, comes_up):
         assert s.bgp()["router"]["established"] == 0
 
 
-# --- both dial ---
+# --- connection collisions ---
 
 
 @pytest.mark.parametrize("router_id", ["10.0.0.1", "10.0.0.200"], ids=["theirs is smaller", "theirs is larger"])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""BFD with FRR: the timers of a profile, what its end does to BGP, and what must not disturb it."""
+"""BFD with FRR: profile timers, the effect of a BFD failure on BGP, and events that must not disturb BFD."""
 import signal
 import subprocess
 import time
@@ -15,7 +15,7 @@ from lab.peers import PATIENCE, Frr
 
 ADDRESS, ROUTE = "198.18.0.10", "198.18.0.10/32"
 OLD_KERNEL = netns.__file__.replace("netns.py", "old_kernel.py")
-STILL = 3  # seconds in which something that must not happen would have happened
+STILL = 3  # seconds to wait when checking that nothing happens
 
 pytestmark = pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missing()))
 
@@ -43,7 +43,7 @@ def skip_if_bgp_waits():
         pytest.skip("this release of FRR does without BGP while BFD is down")
 
 
-PROFILES = [  # of ours; receive, transmit, echo, multiplier as FRR hears of them
+PROFILES = [  # our profile; receive, transmit, echo, multiplier as FRR sees them
     ("defaults", {}, (300, 300, 50, 3)),
     ("full", {"receiveInterval": 60, "transmitInterval": 61, "echoInterval": 62, "detectMultiplier": 5, "minimumTtl": 254},
      (60, 61, 62, 5)),
@@ -56,7 +56,7 @@ PROFILES = [  # of ours; receive, transmit, echo, multiplier as FRR hears of the
 @pytest.mark.parametrize("profile, told", [r[1:] for r in PROFILES], ids=[r[0] for r in PROFILES])
 def test_profile(net, profile, told):
     cable(net)
-    forward(net, "speaker", "router")  # a node forwards, or it cannot return the echoes of others
+    forward(net, "speaker", "router")  # needed to loop back the peer's echo packets
     router = frr(net, to_speaker(bfd=True))
     ipv4 = announced(ADDRESS)
     ipv4[0] = pool("all", "198.18.0.0/16")  # MetalLB has no echo with pools of IPv6
@@ -92,7 +92,7 @@ def test_other_sessions(net, at, of, far):
                          [({"ttlSecurityHops": 1}, {"ttl_security": 1}), ({"ebgpMultiHop": True}, {}), ({}, {"multihop": 2})],
                          ids=["GTSM", "speaker", "router"])
 def test_neighbours_disagree_about_hops(net, ours, theirs):
-    """On one cable. FRR uses the port for several hops with ttl-security and ebgp-multihop."""
+    """Directly connected peers. FRR uses the multihop port with ttl-security and ebgp-multihop."""
     cable(net)
     router = frr(net, to_speaker(bfd=True, **theirs))
     with dissected(net), speaker(net, fast_peer(**ours), bfd_profile(), *announced(ADDRESS)) as s:
@@ -131,7 +131,7 @@ def test_silence_of_bfd_alone_is_told_to_the_peer(net):
 
 
 def test_a_black_hole_ends_bgp_at_once(net):
-    """The link stays up, nothing comes through: the hold time of 180 s is not waited for."""
+    """The link stays up but drops all packets: the session ends before the hold time of 180 s expires."""
     bridge(net, ("speaker",))
     of = "192.0.2.11"
     router = frr(net, to_speaker(of, bfd=True))
@@ -165,7 +165,7 @@ def test_more_services_disturb_nothing(net):
 
 
 def test_thousands_of_objects_disturb_nothing(net):
-    """Reading them takes longer than the router waits."""
+    """Reading the objects takes longer than the router's BFD detection time."""
     cable(net)
     router = frr(net, to_speaker(bfd={"receive-interval": 50, "transmit-interval": 50}))
     others = [service(f"other{i}", type="ClusterIP") for i in range(12000)]
@@ -180,7 +180,7 @@ def test_thousands_of_objects_disturb_nothing(net):
 
 
 def test_a_profile_may_come_change_and_go(net):
-    """On the live session of BGP. FRR 8.4 would end it at an AdminDown, against RFC 5882 4.2: BFD goes on until BGP ends."""
+    """The BGP session stays up. FRR 8.4 would end it on AdminDown, contrary to RFC 5882 4.2, so BFD keeps running until BGP ends."""
     skip_if_bgp_waits()
     cable(net)
     router = frr(net, to_speaker(bfd={"receive-interval": 100, "transmit-interval": 100}))
@@ -200,7 +200,7 @@ def test_a_profile_may_come_change_and_go(net):
 
 
 def test_two_passive_sides_stay_down(net):
-    """And BGP does without."""
+    """BGP works although BFD stays down."""
     skip_if_bgp_waits()
     cable(net)
     router = frr(net, to_speaker(bfd={"passive-mode": ""}))

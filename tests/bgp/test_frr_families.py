@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""IPv6, both families over either, and peers without an address, with FRR: the next hops, and that they lead here."""
+"""Next hops and reachability with FRR: IPv6, both families over either transport, and unnumbered peers."""
 import pytest
 
 from lab.bgp import (MY_AS, ROUTER, ROUTER6, SPEAKER, SPEAKER6, address, announced, bfd_profile, cable, dissected, frr,
@@ -15,18 +15,18 @@ pytestmark = pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missin
 
 
 def answer(net, *addresses):
-    """The node takes packets for these, as kube-proxy would."""
+    """The node accepts packets for these addresses, as kube-proxy would."""
     for a in addresses:
         net.run("speaker", "ip", "-6" if ":" in a else "-4", "route", "add", "local", a, "dev", "lo")
 
 
 def until_reachable(net, a):
-    """From the router, through what BGP has put into its kernel."""
+    """Waits until the router can ping the address over its BGP route."""
     until(lambda: " 0% packet loss" in net.run("router", "ping", "-c", 1, "-W", 1, a, check=False), PATIENCE, f"{a} answers", step=0.1)
 
 
 def until_next_hops(router, prefix, check):
-    """Those of the only path, once check() is content with them."""
+    """Returns the only path of the prefix, once check() accepts its next hops."""
     family = "ipv6" if ":" in prefix else "ipv4"
 
     def found():
@@ -106,7 +106,7 @@ def test_no_next_hop_is_told_and_nothing_sent(net):
 
 
 def test_ipv4_over_a_network_of_ipv6_alone(net):
-    """RFC 8950: neither side has an IPv4 address there. The node takes another one from the RAs of FRR, so its source is named."""
+    """RFC 8950: the link has no IPv4 addresses. The node gets a second address from FRR's RAs, so sourceAddress is set."""
     namespaces(net, "speaker", "router")
     net.veth("speaker", "eth0", "router", "eth0")
     address(net, "speaker", "eth0", SPEAKER6 + "/64")

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What happens on the links between a speaker and FRR, and must not end a session: addresses, routes and router advertisements that
-come and go."""
+"""Link events that must not end a session with FRR: addresses, routes and router advertisements that come and go."""
 import contextlib
 import socket
 import struct
@@ -15,14 +14,14 @@ from lab.netns import until
 from lab.peers import PATIENCE, Frr, Neighbor
 
 ADDRESS, ROUTE = "198.18.0.10", "198.18.0.10/32"
-STILL = 4  # seconds in which a session that is judged by its address or route would have ended
+STILL = 4  # seconds in which a lost address or route would have ended the session
 
 pytestmark = pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missing()))
 
 
 @contextlib.contextmanager
 def undisturbed(router, s, who=SPEAKER):
-    """The session of before is still there STILL seconds later, and FRR kept the route all the time."""
+    """Asserts that the same session is up STILL seconds later, and FRR kept the route all the time."""
     before = s.bgp()["router"]["established"], router.neighbor(who)["connectionsEstablished"]
     yield
     end = time.monotonic() + STILL
@@ -56,7 +55,7 @@ def test_address_goes_and_comes_back(net):
 
 
 def test_address_is_replaced(net):
-    """By another one of the same network, as with a new lease: the old connection hears nothing any more. The hold time is 180 s."""
+    """A new address in the same network, as with a new lease: the old connection receives nothing more. The hold time is 180 s."""
     cable(net)
     router = frr(net, to_speaker(), to_speaker("192.0.2.3"))
     with speaker(net, peer(), *announced(ADDRESS)) as s:
@@ -67,7 +66,7 @@ def test_address_is_replaced(net):
 
 
 def test_route_goes_and_comes_back(net):
-    """Nothing but the routing table tells it."""
+    """The change is visible only in the routing table."""
     cable(net)
     router = frr(net, to_speaker())
     route = ("192.0.2.0/24", "dev", "eth0", "src", SPEAKER)
@@ -97,7 +96,7 @@ def test_two_interfaces_in_the_network_of_the_router(net):
 
 
 def test_edits_that_change_nothing(net):
-    """A BGPPeer that says the same in other words; with BFD, since FRR takes its planned end for a failure."""
+    """Equivalent edits of a BGPPeer keep the session. Uses BFD, since FRR treats a planned BFD shutdown as a failure."""
     cable(net)
     router = frr(net, to_speaker(bfd=True))
     common = announced(ADDRESS)
@@ -117,7 +116,7 @@ def test_edits_that_change_nothing(net):
 
 
 def test_bfd_taken_away(net):
-    """First here, then at the router: BGP knows nothing of it."""
+    """BFD is removed on the speaker, then on the router; the BGP session is unaffected."""
     cable(net)
     router = frr(net, to_speaker(bfd=True))
     common = announced(ADDRESS)
@@ -163,7 +162,7 @@ def test_a_stranger_advertises_itself(net):
 
 
 def test_a_stranger_advertises_itself_before_there_is_a_session(net):
-    """It appeared last, and does not speak BGP: the other one's turn comes."""
+    """The most recent RA comes from a host without BGP; the speaker then tries the other router."""
     shared_link(net)
     router = frr(net, Neighbor(interface="eth0", asn="external", extended_next_hop=True, passive=True))
     guest = net.link_local("guest", "eth0")
@@ -181,7 +180,7 @@ def test_a_stranger_advertises_itself_before_there_is_a_session(net):
 
 
 def test_advertisements_stop(net):
-    """Longer than an advertisement counts; the session lives by its KEEPALIVEs. It is found again when it ends."""
+    """The session outlives the last RA's validity through KEEPALIVEs. After a reset, the speaker reconnects without a new RA."""
     unnumbered(net)
     router = frr(net, Neighbor(interface="eth0", asn="external", extended_next_hop=True))
     with speaker(net, peer({"interface": "eth0"}), *announced(ADDRESS)) as s:

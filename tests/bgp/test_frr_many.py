@@ -40,7 +40,7 @@ def test_three_speakers_share_the_traffic(net):
         until(lambda: hops_in_kernel(router) == sorted([NODES["oak"], NODES["elm"]]), PATIENCE, "two ways")
         running["elm"].kill()
         until(lambda: hops_in_kernel(router) == [NODES["oak"]], PATIENCE, "one way")
-        for s in running.values():  # a node without endpoint, of a Service that wants one
+        for s in running.values():  # policy Local, and the remaining node has no endpoint
             s.put(peer(), *announced(ADDRESS, nodes=("elm",), externalTrafficPolicy="Local"))
         router.until_routes("ipv4", [])
 
@@ -79,7 +79,7 @@ def test_next_hops_of_both_families_in_one_group(net):
 
 
 class Many:
-    """FRR that was told of COUNT Services."""
+    """An FRR router that receives the routes of COUNT Services."""
 
     def __init__(self, net, *lines):
         cable(net)

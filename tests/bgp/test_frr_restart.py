@@ -33,13 +33,13 @@ def restart_mode(router):
 
 
 def lost(changes):
-    """Of what kernel_changes() tells: prefixes that were taken away."""
+    """The deleted prefixes in the output of kernel_changes()."""
     return re.findall(r"^Deleted (198\.18\.\S+)", "".join(changes), re.MULTILINE)
 
 
 @contextlib.contextmanager
 def pinged(router, target):
-    """Every echo request meanwhile is answered."""
+    """Pings the target during the block, and asserts that no request is lost."""
     router.net.run("speaker", "ip", "route", "add", "local", target, "dev", "lo")
     p = router.net.popen(router.ns, "ping", "-i", "0.1", target, stdout=subprocess.PIPE, text=True)
     yield
@@ -50,7 +50,7 @@ def pinged(router, target):
 
 
 def until_gone(router):
-    """At once: no route is stale before."""
+    """Waits until all routes are removed, and asserts that none became stale first."""
     seen = []
     until(lambda: seen.append(router.routes("ipv4")) or not seen[-1], PATIENCE, "no routes", step=0.02)
     assert not any(r.stale for routes in seen for rs in routes.values() for r in rs)
@@ -79,7 +79,7 @@ def test_routes_outlive_a_killed_speaker(net):
 
 @pytest.mark.parametrize("pause", [0, 0.3])
 def test_back_before_bfd_has_missed_it(net, pause):
-    """The router still has the BFD session of the killed process. It would end a new BGP session with it."""
+    """The router still has the BFD session of the killed process, whose failure would also end a new BGP session."""
     router = graceful_frr(net, bfd=True)
     objects = [graceful_peer(bfdProfile="fast"), bfd_profile(), *announced(ADDRESS)]
     s = Speaker(net, *objects).ready()
@@ -97,7 +97,7 @@ def test_back_before_bfd_has_missed_it(net, pause):
 
 
 def test_what_is_gone_goes_with_the_end_of_rib(net):
-    """And not before: a table that is still filling takes no route away."""
+    """No route is removed before End-of-RIB, while the table is still being sent."""
     router = graceful_frr(net)
     with dissected(net):
         s = Speaker(net, graceful_peer(), *many(2)).ready()
@@ -130,7 +130,7 @@ def test_a_planned_restart_is_silent(net, bfd):
                 s = again.enter_context(speaker(net, *objects))
                 fresh(router, [ROUTE])
                 assert lost(changes()) == []
-            s.put(*objects[:0])  # the next end is one for good
+            s.put(*objects[:0])  # deconfigure the peer, so that it keeps no routes
             router.until_routes("ipv4", [])
     assert notifications(capture) == [(6, 9)]
 
@@ -147,7 +147,7 @@ def test_a_planned_restart_waits_for_a_busy_router(net):
         bgpd.send_signal(signal.SIGSTOP)
         try:
             s.process.send_signal(signal.SIGTERM)
-            time.sleep(1)  # so long the router is busy
+            time.sleep(1)  # the router is busy for this time
             assert s.process.poll() is None, "the speaker has not waited"
         finally:
             bgpd.send_signal(signal.SIGCONT)
@@ -186,7 +186,7 @@ def drain(s):
 @pytest.mark.parametrize("end, notified", [(deconfigure, [(6, 9)]), (shut, []), (drain, [(6, 9)])],
                          ids=lambda x: getattr(x, "__name__", ""))
 def test_what_ends_for_good_is_not_kept(net, end, notified):
-    """Although both sides agreed on graceful restart: a Hard Reset, or withdrawn."""
+    """Despite graceful restart, a Hard Reset or a withdrawal removes the routes."""
     router = graceful_frr(net)
     with dissected(net) as capture, speaker(net, graceful_peer(), *announced(ADDRESS), args=("--drain-delay", "100ms")) as s:
         fresh(router, [ROUTE])
@@ -208,7 +208,7 @@ def test_a_reset_by_the_router_is_survived(net):
 
 
 def after_boot():
-    """What makes a process believe that the host came up 30 s ago, or None where that cannot be had."""
+    """A command prefix under which the uptime appears to be 30 s, or None if that is unsupported."""
     with open("/proc/uptime", encoding="utf-8") as f:
         up = int(float(f.read().split()[0]))
     prefix = ("unshare", "--time", "--boottime", str(30 - up))
@@ -217,7 +217,7 @@ def after_boot():
 
 
 def test_after_a_boot_nothing_is_claimed_to_have_survived(net):
-    """F is clear: a helper throws away what it kept before it learns the new."""
+    """The F bit is clear, so the router discards its stale routes before it learns the new ones."""
     prefix = after_boot()
     if prefix is None:
         pytest.skip("no time namespaces that exec enters")

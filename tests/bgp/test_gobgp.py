@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What GoBGP alone can show (spec speaker-bgp 6.4): every capability, in words."""
+"""Tests specific to GoBGP, which lists every capability by name."""
 import re
 
 import pytest
@@ -28,7 +28,7 @@ def test_capabilities(net):
 
 
 def test_soft_reset(net):
-    """GoBGP looks again at what it has; nobody is asked, nothing flaps."""
+    """GoBGP re-evaluates its stored routes, without a refresh request or a flap."""
     router = start(net, GoBgp)
     with dissected(net), speaker(net, bgp_peer("router", ROUTER), *announced(WEB4)) as s:
         router.until_routes("ipv4", [WEB4_NET])
@@ -38,7 +38,7 @@ def test_soft_reset(net):
 
 
 def test_disabled(net):
-    """Refused for as long as its operator wants; back soon after. (After `reset` it refuses for half a minute.)"""
+    """The session returns soon after the neighbor is enabled again. (After `reset`, GoBGP refuses connections for 30 s.)"""
     router = start(net, GoBgp)
     with dissected(net), speaker(net, bgp_peer("router", ROUTER, connectTime="1s"), *announced(WEB4)) as s:
         router.until_routes("ipv4", [WEB4_NET])

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Whatever one peer does: the session with another stays, its routes stay, ARP goes on, memory is bounded, and we complain with the
-right words (spec speaker-bgp 5.6, 6.6).
+"""Whatever one peer does: the session with another stays, its routes stay, ARP goes on, memory is bounded, and the speaker sends the
+correct NOTIFICATION.
 
 The speaker and BIRD live for the whole file; every test has a hostile peer at an address of its own.
 """
@@ -25,14 +25,14 @@ ME, EVIL, HOSTILE = 64512, 64666, "192.0.2.%d"
 SPEAKER = "192.0.2.11"
 PREFIXES = 2000
 VIP = "198.18.0.10"
-MEMORY_KIB = 64 << 10  # more than at the start
+MEMORY_KIB = 64 << 10  # allowed growth since the start
 
 
 class Stage:
     def __init__(self, net):
         self.net, self.last = net, 100
         bridge(net, ("speaker", "hostile"))
-        # Writes are short ones, and a peer that does not read is soon felt.
+        # A small send buffer causes short writes, and fills quickly if a peer does not read.
         net.run("speaker", "sh", "-c", "echo 4096 4096 8192 >/proc/sys/net/ipv4/tcp_wmem")
         self.bird = Bird(net, "router", 64513, ROUTER, [Neighbor(SPEAKER, asn=ME, passive=True)]).start()
         self.bird_peer = bgp_peer("bird", ROUTER, 64513)
@@ -50,13 +50,13 @@ class Stage:
         return len(os.listdir(f"/proc/{self.speaker.pid()}/fd"))
 
     def until_well(self):
-        """The session with BIRD is the first one still, all routes are there, ARP is answered."""
+        """Waits until BIRD has all routes, still over its first session, and checks that ARP is answered."""
         until(lambda: self.speaker.bgp()["bird"].get("established") == 1, 30, "session with BIRD", step=0.1)
         until(lambda: f"{PREFIXES} of {PREFIXES}" in self.bird.birdc("show route count table master4"), 30, "routes at BIRD", step=0.1)
         self.net.run("router", "arping", "-c", "1", "-w", "3", "-I", "eth0", VIP)
 
     def addresses(self, count, **spec):
-        """So many hostile peers that the speaker dials, one address each."""
+        """Configures `count` hostile peers, and returns their addresses."""
         these = [HOSTILE % (self.last + i) for i in range(count)]
         self.last += count
         for a in these:
@@ -67,7 +67,7 @@ class Stage:
         return these
 
     def meet(self, **spec):
-        """A new hostile peer. Returns our dial to it, as its end."""
+        """Configures a new hostile peer. Returns the peer's end of the connection that the speaker opens."""
         self.address, = self.addresses(1, **spec)
         return self.ear.accept(self.address)
 
@@ -89,14 +89,14 @@ def stage(whole_stage):
     whole_stage.until_well()
     whole_stage.speaker.check_log()
     grown = whole_stage.rss() - whole_stage.memory
-    if "ASAN_OPTIONS" in os.environ:  # it keeps what is freed
+    if "ASAN_OPTIONS" in os.environ:  # ASan retains freed memory
         return
     assert grown < MEMORY_KIB, f"{grown} KiB more than at the start"
 
 
-# --- what we complain of ---
+# --- errors that cause a NOTIFICATION ---
 
-GARBLED = parameter(capability(1, b"\0\1"))  # half a family
+GARBLED = parameter(capability(1, b"\0\1"))  # truncated multiprotocol capability
 
 BAD_OPENS = {
     "version 3": (hello(EVIL, version=3), (2, 1, b"\0\4")),
@@ -159,7 +159,7 @@ GOOD = attributes(EVIL)
 BAD_REACH = attribute(14, b"\0\2\1\7" + b"\0" * 8, flags=0x80)
 REACH = attribute(14, b"\0\2\1\x10" + b"\x20\1\x0d\xb8" + b"\0" * 12 + b"\0" + b"\x20\x20\1\x0d\xb8", flags=0x80)
 
-# In a session: what is sent, and what we say; None: the session goes on (RFC 7606).
+# In an established session: the message, and the expected NOTIFICATION; None if the session continues (RFC 7606).
 IN_SESSION = {
     "OPEN again": (hello(EVIL), (5, 3, bytes([OPEN]))),
     "withdrawn routes beyond the message": (message(UPDATE, b"\xff\xff\0\0"), (3, 1, b"")),
@@ -208,7 +208,7 @@ def test_bad_messages_in_a_session(stage):
 
 
 def answer(wire):
-    """Our complaint; None when a refresh is answered instead."""
+    """Requests a route refresh. Returns the speaker's NOTIFICATION, or None if the refresh completes."""
     wire.send(message(REFRESH, b"\0\1\0\1"))
     while True:
         m = wire.read()
@@ -220,7 +220,7 @@ def answer(wire):
             return None
 
 
-# --- unusual but right ---
+# --- unusual but valid messages ---
 
 ONE_EACH = b"".join(parameter(c) for c in (family(*IPV4), capability(2), capability(65, struct.pack(">I", EVIL))))
 ODD_OPENS = {
@@ -255,7 +255,7 @@ def test_byte_at_a_time(stage):
 
 
 def test_says_nothing(stage):
-    """A connection without an OPEN is no session, and no obstacle to others."""
+    """A connection without an OPEN stays in OpenSent, and does not affect other peers."""
     with stage.meet() as wire:
         wire.until(OPEN)
         assert stage.evil()["state"] == "OpenSent"
@@ -269,7 +269,7 @@ def test_no_keepalive(stage):
 
 
 def test_goes_away_without_a_word(stage):
-    """Half open: the other end says nothing more, not even in TCP."""
+    """Half-open connection: the peer sends nothing, not even TCP ACKs."""
     with stage.meet(holdTime="3s", keepaliveTime="1s") as wire:
         wire.establish(EVIL)
         with blackhole(stage.net, "hostile"):
@@ -278,15 +278,15 @@ def test_goes_away_without_a_word(stage):
 
 
 def test_never_reads(stage):
-    """Its window is closed in the middle of the table; it goes on sending KEEPALIVEs. The session outlasts the hold time (RFC 9687:
-    the send hold time is at least 8 minutes), and what waited arrives once the peer reads again."""
+    """The peer's window closes in the middle of the table; it goes on sending KEEPALIVEs. The session outlasts the hold time (RFC 9687:
+    the send hold time is at least 8 minutes), and pending data arrives once the peer reads again."""
     with Ear(stage.net, "hostile", port=1179, receive_buffer=2048) as ear:
         address, = stage.addresses(1, peerPort=1179, holdTime="6s", keepaliveTime="2s")
         stage.address = address
         with ear.accept(address) as wire:
             wire.send(hello(EVIL), message(KEEPALIVE))
             until(lambda: stage.evil()["state"] == "Established", 20, "session")
-            # Others hear of a change meanwhile.
+            # Other peers still receive updates.
             more = [with_address(service("late"), "198.19.0.1"), endpoints("late", ("speaker",))]
             stage.speaker.put(stage.bird_peer, *stage.peers, *stage.services, *more)
 
@@ -306,13 +306,13 @@ def test_never_reads(stage):
         stage.speaker.put(stage.bird_peer, *stage.services)
 
 
-# --- endings ---
+# --- session termination ---
 
 
 @pytest.mark.parametrize("data", [b"\xc8abc", b"\x04a\0\n\x1b", b"\x04\xff\xfe\xc0\x80", b"", b"\xff" + b"x" * 255, b"x" * 4000],
                          ids=["longer than it is", "control characters", "no UTF-8", "none", "255 bytes", "no text"])
 def test_last_words(stage, data):
-    """Of a shutdown: they reach the log without a control character, and the session ends."""
+    """The peer's shutdown message is logged without control characters, and the session ends."""
     with stage.meet() as wire:
         wire.establish(EVIL)
         wire.send(message(NOTIFICATION, b"\6\2" + data))
@@ -348,11 +348,11 @@ def test_dials_beside_a_session(stage):
         first.until_prefixes(PREFIXES)
 
 
-# --- too much ---
+# --- overload ---
 
 
 def test_thousand_connections(stage):
-    """Half of them from the address of a peer, half from a stranger's."""
+    """Half of them from the address of a peer, half from an unknown address."""
     before = stage.descriptors()
     with stage.meet() as wire:
         wire.establish(EVIL)
@@ -360,7 +360,7 @@ def test_thousand_connections(stage):
         stage.net.run("hostile", "ip", "addr", "add", stranger + "/24", "dev", "eth0")
         wires = []
         for i in range(1000):
-            with contextlib.suppress(ConnectionResetError):  # a stranger's may be over before connect() is
+            with contextlib.suppress(ConnectionResetError):  # an unknown host may be reset before connect() returns
                 wires.append(dial(stage.net, "hostile", (stage.address, stranger)[i % 2], SPEAKER))
         until(lambda: stage.descriptors() < before + 20, 20, "connections are refused", step=0.1)
         stage.until_well()
@@ -385,7 +385,7 @@ def test_flood(stage):
 
 
 def test_flood_of_refreshes(stage):
-    """Each asks for the whole table; it reads nothing meanwhile."""
+    """Each request asks for the whole table, and the peer reads nothing meanwhile."""
     with stage.meet() as wire:
         wire.establish(EVIL)
         for _ in range(100):
@@ -394,7 +394,7 @@ def test_flood_of_refreshes(stage):
         wire.until_prefixes(PREFIXES)
 
 
-# --- anything ---
+# --- fuzzing ---
 
 CONVERSATION = [
     hello(EVIL, usual(EVIL) + graceful(120, IPV4)), message(KEEPALIVE), update(attrs=GOOD, prefixes=hosts(0xC6130000, 40)),

@@ -25,7 +25,7 @@ class Metrics:
         return {line.rsplit(" ", 1)[0]: float(line.rsplit(" ", 1)[1]) for line in self.text().splitlines() if not line.startswith("#")}
 
     def of(self, peer, vrf="default"):
-        """{family without metallb_: value}; what has more labels keeps them."""
+        """{metric name without metallb_: value} for one peer; additional labels stay in the key."""
         label = f'peer="{peer}",vrf="{vrf}"'
         return {k.replace("{" + label + "}", "").replace(label + ",", "").removeprefix("metallb_"): v
                 for k, v in self.samples().items() if label in k}
@@ -86,7 +86,7 @@ def test_a_session_comes_and_goes(net):
 
 
 def test_peers_are_told_apart(net):
-    """By VRF, then by port; an interface is a name, too."""
+    """Labels distinguish peers by VRF, then by port; an unnumbered peer is named by its interface."""
     cable(net)
     peers = [bgp_peer("a", ROUTER), bgp_peer("b", ROUTER, peerPort=1790), bgp_peer("c", {"interface": "eth0"}),
              bgp_peer("d", "2001:db8::1"), bgp_peer("e", "2001:db8::1", peerPort=1790), bgp_peer("f", ROUTER, vrf="red")]
@@ -99,6 +99,6 @@ def test_peers_are_told_apart(net):
             pytest.skip("no promtool (Debian's package prometheus)")
         r = subprocess.run(["promtool", "check", "metrics"], input=text, env=ENV, text=True, timeout=PATIENCE,
                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        # 3: it can be read, and there are names that promtool would have chosen otherwise: MetalLB's.
+        # Exit status 3: the text parses, but has lint warnings, here about MetalLB's metric names.
         assert r.returncode in (0, 3), r.stdout
         assert all("_total\" suffix" in line for line in r.stdout.splitlines()), r.stdout

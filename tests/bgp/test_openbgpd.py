@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What OpenBGPD alone can show: last words both ways, no AS numbers of 32 bits, its strict checks."""
+"""Tests specific to OpenBGPD: shutdown messages in both directions, no 32-bit AS numbers, its strict checks."""
 import pytest
 
 from lab.bgp import MY_AS, ROUTER, SPEAKER, announced, bgp_peer, dissect, dissected, notifications, speaker, start
@@ -12,7 +12,7 @@ WEB4, WEB4_NET = "198.18.0.10", "198.18.0.10/32"
 
 
 def test_last_words(net):
-    """Its operator's reach our log; ours reach its operator."""
+    """The router's shutdown message appears in our log, and ours in bgpctl."""
     router = start(net, OpenBgpd)
     with dissected(net), speaker(net, bgp_peer("router", ROUTER, connectTime="1s"), *announced(WEB4)) as s:
         router.until_routes("ipv4", [WEB4_NET])
@@ -36,7 +36,7 @@ def test_clear(net):
 
 
 def test_without_as4(net):
-    """Our AS number needs 32 bits, its AS_PATH has 16: AS_TRANS, and the truth in AS4_PATH, which it then shows."""
+    """Our AS number needs 32 bits, its AS_PATH has 16: AS_TRANS, and the real number in AS4_PATH, which it then shows."""
     router = start(net, OpenBgpd, asn=4200000001, extra=("announce as-4byte no",))
     with dissected(net) as capture, speaker(net, bgp_peer("router", ROUTER, my_asn=4200000001), *announced(WEB4)):
         router.until_routes("ipv4", [WEB4_NET])
@@ -44,7 +44,7 @@ def test_without_as4(net):
 
 
 def test_refuses_our_as(net):
-    """It complains, not we; we say so and try again."""
+    """The router sends the NOTIFICATION; the speaker sends none, logs the error and retries."""
     router = start(net, OpenBgpd, asn=MY_AS + 1)
     with dissected(net) as capture, speaker(net, bgp_peer("router", ROUTER, connectTime="1s"), *announced(WEB4)) as s:
         s.until_log("0x0202")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Behind a router with two next hops, a smaller link further on: its router's ICMP errors reach one node, the connections both.
+"""ECMP with a smaller MTU further along the path: connections go to both nodes, but the ICMP errors reach only one.
 
     client --- 1400 --- far --- router --- oak, elm
 """
@@ -20,7 +20,7 @@ NODES6 = {"oak": "2001:db8::11", "elm": "2001:db8::12"}
 VIP, SERVERS = {4: "198.18.0.10", 6: "2001:db8:ff00::10"}, {4: "198.18.254.1", 6: "2001:db8:fe::1"}
 PORT, LENGTH = 80, 10_000_000
 CONNECTIONS = 8  # each node gets some: the router chooses by the client's port
-SILENCE_S = 3  # a node that is told sends again after 0.2 s, and twice that after the next
+SILENCE_S = 3  # a node that gets the ICMP error retransmits after 0.2 s, then after twice that
 CLIENT_PORT = 40000
 
 pytestmark = pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missing()))
@@ -49,7 +49,7 @@ def build(net):
 
 
 def translate(net, node):
-    """As kube-proxy does: for what arrives, and for what the node itself sends."""
+    """Adds DNAT rules like kube-proxy's, for incoming and locally generated packets."""
     for family, v in (("ip", 4), ("ip6", 6)):
         rule = f"{family} daddr {VIP[v]} tcp dport {PORT} dnat to {SERVERS[v]}"
         net.run(node, "nft", f"table {family} proxy {{ chain in {{ type nat hook prerouting priority -100; {rule}; }}; "
@@ -57,7 +57,7 @@ def translate(net, node):
 
 
 def serve(net, node, version):
-    """Sends LENGTH octets to whoever asks."""
+    """Sends LENGTH octets to each client."""
     with InNamespace(net._name(node)):
         listener = socket.create_server((SERVERS[version], PORT), family=socket.AF_INET6 if version == 6 else socket.AF_INET)
 
@@ -90,7 +90,7 @@ def download(net, version, port):
 
 
 def forget(net):
-    """What the nodes have learned of the way to the client."""
+    """Flushes the nodes' cached path MTUs."""
     for n in NODES:
         net.run(n, "ip", "route", "flush", "cache")
         net.run(n, "ip", "-6", "route", "flush", "cache")
@@ -117,7 +117,7 @@ def test_downloads_behind_a_smaller_link(net, version):
 
         with run():
             without = [download(net, version, CLIENT_PORT + i) for i in range(CONNECTIONS)]
-            assert LENGTH in without and min(without) < LENGTH, without  # the reason for all this
+            assert LENGTH in without and min(without) < LENGTH, without  # without the option, some downloads stall
         forget(net)
         with run("--share-path-mtu"):
             assert [download(net, version, CLIENT_PORT + CONNECTIONS + i) for i in range(CONNECTIONS)] == [LENGTH] * CONNECTIONS

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The daemons that the other tests rely on, each with BIRD as the one that announces: what peers.py tells of them is true."""
+"""Checks that peers.py reports the state of each daemon correctly, with BIRD as the announcing side."""
 import pytest
 
 from lab.peers import ALL, Bird, Neighbor

@@ -6,7 +6,7 @@
          --- eth-m 192.0.2.0/24 ---- management -/
          --- eth-p ----------------- pod 198.18.254.2
 
-All routers drop what comes from an address to which they have another way, as strict filters do. Rules of nftables stand for kube-proxy.
+All routers use strict reverse path filtering. nftables rules stand in for kube-proxy.
 """
 import contextlib
 import socket
@@ -131,7 +131,7 @@ def until_up(s, *names):
 
 
 def traces(net):
-    """Rules, routes and tables of the node that are not the main ones."""
+    """The node's routing rules, routes of all tables, and nftables ruleset."""
     return [net.run("node", *command) for command in (
         ("ip", "rule"), ("ip", "-6", "rule"), ("ip", "route", "show", "table", "all"), ("ip", "-6", "route", "show", "table", "all"),
         ("nft", "list", "ruleset"))]
@@ -187,7 +187,7 @@ def test_nothing_is_left(net):
 
 
 def test_others_remove_it(net):
-    """As network managers and firewalls do when they are restarted."""
+    """Rules and routes are restored after a flush, such as by a restarting network manager or firewall."""
     client_uses(net, "west")
     with running(net, *peers()) as s:
         until_up(s)

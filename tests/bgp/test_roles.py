@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What `steellb run` shows of its BGP sessions, how it gives its routes away, and how it ends."""
+"""`steellb run` with BGP: session status, draining, and shutdown."""
 import json
 
 from lab.bgp import ROUTER, SPEAKER, announced, bgp_peer, bridge, cable, drained, speaker

@@ -33,7 +33,7 @@ def weighed(value="endpoints"):
 
 
 def pods(counts):
-    """The nodes of an endpoint each."""
+    """A list with the node name of each endpoint."""
     return [name for name, count in counts.items() for _ in range(count)]
 
 

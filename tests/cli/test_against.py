@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""plan --against: what an edit does to a system that runs."""
+"""plan --against: the effect of an edit on a running system."""
 from manifests import bgp, cluster, l2, node, peer, pool, service, web
 
 EMPTY = {"addresses": [], "owners": [], "routes": []}
@@ -100,7 +100,7 @@ def test_the_owner_moves(steellb, write):
 
 
 def test_the_owner_goes(steellb, write):
-    """The address stays, and is not reached any more: as bad as one that moves."""
+    """The address stays assigned but becomes unreachable, which is as disruptive as a changed address."""
     old = write("old.yaml", *cluster("n1"), pool("home", "192.0.2.0/29"), l2(), *web())
     new = write("new.yaml", *cluster("n1"), pool("home", "192.0.2.0/29"), *web())
     result = compare(steellb, old, new)
@@ -113,7 +113,7 @@ def test_the_owner_goes(steellb, write):
 
 
 def test_from_layer_2_to_bgp(steellb, write):
-    """Another way to the same address is no disturbance."""
+    """Announcing the same address by another protocol is not disruptive."""
     rest = [*cluster("n1"), pool("home", "192.0.2.0/29"), peer("tor", "198.18.0.1"), *web()]
     result = compare(steellb, write("old.yaml", *rest, l2()), write("new.yaml", *rest, bgp()))
     assert result.status == 0

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the commands that ask a cluster have in common with kubectl, on a server that answers with empty lists."""
+"""The commands that query a cluster behave like kubectl. Uses a mock server that returns empty lists."""
 import http.server
 import json
 import os
@@ -16,7 +16,7 @@ TOKEN = "made-up-token"
 
 
 class Server(http.server.ThreadingHTTPServer):
-    """`busy` answers of 429 come first for each path. `token`: who has it gets an answer."""
+    """Answers the first `busy` requests for each path with 429. If `token` is set, requests must carry it."""
 
     def __init__(self, tls=None, busy=0, token=None):
         super().__init__(("127.0.0.1", 0), Handler)
@@ -76,7 +76,7 @@ def kubeconfig(tmp_path):
 @pytest.mark.parametrize("words", [["check", "--cluster"], ["plan", "--cluster"], ["status", "--cluster"],
                                    ["explain", "web", "--cluster"], ["adopt"]], ids=lambda words: words[0])
 def test_server_that_is_busy(steellb, kubeconfig, words):
-    """As kubectl, it waits for as long as the server says."""
+    """Like kubectl, the client waits for the Retry-After time."""
     with Server(busy=1) as server:
         config = kubeconfig(f"http://127.0.0.1:{server.server_port}", {})
         result = steellb(*words, "--kubeconfig", config)
@@ -86,7 +86,7 @@ def test_server_that_is_busy(steellb, kubeconfig, words):
 
 
 def test_no_credentials_without_tls(steellb, kubeconfig):
-    """A server without a scheme and without a certificate has none."""
+    """A server without a scheme and without a certificate uses plain HTTP, so the token is not sent."""
     with Server() as server:
         config = kubeconfig(f"127.0.0.1:{server.server_port}", {"token": TOKEN})
         assert steellb("check", "--cluster", "--kubeconfig", config).status == 0
@@ -103,7 +103,7 @@ def test_acts_as_another_user(steellb, kubeconfig):
 
 
 def test_plugin_that_asks_a_person(binary, kubeconfig, tmp_path):
-    """At a terminal, an exec plugin has it, as with kubectl."""
+    """An exec plugin can read from the terminal, as with kubectl."""
     key, cert = tmp_path / "key.pem", tmp_path / "cert.pem"
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", "/CN=test",
                     "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert], check=True, capture_output=True)

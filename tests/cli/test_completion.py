@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the program offers to shells, and the shells with it."""
+"""Shell completion: the candidates that the program prints, and their use in real shells."""
 import os
 import re
 import shutil
@@ -10,7 +10,7 @@ import pytest
 
 @pytest.fixture
 def offered(steellb):
-    """offered("plan", "--"): the candidates for the last word, and whether files may stand there."""
+    """offered("plan", "--"): the candidates for the last word, and whether file names are allowed."""
 
     def run(*words):
         result = steellb("__complete", *words)
@@ -35,7 +35,7 @@ def test_every_command(steellb, offered):
 
 
 def test_every_option(steellb, offered):
-    """Each word of each --help that looks like a long option, wherever it stands there."""
+    """The candidates are exactly the long options that each --help lists."""
     for command in commands_of(steellb):
         result = steellb(command, "--help")
         dashes = "-" if result.err else "--"  # MetalLB's roles take Go's syntax, and help on stderr

@@ -42,7 +42,7 @@ def test_reads_standard_input(steellb):
 
 
 def test_has_the_flags_and_the_folder_of_the_container(binary, tmp_path):
-    """/var/input is MetalLB's; it is hidden from us by a mount namespace, so that nothing is written there."""
+    """MetalLB's converter uses /var/input. A mount namespace keeps the test from writing to the real one."""
     if os.geteuid() != 0:
         pytest.skip("needs root")
     (tmp_path / "input").mkdir()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`steellb control-plane`: the files that it makes, and how it says what is wrong."""
+"""`steellb control-plane`: the generated files and the error messages."""
 import os
 import re
 import shutil
@@ -254,7 +254,7 @@ def test_the_files_say_how_they_were_made(steellb, make, tmp_path):
     assert (result.status, result.out.count("unchanged ")) == (0, 3)
 
 
-# --- what is wrong ---
+# --- errors ---
 
 
 @pytest.mark.parametrize("args, texts", [
@@ -467,7 +467,7 @@ def test_from_something_else(steellb, write, documents, text):
 
 
 @pytest.mark.parametrize("save", [
-    lambda text: "\ufeff" + text.replace("\n", "\r\n"),  # by an editor of Windows
+    lambda text: "\ufeff" + text.replace("\n", "\r\n"),  # as saved by a Windows editor
     lambda text: text.rstrip("\n"),
     lambda text: "\n# kube-vip\n---\n" + text + "...\n",
 ], ids=["windows", "cut", "comments"])

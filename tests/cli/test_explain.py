@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""explain: the whole way of one Service."""
+"""explain: all steps from the manifest of a Service to its announcement."""
 from manifests import SYSTEM, bgp, cluster, endpoint, endpoints, l2, metallb, node, peer, pool, service, web
 
 
@@ -66,7 +66,7 @@ def test_the_name_may_follow_another_option(steellb, write):
 
 
 def test_publish_not_ready_addresses(steellb, write):
-    """The question of everybody who sets the field: no pod is ready, is the Service announced?"""
+    """With publishNotReadyAddresses, the Service is announced although no Pod is ready."""
     path = write(
         "in.yaml",
         *cluster("n1"),
@@ -222,7 +222,7 @@ def hops_of(steellb, path, name, link):
 
 
 def test_names_the_advertisement_that_admits_a_node(steellb, write):
-    """One wants the pool on n1, an older one without selectors covers it on all nodes."""
+    """One advertisement limits the pool to n1; an older one without selectors covers it on all nodes."""
     objects = [
         node("n1", role="infra"),
         node("n2"),
@@ -240,7 +240,7 @@ def test_names_the_advertisement_that_admits_a_node(steellb, write):
 
 
 def speaker(name, network):
-    """Its Pod, and what it reports of its node."""
+    """A speaker's Pod, and the ConfigurationState that reports its node's interfaces."""
     pod = {"apiVersion": "v1", "kind": "Pod",
            "metadata": {"name": "speaker-" + name, "namespace": SYSTEM, "labels": {"component": "speaker"}},
            "spec": {"nodeName": name}, "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
@@ -252,7 +252,7 @@ def speaker(name, network):
 
 
 def test_says_which_node_is_in_the_network(steellb, write):
-    """It is elected, unless a speaker of MetalLB has to come to the same result."""
+    """The node in the address's network is elected, unless the election must match that of a MetalLB speaker."""
     rest = [*cluster("n1", "n2"), pool("home", "192.0.2.240/28"), l2(), *web()]
     for near, far in (("n1", "n2"), ("n2", "n1")):
         path = write("in.yaml", *rest, *speaker(near, "192.0.2.1/24"), *speaker(far, "198.51.100.1/24"))
@@ -287,7 +287,7 @@ def test_a_selector_without_a_pod_is_told_once(steellb, write):
     out = steellb("explain", "web", "-f", path).out
     assert out.count("no Pod has the labels app=wbe") == 1
     assert "default/web: no node announces it: no Pod has the labels app=wbe" in out
-    assert "no-endpoint" not in out  # what follows for each node is for programs
+    assert "no-endpoint" not in out  # per-node reasons appear only in the JSON output
     assert "n1 may not announce by Layer 2 (no-endpoint)" in " ".join(texts(explain(steellb, path), "node"))
 
 

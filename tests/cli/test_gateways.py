@@ -14,7 +14,7 @@ def gateway(*addresses, kind=None):
 
 @pytest.fixture
 def plan(steellb, write):
-    """plan(object...): that of the Service `made`, and the output."""
+    """plan(object...): the addresses of the Service `made`, and the output of `check`."""
     def run(*objects):
         path = write("all.yaml", *cluster(), l2(), pool("home", "192.0.2.0/28", "2001:db8::/124"), *objects)
         result = steellb("plan", "-o", "json", "-f", path)

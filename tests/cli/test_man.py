@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every command has a page, and page and --help know the same options."""
+"""Every command has a man page, which lists the same options as its --help."""
 import pathlib
 import re
 import shutil
@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 MAN = pathlib.Path(__file__).resolve().parents[2] / "man"
-NOT_IN_ONE = {"--help"}  # MetalLB's roles have it without saying so
+NOT_IN_ONE = {"--help"}  # MetalLB's roles accept it but do not list it
 
 
 def commands_of(steellb):
@@ -16,7 +16,7 @@ def commands_of(steellb):
 
 
 def options_of_help(steellb, *words):
-    """Where a line begins with them; the roles, which take Go's syntax, print them with one dash, on stderr."""
+    """The options that begin a line of --help; the roles, which take Go's syntax, print them with one dash, on stderr."""
     result = steellb(*words, "--help")
     lines = re.findall(r"^ +((?:-\w, )?--?[a-z][a-z0-9-]+)", result.out + result.err, re.MULTILINE)
     names = {name for line in lines for name in line.split(", ")}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The plan's shape, its text, its exit status. What it decides is the business of tests/cases."""
+"""The plan's JSON structure, text and exit status. tests/cases covers its decisions."""
 import json
 
 import pytest
@@ -173,7 +173,7 @@ def test_bgp(rich):
 
 
 def test_weights(steellb, write):
-    """By endpoints; a number of a Node counts where there is no other weight."""
+    """Weights by endpoint count; a Node's weight annotation applies if there is no other weight."""
     oak, elm = node("oak"), node("elm")
     slices = endpoints("web", ready(node_name="oak"), ready("10.0.0.6", "oak"), ready("10.0.0.7", "elm"))
     objects = [pool("home", "192.0.2.0/29"), peer("tor", "203.0.113.1"), service("web", externalTrafficPolicy="Local"), slices]
@@ -279,7 +279,7 @@ def test_ignore_exclude_lb(steellb, write):
 
 
 def test_many_nodes(steellb, write):
-    """Up to 100 are all named, and more with --all-nodes."""
+    """All nodes are listed if there are at most 100, or with --all-nodes."""
     names = [f"n{i:03}" for i in range(101)]
     objects = [pool("home", "192.0.2.0/29"), l2(), service("web", externalTrafficPolicy="Local"),
                endpoints("web", *(ready(node_name=n) for n in names[:50]))]

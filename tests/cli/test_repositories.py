@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Git repositories as people keep them: check and plan take them whole, and an edit is compared with what was there."""
+"""check and plan on typical Git repositories, and the comparison of an edited checkout with the original."""
 import json
 import pathlib
 import shutil
@@ -39,7 +39,7 @@ def compare(steellb, checkouts):
 
 
 def services(plan):
-    """What a router or a client sees of each."""
+    """{Service: (addresses, Layer 2 nodes, BGP routes)}"""
     return {
         "%s/%s" % (s["namespace"], s["name"]): (
             s.get("addresses"),
@@ -79,7 +79,7 @@ def test_flux(steellb):
 
 
 def test_overlays(steellb):
-    """Each overlay makes its own object of the base, which is none itself."""
+    """Each overlay produces its own object from the base; the base itself produces none."""
     plan = read(steellb, "argocd")
     assert services(plan) == {
         "shop/web": (["203.0.113.10"], ["oak"], []),
@@ -145,7 +145,7 @@ def test_an_overlay_moves_an_address(compare):
 
 
 def test_an_address_goes_off_the_network(steellb, checkouts):
-    """A slip in the name of the pool: the address stays, and no node answers for it."""
+    """A typo in the name of the pool: the address stays, and no node answers for it."""
     checkouts("flux", {POOLS: ("ipAddressPools: [home]", "ipAddressPools: [hone]")})
     result = steellb("plan", "--against", "main/", "-f", "branch/")
     assert result.status == 3
@@ -291,7 +291,7 @@ def test_a_base_named_beside_its_overlay(steellb, two_clusters):
 
 
 def written(name, namespace="default", **spec):
-    """As people write a Service: without what a cluster adds."""
+    """A Service as written by hand, without the fields that a cluster adds."""
     return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": namespace},
             "spec": {"type": "LoadBalancer", "selector": {"app": name}, "ports": [{"port": 80}], **spec}}
 
@@ -321,7 +321,7 @@ def test_the_family_of_the_other_services(steellb, write):
 
 
 def test_the_family_that_is_asked_for(steellb, write):
-    """All ask for IPv6, so the cluster has it; where they differ, one of them is wrong."""
+    """If all requested addresses are IPv6, an IPv6 cluster is assumed; if the families differ, one request fails."""
     six = written("six", loadBalancerIP="2001:db8::5")
     rest = [pool("home", "192.0.2.0/29", "2001:db8::/125"), l2(), six, written("any")]
     got = services(plan_of(steellb, write, *rest))
@@ -331,14 +331,14 @@ def test_the_family_that_is_asked_for(steellb, write):
 
 
 def test_the_family_stays(steellb, write):
-    """Pools for IPv4 beside those for IPv6 do not make another cluster."""
+    """Adding an IPv4 pool to IPv6 pools does not change the assumed family of the cluster."""
     rest = [pool("six", "2001:db8::/125"), l2(), written("web")]
     result = steellb("plan", "--against", write("old.yaml", *rest), "-f", write("new.yaml", *rest, pool("four", "192.0.2.0/29")))
     assert (result.status, result.out.splitlines()[-1]) == (0, "nothing changes")
 
 
 def test_what_came_from_a_cluster_is_complete(steellb, write):
-    """It has clusterIPs, so its EndpointSlices would be here, too."""
+    """A Service with clusterIPs was exported from a cluster, so no endpoints are assumed for it."""
     plan = plan_of(steellb, write, *cluster("n1"), pool("home", "192.0.2.0/29"), l2(), service("web", selector={"app": "web"}))
     assert "assumed" not in plan
     assert services(plan)["default/web"] == (["192.0.2.0"], [None], [])
@@ -357,7 +357,7 @@ def test_no_selector_no_pods(steellb, write):
 
 
 def outside(name, *addresses, **subset):
-    """The old kind, which a cluster mirrors."""
+    """A legacy Endpoints object, which a cluster mirrors to EndpointSlices."""
     return {"apiVersion": "v1", "kind": "Endpoints", "metadata": {"name": name},
             "subsets": [{"addresses": [{"ip": a} for a in addresses], "ports": [{"port": 80}], **subset}]}
 
@@ -373,7 +373,7 @@ def test_endpoints_outside_the_cluster(steellb, write):
 
 
 def test_nodes_for_each_selector(steellb, write):
-    """The names that selectors give, and one for any other labels."""
+    """A node is assumed for each host name in a selector, and one for any other labels."""
     rack = {"matchExpressions": [{"key": "rack", "operator": "In", "values": ["b", "c"]}]}
     names = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["oak", "elm"]}]}
     plan = plan_of(steellb, write, pool("home", "192.0.2.0/29"), l2(nodeSelectors=[names]), bgp(nodeSelectors=[rack]),
@@ -384,7 +384,7 @@ def test_nodes_for_each_selector(steellb, write):
 
 
 def test_a_node_for_advertisement_and_peer(steellb, write):
-    """They select by different labels, which some node has, or else nobody would have written it."""
+    """The advertisement and the peer select by different labels; a node that has both is assumed."""
     plan = plan_of(steellb, write, pool("home", "192.0.2.0/29"), written("web"),
                    bgp(nodeSelectors=[{"matchLabels": {"egress": "yes"}}]),
                    peer("a", "198.18.0.1", nodeSelectors=[{"matchLabels": {"rack": "a"}}]),
@@ -401,7 +401,7 @@ def test_a_namespace_has_its_name(steellb, write):
 
 
 def test_slices_that_are_removed(steellb, write):
-    """The old set had them, so this is an edit of what runs."""
+    """The old set had EndpointSlices, so their absence is a removal, and none are assumed."""
     rest = [*cluster("n1"), pool("home", "192.0.2.0/29"), l2(), written("web")]
     old = write("old.yaml", *rest, endpoints("web", ready()))
     new = write("new.yaml", *rest)
@@ -416,7 +416,7 @@ def test_nodes_that_are_removed(steellb, write):
 
 
 def test_nodes_that_are_added(steellb, write):
-    """They were there before, as they are now: one of them takes no traffic of load balancers."""
+    """Added Nodes are assumed to have existed before, including one that is excluded from load balancers."""
     rest = [pool("home", "192.0.2.0/29"), l2(), written("web")]
     excluded = node("n1", **{"node.kubernetes.io/exclude-from-external-load-balancers": ""})
     result = steellb("plan", "--against", write("old.yaml", *rest), "-f", write("new.yaml", *rest, excluded))
@@ -427,7 +427,7 @@ def test_nodes_that_are_added(steellb, write):
 
 
 def test_namespace(steellb, write):
-    """The option wins, and then the usual one."""
+    """--metallb-namespace takes precedence, then metallb-system."""
     there = [metallb("IPAddressPool", "home", namespace="lb", addresses=["192.0.2.0/29"]), written("web")]
     path = write("in.yaml", *there)
     assert services(steellb("plan", "-f", path, "-o", "json").json)["default/web"][0] == ["192.0.2.0"]
@@ -447,7 +447,7 @@ def test_namespace_on_standard_input(steellb):
 
 
 def test_sub_folders(steellb, write, tmp_path):
-    """A folder with objects is one of manifests, as `run` has it; --recursive, or a checkout, is more."""
+    """As with `run`, subfolders of a folder with objects are skipped, except with --recursive or in a Git checkout."""
     write("pool.yaml", pool("home", "192.0.2.0/29"), l2())
     (tmp_path / "apps").mkdir()
     write("apps/web.yaml", written("web"))
@@ -461,7 +461,7 @@ def test_sub_folders(steellb, write, tmp_path):
 
 
 def test_a_slip_in_a_folder(steellb, tmp_path):
-    """What comes near to an object is not passed over."""
+    """A file that resembles a Kubernetes object is reported, not skipped."""
     (tmp_path / "pool.yaml").write_text("apiversion: metallb.io/v1beta1\nkind: IPAddressPool\nmetadata: {name: home}\n")
     result = steellb("check", "-f", tmp_path)
     assert (result.status, "pool.yaml:1: not a Kubernetes object: apiVersion is missing" in result.err) == (2, True)
@@ -477,7 +477,7 @@ def test_named_by_itself(steellb, tmp_path):
 
 
 def test_the_same_object_twice(steellb, tmp_path, write):
-    """In one folder, two that differ are a fault; of two that are equal, one is left."""
+    """In one folder, differing duplicates are a fault; identical ones count once."""
     write("a.yaml", pool("home", "192.0.2.0/29"))
     write("b.yaml", pool("home", "192.0.2.0/29"), l2())
     assert steellb("check", "-f", tmp_path).status == 0
@@ -495,7 +495,7 @@ def test_two_versions_of_an_installation(steellb, tmp_path, write):
 
 
 def test_run_assumes_cluster_ips_alone(steellb, tmp_path, write):
-    """`pin` evaluates a folder as `run` does. The family is all that a cluster IP tells; what is no object stops it."""
+    """`pin` evaluates a folder as `run` does. A cluster IP only determines the family; a file without an object is an error."""
     write("all.yaml", pool("home", "192.0.2.0/29"), l2(), written("web"))
     assert steellb("pin", "-f", tmp_path).out == "1 Service pinned\n"
     assert '- ip: "192.0.2.0"' in (tmp_path / "pins.yaml").read_text()

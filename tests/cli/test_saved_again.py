@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Manifests as they come back from Windows, editors, chats and people: they mean the same, or `check` says what is wrong."""
+"""Manifests altered by Windows, editors, chat tools or by hand keep their meaning, or `check` reports the problem."""
 import re
 
 import pytest
@@ -120,7 +120,7 @@ def test_nothing_is_misread_in_silence(steellb, write, tmp_path, sample, change)
     rest, path = write("rest.yaml", *cluster("n1"), *web()), tmp_path / "in.yaml"
 
     def meaning(text):
-        """What follows from the file, and the complaints about it."""
+        """The output for the file, and its errors and warnings."""
         path.write_bytes(text if isinstance(text, bytes) else text.encode())
         if sample == "ConfigMap":
             converted = steellb("configmaptocrs", "-input", path)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What looks like a slip in a file is told, with the nearest known name. Without the warning the rest would mean something else."""
+"""Likely typos cause a warning with the nearest known name, since they would silently change the meaning of a file."""
 import pathlib
 
 import pytest
@@ -242,7 +242,7 @@ def test_variables_of_flux_in_a_folder(steellb, tmp_path):
     ids=["byte-order mark", "UTF-16", "UTF-16BE", "CRLF", "blanks at the end", "quotes"],
 )
 def test_files_as_editors_save_them(steellb, tmp_path, change, write):
-    """The pool counts: the Service has its only address."""
+    """The pool is read: the Service gets its only address."""
     (tmp_path / "pool.yaml").write_bytes(change(POOL.replace("/28", "/32")))
     result = steellb("plan", "-f", tmp_path / "pool.yaml", "-f", write("web.yaml", *cluster(), l2(), service("web")))
     assert "default/web  192.0.2.0  pool home" in result.out

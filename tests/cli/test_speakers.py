@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the speakers of a cluster tell: the past of addresses, as one list with each change once, and which of them wait. A stand-in for
-kubectl runs the questions."""
+"""Queries to the speakers of a cluster: the address history, merged without duplicates, and which speakers wait for the proxy. A mock
+kubectl runs the queries."""
 import json
 import os
 

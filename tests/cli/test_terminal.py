@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Colour and signs: on a terminal, and only where they are wanted."""
+"""Colour and symbols: only on a terminal, and only if enabled."""
 import os
 import pty
 import subprocess

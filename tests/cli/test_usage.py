@@ -38,7 +38,7 @@ def test_help_on_a_role(steellb, role):
 
 @pytest.mark.parametrize("role", ROLES)
 def test_options_of_a_role(steellb, role):
-    """A value has a name of one word, and a default is told once, in Go's form when the flag has one."""
+    """Each value has a one-word name, and a default is printed once, in Go's format."""
     lines = steellb(role, "--help").err.splitlines()[1:]
     assert len(lines) % 2 == 0
     for option, meaning in zip(lines[::2], lines[1::2], strict=True):

@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""A control plane by hand.
+"""Starts a control plane for manual testing.
 
     tests/cluster/by_hand.py up [--module kube-1.24] [--manager] [--bare]     prints the path of a kubeconfig
     tests/cluster/by_hand.py down KUBECONFIG
 
-It has our resources and rights, unless --bare. Beside the kubeconfig of the admin lie the logs, and those of the service
+It has our CRDs and RBAC rules, unless --bare. Next to the admin's kubeconfig are the logs, and the kubeconfigs of the service
 accounts: metallb-system.controller.kubeconfig and metallb-system.speaker.kubeconfig.
 """
 import argparse
@@ -25,7 +25,7 @@ PID = "keeper.pid"
 
 
 def up(args):
-    """A keeper in the background owns the processes; it tells when it is ready."""
+    """A background process owns the control plane, and prints the kubeconfig path when it is ready."""
     keeper = subprocess.Popen([sys.executable, __file__, "keep", *args], start_new_session=True, text=True,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
     path = keeper.stdout.readline().strip()

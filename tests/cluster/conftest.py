@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exit code 77, which run-tests counts as "skipped", when the programs of the cluster cannot be had here."""
+"""Exit code 77, which run-tests counts as "skipped", when the programs of the cluster are unavailable."""
 import itertools
 
 import pytest
@@ -22,7 +22,7 @@ def pytest_sessionstart():
 
 @pytest.fixture(scope="session")
 def shared_plane():
-    """On loopback, with our resources and rights."""
+    """A control plane on loopback, with our CRDs and RBAC rules."""
     with cluster.ControlPlane() as p:
         p.install()
         yield p
@@ -30,7 +30,7 @@ def shared_plane():
 
 @pytest.fixture
 def plane(shared_plane):
-    """One for all tests that leave it running. They make objects in a namespace of their own."""
+    """The control plane shared by all tests that do not stop it. Each test uses its own namespace."""
     yield shared_plane
     shared_plane.print_logs()
 
@@ -45,7 +45,7 @@ def namespace(plane):
     return name
 
 
-# --- controllers, with everything else away ---
+# --- controllers only ---
 
 
 @pytest.fixture(scope="module")
@@ -90,7 +90,7 @@ def shared_lab_plane(wires):
 
 @pytest.fixture
 def lab_plane(shared_lab_plane):
-    """Empty but for our resource types and rights."""
+    """A control plane that contains only our CRDs and RBAC rules."""
     yield shared_lab_plane
     shared_lab_plane.print_logs()
     for kind in ("Service", "EndpointSlice", "Node", "Pod", "ServiceL2Status", "ConfigurationState", "IPAddressPool",
@@ -104,7 +104,7 @@ def speakers(wires, lab_plane):
         yield s
 
 
-# --- wires alone ---
+# --- network only ---
 
 
 @pytest.fixture

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Speakers ask whether the addresses answer, through real kube-proxies, and for BGP through a real router. Events on the Service
+"""Speakers probe the addresses through real kube-proxies, and for BGP through a real router. Events on the Service
 name the part that fails."""
 import contextlib
 
@@ -21,7 +21,7 @@ DROP = "table inet lost { chain c { type filter hook postrouting priority 0; tcp
 
 @pytest.fixture(scope="module", params=["nftables", "iptables"])
 def cluster(request):
-    """The control plane and the network, with kube-proxies in that mode, and speakers that ask every second."""
+    """The control plane and the network, with kube-proxies in that mode, and speakers that probe every second."""
     reason = netns.missing(("ip", "nft", "iptables")) or routed.Frr.missing()
     if reason:
         pytest.skip(reason)
@@ -60,13 +60,13 @@ def until_event(plane, name, reason, *words):
 
 
 def asked(net, address):
-    """What the speakers say of an address that they ask."""
+    """The speakers' probe results for the address."""
     return [a for name in NODES for a in ask(f"{net.folder}/{name}.sock")["asking"] if a["address"] == address]
 
 
 @contextlib.contextmanager
 def lost_replies(net):
-    """The nodes' answers to a SYN do not leave."""
+    """Drops the nodes' outgoing SYN-ACKs."""
     for name in NODES:
         net.run(name, "nft", DROP)
     try:
@@ -78,7 +78,7 @@ def lost_replies(net):
 
 @contextlib.contextmanager
 def proxies_without_rules(net, plane):
-    """They ended, and something flushed their rules."""
+    """Stops the kube-proxies and flushes their rules for the duration of the block."""
     for name in NODES:
         plane.proxies[name].stop()
         net.run(name, "nft", "flush", "ruleset")
@@ -104,7 +104,7 @@ def test_lost_and_found(cluster, protocol):
 
 
 def test_no_rules(cluster):
-    """After the others, whose Service is there."""
+    """Uses the Service that the preceding tests created."""
     net, plane, _ = cluster
     address = ADDRESSES["layer2"][0]
     with proxies_without_rules(net, plane):

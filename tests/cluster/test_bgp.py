@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Our speakers in a routed cluster (routed.py), with exactly the rights of MetalLB's: from the objects to what the router
-holds, and to the client who is served through it. No controller runs: addresses are written by hand."""
+"""Our speakers in a routed cluster (routed.py), with exactly MetalLB's permissions: from the objects to the router's table, and to a client
+behind the router. No controller runs: addresses are written by hand."""
 import base64
 import contextlib
 import json
@@ -21,7 +21,7 @@ from lab.speakers import Speakers, natural_owner
 
 VIP, OTHER_VIP = "198.18.0.10", "198.18.0.11"
 VIP6 = "2001:db8:ff00::10"
-GRACEFUL_SHUTDOWN = ("gracefulShutdown", "65535:0")  # as FRR has it, by version
+GRACEFUL_SHUTDOWN = ("gracefulShutdown", "65535:0")  # FRR's spelling depends on its version
 KINDS = ("EndpointSlice", "Pod", "Secret", "ServiceBGPStatus", "ServiceL2Status", "ConfigurationState", "BGPPeer",
          "BGPAdvertisement", "L2Advertisement", "IPAddressPool", "BFDProfile", "Event")
 
@@ -91,13 +91,13 @@ class Site:
         return f"{self.net.folder}/{node}.sock"
 
     def peers_of(self, node):
-        """{name: what the speaker tells of it}; None while it does not answer yet."""
+        """{peer name: status}; None if the speaker does not answer yet."""
         try:
             return {p["name"]: p for p in ask_control(self.control(node))["bgp"]["peers"]}
         except (FileNotFoundError, ConnectionRefusedError):
             return None
 
-    # --- what comes of it ---
+    # --- results ---
 
     def hops(self, ip=VIP):
         """The nodes that the router's kernel sends to."""
@@ -116,14 +116,14 @@ class Site:
             raise AssertionError(f"{e}, not by {last[0]}\n{self.router.vtysh('show bgp summary', 'show bgp ipv4 unicast')}") from None
 
     def until_served(self, *by, ip=VIP):
-        """By the servers of these nodes. Returns the client's address as each answer has it."""
+        """Waits for a reply from a server on one of these nodes. Returns the client address that the server saw."""
         def answered():
             found = ask(self.net, ip)
             return found and found[0] in by and found[1]
         return until(answered, PATIENCE, f"{ip} is answered from {by}")
 
     def until_steady(self, *by, ip=VIP):
-        """Through whichever node the router chooses."""
+        """Waits for 20 replies in a row, through whichever nodes the router chooses."""
         in_a_row = 0
         while in_a_row < 20:
             in_a_row = in_a_row + 1 if ask(self.net, ip) else 0
@@ -143,7 +143,7 @@ class Site:
             raise AssertionError(f"{e}\n{json.dumps(last, indent=1)}") from None
 
     def status_of(self, node):
-        """There is one. Another node's may just come or go."""
+        """The node's only ServiceBGPStatus. Those of other nodes may be changing."""
         status, = self.admin.list("ServiceBGPStatus", NAMESPACE, labelSelector="metallb.io/node=" + node)
         return status
 
@@ -158,10 +158,10 @@ class Site:
         self.admin.until(lambda o: o.get("status", {}).get("result") == result and summary in o["status"].get("errorSummary", ""),
                          "ConfigurationState", f"speaker-{node}", NAMESPACE)
 
-    # --- the end ---
+    # --- teardown ---
 
     def withdraw(self):
-        """The routes go with the Services, while there are speakers: some of these would leave them with the router."""
+        """Deletes the Services while the speakers run; with graceful restart, the router would otherwise keep the routes."""
         self.admin.remove_all("Service")
         if any(p.running() for p in self.speakers.programs.values()):
             with contextlib.suppress(AssertionError):
@@ -213,7 +213,7 @@ def statuses(admin, name="web"):
 
 
 def test_cluster_policy(site):
-    """Equal routes over all nodes, whichever have an endpoint; each of them takes its share."""
+    """ECMP over all nodes, with or without an endpoint; each node forwards a share of the traffic."""
     site.advertise()
     site.publish(on=["oak"])
     site.start()
@@ -234,7 +234,7 @@ def test_cluster_policy(site):
 
 
 def test_local_policy(site):
-    """Nodes with an endpoint alone; the server sees the client. The route follows the endpoint."""
+    """Only nodes with an endpoint announce, and the server sees the client's address. The route follows the endpoint."""
     site.advertise()
     site.publish(on=["oak", "elm"], externalTrafficPolicy="Local")
     site.start()
@@ -300,7 +300,7 @@ def test_nodes_that_may_not(site):
 
 
 def test_bgp_beside_layer_2(site):
-    """Both announce one Service, and each goes without the other."""
+    """Both protocols announce one Service, and each can be withdrawn independently."""
     site.advertise()
     site.admin.apply(l2_advertisement(interfaces=["eth0"]))
     site.publish()
@@ -309,7 +309,7 @@ def test_bgp_beside_layer_2(site):
     site.until_hops(*NODES)
 
     def answers():
-        # From an address of its own: the router has a route to the address, and would not ask.
+        # Use arping: the router has a route to the address, and would not send an ARP request itself.
         return site.net.run("router", "arping", "-c", "1", "-w", "1", "-I", "eth0", VIP, check=False).lower()
     until(lambda: site.net.mac(owner, "eth0") in answers(), PATIENCE, "an ARP reply of the owner")
     for protocol in ("bgp", "layer2"):
@@ -330,7 +330,7 @@ def test_bgp_beside_layer_2(site):
 
 
 def test_statuses(site):
-    """The peers that are to get a route of the Service, whether they have a session or not (spec speaker-bgp S1)."""
+    """A status lists the peers that should get a route of the Service, with or without a session."""
     site.advertise()
     site.publish()
     site.start()
@@ -344,12 +344,12 @@ def test_statuses(site):
     assert status["status"]["serviceNamespace"] == "default"
     owner, = status["metadata"]["ownerReferences"]
     assert (owner["kind"], owner["name"]) == ("Pod", "speaker-oak")
-    # The list of an advertisement; what it names and is not there changes nothing.
+    # The peer list of an advertisement; unknown names are ignored.
     site.admin.apply(bgp_advertisement(peers=["router", "dummy"]))
     site.until_statuses({node: ["router"] for node in NODES})
     site.admin.apply(bgp_advertisement(peers=["absent", "router"]))
     site.until_statuses({node: ["absent", "router"] for node in NODES})
-    # The nodes of a peer, and those of the advertisement.
+    # The node selectors of a peer, and of the advertisement.
     site.label("oak", rack="1")
     site.admin.apply(bgp_peer("absent", "203.0.113.77", nodeSelectors=selector(rack="1")))
     site.until_statuses({"oak": ["absent", "router"], "elm": ["router"], "fir": ["router"]})
@@ -358,7 +358,7 @@ def test_statuses(site):
     site.admin.create(bgp_peer())
     site.admin.apply(bgp_advertisement(nodeSelectors=selector(rack="1")))
     site.until_statuses({"oak": ["absent", "router"]})
-    # Deleted or changed by hand, it comes back.
+    # A status that is deleted or edited by hand is restored.
     found = site.status_of("oak")
     site.admin.delete("ServiceBGPStatus", found["metadata"]["name"], NAMESPACE)
     site.admin.until_gone("ServiceBGPStatus", found["metadata"]["name"], NAMESPACE)
@@ -371,7 +371,7 @@ def test_statuses(site):
 
 
 def test_peer_that_fails(site):
-    """The person who wrote the BGPPeer is told, and other peers are not disturbed."""
+    """An Event on the BGPPeer reports the failure, and other peers are not disturbed."""
     site.advertise(bgp_peer(nodeSelectors=selector(rack="1")), bgp_peer("wrong", asn=64999, nodeSelectors=selector(rack="2")))
     site.publish()
     site.label("oak", rack="1")
@@ -406,7 +406,7 @@ def secret(name, password):
 
 
 def test_password(site):
-    """From a Secret, which comes late and is changed later."""
+    """The password is in a Secret that is created late and then changed."""
     first, second = "correct-horse", "battery-staple"
 
     def at_router(command):
@@ -463,11 +463,11 @@ def test_status_of_a_speaker(site):
     assert "65535:0" in status("routes", VIP, "--peer", "router")
 
 
-# --- what fails ---
+# --- failures ---
 
 
 def test_lost_node(site):
-    """BFD takes the routes of a node away whose cable is dead, long before its hold time ends."""
+    """BFD removes the routes of a disconnected node long before the hold time expires."""
     site.admin.apply(bfd_profile())
     site.advertise(bgp_peer(bfdProfile="fast"))
     site.publish()
@@ -485,7 +485,7 @@ def test_lost_node(site):
 
 
 def test_configuration_fault(site):
-    """A peer whose BFD profile is missing changes nothing of what runs, on the nodes that it selects and on others."""
+    """A peer with a missing BFD profile does not affect current announcements, on selected nodes or others."""
     site.advertise()
     site.publish(on=["elm"])
     site.start("oak", "elm")
@@ -496,7 +496,7 @@ def test_configuration_fault(site):
     site.until_state("oak", "Invalid", "configuration error: peer faulty referencing non existing bfd profile fast")
     site.until_state("elm", "Valid")
     with Asking(site.net, VIP) as asking:
-        site.admin.apply(bgp_advertisement(localPref=50))  # for oak it waits with the rest
+        site.admin.apply(bgp_advertisement(localPref=50))  # not applied on oak while its configuration is invalid
         time.sleep(0.5)  # a route would have changed
         assert site.hops() == {"oak", "elm"}
     assert asking.count and not asking.unanswered
@@ -524,7 +524,7 @@ def test_api_server_gone(site, how):
             (site.plane.resume if how == "pause" else site.plane.start)()
     assert asking.count and not asking.unanswered
     until(lambda: served(site.admin), PATIENCE, "the server has its resource types again")
-    if how == "pause":  # one that has just started refuses everything for a moment, and then clients wait up to a minute
+    if how == "pause":  # a server that has just started refuses everything for a moment, and then clients wait up to a minute
         site.admin.delete("Service", "web")
         site.until_hops()
     else:
@@ -539,12 +539,12 @@ def served(admin):
         return False
 
 
-# --- life ---
+# --- lifecycle ---
 
 
 @pytest.mark.parametrize("bfd", [False, True], ids=["without BFD", "with BFD"])
 def test_graceful_restart(site, bfd):
-    """The client is served all the time, though the one speaker there is ends and starts again."""
+    """The client is served without interruption while the only speaker restarts."""
     site.admin.apply(bfd_profile())
     site.advertise(bgp_peer(enableGracefulRestart=True, **({"bfdProfile": "fast"} if bfd else {})))
     site.publish(on=["elm"])
@@ -556,7 +556,7 @@ def test_graceful_restart(site, bfd):
     with Asking(site.net, VIP) as asking:
         assert site.speakers.stop("oak") == 0
         until(lambda: any(r.stale for r in site.router.routes("ipv4").get(VIP + "/32", ())), PATIENCE, "the route is stale")
-        time.sleep(1)  # so long it is away
+        time.sleep(1)  # the speaker's downtime
         assert site.hops() == {"oak"}
         site.start("oak")
         site.router.until_routes("ipv4", [VIP + "/32"])  # fresh ones
@@ -579,7 +579,7 @@ def test_graceful_restart_forgets(site):
 
 
 def test_end_without_graceful_restart(site):
-    """The routes of that node go at once, with a word; the others serve."""
+    """The speaker sends a Cease and its routes are removed at once; the other nodes keep serving."""
     site.advertise()
     site.publish(on=["elm"])
     site.start("oak", "elm")
@@ -621,7 +621,7 @@ def test_drain(site):
         site.until_hops("oak", "elm")
         assert not yields("oak")
     assert asking.count and not asking.unanswered
-    # What no other node announces stays, unless it is told otherwise.
+    # Routes that no other node announces stay, unless the drain is forced.
     site.admin.apply(bgp_advertisement(nodeSelectors=host("oak")))
     site.label("oak", **{"kubernetes.io/hostname": "oak"})
     site.until_hops("oak")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The API client with the real API server: who it is to whom, and what it does when things break."""
+"""The API client against a real API server: authentication in both directions, and failure handling."""
 import base64
 import http.server
 import json
@@ -64,13 +64,13 @@ def admin_of(plane):
 
 
 def replace(path, text):
-    """As a mounted volume changes: at once."""
+    """Replaces the file atomically, as in a mounted volume."""
     part = path.with_suffix(".part")
     part.write_text(text)
     os.rename(part, path)
 
 
-# --- who we are ---
+# --- client authentication ---
 
 
 def test_client_certificate(plane, tmp_path):
@@ -103,7 +103,7 @@ def test_mounted_service_account(plane, tmp_path):
 
 
 def test_token_that_changes(plane, tmp_path):
-    """The account is made anew, so that its old token becomes void; no call fails for it."""
+    """Recreating the account invalidates its old token; no request fails."""
     plane.create_account("changing")
     token = tmp_path / "token"
     replace(token, plane.token("changing"))
@@ -142,7 +142,7 @@ def test_exec_plugin(plane, tmp_path):
     with Probe(tmp_path, write_kubeconfig(tmp_path, plane, user)) as p:
         assert p.many(20, "/version") == (20, 0)
         assert runs.read_text() == "run\n"
-        assert p.get(NAMESPACES).reason == "Forbidden"  # it is somebody
+        assert p.get(NAMESPACES).reason == "Forbidden"  # authenticated, but not authorized
 
 
 def test_exec_plugin_with_a_certificate(plane, tmp_path):
@@ -168,7 +168,7 @@ class Issuer(http.server.BaseHTTPRequestHandler):
     """An OpenID provider that takes each refresh token once."""
 
     def log_message(self, *_):
-        """The test looks at what was renewed."""
+        """Suppresses the request log; the test checks the renewals."""
 
     def answer(self, status, document):
         self.send_response(status)
@@ -189,7 +189,7 @@ class Issuer(http.server.BaseHTTPRequestHandler):
 
 
 def jwt(**claims):
-    """Not signed: kubectl reads when it expires."""
+    """An unsigned JWT; kubectl only reads its expiry."""
     return ".".join(base64.urlsafe_b64encode(json.dumps(part).encode()).decode().rstrip("=") for part in ({}, claims, {}))
 
 
@@ -219,7 +219,7 @@ def test_oidc_login(plane, tmp_path):
         issuer.shutdown()
 
 
-# --- who the server is ---
+# --- server authentication ---
 
 
 def test_wrong_authority(plane, tmp_path):
@@ -252,7 +252,7 @@ def test_without_verification(plane, tmp_path):
 
 
 def test_host_by_name(plane, tmp_path):
-    """Of /etc/hosts, by the resolver."""
+    """The resolver finds the name in /etc/hosts."""
     config = write_kubeconfig(tmp_path, plane, admin_of(plane), server=f"https://localhost:{plane.port}")
     with Probe(tmp_path, config) as p:
         assert p.get(NAMESPACES).status == 200
@@ -277,7 +277,7 @@ def test_authority_that_changes(plane, tmp_path):
             assert p.stats()["connects"] == 2
             plane.create_namespace("seen")
             until(lambda: '"name":"seen"' in p.until("line", watch), 60, "the watch goes on")
-            replace(ca, "nothing\n")  # cannot be used: what we have stays
+            replace(ca, "nothing\n")  # invalid: the previous CA stays in use
             until(lambda: "cannot use the changed certificates" in p.log(), 60, "the damage is seen")
             assert p.get(NAMESPACES).status == 200
 
@@ -296,7 +296,7 @@ def test_nobody_listens(plane, tmp_path):
 
 
 def test_server_that_comes_late(plane, tmp_path):
-    """A call waits for it, within its patience."""
+    """A request waits for the server until its timeout."""
     with socket.socket() as reserved:
         reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         reserved.bind(("127.0.0.1", 0))
@@ -340,7 +340,7 @@ def test_server_that_hangs(plane, tmp_path):
 
 
 def test_quiet_connection_lives(plane, tmp_path):
-    """PING is answered: nothing else keeps this watch."""
+    """Only the replies to PING keep this idle watch alive."""
     with Probe(tmp_path, plane.kubeconfig("admin"), "--ping", "0.2", "5") as p:
         watch = p.watch("/api/v1/namespaces/kube-public/secrets?watch=1&timeoutSeconds=3")
         assert p.until("end", watch) == "0 -"
@@ -360,7 +360,7 @@ def test_server_that_restarts(tmp_path):
 
 
 def test_goaway(tmp_path):
-    """The server asks every fiftieth time to leave the connection; no call fails for it, and no watch ends."""
+    """The server sends GOAWAY for 2% of the requests; no request fails, and no watch ends."""
     with ControlPlane(args=["--goaway-chance=0.02"]) as plane, Probe(tmp_path, plane.kubeconfig("admin")) as p:
         watch = p.watch(WATCH)
 
@@ -383,7 +383,7 @@ def test_half_closed(plane, tmp_path):
             assert p.get(NAMESPACES).status == 200
 
 
-# --- other ways to the server ---
+# --- proxies and relays ---
 
 
 def test_proxy(plane, tmp_path):
@@ -428,7 +428,7 @@ def test_proxy_that_refuses(plane, tmp_path):
 
 @pytest.fixture
 def http1(plane, tmp_path):
-    """A kubeconfig for a way that knows no HTTP/2."""
+    """A kubeconfig for a relay without HTTP/2."""
     account = [plane.authority.path("admin." + e) for e in ("crt", "key")]
     target = ("127.0.0.1", plane.port)
     with TlsRelay(target, plane.authority, plane.authority.path("ca.crt"), account, ["http/1.1"]) as relay:
@@ -450,11 +450,11 @@ def test_http1(plane, tmp_path, http1):
         until_stats(p, lambda s: s["connected"] == 0, "its connection is closed")
 
 
-# --- much ---
+# --- load ---
 
 
 def config_map(tmp_path, plane, size):
-    """A file with an object that exists and is to be written."""
+    """Creates a ConfigMap. Returns its API path, and a file with an update that has `size` bytes of data."""
     name = f"big-{tmp_path.name}"[:60].strip("-_").replace("_", "-")
     made = plane.admin.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": "default"}})
     path = tmp_path / "object.json"
@@ -489,7 +489,7 @@ def test_compression(plane, tmp_path):
 
 
 def test_many_at_once(plane, tmp_path):
-    """More than the server takes at the same time, on one connection, beside a watch."""
+    """More requests than the server's stream limit, on one connection that also carries a watch."""
     with Probe(tmp_path, plane.kubeconfig("admin")) as p:
         p.watch(WATCH)
         assert p.many(500, "/version") == (500, 0)
@@ -508,7 +508,7 @@ def test_calls_within_handlers(plane, tmp_path, way, request):
 
 
 def test_end_of_the_client(plane, tmp_path):
-    """Nothing is told of calls any more."""
+    """No callback runs after the client is freed."""
     with Probe(tmp_path, plane.kubeconfig("admin")) as p:
         p.watch(WATCH)
         p.tell("many", 300, NAMESPACES)

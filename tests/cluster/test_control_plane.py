@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The fixture itself: if these fail, so does all that stands on it."""
+"""Tests of the ControlPlane fixture, on which the other cluster tests depend."""
 import os
 import signal
 import socket
@@ -21,7 +21,7 @@ MODULES = {"kube": "v1.37.1", "kube-1.24": "v1.24.3"}
 
 @pytest.fixture(scope="module", params=MODULES)
 def own_plane(request):
-    """Of each version; these tests stop it."""
+    """A separate control plane for each Kubernetes version, since these tests stop it."""
     with plane_or_skip(request.param) as p:
         p.install()
         p.module = request.param
@@ -106,7 +106,7 @@ def test_service_with_status(plane, namespace):
 
 
 def test_kubeconfig_and_pod_files(plane, namespace):
-    """Both ways in which a program comes to its rights hold what they promise."""
+    """Both the kubeconfig and the Pod's service account files contain valid credentials."""
     plane.create_account("reader", namespace)
     folder = plane.pod_files("reader", namespace)
     token = open(os.path.join(folder, "token"), encoding="utf-8").read()
@@ -122,7 +122,7 @@ def test_kubeconfig_and_pod_files(plane, namespace):
 
 
 def test_a_stranger_gets_nothing(plane, tmp_path):
-    """Neither does a server of another authority look right to us, nor our client to it."""
+    """Both client and server reject certificates from another CA."""
     other = certificates.Authority(str(tmp_path / "pki"))
     other.client("admin", "admin", "system:masters")
     with pytest.raises(OSError):
@@ -133,7 +133,7 @@ def test_a_stranger_gets_nothing(plane, tmp_path):
     assert refused.value.code == 401
 
 
-# --- life ---
+# --- lifecycle ---
 
 
 @pytest.mark.parametrize("how", ["stop", "kill"])
@@ -232,7 +232,7 @@ def test_controllers():
             p.print_logs()
 
 
-# --- nothing stays behind ---
+# --- cleanup ---
 
 # A shell in the background has its children ignore SIGINT.
 KEEPER = """

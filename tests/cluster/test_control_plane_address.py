@@ -20,7 +20,7 @@ from lab.programs import PATIENCE, Program, only_child
 from lab.readyz import Readyz
 
 VIP = ADDRESSES[0]
-BUSY = 1.0  # seconds that this machine may take from us while others use it
+BUSY = 1.0  # seconds of allowance for other load on the machine
 
 MISSING = netns.missing(("ip", "nft", "bridge", "curl"))
 
@@ -34,7 +34,7 @@ def make_plane():
 
 
 class Announcers:
-    """The Pod's process on each node, out of one folder: a copy of it would be the same."""
+    """The static Pod's process on each node. All share one folder instead of identical copies."""
 
     _serial = 0
 
@@ -79,7 +79,7 @@ class Announcers:
         return [n for n, p in self.programs.items() if p.running() and self.status(n)["announcing"]]
 
     def owner(self):
-        """The only one, once all nodes that run know each other."""
+        """Returns the single owner, once all running nodes know each other."""
         def found():
             running = {n for n, p in self.programs.items() if p.running()}
             owners = self.owners()
@@ -129,7 +129,7 @@ def test_api_server_is_killed(ready, options, bound):
 
 
 def test_node_is_silent(ready):
-    """Nothing of it reaches the others, as when it has lost its power."""
+    """No packet from the node reaches the others, as after a power failure."""
     with Announcers(ready, "--fast-detect=50msx3").start() as announcers:
         owner = announcers.settled()
         with client(ready) as readyz:
@@ -162,7 +162,7 @@ def test_planned_end(ready):
 
 @pytest.mark.parametrize("planned", [False, True], ids=["crash", "planned"])
 def test_restart_moves_nothing(ready, planned):
-    """Of `steellb` on the node that has the address: after a crash, as when the OOM killer ends it, and by `systemctl restart`."""
+    """Restarts `steellb` on the owner: after a crash (such as an OOM kill), and as `systemctl restart` does."""
     with Announcers(ready).start() as announcers:
         owner = announcers.settled()
         program = announcers.programs[owner]
@@ -200,7 +200,7 @@ def test_cold_start(plane):
 
 
 def test_etcd_member_is_lost(ready):
-    """Not that of the node with the address. The API servers are slow while etcd elects a leader."""
+    """The lost member is not on the owner's node. The API servers are slow while etcd elects a leader."""
     with Announcers(ready).start() as announcers:
         owner = announcers.settled()
         lost = next(n for n in NODES if n != owner)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Our controller beside the real API server, with the rights of deploy/rbac (spec controller 6.5 and 7.2)."""
+"""Our controller against a real API server, with the permissions of deploy/rbac."""
 import base64
 import itertools
 import json
@@ -73,7 +73,7 @@ def test_status_is_written_once_with_all_else_kept(lab):
 
 
 def test_restarts_keep_addresses(lab):
-    """Two that have one, two that wait; five times."""
+    """Two Services have an address and two are pending, across five restarts."""
     lab.pools(pool("home", "198.18.10.100/32", "198.18.20.200/32"))
     controller = lab.start()
     for name, ip in (("a", "198.18.10.100"), ("b", "198.18.20.200")):
@@ -348,7 +348,7 @@ def test_pair_moves_together(lab):
 
 
 def test_single_cluster_ip_does_not_flap(lab):
-    """In MetalLB a second address comes and goes without end (spec controller 7.2 #1)."""
+    """In MetalLB, a second address is assigned and removed in an endless loop."""
     with ControlPlane(args=["--service-cluster-ip-range=198.19.0.0/16"]) as plane:
         plane.install()
         plane.create_pod(pod("controller-0", "oak", "controller", {"component": "controller"}), "198.18.250.1")
@@ -403,7 +403,7 @@ def test_foreign_statuses_are_put_right(lab):
 
 
 def test_another_controller_writes_the_addresses(lab):
-    """It puts its own back each time: ours follows after a pause, and an Event names it."""
+    """The other controller keeps overwriting the address: ours restores it after a delay, and an Event names the other."""
     lab.start()
     lab.pools(pool("home", "198.18.1.0/30"))
     lab.create("a")
@@ -501,7 +501,7 @@ def test_configuration_state(lab, pools, summary):
     lab.pools(pool("good", "198.18.1.0/30"))
     lab.until_ips("a", "198.18.1.0")
     lab.until_state("Valid", "")
-    # A later fault replaces nothing.
+    # After a later fault, the last valid configuration stays in effect.
     lab.pools(*pools)
     lab.until_state("Invalid", summary)
     lab.create("b")
@@ -562,7 +562,7 @@ def may_use_leases(lab):
 
 @pytest.fixture
 def no_leases(lab):
-    """As MetalLB's roles are."""
+    """Removes the permission for Leases, which MetalLB's roles lack."""
     role = lab.admin.get("Role", "controller", NAMESPACE, api="rbac.authorization.k8s.io/v1")
     rules = [r for r in role["rules"] if r["resources"] != ["leases"]]
     lab.admin.patch("Role", "controller", {"rules": rules}, NAMESPACE, api="rbac.authorization.k8s.io/v1")
@@ -599,7 +599,7 @@ def test_takeover_moves_nothing(lab, how):
 
 
 def test_a_paused_replica_ends(lab):
-    """Its lease is another's when it wakes: it writes nothing more."""
+    """Another replica holds the Lease when the paused one resumes, so it exits without writing."""
     lab.pools(pool("home", "198.18.1.0/28"))
     first = lab.start()
     first.until_log("config reloaded")
@@ -614,7 +614,7 @@ def test_a_paused_replica_ends(lab):
 
 
 def test_outlasts_an_api_server_that_hangs(lab):
-    """Longer than the Lease may go unrenewed: the same process goes on, since nobody else had it."""
+    """The outage exceeds the Lease's renew deadline. The process continues, since no other replica took the Lease."""
     lab.pools(pool("home", "198.18.1.0/28"))
     controller = lab.start()
     controller.until_log("config reloaded")
@@ -627,7 +627,7 @@ def test_outlasts_an_api_server_that_hangs(lab):
 
 
 def test_two_without_the_right_to_leases(no_leases):
-    """As MetalLB: both work, and what one has written the other leaves alone. Once the right is there, one is left."""
+    """As in MetalLB, both are active and keep each other's assignments. Once Leases are permitted, one exits."""
     lab = no_leases
     lab.pools(pool("home", "198.18.1.0/28"))
     both = [lab.start(pod_name=f"controller-{i}") for i in range(2)]

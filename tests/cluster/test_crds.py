@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The custom resources in a real API server: that it takes them, and that they do what the specification says."""
+"""The CRDs in a real API server: it accepts them, and they behave as specified."""
 import base64
 import copy
 import dataclasses
@@ -37,7 +37,7 @@ class Answer:
 
 
 class Api:
-    """Requests to the API server whose refusals are answers like others, with the warnings in their headers."""
+    """An API client that returns error responses instead of raising, along with the Warning headers."""
 
     def __init__(self, plane):
         self.plane = plane
@@ -61,7 +61,7 @@ def path_of(kind, version, name="", tail=""):
 
 
 def is_established(crd):
-    """Nothing else may be true: a schema that is not structural, say, is told by a condition of its own."""
+    """Also asserts that no unexpected condition is true, such as the one for a non-structural schema."""
     true = {c["type"] for c in crd.get("status", {}).get("conditions") or [] if c["status"] == "True"}
     assert true <= {"Established", "NamesAccepted"}, crd["status"]["conditions"]
     return "Established" in true
@@ -118,7 +118,7 @@ def skip_before_1_25(api, what):
 
 
 def skip_unless_known(api, rule):
-    """Whether the server checks that rule."""
+    """Skips the test if the server does not check this rule."""
     if "-cel" in str(rule) or "-list-type" in str(rule):
         skip_before_1_25(api, "this kind of rule")
 
@@ -129,7 +129,7 @@ def without(schema, field):
     return [without(v, field) for v in schema] if isinstance(schema, list) else schema
 
 
-# --- what the server made of the manifests ---
+# --- stored definitions ---
 
 @pytest.mark.parametrize("kind", CRDS)
 def test_server_keeps_what_is_written(api, kind):
@@ -182,7 +182,7 @@ def test_rule_of_status(api, rule):
 
 @pytest.mark.parametrize("rule", crd_rules.CHANGE_RULES, ids=str)
 def test_rule_of_change(api, rule):
-    """A field that has such a rule may come, and go, and stay; it may not change."""
+    """An immutable field may be added, removed or kept, but not changed."""
     skip_unless_known(api, rule)
     name = next(NAMES)
     create(api, rule.object(crd_rules.MISSING, name))
@@ -233,7 +233,7 @@ def test_wrong_type(api, rule):
     ("Community", {"communities": [{}, {"name": "a"}, {"name": "a", "value": "b"}]}),
 ])
 def test_left_to_the_configuration(api, kind, spec):
-    """What MetalLB's schema lets through is let through: its webhook or ours speaks about it."""
+    """Our schema accepts the same values as MetalLB's; the webhook validates them."""
     create(api, sample(kind, STORED[kind], **spec))
 
 
@@ -244,7 +244,7 @@ def test_spec_may_be_absent(api, kind):
     create(api, o)
 
 
-# --- what the server adds and takes away ---
+# --- defaulting and pruning ---
 
 @pytest.mark.parametrize("kind, version, spec", [
     ("IPAddressPool", "v1beta1", {"autoAssign": True, "avoidBuggyIPs": False}),
@@ -350,7 +350,7 @@ def test_v1beta1_peer_is_read_as_v1beta2(api):
 
 
 def test_v1beta2_peer_is_read_as_v1beta1(api):
-    """What v1beta1 lacks is not shown there, and stays until somebody writes the object in that version."""
+    """Fields that v1beta1 lacks are hidden in that version, and kept until the object is written as v1beta1."""
     o = create(api, sample("BGPPeer", "v1beta2", **PEER, vrf="red", connectTime="10s", holdTime="90s", peerPort=1179))
     name = o["metadata"]["name"]
     old = get(api, "BGPPeer", "v1beta1", name)
@@ -402,7 +402,7 @@ def test_selector_is_atomic(api):
     ("IPAddressPool", "spec.serviceAllocation.priority", 2**63 - 1),
 ])
 def test_integer_formats(api, kind, path, largest):
-    """Servers hold values against int32 since 1.36."""
+    """Servers check the int32 range since 1.36."""
     def answer(value):
         o = sample(kind, "v1beta1")
         crd_rules.put(o, path, value)
@@ -415,11 +415,11 @@ def test_integer_formats(api, kind, path, largest):
         assert answer(largest + 1).status == 201
 
 
-# --- in the place of MetalLB's ---
+# --- replacing MetalLB's CRDs ---
 
 def test_over_a_definition_that_converts_by_webhook(api):
-    """MetalLB's, with the certificate that its controller has put into it. Ours can be applied over that; who wants no webhook
-    takes it away."""
+    """Our CRD can be applied over MetalLB's, with the CA that its controller injected. The conversion webhook stays until it is removed
+    explicitly."""
     o = create(api, sample("BGPPeer", "v1beta2", **PEER))
     old, new = (path_of("BGPPeer", version, o["metadata"]["name"]) for version in ("v1beta1", "v1beta2"))
     authority = base64.b64encode(api.plane.authority.read("ca.crt")).decode()

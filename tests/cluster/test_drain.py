@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`steellb drain` against the API server: what it writes, what it says, and how it fails. test_bgp.py has what speakers make of it."""
+"""`steellb drain` against the API server: its writes, output and errors. test_bgp.py covers how speakers react."""
 import shutil
 import socket
 import subprocess
@@ -40,7 +40,7 @@ def annotations(admin):
 
 
 def test_sets_the_annotation_and_says_so(plane, admin):
-    """Nothing else of the Node changes, and what is there already is no error."""
+    """Nothing else of the Node changes, and repeating a command is not an error."""
     before = admin.get("Node", NODE)
     for args, value, said in (([], "true", "routes that other nodes announce are withdrawn after the delay"),
                               (["--force"], "force", "all of its routes are withdrawn after the delay"),
@@ -102,7 +102,7 @@ def elsewhere(plane, tmp_path, port):
 
 def test_no_server(plane, tmp_path):
     with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))  # and nobody listens
+        free.bind(("127.0.0.1", 0))  # bound, but not listening
         r = drain(NODE, kubeconfig=elsewhere(plane, tmp_path, free.getsockname()[1]))
     assert (r.returncode, r.stdout) == (2, "") and f"node {NODE}: " in r.stderr and "refused" in r.stderr.lower(), r
     assert r.stderr.count("\n") == 1, "it is said once"

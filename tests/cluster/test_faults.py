@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Both roles when something is wrong around them: what is announced stays, nobody hears of it twice, what was missed is caught
-up, and the log says what it was.
+"""Both roles under external failures: announcements stay, nothing is reported twice, missed changes are picked
+up, and the log names the cause.
 
-The outage of the first test is as long as OUTAGE_SECONDS says. The 75 s without it are more than every timer that starts when
+The outage of the first test lasts OUTAGE_SECONDS. The default of 75 s exceeds every timer that starts when
 the server falls silent (PING: 30 and 15 s; a call: 60 s), and each pause between attempts is longer than the one before up to a
-minute. OUTAGE_SECONDS=600 takes its ten minutes.
+minute. OUTAGE_SECONDS=600 takes the full ten minutes.
 """
 import glob
 import itertools
@@ -37,7 +37,7 @@ LONG = 3 * PATIENCE  # a pause between attempts may be a minute
 NEXT = "198.18.0.11"
 LIBFAKETIME = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")
 GOSSIP_PORT, PULSE_PORT = 7946, 7947
-ETH_P_ALL = 3  # what a bridge takes, no socket of one protocol sees
+ETH_P_ALL = 3  # a socket bound to one protocol does not see bridged frames
 
 
 def until_said(program, *words, timeout=PATIENCE):
@@ -57,7 +57,7 @@ def plane(lab_plane):
 
 @pytest.fixture
 def controllers(plane):
-    """To start one. It reaches the server as its environment says, or directly."""
+    """A function that starts a controller, which connects as its environment specifies, or directly."""
     started = []
 
     def start(*flags, env=()):
@@ -66,7 +66,7 @@ def controllers(plane):
         return started[-1]
     yield start
     for program in started:
-        program.stop(3)  # it gives the Lease up; the next test need not wait until it has run out
+        program.stop(3)  # releases the Lease, so that the next test need not wait for its expiry
         plane.clients.remove(program)
 
 
@@ -110,7 +110,7 @@ def start_behind(speakers, controllers, relay, folder, nodes=("oak",)):
 
 
 def until_next_works(speakers, nodes=("oak",), name="next", ip=NEXT, timeout=LONG):
-    """A Service that is new gets an address, an announcement and a status: all of it works."""
+    """Waits until a new Service has an address, an announcement and a status."""
     plane = speakers.plane
     if plane.admin.find("Service", name) is None:
         assign(plane, name, None, nodes)
@@ -135,7 +135,7 @@ def without_withdrawal(programs):
 
 
 def test_ten_minutes_without_an_answer(plane, speakers, controllers):
-    """It takes connections and says nothing. One node dies meanwhile."""
+    """The API server accepts connections but never replies. One node fails meanwhile."""
     nodes = ("oak", "elm", "fir")
     controller, *_ = start_both(speakers, controllers, nodes=nodes)
     owner = natural_owner(VIP, nodes)
@@ -162,7 +162,7 @@ def test_ten_minutes_without_an_answer(plane, speakers, controllers):
 
 
 def compact(plane):
-    """Etcd forgets what was before, and a server that starts after that too: who asks for it gets a 410."""
+    """Compacts etcd. An API server that starts afterwards answers requests for older versions with 410."""
     etcd = f"http://127.0.0.1:{plane.ports['etcd'].number}/v3/kv/"
 
     def post(path, body):
@@ -173,8 +173,8 @@ def compact(plane):
 
 
 def test_lost_history(plane, speakers, controllers, relay, tmp_path):
-    """While nobody answers the roles, one Service goes, one comes and one gets other endpoints; then the server dies, and the
-    next one knows only what there is now."""
+    """While the API server is unreachable, one Service is deleted, one is created and one gets other endpoints. The server then restarts
+    without its history."""
     nodes = ("oak", "elm")
     programs = start_behind(speakers, controllers, relay, tmp_path, nodes)
     for name, ip in (("goes", NEXT), ("moves", "198.18.0.12")):
@@ -190,7 +190,7 @@ def test_lost_history(plane, speakers, controllers, relay, tmp_path):
     compact(plane)
     plane.admin.close()
     plane.apiserver.kill()
-    assert speakers.owners(NEXT) == {natural_owner(NEXT, nodes)}  # nobody knows better
+    assert speakers.owners(NEXT) == {natural_owner(NEXT, nodes)}  # the speakers have not seen the deletion
     plane.apiserver.start()
     plane.until_ready()
     until(lambda: is_served(plane), PATIENCE, "the server has its resource types again")
@@ -209,7 +209,7 @@ def test_lost_history(plane, speakers, controllers, relay, tmp_path):
         assert "the resource version is no longer valid" in speakers.programs[name].log()
 
 
-# --- it answers, but what? ---
+# --- bad responses ---
 
 FAULTS = [
     ("500", answer(500, "InternalError", "etcdserver: request timed out"), "etcdserver: request timed out"),
@@ -237,7 +237,7 @@ def test_bad_answers(plane, speakers, controllers, relay, tmp_path, fault, said)
 
 
 def test_slow_server(plane, speakers, controllers, relay, tmp_path):
-    """Every piece of every answer takes its time: all of it is done, later."""
+    """Every chunk of every response is delayed; all work still completes."""
     programs = start_behind(speakers, controllers, relay, tmp_path)
     relay.set(pass_one(pause=0.5, piece=2000))
     until_next_works(speakers)
@@ -246,7 +246,7 @@ def test_slow_server(plane, speakers, controllers, relay, tmp_path):
     without_withdrawal(programs)
 
 
-# --- who is it, and who are we? ---
+# --- authentication ---
 
 
 def test_token_that_is_void(plane, speakers, controllers, relay, tmp_path):
@@ -260,7 +260,7 @@ def test_token_that_is_void(plane, speakers, controllers, relay, tmp_path):
         assign(plane, "next", None, ["oak"])
 
         def refused():
-            relay.cut()  # a watch is not asked again who it is
+            relay.cut()  # an open watch is not authenticated again
             return all("Unauthorized" in p.log() for p in programs)
         until(refused, PATIENCE, "the tokens are refused", step=1)
         for program in programs:
@@ -275,7 +275,7 @@ def test_token_that_is_void(plane, speakers, controllers, relay, tmp_path):
 
 @pytest.fixture
 def stranger(tmp_path):
-    """An authority that signed nothing here."""
+    """An unrelated CA."""
     return Authority(str(tmp_path / "stranger"))
 
 
@@ -296,7 +296,7 @@ def test_wrong_authority_at_start(plane, tmp_path, stranger, role):
 
 @pytest.mark.parametrize("role", ["controller", "speaker"])
 def test_no_such_namespace(plane, tmp_path, role):
-    """Nor its Secret, nor our Pod."""
+    """The namespace does not exist, so neither do the Secret and the Pod."""
     ended = run_to_end(plane, role, {**way(tmp_path, plane, role), "METALLB_NAMESPACE": "nowhere"})
     assert ended.returncode == 1, ended.stdout
     said = next(json.loads(x) for x in ended.stdout.splitlines() if "unable to get own pod for owner references" in x)
@@ -350,7 +350,7 @@ def test_clock_jumps(plane, speakers, controllers, relay, tmp_path):
     without_withdrawal(programs)
 
 
-# --- much, and wrong ---
+# --- large and invalid input ---
 
 
 def test_object_of_a_mebibyte(plane, speakers, controllers):
@@ -367,7 +367,7 @@ def test_object_of_a_mebibyte(plane, speakers, controllers):
 
 
 def slices(name, count, node, last_node):
-    """Of ten endpoints each; the one that is ready is in the last."""
+    """EndpointSlices with ten endpoints each; only those of the last slice are ready."""
     for i in range(count):
         last = i == count - 1
         made = endpoints(name, [last_node if last else node] * 10, ready=last)
@@ -400,7 +400,7 @@ def test_thousand_slices(plane, speakers, controllers):
 
 
 def answers(speakers, ip):
-    """How many frames one request brings."""
+    """The number of replies to one ARP request."""
     speakers.ear.frames()
     speakers.ear.socket.send(lan.request(speakers.mac, ip))
     time.sleep(0.3)  # for all answers, not for the first
@@ -409,7 +409,7 @@ def answers(speakers, ip):
 
 
 def test_two_with_one_address(plane, speakers, controllers):
-    """Written by hand. It is announced once, for as long as one of them has it; the controller lets one keep it."""
+    """Two Services get one address by hand. It is announced once while either has it; the controller lets only one keep it."""
     configure(plane, ["oak"])
     for name in ("one", "two"):
         assign(plane, name, VIP, ["oak"])
@@ -449,7 +449,7 @@ def test_configuration_that_goes(plane, speakers, controllers):
 
 
 def test_type_of_the_statuses_goes(plane, speakers, controllers):
-    """The CustomResourceDefinition, and with it every status; it comes again, and so do they."""
+    """Deleting the CRD deletes all statuses; they are written again when it is restored."""
     programs = start_both(speakers, controllers)
     name = "servicel2statuses.metallb.io"
     plane.admin.delete("CustomResourceDefinition", name)
@@ -511,7 +511,7 @@ def frames_between(net, sender, receiver, seconds):
 
 
 def with_payload(frame, change):
-    """The same frame with another payload, without a checksum of UDP: what was captured has none that is right."""
+    """The frame with a changed payload and no UDP checksum, since the captured checksum is invalid."""
     payload = change(frame[42:])
     ip = bytearray(frame[14:34])
     ip[2:4] = struct.pack("!H", 28 + len(payload))
@@ -529,7 +529,7 @@ CHANGES = [
     lambda p: p[:-1] + bytes([p[-1] ^ 1]),  # a wrong tag
     lambda p: p[:len(p) // 2],
     lambda p: bytes([p[0]]) + os.urandom(len(p) - 1),
-    lambda _: b"\x05\x83\xa4From\xa3oak\xabIncarnation\x7f\xa4Node\xa3elm",  # plain: elm is dead
+    lambda _: b"\x05\x83\xa4From\xa3oak\xabIncarnation\x7f\xa4Node\xa3elm",  # unencrypted message that elm is dead
     lambda _: b"",
 ]
 
@@ -540,8 +540,8 @@ def last_count(program, text, field):
 
 
 def test_flood(plane, speakers, tmp_path):
-    """Forged and replayed datagrams at the ports of the members: whoever asks by ARP is answered all the time, no member is
-    taken for dead, and the log counts them without being flooded itself."""
+    """Forged and replayed datagrams flood the membership ports: ARP is still answered, no member is considered failed, and the log counts
+    the datagrams without being flooded itself."""
     (tmp_path / "secretkey").write_text("MDEyMzQ1Njc4OWFiY2RlZg")
     key = {"METALLB_ML_SECRET_KEY_PATH": str(tmp_path)}
     nodes = ("oak", "elm")

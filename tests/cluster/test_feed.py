@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The feed against the real API server: what is in it is what the probe has, whatever happens in between.
+"""The feed against the real API server: the probe's cache matches the server after every kind of interruption.
 
 FEED_PROBE names the program."""
 import contextlib
@@ -23,7 +23,7 @@ PROBE = os.environ["FEED_PROBE"]
 
 
 class Feed:
-    """A probe. Lines that were waited for are passed: the next wait looks behind them."""
+    """A feed probe process. Each wait continues after the line that the previous wait matched."""
 
     def __init__(self, plane, *selections, kubeconfig=None):
         self.program = plane.run("feed-probe", [PROBE, kubeconfig or plane.kubeconfig("admin"), *selections])
@@ -50,7 +50,7 @@ class Feed:
         return {k: int(v) for k, v in re.findall(r"(\w+)=(\d+)", line)}
 
     def has(self, names):
-        """The names of what the changes that were told so far leave."""
+        """Whether the changes reported so far leave exactly these names."""
         left = set()
         for line in self.lines():
             words = line.split()
@@ -59,7 +59,7 @@ class Feed:
         return left == set(names)
 
     def until_has(self, plane, kind, namespace=None):
-        """What the server has, by name."""
+        """Waits until the probe has the same object names as the server."""
         def equal():
             objects = plane.admin.list(kind, namespace)
             return self.has(f"{o['metadata'].get('namespace', '')}/{o['metadata']['name']}" for o in objects)
@@ -67,7 +67,7 @@ class Feed:
 
 
 class Proxy:
-    """Between a client and the server: `open` lets connections through, `limit` ends each after so many bytes to the client."""
+    """A TCP proxy to the server: `open` lets connections through, `limit` ends each after that many bytes to the client."""
 
     def __init__(self, port):
         self.port_behind, self.open, self.limit = port, True, None
@@ -93,7 +93,7 @@ class Proxy:
         self.pairs.clear()
 
     def close(self):
-        """No connection any more, and none that is new."""
+        """Closes all connections and refuses new ones."""
         self.open = False
         until(lambda: not self.pairs, 10, "all connections are cut")
 
@@ -134,7 +134,7 @@ class Proxy:
                         end.close()
 
     def kubeconfig(self, plane):
-        """The admin's, through here."""
+        """The admin's kubeconfig, pointed at this proxy."""
         text = pathlib.Path(plane.kubeconfig("admin")).read_text(encoding="utf-8")
         path = pathlib.Path(plane.folder, f"proxy-{self.port}.kubeconfig")
         path.write_text(text.replace(plane.server, f"https://127.0.0.1:{self.port}"), encoding="utf-8")
@@ -143,7 +143,7 @@ class Proxy:
 
 @pytest.fixture(scope="module")
 def own_plane():
-    """These tests stop it. Their objects are Services and ConfigMaps, each in a namespace of its own."""
+    """A separate control plane, since these tests stop it. Their objects are Services and ConfigMaps, each in a namespace of its own."""
     with ControlPlane() as p:
         yield p
 
@@ -165,7 +165,7 @@ def in_namespace(plane, name):
 
 
 def forget_history(plane):
-    """Etcd compacts, and the restarted API server knows no event from before: who asks for one gets a 410."""
+    """Compacts etcd and restarts the API server, which then answers requests for older versions with 410."""
     etcd = f"http://127.0.0.1:{plane.ports['etcd'].number}/v3/kv/"
 
     def post(path, body):
@@ -231,7 +231,7 @@ def test_server_restart_keeps_what_is_known(own_plane):
 
 
 def test_deletions_that_were_missed(own_plane):
-    """The watch goes on from where it was as long as the server remembers, and lists anew when it does not."""
+    """The watch resumes while the server has its resource version; otherwise the client lists again."""
     ns, admin = in_namespace(own_plane, "missed"), own_plane.admin
     for name in ("a", "b", "c"):
         admin.create(config_map(name, ns))
@@ -280,7 +280,7 @@ def test_large_object(own_plane):
 
 
 def test_connections_that_are_cut(own_plane):
-    """Each connection ends amid the objects, until one does not."""
+    """Connections are cut in the middle of the initial objects, until the limit is lifted."""
     ns = in_namespace(own_plane, "cut")
     for i in range(20):
         own_plane.admin.create(config_map(f"m{i}", ns, text=os.urandom(1500).hex()))  # answers are compressed
@@ -355,7 +355,7 @@ def test_older_release():
 
 @pytest.mark.parametrize("name", ["own_plane", "old_plane"])
 def test_many_objects(name, request):
-    """By watch-list, and by a list. A server that has lost our place is asked for one again, which its watch cache answers."""
+    """With watch-list and with list. When its resource version has expired, the client lists again, from the server's watch cache."""
     plane = request.getfixturevalue(name)
     ns = in_namespace(plane, "many")
     count = 5000

@@ -27,7 +27,7 @@ def gateway(*addresses, name="edge"):
 
 @pytest.fixture
 def gateways(lab):
-    """With the resource types of Gateway API; they stay."""
+    """Installs the Gateway CRD, which is not removed afterwards."""
     lab.plane.apply(programs.folder_of("gateway-api") / "crds" / "gateway.networking.k8s.io_gateways.yaml")
 
     def is_served():
@@ -41,7 +41,7 @@ def gateways(lab):
 
 
 def test_without_gateway_api(lab):
-    """First, as it cannot be taken away: there is nothing to say about it."""
+    """Nothing about Gateways is logged. Must run first, since the CRD stays once installed."""
     controller = lab.start()
     lab.pools(pool("home", "198.18.0.0/28"))
     lab.create("web", labels=NAMED)
@@ -68,7 +68,7 @@ def test_a_request_of_the_service_counts(gateways):
 
 
 def test_an_address_that_cannot_be_had(gateways):
-    """The Service gets another one, as before there was this rule."""
+    """The Service gets another address, as if the Gateway had requested none."""
     gateways.start()
     gateways.pools(pool("home", "198.18.0.0/28"))
     gateways.admin.create(gateway("203.0.113.1"))

@@ -16,7 +16,7 @@ VIP, ENDPOINT = "198.18.0.10", "198.18.254.1"
 
 
 def serve(net, node_name, address, text):
-    """A TCP server in a node's namespace, which says one thing to everybody. It ends when its socket is closed."""
+    """A TCP server in a node's namespace, which sends `text` to each client. It ends when its socket is closed."""
     net.run(node_name, "ip", "addr", "add", address + "/32", "dev", "lo")
     with InNamespace(net._name(node_name)):
         listener = socket.create_server((address, 80))

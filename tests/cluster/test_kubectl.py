@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`kubectl steellb` on a cluster in which our controller and our speakers run: what it says is what they do, for everybody who may
-read, and it changes nothing."""
+"""`kubectl steellb` on a cluster with our controller and speakers: its output matches their behaviour, it works with read permissions, and
+it changes nothing."""
 import json
 import re
 import shutil
@@ -42,7 +42,7 @@ class Answer:
 
 
 class Lab:
-    """A cluster with what runs in it, and people who ask."""
+    """A cluster with its controller and speakers, and accounts that query it."""
 
     def __init__(self, net, plane, folder):
         self.net, self.plane, self.admin, self.folder = net, plane, plane.admin, folder
@@ -77,7 +77,7 @@ class Lab:
                 if s.get("status", {}).get("serviceName") == name]
 
     def until_settled(self, name):
-        """It has an address, and the owner whom the election gives says so."""
+        """Waits until the Service has an address and the elected owner reports it."""
         def settled():
             found = ips(self.admin.get("Service", name))
             return found and self.announcers(name) == [natural_owner(found[0], NODES)]
@@ -133,12 +133,12 @@ def viewer(running):
 # --- explain ---
 
 def without_the_wire(text):
-    """To ask from a Pod needs one more right, and a container in it."""
+    """Removes the line about the probe, which needs an extra permission and a running container."""
     return re.sub(r"^ok +answer +not asked: the speaker on .*\n", "", text, flags=re.MULTILINE)
 
 
 def test_explain(running, viewer):
-    """Whoever may only read gets the same answer as the admin, but for what is asked from a Pod."""
+    """A read-only user gets the same output as the admin, except for the probe from a Pod."""
     owner = natural_owner(running.address("web"), NODES)
     answer = running.ask("explain", "web", config=viewer)
     assert (answer.status, answer.err) == (0, ""), answer
@@ -223,7 +223,7 @@ def test_plan_of_what_would_be_refused(running, viewer):
 
 
 def test_plan_of_objects_without_a_namespace(running, viewer):
-    """kubectl would put them where the context is."""
+    """kubectl would put them in the context's namespace."""
     lost = pool("more", "198.18.2.0/28")
     del lost["metadata"]["namespace"]
     answer = running.ask("plan", "-f", running.write(lost), config=viewer)
@@ -232,7 +232,7 @@ def test_plan_of_objects_without_a_namespace(running, viewer):
 
 
 def test_secrets_are_not_read(running, viewer):
-    """A password of a BGPPeer is taken to be there."""
+    """The password Secret of a BGPPeer is assumed to exist."""
     client = running.plane.client("viewer", "default")
     assert not any(client.may(verb, "secrets", namespace=NAMESPACE) for verb in ("get", "list", "watch"))
     client.close()
@@ -292,7 +292,7 @@ def test_status_of_a_refused_configuration(running):
 
 
 def test_status_of_this_machine_is_another(running):
-    """By the name steellb, the local speaker is asked."""
+    """When invoked as steellb, `status` queries the local speaker."""
     answer = subprocess.run([binary(), "status", "--control-socket=/nonexistent"], env=ENV, capture_output=True, text=True,
                             timeout=PATIENCE, check=False)
     assert answer.returncode == 1 and "/nonexistent" in answer.stderr
@@ -310,7 +310,7 @@ def test_status_of_one_node(running, tmp_path):
 
     answer = running.ask("status", "--node", "nowhere")
     assert answer.status == 2 and "node nowhere has no speaker Pod" in answer.err, answer
-    only_ip = tmp_path / "bin"  # which enters the namespace
+    only_ip = tmp_path / "bin"  # `ip` is needed to enter the namespace
     only_ip.mkdir()
     (only_ip / "ip").symlink_to(shutil.which("ip", path=ENV["PATH"]))
     answer = running.ask("status", "--node", "oak", path=only_ip)
@@ -333,7 +333,7 @@ def test_status_of_a_speaker_that_is_gone(running):
         [found] = [n for n in running.ask("status", "-o", "json").json["nodes"] if n["name"] == owner]
         assert (found["configuration"], found["configurationSince"], found["layer2Addresses"]) == ("", 0, [])
         assert f"{owner} should announce by Layer 2, but does not report it\n" in running.ask("explain", "web").out
-    finally:  # it writes them again
+    finally:  # the speaker recreates the reports
         for kind in ("ServiceL2Status", "ConfigurationState"):
             for report in running.admin.list(kind, NAMESPACE):
                 if owner in report["metadata"].get("labels", {}).values():
@@ -344,7 +344,7 @@ def test_status_of_a_speaker_that_is_gone(running):
 # --- what is missing ---
 
 def test_without_some_rights(running):
-    """It says what it could not read, and what it takes for granted."""
+    """The output lists the unreadable resources and the resulting assumptions."""
     rules = [{"apiGroups": [""], "resources": ["services", "nodes", "namespaces"], "verbs": ["list"]},
              {"apiGroups": ["discovery.k8s.io"], "resources": ["endpointslices"], "verbs": ["list"]},
              {"apiGroups": ["metallb.io"], "resources": ["ipaddresspools", "l2advertisements"], "verbs": ["list"]}]
@@ -355,7 +355,7 @@ def test_without_some_rights(running):
 
 
 def test_flags_of_the_speakers(running):
-    """What they serve is read off their Pods."""
+    """The load balancer class is read from the arguments of the speaker Pods."""
     other = pod("speaker-other", "oak")
     other["spec"]["containers"][0]["args"] = ["--port=7472", "--lb-class=example.org/steel"]
     running.admin.create(other)
@@ -373,7 +373,7 @@ def test_as_a_speaker(running):
 
 
 def test_completes_names(running):
-    """What kubectl asks the program for, whose completion it runs under another name."""
+    """Completion of object names, which kubectl requests by running the program under another name."""
     for words, names in ((["explain", "w"], ["web"]), (["explain", "default/w"], ["default/web"]), (["drain", "o"], ["oak"]),
                          (["explain", "-n", "kube-system", "w"], []), (["plan", "--namespace", "metallb"], [NAMESPACE])):
         assert running.ask("__complete", *words).out.splitlines() == [*names, ":4"], words

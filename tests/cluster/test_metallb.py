@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The real MetalLB 0.16.2 works here, under our resource types and rights: it can be the peer of other tests."""
+"""MetalLB 0.16.2 works with our CRDs and RBAC rules, so other tests can use it as a peer."""
 import pytest
 
 from lab import roles

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The metrics of both roles over HTTPS, and who may read them, as a real API server says."""
+"""The metrics of both roles over HTTPS, with authorization by a real API server."""
 import os
 import shutil
 import socket
@@ -71,7 +71,7 @@ def until_sample(server, token, series, value):
 
 @pytest.fixture(scope="module")
 def shared_plane():
-    """Of these tests alone: figures of everything that is there would not be theirs."""
+    """A separate control plane, since objects of other tests would distort the metrics."""
     with ControlPlane() as p:
         p.install()
         yield p
@@ -123,7 +123,7 @@ def speaker(shared_plane):
 
 
 def mount(certificates, name):
-    """As the kubelet changes a Secret: both files at once."""
+    """Installs the certificate and its key, each by an atomic rename."""
     folder = os.path.join(certificates.folder, "mounted")
     for suffix, source in (("crt", name + ".crt"), ("key", name + ".key")):
         shutil.copy(certificates.path(source), f"{folder}/.part")
@@ -135,14 +135,14 @@ def test_right_token(plane, controller, tokens):
     assert status == 200
     assert samples(text)["metallb_k8s_client_update_errors_total"] == 0
     assert 'steellb_kube_watch_events_total{resource="services"}' in samples(text)
-    assert controller.get(tokens[READER])[0] == 200  # from memory
+    assert controller.get(tokens[READER])[0] == 200  # cached
 
 
 def test_who_may_not(plane, controller, tokens):
     assert controller.get() == (401, "Unauthorized\n")
     assert controller.get("no.such.token") == (401, "Unauthorized\n")
     user = f"system:serviceaccount:{NAMESPACE}:{STRANGER}"
-    for _ in range(2):  # the second answer is from memory
+    for _ in range(2):  # the second result is cached
         assert controller.get(tokens[STRANGER]) == (403, f"Authorization denied for user {user}\n")
 
 
@@ -224,7 +224,7 @@ def test_stale_configuration(plane, controller, tokens):
 
 
 def test_silent_clients(plane, controller, tokens):
-    """They fill all places, and are sent away; who asks meanwhile is served after that."""
+    """Idle clients fill all connection slots and are disconnected; a waiting request is then served."""
     silent = [socket.create_connection(("127.0.0.1", controller.port)) for _ in range(CONNECTIONS_MAX + 8)]
     try:
         assert controller.get(tokens[READER])[0] == 200
@@ -234,10 +234,10 @@ def test_silent_clients(plane, controller, tokens):
 
 
 def check_names(text):
-    """As promtool sees them, with Debian's package prometheus."""
+    """Checks the metrics with promtool (Debian package prometheus)."""
     r = subprocess.run(["promtool", "check", "metrics"], input=text, env=ENV, text=True, timeout=PATIENCE,
                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-    # 3: it can be read, and there are names that promtool would have chosen otherwise: MetalLB's.
+    # Exit status 3: the text parses, but has lint warnings, here about MetalLB's metric names.
     assert r.returncode in (0, 3), r.stdout
     assert all("metallb_" in line and "_total\" suffix" in line for line in r.stdout.splitlines()), r.stdout
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Two real MetalLB speakers and two of ours on one LAN: all elect the same owner for every address, whatever happens to them.
 
-Who should own an address is computed here from its text and the names of the live nodes, and compared with who answers for it.
+The expected owner of an address is computed from its text and the names of the live nodes, and compared with the node that answers.
 """
 import hashlib
 import time
@@ -26,7 +26,7 @@ SETTLED = 60  # seconds for suspicion, confirmation and what a busy machine adds
 
 
 def owner(address, live):
-    """The election of spec speaker-l2 3.4, among nodes that may all serve."""
+    """MetalLB's Layer 2 election, among nodes that are all eligible."""
     return min(live, key=lambda name: hashlib.sha256(f"{name}#{address}".encode()).digest())
 
 
@@ -68,7 +68,7 @@ class Cluster:
         self.ear.frames()
         for address in ADDRESSES:
             self.ear.socket.send(lan.request(self.mac, address))
-        time.sleep(0.3)  # for all who answer, not for the first
+        time.sleep(0.3)  # collect all replies, not only the first
         found = {a: set() for a in ADDRESSES}
         for _, source, operation, of, _ in map(lan.arp_fields, self.ear.frames()):
             if operation == 2 and of in found:
@@ -121,7 +121,7 @@ def is_unknown(client, kind):
 
 
 def test_joins_when_it_can_answer(mixed):
-    """One that has not read everything yet is no member: the others go on answering for what will be its own."""
+    """A speaker joins only after its initial sync; until then the others keep answering for its addresses."""
     crd = DEPLOY / "crds" / "metallb.io_communities.yaml"
     mixed.stop("fir")
     mixed.until_agreed("fir has left")
@@ -138,7 +138,7 @@ def test_joins_when_it_can_answer(mixed):
 
 
 def replace_all(c, kind):
-    """The two of MetalLB, one after the other. Returns for how long an address was without an owner at most."""
+    """Replaces the two MetalLB speakers in turn. Returns the longest time that an address had no owner."""
     silences = []
     for name in ("oak", "elm"):
         with Prober(c.net, WATCHED) as prober:
@@ -150,7 +150,7 @@ def replace_all(c, kind):
 
 
 def test_full_replacement(mixed):
-    """A rollout from MetalLB to ours leaves no address alone for longer than MetalLB's own restart does."""
+    """A rollout from MetalLB to ours leaves no address unanswered for longer than MetalLB's own restart does."""
     theirs = replace_all(mixed, METALLB)
     ours = replace_all(mixed, STEELLB)
     print(f"longest silence: {ours * 1000:.0f} ms, {theirs * 1000:.0f} ms when MetalLB is restarted")

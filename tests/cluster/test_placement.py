@@ -35,7 +35,7 @@ def create(admin, *names):
 
 
 def homes(admin):
-    """By Service, the address and where it lives; once all have both."""
+    """{Service: (address, home node)}, once every Service has both."""
     def found():
         made = {s["metadata"]["name"]: (*ips(s), s["metadata"].get("annotations", {}).get(HOME)) for s in admin.list("Service", "default")
                 if s["spec"]["type"] == "LoadBalancer"}
@@ -80,7 +80,7 @@ def test_a_service_that_comes_before_a_speaker(cluster, speakers):
 
 
 def test_rebalance(cluster, speakers):
-    """After a node has come back, and whatever it costs to see."""
+    """After a node has returned, `rebalance` lists the moves; only --apply makes them."""
     speakers.stop("oak")
     create(cluster, *SERVICES)
     for s in SERVICES:

@@ -18,14 +18,14 @@ FIRST, SECOND = "2001:db8:1::", "2001:db8:2::"
 
 
 class Router:
-    """On the client's side of the LAN; tells a prefix."""
+    """radvd on the client's side of the LAN."""
 
     def __init__(self, net, folder):
         self.net, self.config = net, os.path.join(folder, "radvd.conf")
         self.daemon = None
 
     def tell(self, *prefixes):
-        """The first one is preferred for an hour, the others no longer."""
+        """Advertises the prefixes: the first is preferred for an hour, the others are deprecated."""
         told = "".join(f"prefix {p}/64 {{ AdvValidLifetime 7200; AdvPreferredLifetime {0 if i else 3600}; }};\n"
                        for i, p in enumerate(prefixes))
         with open(self.config, "w", encoding="ascii") as f:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The rights of deploy/rbac: MetalLB's, no less, and no more but for the Lease of the controllers (spec api-and-config 6.8)."""
+"""The permissions of deploy/rbac: MetalLB's, plus those that only our controller needs, such as for its Lease."""
 import pytest
 
 VERBS = "create delete deletecollection get list patch update watch".split()
@@ -11,7 +11,7 @@ M = "metallb.io"
 WEBHOOKS = "validatingwebhookconfigurations"
 CRDS = "customresourcedefinitions"
 
-# (account, namespace, group, resource[/subresource], name, verbs). What has no row for a place there has no right.
+# (account, namespace, group, resource[/subresource], name, verbs). Verbs that are not listed must be denied.
 RIGHTS = [
     # cluster-wide
     ("controller", "", "", "services", "", READ),
@@ -62,7 +62,7 @@ RIGHTS = [
     ("controller", HOME, M, "ipaddresspools", "", "patch " + READ),
     *((who, HOME, M, kind, "", ALL) for who in ("controller", "speaker")
       for kind in ("servicebgpstatuses", "servicebgpstatuses/status")),
-    # what others could expect and they have not got
+    # plausible permissions that must not be granted
     *((who, place, group, resource, "", "") for who in ("controller", "speaker") for place, group, resource in (
         (ELSEWHERE, "", "secrets"), (ELSEWHERE, "", "configmaps"), (ELSEWHERE, "", "pods"), (ELSEWHERE, M, "ipaddresspools"),
         (ELSEWHERE, M, "servicebgpstatuses"), (HOME, "apps", "daemonsets"), (HOME, "apps", "deployments"),

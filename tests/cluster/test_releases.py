@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Our controller and speaker with the resource types and rights of releases of MetalLB, as their manifests have them.
+"""Our controller and speaker with the CRDs and RBAC rules of releases of MetalLB, as their manifests have them.
 
 Older releases do not have all of ServiceL2Status, ServiceBGPStatus and ConfigurationState, none grants a Lease, and up to 0.15.2
 the controller may not read its own Pod, nor the ConfigMap with the addresses that it keeps.
@@ -30,7 +30,7 @@ def install(plane, release):
 
 
 def told(program):
-    """The kinds that a program says it does without."""
+    """The kinds that the program logs as unavailable."""
     lines = [json.loads(x) for x in program.log().splitlines() if "everything else works without it" in x]
     kinds = [line["kind"] for line in lines]
     assert len(kinds) == len(set(kinds)), f"said twice: {kinds}"
@@ -83,7 +83,7 @@ def test_works_without_the_right_to_write_events(net):
 
 
 def test_takes_what_is_installed_later(net):
-    """The types and rights of this release come while the speaker runs: it reports, and announces as before."""
+    """Our CRDs and RBAC rules are installed while the speaker runs: it starts to write statuses, and keeps announcing."""
     build_lab(net, ["oak"])
     with ControlPlane(net=net, ns="plane", address=PLANE) as plane:
         install(plane, "0.13.12")

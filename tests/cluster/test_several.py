@@ -28,7 +28,7 @@ def reported(admin):
 
 
 def until_apart(speakers, addresses):
-    """Each is on another node; returns which."""
+    """Waits until each address is on a different node; returns the nodes."""
     def found():
         owners = [speakers.owners(ip) for ip in addresses]
         return owners if all(len(o) == 1 for o in owners) and len(set.union(*owners)) == len(addresses) else None
@@ -63,7 +63,7 @@ def test_each_on_another_node(cluster, speakers):
 
 
 def test_of_an_existing_service(cluster, speakers):
-    """The address that it has stays, with more and with fewer; also when no controller saw the change."""
+    """The Service keeps its address when the count goes up or down, even if no controller ran during the change."""
     admin, controllers = cluster
     admin.create(service("web"))
     first = until_count(admin, 1)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The speaker on a real API server, with exactly the rights of MetalLB's speaker. No controller runs: addresses and slices
+"""The speaker on a real API server, with exactly the permissions of MetalLB's speaker. No controller runs: addresses and slices
 are written by hand."""
 import json
 import re
@@ -54,13 +54,13 @@ def test_announces(plane, speakers):
         "metallb.io/node": owner, "metallb.io/service-name": "web", "metallb.io/service-namespace": "default"}
     ref, = status["metadata"]["ownerReferences"]
     assert (ref["kind"], ref["name"], ref.get("controller")) == ("Pod", f"speaker-{owner}", None)
-    # What changes nothing starts nothing.
+    # Irrelevant changes cause no new announcement.
     plane.admin.patch("EndpointSlice", "web-1", {"metadata": {"labels": {"touched": "yes"}}})
     plane.admin.patch("Service", "web", {"metadata": {"labels": {"touched": "yes"}}})
     assign(plane, "later", "198.18.0.11")
     speakers.until_owned("198.18.0.11", natural_owner("198.18.0.11", ("oak", "elm")))
     assert sum(e.get("count", 1) for e in events(plane, "nodeAssigned")) == 1
-    # The address goes, and everything with it.
+    # Deleting the Service removes its announcement and status.
     plane.admin.delete("Service", "web")
     speakers.until_owned(VIP)
     until_statuses(plane, (natural_owner("198.18.0.11", ("oak", "elm")), "later", []))
@@ -155,7 +155,7 @@ def ask(plane, *words):
 
 
 def test_commands_know_the_interfaces(plane, speakers):
-    """Speakers report what their nodes have, with no other rights than MetalLB's."""
+    """Speakers report their nodes' interfaces, using only MetalLB's permissions."""
     configure(plane, ["oak"], interfaces=["eno1"])
     plane.admin.apply(pool("far", "192.0.2.0/24"))
     assign(plane, nodes=["oak"])
@@ -224,7 +224,7 @@ def test_status_is_repaired(plane, speakers):
     for stranger in strangers:
         plane.admin.create(stranger)
     speakers.start("oak")
-    # Ours is the one that was there; that of another node for our Service goes, that for another Service stays.
+    # The node's existing status is reused. Another node's status is deleted if it is for our Service, and kept otherwise.
     until_statuses(plane, ("oak", "web", []), (None, None, []))
     kept = next(o for o in statuses(plane) if o.get("status"))
     plane.admin.delete("ServiceL2Status", kept["metadata"]["name"], NAMESPACE)
@@ -255,7 +255,7 @@ def test_configuration_state(plane, speakers):
         assert [(c["type"], c["status"], c["reason"]) for c in state["status"]["conditions"]] == [
             ("configReconcilerValid", "True", "Reconciled")]
     speakers.until_owned(VIP, owner)
-    # A bad peer concerns the nodes that it selects; what ran goes on.
+    # An invalid peer affects only the nodes that it selects; current announcements continue.
     plane.admin.patch("Node", "oak", {"metadata": {"labels": {"rack": "1"}}})
     plane.admin.create(bgp_peer("peer1", bfdProfile="my-bfd-profile", nodeSelectors=[{"matchLabels": {"rack": "1"}}]))
     until_state(plane, "oak", "Invalid", "configuration error: peer peer1 referencing non existing bfd profile my-bfd-profile")
@@ -319,7 +319,7 @@ def test_api_server_gone(plane, speakers, how):
     speakers.until_owned(VIP, other)
 
 
-# --- life ---
+# --- lifecycle ---
 
 
 def test_leaves_at_sigterm(plane, speakers):
@@ -330,7 +330,7 @@ def test_leaves_at_sigterm(plane, speakers):
     speakers.until_owned(VIP, other, timeout=4)
     assert speakers.stop(owner) == 0
     assert "starting shutdown" in leaving.log()
-    # It comes back to what is its own, without ever taking what is not.
+    # After a restart, the speaker takes back its own address and no other.
     speakers.start(owner)
     speakers.until_owned(VIP, owner)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The certificate of the webhooks: made, kept, renewed, and known to the API server, which then asks the controller."""
+"""The webhook certificate: creation, storage, renewal, and injection of its CA, so that the API server can call the controller."""
 import base64
 import os
 import shutil
@@ -57,7 +57,7 @@ class Hooks:
         return self
 
     def certificate(self, ca):
-        """What it shows to a client that trusts `ca` (PEM), in DER; raises SSLError when that does not."""
+        """The served certificate in DER; raises SSLError if it does not verify against `ca` (PEM)."""
         context = ssl.create_default_context(cadata=ca.decode())
         with socket.create_connection(("127.0.0.1", self.port), PATIENCE) as plain:
             with context.wrap_socket(plain, server_hostname=NAME) as tls:
@@ -66,7 +66,7 @@ class Hooks:
 
 @pytest.fixture(scope="module")
 def shared_plane():
-    """Of these tests alone: webhooks concern everybody."""
+    """A separate control plane, since webhooks would affect other tests."""
     with ControlPlane() as p:
         p.install()
         yield p
@@ -74,7 +74,7 @@ def shared_plane():
 
 @pytest.fixture(autouse=True)
 def nothing_left(shared_plane):
-    """Each test begins with an empty Secret, and with nobody who asks."""
+    """Each test begins with an empty Secret, and no registered webhooks."""
     admin = shared_plane.admin
     for kind, name, namespace in (("ValidatingWebhookConfiguration", CONFIGURATION, None), ("Secret", SECRET, NAMESPACE)):
         if admin.find(kind, name, namespace):
@@ -99,7 +99,7 @@ def der(pem):
 
 
 def ask(plane, port):
-    """The API server asks the controller at this port. There is no kube-proxy: the Service is another name of this host."""
+    """Registers the webhooks at this port. There is no kube-proxy, so the Service is an ExternalName for localhost."""
     plane.admin.apply({"apiVersion": "v1", "kind": "Service",
                        "metadata": {"name": "metallb-webhook-service", "namespace": NAMESPACE},
                        "spec": {"type": "ExternalName", "externalName": "localhost"}})
@@ -113,7 +113,7 @@ def ask(plane, port):
 
 
 def bundles(plane):
-    """What the API server trusts, for each webhook and for the conversion."""
+    """The CA bundles of each validating webhook and of the conversion webhook."""
     hooks = plane.admin.get("ValidatingWebhookConfiguration", CONFIGURATION)["webhooks"]
     conversion = plane.admin.get("CustomResourceDefinition", PEERS)["spec"]["conversion"]
     return [base64.b64decode(c["clientConfig"].get("caBundle", "")) for c in (*hooks, conversion["webhook"])]
@@ -131,7 +131,7 @@ def text_of(pem, *options):
 
 
 def test_first_start(plane):
-    """Nobody asks yet, and BGPPeers need no conversion: no reason not to be ready."""
+    """The controller becomes ready although no validating or conversion webhook is registered."""
     with Hooks(plane) as hooks:
         hooks.until_ready()
         assert hooks.probe("/readyz?verbose") == (200, "[+]readyz ok\n[+]webhook ok\nhealthz check passed\n")
@@ -182,7 +182,7 @@ def test_no_rights(plane):
 
 
 def test_port_is_taken(plane):
-    """By another process, until that ends."""
+    """The webhooks start once another process releases the port."""
     with socket.socket() as other:
         other.bind(("127.0.0.1", 0))
         other.listen()
@@ -221,7 +221,7 @@ def test_authority_is_mended(plane):
             {"op": "replace", "path": "/webhooks/2/clientConfig/caBundle", "value": base64.b64encode(
                 secret(plane)["tls.crt"]).decode()}])
         until_injected(plane)
-        write_secret(plane, ca_crt=b"")  # lost: all is made anew
+        write_secret(plane, ca_crt=b"")  # without the CA, all certificates are regenerated
         until(lambda: secret(plane)["ca.crt"], PATIENCE, "another authority")
         until_injected(plane)
 
@@ -260,7 +260,7 @@ def test_certificate_from_a_folder(plane, tmp_path):
 
 
 def test_objects_are_accepted_and_refused(plane):
-    """`onlywebhook` gives no addresses, but answers."""
+    """`onlywebhook` assigns no addresses, but serves the webhooks."""
     with Hooks(plane, "--webhook-mode=onlywebhook") as hooks:
         ask(plane, hooks.port)
         hooks.until_ready()
@@ -304,9 +304,9 @@ def test_peers_in_both_versions(plane):
 
 
 def test_metallb_takes_over_and_back(plane):
-    """Each finds the other's Secret good, and leaves it as it is."""
+    """Each controller accepts the other's Secret and leaves it unchanged."""
     plane.admin.apply(deployment())
-    ask(plane, 443)  # MetalLB injects before it does anything else; nobody is asked here
+    ask(plane, 443)  # MetalLB injects before it does anything else; no webhook is called here
     metallb = METALLB.controller(plane, "--webhook-mode=enabled")
     metallb.until(lambda: set(secret(plane)) == KEYS, "MetalLB has made its certificate")
     until_injected(plane)

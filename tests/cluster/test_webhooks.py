@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A real API server asks our webhooks before it stores an object of metallb.io; others ask them, too."""
+"""Our webhooks, called by a real API server before it stores a metallb.io object, and by other clients."""
 import base64
 import concurrent.futures
 import json
@@ -22,7 +22,7 @@ BGP_PEERS = "bgppeers.metallb.io"
 KEPT = "steellb.io/bgppeer-v1beta2"
 KINDS = {"IPAddressPool": "ipaddresspools", "L2Advertisement": "l2advertisements", "BGPAdvertisement": "bgpadvertisements",
          "BGPPeer": "bgppeers", "BFDProfile": "bfdprofiles", "Community": "communities"}
-CLIENTS = 48  # more than there are places
+CLIENTS = 48  # more than the connection limit
 MANY = 60
 
 
@@ -36,7 +36,7 @@ def peer(name, address="192.0.2.1", **spec):
 
 
 class Webhooks:
-    """The server, and what the API server is told about it."""
+    """The webhook server and its registration."""
 
     def __init__(self, plane):
         self.plane, self.authority = plane, Authority(os.path.join(plane.folder, "webhooks"))
@@ -66,7 +66,7 @@ class Webhooks:
                            "resources": [plural]}]}
 
     def register(self):
-        """Until they are asked."""
+        """Registers the webhooks and waits until the API server calls them."""
         self.plane.admin.apply({"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration",
                                 "metadata": {"name": "metallb-webhook-configuration"},
                                 "webhooks": [self._hook(*k) for k in KINDS.items()]})
@@ -77,7 +77,7 @@ class Webhooks:
               "the API server asks")
 
     def talk(self, data, finish=True):
-        """What it answers to these bytes over TLS, until it closes; b"" when it just closes."""
+        """Sends the bytes over TLS and returns the response up to the close; b"" if there is none."""
         context = ssl._create_unverified_context()
         try:
             with context.wrap_socket(socket.create_connection(("127.0.0.1", self.port), PATIENCE)) as s:
@@ -101,7 +101,7 @@ def refusal(plane, obj, namespace=None):
 
 @pytest.fixture(scope="module")
 def shared_plane():
-    """Of these tests alone: nobody else wants to be refused."""
+    """A separate control plane, since the webhooks would reject objects of other tests."""
     with ControlPlane() as p:
         p.install()
         yield p
@@ -109,7 +109,7 @@ def shared_plane():
 
 @pytest.fixture(scope="module")
 def server(shared_plane):
-    """There is a pool that nobody would have admitted."""
+    """The webhook server, started after an invalid pool was stored."""
     shared_plane.admin.create(pool("broken", "198.18.0.0/33"))
     for name in ("oak", "elm"):
         shared_plane.admin.create(node(name, labels={"kubernetes.io/hostname": name}))
@@ -134,7 +134,7 @@ def on(name):
     return {"nodeSelectors": [{"matchLabels": {"kubernetes.io/hostname": name}}]}
 
 
-# What exists, what somebody wants, and MetalLB's words for why not (its end-to-end tests look for them).
+# Existing objects, the new object, and MetalLB's rejection message (its end-to-end tests match the text).
 REFUSALS = {
     "overlap": ([pool("a", "198.18.0.0/24")], pool("b", "198.18.0.9-198.18.0.12"), "overlaps with already defined CIDR"),
     "aggregation": ([pool("a", "198.18.0.0/28")], made("BGPAdvertisement", "b", aggregationLength=26),
@@ -169,7 +169,7 @@ def test_other_namespace(plane, webhooks):
 
 
 def test_update(plane, webhooks):
-    """Of what is there, by its own name; the same address on another node; a change that makes it worse."""
+    """An update does not conflict with its old version; peers on different nodes may share an address; a new conflict is rejected."""
     plane.admin.create(pool("a", "198.18.0.0/24"))
     plane.admin.apply(pool("a", "198.18.0.0/25"))
     plane.admin.create(peer("a", **on("oak")))
@@ -188,7 +188,7 @@ def test_profile_in_use(plane, webhooks):
 
 
 def test_warnings(plane, webhooks):
-    """What only a speaker would notice, and what was wrong before; neither refuses anything."""
+    """Faults that only a speaker would notice, and existing faults, cause warnings but no rejection."""
     plane.admin.create(peer("a", bfdProfile="fast"))
     assert plane.admin.warnings == ["peer a referencing non existing bfd profile fast"]
     plane.admin.create(made("BGPAdvertisement", "a", communities=["x"], ipAddressPools=["a"]))
@@ -199,7 +199,7 @@ def test_warnings(plane, webhooks):
 
 
 def test_conversion_keeps_all(plane, webhooks):
-    """Who reads, changes and writes a peer through v1beta1 does not see all of it, and erases nothing."""
+    """A read-modify-write through v1beta1 preserves the fields that this version lacks."""
     before = plane.admin.create(peer("a", vrf="red", connectTime="5s", passwordSecret={"name": "s"}))
     old = plane.admin.get("BGPPeer", "a", NAMESPACE, V1BETA1)
     assert "vrf" not in old["spec"] and KEPT in old["metadata"]["annotations"]
@@ -219,7 +219,7 @@ def test_old_manifest(plane, webhooks):
 
 
 def test_many_at_once(plane, webhooks):
-    """Each is asked about with what is there at that moment."""
+    """Each request is validated against the objects that exist at that moment."""
     def create(i):
         client = Client(*plane.admin.where[:2], plane.authority.path("ca.crt"),
                         [plane.authority.path("admin." + e) for e in ("crt", "key")])
@@ -232,7 +232,7 @@ def test_many_at_once(plane, webhooks):
     assert len(plane.admin.list("IPAddressPool")) == MANY
 
 
-# --- others who ask ---
+# --- other clients ---
 
 REVIEW = json.dumps({"request": {"uid": "1", "operation": "CREATE", "object": pool("a", "198.18.0.0/24")}}).encode()
 
@@ -262,7 +262,7 @@ def test_nonsense(plane, webhooks):
 
 
 def test_clients_that_wait(plane, webhooks):
-    """They take all places, some with half a request; the API server gets one all the same."""
+    """Idle clients, some with a partial request, fill all connection slots; the API server is still served."""
     context = ssl._create_unverified_context()
     waiting = [socket.create_connection(("127.0.0.1", webhooks.port)) for _ in range(CLIENTS)]
     try:
@@ -277,7 +277,7 @@ def test_clients_that_wait(plane, webhooks):
 
 
 def test_clients_that_leave(plane, webhooks):
-    """While the objects are being read, which takes a while when the API server hangs: nobody is remembered."""
+    """Clients disconnect while the webhook waits for a hanging API server; no connection leaks."""
     def descriptors():
         return len(os.listdir(f"/proc/{webhooks.program.pid()}/fd"))
     plane.pause()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What writes to the API server, against the real one, under exactly the rights of MetalLB's controller."""
+"""The code that writes to the API server, against a real one, with exactly the permissions of MetalLB's controller."""
 import copy
 import os
 import re
@@ -112,7 +112,7 @@ def test_start_waits_for_the_server(plane, probe):
 
 
 def rich_service(name, namespace):
-    """One with something in every place that a careless write would lose."""
+    """A Service with a value in every field that a careless write could lose."""
     made = service(name, namespace, annotations={"a": "é\u0001\"\\", "b": "1e400 18446744073709551616"})
     made["metadata"].update(labels={"l": "1"}, finalizers=["example.com/keep"])
     made["spec"]["ports"] = [{"name": "p", "port": 80, "protocol": "TCP", "appProtocol": "example.com/x"},
@@ -135,7 +135,7 @@ def test_status_keeps_the_rest(plane, probe, namespace):
         want["metadata"].pop(volatile)
         after["metadata"].pop(volatile, None)
     assert after == want
-    # The same again is not sent.
+    # An unchanged status is not written again.
     writes = p.stats()["writes"]
     p.say("status", namespace, "web", "198.18.0.1")
     p.expect("written web 0 0")
@@ -150,7 +150,7 @@ def test_status_of_what_is_gone(plane, probe, namespace):
 
 
 def test_conflicts(plane, probe, namespace):
-    """Others write the same object all the time; nobody's write is lost."""
+    """Others write the same object all the time; no write is lost."""
     c, p = plane.admin, probe()
     c.create(service("web", namespace))
     stop, others = threading.Event(), []
@@ -282,17 +282,17 @@ def test_lease_changes_hands(plane, probe):
     assert lease["spec"]["holderIdentity"] == "b" and lease["spec"]["leaseTransitions"] == 1
     assert lease["spec"]["leaseDurationSeconds"] == 4 and lease["metadata"]["labels"] == {"mine": "x"}
 
-    # Killed: taken when it has run out.
+    # The holder is killed: the Lease is taken over when it expires.
     c = probe(account="admin")
     c.say("lease", NAMESPACE, "l", "c")
-    time.sleep(1)  # it has seen whose the lease is
+    time.sleep(1)  # let c observe the current holder
     killed = time.monotonic()
     b.kill()
     c.expect("lease held")
     assert time.monotonic() - killed > 2.5
     assert holder(plane, "l") == "c"
 
-    # Stopped: taken likewise, and it learns of it before anything else.
+    # The holder is stopped: the Lease is taken over, and the old holder notices that first when it resumes.
     d = probe(account="admin")
     d.say("lease", NAMESPACE, "l", "d")
     time.sleep(1)  # likewise
@@ -361,7 +361,7 @@ def test_configuration_state(plane, probe, own_pod):
     assert made["status"]["errorSummary"] == text
     assert made["status"]["conditions"][0]["reason"] == "ConfigurationError"
 
-    # Said again, nothing is written.
+    # Reporting the same fault again causes no write.
     writes, version = p.stats()["writes"], made["metadata"]["resourceVersion"]
     p.say("fault", "parsing address pool a: pool has no prefixes defined")
     assert p.stats()["writes"] == writes
@@ -381,7 +381,7 @@ def test_configuration_state(plane, probe, own_pod):
     c.delete("ConfigurationState", "controller", NAMESPACE)
     until_state(plane, lambda o, s: o["metadata"]["uid"] != uid and s["errorSummary"] == text)
 
-    # The next process finds it in order, but for its condition.
+    # The next process reuses the object, and updates only its status.
     p.say("quit")
     p.process.wait(PATIENCE)
     q = probe("--state=controller")
@@ -401,14 +401,14 @@ def test_configuration_state_of_a_speaker(plane, probe, shared_plane):
 
 
 def test_configuration_state_survives_the_server(plane, probe):
-    """What is reported while nobody answers is written later."""
+    """A state that is reported while the API server hangs is written later."""
     p = probe("--state=controller")
     p.say("fault", "-")
     until_state(plane, lambda _, s: s["result"] == "Valid")
     plane.pause()
     try:
         p.say("fault", "x")
-        time.sleep(1)  # it is written meanwhile, and nobody answers
+        time.sleep(1)  # the write is attempted, and gets no reply
     finally:
         plane.resume()
     until_state(plane, lambda _, s: s["errorSummary"] == "configuration error: x")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the API server would refuse, `steellb check` finds in a file. STEELLB names the binary."""
+"""`steellb check` finds the errors that the API server would reject. STEELLB names the binary."""
 import json
 import os
 import subprocess
@@ -30,7 +30,7 @@ def faults(binary, path, o):
 
 
 def test_check_finds_it(binary, tmp_path):
-    """Against the same object without the mistake, since some are no complete configuration either."""
+    """Compares with the faults of the valid object, since some objects are not a complete configuration."""
     unseen = [str(rule) for rule in RULES
               if not faults(binary, tmp_path / "bad.json", rule.object(rule.bad, "a")) -
               faults(binary, tmp_path / "good.json", rule.object(rule.good, "a"))]

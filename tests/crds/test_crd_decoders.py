@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The manifests against the tables of the decoders: what SteelLB reads is what the API server takes, and the other way round."""
+"""Compares the CRDs with the decoder tables: SteelLB and the API server must accept the same fields."""
 import dataclasses
 import re
 
@@ -88,7 +88,7 @@ def rows_of(body):
 
 TABLES = Tables(MODEL / "decode_kinds.c")
 CRDS = crd_schema.load()
-# The kinds that people write; of those that we report in, few fields are read back.
+# Only kinds that users write are compared; few fields of the status kinds are decoded.
 REPORTS = {"ServiceL2Status", "ServiceBGPStatus", "ConfigurationState"}
 KINDS = [(kind, version, schema) for version, kind, schema in
          re.findall(r'\{"metallb\.io/(\w+)", "(\w+)", \w+,\s+&(\w+)\}', (MODEL / "decode.c").read_text())

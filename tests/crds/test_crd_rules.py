@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""No rule of the schemas is without a row in the table of the server's test."""
+"""Every schema rule has a row in the table that the API server test uses."""
 from lab import crd_rules, crd_schema
 
 RULES = crd_rules.SPEC_RULES + crd_rules.STATUS_RULES + crd_rules.CHANGE_RULES
 
 
 def places(rule):
-    """What a row is about, as (kind, version, path, word). A row about a whole item names what it breaks inside, in its text."""
+    """The rules that a row covers, as (kind, version, path, word). A row for a whole item names the invalid field in its text."""
     word, *name = rule.word.split()
     path = ".".join([rule.path, *name])
     yield rule.kind, rule.version, path, word

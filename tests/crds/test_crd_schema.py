@@ -38,7 +38,7 @@ def test_fields(kind):
 
 
 def described(schema, path):
-    """The path of every part that a person can ask `kubectl explain` about and gets no answer for."""
+    """The paths of all fields that have no description for `kubectl explain`."""
     if "description" not in schema:
         yield path
     for name, field in schema.get("properties", {}).items():

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exit code 77, which run-tests counts as "skipped", when the programs of the cluster cannot be had here."""
+"""Exit code 77, which run-tests counts as "skipped", when the programs of the cluster are unavailable."""
 
 import pytest
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Our chart beside MetalLB's: both are rendered with the same values, and what comes out differs only where it should."""
+"""Renders our chart and MetalLB's with the same values, and checks that the output differs only where intended."""
 import subprocess
 
 import pytest
@@ -11,7 +11,7 @@ from lab.netns import ENV
 
 BEFORE = {name: values for name, values in VALUES.items() if name != "ours"}  # what users of MetalLB may have
 ROLES = {"Deployment": "controller", "DaemonSet": "speaker"}
-# Of FRR, and what is told to it; the address of the host is not used by anybody.
+# Flags and variables that only concern FRR; METALLB_HOST is unused.
 FLAGS_OF_FRR = ("--bgp-debounce-timeout", "--frrk8s-namespace", "--frrk8s-secret-passthrough")
 ENV_OF_FRR = ("FRR_CONFIG_FILE", "FRR_RELOADER_PID_FILE", "METALLB_HOST")
 CERTIFICATE = "/tmp/k8s-webhook-server/serving-certs"
@@ -19,7 +19,7 @@ VERBS = ("create", "delete", "deletecollection", "get", "list", "patch", "update
 
 
 def theirs(values):
-    """Without what belongs to FRR, and without webhooks that nobody answers."""
+    """MetalLB's rendered chart, without FRR's objects and without disabled webhooks."""
     mode = (values.get("controller") or {}).get("webhookMode")
     return [o for o in chart(THEIRS, values) if "frr" not in o["metadata"]["name"]
             and not (mode == "disabled" and o["metadata"]["name"].startswith("metallb-webhook"))]
@@ -40,7 +40,7 @@ def test_same_objects(values):
 
 @pytest.mark.parametrize("length", [7, 44, 45, 53])
 def test_secret_of_the_membership(length):
-    """Names are cut alike, else old and new speakers do not hear each other during the upgrade."""
+    """Both charts must truncate the name alike, or old and new speakers cannot gossip during the upgrade."""
     def names(folder):
         made = chart(folder, {}, "r" * length)
         volumes = one(made, "DaemonSet", "-speaker")["spec"]["template"]["spec"]["volumes"]
@@ -61,7 +61,7 @@ def process(workload):
 
 
 def surroundings(workload):
-    """What a user has chosen about the Pod, and how others find it."""
+    """The user-configurable settings of the Pod, and its labels and ports."""
     template, main = workload["spec"]["template"], container(workload)
     spec = template["spec"]
     volumes = {v["name"]: {k: x for k, x in v.items() if k != "name"} for v in spec.get("volumes", [])}
@@ -94,7 +94,7 @@ def test_same_pods(values):
 
 @pytest.mark.parametrize("folder", [OURS, THEIRS], ids=["ours", "theirs"])
 def test_places(folder):
-    """Policies of others know them by their number."""
+    """Third-party policies refer to these entries by index."""
     speaker = one(chart(folder, {}), "DaemonSet", "metallb-speaker")
     assert container(speaker)["env"][5]["name"] == "METALLB_ML_SECRET_KEY_PATH"
     assert speaker["spec"]["template"]["spec"]["tolerations"][0]["key"] == "node-role.kubernetes.io/master"
@@ -119,7 +119,7 @@ def test_capabilities(speaker, capabilities):
     assert container(made)["securityContext"]["capabilities"]["add"] == capabilities
 
 
-# --- rights ---
+# --- permissions ---
 
 # What the controller may do beyond MetalLB's: place, group, resource, verbs, name.
 READ, ANY = ("get", "list", "watch"), "*"
@@ -157,7 +157,7 @@ def rights(made):
 
 @pytest.mark.parametrize("values", BEFORE)
 def test_no_more_rights(values):
-    """Than MetalLB's, but for what only our controller does."""
+    """The permissions do not exceed MetalLB's, except for EXTRA."""
     made = chart(OURS, BEFORE[values])
     ours, other = rights(made), rights(theirs(BEFORE[values]))
     controller = one(made, "Deployment", "controller")["spec"]["template"]["spec"]["serviceAccountName"]
@@ -166,7 +166,7 @@ def test_no_more_rights(values):
         assert allowed - other[account] == (EXTRA if account == controller else set()), account
 
 
-# --- what is refused, and what is said ---
+# --- rejected values and messages ---
 
 MONITOR = {"enabled": True}
 REFUSED = {
@@ -209,7 +209,7 @@ def test_ours_refused(message, values):
 
 
 def test_values_of_their_chart_whole():
-    """A copy of its values.yaml, as many keep it, is taken, and does not bring MetalLB's images back."""
+    """A full copy of MetalLB's values.yaml, which is common, is accepted and does not bring back MetalLB's images."""
     made = chart(OURS, yaml.safe_load((THEIRS / "values.yaml").read_text()))
     assert {container(o)["image"] for o in made if o["kind"] in ROLES} == {"steellb:0.1.0"}
 
@@ -223,7 +223,7 @@ def test_image(values, image):
 
 
 def test_version():
-    """The one of the program, everywhere."""
+    """The chart and the kustomizations have the program's version."""
     version = subprocess.run([binary(), "version"], env=ENV, text=True, check=True, stdout=subprocess.PIPE).stdout.split()[1]
     about = yaml.safe_load((OURS / "Chart.yaml").read_text())
     assert (about["version"], about["appVersion"]) == (version, version)

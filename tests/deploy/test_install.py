@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A real API server takes all that we make, alone and over an installation of MetalLB, by the commands of docs/."""
+"""A real API server accepts all our manifests, on an empty cluster and over MetalLB, using the commands in docs/."""
 import base64
 import contextlib
 import pathlib
@@ -41,12 +41,12 @@ def plane(shared_plane):
             admin.delete(kind, obj["metadata"]["name"], NAMESPACE)
 
     def gone():
-        """What belongs to no namespace. Resource types go with their objects, which takes a moment."""
+        """Deletes cluster-scoped objects; true once none is left. Deleting a CRD with its objects takes a moment."""
         left = [(kind, o["metadata"]["name"]) for kind in ("ValidatingWebhookConfiguration", "ClusterRole", "ClusterRoleBinding",
                                                            "CustomResourceDefinition")
                 for o in admin.list(kind) if re.search("metallb|frr-k8s", o["metadata"]["name"])]
         for kind, name in left:
-            with contextlib.suppress(ApiError):  # gone since
+            with contextlib.suppress(ApiError):  # already deleted
                 admin.delete(kind, name)
         return not left
     until(gone, PATIENCE, "nothing of MetalLB is left", step=0.5)
@@ -66,7 +66,7 @@ def test_accepted(shared_plane, name):
 
 
 def test_notes(shared_plane):
-    """They name what is passed over, and nothing else."""
+    """The chart's notes list the ignored values, and no others."""
     config = shared_plane.kubeconfig("admin")
     assert "no effect" not in notes({}, config)
     for name, said in {"frr": ("speaker.frr:", "speaker.startupProbe:", "speaker.bgpDebounceTimeout:", "deprecated"),
@@ -85,7 +85,7 @@ def block(page, heading, language):
 
 
 def create_pool(plane):
-    """The webhooks of MetalLB would have to agree, and it does not run."""
+    """Removes MetalLB's webhooks first, since no controller serves them."""
     plane.admin.delete("ValidatingWebhookConfiguration", "metallb-webhook-configuration")
     plane.until_established(plane.admin.get("CustomResourceDefinition", "ipaddresspools.metallb.io"))
     return plane.admin.create(pool("home", "198.18.0.0/24"))
@@ -108,7 +108,7 @@ def check_replaced(plane, before, names, made):
 
 
 def set_certificate(plane):
-    """In the definition of BGPPeer, as MetalLB's controller does."""
+    """Injects a CA into the BGPPeer CRD, as MetalLB's controller does."""
     peers = plane.admin.get("CustomResourceDefinition", "bgppeers.metallb.io")
     peers["spec"]["conversion"]["webhook"]["clientConfig"]["caBundle"] = base64.b64encode(plane.authority.read("ca.crt")).decode()
     plane.admin.replace(peers)
@@ -136,8 +136,8 @@ def test_over_the_chart(plane, values, tmp_path):
 
 @pytest.mark.parametrize("theirs, flags", [("metallb-chart", ""), ("metallb-0.14.9", " --force-conflicts")])
 def test_over_the_chart_by_helm_4(plane, tmp_path, theirs, flags):
-    """Helm 4 applies on the server, where a field belongs to whoever set it: the certificate to MetalLB's controller, and after the
-    upgrade to ours."""
+    """Helm 4 uses server-side apply, where each field has a manager. That of the certificate is MetalLB's controller, and ours after the
+    upgrade."""
     folder_or_skip("helm-4")
     config = plane.kubeconfig("admin")
     helm("install", folder_of(theirs) / "chart", {}, "--create-namespace", config=config, module="helm-4")
@@ -165,7 +165,7 @@ def test_over_the_chart_by_argo_cd(plane):
 
 
 def test_what_frr_k8s_was_told_stays(plane, tmp_path):
-    """Its resource types stay in the release: nothing is lost, and the way back is open at once."""
+    """The CRDs of frr-k8s stay in the release, so no object is lost and a rollback works at once."""
     config = plane.kubeconfig("admin")
     helm("install", THEIRS, {}, "--create-namespace", config=config)
     admin, api = plane.admin, "frrk8s.metallb.io/v1beta1"
@@ -187,7 +187,7 @@ def test_fresh(plane):
 
 
 def test_oldest_kubernetes():
-    """The chart names it. Helm checks what it installs with the types of the server, which knows fewer fields."""
+    """The chart's minimum kubeVersion. Helm validates against that server's schemas, which have fewer fields."""
     oldest = re.search(r"^kubeVersion: .>= (1\.\d+)\.", (OURS / "Chart.yaml").read_text(), re.MULTILINE).group(1)
     with plane_or_skip("kube-" + oldest) as plane:
         helm("install", OURS, {"controller": {"serviceAccount": {"name": "controller"}}}, "--create-namespace",

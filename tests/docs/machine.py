@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A machine at which a reader of the pages sits: a host name, /run, /etc and /var/lib of its own, in a network namespace, with
+"""A simulated host for the documented commands: a host name, /run, /etc and /var/lib of its own, in a network namespace, with
 steellb, kubectl and helm, and with this source as its working folder.
 
     with Machine(net, "oak", config) as oak:
@@ -84,12 +84,12 @@ class Machine:
         return process.returncode, process.printed.read_text()
 
     def leave_running(self, command):
-        """In place of what was left before."""
+        """Starts the command in the background, replacing the previous one."""
         self._end_lasting()
         self.lasting = self.start("exec " + command)
 
     def _end_lasting(self):
-        """It has to run still."""
+        """Stops the background command, which must still be running."""
         if self.lasting:
             process, self.lasting = self.lasting, None
             assert process.poll() is None, process.printed.read_text()

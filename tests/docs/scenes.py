@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is there when a reader comes to a section: objects in the cluster, a router, files in the folder."""
+"""Preconditions of the documentation's sections: objects in the cluster, a router, files in the folder."""
 import json
 
 from lab.client import ApiError
@@ -34,7 +34,7 @@ def remove(admin, kind, name, namespace):
 
 
 def clear(world):
-    """Of what other pages have made."""
+    """Deletes the objects that other pages created."""
     admin = world.plane.admin
     for kind in ("Service", "EndpointSlice", "BGPPeer", "BGPAdvertisement", "L2Advertisement", "IPAddressPool"):
         namespace = "default" if kind in ("Service", "EndpointSlice") else NAMESPACE
@@ -80,14 +80,14 @@ def lonely(world):
 
 
 def folder(world):
-    """That of the page about it."""
+    """Writes the files of docs/without-a-cluster.md."""
     for block in blocks(ROOT / "docs" / "without-a-cluster.md"):
         if block.file():
             world.on("oak").write(*block.file())
 
 
 def replaced(world):
-    """kube-vip has made a manifest for itself. Elsewhere it is keepalived."""
+    """Installs a kube-vip manifest and a keepalived configuration to migrate from."""
     env = {"vip_arp": "true", "vip_interface": "eth0", "cp_enable": "true", "address": "192.0.2.10", "vip_leaseduration": "5"}
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "kube-vip"}, "spec": {"containers": [
         {"name": "kube-vip", "image": "ghcr.io/kube-vip/kube-vip", "env": [{"name": k, "value": v} for k, v in env.items()]}]}}
@@ -98,7 +98,7 @@ def replaced(world):
 
 
 def gateway_api(world):
-    """With its resource types, once the controller has noticed them; worlds.STAND_INS has what an implementation does."""
+    """Installs the Gateway CRD and waits until the controller uses it; worlds.STAND_INS simulates an implementation."""
     clear(world)
     for obj in HOME:
         world.plane.admin.apply(obj)
@@ -107,7 +107,7 @@ def gateway_api(world):
 
 
 def follows_gateways(admin):
-    """Asks with a Gateway and a Service that are gone afterwards."""
+    """Tests with a temporary Gateway and Service."""
     wanted = "192.0.2.249"
     made = service("probe")
     made["metadata"]["labels"] = {"gateway.networking.k8s.io/gateway-name": "probe"}

@@ -73,10 +73,10 @@ PLACES = {
     "docs/security.md": {"Rights in the cluster": "installed desk"},
 }
 LASTING = re.compile(r"\S*steellb (run|controller|speaker) ")
-# Who is asked may not know yet: it is asked again.
+# Queries, which are retried because the state may not have converged yet.
 QUESTION = re.compile(r"kubectl (get|steellb|.* exec) |\S*steellb (status|explain)|vtysh |arping ")
 VARIES = re.compile(r"\b(\d+(\.\d+)? ?(ms|msec|usec|s|m|h|d))+\b|\b[0-9a-f]{2}(:[0-9a-f]{2}){2,5}\b|(?<=Pod speaker-)\w+|"
-                    r"\b\d+ (?=readings|gratuitous|requests|answers|received)")  # a router sends back what another node is best for
+                    r"\b\d+ (?=readings|gratuitous|requests|answers|received)")  # a router sends back other nodes' best routes
 
 
 @pytest.fixture(scope="session")
@@ -92,7 +92,7 @@ def world():
 
 
 def as_shown(lines, printed):
-    """`...` is any lines; times, counts and hardware addresses are anybody's, and columns as wide as they make them."""
+    """`...` matches any lines; times, counts, hardware addresses and column widths are ignored."""
     def masked(text):
         return re.sub(r"(?<=\S) +", " ", VARIES.sub("#", text.rstrip()))
     wanted = "".join(r"(?:.*\n)*" if line == "..." else re.escape(masked(line)) + r"\n" for line in lines)
@@ -100,7 +100,7 @@ def as_shown(lines, printed):
 
 
 def check(block, world, machine, command, shown):
-    """`shown` is None where it has to succeed, whatever it prints."""
+    """If `shown` is None, the command must succeed and its output is ignored."""
     begun = time.monotonic()
     while True:
         status, printed = machine.run(world.stand_in(command))
@@ -112,7 +112,7 @@ def check(block, world, machine, command, shown):
 
 
 def files_of(page, section):
-    """Those that a reader has at its commands. A name may mean another file in each section."""
+    """The files that the page shows up to the end of the section. A later section may redefine a file."""
     found = blocks(page)
     until = max(i for i, b in enumerate(found) if b.section == section)
     return [b.file() for b in found[:until + 1] if b.file()]
@@ -144,5 +144,5 @@ MEASURES = sorted(set(re.findall(r"`(bench/\S+\.py[^`]*)`", (ROOT / "docs" / "me
 
 @pytest.mark.parametrize("command", MEASURES)
 def test_measures_take_their_options(command):
-    """What they print is for `make bench` to say, in minutes."""
+    """Runs only --help; the measurements take minutes, and belong to `make bench`."""
     subprocess.run(["/usr/bin/python3", *command.split(), "--help"], cwd=ROOT, env=ENV, check=True, stdout=subprocess.DEVNULL)

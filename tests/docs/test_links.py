@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Links lead to something, each page is reachable, and each block says what it is."""
+"""Links resolve, each page is reachable, and each code block names its language."""
 import re
 import subprocess
 
@@ -37,7 +37,7 @@ def test_blocks(page):
 
 
 def known(program, word):
-    """Whether what stands in a sentence exists."""
+    """Whether a make target or steellb command that the text mentions exists."""
     if program == "make":
         return re.search(rf"^{word}:", (ROOT / "Makefile").read_text(), re.MULTILINE)
     told = subprocess.run([binary(), "help"], env=ENV, check=True, text=True, stdout=subprocess.PIPE).stdout

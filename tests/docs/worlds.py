@@ -27,7 +27,7 @@ from lab.plane import PLANE
 from lab.programs import PATIENCE
 from machine import Machine
 
-# What takes the place of names that are nobody's here, and of what other tests do: patterns and replacements.
+# Patterns and replacements for placeholder names, and for steps that other tests cover.
 STAND_INS = {
     r"make image\b.*": "make --dry-run image; mkdir -p build/image/amd64; umoci init --layout empty; umoci new --image empty:0.1.0; "
                        "skopeo copy oci:empty:0.1.0 docker-archive:build/image/amd64/steellb.tar:steellb:0.1.0",  # tests/image
@@ -113,7 +113,7 @@ def installed():
 
 
 def kubelets(*args, **kwargs):
-    """A Lab, where there can be one."""
+    """A Lab; skips the test if the machine cannot run one."""
     reason = runtime.missing()
     if reason:
         pytest.skip(reason)

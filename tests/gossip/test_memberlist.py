@@ -166,7 +166,7 @@ def test_join_probe_and_leave(cluster, key, who):
         cluster.join(others, we)
         cluster.join(more, they)
     cluster.agree(nodes)
-    time.sleep(4)  # each is probed by each, and by now would be suspected
+    time.sleep(4)  # all nodes probe each other; a failure would cause a suspicion by now
     cluster.agree(nodes)
     for node in nodes:
         assert not [a for a in node.log if "uspect" in a], node.log
@@ -191,7 +191,7 @@ def test_we_see_theirs_die(cluster, key):
     start = time.monotonic()
     they.kill()
     wait(lambda: we.count("leave n3") == 1 and more.count("leave n3") == 1, "we see theirs die", 12)
-    assert time.monotonic() - start > 4.5  # spec speaker-l2 7: 5.0 to 8.2 s
+    assert time.monotonic() - start > 4.5  # memberlist takes 5.0 to 8.2 s
     cluster.agree([we, more])
 
 
@@ -206,7 +206,7 @@ def test_they_see_ours_die(cluster):
 
 
 def test_ours_comes_back(cluster):
-    """A new process under the old name refutes what they believe of the old one."""
+    """A new process under the old name refutes the peers' state for the old one."""
     we, they, more = cluster.ours("n1"), cluster.theirs("n2"), cluster.theirs("n3")
     cluster.join(we, they, more)
     cluster.agree([we, they, more])
@@ -214,7 +214,7 @@ def test_ours_comes_back(cluster):
     we = cluster.ours("n1")
     cluster.join(we, they)
     cluster.agree([we, they, more])
-    time.sleep(5)  # a suspicion from the time between would have become a death by now
+    time.sleep(5)  # a suspicion from the downtime would have timed out by now
     assert they.count("leave n1") == 0 and more.count("leave n1") == 0
     cluster.agree([we, they, more])
 
@@ -235,14 +235,14 @@ def test_theirs_comes_back_with_the_new_key(cluster):
 
 
 def test_a_stopped_process_refutes(cluster):
-    """Ours is frozen until they suspect it, then continues: nobody may take it for dead."""
+    """Our node is stopped until it is suspected, then resumed: no peer may consider it failed."""
     we, they, more = cluster.ours("n1"), cluster.theirs("n2"), cluster.theirs("n3")
     cluster.join(we, they, more)
     cluster.agree([we, they, more])
     we.process.send_signal(signal.SIGSTOP)
     wait(lambda: any("Suspect n1 has failed" in a for a in they.log + more.log), "they suspect it")
     we.process.send_signal(signal.SIGCONT)
-    time.sleep(5)  # the suspicion would have become a death by now
+    time.sleep(5)  # the suspicion would have timed out by now
     assert they.count("leave n1") == 0 and more.count("leave n1") == 0
     cluster.agree([we, they, more])
 
@@ -256,7 +256,7 @@ def test_a_stranger_stays_out(cluster):
 
 
 def test_metadata(cluster):
-    """Theirs is known to us, ours to them, also to those that join later; a change reaches all within a round of gossip."""
+    """Metadata propagates in both directions, also to nodes that join later; a change reaches all within a gossip round."""
     we, more, they = cluster.ours("n1"), cluster.ours("n2"), cluster.theirs("n3")
     cluster.join(we, more, they)
     cluster.agree([we, more, they])
@@ -300,7 +300,7 @@ def seek(cluster, ours, *others):
 
 
 def test_they_meet_again_after_a_partition(apart):
-    """Each takes the others for dead. Theirs try nothing; ours do."""
+    """Each node considers the others failed. memberlist nodes do not try to rejoin; ours do."""
     we, they, more = apart.ours("n1"), apart.theirs("n2"), apart.theirs("n3")
     seek(apart, [we], we, they, more)
     apart.join(we, they, more)
@@ -312,12 +312,12 @@ def test_they_meet_again_after_a_partition(apart):
 
 
 def test_they_know_each_other_without_tcp(apart):
-    """Theirs say who they are only when they are accused of something."""
+    """Without TCP, memberlist nodes identify themselves only to refute a suspicion."""
     apart.firewall("ip protocol tcp drop")
     we, they, more = apart.ours("n1"), apart.theirs("n2"), apart.theirs("n3")
     seek(apart, [we], we, they, more)
     apart.agree([we, they, more], 15)
-    time.sleep(8)  # a suspicion would have become a death by now
+    time.sleep(8)  # a suspicion would have timed out by now
     apart.agree([we, they, more])
     for node in (we, they, more):
         assert not [a for a in node.lines if a.startswith("leave ")]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The image is made once, out of the release build. Exit code 77, which run-tests counts as "skipped", when there can be none."""
+"""The image is made once, out of the release build. Exit code 77, which run-tests counts as "skipped", when it cannot be built."""
 import shutil
 import subprocess
 
@@ -19,7 +19,7 @@ def pytest_sessionstart():
 
 @pytest.fixture(scope="session")
 def layout():
-    """With its tag."""
+    """The image's OCI layout and tag."""
     return containers.make_image()
 
 

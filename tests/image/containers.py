@@ -31,7 +31,7 @@ def missing():
 
 
 def make_image(arch="amd64"):
-    """Its layout and tag."""
+    """Builds the image, and returns "LAYOUT:TAG"."""
     subprocess.run([ROOT / "tools" / "image", arch], check=True)
     layout = IMAGES / arch / "oci"
     index = json.loads((layout / "index.json").read_text())
@@ -47,7 +47,7 @@ class Container(Program):
         super().__init__(name, ["runc", "run", "--bundle", bundle, name], os.path.join(bundle, "log"))
 
     def init_status(self):
-        """The kernel's words about its first process, by name."""
+        """The fields of /proc/PID/status for the container's first process."""
         pid = json.loads(_runc("state", self.name).stdout)["pid"]
         with open(f"/proc/{pid}/status", encoding="utf-8") as f:
             return {name: value.strip() for name, _, value in (line.partition(":") for line in f)}
@@ -110,7 +110,7 @@ def _mount(inside, outside):
 
 
 def _remove_leftovers():
-    """Of runs that were killed: their process is gone."""
+    """Deletes the containers of test runs that were killed."""
     for name in _runc("list", "--quiet").stdout.split():
         pid = name[len(PREFIX):].split("-")[0] if name.startswith(PREFIX) else ""
         if pid.isdigit() and not os.path.exists(f"/proc/{pid}"):

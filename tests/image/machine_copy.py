@@ -12,7 +12,7 @@ TARGET = "[Unit]\nRequires=dbus.socket\nAfter=dbus.socket\n"
 
 
 class Copy:
-    """What is changed in it lies in memory."""
+    """Changes to the copy are stored in memory."""
 
     def __init__(self):
         self.folder = tempfile.mkdtemp(prefix="steellb-copy-", dir=SHARED_MEMORY)
@@ -47,7 +47,7 @@ class Booted:
         return self
 
     def is_up(self):
-        self.first = only_child(self.container.pid())  # earlier, that was a mount
+        self.first = only_child(self.container.pid())  # early in the start, the child is `mount`
         return self.ask("systemctl", "is-system-running").strip() in ("running", "degraded")
 
     def __exit__(self, error, *_):

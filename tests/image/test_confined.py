@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The roles in containers that may do nothing but what is documented, on a real API server and on the wire."""
+"""The roles in containers with only the documented privileges, against a real API server and network."""
 import os
 
 import pytest
@@ -31,7 +31,7 @@ def test_version(box):
 
 
 def test_profile_refuses(box):
-    """A call that anybody may make elsewhere, from a program of this machine; the image has none for it."""
+    """The profile blocks a normally unprivileged system call. Uses a host program, since the image has none that makes it."""
     host = "/host/lib/x86_64-linux-gnu"
     container = box.run(host + "/ld-linux-x86-64.so.2", "--library-path", host, "/host/usr/bin/unshare", "--user", "/steellb", "version",
                         mounts=[("/host", "/")])

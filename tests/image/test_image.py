@@ -30,7 +30,7 @@ def test_reproducible(layout):
 
 
 def test_archive(layout):
-    """As another tool reads what `docker load` gets."""
+    """skopeo can read the archive for `docker load`."""
     archive = f"docker-archive:{FOLDER / 'steellb.tar'}"
     inspect = ["skopeo", "inspect", "--config", archive]
     config = json.loads(subprocess.run(inspect, check=True, capture_output=True).stdout)
@@ -40,7 +40,7 @@ def test_archive(layout):
 
 
 def test_files(layout):
-    """The program and what it needs: no shell, nothing that gives rights, nothing large."""
+    """The program and what it needs: no shell, no setuid or setgid files, nothing large."""
     root = FOLDER / "root"
     files = [f for f in root.rglob("*") if f.is_file() and not f.is_symlink()]
     executable = {f.name for f in files if os.access(f, os.X_OK)}
@@ -87,7 +87,7 @@ def test_bill_is_valid(layout, spdx_tools):
 
 
 def test_bill_is_complete(layout):
-    """Each package that left a record in the image, and our own program as it is there."""
+    """The bill lists each package with a dpkg record in the image, and our program with its checksum."""
     packages = {p["name"]: p for p in json.loads((FOLDER / "steellb.spdx.json").read_text())["packages"]}
     records = {f.name: f.read_text() for f in (FOLDER / "root/var/lib/dpkg/status.d").iterdir()}
     program = hashlib.sha256((FOLDER / "root" / "steellb").read_bytes()).hexdigest()

@@ -59,7 +59,7 @@ def test_life(deb, copy, tmp_path):
     assert not copy.has("/usr/bin/steellb") and copy.has("/etc/default/steellb")
     copy.run("dpkg", "--purge", "steellb")
     assert not copy.has("/etc/default/steellb") and not copy.has("/etc/systemd/system/multi-user.target.wants/steellb.service")
-    assert copy.has("/etc/steellb/mine.yaml")  # what a person wrote is not the package's
+    assert copy.has("/etc/steellb/mine.yaml")  # a purge keeps the user's files
 
 
 def test_lintian(deb):
@@ -70,7 +70,7 @@ def test_lintian(deb):
 
 @pytest.mark.parametrize("unit", UNITS)
 def test_exposure(unit):
-    """Of the service, as systemd judges it."""
+    """The exposure level of the service, according to systemd-analyze."""
     path = ROOT / "deploy" / "systemd" / f"{unit}.service"
     r = subprocess.run(["systemd-analyze", "security", "--offline=true", "--json=off", "--no-pager", path], text=True,
                        capture_output=True)

@@ -27,7 +27,7 @@ def three_nodes():
 
 @pytest.fixture
 def cluster(three_nodes):
-    """A folder of its own on wires that the tests of a module share."""
+    """A cluster with its own folder, on the network that the tests of a module share."""
     c = lan.Cluster(three_nodes)
     try:
         yield c

@@ -55,7 +55,7 @@ class Tool:
         until(ready, what=f"{name} {want}")
 
     def wakes(self):
-        """How often the process went to sleep, asleep itself at the moment."""
+        """The number of voluntary context switches of the process, which should be asleep."""
         path = f"/proc/{self.process.pid}/status"
         with open(path) as f:
             fields = dict(line.split(":", 1) for line in f)
@@ -108,7 +108,7 @@ def group_of(ip):
 
 
 def all_of(s, seconds):
-    """What arrives at a packet socket within a time; our own frames left out."""
+    """The frames that a packet socket receives within `seconds`, except outgoing ones."""
     frames, deadline = [], time.monotonic() + seconds
     while (left := deadline - time.monotonic()) > 0:
         if not select.select([s], [], [], left)[0]:
@@ -142,13 +142,13 @@ def is_advert_of(ip):
 
 
 def settled(tool, ip):
-    """Past the last round of the burst on one interface, which would mix with what a test looks for."""
+    """Waits for the end of the gratuitous burst on one interface, whose frames would disturb a test."""
     rounds = 10 if "." in ip else 5
     until(lambda: tool.counters(ip)["gratuitous"] >= rounds, what="end of the burst")
 
 
 def asleep(tool, seconds=1.5):
-    """Until the process has not woken up for a while; longer than the distance of two rounds."""
+    """Waits until the process has not woken up for `seconds`, which exceeds the interval between two rounds."""
     def quiet():
         before = tool.wakes()
         time.sleep(seconds)
@@ -219,7 +219,7 @@ def test_interface_rule(lan):
     out = lan.run("client", "arping", "-c", "2", "-w", "2", "-I", "eth0", VIP4, check=False)
     assert "bytes from" not in out and "reply" not in out.replace("replies", "")
     assert tool.link("eth0")["dropped"] > before
-    # The other family's interface knows nothing of it; moving the rule moves the answers.
+    # Changing the rule moves the replies to the new interface.
     tool.set(f"{VIP4}@eth0")
     assert lan.mac("node", "eth0") in lan.run("client", "arping", "-c", "1", "-w", "3", "-I", "eth0",
                                               VIP4)
@@ -294,7 +294,7 @@ def test_interval(lan):
     reply = arp(2, BROADCAST, node, VIP4, BROADCAST, VIP4)
     with lan.capture("client", "eth0", "arp") as capture:
         def is_regular():
-            """Past the burst, whose frames come between."""
+            """True once the burst, whose frames disturb the interval, is over."""
             times = times_of(capture, reply)[-4:]
             return len(times) == 4 and all(abs(b - a - 0.4) < 0.1 for a, b in itertools.pairwise(times))
         tool.set(VIP4)
@@ -336,10 +336,10 @@ def test_foreign_requests_do_not_wake(lan, count, drop):
     tool.set(*many(count))
     before = asleep(tool)
     flood(lan, foreign_requests(lan), 20000)
-    time.sleep(0.3)  # in which it would have got them
+    time.sleep(0.3)  # time for the requests to arrive
     assert tool.wakes() == before
     assert tool.link("eth0")["dropped"] == 0
-    # And it is not deaf: the last address of each family, added last to the filter.
+    # Our addresses are still answered: try the last one of each family that was added to the filter.
     client = mac_bytes(lan.mac("client", "eth0"))
     v4, v6 = many(count)[count - 1], many(count)[-1]
     assert exchange(lan, arp(1, BROADCAST, client, "192.0.2.9", bytes(6), v4), is_arp)
@@ -349,7 +349,7 @@ def test_foreign_requests_do_not_wake(lan, count, drop):
 
 
 def test_without_bpf_maps(lan):
-    """A process that may not use bpf(2) from the start: more gets through, and all of ours does."""
+    """Without permission for bpf(2), the filter is less exact, but passes all requests for our addresses."""
     tool = Tool(lan, "node", prefix=["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups",
                                      "--inh-caps=+net_raw", "--ambient-caps=+net_raw"])
     tool.set(*many(200))
@@ -361,9 +361,9 @@ def test_without_bpf_maps(lan):
         to, eth_to = group_of(v6)
         ask = icmp6(eth_to, client, "2001:db8::9", to, solicit(v6, b"\x01\x01" + client))
         assert exchange(lan, ask, is_advert_of(v6), 0.2)
-    before = asleep(tool)  # far from the addresses it is still exact
+    before = asleep(tool)  # requests for distant addresses are still filtered
     flood(lan, foreign_requests(lan), 2000)
-    time.sleep(0.3)  # in which it would have got them
+    time.sleep(0.3)  # time for the requests to arrive
     assert tool.wakes() == before
 
 
@@ -371,7 +371,7 @@ def test_idle(lan):
     tool = Tool(lan, "node")
     tool.set(VIP4, VIP6)
     before = asleep(tool)
-    time.sleep(3)  # a timer of any second would have woken it
+    time.sleep(3)  # a periodic timer would have woken it
     assert tool.wakes() == before
 
 
@@ -509,7 +509,7 @@ def test_interface_comes_later(lan):
     check_rhythm(times_of(capture, reply))
     check_rhythm(times_of(capture, na))
     assert times_of(capture, reply)[0] - start < 0.5
-    assert times_of(other, old) == []  # only the new interface has news
+    assert times_of(other, old) == []  # only the new interface gets a burst
     client = mac_bytes(lan.mac("client", "eth1"))
     ask = arp(1, BROADCAST, client, "192.0.2.9", bytes(6), VIP4)
     assert exchange(lan, ask, is_arp, interface="eth1")
@@ -582,7 +582,7 @@ def test_carrier_returns(lan):
 
 
 def test_events_are_lost(lan):
-    """More link events than its receive buffer holds, while it is stopped: it lists anew."""
+    """Link events overflow the receive buffer while the process is stopped, so it lists the links again."""
     tool = Tool(lan, "node")
     os.kill(tool.process.pid, 19)
     batch = "\n".join(f"link set eth0 alias {'x' * 200}{i % 2}" for i in range(6000))
@@ -595,7 +595,7 @@ def test_events_are_lost(lan):
     tool.wait_link("eth0", arp=False)
 
 
-# --- many ---
+# --- many addresses ---
 
 
 def test_two_thousand_addresses(lan):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The BFD engine against FRR's bfdd and BIRD's (spec speaker-bgp 6.2 I14, 6.3 I35), and against itself.
+"""The BFD engine against FRR's bfdd and BIRD's, and against itself.
 
-What is measured is printed (pytest -s shows it); no test asserts how long something took.
+Measurements are printed (see pytest -s); no test asserts how long something took.
 """
 import contextlib
 import json
@@ -217,7 +217,7 @@ def two_hops(cable):
 
 
 def blackhole(net, ns="peer"):
-    """Nothing from there comes through any more; returns the time."""
+    """Drops all packets that the namespace sends or forwards; returns the time."""
     net.run(ns, "nft", "-f", "-", stdin="table inet hole { chain out { type filter hook output priority 0; drop; };"
             "chain forward { type filter hook forward priority 0; drop; }; }")
     return time.clock_gettime(time.CLOCK_MONOTONIC)
@@ -303,7 +303,7 @@ def test_multihop_and_its_ttl(two_hops, family):
 
 @pytest.mark.parametrize("multihop", [0, 1])
 def test_the_port_of_the_peer_counts(cable, multihop):
-    """Each side has the other idea of the number of hops between them."""
+    """One side is configured as multihop, the other as single-hop."""
     frr = Bfdd(cable, "peer", bfdd_config((f"{OURS} {'' if multihop else 'multihop '}local-address {PEER}", timers(70, 80))))
     tool = Tool(cable)
     tool.join("a", PEER, local=OURS, multihop=multihop, **QUICK)
@@ -312,7 +312,7 @@ def test_the_port_of_the_peer_counts(cable, multihop):
 
 
 def test_single_hop_refuses_what_was_forwarded(two_hops):
-    """The peer behind a router, with single-hop sessions on both sides: 254 arrives."""
+    """The peer behind a router, with single-hop sessions on both sides: packets arrive with TTL 254."""
     frr = Bfdd(two_hops, "far", bfdd_config((f"{OURS} local-address {FAR}", timers(70, 80))))
     tool = Tool(two_hops)
     tool.join("a", FAR, local=OURS, **QUICK)
@@ -353,7 +353,7 @@ def test_admin_down_of_the_peer_takes_nothing_down(cable):
     tool.event("up")
     frr.configure(f"peer {OURS} interface eth0", "shutdown")
     tool.until("a", "down")
-    time.sleep(3.5)  # a detection time of slow packets: neither does the silence that follows
+    time.sleep(3.5)  # one detection time at the slow rate: the silence causes no event either
     assert tool.no_events()
     frr.configure(f"peer {OURS} interface eth0", "no shutdown")
     tool.event("up")
@@ -361,7 +361,7 @@ def test_admin_down_of_the_peer_takes_nothing_down(cable):
 
 
 def test_admin_down_of_ours(cable):
-    """By leaving, and of all: the peer is told, and told why."""
+    """Leaving one session, or shutting down all, sends AdminDown with a diagnostic."""
     frr = Bfdd(cable, "peer", bfdd_config((f"{OURS} interface eth0", timers(70, 80))))
     tool = Tool(cable)
     tool.join("a", PEER, local=OURS, interface="eth0", **QUICK)
@@ -381,7 +381,7 @@ def test_admin_down_of_ours(cable):
 
 
 def test_change_while_up(cable):
-    """By a Poll sequence, without a flap, in both directions."""
+    """Timers change by a Poll sequence, in both directions, without a flap."""
     frr = Bfdd(cable, "peer", bfdd_config((f"{OURS} interface eth0", timers(70, 80))))
     tool = Tool(cable)
     tool.join("a", PEER, local=OURS, interface="eth0", **QUICK)
@@ -432,7 +432,7 @@ def test_echo_with_frr(cable):
         pytest.skip("this release of FRR sends no IPv4 echo packets, and misses them then, also beside another FRR")
     until(lambda: frr.counters()["echo-packet-input"] > 20, PATIENCE, "those of the peer too")
     assert tool.no_events() and frr.counters()["session-down"] == 0
-    # Nobody sends them back any more, while control packets still come.
+    # The peer stops looping back echo packets, but still sends control packets.
     cable.run("peer", "sysctl", "-q", "-w", "net.ipv4.conf.all.forwarding=0")
     _, diagnostic = tool.event("down")
     assert diagnostic == "echo function failed"
@@ -494,11 +494,11 @@ def test_bird_sees_our_death(cable):
     bird.until(OURS, "Down")
 
 
-# --- ourselves ---
+# --- our engine on both sides ---
 
 
 def test_stall_is_not_silence(cable):
-    """Ours sleeps for longer than its detection time; the other side, which does not, goes down and says so."""
+    """One side stalls for longer than its own detection time, but less than the peer's. Neither side goes down."""
     node, peer = Tool(cable), Tool(cable, "peer")
     node.join("a", PEER, local=OURS, interface="eth0", rx=50, tx=500, mult=3)
     peer.join("b", OURS, local=PEER, interface="eth0", rx=500, tx=50, mult=3)
@@ -513,7 +513,7 @@ def test_stall_is_not_silence(cable):
 
 
 def test_ten_ms(cable):
-    """10 ms x 3 for SECONDS beside whatever else this machine does: printed, not judged. bench/bfd.py takes its time."""
+    """10 ms x 3 under the machine's current load; results are printed, not asserted. bench/bfd.py measures for longer."""
     seconds = 2
     node, peer = Tool(cable), Tool(cable, "peer")
     node.join("a", PEER, local=OURS, interface="eth0", rx=10, tx=10, mult=3)
@@ -564,16 +564,16 @@ def test_hostile_packets_are_counted(cable):
         assert tool.view("a")["state"] == "down" and tool.view("a")["control_in"] == 0
         send(control(), control() + bytes(40))  # what follows the packet is not looked at
         tool.until("a", "init", control_in=2)
-        # Up only with our discriminator; then its old one, its silence, and a stranger's packets change nothing.
+        # The session comes up only with our discriminator.
         send(control(state=2, your=tool.view("a")["local_discriminator"]))
         tool.event("up")
         assert tool.no_events()
 
 
 def test_a_peer_that_begins_anew_has_not_failed(cable):
-    """It says Down without a reason of its own. What depends on the path hears of it when the session does not come back."""
+    """The peer sends Down without a diagnostic. Users of the session are notified only if it does not come back."""
     def told(state, my, **more):
-        return control(state, my, tx=2000000, **more)  # no silence counts meanwhile
+        return control(state, my, tx=2000000, **more)  # slow enough that no timeout occurs
     down, init = 1, 2
     tool = Tool(cable)
     tool.join("a", PEER, local=OURS, interface="eth0", **QUICK)

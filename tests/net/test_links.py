@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The link monitor's addresses: what the kernel has, is told, after every kind of change."""
+"""The link monitor reports the kernel's addresses after every kind of change."""
 import json
 import os
 import select
@@ -23,7 +23,7 @@ class Tool:
         until(self.read, what="the first list")
 
     def read(self):
-        """Takes what is there; True once something was printed at all."""
+        """Reads pending output; True once the tool has printed anything."""
         while select.select([self.process.stdout], [], [], 0)[0]:
             data = os.read(self.process.stdout.fileno(), 65536)
             assert data, "links_tool has ended"
@@ -86,7 +86,7 @@ def test_changes_are_told(wire):
 
 
 def test_tentative(wire):
-    """Nobody may use it until it is known to be unique, and never when it is not."""
+    """An address is usable only after duplicate address detection has succeeded."""
     wire.run("peer", "ip", "addr", "add", "2001:db8::2/64", "dev", "eth0", "nodad")
     wire.run("node", "sh", "-c", "for n in accept_dad dad_transmits; do "
              "echo 1 >/proc/sys/net/ipv6/conf/eth0/$n; done")
@@ -133,7 +133,7 @@ def test_point_to_point(wire):
 
 
 def test_one_address_twice(wire):
-    """IPv4 may have the same address with several networks; one of them goes alone."""
+    """An IPv4 address can exist with several prefixes; deleting one keeps the others."""
     tool = Tool(wire, "node")
     ip(wire, "addr", "add", "192.0.2.1/24", "dev", "eth0")
     ip(wire, "addr", "add", "192.0.2.1/25", "dev", "eth0")

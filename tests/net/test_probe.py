@@ -34,7 +34,7 @@ def net():
 
 @contextlib.contextmanager
 def listening(net, host):
-    """At port 80 of all addresses. The text is what an application has seen of connections."""
+    """A server on port 80 of all addresses, which prints the source of each accepted connection."""
     code = ("import socket; s = socket.create_server(('::', 80), family=socket.AF_INET6, dualstack_ipv6=True); print('on', flush=True)\n"
             "while True: print(s.accept()[1][0], flush=True)")
     process = subprocess.Popen(net.command(host, "python3", "-c", code), stdout=subprocess.PIPE, text=True)

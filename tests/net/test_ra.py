@@ -20,7 +20,7 @@ QUICK = 4
 
 
 class Tool:
-    """ra_tool in a namespace; `routers` is what it told, last things last."""
+    """ra_tool in a namespace; `routers` lists its reports, oldest first."""
 
     def __init__(self, net, ns, *interfaces):
         self.net, self.rest, self.routers = net, b"", []
@@ -112,7 +112,7 @@ def dissect(path, *fields):
 
 
 def test_what_is_sent(wire):
-    """F35, 5.12; four quick ones, and one as a farewell."""
+    """Four initial advertisements in quick succession, and a final one at shutdown."""
     source, mac = wire.link_local("node", "eth0"), wire.mac("node", "eth0")
     with wire.capture("peer", "eth0", "icmp6") as frames:
         tool = Tool(wire, "node", "eth0")
@@ -149,7 +149,7 @@ def test_solicitations_are_answered(wire):
     assert "Router lifetime           :            0 (0x00000000) seconds" in out
     assert f"from {wire.link_local('node', 'eth0')}" in out
     tool.read()
-    assert tool.routers == []  # who asks is no router
+    assert tool.routers == []  # a solicitation does not identify a router
 
 
 def default_routes(net, ns):
@@ -157,7 +157,7 @@ def default_routes(net, ns):
 
 
 def test_hosts_get_no_default_route(wire):
-    """F39. A router with a lifetime shows that the host would have taken one."""
+    """As a control, an advertisement with a nonzero lifetime does create a default route."""
     wire.run("peer", "sh", "-c", "echo 0 >/proc/sys/net/ipv6/conf/eth0/forwarding; "
              "echo 1 >/proc/sys/net/ipv6/conf/eth0/accept_ra; "
              "echo 1 >/proc/sys/net/ipv6/conf/eth0/accept_ra_defrtr")
@@ -169,8 +169,8 @@ def test_hosts_get_no_default_route(wire):
 
 
 def test_only_neighbours_count(wire):
-    """An advertisement with hop limit 64 has come over a router, and one from a global address is
-    none; the next one that is good shows that both were heard."""
+    """Advertisements with a hop limit below 255 or a global source address are ignored. A valid one afterwards shows that they were
+    received."""
     tool = Tool(wire, "node", "eth0")
     advertise(wire, "fe80::64", hop_limit=64)
     advertise(wire, "fe80::254", hop_limit=254)
@@ -188,7 +188,7 @@ def test_only_neighbours_count(wire):
 
 
 def test_two_nodes(wire):
-    """Both ends are ours: each finds the other, nobody itself."""
+    """Both ends are ours: each finds the other, and not itself."""
     tools = {ns: Tool(wire, ns, "eth0") for ns in ("node", "peer")}
     tools["node"].until_router(wire.link_local("peer", "eth0"))
     tools["peer"].until_router(wire.link_local("node", "eth0"))
@@ -196,7 +196,7 @@ def test_two_nodes(wire):
 
 
 def test_frr(wire):
-    """FRR is found at once since it answers our solicitation, and finds us (I12)."""
+    """FRR is found at once since it answers our solicitation, and finds us."""
     frr = Frr(wire, "peer")
     until(lambda: heard(wire, "node") >= QUICK, what="the quick ones of FRR")
     tool = Tool(wire, "node", "eth0")
@@ -221,7 +221,7 @@ def test_peer_changes_its_address(wire):
 
 
 def test_interface_goes_and_comes(wire):
-    """F42"""
+    """The router is forgotten when the interface goes down or is deleted, and found again when it returns."""
     Frr(wire, "peer")
     tool = Tool(wire, "node", "eth0")
     peer = wire.link_local("peer", "eth0")

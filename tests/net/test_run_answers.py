@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Nodes ask whether the addresses of other nodes answer, and say when one does not. A rule of nftables stands for kube-proxy."""
+"""Nodes probe the addresses of other nodes and report failures. An nftables rule stands in for kube-proxy."""
 import itertools
 import os
 import subprocess
@@ -28,7 +28,7 @@ def set_rules(net, name):
 
 @pytest.fixture
 def cluster():
-    """The owner of the address, and the second in the election, who asks."""
+    """Nodes with a server each. One owns the address, and the second in the election probes it."""
     reason = netns.missing(("ip", "nft"))
     if reason:
         pytest.skip(reason)
@@ -54,7 +54,7 @@ def cluster():
 
 
 def answers(process):
-    """What it says of the addresses that it asks: {address: (result, whether it answers)}"""
+    """The probe results of a process: {address: (result, whether it answers)}"""
     return read_answers(process.status())
 
 
@@ -63,7 +63,7 @@ def read_answers(status):
 
 
 def start(cluster, with_peers=True):
-    """The owner, and the node that asks."""
+    """Starts all nodes. Returns the owner's name and the probing process."""
     secret = cluster.folder.path + "-secret"
     with open(secret, "w", encoding="utf-8") as f:
         f.write("0123456789abcdef")
@@ -97,7 +97,7 @@ def test_packets_are_dropped(cluster):
 
 
 def test_follows_the_owner(cluster):
-    """Who asked becomes the owner, and the next asks."""
+    """The probing node becomes the owner, and the third node starts to probe."""
     owner, asker = start(cluster)
     cluster.processes.pop(owner).stop()
     rest = {n: p for n, p in cluster.processes.items() if p is not asker}
@@ -107,7 +107,7 @@ def test_follows_the_owner(cluster):
 
 
 def test_a_stranger_has_it(cluster):
-    """A host that somebody gave an address of the pool."""
+    """Another host is configured with an address of the pool."""
     owner, asker = start(cluster)
     lan.address(cluster.net, "client", "eth0", VIP + "/32")
     asker.until_log("another host has the address", f"{VIP} is announced by {owner}, but an unknown host "

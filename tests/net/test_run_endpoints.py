@@ -19,7 +19,7 @@ SOON = 3  # seconds until an endpoint that is not ready has lost the address: an
 
 
 class Server(http.server.ThreadingHTTPServer):
-    """Answers with the name of its node; `status` 0: not at all."""
+    """Replies with the name of its node, or not at all if `status` is 0."""
     daemon_threads = True
 
     def __init__(self, net, name):
@@ -117,7 +117,7 @@ def test_last_endpoint_keeps_the_address(web):
 
 
 def test_local_processes_reach_their_own_endpoint(web):
-    """The address is on no interface, and each node has a rule, whoever owns it."""
+    """The address is on no interface, and each node has a rule, owner or not."""
     for name in web.names:
         until(lambda n=name: web.ask(n) == n, PATIENCE, f"the endpoint on {name}")
         assert f" {VIP}/" not in web.net.run(name, "ip", "address")

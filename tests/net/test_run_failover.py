@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`steellb run` on three nodes that share a folder: who answers, and who takes over."""
+"""`steellb run` on three nodes that share a folder: address ownership and failover."""
 import ipaddress
 import re
 

@@ -25,7 +25,7 @@ def put_dns(cluster):
 
 @pytest.fixture
 def oak(cluster):
-    """One process; all of its nodes are one."""
+    """A cluster of one node, with its process running."""
     for n in ("elm", "fir"):
         cluster.folder.remove(f"node-{n}.yaml")
     cluster.folder.put("cluster.yaml", POOL, l2_advertisement())
@@ -40,13 +40,13 @@ def status_of(cluster):
 
 
 def withdrawals(cluster):
-    """But for those of an address that was replaced by another."""
+    """The number of logged withdrawals, except those caused by a changed address."""
     lines = cluster.processes["oak"].log().splitlines()
     return sum("withdrawing service announcement" in line and "loadBalancerIPChanged" not in line for line in lines)
 
 
 def read_again(cluster):
-    """A reading on demand: what came before it was either read or never will be."""
+    """Forces a reload and waits for it, so that no earlier change is still pending."""
     before = status_of(cluster)["readings"]
     cluster.processes["oak"].signal(signal.SIGHUP)
     cluster.processes["oak"].until_status(lambda s: s["readings"] > before, "a reading after SIGHUP")
@@ -79,7 +79,7 @@ def test_bad_edit(oak, name, text, words):
     assert "NOT IN FORCE" in text and refused in text
     oak.until_answered(VIP, "oak")
 
-    put_dns(oak)  # what is right takes no effect alone
+    put_dns(oak)  # a valid edit is not applied while the fault remains
     process.until_status(lambda s: s["refusals"] == 2)
     oak.until_answered(VIP, "oak")
     oak.until_answered(VIP2)
@@ -142,7 +142,7 @@ def test_no_folder_from_the_start(three_nodes):
 @pytest.mark.parametrize("name", ["4913", ".web.yaml.swp", "web.yaml~", "#web.yaml#", ".#web.yaml",
                                   ".web.yaml.tmp", "web.yaml.bak", "sedAb3x9", "notes.txt"])
 def test_names_that_are_not_read(oak, name):
-    """Neither their coming nor their going makes it read."""
+    """Creating or deleting such files triggers no reload."""
     before = status_of(oak)["readings"]
     path = oak.folder.of(name)
     with open(path, "w", encoding="utf-8") as f:
@@ -158,7 +158,7 @@ def test_names_that_are_not_read(oak, name):
 
 
 def save_like_vim(folder, name, text):
-    """Tries whether it may write, moves the old file aside, writes a new one."""
+    """Tests for write permission, renames the old file, writes a new one."""
     probe = folder.of("4913")
     os.close(os.open(probe, os.O_CREAT | os.O_WRONLY | os.O_EXCL))
     os.unlink(probe)
@@ -171,7 +171,7 @@ def save_like_vim(folder, name, text):
 
 
 def save_like_emacs(folder, name, text):
-    """Keeps a copy, and a lock, which is a link to nowhere."""
+    """Keeps a backup, and a dangling symlink as a lock."""
     lock = folder.of(".#" + name)
     os.symlink("somebody@somewhere.1", lock)
     os.rename(folder.of(name), folder.of(name + "~"))
@@ -194,7 +194,7 @@ def save_in_place(folder, name, text):
 
 
 def save_by_link(folder, name, text):
-    """A second name for a finished file."""
+    """Hard-links a finished file into place."""
     scratch = folder.of("finished")
     with open(scratch, "w", encoding="utf-8") as f:
         f.write(text)
@@ -292,7 +292,7 @@ def test_folder_is_replaced(oak):
 
 
 def test_link_to_a_folder(three_nodes, cluster):
-    """Moved from one state to the next, as deployment tools do."""
+    """The symlink is switched to a new folder, as deployment tools do."""
     stem = os.path.join(three_nodes.folder, "release")
     for i, ip in (1, VIP), (2, VIP2):
         os.mkdir(f"{stem}{i}")
@@ -332,7 +332,7 @@ def test_mounted_config_map(three_nodes, cluster):
 
 
 def test_sighup(oak):
-    """What lies behind a link is not watched."""
+    """The target of a symlink is not watched; SIGHUP reloads it."""
     elsewhere = os.path.join(oak.net.folder, "elsewhere.yaml")
     with open(elsewhere, "w", encoding="utf-8") as f:
         f.write(oak.folder.read("web.yaml"))
@@ -349,8 +349,8 @@ def test_sighup(oak):
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 def test_end(oak, number):
-    """It leaves without a frame. Rounds of gratuitous frames are 1.1 s apart, so that the end right
-    after one is sure to be without another; on a machine that is too slow for that, another try."""
+    """The process sends no frame on exit. Gratuitous rounds are 1.1 s apart, so it is stopped right after one; the test retries if the
+    machine is too slow for that."""
     process = oak.processes["oak"]
     for _ in range(5):
         with Ear(oak.net) as ear:
@@ -371,7 +371,7 @@ def test_end(oak, number):
     oak.until_answered(VIP)
 
 
-# --- haste ---
+# --- rapid edits ---
 
 
 def test_many_edits(oak):

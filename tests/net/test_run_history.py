@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What nodes tell of the past: who had an address, why it moved, and how long nobody answered. A node that ends leaves its part."""
+"""The address history: previous owners, reasons for moves, and outage durations. A node that leaves passes on its entries."""
 import re
 import signal
 

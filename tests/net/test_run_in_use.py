@@ -15,7 +15,7 @@ def cluster():
     with netns.Net() as net:
         lan.build_lan(net)
         c = lan.Cluster(net)
-        for other in set(NODES) - {NODE}:  # nodes that do not know each other take no host for a stranger
+        for other in set(NODES) - {NODE}:  # several nodes without gossip cannot identify a foreign host
             c.folder.remove(f"node-{other}.yaml")
         try:
             yield c
@@ -25,7 +25,7 @@ def cluster():
 
 
 def start(cluster, family="IPv4", in_use=None):
-    """One node. The pool has more addresses than are used, by which routers with proxy ARP are recognized."""
+    """Starts one node. The pool has unused addresses, which serve to detect routers with proxy ARP."""
     address, own, _ = SIX[family]
     lan.address(cluster.net, NODE, "eth0", own)
     made = pool("home", address + ("/29" if family == "IPv4" else "/125"))

@@ -32,7 +32,7 @@ class Cable(Wire):
         self.oak.ready()
 
     def add_link(self, name):
-        """A second cable, and who hears at its end."""
+        """Adds a second link, and returns a Wire on its client end."""
         self.net.veth("oak", name, "client", name)
         add_client_addresses(self.net, name, "198.18.0.2", "2001:db8:1::1")
         wire = Wire(self.net, name)
@@ -46,7 +46,7 @@ class Cable(Wire):
         self.until_repliers(VIP, {self.mac_of()})
 
     def until_link(self, name, **want):
-        """None: the key is not there."""
+        """Waits until the interface's status has these values; None means that the key is absent."""
         def found(status):
             links = [x for x in status["interfaces"] if x["name"] == name]
             return links and all(links[0].get(k) == v for k, v in want.items())
@@ -119,7 +119,7 @@ def test_interface_goes_and_comes(cable):
 
 
 def test_interface_is_made_anew(cable):
-    """Deleted with all that hung on it; one of the same name appears."""
+    """The interface is deleted, and recreated with the same name."""
     cable.start()
     cable.until_answered()
     cable.net.run("oak", "ip", "link", "del", "eth0")
@@ -132,7 +132,7 @@ def test_interface_is_made_anew(cable):
 
 
 def test_carrier(cable):
-    """Past the burst of the start, nothing but its return makes frames."""
+    """After the initial burst, only the return of the carrier causes gratuitous frames."""
     cable.start()
     cable.until_answered()
     cable.oak.until_status(lambda s: s["announcing"][0]["sinceSeconds"] >= 6)
@@ -153,7 +153,7 @@ def test_mac_changes(cable):
 
 
 def test_interface_is_renamed(cable):
-    """An advertisement holds for names."""
+    """An advertisement selects interfaces by their current name."""
     cable.advertise(interfaces=["lan0"])
     cable.start()
     cable.until_repliers(VIP, set())
@@ -165,7 +165,7 @@ def test_interface_is_renamed(cable):
 
 
 def test_interval(cable):
-    """Announced again and again, for as long as it runs."""
+    """Gratuitous frames repeat for as long as the process runs."""
     cable.start("--gratuitous-arp-interval", "1")
     cable.until_answered()
     cable.oak.until_status(lambda s: s["announcing"][0]["gratuitousSent"] > 2 * 7)

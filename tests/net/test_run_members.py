@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`steellb run --peers`: nodes that fail, leave, stand still or lose a link, and who takes over.
+"""`steellb run --peers`: failover when nodes fail, leave, freeze or lose a link.
 
 Every node has two interfaces: eth0 on the LAN of the addresses, eth1 on a network of its own for gossip and heartbeats. The
 times that are asserted are bounds that no working version misses, not performance; bench/fast_detect.py measures.
@@ -131,13 +131,13 @@ def test_killed_owner(three):
     three.start(lost, "--fast-detect", "50msx3")
     three.processes[lost].ready()
     until(lambda: lost in three.alive(lost), PATIENCE, "it is back")
-    assert time.monotonic() - since > 3  # not before it was steady
+    assert time.monotonic() - since > 3  # readmitted only after a stable period
     until(three.all_alive, PATIENCE, "all are back")
     assert three.owner() == lost
 
 
 def test_frozen_owner(three):
-    """SIGSTOP: it does not know that anything happened, and learns from the others that it is out."""
+    """After SIGSTOP and SIGCONT, the node learns from the others that it is considered failed."""
     lost = three.owner()
     since = time.monotonic()
     three.processes[lost].signal(signal.SIGSTOP)
@@ -159,13 +159,13 @@ def test_owner_without_lan(three):
     assert three.seconds_until_announced(lost, since) < 4
     heir = three.owner()
     assert heir != lost
-    assert three.all_alive()  # nobody is dead
+    assert three.all_alive()  # no node is considered failed
     three.net.run("lan", "ip", "link", "set", lost, "up")
     until(lambda: three.owners() == [lost], PATIENCE, "it is the owner again")
 
 
 def test_owner_without_gossip(three):
-    """Cut off from the others, it is out; with the cable back, it learns of that before it speaks."""
+    """An isolated node is considered failed; after reconnecting, it learns that before it announces again."""
     lost = three.owner()
     three.net.run("control", "ip", "link", "set", lost, "down")
     since = time.monotonic()
@@ -210,7 +210,7 @@ def test_farewell_of_both_families(three):
 
 
 def test_address_is_defended(three):
-    """Somebody who announces it by mistake does not keep it in the neighbours' caches."""
+    """When another host announces the address, the owner announces it again to correct the neighbours' caches."""
     owner = three.owner()
     own, vip = mac_bytes(three.net.mac("client", "eth0")), socket.inet_aton(VIP)
     until(lambda: three.sent(owner) >= BURST, PATIENCE, "the end of its burst")
@@ -237,12 +237,12 @@ def test_loss_is_no_outage(three):
         three.net.run(n, "nft", "-f", "-", stdin=rules)
     owner = three.owner()
     for _ in range(30):
-        time.sleep(0.1)  # three seconds, in which a node would have been taken for dead
+        time.sleep(0.1)  # three seconds, in which a node would have been considered failed
         assert three.all_alive() and three.owners() == [owner]
 
 
 def test_two_nodes_in_halves(net):
-    """Both take over; when they hear each other again, one stays, and at once."""
+    """In a partition both nodes announce; when it heals, one withdraws at once."""
     two = Nodes(net, list(NODES[:2])).start_all("--fast-detect", "50msx3")
     until(two.all_fast, PATIENCE, "heartbeats")
     two.owner()
@@ -255,7 +255,7 @@ def test_two_nodes_in_halves(net):
 
 
 def test_halves_of_the_lan(net):
-    """The clients of the other half have learned the wrong address: it is announced again when the halves meet."""
+    """Clients in the other partition have learned the wrong MAC, so the owner announces again when the partition heals."""
     if netns.missing(tools=("bridge",)):
         pytest.skip("bridge is not installed")
     two = Nodes(net, list(NODES[:2])).start_all()
@@ -312,7 +312,7 @@ def test_without_fast_detection(net):
 
 
 def test_one_takes_no_part(net):
-    """Then nobody's verdicts count, and all elect as that one does."""
+    """If one node runs without fast detection, it is off on all nodes, so that their elections agree."""
     nodes = Nodes(net, list(NODES))
     nodes.start("oak")
     nodes.start("elm", "--fast-detect", "50msx3")

@@ -15,7 +15,7 @@ from lab.netns import mac_bytes, until
 
 ADDRESSES = [f"198.18.0.{i}" for i in range(10, 14)]
 BOUND = 2  # seconds until there is one owner
-STEADY = 1  # and for how long we look at it at least
+STEADY = 1  # minimum seconds of observation after that
 
 pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "bridge"))), reason=str(netns.missing(tools=("ip", "bridge"))))
 
@@ -51,18 +51,18 @@ class Nodes:
         return self
 
     def until_alive(self, count):
-        """So many members does each node count."""
+        """Waits until each node sees `count` live members."""
         for p in self.processes.values():
             p.ready()
         until(lambda: all(sum(m["alive"] for m in p.status()["members"]) == count for p in self.processes.values()),
               PATIENCE, f"{count} members")
 
     def ask(self, wait=0.1):
-        """Who answers for each address: one request each."""
+        """{address: nodes that reply to one request}"""
         self.ear.frames()
         for ip in ADDRESSES:
             self.ear.socket.send(request(self.own, ip))
-        time.sleep(wait)  # for all who answer, not for the first
+        time.sleep(wait)  # collect all replies, not only the first
         found = {ip: set() for ip in ADDRESSES}
         for frame in self.ear.frames():
             _, sender, operation, ip, _ = arp_fields(frame)
@@ -71,8 +71,8 @@ class Nodes:
         return found
 
     def one_owner_each(self):
-        """Who they are. No address may have two owners, or none, for longer than two seconds. A node that fast detection
-        took out gets its addresses back some seconds later, which is a change of its own."""
+        """Returns {address: owner}. No address may have two owners, or none, for more than two seconds. A node that fast detection excluded
+        gets its addresses back some seconds later, which counts as a separate change."""
         end = time.monotonic() + BOUND + STEADY
         last_well = time.monotonic()
         while True:
@@ -85,7 +85,7 @@ class Nodes:
             assert now < last_well + BOUND, f"{owners}\n{self.logs()}"
 
     def addresses(self):
-        """What each node gave to the Services: all the same."""
+        """{Service: addresses}; asserts that all nodes agree."""
         found = {n: {s["name"]: s["addresses"] for s in p.status()["services"]} for n, p in self.processes.items()}
         first, *others = found.values()
         assert all(o == first for o in others), found
@@ -116,12 +116,12 @@ def test_partition(nodes):
     assert all(len(o) == len(NODES) for o in nodes.ask().values())
     nodes.ports("bridge", "link", "set", "dev", "PORT", "isolated", "off")
     after = nodes.one_owner_each()
-    if not nodes.args:  # else nodes that were out may have to be steady first
+    if not nodes.args:  # with fast detection, failed nodes may need a stable period first
         assert after == before
 
 
 def test_dark_switch(nodes):
-    """Every port loses its carrier for so long that each node takes the others for dead."""
+    """Every port loses its carrier until each node considers the others failed."""
     nodes.ports("ip", "link", "set", "PORT", "down")
     until(lambda: all(sum(m["alive"] for m in p.status()["members"]) == 1 for p in nodes.processes.values()),
           PATIENCE, "all are alone")
@@ -130,7 +130,7 @@ def test_dark_switch(nodes):
 
 
 def test_restart(nodes):
-    """A node that dies and is back before the others have missed it."""
+    """A node is killed, and restarts before the others detect the failure."""
     owner = nodes.one_owner_each()[ADDRESSES[0]]
     nodes.processes.pop(owner).kill()
     nodes.start(owner)
@@ -156,7 +156,7 @@ def test_edits_and_a_restart(nodes):
 
 
 def test_firewall_that_drops_tcp(nodes):
-    """Nodes that start know each other by UDP alone, and say what is wrong."""
+    """A starting node finds the others over UDP alone, and logs the TCP problem."""
     if netns.missing(tools=("nft",)):
         pytest.skip("nft is not installed")
     rules = """table inet firewall {
@@ -173,7 +173,7 @@ def test_firewall_that_drops_tcp(nodes):
 
 
 def test_frozen_node(nodes):
-    """It does not know that it was away."""
+    """The node resumes without knowing that it was considered failed."""
     frozen = nodes.processes["oak"]
     frozen.signal(signal.SIGSTOP)
     others = [nodes.processes[n] for n in NODES if n != "oak"]

@@ -86,7 +86,7 @@ def test_requested_address_needs_no_pin(web):
 
 
 def test_running_process_moves_nothing(web):
-    """What it holds stays while it runs, and it warns that this lasts no longer."""
+    """A process keeps its assignments while it runs, and warns that they are not pinned."""
     web.start("oak")
     oak = web.processes["oak"]
     oak.until_log(" warn address is not pinned", "service=default/web", f"ip={VIP}")
@@ -126,7 +126,7 @@ def test_pin(tree):
 
 
 def test_pin_again(tree):
-    """What says the same is not written again."""
+    """An unchanged pins.yaml is not rewritten."""
     pinned(tree)
     first, text = identity(tree), tree.read("pins.yaml")
     pinned(tree)
@@ -211,7 +211,7 @@ ELSEWHERE = {
 @pytest.mark.parametrize("name, objects", ELSEWHERE.values(), ids=ELSEWHERE.keys())
 @pytest.mark.parametrize("how", ["pinned", "running"])
 def test_edit_elsewhere(web, how, name, objects):
-    """It moves neither what is pinned, over a restart, nor what a process holds, without one."""
+    """An unrelated edit moves neither a pinned address across a restart, nor an unpinned one in a running process."""
     if how == "pinned":
         pinned(web.folder)
     web.start("oak")
@@ -251,7 +251,7 @@ def test_pinned_before_the_start(web):
 
 
 def test_run_pins(web):
-    """It keeps the file up to date, and its own writing leads to one more reading and no other."""
+    """The process keeps pins.yaml up to date, and each write causes exactly one more reload."""
     web.start("oak", args=["--pin"])
     oak = web.processes["oak"]
     oak.until_status(lambda s: s["readings"] == 2)
@@ -300,7 +300,7 @@ def test_others_follow_the_pinning_node(cluster):
 
 @contextlib.contextmanager
 def mounted(path, options):
-    """A file system of its own; a process that was started before has it too."""
+    """Mounts a tmpfs at the path for the duration of the block."""
     os.makedirs(path, exist_ok=True)
     subprocess.run(["mount", "-t", "tmpfs", "-o", options, "steellb-test", path], check=True)
     try:
@@ -351,7 +351,7 @@ def test_folder_is_read_only(small_disk):
 
 
 def test_run_on_a_full_disk(web, small_disk):
-    """It says so, goes on, and pins when there is room again."""
+    """The process logs the error, keeps running, and pins when there is space again."""
     small_disk.put("node-oak.yaml", node("oak"))
     text = small_disk.read("pins.yaml")
     fill(small_disk)
@@ -408,8 +408,8 @@ def test_run_on_a_slow_disk(web, tmp_path):
 
 
 def test_disk_goes_and_comes(web, tmp_path):
-    """Unmounting lays an empty folder bare; that is not the folder. The process has a mount namespace
-    of its own, so it is done there."""
+    """The empty mount point after an unmount must not count as the folder. The process has its own mount namespace, so the test unmounts
+    there."""
     path = str(tmp_path / "disk")
     with mounted(path, SMALL):
         web.folder = Folder(path)

@@ -155,7 +155,7 @@ def test_socket_is_private(oak):
 
 
 def test_client_that_never_reads(web, oak):
-    """Nor asks, nor closes: others are served all the same, and the network too."""
+    """Idle clients block neither other clients nor ARP replies."""
     idle = []
     for _ in range(20):
         s = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
@@ -169,7 +169,7 @@ def test_client_that_never_reads(web, oak):
 
 
 def test_out_of_descriptors(web, oak):
-    """The client waits; the loop tries again now and then, instead of all the time."""
+    """The client waits; the process retries accept() periodically instead of spinning."""
     limit = resource.prlimit(oak.pid(), resource.RLIMIT_NOFILE)
     resource.prlimit(oak.pid(), resource.RLIMIT_NOFILE, (3, limit[1]))
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as s:
@@ -252,7 +252,7 @@ def test_user(web, monkeypatch):
     # A process that changed its user cannot be traced, which the leak check would do.
     monkeypatch.setenv("ASAN_OPTIONS", os.environ.get("ASAN_OPTIONS", "") + ":detect_leaks=0")
     nobody = pwd.getpwnam("nobody")
-    os.chmod(web.net.folder, 0o755)  # it is made for us alone
+    os.chmod(web.net.folder, 0o755)  # it was created with access for the owner only
     web.start("oak", args=["--user", "nobody"])
     oak = web.processes["oak"]
     fields = fields_of(oak)
@@ -277,7 +277,7 @@ def test_unknown_user(web):
 
 
 def test_realtime(web):
-    """Raised before the privileges go. Without CAP_SYS_NICE a warning says so."""
+    """The priority is raised before privileges are dropped. Without CAP_SYS_NICE, a warning is logged."""
     oak = web.processes["oak"] = Process(web.net, "oak", web.folder.path, "--realtime").ready()
     web.until_answered(VIP, "oak")
     if "cannot raise the priority" not in oak.log():
@@ -338,7 +338,7 @@ def test_log_level(web):
 
 
 def test_log_that_nobody_reads(web):
-    """The pipe is full before all Services have been told of: the process goes on, and ends when it is asked to."""
+    """The log pipe fills up before all Services are logged; the process keeps working, and exits on SIGTERM."""
     names = [f"many{i}" for i in range(600)]
     web.folder.put("pool.yaml", pool("many", "198.18.64.0/22"))
     web.folder.put("many.yaml", *map(service, names), *map(endpoints, names))
@@ -358,7 +358,7 @@ def test_log_that_nobody_reads(web):
 
 
 def test_starts_amid_an_edit(web):
-    """What is written while it starts is read, too."""
+    """A file that is written during startup is not missed."""
     for i in range(5):
         p = Process(web.net, "oak", web.folder.path)
         ip = f"198.18.0.{12 + i}"

@@ -103,13 +103,13 @@ def test_a_node_in_the_network(racks):
 
 
 def test_named_interfaces(racks):
-    """One advertisement a side; the names that the other side lacks rule its nodes out."""
+    """One advertisement per side; nodes without the named interface are not eligible."""
     racks.configure(*[l2_advertisement(s, ipAddressPools=[s], interfaces=[NICS[s]]) for s in NICS])
     racks.start().until_all_answered()
 
 
 def test_an_address_moves_in(racks):
-    """No node is in the network of the address: whoever the hash elects answers, as a routed set-up needs. Once a node
+    """No node is in the network of the address: the node elected by hash answers, as a routed set-up needs. Once a node
     has an address there, it takes over."""
     racks.folder.put("cluster.yaml", pool("a", "203.0.113.10-203.0.113.19"), pool("b", "203.0.113.20-203.0.113.29"),
                      l2_advertisement())
@@ -123,7 +123,7 @@ def test_an_address_moves_in(racks):
 
 
 def test_an_interface_that_no_node_has(racks):
-    """One node is in charge of saying so, and answers when the interface comes."""
+    """One node logs the failure; a node that gets the interface takes the address."""
     racks.configure(l2_advertisement(interfaces=["eno1"]))
     racks.start("oak", "elm")
     owner = racks.owner("a0")
@@ -135,7 +135,7 @@ def test_an_interface_that_no_node_has(racks):
 
 
 def test_address_of_a_node(racks):
-    """198.18.1.1 is oak's. Whoever answers for it, it is oak."""
+    """198.18.1.1 is oak's own address, so no other node may announce it."""
     racks.folder.put("cluster.yaml", pool("a", "198.18.1.1/32"), pool("b", "198.18.2.200-198.18.2.209"), l2_advertisement())
     racks.folder.put("services.yaml", service("a0", loadBalancerIP="198.18.1.1"), endpoints("a0", list(SIDES)))
     racks.start()

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`steellb run --respawn` after a crash, and SIGUSR1 before a restart: the address stays, and clients notice nothing.
 
-The process that is started ends itself only in the tests; with it ends the second one, which does the work.
+The process that is started supervises a worker process, which exits with it.
 """
 import os
 import signal
@@ -44,7 +44,7 @@ def make_web(net):
 
 
 def announcers(web):
-    """All who have sent a frame for the address since the last call."""
+    """The MAC addresses that have sent a frame for the address since the last call."""
     found = set()
     while True:
         try:
@@ -85,7 +85,7 @@ def test_restart_moves_nothing(web):
 
 @needs_nft
 def test_restart_under_fast_heartbeats(net):
-    """The others would take the address from a node that is silent. So it gives the address away, and no request fails."""
+    """Fast detection would consider the restarting node failed, so it hands over the address first, and no request fails."""
     web = Web(net, "--forward", "local", "--fast-detect", "50msx3")
     until(web.all_fast, PATIENCE, "heartbeats between all")
     owner = web.owner()

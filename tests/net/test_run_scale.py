@@ -78,7 +78,7 @@ def test_two_thousand_addresses(cluster):
 
 @pytest.mark.parametrize("args", [[], ["--pin"]], ids=["plain", "pin"])
 def test_memory(cluster, args):
-    """It does not grow by readings."""
+    """Memory does not grow with reloads."""
     for n in ("elm", "fir"):
         cluster.folder.remove(f"node-{n}.yaml")
     put_many(cluster.folder)
@@ -133,7 +133,7 @@ def test_no_long_turns(cluster):
 
 
 def ask_all(cluster, ips, chatter):
-    """One request for each address amid others that are nobody's; who did not get an answer."""
+    """Sends one request per address, mixed with requests for unowned ones. Returns the unanswered addresses."""
     ear, missing = cluster.ear, set(ips)
     ear.frames()
     for i, ip in enumerate(ips):

@@ -15,7 +15,7 @@ LABEL = {"component": "speaker"}
 
 
 class Failing(ApiServer):
-    """Does not answer the first questions for Pods."""
+    """An API server that fails the first requests for Pods."""
     failures = 2
 
     def list(self, resource):
@@ -63,7 +63,7 @@ def log_of(speakers, name):
 
 
 def test_a_list_that_fails_is_soon_read_again(speakers):
-    """Without it each takes every address."""
+    """Without the Pod list, each speaker announces every address."""
     def knows(name, other):
         return any(e["msg"].startswith("node event") and e["node name"] == other for e in log_of(speakers, name))
     until(lambda: knows("oak", "elm") and knows("elm", "oak"), 15, "they know each other")

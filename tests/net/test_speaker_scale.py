@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`steellb speaker` with 10,000 Services: it answers the network while it decides all of them anew."""
+"""`steellb speaker` with 10,000 Services: it answers the network while it re-evaluates all of them."""
 import http.client
 import ipaddress
 import ssl
@@ -17,7 +17,7 @@ FIRST = ipaddress.IPv4Address("198.18.64.0")
 
 
 class Speaker:
-    """At a real-time priority, so that only its own work takes its time."""
+    """A speaker with real-time priority, so that other load does not affect its timing."""
 
     def __init__(self, net, ns, kubeconfig):
         self.net, self.ns = net, net._name(ns)
@@ -72,7 +72,7 @@ def speaker(net):
 
 
 def test_no_long_turns(speaker):
-    """A change of a node or of the configuration asks every Service again."""
+    """A change of a node or of the configuration re-evaluates every Service."""
     oak, api = speaker
     oak.until_announced(COUNT)
     api.put("nodes", node("node7", labels={"rack": "b"}))

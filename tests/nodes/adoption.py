@@ -37,7 +37,7 @@ def pack_all(folder):
 
 
 class Clients(contextlib.ExitStack):
-    """Outside the cluster. One asks for all addresses by ARP; one for each address gets a page there."""
+    """Clients outside the cluster: one ARP prober for all addresses, and one HTTP prober per address."""
 
     def __init__(self, lab):
         super().__init__()
@@ -50,12 +50,12 @@ class Clients(contextlib.ExitStack):
         return self
 
     def longest_silences(self):
-        """In seconds: {way: over all addresses}"""
+        """{protocol: longest outage of any address, in seconds}"""
         return {"ARP": self.by_arp.longest_silence(), "HTTP": max(prober.longest_silence() for prober in self.by_http)}
 
 
 class Adoption:
-    """`stops` has the node of each speaker that was stopped, and the last time at which it was not yet."""
+    """`stops` has the node of each speaker that was stopped, and the last time at which it was seen running."""
 
     def __init__(self, lab):
         self.lab, self.plane, self.admin = lab, lab.plane, lab.plane.admin
@@ -68,7 +68,7 @@ class Adoption:
     # --- MetalLB ---
 
     def install(self, release):
-        """Unless it runs, as an earlier test has left it."""
+        """Installs the release, unless an earlier test left it running."""
         if self.release is not release or self.images() != self.theirs():
             self._install(release)
         self.look()
@@ -87,7 +87,7 @@ class Adoption:
         if sorted(a for found in self.addresses() for a in found) != sorted(ADDRESSES):
             return False
         with Prober(self.lab.net, ADDRESSES) as prober:
-            time.sleep(0.5)  # so long all are asked
+            time.sleep(0.5)  # duration of the probing
         return all({self.names[mac] for _, mac in answers} == {natural_owner(address, NODES)}
                    for address, answers in prober.answers.items())
 
@@ -102,19 +102,19 @@ class Adoption:
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
     def run(self, *args, status=0):
-        """What it says."""
+        """Runs `steellb adopt` and returns its output."""
         process = self.start(*args)
         try:
             self.until(lambda: process.poll() is not None, f"adopt {args} ends")
         finally:
-            process.kill()  # unless it has ended; what it said then tells why not
+            process.kill()  # if it still runs, its output shows why
             out, err = process.communicate()
             print(out + err)
         assert process.returncode == status, (process.returncode, out, err)
         return out + err
 
     def until(self, check, what):
-        """Sees all stops meanwhile."""
+        """Waits for check(), and records speaker stops meanwhile."""
         def looked():
             self.look()
             return check()
@@ -140,7 +140,7 @@ class Adoption:
         return [node for _, node in self.stops]
 
     def images(self):
-        """By the same names."""
+        """The image of each Pod, keyed as in pods()."""
         return {name: p["spec"]["containers"][0]["image"] for name, p in self.pods().items()}
 
     # --- what the cluster has ---
@@ -152,13 +152,13 @@ class Adoption:
         return {o["metadata"]["name"] for o in self.admin.list("CustomResourceDefinition")}
 
     def webhook_flags(self):
-        """Of the controller: names that are not the usual ones."""
+        """The controller's flags that override the names of the webhook Service and Secret."""
         controller = self.admin.get("Deployment", "controller", NAMESPACE, "apps/v1")
         [container] = controller["spec"]["template"]["spec"]["containers"]
         return [a for a in container["args"] if a.startswith(("--cert-service-name=", "--webhook-secret="))]
 
     def owned_fields(self):
-        """Of the workloads: what Helm 4 could not change afterwards, because it belongs to `steellb`."""
+        """The workloads' managedFields entries of `steellb`; Helm 4 could not change such fields afterwards."""
         workloads = [self.admin.get(*which, NAMESPACE, "apps/v1") for which in (("DaemonSet", "speaker"), ("Deployment", "controller"))]
         return [entry for w in workloads for entry in w["metadata"]["managedFields"] if entry["manager"].startswith("steellb")]
 
@@ -167,8 +167,8 @@ class Adoption:
         return {s["metadata"]["labels"]["metallb.io/node"] for s in self.admin.list("ServiceL2Status", NAMESPACE)}
 
     def strays(self, prober):
-        """Who answered for an address of another node whose speaker had no reason to be away. Ours say when they have taken an
-        address back, before the next one is stopped."""
+        """{(address, node)} for replies from a non-owner while the owner's speaker was not being replaced. Our speakers report that they
+        have taken an address back before the next one is stopped."""
         def is_away(name, when):
             return name in [node for at, node in self.stops if at <= when][-1:]
         return {(address, self.names[mac]) for address, answers in prober.answers.items() for when, mac in answers

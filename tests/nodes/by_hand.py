@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster with real kubelets by hand.
+"""Starts a cluster with real kubelets for manual testing.
 
     tests/nodes/by_hand.py [COMMAND...]      a shell, or a command, beside the nodes; the cluster ends with it
 

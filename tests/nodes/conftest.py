@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exit code 77, which run-tests counts as "skipped", when there can be no nodes here."""
+"""Exit code 77, which run-tests counts as "skipped", when the machine cannot run nodes."""
 import pytest
 
 from lab import programs, runtime

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a chart or a kustomization makes, installed on the nodes of a Lab for as long as a block.
+"""Installs a rendered chart or kustomization on the nodes of a Lab for the duration of a `with` block.
 
     with Installation(lab, chart(OURS, {})) as installation:
         installation.announce("192.0.2.240")
@@ -26,7 +26,7 @@ class Installation:
         self.objects = [self._placed(o) for o in made if not (o["kind"] in (*WORKLOADS, HOOKS) and "frr-k8s" in o["metadata"]["name"])]
 
     def _placed(self, obj):
-        """As kubectl and helm do it, in the namespace of the installation unless it names one."""
+        """A copy of the object whose namespace defaults to that of the installation, as with kubectl and helm."""
         obj = quickly_probed(obj) if obj["kind"] in WORKLOADS else copy.deepcopy(obj)
         if obj["kind"] != "Namespace":
             obj["metadata"].setdefault("namespace", NAMESPACE)
@@ -43,7 +43,7 @@ class Installation:
     def __exit__(self, *_):
         self._remove()
 
-    # --- life ---
+    # --- lifecycle ---
 
     def _install(self):
         """All Pods are ready on return."""
@@ -56,7 +56,7 @@ class Installation:
         return self
 
     def _remove(self):
-        """With the configuration. The webhooks go first: they would have to agree. The namespace stays."""
+        """Removes the installation and its configuration, but not the namespace. Webhooks go first, as they could block deletions."""
         gone = sorted((o for o in self.objects if o["kind"] != "Namespace"), key=lambda o: o["kind"] != HOOKS)
         for obj in gone:
             delete(self.admin, obj)
@@ -66,7 +66,7 @@ class Installation:
         clean(self.lab)
 
     def _create_certificates(self):
-        """Those that tests/deploy/values/tls.yaml names."""
+        """Creates the Secrets that tests/deploy/values/tls.yaml names."""
         data = {"tls." + e: base64.b64encode(self.lab.plane.authority.read("apiserver." + e)).decode() for e in ("crt", "key")}
         for role in ("controller", "speaker"):
             self.admin.apply({"apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/tls", "data": data,
@@ -90,7 +90,7 @@ class Installation:
 
 
 def delete(admin, obj):
-    """If it is there."""
+    """Deletes the object if it exists."""
     try:
         admin.request("DELETE", admin.path_of(obj))
     except ApiError as error:
@@ -99,7 +99,7 @@ def delete(admin, obj):
 
 
 def clean(lab):
-    """What an installation leaves when it is removed: Services, the Lease that a controller held when it was killed, and the Secret
+    """Deletes the leftovers of a removed installation: Services, the Lease that a controller held when it was killed, and the Secret
     of the webhooks, if it was removed before the controller, which then made another. Pods have ended on return."""
     admin = lab.plane.admin
     left = [o for o in admin.list("Service", "default") if o["spec"]["type"] == "LoadBalancer"]

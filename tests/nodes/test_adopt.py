@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`steellb adopt` takes the place of MetalLB in a cluster with traffic, and gives it back. MetalLB is installed by its own
+"""`steellb adopt` replaces MetalLB in a cluster with traffic, and rolls back. MetalLB is installed by its own
 manifests, and all of it runs in Pods."""
 import contextlib
 import json
@@ -59,7 +59,7 @@ def test_there_and_back_under_traffic(cluster, version):
         assert cluster.addresses() == before
         assert not cluster.owned_fields()
         if args[0] == "--apply":  # a speaker of MetalLB answers for every address until it has found the others
-            assert found["ARP"] < 1  # a client's kernel asks again only a second after a question without an answer
+            assert found["ARP"] < 1  # a client's kernel retries an unanswered request only after a second
             assert cluster.strays(clients.by_arp) == set()
             assert cluster.types() == types | REPORTED
             assert cluster.webhook_flags() == WEBHOOK_FLAGS.get(version, [])
@@ -94,7 +94,7 @@ def test_goes_on_after_an_interruption(adoption):
 
 
 def test_undo_after_an_outage(cluster):
-    """Others hold the addresses of a speaker that hangs at first. They are not expected to have them afterwards."""
+    """Other nodes hold the addresses of a hanging speaker at the start. --undo must not expect them to keep these."""
     if cluster.images() != all_of(OURS):  # the test before leaves it so
         cluster.install(RELEASES["0.16.2"])
         cluster.run("--apply", "--image", OURS)
@@ -114,7 +114,7 @@ def test_stops_at_the_first_trouble(adoption):
 
 
 def test_never_goes_past_a_silent_speaker(adoption):
-    """However often it is called. The way back begins with that node."""
+    """Repeated runs stop at the same node, and --undo begins with that node."""
     for _ in range(2):
         said = adoption.run("--apply", "--image", SILENT, "--timeout=10s", status=1)
         assert "the speaker on elm (Pod speaker-" in said and "does not announce layer 2, default/web-" in said
@@ -129,7 +129,7 @@ def test_says_what_would_change(adoption):
     """The pool has become smaller, and MetalLB's controller, which hangs, has not taken away the address that is no longer in it."""
     admin = adoption.admin
     adoption.lab.signal(adoption.pods()["controller"], signal.SIGSTOP)
-    admin.delete("ValidatingWebhookConfiguration", "metallb-webhook-configuration")  # nothing answers for it
+    admin.delete("ValidatingWebhookConfiguration", "metallb-webhook-configuration")  # the stopped controller cannot serve it
 
     def change():
         """The API server asks the webhooks until it has seen that they are gone."""

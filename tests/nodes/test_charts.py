@@ -69,7 +69,7 @@ def check_status(lab, pod):
 
 
 def check_log(lab, pod, source):
-    """It has not ended, and lacks nothing; the roles of older releases do not permit all that is of use."""
+    """The container has not restarted, and logs no missing permission or file, except with the roles of older releases."""
     if [c["restartCount"] for c in pod["status"]["containerStatuses"]] != [0]:
         pytest.fail("it was started again after\n" + lab.kubectl("logs", "-n", NAMESPACE, "--previous", pod["metadata"]["name"]))
     admin = lab.plane.admin

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Alerts and panels ask for metrics that exist, by labels that they have."""
+"""Alerts and panels use only metrics and labels that exist."""
 import re
 
 import pytest
@@ -15,7 +15,7 @@ QUERY = re.compile(r"((?:metallb|steellb)_\w+)(\{[^}]*\})?")
 BGP = ({"kind": "BGPPeer", "apiVersion": "metallb.io/v1beta2", "spec": {"myASN": 64512, "peerASN": 64513, "bfdProfile": "one",
                                                                         "peerAddress": "192.0.2.200"}},
        {"kind": "BFDProfile", "apiVersion": "metallb.io/v1beta1", "spec": {}})
-LATE = ("metallb_speaker_announced{", "metallb_bfd_session_up{", "steellb_address_owners{")  # need an address, a peer, a question
+LATE = ("metallb_speaker_announced{", "metallb_bfd_session_up{", "steellb_address_owners{")  # need an address, a peer, a probe
 
 
 def page(lab, pod, token, port):

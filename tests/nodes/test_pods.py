@@ -48,7 +48,7 @@ def install(lab):
 
 @pytest.fixture(scope="module")
 def address(cluster):
-    """Of a Service whose Pods answer."""
+    """The address of a Service whose Pods answer."""
     return web.start(cluster)
 
 
@@ -59,7 +59,7 @@ def speakers(cluster):
 
 
 def test_pods_answer_a_client_outside(cluster, address):
-    """Each of them, by way of the one node that answers for the address."""
+    """Every Pod is reached through the one node that announces the address."""
     pods = {pod["metadata"]["name"] for pod in cluster.plane.admin.list("Pod", "default")}
     assert len(pods) == len(NODES)
     seen = set()
@@ -85,7 +85,7 @@ def test_status_in_a_pod(cluster, address):
 
 
 def test_status_of_a_node(cluster, address):
-    """kubectl finds the plugin, and that the speaker."""
+    """kubectl finds the plugin, and the plugin finds the speaker."""
     said = {node: cluster.kubectl("steellb", "status", "--node", node) for node in NODES}
     assert [address in said[node] for node in NODES].count(True) == 1, said
 
@@ -99,7 +99,7 @@ def test_explain_asks_from_another_node(cluster, address):
 
 
 def test_webhook_refuses_a_wrong_pool(cluster):
-    """The API server reaches the controller's Pod by its Service, and believes its certificate."""
+    """The API server reaches the controller's Pod by its Service, and trusts its certificate."""
     pool = yaml.safe_load(section("The first address", "yaml").text.split("---")[0])
     pool["metadata"]["name"] = "again"
     path = cluster.folder / "again.yaml"

@@ -11,7 +11,7 @@ loader = importlib.machinery.SourceFileLoader("build_cluster", str(ROOT / "tools
 build_cluster = importlib.util.module_from_spec(importlib.util.spec_from_loader("build_cluster", loader))
 loader.exec_module(build_cluster)
 
-# Notes what it was asked for, and builds a file named after the last argument.
+# A mock `go`: logs its arguments, and builds a file named after the last argument.
 GO = """#!/bin/sh
 echo "$*" >>%(log)s
 case $1 in
@@ -24,7 +24,7 @@ esac
 
 @pytest.fixture
 def house(tmp_path, monkeypatch):
-    """A tree with one module, and a Go that does as it is told by go(...)."""
+    """A tree with one module, and a mock Go that go(...) configures."""
     module = tmp_path / "modules" / "kube"
     module.mkdir(parents=True)
     (module / "go.mod").write_text("module m\n\nrequire (\n\tk8s.io/kubernetes v1.36.3\n)\n")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""tools/check-chart finds what is not a copy, and mends it."""
+"""tools/check-chart finds copies that differ from their source, and updates them."""
 import pathlib
 import shutil
 import subprocess

@@ -5,7 +5,7 @@ from tree import check, write
 
 
 def function(lines, signature="static int f(int a)", above=""):
-    """A function of so many lines, signature and braces included."""
+    """A function of `lines` lines, signature and braces included."""
     body = lines - 2 - signature.count("\n") - 1
     return above + signature + "\n{\n" + "    a++;\n" * body + "}\n"
 

@@ -34,7 +34,7 @@ def check(tree, path=""):
 
 
 def test_finding_of_the_analyzer(tmp_path):
-    """It is found again, as long as it is there."""
+    """A finding is not cached: every run reports it."""
     bad = "int b(int c);\nint b(int c)\n{\n    int d = 0;\n\n    if (c > 3)\n        d = c;\n    return 1 / d;\n}\n"
     build(tmp_path, {"src/a.h": "#define A 3\n", "src/a.c": GOOD, "src/b.c": bad})
     for _ in range(2):
@@ -44,7 +44,7 @@ def test_finding_of_the_analyzer(tmp_path):
 
 
 def test_clean_files_are_looked_at_once(tmp_path):
-    """The second time there is a clang-tidy that finds fault with all files."""
+    """Later runs use a mock clang-tidy that fails on every file, which shows whether the cache was used."""
     build(tmp_path, {"src/a.h": "#define A 3\n", "src/a.c": GOOD, "src/b.c": "int b;\n"})
     assert check(tmp_path) == (0, "tidy: 2 files, clean\n")
     other = tmp_path / "bin" / "clang-tidy"

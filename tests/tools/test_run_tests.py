@@ -123,7 +123,7 @@ def test_good():
 
 @pytest.mark.parametrize("runs, want", [(0, (3, 0)), (9, (1, 2))])
 def test_a_few_failures_are_run_again(logs, monkeypatch, capsys, runs, want):
-    """Here the tests need what another one leaves, which stands for a quiet machine."""
+    """The sample tests pass only after earlier runs, which simulates failures due to machine load."""
     (logs / "tests").mkdir()
     (logs / "tests" / "test_moody.py").write_text(MOODY % runs)
     monkeypatch.setattr(run_tests, "ROOT", logs)
@@ -178,7 +178,7 @@ def test_what_may_begin(waiting, running, want):
 
 def is_dead(pid):
     try:
-        return open("/proc/%d/stat" % pid).read().split()[2] == "Z"  # nobody has asked yet
+        return open("/proc/%d/stat" % pid).read().split()[2] == "Z"  # a zombie, not yet reaped
     except FileNotFoundError:
         return True
 
