@@ -42,7 +42,6 @@ enum {
     RULE_ROOM = 1024, /* bytes */
     RULES_OF_ENDPOINT = 3,
     BEFORE_PROXY = -10, /* added to the usual priority */
-    JHASH_SEED = 0,     /* the same on every node, so that a client keeps its endpoint */
     NAME_ROOM = 32,
 };
 
@@ -71,7 +70,11 @@ static void put_is_family(struct nlmsghdr *nlh, enum ip_family family)
     nft_put_equals(nlh, &protocol, sizeof(protocol));
 }
 
-/* Matches one in `left` clients, by a hash of the source address. */
+/*
+ * Matches one in `left` clients, by a hash of the source address. Each rule needs its own seed: the
+ * kernel scales the hash to the modulus, so with one seed a rule would mostly select clients that
+ * the previous rule has taken. All nodes use the same seeds, so that a client keeps its endpoint.
+ */
 static void put_is_share(struct nlmsghdr *nlh, enum ip_family family, uint32_t left)
 {
     const uint32_t first = 0, len = ip_bits(family) / 8;
@@ -83,7 +86,7 @@ static void put_is_share(struct nlmsghdr *nlh, enum ip_family family, uint32_t l
     nft_put_number(nlh, NFTA_HASH_DREG, NFT_REGISTER);
     nft_put_number(nlh, NFTA_HASH_LEN, len);
     nft_put_number(nlh, NFTA_HASH_MODULUS, left);
-    nft_put_number(nlh, NFTA_HASH_SEED, JHASH_SEED);
+    nft_put_number(nlh, NFTA_HASH_SEED, left - 2);
     nft_put_number(nlh, NFTA_HASH_TYPE, NFT_HASH_JENKINS);
     nft_close(nlh, e);
     nft_put_equals(nlh, &first, sizeof(first));

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`steellb run --forward` and the annotation steellb.io/probe: connections reach an endpoint that is ready, on whichever node."""
+import collections
 import http.client
 import http.server
 import signal
@@ -144,12 +145,14 @@ def test_all_endpoints_share_the_connections(net):
     web = Web(net, "--forward", "all")
     for name in web.names:
         net.run(name, "sysctl", "-qw", "net.ipv4.ip_forward=1")
-    sources = [f"198.18.0.{i}" for i in range(20, 40)]
+    sources = [f"198.18.0.{i}" for i in [*range(20, 100), *range(110, 250)]]
     for source in sources:
         net.run("client", "ip", "address", "add", source + "/24", "dev", "eth0")
     until(web.ask, PATIENCE, "an answer")
-    assert {web.ask(source=s) for s in sources} == set(web.names)
     first = {s: web.ask(source=s) for s in sources}
+    shares = collections.Counter(first.values())
+    assert set(shares) == set(web.names)
+    assert all(0.25 < count / len(sources) < 0.42 for count in shares.values()), shares
     assert {s: web.ask(source=s) for s in sources} == first  # a client keeps its endpoint
     gone = next(n for n in web.names if n != web.owner())
     web.servers[gone].status = 503
