@@ -235,7 +235,7 @@ int forward_rules_set(struct forward_rules *f, const struct forward *all, size_t
 }
 
 int forward_rules_pass_on(struct forward_rules *f, const struct forward *all, size_t count,
-                          struct ip to)
+                          struct relay_target to)
 {
     return stray_packets_set(f->nl, f->stray, all, count, to);
 }

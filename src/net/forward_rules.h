@@ -28,6 +28,11 @@ struct forward {
     size_t count; /* several: chosen by client address; 0: as if there were no rule */
 };
 
+/* The addresses of the node to which packets are relayed. IP_NONE: none of that family. */
+struct relay_target {
+    struct ip v4, v6;
+};
+
 struct forward_rules;
 
 /*
@@ -46,4 +51,4 @@ NODISCARD int forward_rules_set(struct forward_rules *f, const struct forward *a
 
 /* Calls stray_packets_set; not every kernel supports it. */
 int forward_rules_pass_on(struct forward_rules *f, const struct forward *all, size_t count,
-                          struct ip to);
+                          struct relay_target to);

@@ -103,12 +103,13 @@ static void fill(struct nft_batch *b, const void *arg)
 }
 
 int stray_packets_set(struct mnl_socket *nl, const char *table, const struct forward *all,
-                      size_t count, struct ip to)
+                      size_t count, struct relay_target to)
 {
-    const struct content c = {all, count, to};
+    const struct content v4 = {all, count, to.v4}, v6 = {all, count, to.v6};
+    const bool has_v4 = to.v4.family != IP_NONE, has_v6 = to.v6.family != IP_NONE;
     size_t room = FIXED_ROOM + count * RULE_ROOM;
-    int r = nft_replace_table(nl, table, NFPROTO_IPV4, room, to.family == IP_V4 ? fill : NULL, &c);
-    int r6 = nft_replace_table(nl, table, NFPROTO_IPV6, room, to.family == IP_V6 ? fill : NULL, &c);
+    int r = nft_replace_table(nl, table, NFPROTO_IPV4, room, has_v4 ? fill : NULL, &v4);
+    int r6 = nft_replace_table(nl, table, NFPROTO_IPV6, room, has_v6 ? fill : NULL, &v6);
 
-    return r < 0 ? r : to.family == IP_V6 ? r6 : 0;
+    return r < 0 ? r : has_v6 ? r6 : 0;
 }

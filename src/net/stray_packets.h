@@ -12,8 +12,8 @@
 
 /*
  * Replaces a table. Packets of TCP connections to these addresses that did not
- * begin here go to the node with that address; `to` IP_NONE: there are no rules. `nl` is a socket
+ * begin here go to `to`; a family in which it has no address gets no rules. `nl` is a socket
  * for NETLINK_NETFILTER. 0 or -errno.
  */
 int stray_packets_set(struct mnl_socket *nl, const char *table, const struct forward *all,
-                      size_t count, struct ip to);
+                      size_t count, struct relay_target to);

@@ -33,29 +33,34 @@ static void hold_addresses(const struct run *run)
 /* How long packets are relayed to the previous owner. It exits sooner: see let_connections_end. */
 static const struct timeval pass_on_time = {.tv_sec = 5};
 
-static struct ip endpoint_on(const struct decide_service *s, const char *node)
+/* Fills the families that `to` lacks with the Service's endpoints on the node. */
+static void complete_target(struct relay_target *to, const struct decide_service *s,
+                            const char *node)
 {
-    struct ip ip = {0};
-
-    for (size_t i = 0; i < s->slices.count && ip.family == IP_NONE; i++) {
+    for (size_t i = 0; i < s->slices.count; i++) {
         const struct endpoint_slice *slice = &s->slices.items[i]->slice;
 
-        for (size_t k = 0; k < slice->endpoint_count && ip.family == IP_NONE; k++) {
+        for (size_t k = 0; k < slice->endpoint_count; k++) {
             const struct endpoint *e = &slice->endpoints[k];
+            struct ip ip, *slot;
 
-            if (str_eq(e->node, node) && e->addresses.count > 0)
-                (void)ip_parse(&ip, e->addresses.items[0]); /* stays IP_NONE on failure */
+            if (!str_eq(e->node, node) || e->addresses.count == 0 ||
+                !ip_parse(&ip, e->addresses.items[0]))
+                continue;
+            slot = ip.family == IP_V4 ? &to->v4 : &to->v6;
+            if (slot->family == IP_NONE)
+                *slot = ip;
         }
     }
-    return ip;
 }
 
-/* If an address has just moved here because its owner shut down gracefully, returns the Service's
- * endpoint on that node; otherwise IP_NONE. */
-static struct ip last_owner(const struct run *run, const struct plan *old)
+/* If addresses have just moved here because their owner shut down gracefully, returns endpoints of
+ * their Services on that node. */
+static struct relay_target last_owner(const struct run *run, const struct plan *old)
 {
     const struct plan *new = run->state->plan;
     const struct membership *members = announcer_membership(run->announcer);
+    struct relay_target to = {0};
 
     for (size_t i = 0; members != NULL && old != NULL && i < new->count; i++) {
         const struct meta *m = &new->services[i].service->meta;
@@ -66,9 +71,9 @@ static struct ip last_owner(const struct run *run, const struct plan *old)
 
         if (str_eq(plan_owner(new, i), run->options->node_name) && before != NULL &&
             membership_loss(members, before, &has_left, &silent_ns) && has_left)
-            return endpoint_on(&new->services[i], before);
+            complete_target(&to, &new->services[i], before);
     }
-    return (struct ip){0};
+    return to;
 }
 
 static void on_passed_on(evutil_socket_t fd, short what, void *arg)
@@ -77,15 +82,16 @@ static void on_passed_on(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    (void)forward_rules_pass_on(run->forward, NULL, 0, (struct ip){0}); /* at worst, ends on exit */
+    /* On failure, the rules stay until the process exits. */
+    (void)forward_rules_pass_on(run->forward, NULL, 0, (struct relay_target){0});
 }
 
 static void pass_on(struct run *run, const struct plan *old, const struct forward *all,
                     size_t count)
 {
-    struct ip to = last_owner(run, old);
+    struct relay_target to = last_owner(run, old);
 
-    if (to.family == IP_NONE)
+    if (to.v4.family == IP_NONE && to.v6.family == IP_NONE)
         return;
     if (forward_rules_pass_on(run->forward, all, count, to) < 0)
         log_info("open connections to the last owner end: the kernel cannot pass them on");
@@ -129,7 +135,7 @@ int run_connections_open(struct run *run, struct err *err)
     if (run->forward == NULL)
         return run_connections_keep(run, err);
     /* The previous child process may have been killed while it was relaying packets. */
-    (void)forward_rules_pass_on(run->forward, NULL, 0, (struct ip){0});
+    (void)forward_rules_pass_on(run->forward, NULL, 0, (struct relay_target){0});
     return 0;
 }
 

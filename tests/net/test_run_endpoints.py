@@ -4,6 +4,7 @@ import collections
 import http.client
 import http.server
 import signal
+import socket
 import threading
 import time
 
@@ -11,22 +12,25 @@ import pytest
 from test_run_members import VIP, Nodes
 
 from lab import netns
-from lab.folder import NODES, PATIENCE, binary, endpoints, service
+from lab.folder import NODES, PATIENCE, binary, endpoints, l2_advertisement, pool, service
 from lab.netns import InNamespace, until
 
 pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
 
+VIP6 = "2001:db8::10"
 SOON = 3  # seconds until an endpoint that is not ready has lost the address: an interval, the time limit, and gossip
 
 
 class Server(http.server.ThreadingHTTPServer):
     """Replies with the name of its node, or not at all if `status` is 0."""
     daemon_threads = True
+    address_family = socket.AF_INET6  # also accepts IPv4
 
     def __init__(self, net, name):
-        self.name, self.status, self.delay = name, 200, 0
+        self.name, self.status = name, 200
+        self.requests = []  # (path, Host header)
         with InNamespace(net._name(name)):
-            super().__init__(("0.0.0.0", 8080), Handler)
+            super().__init__(("::", 8080), Handler)
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def end(self):
@@ -39,33 +43,40 @@ class Handler(http.server.BaseHTTPRequestHandler):
         pass
 
     def do_GET(self):
+        self.server.requests.append((self.path, self.headers["Host"]))
         while self.server.status == 0:
             time.sleep(0.05)
-        if self.path == "/":
-            time.sleep(self.server.delay)
         self.send_response(self.server.status)
         self.end_headers()
         self.wfile.write(self.server.name.encode())
 
 
 class Web(Nodes):
-    def __init__(self, net, *args):
+    def __init__(self, net, *args, families=("IPv4",)):
         super().__init__(net, list(NODES))
-        slices = endpoints("web", self.names)
-        for endpoint in slices["endpoints"]:
-            endpoint["addresses"] = [self.lan_address(endpoint["nodeName"])]
-        self.folder.put("web.yaml", slices, service(
-            "web", annotations={"steellb.io/probe": "http:8080/ready", "steellb.io/probe-interval": "200ms"},
+        if "IPv6" in families:
+            self.folder.put("cluster.yaml", pool("home", VIP + "/32", VIP6 + "/128"), l2_advertisement())
+            for name, address in {"client": "2001:db8::1", **{n: self.lan_address(n, "IPv6") for n in self.names}}.items():
+                net.run(name, "ip", "address", "add", address + "/64", "dev", "eth0", "nodad")
+        self.folder.put("web.yaml", *map(self.endpoint_slice, families), service(
+            "web", *families, annotations={"steellb.io/probe": "http:8080/ready", "steellb.io/probe-interval": "200ms"},
             externalTrafficPolicy="Local", ports=[{"port": 80, "protocol": "TCP", "targetPort": 8080}]))
         self.servers = {n: Server(net, n) for n in self.names}
         self.start_all(*args)
 
-    def lan_address(self, name):
-        return f"198.18.0.{100 + self.names.index(name)}"
+    def lan_address(self, name, family):
+        return {"IPv4": "198.18.0.", "IPv6": "2001:db8::"}[family] + str(100 + self.names.index(name))
 
-    def ask(self, place="client", source=None):
+    def endpoint_slice(self, family):
+        made = endpoints("web", self.names)
+        made["metadata"]["name"], made["addressType"] = "web-" + family.lower(), family
+        for endpoint in made["endpoints"]:
+            endpoint["addresses"] = [self.lan_address(endpoint["nodeName"], family)]
+        return made
+
+    def ask(self, place="client", source=None, address=VIP):
         """The node that answers, or None."""
-        connection = http.client.HTTPConnection(VIP, 80, timeout=1, source_address=source and (source, 0))
+        connection = http.client.HTTPConnection(address, 80, timeout=1, source_address=source and (source, 0))
         try:
             with InNamespace(self.net._name(place)):
                 connection.connect()
@@ -126,19 +137,21 @@ def test_local_processes_reach_their_own_endpoint(web):
     until(lambda: web.ask("oak") in ("elm", "fir"), PATIENCE, "that of another node")
 
 
-def test_no_request_fails_when_the_owner_ends(web):
-    """A request that is under way is answered by the server that got it, though the address has moved."""
+@pytest.mark.parametrize("addresses", [{"IPv4": VIP}, {"IPv4": VIP, "IPv6": VIP6}], ids=["ipv4", "dual-stack"])
+def test_no_request_fails_when_the_owner_ends(net, addresses):
+    """A connection that is open when the address moves still reaches the server that accepted it."""
+    web = Web(net, "--forward", "local", families=list(addresses))
     owner = web.owner()
-    answers = []
-    web.servers[owner].delay = 0.8
-    asking = threading.Thread(target=lambda: answers.append(web.ask()))
-    asking.start()
-    time.sleep(0.2)  # it must have arrived
+    until(lambda: all(web.ask(address=a) == owner for a in addresses.values()), PATIENCE, "answers of the owner")
+    with InNamespace(net._name("client")):
+        connections = [socket.create_connection((a, 80), timeout=PATIENCE) for a in addresses.values()]
     web.processes[owner].process.send_signal(signal.SIGTERM)
-    until(lambda: web.owners(*(n for n in web.names if n != owner)), PATIENCE, "the next owner")
-    asking.join()
-    assert answers == [owner]
-    assert web.ask() != owner
+    until(lambda: all(web.ask(address=a) not in (None, owner) for a in addresses.values()), PATIENCE, "answers of the next owner")
+    for connection in connections:
+        with connection:
+            connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
+            assert connection.makefile().read().endswith(owner)
+    web.end()
 
 
 def test_all_endpoints_share_the_connections(net):
