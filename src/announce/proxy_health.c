@@ -85,7 +85,8 @@ static void ask(struct question *q)
         return;
     }
     evhttp_connection_set_timeout(q->connection, ANSWER_S);
-    (void)evhttp_add_header(evhttp_request_get_output_headers(request), "Host", address.s);
+    (void)evhttp_add_header(evhttp_request_get_output_headers(request), "Host",
+                            ip_format_host(q->node).s);
     (void)evhttp_add_header(evhttp_request_get_output_headers(request), "Connection", "close");
     if (evhttp_make_request(q->connection, request, EVHTTP_REQ_GET, "/healthz") < 0)
         on_answer(NULL, q); /* the request was freed */

@@ -183,6 +183,16 @@ struct ip_text ip_format(struct ip a)
     return t;
 }
 
+struct ip_text ip_format_host(struct ip a)
+{
+    struct ip_text plain = ip_format(a), t;
+
+    if (a.family != IP_V6)
+        return plain;
+    snprintf(t.s, sizeof(t.s), "[%.39s]", plain.s); /* 39: eight groups of four digits */
+    return t;
+}
+
 struct ip_key ip_key(struct ip a)
 {
     struct ip_key key;

@@ -37,6 +37,8 @@ void ip_to_v6(struct ip a, uint8_t bytes[16]);
 bool ip_parse(struct ip *ret, const char *text);
 bool ip_text_is_v4_mapped(const char *text); /* ::ffff:1.2.3.4 in any spelling */
 struct ip_text ip_format(struct ip a);
+/* As the host of a URL or before a port: IPv6 in brackets (RFC 3986 section 3.2.2). */
+struct ip_text ip_format_host(struct ip a);
 
 /* A key for maps: struct ip has padding, this has none. */
 enum { IP_KEY_LEN = 17 };

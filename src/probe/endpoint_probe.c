@@ -125,7 +125,7 @@ static void ask_http(struct endpoint_probe *p)
         bufferevent_openssl_set_allow_dirty_shutdown(bev, 1);
     p->http = evhttp_connection_base_bufferevent_new(p->options.base, NULL, bev, ip.s, how->port);
     evhttp_connection_free_on_completion(p->http);
-    evhttp_add_header(headers, "Host", ip.s);
+    evhttp_add_header(headers, "Host", ip_format_host(p->options.ip).s);
     evhttp_add_header(headers, "Connection", "close");
     evhttp_add_header(headers, "User-Agent", "steellb");
     if (evhttp_make_request(p->http, request, EVHTTP_REQ_GET, p->path) < 0)

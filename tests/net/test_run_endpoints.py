@@ -137,6 +137,14 @@ def test_local_processes_reach_their_own_endpoint(web):
     until(lambda: web.ask("oak") in ("elm", "fir"), PATIENCE, "that of another node")
 
 
+def test_probe_of_an_ipv6_endpoint_has_a_valid_host_header(net):
+    """A server may answer 400 to an IPv6 address without brackets (RFC 9110 section 7.2)."""
+    web = Web(net, "--forward", "local", families=["IPv6"])
+    requests = until(lambda: web.servers["oak"].requests, PATIENCE, "a probe")
+    assert requests[0] == ("/ready", f"[{web.lan_address('oak', 'IPv6')}]")
+    web.end()
+
+
 @pytest.mark.parametrize("addresses", [{"IPv4": VIP}, {"IPv4": VIP, "IPv6": VIP6}], ids=["ipv4", "dual-stack"])
 def test_no_request_fails_when_the_owner_ends(net, addresses):
     """A connection that is open when the address moves still reaches the server that accepted it."""
