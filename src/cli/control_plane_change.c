@@ -40,14 +40,14 @@ const char *change_reason_of(const struct change_reason *all, size_t count, cons
 
 static void print_steps(const struct control_plane *c, const struct change *ch)
 {
-    const char *ip = ip_format(c->ips.items[0]).s;
+    const struct ip_text ip = ip_format(c->ips.items[0]);
     int step = 1;
 
     puts("\nThe change:");
     if (ch->ends_all == NULL)
         printf("%d. On every node but the one that has %s (`ip address show to %s` prints it):\n"
                "     %s\n",
-               step++, ip, ip, ch->ends_here);
+               step++, ip.s, ip.s, ch->ends_here);
     if (c->is_systemd)
         printf("%d. On the node that has the address, run the command above, and:\n"
                "     systemctl enable --now steellb-control-plane\n",

@@ -82,11 +82,9 @@ static void explain_waiting(struct plan_steps *h, const struct plan *plan,
 /* "192.0.2.240:443", "[2001:db8::1]:443", or without a port. */
 static const char *target(struct ip ip, uint16_t port, struct arena *a)
 {
-    const char *address = ip_format(ip).s;
-
     if (port == 0)
-        return arena_strdup(a, address);
-    return arena_printf(a, ip.family == IP_V6 ? "[%s]:%u" : "%s:%u", address, port);
+        return arena_strdup(a, ip_format(ip).s);
+    return arena_printf(a, "%s:%u", ip_format_host(ip).s, port);
 }
 
 static void add_answer(struct plan_steps *h, const json_t *answer, const char *node)

@@ -9,6 +9,7 @@ from tree import check, write
     ("atoi(a);", "atoi"), ("alloca(1);", "alloca"), ("gets(a);", "gets"), ("rand();", "rand"), ("sleep (1);", "sleep"),
     ("getaddrinfo(a, b, c, d);", "getaddrinfo"), ("gethostbyname(a);", "gethostbyname"),
     ("pthread_create(a, b, c, d);", "thread"), ("htons(1);", "htons"), ("ntohl(1);", "ntohl"),
+    ("const char *a = ip_format(b).s;", "temporary"), ("return ip_format(b).s;", "temporary"),
 ])
 def test_found(tmp_path, call, word):
     write(tmp_path, {"src/arp/arp_wire.c": "void f(void)\n{\n    %s\n}\n" % call})
@@ -26,6 +27,7 @@ def test_also_in_tests(tmp_path):
     ("src/base/a.c", "/* strcpy(a, b) is\n * banned, atoi(x) too */\n// rand()\n"),
     ("src/base/b.c", 'const char *s = "sleep(1) \\" gets(x)";\n'),
     ("src/base/c.c", "snprintf(a, 1, b); my_strcpy(a); x_rand(); asleep(1); strtok_free(); int rand;\n"),
+    ("src/base/d.c", "char *a = xstrdup(ip_format(b).s);\n"),
     ("src/net/raw.c", "htons(ETH_P_ARP);\n"),
     ("src/l2/arp.c", "#include <linux/if_ether.h>\nhtons(ETH_P_ARP);\n"),
 ])
