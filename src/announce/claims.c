@@ -158,8 +158,12 @@ void claims_forget(struct claims *c, const void *holder)
 void claims_found_out(struct claims *c)
 {
     for (struct claim *i = c->first; i != NULL; i = i->next) {
-        if (i->awaits_station)
-            settle(i, is_taken(i) ? CLAIM_TAKEN : CLAIM_FREE);
+        if (!i->awaits_station)
+            continue;
+        if (!is_taken(i))
+            settle(i, CLAIM_FREE);
+        else if (!i->awaits_station) /* else its probe is still pending */
+            settle(i, CLAIM_TAKEN);
     }
 }
 

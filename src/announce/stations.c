@@ -14,6 +14,7 @@ enum { SUSPECTS_MAX = 16 };              /* forged frames can only evict other e
 
 struct suspect {
     uint8_t mac[ETH_ALEN];
+    struct ip ip; /* the address that it claimed */
     enum station_kind kind;
     struct mono since; /* unset: no suspect */
 };
@@ -48,17 +49,38 @@ static int by_address(const void *a, const void *b)
     return ip_cmp(*(const struct ip *)a, *(const struct ip *)b);
 }
 
+/* The interface in the network of the address; 0: none. */
+static uint32_t ifindex_of(const struct stations *s, struct ip ip)
+{
+    const struct asking_tools *t = s->options.tools;
+    struct probe_path path;
+
+    return probe_path_find(&path, t->interfaces, t->routes, ip) && ip_eq(path.via, ip)
+               ? path.ifindex
+               : 0;
+}
+
+/* Proxy ARP and proxy NDP are separate settings of each interface of a router. */
+static bool is_same_segment(const struct stations *s, struct ip a, struct ip b)
+{
+    return a.family == b.family && ifindex_of(s, a) == ifindex_of(s, b);
+}
+
 /* Searches from the end, since Services get the first addresses. */
-static struct ip find_free(const struct pool *p, enum ip_family family, const struct used *u)
+static struct ip find_free(const struct stations *s, const struct pool *p, struct ip like,
+                           const struct used *u)
 {
     for (size_t i = 0; i < p->prefix_count; i++) {
         struct ip at = prefix_last(p->prefixes[i]);
 
-        for (int k = 0; k < TRIES && at.family == family && prefix_contains(p->prefixes[i], at);
-             k++) {
+        for (int k = 0;
+             k < TRIES && at.family == like.family && prefix_contains(p->prefixes[i], at); k++) {
             if (bsearch(&at, u->items, u->count, sizeof(at), by_address) == NULL &&
-                !pool_spares(p, at))
-                return at;
+                !pool_spares(p, at)) {
+                if (is_same_segment(s, at, like))
+                    return at;
+                break; /* the prefix is in another network */
+            }
             if (!ip_prev(&at, at))
                 break;
         }
@@ -78,7 +100,7 @@ static struct ip free_address(const struct stations *s, struct ip like)
     s->options.each_address(s->options.arg, add_used, &u);
     if (u.count > 1)
         qsort(u.items, u.count, sizeof(*u.items), by_address);
-    found = find_free(p, like.family, &u);
+    found = find_free(s, p, like, &u);
     free(u.items);
     return found;
 }
@@ -105,7 +127,10 @@ static bool has_answered(const struct probe_fsm *f, const uint8_t mac[ETH_ALEN])
     return false;
 }
 
-/* The probe of the unused address has ended: suspects that replied use proxy ARP. */
+static bool ask(struct stations *s, struct ip ip);
+
+/* The probe of the unused address has ended: suspects that replied use proxy ARP. Suspects of
+ * another interface or family need a probe of their own. */
 static void on_end(void *arg, const struct probe_fsm *f)
 {
     struct stations *s = arg;
@@ -114,8 +139,12 @@ static void on_end(void *arg, const struct probe_fsm *f)
     for (size_t i = 0; i < SUSPECTS_MAX; i++) {
         struct suspect *p = &s->suspects[i];
 
-        if (mono_is_set(p->since) && p->kind == STATION_SUSPECT)
-            p->kind = has_answered(f, p->mac) ? STATION_PROXY : STATION_STRANGER;
+        if (!mono_is_set(p->since) || p->kind != STATION_SUSPECT)
+            continue;
+        if (has_answered(f, p->mac))
+            p->kind = STATION_PROXY;
+        else if (is_same_segment(s, p->ip, f->question.ip) || !ask(s, p->ip))
+            p->kind = STATION_STRANGER;
     }
     s->options.found_out(s->options.arg);
 }
@@ -148,7 +177,7 @@ static enum station_kind suspect(struct stations *s, const uint8_t mac[ETH_ALEN]
         p = &s->suspects[s->next];
         s->next = (s->next + 1) % SUSPECTS_MAX;
     }
-    *p = (struct suspect){.since = now};
+    *p = (struct suspect){.ip = ip, .since = now};
     memcpy(p->mac, mac, ETH_ALEN);
     p->kind = ask(s, ip) ? STATION_SUSPECT : STATION_STRANGER;
     return p->kind;

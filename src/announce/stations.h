@@ -41,7 +41,7 @@ struct stations_options {
     const struct pool *(*pool_of)(void *arg, struct ip ip); /* NULL: none */
     /* Every address that a Service has. */
     void (*each_address)(void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg);
-    void (*found_out)(void *arg); /* the pending suspects have been classified */
+    void (*found_out)(void *arg); /* some pending suspects have been classified */
     void *arg;
 };
 

@@ -218,6 +218,32 @@ static void a_router_with_proxy_arp_is_disregarded(void **state)
     assert_string_equal(told(f), V6 " taken by 02:00:00:00:00:0e\n");
 }
 
+/* The router does not reply to the IPv6 probe that classifies the other host. */
+static void a_router_is_tested_in_its_own_family(void **state)
+{
+    struct fixture *f = *state;
+
+    f->hosts[ELM].ips[0] = ip(V6);
+    f->hosts[ROUTER].proxied = prefix_of(ip(V4), 24);
+    assert_int_equal(claims_look(f->claims, f, ip(V6)), CLAIM_ASKED);
+    pass(f, 100);
+    assert_int_equal(claims_look(f->claims, f, ip(V4)), CLAIM_ASKED);
+    pass(f, 1000);
+    assert_string_equal(told(f), V6 " taken by 02:00:00:00:00:0e\n" V4 " free\n");
+}
+
+/* The pool spans two networks, and the router is in the second one. */
+static void a_router_is_tested_on_its_own_interface(void **state)
+{
+    struct fixture *f = *state;
+
+    fake_interface_put("eth1", 3, "203.0.113.1/24");
+    f->prefixes[1] = f->hosts[ROUTER].proxied = prefix_of(ip("203.0.113.241"), 29);
+    assert_int_equal(claims_look(f->claims, f, ip("203.0.113.241")), CLAIM_ASKED);
+    pass(f, 600);
+    assert_string_equal(told(f), "203.0.113.241 free\n");
+}
+
 static void the_holder_goes_meanwhile(void **state)
 {
     struct fixture *f = *state;
@@ -255,6 +281,8 @@ int main(void)
         TEST(an_address_of_another_network_is_not_asked),
         TEST(another_host_has_it_for_a_while),
         TEST(a_router_with_proxy_arp_is_disregarded),
+        TEST(a_router_is_tested_in_its_own_family),
+        TEST(a_router_is_tested_on_its_own_interface),
         TEST(the_holder_goes_meanwhile),
         TEST(forged_stations_are_bounded),
     };

@@ -21,7 +21,7 @@ static bool has(const struct fake_host *h, struct ip ip)
         if (ip_eq(h->ips[i], ip))
             return true;
     }
-    return h->is_proxy;
+    return h->is_proxy || (h->proxied.len > 0 && prefix_contains(h->proxied, ip));
 }
 
 static enum arp_result claim_arp(void *arg, struct ip target)

@@ -18,6 +18,7 @@ struct fake_host {
     uint16_t port;
     bool returns;          /* it sends SYNs back to where they come from */
     bool is_proxy;         /* it answers ARP and Neighbor Discovery for every address */
+    struct prefix proxied; /* the same for this network only; len 0: none */
     unsigned syns, resets; /* number received */
 };
 
