@@ -2,6 +2,7 @@
 """Generates the SBOM of an image as an SPDX 2.3 document."""
 import datetime
 import hashlib
+import platform
 import urllib.parse
 
 NAMESPACE = "https://steellb.io/spdx/"
@@ -13,9 +14,11 @@ def package(name, version, licence, **more):
 
 
 def purl(of, arch):
-    """The package URL by which scanners identify a Debian package."""
-    return "pkg:deb/debian/%s@%s?arch=%s&distro=debian-12" % (
-        of["Package"], urllib.parse.quote(of["Version"], safe=""), of["Architecture"] if of["Architecture"] == "all" else arch)
+    """The package URL by which scanners identify a package. The image has the packages of the release that builds it."""
+    release = platform.freedesktop_os_release()
+    return "pkg:deb/%s/%s@%s?arch=%s&distro=%s-%s" % (
+        release["ID"], of["Package"], urllib.parse.quote(of["Version"], safe=""), "all" if of["Architecture"] == "all" else arch,
+        release["ID"], release.get("VERSION_ID", "sid"))
 
 
 def debian_package(of, licence, arch):
