@@ -4,7 +4,6 @@
 #include "base/text.h"
 #include "cli/adopt_change.h"
 #include "cli/adopt_prepare.h"
-#include "cli/adopt_serving.h"
 #include "cli/input.h"
 #include "kube/kube_api.h"
 #include "plan/plan.h"

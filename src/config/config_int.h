@@ -93,9 +93,6 @@ struct selector_list config_selectors(struct subject *s, enum selector_use use,
 bool config_node_set(struct bitset *ret, struct subject *s, enum selector_use use,
                      const struct selector_list *selectors);
 
-/* Reads the reservations from a pool's annotations. The pool's prefixes must be set. */
-void config_add_reservations(struct subject *s, struct pool *p);
-
 /* The steps of config_build, in the order of their dependencies. */
 void config_add_peers(struct builder *b);   /* and their BFD profiles */
 void config_add_aliases(struct builder *b); /* of communities */

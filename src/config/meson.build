@@ -8,7 +8,6 @@ lib_config = static_library('config',
     'config_peer.c',
     'config_pool.c',
     'config_print.c',
-    'config_reserve.c',
   ),
   dependencies: [model],
   include_directories: src_inc)

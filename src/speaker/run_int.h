@@ -21,13 +21,13 @@
 #include "http/metrics_server.h"
 #include "manifest/manifest_reader.h"
 #include "manifest/manifest_watch.h"
+#include "net/forward_rules.h"
 #include "net/held_addresses.h"
 #include "net/log_output.h"
 #include "net/worker.h"
 #include "speaker/pin.h"
 #include "speaker/run_endpoints.h"
 #include "speaker/run_feed.h"
-#include "speaker/run_forward.h"
 #include "speaker/run_options.h"
 
 /* Address assignments of other nodes, which this node may adopt. */

@@ -8,7 +8,12 @@
 #include "membership/membership.h"
 #include "model/object.h"
 #include "plan/plan.h"
-#include "speaker/run_forward.h"
+
+enum forward_mode {
+    FORWARD_NO,
+    FORWARD_LOCAL, /* to endpoints on this node */
+    FORWARD_ALL,   /* to those of all nodes */
+};
 
 struct run_options {
     const char *folder, *node_name, *namespace, *lb_class;
