@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "base/random.h"
-#include "probe/probe_ear.h"
+#include "probe/probe_socket.h"
 
 #include <errno.h>
 #include <event2/event_struct.h>
@@ -20,12 +20,12 @@ enum {
 };
 
 /* Sockets on one interface for one family; they stay open for the next probe. */
-struct ear_of {
-    struct ear_of *next;
+struct listener {
+    struct listener *next;
     struct prober *prober;
     uint32_t ifindex;
     enum ip_family family;
-    struct probe_ear *ear;
+    struct probe_socket *sock;
     bool is_broken; /* the interface is gone, or down: opened anew for the next probe */
 };
 
@@ -33,7 +33,7 @@ struct run {
     struct run *next;
     struct probe_fsm fsm;
     struct probe_source source;
-    struct ear_of *at;
+    struct listener *at;
     probe_fn fn; /* NULL: cancelled */
     void *arg;
 };
@@ -41,7 +41,7 @@ struct run {
 struct prober {
     struct event_base *base;
     struct event timer;
-    struct ear_of *ears;
+    struct listener *listeners;
     struct run *runs;
     size_t run_count;
     uint64_t random;
@@ -53,7 +53,7 @@ struct prober {
 /* A frame that cannot be sent is treated as lost, and retransmitted. */
 static void send_frame(const struct run *r, const uint8_t *frame, size_t len)
 {
-    int e = probe_ear_send(r->at->ear, frame, len);
+    int e = probe_socket_send(r->at->sock, frame, len);
 
     r->at->is_broken = r->at->is_broken || (e < 0 && e != -EAGAIN && e != -ENOBUFS);
 }
@@ -151,7 +151,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 
 static void on_heard(void *arg, const struct probe_heard *h)
 {
-    const struct ear_of *at = arg;
+    const struct listener *at = arg;
     struct mono now = mono_now();
 
     for (struct run *r = at->prober->runs; r != NULL; r = r->next) {
@@ -165,7 +165,7 @@ static void on_heard(void *arg, const struct probe_heard *h)
 
 /* --- starting probes --- */
 
-static bool is_used(const struct prober *p, const struct ear_of *at)
+static bool is_used(const struct prober *p, const struct listener *at)
 {
     const struct run *r = p->runs;
 
@@ -176,43 +176,46 @@ static bool is_used(const struct prober *p, const struct ear_of *at)
 
 static void close_broken(struct prober *p)
 {
-    struct ear_of **at = &p->ears;
+    struct listener **at = &p->listeners;
 
     while (*at != NULL) {
-        struct ear_of *e = *at;
+        struct listener *e = *at;
 
         if (!e->is_broken || is_used(p, e)) {
             at = &e->next;
             continue;
         }
         *at = e->next;
-        probe_ear_free(e->ear);
+        probe_socket_free(e->sock);
         free(e);
     }
 }
 
-static int ear_at(struct prober *p, const struct probe_path *path, struct ear_of **ret)
+static int listener_for(struct prober *p, const struct probe_path *path, struct listener **ret)
 {
     enum ip_family family = path->source.ip.family;
-    struct probe_ear *ear;
-    struct ear_of *at;
+    struct probe_socket *sock;
+    struct listener *at;
     int r;
 
     close_broken(p);
-    for (at = p->ears; at != NULL; at = at->next) {
+    for (at = p->listeners; at != NULL; at = at->next) {
         if (at->ifindex == path->ifindex && at->family == family && !at->is_broken) {
             *ret = at;
             return 0;
         }
     }
-    r = probe_ear_new(&ear, p->base, path->ifindex, family, p->mark);
+    r = probe_socket_new(&sock, p->base, path->ifindex, family, p->mark);
     if (r < 0)
         return r;
     at = xcalloc(1, sizeof(*at));
-    *at = (struct ear_of){
-        .next = p->ears, .prober = p, .ifindex = path->ifindex, .family = family, .ear = ear};
-    probe_ear_listen(ear, on_heard, at);
-    p->ears = at;
+    *at = (struct listener){.next = p->listeners,
+                            .prober = p,
+                            .ifindex = path->ifindex,
+                            .family = family,
+                            .sock = sock};
+    probe_socket_listen(sock, on_heard, at);
+    p->listeners = at;
     *ret = at;
     return 0;
 }
@@ -221,13 +224,13 @@ int prober_ask(struct prober *p, const struct probe_path *path, const struct pro
                probe_fn fn, void *arg)
 {
     struct mono now = mono_now();
-    struct ear_of *at;
+    struct listener *at;
     struct run *run;
     int r;
 
     if (p->run_count == RUNS_MAX)
         return -EAGAIN;
-    r = ear_at(p, path, &at);
+    r = listener_for(p, path, &at);
     if (r < 0)
         return r;
     run = xcalloc(1, sizeof(*run));
@@ -281,11 +284,11 @@ struct prober *prober_free(struct prober *p)
         p->runs = r->next;
         free(r);
     }
-    while (p->ears != NULL) {
-        struct ear_of *at = p->ears;
+    while (p->listeners != NULL) {
+        struct listener *at = p->listeners;
 
-        p->ears = at->next;
-        probe_ear_free(at->ear);
+        p->listeners = at->next;
+        probe_socket_free(at->sock);
         free(at);
     }
     free(p);

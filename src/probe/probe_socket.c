@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "probe/probe_ear.h"
+#include "probe/probe_socket.h"
 
 #include "base/mem.h"
 #include "net/loop.h"
@@ -16,11 +16,11 @@ enum { BATCH = 16 }; /* frames per callback */
 
 enum { ARP_SOCKET, PACKET_SOCKET, SOCKETS };
 
-struct probe_ear {
+struct probe_socket {
     struct event events[SOCKETS];
     int fds[SOCKETS]; /* -1: none */
     uint16_t mark;
-    probe_ear_fn fn;
+    probe_socket_fn fn;
     void *arg;
 };
 
@@ -104,7 +104,7 @@ static int open_ip6(uint32_t ifindex, uint16_t mark)
 
 static void on_readable(evutil_socket_t fd, short what, void *arg)
 {
-    struct probe_ear *e = arg;
+    struct probe_socket *sock = arg;
     uint8_t frame[PACKET_FRAME_MAX];
     struct probe_heard h;
 
@@ -114,62 +114,62 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
 
         if (n < 0)
             return; /* after -ENETDOWN, probes end without an answer */
-        if (n > 0 && e->fn != NULL && probe_read(&h, e->mark, frame, (size_t)n) == 0)
-            e->fn(e->arg, &h);
+        if (n > 0 && sock->fn != NULL && probe_read(&h, sock->mark, frame, (size_t)n) == 0)
+            sock->fn(sock->arg, &h);
     }
 }
 
-static int add(struct probe_ear *e, int which, struct event_base *base, int fd)
+static int add(struct probe_socket *sock, int which, struct event_base *base, int fd)
 {
     if (fd < 0)
         return fd;
-    if (event_assign(&e->events[which], base, fd, EV_READ | EV_PERSIST, on_readable, e) < 0) {
+    if (event_assign(&sock->events[which], base, fd, EV_READ | EV_PERSIST, on_readable, sock) < 0) {
         close(fd);
         return -EINVAL;
     }
-    e->fds[which] = fd;
-    (void)event_priority_set(&e->events[which], LOOP_PRIORITY_USUAL);
-    return event_add(&e->events[which], NULL) < 0 ? -ENOMEM : 0;
+    sock->fds[which] = fd;
+    (void)event_priority_set(&sock->events[which], LOOP_PRIORITY_USUAL);
+    return event_add(&sock->events[which], NULL) < 0 ? -ENOMEM : 0;
 }
 
-int probe_ear_new(struct probe_ear **ret, struct event_base *base, uint32_t ifindex,
-                  enum ip_family family, uint16_t mark)
+int probe_socket_new(struct probe_socket **ret, struct event_base *base, uint32_t ifindex,
+                     enum ip_family family, uint16_t mark)
 {
-    CLEANUP(probe_ear_freep) struct probe_ear *e = xcalloc(1, sizeof(*e));
+    CLEANUP(probe_socket_freep) struct probe_socket *sock = xcalloc(1, sizeof(*sock));
     int r = 0;
 
-    e->fds[ARP_SOCKET] = e->fds[PACKET_SOCKET] = -1;
-    e->mark = mark;
+    sock->fds[ARP_SOCKET] = sock->fds[PACKET_SOCKET] = -1;
+    sock->mark = mark;
     if (family == IP_V4)
-        r = add(e, ARP_SOCKET, base, open_arp(ifindex));
+        r = add(sock, ARP_SOCKET, base, open_arp(ifindex));
     if (r >= 0)
-        r = add(e, PACKET_SOCKET, base,
+        r = add(sock, PACKET_SOCKET, base,
                 family == IP_V4 ? open_ip4(ifindex, mark) : open_ip6(ifindex, mark));
     if (r < 0)
         return r;
-    *ret = TAKE(e);
+    *ret = TAKE(sock);
     return 0;
 }
 
-struct probe_ear *probe_ear_free(struct probe_ear *e)
+struct probe_socket *probe_socket_free(struct probe_socket *sock)
 {
-    for (int i = 0; e != NULL && i < SOCKETS; i++) {
-        if (e->fds[i] < 0)
+    for (int i = 0; sock != NULL && i < SOCKETS; i++) {
+        if (sock->fds[i] < 0)
             continue;
-        event_del(&e->events[i]);
-        close(e->fds[i]);
+        event_del(&sock->events[i]);
+        close(sock->fds[i]);
     }
-    free(e);
+    free(sock);
     return NULL;
 }
 
-void probe_ear_listen(struct probe_ear *e, probe_ear_fn fn, void *arg)
+void probe_socket_listen(struct probe_socket *sock, probe_socket_fn fn, void *arg)
 {
-    e->fn = fn;
-    e->arg = arg;
+    sock->fn = fn;
+    sock->arg = arg;
 }
 
-int probe_ear_send(const struct probe_ear *e, const uint8_t *frame, size_t len)
+int probe_socket_send(const struct probe_socket *sock, const uint8_t *frame, size_t len)
 {
-    return packet_send(e->fds[PACKET_SOCKET], frame, len);
+    return packet_send(sock->fds[PACKET_SOCKET], frame, len);
 }

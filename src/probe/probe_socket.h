@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Packet sockets for the answers to probes on one interface. They see frames before netfilter does:
+ * connection tracking knows nothing of a SYN from a packet socket, and may drop its answer.
+ */
+#pragma once
+
+#include <event2/event.h>
+
+#include "base/err.h"
+#include "base/ip.h"
+#include "base/macro.h"
+#include "probe/probe_wire.h"
+
+struct probe_socket;
+
+typedef void (*probe_socket_fn)(void *arg, const struct probe_heard *h);
+
+/* `mark`: see probe_wire.h. The function must not free the object. */
+NODISCARD int probe_socket_new(struct probe_socket **ret, struct event_base *base, uint32_t ifindex,
+                               enum ip_family family, uint16_t mark);
+struct probe_socket *probe_socket_free(struct probe_socket *sock);
+DEFINE_CLEANUP(struct probe_socket, probe_socket_free);
+void probe_socket_listen(struct probe_socket *sock, probe_socket_fn fn, void *arg);
+/* 0 or -errno */
+NODISCARD int probe_socket_send(const struct probe_socket *sock, const uint8_t *frame, size_t len);
