@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The state machine of a memberlist node: actions, sending, failure detection, received datagrams,
+ * The state machine of a memberlist node: failure detection, received datagrams,
  * the clock. gossip_members.c changes the states of nodes, gossip_exchange.c has the TCP streams.
  *
  *   state           event                                 next     done
@@ -42,6 +42,13 @@
 
 /* What MetalLB's speakers send. */
 static const struct gossip_vsn own_vsn = {.len = GOSSIP_VSN_LEN, .pmin = 1, .pmax = 5, .pcur = 2};
+
+/*
+ * --- failure detection ---
+ *
+ * One node at a time is probed: by a ping; if it does not answer, through other nodes and over TCP.
+ * If there is no answer at all, it becomes suspect.
+ */
 
 static void send_ack(struct gossip *g, struct gossip_addr to, uint32_t seq)
 {

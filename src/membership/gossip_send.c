@@ -471,13 +471,6 @@ void gossip_send_to_all(struct gossip *g, struct gossip_part message)
     }
 }
 
-/*
- * --- failure detection ---
- *
- * One node at a time is probed: by a ping; if it does not answer, through other nodes and over TCP.
- * If there is no answer at all, it becomes suspect.
- */
-
 struct gossip_ping gossip_own_ping(const struct gossip *g, uint32_t seq, const char *node)
 {
     struct gossip_ping p = {.seq = seq, .source = g->me->addr};

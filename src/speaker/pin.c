@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* One reading of a folder: the objects and what follows from them. */
+/* --- the objects of a folder, and their plan --- */
 
 struct folder_state *folder_state_free(struct folder_state *f)
 {

@@ -23,7 +23,7 @@ esac
 
 
 @pytest.fixture
-def house(tmp_path, monkeypatch):
+def project(tmp_path, monkeypatch):
     """A tree with one module, and a mock Go that go(...) configures."""
     module = tmp_path / "modules" / "kube"
     module.mkdir(parents=True)
@@ -39,61 +39,61 @@ def house(tmp_path, monkeypatch):
     return tmp_path
 
 
-def go(house, version="go1.26.0", list="true", build="true"):
-    (house / "bin").mkdir(exist_ok=True)
-    program = house / "bin" / "go"
-    program.write_text(GO % {"log": house / "log", "version": version, "list": list, "build": build})
+def go(project, version="go1.26.0", list="true", build="true"):
+    (project / "bin").mkdir(exist_ok=True)
+    program = project / "bin" / "go"
+    program.write_text(GO % {"log": project / "log", "version": version, "list": list, "build": build})
     program.chmod(0o755)
 
 
-def asked(house, what):
-    return [line for line in (house / "log").read_text().splitlines() if line.startswith(what)]
+def asked(project, what):
+    return [line for line in (project / "log").read_text().splitlines() if line.startswith(what)]
 
 
-def test_builds_once_for_each_state_of_the_modules(house, capsys):
-    go(house)
+def test_builds_once_for_each_state_of_the_modules(project, capsys):
+    go(project)
     folders = []
     for _ in range(2):
         assert build_cluster.main() == 0
         folders.append(capsys.readouterr().out.strip())
-    assert folders[0] == folders[1] and len(asked(house, "build")) == 1
-    (house / "modules" / "kube" / "go.sum").write_text("two\n")
+    assert folders[0] == folders[1] and len(asked(project, "build")) == 1
+    (project / "modules" / "kube" / "go.sum").write_text("two\n")
     assert build_cluster.main() == 0
     assert capsys.readouterr().out.strip() not in folders
-    assert len(asked(house, "build")) == 2
-    assert len(list((house / "cache").glob("cluster-kube-*/program"))) == 2
+    assert len(asked(project, "build")) == 2
+    assert len(list((project / "cache").glob("cluster-kube-*/program"))) == 2
 
 
-def test_version_is_linked_in(house):
-    go(house)
+def test_version_is_linked_in(project):
+    go(project)
     assert build_cluster.main() == 0
-    assert "-X k8s.io/component-base/version.gitVersion=v1.36.3" in asked(house, "build")[0]
-    assert "version.gitMinor=36" in asked(house, "build")[0]
+    assert "-X k8s.io/component-base/version.gitVersion=v1.36.3" in asked(project, "build")[0]
+    assert "version.gitMinor=36" in asked(project, "build")[0]
 
 
-def test_no_go(house, capsys):
+def test_no_go(project, capsys):
     assert build_cluster.main() == 77
     assert capsys.readouterr().err == "skipped: no Go is installed\n"
 
 
-def test_no_modules(house, capsys):
-    go(house, list="echo a package; echo cannot reach it >&2; exit 1")
+def test_no_modules(project, capsys):
+    go(project, list="echo a package; echo cannot reach it >&2; exit 1")
     assert build_cluster.main() == 77
     assert capsys.readouterr().err == "skipped: the modules of kube cannot be had: cannot reach it\n"
 
 
-def test_old_go_without_modules(house, capsys):
-    go(house, version="go1.19.8")
-    (house / "modules" / "go").mkdir()
-    (house / "bin" / "go").write_text("#!/bin/sh\n[ $1 = env ] && echo go1.19.8 && exit\necho cannot reach it; exit 1\n")
+def test_old_go_without_modules(project, capsys):
+    go(project, version="go1.19.8")
+    (project / "modules" / "go").mkdir()
+    (project / "bin" / "go").write_text("#!/bin/sh\n[ $1 = env ] && echo go1.19.8 && exit\necho cannot reach it; exit 1\n")
     assert build_cluster.main() == 77
     assert "too old, and a newer Go cannot be had: cannot reach it" in capsys.readouterr().err
 
 
-def test_a_build_that_fails_is_no_skip_and_leaves_nothing(house):
-    go(house, build="exit 3")
+def test_a_build_that_fails_is_no_skip_and_leaves_nothing(project):
+    go(project, build="exit 3")
     assert build_cluster.main() == 3
-    assert not list((house / "cache").glob("cluster-*"))
+    assert not list((project / "cache").glob("cluster-*"))
 
 
 def test_no_such_module(monkeypatch):

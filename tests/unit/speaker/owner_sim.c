@@ -380,7 +380,6 @@ void sim_start(struct sim *s, size_t node)
     assert(n->g == NULL);
     for (size_t i = 0; i < s->count; i++)
         addrs[i] = s->nodes[i].addr;
-    n->version = 0;
     n->r = roster_new(s->now);
     n->g = gossip_new(&o, s->now);
     n->p = s->fast ? detector_new(&p, s->now) : NULL;

@@ -40,7 +40,6 @@ struct sim_node {
     struct gossip_addr addr;
     unsigned group; /* nodes of the same group can reach each other */
     bool carrier;
-    uint64_t version; /* unused */
     bool has_counted;
     struct mono read_at; /* when to read the edited folder; unset: up to date */
     struct sim_folder folder;
