@@ -197,6 +197,11 @@ def test_every_suite_has_a_name_of_its_own(which):
     assert len(names) == len(set(names)) >= 10
 
 
+def test_clang_tidy_is_only_in_the_full_run():
+    """With an empty cache it alone takes the two minutes that `make check` may take."""
+    assert "tidy" in {suite.name for suite in run_tests.test_suites()} - {suite.name for suite in run_tests.check_suites()}
+
+
 def test_what_needs_no_cluster_comes_first():
     names = [suite.name for suite in run_tests.test_suites()]
     assert max(names.index(name) for name in ("unit", "cli", "net", "bgp")) < names.index("build-kube")
