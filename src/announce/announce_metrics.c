@@ -508,8 +508,7 @@ static const struct metric_family bgp_metrics_families[] = {
      "Weight of the route, by which routers share traffic among the nodes that announce it.",
      emit_weights, 0},
     {"steellb_bgp_return_path_up", METRIC_GAUGE,
-     "0 if something stands in the way of replies that should leave as their requests came "
-     "(steellb.io/return), else 1",
+     "1 if replies can leave through the interface of their requests (steellb.io/return), else 0",
      emit_returns, 0},
     {"metallb_bfd_session_up", METRIC_GAUGE, "BFD session state (1 is up, 0 is down)", emit_bfd,
      BFD_FACT_UP},
@@ -646,7 +645,7 @@ static void emit_path_mtu(struct exposition *x, unsigned which, const void *owne
 
 static const struct metric_family path_mtu_families[] = {
     {"steellb_path_mtu_reports_total", METRIC_COUNTER,
-     "Reports of routers about packets that are too big: passed on to other nodes, or received "
+     "ICMP errors about packets that are too big: forwarded to other nodes, or received "
      "from them.",
      emit_path_mtu, 0},
 };

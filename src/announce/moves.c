@@ -296,5 +296,5 @@ void moves_heard(struct moves *m, const uint8_t *bytes, size_t len)
     struct rd r = rd_from(bytes, len);
 
     if (history_read(m->history, &r, wall_ms() + AHEAD_MS) < 0)
-        log_debug("the history that a member hands on is malformed", F_U("length", len));
+        log_debug("received a malformed history from a member", F_U("length", len));
 }

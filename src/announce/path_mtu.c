@@ -177,7 +177,7 @@ static void hand_to_kernel(const struct path_mtu *p, const struct path_mtu_error
     path_mtu_write(&w, e, PATH_MTU_HOPS);
     if (sendto(p->families[is_v4 ? 0 : 1].sent, w.start, w.len, MSG_DONTWAIT, to,
                is_v4 ? sizeof(v4) : sizeof(v6)) < 0)
-        log_debug("cannot hand on the report of a router", F_S("op", "pathMTU"),
+        log_debug("cannot forward an ICMP error about the path MTU", F_S("op", "pathMTU"),
                   F_S("error", strerror(errno)));
 }
 

@@ -26,7 +26,7 @@ static const char help[] =
     "                            With 443:6443, clients connect to port 443 of the address\n"
     "      --all                 distribute connections over all API servers, by the client's address; by\n"
     "                            default, the node that has the address serves all of them\n"
-    "      --probe=QUESTION      request that tests the API server of each node (https:6443/readyz); also\n"
+    "      --probe=CHECK          request that tests the API server of each node (https:6443/readyz); also\n"
     "                            http:PORT/PATH and tcp:PORT\n"
     "      --probe-interval=TIME interval of these requests (" CONTROL_PLANE_PROBE_INTERVAL ")\n"
     "      --fast-detect=INTERVALxCOUNT\n"
@@ -65,10 +65,10 @@ static void check_nodes(const struct control_plane *c, struct fault_list *faults
         const struct control_plane_node *owner = control_plane_node_with(c, c->ips.items[i]);
 
         if (owner != NULL)
-            fault_add(faults, NULL,
-                      "ADDRESS %s is that of the node %s; take one that no host has, in the same "
-                      "network",
-                      ip_format(c->ips.items[i]).s, owner->name);
+            fault_add(
+                faults, NULL,
+                "ADDRESS %s is that of the node %s; choose an unused address in the same network",
+                ip_format(c->ips.items[i]).s, owner->name);
         for (size_t k = 0; k < c->node_count; k++) {
             const struct control_plane_node *n = &c->nodes[k];
 
@@ -114,7 +114,7 @@ static void check_options(const struct control_plane *c, struct fault_list *faul
     if (c->is_talos && (c->is_systemd || c->folder != NULL || c->pods != NULL || c->force))
         fault_add(
             faults, NULL,
-            "--talos prints a patch with all files in it; it goes without --systemd, --write, "
+            "--talos prints a patch with all files in it; it cannot be combined with --systemd, --write, "
             "--pods and --force");
     else if (c->folder == NULL && (c->force || c->pods != NULL))
         fault_add(faults, NULL, "--force and --pods need --write=FOLDER");
@@ -122,7 +122,7 @@ static void check_options(const struct control_plane *c, struct fault_list *faul
         fault_add(faults, NULL, "--secret-file needs --write=FOLDER or --talos");
     if ((c->folder != NULL && c->folder[0] != '/') || (c->pods != NULL && c->pods[0] != '/'))
         fault_add(faults, NULL,
-                  "--write and --pods need the whole path of a folder, such as "
+                  "--write and --pods need the absolute path of a folder, such as "
                   "/etc/kubernetes");
     if (c->from != NULL && c->folder != NULL)
         fault_add(faults, NULL, "--from only prints; run the command that it prints with --write");
@@ -134,10 +134,11 @@ static void check(struct control_plane *c, struct fault_list *faults)
         c->ports[c->port_count++] =
             (struct control_plane_port){CONTROL_PLANE_PORT, CONTROL_PLANE_PORT};
     if (c->ips.count == 0 && faults->count == 0)
-        fault_add(faults, NULL, "which ADDRESS? One that no host has, in the network of the nodes");
+        fault_add(faults, NULL,
+                  "ADDRESS is missing; choose an unused address in the network of the nodes");
     if (c->node_count == 0 && c->from == NULL && faults->count == 0)
         fault_add(faults, NULL,
-                  "--nodes=NAME=ADDRESS,... is missing: on which nodes are the API servers?");
+                  "--nodes=NAME=ADDRESS,... is missing; list the nodes that run an API server");
     check_nodes(c, faults);
     check_ports(c, faults);
     check_options(c, faults);

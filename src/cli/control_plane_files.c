@@ -293,7 +293,7 @@ NODISCARD static int check_text(const struct text *secret, const char *path, str
     json_decref(text);
     return is_text ? 0
                    : err_set(err, -EINVAL,
-                             "--secret-file: %s is no text, as --talos needs it; make one with "
+                             "--secret-file: %s is not text, which --talos requires; make one with "
                              "`openssl rand -hex 32`",
                              path);
 }

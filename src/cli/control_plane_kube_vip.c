@@ -21,7 +21,7 @@
 #define NO_LEASE "not needed: the nodes agree by gossip, and --fast-detect says when one is dead"
 #define NO_INTERFACE_ADDRESS "not needed: the address belongs to no interface"
 #define IN_PEER(field) "write " field " into the BGPPeers of control-plane.yaml"
-#define NOTHING "nothing does this"
+#define NOTHING "no equivalent"
 
 static const struct change_reason others[] = {
     {"svc_enable", BY_SPEAKER},
@@ -136,10 +136,10 @@ NODISCARD static int find_env(struct search *ret, struct input_bytes *file, stru
     int r = documents_read_yaml(file, search_in, ret, err);
 
     if (r == 0 && ret->env == NULL)
-        r = err_set(err, -ENOENT,
-                    "--from: %s has no container of kube-vip with variables, and is no "
-                    "keepalived.conf",
-                    file->name);
+        r = err_set(
+            err, -ENOENT,
+            "--from: %s has no container of kube-vip with variables, and is not a keepalived.conf",
+            file->name);
     return r;
 }
 
@@ -255,7 +255,7 @@ static void add_notes(const json_t *env, struct change *ch)
         if (name == NULL || str_eq(name, "vip_nodename"))
             continue;
         if (json_object_get(item, "valueFrom") != NULL)
-            change_add_note(ch, name, "its value is not in this file: say it as an option");
+            change_add_note(ch, name, "its value is not in this file: pass it as an option");
         else if (text != NULL && !str_empty(value) && !is_off(value))
             change_add_note(ch, name, "%s", text);
     }

@@ -79,8 +79,8 @@ static void take_ip(struct control_plane *c, const char *text, struct fault_list
     struct ip ip;
 
     if (!ip_parse(&ip, text))
-        fault_add(faults, NULL, "ADDRESS '%s' is no IP address, such as 192.0.2.10%s", text,
-                  strchr(text, '/') != NULL ? "; it has no prefix length"
+        fault_add(faults, NULL, "ADDRESS '%s' is not an IP address, such as 192.0.2.10%s", text,
+                  strchr(text, '/') != NULL ? "; omit the prefix length"
                                             : "; let a DNS name point to it if you want one");
     else if (!is_usable(ip))
         fault_add(faults, NULL, "ADDRESS %s cannot be reached by other hosts", text);
@@ -153,14 +153,15 @@ static void take_node(struct control_plane *c, const char *text, struct fault_li
     else if (!dns_is_subdomain(name, strlen(name)))
         fault_add(
             faults, NULL,
-            "--nodes: '%s' is no name of a node; it has small letters, digits, '-' and '.', as "
+            "--nodes: '%s' is not a node name; use lowercase letters, digits, '-' and '.', as "
             "in `kubectl get nodes`",
             name);
     else if (!ip_parse(&ip, equals + 1) || !is_usable(ip))
-        fault_add(faults, NULL,
-                  "--nodes: %s: '%s' is no IP address of a host; the form is NAME=ADDRESS, such as "
-                  "cp1=192.0.2.1",
-                  name, equals + 1);
+        fault_add(
+            faults, NULL,
+            "--nodes: %s: '%s' is not the IP address of a host; the form is NAME=ADDRESS, such as "
+            "cp1=192.0.2.1",
+            name, equals + 1);
     else
         take_node_ip(c, name, ip, faults);
 }
@@ -173,14 +174,15 @@ static void take_port(struct control_plane *c, const char *text, struct fault_li
 
     if (!parse_number(&port, first, UINT16_MAX) ||
         !parse_number(&target, colon != NULL ? colon + 1 : first, UINT16_MAX)) {
-        fault_add(faults, NULL,
-                  "--port: '%s' is no port, such as 6443, or 443:6443 for port 443 of the address",
-                  text);
+        fault_add(
+            faults, NULL,
+            "--port: '%s' is not a port, such as 6443, or 443:6443 for port 443 of the address",
+            text);
         return;
     }
     for (size_t i = 0; i < c->port_count; i++) {
         if (c->ports[i].port == port) {
-            fault_add(faults, NULL, "--port: %u is there twice", port);
+            fault_add(faults, NULL, "--port: %u is given twice", port);
             return;
         }
     }
@@ -211,7 +213,7 @@ void control_plane_take_interface(struct control_plane *c, const char *text,
                                   struct fault_list *faults)
 {
     if (!is_plain(text) || strlen(text) >= IFNAMSIZ || strpbrk(text, "/,%") != NULL)
-        fault_add(faults, NULL, "--interface: '%s' is no name of an interface, such as eth0", text);
+        fault_add(faults, NULL, "--interface: '%s' is not an interface name, such as eth0", text);
     else if (c->interface_count == CONTROL_PLANE_INTERFACES_MAX)
         fault_add(faults, NULL, "--interface: more than %d", CONTROL_PLANE_INTERFACES_MAX);
     else
@@ -234,7 +236,7 @@ void control_plane_take_router(struct control_plane *c, const char *text, struct
     }
     for (size_t i = 0; i < c->router_count; i++) {
         if (ip_eq(c->routers[i].ip, router.ip)) {
-            fault_add(faults, NULL, "--bgp-peer: %s is there twice", at + 1);
+            fault_add(faults, NULL, "--bgp-peer: %s is given twice", at + 1);
             return;
         }
     }
@@ -248,7 +250,7 @@ void control_plane_take_local_as(struct control_plane *c, const char *text,
                                  struct fault_list *faults)
 {
     if (!parse_number(&c->local_as, text, UINT32_MAX))
-        fault_add(faults, NULL, "--local-as: '%s' is no AS number, such as 64512", text);
+        fault_add(faults, NULL, "--local-as: '%s' is not an AS number, such as 64512", text);
 }
 
 /* Returns true if both values are valid as probe annotations of a Service. */
@@ -278,7 +280,7 @@ void control_plane_take_interval(struct control_plane *c, const char *text,
 {
     if (!is_readable("tcp:6443", text))
         fault_add(faults, NULL,
-                  "--probe-interval: '%s' is no duration from 50ms to 1h, such as 200ms", text);
+                  "--probe-interval: '%s' is not a duration from 50ms to 1h, such as 200ms", text);
     c->probe_interval = text;
 }
 
@@ -303,7 +305,8 @@ void control_plane_take_gossip_port(struct control_plane *c, const char *text,
     uint32_t port;
 
     if (!parse_number(&port, text, UINT16_MAX - 1))
-        fault_add(faults, NULL, "--gossip-port: '%s' is no port below 65535, such as 7956", text);
+        fault_add(faults, NULL, "--gossip-port: '%s' is not a port below 65535, such as 7956",
+                  text);
     else
         c->gossip_port = (uint16_t)port;
 }
@@ -311,7 +314,9 @@ void control_plane_take_gossip_port(struct control_plane *c, const char *text,
 void control_plane_take_image(struct control_plane *c, const char *text, struct fault_list *faults)
 {
     if (!is_plain(text))
-        fault_add(faults, NULL,
-                  "--image: '%s' is no image, such as registry.example/" CONTROL_PLANE_IMAGE, text);
+        fault_add(
+            faults, NULL,
+            "--image: '%s' is not an image name, such as registry.example/" CONTROL_PLANE_IMAGE,
+            text);
     c->image = text;
 }

@@ -365,7 +365,7 @@ static void print(const struct plan_steps *h, const struct object *service,
     print_text(h);
     if (history_take == NULL)
         return;
-    puts(json_array_size(history_take) > 0 ? "" : "\nno speaker remembers a change");
+    puts(json_array_size(history_take) > 0 ? "" : "\nno speaker has recorded a change");
     status_history_print(history_take, true);
     json_decref(history_take);
 }

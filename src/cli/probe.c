@@ -24,17 +24,17 @@ static const struct option longopts[] = {
 
 static const char help[] =
     "Usage: steellb probe ADDRESS[:PORT]... [OPTION]...\n"
-    "Ask addresses the way a client of this network does: who has the address (ARP, Neighbor\n"
+    "Test addresses as a client on this network would: which host has each (ARP, Neighbor\n"
     "Discovery), then whether its TCP port accepts connections. Needs root, or NET_RAW.\n"
     "\n"
-    "An IPv6 address with a port is written as [2001:db8::1]:443. Without a port, only the first\n"
-    "question is asked. The packets do not pass this machine's own kube-proxy, and the connection\n"
+    "An IPv6 address with a port is written as [2001:db8::1]:443. Without a port, the address\n"
+    "is only resolved. The packets do not pass this machine's own kube-proxy, and the connection\n"
     "is reset before an application sees it.\n"
     "\n"
     "  -o, --output=FORM         text or json (text)\n"
     "  -h, --help\n"
     "\n"
-    "Exit status: 0 if all answer, 1 if one does not, 2 for wrong usage or missing rights.\n";
+    "Exit status: 0 if all answer, 1 if one does not, 2 for wrong usage or missing privileges.\n";
 
 struct target {
     struct ip ip;
@@ -104,7 +104,7 @@ static int parse(struct probing *p, int argc, char **argv)
         return cli_usage_error("probe", "name 1 to %d addresses", TARGETS_MAX);
     for (; optind < argc; optind++) {
         if (!parse_target(&p->targets[p->count++], argv[optind]))
-            return cli_usage_error("probe", "'%s' is no ADDRESS or ADDRESS:PORT", argv[optind]);
+            return cli_usage_error("probe", "'%s' is not an ADDRESS or ADDRESS:PORT", argv[optind]);
     }
     return -1;
 }

@@ -14,7 +14,7 @@
 
 static const char rebalance_help[] =
     "Usage: steellb rebalance [OPTION]...\n"
-    "Shows which addresses would have to move so that nodes are home to equally many, and moves them\n"
+    "Shows which addresses would have to move so that all nodes have the same number, and moves them\n"
     "with --apply, one after the other. It concerns addresses that an L2Advertisement keeps in place\n"
     "(annotation " ANNOTATION_PLACEMENT
     ": steady); they do not move by themselves when a node is added.\n\n"

@@ -13,7 +13,7 @@ static const char reserve_help[] =
     "so that a Service that is deleted and created again has its address again. Put it into the pool's\n"
     "manifest, or apply it to the cluster:\n\n"
     "  kubectl steellb reserve | kubectl apply --server-side --field-manager=steellb-reserve -f -\n\n"
-    "What is reserved already stays reserved.\n\n"
+    "Existing reservations are kept.\n\n"
     "      --all                 every Service; this is the default\n" HELP_FILES HELP_CLUSTER
         HELP_METALLB "\n"
     "Exit status: 0, 1 when the configuration has faults, 2 when the input cannot be read.\n";

@@ -278,7 +278,7 @@ static int print_history(struct store *store, const struct cluster_access *acces
     json_t *changes = status_history_ask(store, access, service);
 
     if (changes == NULL) {
-        fputs("steellb status: no speaker tells its history\n", stderr);
+        fputs("steellb status: no speaker returned its history\n", stderr);
         return CLI_UNREADABLE;
     }
     if (o->json) {

@@ -155,7 +155,7 @@ static const struct {
     {"noEndpoints", "no endpoint is ready", NULL, ""},
     {"draining", "", "from", " is drained"},
     {"serviceDeleted", "the Service was deleted", NULL, ""},
-    {"notLoadBalancer", "the Service is no load balancer any more", NULL, ""},
+    {"notLoadBalancer", "the Service is no longer of type LoadBalancer", NULL, ""},
     {"noIPAllocated", "the Service has no address any more", NULL, ""},
     {"loadBalancerIPChanged", "the Service has other addresses", NULL, ""},
     {"addressSilent", "does not answer ", "node", ""},
@@ -285,7 +285,7 @@ static bool take_answer(json_t *all, struct asked *a)
     if (json_is_array(changes))
         json_array_extend(all, changes);
     else
-        fprintf(stderr, "the speaker on %s does not tell its history: %s\n", a->pod->pod.node,
+        fprintf(stderr, "the speaker on %s did not return its history: %s\n", a->pod->pod.node,
                 err_text(&err));
     json_decref(changes);
     return err.code == 0;

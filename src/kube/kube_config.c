@@ -686,8 +686,8 @@ static int read_auth_provider(const struct kubeconfig_entry *e, const struct kub
                                .env = env,
                                .env_count = 1,
                                .api_version = version,
-                               .install_hint = "auth-provider oidc needs kubectl, whose "
-                                               "message stands above"};
+                               .install_hint =
+                                   "auth-provider oidc needs kubectl, whose error is shown above"};
     c->exec = exec;
     return 0;
 }

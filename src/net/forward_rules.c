@@ -230,8 +230,7 @@ int forward_rules_set(struct forward_rules *f, const struct forward *all, size_t
 {
     int r = replace(f, all, count);
 
-    return r < 0 ? err_set(err, r, "nftables refuses the rules of forwarding: %s", strerror(-r))
-                 : 0;
+    return r < 0 ? err_set(err, r, "nftables rejected the forwarding rules: %s", strerror(-r)) : 0;
 }
 
 int forward_rules_pass_on(struct forward_rules *f, const struct forward *all, size_t count,

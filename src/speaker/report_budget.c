@@ -26,11 +26,12 @@ void budget_note_statuses(struct speaker *sp, size_t ours)
     if (b->has_warned || node_count(sp) * ours < CLUSTER_MAX)
         return;
     b->has_warned = true;
-    log_warn("each node writes a status for each Service, which is much for etcd and the API "
-             "server",
-             F_S("kind", object_kind_name(OBJ_SERVICE_BGP_STATUS)), F_U("nodes", node_count(sp)),
-             F_U("services", ours),
-             F_S("remedy", "speakers without the right to list servicebgpstatuses write none"));
+    log_warn(
+        "each node writes a status for each Service, which is a heavy load for etcd and the API "
+        "server",
+        F_S("kind", object_kind_name(OBJ_SERVICE_BGP_STATUS)), F_U("nodes", node_count(sp)),
+        F_U("services", ours),
+        F_S("remedy", "speakers without the right to list servicebgpstatuses write none"));
 }
 
 bool budget_takes_event(struct speaker *sp)

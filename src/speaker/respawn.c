@@ -59,7 +59,7 @@ static void pass_on(struct second *s, int number)
 
     s->shall_end |= number != SIGHUP;
     if (write(s->signals, &byte, 1) < 0)
-        log_warn("the process that does the work has ended", F_I("signal", number));
+        log_warn("the worker process has exited", F_I("signal", number));
 }
 
 /* Waits for the child and returns its wait status. Also reaps orphans, as PID 1 of a container. */
@@ -87,8 +87,8 @@ static bool goes_on(struct second *s, int status)
         return false;
     s->soon = is_soon ? s->soon + 1 : 0;
     log_error(s->soon < SOON_MAX
-                  ? "a signal ended the second process; starting again"
-                  : "a signal ended the second process soon after each start; giving up",
+                  ? "a signal killed the worker process; starting again"
+                  : "a signal killed the worker process soon after each start; giving up",
               F_I("signal", WTERMSIG(status)), F_I("pid", s->pid));
     return s->soon < SOON_MAX;
 }

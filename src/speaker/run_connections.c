@@ -196,7 +196,7 @@ static void pass_on(struct run *run, const struct plan *old, const struct forwar
     if (to.v4.family == IP_NONE && to.v6.family == IP_NONE)
         return;
     if (forward_rules_pass_on(run->forward, all, count, to) < 0)
-        log_info("open connections to the last owner end: the kernel cannot pass them on");
+        log_info("open connections to the previous owner are lost: the kernel cannot relay them");
     else
         (void)event_add(&run->passed_on, &pass_on_time); /* fails only without memory */
 }

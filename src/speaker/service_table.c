@@ -10,12 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/*
- * The speaker's cache of Services, EndpointSlices and statuses. A cluster may have 10,000 of each,
- * so a record has only what decisions and statuses need, in one allocation with its strings. For an
- * evaluation, objects with only those members are built from the records.
- */
-
 #define LABEL_NODE "metallb.io/node"
 
 /* The flags byte of an endpoint: three conditions in two bits each, whether it has an address, and

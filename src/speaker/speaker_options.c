@@ -63,12 +63,12 @@ static int collect_expressions(struct string_list *ret, const json_t *list, stru
     if (list == NULL || json_is_null(list))
         return 0;
     if (!json_is_array(list))
-        return err_set(err, -EBADMSG, "announcedInterfacesToExclude is no list");
+        return err_set(err, -EBADMSG, "announcedInterfacesToExclude is not a list");
     out.items = arena_calloc(a, json_array_size(list), sizeof(*out.items));
     json_array_foreach(list, i, item)
     {
         if (!json_is_string(item))
-            return err_set(err, -EBADMSG, "announcedInterfacesToExclude[%zu] is no string", i);
+            return err_set(err, -EBADMSG, "announcedInterfacesToExclude[%zu] is not a string", i);
         out.items[out.count++] = arena_strdup(a, json_string_value(item));
     }
     *ret = out;
@@ -364,7 +364,7 @@ static bool check_membership(struct speaker_options *o)
         return true;
     o->bind.port = (uint16_t)port;
     if (!ip_parse(&o->bind.ip, o->ml_bind_addr)) {
-        log_error("ml-bindaddr is no IP address", F_S("op", "startup"),
+        log_error("ml-bindaddr is not an IP address", F_S("op", "startup"),
                   F_S("provided", o->ml_bind_addr));
         return false;
     }

@@ -227,7 +227,7 @@ def test_talos(steellb, tmp_path):
     for secret in (b"\xff\xfe", b"a\0b"):
         (tmp_path / "secret").write_bytes(secret)
         refused = steellb("control-plane", "192.0.2.10", NODES, "--talos", f"--secret-file={tmp_path}/secret")
-        assert (refused.status, refused.out) == (1, "") and "is no text, as --talos needs it" in refused.err
+        assert (refused.status, refused.out) == (1, "") and "is not text, which --talos requires" in refused.err
 
 
 def test_talosctl_takes_the_patch(steellb, tmp_path):
@@ -258,11 +258,11 @@ def test_the_files_say_how_they_were_made(steellb, make, tmp_path):
 
 
 @pytest.mark.parametrize("args, texts", [
-    ((), ["which ADDRESS?"]),
+    ((), ["ADDRESS is missing"]),
     (("192.0.2.10",), ["--nodes=NAME=ADDRESS,... is missing"]),
     (("192.0.2.10", "192.0.2.11", NODES), ["unexpected argument '192.0.2.11'", "joined by a comma"]),
-    (("192.0.2.10/24", NODES), ["ADDRESS '192.0.2.10/24'", "no prefix length"]),
-    (("api.example", NODES), ["ADDRESS 'api.example' is no IP address"]),
+    (("192.0.2.10/24", NODES), ["ADDRESS '192.0.2.10/24'", "omit the prefix length"]),
+    (("api.example", NODES), ["ADDRESS 'api.example' is not an IP address"]),
     (("127.0.0.1", NODES), ["ADDRESS 127.0.0.1 cannot be reached"]),
     (("192.0.2.10,192.0.2.11", NODES), ["ADDRESS 192.0.2.11: there can be one address of each family"]),
     (("192.0.2.2", NODES), ["ADDRESS 192.0.2.2 is that of the node cp2"]),
@@ -270,13 +270,13 @@ def test_the_files_say_how_they_were_made(steellb, make, tmp_path):
     (("192.0.2.10", BOTH), ["--nodes: cp1 has two addresses, but ADDRESS is one"]),
     (("192.0.2.10", "--nodes=cp1"), ["--nodes: 'cp1' must be NAME=ADDRESS"]),
     (("192.0.2.10", "--nodes=cp1=192.0.2.1,"), ["--nodes: '' must be NAME=ADDRESS"]),
-    (("192.0.2.10", "--nodes=cp1=host"), ["--nodes: cp1: 'host' is no IP address"]),
-    (("192.0.2.10", "--nodes=CP1=192.0.2.1"), ["--nodes: 'CP1' is no name of a node"]),
+    (("192.0.2.10", "--nodes=cp1=host"), ["--nodes: cp1: 'host' is not the IP address"]),
+    (("192.0.2.10", "--nodes=CP1=192.0.2.1"), ["--nodes: 'CP1' is not a node name"]),
     (("192.0.2.10", "--nodes=cp1=192.0.2.1,cp1=192.0.2.2"), ["--nodes: cp1 has two IPv4 addresses, 192.0.2.1 and 192.0.2.2"]),
     (("192.0.2.10", "--nodes=cp1=192.0.2.1,cp2=192.0.2.1"), ["--nodes: cp1 and cp2 have the same address 192.0.2.1"]),
-    (("192.0.2.10", NODES, "--port=0"), ["--port: '0' is no port, such as 6443"]),
+    (("192.0.2.10", NODES, "--port=0"), ["--port: '0' is not a port, such as 6443"]),
     (("192.0.2.10", NODES, "--port=65536"), ["--port: '65536'"]),
-    (("192.0.2.10", NODES, "--port=6443,6443"), ["--port: 6443 is there twice"]),
+    (("192.0.2.10", NODES, "--port=6443,6443"), ["--port: 6443 is given twice"]),
     (("192.0.2.10", NODES, "--port=7957"), ["--gossip-port: 7956 and 7957 are for the gossip, but --port has 7957"]),
     (("192.0.2.10", NODES, "--gossip-port=7945"), ["--gossip-port: 7945 and 7946 are not free"]),
     (("192.0.2.10", NODES, "--gossip-port=65535"), ["--gossip-port: '65535'"]),
@@ -286,18 +286,18 @@ def test_the_files_say_how_they_were_made(steellb, make, tmp_path):
     (("192.0.2.10", NODES, "--bgp-peer=0@192.0.2.254"), ["--bgp-peer: '0@192.0.2.254' must be"]),
     (("192.0.2.10", NODES, "--bgp-peer=64512@192.0.2.254"), ["--bgp-peer needs --local-as"]),
     (("192.0.2.10", NODES, "--local-as=64512"), ["--local-as needs --bgp-peer"]),
-    (("192.0.2.10", NODES, "--local-as=AS1"), ["--local-as: 'AS1' is no AS number"]),
+    (("192.0.2.10", NODES, "--local-as=AS1"), ["--local-as: 'AS1' is not an AS number"]),
     (("192.0.2.10", NODES, "--fast-detect=50ms"), ["--fast-detect: '50ms' must be INTERVALxCOUNT"]),
-    (("192.0.2.10", NODES, "--probe-interval=1"), ["--probe-interval: '1' is no duration"]),
+    (("192.0.2.10", NODES, "--probe-interval=1"), ["--probe-interval: '1' is not a duration"]),
     (("192.0.2.10", NODES, "--probe-interval=10ms"), ["from 50ms to 1h"]),
     (("192.0.2.10", NODES, "--probe=https:0/x"), ["--probe: 'https:0/x' must be"]),
     (("192.0.2.10", NODES, "--probe=tcp:6443/x"), ["--probe: 'tcp:6443/x' must be"]),
     (("192.0.2.10", NODES, "--probe=/readyz"), ["--probe: '/readyz' must be"]),
-    (("192.0.2.10", NODES, "--image=a b"), ["--image: 'a b' is no image"]),
+    (("192.0.2.10", NODES, "--image=a b"), ["--image: 'a b' is not an image name"]),
     (("192.0.2.10", NODES, "--force"), ["need --write=FOLDER"]),
     (("192.0.2.10", NODES, "--secret-file=x"), ["--secret-file needs --write=FOLDER or --talos"]),
-    (("192.0.2.10", NODES, "--talos", "--write=/etc"), ["--talos prints a patch", "without --systemd, --write"]),
-    (("192.0.2.10", NODES, "--write=etc"), ["need the whole path of a folder"]),
+    (("192.0.2.10", NODES, "--talos", "--write=/etc"), ["--talos prints a patch", "cannot be combined with --systemd, --write"]),
+    (("192.0.2.10", NODES, "--write=etc"), ["need the absolute path of a folder"]),
     (("192.0.2.10", NODES, "--systemd", "--image=x"), ["--image and --pods are for a static Pod"]),
     (("192.0.2.300", "--nodes=cp1", "--port=x"), ["ADDRESS '192.0.2.300'", "--nodes: 'cp1'", "--port: 'x'"]),
 ], ids=lambda v: " ".join(v) if isinstance(v, tuple) else "")
@@ -372,7 +372,7 @@ def test_from_kube_vip_for_services_too(steellb, write):
     first, rest = steellb("control-plane", "--from", path, NODES).out.split("\n", 1)
     assert " --all " in first
     assert re.search(r"^  svc_enable +for Services; ", rest, re.MULTILINE)
-    assert re.search(r"^  egress_podcidr +nothing does this", rest, re.MULTILINE)
+    assert re.search(r"^  egress_podcidr +no equivalent", rest, re.MULTILINE)
 
 
 def test_from_a_daemonset(steellb, write):
@@ -441,7 +441,7 @@ def test_which_address_of_keepalived(keepalived):
 
 @pytest.mark.parametrize("text, said", [
     ("vrrp_instance VI_1 {\n interface eth0\n}\n", "has no virtual_ipaddress"),
-    ("$VIP=192.0.2.10\nvrrp_instance VI_1 { virtual_ipaddress { $VIP } }", "ADDRESS '$VIP' is no IP address"),
+    ("$VIP=192.0.2.10\nvrrp_instance VI_1 { virtual_ipaddress { $VIP } }", "ADDRESS '$VIP' is not an IP address"),
     ("vrrp_instance " + "{ " * 99 + "a", "has no virtual_ipaddress"),
 ])
 def test_keepalived_without_an_address(keepalived, text, said):
@@ -451,7 +451,7 @@ def test_keepalived_without_an_address(keepalived, text, said):
 
 def test_options_take_precedence_over_kube_vip(steellb, write):
     path = write("kube-vip.yaml", kube_vip(**{**ARP, "address": "api.example"}))
-    assert "ADDRESS 'api.example' is no IP address" in steellb("control-plane", "--from", path, NODES).err
+    assert "ADDRESS 'api.example' is not an IP address" in steellb("control-plane", "--from", path, NODES).err
     first = steellb("control-plane", "192.0.2.20", "--from", path, NODES, "--interface=eth7").out.splitlines()[0]
     assert first == f"steellb control-plane 192.0.2.20 {NODES} --interface=eth7 --write=/etc/kubernetes"
 
@@ -459,7 +459,7 @@ def test_options_take_precedence_over_kube_vip(steellb, write):
 @pytest.mark.parametrize("documents, text", [
     ([{"apiVersion": "v1", "kind": "Pod", "spec": {"containers": [{"image": "etcd"}]}}], "has no container of kube-vip"),
     ([kube_vip(svc_enable="true", vip_arp="true")], "serves Services alone"),
-    ([kube_vip(cp_enable="true", vip_arp="true")], "which ADDRESS?"),
+    ([kube_vip(cp_enable="true", vip_arp="true")], "ADDRESS is missing"),
 ])
 def test_from_something_else(steellb, write, documents, text):
     result = steellb("control-plane", "--from", write("in.yaml", *documents), NODES)

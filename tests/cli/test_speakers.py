@@ -82,7 +82,7 @@ def cluster(steellb, tmp_path):
 def test_of_all_speakers(cluster, tmp_path):
     result = cluster("status", "history")
     assert (result.status, result.out) == (0, LINES)
-    assert result.err == "the speaker on fir does not tell its history: no such file: /steellb\n"
+    assert result.err == "the speaker on fir did not return its history: no such file: /steellb\n"
     asked = (tmp_path / "asked").read_text().splitlines()
     assert len(asked) == 3 and all(line.endswith("-- /steellb status history --output=json") for line in asked)
 
@@ -103,7 +103,7 @@ def test_nobody_tells(cluster, tmp_path):
     for name in TOLD:
         (tmp_path / f"speaker-{name}" / "history").unlink()
     result = cluster("status", "history")
-    assert (result.status, result.out) == (2, "") and "no speaker tells its history" in result.err
+    assert (result.status, result.out) == (2, "") and "no speaker returned its history" in result.err
 
 
 def test_a_node_that_waits_for_its_proxy(cluster, tmp_path):
