@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from lab import netns
+from lab import old_kernel
 from lab.bgp import (FAR, ROUTER, ROUTER6, SPEAKER, SPEAKER6, announced, bfd_profile, bridge, cable, dissected, forward, frr,
                      notifications, peer, speaker, to_speaker, two_hops, with_address)
 from lab.folder import endpoints, pool, service
@@ -14,7 +14,6 @@ from lab.netns import until
 from lab.peers import PATIENCE, Frr
 
 ADDRESS, ROUTE = "198.18.0.10", "198.18.0.10/32"
-OLD_KERNEL = netns.__file__.replace("netns.py", "old_kernel.py")
 STILL = 3  # seconds to wait when checking that nothing happens
 
 pytestmark = pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missing()))
@@ -102,8 +101,8 @@ def test_neighbours_disagree_about_hops(net, ours, theirs):
 
 def test_before_linux_5_1(net):
     """There is no SO_BINDTOIFINDEX."""
-    as_on_old = ("/usr/bin/python3", OLD_KERNEL)
-    if subprocess.run([*as_on_old, "true"], check=False).returncode != 0:
+    as_on_old = ("/usr/bin/python3", old_kernel.__file__)
+    if subprocess.run([*as_on_old, "true"], check=False).returncode == old_kernel.SKIPPED:
         pytest.skip("no seccomp filters")
     cable(net)
     router = frr(net, to_speaker(bfd=True))

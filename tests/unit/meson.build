@@ -252,6 +252,6 @@ foreach name, deps : {
     env: tap_env)
   if name == 'kube/kube_exec'
     test(name + '_old_kernel', find_program('/usr/bin/python3', 'python3'), suite: 'unit',
-      args: [meson.project_source_root() / 'tests/net/old_kernel.py', program])
+      args: [meson.project_source_root() / 'tests/lab/old_kernel.py', program])
   endif
 endforeach
