@@ -41,7 +41,8 @@ def times(output: str) -> dict[str, str]:
 
 def memberlist() -> str | None:
     """The program, which is built on the first run."""
-    built = subprocess.run([ROOT / "tools" / "build-cluster", "memberlist"], stdout=subprocess.PIPE, text=True)
+    built = subprocess.run([ROOT / "tools" / "build-cluster", "memberlist"], stdout=subprocess.PIPE, text=True,
+                           env=dict(os.environ, OPTIMIZED_PEERS="1"))
     return str(pathlib.Path(built.stdout.strip()) / "peer") if built.returncode == 0 else None
 
 

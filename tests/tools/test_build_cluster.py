@@ -64,6 +64,15 @@ def test_builds_once_for_each_state_of_the_modules(project, capsys):
     assert len(list((project / "cache").glob("cluster-kube-*/program"))) == 2
 
 
+def test_benchmarks_get_a_separate_build_with_inlining(project, monkeypatch):
+    go(project)
+    monkeypatch.delenv("OPTIMIZED_PEERS", raising=False)
+    assert build_cluster.main() == 0
+    monkeypatch.setenv("OPTIMIZED_PEERS", "1")
+    assert build_cluster.main() == 0
+    assert ["all=-l " in command for command in asked(project, "build")] == [True, False]
+
+
 def test_version_is_linked_in(project):
     go(project)
     assert build_cluster.main() == 0
