@@ -162,7 +162,7 @@ void claims_found_out(struct claims *c)
             continue;
         if (!is_taken(i))
             settle(i, CLAIM_FREE);
-        else if (!i->awaits_station) /* else its probe is still pending */
+        else if (!i->awaits_station) /* is_taken sets it again while the probe is pending */
             settle(i, CLAIM_TAKEN);
     }
 }

@@ -245,12 +245,9 @@ static void print_next(const struct control_plane *c, const struct files *f)
     struct ip ip = c->ips.items[0];
 
     if (!c->is_systemd)
-        printf(ip.family == IP_V6
-                   ? "\nNext, with kubeadm:\n"
-                     "  kubeadm init --control-plane-endpoint=[%s]:%d --upload-certs\n"
-                   : "\nNext, with kubeadm:\n"
-                     "  kubeadm init --control-plane-endpoint=%s:%d --upload-certs\n",
-               ip_format(ip).s, c->ports[0].port);
+        printf("\nNext, with kubeadm:\n"
+               "  kubeadm init --control-plane-endpoint=%s:%d --upload-certs\n",
+               ip_format_host(ip).s, c->ports[0].port);
     if (c->node_count > 1) {
         printf("\nThe other nodes need the same files, with the same secret%s:\n",
                c->is_systemd ? "" : ". After `kubeadm join`");

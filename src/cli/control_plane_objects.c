@@ -28,8 +28,7 @@ static void add_peers(struct text *t, const struct control_plane *c)
 
         if (ips->count > 1 && ip.family != c->ips.items[0].family)
             ip = ips->items[1];
-        text_printf(t, ip.family == IP_V6 ? "%s[%s]:%d" : "%s%s:%d", i > 0 ? "," : "",
-                    ip_format(ip).s, c->gossip_port);
+        text_printf(t, "%s%s:%d", i > 0 ? "," : "", ip_format_host(ip).s, c->gossip_port);
     }
 }
 

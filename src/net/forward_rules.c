@@ -86,7 +86,7 @@ static void put_is_share(struct nlmsghdr *nlh, enum ip_family family, uint32_t l
     nft_put_number(nlh, NFTA_HASH_DREG, NFT_REGISTER);
     nft_put_number(nlh, NFTA_HASH_LEN, len);
     nft_put_number(nlh, NFTA_HASH_MODULUS, left);
-    nft_put_number(nlh, NFTA_HASH_SEED, left - 2);
+    nft_put_number(nlh, NFTA_HASH_SEED, left - 2); /* 0 for two endpoints, in all releases */
     nft_put_number(nlh, NFTA_HASH_TYPE, NFT_HASH_JENKINS);
     nft_close(nlh, e);
     nft_put_equals(nlh, &first, sizeof(first));

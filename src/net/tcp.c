@@ -21,10 +21,8 @@
 struct endpoint_text endpoint_format(struct endpoint e)
 {
     struct endpoint_text t;
-    bool v6 = e.ip.family == IP_V6;
 
-    (void)snprintf(t.s, sizeof(t.s), "%s%s%s:%u", v6 ? "[" : "", ip_format(e.ip).s, v6 ? "]" : "",
-                   e.port); /* it fits */
+    (void)snprintf(t.s, sizeof(t.s), "%s:%u", ip_format_host(e.ip).s, e.port); /* it fits */
     return t;
 }
 
