@@ -114,6 +114,8 @@ class Proxy:
         if not data:
             raise ConnectionError
         pair[1 - side].sendall(data)
+        if side == 1 and self.left == 0:  # the server may have nothing more to send
+            raise ConnectionError
 
     def _serve(self):
         while not self.ending:
