@@ -33,6 +33,8 @@ ENV.update((name, os.environ[name]) for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS"
 if "PEER_GOMAXPROCS" in os.environ:  # set by tools/run-tests
     ENV["GOMAXPROCS"] = os.environ["PEER_GOMAXPROCS"]
 TIMEOUT = 30
+SANITIZER_STATUS = 99  # set by tools/run-tests
+CRASHES = (signal.SIGILL, signal.SIGTRAP, signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGSEGV, signal.SIGSYS)
 
 
 def missing(tools=("ip", "tcpdump", "arping", "ndisc6")):
@@ -67,6 +69,13 @@ def until(check, timeout=10.0, what=None, step=0.02):
         if time.monotonic() > deadline:
             raise AssertionError(f"timed out: {what or getattr(check, '__name__', 'condition')}")
         time.sleep(step)
+
+
+def tell_crash(process):
+    """Prints a line if the process has crashed. pytest shows it with a failure, which tools/run-tests then does not repeat."""
+    status = process.returncode
+    if status == SANITIZER_STATUS or (status is not None and -status in CRASHES):
+        print(f"{' '.join(map(str, process.args))} crashed: {signal.Signals(-status).name if status < 0 else f'exit status {status}'}")
 
 
 def mac_bytes(text):
@@ -206,6 +215,7 @@ class Net:
                 stream.close()
         if process in self.processes:
             self.processes.remove(process)
+            tell_crash(process)
 
     def capture(self, ns, interface, expression="", snaplen=2048):
         """A veth carries segments of up to 64 KiB in one piece: capturing those in full needs a larger snaplen."""

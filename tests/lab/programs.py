@@ -14,7 +14,7 @@ import tempfile
 
 import pytest
 
-from lab.netns import ENV, until
+from lab.netns import ENV, tell_crash, until
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 
@@ -116,7 +116,9 @@ class Program:
 
     def _reap(self):
         status = self.process.wait() if self.process else None
-        Program._running.discard(self)
+        if self in Program._running:
+            Program._running.remove(self)
+            tell_crash(self.process)
         return status
 
     # --- the log ---

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from lab.netns import until
+from lab.netns import tell_crash, until
 from tree import ROOT
 
 loader = importlib.machinery.SourceFileLoader("run_tests", str(ROOT / "tools" / "run-tests"))
@@ -133,6 +133,75 @@ def test_a_few_failures_are_run_again(logs, monkeypatch, capsys, runs, want):
     assert again == ([] if want[1] else ["tests/test_moody.py::test_second_time[%s]" % mood for mood in ("a - b", "c")])
     assert [line.split(" - Assert")[0] for line in total.failures] == (
         ["net: FAILED tests/test_moody.py::test_second_time[%s]" % mood for mood in ("a - b", "c")] if want[1] else [])
+
+
+ONCE = """import pathlib
+
+def test_once():
+    seen = pathlib.Path(__file__).with_name("seen")
+    is_first = not seen.exists()
+    seen.touch()
+    assert not is_first, seen.with_name("message").read_text()
+"""
+
+
+@pytest.fixture
+def fails_once(logs, monkeypatch):
+    """Makes a suite whose only test fails with a message the first time, and passes the second time."""
+    def make(name, message):
+        (logs / "tests").mkdir()
+        (logs / "tests" / "test_once.py").write_text(ONCE)
+        (logs / "tests" / "message").write_text(message)
+        monkeypatch.setattr(run_tests, "ROOT", logs)
+        return run_tests.pytest(name, "tests/test_once.py", "build")
+    return make
+
+
+@pytest.mark.parametrize("name, message", [("cli", "timed out"), ("net-asan", "==7==ERROR: AddressSanitizer: heap-use-after-free")])
+def test_a_failure_stays_a_failure(fails_once, capsys, name, message):
+    total = run_tests.run_all([fails_once(name, message)])
+    assert (total.passed, total.failed) == (0, 1)
+    assert message in capsys.readouterr().out
+
+
+def test_only_suites_with_real_peers_are_repeated():
+    assert not any(suite.has_peers for suite in run_tests.check_suites())
+    repeated = {suite.name for suite in run_tests.test_suites() if suite.has_peers}
+    assert {"net", "bgp-asan", "cluster-1", "gossip"} <= repeated and not {"cli-asan", "cli-cfi", "fuzz"} & repeated
+
+
+@pytest.mark.parametrize("line, is_crash", [
+    ("src/base/ip.c:10:5: runtime error: signed integer overflow", True),
+    ("==7==ERROR: LeakSanitizer: detected memory leaks", True),
+    ("--- speaker (exit status -11), last lines of its log", True),
+    ("--- speaker (exit status 99), last lines of its log", True),
+    ("E       assert -6 == 0", True),
+    ("steellb crashed: SIGBUS", True),
+    ("--- speaker (exit status -9), last lines of its log", False),
+    ("--- speaker (exit status 1), last lines of its log", False),
+    ("E       assert 11 == 0", False),
+    ("E       AssertionError: timed out: the route", False),
+])
+def test_what_is_a_crash(line, is_crash):
+    assert bool(run_tests.CRASH.search(line)) == is_crash
+
+
+@pytest.mark.parametrize("script, is_crash", [("kill -SEGV $$", True), ("exit 99", True), ("kill -KILL $$", False), ("exit 1", False)])
+def test_the_lab_tells_of_crashes(capsys, script, is_crash):
+    """A test may fail by a timeout, without a word about the program that was to answer."""
+    tell_crash(subprocess.run(["sh", "-c", "ulimit -c 0; " + script]))
+    assert bool(run_tests.CRASH.search(capsys.readouterr().out)) == is_crash
+
+
+def test_a_repeat_is_shown_and_counted(fails_once, monkeypatch, capsys):
+    suites = [fails_once("net", "no answer from oak")]
+    monkeypatch.setattr(run_tests, "check_suites", lambda: suites)
+    monkeypatch.setattr(sys, "argv", ["run-tests", "check"])
+    monkeypatch.delenv("SUMMARY_FILE", raising=False)
+    assert run_tests.main() == 0
+    out = capsys.readouterr().out
+    assert "no answer from oak" in out
+    assert out.splitlines()[-2:] == ["tests that were run again: 1, of which 1 passed then", "1 passed, 0 failed"]
 
 
 def test_nothing_runs_on_a_broken_build(logs, monkeypatch):
