@@ -24,7 +24,8 @@ spec:
         prometheus.io/scrape: "true"
     spec:
       serviceAccountName: controller
-      terminationGracePeriodSeconds: 0
+      # Time to finish pending writes and to release the Lease. The token of the Pod is valid that long.
+      terminationGracePeriodSeconds: 5
       nodeSelector:
         kubernetes.io/os: linux
       securityContext:

@@ -24,7 +24,7 @@ spec:
     spec:
       serviceAccountName: speaker
       # Time to inform the other speakers, and to answer until they have taken over the addresses.
-      terminationGracePeriodSeconds: 2
+      terminationGracePeriodSeconds: 5
       hostNetwork: true
       nodeSelector:
         kubernetes.io/os: linux

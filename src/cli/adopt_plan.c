@@ -13,10 +13,12 @@
 #include <string.h>
 
 #define CERT_DIR "/tmp/k8s-webhook-server/serving-certs" /* the controller's default */
+#define GRACE "terminationGracePeriodSeconds"
 
 enum {
     HEALTH_PORT = 17472,   /* default of --health-probe-port, which releases before 0.16 lack */
     UNREPORTED_MAX = 1000, /* limited by the size of annotations */
+    GRACE_S = 5,           /* least termination grace period, as in our manifests */
 };
 
 static const struct {
@@ -318,7 +320,7 @@ static json_t *keys_of(json_t *set)
     return list;
 }
 
-/* Returns the data for --undo as the text of the annotation. */
+/* Returns the data for --undo. */
 static json_t *save(const json_t *workload, json_t *unreported)
 {
     const json_t *spec = pod_spec(workload);
@@ -327,11 +329,17 @@ static json_t *save(const json_t *workload, json_t *unreported)
         json_pack("{s:o, s:o, s:o}", "containers", or_null(json_object_get(spec, "containers")),
                   "initContainers", or_null(json_object_get(spec, "initContainers")),
                   "updateStrategy", or_null(AT_PATH(workload, "spec", "updateStrategy")));
-    CLEANUP(xfreep) char *text = NULL;
 
     if (count > 0 && count <= UNREPORTED_MAX)
         json_object_set_new(saved, "unreported", keys_of(unreported));
-    text = json_dumps(saved, JSON_COMPACT);
+    return saved;
+}
+
+/* Returns the value of the annotation for `saved`; NULL for NULL. */
+static json_t *annotation_take(json_t *saved)
+{
+    CLEANUP(xfreep) char *text = json_dumps(saved, JSON_COMPACT);
+
     json_decref(saved);
     return json_string(text);
 }
@@ -382,20 +390,33 @@ json_t *workload_unreported(const json_t *workload)
     return set;
 }
 
+/* Adds the grace period to a patch that changes the containers. */
+static json_t *with_grace(json_t *patch, json_t *seconds_take)
+{
+    if (seconds_take != NULL)
+        json_object_set_new(AT_PATH(patch, "spec", "template", "spec"), GRACE, seconds_take);
+    return patch;
+}
+
 json_t *workload_adopt(const json_t *workload, enum adopt_role role,
                        const struct workload_wish *wish)
 {
     json_t *containers = change_containers(workload, "containers", role, wish);
+    json_t *grace = json_object_get(pod_spec(workload), GRACE), *saved, *patch;
     bool is_first = !workload_is_adopted(workload);
+    bool is_short = json_is_integer(grace) && json_integer_value(grace) < GRACE_S;
 
     if (!is_first && json_equal(containers, json_object_get(pod_spec(workload), "containers"))) {
         json_decref(containers);
         return NULL;
     }
-    return patch_take(workload, containers,
-                      change_containers(workload, "initContainers", role, wish),
-                      is_first ? save(workload, wish->unreported) : NULL,
-                      role == ADOPT_SPEAKER ? strategy("OnDelete") : NULL);
+    saved = is_first ? save(workload, wish->unreported) : is_short ? load(workload) : NULL;
+    if (is_short && json_object_get(saved, GRACE) == NULL)
+        json_object_set(saved, GRACE, grace);
+    patch = patch_take(workload, containers,
+                       change_containers(workload, "initContainers", role, wish),
+                       annotation_take(saved), role == ADOPT_SPEAKER ? strategy("OnDelete") : NULL);
+    return with_grace(patch, is_short ? json_integer(GRACE_S) : NULL);
 }
 
 /* Returns the name of a volume that a container mounts and the Pod does not have, or NULL. */
@@ -445,6 +466,7 @@ json_t *workload_undo(const json_t *workload, enum adopt_role role)
     patch = patch_take(workload, or_null(json_object_get(saved, "containers")),
                        or_null(json_object_get(saved, "initContainers")), NULL,
                        role == ADOPT_SPEAKER ? strategy("OnDelete") : NULL);
+    patch = with_grace(patch, json_incref(json_object_get(saved, GRACE)));
     json_decref(saved);
     return patch;
 }

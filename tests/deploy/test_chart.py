@@ -110,6 +110,14 @@ def test_pods_are_confined(values):
             assert obj["spec"]["template"]["spec"]["securityContext"]["seccompProfile"] == {"type": "RuntimeDefault"}
 
 
+@pytest.mark.parametrize("source", ["chart", "layer2", "full"])
+def test_pods_have_time_to_end(source):
+    """Without a grace period the token of a Pod is invalid before its process gets SIGTERM. The controller may need 2 s for its
+    writes, and 2 s to release its Lease."""
+    made = chart(OURS, {}) if source == "chart" else kustomize(source)
+    assert [o["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] for o in made if o["kind"] in ROLES] == [5, 5]
+
+
 @pytest.mark.parametrize("speaker, capabilities", [
     ({}, ["NET_RAW"]), ({"realtime": True}, ["NET_RAW", "SYS_NICE"]), ({"bgpListenPort": 1179}, ["NET_RAW"]),
     ({"returnPath": True}, ["NET_RAW", "NET_ADMIN"]),

@@ -13,6 +13,7 @@
 #include "cli/adopt_plan.h"
 
 #define IMAGE "registry.example/steellb:1"
+#define GRACE "terminationGracePeriodSeconds"
 
 static json_t *adopt_as(const json_t *workload, const char *image)
 {
@@ -91,6 +92,52 @@ static void test_there_and_back(void **state)
     merge_take(w, workload_settle(w, ADOPT_SPEAKER, true));
     assert_true(json_equal(w, before));
     json_decref(before);
+    json_decref(w);
+}
+
+static json_t *pod_of(const json_t *workload)
+{
+    return json_object_get(json_object_get(json_object_get(workload, "spec"), "template"), "spec");
+}
+
+static json_int_t grace_of(const json_t *workload)
+{
+    return json_integer_value(json_object_get(pod_of(workload), GRACE));
+}
+
+static void test_grace_period(void **state)
+{
+    static const struct {
+        json_int_t before, after;
+    } rows[] = {{0, 5}, {2, 5}, {30, 30}};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        json_t *w = parse(daemon_set);
+
+        json_object_set_new(pod_of(w), GRACE, json_integer(rows[i].before));
+        merge_take(w, adopt_as(w, IMAGE));
+        assert_int_equal(grace_of(w), rows[i].after);
+        merge_take(w, adopt_as(w, "another"));
+        merge_take(w, workload_undo(w, ADOPT_SPEAKER));
+        assert_int_equal(grace_of(w), rows[i].before);
+        json_decref(w);
+    }
+}
+
+/* A release that left the grace period alone has made the first change. */
+static void test_grace_period_at_a_later_change(void **state)
+{
+    json_t *w = parse(daemon_set);
+
+    (void)state;
+    merge_take(w, adopt_as(w, IMAGE));
+    json_object_set_new(pod_of(w), GRACE, json_integer(1));
+    merge_take(w, adopt_as(w, "another"));
+    assert_int_equal(grace_of(w), 5);
+    merge_take(w, workload_undo(w, ADOPT_SPEAKER));
+    assert_int_equal(grace_of(w), 1);
+    assert_string_equal(workload_image(w, ADOPT_SPEAKER), "theirs");
     json_decref(w);
 }
 
@@ -297,6 +344,8 @@ int main(void)
         cmocka_unit_test(test_flags),
         cmocka_unit_test(test_find),
         cmocka_unit_test(test_probes),
+        cmocka_unit_test(test_grace_period),
+        cmocka_unit_test(test_grace_period_at_a_later_change),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -29,7 +29,8 @@ spec:
       {{- include "steellb.podMetadata" $role | nindent 6 }}
     spec:
       {{- include "steellb.podSpec" $role | nindent 6 }}
-      terminationGracePeriodSeconds: 0
+      # Time to finish pending writes and to release the Lease. The token of the Pod is valid that long.
+      terminationGracePeriodSeconds: 5
       {{- with $own.tolerations }}
       tolerations:
         {{- toYaml . | nindent 8 }}

@@ -31,7 +31,7 @@ spec:
     spec:
       {{- include "steellb.podSpec" $role | nindent 6 }}
       # It tells the others that it goes, and answers until they know.
-      terminationGracePeriodSeconds: 2
+      terminationGracePeriodSeconds: 5
       hostNetwork: true
       {{- if or $own.tolerateMaster $own.tolerations }}
       tolerations:
