@@ -81,5 +81,5 @@ static inline struct address *address_find(const struct l2 *l2, struct ip ip)
 /* Updates interfaces and their sessions from the monitor. */
 void l2_interfaces_refresh(struct l2 *l2, struct mono now);
 struct l2_interface *l2_interface_free(struct l2_interface *i);
-/* The source address of its Neighbor Advertisements; IP_NONE: it cannot send any. */
-struct ip l2_interface_source(const struct interface *iface);
+/* Whether it has a usable IPv6 address. Without one, IPv6 is off there or not ready yet. */
+bool l2_interface_has_v6(const struct interface *iface);

@@ -192,7 +192,7 @@ static void view_interface(const struct l2_interface *i, l2_interface_view_fn fn
     fn(arg, &(struct l2_interface_view){
                 .name = i->iface.name,
                 .v4 = usable && i->iface.broadcast,
-                .v6 = usable && (c.awaits_v6 || l2_interface_source(&i->iface).family == IP_V6),
+                .v6 = usable && (c.awaits_v6 || l2_interface_has_v6(&i->iface)),
                 .mac = i->iface.mac,
                 .leads_to_pod = i->iface.leads_elsewhere,
                 .addresses = c.items,
@@ -338,7 +338,6 @@ static bool ndp_open(struct l2_interface *i, struct mono now)
         .filter = i->l2->nd_filter,
         .name = i->iface.name,
         .ifindex = i->iface.ifindex,
-        .link_local = l2_interface_source(&i->iface),
         .claim = claim_ndp,
         .answered = on_answered,
         .rival = on_rival,
@@ -394,11 +393,9 @@ struct l2_interface *l2_interface_free(struct l2_interface *i)
     return NULL;
 }
 
-/* Any address of the interface is valid as a source (RFC 4861 section 7.2.4). The link-local one is
- * usual and does not change. */
-struct ip l2_interface_source(const struct interface *iface)
+bool l2_interface_has_v6(const struct interface *iface)
 {
-    return iface->link_local.family == IP_V6 ? iface->link_local : iface->global_v6;
+    return iface->link_local.family == IP_V6 || iface->global_v6.family == IP_V6;
 }
 
 /* The checks of MetalLB, in its order, and one for Ethernet, since other interfaces have no 6-byte
@@ -427,7 +424,7 @@ static void l2_interface_sync(struct l2_interface *i, bool carrier_came, struct 
 {
     const char *refusal = interface_refusal(i);
     bool arp = refusal == NULL && i->iface.broadcast;
-    bool ndp = refusal == NULL && l2_interface_source(&i->iface).family == IP_V6;
+    bool ndp = refusal == NULL && l2_interface_has_v6(&i->iface);
 
     i->reason = refusal != NULL ? refusal
                 : !ndp          ? "no link-local address"
@@ -452,10 +449,10 @@ static void l2_interface_update(struct l2_interface *i, const struct interface *
     bool flapped = i->iface.carrier_ups != next->carrier_ups;
     bool carrier_came = next->carrier && (!i->iface.carrier || flapped);
 
-    if (other)
+    if (other) {
         arp_close(i);
-    if (other || !ip_eq(l2_interface_source(&i->iface), l2_interface_source(next)))
         ndp_close(i);
+    }
     if (i->iface.carrier && (!next->carrier || flapped)) { /* a new burst starts when the carrier
                                                               returns */
         burst_cancel_interface(i->l2->burst, i->iface.ifindex, IP_V4);

@@ -108,7 +108,6 @@ int ndp_session_new(struct ndp_session **ret, const struct ndp_session_options *
     s->name = xstrdup(options->name);
     s->responder.claim = options->claim;
     s->responder.arg = options->arg;
-    s->responder.link_local = options->link_local;
     memcpy(s->responder.mac, options->mac, ETH_ALEN);
     s->groups = ndp_groups_new(options->ifindex);
     s->fd = packet_open(options->ifindex, ETH_P_IPV6, options->filter);

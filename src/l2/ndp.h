@@ -20,8 +20,6 @@ struct ndp_session_options {
     const char *name;           /* name of the interface, for the log; copied */
     uint32_t ifindex;
     uint8_t mac[ETH_ALEN];
-    struct ip link_local; /* source address: the interface's link-local address, or a global one if
-                             it has none */
     ndp_claim_fn claim;
     /* A solicitation for `ip` was accepted; `sent`: the advertisement could be sent. May be
      * NULL. */

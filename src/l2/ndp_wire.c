@@ -194,6 +194,8 @@ void ndp_write(uint8_t ret[NDP_ADVERT_LEN], const struct ndp_advert *a)
  *
  * Solicited answers do not have the Override flag, as in MetalLB: a late answer of the old owner
  * must not replace the new one in a neighbour's cache.
+ *
+ * All advertisements come from the target address, as those of Linux do: ndisc6 ignores others.
  */
 
 static const uint8_t all_nodes_mac[ETH_ALEN] = {0x33, 0x33, 0, 0, 0, 1};
@@ -276,7 +278,7 @@ static enum ndp_result ndp_validate(const struct ndp_solicit *s)
 
 static struct ndp_advert ndp_answer(const struct ndp_responder *n, const struct ndp_solicit *s)
 {
-    struct ndp_advert a = {.from = n->link_local, .target = s->target};
+    struct ndp_advert a = {.from = s->target, .target = s->target};
 
     if (is_unspecified(s->from))
         return ndp_unsolicited(n, s->target);
@@ -312,8 +314,7 @@ enum ndp_result ndp_respond(const struct ndp_responder *n, const uint8_t *frame,
 
 struct ndp_advert ndp_unsolicited(const struct ndp_responder *n, struct ip target)
 {
-    struct ndp_advert a = {
-        .from = n->link_local, .to = all_nodes, .target = target, .override = true};
+    struct ndp_advert a = {.from = target, .to = all_nodes, .target = target, .override = true};
 
     memcpy(a.eth_to, all_nodes_mac, ETH_ALEN);
     memcpy(a.mac, n->mac, ETH_ALEN);

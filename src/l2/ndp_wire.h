@@ -77,7 +77,6 @@ typedef enum ndp_result (*ndp_claim_fn)(void *arg, struct ip target);
 
 struct ndp_responder {
     uint8_t mac[ETH_ALEN];
-    struct ip link_local; /* source address of our advertisements */
     ndp_claim_fn claim;
     void *arg;
 };
@@ -86,7 +85,7 @@ struct ndp_responder {
 enum ndp_result ndp_respond(const struct ndp_responder *n, const uint8_t *frame, size_t len,
                             struct ndp_advert *ret);
 
-/* The unsolicited advertisement to all nodes, with the Override flag, as MetalLB sends it. */
+/* The unsolicited advertisement to all nodes, with the Override flag. */
 struct ndp_advert ndp_unsolicited(const struct ndp_responder *n, struct ip target);
 
 /* The solicited-node multicast address (RFC 4291 section 2.7.1). */

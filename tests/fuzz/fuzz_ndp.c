@@ -65,7 +65,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 
     if (len < 1 || len - 1 > sizeof(frame))
         return 0;
-    n.link_local = (struct ip){.hi = UINT64_C(0xfe80) << 48, .lo = 1, .family = IP_V6};
     memcpy(frame, bytes + 1, len - 1);
     if ((bytes[0] & 1) != 0)
         set_checksum(frame, len - 1);

@@ -4,6 +4,7 @@ import ipaddress
 import itertools
 import json
 import os
+import re
 import select
 import socket
 import struct
@@ -252,11 +253,10 @@ def check_rhythm(times):
 def test_burst_is_exact(lan):
     tool = Tool(lan, "node")
     node = mac_bytes(lan.mac("node", "eth0"))
-    link_local = lan.link_local("node", "eth0")
     request = arp(1, BROADCAST, node, VIP4, BROADCAST, VIP4)
     reply = arp(2, BROADCAST, node, VIP4, BROADCAST, VIP4)
     all_nodes = b"\x33\x33\0\0\0\x01"
-    na = icmp6(all_nodes, node, link_local, "ff02::1", advert(VIP6, 0x20, node))
+    na = icmp6(all_nodes, node, VIP6, "ff02::1", advert(VIP6, 0x20, node))
     with lan.capture("client", "eth0", "arp or icmp6") as capture:
         start = time.time()
         tool.set(VIP4, VIP6)
@@ -379,16 +379,10 @@ def test_idle(lan):
 
 
 def asked_by_ndisc6(net, ip, interface="eth0"):
-    """
-    The MAC that answers, or None. Debian's ndisc6 sends a proper solicitation but takes answers
-    from the target's own address only, so the answer is read off the wire.
-    """
-    with net.capture("client", interface, "icmp6") as capture:
-        net.run("client", "ndisc6", "-1", "-r", "1", "-w", "500", ip, interface, check=False)
-    for _, frame in capture.bytes():
-        if is_advert_of(ip)(frame) and frame[58] == 0x40:
-            return frame[80:86]
-    return None
+    """The MAC that answers, or None. ndisc6 takes only answers from the target address."""
+    out = net.run("client", "ndisc6", "-1", "-q", "-r", "1", "-w", "500", ip, interface, check=False)
+    found = re.fullmatch(r"(\w\w:){5}\w\w", out.strip())
+    return mac_bytes(found[0]) if found else None
 
 
 def test_ndisc6_is_answered(lan):
@@ -403,9 +397,8 @@ def test_advert_is_exact(lan):
     tool.set(VIP6)
     settled(tool, VIP6)
     node, client = (mac_bytes(lan.mac(n, "eth0")) for n in ("node", "client"))
-    link_local = lan.link_local("node", "eth0")
     to, eth_to = group_of(VIP6)
-    want = icmp6(client, node, link_local, "2001:db8::9", advert(VIP6, 0x40, node))
+    want = icmp6(client, node, VIP6, "2001:db8::9", advert(VIP6, 0x40, node))
     asks = {
         "resolution": icmp6(eth_to, client, "2001:db8::9", to, solicit(VIP6, b"\x01\x01" + client)),
         "reachability": icmp6(node, client, "2001:db8::9", VIP6, solicit(VIP6)),
@@ -415,7 +408,7 @@ def test_advert_is_exact(lan):
         assert exchange(lan, ask, is_advert_of(VIP6)) == [want], name
 
     probe = icmp6(eth_to, client, "::", to, solicit(VIP6))
-    want = icmp6(b"\x33\x33\0\0\0\x01", node, link_local, "ff02::1", advert(VIP6, 0x20, node))
+    want = icmp6(b"\x33\x33\0\0\0\x01", node, VIP6, "ff02::1", advert(VIP6, 0x20, node))
     assert exchange(lan, probe, is_advert_of(VIP6)) == [want]
 
     refused = {
@@ -503,8 +496,7 @@ def test_interface_comes_later(lan):
             start = time.time()
             lan.run("node", "ip", "link", "set", "eth1", "up")
             until(lambda: len(times_of(capture, reply)) >= 5)
-            link_local = lan.link_local("node", "eth1")
-            na = icmp6(b"\x33\x33\0\0\0\x01", node, link_local, "ff02::1", advert(VIP6, 0x20, node))
+            na = icmp6(b"\x33\x33\0\0\0\x01", node, VIP6, "ff02::1", advert(VIP6, 0x20, node))
             until(lambda: len(times_of(capture, na)) >= 5)
     check_rhythm(times_of(capture, reply))
     check_rhythm(times_of(capture, na))
@@ -552,7 +544,6 @@ def test_mac_changes(lan):
         lan.run("node", "ip", "link", "set", "eth0", "address", mac)
         until(lambda: times_of(capture, reply), 1.0)
     assert answers(lan, "node", VIP4)
-    # The link-local address is the old one until the interface is set up again.
     assert asked_by_ndisc6(lan, VIP6) == mac_bytes(mac)
 
 

@@ -169,7 +169,7 @@ def solicit(wire, target, source):
 
 
 def test_without_link_local_address(net):
-    """Solicitations are answered from a global address; without any, the other node takes over."""
+    """A global address is enough to answer solicitations; without any, the other node takes over."""
     names = ("oak", "elm")
     lan.build_lan(net, names)
     folder = Folder(os.path.join(net.folder, "cluster"))
@@ -190,7 +190,7 @@ def test_without_link_local_address(net):
         other = next(n for n in names if n != owner)
         lan.address(net, owner, "eth0", "2001:db8:7::1/64")
         net.run(owner, "ip", "addr", "del", net.link_local(owner, "eth0") + "/64", "dev", "eth0")
-        until(lambda: solicit(wire, VIP6, lan.CLIENT6) == [(macs[owner], "2001:db8:7::1")], PATIENCE, "a global source")
+        until(lambda: solicit(wire, VIP6, lan.CLIENT6) == [(macs[owner], VIP6)], PATIENCE, "the same node")
         net.run(owner, "ip", "addr", "del", "2001:db8:7::1/64", "dev", "eth0")
         until(lambda: [m for m, _ in solicit(wire, VIP6, lan.CLIENT6)] == [macs[other]], PATIENCE, "the other node")
         for p in wire.processes.values():

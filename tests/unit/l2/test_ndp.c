@@ -135,7 +135,6 @@ static void tells_of_rivals(void **state)
 
     (void)state;
     wire = (struct wire){0};
-    assert_true(ip_parse(&o.link_local, "fe80::9"));
     assert_int_equal(ndp_session_new(&s, &o, &err), 0);
     assert_int_equal(send(wire.far, solicited_advert_frame, NDP_ADVERT_LEN, 0), NDP_ADVERT_LEN);
     event_base_loop(o.base, EVLOOP_NONBLOCK);
@@ -169,7 +168,6 @@ static void serves(void **state)
     (void)state;
     wire = (struct wire){0};
     assert_true(ip_parse(&ours, "2001:db8::80"));
-    assert_true(ip_parse(&o.link_local, "fe80::1"));
     assert_int_equal(ndp_session_new(&s, &o, &err), 0);
     ndp_session_join(s, ours);
     assert_int_equal(wire.joined, 1);

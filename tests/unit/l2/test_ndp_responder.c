@@ -124,7 +124,7 @@ static size_t build(uint8_t frame[128], const struct ask *a)
 
 static void judges(void **state)
 {
-    struct ndp_responder n = {.link_local = ip("fe80::1"), .claim = claim};
+    struct ndp_responder n = {.claim = claim};
 
     (void)state;
     memcpy(n.mac, own, ETH_ALEN);
@@ -142,7 +142,7 @@ static void judges(void **state)
         }
         assert_memory_equal(a.eth_to, asks[i].answer_eth_to, ETH_ALEN);
         assert_memory_equal(a.mac, own, ETH_ALEN);
-        assert_true(ip_eq(a.from, ip("fe80::1")));
+        assert_true(ip_eq(a.from, ip(OURS)));
         assert_true(ip_eq(a.to, ip(asks[i].to_all ? "ff02::1" : asks[i].from)));
         assert_true(ip_eq(a.target, ip(OURS)));
         assert_int_equal(a.solicited, !asks[i].to_all);
@@ -152,7 +152,7 @@ static void judges(void **state)
 
 static void drops_the_malformed(void **state)
 {
-    struct ndp_responder n = {.link_local = ip("fe80::1"), .claim = claim};
+    struct ndp_responder n = {.claim = claim};
     struct ndp_advert a;
 
     (void)state;
@@ -162,7 +162,7 @@ static void drops_the_malformed(void **state)
 
 static void answers_the_real_frame(void **state)
 {
-    struct ndp_responder n = {.link_local = ip("fe80::1"), .claim = claim};
+    struct ndp_responder n = {.claim = claim};
     struct ndp_advert a;
     uint8_t out[NDP_ADVERT_LEN];
 

@@ -150,7 +150,7 @@ static void writes_adverts(void **state)
     struct ndp_advert a = {
         .eth_to = {2, 0, 0, 0, 0, 2},
         .mac = {2, 0, 0, 0, 0, 1},
-        .from = ip("fe80::1"),
+        .from = ip("2001:db8::80"),
         .to = ip("fe80::2"),
         .target = ip("2001:db8::80"),
         .solicited = true,

@@ -52,7 +52,6 @@ static void answer_ndp(struct fake_host *h, const struct fake_frame *f)
     struct fake_frame answer = {.ifindex = f->ifindex, .len = NDP_ADVERT_LEN};
     struct ndp_advert advert;
 
-    assert_true(ip_parse(&n.link_local, "fe80::9"));
     if (ndp_respond(&n, f->bytes, f->len, &advert) != NDP_ANSWER)
         return;
     ndp_write(answer.bytes, &advert);

@@ -66,7 +66,7 @@ static void test_station(void **state)
             arp_write(answer, &reply);
             answer_len = ARP_FRAME_LEN;
         } else {
-            struct ndp_responder n = {.claim = claim_ndp, .link_local = ip("fe80::9")};
+            struct ndp_responder n = {.claim = claim_ndp};
             struct ndp_advert advert;
 
             memcpy(n.mac, owner, ETH_ALEN);
