@@ -507,15 +507,22 @@ static void interfaces_sweep(struct interfaces *l)
     }
 }
 
+/* -EINTR: every dump was interrupted. The entries of all of them have been added, and none has been
+ * removed, since such a dump can skip entries. */
 static int interfaces_resync(struct interfaces *l)
 {
     int r = -EINTR;
 
     for (int i = 0; i < INTERFACES_DUMP_TRIES && r == -EINTR; i++) {
+        int links;
+
         interfaces_mark(l);
-        r = interfaces_dump(l, RTM_GETLINK);
+        links = interfaces_dump(l, RTM_GETLINK);
+        if (links < 0 && links != -EINTR)
+            return links;
+        r = interfaces_dump(l, RTM_GETADDR);
         if (r == 0)
-            r = interfaces_dump(l, RTM_GETADDR);
+            r = links;
     }
     if (r == 0)
         interfaces_sweep(l);
@@ -532,15 +539,20 @@ static void interfaces_report(struct interfaces *l)
     l->fn(l->arg);
 }
 
-static void interfaces_recover(struct interfaces *l)
+static void interfaces_retry_later(struct interfaces *l, int cause)
 {
     const struct timeval retry = {.tv_sec = INTERFACES_RETRY_S};
+
+    log_warn("cannot list interfaces, retrying", F_S("cause", strerror(-cause)));
+    (void)event_add(&l->retry, &retry); /* fails only without memory */
+}
+
+static void interfaces_recover(struct interfaces *l)
+{
     int r = interfaces_resync(l);
 
-    if (r < 0) {
-        log_warn("cannot list interfaces, retrying", F_S("cause", strerror(-r)));
-        (void)event_add(&l->retry, &retry); /* fails only without memory */
-    }
+    if (r < 0)
+        interfaces_retry_later(l, r);
 }
 
 static void interfaces_on_readable(evutil_socket_t fd, short what, void *arg)
@@ -613,7 +625,9 @@ int interfaces_new(struct interfaces **ret, struct event_base *base, interfaces_
     if (r < 0)
         return err_set(err, r, "netlink socket: %s", strerror(-r));
     r = interfaces_resync(l);
-    if (r < 0)
+    if (r == -EINTR)
+        interfaces_retry_later(l, r);
+    else if (r < 0)
         return err_set(err, r, "listing interfaces: %s", strerror(-r));
     l->changed = false;
     *ret = TAKE(l);

@@ -42,7 +42,8 @@ struct interfaces;
  * interfaces_new. */
 typedef void (*interfaces_fn)(void *arg);
 
-/* On return the list is complete. `base` must outlive the object. */
+/* On return the list is complete, unless the kernel's tables changed during every attempt to read
+ * them: entries that are missing then follow later. `base` must outlive the object. */
 NODISCARD int interfaces_new(struct interfaces **ret, struct event_base *base, interfaces_fn fn,
                              void *arg, struct err *err);
 struct interfaces *interfaces_free(struct interfaces *l);

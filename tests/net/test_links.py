@@ -2,6 +2,7 @@
 """The link monitor reports the kernel's addresses after every kind of change."""
 import json
 import os
+import pathlib
 import select
 import subprocess
 
@@ -16,11 +17,12 @@ TOOL = os.environ["LINKS_TOOL"]
 class Tool:
     """links_tool in a namespace; `state` is the last line that it printed."""
 
-    def __init__(self, net, ns):
+    def __init__(self, net, ns, once=False):
+        """`once`: reads only the first list, of a tool that may never stop printing."""
         self.process = net.popen(ns, TOOL, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.rest, self.lines = b"", 0
-        self.state = None
-        until(self.read, what="the first list")
+        self.state = json.loads(self.process.stdout.readline() or "null") if once else None
+        assert self.state if once else until(self.read, what="the first list"), "links_tool has ended"
 
     def read(self):
         """Reads pending output; True once the tool has printed anything."""
@@ -156,3 +158,18 @@ def test_nothing_is_told_without_a_change(wire):
     ip(wire, "addr", "add", "192.0.2.1/24", "dev", "eth0")
     tool.until_usable("192.0.2.1", True)
     assert tool.lines == lines + 1
+
+
+def test_starts_while_addresses_change(wire):
+    """The kernel marks a dump as interrupted if the table changes meanwhile, as it does all the time under kube-proxy in IPVS mode."""
+    stable = {f"198.19.{i // 250}.{i % 250 + 1}" for i in range(2000)}
+    wire.run("node", "ip", "-batch", "-", stdin="".join(f"addr add {address}/32 dev eth0\n" for address in stable))
+    batch = pathlib.Path(wire.folder, "batch")
+    batch.write_text("addr add 203.0.113.1/32 dev eth0\naddr del 203.0.113.1/32 dev eth0\n" * 100000)
+    for _ in range(10):
+        ip(wire, "addr", "flush", "dev", "eth0", "to", "203.0.113.1")
+        other = wire.popen("node", "ip", "-batch", batch)
+        tool = Tool(wire, "node", once=True)
+        assert stable <= {a["ip"] for a in tool.state["addresses"]}
+        wire.stop(other)
+        wire.stop(tool.process)
