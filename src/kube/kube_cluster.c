@@ -72,8 +72,10 @@ static bool is_interrupted(struct event_base *base)
 struct own_pod {
     struct cluster *cluster;
     char *path;
-    char *pools;   /* path of the IPAddressPools, read when the Pod is refused */
-    char *refusal; /* the server's message when it refused the Pod; NULL before */
+    char *pools;     /* path of the IPAddressPools, read when the Pod is refused */
+    char *refusal;   /* the server's message when it refused the Pod; NULL before */
+    bool is_missing; /* the refusal is a 404, not a 403 */
+    bool is_told;    /* the log says that we have no rights in the namespace */
     struct kube_fetch *fetch;
     struct event pause;
     int64_t pause_ns;
@@ -92,20 +94,36 @@ static void pod_fail(struct own_pod *p, int code, const char *text)
     p->is_done = true;
 }
 
-/* Without the right to read the configuration the role would never announce anything. */
-static void pod_fail_namespace(struct own_pod *p)
+static void pod_pause(struct own_pod *p)
 {
-    const char *namespace = p->cluster->namespace;
+    struct timeval tv = delay_from_ns(p->pause_ns);
+
+    (void)event_add(&p->pause, &tv); /* fails only without memory */
+    p->pause_ns = p->pause_ns * 2 < LONGEST_PAUSE_NS ? p->pause_ns * 2 : LONGEST_PAUSE_NS;
+}
+
+/* Without the right to read the configuration the role would never announce anything. The right
+ * may still come: the roles are applied after the Pod, or the API server has not loaded them. */
+static void pod_wait_for_rights(struct own_pod *p)
+{
+    bool is_over = !mono_before(mono_now(), p->give_up);
     CLEANUP(xfreep)
     char *text = xasprintf("no permission to read Pods or IPAddressPools in namespace \"%s\": %s",
-                           namespace, p->refusal);
+                           p->cluster->namespace, p->refusal);
 
-    log_error("unable to get own pod for owner references", F_S("op", "startup"),
-              F_S("error", text),
-              F_S("remedy", "set METALLB_NAMESPACE or --namespace to the namespace of this Pod; if "
-                            "it is right, apply the roles of this release there"));
-    p->code = -EACCES;
-    p->is_done = true;
+    if (!p->is_told || is_over)
+        log_error(
+            "unable to get own pod for owner references", F_S("op", "startup"), F_S("error", text),
+            F_S("remedy", "set METALLB_NAMESPACE or --namespace to the namespace of this Pod; "
+                          "if it is right, apply the roles of this release there"));
+    p->is_told = true;
+    if (is_over) {
+        p->code = -EACCES;
+        p->is_done = true;
+        return;
+    }
+    free(TAKE(p->refusal));
+    pod_pause(p);
 }
 
 /* True for errors worth a retry: no connection, 429, 5xx. A rejected certificate is not one. */
@@ -135,23 +153,26 @@ static void pod_learn(struct own_pod *p, const struct kube_reply *reply)
     p->is_done = true;
 }
 
-/* The ClusterRoles of MetalLB up to 0.15.2 do not let the controller read its Pod. */
+/* The ClusterRoles of MetalLB up to 0.15.2 do not let the controller read its Pod. A static Pod
+ * runs before the kubelet has created its object. */
 static void pod_go_without(struct own_pod *p)
 {
-    log_warn("no permission to read our own Pod: created objects have no owner reference",
-             F_S("op", "startup"), F_S("error", p->refusal),
-             F_S("remedy", "grant get on pods in our namespace"));
+    if (p->is_missing)
+        log_warn("our own Pod does not exist: created objects have no owner reference",
+                 F_S("op", "startup"), F_S("error", p->refusal),
+                 F_S("remedy", "check METALLB_POD_NAME and METALLB_NAMESPACE"));
+    else
+        log_warn("no permission to read our own Pod: created objects have no owner reference",
+                 F_S("op", "startup"), F_S("error", p->refusal),
+                 F_S("remedy", "grant get on pods in our namespace"));
     p->cluster->pod_uid = xstrdup("");
     p->is_done = true;
 }
 
 static void pod_wait(struct own_pod *p, const char *text)
 {
-    struct timeval tv = delay_from_ns(p->pause_ns);
-
     log_warn("API server unreachable, retrying", F_S("error", text));
-    (void)event_add(&p->pause, &tv); /* fails only without memory */
-    p->pause_ns = p->pause_ns * 2 < LONGEST_PAUSE_NS ? p->pause_ns * 2 : LONGEST_PAUSE_NS;
+    pod_pause(p);
 }
 
 static void pod_wait_or_fail(struct own_pod *p, const struct kube_reply *reply)
@@ -170,7 +191,7 @@ static void pools_on_reply(void *arg, const struct kube_reply *reply)
 
     p->fetch = NULL;
     if (reply->status == 403)
-        pod_fail_namespace(p);
+        pod_wait_for_rights(p);
     else if (reply->code == 0 && (reply->status == 200 || reply->status == 404))
         pod_go_without(p);
     else
@@ -184,7 +205,8 @@ static void pod_on_reply(void *arg, const struct kube_reply *reply)
     p->fetch = NULL;
     if (reply->code == 0 && reply->status == 200) {
         pod_learn(p, reply);
-    } else if (reply->status == 403) {
+    } else if (reply->status == 403 || reply->status == 404) {
+        p->is_missing = reply->status == 404;
         p->refusal = xstrdup(reply->text);
         pod_ask(-1, 0, p);
     } else {

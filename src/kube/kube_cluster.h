@@ -43,10 +43,9 @@ struct cluster {
 
 /*
  * Connects and reads our own Pod, running the loop meanwhile. Retries for two minutes while the API
- * server is unreachable. Goes without the Pod when only the Pod is refused (403). When the server
- * refuses the IPAddressPools as well, the namespace is wrong, which is an error. When it returns
- * -errno, the error has been logged in MetalLB's words ("unable to get own pod for owner
- * references").
+ * server is unreachable, or refuses both the Pod and the IPAddressPools. Goes without the Pod when
+ * only the Pod is refused (403) or missing (404). When it returns -errno, the error has been logged
+ * in MetalLB's words ("unable to get own pod for owner references").
  */
 NODISCARD int cluster_open(struct cluster *ret, struct event_base *base,
                            const struct cluster_options *options);

@@ -680,10 +680,11 @@ def test_signals_end_it(lab, number):
     assert controller.process.wait(PATIENCE) == 0
 
 
-def test_own_pod_must_exist(lab):
+def test_runs_without_its_own_pod(lab):
+    """A static Pod starts before the kubelet creates its object."""
     controller = lab.start(pod_name="nobody")
-    assert controller.process.wait(PATIENCE) == 1
-    assert "unable to get own pod for owner references" in controller.log()
+    controller.until_log("our own Pod does not exist", 'pods \\"nobody\\" not found')
+    controller.until_log('"state":"held"')
 
 
 def test_only_webhook_touches_no_service(lab):

@@ -295,13 +295,22 @@ def test_wrong_authority_at_start(plane, tmp_path, stranger, role):
 
 
 @pytest.mark.parametrize("role", ["controller", "speaker"])
-def test_no_such_namespace(plane, tmp_path, role):
-    """The namespace does not exist, so neither do the Secret and the Pod."""
-    ended = run_to_end(plane, role, {**way(tmp_path, plane, role), "METALLB_NAMESPACE": "nowhere"})
-    assert ended.returncode == 1, ended.stdout
-    said = next(json.loads(x) for x in ended.stdout.splitlines() if "unable to get own pod for owner references" in x)
-    assert 'in namespace "nowhere"' in said["error"]
-    assert "METALLB_NAMESPACE" in said["remedy"]
+def test_no_rights_at_start(plane, tmp_path, role):
+    """The namespace is wrong, or the roles are applied a moment after the Pod has started."""
+    account = f"late-{role}"
+    plane.create_account(account, NAMESPACE)
+    program = STEELLB.run(plane, role, f"{role}-late", ["--webhook-mode=disabled"] if role == "controller" else [],
+                          {**way(tmp_path, plane, account), "METALLB_NODE_NAME": "oak"}, plane.net, "plane")
+    said = json.loads(program.until_log("unable to get own pod for owner references"))
+    assert f'in namespace "{NAMESPACE}"' in said["error"] and "METALLB_NAMESPACE" in said["remedy"]
+    plane.admin.create({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "RoleBinding",
+                        "metadata": {"name": account, "namespace": NAMESPACE},
+                        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "cluster-admin"},
+                        "subjects": [{"kind": "ServiceAccount", "name": account, "namespace": NAMESPACE}]})
+    program.until_log("created objects have no owner reference")
+    assert program.log().count("unable to get own pod for owner references") == 1
+    program.stop()
+    plane.clients.remove(program)
 
 
 def test_wrong_authority_later(plane, speakers, controllers, tmp_path, stranger):

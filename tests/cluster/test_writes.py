@@ -89,9 +89,8 @@ def probe(plane, own_pod, tmp_path):
 
 
 def test_start(probe):
-    p = probe(pod_name="nobody", ready=False)
-    assert p.process.wait(PATIENCE) == 1
-    assert "unable to get own pod for owner references" in p.log() and 'pods \\"nobody\\" not found' in p.log()
+    p = probe(pod_name="nobody")
+    assert "created objects have no owner reference" in p.log() and 'pods \\"nobody\\" not found' in p.log()
     p = probe("-x", ready=False)
     assert p.process.wait(PATIENCE) == 2
     assert p.log().startswith("flag provided but not defined: -x\nUsage of ")
