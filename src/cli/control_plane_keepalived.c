@@ -7,6 +7,7 @@
  */
 #include "cli/control_plane_change.h"
 
+#include "base/map.h"
 #include "base/mem.h"
 
 #include <errno.h>
@@ -42,19 +43,6 @@ static const struct change_reason others[] = {
     {"include", "this file was not read"},
 };
 
-/* Adds one note per setting, even if several instances have it. */
-static void note_setting(struct change *ch, const char *name)
-{
-    const char *text = change_reason_of(others, ARRAY_SIZE(others), name);
-
-    for (size_t i = 0; i < ch->count; i++) {
-        if (str_eq(ch->notes[i].setting, name))
-            return;
-    }
-    if (text != NULL)
-        change_add_note(ch, name, "%s", text);
-}
-
 /* --- the file --- */
 
 struct statement {
@@ -77,7 +65,17 @@ struct reader {
     const char *interface[ADDRESSES_MAX]; /* by instance */
     struct virtual_ip ips[ADDRESSES_MAX];
     size_t ip_count;
+    struct map noted; /* the settings that have a note */
 };
+
+/* Adds one note per setting, even if several instances have it. */
+static void note_setting(struct reader *r, const char *name)
+{
+    const char *text = change_reason_of(others, ARRAY_SIZE(others), name);
+
+    if (text != NULL && map_put_str(&r->noted, name, r) == NULL)
+        change_add_note(r->change, name, "%s", text);
+}
 
 static bool is_in(const struct reader *r, const char *block)
 {
@@ -112,7 +110,7 @@ static void take_statement(struct reader *r)
     else if (is_in(r, "vrrp_instance") && str_eq(s->words[0], "interface") && s->count > 1)
         r->interface[r->instance % ADDRESSES_MAX] = s->words[1];
     else if (r->depth == 0 || is_in(r, "vrrp_instance"))
-        note_setting(r->change, s->words[0]);
+        note_setting(r, s->words[0]);
     r->now.count = 0;
 }
 
@@ -123,7 +121,7 @@ static void open_block(struct reader *r)
     if (str_eq(first, "vrrp_instance"))
         r->instance++;
     else if (r->depth == 0 || is_in(r, "vrrp_instance"))
-        note_setting(r->change, first);
+        note_setting(r, first);
     if (r->depth < DEPTH_MAX)
         r->blocks[r->depth] = first;
     r->depth++;
@@ -142,12 +140,15 @@ static void take_word(struct reader *r, const char *word)
     }
 }
 
-/* A brace on a line of its own belongs to the statement before it. */
-static bool brace_follows(const char *at, const char *end)
+/* Returns the start of the next word. A brace on a line of its own belongs to the statement before
+ * it. */
+static const char *end_line(struct reader *r, const char *at, const char *end)
 {
     while (at < end && strchr(" \t\r\n", *at) != NULL)
         at++;
-    return at < end && *at == '{';
+    if (at == end || *at != '{')
+        take_statement(r);
+    return at;
 }
 
 static void read_file(struct reader *r, const struct input_bytes *file)
@@ -157,8 +158,10 @@ static void read_file(struct reader *r, const struct input_bytes *file)
     while (at < end) {
         size_t left = (size_t)(end - at), len = 0;
 
-        if (*at == '\n' && !brace_follows(at, end))
-            take_statement(r);
+        if (*at == '\n') {
+            at = end_line(r, at, end);
+            continue;
+        }
         if (*at == '#' || *at == '!') {
             const char *newline = memchr(at, '\n', left);
 
@@ -232,6 +235,7 @@ int control_plane_read_keepalived(struct control_plane *c, const struct input_by
     struct reader r = {.c = c, .change = ret};
 
     read_file(&r, file);
+    map_done(&r.noted);
     if (r.ip_count == 0)
         return err_set(err, -ENOENT, "--from: %s has no virtual_ipaddress", file->name);
     take_options(&r, faults);

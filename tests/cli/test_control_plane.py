@@ -2,6 +2,7 @@
 """`steellb control-plane`: the generated files and the error messages."""
 import os
 import re
+import resource
 import shutil
 import stat
 import subprocess
@@ -428,6 +429,14 @@ def test_from_keepalived(keepalived, save):
     for setting in ("priority", "unicast_peer", "track_script", "include"):
         assert re.search(rf"^  {setting} +\S", rest, re.MULTILINE), setting
     assert "geheim" not in rest and "--port=8443:6443" in rest and "systemctl disable --now keepalived" in rest
+
+
+@pytest.mark.parametrize("more", ["\n" * 200000, "global_defs" + "\n" * 200000 + "{}", "".join(f"notify{i}\n" for i in range(80000))],
+                         ids=["blank lines", "blank lines before a brace", "settings"])
+def test_keepalived_is_read_in_linear_time(keepalived, more):
+    before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime
+    assert keepalived(KEEPALIVED + more).status == 0
+    assert resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime - before < 3
 
 
 def test_which_address_of_keepalived(keepalived):
