@@ -80,7 +80,7 @@ static bool needs_quotes(const char *s)
     if (*s == '\0')
         return true;
     for (; *s != '\0'; s++) {
-        if ((unsigned char)*s <= ' ' || *s == '"' || *s == '=' || *s == 0x7f)
+        if (*s == ' ' || *s == '"' || *s == '=' || str_control_len(s) > 0)
             return true;
     }
     return false;
@@ -128,7 +128,8 @@ static void add_text_line(struct text *line, enum log_level level, const char *s
 {
     text_printf(line, "%s %s", stamp, level_names[level]);
     if (*message != '\0')
-        text_printf(line, " %s", message);
+        text_add(line, " ");
+    text_add_printable(line, message);
     for (const struct log_field *f = fields; f->kind != LOG_FIELD_END; f++) {
         text_printf(line, " %s=", f->name);
         add_value(line, f);
@@ -153,9 +154,9 @@ static void add_json_string(struct text *line, const char *s)
         } else if (c == '\n') {
             text_add(line, "\\n");
             s++;
-        } else if (c < ' ') {
-            text_printf(line, "\\u%04x", c);
-            s++;
+        } else if (str_control_len(s) > 0) {
+            text_printf(line, "\\u%04x", (unsigned char)s[len - 1]);
+            s += len;
         } else {
             text_add_n(line, s, len);
             s += len;

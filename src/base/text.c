@@ -51,15 +51,9 @@ void text_printf(struct text *t, const char *fmt, ...)
     text_add(t, piece);
 }
 
-static void quote_char(struct text *t, unsigned char c)
+static void escape_char(struct text *t, unsigned char c)
 {
     switch (c) {
-    case '"':
-        text_add(t, "\\\"");
-        return;
-    case '\\':
-        text_add(t, "\\\\");
-        return;
     case '\a':
         text_add(t, "\\a");
         return;
@@ -89,13 +83,42 @@ static void quote_char(struct text *t, unsigned char c)
     }
 }
 
+size_t str_control_len(const char *s)
+{
+    const unsigned char *u = (const unsigned char *)s;
+
+    if (u[0] == 0xc2)
+        return u[1] >= 0x80 && u[1] <= 0x9f ? 2 : 0;
+    return (u[0] > 0 && u[0] < 0x20) || u[0] == 0x7f ? 1 : 0;
+}
+
+/* Adds the first byte of `s`, or the escape of its first character. Returns the bytes taken. */
+static size_t add_printable(struct text *t, const char *s)
+{
+    if (str_control_len(s) == 2) {
+        text_printf(t, "\\u%04x", (unsigned char)s[1]);
+        return 2;
+    }
+    escape_char(t, (unsigned char)*s);
+    return 1;
+}
+
+void text_add_printable(struct text *t, const char *s)
+{
+    while (*s != '\0')
+        s += add_printable(t, s);
+}
+
 void text_quote(struct text *t, const char *s)
 {
     text_add(t, "\"");
     if (s == NULL)
         text_add(t, "<nil>");
-    for (; s != NULL && *s != '\0'; s++)
-        quote_char(t, (unsigned char)*s);
+    while (s != NULL && *s != '\0') {
+        if (*s == '"' || *s == '\\')
+            text_add(t, "\\");
+        s += add_printable(t, s);
+    }
     text_add(t, "\"");
 }
 
@@ -115,12 +138,8 @@ char *text_take(struct text *t)
 void str_replace_controls(char *s)
 {
     for (; *s != '\0'; s++) {
-        unsigned char c = (unsigned char)*s, next = (unsigned char)s[1];
-
-        if ((c < 0x20 && c != '\n') || c == 0x7f)
-            *s = '?';
-        else if (c == 0xc2 && next >= 0x80 && next <= 0x9f)
-            s[0] = s[1] = '?';
+        if (*s != '\n')
+            memset(s, '?', str_control_len(s));
     }
 }
 

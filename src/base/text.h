@@ -26,6 +26,8 @@ void text_end_at(struct text *t, char *end);
 
 /* Go's %q: double quotes, with \" \\ \n and the like escaped. NULL prints as "<nil>". */
 void text_quote(struct text *t, const char *s);
+/* Adds `s` with its control characters escaped in the same way, and everything else unchanged. */
+void text_add_printable(struct text *t, const char *s);
 
 /* Lists in a sentence: "n1, n2, n3 and 47 more"; "192.0.2.1, 2001:db8::1". */
 void text_add_names(struct text *t, const char *const *names, size_t count);
@@ -38,8 +40,11 @@ void text_add_one_line(struct text *t, const char *s); /* each line break become
 const char *text_str(const struct text *t); /* never NULL */
 char *text_take(struct text *t);            /* the caller owns the result; `t` is empty then */
 
-/* Makes text safe for terminals. C0 controls except '\n', DEL, and C1 controls in UTF-8 (U+0080 to
- * U+009F), which some terminals obey, become '?'. */
+/* The length of the control character at the start of `s`, or 0. Those are the C0 controls, DEL,
+ * and the C1 controls in UTF-8 (U+0080 to U+009F), which some terminals obey. The last byte of such
+ * a character is its code point. */
+size_t str_control_len(const char *s);
+/* Makes text safe for terminals: the bytes of control characters except '\n' become '?'. */
 void str_replace_controls(char *s);
 
 /* Writes the decimal digits of `n` so that they end before `end`; returns the first. Faster than

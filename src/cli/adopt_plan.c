@@ -413,9 +413,9 @@ json_t *workload_adopt(const json_t *workload, enum adopt_role role,
     saved = is_first ? save(workload, wish->unreported) : is_short ? load(workload) : NULL;
     if (is_short && json_object_get(saved, GRACE) == NULL)
         json_object_set(saved, GRACE, grace);
-    patch = patch_take(workload, containers,
-                       change_containers(workload, "initContainers", role, wish),
-                       annotation_take(saved), role == ADOPT_SPEAKER ? strategy("OnDelete") : NULL);
+    patch =
+        patch_take(workload, containers, change_containers(workload, "initContainers", role, wish),
+                   annotation_take(saved), role == ADOPT_SPEAKER ? strategy("OnDelete") : NULL);
     return with_grace(patch, is_short ? json_integer(GRACE_S) : NULL);
 }
 

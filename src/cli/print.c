@@ -222,12 +222,29 @@ static int add_piece(const char *piece, size_t len, void *arg)
 }
 
 /* jansson writes a few bytes at a time; collecting them saves a tenth of the time for a large
- * plan. */
-void report_json_dump_take(FILE *out, json_t *value)
+ * plan. It escapes the C0 controls, but neither DEL nor the C1 controls. */
+void report_json_dump(FILE *out, const json_t *value, size_t flags)
 {
+    static const char first_bytes[] = "\x7f\xc2";
     CLEANUP(text_done) struct text whole = {0};
 
-    (void)json_dump_callback(value, add_piece, &whole, JSON_ENCODE_ANY); /* add_piece cannot fail */
-    fputs(text_str(&whole), out); /* term_finish reports a failed write */
+    (void)json_dump_callback(value, add_piece, &whole, flags); /* add_piece cannot fail */
+    for (const char *s = text_str(&whole); *s != '\0';) {
+        size_t control = str_control_len(s), len;
+
+        if (control > 0 && *s != '\n') {
+            fprintf(out, "\\u%04x", (unsigned char)s[control - 1]);
+            s += control;
+            continue;
+        }
+        len = 1 + strcspn(s + 1, first_bytes);
+        (void)fwrite(s, 1, len, out); /* term_finish reports a failed write */
+        s += len;
+    }
+}
+
+void report_json_dump_take(FILE *out, json_t *value)
+{
+    report_json_dump(out, value, JSON_ENCODE_ANY);
     json_decref(value);
 }

@@ -62,6 +62,8 @@ void report_json_put(json_t *object, const char *key, const char *s);
 json_t *report_json_faults(const struct fault_list *list);
 json_t *report_json_ips(const struct ip *ips, size_t count);
 
+/* Prints a value as json_dumpf does, with all control characters in its strings escaped. */
+void report_json_dump(FILE *out, const json_t *value, size_t flags);
 /* Prints a value on one line and frees it. */
 void report_json_dump_take(FILE *out, json_t *value);
 

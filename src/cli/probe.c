@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli.h"
+#include "cli/print.h"
 #include "net/loop.h"
 #include "probe/probe_text.h"
 
@@ -209,7 +210,7 @@ static int print(const struct probing *p)
         status = is_good(t) ? status : CLI_FAULTS;
     }
     if (p->json) {
-        (void)json_dumpf(all, stdout, JSON_INDENT(2) | JSON_REAL_PRECISION(4));
+        report_json_dump(stdout, all, JSON_INDENT(2) | JSON_REAL_PRECISION(4));
         fputs("\n", stdout);
     }
     json_decref(all);

@@ -8,6 +8,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "cli/print.h"
 #include "cli/status_history.h"
 
 #include <errno.h>
@@ -677,7 +678,7 @@ static void put_text(struct text *out)
 
 static void put_json(const json_t *json)
 {
-    (void)json_dumpf(json, stdout, JSON_INDENT(2)); /* term_finish reports a failed write */
+    report_json_dump(stdout, json, JSON_INDENT(2));
     fputs("\n", stdout);
 }
 

@@ -247,7 +247,9 @@ static void cut_message(char *s)
 void kube_event(struct kube_events *e, const struct object *about, enum kube_event_type type,
                 const char *reason, const char *fmt, ...)
 {
+    CLEANUP(xfreep) char *raw = NULL;
     CLEANUP(xfreep) char *message = NULL;
+    struct text printable = {0};
     struct events_input in = {.api_version = kube_api_version(about->kind),
                               .kind = object_kind_name(about->kind),
                               .namespace = about->meta.namespace,
@@ -260,8 +262,10 @@ void kube_event(struct kube_events *e, const struct object *about, enum kube_eve
     va_list ap;
 
     va_start(ap, fmt);
-    message = xvasprintf(fmt, ap);
+    raw = xvasprintf(fmt, ap);
     va_end(ap);
+    text_add_printable(&printable, raw);
+    message = text_take(&printable);
     cut_message(message);
     in.message = message;
     if (!events_fsm_add(e->machine, &in) &&

@@ -22,6 +22,7 @@ DEFINE_CLEANUP(struct kube_events, kube_events_free);
 
 enum kube_event_type { KUBE_EVENT_NORMAL, KUBE_EVENT_WARNING };
 
+/* Control characters in the message are escaped: it may quote an object, and kubectl prints it. */
 PRINTF_LIKE(5, 6)
 void kube_event(struct kube_events *e, const struct object *about, enum kube_event_type type,
                 const char *reason, const char *fmt, ...);

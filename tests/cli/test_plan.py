@@ -330,3 +330,13 @@ def test_control_characters_stay_out(steellb, write):
     result = steellb("plan", "-f", path)
     assert result.status == 1
     assert "\033" not in result.out and "\u009b" not in result.out
+
+
+@pytest.mark.parametrize("command", [["plan"], ["check"], ["explain", "web"]], ids=lambda words: words[0])
+def test_json_escapes_control_characters(steellb, write, command):
+    hostile = "a\x7f\u009b\033b"
+    asking = service("web")
+    asking["metadata"]["annotations"] = dict.fromkeys(["steellb.io/addresses", "steellb.io/placement", "metallb.io/address-pool"], hostile)
+    result = steellb(*command, "-o", "json", "-f", write("in.yaml", *cluster(), pool("home", "192.0.2.0/29"), l2(), asking))
+    assert not set(result.out) & set("\x7f\u009b\033")
+    assert "u009b" in json.dumps(result.json)

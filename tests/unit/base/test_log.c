@@ -119,6 +119,7 @@ static void test_values_are_quoted(void **state)
         {"line feed", "a\nerror forged", "\"a\\nerror forged\""},
         {"escape", "\x1b[2J", "\"\\x1b[2J\""},
         {"delete", "\x7f", "\"\\x7f\""},
+        {"C1 control", "\xc2\x9b", "\"\\u009b\""},
         {"UTF-8", "gr\xc3\xbcn", "gr\xc3\xbcn"},
     };
 
@@ -215,12 +216,15 @@ static const struct {
      "{\"caller\":CALLER,\"level\":\"warn\",\"n\":-7,\"text\":\"v\",\"ts\":TS}"},
     {"escapes", "a\"b\\c\n", "\x01\x7f",
      "{\"caller\":CALLER,\"level\":\"warn\",\"msg\":\"a\\\"b\\\\c\\n\",\"n\":-7,"
-     "\"text\":\"\\u0001\x7f\",\"ts\":TS}"},
+     "\"text\":\"\\u0001\\u007f\",\"ts\":TS}"},
     {"no HTML escapes", "<&>", "\xc3\xa4",
      "{\"caller\":CALLER,\"level\":\"warn\",\"msg\":\"<&>\",\"n\":-7,\"text\":\"\xc3\xa4\",\"ts\":TS}"},
     {"no UTF-8", "\xff", "\xc3",
      "{\"caller\":CALLER,\"level\":\"warn\",\"msg\":\"\\ufffd\",\"n\":-7,\"text\":\"\\ufffd\","
      "\"ts\":TS}"},
+    {"DEL and C1 controls", "m", "\x7f\xc2\x80\xc2\x9f\xc2\xa0",
+     "{\"caller\":CALLER,\"level\":\"warn\",\"msg\":\"m\",\"n\":-7,"
+     "\"text\":\"\\u007f\\u0080\\u009f\xc2\xa0\",\"ts\":TS}"},
     {"a missing text is empty", "m", NULL,
      "{\"caller\":CALLER,\"level\":\"warn\",\"msg\":\"m\",\"n\":-7,\"text\":\"\",\"ts\":TS}"},
 };

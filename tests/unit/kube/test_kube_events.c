@@ -134,6 +134,20 @@ static void cluster_scoped_objects_are_in_default(void **state)
     assert_int_equal(kube_events_stats(f->e).dropped, 1);
 }
 
+static void escapes_control_characters(void **state)
+{
+    struct fixture *f = *state;
+    const struct object o = about(OBJ_SERVICE, "ns");
+    json_t *body;
+
+    kube_event(f->e, &o, KUBE_EVENT_WARNING, "R", "value \"%s\"", "\033[J\a\r\n\xc2\x9b \xc3\xbc");
+    turn(f);
+    body = json_loads(fake_first()->body, 0, NULL);
+    assert_string_equal(json_string_value(json_object_get(body, "message")),
+                        "value \"\\x1b[J\\a\\r\\n\\u009b \xc3\xbc\"");
+    json_decref(body);
+}
+
 static void cuts_long_messages(void **state)
 {
     struct fixture *f = *state;
@@ -173,9 +187,8 @@ static void ends_with_requests_under_way(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(creates_and_counts),
-        TEST(cluster_scoped_objects_are_in_default),
-        TEST(cuts_long_messages),
+        TEST(creates_and_counts),           TEST(cluster_scoped_objects_are_in_default),
+        TEST(cuts_long_messages),           TEST(escapes_control_characters),
         TEST(ends_with_requests_under_way),
     };
 
