@@ -100,17 +100,6 @@ void gossip_stream_forget(struct gossip *g, uint32_t stream)
     gossip_add_action(g, GOSSIP_DO_CLOSE)->stream = stream;
 }
 
-static bool has_live_member_at(const struct gossip *g, struct gossip_addr addr)
-{
-    const struct member *m = NULL;
-
-    while ((m = gossip_next_at(g, m, addr.ip)) != NULL) {
-        if (gossip_is_live(m->state) && m->addr.port == addr.port)
-            return true;
-    }
-    return false;
-}
-
 /*
  * --- seeds ---
  *
@@ -179,7 +168,7 @@ void gossip_set_seeds(struct gossip *g, struct mono now, const struct gossip_add
             g->seeds_changed = now;
         seeds[i] = old != NULL ? *old
                                : (struct seed){.addr = addrs[i],
-                                               .is_live = has_live_member_at(g, addrs[i]),
+                                               .is_live = gossip_has_live_member_at(g, addrs[i]),
                                                .next_exchange = mono_add(now, EXCHANGE_NS)};
     }
     seeds_free(g);
@@ -319,20 +308,6 @@ static const struct member *lost_member_at(const struct gossip *g, struct gossip
     return NULL;
 }
 
-/* Sends a suspect message to the node itself, for it to refute. */
-static void accuse(struct gossip *g, struct gossip_addr to, const char *name, uint32_t incarnation)
-{
-    struct gossip_accusation a = {.incarnation = incarnation};
-    uint8_t bytes[GOSSIP_MESSAGE_MAX];
-    struct wr w = wr_to(bytes, sizeof(bytes));
-
-    memcpy(a.node.s, name, strlen(name) + 1);
-    memcpy(a.from.s, g->me->name, strlen(g->me->name) + 1);
-    gossip_write_accusation(&w, GOSSIP_SUSPECT, &a);
-    assert(!w.bad);
-    gossip_send(g, to, (struct gossip_part){bytes, w.len}, false);
-}
-
 static void seed_answered(struct gossip *g, struct seed *s)
 {
     const struct member *lost = lost_member_at(g, s->addr);
@@ -345,7 +320,7 @@ static void seed_answered(struct gossip *g, struct seed *s)
     gossip_raise_incarnation(g);
     gossip_send_alive(g, s->addr);
     if (lost != NULL)
-        accuse(g, s->addr, lost->name, lost->incarnation);
+        gossip_accuse(g, s->addr, lost->name, lost->incarnation);
     if (s->stream != 0 &&
         s->is_unanswered) { /* its connection was begun while the node was not reachable */
         gossip_stream_forget(g, s->stream);
@@ -423,7 +398,7 @@ void gossip_seed_on_ping(struct gossip *g, struct gossip_addr from, const struct
             mono_sub(g->now, s->answers) < STRANGER_NS)
             continue;
         g->guess = g->guess == 0 || g->guess >= GUESS_MAX ? GUESS_MIN : g->guess * GUESS_MIN;
-        accuse(g, s->addr, p->source_node.s, g->guess);
+        gossip_accuse(g, s->addr, p->source_node.s, g->guess);
         return;
     }
 }
@@ -469,7 +444,7 @@ static void join_go_on(struct gossip *g)
     while (!join_has_enough(j) && j->under_way < join_parallel(j)) {
         struct gossip_addr addr = join_next(g);
 
-        if (has_live_member_at(g, addr)) {
+        if (gossip_has_live_member_at(g, addr)) {
             j->joined++;
             continue;
         }
@@ -498,7 +473,7 @@ static void join_add(struct gossip *g, struct gossip_index *listed, struct gossi
         if (gossip_addr_eq(j->todo[l - links], addr))
             return;
     }
-    if (has_live_member_at(g, addr))
+    if (gossip_has_live_member_at(g, addr))
         return;
     gossip_index_add(listed, &links[j->count], hash);
     j->todo[j->count++] = addr;

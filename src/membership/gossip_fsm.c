@@ -17,8 +17,9 @@
  *
  * Each change is gossiped. A node raises its incarnation to publish a change of its own state: an
  * alive message is news if its incarnation is higher than the known one; suspect and dead messages
- * with a lower one are ignored. An alive message with another address is accepted only if the node
- * has left. A push/pull counts as such messages, but what the peer considers dead becomes suspect.
+ * with a lower one are ignored. An alive message with another address is accepted if the node has
+ * left, or if it answers only at the new address. A push/pull counts as such messages, but what the
+ * peer considers dead becomes suspect.
  *
  * We refute messages about ourselves with an alive message of a higher incarnation, unless we are
  * leaving. Nothing is stored across a restart: a node that comes back learns from the others which
@@ -156,7 +157,8 @@ static void on_ack(struct gossip *g, uint32_t seq)
         send_ack(g, r.requester, r.their_seq);
         return;
     }
-    (void)gossip_seed_on_ack(g, seq); /* else it is too late */
+    if (!gossip_move_on_ack(g, seq))
+        (void)gossip_seed_on_ack(g, seq); /* else it is too late */
 }
 
 static void on_nack(struct gossip *g, uint32_t seq)
@@ -255,7 +257,12 @@ static void probe_fail(struct gossip *g)
     struct gossip_ping own = gossip_own_ping(g, 0, g->probe.name);
     struct gossip_accusation a = {
         .incarnation = g->probe.incarnation, .node = own.node, .from = own.source_node};
+    const struct member *m = gossip_find(g, g->probe.name);
 
+    if (m != NULL && !gossip_addr_eq(m->addr, g->probe.addr)) { /* it has moved meanwhile */
+        probe_end(g);
+        return;
+    }
     if (g->probe.tcp_answered) {
         gossip_add_health(g, -1);
         gossip_tell(g, GOSSIP_TELL_TCP_ONLY, g->probe.name, g->probe.addr);
@@ -578,6 +585,7 @@ void gossip_tick(struct gossip *g, struct mono now)
     skip_idle_rounds(g);
     probe_tick(g);
     gossip_fire_suspicions(g); /* after probe_tick, which may confirm a suspicion */
+    gossip_moves_tick(g);
     gossip_exchange_tick(g);
     gossip_seek_tick(g);
     gossip_round_tick(g);
@@ -592,6 +600,7 @@ struct mono gossip_deadline(const struct gossip *g)
         deadline = mono_earlier(deadline, g->next_gossip);
     deadline = mono_earlier(deadline, g->next_suspicion);
     deadline = mono_earlier(deadline, g->next_seek);
+    deadline = mono_earlier(deadline, gossip_moves_deadline(g));
     return mono_earlier(deadline, gossip_exchange_deadline(g));
 }
 

@@ -124,13 +124,13 @@ enum gossip_action_kind {
     /* The others are events, for the caller and the log. */
     GOSSIP_TELL_JOIN,      /* `name` at `addr` is alive */
     GOSSIP_TELL_LEAVE,     /* `name` is dead or has left */
-    GOSSIP_TELL_UPDATE,    /* the metadata of `name` changed */
+    GOSSIP_TELL_UPDATE,    /* the metadata or the address of `name` changed */
     GOSSIP_TELL_JOIN_DONE, /* a join ended: `count` of `expected` answered */
     GOSSIP_TELL_LEFT,      /* after gossip_leave: the others have been told */
     GOSSIP_TELL_SUSPECT,   /* our probe of `name` failed: it is suspect */
     GOSSIP_TELL_FAILED,    /* `name` did not refute and is dead; `count` other nodes suspected it */
     GOSSIP_TELL_REFUTE,    /* `name` sent outdated news of us; we refute it */
-    GOSSIP_TELL_CONFLICT,  /* a message has another address, `addr`, for the member `name` */
+    GOSSIP_TELL_CONFLICT,  /* a second node, at `addr`, answers to the name of the member `name` */
     GOSSIP_TELL_TCP_ONLY,  /* `name` answers over TCP, but not over UDP */
     GOSSIP_TELL_PEER_ERROR,  /* the peer at `addr` refused a push/pull: `text` */
     GOSSIP_TELL_PEER_FAILED, /* a push/pull with the peer at `addr` failed: `text` */
@@ -185,7 +185,7 @@ enum gossip_drop {
     GOSSIP_DROP_MALFORMED,
     GOSSIP_DROP_TYPE,       /* unknown, or not allowed there */
     GOSSIP_DROP_WRONG_NODE, /* a ping for another node */
-    GOSSIP_DROP_FULL,       /* too many nodes or relayed pings */
+    GOSSIP_DROP_FULL,       /* too many nodes, relayed pings or changes of address */
 };
 enum { GOSSIP_DROPS = GOSSIP_DROP_FULL + 1 };
 

@@ -8,6 +8,7 @@
 
 enum {
     GOSSIP_RELAYS_MAX = 256,   /* pings on behalf of other nodes at a time */
+    GOSSIP_MOVES_MAX = 256,    /* changes of address that are verified at a time */
     GOSSIP_LARGE = 64,         /* nodes; from this size on, push/pulls are expensive and rationed */
     GOSSIP_SHARE_PARTNERS = 8, /* members that gossip_share and gossip_hand_on contact */
     GOSSIP_KEY_MEMORY = 16384, /* addresses whose key we remember */
@@ -51,6 +52,16 @@ struct relay {
     struct gossip_addr requester;
     bool nack;
     struct mono deadline;
+};
+
+/* An alive message with another address for a member, while both addresses are pinged. */
+struct move {
+    struct gossip_record claim;
+    struct gossip_addr from; /* the member's address */
+    uint32_t old_seq, new_seq;
+    bool old_answered, new_answered;
+    unsigned rounds; /* of pings so far */
+    struct mono next;
 };
 
 enum exchange_kind {
@@ -141,6 +152,8 @@ struct gossip {
     size_t probe_index;
     struct relay *relays;
     size_t relay_count, relay_cap;
+    struct move *moves;
+    size_t move_count, move_cap;
     struct mono next_probe, next_gossip, next_push_pull; /* the last one unset if disabled */
 
     struct exchange *exchanges;
@@ -199,9 +212,15 @@ struct gossip_ping gossip_own_ping(const struct gossip *g, uint32_t seq, const c
 struct member *gossip_find(const struct gossip *g, const char *name);
 /* The next member with that IP address; `after` NULL: the first. NULL: none. */
 struct member *gossip_next_at(const struct gossip *g, const struct member *after, struct ip ip);
+bool gossip_has_live_member_at(const struct gossip *g, struct gossip_addr addr);
 void gossip_on_alive(struct gossip *g, const struct gossip_record *a);
 void gossip_on_suspect(struct gossip *g, const struct gossip_accusation *a);
 void gossip_on_dead(struct gossip *g, const struct gossip_accusation *a);
+/* Sends a suspect message to the node itself, for it to refute. */
+void gossip_accuse(struct gossip *g, struct gossip_addr to, const char *name, uint32_t incarnation);
+bool gossip_move_on_ack(struct gossip *g, uint32_t seq); /* false: not for a ping of a move */
+void gossip_moves_tick(struct gossip *g);
+struct mono gossip_moves_deadline(const struct gossip *g);
 /* After a round of probes: forgets nodes that have been dead for long, and shuffles the others. */
 void gossip_reset_members(struct gossip *g);
 void gossip_fire_suspicions(struct gossip *g);

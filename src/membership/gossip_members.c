@@ -104,6 +104,7 @@ void gossip_members_done(struct gossip *g)
     for (size_t i = 0; i < g->count; i++)
         member_free(g->members[i]);
     free(g->members);
+    free(g->moves);
     gossip_index_done(&g->by_name, NULL);
     gossip_index_done(&g->by_ip, NULL);
 }
@@ -131,6 +132,17 @@ struct member *gossip_next_at(const struct gossip *g, const struct member *after
     while (link != NULL && !ip_eq(container_of(link, struct member, by_ip)->addr.ip, ip))
         link = gossip_index_next(&g->by_ip, link, hash);
     return link != NULL ? container_of(link, struct member, by_ip) : NULL;
+}
+
+bool gossip_has_live_member_at(const struct gossip *g, struct gossip_addr addr)
+{
+    const struct member *m = NULL;
+
+    while ((m = gossip_next_at(g, m, addr.ip)) != NULL) {
+        if (gossip_is_live(m->state) && m->addr.port == addr.port)
+            return true;
+    }
+    return false;
 }
 
 static void member_move(struct gossip *g, struct member *m, struct gossip_addr addr)
@@ -256,6 +268,19 @@ void gossip_send_alive(struct gossip *g, struct gossip_addr to)
     gossip_send(g, to, write_alive(bytes, &a), false);
 }
 
+void gossip_accuse(struct gossip *g, struct gossip_addr to, const char *name, uint32_t incarnation)
+{
+    struct gossip_accusation a = {.incarnation = incarnation};
+    uint8_t bytes[GOSSIP_MESSAGE_MAX];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+
+    memcpy(a.node.s, name, strlen(name) + 1);
+    memcpy(a.from.s, g->me->name, strlen(g->me->name) + 1);
+    gossip_write_accusation(&w, GOSSIP_SUSPECT, &a);
+    assert(!w.bad);
+    gossip_send(g, to, (struct gossip_part){bytes, w.len}, false);
+}
+
 void gossip_present(struct gossip *g)
 {
     struct gossip_record a = gossip_record_of(g->me);
@@ -301,7 +326,7 @@ static void refute(struct gossip *g, uint32_t accused, const char *from)
     gossip_tell(g, GOSSIP_TELL_REFUTE, from, g->me->addr);
 }
 
-/* --- alive messages --- */
+/* --- taking alive messages --- */
 
 /* Adds an unknown node as dead; the caller makes it alive. Its place in the order of probes is
  * random, as in memberlist. */
@@ -330,15 +355,6 @@ static struct member *member_new(struct gossip *g, const char *name, struct goss
     return m;
 }
 
-/* Whether the member may change its address: only if it had left. */
-static bool may_move(struct gossip *g, const struct member *m, const struct gossip_record *a)
-{
-    if (m->state == GOSSIP_HAS_LEFT)
-        return true;
-    gossip_tell(g, GOSSIP_TELL_CONFLICT, m->name, a->addr);
-    return false;
-}
-
 static void member_set_meta(struct member *m, const struct gossip_meta *meta)
 {
     free(m->meta);
@@ -353,24 +369,154 @@ static void member_set_meta(struct member *m, const struct gossip_meta *meta)
 static void member_take(struct gossip *g, struct member *m, const struct gossip_record *a)
 {
     enum gossip_state before = m->state;
-    bool same_meta = has_meta(m, &a->meta);
+    struct gossip_addr old = m->addr;
+    bool same_meta = has_meta(m, &a->meta), moves = !gossip_addr_eq(old, a->addr);
 
     pass_on_alive(g, m, a);
     if (a->vsn.len > 0)
         m->vsn = a->vsn;
     m->incarnation = a->incarnation;
-    member_move(g, m, a->addr); /* see may_move */
+    member_move(g, m, a->addr);
     if (!same_meta)
         member_set_meta(m, &a->meta);
     if (before != GOSSIP_IS_ALIVE)
         member_enter(g, m, GOSSIP_IS_ALIVE);
-    if (!gossip_is_live(before)) {
+    if (moves && gossip_is_live(before) && !gossip_has_live_member_at(g, old))
+        gossip_seeds_set_live(g, old, false);
+    if (moves || !gossip_is_live(before))
         gossip_seeds_set_live(g, m->addr, true);
+    if (!gossip_is_live(before))
         gossip_tell(g, GOSSIP_TELL_JOIN, m->name, m->addr);
-    } else if (!same_meta) {
+    else if (moves || !same_meta)
         gossip_tell(g, GOSSIP_TELL_UPDATE, m->name, m->addr);
+}
+
+/*
+ * --- changes of address ---
+ *
+ * An alive message with another address for a member that has not left has three possible causes:
+ * the node has crashed and returned with a new address, the message is from its past, or two nodes
+ * have one name. Incarnations cannot tell them apart, since a new process begins with 1. So both
+ * addresses are pinged with the name:
+ *
+ *   new address  old address                          done
+ *   answers      answers, or is our own               GOSSIP_TELL_CONFLICT; the member stays
+ *   answers      is dead, or silent for ProbeTimeout  the member moves
+ *   silent       any                                  nothing
+ */
+
+enum { MOVE_ROUNDS = 4 }; /* of pings within ProbeTimeout */
+
+static void move_ping(struct gossip *g, struct gossip_addr to, uint32_t seq, const char *name)
+{
+    struct gossip_ping p = gossip_own_ping(g, seq, name);
+    uint8_t bytes[GOSSIP_MESSAGE_MAX];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+
+    gossip_write_ping(&w, &p);
+    assert(!w.bad);
+    gossip_send(g, to, (struct gossip_part){bytes, w.len}, false);
+}
+
+static void move_ask(struct gossip *g, struct move *v)
+{
+    if (!v->old_answered)
+        move_ping(g, v->from, v->old_seq, v->claim.name.s);
+    if (!v->new_answered)
+        move_ping(g, v->claim.addr, v->new_seq, v->claim.name.s);
+    v->rounds++;
+    v->next = mono_add(g->now, g->options.profile.probe_timeout_ns / MOVE_ROUNDS);
+}
+
+static void move_begin(struct gossip *g, const struct member *m, const struct gossip_record *a)
+{
+    struct move *v;
+
+    for (size_t i = 0; i < g->move_count; i++) {
+        v = &g->moves[i];
+        if (!str_eq(v->claim.name.s, m->name) || !gossip_addr_eq(v->claim.addr, a->addr))
+            continue;
+        if (a->incarnation > v->claim.incarnation)
+            v->claim = *a;
+        return;
+    }
+    if (g->move_count == GOSSIP_MOVES_MAX) {
+        g->dropped[GOSSIP_DROP_FULL]++;
+        return;
+    }
+    g->moves = array_grow(g->moves, &g->move_cap, g->move_count + 1, sizeof(*g->moves));
+    v = &g->moves[g->move_count++];
+    *v = (struct move){.claim = *a, .from = m->addr, .old_answered = m == g->me};
+    v->old_seq = ++g->seq;
+    v->new_seq = ++g->seq;
+    move_ask(g, v);
+}
+
+/* Accusations of the old process may still be gossiped, by memberlist for long. They must not hit
+ * the new one, so it is made to raise its incarnation above theirs. */
+static void move_take(struct gossip *g, struct member *m, const struct gossip_record *a)
+{
+    uint32_t before = m->incarnation;
+
+    member_unsuspect(m);
+    member_take(g, m, a);
+    if (a->incarnation <= before)
+        gossip_accuse(g, m->addr, m->name, before);
+}
+
+/* Ends move `i` if its result is known, or if `is_over`. True: it has ended. */
+static bool move_decide(struct gossip *g, size_t i, bool is_over)
+{
+    const struct move *v = &g->moves[i];
+    struct member *m = gossip_find(g, v->claim.name.s);
+
+    if (m != NULL && gossip_addr_eq(m->addr, v->from)) {
+        if (v->new_answered && v->old_answered)
+            gossip_tell(g, GOSSIP_TELL_CONFLICT, m->name, v->claim.addr);
+        else if (v->new_answered && (is_over || !gossip_is_live(m->state)))
+            move_take(g, m, &v->claim);
+        else if (!is_over)
+            return false;
+    }
+    g->moves[i] = g->moves[--g->move_count];
+    return true;
+}
+
+bool gossip_move_on_ack(struct gossip *g, uint32_t seq)
+{
+    for (size_t i = 0; i < g->move_count; i++) {
+        struct move *v = &g->moves[i];
+
+        if (seq != v->old_seq && seq != v->new_seq)
+            continue;
+        v->old_answered = v->old_answered || seq == v->old_seq;
+        v->new_answered = v->new_answered || seq == v->new_seq;
+        (void)move_decide(g, i, false); /* else a later tick ends it */
+        return true;
+    }
+    return false;
+}
+
+void gossip_moves_tick(struct gossip *g)
+{
+    for (size_t i = g->move_count; i-- > 0;) {
+        struct move *v = &g->moves[i];
+
+        if (mono_is_due(v->next, g->now) && !move_decide(g, i, v->rounds == MOVE_ROUNDS))
+            move_ask(g, v);
     }
 }
+
+struct mono gossip_moves_deadline(const struct gossip *g)
+{
+    struct mono deadline = {0};
+
+    for (size_t i = 0; i < g->move_count; i++)
+        deadline = mono_earlier(deadline, g->moves[i].next);
+    return deadline;
+}
+
+/* --- received alive messages --- */
 
 /* Impossible protocol versions, or less than six numbers. */
 static bool has_wrong_vsn(const struct gossip_vsn *v)
@@ -392,7 +538,7 @@ static void on_alive_self(struct gossip *g, const struct gossip_record *a)
 void gossip_on_alive(struct gossip *g, const struct gossip_record *a)
 {
     struct member *m = gossip_find(g, a->name.s);
-    bool moves = false;
+    bool moves = m != NULL && !gossip_addr_eq(m->addr, a->addr);
 
     if (a->name.s[0] == '\0' || a->addr.ip.family == IP_NONE || has_wrong_vsn(&a->vsn)) {
         g->dropped[GOSSIP_DROP_MALFORMED]++;
@@ -400,10 +546,9 @@ void gossip_on_alive(struct gossip *g, const struct gossip_record *a)
     }
     if (m != NULL && m == g->me && g->leaving)
         return; /* we are leaving */
-    if (m != NULL && !gossip_addr_eq(m->addr, a->addr)) {
-        if (!may_move(g, m, a))
-            return;
-        moves = true;
+    if (moves && m->state != GOSSIP_HAS_LEFT) {
+        move_begin(g, m, a);
+        return;
     }
     if (m == NULL && a->incarnation > 0) /* nodes begin with incarnation 1 */
         m = member_new(g, a->name.s, a->addr);

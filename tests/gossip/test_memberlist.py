@@ -107,12 +107,13 @@ class Cluster:
     def __init__(self, peer, prefix=()):
         self.peer, self.prefix = peer, list(prefix)
         self.nodes = {}
+        self.renumbered = {}  # name: address
         with socket.socket() as s:
             s.bind(("127.0.0.1", 0))
             self.port = s.getsockname()[1]
 
     def address(self, name):
-        return "127.0.77.%s" % name[1:]
+        return self.renumbered.get(name, "127.0.77.%s" % name[1:])
 
     def ours(self, name, secret=SECRET):
         return self.start(name, [os.environ["GOSSIP_TOOL"], name, self.address(name), str(self.port), secret])
@@ -217,6 +218,22 @@ def test_ours_comes_back(cluster):
     time.sleep(5)  # a suspicion from the downtime would have timed out by now
     assert they.count("leave n1") == 0 and more.count("leave n1") == 0
     cluster.agree([we, they, more])
+
+
+@pytest.mark.parametrize("whose", ["ours", "theirs"])
+def test_a_node_comes_back_with_another_address(cluster, whose):
+    """memberlist keeps the old address and declares that node dead, which must not remove the new one for us."""
+    start = getattr(cluster, whose)
+    we, they, moved = cluster.ours("n1"), cluster.theirs("n2"), start("n3")
+    cluster.join(we, they, moved)
+    cluster.agree([we, they, moved])
+    moved.close()
+    cluster.renumbered["n3"] = "127.0.77.77"
+    moved = start("n3")
+    cluster.join(moved, we)
+    wait(lambda: they.count("leave n3") == 1, "they see the old one die", 30)
+    time.sleep(3)  # their dead message has been gossiped by now
+    assert we.count("leave n3") == 0 and we.members() == moved.members() == {"n1", "n2", "n3"}
 
 
 def test_theirs_comes_back_with_the_new_key(cluster):

@@ -24,6 +24,7 @@ pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip",))), reason=str(n
 class Nodes:
     def __init__(self, net, names):
         self.net, self.names, self.processes = net, names, {}
+        self.renumbered = {}  # name: address
         self.folder = Folder(net.folder + "/cluster")
         self.folder.put("cluster.yaml", pool("home", "198.18.0.10-198.18.0.19"), l2_advertisement())
         for n in names:
@@ -51,7 +52,12 @@ class Nodes:
         self.ear = net.socket("client", "eth0", socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ARP))
 
     def address(self, name):
-        return f"198.19.0.{1 + self.names.index(name)}"
+        return self.renumbered.get(name, f"198.19.0.{1 + self.names.index(name)}")
+
+    def renumber(self, name, address):
+        self.net.run(name, "ip", "addr", "del", self.address(name) + "/24", "dev", "eth1")
+        self.net.run(name, "ip", "addr", "add", address + "/24", "dev", "eth1")
+        self.renumbered[name] = address
 
     def start(self, name, *args):
         peers = ",".join(map(self.address, self.names))
@@ -134,6 +140,25 @@ def test_killed_owner(three):
     assert time.monotonic() - since > 3  # readmitted only after a stable period
     until(three.all_alive, PATIENCE, "all are back")
     assert three.owner() == lost
+
+
+@pytest.mark.parametrize("is_dead", [False, True], ids=["at once", "after gossip has declared it dead"])
+def test_owner_returns_with_another_address(three, is_dead):
+    lost = three.owner()
+    other = three.processes[next(n for n in three.names if n != lost)]
+    three.processes.pop(lost).kill()
+    if is_dead:
+        other.until_log("NodeLeave")
+    three.renumber(lost, "198.19.0.77")
+    three.start(lost, "--fast-detect", "50msx3")
+    three.processes[lost].ready()
+    until(lambda: three.all_alive() and three.all_fast(), 15, "all are back, with heartbeats")
+    assert three.owner() == lost
+    three.listen()
+    since = time.monotonic()
+    three.processes.pop(lost).kill()
+    assert three.seconds_until_announced(lost, since) < 4  # by heartbeats
+    assert "conflicting address" not in other.log()
 
 
 def test_frozen_owner(three):

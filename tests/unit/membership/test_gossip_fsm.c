@@ -251,7 +251,7 @@ static const struct {
     {"alive, newer", GOSSIP_IS_ALIVE, ALIVE, 6, NO_CHANGE, 6, -1},
     {"metadata", GOSSIP_IS_ALIVE, ALIVE_META, 6, NO_CHANGE, 6, GOSSIP_TELL_UPDATE},
     {"metadata, known incarnation", GOSSIP_IS_ALIVE, ALIVE_META, 5, NO_CHANGE, 5, -1},
-    {"alive, elsewhere", GOSSIP_IS_ALIVE, ALIVE_ELSEWHERE, 6, NO_CHANGE, 5, GOSSIP_TELL_CONFLICT},
+    {"alive, elsewhere", GOSSIP_IS_ALIVE, ALIVE_ELSEWHERE, 6, NO_CHANGE, 5, -1},
     {"alive, the last", GOSSIP_IS_ALIVE, ALIVE, UINT32_MAX, NO_CHANGE, UINT32_MAX, -1},
     {"suspect", GOSSIP_IS_ALIVE, SUSPECT, 5, GOSSIP_IS_SUSPECT, 5, -1},
     {"suspect, older", GOSSIP_IS_ALIVE, SUSPECT, 4, NO_CHANGE, 5, -1},
@@ -265,8 +265,7 @@ static const struct {
     {"suspect, dead", GOSSIP_IS_SUSPECT, DEAD, 5, GOSSIP_IS_DEAD, 5, GOSSIP_TELL_LEAVE},
     {"dead, alive", GOSSIP_IS_DEAD, ALIVE, 6, GOSSIP_IS_ALIVE, 6, GOSSIP_TELL_JOIN},
     {"dead, alive as known", GOSSIP_IS_DEAD, ALIVE, 5, NO_CHANGE, 5, -1},
-    {"dead, alive elsewhere", GOSSIP_IS_DEAD, ALIVE_ELSEWHERE, 9, NO_CHANGE, 5,
-     GOSSIP_TELL_CONFLICT},
+    {"dead, alive elsewhere", GOSSIP_IS_DEAD, ALIVE_ELSEWHERE, 9, NO_CHANGE, 5, -1},
     {"dead, suspect", GOSSIP_IS_DEAD, SUSPECT, 5, NO_CHANGE, 5, -1},
     {"dead, dead", GOSSIP_IS_DEAD, DEAD, 6, NO_CHANGE, 5, -1},
     {"dead, leave", GOSSIP_IS_DEAD, LEAVE, 6, NO_CHANGE, 5, -1},
@@ -341,10 +340,12 @@ static void follows_the_rules_of_states(void **state)
         if ((int)m.state != want || m.incarnation != rules[i].want_incarnation)
             fail_msg("%s: state %d, incarnation %u", rules[i].label, m.state, m.incarnation);
         for (size_t k = 0; k < ARRAY_SIZE(f->told); k++)
-            told += f->told[k];
+            told += k != GOSSIP_DO_SEND ? f->told[k] : 0;
         if (told != (rules[i].told < 0 ? 0u : 1u) ||
             (rules[i].told >= 0 && f->told[rules[i].told] != 1))
             fail_msg("%s: told %u", rules[i].label, told);
+        run(f, 600 * MS); /* nothing answers at another address, so the member stays */
+        assert_true(gossip_addr_eq(view(f, 1).addr, m.addr));
         tear_down(f);
     }
 }
@@ -446,7 +447,8 @@ static void outdoes_its_former_self(void **state)
     a.addr = addr(4); /* another node with our name */
     hear_alive(f, &a);
     assert_int_equal(view(f, 0).incarnation, 13);
-    assert_int_equal(f->told[GOSSIP_TELL_CONFLICT], 1);
+    assert_int_equal(f->sent[GOSSIP_PING], 1); /* whether it is alive */
+    assert_true(gossip_addr_eq(f->to[GOSSIP_PING], addr(4)));
     tear_down(f);
 }
 

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -199,12 +200,80 @@ static void asks_more_when_some_answer(void **state)
     gossip_free(g);
 }
 
+static bool all_have_its_address(const struct sim *s, size_t node)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        if (!gossip_addr_eq(sim_view(s, i, node).addr, s->nodes[node].addr))
+            return false;
+    }
+    return true;
+}
+
+/* The others have the node as alive, suspect, dead or forgotten when it returns. Their seeds keep
+ * its old address. */
+static void follows_a_node_to_another_address(void **state)
+{
+    const int64_t away_ns[] = {0, 3 * SEC, 6 * SEC, 20 * SEC, 60 * SEC};
+
+    (void)state;
+    for (size_t n = 2; n <= 7; n++) {
+        for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+            struct sim *s = set_up(seed, n);
+            unsigned lost;
+
+            sim_stop(s, 0);
+            sim_run(s, away_ns[seed % 5] + (int64_t)sim_random(s, SEC));
+            s->nodes[0].addr.ip = ip_v4(0xc6120100);
+            start(s, 0);
+            sim_run(s, 700 * MS);
+            if (!sim_agrees(s) || !all_have_its_address(s, 0))
+                fail_msg("seed %u, %zu nodes: it is not back", (unsigned)seed, n);
+            lost = told(s, GOSSIP_TELL_LEAVE);
+            sim_run(s, 40 * SEC);
+            assert_true(sim_agrees(s) && all_have_its_address(s, 0));
+            assert_int_equal(told(s, GOSSIP_TELL_LEAVE), lost);
+            assert_int_equal(told(s, GOSSIP_TELL_CONFLICT), 0);
+            sim_free(s);
+        }
+    }
+}
+
+static void keeps_the_first_of_two_nodes_with_one_name(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct sim *s = set_up(seed, 5);
+
+        sim_leave(s, 4);
+        sim_run(s, SEC);
+        sim_stop(s, 4);
+        memcpy(s->nodes[4].name, s->nodes[0].name, sizeof(s->nodes[4].name));
+        s->loss_percent = 2;
+        start(s, 4);
+        for (int turn = 0; turn < 600; turn++) {
+            sim_run(s, 100 * MS);
+            for (size_t i = 1; i <= 3; i++) {
+                assert_true(gossip_addr_eq(sim_view(s, i, 0).addr, s->nodes[0].addr));
+                assert_true(gossip_is_live(sim_view(s, i, 0).state));
+            }
+        }
+        for (size_t i = 1; i <= 4; i++)
+            assert_true(s->nodes[i].told[GOSSIP_TELL_CONFLICT] > 0);
+        sim_free(s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(heals_within_a_second),   cmocka_unit_test(knows_all_without_tcp),
-        cmocka_unit_test(finds_by_tcp_alone),      cmocka_unit_test(asks_live_members_too),
-        cmocka_unit_test(is_quiet_about_the_dead), cmocka_unit_test(asks_more_when_some_answer),
+        cmocka_unit_test(heals_within_a_second),
+        cmocka_unit_test(knows_all_without_tcp),
+        cmocka_unit_test(finds_by_tcp_alone),
+        cmocka_unit_test(asks_live_members_too),
+        cmocka_unit_test(is_quiet_about_the_dead),
+        cmocka_unit_test(asks_more_when_some_answer),
+        cmocka_unit_test(follows_a_node_to_another_address),
+        cmocka_unit_test(keeps_the_first_of_two_nodes_with_one_name),
     };
 
     return cmocka_run_group_tests_name("gossip_seek", tests, NULL, NULL);
