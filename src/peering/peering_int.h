@@ -116,6 +116,7 @@ struct offers {
     struct map wishes;                /* wish_key -> struct wish */
     struct map demands[BGP_FAMILIES]; /* parts -> struct demand */
     struct chains routes, holders;
+    uint64_t holders_made;
     struct demand_part *parts; /* buffer of route_demand */
     size_t part_cap;
     uint32_t round;          /* counts the runs of on_tell */

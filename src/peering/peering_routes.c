@@ -353,6 +353,7 @@ struct holder_route {
 struct holder {
     struct chain chain;
     void *id;
+    uint64_t serial; /* counts the holders that were made */
     uint32_t count;
     bool draining;
     uint16_t weight; /* added to the weights of other holders; the same for all its routes */
@@ -659,6 +660,7 @@ static struct holder *holder_new(struct offers *o, void *id, const struct bgp_ad
     struct holder *h = xcalloc(1, sizeof(*h) + count * sizeof(h->routes[0]));
 
     h->id = id;
+    h->serial = o->holders_made++;
     h->count = (uint32_t)count;
     for (size_t i = 0; i < count; i++) {
         h->routes[i].route = route_get(o, ads[i].prefix);
@@ -775,12 +777,21 @@ static bool holder_is_concerned(const struct holder *h, uint32_t round)
     return false;
 }
 
-/* Checks all holders, once for all changes of this turn: so routes need no list of their
- * holders. */
+static int holder_cmp_age(const void *x, const void *y)
+{
+    const struct holder *a = *(struct holder *const *)x, *b = *(struct holder *const *)y;
+
+    return (a->serial > b->serial) - (a->serial < b->serial);
+}
+
+/* Checks all holders, once for all changes of this turn: so routes need no list of their holders.
+ * Reports the oldest first, since the order of the table depends on addresses in memory. */
 static void on_tell(evutil_socket_t fd, short what, void *arg)
 {
     struct peering *r = arg;
     uint32_t round = r->offers.round++;
+    CLEANUP(xfreep) struct holder **concerned = NULL;
+    size_t count = 0, cap = 0;
 
     (void)fd;
     (void)what;
@@ -788,10 +799,16 @@ static void on_tell(evutil_socket_t fd, short what, void *arg)
         for (struct chain *c = r->offers.holders.heads[i]; c != NULL; c = c->next) {
             struct holder *h = (void *)c;
 
-            if (holder_is_concerned(h, round))
-                holder_report(r, h->id);
+            if (!holder_is_concerned(h, round))
+                continue;
+            concerned = array_grow(concerned, &cap, count + 1, sizeof(*concerned));
+            concerned[count++] = h;
         }
     }
+    if (count > 1)
+        qsort(concerned, count, sizeof(*concerned), holder_cmp_age);
+    for (size_t i = 0; i < count; i++)
+        holder_report(r, concerned[i]->id);
 }
 
 void offers_renew(struct peering *r)
