@@ -2,7 +2,7 @@
 #
 # Entry points. The work is done by meson and by the scripts in tools/, which can also be run directly.
 
-.PHONY: help deps build demo image deb check test fuzz bench clean
+.PHONY: help deps build demo image deb check test fuzz soak bench clean
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
@@ -15,6 +15,7 @@ help:
 	@echo 'make check   quick tests without root: unit tests, plan cases, command line, style'
 	@echo 'make test    everything: both compilers, sanitizers, network namespaces (root), fuzzing'
 	@echo 'make fuzz    each fuzz target for FUZZ_SECONDS (10)'
+	@echo 'make soak    the simulation for SOAK_SECONDS (60) or SOAK_COUNT histories; SOAK_JOBS, SOAK_SEED'
 	@echo 'make bench   measure'
 	@echo 'make clean   remove all build folders'
 	@echo 'NO_BUILD=1 uses what is built.'
@@ -56,6 +57,13 @@ ifndef NO_BUILD
 	@tools/build fuzz
 endif
 	@tools/fuzz
+
+soak:
+ifndef NO_BUILD
+	@tools/build release tests/sim/sim
+endif
+	@build/tests/sim/sim --seed $(or $(SOAK_SEED),1) --jobs $(or $(SOAK_JOBS),1) \
+		--count $(or $(SOAK_COUNT),0) --seconds $(or $(SOAK_SECONDS),$(if $(SOAK_COUNT),0,60))
 
 bench: build
 	@bench/run

@@ -14,5 +14,6 @@ if not fuzzing
   subdir('net')
   subdir('gossip')
   subdir('cluster')
+  subdir('sim')
 endif
 subdir('fuzz')

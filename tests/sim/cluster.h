@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The processes of a cluster and their Pods: what kubelets do. */
+#pragma once
+
+#include "network.h"
+#include "process.h"
+
+#include <jansson.h>
+
+#define FAST_DETECT "100msx3"
+
+struct cluster_shape {
+    uint64_t seed;
+    int nodes, controllers;
+    bool is_fast; /* --fast-detect */
+};
+
+enum stop_way {
+    STOP_TERM,  /* the Pod is deleted, and another one is created */
+    STOP_KILL,  /* the process is killed, and started again in its Pod */
+    STOP_CRASH, /* the host loses power: connections are not closed */
+    STOP_PAUSE, /* SIGSTOP */
+};
+
+/* `changed`: a process has started or ended, or was paused or continued. */
+void cluster_start(const struct cluster_shape *shape, void (*changed)(int host));
+const struct cluster_shape *cluster_shape(void);
+
+struct process *cluster_process(int host); /* NULL: none, or it has ended */
+bool cluster_is_stopped(int host);         /* by cluster_stop, and not back yet */
+
+/* For that long. `renumbers`: a crashed node returns with other addresses. */
+void cluster_stop(int host, enum stop_way way, int64_t duration, bool renumbers);
+
+json_t *cluster_node_addresses(int node); /* status.addresses of its Node */
+const char *host_name(int host);          /* "n0", "c1" */

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What the objects in the API server mean, as the documentation says it. Only the question whether
+ * a configuration is valid is left to the program under test.
+ */
+#pragma once
+
+#include "api_store.h"
+#include "model/store.h"
+#include "wire.h"
+
+enum { SERVICES = 6, POOLS = 5, SERVICE_IPS_MAX = 8, RESERVATIONS_MAX = 4 };
+enum { FIRST_HEALTH_PORT = 30000 };
+
+struct service_facts {
+    const struct api_object *object; /* NULL: none, or not a load balancer */
+    struct ip ips[SERVICE_IPS_MAX];
+    size_t ip_count;
+    const char *sharing_key; /* "": none */
+    unsigned ports;          /* a bit for each */
+    bool is_local, has_v4, has_v6, has_several;
+    const char *app; /* its selector */
+};
+
+struct endpoint_facts {
+    unsigned ready, serving; /* nodes; serving includes ready */
+};
+
+struct pool_facts {
+    const struct api_object *object; /* NULL: none */
+    struct {
+        struct ip first, last;
+    } ranges[2];
+    size_t range_count;
+    bool follows_prefix; /* the ranges are in the present prefix; there are none without one */
+    int64_t keep;        /* 0: it keeps nothing */
+    struct {
+        struct ip ip; /* as listed */
+        int service;
+    } reservations[RESERVATIONS_MAX];
+    size_t reservation_count;
+};
+
+struct facts {
+    struct service_facts services[SERVICES];
+    struct endpoint_facts endpoints[SERVICES];
+    struct pool_facts pools[POOLS];
+    unsigned nodes[PROTOCOLS][POOLS]; /* that the configuration allows to announce */
+    unsigned drained;                 /* nodes that withdraw even the last route */
+    bool is_steady, is_valid;
+};
+
+const struct facts *facts(void);
+void facts_on_change(const struct api_change *change);
+struct store *facts_store(void); /* all objects, decoded */
+
+/* Objects are named by a letter and a digit: "s3", "p0". The digit, or -1. */
+int index_of_name(const char *name, int count);
+
+bool service_has(const struct service_facts *s, struct ip ip);
+bool services_may_share(const struct service_facts *a, const struct service_facts *b);
+
+bool pool_has(const struct pool_facts *p, struct ip ip);
+int pool_of_address(struct ip ip); /* -1: none */
+/* In a pool that follows a prefix, the host part counts. */
+bool pool_is_same(const struct pool_facts *p, struct ip a, struct ip b);
+unsigned pool_reserved_for(const struct pool_facts *p, struct ip ip); /* a bit for each Service */

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The files of src/net that ask the kernel about the host, or change the process. */
+#include "fake_host.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "http/http_server.h"
+#include "net/held_addresses.h"
+#include "net/interfaces.h"
+#include "net/log_output.h"
+#include "net/privileges.h"
+#include "net/routes.h"
+#include "network.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* --- interfaces --- */
+
+struct interfaces {
+    const struct process *owner;
+    int host;
+    struct event *changed;
+    interfaces_fn fn;
+    void *arg;
+};
+
+static struct {
+    struct interfaces *watchers[HOSTS];
+    uint32_t carrier_ups[HOSTS];
+    unsigned prefixes[HOST_LINKS];
+} state;
+
+static void tell(int host)
+{
+    if (state.watchers[host] != NULL)
+        event_active(state.watchers[host]->changed, EV_READ, 0);
+}
+
+void host_on_carrier(int host)
+{
+    state.carrier_ups[host] += network_host(host)->no_carrier == 0;
+    tell(host);
+}
+
+void hosts_set_prefix(int link, unsigned number)
+{
+    state.prefixes[link] = number;
+    for (int i = 0; i < NODES_MAX; i++)
+        tell(i);
+}
+
+void host_forget(const struct process *p)
+{
+    struct interfaces **l = &state.watchers[p->options.host];
+
+    if (*l != NULL && (*l)->owner == p)
+        *l = NULL;
+}
+
+static void on_changed(evutil_socket_t fd, short what, void *arg)
+{
+    const struct interfaces *l = arg;
+
+    (void)fd;
+    (void)what;
+    l->fn(l->arg);
+}
+
+int interfaces_new(struct interfaces **ret, struct event_base *base, interfaces_fn fn, void *arg,
+                   struct err *err)
+{
+    struct interfaces *l = xmalloc(sizeof(*l));
+    const struct process *p = process_current();
+
+    (void)err;
+    *l = (struct interfaces){p, p->options.host, evtimer_new(base, on_changed, l), fn, arg};
+    *ret = state.watchers[l->host] = l;
+    return 0;
+}
+
+struct interfaces *interfaces_free(struct interfaces *l)
+{
+    if (l == NULL)
+        return NULL;
+    host_forget(l->owner);
+    event_free(l->changed);
+    free(l);
+    return NULL;
+}
+
+static struct ip link_local(int host, int link)
+{
+    return (struct ip){UINT64_C(0xfe80) << 48, (uint64_t)(link + 1) << 8 | (uint64_t)host, IP_V6};
+}
+
+static struct ip in_prefix(int host, int link)
+{
+    uint64_t network = UINT64_C(0x20010db8000a0000) + ((uint64_t)link << 16) + state.prefixes[link];
+
+    return (struct ip){network, network_host(host)->v6.lo, IP_V6};
+}
+
+void interfaces_each(const struct interfaces *l, interface_fn fn, void *arg)
+{
+    const struct host *h = network_host(l->host);
+
+    for (int link = 0; link < HOST_LINKS; link++) {
+        struct interface i = {
+            .ifindex = IFINDEX_LAN + link,
+            .generation = 1 + link,
+            .ethernet = true,
+            .up = true,
+            .carrier = link > 0 || h->no_carrier == 0,
+            .broadcast = true,
+            .carrier_ups = 1 + (link > 0 ? 0 : state.carrier_ups[l->host]),
+            .link_local = link_local(l->host, link),
+            .global_v6 = link > 0 ? in_prefix(l->host, link) : h->v6,
+            .prefix = prefix_of(in_prefix(l->host, link), 64),
+        };
+
+        memcpy(i.name, link > 0 ? "eth1" : "eth0", sizeof("eth0"));
+        memcpy(i.mac, h->mac, MAC_LEN);
+        i.mac[MAC_LEN - 2] += (uint8_t)link;
+        fn(&i, arg);
+    }
+}
+
+enum { ADDRESSES = 6 };
+
+static void list_addresses(struct host_address ret[ADDRESSES], int host)
+{
+    const struct host *h = network_host(host);
+    const struct host_address all[ADDRESSES] = {
+        {.ip = h->v4, .prefix_len = 16, .ifindex = IFINDEX_LAN},
+        {.ip = h->v6, .prefix_len = 64, .ifindex = IFINDEX_LAN},
+        {.ip = in_prefix(host, 0), .prefix_len = 64, .ifindex = IFINDEX_LAN},
+        {.ip = link_local(host, 0), .prefix_len = 64, .ifindex = IFINDEX_LAN},
+        {.ip = in_prefix(host, 1), .prefix_len = 64, .ifindex = IFINDEX_LAN + 1},
+        {.ip = link_local(host, 1), .prefix_len = 64, .ifindex = IFINDEX_LAN + 1},
+    };
+
+    memcpy(ret, all, sizeof(all));
+}
+
+void interfaces_each_network(const struct interfaces *l, uint32_t ifindex, interface_network_fn fn,
+                             void *arg)
+{
+    struct host_address all[ADDRESSES];
+
+    list_addresses(all, l->host);
+    for (size_t i = 0; i < ADDRESSES; i++) {
+        if (all[i].ifindex == ifindex && !ip_is_link_local(all[i].ip))
+            fn(prefix_of(all[i].ip, all[i].prefix_len), arg);
+    }
+}
+
+void interfaces_each_host_address(const struct interfaces *l, host_address_fn fn, void *arg)
+{
+    struct host_address all[ADDRESSES];
+
+    list_addresses(all, l->host);
+    for (size_t i = 0; i < ADDRESSES; i++) {
+        all[i].usable = true;
+        fn(&all[i], arg);
+    }
+}
+
+/* --- routes: the networks of the interfaces, which never change --- */
+
+struct routes {
+    int host;
+};
+
+int routes_new(struct routes **ret, struct event_base *base, routes_fn fn, void *arg,
+               struct err *err)
+{
+    (void)base, (void)fn, (void)arg, (void)err;
+    *ret = xmalloc(sizeof(**ret));
+    (*ret)->host = process_current()->options.host;
+    return 0;
+}
+
+struct routes *routes_free(struct routes *r)
+{
+    free(r);
+    return NULL;
+}
+
+bool routes_ask(struct routes *r, const struct route_question *q, struct route_answer *ret)
+{
+    struct host_address all[ADDRESSES];
+
+    list_addresses(all, r->host);
+    for (size_t i = 0; i < ADDRESSES; i++) {
+        if (!prefix_contains(prefix_of(all[i].ip, all[i].prefix_len), q->to))
+            continue;
+        *ret = (struct route_answer){.ifindex = all[i].ifindex,
+                                     .source = all[i].ip,
+                                     .on_link = true,
+                                     .local = ip_eq(q->to, all[i].ip)};
+        return true;
+    }
+    return false;
+}
+
+/* --- the process: it has all privileges, and is alone on its host --- */
+
+int caps_drop(uint64_t keep, const struct caps_user *user, struct err *err)
+{
+    (void)keep, (void)user, (void)err;
+    return 0;
+}
+
+bool caps_has(unsigned cap)
+{
+    (void)cap;
+    return true;
+}
+
+void realtime_begin(void)
+{
+}
+
+size_t __wrap_held_addresses_list(struct ip ret[HELD_ADDRESSES_MAX]);
+size_t __wrap_held_addresses_list(struct ip ret[HELD_ADDRESSES_MAX])
+{
+    (void)ret;
+    return 0;
+}
+
+bool __wrap_http_port_is_taken(const char *address, uint16_t port);
+bool __wrap_http_port_is_taken(const char *address, uint16_t port)
+{
+    (void)address, (void)port;
+    return false;
+}
+
+/* --- the log --- */
+
+static void on_line(void *arg, enum log_level level, const char *line, size_t len)
+{
+    const struct process *p = process_current();
+    const char *text = memchr(line, ' ', len); /* after the time */
+
+    (void)arg, (void)level;
+    if (p != NULL && text != NULL)
+        trace_line(p->options.name, "%.*s", (int)(line + len - text - 2), text + 1);
+}
+
+struct log_output *log_output_new(struct event_base *base)
+{
+    (void)base;
+    log_set_output(on_line, NULL);
+    return NULL;
+}
+
+struct log_output *log_output_free(struct log_output *o)
+{
+    (void)o;
+    return NULL;
+}

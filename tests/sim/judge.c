@@ -1,0 +1,262 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keeps track of the circumstances, and calls the parts of the judge. */
+#include "judge_int.h"
+
+#include "api_client.h"
+#include "cluster.h"
+#include "proxy.h"
+#include "verdict.h"
+
+struct node_record {
+    const struct process *process;
+    bool was_running, is_configured;
+    int64_t ready_at;        /* when it must be able to announce */
+    int64_t unnoticed_until; /* of its last failure */
+    int64_t split_until;
+    int64_t behind_from, behind_until;
+};
+
+static struct {
+    struct circumstances now;
+    struct node_record nodes[NODES_MAX];
+    struct facts before;
+    struct alarm tick;
+    int64_t failed_at; /* the last failure or return of any node */
+    int64_t behind_from, behind_until;
+    bool is_stuck, is_edited; /* speakers do not take the configuration; it was edited since */
+    bool is_at_rest;
+} judge;
+
+/* --- nodes --- */
+
+static int64_t detection_time(void)
+{
+    int64_t now = clock_now();
+    bool is_alone = now > judge.failed_at + DETECT_NS && now > judge.now.split_until + DETECT_NS &&
+                    now > judge.now.returned_at + START_NS;
+
+    for (int n = 0; n < cluster_shape()->nodes; n++)
+        is_alone = is_alone && now >= judge.nodes[n].unnoticed_until;
+    if (cluster_shape()->is_fast && now > judge.now.returned_at + START_NS &&
+        now > judge.now.split_until + AFTER_SPLIT_NS)
+        return DETECT_FAST_NS;
+    return is_alone ? DETECT_NS : DETECT_SLOW_NS;
+}
+
+static void note_failure(struct node_record *r, bool has_said_so)
+{
+    int64_t now = clock_now();
+
+    if (has_said_so && now > judge.now.split_until + AFTER_SPLIT_NS &&
+        now > judge.now.returned_at + START_NS)
+        return;
+    r->unnoticed_until = now + detection_time();
+    judge.failed_at = now;
+    /* A suspicion may now lack its confirmations. */
+    for (int n = 0; n < NODES_MAX && r->unnoticed_until > now + DETECT_FAST_NS; n++) {
+        if (judge.nodes[n].unnoticed_until > now)
+            judge.nodes[n].unnoticed_until = r->unnoticed_until;
+    }
+}
+
+static void look_at_process(int n)
+{
+    struct node_record *r = &judge.nodes[n];
+    const struct process *p = cluster_process(n);
+    bool is_running = process_runs(p) && network_is_attached(n);
+
+    if (is_running && !r->was_running) {
+        r->ready_at = clock_now() + START_NS;
+        r->unnoticed_until = earlier_of(r->unnoticed_until, r->ready_at);
+        judge.now.returned_at = clock_now();
+    }
+    if (!is_running && r->was_running)
+        note_failure(r, p == NULL && r->process->is_leaving && !r->process->was_killed);
+    if (is_running != r->was_running || (p != NULL && p->is_leaving))
+        judge.now.nodes[n].changed_at = clock_now();
+    r->is_configured = r->is_configured && p == r->process;
+    r->was_running = is_running;
+    r->process = p;
+}
+
+static void look_at_view(int n)
+{
+    struct node_record *r = &judge.nodes[n];
+    int64_t now = clock_now();
+    bool is_behind = r->process != NULL && api_client_is_behind(r->process);
+
+    if (is_behind) {
+        if (now > r->behind_until + LOOK_NS + VIEW_NS)
+            r->behind_from = now - LOOK_NS;
+        r->behind_until = now;
+        judge.now.behind |= NODE_BIT(n);
+    }
+    if (r->process != NULL && !is_behind && !r->is_configured && !judge.is_stuck) {
+        r->is_configured = true;
+        r->ready_at = now + START_NS;
+        judge.now.returned_at = now;
+    }
+    judge.now.nodes[n].view_from =
+        (now <= r->behind_until + LOOK_NS + VIEW_NS ? r->behind_from : now) - VIEW_NS;
+}
+
+static void look_at_node(int n)
+{
+    struct circumstances *c = &judge.now;
+    const struct node_record *r = &judge.nodes[n];
+    int64_t now = clock_now();
+    bool is_starting, is_leaving;
+
+    look_at_process(n);
+    look_at_view(n);
+    is_starting = r->was_running && r->is_configured && now < r->ready_at;
+    is_leaving = r->process != NULL && r->process->is_leaving;
+    if (is_starting || now < r->unnoticed_until || now < r->split_until + AFTER_SPLIT_NS)
+        c->nodes[n].changed_at = now;
+    c->attached |= network_is_attached(n) ? NODE_BIT(n) : 0;
+    c->running |= r->was_running ? NODE_BIT(n) : 0;
+    c->leaving |= is_leaving ? NODE_BIT(n) : 0;
+    c->healthy |=
+        r->was_running && r->is_configured && !is_starting && !is_leaving ? NODE_BIT(n) : 0;
+    c->uncertain |= is_starting || now < r->unnoticed_until ? NODE_BIT(n) : 0;
+    c->bad_proxies |= now < proxy_disturbed_until(n) + PROXY_NS ? NODE_BIT(n) : 0;
+}
+
+/* A speaker that is behind acts on a cause when it learns of it. */
+static void look_at_causes(void)
+{
+    struct circumstances *c = &judge.now;
+    int64_t now = clock_now(), window = CAUSE_NS + (c->bad_proxies != 0 ? PROXY_NS : 0);
+
+    if (c->behind != 0 || c->unclear_until == now) {
+        if (now > judge.behind_until + window)
+            judge.behind_from = now - LOOK_NS;
+        judge.behind_until = now;
+    }
+    c->causes_from = (now <= judge.behind_until + window ? judge.behind_from : now) - window;
+}
+
+static void look_around(void)
+{
+    struct circumstances *c = &judge.now;
+
+    c->attached = c->running = c->leaving = c->healthy = 0;
+    c->uncertain = c->behind = c->bad_proxies = 0;
+    if (judge.is_stuck && judge.is_edited)
+        c->unclear_until = clock_now();
+    for (int n = 0; n < cluster_shape()->nodes; n++)
+        look_at_node(n);
+    look_at_causes();
+}
+
+static void look(void)
+{
+    look_around();
+    for (size_t i = 0; i < wire_count(); i++)
+        announcing_look(&judge.now, wire_at(i));
+}
+
+/* --- events --- */
+
+static void on_tick(struct alarm *a)
+{
+    struct verdict *v = verdict_get();
+
+    look();
+    judge.is_at_rest = addresses_look();
+    v->looks++;
+    v->looks_split += clock_now() < judge.now.split_until;
+    v->looks_blind += clock_now() < judge.now.split_until + AFTER_SPLIT_NS ||
+                      judge.now.unclear_until == clock_now() ||
+                      (judge.now.behind | judge.now.uncertain) != 0;
+    alarm_set(a, clock_now() + LOOK_NS);
+}
+
+static void on_wire(struct address *a)
+{
+    look_around();
+    announcing_look(&judge.now, a);
+}
+
+static bool lacks_a_pool(const struct facts *f)
+{
+    for (int s = 0; s < SERVICES; s++) {
+        for (size_t i = 0; i < f->services[s].ip_count; i++) {
+            if (pool_of_address(f->services[s].ips[i]) < 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+static void on_change(const struct api_change *c)
+{
+    int kind = c->last->kind;
+    bool was_stuck = judge.is_stuck;
+    bool is_config = kind == OBJ_NODE || (kind < OBJECT_KINDS && object_kind_is_config(kind));
+
+    facts_on_change(c);
+    if (!is_config && kind != OBJ_SERVICE && kind != OBJ_ENDPOINT_SLICE && kind != OBJ_GATEWAY)
+        return;
+    judge.is_stuck = !facts()->is_valid || lacks_a_pool(facts());
+    judge.is_edited = judge.is_stuck && (judge.is_edited || facts()->is_valid ||
+                                         (was_stuck && is_config && c->author == NULL));
+    proxies_on_change();
+    addresses_on_change(c, &judge.before);
+    announcing_on_change(c, &judge.before);
+    judge.before = *facts();
+    look();
+}
+
+void judge_on_step(void)
+{
+    judge.is_at_rest = false;
+    addresses_on_step();
+}
+
+void judge_on_host(int host)
+{
+    if (host < NODES_MAX)
+        look();
+}
+
+void judge_on_split(unsigned nodes, int64_t until)
+{
+    judge.now.split_until = later_of(judge.now.split_until, until);
+    for (int n = 0; n < NODES_MAX; n++) {
+        struct node_record *r = &judge.nodes[n];
+
+        if ((nodes & NODE_BIT(n)) != 0)
+            r->split_until = later_of(r->split_until, until);
+        if (r->unnoticed_until > clock_now())
+            r->unnoticed_until = later_of(r->unnoticed_until, until + DETECT_SLOW_NS);
+    }
+}
+
+void judge_on_write_fault(int host, int64_t duration, bool is_forbidden)
+{
+    if (host >= HOST_CONTROLLER)
+        addresses_on_write_fault(duration, is_forbidden);
+}
+
+bool judge_is_settled(void)
+{
+    const struct circumstances *c = &judge.now;
+
+    return judge.is_at_rest && c->healthy == NODE_BIT(cluster_shape()->nodes) - 1 &&
+           (c->behind | c->uncertain) == 0 && clock_now() > c->split_until + AFTER_SPLIT_NS;
+}
+
+void judge_start(void)
+{
+    judge.before = *facts();
+    judge.failed_at = judge.behind_until = LONG_AGO;
+    judge.now.split_until = judge.now.unclear_until = LONG_AGO;
+    for (int n = 0; n < NODES_MAX; n++)
+        judge.nodes[n].split_until = judge.nodes[n].behind_until = LONG_AGO;
+    judge.tick.fn = on_tick;
+    alarm_set(&judge.tick, LOOK_NS);
+    wire_start(on_wire);
+    api_observe(on_change);
+    api_observe_writes(addresses_on_write);
+}

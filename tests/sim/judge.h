@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Applies the rules of bounds.h after every change that is visible from outside. */
+#pragma once
+
+#include "api_store.h"
+
+void judge_start(void);
+
+/* Steps tell the judge what it cannot see. */
+void judge_on_step(void);
+void judge_on_host(int host);                       /* its process or its link has changed */
+void judge_on_split(unsigned nodes, int64_t until); /* of those nodes from others */
+void judge_on_write_fault(int host, int64_t duration, bool is_forbidden);
+
+/* Whether there is nothing left to wait for: no fault, and the controller is at rest. */
+bool judge_is_settled(void);

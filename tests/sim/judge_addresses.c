@@ -1,0 +1,311 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rules A1 to A4 of bounds.h. */
+#include "judge_int.h"
+
+#include "api_client.h"
+#include "base/text.h"
+#include "cluster.h"
+#include "model/followed_prefix.h"
+#include "plan/plan.h"
+#include "verdict.h"
+
+#include <string.h>
+
+static struct {
+    /* The facts at the last rest, and after each change since. The controller may act on any. */
+    struct facts *versions;
+    size_t count, cap;
+    unsigned edited_services, edited_pools, renumbered_pools; /* since then */
+    int64_t busy_at;                                          /* the last time that was no rest */
+    int64_t retries_until;                                    /* of writes that have failed */
+    unsigned writes[HOSTS];                                   /* since the last step */
+} state;
+
+static void add_version(void)
+{
+    state.versions = array_grow(state.versions, &state.cap, state.count + 1, sizeof(*facts()));
+    state.versions[state.count++] = *facts();
+}
+
+static const char *ips_text(struct text *t, const struct ip *ips, size_t count)
+{
+    text_add(t, "[");
+    text_add_ips(t, ips, count);
+    text_add(t, "]");
+    return text_str(t);
+}
+
+/* --- writes of the controller --- */
+
+static bool could_share(const struct service_facts *s, int other)
+{
+    for (size_t v = 0; v < state.count; v++) {
+        const struct service_facts *then = &state.versions[v].services[other];
+
+        if (then->object != NULL && services_may_share(s, then))
+            return true;
+    }
+    return false;
+}
+
+static void check_sharing(int service, struct ip ip)
+{
+    for (int other = 0; other < SERVICES; other++) {
+        if (other != service && service_has(&facts()->services[other], ip) &&
+            !could_share(&facts()->services[service], other))
+            verdict_fail("A1-given", "s%d gets %s, which s%d has", service, ip_format(ip).s, other);
+    }
+}
+
+static void check_reserved(int service, const struct service_facts *was, struct ip ip)
+{
+    bool is_denied = false;
+
+    for (size_t v = 0; v < state.count * POOLS; v++) {
+        const struct pool_facts *p = &state.versions[v / POOLS].pools[v % POOLS];
+        unsigned reserved = pool_reserved_for(p, ip);
+
+        if (!pool_has(p, ip))
+            continue;
+        if (reserved == 0 || (reserved & 1U << service) != 0)
+            return;
+        for (size_t i = 0; i < was->ip_count; i++) {
+            if (pool_is_same(p, was->ips[i], ip))
+                return;
+        }
+        is_denied = true;
+    }
+    if (is_denied)
+        verdict_fail("A3-reserved", "s%d gets %s, which is reserved for another Service", service,
+                     ip_format(ip).s);
+}
+
+/* The pools in which the addresses were at any time since the last rest. */
+static unsigned pools_of(const struct service_facts *s)
+{
+    unsigned pools = 0;
+
+    for (size_t v = 0; v < state.count * POOLS; v++) {
+        for (size_t i = 0; i < s->ip_count; i++)
+            pools |= (unsigned)pool_has(&state.versions[v / POOLS].pools[v % POOLS], s->ips[i])
+                     << v % POOLS;
+    }
+    return pools;
+}
+
+/* Whether `now` has the addresses of `was`, in their order. */
+static bool keeps(const struct service_facts *was, const struct service_facts *now, bool by_host)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < now->ip_count && kept < was->ip_count; i++)
+        kept += by_host ? now->ips[i].lo == was->ips[kept].lo : ip_eq(now->ips[i], was->ips[kept]);
+    return kept == was->ip_count;
+}
+
+static void check_kept_by(int service, const struct service_facts *was)
+{
+    const struct service_facts *now = &facts()->services[service];
+    CLEANUP(text_done) struct text old = {0};
+    CLEANUP(text_done) struct text new = {0};
+    unsigned from, to;
+
+    if (keeps(was, now, false) || (state.edited_services & 1U << service) != 0)
+        return;
+    from = pools_of(was);
+    to = pools_of(now);
+    if (from == 0 || (state.edited_pools & (from | to)) != 0)
+        return;
+    if ((state.renumbered_pools & from) == 0)
+        verdict_fail("A2-changed", "s%d goes from %s to %s without an edit", service,
+                     ips_text(&old, was->ips, was->ip_count),
+                     ips_text(&new, now->ips, now->ip_count));
+    else if (from != to || !keeps(was, now, true))
+        verdict_fail("A2-renumbered", "s%d goes from %s to %s", service,
+                     ips_text(&old, was->ips, was->ip_count),
+                     ips_text(&new, now->ips, now->ip_count));
+}
+
+static void on_service_written(int service, const struct service_facts *was, const char *author)
+{
+    const struct service_facts *now = &facts()->services[service];
+    CLEANUP(text_done) struct text t = {0};
+
+    if (was->ip_count != now->ip_count || !keeps(was, now, false))
+        TRACE(TRACE_EFFECTS, author, "s%d has %s", service, ips_text(&t, now->ips, now->ip_count));
+    for (size_t i = 0; i < now->ip_count; i++) {
+        if (service_has(was, now->ips[i]))
+            continue;
+        check_sharing(service, now->ips[i]);
+        check_reserved(service, was, now->ips[i]);
+        kept_on_given(service, now->ips[i]);
+    }
+    if (now->object != NULL)
+        check_kept_by(service, was);
+}
+
+/* --- edits --- */
+
+static bool differs_at(const struct api_change *c, const char *annotation)
+{
+    return !str_eq(json_annotation(c->old->json, annotation),
+                   json_annotation(c->new->json, annotation));
+}
+
+static void on_pool_changed(const struct api_change *c, int pool)
+{
+    if (c->old == NULL || c->new == NULL ||
+        !json_equal(json_at(c->old->json, "spec"), json_at(c->new->json, "spec")) ||
+        (c->author == NULL && differs_at(c, ANNOTATION_PREFIX))) {
+        state.edited_pools |= 1U << pool;
+        kept_on_pool(pool);
+    } else if (differs_at(c, ANNOTATION_PREFIX)) {
+        state.renumbered_pools |= 1U << pool;
+    } else if (differs_at(c, ANNOTATION_KEEP) || differs_at(c, ANNOTATION_RESERVE)) {
+        kept_on_pool(pool);
+    }
+}
+
+static void on_service_edited(const struct api_change *c, int service, const struct facts *before)
+{
+    if (c->old == NULL || c->new == NULL || !requests_are_same(c->old, c->new))
+        state.edited_services |= 1U << service;
+    if (c->new == NULL && state.count > 0 && (state.edited_pools | state.renumbered_pools) == 0)
+        kept_on_deleted(service, &before->services[service], &state.versions[0].services[service],
+                        state.versions[0].pools);
+}
+
+void addresses_on_change(const struct api_change *c, const struct facts *before)
+{
+    int kind = c->last->kind, index = index_of_name(c->last->name, SERVICES);
+
+    if (kind == OBJ_ENDPOINT_SLICE)
+        return;
+    state.busy_at = clock_now();
+    if (kind == OBJ_SERVICE && c->author == NULL)
+        on_service_edited(c, index, before);
+    add_version();
+    if (kind == OBJ_SERVICE && c->author != NULL)
+        on_service_written(index, &before->services[index], c->author->options.name);
+    else if (kind == OBJ_IP_ADDRESS_POOL)
+        on_pool_changed(c, index);
+    else if (kind == OBJ_GATEWAY)
+        kept_on_gateway(index);
+}
+
+void addresses_on_step(void)
+{
+    memset(state.writes, 0, sizeof(state.writes));
+}
+
+void addresses_on_write(const struct process *author, const char *path)
+{
+    int host = author->options.host;
+
+    if (strstr(path, "/events") != NULL)
+        return;
+    if (host >= HOST_CONTROLLER)
+        state.busy_at = clock_now();
+    if (clock_now() > state.retries_until && api_client_can_write(author) &&
+        ++state.writes[host] > WRITES_MAX)
+        verdict_fail(host >= HOST_CONTROLLER ? "A4-restless" : "A4-speaker",
+                     "%s has written %d times since the last step, last to %s",
+                     author->options.name, WRITES_MAX, path);
+}
+
+/* The pause before a retry doubles, so it is at most as long as the failures have lasted. */
+void addresses_on_write_fault(int64_t duration, bool is_forbidden)
+{
+    state.retries_until = later_of(state.retries_until, clock_now()) + 2 * duration + SECONDS(1);
+    if (is_forbidden)
+        kept_on_write_fault();
+}
+
+/* --- at rest --- */
+
+static void check_all_sharing(void)
+{
+    const struct service_facts *all = facts()->services;
+
+    for (int pair = 0; pair < SERVICES * SERVICES; pair++) {
+        int a = pair / SERVICES, b = pair % SERVICES;
+
+        for (size_t i = 0; a < b && i < all[a].ip_count; i++) {
+            if (service_has(&all[b], all[a].ips[i]) && !services_may_share(&all[a], &all[b]))
+                verdict_fail("A1-stays", "s%d and s%d both have %s", a, b,
+                             ip_format(all[a].ips[i]).s);
+        }
+    }
+}
+
+static void compare_with_plan(int service, const struct plan *p, struct arena *a)
+{
+    const struct service_facts *s = &facts()->services[service];
+    CLEANUP(text_done) struct text status = {0};
+    CLEANUP(text_done) struct text planned = {0};
+    struct ip ips[SERVICE_IPS_MAX];
+    size_t count = 0, found = 0;
+
+    for (size_t i = 0; i < p->count; i++) {
+        struct view v = view_of(p, i, a);
+
+        if (index_of_name(v.service->meta.name, SERVICES) != service)
+            continue;
+        for (size_t k = 0; k < v.verdict->addr_count && count < SERVICE_IPS_MAX; k++) {
+            ips[count++] = v.verdict->addrs[k];
+            found += service_has(s, v.verdict->addrs[k]);
+        }
+    }
+    if (count != s->ip_count || found != count)
+        verdict_fail("A4-plan", "s%d has %s, and by `plan` %s", service,
+                     ips_text(&status, s->ips, s->ip_count), ips_text(&planned, ips, count));
+}
+
+static void check_plan(void)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    struct fault_list faults = {0}, warnings = {0};
+    bool is_listed[OBJECT_KINDS];
+    const struct plan_options options = {
+        .namespace = HOME_NAMESPACE, .lb_class = "", .is_listed = is_listed};
+    struct plan *p;
+
+    memset(is_listed, true, sizeof(is_listed));
+    p = plan_new(facts_store(), &options, &faults, &warnings);
+    for (int service = 0; service < SERVICES; service++)
+        compare_with_plan(service, p, a);
+    plan_free(p);
+}
+
+static bool has_able_controller(void)
+{
+    const struct api_object *lease = api_at(KIND_LEASE, 0);
+
+    for (int host = HOST_CONTROLLER; lease != NULL && host < HOSTS; host++) {
+        const struct process *p = cluster_process(host);
+
+        if (process_runs(p) && !p->is_leaving && api_client_watches(p, OBJ_SERVICE) &&
+            strstr(json_text_at(lease->json, "spec.holderIdentity"), host_name(host)) != NULL)
+            return !api_client_is_behind(p) && api_client_can_write(p);
+    }
+    return false;
+}
+
+bool addresses_look(void)
+{
+    if (!facts()->is_valid || clock_now() < state.retries_until || !has_able_controller())
+        state.busy_at = clock_now();
+    if (clock_now() < state.busy_at + REST_NS)
+        return false;
+    if (state.count == 1)
+        return true;
+    verdict_get()->rests++;
+    check_all_sharing();
+    kept_at_rest();
+    if (verdict_counts("A4-plan"))
+        check_plan();
+    state.edited_services = state.edited_pools = state.renumbered_pools = 0;
+    state.count = 0;
+    add_version();
+    return true;
+}

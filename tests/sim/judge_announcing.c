@@ -1,0 +1,397 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rules N1 to N4 of bounds.h. */
+#include "judge_int.h"
+
+#include "base/text.h"
+#include "cluster.h"
+#include "router.h"
+#include "verdict.h"
+
+#define EVERY_NODE (NODE_BIT(NODES_MAX) - 1)
+
+/* Of one address and protocol. The unsigned members are sets of nodes. */
+struct track {
+    unsigned allowed;
+    int64_t allowed_at[NODES_MAX]; /* when the node's bit last changed */
+    unsigned seen, present;        /* at the last look: all that announce; those that count */
+    unsigned able;
+    int64_t able_since; /* of any node, without a break */
+    int64_t stopped_at; /* the last time that a node stopped */
+    int64_t gap_since;  /* nobody has announced, without an excuse */
+    bool is_failover;   /* nobody announces now, but a node did, and one has been able since */
+    int dropper;        /* the node that left a gap, or -1 */
+    unsigned unfit;     /* announce, and are not allowed */
+    int64_t unfit_since[NODES_MAX];
+};
+
+struct record {
+    bool is_known;
+    struct track tracks[PROTOCOLS];
+    unsigned services;
+    bool is_steady, is_several, is_local, is_shared, has_key;
+    bool is_disputed; /* the controller has yet to take it from a Service */
+    bool is_former;   /* no longer in the prefix of its pool, and announced for another hour */
+    int64_t unclear_until;
+
+    unsigned ready;                /* nodes with a ready endpoint */
+    int64_t changed_at[NODES_MAX]; /* what the node has for this address */
+    int64_t edited_at;
+    int owner; /* the last node that answered alone, or -1 */
+    int64_t overlap_since, misled_since;
+};
+
+static struct {
+    struct record records[ADDRESSES_MAX];
+    struct facts valid;       /* the last valid configuration */
+    int wishes[SERVICES];     /* 1 + the node that a user last made the home; 0: none */
+    bool is_wished[SERVICES]; /* the annotation is still the user's */
+    int64_t wish_ended_at[SERVICES];
+    int64_t forced_until[NODES_MAX]; /* it was drained by force */
+} state;
+
+static struct record *record_of(const struct address *a)
+{
+    struct record *r = &state.records[a->index];
+
+    if (!r->is_known)
+        *r = (struct record){
+            .is_known = true, .tracks = {{.dropper = -1}, {.dropper = -1}}, .owner = -1};
+    return r;
+}
+
+static bool is_several_nodes(unsigned nodes)
+{
+    return (nodes & (nodes - 1)) != 0;
+}
+
+static void stamp(int64_t times[NODES_MAX], unsigned nodes)
+{
+    for (; nodes != 0; nodes &= nodes - 1)
+        times[__builtin_ctz(nodes)] = clock_now();
+}
+
+/* --- what the objects allow --- */
+
+/* The Service no longer asks for that many addresses of the family. */
+static bool is_surplus(const struct service_facts *s, struct ip ip)
+{
+    const char *count = json_annotation(s->object->json, ANNOTATION_ADDRESSES);
+    int wanted = !str_empty(s->sharing_key) ? 1
+                 : str_eq(count, "3")       ? 3
+                 : str_eq(count, "2")       ? 2
+                                            : 1;
+
+    for (size_t i = 0; !ip_eq(s->ips[i], ip); i++)
+        wanted -= s->ips[i].family == ip.family;
+    return wanted <= 0 || !(ip.family == IP_V4 ? s->has_v4 : s->has_v6);
+}
+
+/* Returns the nodes that have what the Services need. */
+static unsigned read_services(struct record *r, struct ip ip)
+{
+    const struct service_facts *first = NULL;
+    unsigned services = 0, serving = 0, ready = 0;
+
+    r->is_disputed = r->is_several = r->is_local = r->has_key = false;
+    for (int i = 0; i < SERVICES; i++) {
+        const struct service_facts *s = &facts()->services[i];
+        const struct endpoint_facts *e = &facts()->endpoints[i];
+
+        if (!service_has(s, ip))
+            continue;
+        services |= 1U << i;
+        serving |= s->is_local || e->serving == 0 ? e->serving : EVERY_NODE;
+        ready |= s->is_local ? e->ready : 0;
+        r->is_disputed |= (first != NULL && !services_may_share(first, s)) || is_surplus(s, ip);
+        r->is_several |= s->has_several;
+        r->has_key |= !str_empty(s->sharing_key);
+        r->is_local |= s->is_local;
+        first = first != NULL ? first : s;
+    }
+    stamp(r->changed_at, ready ^ r->ready);
+    r->ready = ready;
+    r->edited_at = services != r->services ? clock_now() : r->edited_at;
+    r->services = services;
+    r->is_shared = is_several_nodes(services);
+    return serving;
+}
+
+/* Speakers go on with the last valid configuration. */
+static void read_objects(const struct address *a, const struct facts *config)
+{
+    struct record *r = record_of(a);
+    unsigned serving = read_services(r, a->ip);
+    bool is_steady = config->is_steady && !r->is_several && !r->has_key;
+    int pool = 0;
+
+    while (pool < POOLS && !pool_has(&config->pools[pool], a->ip))
+        pool++;
+    r->is_former = (uint32_t)a->ip.hi != 0 && (pool == POOLS || (r->is_former && r->services == 0));
+    r->edited_at = r->is_steady && !is_steady ? clock_now() : r->edited_at;
+    r->is_steady = is_steady;
+    for (int p = 0; p < PROTOCOLS; p++) {
+        struct track *t = &r->tracks[p];
+        unsigned allowed = pool < POOLS ? config->nodes[p][pool] & serving : 0;
+
+        stamp(t->allowed_at, allowed ^ t->allowed);
+        stamp(r->changed_at, p == LAYER2 ? allowed ^ t->allowed : 0);
+        t->allowed = allowed;
+    }
+}
+
+static bool annotation_differs(const struct api_change *c, const char *key)
+{
+    return !str_eq(json_annotation(c->old->json, key), json_annotation(c->new->json, key));
+}
+
+static bool has_same_ips(const struct service_facts *a, const struct service_facts *b)
+{
+    for (size_t i = 0; i < a->ip_count && i < b->ip_count; i++) {
+        if (!ip_eq(a->ips[i], b->ips[i]))
+            return false;
+    }
+    return a->ip_count == b->ip_count;
+}
+
+static void on_service(const struct api_change *c, const struct service_facts *was)
+{
+    int service = index_of_name(c->last->name, SERVICES);
+    const struct service_facts *s = &facts()->services[service];
+    const char *home = c->new != NULL ? json_annotation(c->new->json, ANNOTATION_HOME) : NULL;
+    bool is_new = c->old == NULL || c->new == NULL;
+    bool is_edited = is_new || !has_same_ips(was, s) || !requests_are_same(c->old, c->new) ||
+                     annotation_differs(c, ANNOTATION_YIELD);
+
+    if (is_new || annotation_differs(c, ANNOTATION_HOME)) {
+        if (c->author != NULL)
+            TRACE(TRACE_EFFECTS, c->author->options.name, "s%d has the home %s", service,
+                  home != NULL ? home : "-");
+        if (c->author == NULL && home != NULL)
+            state.wishes[service] = 1 + index_of_name(home, NODES_MAX);
+        else
+            state.wish_ended_at[service] = clock_now();
+        state.is_wished[service] = c->author == NULL && home != NULL;
+    }
+    for (size_t i = 0; i < s->ip_count; i++) {
+        struct record *r = record_of(wire_address(s->ips[i]));
+
+        r->edited_at = is_edited ? clock_now() : r->edited_at;
+    }
+}
+
+void announcing_on_change(const struct api_change *c, const struct facts *before)
+{
+    if (c->last->kind == OBJ_SERVICE)
+        on_service(c, &before->services[index_of_name(c->last->name, SERVICES)]);
+    if (facts()->is_valid)
+        state.valid = *facts();
+    for (size_t i = 0; i < wire_count(); i++)
+        read_objects(wire_at(i), &state.valid);
+}
+
+/* --- a look at one address --- */
+
+struct look {
+    const struct circumstances *c;
+    struct address *address;
+    struct record *record;
+    struct track *track;
+    enum protocol protocol;
+    int64_t now;
+    unsigned nodes, present;
+    bool is_split; /* or shortly after */
+    bool is_unclear;
+};
+
+static void fail_at(const struct look *l, const char *rule, unsigned nodes, const char *what)
+{
+    verdict_fail(rule, "%s by %s: %s %s", ip_format(l->address->ip).s, protocol_name(l->protocol),
+                 nodes_format(nodes).s, what);
+}
+
+static unsigned able_nodes(const struct look *l)
+{
+    unsigned able = l->track->allowed & l->c->healthy;
+
+    for (int n = 0; l->protocol == BGP && able >> n != 0; n++) {
+        if (!router_has_session(n) || (facts()->drained & NODE_BIT(n)) != 0)
+            able &= ~NODE_BIT(n);
+    }
+    return able;
+}
+
+/* Whether everything that the node can have seen allows it to announce, or everything does not. */
+static bool is_certain(const struct look *l, int node)
+{
+    int64_t from = l->c->nodes[node].view_from;
+
+    return l->track->allowed_at[node] < from && l->record->unclear_until < from;
+}
+
+static bool must_go_on(const struct look *l, int node)
+{
+    const struct track *t = l->track;
+    const struct circumstances *c = l->c;
+    unsigned bit = NODE_BIT(node);
+
+    if ((t->allowed & c->running & bit) == 0 && (t->allowed & c->leaving & bit) == 0)
+        return false;
+    if (l->is_split || !is_certain(l, node) || t->stopped_at > l->now - VIEW_NS ||
+        (c->uncertain & t->allowed) != 0 || (l->record->is_local && (c->bad_proxies & bit) != 0))
+        return false;
+    if (l->protocol == BGP && state.forced_until[node] >= c->nodes[node].view_from)
+        return false;
+    return (c->leaving & bit) == 0 || ((t->able & ~bit) != 0 && t->able_since < l->now - FIRST_NS &&
+                                       c->behind == 0 && (c->leaving & ~bit) == 0);
+}
+
+static void check_drop(const struct look *l)
+{
+    struct track *t = l->track;
+    unsigned stopped = t->seen & ~l->nodes;
+
+    if (t->dropper >= 0 && l->now - t->stopped_at > ROUTE_SKEW_NS)
+        fail_at(l, "N2-dropped", NODE_BIT(t->dropper), "stopped before another node began");
+    if (l->present != 0 || l->now - t->stopped_at > ROUTE_SKEW_NS)
+        t->dropper = -1;
+    if (stopped == 0)
+        return;
+    if (l->nodes == 0 && must_go_on(l, __builtin_ctz(stopped))) {
+        if (l->protocol == LAYER2)
+            fail_at(l, "N2-dropped", stopped, "stopped before another node began");
+        t->dropper = l->protocol == BGP ? __builtin_ctz(stopped) : -1;
+    }
+    t->stopped_at = l->now;
+}
+
+static void check_gap(const struct look *l)
+{
+    struct track *t = l->track;
+    unsigned able = able_nodes(l);
+    bool is_excused = l->is_split || l->is_unclear || (l->c->behind & l->c->running) != 0 ||
+                      (l->protocol == LAYER2 && (l->c->uncertain & t->allowed) != 0);
+
+    if (t->present == 0 && t->able != 0 && !is_excused &&
+        l->now - t->gap_since > (t->is_failover ? FAILOVER_NS : FIRST_NS))
+        fail_at(l, t->is_failover ? "N2-failover" : "N2-unannounced", t->able,
+                "could announce it, and no node does");
+    if (t->present != 0 || t->able == 0 || is_excused)
+        t->gap_since = l->now;
+    t->is_failover = able != 0 && !l->is_unclear && (l->present != 0 || t->is_failover);
+    t->able_since = t->able == 0 ? l->now : t->able_since;
+    t->able = able;
+}
+
+static void check_unfit(const struct look *l)
+{
+    struct track *t = l->track;
+    unsigned unfit = l->record->is_former ? 0 : l->present & ~t->allowed & l->c->running;
+    int64_t bound = UNFIT_NS + (l->c->bad_proxies != 0 ? PROXY_NS : 0);
+
+    stamp(t->unfit_since, (l->present | t->present) & ~(unfit & t->unfit));
+    t->unfit = unfit;
+    for (; unfit != 0; unfit &= unfit - 1) {
+        int node = __builtin_ctz(unfit);
+
+        if (!is_certain(l, node) || l->is_split || l->c->behind != 0 || l->c->uncertain != 0)
+            t->unfit_since[node] = l->now;
+        if (is_certain(l, node) && (t->seen & NODE_BIT(node)) == 0 &&
+            (l->c->uncertain & NODE_BIT(node)) == 0)
+            fail_at(l, "N3-unfit", NODE_BIT(node), "begins to announce it, and may not");
+        if (l->now - t->unfit_since[node] > bound)
+            fail_at(l, "N3-unfit", NODE_BIT(node), "still announces it, and may not");
+    }
+}
+
+static void check_owners(const struct look *l)
+{
+    struct record *r = l->record;
+    unsigned was = l->track->present;
+    int64_t split = l->c->split_until;
+
+    if (is_several_nodes(was) && l->now - later_of(r->overlap_since, split) > OVERLAP_NS)
+        fail_at(l, "N1-two-owners", was, "all answer");
+    if (is_several_nodes(was) && r->is_shared && !l->is_split && l->c->uncertain == 0 &&
+        l->now - later_of(r->overlap_since, l->c->returned_at + OVERLAP_NS) > SHARED_OVERLAP_NS)
+        fail_at(l, "N4-apart", was, "all answer for the shared address");
+    if (!is_several_nodes(was))
+        r->overlap_since = l->now;
+    if (was != l->present || was == 0 || is_several_nodes(was) || l->address->neighbour < 0 ||
+        NODE_BIT(l->address->neighbour) == was)
+        r->misled_since = l->now;
+    if (l->now - later_of(r->misled_since, split) > NEIGHBOUR_NS)
+        fail_at(l, "N1-neighbour", was, "answers, and the last gratuitous frame was another's");
+}
+
+static bool has_changed(const struct look *l, int node)
+{
+    return later_of(l->record->changed_at[node], l->c->nodes[node].changed_at) >=
+               l->c->causes_from ||
+           (l->record->is_local && (l->c->bad_proxies & NODE_BIT(node)) != 0);
+}
+
+static bool has_cause(const struct look *l, int from, int to)
+{
+    const struct record *r = l->record;
+    int service = r->services != 0 ? __builtin_ctz(r->services) : -1;
+
+    if (service < 0 || later_of(r->edited_at, r->unclear_until) >= l->c->causes_from ||
+        has_changed(l, from))
+        return true;
+    if (r->is_steady)
+        return (r->is_local && (r->ready & NODE_BIT(from)) == 0) ||
+               (state.wishes[service] == 1 + to &&
+                (state.is_wished[service] || state.wish_ended_at[service] >= l->c->causes_from));
+    for (int node = 0; node < NODES_MAX; node++) {
+        if ((node == to || r->is_several) && has_changed(l, node))
+            return true;
+    }
+    return false;
+}
+
+static void check_move(const struct look *l)
+{
+    struct record *r = l->record;
+    int owner;
+
+    if (l->present == 0 && l->track->allowed == 0)
+        r->owner = -1;
+    if (l->present == 0 || is_several_nodes(l->present))
+        return;
+    owner = __builtin_ctz(l->present);
+    if (r->owner >= 0 && owner != r->owner) {
+        verdict_get()->moves++;
+        if (!has_cause(l, r->owner, owner))
+            verdict_fail("N3-moved", "%s moves from n%d to n%d without a cause",
+                         ip_format(l->address->ip).s, r->owner, owner);
+    }
+    r->owner = owner;
+}
+
+void announcing_look(const struct circumstances *c, struct address *a)
+{
+    struct look l = {.c = c, .address = a, .record = record_of(a), .now = clock_now()};
+
+    l.record->unclear_until =
+        later_of(l.record->is_disputed ? l.now : l.record->unclear_until, c->unclear_until);
+    l.is_unclear = l.record->unclear_until == l.now;
+    l.is_split = l.now < c->split_until + AFTER_SPLIT_NS;
+    stamp(state.forced_until, facts()->drained);
+    for (l.protocol = LAYER2; l.protocol <= BGP; l.protocol++) {
+        l.track = &l.record->tracks[l.protocol];
+        l.nodes = a->nodes[l.protocol];
+        l.present = l.nodes & c->attached;
+        if ((l.nodes | l.track->seen | l.track->allowed | l.track->able) == 0 &&
+            l.track->dropper < 0)
+            continue;
+        check_drop(&l);
+        check_gap(&l);
+        check_unfit(&l);
+        if (l.protocol == LAYER2) {
+            check_owners(&l);
+            check_move(&l);
+        }
+        l.track->seen = l.nodes;
+        l.track->present = l.present;
+    }
+}

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Shared by the files of the judge. */
+#pragma once
+
+#include "bounds.h"
+#include "facts.h"
+#include "judge.h"
+
+/* --- judge.c: the circumstances --- */
+
+struct node_standing {
+    int64_t view_from;  /* its speaker may still act on the objects as they were since then */
+    int64_t changed_at; /* last time that it started, failed, returned, or was split off */
+};
+
+/* The unsigned members are sets of nodes. */
+struct circumstances {
+    unsigned attached;
+    unsigned healthy;   /* able, if it is allowed */
+    unsigned running;   /* attached, and its speaker runs */
+    unsigned leaving;   /* got SIGTERM */
+    unsigned uncertain; /* unnoticed, or starting */
+    unsigned behind;
+    unsigned bad_proxies; /* disturbed within PROXY_NS */
+    struct node_standing nodes[NODES_MAX];
+    int64_t split_until, returned_at;
+    int64_t unclear_until; /* now, while the configuration is unclear */
+    int64_t causes_from;   /* earlier events explain no move */
+};
+
+/* --- judge_addresses.c: A1 to A4 --- */
+
+/* `before`: the facts without this change. */
+void addresses_on_change(const struct api_change *c, const struct facts *before);
+void addresses_on_step(void);
+void addresses_on_write(const struct process *author, const char *path);
+void addresses_on_write_fault(int64_t duration, bool is_forbidden);
+bool addresses_look(void); /* true: at rest */
+
+/* --- judge_kept.c: the kept addresses of A3 --- */
+
+void kept_on_deleted(int service, const struct service_facts *was,
+                     const struct service_facts *rested,
+                     const struct pool_facts rested_pools[POOLS]);
+void kept_on_given(int service, struct ip ip);
+void kept_on_pool(int pool);
+void kept_on_gateway(int service);
+void kept_on_write_fault(void);
+void kept_at_rest(void);
+
+/* Whether two versions of a Service ask for the same addresses. */
+bool requests_are_same(const struct api_object *a, const struct api_object *b);
+
+/* --- judge_announcing.c: N1 to N4 --- */
+
+void announcing_on_change(const struct api_change *c, const struct facts *before);
+void announcing_look(const struct circumstances *now, struct address *a);

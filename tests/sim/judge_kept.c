@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The rules A3-kept and A3-forgotten of bounds.h. An address counts as kept only if its Service had
+ * it, and its pool had the annotation, at the last rest before the deletion.
+ */
+#include "judge_int.h"
+
+#include "base/text.h"
+#include "verdict.h"
+
+#include <string.h>
+
+enum { KEPT_MAX = SERVICES * SERVICE_IPS_MAX };
+
+struct kept {
+    struct ip ip;
+    int pool, service;
+    const struct api_object *deleted;
+    int64_t until;
+};
+
+static struct {
+    struct kept all[KEPT_MAX];
+    size_t count;
+    struct ip used[ADDRESSES_MAX]; /* every address that was ever given; it may be kept */
+    size_t used_count;
+    unsigned edited_pools; /* since the last rest */
+    bool is_off;           /* the ConfigMap may lack something */
+} state;
+
+bool requests_are_same(const struct api_object *a, const struct api_object *b)
+{
+    static const char *const keys[] = {
+        "metallb.io/" ANNOTATION_IPS,
+        "metallb.io/" ANNOTATION_POOL,
+        "metallb.io/" ANNOTATION_SHARING,
+        ANNOTATION_ADDRESSES,
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        if (!str_eq(json_annotation(a->json, keys[i]), json_annotation(b->json, keys[i])))
+            return false;
+    }
+    return json_equal(json_at(a->json, "spec"), json_at(b->json, "spec")) &&
+           json_equal(json_at(a->json, "metadata.labels"), json_at(b->json, "metadata.labels"));
+}
+
+/* Of a Service, of a pool, or -1. */
+static void forget(int service, int pool)
+{
+    for (size_t i = state.count; i-- > 0;) {
+        if (state.all[i].service == service || state.all[i].pool == pool)
+            state.all[i] = state.all[--state.count];
+    }
+}
+
+void kept_on_deleted(int service, const struct service_facts *was,
+                     const struct service_facts *rested,
+                     const struct pool_facts rested_pools[POOLS])
+{
+    forget(service, -1);
+    if (state.is_off || was->object == NULL || was->object != rested->object)
+        return;
+    for (size_t i = 0; i < was->ip_count; i++) {
+        int pool = pool_of_address(was->ips[i]);
+
+        if (pool >= 0 && rested_pools[pool].keep > 0 && (state.edited_pools & 1U << pool) == 0 &&
+            pool_reserved_for(&rested_pools[pool], was->ips[i]) == 0)
+            state.all[state.count++] =
+                (struct kept){was->ips[i], pool, service, was->object,
+                              clock_now() + rested_pools[pool].keep - SECONDS(2)};
+    }
+}
+
+void kept_on_pool(int pool)
+{
+    state.edited_pools |= 1U << pool;
+    forget(-1, pool);
+}
+
+void kept_on_gateway(int service)
+{
+    forget(service, -1);
+}
+
+void kept_on_write_fault(void)
+{
+    state.is_off = true;
+    state.count = 0;
+}
+
+/* The Services that have the address, in the present prefix of the pool. */
+static unsigned holders_of(int pool, struct ip ip)
+{
+    const struct pool_facts *p = &facts()->pools[pool];
+    unsigned holders = 0;
+
+    for (int s = 0; s < SERVICES; s++) {
+        const struct service_facts *service = &facts()->services[s];
+
+        for (size_t i = 0; i < service->ip_count; i++)
+            holders |=
+                (unsigned)(pool_has(p, service->ips[i]) && pool_is_same(p, service->ips[i], ip))
+                << s;
+    }
+    return holders;
+}
+
+static bool was_used(const struct pool_facts *p, struct ip ip)
+{
+    for (size_t i = 0; i < state.used_count; i++) {
+        if (pool_is_same(p, state.used[i], ip))
+            return true;
+    }
+    return false;
+}
+
+static bool has_unused(const struct pool_facts *p, struct ip except)
+{
+    for (size_t i = 0; i < p->range_count; i++) {
+        struct ip ip = p->ranges[i].first;
+
+        for (; ip.family == except.family && ip_cmp(ip, p->ranges[i].last) <= 0; ip.lo++) {
+            if (!was_used(p, ip) && pool_reserved_for(p, ip) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool requests_addresses(const struct service_facts *s)
+{
+    return json_annotation(s->object->json, "metallb.io/" ANNOTATION_IPS) != NULL ||
+           json_object_size(json_at(s->object->json, "metadata.labels")) > 0;
+}
+
+void kept_on_given(int service, struct ip ip)
+{
+    for (size_t i = state.count; i-- > 0;) {
+        const struct kept k = state.all[i];
+        const struct pool_facts *p = &facts()->pools[k.pool];
+
+        if (!pool_has(p, ip) || !pool_is_same(p, k.ip, ip) ||
+            holders_of(k.pool, ip) != 1U << service)
+            continue;
+        if (k.service != service && clock_now() < k.until &&
+            !requests_addresses(&facts()->services[service]) && has_unused(p, ip))
+            verdict_fail("A3-kept", "s%d gets %s, which is kept for s%d, while another one is free",
+                         service, ip_format(ip).s, k.service);
+        state.all[i] = state.all[--state.count];
+    }
+    if (!was_used(&(struct pool_facts){0}, ip) && state.used_count < ADDRESSES_MAX)
+        state.used[state.used_count++] = ip;
+}
+
+static bool has_reservation(int service)
+{
+    for (int pool = 0; pool < POOLS; pool++) {
+        const struct pool_facts *p = &facts()->pools[pool];
+
+        for (size_t i = 0; i < p->reservation_count; i++) {
+            if (p->reservations[i].service == service)
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool is_open(int pool)
+{
+    const json_t *spec = json_at(facts()->pools[pool].object->json, "spec");
+
+    return json_is_true(json_at(spec, "autoAssign")) && json_at(spec, "serviceAllocation") == NULL;
+}
+
+void kept_at_rest(void)
+{
+    state.edited_pools = 0;
+    for (size_t i = state.count; i-- > 0;) {
+        const struct kept k = state.all[i];
+        const struct service_facts *s = &facts()->services[k.service];
+
+        if (s->object == NULL)
+            continue;
+        if (clock_now() < k.until && requests_are_same(s->object, k.deleted) && is_open(k.pool) &&
+            !requests_addresses(s) && !has_reservation(k.service) && holders_of(k.pool, k.ip) == 0)
+            verdict_fail("A3-forgotten", "s%d does not get back %s", k.service, ip_format(k.ip).s);
+        state.all[i] = state.all[--state.count];
+    }
+}

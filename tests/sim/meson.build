@@ -1,0 +1,45 @@
+# The simulation: see README.md. Its definitions take the place of files of src/net, of kube_client.c and of libevent; the linker
+# directs these calls to its own functions.
+sim_wrapped = ['accept4', 'bind', 'clock_gettime', 'close', 'connect', 'exit', 'getrandom', 'getsockname', 'getsockopt', 'listen',
+  'malloc_trim', 'recv', '__recv_chk', 'recvfrom', '__recvfrom_chk', 'sendmsg', 'sendto', 'setsockopt', 'shutdown', 'socket', 'time',
+  'held_addresses_list', 'http_port_is_taken', 'kube_config_load', 'value_parse_json']
+
+sim = executable('sim',
+  files(
+    'api_client.c',
+    'api_server.c',
+    'api_store.c',
+    'clock.c',
+    'cluster.c',
+    'edits.c',
+    'facts.c',
+    'fake_bufferevent.c',
+    'fake_event.c',
+    'fake_host.c',
+    'fake_libc.c',
+    'faults.c',
+    'generate.c',
+    'judge.c',
+    'judge_addresses.c',
+    'judge_announcing.c',
+    'judge_kept.c',
+    'lan.c',
+    'main.c',
+    'network.c',
+    'process.c',
+    'proxy.c',
+    'router.c',
+    'script.c',
+    'shrink.c',
+    'sockets.c',
+    'step.c',
+    'verdict.c',
+    'wire.c',
+  ),
+  link_args: ['-Wl,--wrap=' + ',--wrap='.join(sim_wrapped)],
+  dependencies: [controller, speaker])
+
+test('sim/seeds', sim, args: ['--count', '40', '--checks', 'process'], suite: 'sim', timeout: 300)
+test('sim/same_twice', sim, args: ['--seed', '31', '--count', '6', '--checks', 'process', '--twice'], suite: 'sim', timeout: 300)
+test('sim/histories', sim, args: [meson.current_source_dir() / 'histories', '--checks', '-N2-dropped'], suite: 'sim', timeout: 300)
+test('sim/annotations', find_program('/usr/bin/python3', 'python3'), args: [files('test_annotations.py'), sim], suite: 'sim')

@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A BGP router that accepts every node, and records its host routes in wire.h. */
+#pragma once
+
+#include <stdbool.h>
+
+enum { ROUTER_ASN = 64500, NODES_ASN = 64501 };
+
+void router_start(void);
+bool router_has_session(int node);

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "script.h"
+
+#include "api_client.h"
+#include "base/text.h"
+#include "bounds.h"
+#include "edits.h"
+#include "facts.h"
+#include "faults.h"
+#include "judge.h"
+#include "net/log_output.h"
+#include "router.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define WARM_UP_NS SECONDS(4)
+#define LAST_LOOK_NS SECONDS(4) /* longer than the bounds that apply without faults */
+
+enum { CPU_LIMIT_S = 60, LINE_MAX_LEN = 1024 };
+
+struct script script_new(void)
+{
+    struct script h = {.arena = arena_new(), .shape = {.nodes = 3, .controllers = 1}};
+
+    h.steps = xreallocarray(NULL, STEPS_MAX, sizeof(*h.steps));
+    return h;
+}
+
+void script_done(struct script *h)
+{
+    arena_free(h->arena);
+    free(h->steps);
+}
+
+/* --- as text --- */
+
+NODISCARD static int read_line(struct script *h, const char *line, struct err *err)
+{
+    struct step s;
+
+    if (step_parse(&s, line, h->arena, err) < 0)
+        return err->code;
+    if (h->count == STEPS_MAX)
+        return err_set(err, -E2BIG, "more than %d steps", STEPS_MAX);
+    if (!str_eq(s.verb, "start")) {
+        h->steps[h->count++] = s;
+        return 0;
+    }
+    h->shape = (struct cluster_shape){
+        .seed = (uint64_t)step_number(&s, "seed", 0),
+        .nodes = (int)step_number(&s, "nodes", 3),
+        .controllers = (int)step_number(&s, "controllers", 1),
+        .is_fast = step_number(&s, "fast", 0) != 0,
+    };
+    if (h->shape.nodes < 1 || h->shape.nodes > NODES_MAX || h->shape.controllers < 1 ||
+        h->shape.controllers > CONTROLLERS_MAX)
+        return err_set(err, -ERANGE, "at most %d nodes and %d controllers: %s", NODES_MAX,
+                       CONTROLLERS_MAX, line);
+    return 0;
+}
+
+int script_read(struct script *h, const char *path, struct err *err)
+{
+    FILE *file = fopen(path, "re");
+    char line[LINE_MAX_LEN];
+    int r = 0;
+
+    if (file == NULL)
+        return err_set(err, -errno, "%s: %s", path, strerror(errno));
+    while (r == 0 && fgets(line, sizeof(line), file) != NULL) {
+        line[strcspn(line, "#\n")] = '\0';
+        if (line[strspn(line, " ")] != '\0')
+            r = read_line(h, line, err);
+    }
+    (void)fclose(file); /* it was only read */
+    return r < 0 ? err_wrap(err, "%s", path) : 0;
+}
+
+void script_print(const struct script *h, FILE *to)
+{
+    fprintf(to, "+0 start cluster seed=%" PRIu64 " nodes=%d controllers=%d fast=%d\n",
+            h->shape.seed, h->shape.nodes, h->shape.controllers, h->shape.is_fast);
+    for (size_t i = 0; i < h->count; i++) {
+        CLEANUP(xfreep) char *line = step_format(&h->steps[i]);
+
+        fprintf(to, "%s\n", line);
+    }
+}
+
+/* --- running --- */
+
+static void perform(const struct step *s)
+{
+    CLEANUP(xfreep) char *line = step_format(s);
+
+    processes_run_until(clock_now() + s->delay);
+    TRACE(TRACE_EFFECTS, "step", "%s", line);
+    verdict_get()->steps++;
+    judge_on_step();
+    if (!fault_apply(s) && !edit_apply(s))
+        verdict_fail("process-step", "no such step: %s", line);
+}
+
+/* With an invalid configuration there is no rest to wait for. */
+static void settle(void)
+{
+    int64_t end = later_of(clock_now(), faults_end());
+
+    processes_run_until(end + LOOK_NS);
+    while (facts()->is_valid && !judge_is_settled() && clock_now() < end + END_NS)
+        processes_run_until(clock_now() + LOOK_NS);
+    if (facts()->is_valid && !judge_is_settled())
+        verdict_fail("A4-restless", "the cluster does not come to rest");
+    processes_run_until(clock_now() + LAST_LOOK_NS);
+}
+
+static void run(const struct script *h)
+{
+    clock_start(h->shape.seed);
+    network_start();
+    router_start();
+    api_clients_start();
+    judge_start();
+    cluster_start(&h->shape, judge_on_host);
+    edits_start(h->shape.nodes);
+    processes_run_until(WARM_UP_NS);
+    for (size_t i = 0; i < h->count; i++)
+        perform(&h->steps[i]);
+    settle();
+}
+
+static void prepare_child(const struct run_options *options)
+{
+    (void)setrlimit(RLIMIT_CPU, &(struct rlimit){CPU_LIMIT_S, CPU_LIMIT_S}); /* else it may hang */
+    (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+    if (options->is_quiet)
+        (void)close(STDERR_FILENO);
+    (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    (void)clearenv();
+    (void)setenv("STEELLB_CONFIG_DIR", "/nonexistent", 1);
+    trace_set_level(options->level);
+    (void)log_output_new(NULL); /* also for what is logged before a role opens its output */
+}
+
+struct verdict script_run(const struct script *h, const struct run_options *options)
+{
+    struct verdict *shared =
+        mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    struct verdict v;
+    int status = 0;
+    pid_t child;
+
+    (void)fflush(stdout);
+    if (shared == MAP_FAILED || (child = fork()) < 0)
+        abort();
+    if (child == 0) {
+        prepare_child(options);
+        verdict_start(shared, options->checks);
+        run(h);
+        verdict_end();
+    }
+    (void)waitpid(child, &status, 0);
+    v = *shared;
+    (void)munmap(shared, sizeof(*shared));
+    if (status != 0) {
+        (void)snprintf(v.rule, sizeof(v.rule), "process-crashes");
+        (void)snprintf(v.text, sizeof(v.text), "%s",
+                       WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "a sanitizer's report");
+    }
+    return v;
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The result of a history. The first violation ends the process that runs it. */
+#pragma once
+
+#include "base/macro.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { RULE_MAX = 32, VERDICT_TEXT_MAX = 400 };
+
+/* In memory that is shared with the parent process. */
+struct verdict {
+    char rule[RULE_MAX]; /* "N1-two-owners"; "": no violation */
+    char text[VERDICT_TEXT_MAX];
+    size_t steps;                /* begun so far */
+    int64_t at;                  /* simulated time of the end */
+    uint64_t digest;             /* of all effects and their times */
+    uint64_t looks, looks_split; /* of the judge; those at which N1 was excused */
+    uint64_t looks_blind;        /* those at which a gap was excused for some address */
+    uint64_t rests, moves;       /* of the controller; of addresses between nodes */
+};
+
+/*
+ * `checks` is a list with commas of the rules that count, or of their beginnings: "A,N1". With a
+ * leading '-', of those that do not. NULL: all. Rules that begin with "process" always count.
+ */
+void verdict_start(struct verdict *v, const char *checks);
+struct verdict *verdict_get(void);
+bool verdict_counts(const char *rule);
+
+/* Returns only if the rule does not count. */
+PRINTF_LIKE(2, 3) void verdict_fail(const char *rule, const char *fmt, ...);
+_Noreturn void verdict_end(void);
+
+void verdict_note(uint64_t effect); /* adds to the digest */
+
+/* Whether a list in the form of `checks` selects the name. */
+bool list_selects(const char *list, const char *name);
