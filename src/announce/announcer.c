@@ -15,7 +15,6 @@
 #include "base/text.h"
 #include "net/held_addresses.h"
 
-#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -41,7 +40,7 @@ struct announcer {
     struct log_limit rivals_told;
     struct proxy_health *proxies; /* NULL: does not wait for them */
     struct yielding yielding;
-    struct ip node_ip;    /* an address of ours; set when there is a configuration */
+    struct node node;     /* from our Node object; zeroed without one */
     struct snapshot *cfg; /* current; NULL before the first */
     struct map rules;     /* of the Services: l2_rule.h */
     struct replaced *replaced;
@@ -444,8 +443,9 @@ static bool is_served(const struct announcer *a, const struct announced *s,
                       const struct announce_answer *answer)
 {
     return a->proxies == NULL || answer->health_port == 0 || s->protocols != 0 || !a->is_complete ||
-           proxy_health_look(a->proxies, s, a->node_ip, answer->health_port, answer->has_others) !=
-               PROXY_ASKED;
+           proxy_health_look(a->proxies, s,
+                             proxy_health_address(&a->node, answer->ips, answer->ip_count),
+                             answer->health_port, answer->has_others) != PROXY_ASKED;
 }
 
 /*
@@ -606,9 +606,7 @@ void announcer_configure(struct announcer *a, struct snapshot *cfg, const struct
     struct snapshot *old = a->cfg;
 
     a->cfg = snapshot_ref(cfg);
-    a->node_ip = node->internal_v4.family != IP_NONE   ? node->internal_v4
-                 : node->internal_v6.family != IP_NONE ? node->internal_v6
-                                                       : ip_v4(INADDR_LOOPBACK);
+    a->node = *node;
     moves_configure(&a->moves, cfg);
     peering_set_config(a->peering, cfg, index, node->internal_v4, node->internal_v6);
     drain_clock_set(&a->drain, index >= 0 ? node->drain : NODE_DRAIN_NO, !a->is_complete);

@@ -6,6 +6,7 @@
 
 #include <event2/event_struct.h>
 #include <event2/http.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 
 #define AGAIN_NS (50 * NS_PER_MS)
@@ -29,6 +30,24 @@ struct proxy_health {
     struct proxy_health_options options;
     struct question *first;
 };
+
+struct ip proxy_health_address(const struct node *node, const struct ip *ips, size_t count)
+{
+    const struct ip own[] = {node->internal_v4, node->internal_v6, node->external_v4,
+                             node->external_v6};
+    struct ip other = {0};
+
+    for (size_t i = 0; i < ARRAY_SIZE(own); i++) {
+        for (size_t k = 0; k < count; k++) {
+            if (own[i].family == ips[k].family)
+                return own[i];
+        }
+        if (other.family == IP_NONE)
+            other = own[i];
+    }
+    /* Some proxies listen at every address. */
+    return other.family != IP_NONE ? other : ip_v4(INADDR_LOOPBACK);
+}
 
 static void end(struct question *q, enum proxy_state state)
 {

@@ -10,6 +10,7 @@
 #include <event2/event.h>
 
 #include "base/ip.h"
+#include "model/object.h"
 
 struct proxy_health;
 
@@ -33,6 +34,13 @@ struct proxy_health_options {
 
 struct proxy_health *proxy_health_new(const struct proxy_health_options *options);
 struct proxy_health *proxy_health_free(struct proxy_health *p); /* accepts and returns NULL */
+
+/*
+ * The address of the node at which its proxy reports a Service with these addresses. kube-proxy
+ * listens only in the families of the Service, and in nftables mode only at the node's primary
+ * addresses: its InternalIPs, or else its ExternalIPs.
+ */
+struct ip proxy_health_address(const struct node *node, const struct ip *ips, size_t count);
 
 /*
  * The first call for a holder (a Service) starts polling at the node's own address. `has_others`:

@@ -183,14 +183,15 @@ static bool lacks_network(const struct node_details *d)
     return c != NULL && str_eq(c->status, "True");
 }
 
-static struct ip internal_address(const struct node_details *d, enum ip_family family)
+static struct ip first_address(const struct node_details *d, const char *type,
+                               enum ip_family family)
 {
     struct ip ip;
 
     for (size_t i = 0; i < d->address_count; i++) {
         const struct node_address *a = &d->addresses[i];
 
-        if (str_eq(a->type, "InternalIP") && a->address != NULL && ip_parse(&ip, a->address) &&
+        if (str_eq(a->type, type) && a->address != NULL && ip_parse(&ip, a->address) &&
             ip.family == family)
             return ip;
     }
@@ -229,8 +230,10 @@ static void finish_node(struct reader *r, const struct value *doc, struct object
     o->node.exclude_from_lb = label_find(&o->meta.labels, LABEL_EXCLUDE_FROM_LB) != NULL;
     o->node.drain = drain_of(&o->meta);
     o->node.weight = weight_of(&o->meta);
-    o->node.internal_v4 = internal_address(&d, IP_V4);
-    o->node.internal_v6 = internal_address(&d, IP_V6);
+    o->node.internal_v4 = first_address(&d, "InternalIP", IP_V4);
+    o->node.internal_v6 = first_address(&d, "InternalIP", IP_V6);
+    o->node.external_v4 = first_address(&d, "ExternalIP", IP_V4);
+    o->node.external_v6 = first_address(&d, "ExternalIP", IP_V6);
 }
 
 const struct schema schema_node = {.finish = finish_node};

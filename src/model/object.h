@@ -223,6 +223,7 @@ struct node {
     enum node_drain drain;
     uint16_t weight; /* ANNOTATION_WEIGHT, 1 to NODE_WEIGHT_MAX; 0: absent or invalid */
     struct ip internal_v4, internal_v6; /* the first InternalIP of each family, or IP_NONE */
+    struct ip external_v4, external_v6; /* the same for ExternalIP */
 };
 
 struct pod {

@@ -104,10 +104,11 @@ static void on_edited(void *arg, const struct announced *s, struct text *to)
  * traffic it gets. Heartbeats, taints, Ready and schedulability do not matter, as in MetalLB.
  */
 
-/* Next hops are taken from them. */
+/* Next hops are taken from them, and the proxy is asked there. */
 static bool same_addresses(const struct node *a, const struct node *b)
 {
-    return ip_eq(a->internal_v4, b->internal_v4) && ip_eq(a->internal_v6, b->internal_v6);
+    return ip_eq(a->internal_v4, b->internal_v4) && ip_eq(a->internal_v6, b->internal_v6) &&
+           ip_eq(a->external_v4, b->external_v4) && ip_eq(a->external_v6, b->external_v6);
 }
 
 static void on_node(struct speaker *sp, const struct kube_change *c)

@@ -163,6 +163,39 @@ static void the_holder_goes_meanwhile(void **state)
     assert_string_equal(text_str(&f->ended), "");
 }
 
+static struct ip parsed(const char *text)
+{
+    struct ip ip = {0};
+
+    assert_true(*text == '\0' || ip_parse(&ip, text));
+    return ip;
+}
+
+static void asks_in_the_family_of_the_service(void **state)
+{
+    static const struct {
+        const char *internal_v4, *internal_v6, *external_v4, *service, *want;
+    } rows[] = {
+        {"192.0.2.1", "2001:db8::1", "", "198.18.0.1", "192.0.2.1"},
+        {"192.0.2.1", "2001:db8::1", "", "2001:db8:1::1", "2001:db8::1"},
+        {"192.0.2.1", "", "203.0.113.1", "198.18.0.1", "192.0.2.1"},
+        {"", "", "203.0.113.1", "198.18.0.1", "203.0.113.1"},
+        {"", "2001:db8::1", "203.0.113.1", "198.18.0.1", "203.0.113.1"},
+        {"192.0.2.1", "", "", "2001:db8:1::1", "192.0.2.1"},
+        {"", "", "", "198.18.0.1", "127.0.0.1"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        const struct node node = {.internal_v4 = parsed(rows[i].internal_v4),
+                                  .internal_v6 = parsed(rows[i].internal_v6),
+                                  .external_v4 = parsed(rows[i].external_v4)};
+        const struct ip service = parsed(rows[i].service);
+
+        assert_string_equal(ip_format(proxy_health_address(&node, &service, 1)).s, rows[i].want);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -172,6 +205,7 @@ int main(void)
         TEST(does_not_wait_long_without_an_answer),
         TEST(gives_up_at_last),
         TEST(the_holder_goes_meanwhile),
+        cmocka_unit_test(asks_in_the_family_of_the_service),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
