@@ -4,11 +4,11 @@
 
 #include "announce/claims.h"
 #include "announce/drain_clock.h"
-#include "announce/handover.h"
 #include "announce/moves.h"
 #include "announce/path_mtu.h"
 #include "announce/proxy_health.h"
 #include "announce/reach.h"
+#include "announce/shutdown.h"
 #include "announce/yielding.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -45,7 +45,7 @@ struct announcer {
     struct map rules;     /* of the Services: l2_rule.h */
     struct replaced *replaced;
     struct drain_clock drain;
-    struct handover handover;
+    struct shutdown shutdown;
     struct moves moves;
     struct path_mtu *path_mtu;          /* NULL: off */
     bool is_complete;                   /* every Service was evaluated once */
@@ -287,7 +287,7 @@ static void on_answer(void *arg, const void *holder, const struct answer_change 
     struct announced *s = (struct announced *)(uintptr_t)holder;
     struct announcer *a = arg;
 
-    if (a->handover.is_leaving)
+    if (a->shutdown.is_leaving)
         return;
     moves_asked(&a->moves, a->feed->name(s), s->holder, change);
     a->feed->answers(a->feed->arg, s, change);
@@ -378,7 +378,7 @@ static void on_claim(void *arg, const void *holder, struct ip ip, enum claim_sta
     struct announcer *a = arg;
     const struct pool *p = pool_of(a, ip);
 
-    if (a->handover.is_leaving)
+    if (a->shutdown.is_leaving)
         return;
     if (state == CLAIM_TAKEN)
         tell_stranger(a, holder, ip, mac, ANSWER_IN_USE, "has",
@@ -413,7 +413,7 @@ static void on_proxy(void *arg, const void *holder, enum proxy_state state)
     const struct announcer *a = arg;
     struct announced *s = (struct announced *)(uintptr_t)holder;
 
-    if (a->handover.is_leaving)
+    if (a->shutdown.is_leaving)
         return;
     if (state == PROXY_OVERDUE)
         log_warn("the node's proxy does not forward the service yet, announcing it all the same",
@@ -595,7 +595,7 @@ static void tell_members(struct announcer *a, bool interfaces_changed)
 {
     if (a->options.yields_to_host)
         a->held_count = held_addresses_list(a->held);
-    if (a->membership != NULL && !a->handover.is_leaving)
+    if (a->membership != NULL && !a->shutdown.is_leaving)
         reach_tell(a->membership, a->l2, a->cfg, a->held, a->held_count, interfaces_changed);
 }
 
@@ -619,7 +619,7 @@ void announcer_configure(struct announcer *a, struct snapshot *cfg, const struct
 
 static void decide_again(const struct announcer *a)
 {
-    if (!a->handover.is_leaving)
+    if (!a->shutdown.is_leaving)
         a->feed->again(a->feed->arg);
 }
 
@@ -637,7 +637,7 @@ static void on_returned(void *arg)
 {
     const struct announcer *a = arg;
 
-    if (!a->handover.is_leaving)
+    if (!a->shutdown.is_leaving)
         l2_again(a->l2);
 }
 
@@ -677,9 +677,9 @@ static void on_rival(void *arg, const void *holder, struct ip ip, const uint8_t 
     struct announcer *a = arg;
     const char *node;
 
-    handover_on_rival(&a->handover, ip);
+    shutdown_on_rival(&a->shutdown, ip);
     yielding_on_rival(&a->yielding, ip);
-    if (a->handover.is_leaving)
+    if (a->shutdown.is_leaving)
         return;
     if (a->membership != NULL)
         membership_seek(a->membership);
@@ -693,7 +693,7 @@ static void on_peer(void *arg, enum bgp_event event, const char *peer, const cha
 {
     const struct announcer *a = arg;
 
-    if (a->feed->peer != NULL && !a->handover.is_leaving)
+    if (a->feed->peer != NULL && !a->shutdown.is_leaving)
         a->feed->peer(a->feed->arg, event, peer, text);
 }
 
@@ -861,7 +861,7 @@ struct announcer *announcer_free(struct announcer *a)
     announcer_stop(a);
     membership_free(a->membership);
     drain_clock_done(&a->drain);
-    handover_done(&a->handover);
+    shutdown_done(&a->shutdown);
     moves_done(&a->moves);
     snapshot_unref(a->cfg);
     map_done(&a->rules);
@@ -871,8 +871,8 @@ struct announcer *announcer_free(struct announcer *a)
 
 static void leave(struct announcer *a, struct membership *members)
 {
-    handover_begin(&a->handover, a->options.base,
-                   &(struct handover_parts){
+    shutdown_begin(&a->shutdown, a->options.base,
+                   &(struct shutdown_parts){
                        .l2 = a->l2,
                        .membership = members,
                        .peering = a->peering,
@@ -896,7 +896,7 @@ void announcer_leave_routes(struct announcer *a)
 
 bool announcer_is_leaving(const struct announcer *a)
 {
-    return a != NULL && a->handover.is_leaving;
+    return a != NULL && a->shutdown.is_leaving;
 }
 
 bool announcer_has_yielded(const struct announcer *a)

@@ -56,7 +56,7 @@ foreach name, deps : {
   'announce/claims': [fake_hosts, announce],
   'announce/control': [announce],
   'announce/drain_clock': [announce],
-  'announce/handover': [announce_node, announce],
+  'announce/shutdown': [announce_node, announce],
   'announce/proxy_health': [fake_clock, announce],
   'announce/yielding': [fake_clock, announce],
   'announce/history': [announce],

@@ -13,7 +13,7 @@
 #include "membership/membership.h"
 #include "peering/peering.h"
 
-struct handover_parts {
+struct shutdown_parts {
     struct l2 *l2;
     struct membership *membership; /* NULL: no other node takes over */
     struct peering *peering;
@@ -21,16 +21,16 @@ struct handover_parts {
     const struct history *history; /* its newest entries are sent to other members */
 };
 
-struct handover {
+struct shutdown {
     struct event_base *base; /* its loop ends when everything is handed over */
     struct l2 *l2;
-    bool is_leaving; /* the handover has begun: no new announcements */
+    bool is_leaving; /* the shutdown has begun: no new announcements */
     bool addresses_given, routes_given;
     struct event bound;
 };
 
 /* All parts are borrowed. A second call ends the loop at once. */
-void handover_begin(struct handover *h, struct event_base *base,
-                    const struct handover_parts *parts);
-void handover_on_rival(struct handover *h, struct ip ip); /* l2_options.rival */
-void handover_done(struct handover *h);                   /* also when it never began */
+void shutdown_begin(struct shutdown *s, struct event_base *base,
+                    const struct shutdown_parts *parts);
+void shutdown_on_rival(struct shutdown *s, struct ip ip); /* l2_options.rival */
+void shutdown_done(struct shutdown *s);                   /* also when it never began */

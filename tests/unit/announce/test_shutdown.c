@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Speaker shutdown: addresses and routes are both handed over before the loop ends, in either
  * order. */
-#include "announce/handover.h"
+#include "announce/shutdown.h"
 
 #include "base/log.h"
 #include "node.h"

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "announce/shutdown.h"
+
+#include "announce/history_wire.h"
+#include "base/log.h"
+#include "base/mem.h"
+
+/* Counted from the leave message. The next owner needs milliseconds, unless its machine is busy. */
+static const struct timeval longest = {.tv_sec = 1};
+
+static void end_when_given(const struct shutdown *s)
+{
+    if (s->addresses_given && s->routes_given)
+        event_base_loopbreak(s->base);
+}
+
+static void end_addresses(struct shutdown *s)
+{
+    s->addresses_given = true;
+    end_when_given(s);
+}
+
+static void on_bound(evutil_socket_t fd, short what, void *arg)
+{
+    (void)fd;
+    (void)what;
+    end_addresses(arg);
+}
+
+static void on_left(void *arg)
+{
+    struct shutdown *s = arg;
+
+    if (l2_count(s->l2) == 0)
+        end_addresses(s);
+    else
+        (void)event_add(&s->bound, &longest); /* fails only without memory */
+}
+
+static void on_routes_given(void *arg)
+{
+    struct shutdown *s = arg;
+
+    s->routes_given = true;
+    end_when_given(s);
+}
+
+void shutdown_on_rival(struct shutdown *s, struct ip ip)
+{
+    if (!s->is_leaving)
+        return;
+    log_info("another node has taken over", F_S("op", "shutdown"), F_S("ip", ip_format(ip).s));
+    l2_withdraw(s->l2, ip);
+    if (l2_count(s->l2) == 0 && event_pending(&s->bound, EV_TIMEOUT, NULL))
+        end_addresses(s);
+}
+
+static void hand_on(struct membership *members, const struct history *history)
+{
+    CLEANUP(xfreep) uint8_t *bytes = xmalloc(HISTORY_MESSAGE_MAX);
+    struct wr w = wr_to(bytes, HISTORY_MESSAGE_MAX);
+
+    if (history_write(&w, history) > 0)
+        membership_hand_on(members, w.start, w.len);
+}
+
+void shutdown_begin(struct shutdown *s, struct event_base *base, const struct shutdown_parts *parts)
+{
+    if (s->is_leaving) {
+        event_base_loopbreak(base);
+        return;
+    }
+    s->is_leaving = true;
+    s->base = base;
+    s->l2 = parts->l2;
+    (void)evtimer_assign(&s->bound, base, on_bound, s); /* cannot fail */
+    peering_shutdown(parts->peering, parts->routes, "the speaker ends", on_routes_given, s);
+    if (parts->membership == NULL) {
+        end_addresses(s);
+        return;
+    }
+    hand_on(parts->membership, parts->history);
+    membership_leave(parts->membership, on_left, s);
+}
+
+void shutdown_done(struct shutdown *s)
+{
+    if (event_initialized(&s->bound))
+        event_del(&s->bound);
+}
