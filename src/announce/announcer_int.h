@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Shared by announcer.c and announcer_service.c. */
+#pragma once
+
+#include "announce/announcer.h"
+#include "announce/claims.h"
+#include "announce/drain_clock.h"
+#include "announce/moves.h"
+#include "announce/path_mtu.h"
+#include "announce/proxy_health.h"
+#include "announce/shutdown.h"
+#include "announce/yielding.h"
+#include "base/log.h"
+#include "net/held_addresses.h"
+
+/* An address that a Service no longer has, and that is still answered for. */
+struct replaced {
+    struct replaced *next;
+    struct announced *holder;
+    struct ip ip;
+};
+
+struct announcer {
+    struct announcer_options options;
+    const struct announce_feed *feed;
+    struct l2 *l2;
+    struct peering *peering;
+    struct membership *membership; /* NULL: off */
+    struct answers *answers;       /* NULL: off; the same for the next two */
+    struct stations *stations;
+    struct claims *claims; /* conflict checks of new addresses */
+    struct log_limit rivals_told;
+    struct proxy_health *proxies; /* NULL: does not wait for them */
+    struct yielding yielding;
+    struct node node;     /* from our Node object; zeroed without one */
+    struct snapshot *cfg; /* current; NULL before the first */
+    struct map rules;     /* of the Services: l2_rule.h */
+    struct replaced *replaced;
+    struct drain_clock drain;
+    struct shutdown shutdown;
+    struct moves moves;
+    struct path_mtu *path_mtu;          /* NULL: off */
+    bool is_complete;                   /* every Service was evaluated once */
+    struct ip held[HELD_ADDRESSES_MAX]; /* by other processes of this host */
+    size_t held_count;
+};
+
+void announcer_tell_feed(const struct announcer *a, struct announced *s,
+                         enum announce_protocol protocol, enum announce_change change);
