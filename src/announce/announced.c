@@ -12,6 +12,15 @@ const struct ip *announced_ips(const struct announced *s)
     return s->ip_count > 1 ? s->ips.many : &s->ips.one;
 }
 
+bool announced_has(const struct announced *s, struct ip ip)
+{
+    for (size_t i = 0; i < s->ip_count; i++) {
+        if (ip_eq(announced_ips(s)[i], ip))
+            return true;
+    }
+    return false;
+}
+
 bool announced_by(const struct announced *s, enum announce_protocol protocol)
 {
     return (s->protocols & (1u << protocol)) != 0;

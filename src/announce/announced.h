@@ -5,6 +5,7 @@
 #include "decide/decide_node.h"
 #include "l2/l2_rule.h"
 
+struct party;
 struct watched;
 
 /*
@@ -18,16 +19,19 @@ struct announced {
     } ips;
     struct rule *rule;       /* the interfaces of Layer 2; NULL while it is not announced there */
     struct watched *watched; /* its addresses that this node probes (announce/answers.h) */
+    struct party *parties;   /* its addresses that are not at rest (announce/handover.h) */
     uint32_t ip_count;
     uint32_t replaced;    /* number of former addresses that are still answered for */
     uint8_t protocols;    /* a bit for each enum announce_protocol */
     bool conflict_logged; /* the current conflict of its BGPAdvertisements was logged */
     bool is_given;        /* set by the feed: the Service got an address just now, which no node has
                              announced yet */
+    bool was_routed;      /* at the last decision, some node could announce it by BGP */
     uint32_t holder;      /* node last elected for its first address: moves_holder */
 };
 
 const struct ip *announced_ips(const struct announced *s); /* ip_count of them */
+bool announced_has(const struct announced *s, struct ip ip);
 bool announced_by(const struct announced *s, enum announce_protocol protocol);
 
 /* Without addresses it is not announced. */

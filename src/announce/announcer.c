@@ -40,8 +40,13 @@ static bool name_hosts(void *arg, uint32_t announcer, const struct probe_fsm *f,
                        struct probe_hosts *ret)
 {
     const struct announcer *a = arg;
+    const char *expected = node_of_hash(a->cfg, announcer), *node;
 
-    return stations_name(a->stations, node_of_hash(a->cfg, announcer), f, ret);
+    /* After a handover, the only node that answers need not be the elected one. */
+    if (f->station_count == 1 && handover_has_messages(a->handover) &&
+        stations_look(a->stations, f->stations[0], f->question.ip, &node) == STATION_NODE)
+        expected = node;
+    return stations_name(a->stations, expected, f, ret);
 }
 
 struct router_search {
@@ -122,24 +127,19 @@ static void on_claim(void *arg, const void *holder, struct ip ip, enum claim_sta
     a->feed->again_one(a->feed->arg, (struct announced *)(uintptr_t)holder);
 }
 
-static void on_proxy(void *arg, const void *holder, enum proxy_state state)
+/* --- handovers --- */
+
+static void again_one(void *arg, struct announced *s)
 {
     const struct announcer *a = arg;
-    struct announced *s = (struct announced *)(uintptr_t)holder;
 
-    if (a->shutdown.is_leaving)
-        return;
-    if (state == PROXY_OVERDUE)
-        log_warn("the node's proxy does not forward the service yet, announcing it all the same",
-                 F_S("event", "proxyOverdue"), F_S("service", a->feed->name(s)));
-    a->feed->again_one(a->feed->arg, s);
+    if (!a->shutdown.is_leaving)
+        a->feed->again_one(a->feed->arg, s);
 }
 
-static void on_yield_ended(void *arg, const void *holder, struct ip ip)
+static void on_proxy(void *arg, const void *holder)
 {
-    const struct announcer *a = arg;
-
-    l2_drop(a->l2, holder, ip);
+    again_one(arg, (struct announced *)(uintptr_t)holder);
 }
 
 /* --- configuration and members --- */
@@ -192,7 +192,10 @@ static void decide_again(const struct announcer *a)
 
 static void on_members(void *arg)
 {
-    decide_again(arg);
+    const struct announcer *a = arg;
+
+    handover_on_members(a->handover, a->is_complete);
+    decide_again(a);
 }
 
 static void on_yielded(void *arg)
@@ -215,12 +218,12 @@ static void on_shared(void *arg, const uint8_t *bytes, size_t len, int64_t age_n
     a->feed->shared(a->feed->arg, bytes, len, age_ns);
 }
 
-/* A member sent a path MTU report, or its history before shutting down. */
+/* A member sent statements, a path MTU report, or its history before shutting down. */
 static void on_message(void *arg, const uint8_t *bytes, size_t len)
 {
     struct announcer *a = arg;
 
-    if (path_mtu_heard(a->path_mtu, bytes, len))
+    if (handover_heard(a->handover, bytes, len) || path_mtu_heard(a->path_mtu, bytes, len))
         return;
     moves_heard(&a->moves, bytes, len);
 }
@@ -245,7 +248,7 @@ static void on_rival(void *arg, const void *holder, struct ip ip, const uint8_t 
     const char *node;
 
     shutdown_on_rival(&a->shutdown, ip);
-    yielding_on_rival(&a->yielding, ip);
+    handover_on_rival(a->handover, ip);
     if (a->shutdown.is_leaving)
         return;
     if (a->membership != NULL)
@@ -369,6 +372,24 @@ NODISCARD static int open_path_mtu(struct announcer *a, struct err *err)
                : 0;
 }
 
+static struct handover *new_handover(struct announcer *a)
+{
+    const struct handover_options how = {
+        .peers = {.base = a->options.base,
+                  .node = a->options.node,
+                  .membership = a->membership,
+                  .view = a->feed->view,
+                  .arg = a->feed->arg},
+        .l2 = a->l2,
+        .peering = a->peering,
+        .proxy_wait_ns = a->options.proxy_wait_ns,
+        .again = again_one,
+        .arg = a,
+    };
+
+    return handover_new(&how);
+}
+
 int announcer_new(struct announcer **ret, const struct announcer_options *options, struct err *err)
 {
     struct announcer *a = xcalloc(1, sizeof(*a));
@@ -378,10 +399,9 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
     a->feed = options->feed;
     moves_init(&a->moves, options->node, options->probe_interval_ns);
     drain_clock_init(&a->drain, options->base, options->drain_delay_ns, on_yielded, a);
-    yielding_init(&a->yielding, options->base, on_yield_ended, a);
     if (options->proxy_wait_ns > 0)
-        a->proxies = proxy_health_new(&(struct proxy_health_options){
-            .base = options->base, .wait_ns = options->proxy_wait_ns, .ended = on_proxy, .arg = a});
+        a->proxies = proxy_health_new(
+            &(struct proxy_health_options){.base = options->base, .changed = on_proxy, .arg = a});
     r = open_membership(a, err);
     if (r == 0)
         r = open_l2(a, err);
@@ -397,6 +417,7 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
         announcer_free(a);
         return r;
     }
+    a->handover = new_handover(a);
     peering_on_interfaces(a->peering);
     tell_members(a, true); /* an interface may be down from the start */
     *ret = a;
@@ -406,7 +427,7 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
 void announcer_stop(struct announcer *a)
 {
     a->path_mtu = path_mtu_free(a->path_mtu);
-    yielding_done(&a->yielding);
+    a->handover = handover_free(a->handover);
     a->proxies = proxy_health_free(a->proxies);
     a->claims = claims_free(a->claims);
     a->stations = stations_free(a->stations);
@@ -438,6 +459,7 @@ struct announcer *announcer_free(struct announcer *a)
 
 static void leave(struct announcer *a, struct membership *members)
 {
+    handover_freeze(a->handover);
     shutdown_begin(&a->shutdown, a->options.base,
                    &(struct shutdown_parts){
                        .l2 = a->l2,

@@ -12,6 +12,7 @@
 
 #include "announce/announced.h"
 #include "announce/answers.h"
+#include "announce/handover_wire.h"
 #include "announce/history.h"
 #include "base/err.h"
 #include "decide/decide_node.h"
@@ -54,7 +55,9 @@ struct announce_feed {
     void (*shared)(void *arg, const uint8_t *bytes, size_t len, int64_t age_ns);
     /* An address does not answer any more, or answers again. */
     void (*answers)(void *arg, struct announced *s, const struct answer_change *change);
-    /* Evaluate that Service again: its address was found to be free, or in use. */
+    /* How far the objects are known; `arg` is that of the feed. May be NULL. */
+    void (*view)(const void *arg, struct handover_view *ret);
+    /* Evaluate that Service again: its handover has advanced, or an obstacle has changed. */
     void (*again_one)(void *arg, struct announced *s);
     /* Every address that a Service has, announced here or not. */
     void (*each_address)(const void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg);
@@ -79,7 +82,7 @@ struct announcer_options {
     int64_t probe_interval_ns; /* between probes of an address; 0: no probes */
     int64_t drain_delay_ns;    /* how long a drained node yields before it withdraws */
     int64_t proxy_wait_ns; /* how long a Service with policy Local waits for the node's proxy, where
-                              no other node serves it (proxy_health.h); 0: not at all */
+                              no other node serves it (handover_fsm.h); 0: not at all */
     bool shares_path_mtu;  /* path_mtu.h */
     bool yields_to_host;   /* skips addresses that other processes of this host serve:
                               net/held_addresses.h */
@@ -107,8 +110,9 @@ void announcer_know(const struct announcer *a, const char *node, struct decide_n
 bool announcer_has_yielded(const struct announcer *a);
 
 /*
- * Announces the Service by each protocol that `answer` does not refuse. The first frames are sent
- * by announcer_flush, UPDATEs after the current callback has returned.
+ * Begins and ends to announce the Service as `answer` says, when the handover allows it
+ * (handover_fsm.h); until then `again_one` is called as needed. The first frames are sent by
+ * announcer_flush, UPDATEs after the current callback has returned.
  */
 void announcer_put(struct announcer *a, struct announced *s, const struct announce_answer *answer);
 void announcer_drop(struct announcer *a, struct announced *s, const char *reason);

@@ -5,11 +5,11 @@
 #include "announce/announcer.h"
 #include "announce/claims.h"
 #include "announce/drain_clock.h"
+#include "announce/handover.h"
 #include "announce/moves.h"
 #include "announce/path_mtu.h"
 #include "announce/proxy_health.h"
 #include "announce/shutdown.h"
-#include "announce/yielding.h"
 #include "base/log.h"
 #include "net/held_addresses.h"
 
@@ -31,7 +31,7 @@ struct announcer {
     struct claims *claims; /* conflict checks of new addresses */
     struct log_limit rivals_told;
     struct proxy_health *proxies; /* NULL: does not wait for them */
-    struct yielding yielding;
+    struct handover *handover;
     struct node node;     /* from our Node object; zeroed without one */
     struct snapshot *cfg; /* current; NULL before the first */
     struct map rules;     /* of the Services: l2_rule.h */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Passes the decision about a Service to the engines. The entry point is announcer_put. */
 #include "announce/announcer_int.h"
+#include "announce/handover_wish.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -84,10 +85,10 @@ static void log_conflict(const struct announcer *a, struct announced *s,
 }
 
 /* The peering detects unchanged routes itself. */
-static void put_routes(struct announcer *a, struct announced *s,
+static void put_routes(struct announcer *a, const struct handover_service *s,
                        const struct announce_answer *answer)
 {
-    peering_put(a->peering, s, answer->ads, answer->ad_count, answer->draining);
+    peering_put(a->peering, s->announced, answer->ads, answer->ad_count, answer->draining);
 }
 
 static void drop_routes(struct announcer *a, struct announced *s)
@@ -100,26 +101,37 @@ static void drop_routes(struct announcer *a, struct announced *s)
 /* Returns whether the interfaces changed. */
 static bool set_rule(struct announcer *a, struct announced *s, const struct announce_answer *answer)
 {
-    struct rule *rule = rule_ref(&a->rules, answer->all_interfaces, &answer->interfaces);
-    bool changes = rule != s->rule;
+    CLEANUP(arena_freep) struct arena *scratch = answer->is_elsewhere ? arena_new() : NULL;
+    struct string_list interfaces = answer->interfaces;
+    bool all = answer->all_interfaces, changes;
+    struct rule *rule;
 
+    if (answer->is_elsewhere)
+        interfaces = decide_l2_interfaces(&answer->l2, (size_t)answer->node, scratch, &all);
+    rule = rule_ref(&a->rules, all, &interfaces);
+    changes = rule != s->rule;
     rule_unref(s->rule); /* not freed if it is the same rule */
     s->rule = rule;
     return changes;
 }
 
-static void put_addresses(struct announcer *a, struct announced *s,
+static void put_addresses(struct announcer *a, const struct handover_service *service,
                           const struct announce_answer *answer)
 {
-    if (!set_rule(a, s, answer))
-        return;
-    for (size_t i = 0; i < answer->ip_count; i++) {
-        keep(a, s, answer->ips[i]);
-        (void)yielding_take(&a->yielding, s, answer->ips[i]);
-        if (!l2_put(a->l2, s, answer->ips[i], s->rule))
-            a->feed->no_interface(a->feed->arg, s, answer->ips[i]);
+    struct announced *s = service->announced;
+    bool changes = set_rule(a, s, answer);
+
+    for (size_t i = 0; i < service->count; i++) {
+        struct ip ip = service->addresses[i].ip;
+
+        if (!service->addresses[i].is_announced)
+            continue;
+        keep(a, s, ip);
+        if (!l2_put(a->l2, s, ip, s->rule) && changes)
+            a->feed->no_interface(a->feed->arg, s, ip);
     }
-    announcer_tell_feed(a, s, ANNOUNCE_LAYER2, ANNOUNCE_DIFFERS);
+    if (changes)
+        announcer_tell_feed(a, s, ANNOUNCE_LAYER2, ANNOUNCE_DIFFERS);
 }
 
 static void drop_addresses(struct announcer *a, struct announced *s)
@@ -150,10 +162,22 @@ static void note(struct announcer *a, const struct announced *s, enum announce_p
     moves_note(&a->moves, &v, protocol, ended);
 }
 
+/* `is_pending`: the announcement differs from the decision until a handover has ended. */
+static void defer_note(struct announcer *a, const struct announced *s, bool is_pending)
+{
+    CLEANUP(text_done) struct text edited = {0};
+
+    if (is_pending && a->feed->edited != NULL)
+        a->feed->edited(a->feed->arg, s, &edited);
+    if (is_pending || a->moves.deferred.count > 0)
+        moves_defer(&a->moves, a->feed->name(s), is_pending ? text_str(&edited) : NULL);
+}
+
 /* --- each protocol --- */
 
 static const struct {
-    void (*put)(struct announcer *a, struct announced *s, const struct announce_answer *answer);
+    void (*put)(struct announcer *a, const struct handover_service *s,
+                const struct announce_answer *answer);
     void (*drop)(struct announcer *a, struct announced *s);
 } protocols[ANNOUNCE_PROTOCOLS] = {
     [ANNOUNCE_BGP] = {put_routes, drop_routes},
@@ -180,22 +204,27 @@ static void withdraw(struct announcer *a, struct announced *s, enum announce_pro
 }
 
 /* Reordered addresses cause a new election, but do not change the announcement. */
-static void announce(struct announcer *a, struct announced *s, enum announce_protocol protocol,
+static void announce(struct announcer *a, const struct handover_service *service,
                      const struct announce_answer *answer)
 {
     CLEANUP(text_done) struct text ips = {0};
+    enum announce_protocol protocol = service->protocol;
+    struct announced *s = service->announced;
     bool begins = !announced_by(s, protocol);
 
     if (s->protocols == 0)
         announced_set_ips(s, answer->ips, answer->ip_count);
     s->protocols |= (uint8_t)(1u << protocol);
-    protocols[protocol].put(a, s, answer);
+    protocols[protocol].put(a, service, answer);
     if (!begins) {
         log_debug("service already announced from this node", F_S("event", "serviceAnnounced"),
                   F_S("service", a->feed->name(s)),
                   F_S("protocol", announce_protocol_name(protocol)));
         return;
     }
+    if (service->is_overdue)
+        log_warn("the node's proxy does not forward the service yet, announcing it all the same",
+                 F_S("event", "proxyOverdue"), F_S("service", a->feed->name(s)));
     text_add_ip_field(&ips, answer->ips, answer->ip_count);
     log_info("service has IP, announcing", F_S("event", "serviceAnnounced"),
              F_S("service", a->feed->name(s)), F_S("protocol", announce_protocol_name(protocol)),
@@ -222,7 +251,8 @@ static void watch(struct announcer *a, struct announced *s, const struct announc
 {
     struct answers_wish wish = {0};
 
-    if (answer != NULL && answer->asks)
+    /* A node gets no answer for an address that it announces itself. */
+    if (answer != NULL && answer->asks && !announced_by(s, ANNOUNCE_LAYER2))
         wish = (struct answers_wish){
             .ips = answer->ips,
             .ip_count = answer->ip_count,
@@ -237,21 +267,25 @@ static void watch(struct announcer *a, struct announced *s, const struct announc
 /*
  * An address that a Service has just been given is announced by Layer 2 when no other host has it,
  * or with a warning. One that comes from another node, or that this node announced before it was
- * restarted, is announced at once.
+ * restarted, is not probed.
  */
-static bool is_free(struct announcer *a, struct announced *s, const struct announce_answer *answer)
+static bool is_in_use(struct announcer *a, struct announced *s, const struct pool *pool,
+                      struct ip ip)
 {
-    bool waits = false;
+    enum claim_state state;
 
-    if (!s->is_given || a->claims == NULL || answer->pool->in_use == IN_USE_IGNORE)
-        return true;
-    for (size_t i = 0; i < answer->ip_count; i++) {
-        enum claim_state state = claims_look(a->claims, s, answer->ips[i]);
+    if (!s->is_given || a->claims == NULL || pool->in_use == IN_USE_IGNORE || l2_has(a->l2, ip))
+        return false;
+    state = claims_look(a->claims, s, ip);
+    return state == CLAIM_ASKED || (state == CLAIM_TAKEN && pool->in_use == IN_USE_HOLD);
+}
 
-        waits = waits || state == CLAIM_ASKED ||
-                (state == CLAIM_TAKEN && answer->pool->in_use == IN_USE_HOLD);
-    }
-    return !waits;
+/* Ends conflict detection: the addresses no longer count as new. */
+static void end_claims(struct announcer *a, struct announced *s)
+{
+    if (s->is_given && a->claims != NULL)
+        claims_forget(a->claims, s);
+    s->is_given = false;
 }
 
 /* Another process of this host serves the address, such as that of the control plane. */
@@ -271,44 +305,22 @@ static bool is_held(const struct announcer *a, const struct announced *s,
     return false;
 }
 
-/* Does not wait during the first pass: this process has restarted, but the proxy has not. */
-static bool is_served(const struct announcer *a, const struct announced *s,
-                      const struct announce_answer *answer)
+/* Does not ask during the first pass: this process has restarted, but the proxy has not. */
+static enum handover_obstacle proxy_obstacle(const struct announcer *a, const struct announced *s,
+                                             const struct announce_answer *answer)
 {
-    return a->proxies == NULL || answer->health_port == 0 || s->protocols != 0 || !a->is_complete ||
-           proxy_health_look(a->proxies, s,
-                             proxy_health_address(&a->node, answer->ips, answer->ip_count),
-                             answer->health_port, answer->has_others) != PROXY_ASKED;
-}
+    static const enum handover_obstacle obstacles[] = {
+        [PROXY_ASKED] = OBSTACLE_PROXY_ASKED,
+        [PROXY_SILENT] = OBSTACLE_PROXY_SILENT,
+        [PROXY_REFUSES] = OBSTACLE_PROXY_REFUSES,
+        [PROXY_SERVES] = OBSTACLE_NONE,
+    };
+    struct ip node;
 
-/*
- * Keeps answering for withdrawn addresses until the next owner announces them, since that node may
- * be waiting for its proxy.
- */
-static void yield_addresses(struct announcer *a, struct announced *s)
-{
-    struct replaced **at = &a->replaced;
-
-    while (s->replaced > 0) {
-        struct replaced *r = *at;
-
-        if (r->holder != s) {
-            at = &r->next;
-            continue;
-        }
-        *at = r->next;
-        s->replaced--;
-        yielding_add(&a->yielding, s, r->ip);
-        free(r);
-    }
-}
-
-/* Ends conflict detection: the addresses no longer count as new. */
-static void end_claims(struct announcer *a, struct announced *s)
-{
-    if (s->is_given && a->claims != NULL)
-        claims_forget(a->claims, s);
-    s->is_given = false;
+    if (a->proxies == NULL || answer->health_port == 0 || s->protocols != 0 || !a->is_complete)
+        return OBSTACLE_NONE;
+    node = proxy_health_address(&a->node, answer->ips, answer->ip_count);
+    return obstacles[proxy_health_look(a->proxies, s, node, answer->health_port)];
 }
 
 /* --- a Service --- */
@@ -319,37 +331,92 @@ static void withdraw_all(struct announcer *a, struct announced *s, const char *r
         withdraw(a, s, (enum announce_protocol)i, reason);
 }
 
+/* Adds what differs between the addresses of a Service to its wish. */
+static void describe_address(struct announcer *a, const struct handover_service *s,
+                             const struct announce_answer *answer, struct handover_address *ret)
+{
+    struct handover_wish *wish = &ret->wish;
+
+    if (s->protocol == ANNOUNCE_BGP) {
+        ret->route_len = handover_route_len(answer, ret->ip);
+        /* A route that no router has is not worth keeping. */
+        if (wish->role == ROLE_ABLE &&
+            !handover_has_sent(a->handover, prefix_of(ret->ip, ret->route_len)))
+            wish->role = ROLE_BARRED;
+    } else if ((wish->role == ROLE_ELECTED || handover_holds_any(a->handover, answer)) &&
+               is_in_use(a, s->announced, answer->pool, ret->ip)) {
+        wish->obstacle = OBSTACLE_IN_USE;
+    }
+}
+
+/* Returns whether the announcement is as decided, and complete. */
+static bool put_protocol(struct announcer *a, struct announced *s, enum announce_protocol protocol,
+                         const struct announce_answer *answer)
+{
+    const struct handover_question question = {a->handover, s, answer, a->options.proxy_wait_ns,
+                                               !a->is_complete};
+    struct handover_service service = {.announced = s,
+                                       .protocol = protocol,
+                                       .is_shared = answer->is_shared,
+                                       .count = answer->ip_count};
+    CLEANUP(xfreep) struct handover_address *addresses = NULL;
+    struct handover_wish wish = handover_wish_of(&question, protocol);
+    const char *refusal = answer->refusals[protocol];
+    bool is_settled = true;
+
+    if (wish.role == ROLE_BARRED && s->parties == NULL && !announced_by(s, protocol))
+        return true;
+    if (wish.role == ROLE_ELECTED)
+        wish.obstacle = is_held(a, s, answer) ? OBSTACLE_IN_USE : proxy_obstacle(a, s, answer);
+    service.addresses = addresses = xcalloc(service.count, sizeof(*addresses));
+    for (size_t i = 0; i < service.count; i++) {
+        addresses[i] = (struct handover_address){.ip = answer->ips[i], .wish = wish};
+        describe_address(a, &service, answer, &addresses[i]);
+    }
+    if (handover_put(a->handover, &service)) {
+        announce(a, &service, answer);
+    } else {
+        log_skip(a, s, protocol, refusal != NULL ? refusal : "notOwner");
+        withdraw(a, s, protocol, refusal != NULL ? refusal : "notOwner");
+    }
+    for (size_t i = 0; i < service.count; i++)
+        is_settled = is_settled && addresses[i].is_announced == (refusal == NULL);
+    return is_settled;
+}
+
+static bool answers_for_all(const struct announcer *a, const struct announced *s)
+{
+    for (size_t i = 0; i < s->ip_count; i++) {
+        if (!l2_has(a->l2, announced_ips(s)[i]))
+            return false;
+    }
+    return true;
+}
+
 void announcer_put(struct announcer *a, struct announced *s, const struct announce_answer *answer)
 {
-    bool yields;
+    bool is_elected = answer->refusals[ANNOUNCE_LAYER2] == NULL, is_settled;
+    const char *peer = handover_peer_of(a->handover, s);
 
     a->moves.answer = answer;
     if (s->protocols != 0 &&
         !announce_same_ips(announced_ips(s), s->ip_count, answer->ips, answer->ip_count))
         withdraw_all(a, s, "loadBalancerIPChanged");
+    if (peer != NULL)
+        s->holder = moves_holder(peer, answer->ips[0]);
     log_conflict(a, s, answer);
-    for (int i = 0; i < ANNOUNCE_PROTOCOLS; i++) {
-        enum announce_protocol protocol = (enum announce_protocol)i;
-
-        if (answer->refusals[i] == NULL) {
-            if (!is_held(a, s, answer) && is_served(a, s, answer) &&
-                (protocol != ANNOUNCE_LAYER2 || is_free(a, s, answer)))
-                announce(a, s, protocol, answer);
-            continue;
-        }
-        yields = protocol == ANNOUNCE_LAYER2 && announced_by(s, protocol) && answer->is_elsewhere &&
-                 answer->health_port != 0 && a->proxies != NULL;
-        log_skip(a, s, protocol, answer->refusals[i]);
-        withdraw(a, s, protocol, answer->refusals[i]);
-        if (yields)
-            yield_addresses(a, s);
-    }
-    if (a->proxies != NULL && (s->protocols != 0 || answer->is_elsewhere))
+    is_settled = put_protocol(a, s, ANNOUNCE_BGP, answer);
+    is_settled = put_protocol(a, s, ANNOUNCE_LAYER2, answer) && is_settled;
+    if (a->proxies != NULL &&
+        (s->protocols != 0 || (!is_elected && answer->refusals[ANNOUNCE_BGP] != NULL)))
         proxy_health_forget(a->proxies, s);
-    if (announced_by(s, ANNOUNCE_LAYER2) || answer->is_elsewhere)
+    if (announced_by(s, ANNOUNCE_LAYER2) ? answers_for_all(a, s) : answer->is_elsewhere)
         end_claims(a, s);
     watch(a, s, answer);
-    s->holder = moves_next_holder(&a->moves);
+    defer_note(a, s, !is_settled);
+    if (!is_elected || announced_by(s, ANNOUNCE_LAYER2))
+        s->holder = moves_next_holder(&a->moves);
+    s->was_routed = announced_by(s, ANNOUNCE_BGP) || answer->bgp_others.any;
     a->moves.answer = NULL;
 }
 
@@ -358,7 +425,8 @@ static void end_waiting(struct announcer *a, struct announced *s)
 {
     watch(a, s, NULL);
     end_claims(a, s);
-    yielding_forget(&a->yielding, s);
+    handover_forget(a->handover, s);
+    defer_note(a, s, false);
     if (a->proxies != NULL)
         proxy_health_forget(a->proxies, s);
 }
@@ -368,6 +436,7 @@ void announcer_drop(struct announcer *a, struct announced *s, const char *reason
     withdraw_all(a, s, reason);
     end_waiting(a, s);
     s->holder = 0;
+    s->was_routed = false;
 }
 
 void announcer_flush(struct announcer *a, bool settles)

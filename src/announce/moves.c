@@ -16,6 +16,21 @@
 #define JOINED_NS (3 * NS_PER_SEC)
 #define AHEAD_MS 60000 /* how far the clocks of other nodes may be ahead */
 
+#define DEFERRED_NS (15 * NS_PER_SEC) /* a later move has another cause */
+
+struct deferred_edit {
+    struct mono at;
+    char *edited; /* owned */
+    char service[];
+};
+
+static void deferred_edit_free(struct deferred_edit *d)
+{
+    if (d != NULL)
+        free(d->edited);
+    free(d);
+}
+
 void moves_init(struct moves *m, const char *node, int64_t probe_interval_ns)
 {
     int64_t again_ns =
@@ -36,15 +51,28 @@ void moves_done(struct moves *m)
     for (size_t i = 0; i < m->count_count; i++)
         free(m->counts[i].reason);
     free(m->counts);
+    MAP_EACH (&m->deferred, e)
+        deferred_edit_free(e->value);
+    map_done(&m->deferred);
 }
 
 /* --- the previous owner --- */
 
+static uint32_t fold(struct ip ip)
+{
+    uint64_t address = ip.hi ^ ip.lo;
+
+    return (uint32_t)(address ^ address >> 32);
+}
+
 uint32_t moves_holder(const char *node, struct ip first)
 {
-    uint64_t address = first.hi ^ first.lo;
+    return node != NULL ? decide_announcer_hash(node) ^ fold(first) : 0;
+}
 
-    return node != NULL ? decide_announcer_hash(node) ^ (uint32_t)(address ^ address >> 32) : 0;
+uint32_t moves_holder_node(uint32_t holder, struct ip first)
+{
+    return holder != 0 ? holder ^ fold(first) : 0;
 }
 
 /* The node that the decision elects, or NULL. */
@@ -248,9 +276,28 @@ static void count_move(struct moves *m, enum announce_protocol protocol, bool is
         .reason = xstrdup(reason), .is_end = is_end, .protocol = protocol, .count = 1};
 }
 
-void moves_note(struct moves *m, const struct move *v, enum announce_protocol protocol,
+void moves_defer(struct moves *m, const char *service, const char *edited)
+{
+    size_t size = strlen(service) + 1;
+    struct deferred_edit *d;
+
+    if (edited != NULL && *edited == '\0')
+        return;
+    deferred_edit_free(map_del_str(&m->deferred, service));
+    if (edited == NULL)
+        return;
+    d = xcalloc(1, sizeof(*d) + size);
+    d->at = mono_now();
+    d->edited = xstrdup(edited);
+    memcpy(d->service, service, size);
+    (void)map_put_str(&m->deferred, d->service, d); /* it is new */
+}
+
+void moves_note(struct moves *m, const struct move *move, enum announce_protocol protocol,
                 const char *ended)
 {
+    const struct deferred_edit *d = map_find_str(&m->deferred, move->service);
+    struct move v = *move;
     struct history_change c = {
         .kind = ended != NULL ? HISTORY_ENDED : HISTORY_BEGAN,
         .protocol = protocol == ANNOUNCE_BGP ? HISTORY_BGP : HISTORY_LAYER2,
@@ -259,7 +306,10 @@ void moves_note(struct moves *m, const struct move *v, enum announce_protocol pr
         .reason = ended,
     };
 
-    count_move(m, protocol, ended != NULL, ended != NULL ? note_end(m, v, c) : note_begin(m, v, c));
+    if (*v.edited == '\0' && d != NULL && mono_sub(mono_now(), d->at) < DEFERRED_NS)
+        v.edited = d->edited;
+    count_move(m, protocol, ended != NULL,
+               ended != NULL ? note_end(m, &v, c) : note_begin(m, &v, c));
 }
 
 void moves_asked(struct moves *m, const char *service, uint32_t holder,

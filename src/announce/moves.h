@@ -16,6 +16,7 @@
 
 #include "announce/answers.h"
 #include "announce/history.h"
+#include "base/map.h"
 #include "base/mono.h"
 #include "decide/decide_node.h"
 #include "membership/membership.h"
@@ -42,6 +43,7 @@ struct moves {
     size_t gone_count;         /* so far */
     struct move_count *counts; /* owned; one for each reason */
     size_t count_count, count_cap;
+    struct map deferred; /* Service -> the edit that has yet to move it; owned */
 };
 
 void moves_init(struct moves *m, const char *node, int64_t probe_interval_ns);
@@ -62,11 +64,17 @@ struct move {
 
 /* Hashes the node that announces the address by Layer 2; 0 if `node` is NULL. */
 uint32_t moves_holder(const char *node, struct ip first);
+/* The reverse: decide_announcer_hash of that node, or 0. */
+uint32_t moves_holder_node(uint32_t holder, struct ip first);
 /* moves_holder of the current decision. */
 uint32_t moves_next_holder(const struct moves *m);
 
+/* The current decision about a Service takes effect after a handover: `edited` is remembered for
+ * moves_note. NULL: no decision is pending. */
+void moves_defer(struct moves *m, const char *service, const char *edited);
+
 /* Records that this node starts announcing the Service, or stops for the logged reason `ended`. */
-void moves_note(struct moves *m, const struct move *v, enum announce_protocol protocol,
+void moves_note(struct moves *m, const struct move *move, enum announce_protocol protocol,
                 const char *ended);
 /* Records that an address of another node stopped or resumed answering. */
 void moves_asked(struct moves *m, const char *service, uint32_t holder,

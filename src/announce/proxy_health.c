@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "announce/proxy_health.h"
 
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/mono.h"
 
@@ -10,25 +11,25 @@
 #include <stdlib.h>
 
 #define AGAIN_NS (50 * NS_PER_MS)
-enum { ANSWER_S = 1 };
+#define SLOW_AGAIN_NS (1 * NS_PER_SEC) /* after QUICK_TRIES: the node stands by */
+enum { ANSWER_S = 1, QUICK_TRIES = 200 };
 
 struct question {
-    struct question *next;
+    struct question *next_forgotten;
     struct proxy_health *health;
     const void *holder; /* NULL: forgotten, and freed in a later turn of the loop */
     struct ip node;
     uint16_t port;
-    bool has_others;
-    bool is_refusing; /* the last answer was not 200 */
     enum proxy_state state;
-    struct mono since;
+    unsigned tries;
     struct event again;
     struct evhttp_connection *connection;
 };
 
 struct proxy_health {
     struct proxy_health_options options;
-    struct question *first;
+    struct map questions; /* the pointer `holder` -> struct question, owned */
+    struct question *forgotten;
 };
 
 struct ip proxy_health_address(const struct node *node, const struct ip *ips, size_t count)
@@ -49,26 +50,9 @@ struct ip proxy_health_address(const struct node *node, const struct ip *ips, si
     return other.family != IP_NONE ? other : ip_v4(INADDR_LOOPBACK);
 }
 
-static void end(struct question *q, enum proxy_state state)
-{
-    struct proxy_health *p = q->health;
-
-    q->state = state;
-    p->options.ended(p->options.arg, q->holder, state);
-}
-
-/* Trust a proxy that reports not ready for longer: one that is silent may have no such port. */
-static bool is_overdue(const struct question *q, struct mono now)
-{
-    int64_t limit =
-        q->has_others && q->is_refusing ? PROXY_WAIT_MAX_NS : q->health->options.wait_ns;
-
-    return mono_sub(now, q->since) >= limit;
-}
-
 static void ask_later(struct question *q)
 {
-    const struct timeval delay = delay_from_ns(AGAIN_NS);
+    const struct timeval delay = delay_from_ns(++q->tries < QUICK_TRIES ? AGAIN_NS : SLOW_AGAIN_NS);
 
     (void)event_add(&q->again, &delay); /* fails only without memory */
 }
@@ -77,16 +61,15 @@ static void on_answer(struct evhttp_request *request, void *arg)
 {
     struct question *q = arg;
     int status = request != NULL ? evhttp_request_get_response_code(request) : 0;
+    enum proxy_state before = q->state;
 
     if (q->holder == NULL)
         return;
-    q->is_refusing = status != 0;
-    if (status == HTTP_OK)
-        end(q, PROXY_SERVES);
-    else if (is_overdue(q, mono_now()))
-        end(q, PROXY_OVERDUE);
-    else
+    q->state = status == HTTP_OK ? PROXY_SERVES : status != 0 ? PROXY_REFUSES : PROXY_SILENT;
+    if (q->state != PROXY_SERVES)
         ask_later(q);
+    if (q->state != before)
+        q->health->options.changed(q->health->options.arg, q->holder);
 }
 
 /* Retries later if there is no memory or socket. */
@@ -119,70 +102,63 @@ static void question_free(struct question *q)
     free(q);
 }
 
+static void free_forgotten(struct proxy_health *p)
+{
+    while (p->forgotten != NULL) {
+        struct question *q = p->forgotten;
+
+        p->forgotten = q->next_forgotten;
+        question_free(q);
+    }
+}
+
 static void on_again(evutil_socket_t fd, short what, void *arg)
 {
-    struct question *q = arg, **at = &q->health->first;
+    struct question *q = arg;
 
     (void)fd;
     (void)what;
-    if (q->holder != NULL) {
+    if (q->holder != NULL)
         ask(q);
-        return;
-    }
-    while (*at != q)
-        at = &(*at)->next;
-    *at = q->next;
-    question_free(q);
-}
-
-static struct question *find(const struct proxy_health *p, const void *holder)
-{
-    struct question *q = p->first;
-
-    while (q != NULL && q->holder != holder)
-        q = q->next;
-    return q;
+    else
+        free_forgotten(q->health);
 }
 
 enum proxy_state proxy_health_look(struct proxy_health *p, const void *holder, struct ip node,
-                                   uint16_t port, bool has_others)
+                                   uint16_t port)
 {
-    struct question *q = find(p, holder);
+    struct question *q = map_find(&p->questions, &holder, sizeof(holder));
 
-    if (q != NULL) {
-        q->has_others = has_others;
+    if (q != NULL && ip_eq(q->node, node) && q->port == port)
         return q->state;
-    }
+    proxy_health_forget(p, holder);
     q = xcalloc(1, sizeof(*q));
-    *q = (struct question){.next = p->first,
-                           .health = p,
-                           .holder = holder,
-                           .node = node,
-                           .port = port,
-                           .has_others = has_others,
-                           .since = mono_now()};
-    p->first = q;
-    (void)evtimer_assign(&q->again, p->options.base, on_again,
-                         q);       /* fails only for bad arguments */
+    *q = (struct question){.health = p, .holder = holder, .node = node, .port = port};
+    (void)map_put(&p->questions, &q->holder, sizeof(q->holder), q); /* it is new */
+    (void)evtimer_assign(&q->again, p->options.base, on_again, q);  /* valid arguments */
     event_active(&q->again, 0, 0); /* deferred: no callback from within this call */
     return q->state;
 }
 
 void proxy_health_forget(struct proxy_health *p, const void *holder)
 {
-    struct question *q = find(p, holder);
+    struct question *q = map_del(&p->questions, &holder, sizeof(holder));
 
     if (q == NULL)
         return;
     q->holder = NULL;
+    q->next_forgotten = p->forgotten;
+    p->forgotten = q;
     event_active(&q->again, 0, 0); /* free later: its connection's callback may be running */
 }
 
 void proxy_health_each(const struct proxy_health *p, void (*fn)(void *arg, const void *holder),
                        void *arg)
 {
-    for (const struct question *q = p->first; q != NULL; q = q->next) {
-        if (q->holder != NULL && q->state == PROXY_ASKED)
+    MAP_EACH (&p->questions, e) {
+        const struct question *q = e->value;
+
+        if (q->state != PROXY_SERVES)
             fn(arg, q->holder);
     }
 }
@@ -199,12 +175,10 @@ struct proxy_health *proxy_health_free(struct proxy_health *p)
 {
     if (p == NULL)
         return NULL;
-    while (p->first != NULL) {
-        struct question *q = p->first;
-
-        p->first = q->next;
-        question_free(q);
-    }
+    free_forgotten(p);
+    MAP_EACH (&p->questions, e)
+        question_free(e->value);
+    map_done(&p->questions);
     free(p);
     return NULL;
 }

@@ -3,7 +3,7 @@
  * Checks whether the proxy of this node (kube-proxy, or a network plugin in its place) forwards a
  * Service yet. With externalTrafficPolicy Local it reports this at the Service's
  * healthCheckNodePort: 200 when its rules lead to an endpoint here, 503 before. It may lag behind
- * the EndpointSlices by seconds.
+ * the EndpointSlices by seconds. How long to wait for it is decided in handover_fsm.h.
  */
 #pragma once
 
@@ -15,22 +15,17 @@
 struct proxy_health;
 
 enum proxy_state {
-    PROXY_ASKED,
-    PROXY_SERVES,
-    PROXY_OVERDUE, /* timeout: announce anyway */
+    PROXY_ASKED,   /* no answer yet */
+    PROXY_SILENT,  /* the port is closed, or does not answer within a second */
+    PROXY_REFUSES, /* any status but 200 */
+    PROXY_SERVES,  /* final */
 };
 
 struct proxy_health_options {
     struct event_base *base;
-    /* How long to wait where no other node may serve the Service, and for a proxy that does not
-     * answer at the port. */
-    int64_t wait_ns;
-    void (*ended)(void *arg, const void *holder, enum proxy_state state); /* not PROXY_ASKED */
+    void (*changed)(void *arg, const void *holder); /* its state */
     void *arg;
 };
-
-/* The timeout if another node may serve the Service and the local proxy reports not ready. */
-#define PROXY_WAIT_MAX_NS (10 * NS_PER_SEC)
 
 struct proxy_health *proxy_health_new(const struct proxy_health_options *options);
 struct proxy_health *proxy_health_free(struct proxy_health *p); /* accepts and returns NULL */
@@ -42,12 +37,9 @@ struct proxy_health *proxy_health_free(struct proxy_health *p); /* accepts and r
  */
 struct ip proxy_health_address(const struct node *node, const struct ip *ips, size_t count);
 
-/*
- * The first call for a holder (a Service) starts polling at the node's own address. `has_others`:
- * another node may serve it.
- */
+/* The first call for a holder (a Service), or one with another address or port, starts polling. */
 enum proxy_state proxy_health_look(struct proxy_health *p, const void *holder, struct ip node,
-                                   uint16_t port, bool has_others);
+                                   uint16_t port);
 void proxy_health_forget(struct proxy_health *p, const void *holder);
 /* Holders that wait, for `steellb status`. */
 void proxy_health_each(const struct proxy_health *p, void (*fn)(void *arg, const void *holder),

@@ -211,7 +211,8 @@ static void add_held(struct member_reach *r, const struct ip *held, size_t count
 void reach_tell(struct membership *m, const struct l2 *a, const struct snapshot *cfg,
                 const struct ip *held, size_t held_count, bool interfaces_changed)
 {
-    struct member_interfaces l = {.reach = {.is_told = true, .knows_homes = true}};
+    struct member_interfaces l = {
+        .reach = {.is_told = true, .knows_homes = true, .knows_handover = true}};
     struct telling telling = {.reach = &l.reach, .cfg = cfg};
 
     l.cut_off_count = l2_cut_off(a, l.cut_off, MEMBER_CUT_OFF_MAX);

@@ -202,7 +202,7 @@ static void explain_answers(struct plan_steps *h, const struct plan *plan,
         return;
     s = &plan->services[i];
     askers = decide_askers(&plan->world, s, &plan->l2[i],
-                           bgp_own_of(&plan->bgp[i], plan->cfg->nodes.count, -1).by_others);
+                           bgp_own_of(&plan->bgp[i], plan->cfg->nodes.count, -1).others.any);
     if (askers.nodes[0] < 0) {
         plan_step_add(h, "answer", MARK_OK, "not asked: no other node has a speaker");
         return;

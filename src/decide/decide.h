@@ -220,6 +220,18 @@ struct l2_own l2_own_of(const struct l2_verdict *v, int node, struct arena *a);
 enum l2_reason decide_l2_reason(const struct decide_world *w, const struct decide_service *s,
                                 const struct l2_verdict *v, size_t node);
 
+/* How well a node could go on announcing an address for which another one is elected. */
+enum l2_fitness {
+    L2_BARRED,           /* not at all */
+    L2_WITHOUT_ENDPOINT, /* it lacks only a local endpoint */
+    L2_LAST_RESORT,      /* its endpoints terminate, or it is outside the address's network */
+    L2_FIT,              /* as well as the elected node */
+};
+
+/* The verdict must have an eligible node. */
+enum l2_fitness decide_l2_fitness(const struct decide_world *w, const struct decide_service *s,
+                                  const struct l2_verdict *v, size_t node);
+
 /* The interfaces on which the node announces: all if *ret_all, else the sorted names. */
 struct string_list decide_l2_interfaces(const struct l2_verdict *v, size_t node, struct arena *a,
                                         bool *ret_all);
@@ -255,6 +267,7 @@ const char *bgp_reason_name(enum bgp_reason r);
 
 struct bgp_node_verdict {
     enum bgp_reason reason;
+    bool is_yielding; /* BGP_NO_LOCAL_ENDPOINTS, but terminating ones still serve (decide_yields) */
     uint16_t endpoints, weight; /* inputs of the route weight, see struct bgp_ad; 0: none */
     const struct bgp_adv *conflict_a, *conflict_b; /* BGP_CONFLICTING_ADVERTISEMENTS */
     enum adv_conflict conflict;
@@ -267,10 +280,16 @@ struct bgp_verdict {
 void decide_bgp(const struct decide_world *w, const struct decide_service *s, struct arena *a,
                 struct bgp_verdict *ret);
 
+struct bgp_others {
+    bool any;      /* another node may announce it */
+    bool yielding; /* if not: another node may still do so, until this one has begun */
+    size_t node;   /* one of these */
+};
+
 /* The BGP verdict for a single node. */
 struct bgp_own {
     struct bgp_node_verdict ours;
-    bool by_others; /* another node may announce it */
+    struct bgp_others others;
 };
 
 /* `node`: an index, or -1. */

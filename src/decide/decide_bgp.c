@@ -409,6 +409,7 @@ struct bgp_question {
     const struct adv_clash *clashes; /* in the order of the advertisements' names */
     size_t clash_count;
     struct endpoint_sum endpoints;
+    struct bitset serving; /* nodes with an endpoint that counts, those that yield included */
     bool local;
     bool any_weight; /* at least one Node has a weight */
 };
@@ -482,6 +483,7 @@ static enum bgp_reason node_state(const struct bgp_question *q, size_t node)
 static struct bgp_node_verdict node_verdict(const struct bgp_question *q, size_t node)
 {
     const struct adv_clash *clash;
+    enum bgp_reason reason;
 
     if (q->w->nodes[node].liveness == NODE_NO_SPEAKER)
         return (struct bgp_node_verdict){.reason = BGP_NO_SPEAKER};
@@ -495,7 +497,10 @@ static struct bgp_node_verdict node_verdict(const struct bgp_question *q, size_t
                                          .conflict_a = clash->a,
                                          .conflict_b = clash->b,
                                          .conflict = clash->kind};
-    return (struct bgp_node_verdict){.reason = node_state(q, node)};
+    reason = node_state(q, node);
+    return (struct bgp_node_verdict){.reason = reason,
+                                     .is_yielding = reason == BGP_NO_LOCAL_ENDPOINTS &&
+                                                    bitset_has(&q->serving, node)};
 }
 
 /* --- weights --- */
@@ -562,26 +567,26 @@ static const uint16_t *weights_of(const struct bgp_question *q, const struct dec
 
 /* --- the complete verdict --- */
 
-static bool may_announce(const struct bgp_question *q, size_t node)
+static void add_other(struct bgp_others *others, const struct bgp_node_verdict *v, size_t node)
 {
-    return node_verdict(q, node).reason == BGP_OK;
+    if (!others->any && (v->reason == BGP_OK || v->is_yielding))
+        *others = (struct bgp_others){v->reason == BGP_OK, v->is_yielding, node};
 }
 
-/* Returns true if a node other than `but` may announce. */
-static bool may_any_announce(const struct bgp_question *q, int but)
+/* Looks at the nodes other than `but`, until one may announce. */
+static struct bgp_others others_of(const struct bgp_question *q, int but)
 {
-    const struct bitset *local = &q->endpoints.nodes;
+    struct bgp_others others = {0};
+    size_t i = q->local ? bitset_next(&q->serving, 0) : 0;
 
-    for (size_t i = 0; !q->local && i < q->w->cfg->nodes.count; i++) {
-        if ((int)i != but && may_announce(q, i))
-            return true;
+    for (; i < q->w->cfg->nodes.count && !others.any;
+         i = q->local ? bitset_next(&q->serving, i + 1) : i + 1) {
+        struct bgp_node_verdict v = node_verdict(q, i);
+
+        if ((int)i != but)
+            add_other(&others, &v, i);
     }
-    for (size_t i = bitset_next(local, 0); q->local && i < local->size;
-         i = bitset_next(local, i + 1)) {
-        if ((int)i != but && may_announce(q, i))
-            return true;
-    }
-    return false;
+    return others;
 }
 
 bool decide_any_weight(const struct decide_world *w)
@@ -598,8 +603,6 @@ bool decide_any_weight(const struct decide_world *w)
 static void ask(struct bgp_question *q, const struct decide_world *w,
                 const struct decide_service *s, struct arena *a)
 {
-    struct bitset serving;
-
     *q = (struct bgp_question){
         .w = w,
         .pool = s->pool,
@@ -609,12 +612,12 @@ static void ask(struct bgp_question *q, const struct decide_world *w,
     q->advs = decide_bgp_covering(s, a, &q->adv_count);
     find_clashes(q, a);
     decide_endpoints(&q->endpoints, w, s, ENDPOINT_WITH_ADDRESS, a);
+    q->serving = q->endpoints.nodes;
     if (!q->endpoints.any_ready || !decide_yields(w, s))
         return;
-    serving = q->endpoints.nodes;
     q->endpoints.nodes = q->endpoints.ready;
-    if (!may_any_announce(q, -1)) /* no node with ready endpoints may announce */
-        q->endpoints.nodes = serving;
+    if (!others_of(q, -1).any) /* no node with ready endpoints may announce */
+        q->endpoints.nodes = q->serving;
 }
 
 static bool is_covered(const struct decide_service *s)
@@ -651,7 +654,7 @@ struct bgp_own decide_bgp_own(const struct decide_world *w, const struct decide_
     if (!is_covered(s))
         return own;
     ask(&q, w, s, a);
-    own.by_others = may_any_announce(&q, node);
+    own.others = others_of(&q, node);
     if (node < 0)
         return own;
     own.ours = node_verdict(&q, (size_t)node);
@@ -666,8 +669,8 @@ struct bgp_own bgp_own_of(const struct bgp_verdict *v, size_t nodes, int node)
     for (size_t i = 0; v->nodes != NULL && i < nodes; i++) {
         if ((int)i == node)
             own.ours = v->nodes[i];
-        else if (v->nodes[i].reason == BGP_OK)
-            own.by_others = true;
+        else
+            add_other(&own.others, &v->nodes[i], i);
     }
     return own;
 }

@@ -790,6 +790,22 @@ enum l2_reason decide_l2_reason(const struct decide_world *w, const struct decid
     return reason == L2_OK && v->awaits_interface ? L2_NO_INTERFACE : reason;
 }
 
+enum l2_fitness decide_l2_fitness(const struct decide_world *w, const struct decide_service *s,
+                                  const struct l2_verdict *v, size_t node)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    struct l2_question q = question_of(w, s, v, a);
+    struct l2_candidate c;
+
+    q.any_address = v->any_address;
+    c = candidate_of(&q, node);
+    if (c.reason != L2_OK)
+        return c.reason == L2_NO_LOCAL_ENDPOINT ? L2_WITHOUT_ENDPOINT : L2_BARRED;
+    if (v->has_yielded && !bitset_has(&q.endpoints.ready, node))
+        return L2_LAST_RESORT;
+    return c.is_near == v->candidates[0].is_near ? L2_FIT : L2_LAST_RESORT;
+}
+
 static bool is_elected(const struct l2_verdict *v, size_t node)
 {
     return (v->eligible_count > 0 || v->awaits_interface) && v->candidates[0].node == node;

@@ -3,6 +3,7 @@
 #include "decide/decide_node.h"
 
 #include "base/text.h"
+#include "decide/decide_int.h"
 #include "decide/ranking.h"
 
 #include <string.h>
@@ -155,20 +156,25 @@ static const char *refuse_bgp(struct inquiry *in, const struct decide_world *w,
         .has_yielded = in->q->has_yielded,
         .others_unknown = in->q->others_unknown,
     };
+    struct bgp_node_verdict allowed;
     enum drain_step step;
 
     if (in->me < 0 || in->service.pool->bgp_count == 0)
         return "notOwner";
     drain.node = (size_t)in->me;
     ret->bgp = in->bgp.ours;
-    if (ret->bgp.reason != BGP_OK)
+    ret->bgp_others = in->bgp.others;
+    if (ret->bgp.reason != BGP_OK && !ret->bgp.is_yielding)
         return bgp_reason_name(ret->bgp.reason);
     step = drain_decide(&drain, in->a);
-    if (step == DRAIN_WITHDRAW)
-        return "draining";
-    ret->draining = step == DRAIN_YIELD;
-    ret->ads = decide_bgp_ads(&in->service, &ret->bgp, (size_t)in->me, in->a, &ret->ad_count);
-    return NULL;
+    ret->draining = step != DRAIN_NOT;
+    allowed = ret->bgp;
+    allowed.reason = BGP_OK;
+    ret->ads = decide_bgp_ads(&in->service, &allowed, (size_t)in->me, in->a, &ret->ad_count);
+    if (ret->bgp.reason == BGP_OK && step != DRAIN_WITHDRAW)
+        return NULL;
+    ret->may_keep_routes = step != DRAIN_WITHDRAW || w->nodes[in->me].drain != NODE_DRAIN_FORCE;
+    return ret->bgp.is_yielding ? bgp_reason_name(ret->bgp.reason) : "draining";
 }
 
 /* --- Layer 2 --- */
@@ -177,7 +183,13 @@ static const char *refuse_bgp(struct inquiry *in, const struct decide_world *w,
 static const char *refuse_l2(const struct inquiry *in, const struct l2_own *own,
                              struct announce_answer *ret)
 {
+    const struct meta *m = &in->service.service->meta;
+
     ret->world = in->q->world;
+    ret->node = in->me;
+    ret->is_shared = annotation_find(m, ANNOTATION_SHARING) != NULL;
+    ret->is_steady = decide_is_steady(ret->world, &in->service, &ret->l2);
+    ret->home = ret->is_steady ? label_find(&m->annotations, ANNOTATION_HOME) : NULL;
     ret->service = in->service;
     ret->is_elsewhere = own->is_elsewhere;
     ret->all_interfaces = own->all_interfaces;
@@ -215,7 +227,7 @@ static void find_missing_step(const struct inquiry *in, const struct decide_worl
     struct bgp_verdict bgp;
     size_t route_count;
 
-    if (l2->eligible_count > 0 || (ret->ad_count > 0 && reaches_a_peer(in, ret)))
+    if (l2->eligible_count > 0 || (ret->refusals[ANNOUNCE_BGP] == NULL && reaches_a_peer(in, ret)))
         return;
     decide_bgp(w, &in->service, in->a, &bgp);
     routes = route_table_new(in->q->world, &in->service, &bgp, 1, in->a);
@@ -225,22 +237,12 @@ static void find_missing_step(const struct inquiry *in, const struct decide_worl
         ret->missing != NULL && is_reporter(in->q->world, in->q->node, in->service.addrs[0]);
 }
 
-static void look_for_others(const struct inquiry *in, struct announce_answer *ret)
-{
-    const struct service *s = &in->service.service->service;
-
-    if (!str_eq(s->external_traffic_policy, "Local"))
-        return;
-    ret->health_port = (uint16_t)s->health_check_node_port;
-    ret->has_others = ret->l2.eligible_count > 1 || in->bgp.by_others;
-}
-
 static void choose_askers(const struct inquiry *in, struct announce_answer *ret)
 {
     if (!in->q->are_asked || in->me < 0)
         return;
     ret->askers = decide_askers(in->q->world, &in->service, &ret->l2,
-                                in->bgp.by_others || in->bgp.ours.reason == BGP_OK);
+                                in->bgp.others.any || in->bgp.ours.reason == BGP_OK);
     ret->asks = ret->askers.nodes[0] == in->me || ret->askers.nodes[1] == in->me;
 }
 
@@ -271,7 +273,8 @@ static void decide_protocols(const struct announce_question *q, struct arena *a,
     l2 = decide_l2_own(q->world, &in.service, in.me, a, &ret->l2);
     ret->refusals[ANNOUNCE_LAYER2] = refuse_l2(&in, &l2, ret);
     choose_askers(&in, ret);
-    look_for_others(&in, ret);
+    if (decide_is_local(&in.service))
+        ret->health_port = (uint16_t)q->service->service.health_check_node_port;
     find_missing_step(&in, &w, ret);
 }
 

@@ -66,7 +66,12 @@ struct announce_answer {
     const char
         *refusals[ANNOUNCE_PROTOCOLS]; /* MetalLB's reason for not announcing; NULL: announced */
 
+    int node;       /* our index in the configuration, or -1 */
+    bool is_shared; /* the Service has ANNOTATION_SHARING */
+
     /* BGP */
+    bool may_keep_routes; /* it is refused only in favour of other nodes; `ads` are valid */
+    struct bgp_others bgp_others;
     const struct bgp_ad *ads;
     size_t ad_count;
     bool draining;               /* announce with the lowest preference */
@@ -77,6 +82,8 @@ struct announce_answer {
     struct l2_verdict l2;             /* in the arena */
     const struct decide_world *world; /* input for decide_l2_reason, with `service` */
     struct decide_service service;
+    bool is_steady;   /* steady placement is in effect */
+    const char *home; /* then the value of ANNOTATION_HOME, or NULL */
     bool all_interfaces;
     struct string_list interfaces; /* sorted */
 
@@ -85,7 +92,6 @@ struct announce_answer {
 
     /* With policy Local, the health check port of the node's proxy for the Service; 0: none. */
     uint16_t health_port;
-    bool has_others; /* other nodes may serve it, too */
 
     /* Why no node announces the Service, or NULL. */
     const char *missing;

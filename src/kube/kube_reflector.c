@@ -155,6 +155,11 @@ bool kube_reflector_is_synced(const struct kube_reflector *r)
     return r->is_synced;
 }
 
+const char *kube_reflector_version(const struct kube_reflector *r)
+{
+    return r->version != NULL ? r->version : "";
+}
+
 struct mono kube_reflector_last_event(const struct kube_reflector *r)
 {
     return r->last_event;

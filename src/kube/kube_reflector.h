@@ -98,4 +98,6 @@ struct mono kube_reflector_deadline(const struct kube_reflector *r); /* may be u
 
 bool kube_reflector_is_synced(const struct kube_reflector *r); /* REFLECT_REPLACED was reported
                                                                   once */
+/* The resource version up to which all changes were reported; "": none. */
+const char *kube_reflector_version(const struct kube_reflector *r);
 struct mono kube_reflector_last_event(const struct kube_reflector *r); /* including bookmarks */

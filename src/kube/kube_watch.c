@@ -53,6 +53,7 @@ struct subscription {
     struct map unseen; /* while a complete set arrives: "namespace\0name" of the stored objects
                           that were not in it yet; the values are the keys, owned */
     uint64_t lists, watches, events, undecodable;
+    uint64_t changed;         /* the highest resource version of an object or a deletion */
     struct kube_fetch *whole; /* the request for selection.whole; NULL: none */
     struct event whole_timer; /* delay before its retry */
     unsigned whole_refusals;  /* consecutive 403 responses */
@@ -488,8 +489,21 @@ static void act_all(struct subscription *s)
         act(s, &a);
 }
 
+/* 0 if it is no number. */
+static uint64_t version_number(const char *version)
+{
+    char *end;
+    uint64_t number = strtoull(version, &end, 10);
+
+    return *end == '\0' ? number : 0;
+}
+
 static void use(struct subscription *s, struct kube_item *item, enum reflect_use how)
 {
+    uint64_t version = how != REFLECT_IGNORE ? version_number(item->resource_version) : 0;
+
+    if (version > s->changed)
+        s->changed = version;
     switch (how) {
     case REFLECT_PUT:
         put(s, item);
@@ -776,6 +790,21 @@ bool kube_watch_has_all(const struct kube_watch *w, enum object_kind kind)
             return false;
     }
     return true;
+}
+
+struct kube_position kube_watch_position(const struct kube_watch *w, enum object_kind kind)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        const struct subscription *s = &w->subscriptions[i];
+        uint64_t current;
+
+        if (s->selection.kind != kind)
+            continue;
+        current = version_number(kube_reflector_version(s->reflector));
+        /* Versions go back if the server was restored from a backup. */
+        return (struct kube_position){s->changed < current ? s->changed : current, current};
+    }
+    return (struct kube_position){0};
 }
 
 size_t kube_watch_count(const struct kube_watch *w)

@@ -90,6 +90,16 @@ bool kube_watch_is_synced(const struct kube_watch *w);
 /* True when the store has all objects of that kind. */
 bool kube_watch_has_all(const struct kube_watch *w, enum object_kind kind);
 
+/*
+ * How far a watch has come, in resource versions; 0: unknown. Those of one kind are numbers that
+ * grow with each change, which Kubernetes guarantees since 1.35 and etcd has always done.
+ */
+struct kube_position {
+    uint64_t changed; /* of the last change that was reported */
+    uint64_t current; /* all changes up to here were reported */
+};
+struct kube_position kube_watch_position(const struct kube_watch *w, enum object_kind kind);
+
 struct kube_watch_stats {
     enum object_kind kind;
     bool synced;

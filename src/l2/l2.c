@@ -426,6 +426,33 @@ void l2_again(struct l2 *l2)
     l2_work(l2, now);
 }
 
+void l2_repeat(struct l2 *l2, struct ip ip)
+{
+    struct address *address = address_find(l2, ip);
+    struct mono now = mono_now();
+
+    if (address == NULL)
+        return;
+    address->defend_at = (struct mono){0};
+    burst_cancel_address(l2->burst, ip);
+    burst_address(l2->burst, ip, now);
+    arm(l2, now);
+}
+
+bool l2_has(const struct l2 *l2, struct ip ip)
+{
+    return address_find(l2, ip) != NULL;
+}
+
+void l2_each_holder(const struct l2 *l2, struct ip ip, void (*fn)(void *arg, const void *holder),
+                    void *arg)
+{
+    const struct address *address = address_find(l2, ip);
+
+    for (const struct holder *h = address != NULL ? address->holders : NULL; h != NULL; h = h->next)
+        fn(arg, h->holder);
+}
+
 size_t l2_count(const struct l2 *l2)
 {
     return l2->addresses.count;

@@ -50,6 +50,12 @@ void l2_flush(struct l2 *l2);
 /* Stops answering for one address, for all its holders. No effect when it is not announced. */
 void l2_withdraw(struct l2 *l2, struct ip ip);
 size_t l2_count(const struct l2 *l2); /* number of addresses */
+bool l2_has(const struct l2 *l2, struct ip ip);
+void l2_each_holder(const struct l2 *l2, struct ip ip, void (*fn)(void *arg, const void *holder),
+                    void *arg);
+
+/* Starts a new burst for one address at once, after another node has announced it. */
+void l2_repeat(struct l2 *l2, struct ip ip);
 
 /* Starts a burst for every address, in case another node has announced some of them. */
 void l2_again(struct l2 *l2);

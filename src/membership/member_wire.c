@@ -7,7 +7,14 @@
 
 #define MAGIC UINT32_C(0x534c4231) /* "SLB1" */
 
-enum { REACH_V4 = 1, REACH_V6 = 2, REACH_HAS_MORE = 4, KNOWS_RINGS = 8, KNOWS_HOMES = 16 };
+enum {
+    REACH_V4 = 1,
+    REACH_V6 = 2,
+    REACH_HAS_MORE = 4,
+    KNOWS_RINGS = 8,
+    KNOWS_HOMES = 16,
+    KNOWS_HANDOVER = 32
+};
 enum { REACH_LEN = 2 };                      /* without the addresses */
 enum { UNREADY_LEN = 6, UNREADY_FIRST = 4 }; /* the first 4 entries take priority over MACs */
 
@@ -46,9 +53,10 @@ bool member_names_has(const struct member_names *n, const char *name)
 
 bool member_reach_eq(const struct member_reach *a, const struct member_reach *b)
 {
-    if (a->is_told != b->is_told || a->knows_homes != b->knows_homes || a->v4 != b->v4 ||
-        a->v6 != b->v6 || a->has_more != b->has_more || a->count != b->count ||
-        a->mac_count != b->mac_count || memcmp(a->macs, b->macs, a->mac_count * ETH_ALEN) != 0)
+    if (a->is_told != b->is_told || a->knows_homes != b->knows_homes ||
+        a->knows_handover != b->knows_handover || a->v4 != b->v4 || a->v6 != b->v6 ||
+        a->has_more != b->has_more || a->count != b->count || a->mac_count != b->mac_count ||
+        memcmp(a->macs, b->macs, a->mac_count * ETH_ALEN) != 0)
         return false;
     for (size_t i = 0; i < a->count; i++) {
         if (!ip_eq(a->addresses[i].ip, b->addresses[i].ip) ||
@@ -136,9 +144,10 @@ static void write_reach(struct wr *w, const struct member_meta *m, size_t count)
     const struct member_reach *r = &m->interfaces.reach;
     bool has_more = r->has_more || count < r->count;
 
-    wr_u8(w, (uint8_t)((r->v4 ? REACH_V4 : 0) | (r->v6 ? REACH_V6 : 0) |
-                       (has_more ? REACH_HAS_MORE : 0) | (m->knows_rings ? KNOWS_RINGS : 0) |
-                       (r->knows_homes ? KNOWS_HOMES : 0)));
+    wr_u8(w,
+          (uint8_t)((r->v4 ? REACH_V4 : 0) | (r->v6 ? REACH_V6 : 0) |
+                    (has_more ? REACH_HAS_MORE : 0) | (m->knows_rings ? KNOWS_RINGS : 0) |
+                    (r->knows_homes ? KNOWS_HOMES : 0) | (r->knows_handover ? KNOWS_HANDOVER : 0)));
     wr_u8(w, (uint8_t)count);
     for (size_t i = 0; i < count; i++)
         write_address(w, r->addresses[i].ip, r->addresses[i].len);
@@ -241,6 +250,7 @@ static bool read_reach(struct member_meta *ret, struct rd *r)
     struct member_reach reach = {
         .is_told = true,
         .knows_homes = (flags & KNOWS_HOMES) != 0,
+        .knows_handover = (flags & KNOWS_HANDOVER) != 0,
         .v4 = (flags & REACH_V4) != 0,
         .v6 = (flags & REACH_V6) != 0,
         .has_more = (flags & REACH_HAS_MORE) != 0,

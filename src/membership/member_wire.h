@@ -13,7 +13,7 @@
  * then the addresses of the node, which elections depend on; earlier releases do not send them:
  *
  *     flags 1: 1 answers for IPv4, 2 for IPv6, 4 there are more addresses, 8 knows ring_fsm.h,
- *     16 follows ANNOTATION_HOME |
+ *     16 follows ANNOTATION_HOME, 32 knows announce/handover_wire.h |
  *     addresses 1 | each: family 1, prefix length 1, address 4 or 16
  *
  * then, where there is room left, the hardware addresses from which it answers for addresses:
@@ -51,10 +51,11 @@ struct member_names {
 
 /* The address families and networks for which a node can answer. */
 struct member_reach {
-    bool is_told;     /* the node reports it */
-    bool knows_homes; /* its release follows ANNOTATION_HOME */
-    bool v4, v6;      /* an interface answers for that family */
-    bool has_more;    /* there are more addresses than these */
+    bool is_told;        /* the node reports it */
+    bool knows_homes;    /* its release follows ANNOTATION_HOME */
+    bool knows_handover; /* its release tells which addresses it announces */
+    bool v4, v6;         /* an interface answers for that family */
+    bool has_more;       /* there are more addresses than these */
     size_t count;
     struct host_ip addresses[MEMBER_ADDRESSES_MAX]; /* of its interfaces */
     size_t mac_count;                               /* 0: it does not report them */

@@ -817,6 +817,20 @@ static void each_address(const void *arg, void (*fn)(void *fn_arg, struct ip ip)
     }
 }
 
+static void fill_view(const void *arg, struct handover_view *ret)
+{
+    static const enum object_kind kinds[VIEW_KINDS] = {OBJ_SERVICE, OBJ_ENDPOINT_SLICE, OBJ_NODE,
+                                                       OBJ_IP_ADDRESS_POOL, OBJ_L2_ADVERTISEMENT};
+    const struct speaker *sp = arg;
+
+    for (size_t i = 0; sp->cluster.watch != NULL && i < VIEW_KINDS; i++) {
+        struct kube_position p = kube_watch_position(sp->cluster.watch, kinds[i]);
+
+        ret->changed[i] = p.changed;
+        ret->current[i] = p.current;
+    }
+}
+
 static void on_again(void *arg)
 {
     struct speaker *sp = arg;
@@ -839,6 +853,7 @@ void speaker_feed_init(struct speaker *sp)
         .name = name_of,
         .again = on_again,
         .again_one = on_again_one,
+        .view = fill_view,
         .each_address = each_address,
         .changed = on_announced,
         .edited = on_edited,

@@ -58,7 +58,6 @@ foreach name, deps : {
   'announce/drain_clock': [announce],
   'announce/shutdown': [announce_node, announce],
   'announce/proxy_health': [fake_clock, announce],
-  'announce/yielding': [fake_clock, announce],
   'announce/history': [announce],
   'announce/moves': [fake_hosts, decide_fixture, announce],
   'announce/path_mtu_wire': [announce],

@@ -25,6 +25,12 @@ static void on_again(void *arg)
     n->again++;
 }
 
+static void on_again_one(void *arg, struct announced *s)
+{
+    (void)s;
+    on_again(arg);
+}
+
 static void on_changed(void *arg, struct announced *s, enum announce_protocol protocol,
                        enum announce_change change)
 {
@@ -114,6 +120,7 @@ void node_begin(struct node_under_test *n, bool has_members)
     n->feed = (struct announce_feed){
         .name = name,
         .again = on_again,
+        .again_one = on_again_one,
         .changed = on_changed,
         .no_interface = on_no_interface,
         .arg = n,

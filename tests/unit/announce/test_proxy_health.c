@@ -25,7 +25,7 @@ struct fixture {
     int status; /* HTTP status of its responses */
     unsigned asked;
     struct proxy_health *health;
-    struct text ended;
+    struct text changed;
 };
 
 static void on_request(struct evhttp_request *request, void *arg)
@@ -37,12 +37,11 @@ static void on_request(struct evhttp_request *request, void *arg)
     evhttp_send_reply(request, f->status, NULL, NULL);
 }
 
-static void on_ended(void *arg, const void *holder, enum proxy_state state)
+static void on_changed(void *arg, const void *holder)
 {
     struct fixture *f = arg;
 
-    text_printf(&f->ended, "%s %s\n", (const char *)holder,
-                state == PROXY_SERVES ? "serves" : "overdue");
+    text_printf(&f->changed, "%s\n", (const char *)holder);
 }
 
 static uint16_t port_of(const struct evhttp_bound_socket *s)
@@ -58,7 +57,7 @@ static uint16_t port_of(const struct evhttp_bound_socket *s)
 static int set_up(void **state)
 {
     static struct fixture f;
-    struct proxy_health_options options = {.wait_ns = 2 * NS_PER_SEC, .ended = on_ended, .arg = &f};
+    struct proxy_health_options options = {.changed = on_changed, .arg = &f};
 
     f = (struct fixture){.base = event_base_new(), .status = HTTP_SERVUNAVAIL};
     f.server = evhttp_new(f.base);
@@ -78,13 +77,13 @@ static int tear_down(void **state)
     if (f->server != NULL)
         evhttp_free(f->server);
     event_base_free(f->base);
-    text_done(&f->ended);
+    text_done(&f->changed);
     return 0;
 }
 
-static enum proxy_state look(struct fixture *f, const char *holder, bool has_others)
+static enum proxy_state look(struct fixture *f, const char *holder)
 {
-    return proxy_health_look(f->health, holder, ip_v4(INADDR_LOOPBACK), f->port, has_others);
+    return proxy_health_look(f->health, holder, ip_v4(INADDR_LOOPBACK), f->port);
 }
 
 /* The kernel delivers on the loopback interface at once, but each step is a turn of its own. */
@@ -101,46 +100,50 @@ static void waits_for_the_rules(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(look(f, "web", true), PROXY_ASKED);
+    assert_int_equal(look(f, "web"), PROXY_ASKED);
     pass(f, 5000);
-    assert_string_equal(text_str(&f->ended), "");
+    assert_int_equal(look(f, "web"), PROXY_REFUSES);
+    assert_string_equal(text_str(&f->changed), "web\n");
     assert_in_range(f->asked, 10, 100);
     f->status = HTTP_OK;
     pass(f, 200);
-    assert_string_equal(text_str(&f->ended), "web serves\n");
-    assert_int_equal(look(f, "web", true), PROXY_SERVES);
-}
-
-static void does_not_wait_long_alone(void **state)
-{
-    struct fixture *f = *state;
-
-    assert_int_equal(look(f, "web", false), PROXY_ASKED);
-    pass(f, 1900);
-    assert_string_equal(text_str(&f->ended), "");
-    pass(f, 300);
-    assert_string_equal(text_str(&f->ended), "web overdue\n");
+    assert_string_equal(text_str(&f->changed), "web\nweb\n");
+    assert_int_equal(look(f, "web"), PROXY_SERVES);
 }
 
 /* Another proxy may have no such port. */
-static void does_not_wait_long_without_an_answer(void **state)
+static void a_closed_port_is_silent(void **state)
 {
     struct fixture *f = *state;
 
     evhttp_free(f->server);
     f->server = NULL;
-    assert_int_equal(look(f, "web", true), PROXY_ASKED);
-    pass(f, 2300);
-    assert_string_equal(text_str(&f->ended), "web overdue\n");
+    assert_int_equal(look(f, "web"), PROXY_ASKED);
+    pass(f, 200);
+    assert_int_equal(look(f, "web"), PROXY_SILENT);
 }
 
-static void gives_up_at_last(void **state)
+static void asks_less_often_after_ten_seconds(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(look(f, "web", true), PROXY_ASKED);
-    pass(f, 10300);
-    assert_string_equal(text_str(&f->ended), "web overdue\n");
+    assert_int_equal(look(f, "web"), PROXY_ASKED);
+    pass(f, 25000);
+    f->asked = 0;
+    pass(f, 5000);
+    assert_in_range(f->asked, 3, 6);
+}
+
+static void another_port_is_asked_anew(void **state)
+{
+    struct fixture *f = *state;
+
+    f->status = HTTP_OK;
+    assert_int_equal(look(f, "web"), PROXY_ASKED);
+    pass(f, 200);
+    assert_int_equal(look(f, "web"), PROXY_SERVES);
+    f->port++;
+    assert_int_equal(look(f, "web"), PROXY_ASKED);
 }
 
 static void the_holder_goes_meanwhile(void **state)
@@ -149,18 +152,18 @@ static void the_holder_goes_meanwhile(void **state)
 
     f->status = HTTP_OK;
     for (int turns = 0; turns < 8; turns++) { /* in each phase of the connection */
-        assert_int_equal(look(f, "web", true), PROXY_ASKED);
+        assert_int_equal(look(f, "web"), PROXY_ASKED);
         for (int i = 0; i < turns; i++)
             event_base_loop(f->base, EVLOOP_NONBLOCK);
-        if (f->ended.len > 0)
+        if (f->changed.len > 0)
             break;
         proxy_health_forget(f->health, "web");
     }
     proxy_health_forget(f->health, "web");
     proxy_health_forget(f->health, "db"); /* unknown */
-    text_done(&f->ended);
+    text_done(&f->changed);
     pass(f, 3000);
-    assert_string_equal(text_str(&f->ended), "");
+    assert_string_equal(text_str(&f->changed), "");
 }
 
 static struct ip parsed(const char *text)
@@ -201,9 +204,9 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(waits_for_the_rules),
-        TEST(does_not_wait_long_alone),
-        TEST(does_not_wait_long_without_an_answer),
-        TEST(gives_up_at_last),
+        TEST(a_closed_port_is_silent),
+        TEST(asks_less_often_after_ten_seconds),
+        TEST(another_port_is_asked_anew),
         TEST(the_holder_goes_meanwhile),
         cmocka_unit_test(asks_in_the_family_of_the_service),
     };

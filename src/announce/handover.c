@@ -1,0 +1,672 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "announce/handover.h"
+
+#include "base/log.h"
+#include "base/map.h"
+#include "base/mem.h"
+
+#include <errno.h>
+#include <event2/event_struct.h>
+#include <stdlib.h>
+
+#define TICK_NS (5 * NS_PER_MS) /* least time between two passes over all records */
+/* Time for the election after a change of members, before a regained peer is told our addresses. */
+#define REGAINED_WAIT_NS (100 * NS_PER_MS)
+
+enum {
+    TICK_BATCH = 1024,   /* records that are due, per callback */
+    REGAINED_MAX = 4096, /* addresses; with more, only gratuitous frames reveal a second owner */
+};
+
+struct record_key {
+    struct ip_key ip;
+    uint8_t protocol;
+};
+
+/* An address and a protocol. */
+struct record {
+    struct record_key key;
+    struct ip ip;
+    uint8_t route_len;
+    struct handover_fsm fsm;
+    struct party *parties; /* owned */
+};
+
+/* A Service on an address. */
+struct party {
+    struct party *next, *next_of_service;
+    struct announced *service;
+    struct record *record;
+    struct handover_wish wish;
+    bool is_lasting;   /* the address is shared, or not announced like the others of the Service */
+    bool is_announced; /* as of the last put */
+};
+
+struct handover {
+    struct handover_options options;
+    struct handover_peers *peers;
+    struct map records; /* struct record_key -> struct record, owned */
+    struct event timer, regained;
+    struct mono armed; /* time of `timer`; unset: off */
+    bool is_frozen;
+};
+
+static struct handover_context context_of(const struct handover *h)
+{
+    struct handover_context c = {.now = mono_now(), .proxy_wait_ns = h->options.proxy_wait_ns};
+
+    handover_peers_describe(h->peers, &c);
+    return c;
+}
+
+/* --- records and parties --- */
+
+static struct record_key key_of(struct ip ip, enum announce_protocol protocol)
+{
+    return (struct record_key){ip_key(ip), (uint8_t)protocol};
+}
+
+static struct record *record_find(const struct handover *h, struct ip ip,
+                                  enum announce_protocol protocol)
+{
+    const struct record_key key = key_of(ip, protocol);
+
+    return map_find(&h->records, &key, sizeof(key));
+}
+
+static struct party *party_get(struct record *r, struct announced *s)
+{
+    struct party *p = s->parties;
+
+    while (p != NULL && p->record != r)
+        p = p->next_of_service;
+    if (p != NULL)
+        return p;
+    p = xcalloc(1, sizeof(*p));
+    *p = (struct party){
+        .next = r->parties, .next_of_service = s->parties, .service = s, .record = r};
+    r->parties = s->parties = p;
+    return p;
+}
+
+static void party_free(struct party *p)
+{
+    struct party **at = &p->record->parties;
+
+    while (*at != p)
+        at = &(*at)->next;
+    *at = p->next;
+    for (at = &p->service->parties; *at != p;)
+        at = &(*at)->next_of_service;
+    *at = p->next_of_service;
+    free(p);
+}
+
+/* A Service that announces the address and has no party was at rest, and so elected. */
+static void adopt(void *arg, const void *holder)
+{
+    struct announced *s = (struct announced *)(uintptr_t)holder;
+    struct record *r = arg;
+    struct party *p;
+
+    if (!announced_by(s, r->key.protocol) || !announced_has(s, r->ip))
+        return;
+    p = party_get(r, s);
+    p->wish.role = ROLE_ELECTED;
+    p->is_announced = true;
+}
+
+static struct record *record_new(struct handover *h, struct ip ip, enum announce_protocol protocol,
+                                 bool is_announced)
+{
+    struct record *r = xcalloc(1, sizeof(*r));
+
+    r->key = key_of(ip, protocol);
+    r->ip = ip;
+    r->fsm = handover_fsm_new(protocol == ANNOUNCE_LAYER2, is_announced);
+    (void)map_put(&h->records, &r->key, sizeof(r->key), r); /* it is new */
+    if (protocol == ANNOUNCE_LAYER2 && is_announced)
+        l2_each_holder(h->options.l2, ip, adopt, r);
+    return r;
+}
+
+static void record_free(struct handover *h, struct record *r)
+{
+    (void)map_del(&h->records, &r->key, sizeof(r->key)); /* which is r */
+    while (r->parties != NULL)
+        party_free(r->parties);
+    free(r);
+}
+
+/* The record of an address that a Service announces by Layer 2, or that has one; else NULL. */
+static struct record *record_wake(struct handover *h, struct ip ip)
+{
+    struct record *r = record_find(h, ip, ANNOUNCE_LAYER2);
+
+    if (r != NULL || !l2_has(h->options.l2, ip))
+        return r;
+    r = record_new(h, ip, ANNOUNCE_LAYER2, true);
+    if (r->parties != NULL)
+        return r;
+    record_free(h, r); /* its Service has lost it, and the next flush withdraws it */
+    return NULL;
+}
+
+static bool is_needed(const struct record *r)
+{
+    for (const struct party *p = r->parties; p != NULL; p = p->next) {
+        if (p->is_lasting || p->is_announced != handover_fsm_announces(&r->fsm))
+            return true;
+    }
+    return r->parties != NULL && !handover_fsm_is_at_rest(&r->fsm);
+}
+
+static void arm(struct handover *h, struct mono deadline, struct mono now)
+{
+    struct timeval delay;
+
+    if (mono_is_set(h->armed) && !mono_before(deadline, h->armed))
+        return;
+    h->armed = deadline;
+    delay = delay_from_ns(mono_sub(deadline, now));
+    (void)event_add(&h->timer, &delay); /* fails only without memory */
+}
+
+/* After the last event of a callback for the record, which may be freed. */
+static void record_rest(struct handover *h, const struct handover_context *c, struct record *r)
+{
+    struct mono deadline = handover_fsm_deadline(&r->fsm, c), soonest = mono_add(c->now, TICK_NS);
+
+    if (!is_needed(r))
+        record_free(h, r);
+    else if (mono_is_set(deadline))
+        arm(h, mono_before(deadline, soonest) ? soonest : deadline, c->now);
+}
+
+/* --- actions --- */
+
+static void find_sent(void *arg, const struct peering_route_view *v)
+{
+    bool *is_sent = arg;
+
+    *is_sent = *is_sent || v->state == BGP_ROUTE_SENT;
+}
+
+bool handover_has_sent(const struct handover *h, struct prefix route)
+{
+    bool is_sent = false;
+
+    peering_each_route(h->options.peering, route, find_sent, &is_sent);
+    return is_sent;
+}
+
+/* Completes the statement with our stance, and sends it. `r`: NULL if the address has no record. */
+static void state_to(struct handover *h, uint32_t node, const struct record *r,
+                     struct handover_statement s)
+{
+    s.stance = r != NULL ? handover_fsm_stance(&r->fsm, node) : STANCE_NONE;
+    if (s.is_bgp && (r == NULL || s.stance >= STANCE_ENDS)) {
+        if (!handover_has_sent(h, prefix_of(s.ip, s.route_len)))
+            s.stance = STANCE_NONE;
+        else if (r == NULL)
+            s.stance = STANCE_OWNS;
+    }
+    handover_peers_send(h->peers, node, &s);
+}
+
+static void send_to(struct handover *h, uint32_t node, const struct record *r, bool asks)
+{
+    const struct handover_statement s = {
+        .ip = r->ip, .asks = asks, .is_bgp = !r->fsm.is_exclusive, .route_len = r->route_len};
+
+    if (node != 0)
+        state_to(h, node, r, s);
+}
+
+/* What the Services on an address act on. */
+struct standing {
+    enum handover_state state;
+    uint32_t peer;
+};
+
+static struct standing standing_of(const struct record *r)
+{
+    return (struct standing){r->fsm.state, r->fsm.peer};
+}
+
+static bool concerns_services(struct standing before, const struct handover_fsm *f)
+{
+    bool announced = before.state == HANDOVER_ACTIVE || before.state == HANDOVER_OFFERING;
+
+    if (announced != handover_fsm_announces(f))
+        return true;
+    if (f->state == HANDOVER_STANDBY)
+        return before.state != HANDOVER_STANDBY || before.peer != f->peer;
+    return f->state == HANDOVER_READY && before.state != HANDOVER_READY;
+}
+
+static void log_change(const struct handover *h, const struct record *r, struct standing before)
+{
+    const char *peer = handover_peers_name(h->peers, r->fsm.peer);
+
+    if (r->fsm.state == HANDOVER_STANDBY && peer != NULL)
+        log_info("this node is elected, but another one keeps the address",
+                 F_S("event", "addressKept"), F_S("ip", ip_format(r->ip).s), F_S("node", peer));
+    else
+        log_debug("handover", F_S("ip", ip_format(r->ip).s),
+                  F_S("protocol", announce_protocol_name(r->key.protocol)),
+                  F_S("state", handover_state_name(r->fsm.state)),
+                  F_S("from", handover_state_name(before.state)));
+}
+
+/* One event of a record. */
+struct event_scope {
+    struct handover *h;
+    struct handover_context c;
+    const struct announced *putting; /* the Service that is being put, or NULL */
+};
+
+static void perform(const struct event_scope *e, struct record *r, struct standing before,
+                    struct handover_actions actions)
+{
+    struct handover *h = e->h;
+
+    if (before.state != r->fsm.state)
+        log_change(h, r, before);
+    if (r->fsm.is_exclusive && before.state >= HANDOVER_ACTIVE && !handover_fsm_announces(&r->fsm))
+        l2_withdraw(h->options.l2, r->ip);
+    if (actions.repeats)
+        l2_repeat(h->options.l2, r->ip);
+    for (size_t i = 0; i < ARRAY_SIZE(actions.ask); i++) {
+        send_to(h, actions.ask[i], r, true);
+        send_to(h, actions.tell[i], r, false);
+    }
+    for (size_t i = 0; (actions.asks_pending || actions.tells_all) && i < e->c.peer_count; i++) {
+        if (actions.tells_all || handover_fsm_is_pending(&r->fsm, i))
+            send_to(h, e->c.peers[i], r, !actions.tells_all);
+    }
+    if (!concerns_services(before, &r->fsm))
+        return;
+    for (const struct party *p = r->parties; p != NULL; p = p->next) {
+        if (p->service != e->putting)
+            h->options.again(h->options.arg, p->service);
+    }
+}
+
+typedef struct handover_actions event_fn(struct handover_fsm *f, const struct handover_context *c);
+
+static void run(const struct event_scope *e, struct record *r, event_fn *event)
+{
+    struct standing before = standing_of(r);
+
+    perform(e, r, before, event(&r->fsm, &e->c));
+}
+
+/* --- Services --- */
+
+/* The wish of the Service with the best role, with the worst obstacle of those that are elected. */
+static struct handover_wish wish_of(const struct record *r)
+{
+    enum handover_obstacle obstacle = OBSTACLE_NONE;
+    struct handover_wish wish = {0};
+    bool any_ends = false;
+
+    for (const struct party *p = r->parties; p != NULL; p = p->next) {
+        if (p == r->parties || p->wish.role > wish.role)
+            wish = p->wish;
+        if (p->wish.obstacle > obstacle)
+            obstacle = p->wish.obstacle;
+        any_ends = any_ends || p->wish.role == ROLE_ENDING;
+    }
+    wish.obstacle = obstacle;
+    if (wish.role == ROLE_ELECTED && any_ends)
+        wish.role = ROLE_ELECTED_PARTLY;
+    return wish;
+}
+
+static void run_wish(const struct event_scope *e, struct record *r)
+{
+    const struct handover_wish wish = wish_of(r);
+    struct standing before = standing_of(r);
+
+    perform(e, r, before, handover_fsm_on_wish(&r->fsm, &e->c, &wish));
+}
+
+static void end_if_unused(const struct event_scope *e, struct record *r)
+{
+    for (const struct party *p = r->parties; p != NULL; p = p->next) {
+        if (p->is_announced)
+            return;
+    }
+    if (handover_fsm_announces(&r->fsm))
+        run(e, r, handover_fsm_end);
+}
+
+/* If it is the last one, the caller withdraws the address, which may go to another Service. */
+static void leave(const struct event_scope *e, struct party *p)
+{
+    struct record *r = p->record;
+
+    party_free(p);
+    if (r->parties != NULL) {
+        run_wish(e, r);
+        end_if_unused(e, r);
+    }
+    record_rest(e->h, &e->c, r);
+}
+
+static bool has_address(const struct handover_service *s, struct ip ip)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        if (ip_eq(s->addresses[i].ip, ip))
+            return true;
+    }
+    return false;
+}
+
+static void leave_former(const struct event_scope *e, const struct handover_service *s)
+{
+    for (struct party *p = s->announced->parties, *next; p != NULL; p = next) {
+        next = p->next_of_service;
+        if (p->record->key.protocol == s->protocol && !has_address(s, p->record->ip))
+            leave(e, p);
+    }
+}
+
+static struct party *join(struct handover *h, const struct handover_service *s,
+                          const struct handover_address *a)
+{
+    struct record *r = record_find(h, a->ip, s->protocol);
+    struct party *p;
+
+    if (r == NULL)
+        r = record_new(h, a->ip, s->protocol,
+                       s->protocol == ANNOUNCE_LAYER2 ? l2_has(h->options.l2, a->ip)
+                                                      : announced_by(s->announced, ANNOUNCE_BGP));
+    r->route_len = a->route_len;
+    p = party_get(r, s->announced);
+    p->wish = a->wish;
+    return p;
+}
+
+/* The addresses of a Service, summed up. */
+struct sum {
+    enum handover_role role; /* the best */
+    bool any_announced, any_offered, all_ready;
+    bool any_lost; /* Layer 2: it was announced for the Service, and is not any more */
+};
+
+static void add_to_sum(struct sum *sum, const struct party *p)
+{
+    const struct handover_fsm *f = &p->record->fsm;
+
+    if (p->wish.role > sum->role)
+        sum->role = p->wish.role;
+    sum->any_announced = sum->any_announced || handover_fsm_announces(f);
+    sum->any_offered = sum->any_offered || f->state == HANDOVER_OFFERING;
+    sum->all_ready = sum->all_ready && f->state == HANDOVER_READY;
+    sum->any_lost =
+        sum->any_lost || (f->is_exclusive && p->is_announced && !handover_fsm_announces(f));
+}
+
+/* Where speakers exchange statements, a Service is announced wherever its address is. Otherwise
+ * the node that is elected for it announces it, too, whatever this one does. */
+static bool is_announced(const struct event_scope *e, const struct handover_service *s,
+                         const struct sum *sum)
+{
+    bool was = announced_by(s->announced, s->protocol);
+
+    if (sum->role == ROLE_BARRED || sum->any_lost)
+        return false;
+    if (!sum->any_announced)
+        return sum->all_ready && sum->role >= ROLE_ABLE;
+    return sum->role == ROLE_ELECTED || (was && sum->any_offered) ||
+           (e->c.has_messages && sum->role >= ROLE_ABLE && (was || s->protocol == ANNOUNCE_LAYER2));
+}
+
+static void conclude(const struct event_scope *e, struct handover_service *s,
+                     struct handover_address *a, bool announces)
+{
+    struct record *r = record_find(e->h, a->ip, s->protocol);
+    struct party *p = party_get(r, s->announced);
+    struct handover_fsm *f = &r->fsm;
+
+    if (announces && !handover_fsm_announces(f) &&
+        (f->state == HANDOVER_READY || handover_fsm_may_follow(f))) {
+        s->is_overdue = s->is_overdue || (f->state == HANDOVER_READY && f->is_overdue);
+        run(e, r, handover_fsm_begin);
+    }
+    a->is_announced = announces && handover_fsm_announces(f);
+    p->is_announced = a->is_announced;
+    p->is_lasting = s->is_shared || announces != a->is_announced;
+    end_if_unused(e, r);
+}
+
+bool handover_put(struct handover *h, struct handover_service *s)
+{
+    const struct event_scope e = {h, context_of(h), s->announced};
+    struct sum sum = {.all_ready = true};
+    bool announces;
+
+    leave_former(&e, s);
+    for (size_t i = 0; i < s->count; i++) {
+        struct party *p = join(h, s, &s->addresses[i]);
+
+        run_wish(&e, p->record);
+        add_to_sum(&sum, p);
+    }
+    announces = is_announced(&e, s, &sum);
+    for (size_t i = 0; i < s->count; i++)
+        conclude(&e, s, &s->addresses[i], announces);
+    for (struct party *p = s->announced->parties, *next; p != NULL; p = next) {
+        next = p->next_of_service;
+        record_rest(h, &e.c, p->record);
+    }
+    if (sum.any_lost && sum.role == ROLE_ELECTED)
+        h->options.again(h->options.arg, s->announced); /* it may begin again at once */
+    return announces;
+}
+
+void handover_forget(struct handover *h, struct announced *s)
+{
+    while (s->parties != NULL)
+        leave(&(struct event_scope){h, context_of(h), s}, s->parties);
+}
+
+/* --- queries --- */
+
+bool handover_answers_for(const struct handover *h, struct ip ip)
+{
+    return l2_has(h->options.l2, ip);
+}
+
+const char *handover_peer_of(const struct handover *h, const struct announced *s)
+{
+    for (const struct party *p = s->parties; p != NULL; p = p->next_of_service) {
+        const struct handover_fsm *f = &p->record->fsm;
+
+        if (f->is_exclusive && f->peer_stance >= STANCE_ENDS && !handover_fsm_announces(f))
+            return handover_peers_name(h->peers, f->peer);
+    }
+    return NULL;
+}
+
+uint32_t handover_instead_of(const struct announced *s)
+{
+    for (const struct party *p = s->parties; p != NULL; p = p->next_of_service) {
+        if (p->record->fsm.instead_of != 0)
+            return p->record->fsm.instead_of;
+    }
+    return 0;
+}
+
+const char *handover_name_of(const struct handover *h, uint32_t node)
+{
+    return handover_peers_name(h->peers, node);
+}
+
+bool handover_is_alive(const struct handover *h, uint32_t node)
+{
+    return h->options.peers.membership == NULL || handover_name_of(h, node) != NULL;
+}
+
+bool handover_has_messages(const struct handover *h)
+{
+    struct handover_context c;
+
+    handover_peers_describe(h->peers, &c);
+    return c.has_messages;
+}
+
+/* --- events --- */
+
+static void hear(const struct event_scope *e, struct handover_heard heard,
+                 struct handover_statement s)
+{
+    struct record *r = s.is_bgp ? record_find(e->h, s.ip, ANNOUNCE_BGP) : record_wake(e->h, s.ip);
+    bool asks = s.asks;
+
+    heard.stance = s.stance;
+    if (r != NULL) {
+        struct standing before = standing_of(r);
+
+        perform(e, r, before, handover_fsm_on_heard(&r->fsm, &e->c, &heard));
+    }
+    s.asks = false;
+    if (asks)
+        state_to(e->h, heard.from, r, s);
+    if (r != NULL)
+        record_rest(e->h, &e->c, r);
+}
+
+bool handover_heard(struct handover *h, const uint8_t *bytes, size_t len)
+{
+    const struct event_scope e = {h, context_of(h), NULL};
+    struct rd in = rd_from(bytes, len);
+    struct handover_statement statement;
+    struct handover_header header;
+    struct handover_heard heard;
+    int r = handover_read_header(&header, &in);
+
+    if (r < 0 || h->is_frozen || !handover_peers_hear(h->peers, &header, &heard))
+        return r != -ENOMSG;
+    while (in.left > 0 && handover_read_statement(&statement, &in) == 0)
+        hear(&e, heard, statement);
+    return true;
+}
+
+void handover_on_rival(struct handover *h, struct ip ip)
+{
+    const struct event_scope e = {h, context_of(h), NULL};
+    struct record *r = h->is_frozen ? NULL : record_wake(h, ip);
+
+    if (r == NULL)
+        return;
+    run(&e, r, handover_fsm_on_rival);
+    record_rest(h, &e.c, r);
+}
+
+static void on_timer(evutil_socket_t fd, short what, void *arg)
+{
+    struct handover *h = arg;
+    const struct event_scope e = {h, context_of(h), NULL};
+    size_t done = 0;
+
+    (void)fd;
+    (void)what;
+    h->armed = (struct mono){0};
+    MAP_EACH (&h->records, entry) {
+        struct record *r = entry->value;
+
+        if (done < TICK_BATCH && mono_is_due(handover_fsm_deadline(&r->fsm, &e.c), e.c.now)) {
+            run(&e, r, handover_fsm_tick);
+            done++;
+        }
+        record_rest(h, &e.c, r);
+    }
+    if (h->records.count == 0)
+        map_done(&h->records); /* free its memory */
+}
+
+struct telling {
+    struct handover *h;
+    uint32_t node;
+};
+
+static void tell_address(const struct l2_address_status *address, void *arg)
+{
+    const struct telling *t = arg;
+    const struct record *r = record_find(t->h, address->ip, ANNOUNCE_LAYER2);
+    const struct handover_statement s = {
+        .ip = address->ip,
+        .stance = r != NULL ? handover_fsm_stance(&r->fsm, t->node) : STANCE_OWNS,
+    };
+
+    handover_peers_send(t->h->peers, t->node, &s);
+}
+
+/* A peer that was apart from this node may announce the same addresses. */
+static void on_regained(evutil_socket_t fd, short what, void *arg)
+{
+    struct handover *h = arg;
+    const struct handover_context c = context_of(h);
+    bool tells = c.has_messages && c.peer_count <= HANDOVER_ASK_ALL_MAX &&
+                 l2_count(h->options.l2) <= REGAINED_MAX;
+
+    (void)fd;
+    (void)what;
+    for (size_t i = 0; i < c.peer_count; i++) {
+        if (handover_peers_take_regained(h->peers, c.peers[i]) && tells)
+            l2_each_address(h->options.l2, tell_address, &(struct telling){h, c.peers[i]});
+    }
+}
+
+void handover_on_members(struct handover *h, bool is_running)
+{
+    const struct timeval wait = delay_from_ns(REGAINED_WAIT_NS);
+    struct event_scope e = {.h = h};
+
+    if (h->is_frozen || !handover_peers_update(h->peers, mono_now(), is_running))
+        return;
+    e.c = context_of(h);
+    MAP_EACH (&h->records, entry) {
+        struct record *r = entry->value;
+
+        run(&e, r, handover_fsm_on_peers);
+        record_rest(h, &e.c, r);
+    }
+    (void)event_add(&h->regained, &wait); /* fails only without memory */
+}
+
+/* --- start and end --- */
+
+struct handover *handover_new(const struct handover_options *options)
+{
+    struct handover *h = xcalloc(1, sizeof(*h));
+
+    h->options = *options;
+    h->peers = handover_peers_new(&options->peers);
+    (void)evtimer_assign(&h->timer, options->peers.base, on_timer, h); /* valid arguments */
+    (void)evtimer_assign(&h->regained, options->peers.base, on_regained, h);
+    return h;
+}
+
+void handover_freeze(struct handover *h)
+{
+    h->is_frozen = true;
+    (void)event_del(&h->timer);
+    (void)event_del(&h->regained);
+}
+
+struct handover *handover_free(struct handover *h)
+{
+    if (h == NULL)
+        return NULL;
+    handover_freeze(h);
+    MAP_EACH (&h->records, entry)
+        record_free(h, entry->value);
+    map_done(&h->records);
+    handover_peers_free(h->peers);
+    free(h);
+    return NULL;
+}

@@ -1,0 +1,682 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Each event records what it has brought, and then calls settle, which derives the state from all
+ * that is known. Statements may be lost, so every question is repeated until it has an answer.
+ */
+#include "announce/handover_fsm.h"
+
+#include <string.h>
+
+#define ASK_NS (25 * NS_PER_MS)       /* between questions to all speakers */
+#define POLL_NS (50 * NS_PER_MS)      /* between questions to one speaker, in the first second */
+#define SLOW_POLL_NS (1 * NS_PER_SEC) /* later */
+#define WATCH_NS (2 * NS_PER_SEC)     /* time for the elected node to learn of the election */
+#define CONTEST_NS (10 * NS_PER_MS)   /* time for the statement that follows a gratuitous frame */
+enum { QUICK_POLLS = 20, CONTEST_POLLS = 10 };
+
+/* --- queries --- */
+
+int handover_find_peer(const struct handover_context *c, uint32_t node)
+{
+    size_t low = 0, high = c->peer_count;
+
+    while (low < high) {
+        size_t mid = low + (high - low) / 2;
+
+        if (c->peers[mid] < node)
+            low = mid + 1;
+        else
+            high = mid;
+    }
+    return low < c->peer_count && c->peers[low] == node ? (int)low : -1;
+}
+
+static bool has_missed(const struct handover_view *v, const struct handover_view *other)
+{
+    for (size_t i = 0; i < VIEW_KINDS; i++) {
+        if (v->current[i] != 0 && v->current[i] < other->changed[i])
+            return true;
+    }
+    return false;
+}
+
+enum handover_age handover_age_of(const struct handover_view *theirs,
+                                  const struct handover_view *ours)
+{
+    bool is_older = has_missed(theirs, ours), is_newer = has_missed(ours, theirs);
+
+    return is_older == is_newer ? VIEW_SAME : is_older ? VIEW_OLDER : VIEW_NEWER;
+}
+
+const char *handover_state_name(enum handover_state state)
+{
+    static const char *const names[] = {
+        [HANDOVER_IDLE] = "idle",       [HANDOVER_WATCHING] = "watching",
+        [HANDOVER_ASKING] = "asking",   [HANDOVER_STANDBY] = "standby",
+        [HANDOVER_WAITING] = "waiting", [HANDOVER_READY] = "ready",
+        [HANDOVER_ACTIVE] = "active",   [HANDOVER_OFFERING] = "offering",
+    };
+
+    return names[state];
+}
+
+bool handover_fsm_announces(const struct handover_fsm *f)
+{
+    return f->state == HANDOVER_ACTIVE || f->state == HANDOVER_OFFERING;
+}
+
+static bool is_elected(const struct handover_fsm *f)
+{
+    return f->wish.role >= ROLE_ELECTED_PARTLY;
+}
+
+bool handover_fsm_may_follow(const struct handover_fsm *f)
+{
+    if (!f->is_exclusive)
+        return is_elected(f);
+    return f->state != HANDOVER_STANDBY && !f->has_lost && f->wish.obstacle != OBSTACLE_IN_USE;
+}
+
+bool handover_fsm_is_at_rest(const struct handover_fsm *f)
+{
+    return f->state == HANDOVER_IDLE ||
+           (f->state == HANDOVER_ACTIVE && f->wish.role == ROLE_ELECTED && f->instead_of == 0 &&
+            !mono_is_set(f->due));
+}
+
+bool handover_fsm_is_pending(const struct handover_fsm *f, size_t peer)
+{
+    return peer < HANDOVER_ASK_ALL_MAX && (f->pending[peer / 64] >> peer % 64 & 1) != 0;
+}
+
+enum handover_stance handover_fsm_stance(const struct handover_fsm *f, uint32_t towards)
+{
+    switch (f->state) {
+    case HANDOVER_IDLE:
+    case HANDOVER_WATCHING:
+        return STANCE_NONE;
+    case HANDOVER_ASKING:
+    case HANDOVER_STANDBY:
+    case HANDOVER_WAITING:
+    case HANDOVER_READY:
+        return STANCE_WANTS;
+    case HANDOVER_ACTIVE:
+        if (f->wish.role == ROLE_ELECTED)
+            return f->is_taking ? STANCE_TAKES : STANCE_OWNS;
+        return is_elected(f) ? STANCE_SHARES : STANCE_KEEPS;
+    case HANDOVER_OFFERING:
+        if (f->wish.role == ROLE_ENDING)
+            return STANCE_ENDS;
+        return !f->is_exclusive || towards == f->wish.elected ? STANCE_OFFERS : STANCE_KEEPS;
+    }
+    return STANCE_NONE;
+}
+
+/* --- changes of state --- */
+
+/* One event. */
+struct step {
+    struct handover_fsm *f;
+    const struct handover_context *c;
+    struct handover_actions actions;
+};
+
+/* The first message of the state is due after `delay_ns`; -1: it sends none. */
+static void enter(struct step *s, enum handover_state state, int64_t delay_ns)
+{
+    s->f->state = state;
+    s->f->tries = 0;
+    s->f->due =
+        delay_ns >= 0 && s->c->has_messages ? mono_add(s->c->now, delay_ns) : (struct mono){0};
+}
+
+/* True if a message is due; schedules the next one. */
+static bool take_turn(struct step *s, int64_t interval_ns)
+{
+    if (!mono_is_due(s->f->due, s->c->now))
+        return false;
+    s->f->tries++;
+    s->f->due = mono_add(s->c->now, interval_ns);
+    return true;
+}
+
+static bool take_poll(struct step *s)
+{
+    return take_turn(s, s->f->tries < QUICK_POLLS ? POLL_NS : SLOW_POLL_NS);
+}
+
+static bool is_alive(const struct step *s, uint32_t node)
+{
+    return handover_find_peer(s->c, node) >= 0;
+}
+
+static void forget_peer(struct handover_fsm *f)
+{
+    f->peer = 0;
+    f->peer_stance = STANCE_NONE;
+    f->is_taking = false;
+}
+
+/* --- before it announces --- */
+
+static bool any_is_pending(const struct handover_fsm *f)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(f->pending); i++) {
+        if (f->pending[i] != 0)
+            return true;
+    }
+    return f->peer != 0;
+}
+
+static void choose_asked(struct step *s)
+{
+    struct handover_fsm *f = s->f;
+    uint32_t likely = f->is_exclusive ? f->wish.predecessor : f->wish.elected;
+
+    forget_peer(f);
+    memset(f->pending, 0, sizeof(f->pending));
+    if (!s->c->has_messages || (!f->is_exclusive && f->wish.others == OTHERS_NONE))
+        return;
+    if (s->c->peer_count > HANDOVER_ASK_ALL_MAX) {
+        f->peer = is_alive(s, likely) ? likely : 0;
+        return;
+    }
+    for (size_t i = 0; i < s->c->peer_count; i++)
+        f->pending[i / 64] |= UINT64_C(1) << i % 64;
+}
+
+/* For BGP the proxy usually answers first, and makes the question needless. */
+static void ask_all(struct step *s)
+{
+    enter(s, HANDOVER_ASKING, s->f->is_exclusive ? 0 : POLL_NS);
+    s->f->others = s->f->wish.others;
+    choose_asked(s);
+}
+
+static void start_wanting(struct step *s)
+{
+    struct handover_fsm *f = s->f;
+
+    f->since = s->c->now;
+    f->was_announced = f->wish.was_announced;
+    f->is_failover = f->wish.predecessor != 0 && !is_alive(s, f->wish.predecessor);
+    f->has_lost = f->has_lost || f->wish.is_start;
+    ask_all(s);
+}
+
+/*
+ * How often to ask a speaker that does not reply. It has probably failed, too. If it does have the
+ * address, the two nodes sort that out later, which with steady placement is a needless move.
+ */
+static unsigned ask_limit(const struct handover_fsm *f)
+{
+    if (f->wish.is_steady)
+        return f->is_failover || f->wish.is_new ? 8 : 40;
+    return f->is_failover && f->is_exclusive ? 1 : 8;
+}
+
+static void settle_asking(struct step *s)
+{
+    struct handover_fsm *f = s->f;
+    bool is_over = f->tries >= ask_limit(f) && mono_is_due(f->due, s->c->now);
+
+    if (any_is_pending(f) && !is_over) {
+        s->actions.asks_pending = take_turn(s, ASK_NS);
+        s->actions.ask[0] = s->actions.asks_pending ? f->peer : 0;
+        return;
+    }
+    forget_peer(f);
+    f->others = OTHERS_NONE;
+    enter(s, HANDOVER_WAITING, -1);
+}
+
+/* Takes the address against the will of a node that cannot serve it, and does not know yet. */
+static bool overrules(const struct handover_fsm *f)
+{
+    return f->wish.role == ROLE_ELECTED && f->wish.unfit == f->peer &&
+           f->peer_stance >= STANCE_SHARES &&
+           (f->peer_age == VIEW_OLDER || (f->peer_age == VIEW_SAME && !f->has_lost));
+}
+
+static bool is_released(const struct handover_fsm *f)
+{
+    return !f->is_exclusive || f->peer_stance == STANCE_ENDS || f->peer_stance == STANCE_OFFERS ||
+           (f->peer_stance == STANCE_SHARES && f->wish.role == ROLE_ELECTED);
+}
+
+/* Chooses between STANDBY and WAITING, by what the peer has said. */
+static void follow_peer(struct step *s)
+{
+    struct handover_fsm *f = s->f;
+    bool is_waiting = f->state == HANDOVER_WAITING || f->state == HANDOVER_READY;
+
+    f->is_taking = !is_released(f) && overrules(f);
+    f->others = f->peer_stance == STANCE_ENDS || f->is_taking ? OTHERS_ENDING : OTHERS_SERVE;
+    if (!is_released(f) && !f->is_taking) {
+        if (!is_elected(f) && f->peer == f->wish.elected)
+            enter(s, HANDOVER_IDLE, -1);
+        else if (f->state != HANDOVER_STANDBY)
+            enter(s, HANDOVER_STANDBY, 4 * POLL_NS);
+    } else if (!is_waiting) {
+        if (f->state == HANDOVER_STANDBY)
+            f->since = s->c->now;
+        enter(s, HANDOVER_WAITING, POLL_NS);
+    }
+    if (f->state == HANDOVER_STANDBY ? take_turn(s, SLOW_POLL_NS) : take_poll(s))
+        s->actions.ask[0] = f->peer;
+}
+
+/*
+ * How long to wait for the proxy. While no node announces the address, waiting gains nothing over a
+ * proxy that drops the connections, and loses if the proxy does forward them. Only an address that
+ * was not in service waits even then. A silent proxy has no health port, or has yet to open that of
+ * a new Service.
+ */
+static int64_t proxy_limit_ns(const struct handover_fsm *f, const struct handover_context *c)
+{
+    switch (f->others) {
+    case OTHERS_NONE:
+        if (f->was_announced || (f->wish.obstacle == OBSTACLE_PROXY_SILENT && !f->wish.is_new))
+            return 0;
+        break;
+    case OTHERS_ENDING:
+        break;
+    case OTHERS_SERVE:
+        if (f->wish.obstacle == OBSTACLE_PROXY_REFUSES)
+            return HANDOVER_PROXY_MAX_NS;
+        break;
+    }
+    return c->proxy_wait_ns;
+}
+
+static bool awaits_proxy(const struct handover_fsm *f)
+{
+    return f->wish.obstacle != OBSTACLE_NONE && f->wish.obstacle != OBSTACLE_IN_USE;
+}
+
+static void settle_waiting(struct step *s)
+{
+    struct handover_fsm *f = s->f;
+    int64_t limit_ns;
+    bool is_over;
+
+    if (!s->c->has_messages)
+        f->others = f->wish.others;
+    limit_ns = proxy_limit_ns(f, s->c);
+    is_over = awaits_proxy(f) && mono_sub(s->c->now, f->since) >= limit_ns;
+    f->is_overdue = is_over && limit_ns > 0;
+    f->state = f->wish.obstacle == OBSTACLE_NONE || is_over ? HANDOVER_READY : HANDOVER_WAITING;
+}
+
+static void settle_wanting(struct step *s)
+{
+    struct handover_fsm *f = s->f;
+
+    if (f->peer != 0 && !is_alive(s, f->peer)) {
+        f->was_announced = f->is_failover = true;
+        ask_all(s);
+    } else if (!s->c->has_messages && (f->state == HANDOVER_ASKING || f->peer != 0)) {
+        ask_all(s); /* which asks nobody */
+    }
+    if (f->peer_stance != STANCE_NONE)
+        follow_peer(s);
+    else if (f->state == HANDOVER_ASKING && !f->is_exclusive && f->wish.obstacle == OBSTACLE_NONE)
+        enter(s, HANDOVER_WAITING, -1);
+    else if (f->state == HANDOVER_ASKING)
+        settle_asking(s);
+    if (f->state == HANDOVER_WAITING || f->state == HANDOVER_READY)
+        settle_waiting(s);
+}
+
+static void settle_silent(struct step *s)
+{
+    struct handover_fsm *f = s->f;
+
+    if (!is_elected(f) && (f->wish.role != ROLE_RUNNER_UP || !s->c->has_messages))
+        enter(s, HANDOVER_IDLE, -1);
+    else if (is_elected(f) && (f->state == HANDOVER_IDLE || f->state == HANDOVER_WATCHING))
+        start_wanting(s);
+    if (f->state == HANDOVER_WATCHING && take_turn(s, WATCH_NS))
+        s->actions.ask[0] = f->wish.elected;
+    else if (f->state != HANDOVER_IDLE && f->state != HANDOVER_WATCHING)
+        settle_wanting(s);
+}
+
+/* --- while it announces --- */
+
+/* The second candidate checks later that the address has found an owner. */
+static void end(struct step *s)
+{
+    struct handover_fsm *f = s->f;
+
+    s->actions.tell[0] = f->wish.elected;
+    s->actions.tell[1] = f->peer != f->wish.elected ? f->peer : 0;
+    f->instead_of = 0;
+    f->is_contested = false;
+    forget_peer(f);
+    if (f->wish.role == ROLE_RUNNER_UP)
+        enter(s, HANDOVER_WATCHING, WATCH_NS);
+    else
+        enter(s, HANDOVER_IDLE, -1);
+}
+
+/* With steady placement, the home moves the address only if it has changed since this node began.
+ */
+static bool stays(const struct step *s)
+{
+    const struct handover_fsm *f = s->f;
+
+    if (is_elected(f))
+        return true;
+    return s->c->has_messages && f->wish.is_steady && f->wish.role >= ROLE_ELIGIBLE &&
+           (f->wish.home != f->wish.elected || f->wish.home == f->instead_of);
+}
+
+static bool lingers(const struct handover_fsm *f, const struct handover_context *c)
+{
+    return f->state == HANDOVER_OFFERING && (!c->has_messages || f->wish.role == ROLE_ENDING);
+}
+
+static void settle_offering(struct step *s)
+{
+    struct handover_fsm *f = s->f;
+
+    if (f->state != HANDOVER_OFFERING) {
+        f->since = s->c->now;
+        enter(s, HANDOVER_OFFERING, 0);
+    }
+    if (lingers(f, s->c) && mono_sub(s->c->now, f->since) >= f->wish.linger_ns) {
+        end(s);
+        return;
+    }
+    if (!take_poll(s))
+        return;
+    s->actions.asks_pending = !f->is_exclusive && s->c->peer_count <= HANDOVER_ASK_ALL_MAX;
+    memset(f->pending, s->actions.asks_pending ? 0xff : 0, sizeof(f->pending));
+    s->actions.ask[0] = s->actions.asks_pending ? 0 : f->wish.elected;
+    s->actions.ask[1] = f->peer != f->wish.elected ? f->peer : 0;
+}
+
+/*
+ * After a gratuitous frame of an unknown sender, tells all speakers; the sender replies. If
+ * statements do not get through, a node that is not elected gives way, so that one owner remains.
+ */
+static void settle_contest(struct step *s)
+{
+    struct handover_fsm *f = s->f;
+    bool is_unsure = !is_elected(f) && !f->has_heard_elected;
+
+    if (!take_turn(s, POLL_NS))
+        return;
+    s->actions.tells_all = f->tries == 1;
+    if (f->tries <= CONTEST_POLLS) {
+        s->actions.ask[0] = is_unsure ? f->wish.elected : 0;
+    } else if (is_unsure) {
+        end(s);
+    } else {
+        f->is_contested = false;
+        enter(s, HANDOVER_ACTIVE, -1);
+    }
+}
+
+static void settle_announcing(struct step *s)
+{
+    struct handover_fsm *f = s->f;
+
+    if (f->wish.home != 0 && f->wish.home != f->instead_of)
+        f->instead_of = 0;
+    if (f->peer != 0 && (!is_alive(s, f->peer) || !s->c->has_messages))
+        forget_peer(f);
+    if (f->wish.role == ROLE_BARRED) {
+        end(s);
+        return;
+    }
+    if (!stays(s)) {
+        settle_offering(s);
+        return;
+    }
+    if (f->state != HANDOVER_ACTIVE)
+        enter(s, HANDOVER_ACTIVE, 0);
+    if (f->peer != 0)
+        s->actions.ask[0] = take_poll(s) ? f->peer : 0;
+    else if (f->is_contested)
+        settle_contest(s);
+    else
+        f->due = (struct mono){0};
+}
+
+static struct handover_actions settle(struct step *s)
+{
+    if (!s->c->has_messages) {
+        s->f->due = (struct mono){0};
+        s->f->is_contested = false;
+    }
+    if (handover_fsm_announces(s->f))
+        settle_announcing(s);
+    if (!handover_fsm_announces(s->f))
+        settle_silent(s);
+    if (!s->c->has_messages)
+        return (struct handover_actions){0};
+    return s->actions;
+}
+
+/* --- statements --- */
+
+static int tier_of(enum handover_stance stance)
+{
+    return stance < STANCE_KEEPS ? (int)stance : STANCE_KEEPS;
+}
+
+/*
+ * Two nodes announce the address. Both evaluate this with the same values, and one of them comes
+ * first: the one that wants to keep it; has the newer view; has just taken it over; was on the
+ * larger side of a partition; is elected; has the lower number.
+ */
+static bool comes_first(const struct step *s, const struct handover_heard *h)
+{
+    enum handover_stance ours = handover_fsm_stance(s->f, h->from);
+
+    if (tier_of(ours) != tier_of(h->stance))
+        return tier_of(ours) > tier_of(h->stance);
+    if (h->age != VIEW_SAME)
+        return h->age == VIEW_OLDER;
+    if ((ours == STANCE_TAKES) != (h->stance == STANCE_TAKES))
+        return ours == STANCE_TAKES;
+    if (h->own_company != h->company)
+        return h->own_company > h->company;
+    return ours != h->stance ? ours > h->stance : s->c->self < h->from;
+}
+
+static void note_peer(struct handover_fsm *f, const struct handover_heard *h)
+{
+    f->peer = h->from;
+    f->peer_stance = h->stance;
+    f->peer_age = h->age;
+}
+
+static void hear_of_conflict(struct step *s, const struct handover_heard *h)
+{
+    struct handover_fsm *f = s->f;
+
+    if (comes_first(s, h)) {
+        if (f->peer != h->from)
+            enter(s, f->state, 0);
+        f->peer = h->from;
+        f->is_contested = true;
+        return;
+    }
+    f->peer = h->from;
+    end(s);
+    f->has_lost = true;
+    if (!is_elected(f))
+        return;
+    f->was_announced = true;
+    note_peer(f, h);
+    enter(s, HANDOVER_STANDBY, POLL_NS);
+}
+
+static void hear_announcing(struct step *s, const struct handover_heard *h)
+{
+    struct handover_fsm *f = s->f;
+    bool is_rival = f->peer != 0 ? h->from == f->peer : h->from != f->wish.elected;
+
+    if (!f->is_exclusive) {
+        if (f->state == HANDOVER_OFFERING && h->stance >= STANCE_KEEPS)
+            end(s);
+        return;
+    }
+    f->has_heard_elected = f->has_heard_elected || h->from == f->wish.elected;
+    if (h->stance >= STANCE_ENDS) {
+        hear_of_conflict(s, h);
+    } else if (is_rival) {
+        s->actions.repeats = f->is_contested;
+        f->is_contested = false;
+        forget_peer(f);
+    }
+}
+
+static void hear_watching(struct step *s, const struct handover_heard *h)
+{
+    if (h->from != s->f->wish.elected)
+        return;
+    if (h->stance != STANCE_NONE) {
+        enter(s, HANDOVER_IDLE, -1);
+    } else if (h->age != VIEW_NEWER) {
+        start_wanting(s);
+        s->f->was_announced = true;
+    }
+}
+
+/* A node that only wants the address counts if it knows more than this one. */
+static void hear_wanting(struct step *s, const struct handover_heard *h)
+{
+    struct handover_fsm *f = s->f;
+    int index = handover_find_peer(s->c, h->from);
+
+    if (h->stance >= STANCE_ENDS ||
+        (h->stance == STANCE_WANTS && h->age == VIEW_NEWER && f->is_exclusive)) {
+        f->was_announced = f->was_announced || h->stance >= STANCE_ENDS;
+        if (h->from == f->peer || h->stance > f->peer_stance)
+            note_peer(f, h);
+    } else if (f->state != HANDOVER_ASKING) {
+        if (h->from == f->peer)
+            ask_all(s);
+    } else if (h->from == f->peer) {
+        forget_peer(f);
+    } else if (index >= 0 && index < HANDOVER_ASK_ALL_MAX) {
+        f->pending[index / 64] &= ~(UINT64_C(1) << index % 64);
+    }
+}
+
+/* --- events --- */
+
+struct handover_fsm handover_fsm_new(bool is_exclusive, bool is_announced)
+{
+    return (struct handover_fsm){
+        .wish.role = is_announced ? ROLE_ELECTED : ROLE_BARRED,
+        .state = is_announced ? HANDOVER_ACTIVE : HANDOVER_IDLE,
+        .is_exclusive = is_exclusive,
+    };
+}
+
+struct handover_actions handover_fsm_on_wish(struct handover_fsm *f,
+                                             const struct handover_context *c,
+                                             const struct handover_wish *wish)
+{
+    struct step s = {.f = f, .c = c};
+    bool changes = wish->role != f->wish.role || wish->elected != f->wish.elected;
+
+    f->wish = *wish;
+    f->has_lost = f->has_lost && !changes;
+    if (changes && f->state == HANDOVER_OFFERING)
+        enter(&s, HANDOVER_OFFERING, 0);
+    if (!changes || handover_fsm_announces(f) || is_elected(f))
+        return settle(&s);
+    forget_peer(f);
+    if (wish->role == ROLE_RUNNER_UP &&
+        (wish->predecessor != wish->elected || f->state != HANDOVER_IDLE))
+        enter(&s, HANDOVER_WATCHING, WATCH_NS);
+    else
+        enter(&s, HANDOVER_IDLE, -1);
+    return settle(&s);
+}
+
+struct handover_actions handover_fsm_on_heard(struct handover_fsm *f,
+                                              const struct handover_context *c,
+                                              const struct handover_heard *heard)
+{
+    struct step s = {.f = f, .c = c};
+
+    if (!c->has_messages || f->state == HANDOVER_IDLE)
+        return s.actions;
+    if (handover_fsm_announces(f))
+        hear_announcing(&s, heard);
+    else if (f->state == HANDOVER_WATCHING)
+        hear_watching(&s, heard);
+    else
+        hear_wanting(&s, heard);
+    return settle(&s);
+}
+
+struct handover_actions handover_fsm_on_rival(struct handover_fsm *f,
+                                              const struct handover_context *c)
+{
+    struct step s = {.f = f, .c = c};
+
+    if (f->state == HANDOVER_OFFERING) {
+        end(&s);
+    } else if (f->state == HANDOVER_ACTIVE && !f->is_contested) {
+        f->is_contested = true;
+        f->has_heard_elected = false;
+        enter(&s, HANDOVER_ACTIVE, CONTEST_NS);
+    }
+    return settle(&s);
+}
+
+struct handover_actions handover_fsm_on_peers(struct handover_fsm *f,
+                                              const struct handover_context *c)
+{
+    struct step s = {.f = f, .c = c};
+
+    if (f->state == HANDOVER_ASKING)
+        choose_asked(&s); /* the indexes have changed */
+    else if (f->state == HANDOVER_OFFERING)
+        enter(&s, HANDOVER_OFFERING, 0);
+    return settle(&s);
+}
+
+struct handover_actions handover_fsm_tick(struct handover_fsm *f, const struct handover_context *c)
+{
+    return settle(&(struct step){.f = f, .c = c});
+}
+
+struct mono handover_fsm_deadline(const struct handover_fsm *f, const struct handover_context *c)
+{
+    if (lingers(f, c))
+        return mono_earlier(f->due, mono_add(f->since, f->wish.linger_ns));
+    if (f->state == HANDOVER_WAITING && awaits_proxy(f))
+        return mono_earlier(f->due, mono_add(f->since, proxy_limit_ns(f, c)));
+    return f->due;
+}
+
+struct handover_actions handover_fsm_begin(struct handover_fsm *f, const struct handover_context *c)
+{
+    struct step s = {.f = f, .c = c};
+
+    f->instead_of = f->wish.home != c->self ? f->wish.home : 0;
+    f->has_lost = false;
+    if (!f->is_exclusive) {
+        s.actions.tell[0] = f->peer;
+        forget_peer(f);
+    }
+    enter(&s, HANDOVER_ACTIVE, 0);
+    return settle(&s);
+}
+
+struct handover_actions handover_fsm_end(struct handover_fsm *f, const struct handover_context *c)
+{
+    struct step s = {.f = f, .c = c};
+
+    end(&s);
+    return settle(&s);
+}

@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * When this node begins and ends to announce one address by one protocol. Pure: it takes the result
+ * of the election, the statements of other speakers and the time, and returns actions.
+ *
+ * Each node elects from its own copy of the objects, and the copies change at different times. So
+ * the election only says who should announce. A node asks the others before it begins, and goes on
+ * until its successor says that it has begun.
+ *
+ *   state     event                                          next      done
+ *   IDLE      elected                                        ASKING    ask all speakers
+ *   IDLE      another node is elected; this one is second    WATCHING
+ *   WATCHING  after 2 s, the elected node has it or wants it IDLE
+ *   WATCHING  it does not, and its view is not newer         ASKING    ask all speakers
+ *   ASKING    no node announces it, or time is up            WAITING
+ *   ASKING    a node offers it                               WAITING
+ *   ASKING    a node keeps it that cannot serve, and whose   WAITING
+ *             view is not newer
+ *   ASKING    a node keeps it                                STANDBY   ask it every second
+ *   STANDBY   that node offers it                            WAITING
+ *   STANDBY,  that node has ended or failed                  ASKING    ask all speakers
+ *   WAITING
+ *   WAITING   the proxy forwards it, or its time is up; at   READY
+ *             once in a failover. No other host has it
+ *   READY     handover_fsm_begin                             ACTIVE    tell the previous node
+ *   ACTIVE    another node is elected; with steady           OFFERING  ask that node
+ *             placement only if this one cannot serve, or
+ *             the home was edited
+ *   ACTIVE    another node announces it, and comes first     STANDBY   tell it
+ *   ACTIVE    another node announced it, and has ended       ACTIVE    send gratuitous frames
+ *   OFFERING  elected again                                  ACTIVE
+ *   OFFERING  another node has begun                         IDLE      tell it
+ *   OFFERING  no endpoint is left, and `linger_ns` is up     IDLE      tell the elected node
+ *   any       the configuration does not allow it            IDLE      tell the elected node
+ *
+ * BGP has no single owner: it uses neither WATCHING nor STANDBY, and asks only to learn how long it
+ * can afford to wait for the proxy.
+ *
+ * Without messages (no gossip, or a speaker of MetalLB or of an earlier release is alive), nobody
+ * is asked, and OFFERING ends with a gratuitous frame of another node or after `linger_ns`.
+ */
+#pragma once
+
+#include "announce/handover_wire.h"
+#include "base/mono.h"
+
+/* The longest wait for a proxy that reports "not ready" while another node serves. */
+#define HANDOVER_PROXY_MAX_NS (10 * NS_PER_SEC)
+
+/* With more speakers than this, a node asks only the one that was elected before. */
+enum { HANDOVER_ASK_ALL_MAX = 128 };
+
+enum handover_state {
+    HANDOVER_IDLE,
+    HANDOVER_WATCHING,
+    HANDOVER_ASKING,
+    HANDOVER_STANDBY,
+    HANDOVER_WAITING,
+    HANDOVER_READY,
+    HANDOVER_ACTIVE,   /* announces */
+    HANDOVER_OFFERING, /* announces */
+};
+
+/* The place of this node in the election, from the last to the first. */
+enum handover_role {
+    ROLE_BARRED,         /* it must not announce */
+    ROLE_ENDING,         /* it has no endpoint, and another node has */
+    ROLE_ABLE,           /* it can serve, but others come first: its endpoints terminate, say */
+    ROLE_ELIGIBLE,       /* it is a candidate */
+    ROLE_RUNNER_UP,      /* it is the second candidate */
+    ROLE_ELECTED_PARTLY, /* for a Service on the address, and ROLE_ENDING for another one */
+    ROLE_ELECTED,
+};
+
+/* What keeps this node from serving, from the least to the most serious. */
+enum handover_obstacle {
+    OBSTACLE_NONE,
+    OBSTACLE_PROXY_SILENT,  /* it does not answer at the health port */
+    OBSTACLE_PROXY_ASKED,   /* its first answer is pending */
+    OBSTACLE_PROXY_REFUSES, /* it reports "not ready" */
+    OBSTACLE_IN_USE,        /* another host or process has the address, or the probe is running */
+};
+
+/* Does another node announce the address? */
+enum handover_others { OTHERS_NONE, OTHERS_ENDING, OTHERS_SERVE };
+
+/* The view of another node, compared with ours. */
+enum handover_age { VIEW_OLDER, VIEW_SAME, VIEW_NEWER };
+
+/* What this node concludes from its own objects. Nodes are decide_announcer_hash; 0: none. */
+struct handover_wish {
+    enum handover_role role;
+    enum handover_obstacle obstacle;
+    enum handover_others others; /* a presumption, until the others have replied */
+    uint32_t elected;            /* another node that should announce it */
+    uint32_t predecessor;        /* the node that was elected before */
+    uint32_t unfit;              /* `peer` or `predecessor`, if that node cannot serve */
+    uint32_t home;               /* ANNOTATION_HOME, with steady placement */
+    bool is_steady;
+    bool is_new;        /* the Service has just got the address */
+    bool is_start;      /* this process has just started */
+    bool was_announced; /* by any node, this one included */
+    int64_t linger_ns;  /* how long OFFERING may last without an endpoint, or without messages */
+};
+
+/* What is the same for all addresses. */
+struct handover_context {
+    struct mono now;
+    uint32_t self;
+    const uint32_t *peers; /* the other live speakers, sorted */
+    size_t peer_count;
+    bool has_messages;     /* all of them exchange statements */
+    int64_t proxy_wait_ns; /* --wait-for-proxy */
+};
+
+struct handover_fsm {
+    struct handover_wish wish;
+    enum handover_state state;
+    bool is_exclusive; /* Layer 2: only one node may announce */
+    struct mono since; /* start of OFFERING, or of the wait for the proxy */
+    struct mono due;   /* of the next message; unset: none */
+    unsigned tries;    /* messages so far */
+
+    uint32_t peer; /* the other node that announces it, or did so last; 0: none */
+    enum handover_stance peer_stance;
+    enum handover_age peer_age;
+    enum handover_others others;
+    uint64_t pending[HANDOVER_ASK_ALL_MAX / 64]; /* ASKING: peers without a reply, by index */
+
+    uint32_t instead_of; /* the home for which this node stands in; 0: none */
+    bool was_announced;
+    bool is_failover;       /* the node that had it has failed */
+    bool is_overdue;        /* READY, though the proxy does not forward it */
+    bool is_taking;         /* `peer` does not agree to the handover */
+    bool has_lost;          /* it does not take it from a node with the same view */
+    bool is_contested;      /* hosts may have learned the hardware address of another node */
+    bool has_heard_elected; /* since it is contested */
+};
+
+/* Statements to send, each with the stance after the event. Nodes are 0 for none. */
+struct handover_actions {
+    uint32_t ask[2], tell[2];
+    bool asks_pending; /* ask the peers for which handover_fsm_is_pending */
+    bool tells_all;
+    bool repeats; /* send gratuitous frames */
+};
+
+/* A statement of another node about the address. */
+struct handover_heard {
+    uint32_t from;
+    enum handover_stance stance;
+    enum handover_age age;
+    uint16_t company, own_company; /* struct handover_header: theirs, and ours towards them */
+};
+
+/* `is_announced`: it starts as ACTIVE and elected. */
+struct handover_fsm handover_fsm_new(bool is_exclusive, bool is_announced);
+
+struct handover_actions handover_fsm_on_wish(struct handover_fsm *f,
+                                             const struct handover_context *c,
+                                             const struct handover_wish *wish);
+struct handover_actions handover_fsm_on_heard(struct handover_fsm *f,
+                                              const struct handover_context *c,
+                                              const struct handover_heard *heard);
+/* Another host has sent a gratuitous frame for the address. */
+struct handover_actions handover_fsm_on_rival(struct handover_fsm *f,
+                                              const struct handover_context *c);
+/* The peers of the context have changed. */
+struct handover_actions handover_fsm_on_peers(struct handover_fsm *f,
+                                              const struct handover_context *c);
+/* Call it at handover_fsm_deadline, which may be unset. */
+struct handover_actions handover_fsm_tick(struct handover_fsm *f, const struct handover_context *c);
+struct mono handover_fsm_deadline(const struct handover_fsm *f, const struct handover_context *c);
+
+/* This node has begun: in READY, or if handover_fsm_may_follow. */
+struct handover_actions handover_fsm_begin(struct handover_fsm *f,
+                                           const struct handover_context *c);
+/* This node has ended, because no Service on the address is announced any more. */
+struct handover_actions handover_fsm_end(struct handover_fsm *f, const struct handover_context *c);
+
+bool handover_fsm_announces(const struct handover_fsm *f);
+/* May it begin before READY, to join the other addresses of a Service on this node? */
+bool handover_fsm_may_follow(const struct handover_fsm *f);
+/* True if handover_fsm_new and the wish give the same behaviour, so that it need not be stored. */
+bool handover_fsm_is_at_rest(const struct handover_fsm *f);
+bool handover_fsm_is_pending(const struct handover_fsm *f, size_t peer);
+enum handover_stance handover_fsm_stance(const struct handover_fsm *f, uint32_t towards);
+
+/* The index of a node in c->peers, or -1. */
+int handover_find_peer(const struct handover_context *c, uint32_t node);
+/* VIEW_SAME also if each has missed a change that the other has seen. */
+enum handover_age handover_age_of(const struct handover_view *theirs,
+                                  const struct handover_view *ours);
+const char *handover_state_name(enum handover_state state); /* "standby" */

@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "announce/handover_peers.h"
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "decide/decide_asker.h"
+
+#include <event2/event_struct.h>
+#include <stdlib.h>
+
+/* How long after a partition the size of each side decides between two owners. */
+#define REGAINED_NS (10 * NS_PER_SEC)
+
+struct peer_entry {
+    uint32_t id;
+    char *name;           /* owned */
+    struct mono regained; /* when it appeared; unset: before this node was running */
+    uint16_t company;     /* the number of nodes on our side until then */
+    bool is_untold;       /* see handover_peers_take_regained */
+    struct wr outbox;     /* a datagram that is being filled; its bytes are owned */
+};
+
+struct handover_peers {
+    struct handover_peers_options options;
+    uint32_t self;
+    struct peer_entry *entries; /* sorted by id */
+    uint32_t *ids;              /* of the entries */
+    size_t count;
+    bool has_messages;
+    struct event flush;
+};
+
+static struct peer_entry *find(const struct handover_peers *p, uint32_t node)
+{
+    const struct handover_context c = {.peers = p->ids, .peer_count = p->count};
+    int index = handover_find_peer(&c, node);
+
+    return index >= 0 ? &p->entries[index] : NULL;
+}
+
+static uint16_t company_towards(const struct peer_entry *e, struct mono now)
+{
+    return mono_is_set(e->regained) && mono_sub(now, e->regained) < REGAINED_NS ? e->company : 0;
+}
+
+static struct handover_view own_view(const struct handover_peers *p)
+{
+    struct handover_view view = {0};
+
+    if (p->options.view != NULL)
+        p->options.view(p->options.arg, &view);
+    return view;
+}
+
+/* --- the table --- */
+
+static void entries_free(struct peer_entry *entries, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        free(entries[i].name);
+        free(entries[i].outbox.start);
+    }
+    free(entries);
+}
+
+/* The next table. */
+struct update {
+    struct handover_peers *peers;
+    struct peer_entry fresh; /* the values for a peer that appears */
+    struct peer_entry *entries;
+    size_t count, cap;
+    bool has_messages, has_new;
+};
+
+static void add_member(const struct membership_peer *member, void *arg)
+{
+    struct update *u = arg;
+    const struct handover_peers_options *o = &u->peers->options;
+    const struct member_interfaces *told;
+    struct peer_entry *old, *e;
+    uint32_t id;
+
+    if (!member->alive || str_eq(member->node, o->node))
+        return;
+    told = membership_interfaces(o->membership, member->node);
+    u->has_messages = u->has_messages && told != NULL && told->reach.knows_handover;
+    u->entries = array_grow(u->entries, &u->cap, u->count + 1, sizeof(*u->entries));
+    e = &u->entries[u->count++];
+    id = decide_announcer_hash(member->node);
+    old = find(u->peers, id);
+    if (old != NULL && str_eq(old->name, member->node)) {
+        *e = *old;
+        *old = (struct peer_entry){0};
+        return;
+    }
+    *e = u->fresh;
+    e->id = id;
+    e->name = xstrdup(member->node);
+    u->has_new = true;
+}
+
+static int by_id(const void *x, const void *y)
+{
+    const struct peer_entry *a = x, *b = y;
+
+    return (a->id > b->id) - (a->id < b->id);
+}
+
+/* The nodes of the other side come back one by one, and do not count as ours. */
+static uint16_t company_now(const struct handover_peers *p, struct mono now)
+{
+    uint16_t least = p->count < UINT16_MAX ? (uint16_t)(p->count + 1) : UINT16_MAX;
+
+    for (size_t i = 0; i < p->count; i++) {
+        uint16_t company = company_towards(&p->entries[i], now);
+
+        if (company != 0 && company < least)
+            least = company;
+    }
+    return least;
+}
+
+bool handover_peers_update(struct handover_peers *p, struct mono now, bool is_running)
+{
+    struct update u = {.peers = p, .has_messages = true};
+    bool changes;
+
+    if (p->options.membership == NULL)
+        return false;
+    if (is_running)
+        u.fresh =
+            (struct peer_entry){.regained = now, .company = company_now(p, now), .is_untold = true};
+    membership_each(p->options.membership, add_member, &u);
+    if (u.count > 1)
+        qsort(u.entries, u.count, sizeof(*u.entries), by_id);
+    p->ids = xreallocarray(p->ids, u.count + 1, sizeof(*p->ids));
+    for (size_t i = 0; i < u.count; i++) {
+        p->ids[i] = u.entries[i].id;
+        /* Statements of two nodes with the same number could not be told apart. */
+        if (p->ids[i] == p->self || (i > 0 && p->ids[i] == p->ids[i - 1]))
+            u.has_messages = false;
+    }
+    changes = u.has_new || u.count != p->count || u.has_messages != p->has_messages;
+    entries_free(p->entries, p->count);
+    p->entries = u.entries;
+    p->count = u.count;
+    p->has_messages = u.has_messages;
+    return changes;
+}
+
+void handover_peers_describe(const struct handover_peers *p, struct handover_context *c)
+{
+    c->self = p->self;
+    c->peers = p->ids;
+    c->peer_count = p->count;
+    c->has_messages = p->has_messages;
+}
+
+const char *handover_peers_name(const struct handover_peers *p, uint32_t node)
+{
+    const struct peer_entry *e = find(p, node);
+
+    return e != NULL ? e->name : NULL;
+}
+
+bool handover_peers_take_regained(struct handover_peers *p, uint32_t node)
+{
+    struct peer_entry *e = find(p, node);
+
+    if (e == NULL || !e->is_untold)
+        return false;
+    e->is_untold = false;
+    return true;
+}
+
+/* --- statements --- */
+
+static void send_outbox(const struct handover_peers *p, struct peer_entry *e)
+{
+    membership_note(p->options.membership, e->name, e->outbox.start, e->outbox.len);
+    free(e->outbox.start);
+    e->outbox = (struct wr){0};
+}
+
+static void on_flush(evutil_socket_t fd, short what, void *arg)
+{
+    struct handover_peers *p = arg;
+
+    (void)fd;
+    (void)what;
+    for (size_t i = 0; i < p->count; i++) {
+        if (p->entries[i].outbox.start != NULL)
+            send_outbox(p, &p->entries[i]);
+    }
+}
+
+void handover_peers_send(struct handover_peers *p, uint32_t node,
+                         const struct handover_statement *statement)
+{
+    struct peer_entry *e = find(p, node);
+
+    if (e == NULL)
+        return;
+    if (e->outbox.len + HANDOVER_STATEMENT_MAX > GOSSIP_NOTE_MAX)
+        send_outbox(p, e);
+    if (e->outbox.start == NULL) {
+        const struct handover_header header = {p->self, company_towards(e, mono_now()),
+                                               own_view(p)};
+
+        e->outbox = wr_to(xmalloc(GOSSIP_NOTE_MAX), GOSSIP_NOTE_MAX);
+        handover_write_header(&e->outbox, &header);
+        event_active(&p->flush, 0, 0);
+    }
+    handover_write_statement(&e->outbox, statement);
+}
+
+bool handover_peers_hear(const struct handover_peers *p, const struct handover_header *header,
+                         struct handover_heard *ret)
+{
+    const struct peer_entry *e = find(p, header->sender);
+    const struct handover_view view = own_view(p);
+
+    if (e == NULL)
+        return false;
+    *ret = (struct handover_heard){
+        .from = header->sender,
+        .age = handover_age_of(&header->view, &view),
+        .company = header->company,
+        .own_company = company_towards(e, mono_now()),
+    };
+    return true;
+}
+
+/* --- start and end --- */
+
+struct handover_peers *handover_peers_new(const struct handover_peers_options *options)
+{
+    struct handover_peers *p = xcalloc(1, sizeof(*p));
+
+    p->options = *options;
+    p->self = decide_announcer_hash(options->node);
+    p->has_messages = options->membership != NULL;
+    (void)event_assign(&p->flush, options->base, -1, 0, on_flush, p); /* valid arguments */
+    return p;
+}
+
+struct handover_peers *handover_peers_free(struct handover_peers *p)
+{
+    if (p == NULL)
+        return NULL;
+    (void)event_del(&p->flush);
+    entries_free(p->entries, p->count);
+    free(p->ids);
+    free(p);
+    return NULL;
+}

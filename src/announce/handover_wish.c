@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "announce/handover_wish.h"
+
+#include "announce/moves.h"
+
+#define LINGER_MARGIN_NS (1 * NS_PER_SEC) /* beyond the successor's wait for its proxy */
+
+static const char *node_name(const struct announce_answer *answer, size_t node)
+{
+    return answer->world->cfg->nodes.items[node];
+}
+
+static bool waits_for_proxy(const struct handover_question *q)
+{
+    return q->proxy_wait_ns > 0 && q->answer->health_port != 0;
+}
+
+/* --- Layer 2 --- */
+
+bool handover_holds_any(const struct handover *h, const struct announce_answer *answer)
+{
+    for (size_t i = 0; i < answer->ip_count; i++) {
+        if (handover_answers_for(h, answer->ips[i]))
+            return true;
+    }
+    return false;
+}
+
+static enum handover_role role_of_fitness(enum l2_fitness fitness)
+{
+    switch (fitness) {
+    case L2_BARRED:
+        return ROLE_BARRED;
+    case L2_WITHOUT_ENDPOINT:
+        return ROLE_ENDING;
+    case L2_LAST_RESORT:
+        return ROLE_ABLE;
+    case L2_FIT:
+        return ROLE_ELIGIBLE;
+    }
+    return ROLE_BARRED;
+}
+
+/* The roles below the second matter only to a node that has the address, or may get it. */
+static enum handover_role l2_role(const struct handover_question *q)
+{
+    const struct announce_answer *a = q->answer;
+    const struct l2_verdict *v = &a->l2;
+
+    if (a->refusals[ANNOUNCE_LAYER2] == NULL)
+        return ROLE_ELECTED;
+    if (!a->is_elsewhere)
+        return ROLE_BARRED;
+    if (v->eligible_count > 1 && (int)v->candidates[1].node == a->node &&
+        v->candidates[1].is_near == v->candidates[0].is_near)
+        return ROLE_RUNNER_UP;
+    if (!a->is_shared && !handover_holds_any(q->handover, a))
+        return ROLE_BARRED;
+    return role_of_fitness(decide_l2_fitness(a->world, &a->service, v, (size_t)a->node));
+}
+
+/* `node`, if it is alive and should not keep the address; else 0. */
+static uint32_t unfit(const struct handover_question *q, uint32_t node)
+{
+    const struct announce_answer *a = q->answer;
+    const char *name = handover_name_of(q->handover, node);
+    int index;
+
+    if (name == NULL || a->world == NULL)
+        return 0;
+    index = snapshot_node_index(a->world->cfg, name);
+    if (index < 0)
+        return node;
+    if (a->world->nodes[index].liveness != NODE_ALIVE)
+        return 0; /* it has just joined, and the next decision will know that */
+    return decide_l2_fitness(a->world, &a->service, &a->l2, (size_t)index) != L2_FIT ? node : 0;
+}
+
+/* A speaker of MetalLB does not go on answering for a node that waits. */
+static enum handover_others l2_others(const struct handover_question *q, uint32_t predecessor)
+{
+    const struct l2_verdict *v = &q->answer->l2;
+
+    if (predecessor == 0 || !handover_is_alive(q->handover, predecessor) ||
+        v->rules == L2_RULES_METALLB)
+        return OTHERS_NONE;
+    return v->eligible_count > 1 ? OTHERS_SERVE : OTHERS_ENDING;
+}
+
+static struct handover_wish l2_wish(const struct handover_question *q)
+{
+    const struct announce_answer *a = q->answer;
+    const struct announced *s = q->announced;
+    struct handover_wish w = {
+        .role = l2_role(q),
+        .elected =
+            a->is_elsewhere ? decide_announcer_hash(node_name(a, a->l2.candidates[0].node)) : 0,
+        .predecessor = s->is_given ? 0 : moves_holder_node(s->holder, a->ips[0]),
+        .home = a->home != NULL ? decide_announcer_hash(a->home) : 0,
+        .is_steady = a->is_steady,
+        .linger_ns = waits_for_proxy(q) ? HANDOVER_PROXY_MAX_NS + LINGER_MARGIN_NS : 0,
+    };
+    const char *peer;
+
+    w.was_announced = w.predecessor != 0;
+    if (q->is_start && w.role != ROLE_ELECTED)
+        w.predecessor = w.elected; /* no election has taken place that needs watching */
+    if (w.role != ROLE_ELECTED || announced_by(s, ANNOUNCE_LAYER2))
+        return w;
+    peer = handover_peer_of(q->handover, s);
+    w.unfit = unfit(q, peer != NULL ? decide_announcer_hash(peer) : w.predecessor);
+    w.others = l2_others(q, w.predecessor);
+    return w;
+}
+
+/* --- BGP --- */
+
+uint8_t handover_route_len(const struct announce_answer *answer, struct ip ip)
+{
+    uint8_t len = 0;
+
+    for (size_t i = 0; i < answer->ad_count; i++) {
+        if (prefix_contains(answer->ads[i].prefix, ip) && answer->ads[i].prefix.len > len)
+            len = answer->ads[i].prefix.len;
+    }
+    return len;
+}
+
+static struct handover_wish bgp_wish(const struct handover_question *q)
+{
+    const struct announce_answer *a = q->answer;
+    struct handover_wish w = {
+        .role = a->refusals[ANNOUNCE_BGP] == NULL ? ROLE_ELECTED : ROLE_BARRED,
+        .others = a->bgp_others.any        ? OTHERS_SERVE
+                  : a->bgp_others.yielding ? OTHERS_ENDING
+                                           : OTHERS_NONE,
+        .was_announced = q->announced->was_routed,
+        .linger_ns =
+            a->bgp.is_yielding && waits_for_proxy(q) ? q->proxy_wait_ns + LINGER_MARGIN_NS : 0,
+    };
+
+    if (a->may_keep_routes && announced_by(q->announced, ANNOUNCE_BGP))
+        w.role = ROLE_ABLE;
+    if (w.others != OTHERS_NONE)
+        w.elected = decide_announcer_hash(node_name(a, a->bgp_others.node));
+    return w;
+}
+
+struct handover_wish handover_wish_of(const struct handover_question *q,
+                                      enum announce_protocol protocol)
+{
+    struct handover_wish w = protocol == ANNOUNCE_LAYER2 ? l2_wish(q) : bgp_wish(q);
+
+    w.is_new = q->announced->is_given;
+    w.is_start = q->is_start;
+    return w;
+}

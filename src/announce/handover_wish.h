@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Turns the decision about a Service into the input of its handover (handover_fsm.h). */
+#pragma once
+
+#include "announce/handover.h"
+#include "decide/decide_node.h"
+
+struct handover_question {
+    const struct handover *handover;
+    const struct announced *announced;
+    const struct announce_answer *answer;
+    int64_t proxy_wait_ns; /* 0: no node waits for its proxy */
+    bool is_start;         /* the first evaluation of all Services */
+};
+
+/* The wish for every address of the Service, without obstacles. */
+struct handover_wish handover_wish_of(const struct handover_question *q,
+                                      enum announce_protocol protocol);
+
+/* The length of the most specific of our routes to the address. */
+uint8_t handover_route_len(const struct announce_answer *answer, struct ip ip);
+
+/* Does this node announce an address of the Service by Layer 2, perhaps for another Service? */
+bool handover_holds_any(const struct handover *h, const struct announce_answer *answer);
