@@ -67,6 +67,9 @@ struct decide_node {
     size_t unready_count;
 };
 
+/* Sets the members that come from the Node object, and leaves those that speakers report. */
+void decide_node_set_object(struct decide_node *n, const struct node *object);
+
 /* Returns true if the Service is in n->unready. */
 bool decide_is_unready(const struct decide_node *n, const struct object *service);
 

@@ -189,6 +189,16 @@ struct prefix decide_reported_prefix(const char *report, const char *interface)
     return p;
 }
 
+void decide_node_set_object(struct decide_node *n, const struct node *object)
+{
+    n->network_unavailable = object->network_unavailable;
+    n->exclude_from_lb = object->exclude_from_lb;
+    n->drain = object->drain;
+    n->weight = object->weight;
+    n->internal_v4 = object->internal_v4;
+    n->internal_v6 = object->internal_v6;
+}
+
 static void fill_flags(struct decide_node *nodes, const struct snapshot *cfg, struct store *store)
 {
     struct object_list list = store_list(store, OBJ_NODE);
@@ -197,14 +207,8 @@ static void fill_flags(struct decide_node *nodes, const struct snapshot *cfg, st
         const struct object *o = list.items[i];
         int at = snapshot_node_index(cfg, o->meta.name);
 
-        if (at < 0)
-            continue;
-        nodes[at].network_unavailable = o->node.network_unavailable;
-        nodes[at].exclude_from_lb = o->node.exclude_from_lb;
-        nodes[at].drain = o->node.drain;
-        nodes[at].weight = o->node.weight;
-        nodes[at].internal_v4 = o->node.internal_v4;
-        nodes[at].internal_v6 = o->node.internal_v6;
+        if (at >= 0)
+            decide_node_set_object(&nodes[at], &o->node);
     }
 }
 

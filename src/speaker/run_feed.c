@@ -159,7 +159,7 @@ struct decision {
     struct offer offer;       /* of other nodes; there may be none */
     struct holdings own;      /* addresses of the new plan; only with membership */
     struct arena *known;      /* owned: the nodes below */
-    struct map nodes;         /* by name: struct decide_node, as reported by the members */
+    struct map nodes;         /* by name: struct decide_node, with the reports of members */
     struct folder_state *made;
 };
 
@@ -191,26 +191,21 @@ static void copy_known(struct decision *d, struct store *store)
         const char *name = arena_strdup(d->known, nodes.items[i]->meta.name);
 
         *n = (struct decide_node){0};
+        decide_node_set_object(n, &nodes.items[i]->node);
         announcer_know(d->run->announcer, name, n, d->known);
         run_endpoints_know(d->run->endpoints, name, n, d->known);
         (void)map_put_str(&d->nodes, name, n); /* names are unique */
     }
 }
 
-/* Combines what members report with what the Node object says. */
 static void on_node(void *arg, const char *name, struct decide_node *node, struct arena *a)
 {
     const struct decision *d = arg;
-    const struct decide_node *known = map_find_str(&d->nodes, name), object = *node;
+    const struct decide_node *known = map_find_str(&d->nodes, name);
 
     (void)a;
-    if (known == NULL)
-        return;
-    *node = *known;
-    node->network_unavailable = object.network_unavailable;
-    node->exclude_from_lb = object.exclude_from_lb;
-    node->drain = object.drain;
-    node->weight = object.weight;
+    if (known != NULL)
+        *node = *known;
 }
 
 static void free_arena(void *a)

@@ -274,15 +274,10 @@ static void report_interfaces(const struct speaker *sp)
 static struct decide_node node_now(const struct speaker *sp, const char *name)
 {
     const struct object *o = store_find(sp->cluster.store, OBJ_NODE, "", name);
-    struct decide_node n = {
-        .network_unavailable = o != NULL && o->node.network_unavailable,
-        .exclude_from_lb = o != NULL && o->node.exclude_from_lb,
-        .drain = o != NULL ? o->node.drain : NODE_DRAIN_NO,
-        .weight = o != NULL ? o->node.weight : 0,
-        .internal_v4 = o != NULL ? o->node.internal_v4 : (struct ip){0},
-        .internal_v6 = o != NULL ? o->node.internal_v6 : (struct ip){0},
-    };
+    struct decide_node n = {0};
 
+    if (o != NULL)
+        decide_node_set_object(&n, &o->node);
     announcer_know(sp->announcer, name, &n, sp->config.heard);
     return n;
 }
