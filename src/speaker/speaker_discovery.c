@@ -9,10 +9,10 @@
  * speakers together list no more often than a hundred would. An isolated speaker returns to five
  * minutes.
  *
- * The speaker joins only after it has read everything: from then on the others leave to it the
- * addresses that it wins, and it must be able to answer for them. Services wait until all Pods have
- * joined, or for half a second: a speaker that considers itself alone would announce every address.
- * A Pod that refuses the connection may be starting, too.
+ * The speaker joins only after it has read everything and has a valid configuration: from then on
+ * the others leave to it the addresses that it wins, and it must be able to answer for them.
+ * Services wait until all Pods have joined, or for half a second: a speaker that considers itself
+ * alone would announce every address. A Pod that refuses the connection may be starting, too.
  */
 #include "base/log.h"
 #include "base/random.h"
@@ -32,7 +32,7 @@ struct discovery {
     unsigned retry_s;         /* the pause after the last failure; 0: there was none */
     uint64_t random;
 
-    bool may_join;             /* all other objects have been read */
+    bool may_join;             /* a configuration is in force */
     struct gossip_addr *peers; /* of the last complete list */
     size_t peer_count;
 
@@ -192,7 +192,7 @@ struct discovery *discovery_new(struct speaker *sp, void (*settled)(struct speak
     return d;
 }
 
-void discovery_on_synced(struct discovery *d)
+void discovery_on_configured(struct discovery *d)
 {
     const struct timeval at_last = {.tv_usec = SETTLE_NS / NS_PER_US};
 

@@ -302,6 +302,7 @@ static void refresh_nodes(struct speaker *sp)
 static void adopt(struct speaker *sp, struct reading *r, uint64_t hash)
 {
     struct speaker_config *c = &sp->config;
+    bool is_first = c->cfg == NULL;
 
     snapshot_unref(c->cfg);
     c->cfg = TAKE(r->cfg);
@@ -321,6 +322,8 @@ static void adopt(struct speaker *sp, struct reading *r, uint64_t hash)
     log_warnings(&r->warnings);
     log_info("config reloaded", F_S("controller", "ConfigReconciler"), F_S("event", "configLoaded"),
              F_U("pools", c->cfg->pool_count), F_U("nodes", c->cfg->nodes.count));
+    if (is_first && sp->discovery != NULL)
+        discovery_on_configured(sp->discovery);
 }
 
 /* An announced Service whose addresses are in no pool of that configuration, or NULL. */
@@ -653,8 +656,6 @@ static void on_synced(void *arg)
 
     sp->synced = true;
     speaker_schedule(sp, TODO_CONFIG);
-    if (sp->discovery != NULL)
-        discovery_on_synced(sp->discovery);
 }
 
 static void on_completed(void *arg, enum object_kind kind)

@@ -274,5 +274,5 @@ void peer_event(void *arg, enum bgp_event event, const char *peer, const char *t
 struct discovery *discovery_new(struct speaker *sp, void (*settled)(struct speaker *sp));
 struct discovery *discovery_free(struct discovery *d);
 DEFINE_CLEANUP(struct discovery, discovery_free);
-void discovery_on_members(struct discovery *d); /* members joined or left */
-void discovery_on_synced(struct discovery *d);  /* everything was read: it may join */
+void discovery_on_members(struct discovery *d);    /* members joined or left */
+void discovery_on_configured(struct discovery *d); /* it can announce, and may join */
