@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/map.h"
+#include "base/mono.h"
 #include "base/text.h"
 #include "config/config.h"
 #include "decide/placement.h"
@@ -14,16 +15,31 @@
 
 enum { ASKED_AT_ONCE = 50 }; /* Services per turn of the loop */
 
+/*
+ * A node that was cut off has announced every address, and its reports arrive when it is back. The
+ * real owner deletes them at once. So a report counts only when it has been the only one this long.
+ */
+#define SETTLE_NS (2 * NS_PER_SEC)
+#define SETTLE_CHECK_NS (250 * NS_PER_MS)
+
 /* A Service whose address has a home, or waits for one. */
 struct resident {
     char *home; /* owned; NULL: no node is eligible, or a speaker does not support homes */
     char service[];
 };
 
-/* The node that announces a Service. */
-struct announcer {
-    const char *node;
-    const char *instead_of; /* the home that it stands in for, or ""; both stored after the key */
+/* A ServiceL2Status. */
+struct report {
+    struct report *next;
+    char *name, *node; /* owned */
+    char *instead_of;  /* the home that the node stands in for; owned; NULL: none */
+};
+
+/* The nodes that report that they announce a Service. */
+struct reports {
+    struct report *newest; /* owned */
+    struct mono changed;
+    bool is_settled; /* SETTLE_NS have passed since then */
     char service[];
 };
 
@@ -39,11 +55,11 @@ struct homes {
     struct decide_world world;
     struct placement placement;
 
-    struct map residents;  /* "namespace/name" -> struct resident, owned */
-    struct map announcers; /* "namespace/name" -> struct announcer, owned */
-    struct map due;        /* Services to re-evaluate; owned keys */
+    struct map residents; /* "namespace/name" -> struct resident, owned */
+    struct map reports;   /* "namespace/name" -> struct reports, owned */
+    struct map due;       /* Services to re-evaluate; owned keys */
     bool all_are_due;
-    struct event work;
+    struct event work, settle;
 };
 
 /* --- Services to re-evaluate --- */
@@ -199,87 +215,147 @@ static bool world_read(struct homes *h)
 
 /* --- nodes that announce --- */
 
-static char *key_of_status(const struct object *o)
+static char *key_of_status(const struct meta *m)
 {
-    const char *name = label_find(&o->meta.labels, "metallb.io/service-name");
-    const char *namespace = label_find(&o->meta.labels, "metallb.io/service-namespace");
+    const char *name = label_find(&m->labels, "metallb.io/service-name");
+    const char *namespace = label_find(&m->labels, "metallb.io/service-namespace");
 
     return name != NULL && namespace != NULL ? xasprintf("%s/%s", namespace, name) : NULL;
 }
 
-static void announcer_del(struct homes *h, const char *key)
+static void report_del(struct report **at)
 {
-    free(map_del_str(&h->announcers, key));
+    struct report *r = *at;
+
+    *at = r->next;
+    free(r->name);
+    free(r->node);
+    free(r->instead_of);
+    free(r);
 }
 
-static void announcer_put(struct homes *h, const char *key, const char *node,
-                          const char *instead_of)
+static void reports_del(struct homes *h, struct reports *all)
 {
-    size_t key_size = strlen(key) + 1, node_size = strlen(node) + 1;
-    struct announcer *a = xcalloc(1, sizeof(*a) + key_size + node_size + strlen(instead_of) + 1);
-
-    announcer_del(h, key);
-    memcpy(a->service, key, key_size);
-    a->node = memcpy(a->service + key_size, node, node_size);
-    a->instead_of = memcpy(a->service + key_size + node_size, instead_of, strlen(instead_of) + 1);
-    (void)map_put_str(&h->announcers, a->service, a);
+    (void)map_del_str(&h->reports, all->service); /* which is `all` */
+    while (all->newest != NULL)
+        report_del(&all->newest);
+    free(all);
 }
 
-/* Ignores updates: the annotation of a status does not change after its creation. */
-static void on_status(struct homes *h, const struct kube_change *c)
+static struct reports *reports_get(struct homes *h, const char *key)
 {
-    const struct object *o = c->new != NULL ? c->new : c->old;
-    CLEANUP(xfreep) char *key = key_of_status(o);
-    const char *node = label_find(&o->meta.labels, "metallb.io/node");
-    const char *instead_of = label_find(&o->meta.annotations, ANNOTATION_INSTEAD_OF);
-    const struct announcer *known = key != NULL ? map_find_str(&h->announcers, key) : NULL;
+    struct reports *all = map_find_str(&h->reports, key);
+    size_t size = strlen(key) + 1;
 
-    if (key == NULL || node == NULL || (c->old != NULL && c->new != NULL))
-        return;
-    if (c->new != NULL) {
-        announcer_put(h, key, node, instead_of != NULL ? instead_of : "");
-        if (instead_of != NULL)
-            ask_again(h, key);
-    } else if (known != NULL && str_eq(known->node, node)) {
-        announcer_del(h, key);
+    if (all != NULL)
+        return all;
+    all = xcalloc(1, sizeof(*all) + size);
+    memcpy(all->service, key, size);
+    (void)map_put_str(&h->reports, all->service, all);
+    return all;
+}
+
+static void settle_later(struct homes *h)
+{
+    const struct timeval delay = delay_from_ns(SETTLE_CHECK_NS);
+
+    if (!evtimer_pending(&h->settle, NULL))
+        (void)event_add(&h->settle, &delay); /* fails only without memory */
+}
+
+static void on_settle(evutil_socket_t fd, short what, void *arg)
+{
+    struct homes *h = arg;
+    struct mono now = mono_now();
+
+    (void)fd;
+    (void)what;
+    MAP_EACH (&h->reports, e) {
+        struct reports *all = e->value;
+
+        if (all->is_settled)
+            continue;
+        all->is_settled = mono_sub(now, all->changed) >= SETTLE_NS;
+        if (!all->is_settled)
+            settle_later(h);
+        else if (map_find_str(&h->residents, all->service) != NULL)
+            ask_again(h, all->service);
     }
 }
 
-/* --- the home of a Service --- */
-
-/* The current home: the annotation, or the node that serves the address in its place. An address
- * that was in use before it got a home stays where it is. */
-static const char *home_now(struct homes *h, const struct object *service, const char *key)
+/* Ignores updates: the labels and the annotation of a status do not change after its creation. */
+static void on_status(struct homes *h, const struct kube_change *c)
 {
-    const char *home = label_find(&service->meta.annotations, ANNOTATION_HOME);
-    struct announcer *a = map_find_str(&h->announcers, key);
+    const struct meta *m = c->new != NULL ? &c->new->meta : &c->old->meta;
+    CLEANUP(xfreep) char *key = key_of_status(m);
+    const char *node = label_find(&m->labels, "metallb.io/node");
+    const char *instead_of = label_find(&m->annotations, ANNOTATION_INSTEAD_OF);
+    struct reports *all;
+    struct report **at;
 
-    if (a == NULL)
-        return home;
-    if (home == NULL || str_eq(a->instead_of, home))
-        return a->node;
-    if (str_eq(a->node, home))
-        a->instead_of = ""; /* it has become the home */
-    return home;
+    if (key == NULL || node == NULL || (c->old != NULL && c->new != NULL))
+        return;
+    all = reports_get(h, key);
+    all->changed = mono_now();
+    all->is_settled = false;
+    settle_later(h);
+    if (c->new != NULL) {
+        struct report *r = xcalloc(1, sizeof(*r));
+
+        *r = (struct report){all->newest, xstrdup(m->name), xstrdup(node),
+                             instead_of != NULL ? xstrdup(instead_of) : NULL};
+        all->newest = r;
+        return;
+    }
+    for (at = &all->newest; *at != NULL && !str_eq((*at)->name, m->name);)
+        at = &(*at)->next;
+    if (*at != NULL)
+        report_del(at);
+    if (all->newest == NULL)
+        reports_del(h, all);
 }
+
+/* --- the home of a Service --- */
 
 static bool is_node(const struct homes *h, const char *name)
 {
     return name != NULL && snapshot_node_index(h->cfg, name) >= 0;
 }
 
+/* The home after `home`: the node that stands in for it, once that is certain. */
+static const char *home_after(const struct homes *h, struct reports *all, const char *home)
+{
+    struct report *only = all != NULL && all->newest->next == NULL ? all->newest : NULL;
+
+    if (only == NULL || !is_node(h, only->node))
+        return home;
+    if (str_eq(only->node, home))
+        free(TAKE(only->instead_of)); /* it has become the home, and may be sent back by an edit */
+    return all->is_settled && (!is_node(h, home) || str_eq(only->instead_of, home)) ? only->node
+                                                                                    : home;
+}
+
+/*
+ * Speakers take a change of the annotation for the wish to move the address. So an address that is
+ * in use gets the node that has it, also after the annotation was removed, and only a new address
+ * gets the node with the fewest.
+ */
 static void find_home(struct homes *h, struct resident *r, const struct decide_service *s,
                       struct arena *a)
 {
-    const char *home = home_now(h, s->service, r->service);
+    const char *home = label_find(&s->service->meta.annotations, ANNOTATION_HOME);
+    struct reports *all = map_find_str(&h->reports, r->service);
     int chosen;
 
-    if (is_node(h, home)) {
-        set_home(h, r, home);
+    if (home == NULL && is_node(h, r->home))
+        home = r->home; /* it is being written, or was removed */
+    if (home == NULL && all != NULL)
+        home = all->newest->node;
+    if (home != NULL) {
+        home = home_after(h, all, home);
+        set_home(h, r, is_node(h, home) ? home : NULL);
         return;
     }
-    if (is_node(h, r->home))
-        return; /* it is being written */
     set_home(h, r, NULL);
     chosen = placement_choose(&h->placement, s, a);
     if (chosen >= 0)
@@ -406,8 +482,8 @@ static void watch_stop(struct homes *h)
     h->store = store_free(h->store);
     MAP_EACH (&h->residents, e)
         resident_del(h, ((const struct resident *)e->value)->service);
-    MAP_EACH (&h->announcers, e)
-        announcer_del(h, ((const struct announcer *)e->value)->service);
+    MAP_EACH (&h->reports, e)
+        reports_del(h, e->value);
 }
 
 void homes_on_advertisements(struct homes *h)
@@ -433,6 +509,7 @@ struct homes *homes_new(const struct homes_options *options)
     h->options = *options;
     event_assign(&h->work, options->cluster->base, -1, 0, on_work, h);
     event_priority_set(&h->work, LOOP_PRIORITY_WORK);
+    evtimer_assign(&h->settle, options->cluster->base, on_settle, h);
     return h;
 }
 
@@ -441,13 +518,14 @@ struct homes *homes_free(struct homes *h)
     if (h == NULL)
         return NULL;
     event_del(&h->work);
+    event_del(&h->settle);
     if (h->watch != NULL)
         watch_stop(h);
     MAP_EACH (&h->due, e)
         free(e->value);
     map_done(&h->due);
     map_done(&h->residents);
-    map_done(&h->announcers);
+    map_done(&h->reports);
     free(h);
     return NULL;
 }

@@ -4,8 +4,9 @@
  *
  * The controller gives each address a home, the eligible node with the fewest addresses, and writes
  * it into the annotation steellb.io/home of the Service. Speakers elect that node while it is
- * eligible, and otherwise by the usual rules (decide_l2). The node that then announces reports that
- * in its ServiceL2Status, and becomes the new home, so the address does not move back.
+ * eligible, and otherwise by the usual rules (decide_l2). A node that has the address keeps it
+ * until the annotation names another one (announce/handover_fsm.h). It reports in its
+ * ServiceL2Status for which home it stands in, and becomes the new home.
  */
 #pragma once
 

@@ -4,6 +4,7 @@
  * first, then Services. The entry points are near the end: on_change receives every watch event,
  * and on_work does the pending work.
  */
+#include "announce/handover.h"
 #include "announce/reach.h"
 #include "base/hash.h"
 #include "base/log.h"
@@ -493,13 +494,13 @@ static char *lost_home(const struct speaker *sp, const struct speaker_service *s
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     struct announce_answer answer;
-    const struct l2_verdict *v = &answer.l2;
+    uint32_t home = handover_instead_of(&s->announced);
 
-    service_ask(sp, s, a, &answer);
-    if (answer.action != ANNOUNCE || v->home < 0 || v->eligible_count == 0 ||
-        v->candidates[0].is_home)
+    if (home == 0)
         return NULL;
-    return xstrdup(sp->config.cfg->nodes.items[v->home]);
+    service_ask(sp, s, a, &answer);
+    return answer.home != NULL && decide_announcer_hash(answer.home) == home ? xstrdup(answer.home)
+                                                                             : NULL;
 }
 
 static void service_evaluate(struct speaker *sp, struct speaker_service *s)

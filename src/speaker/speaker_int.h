@@ -202,7 +202,7 @@ struct speaker {
     /* Why no node announces the Service, if this node is the one to tell; NULL otherwise. The
      * caller frees it. */
     char *(*missing_step)(const struct speaker *sp, const struct speaker_service *s);
-    /* The address's home node if it cannot serve the address, else NULL. The caller frees it. */
+    /* The address's home node if this node stands in for it, else NULL. The caller frees it. */
     char *(*lost_home)(const struct speaker *sp, const struct speaker_service *s);
     struct event report_timer;
     struct report_budget budget;
