@@ -29,6 +29,12 @@ void bitset_add(struct bitset *s, size_t i)
     s->words[i / 64] |= UINT64_C(1) << (i % 64);
 }
 
+void bitset_del(struct bitset *s, size_t i)
+{
+    assert(i < s->size);
+    s->words[i / 64] &= ~(UINT64_C(1) << (i % 64));
+}
+
 bool bitset_has(const struct bitset *s, size_t i)
 {
     return i < s->size && (s->words[i / 64] >> (i % 64) & 1) != 0;

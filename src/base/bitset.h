@@ -16,6 +16,7 @@ struct bitset {
 
 struct bitset bitset_new(struct arena *a, size_t size);
 void bitset_add(struct bitset *s, size_t i);
+void bitset_del(struct bitset *s, size_t i);
 bool bitset_has(const struct bitset *s, size_t i);       /* false outside the set's size */
 size_t bitset_next(const struct bitset *s, size_t from); /* first member >= from, else the size */
 bool bitset_is_empty(const struct bitset *s);

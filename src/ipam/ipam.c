@@ -69,13 +69,6 @@ void claim_resolve(const struct ipam *m, struct claim *c)
 
 /* --- addresses in use --- */
 
-static struct ip_use *ip_use_find(const struct ipam *m, struct ip a)
-{
-    struct ip_key key = ip_key(a);
-
-    return map_find(&m->ip_uses, &key, sizeof(key));
-}
-
 static void count_address(struct ipam *m, const struct span *s, int by)
 {
     struct pool_state *p = &m->pools[s->pool];
@@ -88,27 +81,9 @@ static void count_address(struct ipam *m, const struct span *s, int by)
 
 static void ip_use_occupy(struct ipam *m, struct ip_use *s, struct ip a)
 {
-    struct span *span = span_find(m, a);
-
     s->is_used = true;
-    ip_set_add(&span->used, span_position_of(span, a));
-    count_address(m, span, 1);
-}
-
-static void ip_use_vacate(struct ipam *m, struct ip_use *s, struct ip a)
-{
-    struct span *span;
-
-    if (!s->is_used)
-        return;
-    span = span_find(m, a);
-    ip_set_del(&span->used, span_position_of(span, a));
-    count_address(m, span, -1);
-}
-
-static struct holder **ip_use_holders(struct ip_use *s)
-{
-    return s->cap == 0 ? &s->only : s->all;
+    count_address(m, span_find(m, a), 1);
+    ipam_index(m, a);
 }
 
 static void ip_use_grow(struct ip_use *s)
@@ -175,22 +150,14 @@ static void ip_use_del(struct ipam *m, struct ip a, const struct holder *h)
         return;
     if (h->group != NULL)
         ip_set_del(&h->group->members, a);
-    ip_use_vacate(m, s, a);
+    if (s->is_used)
+        count_address(m, span_find(m, a), -1);
     map_del(&m->ip_uses, &s->key, sizeof(s->key));
     ip_use_free(s);
+    ipam_index(m, a);
 }
 
 /* --- holders --- */
-
-static const char *holder_key(const struct holder *h)
-{
-    return (const char *)&h->ports[h->port_count];
-}
-
-struct holder *holder_find(const struct ipam *m, const char *key)
-{
-    return map_find_str(&m->holders, key);
-}
 
 static struct holder *holder_free(struct ipam *m, struct holder *h)
 {
@@ -260,137 +227,22 @@ static bool holder_is(const struct holder *h, const struct claim *c, const struc
 
 /* --- assignment --- */
 
-/* Finds the pool that contains all of the addresses. */
-static bool pool_of(const struct ipam *m, size_t *ret, const struct ip *ips, size_t count)
-{
-    const struct span *first = count > 0 ? span_find(m, ips[0]) : NULL;
-
-    if (first == NULL)
-        return false;
-    for (size_t i = 1; i < count; i++) {
-        const struct span *s = span_find(m, ips[i]);
-
-        if (s == NULL || s->pool != first->pool)
-            return false;
-    }
-    *ret = first->pool;
-    return true;
-}
-
-static enum ipam_sharing_rule broken_rule(const struct claim *c, const struct group *theirs)
-{
-    if (str_empty(c->sharing))
-        return IPAM_SHARING_NOT_WANTED;
-    if (theirs == NULL)
-        return IPAM_SHARING_NOT_ALLOWED;
-    return str_eq(theirs->key, c->sharing) ? IPAM_SHARING_BACKENDS_DIFFER
-                                           : IPAM_SHARING_KEYS_DIFFER;
-}
-
-static const struct ip *copy_ips(struct arena *a, const struct ip *ips, size_t count)
-{
-    return count > 0 ? arena_memdup(a, ips, count * sizeof(*ips)) : NULL;
-}
-
-static enum ipam_code refuse_identity(const struct claim *c, struct ip_use *s, struct arena *a,
-                                      struct ipam_reason *why)
-{
-    struct string_list others = {.items = arena_calloc(a, s->count, sizeof(*others.items))};
-    struct holder **holders = ip_use_holders(s);
-
-    for (size_t i = 0; i < s->count; i++) {
-        if (!str_eq(holder_key(holders[i]), c->key))
-            others.items[others.count++] = arena_strdup(a, holder_key(holders[i]));
-    }
-    qsort(others.items, others.count, sizeof(*others.items), str_cmp_ptr);
-    return ipam_refuse(why, (struct ipam_reason){.code = IPAM_SHARING_KEY_IN_USE,
-                                                 .text = c->key,
-                                                 .names = others,
-                                                 .rule = broken_rule(c, holders[0]->group)});
-}
-
-static const struct holder *port_holder(struct ip_use *s, const struct port_use *p)
-{
-    struct holder **holders = ip_use_holders(s);
-
-    for (size_t i = 0; i < s->count; i++) {
-        for (size_t k = 0; k < holders[i]->port_count; k++) {
-            if (holders[i]->ports[k] == p)
-                return holders[i];
-        }
-    }
-    return NULL;
-}
-
-/* May the Service use an address that others hold? A Service alone on its address may change its
- * ports and sharing key. */
-enum ipam_code claim_check_sharing(const struct ipam *m, const struct claim *c, struct ip ip,
-                                   struct arena *a, struct ipam_reason *why)
-{
-    struct ip_use *s = ip_use_find(m, ip);
-
-    if (s == NULL || (s->count == 1 && str_eq(holder_key(ip_use_holders(s)[0]), c->key)))
-        return IPAM_OK;
-    if (c->group == NULL || ip_use_holders(s)[0]->group != c->group)
-        return refuse_identity(c, s, a, why);
-    for (size_t i = 0; i < c->port_count; i++) {
-        const struct claim_port *p = &c->ports[i];
-        const struct holder *by;
-
-        if (p->use == NULL || !ip_set_has(&p->use->shared, ip))
-            continue;
-        by = port_holder(s, p->use);
-        if (by == NULL || str_eq(holder_key(by), c->key))
-            continue;
-        return ipam_refuse(why, (struct ipam_reason){.code = IPAM_PORT_IN_USE,
-                                                     .text = arena_strdup(a, holder_key(by)),
-                                                     .addrs = copy_ips(a, &ip, 1),
-                                                     .addr_count = 1,
-                                                     .protocol = p->protocol,
-                                                     .port = p->port});
-    }
-    return IPAM_OK;
-}
-
-/* The checks have the same order as in MetalLB, since the first failure is reported. */
 enum ipam_code claim_assign(struct ipam *m, struct claim *c, const struct ip *ips, size_t count,
                             struct arena *a, struct ipam_reason *why)
 {
-    struct ipam_reason about = {.addrs = copy_ips(a, ips, count), .addr_count = count};
+    struct holder *h = holder_find(m, c->key);
     enum ipam_code code;
-    const struct pool *p;
-    struct holder *h;
-    size_t pool;
 
-    if (!pool_of(m, &pool, ips, count)) {
-        about.code = IPAM_NOT_IN_ANY_POOL;
-        return ipam_refuse(why, about);
-    }
-    p = &m->cfg->pools[pool];
-    if (!pool_serves(p, &c->service->meta))
-        return ipam_refuse(why,
-                           (struct ipam_reason){.code = IPAM_POOL_NOT_COMPATIBLE, .pool = p->name});
-    if (count > IPAM_MAX_ADDRS) {
-        about.code = IPAM_MORE_THAN_TWO;
-        return ipam_refuse(why, about);
-    }
-    if (count == 2 && ips[0].family == ips[1].family) {
-        about.code = IPAM_PAIR_OF_ONE_FAMILY;
-        return ipam_refuse(why, about);
-    }
     claim_resolve(m, c);
-    for (size_t i = 0; i < count; i++) {
-        code = claim_check_sharing(m, c, ips[i], a, why);
-        if (code != IPAM_OK)
-            return code;
-    }
-    h = holder_find(m, c->key);
+    code = claim_may_have(m, c, ips, count, a, why);
+    if (code != IPAM_OK)
+        return code;
     if (h != NULL && holder_is(h, c, ips, count)) {
         memcpy(h->ips, ips, count * sizeof(*ips));
         return IPAM_OK;
     }
     holder_release(m, c->key);
-    holder_record(m, c, pool, ips, count);
+    holder_record(m, c, (size_t)ipam_pool_index(m, ips[0]), ips, count);
     return IPAM_OK;
 }
 
@@ -398,20 +250,19 @@ enum ipam_code claim_assign(struct ipam *m, struct claim *c, const struct ip *ip
 
 struct ipam_counters ipam_pool_counters(const struct ipam *m, const struct pool *p)
 {
-    for (size_t i = 0; m->cfg != NULL && i < m->cfg->pool_count; i++) {
-        const struct pool_state *s = &m->pools[i];
+    const struct pool *now = m->cfg != NULL ? snapshot_pool_find(m->cfg, p->name) : NULL;
+    const struct pool_state *s;
 
-        if (!str_eq(m->cfg->pools[i].name, p->name))
-            continue;
-        return (struct ipam_counters){
-            .assigned_v4 = s->assigned_v4,
-            .assigned_v6 = s->assigned_v6,
-            .available_v4 = s->capacity_v4 - s->assigned_v4,
-            .available_v6 = s->capacity_v6 - s->assigned_v6,
-            .total = s->capacity,
-        };
-    }
-    return (struct ipam_counters){0}; /* a pool that no longer exists */
+    if (now == NULL)
+        return (struct ipam_counters){0}; /* a pool that no longer exists */
+    s = &m->pools[now - m->cfg->pools];
+    return (struct ipam_counters){
+        .assigned_v4 = s->assigned_v4,
+        .assigned_v6 = s->assigned_v6,
+        .available_v4 = s->capacity_v4 - s->assigned_v4,
+        .available_v6 = s->capacity_v6 - s->assigned_v6,
+        .total = s->capacity,
+    };
 }
 
 struct ipam *ipam_new(void)
@@ -464,7 +315,7 @@ void ipam_set_snapshot(struct ipam *m, struct snapshot *cfg)
         struct holder *h = e->value;
         size_t pool;
 
-        if (!pool_of(m, &pool, h->ips, h->ip_count)) {
+        if (!ipam_pool_of_all(m, &pool, h->ips, h->ip_count)) {
             holder_release(m, holder_key(h));
             continue;
         }
@@ -494,11 +345,31 @@ size_t ipam_holding(const struct ipam *m, const char *namespace, const char *nam
     return h->ip_count;
 }
 
-enum ipam_code ipam_assign(struct ipam *m, const struct object *service, const struct ip *ips,
-                           size_t count, struct arena *a, struct ipam_reason *why)
+static struct claim claim_of_request(const struct ipam *m, const struct object *service,
+                                     const struct ip *ips, size_t count, struct arena *a)
 {
     struct claim c;
 
     claim_init(&c, m->cfg, service, a);
+    c.ips = ips;
+    c.ip_count = count;
+    claim_resolve(m, &c);
+    return c;
+}
+
+enum ipam_code ipam_may_have(const struct ipam *m, const struct object *service,
+                             const struct ip *ips, size_t count, struct arena *a,
+                             struct ipam_reason *why)
+{
+    const struct claim c = claim_of_request(m, service, ips, count, a);
+
+    return claim_may_have(m, &c, ips, count, a, why);
+}
+
+enum ipam_code ipam_assign(struct ipam *m, const struct object *service, const struct ip *ips,
+                           size_t count, struct arena *a, struct ipam_reason *why)
+{
+    struct claim c = claim_of_request(m, service, ips, count, a);
+
     return claim_assign(m, &c, ips, count, a, why);
 }

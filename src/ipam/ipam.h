@@ -40,8 +40,10 @@ enum ipam_code {
     /* The addresses cannot be assigned. */
     IPAM_FAMILY_MISMATCH, /* the cluster IPs have other families */
     IPAM_NOT_IN_REQUESTED_POOL,
-    IPAM_RESERVED,    /* the annotation of the pool reserves the address for another Service */
-    IPAM_HAS_ANOTHER, /* the Service keeps the address that it has */
+    IPAM_RESERVED,        /* the annotation of the pool reserves the address for another Service */
+    IPAM_ONLY_ON_REQUEST, /* the address is kept, or that of a node, or its pool has no autoAssign
+                           */
+    IPAM_HAS_ANOTHER,     /* the Service keeps the address that it has */
     IPAM_NOT_IN_ANY_POOL,
     IPAM_POOL_NOT_COMPATIBLE, /* serviceAllocation excludes the Service */
     IPAM_MORE_THAN_TWO,
@@ -215,6 +217,11 @@ struct ipam_service {
  * `released` if any pass released something.
  */
 void ipam_settle(struct ipam *m, struct ipam_service *services, size_t count, struct arena *a);
+
+/* Could the Service have these addresses, if it requested them? Changes nothing. */
+NODISCARD enum ipam_code ipam_may_have(const struct ipam *m, const struct object *service,
+                                       const struct ip *ips, size_t count, struct arena *a,
+                                       struct ipam_reason *why);
 
 /* The steps of ipam_converge, for tests. */
 NODISCARD enum ipam_code ipam_assign(struct ipam *m, const struct object *service,

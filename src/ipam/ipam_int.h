@@ -2,13 +2,14 @@
 /*
  * The state of the allocator, shared by the files of ipam/.
  *
- * Each prefix of a pool is a `struct span` with the set of its addresses in use. Each address in
- * use is a `struct ip_use` with the Services on it. A Service that holds addresses is a `struct
- * holder`. Sharing keys and ports are stored once and compared by pointer. Each has the set of its
- * addresses, so that a Service that may share looks only at those.
+ * Each prefix of a pool is a `struct span` with the set of its addresses that are taken. Each
+ * address in use is a `struct ip_use` with the Services on it. A Service that holds addresses is a
+ * `struct holder`. Sharing keys and ports are stored once and compared by pointer. Each has the set
+ * of its addresses, so that a Service that may share looks only at those.
  */
 #pragma once
 
+#include "base/bitset.h"
 #include "base/map.h"
 #include "ipam/ipam.h"
 #include "ipam/ipam_set.h"
@@ -41,33 +42,42 @@ struct holder {
     struct port_use *ports[]; /* followed by the key */
 };
 
-/* Addresses kept for a deleted or existing Service. */
-struct kept {
-    struct ip ips[SERVICE_MAX_ADDRS];
-    size_t count;
-    int64_t since_ns; /* deletion time, since 1970 UTC; INT64_MAX: the Service exists */
-    char service[];   /* "namespace/name" */
+/* An address that is kept for one Service, or for several that shared it. */
+struct kept_address {
+    struct ip ip;
+    struct ip_key key;
+    bool is_queued; /* it is in the kept_queue of its pool, at `place` */
+    uint32_t gone;  /* the number of its Services that were deleted */
+    uint32_t place;
+    int64_t since_ns; /* the latest of its Services */
+    struct kept_link *first;
+};
+
+/* The free addresses of one family that a pool keeps: a heap, the one kept longest on top. */
+struct kept_queue {
+    struct kept_address **items;
+    size_t count, cap;
 };
 
 struct reserves {
     const struct reservation **by_address, **by_service; /* of the snapshot */
     size_t listed_count;
-    struct map kept; /* "namespace/name" -> struct kept, owned */
+    struct map kept;           /* "namespace/name" -> struct kept, owned */
+    struct map kept_addresses; /* struct ip_key -> struct kept_address, owned */
 };
 
 struct span {
     size_t pool; /* index in the snapshot */
     struct prefix prefix;
-    bool avoid_buggy;        /* IPv4 with avoidBuggyIPs: positions skip .0 and .255 */
-    struct ip first, last;   /* positions; first > last when no address is usable */
-    struct ip_set used;      /* positions */
-    struct ip_set held_back; /* positions of reserved addresses, in use or not */
+    bool avoid_buggy;      /* IPv4 with avoidBuggyIPs: positions skip .0 and .255 */
+    struct ip first, last; /* positions; first > last when no address is usable */
+    struct ip_set taken;   /* positions that the search for a free address skips: ipam_index */
 };
 
 /* An address in use. It has at least one holder; several are all of one group. */
 struct ip_use {
     struct ip_key key;
-    bool is_used; /* recorded in its span; false while a new snapshot is being installed */
+    bool is_used; /* counted in its pool; false while a new snapshot is being installed */
     uint32_t count, cap;
     union {
         struct holder *only; /* cap 0 */
@@ -75,22 +85,52 @@ struct ip_use {
     };
 };
 
+enum { FAMILIES = 2 }; /* arrays by family_index */
+
 struct pool_state {
     size_t first_span, span_count;
+    unsigned families;                          /* enum stack */
     int64_t capacity_v4, capacity_v6, capacity; /* saturating */
     int64_t assigned_v4, assigned_v6;           /* distinct addresses */
+    struct kept_queue kept[FAMILIES];
 };
 
 struct ipam {
     struct snapshot *cfg;
+    struct arena *arena;      /* has the arrays that belong to the snapshot */
     struct pool_state *pools; /* by index in the snapshot */
-    struct span *spans;       /* by pool, in the order of its prefixes */
+    struct span *spans;       /* by the ranking of pools, then in the order of their prefixes */
     size_t span_count;
     struct span **by_address; /* sorted */
     size_t *ranking;          /* pool indexes: scoped pools by priority, then the others by name */
+    /* Indexes of `spans`, so that a search does not visit full pools: spans with an address that is
+     * not taken, and the first span of each pool whose kept_queue is not empty. */
+    struct bitset with_free[FAMILIES], with_kept[FAMILIES];
     struct map holders, ip_uses, groups, ports;
     struct reserves reserves;
 };
+
+static inline struct ip_use *ip_use_find(const struct ipam *m, struct ip a)
+{
+    struct ip_key key = ip_key(a);
+
+    return map_find(&m->ip_uses, &key, sizeof(key));
+}
+
+static inline struct holder **ip_use_holders(struct ip_use *s)
+{
+    return s->cap == 0 ? &s->only : s->all;
+}
+
+static inline const char *holder_key(const struct holder *h)
+{
+    return (const char *)&h->ports[h->port_count];
+}
+
+static inline struct holder *holder_find(const struct ipam *m, const char *key)
+{
+    return map_find_str(&m->holders, key);
+}
 
 enum policy { POLICY_SINGLE, POLICY_PREFER, POLICY_REQUIRE };
 
@@ -113,6 +153,7 @@ struct claim {
     const struct group *group; /* NULL: not in use */
     struct claim_port *ports;  /* unique */
     size_t port_count;
+    struct ipam_held had; /* the addresses that it came with */
 
     /* The request; only for type LoadBalancer. An invalid request is refused when an address is
      * chosen, and until then the Service may keep what it holds. */
@@ -137,18 +178,24 @@ void claim_init(struct claim *ret, const struct snapshot *cfg /* may be NULL */,
 NODISCARD enum ipam_code stack_of_ips(enum stack *ret, const struct ip *ips, size_t count,
                                       struct ipam_reason *why);
 enum stack stack_of_family(enum ip_family family);
+size_t family_index(enum ip_family family);
+bool ips_have(const struct ip *ips, size_t count, struct ip ip);
 const char *stack_name(enum stack s); /* "ipv4", "ipv6", "dual" */
 
 /* ipam.c */
 void claim_resolve(const struct ipam *m, struct claim *c);
-struct holder *holder_find(const struct ipam *m, const char *key);
 bool holder_release(struct ipam *m, const char *key); /* false when it held nothing */
+/* Gives the addresses to the Service if claim_may_have agrees. Nothing else gives any. */
 NODISCARD enum ipam_code claim_assign(struct ipam *m, struct claim *c, const struct ip *ips,
                                       size_t count, struct arena *a, struct ipam_reason *why);
 
-NODISCARD enum ipam_code claim_check_sharing(const struct ipam *m, const struct claim *c,
-                                             struct ip ip, struct arena *a,
-                                             struct ipam_reason *why);
+/* ipam_rules.c. Both require claim_resolve. */
+NODISCARD enum ipam_code claim_may_have(const struct ipam *m, const struct claim *c,
+                                        const struct ip *ips, size_t count, struct arena *a,
+                                        struct ipam_reason *why);
+/* The part of claim_may_have that a search applies to each address of a pool that it has chosen,
+ * after it has found that the address is free or can be shared. */
+bool claim_may_choose(const struct ipam *m, const struct claim *c, struct ip ip, size_t pool);
 
 /* ipam_spans.c */
 void ipam_pool_capacity(struct pool_state *ret, const struct pool *p);
@@ -160,24 +207,23 @@ struct ip span_position_of(const struct span *s, struct ip a);
 struct ip span_address(const struct span *s, struct ip position);
 /* The index of the pool that has the address, or -1. */
 int ipam_pool_index(const struct ipam *m, struct ip ip);
-bool ipam_is_free_in(const struct ipam *m, struct ip ip, size_t pool);
-/* Sets whether the search for a free address skips this one. No effect outside the pools. */
-void ipam_hold_back(struct ipam *m, struct ip ip, bool is_held_back);
+/* Finds the pool that contains all of the addresses. */
+bool ipam_pool_of_all(const struct ipam *m, size_t *ret, const struct ip *ips, size_t count);
 
 /* ipam_place.c: chooses addresses for a claim, and assigns them. Its cluster IPs must determine a
  * family. */
-NODISCARD enum ipam_code claim_from_pool(struct ipam *m, struct claim *c, const char *pool,
-                                         struct arena *a, struct ipam_reason *why);
+NODISCARD enum ipam_code claim_from_pool(struct ipam *m, struct claim *c, struct arena *a,
+                                         struct ipam_reason *why);
 NODISCARD enum ipam_code claim_from_any(struct ipam *m, struct claim *c, struct arena *a,
                                         struct ipam_reason *why);
 /* Assigns an address that is reserved for the Service. Returns false if none is usable. */
-bool claim_reserved(struct ipam *m, struct claim *c, struct arena *a);
+bool claim_reserved(struct ipam *m, const struct claim *c, struct arena *a);
 /* Adds an address of the other family from the pool of `held`, the Service's only address. */
-NODISCARD enum ipam_code claim_second_family(struct ipam *m, struct claim *c, struct ip held,
+NODISCARD enum ipam_code claim_second_family(struct ipam *m, const struct claim *c, struct ip held,
                                              struct arena *a, struct ipam_reason *why);
 
 /* ipam_reserve.c */
-enum { RESERVED_MAX = 8 }; /* per Service, over all pools; further ones are ignored */
+enum { RESERVED_MAX = 16 }; /* per Service, over all pools; further ones are ignored */
 
 void reserves_set_snapshot(struct ipam *m); /* after the spans were set */
 void reserves_drop_snapshot(struct reserves *r);
@@ -188,5 +234,7 @@ size_t reserve_of(const struct ipam *m, const char *service, struct ip *ret, siz
 enum listed { LISTED_NOT, LISTED_FOR_IT, LISTED_FOR_OTHERS };
 enum listed reserve_listed(const struct ipam *m, struct ip ip, const char *service,
                            const char **ret_other);
-/* The free address of the pool that has been kept for longest, or IP_NONE. */
-struct ip reserve_oldest_kept(const struct ipam *m, size_t pool, enum ip_family family);
+struct kept_address *kept_address_find(const struct ipam *m, struct ip ip);
+bool reserve_is_kept_for(const struct ipam *m, struct ip ip, const char *service);
+/* Updates the indexes of the search after the use or the reservation of an address has changed. */
+void ipam_index(struct ipam *m, struct ip ip);

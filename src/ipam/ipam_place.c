@@ -17,107 +17,115 @@ struct found {
     struct ip v4, v6;
 };
 
-/* The lowest position from `from` on that is neither in use nor reserved. */
-static bool next_free(struct ip *ret, const struct span *s, struct ip from)
+static bool has(struct ip a)
 {
-    while (ip_set_next_absent(ret, &s->used, from, s->last)) {
-        from = *ret;
-        if (!ip_set_next_absent(ret, &s->held_back, from, s->last))
-            return false;
-        if (ip_eq(*ret, from))
-            return true;
-        from = *ret;
-    }
-    return false;
+    return a.family != IP_NONE;
 }
 
-/* Addresses of nodes are given only on request. */
-static bool lowest_free(struct ip *ret, const struct pool *p, const struct span *s)
+/* The lowest address of the span that is not taken, or IP_NONE. */
+static struct ip lowest_free(const struct ipam *m, const struct claim *c, const struct span *s)
 {
     struct ip position, from = s->first;
 
-    while (next_free(&position, s, from)) {
-        struct ip address = span_address(s, position);
-
-        if (!pool_spares(p, address)) {
-            *ret = address;
-            return true;
-        }
-        if (!ip_next(&from, position) || ip_cmp(from, s->last) > 0)
-            return false;
+    while (ip_set_next_absent(&position, &s->taken, from, s->last)) {
+        if (claim_may_choose(m, c, span_address(s, position), s->pool))
+            return span_address(s, position);
+        if (ip_eq(position, s->last) || !ip_next(&from, position))
+            break;
     }
-    return false;
+    return (struct ip){0};
 }
 
 /*
- * The lowest address in from..last that the claim's group holds and on which its ports are free.
- * When a port is taken, the search continues after the run of addresses on which it is taken.
+ * The lowest address of the span, up to `last`, that the claim's group holds and on which its ports
+ * are free; or IP_NONE. When a port is taken, the search continues after the run of addresses on
+ * which it is taken.
  */
-static bool lowest_shared(struct ip *ret, const struct claim *c, struct ip from, struct ip last)
+static struct ip lowest_shared(const struct ipam *m, const struct claim *c, const struct span *s,
+                               struct ip last)
 {
-    struct ip at;
+    struct ip at, from = prefix_first(s->prefix);
 
-    if (c->group == NULL)
-        return false;
     while (ip_set_next_present(&at, &c->group->members, from, last)) {
         from = at;
         for (size_t i = 0; i < c->port_count; i++) {
             if (c->ports[i].use != NULL &&
                 !ip_set_next_absent(&from, &c->ports[i].use->shared, from, last))
-                return false;
+                return (struct ip){0};
         }
-        if (ip_eq(from, at)) {
-            *ret = at;
-            return true;
-        }
+        if (!ip_eq(from, at))
+            continue;
+        if (claim_may_choose(m, c, at, s->pool))
+            return at;
+        if (ip_eq(at, last) || !ip_next(&from, at))
+            break;
     }
-    return false;
+    return (struct ip){0};
 }
 
-static bool lowest_in_span(struct ip *ret, const struct pool *p, const struct span *s,
-                           const struct claim *c)
+static struct ip lowest_in_span(const struct ipam *m, const struct claim *c, const struct span *s)
 {
-    struct ip free, shared;
-    bool is_free = lowest_free(&free, p, s);
+    struct ip free = lowest_free(m, c, s), shared = {0};
 
-    if (lowest_shared(&shared, c, prefix_first(s->prefix), is_free ? free : prefix_last(s->prefix)))
-        *ret = shared; /* below `free` */
-    else if (is_free)
-        *ret = free;
-    else
-        return false;
-    return true;
+    if (c->group != NULL)
+        shared = lowest_shared(m, c, s, has(free) ? free : prefix_last(s->prefix));
+    return has(shared) ? shared : free;
 }
 
-/* Requires claim_resolve. */
+/* The first span from index `from` on that may have an address of the family for the claim. */
+static size_t next_span(const struct ipam *m, const struct claim *c, enum ip_family family,
+                        size_t from)
+{
+    return c->group != NULL ? from : bitset_next(&m->with_free[family_index(family)], from);
+}
+
+static struct ip search_spans(const struct ipam *m, size_t pool, const struct claim *c,
+                              enum ip_family family)
+{
+    const struct pool_state *p = &m->pools[pool];
+    size_t end = p->first_span + p->span_count;
+    struct ip ip = {0};
+
+    for (size_t i = p->first_span; !has(ip) && (i = next_span(m, c, family, i)) < end; i++) {
+        if (m->spans[i].prefix.addr.family == family)
+            ip = lowest_in_span(m, c, &m->spans[i]);
+    }
+    return ip;
+}
+
+/* Kept addresses come last: a free one, and then one that is in use and can be shared. */
+static struct ip search_family(const struct ipam *m, size_t pool, const struct claim *c,
+                               enum ip_family family)
+{
+    const struct kept_queue *kept = &m->pools[pool].kept[family_index(family)];
+    struct claim modest = *c;
+    struct ip ip;
+
+    modest.takes_kept = false;
+    ip = search_spans(m, pool, &modest, family);
+    if (has(ip) || !c->takes_kept)
+        return ip;
+    for (size_t i = 0; i < kept->count; i++) {
+        if (claim_may_choose(m, c, kept->items[i]->ip, pool))
+            return kept->items[i]->ip;
+    }
+    return search_spans(m, pool, c, family);
+}
+
+/* Requires claim_resolve. The pool must have autoAssign, or be that of the claim. */
 static struct found search_pool(const struct ipam *m, size_t pool, const struct claim *c,
                                 enum stack wanted)
 {
-    const struct pool_state *p = &m->pools[pool];
     struct found f = {0};
 
-    for (size_t i = 0; i < p->span_count; i++) {
-        const struct span *s = &m->spans[p->first_span + i];
-        enum stack stack = stack_of_family(s->prefix.addr.family);
-        struct ip *slot = stack == STACK_V4 ? &f.v4 : &f.v6;
-
-        if ((wanted & stack) != 0 && slot->family == IP_NONE)
-            (void)lowest_in_span(slot, &m->cfg->pools[pool], s,
-                                 c); /* `slot` stays IP_NONE without one */
-    }
-    if (c->takes_kept && (wanted & STACK_V4) != 0 && f.v4.family == IP_NONE)
-        f.v4 = reserve_oldest_kept(m, pool, IP_V4);
-    if (c->takes_kept && (wanted & STACK_V6) != 0 && f.v6.family == IP_NONE)
-        f.v6 = reserve_oldest_kept(m, pool, IP_V6);
+    if ((wanted & m->pools[pool].families & STACK_V4) != 0)
+        f.v4 = search_family(m, pool, c, IP_V4);
+    if ((wanted & m->pools[pool].families & STACK_V6) != 0)
+        f.v6 = search_family(m, pool, c, IP_V6);
     return f;
 }
 
 /* --- choice of families --- */
-
-static bool has(struct ip a)
-{
-    return a.family != IP_NONE;
-}
 
 /* Returns the number of addresses, 0 when the selection fails. */
 static size_t select_ips(struct ip ret[IPAM_MAX_ADDRS], const struct claim *c, struct found f)
@@ -139,35 +147,29 @@ static size_t select_ips(struct ip ret[IPAM_MAX_ADDRS], const struct claim *c, s
 
 /* --- why a pool was rejected --- */
 
-static bool pool_has_family(const struct pool *p, enum ip_family family)
+static struct ipam_tried lacks(const struct ipam *m, size_t pool, const struct claim *c,
+                               enum ip_family family)
 {
-    for (size_t i = 0; i < p->prefix_count; i++) {
-        if (p->prefixes[i].addr.family == family)
-            return true;
-    }
-    return false;
-}
+    struct ipam_tried t = {
+        .pool = m->cfg->pools[pool].name, .why = IPAM_TRY_FULL, .family = family};
 
-static struct ipam_tried lacks(const struct pool *p, const struct claim *c, enum ip_family family)
-{
-    struct ipam_tried t = {.pool = p->name, .why = IPAM_TRY_FULL, .family = family};
-
-    if (family != IP_NONE && !pool_has_family(p, family))
+    if (family != IP_NONE && (m->pools[pool].families & stack_of_family(family)) == 0)
         t.why = IPAM_TRY_NO_FAMILY;
     else if (!str_empty(c->sharing))
         t.why = IPAM_TRY_NOT_SHAREABLE;
     return t;
 }
 
-static struct ipam_tried why_not_enough(const struct pool *p, const struct claim *c, struct found f)
+static struct ipam_tried why_not_enough(const struct ipam *m, size_t pool, const struct claim *c,
+                                        struct found f)
 {
     if (c->families == STACK_DUAL && c->policy == POLICY_SINGLE)
         return (struct ipam_tried){.why = IPAM_TRY_SINGLE_STACK};
     if (c->families != STACK_DUAL)
-        return lacks(p, c, c->families == STACK_V4 ? IP_V4 : IP_V6);
+        return lacks(m, pool, c, c->families == STACK_V4 ? IP_V4 : IP_V6);
     if (c->policy == POLICY_PREFER)
-        return lacks(p, c, IP_NONE);
-    return lacks(p, c, has(f.v4) ? IP_V6 : IP_V4);
+        return lacks(m, pool, c, IP_NONE);
+    return lacks(m, pool, c, has(f.v4) ? IP_V6 : IP_V4);
 }
 
 static void reason_add_tried(struct ipam_reason *r, struct arena *a, struct ipam_tried t)
@@ -204,59 +206,48 @@ static enum ipam_code held_from_pool(struct ipam *m, struct claim *c, struct are
     return assign_again(m, c, h, a, why);
 }
 
-static bool pool_index(const struct ipam *m, size_t *ret, const char *name)
-{
-    for (size_t i = 0; i < m->cfg->pool_count; i++) {
-        if (str_eq(m->cfg->pools[i].name, name)) {
-            *ret = i;
-            return true;
-        }
-    }
-    return false;
-}
-
 /* MetalLB treats the missing address as one that is in no pool, and reports that. */
-static enum ipam_code refuse_missing(const struct pool *p, const struct claim *c, struct ip held,
-                                     enum ip_family missing, struct arena *a,
-                                     struct ipam_reason *why)
+static struct ipam_reason why_missing(struct ipam_tried tried, struct ip held, struct arena *a)
 {
     struct ip pair[2] = {held, {0}};
     size_t skip = has(held) ? 0 : 1;
-    struct ipam_reason r = {.code = IPAM_NOT_IN_ANY_POOL, .pool = p->name};
+    struct ipam_reason r = {.code = IPAM_NOT_IN_ANY_POOL, .pool = tried.pool};
 
     r.addrs = arena_memdup(a, pair + skip, (2 - skip) * sizeof(*pair));
     r.addr_count = 2 - skip;
-    reason_add_tried(&r, a, lacks(p, c, missing));
-    return ipam_refuse(why, r);
+    reason_add_tried(&r, a, tried);
+    return r;
 }
 
-static enum ipam_code refuse_selection(const struct pool *p, const struct claim *c, struct found f,
-                                       struct arena *a, struct ipam_reason *why)
+static struct ipam_reason why_no_selection(const struct ipam *m, size_t pool, const struct claim *c,
+                                           struct found f, struct arena *a)
 {
+    const char *name = m->cfg->pools[pool].name;
     struct ipam_reason r = {
-        .code = IPAM_POOL_LACKS_FAMILY, .pool = p->name, .family = stack_name(c->families)};
+        .code = IPAM_POOL_LACKS_FAMILY, .pool = name, .family = stack_name(c->families)};
 
     if (!has(f.v4) && !has(f.v6))
-        return ipam_refuse(why, (struct ipam_reason){.code = IPAM_POOL_EXHAUSTED, .pool = p->name});
+        return (struct ipam_reason){.code = IPAM_POOL_EXHAUSTED, .pool = name};
     if (c->families != STACK_DUAL)
-        return refuse_missing(p, c, (struct ip){0}, c->families == STACK_V4 ? IP_V4 : IP_V6, a,
-                              why);
-    reason_add_tried(&r, a, why_not_enough(p, c, f));
-    return ipam_refuse(why, r);
+        return why_missing(why_not_enough(m, pool, c, f), (struct ip){0}, a);
+    reason_add_tried(&r, a, why_not_enough(m, pool, c, f));
+    return r;
 }
 
-enum ipam_code claim_from_pool(struct ipam *m, struct claim *c, const char *pool, struct arena *a,
+enum ipam_code claim_from_pool(struct ipam *m, struct claim *c, struct arena *a,
                                struct ipam_reason *why)
 {
+    const struct pool *p = snapshot_pool_find(m->cfg, c->pool);
     struct ip ips[IPAM_MAX_ADDRS];
     struct found f;
     size_t i, count;
 
     if (holder_find(m, c->key) != NULL)
         return held_from_pool(m, c, a, why);
-    if (!pool_index(m, &i, pool))
+    if (p == NULL)
         return ipam_refuse(
-            why, (struct ipam_reason){.code = IPAM_UNKNOWN_POOL, .text = arena_strdup(a, pool)});
+            why, (struct ipam_reason){.code = IPAM_UNKNOWN_POOL, .text = arena_strdup(a, c->pool)});
+    i = (size_t)(p - m->cfg->pools);
     claim_resolve(m, c);
     f = search_pool(m, i, c, STACK_DUAL); /* the error depends on both families */
     count = select_ips(ips, c, f);
@@ -266,44 +257,51 @@ enum ipam_code claim_from_pool(struct ipam *m, struct claim *c, const char *pool
         count = select_ips(ips, c, f);
     }
     if (count == 0)
-        return refuse_selection(&m->cfg->pools[i], c, f, a, why);
+        return ipam_refuse(why, why_no_selection(m, i, c, f, a));
     return claim_assign(m, c, ips, count, a, why);
 }
 
 /* --- any pool --- */
 
-/* Rejected pools. Those that were searched are reported before those that were skipped. */
-struct trail {
-    struct ipam_tried searched[IPAM_TRIED_MAX], skipped[IPAM_TRIED_MAX];
-    size_t searched_count, skipped_count;
-};
+static bool is_searched(const struct pool *p, const struct claim *c)
+{
+    return p->auto_assign && pool_serves(p, &c->service->meta);
+}
 
-static void trail_skip(struct trail *t, const struct pool *p, const struct claim *c)
+static struct ipam_tried why_skipped(const struct pool *p, const struct claim *c)
 {
     struct ipam_tried why = {.pool = p->name, .why = IPAM_TRY_LABELS};
 
-    if (t->skipped_count++ >= IPAM_TRIED_MAX)
-        return;
     if (!p->auto_assign)
         why.why = IPAM_TRY_NOT_AUTO;
     else if (p->by_namespace && !string_list_has(&p->namespaces, c->service->meta.namespace))
         why.why = IPAM_TRY_NAMESPACE;
-    t->skipped[t->skipped_count - 1] = why;
+    return why;
 }
 
-static enum ipam_code refuse_all(const struct trail *t, struct arena *a, struct ipam_reason *why)
+/* Names the first pools: those that were searched, then those that were skipped. */
+static enum ipam_code refuse_all(const struct ipam *m, const struct claim *c, struct arena *a,
+                                 struct ipam_reason *why)
 {
-    size_t total = t->searched_count + t->skipped_count, n = 0;
     struct ipam_tried *tried = arena_calloc(a, IPAM_TRIED_MAX, sizeof(*tried));
+    struct ipam_tried skipped[IPAM_TRIED_MAX];
+    size_t n = 0, skipped_count = 0;
 
-    for (size_t i = 0; i < t->searched_count && n < IPAM_TRIED_MAX; i++)
-        tried[n++] = t->searched[i];
-    for (size_t i = 0; i < t->skipped_count && n < IPAM_TRIED_MAX; i++)
-        tried[n++] = t->skipped[i];
+    for (size_t i = 0; i < m->cfg->pool_count && n < IPAM_TRIED_MAX; i++) {
+        size_t pool = m->ranking[i];
+        const struct pool *p = &m->cfg->pools[pool];
+
+        if (is_searched(p, c))
+            tried[n++] = why_not_enough(m, pool, c, search_pool(m, pool, c, c->families));
+        else if (skipped_count < IPAM_TRIED_MAX)
+            skipped[skipped_count++] = why_skipped(p, c);
+    }
+    for (size_t i = 0; i < skipped_count && n < IPAM_TRIED_MAX; i++)
+        tried[n++] = skipped[i];
     return ipam_refuse(why, (struct ipam_reason){.code = IPAM_EXHAUSTED,
                                                  .tried = tried,
                                                  .tried_count = n,
-                                                 .tried_more = total - n});
+                                                 .tried_more = m->cfg->pool_count - n});
 }
 
 /* For PreferDualStack, the best pools of a tier when none has both families: the first with the
@@ -311,6 +309,11 @@ static enum ipam_code refuse_all(const struct trail *t, struct arena *a, struct 
 struct best {
     struct found primary, secondary;
 };
+
+static bool has_any(struct found f)
+{
+    return has(f.v4) || has(f.v6);
+}
 
 static bool is_enough(const struct claim *c, struct found f)
 {
@@ -323,63 +326,73 @@ static void best_consider(struct best *b, const struct claim *c, struct found f)
     bool is_primary = c->v6_first ? has(f.v6) : has(f.v4);
     struct found *slot = is_primary ? &b->primary : &b->secondary;
 
-    if (!has(slot->v4) && !has(slot->v6))
+    if (!has_any(*slot))
         *slot = f;
 }
 
-/*
- * Searches one tier: the pools with serviceAllocation, or those without, whichever begin at
- * ranking[*next]. Moves *next behind the tier. False when no pool of the tier has an address. A
- * pool with both families takes precedence over an earlier one with a single family, but not over
- * one in an earlier tier.
- */
-static bool search_tier(const struct ipam *m, const struct claim *c, size_t *next,
-                        struct found *ret, struct trail *trail)
+static struct found best_of(const struct best *b)
 {
-    bool scoped = m->cfg->pools[m->ranking[*next]].is_scoped;
-    struct best best = {0};
-
-    for (; *next < m->cfg->pool_count; ++*next) {
-        size_t i = m->ranking[*next];
-        const struct pool *p = &m->cfg->pools[i];
-        struct found f;
-
-        if (p->is_scoped != scoped)
-            break;
-        if (!p->auto_assign || !pool_serves(p, &c->service->meta)) {
-            trail_skip(trail, p, c);
-            continue;
-        }
-        f = search_pool(m, i, c, c->families);
-        if (is_enough(c, f)) {
-            *ret = f;
-            return true;
-        }
-        if (c->policy == POLICY_PREFER && (has(f.v4) || has(f.v6)))
-            best_consider(&best, c, f);
-        else if (trail->searched_count++ < IPAM_TRIED_MAX)
-            trail->searched[trail->searched_count - 1] = why_not_enough(p, c, f);
-    }
-    *ret = has(best.primary.v4) || has(best.primary.v6) ? best.primary : best.secondary;
-    return has(ret->v4) || has(ret->v6);
+    return has_any(b->primary) ? b->primary : b->secondary;
 }
 
-/* Requires claim_resolve. */
-static bool search_tiers(const struct ipam *m, const struct claim *c, struct found *ret,
-                         struct trail *trail)
+/* The same as next_span, with kept addresses. `from` is the first span of a pool. */
+static size_t next_with_kept(const struct ipam *m, const struct claim *c, enum ip_family family,
+                             size_t from)
 {
-    for (size_t next = 0; next < m->cfg->pool_count;) {
-        if (search_tier(m, c, &next, ret, trail))
-            return true;
+    size_t free = next_span(m, c, family, from), kept;
+
+    if (!c->takes_kept)
+        return free;
+    kept = bitset_next(&m->with_kept[family_index(family)], from);
+    return kept < free ? kept : free;
+}
+
+/* A span of the next pool that is worth a search; no pool before it can satisfy the claim. */
+static size_t next_candidate(const struct ipam *m, const struct claim *c, size_t from)
+{
+    size_t v4, v6;
+
+    if (c->families != STACK_DUAL)
+        return next_with_kept(m, c, c->families == STACK_V4 ? IP_V4 : IP_V6, from);
+    v4 = next_with_kept(m, c, IP_V4, from);
+    v6 = next_with_kept(m, c, IP_V6, from);
+    return (v4 < v6) == (c->policy == POLICY_PREFER) ? v4 : v6;
+}
+
+/*
+ * Searches the pools with serviceAllocation, then those without. A pool with both families takes
+ * precedence over an earlier one with a single family, but not over one in the earlier tier.
+ * Requires claim_resolve.
+ */
+static struct found search_all(const struct ipam *m, const struct claim *c)
+{
+    struct best best = {0};
+    bool is_scoped = true;
+
+    for (size_t i = 0; (i = next_candidate(m, c, i)) < m->span_count;) {
+        size_t pool = m->spans[i].pool;
+        const struct pool *p = &m->cfg->pools[pool];
+        struct found f;
+
+        if (p->is_scoped != is_scoped && has_any(best_of(&best)))
+            break;
+        is_scoped = p->is_scoped;
+        i = m->pools[pool].first_span + m->pools[pool].span_count;
+        if (!is_searched(p, c))
+            continue;
+        f = search_pool(m, pool, c, c->families);
+        if (is_enough(c, f))
+            return f;
+        if (c->policy == POLICY_PREFER && has_any(f))
+            best_consider(&best, c, f);
     }
-    return false;
+    return best_of(&best);
 }
 
 enum ipam_code claim_from_any(struct ipam *m, struct claim *c, struct arena *a,
                               struct ipam_reason *why)
 {
     const struct holder *h = holder_find(m, c->key);
-    struct trail trail = {0}, ignored = {0};
     struct ip ips[IPAM_MAX_ADDRS];
     struct found f;
 
@@ -392,96 +405,117 @@ enum ipam_code claim_from_any(struct ipam *m, struct claim *c, struct arena *a,
         return ipam_refuse(why, r);
     }
     claim_resolve(m, c);
-    if (!search_tiers(m, c, &f, &trail)) {
+    f = search_all(m, c);
+    if (!has_any(f)) {
         c->takes_kept = true;
-        if (!search_tiers(m, c, &f, &ignored))
-            return refuse_all(&trail, a, why);
+        f = search_all(m, c);
     }
+    if (!has_any(f))
+        return refuse_all(m, c, a, why);
     return claim_assign(m, c, ips, select_ips(ips, c, f), a, why);
 }
 
 /* --- reserved addresses --- */
 
-/* A listed address need not be in a pool with autoAssign. */
-static bool may_give(const struct ipam *m, const struct claim *c, struct ip ip, size_t pool)
+/* Finds the first address of each wanted family that is reserved for the Service and that it may
+ * have. They are of one pool, which becomes that of the claim. Requires claim_resolve. */
+static struct found search_reserved(const struct ipam *m, struct claim *c, enum stack wanted,
+                                    struct arena *a)
 {
-    const struct pool *p = &m->cfg->pools[pool];
-    const char *other;
-
-    if (!pool_serves(p, &c->service->meta))
-        return false;
-    if (!str_empty(c->pool))
-        return str_eq(p->name, c->pool);
-    return p->auto_assign || reserve_listed(m, ip, c->owner, &other) == LISTED_FOR_IT;
-}
-
-bool claim_reserved(struct ipam *m, struct claim *c, struct arena *a)
-{
-    struct ip own[RESERVED_MAX], ips[IPAM_MAX_ADDRS];
-    size_t own_count = reserve_of(m, c->owner, own, RESERVED_MAX), count;
-    struct found f = {0}, more;
+    struct ip own[RESERVED_MAX];
+    size_t count = reserve_of(m, c->owner, own, RESERVED_MAX);
     struct ipam_reason why;
-    int pool = -1;
+    struct found f = {0};
 
-    claim_resolve(m, c);
-    for (size_t i = 0; i < own_count; i++) {
+    for (size_t i = 0; i < count; i++) {
         struct ip *slot = own[i].family == IP_V4 ? &f.v4 : &f.v6;
-        int at = ipam_pool_index(m, own[i]);
 
-        if ((c->families & stack_of_family(own[i].family)) == 0 || has(*slot) || at < 0 ||
-            (pool >= 0 && at != pool) || !may_give(m, c, own[i], (size_t)at) ||
-            claim_check_sharing(m, c, own[i], a, &why) != IPAM_OK)
+        if ((wanted & stack_of_family(own[i].family)) == 0 || has(*slot) ||
+            claim_may_have(m, c, &own[i], 1, a, &why) != IPAM_OK)
             continue;
         *slot = own[i];
-        pool = at;
+        c->pool = m->cfg->pools[ipam_pool_index(m, own[i])].name;
     }
-    if (pool < 0)
+    return f;
+}
+
+bool claim_reserved(struct ipam *m, const struct claim *c, struct arena *a)
+{
+    struct claim in_pool = *c;
+    struct ip ips[IPAM_MAX_ADDRS];
+    struct found f, more;
+    struct ipam_reason why;
+    size_t count;
+
+    if (m->reserves.listed_count == 0 && m->reserves.kept.count == 0)
         return false;
-    more = search_pool(m, (size_t)pool, c, c->families);
+    claim_resolve(m, &in_pool);
+    f = search_reserved(m, &in_pool, c->families, a);
+    if (!has_any(f))
+        return false;
+    more =
+        search_pool(m, (size_t)ipam_pool_index(m, has(f.v4) ? f.v4 : f.v6), &in_pool, c->families);
     f.v4 = has(f.v4) ? f.v4 : more.v4;
     f.v6 = has(f.v6) ? f.v6 : more.v6;
     count = select_ips(ips, c, f);
-    return count > 0 && claim_assign(m, c, ips, count, a, &why) == IPAM_OK;
+    return count > 0 && claim_assign(m, &in_pool, ips, count, a, &why) == IPAM_OK;
 }
 
 /* --- the second family of PreferDualStack --- */
 
-enum ipam_code claim_second_family(struct ipam *m, struct claim *c, struct ip held, struct arena *a,
-                                   struct ipam_reason *why)
+enum ipam_code claim_second_family(struct ipam *m, const struct claim *c, struct ip held,
+                                   struct arena *a, struct ipam_reason *why)
 {
     enum ip_family missing = held.family == IP_V4 ? IP_V6 : IP_V4;
-    const struct holder *h = holder_find(m, c->key);
+    size_t pool = holder_find(m, c->key)->pool;
     struct ip pair[IPAM_MAX_ADDRS] = {held};
+    struct claim in_pool = *c;
     struct found f;
 
-    claim_resolve(m, c);
-    f = search_pool(m, h->pool, c, stack_of_family(missing));
+    in_pool.pool = m->cfg->pools[pool].name;
+    in_pool.takes_kept = true;
+    claim_resolve(m, &in_pool);
+    f = search_reserved(m, &in_pool, stack_of_family(missing), a);
+    if (!has_any(f))
+        f = search_pool(m, pool, &in_pool, stack_of_family(missing));
+    if (!has_any(f))
+        return ipam_refuse(why, why_missing(lacks(m, pool, c, missing), held, a));
     pair[1] = missing == IP_V4 ? f.v4 : f.v6;
-    if (!has(pair[1]))
-        return refuse_missing(&m->cfg->pools[h->pool], c, held, missing, a, why);
-    return claim_assign(m, c, pair, 2, a, why);
+    return claim_assign(m, &in_pool, pair, 2, a, why);
 }
 
 /* --- the steps alone, for tests --- */
+
+/* The Service comes with the addresses that it holds. */
+static enum ipam_code claim_of_holder(struct claim *ret, const struct ipam *m,
+                                      const struct object *service, struct arena *a,
+                                      struct ipam_reason *why)
+{
+    const struct holder *h;
+
+    claim_init(ret, m->cfg, service, a);
+    h = holder_find(m, ret->key);
+    if (h != NULL)
+        ret->had = (struct ipam_held){.addrs = arena_memdup(a, h->ips, sizeof(h->ips)),
+                                      .count = h->ip_count};
+    return ret->no_families.code != IPAM_OK ? ipam_refuse(why, ret->no_families) : IPAM_OK;
+}
 
 enum ipam_code ipam_allocate_from_pool(struct ipam *m, const struct object *service,
                                        const char *pool, struct arena *a, struct ipam_reason *why)
 {
     struct claim c;
+    enum ipam_code code = claim_of_holder(&c, m, service, a, why);
 
-    claim_init(&c, m->cfg, service, a);
-    if (c.no_families.code != IPAM_OK)
-        return ipam_refuse(why, c.no_families);
-    return claim_from_pool(m, &c, pool, a, why);
+    c.pool = c.had.count == 0 ? pool : ""; /* as in MetalLB, a holder stays in its pool */
+    return code != IPAM_OK ? code : claim_from_pool(m, &c, a, why);
 }
 
 enum ipam_code ipam_allocate(struct ipam *m, const struct object *service, struct arena *a,
                              struct ipam_reason *why)
 {
     struct claim c;
+    enum ipam_code code = claim_of_holder(&c, m, service, a, why);
 
-    claim_init(&c, m->cfg, service, a);
-    if (c.no_families.code != IPAM_OK)
-        return ipam_refuse(why, c.no_families);
-    return claim_from_any(m, &c, a, why);
+    return code != IPAM_OK ? code : claim_from_any(m, &c, a, why);
 }

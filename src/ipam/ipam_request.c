@@ -28,6 +28,20 @@ enum stack stack_of_family(enum ip_family family)
     return STACK_NONE;
 }
 
+size_t family_index(enum ip_family family)
+{
+    return family == IP_V6 ? 1 : 0;
+}
+
+bool ips_have(const struct ip *ips, size_t count, struct ip ip)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (ip_eq(ips[i], ip))
+            return true;
+    }
+    return false;
+}
+
 const char *stack_name(enum stack s)
 {
     switch (s) {
@@ -216,15 +230,6 @@ static const char *backend_key(const struct service *s, struct arena *a)
     return arena_strdup(a, text_str(&t));
 }
 
-static bool has_port(const struct claim *c, const char *key)
-{
-    for (size_t i = 0; i < c->port_count; i++) {
-        if (str_eq(c->ports[i].key, key))
-            return true;
-    }
-    return false;
-}
-
 /* Returns "x/y". Without printf, which would dominate the time for a Service. */
 static const char *joined(const char *x, const char *y, struct arena *a)
 {
@@ -244,6 +249,35 @@ static const char *port_key(const struct service_port *p, struct arena *a)
     return joined(p->protocol, digits_before(digits + sizeof(digits) - 1, p->port), a);
 }
 
+/* Up to this number of ports, comparing each with each is faster than a map. */
+enum { FEW_PORTS = 16 };
+
+static bool is_among(const struct claim_port *ports, size_t count, const struct claim_port *p)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (ports[i].port == p->port && str_eq(ports[i].protocol, p->protocol))
+            return true;
+    }
+    return false;
+}
+
+/* Files may have duplicates, which the API forbids. */
+static void read_ports(struct claim *c, const struct service *s, struct arena *a)
+{
+    CLEANUP(map_done) struct map seen = {0};
+
+    c->ports = arena_calloc(a, s->port_count, sizeof(*c->ports));
+    for (size_t i = 0; i < s->port_count; i++) {
+        struct claim_port *p = &c->ports[c->port_count];
+
+        *p = (struct claim_port){port_key(&s->ports[i], a), s->ports[i].protocol, s->ports[i].port,
+                                 NULL};
+        if (s->port_count <= FEW_PORTS ? !is_among(c->ports, c->port_count, p)
+                                       : map_put_str(&seen, p->key, p) == NULL)
+            c->port_count++;
+    }
+}
+
 void claim_init(struct claim *ret, const struct snapshot *cfg, const struct object *service,
                 struct arena *a)
 {
@@ -260,14 +294,7 @@ void claim_init(struct claim *ret, const struct snapshot *cfg, const struct obje
     memcpy(group_key, c.sharing, strlen(c.sharing) + 1);
     memcpy(group_key + strlen(c.sharing) + 1, c.backend, strlen(c.backend) + 1);
     c.group_key = group_key;
-    c.ports = arena_calloc(a, s->port_count, sizeof(*c.ports));
-    for (size_t i = 0; i < s->port_count; i++) {
-        const struct service_port *p = &s->ports[i];
-        const char *key = port_key(p, a);
-
-        if (!has_port(&c, key)) /* files may have duplicates, which the API forbids */
-            c.ports[c.port_count++] = (struct claim_port){key, p->protocol, p->port, NULL};
-    }
+    read_ports(&c, s, a);
     if (str_eq(s->type, "LoadBalancer"))
         read_request(&c, cfg, a);
     *ret = c;

@@ -99,16 +99,165 @@ static size_t first_listed(const struct reserves *r, const char *service)
     return first_from(r, r->by_service, &(struct reservation){.service = service}, by_service);
 }
 
+/* --- the queue of kept addresses --- */
+
+/* The address decides a tie, so that the order in which they were added does not matter. */
+static bool is_older(const struct kept_address *x, const struct kept_address *y)
+{
+    return x->since_ns != y->since_ns ? x->since_ns < y->since_ns : ip_cmp(x->ip, y->ip) < 0;
+}
+
+static void queue_put(struct kept_queue *q, struct kept_address *k, size_t place)
+{
+    q->items[place] = k;
+    k->place = (uint32_t)place;
+}
+
+/* Puts `k` into the heap, which has a hole at `place`. */
+static void queue_fill(struct kept_queue *q, struct kept_address *k, size_t place)
+{
+    for (; place > 0 && is_older(k, q->items[(place - 1) / 2]); place = (place - 1) / 2)
+        queue_put(q, q->items[(place - 1) / 2], place);
+    for (size_t child; (child = 2 * place + 1) < q->count; place = child) {
+        if (child + 1 < q->count && is_older(q->items[child + 1], q->items[child]))
+            child++;
+        if (!is_older(q->items[child], k))
+            break;
+        queue_put(q, q->items[child], place);
+    }
+    queue_put(q, k, place);
+}
+
+/* Adds the address to the queue, or removes it. */
+static void queue_set(struct kept_queue *q, struct kept_address *k, bool is_queued)
+{
+    if (k->is_queued && k->place != --q->count)
+        queue_fill(q, q->items[q->count], k->place);
+    k->is_queued = is_queued;
+    if (!is_queued)
+        return;
+    q->items = array_grow(q->items, &q->cap, q->count + 1, sizeof(struct kept_address *));
+    q->count++;
+    queue_fill(q, k, q->count - 1);
+}
+
+/* --- the indexes of the search --- */
+
+struct kept_address *kept_address_find(const struct ipam *m, struct ip ip)
+{
+    struct ip_key key;
+
+    if (m->reserves.kept_addresses.count == 0)
+        return NULL;
+    key = ip_key(ip);
+    return map_find(&m->reserves.kept_addresses, &key, sizeof(key));
+}
+
+static void set_bit(struct bitset *s, size_t i, bool is_set)
+{
+    if (is_set)
+        bitset_add(s, i);
+    else
+        bitset_del(s, i);
+}
+
+void ipam_index(struct ipam *m, struct ip ip)
+{
+    struct span *s = span_find(m, ip);
+    struct kept_address *kept = kept_address_find(m, ip);
+    size_t f = family_index(ip.family);
+    struct pool_state *p;
+    struct ip position;
+    bool is_blocked;
+
+    if (s == NULL)
+        return;
+    is_blocked =
+        ip_use_find(m, ip) != NULL || is_listed(m, ip) || pool_spares(&m->cfg->pools[s->pool], ip);
+    if (is_blocked || kept != NULL)
+        ip_set_add(&s->taken, span_position_of(s, ip));
+    else
+        ip_set_del(&s->taken, span_position_of(s, ip));
+    set_bit(&m->with_free[f], (size_t)(s - m->spans),
+            ip_set_next_absent(&position, &s->taken, s->first, s->last));
+    if (kept == NULL)
+        return;
+    p = &m->pools[s->pool];
+    queue_set(&p->kept[f], kept, !is_blocked && kept->first != NULL);
+    set_bit(&m->with_kept[f], p->first_span, p->kept[f].count > 0);
+}
+
 /* --- kept addresses --- */
+
+/* One address of one Service, in the list of the address. */
+struct kept_link {
+    struct kept *of;
+    struct kept_address *address;
+    struct kept_link *previous, *next;
+};
+
+/* The addresses that are kept for a deleted or existing Service. */
+struct kept {
+    int64_t since_ns;    /* deletion time, since 1970 UTC; INT64_MAX: the Service exists */
+    const char *service; /* "namespace/name"; follows the links */
+    size_t count;
+    struct kept_link links[];
+};
+
+static void link_add(struct ipam *m, struct kept *k, struct ip ip)
+{
+    struct kept_address *at = kept_address_find(m, ip);
+    struct kept_link *l = &k->links[k->count++];
+
+    if (at == NULL) {
+        at = xcalloc(1, sizeof(*at));
+        *at = (struct kept_address){.ip = ip, .key = ip_key(ip), .since_ns = INT64_MIN};
+        (void)map_put(&m->reserves.kept_addresses, &at->key, sizeof(at->key), at);
+    }
+    *l = (struct kept_link){.of = k, .address = at, .next = at->first};
+    if (at->first != NULL)
+        at->first->previous = l;
+    at->first = l;
+    at->gone += k->since_ns != INT64_MAX ? 1 : 0;
+    if (k->since_ns > at->since_ns)
+        at->since_ns = k->since_ns;
+    ipam_index(m, ip);
+}
+
+/* The latest time of the remaining Services, which is at most the present one. */
+static int64_t latest_of(const struct kept_address *at)
+{
+    int64_t latest = INT64_MIN;
+
+    for (const struct kept_link *l = at->first; l != NULL && latest < at->since_ns; l = l->next)
+        latest = l->of->since_ns > latest ? l->of->since_ns : latest;
+    return latest;
+}
+
+static void link_del(struct ipam *m, const struct kept_link *l)
+{
+    struct kept_address *at = l->address;
+    const struct ip ip = at->ip;
+
+    *(l->previous != NULL ? &l->previous->next : &at->first) = l->next;
+    if (l->next != NULL)
+        l->next->previous = l->previous;
+    at->gone -= l->of->since_ns != INT64_MAX ? 1 : 0;
+    if (l->of->since_ns == at->since_ns)
+        at->since_ns = latest_of(at);
+    ipam_index(m, ip); /* without a Service, it leaves its queue */
+    if (at->first != NULL)
+        return;
+    free(map_del(&m->reserves.kept_addresses, &at->key, sizeof(at->key)));
+    ipam_index(m, ip);
+}
 
 void ipam_forget(struct ipam *m, const char *service)
 {
     struct kept *k = map_del_str(&m->reserves.kept, service);
 
-    for (size_t i = 0; k != NULL && i < k->count; i++) {
-        if (!is_listed(m, k->ips[i]))
-            ipam_hold_back(m, k->ips[i], false);
-    }
+    for (size_t i = 0; k != NULL && i < k->count; i++)
+        link_del(m, &k->links[i]);
     free(k);
 }
 
@@ -116,37 +265,27 @@ void ipam_keep(struct ipam *m, const char *service, const struct ip *ips, size_t
                int64_t since_ns)
 {
     size_t size = strlen(service) + 1;
-    struct kept *k = xcalloc(1, sizeof(*k) + size);
+    struct kept *k = xcalloc(1, sizeof(*k) + count * sizeof(*k->links) + size);
 
-    ipam_forget(m, service);
     k->since_ns = since_ns;
-    k->count = count;
-    memcpy(k->ips, ips, count * sizeof(*ips));
-    memcpy(k->service, service, size);
+    k->service = memcpy(&k->links[count], service, size);
+    ipam_forget(m, k->service);
     (void)map_put_str(&m->reserves.kept, k->service, k);
-    for (size_t i = 0; i < count; i++)
-        ipam_hold_back(m, ips[i], true);
+    for (size_t i = 0; i < count; i++) {
+        if (!ips_have(ips, i, ips[i]))
+            link_add(m, k, ips[i]);
+    }
 }
 
-struct ip reserve_oldest_kept(const struct ipam *m, size_t pool, enum ip_family family)
+bool reserve_is_kept_for(const struct ipam *m, struct ip ip, const char *service)
 {
-    const struct kept *oldest = NULL;
-    struct ip ret = {0};
+    const struct kept *k = map_find_str(&m->reserves.kept, service);
 
-    MAP_EACH (&m->reserves.kept, e) {
-        const struct kept *k = e->value;
-
-        if (oldest != NULL && k->since_ns >= oldest->since_ns)
-            continue;
-        for (size_t i = 0; i < k->count; i++) {
-            if (k->ips[i].family != family || !ipam_is_free_in(m, k->ips[i], pool) ||
-                is_listed(m, k->ips[i]))
-                continue;
-            oldest = k;
-            ret = k->ips[i];
-        }
+    for (size_t i = 0; k != NULL && i < k->count; i++) {
+        if (ip_eq(k->links[i].address->ip, ip))
+            return true;
     }
-    return ret;
+    return false;
 }
 
 /* --- listed and kept addresses --- */
@@ -161,7 +300,7 @@ size_t reserve_of(const struct ipam *m, const char *service, struct ip *ret, siz
          i < r->listed_count && n < max && str_eq(r->by_service[i]->service, service); i++)
         ret[n++] = r->by_service[i]->ip;
     for (size_t i = 0; k != NULL && i < k->count && n < max; i++)
-        ret[n++] = k->ips[i];
+        ret[n++] = k->links[i].address->ip;
     return n;
 }
 
@@ -170,13 +309,17 @@ void reserves_set_snapshot(struct ipam *m)
     struct reserves *r = &m->reserves;
 
     index_listed(r, m->cfg);
-    for (size_t i = 0; i < r->listed_count; i++)
-        ipam_hold_back(m, r->by_address[i]->ip, true);
-    MAP_EACH (&r->kept, e) {
-        const struct kept *k = e->value;
+    MAP_EACH (&r->kept_addresses, e) {
+        struct kept_address *k = e->value;
 
-        for (size_t i = 0; i < k->count; i++)
-            ipam_hold_back(m, k->ips[i], true);
+        k->is_queued = false; /* the queues are new */
+        ipam_index(m, k->ip);
+    }
+    for (size_t i = 0; i < r->listed_count; i++)
+        ipam_index(m, r->by_address[i]->ip);
+    for (size_t i = 0; i < m->cfg->pool_count; i++) {
+        for (size_t k = 0; k < m->cfg->pools[i].node_address_count; k++)
+            ipam_index(m, m->cfg->pools[i].node_addresses[k]);
     }
 }
 
@@ -193,21 +336,23 @@ void reserves_done(struct reserves *r)
     reserves_drop_snapshot(r);
     MAP_EACH (&r->kept, e)
         free(e->value);
+    MAP_EACH (&r->kept_addresses, e)
+        free(e->value);
     map_done(&r->kept);
+    map_done(&r->kept_addresses);
 }
 
 struct ipam_reserved ipam_pool_reserved(const struct ipam *m, const struct pool *p)
 {
+    const struct pool_state *state = &m->pools[p - m->cfg->pools];
     struct ipam_reserved r = {0};
-    size_t pool = (size_t)(p - m->cfg->pools);
 
-    for (size_t i = 0; i < p->reserved_count; i++)
-        r.listed += ipam_is_free_in(m, p->reserved[i].ip, pool) ? 1 : 0;
-    MAP_EACH (&m->reserves.kept, e) {
-        const struct kept *k = e->value;
+    for (size_t i = 0; i < p->reserved_count; i++) {
+        struct ip ip = p->reserved[i].ip;
 
-        for (size_t i = 0; i < k->count; i++)
-            r.kept += ipam_is_free_in(m, k->ips[i], pool) && !is_listed(m, k->ips[i]) ? 1 : 0;
+        r.listed += span_find(m, ip) != NULL && ip_use_find(m, ip) == NULL ? 1 : 0;
     }
+    for (size_t f = 0; f < FAMILIES; f++)
+        r.kept += state->kept[f].count;
     return r;
 }

@@ -28,15 +28,6 @@
 
 /* --- ipam_converge: one Service --- */
 
-static bool has_ip(const struct holder *h, struct ip a)
-{
-    for (size_t i = 0; i < h->ip_count; i++) {
-        if (ip_eq(h->ips[i], a))
-            return true;
-    }
-    return false;
-}
-
 enum {
     MAX_EVENTS = 8
 }; /* at most one each from C7, C8a, C8c, C9, C10, for a Gateway, and two new
@@ -177,19 +168,13 @@ static void compare_with_request(struct run *r)
 /* False: the run ends here. */
 static bool check_held(struct run *r)
 {
-    const char *pool = r->claim.pool;
     struct ipam_reason why;
+    enum ipam_code code = claim_assign(r->m, &r->claim, r->ips, r->count, r->a, &why);
 
-    if (claim_assign(r->m, &r->claim, r->ips, r->count, r->a, &why) != IPAM_OK) {
+    if (code != IPAM_OK && code != IPAM_NOT_IN_REQUESTED_POOL) /* C8b has no Event */
         event_addrs(r, emit(r, IPAM_EVENT_CLEAR_ASSIGNMENT, &why), r->ips, r->count);
+    if (code != IPAM_OK)
         clear(r);
-    }
-    if (r->count > 0 && !str_empty(pool)) {
-        const struct holder *h = holder_find(r->m, r->claim.key);
-
-        if (!str_eq(r->m->cfg->pools[h->pool].name, pool))
-            clear(r);
-    }
     if (r->claim.bad_ips.code != IPAM_OK) {
         emit(r, IPAM_EVENT_LOAD_BALANCER_FAILED, &r->claim.bad_ips);
         r->verdict.keeps_old = r->count > 0;
@@ -228,49 +213,14 @@ static void add_second(struct run *r)
 
 /* --- C10: allocation --- */
 
-/* Is one of the requested addresses free, and listed for another Service? */
-static bool is_reserved(const struct ipam *m, const struct claim *c, struct arena *a,
-                        struct ipam_reason *why)
-{
-    for (size_t i = 0; i < c->ip_count; i++) {
-        int pool = ipam_pool_index(m, c->ips[i]);
-        const char *service;
-
-        if (reserve_listed(m, c->ips[i], c->owner, &service) != LISTED_FOR_OTHERS || pool < 0 ||
-            !ipam_is_free_in(m, c->ips[i], (size_t)pool))
-            continue;
-        *why = (struct ipam_reason){.code = IPAM_RESERVED,
-                                    .text = arena_strdup(a, service),
-                                    .pool = m->cfg->pools[pool].name,
-                                    .addrs = &c->ips[i],
-                                    .addr_count = 1};
-        return true;
-    }
-    return false;
-}
-
 static enum ipam_code assign_requested(struct ipam *m, struct claim *c, struct arena *a,
                                        struct ipam_reason *why)
 {
-    struct ipam_reason about = {.addrs = c->ips, .addr_count = c->ip_count};
-    enum ipam_code code;
-
-    if (c->ip_families != c->families) {
-        about.code = IPAM_FAMILY_MISMATCH;
-        return ipam_refuse(why, about);
-    }
-    if (is_reserved(m, c, a, why))
-        return why->code;
-    code = claim_assign(m, c, c->ips, c->ip_count, a, why);
-    if (code != IPAM_OK || str_empty(c->pool))
-        return code;
-    if (!str_eq(m->cfg->pools[holder_find(m, c->key)->pool].name, c->pool)) {
-        holder_release(m, c->key);
-        about.code = IPAM_NOT_IN_REQUESTED_POOL;
-        about.text = arena_strdup(a, c->pool);
-        return ipam_refuse(why, about);
-    }
-    return IPAM_OK;
+    if (c->ip_families != c->families)
+        return ipam_refuse(why, (struct ipam_reason){.code = IPAM_FAMILY_MISMATCH,
+                                                     .addrs = c->ips,
+                                                     .addr_count = c->ip_count});
+    return claim_assign(m, c, c->ips, c->ip_count, a, why);
 }
 
 /* --- the addresses of a Gateway --- */
@@ -320,7 +270,7 @@ static void compare_with_gateway(struct run *r)
     const struct holder *h = holder_find(r->m, r->claim.key);
 
     for (size_t i = 0; i < count; i++) {
-        if (has_ip(h, ips[i]))
+        if (ips_have(h->ips, h->ip_count, ips[i]))
             continue;
         why.addrs = arena_memdup(r->a, h->ips, h->ip_count * sizeof(*h->ips));
         why.addr_count = h->ip_count;
@@ -341,7 +291,7 @@ static enum ipam_code choose(struct ipam *m, struct claim *c, struct arena *a,
     if (claim_reserved(m, c, a))
         return IPAM_OK;
     if (!str_empty(c->pool))
-        return claim_from_pool(m, c, c->pool, a, why);
+        return claim_from_pool(m, c, a, why);
     return claim_from_any(m, c, a, why);
 }
 
@@ -421,7 +371,8 @@ static struct ipam_held renumber(struct run *r, struct ipam_held held)
             event_addrs(r, emit(r, IPAM_EVENT_RENUMBERED, &none), pair, 2);
         }
     }
-    return (struct ipam_held){ips, held.count};
+    r->claim.had = (struct ipam_held){ips, held.count};
+    return r->claim.had;
 }
 
 static void decide(struct run *r, struct ipam_held held)
@@ -493,13 +444,19 @@ static struct before remember(const struct ipam *m, const char *key, struct aren
     return b;
 }
 
-static bool has_port(const struct holder *h, const char *key)
+static bool has_all_ports(const struct holder *h, const struct string_list *keys)
 {
-    for (size_t i = 0; i < h->port_count; i++) {
-        if (str_eq(h->ports[i]->key, key))
-            return true;
+    CLEANUP(map_done) struct map ports = {0}; /* needed only after a change of the ports */
+
+    for (size_t i = 0; i < keys->count; i++) {
+        if (i < h->port_count && str_eq(h->ports[i]->key, keys->items[i]))
+            continue;
+        for (size_t k = ports.count; k < h->port_count; k++)
+            (void)map_put_str(&ports, h->ports[k]->key, h->ports[k]);
+        if (map_find_str(&ports, keys->items[i]) == NULL)
+            return false;
     }
-    return false;
+    return true;
 }
 
 static bool same_group(const struct before *b, const struct group *g)
@@ -516,14 +473,10 @@ static bool has_released(const struct before *b, const struct holder *h)
     if (h == NULL || !same_group(b, h->group))
         return true;
     for (size_t i = 0; i < b->count; i++) {
-        if (!has_ip(h, b->ips[i]))
+        if (!ips_have(h->ips, h->ip_count, b->ips[i]))
             return true;
     }
-    for (size_t i = 0; i < b->ports.count; i++) {
-        if (!has_port(h, b->ports.items[i]))
-            return true;
-    }
-    return false;
+    return !has_all_ports(h, &b->ports);
 }
 
 void ipam_converge(struct ipam *m, const struct object *service, struct ipam_held held,

@@ -86,47 +86,60 @@ static int pool_rank_cmp(const void *a, const void *b, void *arg)
     return (i > j) - (i < j); /* the snapshot's order is by name */
 }
 
+static void add_pool(struct ipam *m, size_t pool)
+{
+    const struct pool *p = &m->cfg->pools[pool];
+    struct pool_state *state = &m->pools[pool];
+
+    ipam_pool_capacity(state, p);
+    state->first_span = m->span_count;
+    state->span_count = p->prefix_count;
+    for (size_t k = 0; k < p->prefix_count; k++) {
+        size_t i = m->span_count++;
+        struct span *s = m->by_address[i] = &m->spans[i];
+
+        span_init(s, pool, p, p->prefixes[k]);
+        state->families |= stack_of_family(s->prefix.addr.family);
+        if (ip_cmp(s->first, s->last) <= 0)
+            bitset_add(&m->with_free[family_index(s->prefix.addr.family)], i);
+    }
+}
+
 void spans_init(struct ipam *m, struct snapshot *cfg)
 {
     size_t n = 0;
 
     m->cfg = snapshot_ref(cfg);
-    for (size_t i = 0; i < cfg->pool_count; i++)
-        m->span_count += cfg->pools[i].prefix_count;
-    m->pools = xcalloc(cfg->pool_count, sizeof(*m->pools));
-    m->ranking = xcalloc(cfg->pool_count, sizeof(*m->ranking));
-    m->spans = xcalloc(m->span_count, sizeof(*m->spans));
-    m->by_address = xcalloc(m->span_count, sizeof(*m->by_address));
+    m->arena = arena_new();
+    m->pools = arena_calloc(m->arena, cfg->pool_count, sizeof(*m->pools));
+    m->ranking = arena_calloc(m->arena, cfg->pool_count, sizeof(*m->ranking));
     for (size_t i = 0; i < cfg->pool_count; i++) {
-        const struct pool *p = &cfg->pools[i];
-
         m->ranking[i] = i;
-        ipam_pool_capacity(&m->pools[i], p);
-        m->pools[i].first_span = n;
-        m->pools[i].span_count = p->prefix_count;
-        for (size_t k = 0; k < p->prefix_count; k++)
-            span_init(&m->spans[n++], i, p, p->prefixes[k]);
+        n += cfg->pools[i].prefix_count;
     }
-    for (size_t i = 0; i < n; i++)
-        m->by_address[i] = &m->spans[i];
-    qsort(m->by_address, n, sizeof(*m->by_address), span_cmp);
-    qsort_r(m->ranking, cfg->pool_count, sizeof(*m->ranking), pool_rank_cmp, cfg);
+    m->spans = arena_calloc(m->arena, n, sizeof(*m->spans));
+    m->by_address = arena_calloc(m->arena, n, sizeof(*m->by_address));
+    for (size_t f = 0; f < FAMILIES; f++) {
+        m->with_free[f] = bitset_new(m->arena, n);
+        m->with_kept[f] = bitset_new(m->arena, n);
+    }
+    if (cfg->pool_count > 1)
+        qsort_r(m->ranking, cfg->pool_count, sizeof(*m->ranking), pool_rank_cmp, cfg);
+    for (size_t i = 0; i < cfg->pool_count; i++)
+        add_pool(m, m->ranking[i]);
+    if (n > 1)
+        qsort(m->by_address, n, sizeof(*m->by_address), span_cmp);
 }
 
 void spans_done(struct ipam *m)
 {
-    for (size_t i = 0; i < m->span_count; i++) {
-        ip_set_done(&m->spans[i].used);
-        ip_set_done(&m->spans[i].held_back);
+    for (size_t i = 0; i < m->span_count; i++)
+        ip_set_done(&m->spans[i].taken);
+    for (size_t i = 0; m->cfg != NULL && i < m->cfg->pool_count; i++) {
+        for (size_t f = 0; f < FAMILIES; f++)
+            free(m->pools[i].kept[f].items);
     }
-    free(m->spans);
-    free(m->by_address);
-    free(m->ranking);
-    free(m->pools);
-    m->spans = NULL;
-    m->by_address = NULL;
-    m->ranking = NULL;
-    m->pools = NULL;
+    m->arena = arena_free(m->arena);
     m->span_count = 0;
     m->cfg = snapshot_unref(m->cfg);
 }
@@ -159,23 +172,20 @@ int ipam_pool_index(const struct ipam *m, struct ip ip)
     return s != NULL ? (int)s->pool : -1;
 }
 
-void ipam_hold_back(struct ipam *m, struct ip ip, bool is_held_back)
+bool ipam_pool_of_all(const struct ipam *m, size_t *ret, const struct ip *ips, size_t count)
 {
-    struct span *s = span_find(m, ip);
+    const struct span *first = count > 0 ? span_find(m, ips[0]) : NULL;
 
-    if (s == NULL)
-        return;
-    if (is_held_back)
-        ip_set_add(&s->held_back, span_position_of(s, ip));
-    else
-        ip_set_del(&s->held_back, span_position_of(s, ip));
-}
+    if (first == NULL)
+        return false;
+    for (size_t i = 1; i < count; i++) {
+        const struct span *s = span_find(m, ips[i]);
 
-bool ipam_is_free_in(const struct ipam *m, struct ip ip, size_t pool)
-{
-    const struct span *s = span_find(m, ip);
-
-    return s != NULL && s->pool == pool && !ip_set_has(&s->used, span_position_of(s, ip));
+        if (s == NULL || s->pool != first->pool)
+            return false;
+    }
+    *ret = first->pool;
+    return true;
 }
 
 /* --- capacity of pools --- */

@@ -211,6 +211,10 @@ static void add_sentence(struct text *t, const struct ipam_reason *r)
         text_printf(t, " is reserved for %s by an annotation of IPAddressPool %s", r->text,
                     r->pool);
         return;
+    case IPAM_ONLY_ON_REQUEST:
+        add_quoted_ips(t, r->addrs, r->addr_count);
+        text_add(t, " is assigned only on request");
+        return;
     case IPAM_HAS_ANOTHER:
         text_add(t, "it keeps the address that it has, ");
         text_add_ips(t, r->addrs, r->addr_count);

@@ -22,13 +22,16 @@ struct snapshot *snapshot_unref(struct snapshot *c)
     return NULL;
 }
 
+static int pool_cmp(const void *name, const void *pool)
+{
+    return strcmp(name, ((const struct pool *)pool)->name);
+}
+
 const struct pool *snapshot_pool_find(const struct snapshot *c, const char *name)
 {
-    for (size_t i = 0; i < c->pool_count; i++) {
-        if (str_eq(c->pools[i].name, name))
-            return &c->pools[i];
-    }
-    return NULL;
+    if (c->pool_count == 0 || name == NULL)
+        return NULL;
+    return bsearch(name, c->pools, c->pool_count, sizeof(*c->pools), pool_cmp);
 }
 
 const struct peer *snapshot_peer_find(const struct snapshot *c, const char *name)

@@ -37,12 +37,10 @@ static bool share(const struct ipam_verdict *a, const struct ipam_verdict *b)
     return false;
 }
 
-/* Tries to assign the other Service's addresses to find the reason, then restores the
- * allocation. */
 static void explain_not_shared(struct plan_steps *h, const struct view *v,
                                const struct ipam_service *other)
 {
-    struct ipam *ipam = v->plan->ipam;
+    const struct ipam *ipam = v->plan->ipam;
     const struct ipam_verdict *theirs = &other->verdict;
     const struct meta *m = &other->service->meta;
     CLEANUP(text_done) struct text addresses = {0};
@@ -50,12 +48,8 @@ static void explain_not_shared(struct plan_steps *h, const struct view *v,
     struct ipam_reason why = {0};
 
     text_add_ips(&addresses, theirs->addrs, theirs->addr_count);
-    if (ipam_assign(ipam, v->service, theirs->addrs, theirs->addr_count, h->arena, &why) ==
+    if (ipam_may_have(ipam, v->service, theirs->addrs, theirs->addr_count, h->arena, &why) ==
         IPAM_OK) {
-        enum ipam_code back = ipam_assign(ipam, v->service, v->verdict->addrs,
-                                          v->verdict->addr_count, h->arena, &why);
-
-        assert(back == IPAM_OK); /* it had them before */
         plan_step_add(
             h, "sharing", MARK_ATTENTION,
             "it does not share the address of %s/%s, though their key allows it; to share, set "

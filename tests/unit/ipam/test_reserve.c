@@ -95,6 +95,102 @@ static void services_that_share_a_reserved_address(void **state)
     EXPECT(m, "1.2.3.0", .name = "tcp", .ports = "TCP/53"); /* it does not share any more */
 }
 
+static void a_sharing_key_does_not_open_a_listed_address(void **state)
+{
+    CLEANUP(ipam_freep) struct ipam *m = ipam_new();
+
+    (void)state;
+    use_snapshot(m, POOLS(POOL("p", "192.0.2.0/30", .reserved = "192.0.2.0=default/web")));
+    EXPECT(m, "192.0.2.0", .name = "web", .share = "k", .ports = "TCP/80");
+    EXPECT(m, "192.0.2.1", .namespace = "tenant", .name = "auto", .share = "k", .ports = "TCP/443");
+    EXPECT(m,
+           "Failed to allocate IP for \"tenant/asks\": [\"192.0.2.0\"] is reserved for "
+           "default/web by an annotation of IPAddressPool p",
+           .namespace = "tenant", .name = "asks", .share = "k", .ports = "TCP/22",
+           .lb_ip = "192.0.2.0");
+    EXPECT(m, "192.0.2.0", .name = "old", .share = "k", .ports = "TCP/25", .status = "192.0.2.0");
+}
+
+static void a_listed_address_is_not_kept_for_another(void **state)
+{
+    CLEANUP(ipam_freep) struct ipam *m = ipam_new();
+
+    (void)state;
+    use_snapshot(m, POOLS(POOL("p", "192.0.2.0/30", .reserved = "192.0.2.0=default/web")));
+    keep(m, "default/old", "192.0.2.0", 100);
+    EXPECT(m, "192.0.2.1", .name = "old");
+    EXPECT(m, "192.0.2.0", .name = "web");
+}
+
+static void the_second_family_follows_the_same_rules(void **state)
+{
+    CLEANUP(ipam_freep) struct ipam *m = ipam_new();
+
+    (void)state;
+    use_snapshot(
+        m, POOLS(POOL("p", "192.0.2.0/30,2001:db8::/126", .reserved = "2001:db8::3=default/a")));
+    keep(m, "default/old", "2001:db8::", 100);
+    keep(m, "default/older", "2001:db8::2", 50);
+    EXPECT(m, "192.0.2.0 2001:db8::3", .name = "a", .cluster = DUAL, .policy = "PreferDualStack",
+           .status = "192.0.2.0");
+    EXPECT(m, "192.0.2.1 2001:db8::1", .name = "b", .cluster = DUAL, .policy = "PreferDualStack",
+           .status = "192.0.2.1");
+    EXPECT(m, "192.0.2.2 2001:db8::2", .name = "c", .cluster = DUAL, .policy = "PreferDualStack",
+           .status = "192.0.2.2");
+}
+
+/* The newcomer would take the port of the deleted Service. */
+static void a_sharing_key_does_not_open_a_kept_address(void **state)
+{
+    CLEANUP(ipam_freep) struct ipam *m = ipam_new();
+
+    (void)state;
+    use_snapshot(m, POOLS(POOL("p", "192.0.2.0/31")));
+    keep(m, "default/udp", "192.0.2.0", INT64_MAX);
+    EXPECT(m, "192.0.2.0", .name = "udp", .share = "k", .ports = "UDP/53");
+    EXPECT(m, "192.0.2.0", .name = "tcp", .share = "k", .ports = "TCP/53");
+    ipam_release(m, "default", "tcp");
+    keep(m, "default/tcp", "192.0.2.0", 100);
+    EXPECT(m, "192.0.2.1", .name = "new", .share = "k", .ports = "TCP/53");
+    EXPECT(m, "192.0.2.0", .name = "tcp", .share = "k", .ports = "TCP/53");
+    ipam_release(m, "default", "tcp");
+    EXPECT(m, "192.0.2.0", .name = "last", .share = "k", .ports = "TCP/53"); /* no other is free */
+}
+
+static void a_shared_address_is_kept_as_long_as_for_any(void **state)
+{
+    CLEANUP(ipam_freep) struct ipam *m = ipam_new();
+
+    (void)state;
+    use_snapshot(m, POOLS(POOL("p", "192.0.2.0/31")));
+    keep(m, "default/udp", "192.0.2.0", 100);
+    keep(m, "default/tcp", "192.0.2.0", 200);
+    ipam_forget(m, "default/udp");
+    EXPECT(m, "192.0.2.1", .name = "new");
+}
+
+/* In the order of the times, then of the addresses, in whatever order they were added. */
+static void kept_addresses_are_taken_oldest_first(void **state)
+{
+    enum { COUNT = 64, TIMES = 8 };
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    CLEANUP(ipam_freep) struct ipam *m = ipam_new();
+
+    (void)state;
+    use_snapshot(m, POOLS(POOL("p", "192.0.2.0/26")));
+    for (unsigned round = 0; round < 2; round++) {
+        for (unsigned i = 0; i < COUNT; i++) {
+            unsigned host = i * 37 % COUNT;
+
+            keep(m, arena_printf(a, "default/old%u", host), arena_printf(a, "192.0.2.%u", host),
+                 round == 0 ? i : host % TIMES);
+        }
+    }
+    for (unsigned i = 0; i < COUNT; i++)
+        EXPECT(m, arena_printf(a, "192.0.2.%u", i % TIMES * TIMES + i / TIMES),
+               .name = arena_printf(a, "new%u", i));
+}
+
 static void both_families(void **state)
 {
     CLEANUP(ipam_freep) struct ipam *m = ipam_new();
@@ -183,6 +279,12 @@ int main(void)
         cmocka_unit_test(a_service_keeps_an_address_that_is_reserved_for_another),
         cmocka_unit_test(a_request_comes_before_a_reservation),
         cmocka_unit_test(services_that_share_a_reserved_address),
+        cmocka_unit_test(a_sharing_key_does_not_open_a_listed_address),
+        cmocka_unit_test(a_listed_address_is_not_kept_for_another),
+        cmocka_unit_test(the_second_family_follows_the_same_rules),
+        cmocka_unit_test(a_sharing_key_does_not_open_a_kept_address),
+        cmocka_unit_test(a_shared_address_is_kept_as_long_as_for_any),
+        cmocka_unit_test(kept_addresses_are_taken_oldest_first),
         cmocka_unit_test(both_families),
         cmocka_unit_test(kept_addresses_wait_for_their_service),
         cmocka_unit_test(kept_addresses_stay_with_another_configuration),

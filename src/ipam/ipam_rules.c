@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * claim_may_have says whether a Service may have addresses. Every assignment passes through it,
+ * whether the Service has the address already, requests it, or the address was chosen for it:
+ *
+ *                                                 has it   requests it   chosen
+ *   in no pool, or the pool does not serve it       no         no          no
+ *   in another pool than the requested one          no         no          no
+ *   in use, and cannot be shared                    no         no          no
+ *   listed, but only for other Services             yes        no          no
+ *   kept, but only for other Services               yes        yes         if no other is free
+ *   the address of a node                           yes        yes         if reserved for it
+ *   autoAssign is false, and no pool is requested   yes        yes         if listed for it
+ */
+#include "base/text.h"
+#include "ipam/ipam_int.h"
+
+#include <stdlib.h>
+
+/* --- sharing --- */
+
+static enum ipam_sharing_rule broken_rule(const struct claim *c, const struct group *theirs)
+{
+    if (str_empty(c->sharing))
+        return IPAM_SHARING_NOT_WANTED;
+    if (theirs == NULL)
+        return IPAM_SHARING_NOT_ALLOWED;
+    return str_eq(theirs->key, c->sharing) ? IPAM_SHARING_BACKENDS_DIFFER
+                                           : IPAM_SHARING_KEYS_DIFFER;
+}
+
+static const struct ip *copy_ips(struct arena *a, const struct ip *ips, size_t count)
+{
+    return count > 0 ? arena_memdup(a, ips, count * sizeof(*ips)) : NULL;
+}
+
+static enum ipam_code refuse_identity(const struct claim *c, struct ip_use *s, struct arena *a,
+                                      struct ipam_reason *why)
+{
+    struct string_list others = {.items = arena_calloc(a, s->count, sizeof(*others.items))};
+    struct holder **holders = ip_use_holders(s);
+
+    for (size_t i = 0; i < s->count; i++) {
+        if (!str_eq(holder_key(holders[i]), c->key))
+            others.items[others.count++] = arena_strdup(a, holder_key(holders[i]));
+    }
+    qsort(others.items, others.count, sizeof(*others.items), str_cmp_ptr);
+    return ipam_refuse(why, (struct ipam_reason){.code = IPAM_SHARING_KEY_IN_USE,
+                                                 .text = c->owner,
+                                                 .names = others,
+                                                 .rule = broken_rule(c, holders[0]->group)});
+}
+
+static const struct holder *port_holder(struct ip_use *s, const struct port_use *p)
+{
+    struct holder **holders = ip_use_holders(s);
+
+    for (size_t i = 0; i < s->count; i++) {
+        for (size_t k = 0; k < holders[i]->port_count; k++) {
+            if (holders[i]->ports[k] == p)
+                return holders[i];
+        }
+    }
+    return NULL;
+}
+
+/* The first port of the claim that another Service has on the address, or NULL. */
+static const struct claim_port *port_in_use(const struct ipam *m, const struct claim *c,
+                                            struct ip ip)
+{
+    const struct holder *own = holder_find(m, c->key);
+    size_t own_count = own != NULL && ips_have(own->ips, own->ip_count, ip) ? own->port_count : 0;
+    CLEANUP(map_done) struct map own_ports = {0}; /* needed only after a change of the ports */
+
+    for (size_t i = 0; i < c->port_count; i++) {
+        const struct port_use *use = c->ports[i].use;
+
+        if (use == NULL || (i < own_count && own->ports[i] == use) || !ip_set_has(&use->shared, ip))
+            continue;
+        for (size_t k = own_ports.count; k < own_count; k++)
+            (void)map_put_str(&own_ports, own->ports[k]->key, own->ports[k]);
+        if (map_find_str(&own_ports, use->key) == NULL)
+            return &c->ports[i];
+    }
+    return NULL;
+}
+
+/* A Service alone on its address may change its ports and sharing key. */
+static enum ipam_code check_sharing(const struct ipam *m, const struct claim *c, struct ip ip,
+                                    struct arena *a, struct ipam_reason *why)
+{
+    struct ip_use *s = ip_use_find(m, ip);
+    const struct claim_port *p;
+    const struct holder *by;
+
+    if (s == NULL || (s->count == 1 && str_eq(holder_key(ip_use_holders(s)[0]), c->key)))
+        return IPAM_OK;
+    if (c->group == NULL || ip_use_holders(s)[0]->group != c->group)
+        return refuse_identity(c, s, a, why);
+    p = port_in_use(m, c, ip);
+    by = p != NULL ? port_holder(s, p->use) : NULL;
+    if (by == NULL)
+        return IPAM_OK;
+    return ipam_refuse(why, (struct ipam_reason){.code = IPAM_PORT_IN_USE,
+                                                 .text = arena_strdup(a, holder_key(by)),
+                                                 .addrs = copy_ips(a, &ip, 1),
+                                                 .addr_count = 1,
+                                                 .protocol = p->protocol,
+                                                 .port = p->port});
+}
+
+/* --- addresses that are set aside --- */
+
+/* An address in use that is kept only for its present Services is open to those that share. */
+static bool is_kept_back(const struct ipam *m, struct ip ip)
+{
+    const struct kept_address *k = kept_address_find(m, ip);
+
+    return k != NULL && (k->gone > 0 || ip_use_find(m, ip) == NULL);
+}
+
+/* With IPAM_RESERVED, *ret_other is a Service for which the address is listed. */
+static enum ipam_code check_set_aside(const struct ipam *m, const struct claim *c, struct ip ip,
+                                      const struct pool *p, const char **ret_other)
+{
+    enum listed listed;
+
+    if (ips_have(c->had.addrs, c->had.count, ip))
+        return IPAM_OK;
+    listed = reserve_listed(m, ip, c->owner, ret_other);
+    if (listed == LISTED_FOR_OTHERS)
+        return IPAM_RESERVED;
+    if (listed == LISTED_FOR_IT || ips_have(c->ips, c->ip_count, ip))
+        return IPAM_OK;
+    if (!p->auto_assign && str_empty(c->pool))
+        return IPAM_ONLY_ON_REQUEST;
+    if (reserve_is_kept_for(m, ip, c->owner))
+        return IPAM_OK;
+    if (pool_spares(p, ip) || (!c->takes_kept && is_kept_back(m, ip)))
+        return IPAM_ONLY_ON_REQUEST;
+    return IPAM_OK;
+}
+
+bool claim_may_choose(const struct ipam *m, const struct claim *c, struct ip ip, size_t pool)
+{
+    const char *other;
+
+    return check_set_aside(m, c, ip, &m->cfg->pools[pool], &other) == IPAM_OK;
+}
+
+/* --- all rules --- */
+
+static enum ipam_code check_address(const struct ipam *m, const struct claim *c, struct ip ip,
+                                    struct arena *a, struct ipam_reason *why)
+{
+    const struct pool *p = &m->cfg->pools[ipam_pool_index(m, ip)];
+    const char *other = "";
+    enum ipam_code code = check_set_aside(m, c, ip, p, &other);
+
+    if (code == IPAM_OK)
+        return check_sharing(m, c, ip, a, why);
+    return ipam_refuse(why, (struct ipam_reason){.code = code,
+                                                 .text = arena_strdup(a, other),
+                                                 .pool = p->name,
+                                                 .addrs = copy_ips(a, &ip, 1),
+                                                 .addr_count = 1});
+}
+
+static enum ipam_code refuse_ips(enum ipam_code code, const struct ip *ips, size_t count,
+                                 struct arena *a, struct ipam_reason *why)
+{
+    return ipam_refuse(
+        why,
+        (struct ipam_reason){.code = code, .addrs = copy_ips(a, ips, count), .addr_count = count});
+}
+
+/* MetalLB's checks are in its order, since the first failure is reported. */
+enum ipam_code claim_may_have(const struct ipam *m, const struct claim *c, const struct ip *ips,
+                              size_t count, struct arena *a, struct ipam_reason *why)
+{
+    const struct pool *p;
+    enum ipam_code code;
+    size_t pool;
+
+    if (!ipam_pool_of_all(m, &pool, ips, count))
+        return refuse_ips(IPAM_NOT_IN_ANY_POOL, ips, count, a, why);
+    p = &m->cfg->pools[pool];
+    if (!pool_serves(p, &c->service->meta))
+        return ipam_refuse(why,
+                           (struct ipam_reason){.code = IPAM_POOL_NOT_COMPATIBLE, .pool = p->name});
+    if (count > IPAM_MAX_ADDRS)
+        return refuse_ips(IPAM_MORE_THAN_TWO, ips, count, a, why);
+    if (count == 2 && ips[0].family == ips[1].family)
+        return refuse_ips(IPAM_PAIR_OF_ONE_FAMILY, ips, count, a, why);
+    for (size_t i = 0; i < count; i++) {
+        code = check_address(m, c, ips[i], a, why);
+        if (code != IPAM_OK)
+            return code;
+    }
+    if (str_empty(c->pool) || str_eq(c->pool, p->name))
+        return IPAM_OK;
+    code = refuse_ips(IPAM_NOT_IN_REQUESTED_POOL, ips, count, a, why);
+    why->text = arena_strdup(a, c->pool);
+    return code;
+}
