@@ -470,6 +470,17 @@ static bool may_reserve(struct subject *s, const struct pool *p, struct map *see
     return true;
 }
 
+/* In a pool that follows a prefix, the host part is reserved, whichever prefix is written. Returns
+ * false while that prefix is unknown. */
+static bool follow_prefix(const struct pool *p, struct reservation *r)
+{
+    if (str_empty(p->follows.interface) || r->ip.family != IP_V6 || pool_contains(p, r->ip))
+        return true;
+    if (pool_has_host_part(p, r->ip))
+        r->ip = followed_prefix_apply(p->follows.now, r->ip);
+    return p->follows.now.len > 0;
+}
+
 static void add_reserved(struct subject *s, struct pool *p)
 {
     const char *list = label_find(&s->o->meta.annotations, ANNOTATION_RESERVE), *at = list, *entry;
@@ -485,7 +496,8 @@ static void add_reserved(struct subject *s, struct pool *p)
     while ((entry = next_entry(s->b, &at)) != NULL) {
         struct reservation *r = &all[p->reserved_count];
 
-        if (*entry != '\0' && parse_entry(s, r, entry) && may_reserve(s, p, &seen, r))
+        if (*entry != '\0' && parse_entry(s, r, entry) && follow_prefix(p, r) &&
+            may_reserve(s, p, &seen, r))
             p->reserved_count++;
     }
 }
@@ -579,6 +591,7 @@ void config_add_pools(struct builder *b)
             .bgp = bitset_new(b->scratch, b->in.bgp_advs.count),
         };
         add_pool(b, i, &claims);
+        b->snap->follows_prefixes |= pools[i].follows.now.len > 0;
     }
     check_overlaps(b, &claims);
     b->snap->pools = pools;

@@ -177,6 +177,7 @@ void ipam_set_snapshot(struct ipam *m, struct snapshot *cfg);
 struct ipam_held {
     const struct ip *addrs;
     size_t count;
+    const char *pool; /* from which they were assigned; NULL: the Service's annotation has it */
 };
 
 /* The addresses of status.loadBalancer.ingress, without entries that have only a hostname. */

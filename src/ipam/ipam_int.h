@@ -189,6 +189,12 @@ bool holder_release(struct ipam *m, const char *key); /* false when it held noth
 NODISCARD enum ipam_code claim_assign(struct ipam *m, struct claim *c, const struct ip *ips,
                                       size_t count, struct arena *a, struct ipam_reason *why);
 
+/* ipam_prefix.c. Both copy into `a` what they change. */
+/* Sets `had`: the held addresses, under the current prefix of their pool. */
+void claim_set_had(const struct ipam *m, struct claim *c, struct ipam_held held, struct arena *a);
+/* Completes the requested addresses that are host parts, such as ::f000:10. Requires `had`. */
+void claim_complete_request(const struct ipam *m, struct claim *c, struct arena *a);
+
 /* ipam_rules.c. Both require claim_resolve. */
 NODISCARD enum ipam_code claim_may_have(const struct ipam *m, const struct claim *c,
                                         const struct ip *ips, size_t count, struct arena *a,

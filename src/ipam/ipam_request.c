@@ -155,7 +155,7 @@ static enum ipam_code read_annotation(struct claim *c, const char *list, struct 
     return IPAM_OK;
 }
 
-static enum ipam_code read_ips_as_written(struct claim *c, struct arena *a, struct ipam_reason *why)
+static enum ipam_code read_ips(struct claim *c, struct arena *a, struct ipam_reason *why)
 {
     const char *list = annotation_find(&c->service->meta, ANNOTATION_IPS);
     const char *field = c->service->service.load_balancer_ip;
@@ -177,22 +177,6 @@ static enum ipam_code read_ips_as_written(struct claim *c, struct arena *a, stru
     return IPAM_OK;
 }
 
-/* In a pool that follows a prefix, ::f000:10 is the address with that host part. */
-static void read_ips(struct claim *c, const struct snapshot *cfg, struct arena *a)
-{
-    struct ip *ips;
-
-    (void)read_ips_as_written(c, a, &c->bad_ips); /* bad_ips also has the error code */
-    if (c->ip_count == 0 || cfg == NULL)
-        return;
-    ips = arena_memdup(a, c->ips, c->ip_count * sizeof(*ips));
-    for (size_t i = 0; i < c->ip_count; i++) {
-        if (ips[i].family == IP_V6 && ips[i].hi == 0)
-            ips[i] = snapshot_renumber(cfg, ips[i]);
-    }
-    c->ips = ips;
-}
-
 /* A Service's own request for an address or a pool overrides that of its Gateway. */
 static void read_gateway(struct claim *c, const struct snapshot *cfg)
 {
@@ -208,7 +192,7 @@ static void read_request(struct claim *c, const struct snapshot *cfg, struct are
     c->policy = policy_of(&c->service->service);
     c->pool = pool != NULL ? pool : "";
     read_families(c, a);
-    read_ips(c, cfg, a);
+    (void)read_ips(c, a, &c->bad_ips); /* bad_ips also has the error code */
     read_gateway(c, cfg);
 }
 
@@ -314,7 +298,7 @@ struct ipam_held ipam_held_from_status(const struct service *s, struct arena *a)
             ips[n] = (struct ip){0};
         n++;
     }
-    return (struct ipam_held){ips, n};
+    return (struct ipam_held){.addrs = ips, .count = n};
 }
 
 bool ipam_class_is_ours(const struct service *s, const char *lb_class)

@@ -28,10 +28,8 @@
 
 /* --- ipam_converge: one Service --- */
 
-enum {
-    MAX_EVENTS = 8
-}; /* at most one each from C7, C8a, C8c, C9, C10, for a Gateway, and two new
-      prefixes */
+/* At most one each from C7, C8a, C8c, C9, C10 and for a Gateway, and those for a new prefix. */
+enum { MAX_EVENTS = 6 + SERVICE_PARTS_MAX };
 
 struct run {
     struct ipam *m;
@@ -231,16 +229,23 @@ static enum ipam_code assign_requested(struct ipam *m, struct claim *c, struct a
  * already has, and gets any address if the requested ones are unavailable.
  */
 
-/* Collects the Gateway's addresses of the Service's families. Returns their number. */
-static size_t gateway_ips(const struct claim *c, struct ip ret[IPAM_MAX_ADDRS])
+/* The claim with a request for those of the Gateway's addresses that are of its families. */
+static struct claim gateway_claim(const struct run *r)
 {
-    size_t n = 0;
+    struct claim c = r->claim;
+    struct ip *ips = arena_calloc(r->a, IPAM_MAX_ADDRS, sizeof(*ips));
 
-    for (size_t i = 0; i < c->gateway->ip_count; i++) {
-        if ((stack_of_family(c->gateway->ips[i].family) & c->families) != 0)
-            ret[n++] = c->gateway->ips[i];
+    c.ips = ips;
+    for (size_t i = 0; i < c.gateway->ip_count; i++) {
+        enum stack stack = stack_of_family(c.gateway->ips[i].family);
+
+        if ((stack & c.families) == 0)
+            continue;
+        ips[c.ip_count++] = c.gateway->ips[i];
+        c.ip_families |= c.policy == POLICY_PREFER ? c.families : stack;
     }
-    return n;
+    claim_complete_request(r->m, &c, r->a);
+    return c;
 }
 
 static void emit_gateway(struct run *r, const struct ipam_reason *why)
@@ -251,26 +256,19 @@ static void emit_gateway(struct run *r, const struct ipam_reason *why)
 /* Returns false on failure, with the reason in `why`. */
 static bool assign_for_gateway(struct run *r, struct ipam_reason *why)
 {
-    struct claim asks = r->claim;
-    struct ip *ips = arena_calloc(r->a, IPAM_MAX_ADDRS, sizeof(*ips));
+    struct claim asks = gateway_claim(r);
 
-    asks.ip_count = gateway_ips(&asks, ips);
-    asks.ips = ips;
-    asks.ip_families = asks.policy == POLICY_PREFER && asks.ip_count > 0 ? asks.families : 0;
-    for (size_t i = 0; i < asks.ip_count; i++)
-        asks.ip_families |= stack_of_family(ips[i].family);
     return assign_requested(r->m, &asks, r->a, why) == IPAM_OK;
 }
 
 static void compare_with_gateway(struct run *r)
 {
     struct ipam_reason why = {.code = IPAM_HAS_ANOTHER};
-    struct ip ips[IPAM_MAX_ADDRS];
-    size_t count = gateway_ips(&r->claim, ips);
+    const struct claim asks = gateway_claim(r);
     const struct holder *h = holder_find(r->m, r->claim.key);
 
-    for (size_t i = 0; i < count; i++) {
-        if (ips_have(h->ips, h->ip_count, ips[i]))
+    for (size_t i = 0; i < asks.ip_count; i++) {
+        if (ips_have(h->ips, h->ip_count, asks.ips[i]))
             continue;
         why.addrs = arena_memdup(r->a, h->ips, h->ip_count * sizeof(*h->ips));
         why.addr_count = h->ip_count;
@@ -360,18 +358,14 @@ static bool check_service(struct run *r)
 /* Where a pool follows a prefix, the Service keeps the host part of its address. */
 static struct ipam_held renumber(struct run *r, struct ipam_held held)
 {
-    struct ip *ips = arena_memdup(r->a, held.addrs, held.count * sizeof(*ips));
+    claim_set_had(r->m, &r->claim, held, r->a);
+    claim_complete_request(r->m, &r->claim, r->a);
+    for (size_t i = 0; i < held.count && r->verdict.event_count < SERVICE_PARTS_MAX; i++) {
+        const struct ip pair[2] = {held.addrs[i], r->claim.had.addrs[i]};
 
-    for (size_t i = 0; i < held.count; i++) {
-        ips[i] = snapshot_renumber(r->m->cfg, held.addrs[i]);
-        if (!ip_eq(ips[i], held.addrs[i]) && r->verdict.event_count < IPAM_MAX_ADDRS) {
-            const struct ipam_reason none = {0};
-            const struct ip pair[2] = {held.addrs[i], ips[i]};
-
-            event_addrs(r, emit(r, IPAM_EVENT_RENUMBERED, &none), pair, 2);
-        }
+        if (!ip_eq(pair[0], pair[1]))
+            event_addrs(r, emit(r, IPAM_EVENT_RENUMBERED, &(struct ipam_reason){0}), pair, 2);
     }
-    r->claim.had = (struct ipam_held){ips, held.count};
     return r->claim.had;
 }
 
@@ -573,6 +567,7 @@ static bool settle_one(struct ipam *m, struct ipam_service *s, bool is_first, st
     if (!v.keeps_old || v.addr_count > 0) {
         s->held.addrs = arena_memdup(a, v.addrs, v.addr_count * sizeof(*v.addrs));
         s->held.count = v.addr_count;
+        s->held.pool = v.pool != NULL ? v.pool->name : NULL;
     }
     return true;
 }

@@ -28,5 +28,14 @@ bool kept_wire_next(struct kept_line *ret, const char **at, struct arena *a);
 /* `since`: the deletion time in RFC 3339; NULL: the Service exists. */
 void kept_wire_add(struct text *t, const struct kept_line *line, const char *since);
 
-/* Reserves the addresses listed in the text; see ipam_keep. */
+/* Moves the addresses to the current prefix of their pool. `before`: the previous configuration, or
+ * NULL. Returns whether the line has changed. */
+bool kept_line_renumber(struct kept_line *line, const struct ipam *m,
+                        const struct snapshot *before);
+
+/* For how long the addresses of the line are kept after a deletion; 0: their pool keeps none. */
+int64_t kept_line_time_ns(const struct kept_line *line, const struct ipam *m);
+
+/* Reserves the addresses listed in the text, as the controller does; see ipam_keep. Lines are
+ * judged by the snapshot that is set. */
 void kept_wire_apply(struct ipam *m, const char *text);

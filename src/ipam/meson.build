@@ -2,6 +2,7 @@ lib_ipam = static_library('ipam',
   files(
     'ipam.c',
     'ipam_place.c',
+    'ipam_prefix.c',
     'ipam_request.c',
     'ipam_reserve.c',
     'ipam_rules.c',

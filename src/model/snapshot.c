@@ -102,44 +102,85 @@ static bool pool_has_all(const struct pool *p, const struct ip *ips, size_t coun
     return true;
 }
 
-struct ip snapshot_renumber(const struct snapshot *c, struct ip ip)
-{
-    struct ip found = ip;
-
-    for (size_t i = 0; ip.family == IP_V6 && i < c->pool_count; i++) {
-        const struct pool *p = &c->pools[i];
-        struct ip renumbered = followed_prefix_apply(p->follows.now, ip);
-
-        if (pool_contains(p, ip))
-            return ip;
-        if (p->follows.now.len > 0 && pool_contains(p, renumbered))
-            found = renumbered;
-    }
-    return found;
-}
-
-static bool pool_has_all_renumbered(const struct snapshot *c, const struct pool *p,
-                                    const struct ip *ips, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (!pool_has(p, snapshot_renumber(c, ips[i])))
-            return false;
-    }
-    return true;
-}
-
-const struct pool *snapshot_pool_of(const struct snapshot *c, const struct ip *ips, size_t count)
+static const struct pool *pool_with(const struct snapshot *c, const struct ip *ips, size_t count)
 {
     for (size_t i = 0; i < c->pool_count; i++) {
         if (pool_has_all(&c->pools[i], ips, count))
             return &c->pools[i];
     }
-    for (size_t i = 0; i < c->pool_count; i++) {
-        if (c->pools[i].follows.now.len > 0 && pool_has_all_renumbered(c, &c->pools[i], ips, count))
-            return &c->pools[i];
-    }
     return NULL;
 }
+
+/* --- pools that follow a prefix --- */
+
+bool pool_has_host_part(const struct pool *p, struct ip ip)
+{
+    return ip.family == IP_V6 && p->follows.now.len > 0 &&
+           pool_contains(p, followed_prefix_apply(p->follows.now, ip));
+}
+
+static bool was_in(const struct pool *p, struct ip ip)
+{
+    return p->follows.former.len > 0 && prefix_contains(p->follows.former, ip) &&
+           pool_has_host_part(p, ip);
+}
+
+/* The pool under whose current prefix the address belongs; NULL: it stays as it is. */
+static const struct pool *follower_of(const struct snapshot *c, struct ip ip, const char *pool)
+{
+    const struct pool *named = snapshot_pool_find(c, pool), *last = NULL;
+    size_t count = 0;
+
+    if (named != NULL && pool_contains(named, ip))
+        return NULL;
+    if (named != NULL && was_in(named, ip))
+        return named; /* even if another pool has that prefix now */
+    if (pool_with(c, &ip, 1) != NULL)
+        return NULL;
+    if (named != NULL && pool_has_host_part(named, ip))
+        return named;
+    for (size_t i = 0; i < c->pool_count; i++) {
+        if (was_in(&c->pools[i], ip))
+            return &c->pools[i];
+        if (pool_has_host_part(&c->pools[i], ip)) {
+            last = &c->pools[i];
+            count++;
+        }
+    }
+    return str_empty(pool) && count == 1 && last->auto_assign ? last : NULL;
+}
+
+void snapshot_renumber(const struct snapshot *c, struct ip *ips, size_t count, const char *pool)
+{
+    if (!c->follows_prefixes)
+        return;
+    for (size_t i = 0; i < count && count > 1 && str_empty(pool); i++) {
+        const struct pool *p = ips[i].family == IP_V4 ? pool_with(c, &ips[i], 1) : NULL;
+
+        pool = p != NULL ? p->name : NULL;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct pool *p = ips[i].family == IP_V6 ? follower_of(c, ips[i], pool) : NULL;
+
+        if (p != NULL)
+            ips[i] = followed_prefix_apply(p->follows.now, ips[i]);
+    }
+}
+
+const struct pool *snapshot_pool_of(const struct snapshot *c, const struct ip *ips, size_t count)
+{
+    const struct pool *p = pool_with(c, ips, count);
+    CLEANUP(xfreep) struct ip *renumbered = NULL;
+
+    if (p != NULL || !c->follows_prefixes)
+        return p;
+    renumbered = xcalloc(count, sizeof(*ips));
+    memcpy(renumbered, ips, count * sizeof(*ips));
+    snapshot_renumber(c, renumbered, count, NULL);
+    return pool_with(c, renumbered, count);
+}
+
+/* --- Services, advertisements and peers --- */
 
 bool pool_serves(const struct pool *p, const struct meta *service)
 {

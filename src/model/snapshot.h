@@ -133,6 +133,7 @@ struct snapshot {
     struct string_list nodes; /* names, sorted; indexes of all node sets */
     const struct pool *pools;
     size_t pool_count;
+    bool follows_prefixes; /* a pool has a followed prefix */
     const struct peer *peers;
     size_t peer_count;
     const struct bfd *bfd_profiles;
@@ -152,9 +153,14 @@ const struct gateway_request *snapshot_gateway_of(const struct snapshot *c,
 const struct peer *snapshot_peer_find(const struct snapshot *c, const char *name);
 int snapshot_node_index(const struct snapshot *c, const char *name); /* -1 when unknown */
 
-/* Maps an address under another prefix to the current prefix of the pool that follows one. Returns
- * other addresses unchanged. */
-struct ip snapshot_renumber(const struct snapshot *c, struct ip ip);
+/*
+ * Moves the addresses of one Service from an earlier prefix to the current one of their pool, and
+ * leaves all others unchanged. `pool`: the name of the pool that they came from, or NULL. Since
+ * pools may have the same host parts, an address is moved only if its pool is certain: it is named,
+ * or has the Service's IPv4 address, or had that prefix before, or is the only one with that host
+ * part and has autoAssign.
+ */
+void snapshot_renumber(const struct snapshot *c, struct ip *ips, size_t count, const char *pool);
 
 /* The pool that contains all of the addresses, respecting avoidBuggyIPs, or NULL. If the pool
  * follows a prefix, addresses under another prefix match too: the Service gets its new address
@@ -162,7 +168,9 @@ struct ip snapshot_renumber(const struct snapshot *c, struct ip ip);
 const struct pool *snapshot_pool_of(const struct snapshot *c, const struct ip *ips, size_t count);
 
 bool pool_contains(const struct pool *p, struct ip ip); /* ignores avoidBuggyIPs */
-bool pool_spares(const struct pool *p, struct ip ip);   /* is it one of node_addresses? */
+/* Does the pool follow a prefix, and have the host part of the address? */
+bool pool_has_host_part(const struct pool *p, struct ip ip);
+bool pool_spares(const struct pool *p, struct ip ip); /* is it one of node_addresses? */
 
 /* Warning about a pool with the address of a node; arguments: address, node. */
 #define POOL_NODE_ADDRESS_TEXT                                                                     \

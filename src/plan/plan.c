@@ -158,6 +158,7 @@ static struct ipam_held held_in(const struct plan *e, const struct object *o, st
     return (struct ipam_held){
         .addrs = arena_memdup(a, v->addrs, v->addr_count * sizeof(v->addrs[0])),
         .count = v->addr_count,
+        .pool = v->pool != NULL ? arena_strdup(a, v->pool->name) : NULL,
     };
 }
 
@@ -428,8 +429,8 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
         return e;
     }
     e->ipam = ipam_new();
-    add_kept(e, store);
     ipam_set_snapshot(e->ipam, e->cfg);
+    add_kept(e, store);
     ipam_settle(e->ipam, e->allocations, e->count, e->arena);
     e->world = decide_world_from(store, e->cfg, options->namespace, e->arena);
     e->world.ignore_exclude_lb = options->ignore_exclude_lb;

@@ -46,6 +46,14 @@ def test_kept_addresses_are_part_of_a_plan(steellb, write):
     assert {s["name"]: s["addresses"] for s in plan["services"]} == {"new": ["192.0.2.1"], "web": ["192.0.2.5"]}
 
 
+def test_a_pool_that_keeps_nothing(steellb, write):
+    """The controller drops such lines."""
+    kept = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "steellb-kept-addresses", "namespace": "metallb-system"},
+            "data": {"addresses": "default/old 192.0.2.0 2026-12-01T10:00:00Z\n"}}
+    objects = write("all.yaml", *cluster(), l2(), pool("home", "192.0.2.0/28"), kept, service("new"))
+    assert steellb("plan", "-o", "json", "-f", objects).json["services"][0]["addresses"] == ["192.0.2.0"]
+
+
 def test_faults_and_bad_usage(steellb, write):
     broken = write("broken.yaml", pool("home", "192.0.2.0/33"))
     assert steellb("reserve", "-f", broken).status == 1

@@ -173,7 +173,7 @@ static void test_no_pools(void **state)
 
     (void)state;
     use_snapshot(m, build_snapshot(NULL, 0));
-    ipam_converge(m, o, (struct ipam_held){NULL, 0}, a, &v);
+    ipam_converge(m, o, (struct ipam_held){0}, a, &v);
     assert_int_equal(v.event_count, 1);
     assert_int_equal(v.state, IPAM_PENDING);
     check_text("no pools", event_text(a, &v.events[0]),
