@@ -15,19 +15,12 @@ struct waiter {
     char key[];        /* "namespace/name" */
 };
 
-/* A batch of decisions: a row for each Service, or for each part of it. */
-struct rows {
-    struct ipam_service *items;
-    const struct object **services; /* parallel to `items`; NULL: next part of the same Service */
-    size_t count;
-};
-
-/* A pass reports its verdicts in row order, over several turns of the loop. */
+/* A pass reports its verdicts in the order of `rows`, over several turns of the loop. */
 struct pass {
     struct arena *arena; /* NULL: none is under way */
-    struct rows rows;
-    size_t next;
-    struct map untold; /* from `next` on: address of the object -> its place in rows.services */
+    struct ipam_service *rows;
+    size_t count, next;
+    struct map untold; /* from `next` on: address of the object -> its row */
     bool is_over_all;
 };
 
@@ -37,7 +30,6 @@ struct allocator {
     struct map waiters;
     struct pass pass;
     bool has_snapshot, pass_due, wake_due;
-    bool has_parts; /* a Service has, or had, several addresses */
 };
 
 struct allocator *allocator_new(const struct allocator_options *options)
@@ -150,26 +142,17 @@ static bool update_waiter(struct allocator *a, const struct object *o, const str
 /* --- one verdict --- */
 
 /*
- * `o`: the Service, or a part of it.
- *
  * The addresses in the status, or those of the allocator while a decision is being written. If the
  * status was emptied, the Service keeps its addresses; in MetalLB it releases them and gets new
  * ones.
  */
-static struct ipam_held held_by(const struct allocator *a, const struct object *service,
-                                const struct object *o, struct arena *to)
+static struct ipam_held held_by(const struct allocator *a, const struct object *o, struct arena *to)
 {
-    struct ip ips[IPAM_MAX_ADDRS];
     struct ipam_held held = {0};
-    const struct pool *pool;
 
-    if (!a->options.is_under_way(a->options.arg, service))
+    if (!a->options.is_under_way(a->options.arg, o))
         held = ipam_held_from_status(&o->service, to);
-    if (held.count == 0) {
-        held.count = ipam_holding(a->ipam, o->meta.namespace, o->meta.name, ips, &pool);
-        held.addrs = arena_memdup(to, ips, held.count * sizeof(*ips));
-    }
-    return held;
+    return held.count > 0 ? held : ipam_held_by(a->ipam, &o->meta, to);
 }
 
 static void conclude(struct allocator *a, const struct object *o, const struct ipam_verdict *v,
@@ -185,135 +168,22 @@ static void conclude(struct allocator *a, const struct object *o, const struct i
  * class at the same time; it is still ours while it holds addresses, so that they are released.
  * MetalLB never releases them.
  */
-static bool is_ours(const struct allocator *a, const struct object *o)
+static bool is_ours(const struct allocator *a, const struct object *o, struct arena *scratch)
 {
-    struct ip ips[IPAM_MAX_ADDRS];
-    const struct pool *pool;
-
     if (ipam_class_is_ours(&o->service, a->options.lb_class))
         return true;
     return !str_eq(o->service.type, "LoadBalancer") &&
-           ipam_holding(a->ipam, o->meta.namespace, o->meta.name, ips, &pool) > 0;
-}
-
-/* --- Services with several addresses --- */
-
-/* Releases the addresses of the parts from index `from` on, which the Service no longer has. */
-static void release_parts(struct allocator *a, const struct object *o, size_t from)
-{
-    CLEANUP(arena_freep) struct arena *scratch = NULL;
-
-    if (!a->has_parts)
-        return;
-    scratch = arena_new();
-    for (size_t i = from > 0 ? from : 1; i < SERVICE_PARTS_MAX; i++)
-        a->wake_due |=
-            ipam_release(a->ipam, o->meta.namespace, several_name(o->meta.name, i, scratch));
-}
-
-/* Removing an address from the status shifts the later ones to other parts: release those. */
-static void release_moved(const struct allocator *a, const struct ipam_service *parts, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        const struct meta *m = &parts[i].service->meta;
-        struct ip ips[IPAM_MAX_ADDRS];
-        const struct pool *pool;
-        bool has_moved = false;
-
-        if (ipam_holding(a->ipam, m->namespace, m->name, ips, &pool) == 0)
-            continue;
-        for (size_t k = 0; k < count; k++)
-            has_moved |= k != i && parts[k].held.count > 0 && ip_eq(parts[k].held.addrs[0], ips[0]);
-        if (has_moved)
-            (void)ipam_release(a->ipam, m->namespace, m->name);
-    }
-}
-
-static void rows_add(struct allocator *a, struct rows *r, const struct object *o, struct arena *to)
-{
-    size_t count = several_count(o);
-    struct ipam_service *items = &r->items[r->count];
-    struct object **parts;
-
-    release_parts(a, o, count);
-    r->services[r->count] = o;
-    if (count == 0) {
-        *items = (struct ipam_service){.service = o, .held = held_by(a, o, o, to)};
-        r->count++;
-        return;
-    }
-    a->has_parts = true;
-    parts = several_parts(o, count, to);
-    for (size_t i = 0; i < count; i++)
-        items[i] = (struct ipam_service){.service = parts[i], .held = held_by(a, o, parts[i], to)};
-    release_moved(a, items, count);
-    r->count += count;
-}
-
-static struct rows rows_new(size_t room, struct arena *a)
-{
-    return (struct rows){.items = arena_calloc(a, room, sizeof(struct ipam_service)),
-                         .services = arena_calloc(a, room, sizeof(struct object *))};
-}
-
-static size_t room_for(const struct object *o)
-{
-    size_t count = several_count(o);
-
-    return count > 0 ? count : 1;
-}
-
-static void add_part(struct ipam_verdict *all, const struct ipam_verdict *v)
-{
-    for (size_t i = 0; i < v->addr_count; i++)
-        all->addrs[all->addr_count++] = v->addrs[i];
-    if (all->state == IPAM_PENDING && v->state == IPAM_ASSIGNED) {
-        all->state = v->state;
-        all->pool = v->pool;
-    }
-    all->released |= v->released;
-}
-
-/* Merges the verdicts of all parts of the Service that starts at row `first`. */
-static struct ipam_verdict verdict_of(const struct rows *r, size_t first, struct arena *a)
-{
-    struct ipam_verdict all = r->items[first].verdict;
-    size_t end = first + 1, room = all.event_count;
-    struct ipam_event *events;
-
-    while (end < r->count && r->services[end] == NULL)
-        room += r->items[end++].verdict.event_count;
-    if (end == first + 1)
-        return all;
-    events = arena_calloc(a, room, sizeof(*events));
-    all.event_count = 0;
-    for (size_t i = first; i < end; i++) {
-        const struct ipam_verdict *v = &r->items[i].verdict;
-
-        for (size_t k = 0; k < v->event_count; k++)
-            events[all.event_count++] = v->events[k];
-        if (i > first)
-            add_part(&all, v);
-    }
-    all.events = events;
-    return all;
+           ipam_held_by(a->ipam, &o->meta, scratch).count > 0;
 }
 
 static void decide(struct allocator *a, const struct object *o, bool is_own)
 {
-    CLEANUP(arena_freep) struct arena *scratch = NULL;
+    CLEANUP(arena_freep) struct arena *scratch = arena_new();
     struct ipam_verdict v;
-    struct rows rows;
 
-    if (!is_ours(a, o))
+    if (!is_ours(a, o, scratch))
         return;
-    scratch = arena_new();
-    rows = rows_new(room_for(o), scratch);
-    rows_add(a, &rows, o, scratch);
-    for (size_t i = 0; i < rows.count; i++)
-        ipam_converge(a->ipam, rows.items[i].service, rows.items[i].held, scratch,
-                      &rows.items[i].verdict);
-    v = verdict_of(&rows, 0, scratch);
+    ipam_converge(a->ipam, o, held_by(a, o, scratch), scratch, &v);
     a->wake_due |= v.released;
     conclude(a, o, &v, !is_own);
 }
@@ -323,40 +193,32 @@ static void decide(struct allocator *a, const struct object *o, bool is_own)
 /* Verdicts per call: their log lines, Events and writes take about a millisecond. */
 enum { TOLD_AT_ONCE = 200 };
 
-static void tell_one(struct allocator *a, const struct object **service)
-{
-    const struct rows *r = &a->pass.rows;
-    struct ipam_verdict v = verdict_of(r, (size_t)(service - r->services), a->pass.arena);
-
-    conclude(a, *service, &v, false);
-}
-
 static void tell_some(struct allocator *a)
 {
     struct pass *p = &a->pass;
 
-    for (size_t i = 0; i < TOLD_AT_ONCE && p->next < p->rows.count; i++) {
-        const struct object **service = &p->rows.services[p->next++];
+    for (size_t i = 0; i < TOLD_AT_ONCE && p->next < p->count; i++) {
+        const struct ipam_service *s = &p->rows[p->next++];
 
-        if (*service != NULL && map_del(&p->untold, service, sizeof(*service)) != NULL)
-            tell_one(a, service);
+        if (map_del(&p->untold, &s->service, sizeof(s->service)) != NULL)
+            conclude(a, s->service, &s->verdict, false);
     }
 }
 
 /* `old` is about to be freed. If the Service still exists, reports its pending verdict first. */
 static void tell_before(struct allocator *a, const struct object *old, const struct object *new)
 {
-    const struct object **service = map_del(&a->pass.untold, &old, sizeof(old));
+    const struct ipam_service *s = map_del(&a->pass.untold, &old, sizeof(old));
 
-    if (service != NULL && new != NULL && str_eq(old->meta.uid, new->meta.uid))
-        tell_one(a, service);
+    if (s != NULL && new != NULL && str_eq(old->meta.uid, new->meta.uid))
+        conclude(a, s->service, &s->verdict, false);
 }
 
 /* --- inputs --- */
 
 void allocator_set_snapshot(struct allocator *a, struct snapshot *cfg)
 {
-    while (a->pass.next < a->pass.rows.count) /* the verdicts refer to the pools of the old one */
+    while (a->pass.next < a->pass.count) /* the verdicts refer to the pools of the old one */
         tell_some(a);
     ipam_set_snapshot(a->ipam, cfg);
     a->has_snapshot = true;
@@ -370,7 +232,6 @@ static void on_gone(struct allocator *a, const struct object *o)
     waiter_del(a, key);
     if (ipam_release(a->ipam, o->meta.namespace, o->meta.name))
         a->wake_due = true;
-    release_parts(a, o, 0);
 }
 
 void allocator_on_service(struct allocator *a, const struct object *old, const struct object *new,
@@ -394,29 +255,30 @@ static const struct object *find_waiter(const struct allocator *a, const char *k
     return store_find(a->options.store, OBJ_SERVICE, namespace, slash + 1);
 }
 
-static void collect_all(struct allocator *a, struct rows *ret, struct arena *scratch)
+static void add_row(struct allocator *a, const struct object *o)
 {
-    struct object_list all = store_list(a->options.store, OBJ_SERVICE);
-    size_t room = 0;
+    struct pass *p = &a->pass;
 
-    for (size_t i = 0; i < all.count; i++)
-        room += room_for(all.items[i]);
-    *ret = rows_new(room, scratch);
-    for (size_t i = 0; i < all.count; i++) {
-        if (is_ours(a, all.items[i]))
-            rows_add(a, ret, all.items[i], scratch);
-    }
+    if (o != NULL && is_ours(a, o, p->arena))
+        p->rows[p->count++] = (struct ipam_service){.service = o, .held = held_by(a, o, p->arena)};
 }
 
-static void collect_waiting(struct allocator *a, struct rows *ret, struct arena *scratch)
+static void collect_all(struct allocator *a)
 {
-    *ret = rows_new(a->waiters.count * SERVICE_PARTS_MAX, scratch);
+    struct object_list all = store_list(a->options.store, OBJ_SERVICE);
+
+    a->pass.rows = arena_calloc(a->pass.arena, all.count, sizeof(*a->pass.rows));
+    for (size_t i = 0; i < all.count; i++)
+        add_row(a, all.items[i]);
+}
+
+static void collect_waiting(struct allocator *a)
+{
+    a->pass.rows = arena_calloc(a->pass.arena, a->waiters.count, sizeof(*a->pass.rows));
     MAP_EACH (&a->waiters, e) {
         const struct waiter *w = e->value;
-        const struct object *o = find_waiter(a, w->key);
 
-        if (o != NULL && is_ours(a, o))
-            rows_add(a, ret, o, scratch);
+        add_row(a, find_waiter(a, w->key));
     }
 }
 
@@ -427,16 +289,15 @@ static void begin_pass(struct allocator *a)
     p->arena = arena_new();
     p->is_over_all = a->pass_due;
     if (a->pass_due)
-        collect_all(a, &p->rows, p->arena);
+        collect_all(a);
     else
-        collect_waiting(a, &p->rows, p->arena);
+        collect_waiting(a);
     a->pass_due = a->wake_due = false;
-    ipam_settle(a->ipam, p->rows.items, p->rows.count, p->arena);
-    for (size_t i = 0; i < p->rows.count; i++) {
-        const struct object **service = &p->rows.services[i];
+    ipam_settle(a->ipam, p->rows, p->count, p->arena);
+    for (size_t i = 0; i < p->count; i++) {
+        struct ipam_service *s = &p->rows[i];
 
-        if (*service != NULL) /* keys are unique */
-            (void)map_put(&p->untold, service, sizeof(*service), service);
+        (void)map_put(&p->untold, &s->service, sizeof(s->service), s); /* keys are unique */
     }
 }
 
@@ -450,7 +311,7 @@ enum allocator_step allocator_run(struct allocator *a)
         begin_pass(a);
     }
     tell_some(a);
-    if (a->pass.next < a->pass.rows.count)
+    if (a->pass.next < a->pass.count)
         return ALLOCATOR_WORKS;
     is_over_all = a->pass.is_over_all;
     pass_end(&a->pass);

@@ -285,7 +285,8 @@ static void on_decided(void *arg, const struct object *service, const struct ipa
 {
     struct reconciler *r = arg;
     struct service_want want = service_want_of(v);
-    bool may_write = kept_addresses_note(r->kept, service, v) && !v->keeps_old;
+    bool may_write =
+        kept_addresses_note(r->kept, service, v) && (!v->keeps_old || v->addr_count > 0);
 
     want.home = homes_of(r->homes, service, v);
     if (is_news)
@@ -335,11 +336,9 @@ static bool is_pending(const struct service *s)
 
 static void log_deletion(const struct reconciler *r, const struct meta *service)
 {
-    struct ip ips[IPAM_MAX_ADDRS];
-    const struct pool *pool;
+    CLEANUP(arena_freep) struct arena *a = arena_new();
 
-    if (ipam_holding(allocator_ipam(r->allocator), service->namespace, service->name, ips, &pool) >
-        0)
+    if (ipam_held_by(allocator_ipam(r->allocator), service, a).count > 0)
         log_info("service deleted", F_S("event", "serviceDeleted"), F_S("service", service->name),
                  F_S("namespace", service->namespace));
 }

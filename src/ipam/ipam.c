@@ -174,6 +174,7 @@ bool holder_release(struct ipam *m, const char *key)
 
     if (h == NULL)
         return false;
+    m->part_holders -= h->is_part ? 1 : 0;
     for (size_t i = 0; i < h->ip_count; i++)
         ip_use_del(m, h->ips[i], h);
     holder_free(m, h);
@@ -186,6 +187,8 @@ static void holder_record(struct ipam *m, const struct claim *c, size_t pool, co
     size_t key_size = strlen(c->key) + 1, ports_size = c->port_count * sizeof(struct port_use *);
     struct holder *h = xcalloc(1, sizeof(*h) + ports_size + key_size);
 
+    h->is_part = !str_eq(c->key, c->owner);
+    m->part_holders += h->is_part ? 1 : 0;
     h->pool = (uint32_t)pool;
     h->group = group_get(m, c);
     h->port_count = (uint32_t)c->port_count;
@@ -223,6 +226,41 @@ static bool holder_is(const struct holder *h, const struct claim *c, const struc
             return false;
     }
     return true;
+}
+
+/* --- the holders of a Service --- */
+
+const char *part_key(const char *owner, size_t part, struct arena *a)
+{
+    return part == 0 ? owner : several_name(owner, part, a);
+}
+
+bool parts_release(struct ipam *m, const char *owner)
+{
+    CLEANUP(arena_freep) struct arena *a = m->part_holders > 0 ? arena_new() : NULL;
+    bool any = holder_release(m, owner);
+
+    for (size_t i = 1; i < SERVICE_PARTS_MAX && a != NULL; i++)
+        any |= holder_release(m, part_key(owner, i, a));
+    return any;
+}
+
+struct ipam_held parts_held(const struct ipam *m, const char *owner, struct arena *a)
+{
+    struct ip ips[SERVICE_MAX_ADDRS];
+    struct ipam_held held = {0};
+
+    for (size_t i = 0; i < (m->part_holders > 0 ? SERVICE_PARTS_MAX : 1); i++) {
+        const struct holder *h = holder_find(m, part_key(owner, i, a));
+
+        for (size_t k = 0; h != NULL && k < h->ip_count; k++) {
+            ips[held.count++] = h->ips[k];
+            held.pool = m->cfg->pools[h->pool].name;
+        }
+    }
+    if (held.count > 0)
+        held.addrs = arena_memdup(a, ips, held.count * sizeof(*ips));
+    return held;
 }
 
 /* --- assignment --- */
@@ -329,7 +367,12 @@ bool ipam_release(struct ipam *m, const char *namespace, const char *name)
 {
     CLEANUP(xfreep) char *key = xasprintf("%s/%s", namespace, name);
 
-    return holder_release(m, key);
+    return parts_release(m, key);
+}
+
+struct ipam_held ipam_held_by(const struct ipam *m, const struct meta *service, struct arena *a)
+{
+    return parts_held(m, arena_printf(a, "%s/%s", service->namespace, service->name), a);
 }
 
 size_t ipam_holding(const struct ipam *m, const char *namespace, const char *name,

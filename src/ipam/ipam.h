@@ -127,7 +127,8 @@ enum ipam_event_kind {
 
 struct ipam_event {
     enum ipam_event_kind kind;
-    const char *service;    /* "namespace/name" */
+    uint8_t part;           /* of a Service with several addresses (model/several.h) */
+    const char *service;    /* "namespace/name"; for a further part "namespace/name#2" */
     struct ipam_reason why; /* IPAM_OK for an Event that reports success */
     const struct ip
         *addrs; /* addresses assigned, or held before; IPAM_EVENT_RENUMBERED: old, new */
@@ -154,8 +155,8 @@ struct ipam_verdict {
     size_t addr_count;
     const struct ipam_event *events; /* in the order they happened */
     size_t event_count;
-    bool keeps_old; /* The request is invalid, so the Service keeps what it held. If nothing of it
-                       could be reserved, the state is IPAM_PENDING, and the status is left
+    bool keeps_old; /* The request is invalid, so the Service gets no new address. If nothing that
+                       it held could be reserved, the state is IPAM_PENDING, and the status is left
                        unchanged. */
     bool released;  /* released an address, port or sharing key: retry others */
 };
@@ -177,14 +178,14 @@ void ipam_set_snapshot(struct ipam *m, struct snapshot *cfg);
 struct ipam_held {
     const struct ip *addrs;
     size_t count;
-    const char *pool; /* from which they were assigned; NULL: the Service's annotation has it */
+    const char *pool; /* from which we assigned them; "": unknown; NULL: they are from a status */
 };
 
 /* The addresses of status.loadBalancer.ingress, without entries that have only a hostname. */
 struct ipam_held ipam_held_from_status(const struct service *s, struct arena *a);
 
-/* Decides about one Service; ipam_settle.c has the steps. A snapshot must have been set. The lists
- * of the verdict live in `a`, its pool in the snapshot. */
+/* Decides about all addresses of one Service; ipam_converge.c has the steps. A snapshot must have
+ * been set. The lists of the verdict live in `a`, its pool in the snapshot. */
 void ipam_converge(struct ipam *m, const struct object *service, struct ipam_held held,
                    struct arena *a, struct ipam_verdict *ret);
 
@@ -200,6 +201,9 @@ void ipam_forget(struct ipam *m, const char *service); /* no effect without ipam
 
 /* Releases the addresses of a deleted Service. False when it held none. */
 bool ipam_release(struct ipam *m, const char *namespace, const char *name);
+
+/* All addresses that the Service holds, in their order, copied into `a`. */
+struct ipam_held ipam_held_by(const struct ipam *m, const struct meta *service, struct arena *a);
 
 /* A Service for ipam_settle: `held` is its current addresses, and is updated; `verdict` is the
  * result. */
@@ -233,7 +237,7 @@ NODISCARD enum ipam_code ipam_allocate_from_pool(struct ipam *m, const struct ob
                                                  struct ipam_reason *why);
 NODISCARD enum ipam_code ipam_allocate(struct ipam *m, const struct object *service,
                                        struct arena *a, struct ipam_reason *why);
-/* The addresses that the Service holds; returns their number. */
+/* The addresses that the Service, or a part of it, holds; returns their number. */
 size_t ipam_holding(const struct ipam *m, const char *namespace, const char *name,
                     struct ip ret[IPAM_MAX_ADDRS], const struct pool **ret_pool);
 

@@ -33,12 +33,14 @@ struct port_use {
     char key[];
 };
 
-/* The addresses of one Service. A single small allocation, because there may be many thousands. */
+/* The addresses of one Service, or of one part of it. A single small allocation, because there may
+ * be many thousands. */
 struct holder {
     struct ip ips[IPAM_MAX_ADDRS];
     struct group *group; /* NULL: does not share */
     uint32_t pool;       /* index in the snapshot */
     uint32_t ip_count, port_count;
+    bool is_part;             /* a further part */
     struct port_use *ports[]; /* followed by the key */
 };
 
@@ -107,6 +109,7 @@ struct ipam {
      * not taken, and the first span of each pool whose kept_queue is not empty. */
     struct bitset with_free[FAMILIES], with_kept[FAMILIES];
     struct map holders, ip_uses, groups, ports;
+    size_t part_holders; /* holders that are further parts of a Service */
     struct reserves reserves;
 };
 
@@ -144,8 +147,8 @@ struct claim_port {
 
 struct claim {
     const struct object *service;
-    const char *key;     /* "namespace/name" */
-    const char *owner;   /* key of the whole Service if this is a part; for reservations */
+    const char *key;     /* of its holder: `owner`, or that with "#2" for a further part */
+    const char *owner;   /* "namespace/name" */
     const char *sharing; /* value of allow-shared-ip; "": does not share */
     const char *backend;
     const char *group_key;
@@ -153,7 +156,9 @@ struct claim {
     const struct group *group; /* NULL: not in use */
     struct claim_port *ports;  /* unique */
     size_t port_count;
-    struct ipam_held had; /* the addresses that it came with */
+    struct ipam_held had;        /* the addresses that the whole Service came with */
+    size_t parts;                /* several_count */
+    struct part_addresses named; /* in a part: the addresses that the whole Service requests */
 
     /* The request; only for type LoadBalancer. An invalid request is refused when an address is
      * chosen, and until then the Service may keep what it holds. */
@@ -166,7 +171,7 @@ struct claim {
     size_t ip_count;                       /* 0: any */
     bool takes_kept;                       /* may take a kept address: no other is free */
     const struct gateway_request *gateway; /* requests addresses for the Service; or NULL */
-    enum stack ip_families;                /* of `ips` */
+    enum stack ip_families;                /* of `ips`; not set while the claim is to be split */
     struct ipam_reason bad_ips;            /* IPAM_OK, or why they are invalid */
 };
 
@@ -185,9 +190,38 @@ const char *stack_name(enum stack s); /* "ipv4", "ipv6", "dual" */
 /* ipam.c */
 void claim_resolve(const struct ipam *m, struct claim *c);
 bool holder_release(struct ipam *m, const char *key); /* false when it held nothing */
+/* The holders of all parts of a Service (model/several.h). */
+const char *part_key(const char *owner, size_t part, struct arena *a);
+bool parts_release(struct ipam *m, const char *owner); /* false when it held nothing */
+struct ipam_held parts_held(const struct ipam *m, const char *owner, struct arena *a);
 /* Gives the addresses to the Service if claim_may_have agrees. Nothing else gives any. */
 NODISCARD enum ipam_code claim_assign(struct ipam *m, struct claim *c, const struct ip *ips,
                                       size_t count, struct arena *a, struct ipam_reason *why);
+
+/* ipam_parts.c */
+
+/* One address, or one of each family: what the Service has of it, and what it requests for it. */
+struct part {
+    struct ip held[IPAM_MAX_ADDRS];
+    size_t held_count;
+    struct part_addresses asked;
+};
+
+/* Divides `had` and the request of the claim among `count` parts, in the order of the status. */
+void parts_match(struct part ret[SERVICE_PARTS_MAX], size_t count, const struct claim *c);
+/* The pool that the request determines for all parts, or "". */
+const char *parts_pool(const struct ipam *m, const struct claim *c);
+
+/* ipam_converge.c */
+enum adoption {
+    ADOPTED,
+    ADOPTED_LESS,  /* it has released something */
+    ADOPTION_LATE, /* nothing was done */
+};
+/* Lets a Service hold those of its addresses that it may keep, and no others. Postpones one whose
+ * cluster IPs determine no family, unless `is_late`. */
+enum adoption ipam_adopt(struct ipam *m, const struct ipam_service *s, bool is_late,
+                         struct arena *a);
 
 /* ipam_prefix.c. Both copy into `a` what they change. */
 /* Sets `had`: the held addresses, under the current prefix of their pool. */

@@ -9,7 +9,7 @@ void claim_set_had(const struct ipam *m, struct claim *c, struct ipam_held held,
     c->had = held;
     if (!m->cfg->follows_prefixes || held.count == 0)
         return;
-    if (held.pool == NULL)
+    if (str_empty(held.pool))
         held.pool = annotation_find(&c->service->meta, ANNOTATION_FROM_POOL);
     ips = arena_memdup(a, held.addrs, held.count * sizeof(*ips));
     snapshot_renumber(m->cfg, ips, held.count, held.pool != NULL ? held.pool : c->pool);

@@ -147,7 +147,9 @@ static enum ipam_code read_annotation(struct claim *c, const char *list, struct 
                                                          .text = arena_strdup(a, list)});
         at += len + (at[len] == ',');
     }
-    code = stack_of_ips(&c->ip_families, ips, count, why);
+    code = several_parts_in(ips, count) <= c->parts
+               ? IPAM_OK
+               : stack_of_ips(&c->ip_families, ips, count, why);
     if (code != IPAM_OK)
         return code;
     c->ips = ips;
@@ -180,8 +182,7 @@ static enum ipam_code read_ips(struct claim *c, struct arena *a, struct ipam_rea
 /* A Service's own request for an address or a pool overrides that of its Gateway. */
 static void read_gateway(struct claim *c, const struct snapshot *cfg)
 {
-    if (cfg != NULL && c->service->service.part == 0 && c->ip_count == 0 &&
-        c->bad_ips.code == IPAM_OK && str_empty(c->pool))
+    if (cfg != NULL && c->ip_count == 0 && c->bad_ips.code == IPAM_OK && str_empty(c->pool))
         c->gateway = snapshot_gateway_of(cfg, &c->service->meta);
 }
 
@@ -189,6 +190,7 @@ static void read_request(struct claim *c, const struct snapshot *cfg, struct are
 {
     const char *pool = annotation_find(&c->service->meta, ANNOTATION_POOL);
 
+    c->parts = several_count(c->service);
     c->policy = policy_of(&c->service->service);
     c->pool = pool != NULL ? pool : "";
     read_families(c, a);
@@ -270,8 +272,7 @@ void claim_init(struct claim *ret, const struct snapshot *cfg, const struct obje
     struct claim c = {.service = service, .sharing = sharing != NULL ? sharing : ""};
     char *group_key;
 
-    c.key = joined(service->meta.namespace, service->meta.name, a);
-    c.owner = s->part > 0 ? joined(service->meta.namespace, several_service(service), a) : c.key;
+    c.key = c.owner = joined(service->meta.namespace, service->meta.name, a);
     c.backend = backend_key(s, a);
     c.group_key_len = strlen(c.sharing) + 1 + strlen(c.backend) + 1;
     group_key = arena_alloc(a, c.group_key_len);

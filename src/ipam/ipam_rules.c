@@ -8,6 +8,7 @@
  *   in another pool than the requested one          no         no          no
  *   in use, and cannot be shared                    no         no          no
  *   listed, but only for other Services             yes        no          no
+ *   requested for another part of the Service       no         -           no
  *   kept, but only for other Services               yes        yes         if no other is free
  *   the address of a node                           yes        yes         if reserved for it
  *   autoAssign is false, and no pool is requested   yes        yes         if listed for it
@@ -123,14 +124,17 @@ static bool is_kept_back(const struct ipam *m, struct ip ip)
 static enum ipam_code check_set_aside(const struct ipam *m, const struct claim *c, struct ip ip,
                                       const struct pool *p, const char **ret_other)
 {
+    bool is_requested = ips_have(c->ips, c->ip_count, ip);
     enum listed listed;
 
+    if (!is_requested && ips_have(c->named.ips, c->named.count, ip))
+        return IPAM_ONLY_ON_REQUEST;
     if (ips_have(c->had.addrs, c->had.count, ip))
         return IPAM_OK;
     listed = reserve_listed(m, ip, c->owner, ret_other);
     if (listed == LISTED_FOR_OTHERS)
         return IPAM_RESERVED;
-    if (listed == LISTED_FOR_IT || ips_have(c->ips, c->ip_count, ip))
+    if (listed == LISTED_FOR_IT || is_requested)
         return IPAM_OK;
     if (!p->auto_assign && str_empty(c->pool))
         return IPAM_ONLY_ON_REQUEST;

@@ -1,6 +1,8 @@
 lib_ipam = static_library('ipam',
   files(
     'ipam.c',
+    'ipam_converge.c',
+    'ipam_parts.c',
     'ipam_place.c',
     'ipam_prefix.c',
     'ipam_request.c',

@@ -64,13 +64,33 @@ static size_t part_of_next(struct sorter *s, enum ip_family family)
     return s->part;
 }
 
+size_t several_first_len(const struct ip *ips, size_t count)
+{
+    struct sorter sorter = {0};
+    size_t len = 0;
+
+    while (len < count && part_of_next(&sorter, ips[len].family) == 0)
+        len++;
+    return len;
+}
+
+size_t several_parts_in(const struct ip *ips, size_t count)
+{
+    struct sorter sorter = {0};
+
+    for (size_t i = 0; i < count; i++)
+        (void)part_of_next(&sorter, ips[i].family);
+    return count > 0 ? sorter.part + 1 : 0;
+}
+
 /* True if SteelLB assigned it several addresses of one family, which MetalLB never does. */
 static bool has_several(const struct object *o)
 {
     struct sorter sorter = {0};
     struct ip ip;
 
-    if (o->service.ingress_count < 2 || annotation_find(&o->meta, ANNOTATION_FROM_POOL) == NULL)
+    if (o->service.ingress_count < 2 ||
+        (!o->service.is_pinned && annotation_find(&o->meta, ANNOTATION_FROM_POOL) == NULL))
         return false;
     for (size_t i = 0; i < o->service.ingress_count; i++) {
         if (ip_parse(&ip, o->service.ingress[i].ip))
@@ -113,64 +133,6 @@ static void share_ingress(struct object **parts, size_t count, const struct serv
     }
 }
 
-/* Distributes the requested addresses over the parts. An invalid list stays with the first part,
- * which reports the error. */
-static bool share_request(const char **texts, size_t count, const char *list, struct arena *a)
-{
-    struct sorter sorter = {0};
-    char *rest = arena_strdup(a, list), *word;
-    struct ip ip;
-
-    while ((word = strsep(&rest, ",")) != NULL) {
-        size_t part;
-
-        word = arena_trimmed(a, word, strlen(word));
-        if (!ip_parse(&ip, word))
-            return false;
-        part = part_of_next(&sorter, ip.family);
-        if (part >= count)
-            return false;
-        texts[part] = texts[part] != NULL ? arena_printf(a, "%s,%s", texts[part], word) : word;
-    }
-    return true;
-}
-
-/* Replaces the value of ANNOTATION_IPS, "metallb.io/…" or "metallb.universe.tf/…"; NULL: removes
- * it. */
-static void set_request(struct label_set *set, const char *value, struct arena *a)
-{
-    struct label *items = arena_calloc(a, set->count, sizeof(*items));
-    size_t n = 0;
-
-    for (size_t i = 0; i < set->count; i++) {
-        const char *slash = strchr(set->items[i].key, '/');
-        bool is_request = slash != NULL && str_eq(slash + 1, ANNOTATION_IPS) &&
-                          strncmp(set->items[i].key, "metallb.", strlen("metallb.")) == 0;
-
-        if (is_request && value == NULL)
-            continue;
-        items[n] = set->items[i];
-        if (is_request)
-            items[n].value = value;
-        n++;
-    }
-    *set = (struct label_set){.items = items, .count = n};
-}
-
-static void share_requests(struct object **parts, size_t count, const struct object *o,
-                           struct arena *a)
-{
-    const char *list = annotation_find(&o->meta, ANNOTATION_IPS), *texts[SERVICE_PARTS_MAX] = {0};
-    bool is_shared = !str_empty(list) && share_request(texts, count, list, a);
-
-    for (size_t i = 0; i < count; i++) {
-        if (is_shared || i > 0)
-            set_request(&parts[i]->meta.annotations, is_shared ? texts[i] : NULL, a);
-        if (i > 0)
-            parts[i]->service.load_balancer_ip = "";
-    }
-}
-
 static struct part_addresses addresses_of(const struct service *s, struct arena *a)
 {
     struct ip *ips = arena_calloc(a, s->ingress_count, sizeof(*ips));
@@ -197,7 +159,6 @@ struct object **several_parts(const struct object *o, size_t count, struct arena
             parts[i]->meta.name = several_name(o->meta.name, i, a);
     }
     share_ingress(parts, count, &o->service, a);
-    share_requests(parts, count, o, a);
     for (size_t i = 0; i < count; i++)
         shared->of[i] = addresses_of(&parts[i]->service, a);
     return parts;

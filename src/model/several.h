@@ -5,8 +5,11 @@
  * Everywhere else a Service has one address, or one of each family. So such a Service is split:
  * each part is an object like the Service, but with one of its addresses. The first part has the
  * name of the Service, the others are called "web#2" and "web#3"; no Kubernetes object can have
- * such a name. Addresses are allocated, announced and explained for each part; the parts are merged
- * again only for writes to the API server.
+ * such a name. Addresses are announced and explained for each part.
+ *
+ * The parts follow from the order of the addresses alone: each has the next addresses up to one of
+ * a family that it has already. They are not stable when an address is removed, so `ipam` decides
+ * about the whole Service.
  */
 #pragma once
 
@@ -31,6 +34,10 @@ struct several {
 size_t several_count(const struct object *service);
 /* Parses the annotation. Returns false, with *ret_why, if it is invalid or does not apply. */
 bool several_read(size_t *ret, const struct object *service, const char **ret_why);
+
+/* How many addresses of the list belong to its first part; and the number of its parts. */
+size_t several_first_len(const struct ip *ips, size_t count);
+size_t several_parts_in(const struct ip *ips, size_t count);
 
 /* Splits the Service and the addresses in its status into parts. `count`: from several_count. */
 struct object **several_parts(const struct object *service, size_t count, struct arena *a);

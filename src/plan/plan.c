@@ -148,30 +148,54 @@ static bool wants_address(const struct object *o, const struct plan_options *opt
            ipam_class_is_ours(&o->service, options->lb_class);
 }
 
+static const char *part_name(const struct object *o, size_t part, struct arena *a)
+{
+    return part == 0 ? o->meta.name : several_name(o->meta.name, part, a);
+}
+
+static void held_add(struct ipam_held *held, const struct ip *ips, size_t count, struct arena *a)
+{
+    struct ip *all = arena_calloc(a, held->count + count, sizeof(*all));
+
+    for (size_t i = 0; i < held->count + count; i++)
+        all[i] = i < held->count ? held->addrs[i] : ips[i - held->count];
+    held->addrs = all;
+    held->count += count;
+}
+
+/* The parts of a Service are adjacent in a plan. */
 static struct ipam_held held_in(const struct plan *e, const struct object *o, struct arena *a)
 {
-    int i = plan_find(e, o->meta.namespace, o->meta.name);
-    const struct ipam_verdict *v = i >= 0 ? &e->allocations[i].verdict : NULL;
+    int first = plan_find(e, o->meta.namespace, o->meta.name);
+    const struct several *all = first >= 0 ? e->allocations[first].service->service.several : NULL;
+    struct ipam_held held = {0};
 
-    if (v == NULL || v->addr_count == 0)
-        return (struct ipam_held){0};
-    return (struct ipam_held){
-        .addrs = arena_memdup(a, v->addrs, v->addr_count * sizeof(v->addrs[0])),
-        .count = v->addr_count,
-        .pool = v->pool != NULL ? arena_strdup(a, v->pool->name) : NULL,
-    };
+    for (size_t i = 0; first >= 0 && i < (all != NULL ? all->count : 1); i++) {
+        const struct ipam_verdict *v = &e->allocations[(size_t)first + i].verdict;
+
+        held_add(&held, v->addrs, v->addr_count, a);
+        if (v->pool != NULL)
+            held.pool = arena_strdup(a, v->pool->name);
+    }
+    return held;
 }
 
 static struct ipam_held held_by_others(const struct holdings *agreed, const struct object *o,
                                        struct arena *a)
 {
-    const struct holding *h =
-        holdings_find(agreed, arena_printf(a, "%s/%s", o->meta.namespace, o->meta.name));
+    CLEANUP(arena_freep) struct arena *scratch = arena_new();
+    struct ipam_held held = {0};
 
-    if (h == NULL)
-        return (struct ipam_held){0};
-    return (struct ipam_held){.addrs = arena_memdup(a, h->addrs, h->count * sizeof(h->addrs[0])),
-                              .count = h->count};
+    for (size_t i = 0; i < SERVICE_PARTS_MAX; i++) {
+        const struct holding *h = holdings_find(
+            agreed, arena_printf(scratch, "%s/%s", o->meta.namespace, part_name(o, i, scratch)));
+
+        if (h != NULL)
+            held_add(&held, h->addrs, h->count, a);
+        if (h != NULL && i > 0)
+            held.pool = ""; /* not known, but we have assigned them */
+    }
+    return held;
 }
 
 static bool same_held(const struct ipam_held *x, const struct ipam_held *y)
@@ -204,47 +228,93 @@ static void set_held(struct ipam_service *s, const struct plan_options *options,
         s->held.count > 0 && (s->service->service.is_pinned || same_held(&s->held, &in_force));
 }
 
-static void add_service(struct plan *e, const struct object *o, struct object_list slices,
-                        const struct plan_options *options)
+/* Each Service has one allocation until split_services. */
+static void collect_services(struct plan *e, const struct plan_options *options)
 {
-    struct ipam_service *s = &e->allocations[e->count];
+    struct object_list all = store_list(e->store, OBJ_SERVICE);
 
-    s->service = o;
-    set_held(s, options, e->arena);
-    e->services[e->count++] = (struct decide_service){.service = o, .slices = slices};
-}
-
-/* Adds a Service; one with several addresses is added as its parts. */
-static void add_parts(struct plan *e, const struct object *o, struct object_list slices,
-                      const struct plan_options *options)
-{
-    size_t count = several_count(o);
-    struct object **parts;
-
-    if (count == 0) {
-        add_service(e, o, slices, options);
-        return;
-    }
-    parts = several_parts(o, count, e->arena);
-    for (size_t i = 0; i < count; i++)
-        add_service(e, parts[i], slices, options);
-}
-
-static void collect_services(struct plan *e, struct store *store,
-                             const struct plan_options *options)
-{
-    struct object_list all = store_list(store, OBJ_SERVICE);
-    size_t room = all.count;
-
-    for (size_t i = 0; i < all.count; i++)
-        room += several_count(all.items[i]);
-    e->allocations = arena_calloc(e->arena, room, sizeof(*e->allocations));
-    e->services = arena_calloc(e->arena, room, sizeof(*e->services));
+    e->allocations = arena_calloc(e->arena, all.count, sizeof(*e->allocations));
     for (size_t i = 0; i < all.count; i++) {
-        const struct object *o = all.items[i];
+        if (!wants_address(all.items[i], options))
+            continue;
+        e->allocations[e->count].service = all.items[i];
+        set_held(&e->allocations[e->count++], options, e->arena);
+    }
+}
 
-        if (wants_address(o, options))
-            add_parts(e, o, store_slices(store, o->meta.namespace, o->meta.name), options);
+/* The verdict of a part has its events, or without any and without an address the last event. */
+static void take_events(struct ipam_verdict *v, const struct ipam_verdict *whole, size_t part)
+{
+    size_t first = 0, end;
+
+    while (first < whole->event_count && whole->events[first].part != part)
+        first++;
+    for (end = first; end < whole->event_count && whole->events[end].part == part;)
+        end++;
+    if (first == end && first > 0 && v->addr_count == 0)
+        first--;
+    v->events = first < end ? &whole->events[first] : NULL;
+    v->event_count = end - first;
+}
+
+/* Divides the addresses as a speaker does when it finds them in the status. */
+static void split_service(struct ipam_service *ret, const struct ipam_service *whole, size_t count,
+                          struct arena *a)
+{
+    struct object **parts = several_parts(whole->service, count, a);
+    const struct ipam_verdict *all = &whole->verdict;
+    size_t at = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        size_t len = several_first_len(all->addrs + at, all->addr_count - at);
+        struct ipam_verdict *v = &ret[i].verdict;
+
+        ret[i] = (struct ipam_service){.service = parts[i], .goes_first = whole->goes_first};
+        v->state = len > 0 ? IPAM_ASSIGNED : IPAM_PENDING;
+        v->pool = len > 0 ? all->pool : NULL;
+        v->keeps_old = all->keeps_old;
+        for (; v->addr_count < len; v->addr_count++)
+            v->addrs[v->addr_count] = all->addrs[at++];
+        take_events(v, all, i);
+        ret[i].held = (struct ipam_held){.addrs = v->addrs, .count = len};
+    }
+}
+
+/* Replaces each Service with several addresses by its parts. */
+static void split_services(struct plan *e)
+{
+    const struct ipam_service *wholes = e->allocations;
+    size_t whole_count = e->count, more = 0;
+
+    for (size_t i = 0; i < whole_count; i++)
+        more += several_count(wholes[i].service);
+    if (more == 0)
+        return;
+    e->allocations = arena_calloc(e->arena, whole_count + more, sizeof(*e->allocations));
+    e->count = 0;
+    for (size_t i = 0; i < whole_count; i++) {
+        size_t count = several_count(wholes[i].service);
+
+        if (count == 0)
+            e->allocations[e->count++] = wholes[i];
+        else
+            split_service(&e->allocations[e->count], &wholes[i], count, e->arena);
+        e->count += count;
+    }
+}
+
+/* Makes the arrays that are parallel to the allocations. */
+static void add_rows(struct plan *e)
+{
+    split_services(e);
+    e->services = arena_calloc(e->arena, e->count, sizeof(*e->services));
+    e->l2 = arena_calloc(e->arena, e->count, sizeof(*e->l2));
+    e->bgp = arena_calloc(e->arena, e->count, sizeof(*e->bgp));
+    for (size_t i = 0; i < e->count; i++) {
+        const struct object *o = e->allocations[i].service;
+
+        e->services[i] = (struct decide_service){
+            .service = o, .slices = store_slices(e->store, o->meta.namespace, several_service(o))};
     }
 }
 
@@ -253,9 +323,10 @@ static void keep_held_addresses(struct plan *e)
 {
     for (size_t i = 0; i < e->count; i++) {
         struct ipam_service *s = &e->allocations[i];
+        size_t max = several_count(s->service) > 0 ? SERVICE_MAX_ADDRS : IPAM_MAX_ADDRS;
 
         s->verdict.state = IPAM_PENDING;
-        for (size_t k = 0; k < s->held.count && s->verdict.addr_count < IPAM_MAX_ADDRS; k++) {
+        for (size_t k = 0; k < s->held.count && s->verdict.addr_count < max; k++) {
             if (s->held.addrs[k].family == IP_NONE)
                 continue;
             s->verdict.state = IPAM_ASSIGNED;
@@ -369,10 +440,8 @@ static void warn_about_annotations(struct plan *e, struct store *store)
 {
     struct object_list nodes = store_list(store, OBJ_NODE);
 
-    for (size_t i = 0; i < e->count; i++) {
-        if (e->allocations[i].service->service.part == 0)
-            slip_in_annotations(e->allocations[i].service, &e->warnings);
-    }
+    for (size_t i = 0; i < e->count; i++)
+        slip_in_annotations(e->allocations[i].service, &e->warnings);
     for (size_t i = 0; i < nodes.count; i++)
         slip_in_annotations(nodes.items[i], &e->warnings);
 }
@@ -417,21 +486,21 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
     fault_move_all(&e->faults, faults);
     fault_move_all(&e->warnings, warnings);
     e->read_warnings = e->warnings.count;
-    collect_services(e, store, options);
-    e->l2 = arena_calloc(e->arena, e->count, sizeof(*e->l2));
-    e->bgp = arena_calloc(e->arena, e->count, sizeof(*e->bgp));
+    collect_services(e, options);
 
     warn_about_annotations(e, store);
     r = config_build_from_store(&e->cfg, store, options->namespace, &e->faults, &e->warnings);
     if (r < 0 || e->faults.count > 0) {
         e->cfg = snapshot_unref(e->cfg);
         keep_held_addresses(e);
+        add_rows(e);
         return e;
     }
     e->ipam = ipam_new();
     ipam_set_snapshot(e->ipam, e->cfg);
     add_kept(e, store);
     ipam_settle(e->ipam, e->allocations, e->count, e->arena);
+    add_rows(e);
     e->world = decide_world_from(store, e->cfg, options->namespace, e->arena);
     e->world.ignore_exclude_lb = options->ignore_exclude_lb;
     e->world.lists_all_nodes = options->lists_all_nodes;

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Services with several addresses (steellb.io/addresses), in files."""
+import json
+
 import pytest
 import yaml
 from manifests import cluster, endpoints, l2, pool, ready, service
@@ -50,6 +52,41 @@ def test_what_it_has_and_asks_for(planned):
 def test_without_the_annotation_it_keeps_the_first(planned):
     had = ["192.0.2.7", "192.0.2.5", "192.0.2.3"]
     assert rows(planned(several(None, had, **{MARK: "home"}))) == {"web": ["192.0.2.7"]}
+
+
+@pytest.mark.parametrize("count, status, asked, want", [
+    ("2", [5, 9], [9], [5, 9]), ("2", [9, 8], [8, 9], [9, 8]), ("2", [9], [8, 9], [9, 8]), ("2", [5], [9], [5, 9]),
+    ("2", [5, 6], [9], [9, 6]), ("2", [5, 6], [5, 9], [5, 9]), ("2", [5, 6, 9], [9], [5, 9]), (None, [5, 9], [9], [9]),
+    (None, [8, 9], [8, 9], [8]), ("2", [7, 8, 9], [7, 8, 9], [7, 8])])
+def test_requests_are_matched_by_address(planned, count, status, asked, want):
+    """The result is at rest: as the status, it gives the same again."""
+    def addresses(hosts):
+        return [f"192.0.2.{host}" for host in hosts]
+    for had in (status, want):
+        plan = planned(several(count, addresses(had), **{IPS: ",".join(addresses(asked)), MARK: "home"}))
+        assert list(rows(plan).values()) == [[a] for a in addresses(want)]
+
+
+def test_the_first_requested_address_is_in_use(planned):
+    others = [service("first", status=["192.0.2.0"]), service("older")]
+    plan = planned(*others, several("2", ["192.0.2.1"], **{IPS: "192.0.2.0,192.0.2.1"}), addresses="192.0.2.0/31")
+    assert rows(plan) == {"first": ["192.0.2.0"], "older": [], "web": ["192.0.2.1"], "web#2": []}
+    assert '\\"default/web#2\\"' in json.dumps(plan["services"][-1])
+
+
+def test_all_addresses_are_of_one_pool(planned):
+    """A request determines the pool, even while its address is in use."""
+    others = [pool("other", "198.51.100.0/28"), service("first", status=["198.51.100.0"])]
+    plan = planned(*others, several("2", **{IPS: "198.51.100.0"}))
+    assert rows(plan) == {"first": ["198.51.100.0"], "web": ["198.51.100.1"], "web#2": []}
+
+
+def test_a_pinned_service_keeps_the_first(steellb, write, tmp_path):
+    (tmp_path / "folder").mkdir()
+    write("folder/all.yaml", *around(), several("2", **{IPS: "192.0.2.9,192.0.2.8"}))
+    assert steellb("pin", "-f", tmp_path / "folder").status == 0
+    write("folder/all.yaml", *around(), several(None))
+    assert rows(steellb("plan", "-o", "json", "-f", tmp_path / "folder").json) == {"web": ["192.0.2.9"]}
 
 
 def test_fewer_free_addresses(planned):
