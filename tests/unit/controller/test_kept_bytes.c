@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "controller/service_writer.h"
+#include "controller/kept_bytes.h"
 
 #include <stdlib.h>
 #include <string.h>
