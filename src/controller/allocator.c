@@ -142,7 +142,7 @@ static bool update_waiter(struct allocator *a, const struct object *o, const str
 /* --- one verdict --- */
 
 /*
- * The addresses in the status, or those of the allocator while a decision is being written. If the
+ * The addresses in the status, or those of the decision that is being written. If the
  * status was emptied, the Service keeps its addresses; in MetalLB it releases them and gets new
  * ones.
  */
@@ -150,8 +150,9 @@ static struct ipam_held held_by(const struct allocator *a, const struct object *
 {
     struct ipam_held held = {0};
 
-    if (!a->options.is_under_way(a->options.arg, o))
-        held = ipam_held_from_status(&o->service, to);
+    if (a->options.held(a->options.arg, o, to, &held))
+        return held;
+    held = ipam_held_from_status(&o->service, to);
     return held.count > 0 ? held : ipam_held_by(a->ipam, &o->meta, to);
 }
 
@@ -225,6 +226,11 @@ void allocator_set_snapshot(struct allocator *a, struct snapshot *cfg)
     a->pass_due = true;
 }
 
+void allocator_wake(struct allocator *a)
+{
+    a->wake_due = true;
+}
+
 static void on_gone(struct allocator *a, const struct object *o)
 {
     CLEANUP(xfreep) char *key = xasprintf("%s/%s", o->meta.namespace, o->meta.name);
@@ -282,8 +288,18 @@ static void collect_waiting(struct allocator *a)
     }
 }
 
+static bool takes_away(const struct ipam_verdict *v, struct ipam_held held)
+{
+    for (size_t i = 0; i < held.count; i++) {
+        if (!ips_have(v->addrs, v->addr_count, held.addrs[i]))
+            return true;
+    }
+    return false;
+}
+
 static void begin_pass(struct allocator *a)
 {
+    CLEANUP(xfreep) struct ipam_held *before = NULL;
     struct pass *p = &a->pass;
 
     p->arena = arena_new();
@@ -293,11 +309,17 @@ static void begin_pass(struct allocator *a)
     else
         collect_waiting(a);
     a->pass_due = a->wake_due = false;
+    before = xcalloc(p->count, sizeof(*before));
+    for (size_t i = 0; i < p->count; i++)
+        before[i] = p->rows[i].held;
     ipam_settle(a->ipam, p->rows, p->count, p->arena);
     for (size_t i = 0; i < p->count; i++) {
         struct ipam_service *s = &p->rows[i];
 
-        (void)map_put(&p->untold, &s->service, sizeof(s->service), s); /* keys are unique */
+        if (takes_away(&s->verdict, before[i]))
+            conclude(a, s->service, &s->verdict, false);
+        else /* keys are unique */
+            (void)map_put(&p->untold, &s->service, sizeof(s->service), s);
     }
 }
 

@@ -23,8 +23,9 @@ struct allocator_options {
      */
     void (*decided)(void *arg, const struct object *service, const struct ipam_verdict *verdict,
                     bool is_news);
-    /* True while an earlier decision is being written: the status in the store is out of date. */
-    bool (*is_under_way)(void *arg, const struct object *service);
+    /* True while an earlier decision is being written: the status in the store is out of date, and
+     * *ret replaces it. */
+    bool (*held)(void *arg, const struct object *service, struct arena *a, struct ipam_held *ret);
     void *arg;
 };
 
@@ -40,6 +41,10 @@ void allocator_set_snapshot(struct allocator *a, struct snapshot *cfg);
 void allocator_on_service(struct allocator *a, const struct object *old, const struct object *new,
                           bool is_own);
 
+/* An address has become available without a change of a Service: makes a pass over the waiting ones
+ * due. */
+void allocator_wake(struct allocator *a);
+
 enum allocator_step {
     ALLOCATOR_RESTS,  /* nothing was due */
     ALLOCATOR_WORKS,  /* call it again, in another turn of the loop */
@@ -48,7 +53,8 @@ enum allocator_step {
 
 /*
  * Begins the pass that is due, over all Services or the waiting ones, and reports its verdicts, a
- * limited number in each call.
+ * limited number in each call. Verdicts that take an address away are all reported in the first
+ * call, so that the receiver knows of them before it writes that address elsewhere.
  */
 enum allocator_step allocator_run(struct allocator *a);
 

@@ -12,6 +12,7 @@ lib_controller = static_library('controller',
     'reconciler.c',
     'service_rivals.c',
     'service_writer.c',
+    'vacating.c',
   ),
   dependencies: [ipam, decide, webhook],
   include_directories: src_inc)

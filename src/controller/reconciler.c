@@ -280,14 +280,27 @@ static void schedule_work(struct reconciler *r)
 
 /* --- decisions --- */
 
+/* Such an address must go, even if a replaced manifest has removed our annotation. */
+static bool has_our_address(const struct reconciler *r, const struct service *s)
+{
+    struct ip ip;
+
+    for (size_t i = 0; i < s->ingress_count; i++) {
+        if (ip_parse(&ip, s->ingress[i].ip) && ipam_manages(allocator_ipam(r->allocator), ip))
+            return true;
+    }
+    return false;
+}
+
 static void on_decided(void *arg, const struct object *service, const struct ipam_verdict *v,
                        bool is_news)
 {
     struct reconciler *r = arg;
     struct service_want want = service_want_of(v);
-    bool may_write =
-        kept_addresses_note(r->kept, service, v) && (!v->keeps_old || v->addr_count > 0);
+    bool may_write = !v->keeps_old || v->addr_count > 0;
 
+    want.is_early = !kept_addresses_note(r->kept, service, v);
+    want.clears = v->addr_count == 0 && has_our_address(r, &service->service);
     want.home = homes_of(r->homes, service, v);
     if (is_news)
         service_report_verdict(r, service, v);
@@ -304,13 +317,25 @@ bool reconciler_is_writing(const struct reconciler *r, const struct object *serv
     return service_writer_is_under_way(r->writer, service);
 }
 
-static bool is_under_way(void *arg, const struct object *service)
+static bool held_under_way(void *arg, const struct object *service, struct arena *a,
+                           struct ipam_held *ret)
 {
-    return reconciler_is_writing(arg, service);
+    const struct reconciler *r = arg;
+
+    return service_writer_held(r->writer, service, a, ret);
 }
 
-/* Re-evaluates a Service whose address was held back (kept_addresses_note), or whose home may have
- * changed (homes_of). */
+static void on_offered(void *arg)
+{
+    struct reconciler *r = arg;
+
+    allocator_wake(r->allocator);
+    if (r->is_synced)
+        schedule_work(r);
+}
+
+/* Re-evaluates a Service whose address was held back (kept_addresses_note) or is withheld, or whose
+ * home may have changed (homes_of). */
 static void on_again(void *arg, const struct object *service)
 {
     struct reconciler *r = arg;
@@ -572,7 +597,7 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
         .store = cluster->store,
         .lb_class = options->lb_class,
         .decided = on_decided,
-        .is_under_way = is_under_way,
+        .held = held_under_way,
         .arg = r,
     };
     struct kept_addresses_options kept = {
@@ -595,13 +620,15 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
         .writer = cluster->writer,
         .store = cluster->store,
         .overtaken = on_overtaken,
+        .again = on_again,
+        .offered = on_offered,
         .arg = r,
     };
 
     r->cluster = cluster;
     r->options = options;
     r->allocator = allocator_new(&allocator);
-    kept.ipam = allocator_ipam(r->allocator);
+    kept.ipam = writer.ipam = allocator_ipam(r->allocator);
     r->kept = kept_addresses_new(&kept);
     r->homes = homes_new(&homes);
     r->prefixes = prefixes_new(cluster);

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mono.h"
 #include "controller/kept_bytes.h"
+#include "controller/vacating.h"
 #include "kube/kube_wire.h"
 
 #include <stdio.h>
@@ -70,15 +71,15 @@ static bool service_is_overwritten(const struct object *old, const struct object
     return false;
 }
 
-/* True when the object has these addresses. For "none" only our annotations count: addresses
- * without them belong to another load balancer and are left alone. */
+/* True when the object has these addresses. For "none", addresses that are neither marked nor in
+ * our pools belong to another load balancer and are left alone. */
 static bool service_says(const struct object *service, const struct service_want *want)
 {
     const struct service *s = &service->service;
     const struct label_set *annotations = &service->meta.annotations;
 
     if (want->count == 0)
-        return !is_marked(service);
+        return !is_marked(service) && !(want->clears && s->ingress_count > 0);
     if (s->ingress_count != want->count ||
         !str_eq(label_find(annotations, POOL_ANNOTATION), want->pool) ||
         label_find(annotations, DEPRECATED_POOL_ANNOTATION) != NULL ||
@@ -108,7 +109,8 @@ static bool document_says(const json_t *document, const struct service_want *wan
     const json_t *ingress = ingress_of(document);
 
     if (want->count == 0)
-        return pool == NULL && json_object_get(annotations, DEPRECATED_POOL_ANNOTATION) == NULL;
+        return pool == NULL && json_object_get(annotations, DEPRECATED_POOL_ANNOTATION) == NULL &&
+               !(want->clears && json_array_size(ingress) > 0);
     if (json_array_size(ingress) != want->count || !str_eq(pool, want->pool) ||
         json_object_get(annotations, DEPRECATED_POOL_ANNOTATION) != NULL ||
         (want->home != NULL &&
@@ -182,9 +184,22 @@ static enum kube_edit service_status_edit(json_t *document, const struct service
 enum { WRITING_MAX = 128 };
 
 #define FIRST_PAUSE_NS (5 * NS_PER_MS)
+#define STUCK_PAUSE_NS NS_PER_SEC /* from this pause on, no other Service waits for the write */
 #define LONGEST_PAUSE_NS (1000 * NS_PER_SEC)
 
+/* Addresses that are read from a status; only another client writes more than SERVICE_MAX_ADDRS. */
+enum { STATUS_READ_MAX = 2 * SERVICE_MAX_ADDRS };
+
+/* An address that the status on the server may have. */
+struct trace {
+    struct ip ip;
+    enum vacancy told; /* to `vacating` */
+    bool is_certain;   /* the status had it when it was last read or written */
+    bool stays;        /* it is in the status if the last edit succeeds */
+};
+
 enum stage {
+    STAGE_HELD,    /* a new address may not be written yet */
     STAGE_WAITING, /* until fewer than WRITING_MAX are being written */
     STAGE_WRITING, /* passed to the kube_writer */
     STAGE_PAUSED,  /* after a failure, or because another controller also writes it */
@@ -199,7 +214,11 @@ struct unwritten {
     struct service_want want;
     char *pool, *home; /* owned: those of `want` */
     enum stage stage;
-    bool is_gone;           /* the Service was deleted; freed at the end of the write */
+    bool is_gone;    /* the Service was deleted; freed at the end of the write */
+    bool is_stuck;   /* it was paused for long, and has not succeeded since */
+    bool is_partial; /* the last edit has left out a new address */
+    struct trace *traces;
+    size_t trace_count;
     unsigned asked, edited; /* `asked`: number of changes of `want`; `edited`: its value at the
                                last edit */
     char *version;          /* the resource version that was edited, then that of our write */
@@ -214,6 +233,7 @@ struct service_writer {
     struct service_writer_options options;
     struct map by_key;
     struct kept_bytes kept;
+    struct vacating *vacating;
     struct unwritten *first, *last; /* waiting ones */
     size_t writing;
     struct unwritten *gone; /* deleted Services with a write in progress */
@@ -221,11 +241,22 @@ struct service_writer {
     uint64_t failures;
 };
 
+static void on_vacancy(void *arg, const char *service);
+
+static void on_offered(void *arg)
+{
+    const struct service_writer *w = arg;
+
+    w->options.offered(w->options.arg);
+}
+
 struct service_writer *service_writer_new(const struct service_writer_options *options)
 {
     struct service_writer *w = xcalloc(1, sizeof(*w));
 
     w->options = *options;
+    w->vacating = vacating_new(&(struct vacating_options){
+        .ipam = options->ipam, .wake = on_vacancy, .offered = on_offered, .arg = w});
     return w;
 }
 
@@ -236,6 +267,7 @@ static struct unwritten *unwritten_free(struct unwritten *u)
     free(u->pool);
     free(u->home);
     free(u->version);
+    free(u->traces);
     free(u);
     return NULL;
 }
@@ -254,6 +286,7 @@ struct service_writer *service_writer_free(struct service_writer *w)
         unwritten_free(e->value);
     map_done(&w->by_key);
     kept_bytes_done(&w->kept);
+    vacating_free(w->vacating);
     free(w);
     return NULL;
 }
@@ -303,6 +336,144 @@ static void waiting_del(struct service_writer *w, struct unwritten *u)
     *(u->next == NULL ? &w->last : &u->next->previous) = u->previous;
 }
 
+/* --- the addresses that the status may have --- */
+
+static struct trace *trace_find(const struct unwritten *u, struct ip ip)
+{
+    for (size_t i = 0; i < u->trace_count; i++) {
+        if (ip_eq(u->traces[i].ip, ip))
+            return &u->traces[i];
+    }
+    return NULL;
+}
+
+static void trace_add(struct unwritten *u, struct ip ip, bool is_certain)
+{
+    struct trace *t = trace_find(u, ip);
+
+    if (t == NULL) {
+        u->traces = xreallocarray(u->traces, u->trace_count + 1, sizeof(*u->traces));
+        t = &u->traces[u->trace_count++];
+        *t = (struct trace){.ip = ip};
+    }
+    t->is_certain |= is_certain;
+    t->stays = true;
+}
+
+static void trace_document(struct unwritten *u, const json_t *document)
+{
+    const json_t *ingress = ingress_of(document);
+    struct ip ip;
+
+    for (size_t i = 0; i < json_array_size(ingress) && i < STATUS_READ_MAX; i++) {
+        const char *text = json_string_value(json_object_get(json_array_get(ingress, i), "ip"));
+
+        if (text != NULL && ip_parse(&ip, text))
+            trace_add(u, ip, true);
+    }
+}
+
+static void trace_tell(struct unwritten *u, struct trace *t, enum vacancy state)
+{
+    enum vacancy before = t->told;
+
+    t->told = state;
+    if (state != before)
+        vacating_change(u->owner->vacating, t->ip, before, state);
+}
+
+/* Tells `vacating` of the addresses that the decision does not have. */
+static void traces_tell(struct unwritten *u)
+{
+    enum vacancy leaving = u->is_stuck ? VACANCY_STUCK : VACANCY_SOON;
+
+    for (struct trace *t = u->traces; t != NULL && t < u->traces + u->trace_count; t++)
+        trace_tell(u, t, ips_have(u->want.ips, u->want.count, t->ip) ? VACANCY_FREE : leaving);
+}
+
+/* Forgets the addresses that the last edit has removed, or all. */
+static void traces_drop(struct unwritten *u, bool all)
+{
+    for (size_t i = u->trace_count; i-- > 0;) {
+        struct trace gone = u->traces[i];
+
+        if (gone.stays && !all) {
+            u->traces[i].is_certain = true;
+            continue;
+        }
+        u->traces[i] = u->traces[--u->trace_count];
+        trace_tell(u, &gone, VACANCY_FREE);
+    }
+}
+
+/* --- what may be written --- */
+
+static const struct object *service_of(const struct unwritten *u)
+{
+    return store_find(u->owner->options.store, OBJ_SERVICE, u->namespace, u->name);
+}
+
+/* Whether an address of the decision is free for the Service. */
+static enum vacancy vacancy_for(const struct unwritten *u, struct ip ip)
+{
+    return trace_find(u, ip) != NULL ? VACANCY_FREE : vacating_state(u->owner->vacating, ip);
+}
+
+static bool adds_address(const struct unwritten *u)
+{
+    for (size_t i = 0; i < u->want.count; i++) {
+        const struct trace *t = trace_find(u, u->want.ips[i]);
+
+        if (t == NULL || !t->is_certain)
+            return true;
+    }
+    return false;
+}
+
+static bool drops_address(const struct unwritten *u)
+{
+    for (size_t i = 0; i < u->trace_count; i++) {
+        if (!ips_have(u->want.ips, u->want.count, u->traces[i].ip))
+            return true;
+    }
+    return false;
+}
+
+/* A decision to share depends on ports and sharing key, which a later version may have changed. */
+static bool is_share_outdated(const struct unwritten *u)
+{
+    const struct object *o = u->version != NULL ? service_of(u) : NULL;
+
+    return o != NULL && kube_version_is_older(o->meta.resource_version, u->version) &&
+           annotation_find(&o->meta, ANNOTATION_SHARING) != NULL;
+}
+
+enum permit {
+    PERMIT_ALL,
+    PERMIT_PART, /* the decision without the addresses that others still have */
+    PERMIT_NOTHING,
+};
+
+/* *ret is what may be written, unless that is nothing. */
+static enum permit permit_of(const struct unwritten *u, struct service_want *ret)
+{
+    *ret = u->want;
+    if (!adds_address(u))
+        return PERMIT_ALL;
+    if (u->want.is_early || is_share_outdated(u))
+        return PERMIT_NOTHING;
+    ret->count = 0;
+    for (size_t i = 0; i < u->want.count; i++) {
+        if (vacancy_for(u, u->want.ips[i]) == VACANCY_FREE)
+            ret->ips[ret->count++] = u->want.ips[i];
+    }
+    if (ret->count == u->want.count)
+        return PERMIT_ALL;
+    if (ret->count == 0)
+        *ret = (struct service_want){.clears = true};
+    return drops_address(u) ? PERMIT_PART : PERMIT_NOTHING;
+}
+
 /* --- finishing a write --- */
 
 static void drop(struct service_writer *w, struct unwritten *u)
@@ -311,6 +482,7 @@ static void drop(struct service_writer *w, struct unwritten *u)
         waiting_del(w, u);
     kept_bytes_drop(&w->kept, u->key);
     map_del_str(&w->by_key, u->key);
+    traces_drop(u, true);
     unwritten_free(u);
     if (w->by_key.count == 0)
         map_done(&w->by_key);
@@ -324,6 +496,7 @@ static void detach(struct service_writer *w, struct unwritten *u)
         return;
     }
     map_del_str(&w->by_key, u->key);
+    traces_drop(u, true);
     u->is_gone = true;
     u->next_gone = w->gone;
     w->gone = u;
@@ -339,17 +512,24 @@ static void forget_gone(struct service_writer *w, struct unwritten *u)
     unwritten_free(u);
 }
 
-/* Resource versions are decimal numbers without leading zeros. */
-static bool is_older(const char *version, const char *than)
-{
-    size_t a = strlen(version), b = strlen(than);
-
-    return a != b ? a < b : strcmp(version, than) < 0;
-}
-
 /* --- writing --- */
 
 static void start_write(struct unwritten *u);
+
+static enum kube_edit edit_permitted(struct unwritten *u, json_t *document)
+{
+    struct service_want now;
+    enum permit permit = permit_of(u, &now);
+
+    u->is_partial = permit != PERMIT_ALL;
+    if (permit == PERMIT_NOTHING || service_status_edit(document, &now) == KUBE_EDIT_NOTHING)
+        return KUBE_EDIT_NOTHING;
+    for (size_t i = 0; i < u->trace_count; i++)
+        u->traces[i].stays = false;
+    for (size_t i = 0; i < now.count; i++)
+        trace_add(u, now.ips[i], false);
+    return KUBE_EDIT_WRITE;
+}
 
 static enum kube_edit on_edit(void *arg, json_t *document)
 {
@@ -361,9 +541,14 @@ static enum kube_edit on_edit(void *arg, json_t *document)
     u->edited = u->asked;
     free(u->version);
     u->version = xstrdup(version != NULL ? version : "");
-    if (u->is_gone || u->owner->is_stopped || !str_eq(uid, u->uid))
+    u->is_partial = false;
+    for (size_t i = 0; i < u->trace_count; i++)
+        u->traces[i].is_certain = u->traces[i].stays = false;
+    if (u->is_gone || !str_eq(uid, u->uid))
         return KUBE_EDIT_NOTHING;
-    return service_status_edit(document, &u->want);
+    trace_document(u, document);
+    traces_tell(u);
+    return u->owner->is_stopped ? KUBE_EDIT_NOTHING : edit_permitted(u, document);
 }
 
 static void take_version(struct unwritten *u, const struct kube_reply *reply)
@@ -376,21 +561,57 @@ static void take_version(struct unwritten *u, const struct kube_reply *reply)
     u->version = version;
 }
 
-static void on_retry(evutil_socket_t fd, short what, void *arg)
+static void on_timer(evutil_socket_t fd, short what, void *arg)
 {
+    struct unwritten *u = arg;
+    const struct service_writer *w = u->owner;
+
     (void)fd;
     (void)what;
-    start_write(arg);
+    if (u->stage == STAGE_PAUSED)
+        start_write(u);
+    else if (u->stage == STAGE_HELD && service_of(u) != NULL)
+        w->options.again(w->options.arg, service_of(u));
 }
 
-static void pause_for(struct service_writer *w, struct unwritten *u, int64_t ns)
+static void set_timer(struct unwritten *u, int64_t ns)
 {
     struct timeval pause = delay_from_ns(ns);
 
-    u->stage = STAGE_PAUSED;
     if (u->retry == NULL)
-        u->retry = event_new(w->options.base, -1, 0, on_retry, u);
+        u->retry = event_new(u->owner->options.base, -1, 0, on_timer, u);
     event_add(u->retry, &pause);
+}
+
+static void pause_for(struct unwritten *u, int64_t ns)
+{
+    u->stage = STAGE_PAUSED;
+    set_timer(u, ns);
+    u->is_stuck |= ns >= STUCK_PAUSE_NS;
+    traces_tell(u);
+}
+
+/* Until an address is free, the decision changes, or the store has a later version. */
+static void hold(struct unwritten *u)
+{
+    u->stage = STAGE_HELD;
+    for (size_t i = 0; i < u->want.count; i++) {
+        enum vacancy vacancy = vacancy_for(u, u->want.ips[i]);
+
+        if (vacancy != VACANCY_FREE)
+            vacating_wait(u->owner->vacating, u->want.ips[i], u->key);
+        if (vacancy == VACANCY_STUCK)
+            set_timer(u, 0); /* the allocator may be the caller */
+    }
+}
+
+static void on_vacancy(void *arg, const char *service)
+{
+    const struct service_writer *w = arg;
+    struct unwritten *u = map_find_str(&w->by_key, service);
+
+    if (u != NULL && u->stage == STAGE_HELD)
+        start_write(u);
 }
 
 static void on_failure(struct service_writer *w, struct unwritten *u,
@@ -402,17 +623,17 @@ static void on_failure(struct service_writer *w, struct unwritten *u,
     u->pause_ns = u->pause_ns == 0 ? FIRST_PAUSE_NS : 2 * u->pause_ns;
     if (u->pause_ns > LONGEST_PAUSE_NS)
         u->pause_ns = LONGEST_PAUSE_NS;
-    pause_for(w, u, u->pause_ns);
+    pause_for(u, u->pause_ns);
 }
 
 /* Finishes when the store has the written version or a later one. */
 static void on_arrival(struct service_writer *w, struct unwritten *u)
 {
-    const struct object *o = store_find(w->options.store, OBJ_SERVICE, u->namespace, u->name);
+    const struct object *o = service_of(u);
     bool is_overtaken;
 
     u->stage = STAGE_WRITTEN;
-    if (o != NULL && is_older(o->meta.resource_version, u->version))
+    if (o != NULL && kube_version_is_older(o->meta.resource_version, u->version))
         return;
     is_overtaken = o != NULL && !service_says(o, &u->want);
     drop(w, u);
@@ -427,11 +648,14 @@ static void on_success(struct service_writer *w, struct unwritten *u,
                        const struct kube_reply *reply)
 {
     u->pause_ns = 0;
+    u->is_stuck = false;
+    traces_drop(u, false);
+    traces_tell(u);
     if (reply->status != 0) {
         take_version(u, reply);
         log_info("updated service object", F_S("event", "serviceUpdated"), F_S("service", u->key));
     }
-    if (u->asked != u->edited)
+    if (u->asked != u->edited || u->is_partial)
         start_write(u);
     else
         on_arrival(w, u);
@@ -458,7 +682,8 @@ static void on_written(void *arg, const struct kube_reply *reply)
 
 static void hand_over(struct service_writer *w, struct unwritten *u)
 {
-    const struct object *o = store_find(w->options.store, OBJ_SERVICE, u->namespace, u->name);
+    /* After an edit, the server may have a later version than the store. */
+    const struct object *o = u->version == NULL ? service_of(u) : NULL;
     struct kept known = o != NULL ? kept_bytes_take(&w->kept, o) : (struct kept){0};
     struct kube_edit_request request = {
         .kind = OBJ_SERVICE,
@@ -487,6 +712,12 @@ static void write_next(struct service_writer *w)
 
 static void start_write(struct unwritten *u)
 {
+    struct service_want now;
+
+    if (permit_of(u, &now) == PERMIT_NOTHING) {
+        hold(u);
+        return;
+    }
     waiting_add(u->owner, u);
     write_next(u->owner);
 }
@@ -511,11 +742,18 @@ static struct unwritten *unwritten_new(struct service_writer *w, const struct ob
     memcpy(namespace, o->meta.namespace, namespace_len + 1);
     memcpy(uid, o->meta.uid, uid_size);
     u->owner = w;
+    u->stage = STAGE_WRITTEN; /* in no list, and waits for nothing */
     u->key = key;
     u->namespace = namespace;
     u->name = key + namespace_len + 1;
     u->uid = uid;
     map_put_str(&w->by_key, u->key, u);
+    for (size_t i = 0; i < o->service.ingress_count && i < STATUS_READ_MAX; i++) {
+        struct ip ip;
+
+        if (ip_parse(&ip, o->service.ingress[i].ip))
+            trace_add(u, ip, true);
+    }
     return u;
 }
 
@@ -532,6 +770,7 @@ static void set_want(struct unwritten *u, const struct service_want *want)
     u->want.pool = pool;
     u->want.home = home;
     u->asked++;
+    traces_tell(u);
 }
 
 static void begin(struct service_writer *w, struct unwritten *u, const struct object *service)
@@ -543,12 +782,15 @@ static void begin(struct service_writer *w, struct unwritten *u, const struct ob
 static void begin_first(struct service_writer *w, const struct object *service,
                         const struct service_want *want)
 {
-    int64_t pause = service_rivals_pause(w->options.rivals, service);
     struct unwritten *u = unwritten_new(w, service);
+    int64_t pause;
 
+    if (want->clears && !is_marked(service))
+        service_rivals_note(w->options.rivals, service, mono_now());
+    pause = service_rivals_pause(w->options.rivals, service);
     set_want(u, want);
     if (pause > 0)
-        pause_for(w, u, pause);
+        pause_for(u, pause);
     else
         begin(w, u, service);
 }
@@ -557,6 +799,7 @@ bool service_writer_want(struct service_writer *w, const struct object *service,
                          const struct service_want *want)
 {
     struct unwritten *u = unwritten_find(w, service);
+    bool is_new;
 
     if (u == NULL) {
         if (service_says(service, want))
@@ -564,7 +807,8 @@ bool service_writer_want(struct service_writer *w, const struct object *service,
         begin_first(w, service, want);
         return true;
     }
-    if (service_want_eq(&u->want, want))
+    is_new = !service_want_eq(&u->want, want);
+    if (!is_new && u->want.is_early == want->is_early && (u->want.clears || !want->clears))
         return false;
     set_want(u, want);
     switch (u->stage) {
@@ -578,9 +822,32 @@ bool service_writer_want(struct service_writer *w, const struct object *service,
         u->pause_ns = 0;
         begin(w, u, service);
         break;
+    case STAGE_HELD:
     case STAGE_WRITTEN:
         begin(w, u, service);
         break;
+    }
+    return is_new;
+}
+
+bool service_writer_held(const struct service_writer *w, const struct object *service,
+                         struct arena *a, struct ipam_held *ret)
+{
+    const struct unwritten *u = w->by_key.count > 0 ? unwritten_find(w, service) : NULL;
+    struct ipam_held all;
+    struct ip *ips;
+
+    if (u == NULL)
+        return false;
+    all = u->want.count > 0 ? (struct ipam_held){.addrs = u->want.ips, .count = u->want.count}
+                            : ipam_held_from_status(&service->service, a);
+    ips = arena_calloc(a, all.count, sizeof(*ips));
+    *ret =
+        (struct ipam_held){.addrs = ips, .pool = u->pool != NULL ? arena_strdup(a, u->pool) : NULL};
+    for (size_t i = 0; i < all.count; i++) {
+        if (trace_find(u, all.addrs[i]) != NULL ||
+            (u->want.count > 0 && vacancy_for(u, all.addrs[i]) != VACANCY_STUCK))
+            ips[ret->count++] = all.addrs[i];
     }
     return true;
 }
@@ -601,8 +868,10 @@ bool service_writer_on_change(struct service_writer *w, const struct object *old
         return false;
     }
     is_own = service_says(new, &u->want);
-    if (u->stage == STAGE_WRITTEN && !is_older(new->meta.resource_version, u->version))
+    if (u->stage == STAGE_WRITTEN && !kube_version_is_older(new->meta.resource_version, u->version))
         drop(w, u);
+    else if (u->stage == STAGE_HELD)
+        start_write(u);
     return is_own;
 }
 

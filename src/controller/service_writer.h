@@ -6,6 +6,11 @@
  *
  * A Service is "under way" until the store contains our write, so that no decision is based on an
  * outdated status.
+ *
+ * Writes are ordered: an address is added to a status only when the server has confirmed every
+ * write that removes it from another (controller/vacating.h). A Service that has to wait for that
+ * first gives up the addresses that it has released, so Services that exchange addresses do not
+ * wait for each other.
  */
 #pragma once
 
@@ -29,6 +34,8 @@ struct service_want {
     size_t count;
     const char *pool; /* NULL: no addresses */
     const char *home; /* ANNOTATION_HOME; NULL: leave unchanged */
+    bool clears;      /* without addresses: the status has one of ours, even if it is not marked */
+    bool is_early;    /* new addresses must not be written yet */
 };
 
 struct service_want service_want_of(const struct ipam_verdict *v); /* `pool` is borrowed */
@@ -43,9 +50,13 @@ struct service_writer_options {
     struct kube_writer *writer;
     const struct store *store;
     struct service_rivals *rivals;
+    struct ipam *ipam;
     /* A decision was written, but another client has changed the addresses since: the Service must
      * be decided again. */
     void (*overtaken)(void *arg, const struct object *service);
+    /* An address of the decision is withheld: the Service must be decided again. */
+    void (*again)(void *arg, const struct object *service);
+    void (*offered)(void *arg); /* an address is no longer withheld */
     void *arg;
 };
 
@@ -71,6 +82,11 @@ bool service_writer_on_change(struct service_writer *w, const struct object *old
                               const struct object *new);
 
 bool service_writer_is_under_way(const struct service_writer *w, const struct object *service);
+
+/* While the Service is under way, returns the addresses on which the next decision builds, in `a`:
+ * those of the last one, or what the status still has if that had none. */
+bool service_writer_held(const struct service_writer *w, const struct object *service,
+                         struct arena *a, struct ipam_held *ret);
 
 void service_writer_stop(struct service_writer *w);               /* starts no more writes */
 void service_writer_resume(struct service_writer *w);             /* starts writes again */

@@ -324,6 +324,7 @@ struct ipam *ipam_free(struct ipam *m)
     map_done(&m->groups);
     map_done(&m->ports);
     reserves_done(&m->reserves);
+    ip_set_done(&m->withheld);
     spans_done(m);
     free(m);
     return NULL;
@@ -337,6 +338,31 @@ static void ip_use_reoccupy(struct ipam *m, struct ip a)
         ip_use_occupy(m, s, a);
 }
 
+void ipam_withhold(struct ipam *m, struct ip ip, bool is_withheld)
+{
+    if (is_withheld)
+        ip_set_add(&m->withheld, ip);
+    else
+        ip_set_del(&m->withheld, ip);
+    ipam_index(m, ip);
+}
+
+static void index_withheld(struct ipam *m)
+{
+    for (size_t i = 0; i < m->withheld.count; i++) {
+        struct ip ip = m->withheld.runs[i].first;
+
+        do
+            ipam_index(m, ip);
+        while (!ip_eq(ip, m->withheld.runs[i].last) && ip_next(&ip, ip));
+    }
+}
+
+bool ipam_manages(const struct ipam *m, struct ip ip)
+{
+    return span_find(m, ip) != NULL;
+}
+
 /* As in MetalLB, service allocation and sharing are not checked again here. */
 void ipam_set_snapshot(struct ipam *m, struct snapshot *cfg)
 {
@@ -344,6 +370,7 @@ void ipam_set_snapshot(struct ipam *m, struct snapshot *cfg)
     spans_done(m);
     spans_init(m, cfg);
     reserves_set_snapshot(m);
+    index_withheld(m);
     MAP_EACH (&m->ip_uses, e) {
         struct ip_use *s = e->value;
 

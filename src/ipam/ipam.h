@@ -18,6 +18,8 @@ enum { IPAM_MAX_ADDRS = 2 };
 /* The limit for a Service with several parts (model/several.h). */
 enum { SERVICE_MAX_ADDRS = IPAM_MAX_ADDRS * SERVICE_PARTS_MAX };
 
+bool ips_have(const struct ip *ips, size_t count, struct ip ip);
+
 /* Why a request was refused, as data. ipam_reason_text converts it to a message, MetalLB's where
  * there is one. */
 enum ipam_code {
@@ -43,6 +45,7 @@ enum ipam_code {
     IPAM_RESERVED,        /* the annotation of the pool reserves the address for another Service */
     IPAM_ONLY_ON_REQUEST, /* the address is kept, or that of a node, or its pool has no autoAssign
                            */
+    IPAM_WITHHELD,        /* see ipam_withhold */
     IPAM_HAS_ANOTHER,     /* the Service keeps the address that it has */
     IPAM_NOT_IN_ANY_POOL,
     IPAM_POOL_NOT_COMPATIBLE, /* serviceAllocation excludes the Service */
@@ -198,6 +201,13 @@ void ipam_converge(struct ipam *m, const struct object *service, struct ipam_hel
 void ipam_keep(struct ipam *m, const char *service /* "namespace/name" */, const struct ip *ips,
                size_t count, int64_t since_ns);
 void ipam_forget(struct ipam *m, const char *service); /* no effect without ipam_keep */
+
+/* An address that was released, but cannot be removed from the status of its Service, goes only to
+ * Services that have it already. */
+void ipam_withhold(struct ipam *m, struct ip ip, bool is_withheld);
+
+/* Does a pool have the address? */
+bool ipam_manages(const struct ipam *m, struct ip ip);
 
 /* Releases the addresses of a deleted Service. False when it held none. */
 bool ipam_release(struct ipam *m, const char *namespace, const char *name);

@@ -111,6 +111,7 @@ struct ipam {
     struct map holders, ip_uses, groups, ports;
     size_t part_holders; /* holders that are further parts of a Service */
     struct reserves reserves;
+    struct ip_set withheld;
 };
 
 static inline struct ip_use *ip_use_find(const struct ipam *m, struct ip a)
@@ -184,7 +185,6 @@ NODISCARD enum ipam_code stack_of_ips(enum stack *ret, const struct ip *ips, siz
                                       struct ipam_reason *why);
 enum stack stack_of_family(enum ip_family family);
 size_t family_index(enum ip_family family);
-bool ips_have(const struct ip *ips, size_t count, struct ip ip);
 const char *stack_name(enum stack s); /* "ipv4", "ipv6", "dual" */
 
 /* ipam.c */

@@ -33,15 +33,6 @@ size_t family_index(enum ip_family family)
     return family == IP_V6 ? 1 : 0;
 }
 
-bool ips_have(const struct ip *ips, size_t count, struct ip ip)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (ip_eq(ips[i], ip))
-            return true;
-    }
-    return false;
-}
-
 const char *stack_name(enum stack s)
 {
     switch (s) {
@@ -286,6 +277,15 @@ void claim_init(struct claim *ret, const struct snapshot *cfg, const struct obje
 }
 
 /* --- queries of ipam.h --- */
+
+bool ips_have(const struct ip *ips, size_t count, struct ip ip)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (ip_eq(ips[i], ip))
+            return true;
+    }
+    return false;
+}
 
 struct ipam_held ipam_held_from_status(const struct service *s, struct arena *a)
 {

@@ -172,8 +172,8 @@ void ipam_index(struct ipam *m, struct ip ip)
 
     if (s == NULL)
         return;
-    is_blocked =
-        ip_use_find(m, ip) != NULL || is_listed(m, ip) || pool_spares(&m->cfg->pools[s->pool], ip);
+    is_blocked = ip_use_find(m, ip) != NULL || is_listed(m, ip) || ip_set_has(&m->withheld, ip) ||
+                 pool_spares(&m->cfg->pools[s->pool], ip);
     if (is_blocked || kept != NULL)
         ip_set_add(&s->taken, span_position_of(s, ip));
     else

@@ -7,6 +7,7 @@
  *   in no pool, or the pool does not serve it       no         no          no
  *   in another pool than the requested one          no         no          no
  *   in use, and cannot be shared                    no         no          no
+ *   withheld: still in the status of another        yes        no          no
  *   listed, but only for other Services             yes        no          no
  *   requested for another part of the Service       no         -           no
  *   kept, but only for other Services               yes        yes         if no other is free
@@ -120,6 +121,18 @@ static bool is_kept_back(const struct ipam *m, struct ip ip)
     return k != NULL && (k->gone > 0 || ip_use_find(m, ip) == NULL);
 }
 
+static bool status_has(const struct claim *c, struct ip ip)
+{
+    const struct service *s = &c->service->service;
+    struct ip other;
+
+    for (size_t i = 0; i < s->ingress_count; i++) {
+        if (ip_parse(&other, s->ingress[i].ip) && ip_eq(other, ip))
+            return true;
+    }
+    return false;
+}
+
 /* With IPAM_RESERVED, *ret_other is a Service for which the address is listed. */
 static enum ipam_code check_set_aside(const struct ipam *m, const struct claim *c, struct ip ip,
                                       const struct pool *p, const char **ret_other)
@@ -131,6 +144,8 @@ static enum ipam_code check_set_aside(const struct ipam *m, const struct claim *
         return IPAM_ONLY_ON_REQUEST;
     if (ips_have(c->had.addrs, c->had.count, ip))
         return IPAM_OK;
+    if (ip_set_has(&m->withheld, ip) && !status_has(c, ip))
+        return IPAM_WITHHELD;
     listed = reserve_listed(m, ip, c->owner, ret_other);
     if (listed == LISTED_FOR_OTHERS)
         return IPAM_RESERVED;

@@ -954,3 +954,11 @@ int kube_item_view(const struct object **ret, struct arena *a, struct kube_item 
         *ret = object;
     return r;
 }
+
+/* Resource versions are decimal numbers without leading zeros. */
+bool kube_version_is_older(const char *version, const char *than)
+{
+    size_t a = strlen(version), b = strlen(than);
+
+    return a != b ? a < b : strcmp(version, than) < 0;
+}

@@ -103,6 +103,7 @@ foreach name, deps : {
   'config/texts': [config_world],
   'config/warnings': [config_world],
   'controller/controller_options': [controller],
+  'controller/guarantees': [controller_world],
   'controller/invariants': [controller_world],
   'controller/kept_bytes': [controller],
   'controller/reconciler': [controller_world],

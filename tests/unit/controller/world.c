@@ -12,7 +12,7 @@
 #define NAMESPACE "metallb-system"
 #define POOL_KEY "metallb.io/ip-allocated-from-pool"
 
-enum { QUIET_TURNS = 3, STEP_MS = 50, PAUSE_MS = 5 };
+enum { QUIET_TURNS = 3, STEP_MS = 50, PAUSE_MS = 5, ROUNDS_MAX = 100000 };
 
 /* --- setup and teardown --- */
 
@@ -67,7 +67,7 @@ void world_restart(struct world *w)
 
     stop(w);
     text_done(&fake_server.events);
-    *w = (struct world){.options = w->options, .answered = answered};
+    *w = (struct world){.options = w->options, .answered = answered, .written = w->written};
     start(w);
 }
 
@@ -96,7 +96,7 @@ static void keep_pool_annotation(json_t *metadata, const json_t *was)
 }
 
 /* Sets the fields that the server sets. */
-static void complete(json_t *document, const json_t *old)
+static void complete(const struct world *w, json_t *document, const json_t *old)
 {
     static unsigned uids; /* a recreated object gets a new UID */
     json_t *metadata = json_object_get(document, "metadata");
@@ -109,7 +109,8 @@ static void complete(json_t *document, const json_t *old)
         json_object_set_new(metadata, "uid", json_string(uid));
     } else {
         json_object_set(metadata, "uid", json_object_get(was, "uid"));
-        keep_pool_annotation(metadata, was);
+        if (!w->replaces)
+            keep_pool_annotation(metadata, was);
         if (json_object_get(document, "status") == NULL && json_object_get(old, "status") != NULL)
             json_object_set(document, "status", json_object_get(old, "status"));
     }
@@ -135,7 +136,7 @@ void world_put(struct world *w, const char *json)
     path = path_of(kind_of(json_string_value(json_object_get(document, "kind"))),
                    namespace != NULL ? namespace : "",
                    json_string_value(json_object_get(metadata, "name")));
-    complete(document, server_object(path));
+    complete(w, document, server_object(path));
     if (w->manager != NULL)
         json_object_set_new(metadata, "managedFields",
                             json_pack("[{s:s, s:{s:{s:{s:{}}}}}]", "manager", w->manager,
@@ -152,15 +153,21 @@ void world_delete(enum object_kind kind, const char *namespace, const char *name
     server_delete(path);
 }
 
-void world_pool(struct world *w, const char *name, const char *addresses)
+void world_pool_with(struct world *w, const char *name, const char *addresses,
+                     const char *annotations)
 {
     CLEANUP(xfreep)
     char *json = xasprintf("{\"apiVersion\":\"metallb.io/v1beta1\",\"kind\":\"IPAddressPool\","
-                           "\"metadata\":{\"namespace\":\"" NAMESPACE "\",\"name\":\"%s\"},"
-                           "\"spec\":{\"addresses\":[%s]}}",
-                           name, addresses);
+                           "\"metadata\":{\"namespace\":\"" NAMESPACE "\",\"name\":\"%s\","
+                           "\"annotations\":{%s}},\"spec\":{\"addresses\":[%s]}}",
+                           name, annotations, addresses);
 
     world_put(w, json);
+}
+
+void world_pool(struct world *w, const char *name, const char *addresses)
+{
+    world_pool_with(w, name, addresses, "");
 }
 
 void world_service_meta(struct world *w, const char *name, const char *meta, const char *more)
@@ -261,6 +268,8 @@ static void answer(struct world *w, size_t request, bool fails)
         count(w, line);
     w->replies = array_grow(w->replies, &w->reply_cap, w->reply_count + 1, sizeof(*w->replies));
     w->replies[w->reply_count++] = r;
+    if (r.status < 300 && w->written != NULL)
+        w->written(w);
 }
 
 void world_answer(struct world *w, size_t i, bool fails)
@@ -352,7 +361,9 @@ void world_settle(struct world *w)
 {
     bool any = true;
 
-    while (any || has_under_way(w)) {
+    for (int round = 0; any || has_under_way(w); round++) {
+        if (round == ROUNDS_MAX)
+            fail_msg("the controller does not come to rest");
         if (!any)
             world_pass(w, PAUSE_MS);
         for (any = false; server_tell();)

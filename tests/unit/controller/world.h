@@ -34,6 +34,8 @@ struct world {
     bool holds_replies;
     size_t service_puts, pool_puts, reads, reports; /* successful requests */
     const char *manager; /* the manager of the addresses in what world_put writes; NULL: none */
+    bool replaces;       /* world_put removes our annotation, as `kubectl replace` does */
+    void (*written)(struct world *w); /* called after each successful request; NULL: none */
 };
 
 void world_init(struct world *w, const char *lb_class);
@@ -47,6 +49,9 @@ void world_delete(enum object_kind kind, const char *namespace, const char *name
 
 /* Shorthands in namespace default and metallb-system. `more`: JSON that is merged into the spec. */
 void world_pool(struct world *w, const char *name, const char *addresses);
+/* `annotations`: the members of that JSON object. */
+void world_pool_with(struct world *w, const char *name, const char *addresses,
+                     const char *annotations);
 void world_service(struct world *w, const char *name, const char *more);
 void world_service_meta(struct world *w, const char *name, const char *meta, const char *more);
 

@@ -88,6 +88,15 @@ static unsigned apply(const char *path, const json_t *old, const json_t *body, c
     return put(path, 200, object, ret_body);
 }
 
+static unsigned merge(const char *path, const json_t *old, const json_t *body, char **ret_body)
+{
+    json_t *object = json_deep_copy(old), *patch = json_deep_copy(body);
+
+    json_object_update_recursive(object, patch);
+    json_decref(patch);
+    return put(path, 200, object, ret_body);
+}
+
 static unsigned change(const char *method, char *path, const json_t *body, char **ret_body)
 {
     char *end = strrchr(path, '/');
@@ -106,8 +115,7 @@ static unsigned change(const char *method, char *path, const json_t *body, char 
     if (str_eq(method, "PUT"))
         return replace(path, old, body, of_status, ret_body);
     assert_string_equal(method, "PATCH");
-    assert_true(of_status);
-    return apply(path, old, body, ret_body);
+    return of_status ? apply(path, old, body, ret_body) : merge(path, old, body, ret_body);
 }
 
 unsigned server_write(const char *line, char **ret_body)

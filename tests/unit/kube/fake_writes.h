@@ -3,8 +3,8 @@
 #pragma once
 
 /*
- * `line`: of struct server_request. GET, POST, PUT with the resource version that was read, and
- * server-side apply of the conditions in a status. Returns the HTTP status, and the body, which the
- * caller frees.
+ * `line`: of struct server_request. GET, POST, PUT with the resource version that was read, merge
+ * patches that remove nothing, and server-side apply of the conditions in a status. Returns the
+ * HTTP status, and the body, which the caller frees.
  */
 unsigned server_write(const char *line, char **ret_body);

@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Addresses that change hands while writes are slow or fail, and addresses that are kept. */
+#include "world.h"
+
+#include "base/log.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define FOUR "\"192.0.2.0/30\""
+#define PREFER                                                                                     \
+    "{\"clusterIPs\":[\"198.18.0.1\",\"2001:db8:5e::1\"],\"ipFamilyPolicy\":\"PreferDualStack\"}"
+#define IPV6 "{\"clusterIP\":\"2001:db8:5e::1\",\"clusterIPs\":[\"2001:db8:5e::1\"]}"
+#define ASKS(ip) "{\"loadBalancerIP\":\"" ip "\"}"
+#define PORT(n) "{\"ports\":[{\"port\":" #n "}]}"
+#define WITH(members) "{\"annotations\":{" members "}}"
+#define TWO_ADDRESSES "\"steellb.io/addresses\":\"2\""
+#define REQUEST(ips) "\"metallb.io/loadBalancerIPs\":\"" ips "\""
+#define SHARES "\"metallb.io/allow-shared-ip\":\"k\""
+
+static void check_ips(const char *name, const char *want)
+{
+    CLEANUP(xfreep) char *got = world_ips(name);
+
+    if (strcmp(got, want) != 0)
+        fail_msg("%s has \"%s\", not \"%s\"\n%s", name, got, want, text_str(&fake_server.events));
+}
+
+static bool was_told(const char *what)
+{
+    return strstr(text_str(&fake_server.events), what) != NULL;
+}
+
+/* The Services "a" and "b" never share. */
+static void check_apart(struct world *w)
+{
+    CLEANUP(xfreep) char *a = world_ips("a"), *b = world_ips("b");
+    char *rest = a;
+
+    (void)w;
+    for (const char *ip; (ip = strsep(&rest, " ")) != NULL;) {
+        if (*ip != '\0' && strstr(b, ip) != NULL)
+            fail_msg("a and b have %s\n%s", ip, text_str(&fake_server.events));
+    }
+}
+
+static int setup(void **state)
+{
+    struct world *w = *state = xcalloc(1, sizeof(struct world));
+
+    world_init(w, "");
+    w->written = check_apart;
+    world_synced(w);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    world_done(*state);
+    free(*state);
+    return 0;
+}
+
+static void put(struct world *w, const char *name, const char *meta, const char *spec)
+{
+    world_service_meta(w, name, meta, spec);
+    world_settle(w);
+}
+
+static void delete_service(struct world *w, const char *name)
+{
+    world_delete(OBJ_SERVICE, "default", name);
+    world_settle(w);
+}
+
+static void tell_all(struct world *w)
+{
+    while (server_tell())
+        ;
+    world_loop(w);
+}
+
+/* Lets time pass in which every request about the Service "a" fails, and all others succeed. */
+static void pass_while_a_fails(struct world *w, int ms)
+{
+    for (; ms > 0; ms -= 10) {
+        for (tell_all(w); world_request(w, 0) != NULL; tell_all(w))
+            world_answer(w, 0, strstr(world_request(w, 0), "/services/a") != NULL);
+        world_pass(w, 10);
+    }
+}
+
+static void restart(struct world *w)
+{
+    world_restart(w);
+    world_synced(w);
+}
+
+/* --- an address changes hands --- */
+
+static void an_address_is_written_after_its_removal(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    put(w, "a", "{}", "{}");
+    world_service(w, "a", ASKS("192.0.2.3"));
+    world_service(w, "b", "{}");
+    pass_while_a_fails(w, 200);
+    check_ips("b", "");
+    world_settle(w);
+    check_ips("a", "192.0.2.3");
+    check_ips("b", "192.0.2.0");
+}
+
+static void a_failing_write_holds_up_no_other_service(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    put(w, "a", "{}", "{}");
+    world_service(w, "a", ASKS("192.0.2.3"));
+    world_service(w, "b", "{}");
+    world_service(w, "c", ASKS("192.0.2.0"));
+    pass_while_a_fails(w, 2000);
+    check_ips("b", "192.0.2.1");
+    check_ips("c", "");
+    assert_true(was_told("[\"192.0.2.0\"] is still in the status of another Service"));
+    world_settle(w);
+    check_ips("c", "192.0.2.0");
+}
+
+static void two_services_exchange_addresses(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    put(w, "a", "{}", "{}");
+    put(w, "b", "{}", "{}");
+    world_service(w, "a", ASKS("192.0.2.1"));
+    world_service(w, "b", ASKS("192.0.2.0"));
+    restart(w);
+    world_settle(w);
+    check_ips("a", "192.0.2.1");
+    check_ips("b", "192.0.2.0");
+}
+
+/* The write of the first decision may have succeeded, although its response is an error. */
+static void an_unconfirmed_address_is_not_free(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    world_settle_pools(w);
+    world_service(w, "a", "{}");
+    tell_all(w);
+    w->holds_replies = true;
+    world_answer(w, 0, false);
+    w->replies[0].status = 500;
+    w->holds_replies = false;
+    world_reply(w);
+    server_lose_last();
+    world_service(w, "a", ASKS("192.0.2.3"));
+    world_service(w, "b", "{}");
+    pass_while_a_fails(w, 200);
+    check_ips("a", "192.0.2.0");
+    world_settle(w);
+    check_ips("b", "192.0.2.0");
+}
+
+static void a_replaced_manifest_leaves_no_address_behind(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    put(w, "a", "{}", "{}");
+    w->replaces = true;
+    put(w, "a", "{}", ASKS("203.0.113.1"));
+    put(w, "b", "{}", "{}");
+    check_ips("a", "");
+    check_ips("b", "192.0.2.0");
+}
+
+static void a_decision_to_share_is_not_written_over_an_edit(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    put(w, "a", WITH(SHARES), PORT(80));
+    world_service_meta(w, "b", WITH(SHARES), PORT(81));
+    tell_all(w);
+    world_service(w, "b", PORT(80));
+    for (int i = 0; i < 20; i++) { /* the watch is late */
+        if (world_request(w, 0) != NULL)
+            world_answer(w, 0, false);
+        world_pass(w, 20);
+    }
+    world_settle(w);
+    check_ips("b", "192.0.2.1");
+}
+
+/* --- several addresses --- */
+
+static void fewer_addresses_than_requested(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    put(w, "a", WITH(TWO_ADDRESSES "," REQUEST("192.0.2.0,192.0.2.1")), "{}");
+    put(w, "a", WITH(REQUEST("192.0.2.0,192.0.2.1")), "{}");
+    put(w, "b", "{}", "{}");
+    check_ips("a", "192.0.2.0");
+    check_ips("b", "192.0.2.1");
+}
+
+static void a_late_address_is_appended(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    put(w, "a", "{}", "{}");
+    put(w, "b", WITH(TWO_ADDRESSES "," REQUEST("192.0.2.0,192.0.2.1")), "{}");
+    restart(w);
+    world_settle(w);
+    assert_int_equal(w->service_puts, 0);
+    delete_service(w, "a");
+    check_ips("b", "192.0.2.1 192.0.2.0");
+}
+
+static void a_replaced_manifest_keeps_the_first_address(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    put(w, "a", WITH(TWO_ADDRESSES "," REQUEST("192.0.2.3,192.0.2.2")), "{}");
+    w->replaces = true;
+    put(w, "a", "{}", "{}");
+    check_ips("a", "192.0.2.3");
+}
+
+int main(void)
+{
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(an_address_is_written_after_its_removal),
+        TEST(a_failing_write_holds_up_no_other_service),
+        TEST(two_services_exchange_addresses),
+        TEST(an_unconfirmed_address_is_not_free),
+        TEST(a_replaced_manifest_leaves_no_address_behind),
+        TEST(a_decision_to_share_is_not_written_over_an_edit),
+        TEST(fewer_addresses_than_requested),
+        TEST(a_late_address_is_appended),
+        TEST(a_replaced_manifest_keeps_the_first_address),
+    };
+
+    log_set_silent();
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
