@@ -23,31 +23,28 @@ enum {
 #define LATER_NS NS_PER_SEC /* for a change that no Service waits for */
 #define LONGEST_PAUSE_NS (1000 * NS_PER_SEC)
 #define LOOK_NS NS_PER_SEC /* minimum delay before a scan for expired entries */
-/* Retention of addresses that are in no pool: a pool that is being renamed reappears soon. */
-#define WITHOUT_POOL_NS (3600 * NS_PER_SEC)
 
 struct entry {
-    struct ip ips[SERVICE_MAX_ADDRS];
-    struct ip_key keys[SERVICE_MAX_ADDRS];
-    size_t count;
-    int64_t since_ns; /* when the Service was deleted; INT64_MAX: it exists */
-    uint64_t change;  /* change number; the entry is in the ConfigMap if <= `stored` */
-    bool is_awaited;  /* the Service gets its addresses when they are stored */
-    char service[];   /* "namespace/name" */
+    struct kept_line line;
+    uint64_t change;    /* change number; the addresses are in the ConfigMap if <= `stored` */
+    int64_t no_pool_ns; /* since when no pool has its addresses; 0: one has */
+    bool is_awaited;    /* the Service is decided again when the addresses are stored */
+    char service[];     /* "namespace/name" */
 };
 
 struct kept_addresses {
     struct kept_addresses_options options;
-    const struct snapshot *cfg;        /* NULL: none yet */
-    struct map by_service, by_address; /* of struct entry; the second has one for each address */
+    struct map by_service; /* of struct entry */
     uint64_t changes, sent, stored;
     struct event write, tell, look;
     struct mono not_before; /* of the next write */
     int64_t pause_ns;       /* after a failure */
+    bool has_snapshot, has_services;
     bool is_writing, is_missing, is_stopped;
-    bool is_refused; /* the last write failed: no Service waits for the next */
-    bool is_full;    /* TEXT_MAX was exceeded, and that was logged */
-    char *version;   /* resource version of the last write */
+    bool is_load_due; /* the ConfigMap has changed during our write */
+    bool is_refused;  /* the last write failed: no Service waits for the next */
+    bool is_full;     /* TEXT_MAX was exceeded, and that was logged */
+    char *version;    /* resource version of the last write */
     struct kube_lack lack;
 };
 
@@ -55,7 +52,7 @@ struct kept_addresses {
 
 static bool is_gone(const struct entry *e)
 {
-    return e->since_ns != INT64_MAX;
+    return e->line.since_ns != INT64_MAX;
 }
 
 static bool is_stored(const struct kept_addresses *k, const struct entry *e)
@@ -63,33 +60,48 @@ static bool is_stored(const struct kept_addresses *k, const struct entry *e)
     return e->change <= k->stored;
 }
 
+/* The ConfigMap has whole seconds. The order of the entries must be the same when it is read. */
+static void entry_apply(const struct kept_addresses *k, const struct entry *e)
+{
+    int64_t since = e->line.since_ns;
+
+    ipam_keep(k->options.ipam, e->service, e->line.ips, e->line.count,
+              is_gone(e) ? since - since % NS_PER_SEC : since);
+}
+
 static void entry_del(struct kept_addresses *k, struct entry *e)
 {
-    for (size_t i = 0; i < e->count; i++) {
-        if (map_find(&k->by_address, &e->keys[i], sizeof(e->keys[i])) == e)
-            map_del(&k->by_address, &e->keys[i], sizeof(e->keys[i]));
-    }
     map_del_str(&k->by_service, e->service);
     ipam_forget(k->options.ipam, e->service);
     free(e);
 }
 
-static struct entry *entry_new(struct kept_addresses *k, const struct kept_line *line)
+/* Replaces the entry of the same Service. */
+static struct entry *entry_put(struct kept_addresses *k, const struct kept_line *line)
 {
+    struct entry *e = map_find_str(&k->by_service, line->service);
     size_t size = strlen(line->service) + 1;
-    struct entry *e = xcalloc(1, sizeof(*e) + size);
 
-    memcpy(e->service, line->service, size);
-    memcpy(e->ips, line->ips, sizeof(e->ips));
-    e->count = line->count;
-    e->since_ns = line->since_ns;
-    (void)map_put_str(&k->by_service, e->service, e);
-    for (size_t i = 0; i < e->count; i++) {
-        e->keys[i] = ip_key(e->ips[i]);
-        (void)map_put(&k->by_address, &e->keys[i], sizeof(e->keys[i]), e);
+    if (e == NULL) {
+        e = xcalloc(1, sizeof(*e) + size);
+        memcpy(e->service, line->service, size);
+        (void)map_put_str(&k->by_service, e->service, e);
     }
-    ipam_keep(k->options.ipam, e->service, e->ips, e->count, e->since_ns);
+    e->line = *line;
+    e->line.service = e->service;
+    entry_apply(k, e);
     return e;
+}
+
+static bool has_addresses(const struct entry *e, const struct ip *ips, size_t count)
+{
+    if (e->line.count != count)
+        return false;
+    for (size_t i = 0; i < count; i++) {
+        if (!ip_eq(e->line.ips[i], ips[i]))
+            return false;
+    }
+    return true;
 }
 
 /* --- writing --- */
@@ -105,6 +117,13 @@ static void schedule_write(struct kept_addresses *k, int64_t wait_ns)
     wait = delay_from_ns(mono_sub(at, now));
     if (!event_pending(&k->write, EV_TIMEOUT, NULL) || wait_ns == 0)
         event_add(&k->write, &wait);
+}
+
+/* A change that no Service waits for. */
+static void note_change(struct kept_addresses *k)
+{
+    k->changes++;
+    schedule_write(k, LATER_NS);
 }
 
 static void schedule_look(struct kept_addresses *k, int64_t wait_ns)
@@ -131,10 +150,9 @@ static char *text_of_all(struct kept_addresses *k)
     if (n > 1)
         qsort(all, n, sizeof(struct entry *), by_name);
     for (i = 0; i < n && t.len < TEXT_MAX; i++) {
-        struct kept_line line = {.service = all[i]->service, .count = all[i]->count};
+        const struct kept_line *line = &all[i]->line;
 
-        memcpy(line.ips, all[i]->ips, sizeof(line.ips));
-        kept_wire_add(&t, &line, is_gone(all[i]) ? kube_time_format(all[i]->since_ns).s : NULL);
+        kept_wire_add(&t, line, is_gone(all[i]) ? kube_time_format(line->since_ns).s : NULL);
     }
     if (i < n && !k->is_full)
         log_warn(
@@ -200,6 +218,16 @@ static void on_failure(struct kept_addresses *k, const struct kube_reply *reply)
                   F_S("configMap", KEPT_CONFIG_MAP), F_S("error", reply->text));
 }
 
+static void load_missed(struct kept_addresses *k)
+{
+    const struct object *o =
+        store_find(k->options.store, OBJ_CONFIG_MAP, k->options.namespace, KEPT_CONFIG_MAP);
+
+    if (k->is_load_due && o != NULL && !k->is_missing)
+        kept_addresses_load(k, o);
+    k->is_load_due = false;
+}
+
 static void on_written(void *arg, const struct kube_reply *reply)
 {
     struct kept_addresses *k = arg;
@@ -220,6 +248,7 @@ static void on_written(void *arg, const struct kube_reply *reply)
     } else {
         on_failure(k, reply);
     }
+    load_missed(k);
     tell_stored(k);
     if (k->stored != k->changes)
         schedule_write(k, 0);
@@ -264,60 +293,59 @@ static void on_tell(evutil_socket_t fd, short what, void *arg)
 
 /* --- verdicts --- */
 
-static bool same_addresses(const struct entry *e, const struct ipam_verdict *v)
+static bool status_has(const struct object *service, struct ip ip)
 {
-    if (e->count != v->addr_count)
-        return false;
-    for (size_t i = 0; i < e->count; i++) {
-        if (!ip_eq(e->ips[i], v->addrs[i]))
-            return false;
+    const struct ip_text text = ip_format(ip);
+
+    for (size_t i = 0; i < service->service.ingress_count; i++) {
+        if (str_eq(service->service.ingress[i].ip, text.s))
+            return true;
     }
-    return true;
+    return false;
 }
 
-static bool status_has(const struct object *service, const struct ipam_verdict *v)
-{
-    const struct service *s = &service->service;
-
-    if (s->ingress_count != v->addr_count)
-        return false;
-    for (size_t i = 0; i < v->addr_count; i++) {
-        if (!str_eq(s->ingress[i].ip, ip_format(v->addrs[i]).s))
-            return false;
-    }
-    return true;
-}
-
-/* Drops the entries that keep the newly assigned addresses for other, deleted Services. */
+/* Removes the address from the entries of deleted Services; their other addresses stay. */
 static void take_from_others(struct kept_addresses *k, const struct object *service,
-                             const char *key, const struct ipam_verdict *v)
+                             const char *key, struct ip ip)
 {
-    for (size_t i = 0; i < v->addr_count; i++) {
-        struct ip_key address = ip_key(v->addrs[i]);
-        struct entry *other = map_find(&k->by_address, &address, sizeof(address));
+    const char *name;
 
-        if (other == NULL || !is_gone(other) || str_eq(other->service, key))
-            continue;
+    while ((name = ipam_kept_for_deleted(k->options.ipam, ip)) != NULL) {
+        struct entry *other = map_find_str(&k->by_service, name);
+        size_t left = 0;
+
         log_info("a kept address has a new Service", F_S("op", "keepAddresses"),
-                 F_S("ip", ip_format(v->addrs[i]).s), F_S("service", key),
-                 F_S("keptFor", other->service));
+                 F_S("ip", ip_format(ip).s), F_S("service", key), F_S("keptFor", other->service));
         kube_event(k->options.events, service, KUBE_EVENT_NORMAL, "KeptAddressTaken",
                    "%s was kept for %s, which was deleted at %s; it is not kept any longer",
-                   ip_format(v->addrs[i]).s, other->service, kube_time_format(other->since_ns).s);
-        entry_del(k, other);
+                   ip_format(ip).s, other->service, kube_time_format(other->line.since_ns).s);
+        for (size_t i = 0; i < other->line.count; i++) {
+            if (!ip_eq(other->line.ips[i], ip))
+                other->line.ips[left++] = other->line.ips[i];
+        }
+        other->line.count = left;
+        if (left > 0)
+            entry_apply(k, other);
+        else
+            entry_del(k, other);
     }
 }
 
-static struct entry *replace(struct kept_addresses *k, struct entry *old, const char *service,
-                             const struct ipam_verdict *v)
+/* An address that the Service had before, perhaps shared with a deleted one, is taken from nobody.
+ */
+static struct entry *replace(struct kept_addresses *k, const struct object *service,
+                             const char *key, const struct ipam_verdict *v)
 {
-    struct kept_line line = {.service = service, .count = v->addr_count, .since_ns = INT64_MAX};
-    struct entry *e;
+    struct kept_line line = {.service = key, .count = v->addr_count, .since_ns = INT64_MAX};
+    struct entry *e = map_find_str(&k->by_service, key);
 
     memcpy(line.ips, v->addrs, sizeof(line.ips));
-    if (old != NULL)
-        entry_del(k, old);
-    e = entry_new(k, &line);
+    for (size_t i = 0; i < v->addr_count; i++) {
+        if ((e == NULL || !ips_have(e->line.ips, e->line.count, v->addrs[i])) &&
+            !status_has(service, v->addrs[i]))
+            take_from_others(k, service, key, v->addrs[i]);
+    }
+    e = entry_put(k, &line);
     e->change = ++k->changes;
     schedule_write(k, 0);
     return e;
@@ -328,10 +356,9 @@ static void set_gone(struct kept_addresses *k, struct entry *e, bool gone)
 {
     if (e == NULL || is_gone(e) == gone)
         return;
-    e->since_ns = gone ? kube_time_now() : INT64_MAX;
-    ipam_keep(k->options.ipam, e->service, e->ips, e->count, e->since_ns);
-    k->changes++;
-    schedule_write(k, LATER_NS);
+    e->line.since_ns = gone ? kube_time_now() : INT64_MAX;
+    entry_apply(k, e);
+    note_change(k);
     if (gone)
         schedule_look(k, 0);
 }
@@ -339,25 +366,26 @@ static void set_gone(struct kept_addresses *k, struct entry *e, bool gone)
 bool kept_addresses_note(struct kept_addresses *k, const struct object *service,
                          const struct ipam_verdict *v)
 {
+    bool is_kept = v->state == IPAM_ASSIGNED && v->pool->keep_ns > 0;
     CLEANUP(xfreep) char *key = NULL;
     struct entry *e;
 
-    if (k->by_service.count == 0 && (v->state != IPAM_ASSIGNED || v->pool->keep_ns == 0))
+    if (k->by_service.count == 0 && !is_kept)
         return true;
     key = xasprintf("%s/%s", service->meta.namespace, service->meta.name);
     e = map_find_str(&k->by_service, key);
-    if (v->state != IPAM_ASSIGNED) {
+    if (!is_kept) {
         set_gone(k, e, true);
         return true;
     }
-    take_from_others(k, service, key, v);
-    if (v->pool->keep_ns == 0)
-        return true;
-    if (e != NULL && same_addresses(e, v))
+    if (e != NULL && has_addresses(e, v->addrs, v->addr_count))
         set_gone(k, e, false);
     else
-        e = replace(k, e, key, v);
-    e->is_awaited = !is_stored(k, e) && !k->is_refused && !status_has(service, v);
+        e = replace(k, service, key, v);
+    if (is_stored(k, e) || k->is_refused)
+        return true;
+    for (size_t i = 0; i < v->addr_count; i++)
+        e->is_awaited |= !status_has(service, v->addrs[i]);
     return !e->is_awaited;
 }
 
@@ -373,6 +401,7 @@ void kept_addresses_on_gone(struct kept_addresses *k, const struct object *servi
 
 void kept_addresses_compare(struct kept_addresses *k)
 {
+    k->has_services = true;
     MAP_EACH (&k->by_service, i) {
         struct entry *e = i->value;
 
@@ -383,31 +412,40 @@ void kept_addresses_compare(struct kept_addresses *k)
 
 /* --- expiry --- */
 
-/* The retention time of the entry's addresses; 0: they are not kept. */
-static int64_t time_of(const struct kept_addresses *k, const struct entry *e)
+/* For how long the entry stays; INT64_MAX: as long as its Service. Without a pool, the time counts
+ * from the loss of the pool, which may return under another name or prefix. */
+static int64_t time_left(const struct kept_addresses *k, struct entry *e, int64_t now)
 {
-    const struct pool *p = snapshot_pool_of(k->cfg, e->ips, e->count);
+    int64_t ns = kept_line_time_ns(&e->line, k->options.ipam), since = e->line.since_ns;
+    bool has_pool = false;
 
-    return p != NULL ? p->keep_ns : WITHOUT_POOL_NS;
+    for (size_t i = 0; i < e->line.count; i++)
+        has_pool |= ipam_manages(k->options.ipam, e->line.ips[i]);
+    if (has_pool || e->no_pool_ns == 0)
+        e->no_pool_ns = has_pool ? 0 : now;
+    if (ns == 0 || !is_gone(e))
+        return ns == 0 ? 0 : INT64_MAX;
+    since = since > e->no_pool_ns ? since : e->no_pool_ns;
+    return since < now ? ns - (now - since) : ns;
 }
 
 static void look(struct kept_addresses *k)
 {
     int64_t now = kube_time_now(), next = INT64_MAX;
 
-    if (k->cfg == NULL)
+    if (!k->has_snapshot)
         return;
     MAP_EACH (&k->by_service, i) {
         struct entry *e = i->value;
-        int64_t ns = time_of(k, e), left = is_gone(e) ? e->since_ns - now + ns : INT64_MAX;
+        int64_t left = time_left(k, e, now);
 
-        if (ns > 0 && left > 0) {
+        if (left > 0) {
             next = left < next ? left : next;
             continue;
         }
         entry_del(k, e);
-        k->changes++;
-        schedule_write(k, LATER_NS);
+        note_change(k);
+        k->options.offered(k->options.arg);
     }
     if (next != INT64_MAX)
         schedule_look(k, next);
@@ -420,27 +458,54 @@ static void on_look(evutil_socket_t fd, short what, void *arg)
     look(arg);
 }
 
-void kept_addresses_set_snapshot(struct kept_addresses *k, const struct snapshot *cfg)
+void kept_addresses_on_snapshot(struct kept_addresses *k, const struct snapshot *before)
 {
-    k->cfg = cfg;
+    k->has_snapshot = true;
+    MAP_EACH (&k->by_service, i) {
+        struct entry *e = i->value;
+
+        if (!kept_line_renumber(&e->line, k->options.ipam, before))
+            continue;
+        entry_apply(k, e);
+        e->change = ++k->changes;
+        schedule_write(k, 0);
+    }
     look(k);
 }
 
 /* --- loading the ConfigMap --- */
 
+/* A user may change the line of a deleted Service; that of an existing one is written again. */
+static struct entry *take_line(struct kept_addresses *k, struct kept_line *line)
+{
+    struct entry *e = map_find_str(&k->by_service, line->service);
+
+    if (kept_line_renumber(line, k->options.ipam, NULL))
+        note_change(k);
+    if (e != NULL && has_addresses(e, line->ips, line->count))
+        return e;
+    if (e != NULL && (!is_gone(e) || !is_stored(k, e))) {
+        note_change(k);
+        return e;
+    }
+    e = entry_put(k, line);
+    e->is_awaited = k->has_snapshot;
+    return e;
+}
+
 static void take_lines(struct kept_addresses *k, const char *text, struct map *named)
 {
-    struct arena *a = arena_new();
+    CLEANUP(arena_freep) struct arena *a = arena_new();
     struct kept_line line;
 
     while (kept_wire_next(&line, &text, a)) {
-        struct entry *e = map_find_str(&k->by_service, line.service);
+        struct entry *e;
 
-        if (e == NULL)
-            e = entry_new(k, &line);
+        if (map_find_str(named, line.service) != NULL)
+            continue;
+        e = take_line(k, &line);
         (void)map_put_str(named, e->service, e);
     }
-    arena_free(a);
 }
 
 void kept_addresses_load(struct kept_addresses *k, const struct object *config_map)
@@ -450,20 +515,26 @@ void kept_addresses_load(struct kept_addresses *k, const struct object *config_m
         config_map != NULL ? label_find(&config_map->config_map.data, KEPT_KEY) : NULL;
 
     k->is_missing = config_map == NULL;
-    if (k->is_writing ||
-        (config_map != NULL && str_eq(config_map->meta.resource_version, k->version)))
-        return; /* our own write */
+    k->is_load_due = k->is_writing;
+    if (k->is_writing || (config_map != NULL && k->version != NULL &&
+                          !kube_version_is_older(k->version, config_map->meta.resource_version)))
+        return; /* our own write, or one that it has replaced */
     take_lines(k, text != NULL ? text : "", &named);
     MAP_EACH (&k->by_service, i) {
         struct entry *e = i->value;
 
-        if (is_gone(e) && map_find_str(&named, e->service) == NULL)
+        if (map_find_str(&named, e->service) != NULL)
+            continue;
+        if (is_gone(e) && is_stored(k, e))
             entry_del(k, e);
+        else
+            note_change(k);
     }
-    if (named.count < k->by_service.count) { /* entries of existing Services are missing */
-        k->changes++;
-        schedule_write(k, LATER_NS);
-    }
+    if (k->has_services)
+        kept_addresses_compare(k);
+    look(k);
+    tell_stored(k);
+    k->options.offered(k->options.arg);
 }
 
 /* --- start and end --- */
@@ -491,7 +562,6 @@ struct kept_addresses *kept_addresses_free(struct kept_addresses *k)
     MAP_EACH (&k->by_service, e)
         free(e->value);
     map_done(&k->by_service);
-    map_done(&k->by_address);
     free(k->version);
     free(k);
     return NULL;

@@ -25,6 +25,7 @@ struct kept_addresses_options {
     struct ipam *ipam; /* receives the addresses to keep */
     /* Called once the address is stored, if kept_addresses_note had returned false. */
     void (*stored)(void *arg, const struct object *service);
+    void (*offered)(void *arg); /* an address is no longer kept */
     void *arg;
 };
 
@@ -43,8 +44,9 @@ bool kept_addresses_note(struct kept_addresses *k, const struct object *service,
                          const struct ipam_verdict *v);
 void kept_addresses_on_gone(struct kept_addresses *k, const struct object *service);
 
-/* Applies a new configuration, and drops the entries that its pools do not keep. */
-void kept_addresses_set_snapshot(struct kept_addresses *k, const struct snapshot *cfg);
+/* To be called when `ipam` has a new configuration: moves entries to new prefixes, and drops those
+ * that the pools do not keep. `before`: the previous configuration, or NULL. */
+void kept_addresses_on_snapshot(struct kept_addresses *k, const struct snapshot *before);
 
 void kept_addresses_stop(struct kept_addresses *k); /* starts no more writes */
 void kept_addresses_resume(struct kept_addresses *k);

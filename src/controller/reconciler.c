@@ -476,10 +476,11 @@ void reconciler_on_nodes(struct reconciler *r)
 
 static void use_config(struct reconciler *r, struct snapshot *cfg_take)
 {
-    snapshot_unref(r->cfg);
+    CLEANUP(snapshot_unrefp) struct snapshot *before = r->cfg;
+
     r->cfg = cfg_take;
     allocator_set_snapshot(r->allocator, cfg_take);
-    kept_addresses_set_snapshot(r->kept, cfg_take);
+    kept_addresses_on_snapshot(r->kept, before);
     log_info("", F_S("controller", "PoolReconciler"), F_S("event", "config reloaded"));
 }
 
@@ -607,6 +608,7 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
         .store = cluster->store,
         .namespace = cluster->namespace,
         .stored = on_again,
+        .offered = on_offered,
         .arg = r,
     };
     const struct homes_options homes = {.cluster = cluster, .again = on_again, .arg = r};

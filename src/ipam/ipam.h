@@ -202,6 +202,10 @@ void ipam_keep(struct ipam *m, const char *service /* "namespace/name" */, const
                size_t count, int64_t since_ns);
 void ipam_forget(struct ipam *m, const char *service); /* no effect without ipam_keep */
 
+/* A deleted Service for which the address is kept, or NULL. Valid until it is kept anew or
+ * forgotten. */
+const char *ipam_kept_for_deleted(const struct ipam *m, struct ip ip);
+
 /* An address that was released, but cannot be removed from the status of its Service, goes only to
  * Services that have it already. */
 void ipam_withhold(struct ipam *m, struct ip ip, bool is_withheld);

@@ -277,6 +277,18 @@ void ipam_keep(struct ipam *m, const char *service, const struct ip *ips, size_t
     }
 }
 
+const char *ipam_kept_for_deleted(const struct ipam *m, struct ip ip)
+{
+    const struct kept_address *at = kept_address_find(m, ip);
+
+    for (const struct kept_link *l = at != NULL && at->gone > 0 ? at->first : NULL; l != NULL;
+         l = l->next) {
+        if (l->of->since_ns != INT64_MAX)
+            return l->of->service;
+    }
+    return NULL;
+}
+
 bool reserve_is_kept_for(const struct ipam *m, struct ip ip, const char *service)
 {
     const struct kept *k = map_find_str(&m->reserves.kept, service);

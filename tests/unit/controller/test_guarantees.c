@@ -2,6 +2,7 @@
 /* Addresses that change hands while writes are slow or fail, and addresses that are kept. */
 #include "world.h"
 
+#include "../net/fake_clock.h"
 #include "base/log.h"
 
 #include <stdlib.h>
@@ -238,6 +239,144 @@ static void a_replaced_manifest_keeps_the_first_address(void **state)
     check_ips("a", "192.0.2.3");
 }
 
+/* --- kept addresses --- */
+
+#define KEEP "\"steellb.io/keep\":\"720h\""
+#define HOST_PARTS "\"::f000:0-::f000:ff\""
+#define FOLLOWS(prefix) "\"steellb.io/prefix-from\":\"eth0\",\"steellb.io/prefix\":\"" prefix "\""
+
+static void store_kept(struct world *w)
+{
+    world_pass(w, 1200);
+    world_settle_pools(w);
+}
+
+static void edit_kept(struct world *w, const char *lines)
+{
+    CLEANUP(xfreep)
+    char *json = xasprintf("{\"apiVersion\":\"v1\",\"kind\":\"ConfigMap\",\"metadata\":{"
+                           "\"namespace\":\"metallb-system\",\"name\":\"steellb-kept-addresses\"},"
+                           "\"data\":{\"addresses\":\"%s\"}}",
+                           lines);
+
+    world_put(w, json);
+}
+
+static void a_second_family_comes_to_rest(void **state)
+{
+    struct world *w = *state;
+    size_t requests;
+
+    world_pool_with(w, "home", FOUR ",\"2001:db8::/126\"", KEEP);
+    put(w, "a", "{}", "{}");
+    put(w, "a", "{}", PREFER);
+    store_kept(w);
+    check_ips("a", "192.0.2.0 2001:db8::");
+    requests = fake_server.count;
+    world_pass(w, 5000);
+    assert_int_equal(fake_server.count, requests);
+}
+
+static void a_shared_address_stays_kept(void **state)
+{
+    struct world *w = *state;
+
+    world_pool_with(w, "home", FOUR, KEEP);
+    put(w, "udp", WITH(SHARES "," REQUEST("192.0.2.2")), PORT(53));
+    put(w, "tcp", WITH(SHARES "," REQUEST("192.0.2.2")), PORT(853));
+    delete_service(w, "tcp");
+    put(w, "udp", WITH(SHARES), PORT(53));
+    delete_service(w, "udp");
+    put(w, "udp", WITH(SHARES), PORT(53));
+    put(w, "tcp", WITH(SHARES), PORT(853));
+    check_ips("tcp", "192.0.2.2");
+    assert_false(was_told("KeptAddressTaken"));
+}
+
+static void only_the_requested_address_is_taken(void **state)
+{
+    struct world *w = *state;
+
+    world_pool_with(w, "home", FOUR, KEEP);
+    put(w, "a", WITH(TWO_ADDRESSES "," REQUEST("192.0.2.2,192.0.2.3")), "{}");
+    delete_service(w, "a");
+    put(w, "b", "{}", ASKS("192.0.2.2"));
+    assert_true(was_told("192.0.2.2 was kept for default/a"));
+    store_kept(w);
+    restart(w);
+    put(w, "a", WITH(TWO_ADDRESSES), "{}");
+    check_ips("a", "192.0.2.3 192.0.2.0");
+}
+
+static void kept_addresses_follow_the_prefix(void **state)
+{
+    struct world *w = *state;
+
+    world_pool_with(w, "inside", HOST_PARTS, KEEP "," FOLLOWS("2001:db8:1::/64"));
+    world_pool_with(w, "public", HOST_PARTS, KEEP "," FOLLOWS("2001:db8:9::/64"));
+    put(w, "a", "{}", IPV6);
+    delete_service(w, "a");
+    world_pool_with(w, "inside", HOST_PARTS, KEEP "," FOLLOWS("2001:db8:2::/64"));
+    store_kept(w);
+    restart(w);
+    put(w, "b", "{}", IPV6);
+    put(w, "a", "{}", IPV6);
+    check_ips("a", "2001:db8:2::f000:0");
+}
+
+static void kept_addresses_outlast_their_pool(void **state)
+{
+    struct world *w = *state;
+
+    world_pool_with(w, "home", FOUR, KEEP);
+    put(w, "a", "{}", ASKS("192.0.2.2"));
+    delete_service(w, "a");
+    store_kept(w);
+    fake_clock.ns += 7200 * NS_PER_SEC;
+    world_pass(w, 5000); /* the watches start again */
+    world_delete(OBJ_IP_ADDRESS_POOL, "metallb-system", "home");
+    world_settle(w);
+    world_pool_with(w, "renamed", FOUR, KEEP);
+    world_settle(w);
+    put(w, "a", "{}", "{}");
+    check_ips("a", "192.0.2.2");
+}
+
+/* The watch delivers an earlier write of ours after a later one has succeeded. */
+static void an_old_version_of_the_list_is_not_an_edit(void **state)
+{
+    struct world *w = *state;
+
+    world_pool_with(w, "home", FOUR, KEEP);
+    put(w, "b", "{}", "{}");
+    store_kept(w);
+    put(w, "a", "{}", ASKS("192.0.2.2"));
+    delete_service(w, "a");
+    store_kept(w);
+    server_put(
+        "/api/v1/namespaces/metallb-system/configmaps/steellb-kept-addresses",
+        "{\"apiVersion\":\"v1\",\"kind\":\"ConfigMap\",\"metadata\":{\"resourceVersion\":\"1\","
+        "\"namespace\":\"metallb-system\",\"name\":\"steellb-kept-addresses\"},"
+        "\"data\":{\"addresses\":\"default/b 192.0.2.0\\n\"}}");
+    world_settle(w);
+    put(w, "a", "{}", "{}");
+    check_ips("a", "192.0.2.2");
+}
+
+static void an_edited_line_counts_without_a_restart(void **state)
+{
+    struct world *w = *state;
+
+    world_pool_with(w, "home", FOUR, KEEP);
+    put(w, "a", "{}", "{}");
+    delete_service(w, "a");
+    store_kept(w);
+    edit_kept(w, "default/a 192.0.2.3\\n");
+    world_settle(w);
+    put(w, "a", "{}", "{}");
+    check_ips("a", "192.0.2.3");
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -251,6 +390,13 @@ int main(void)
         TEST(fewer_addresses_than_requested),
         TEST(a_late_address_is_appended),
         TEST(a_replaced_manifest_keeps_the_first_address),
+        TEST(a_second_family_comes_to_rest),
+        TEST(a_shared_address_stays_kept),
+        TEST(only_the_requested_address_is_taken),
+        TEST(kept_addresses_follow_the_prefix),
+        TEST(kept_addresses_outlast_their_pool),
+        TEST(an_old_version_of_the_list_is_not_an_edit),
+        TEST(an_edited_line_counts_without_a_restart),
     };
 
     log_set_silent();
