@@ -369,6 +369,8 @@ const char *homes_of(struct homes *h, const struct object *service, const struct
     struct decide_service s = {.service = service, .addrs = v->addrs, .addr_count = v->addr_count};
     struct resident *r;
 
+    if (h->watch == NULL)
+        return "";
     if (!h->is_synced || v->state != IPAM_ASSIGNED || !world_read(h))
         return NULL;
     a = arena_new();
@@ -377,7 +379,7 @@ const char *homes_of(struct homes *h, const struct object *service, const struct
     s.slices = store_slices(h->store, service->meta.namespace, service->meta.name);
     if (several_count(service) > 0 || !placement_is_wanted(&s, a)) {
         resident_del(h, key);
-        return NULL;
+        return "";
     }
     r = resident_get(h, key);
     if (placement_is_possible(&h->placement))
@@ -496,8 +498,10 @@ void homes_on_advertisements(struct homes *h)
               str_eq(label_find(&all.items[i]->meta.annotations, ANNOTATION_PLACEMENT), "steady");
     if (any && h->watch == NULL)
         watch_start(h);
-    else if (!any && h->watch != NULL)
-        watch_stop(h);
+    if (any || h->watch == NULL)
+        return;
+    watch_stop(h);
+    ask_all(h); /* their homes are removed */
 }
 
 /* --- start and end --- */

@@ -26,7 +26,8 @@ DEFINE_CLEANUP(struct homes, homes_free);
 /* The L2Advertisements in the store have changed. */
 void homes_on_advertisements(struct homes *h);
 
-/* The node to write into the annotation; NULL: leave it as it is. Valid until the next call. */
+/* The node to write into the annotation; NULL: leave it as it is; "": remove it, since steady
+ * placement does not apply. Valid until the next call. */
 const char *homes_of(struct homes *h, const struct object *service, const struct ipam_verdict *v);
 
 /* The Service was deleted. */

@@ -71,6 +71,12 @@ static bool service_is_overwritten(const struct object *old, const struct object
     return false;
 }
 
+/* `home` may be NULL. */
+static bool is_wanted_home(const char *home, const struct service_want *want)
+{
+    return want->home == NULL || str_eq(home, str_empty(want->home) ? NULL : want->home);
+}
+
 /* True when the object has these addresses. For "none", addresses that are neither marked nor in
  * our pools belong to another load balancer and are left alone. */
 static bool service_says(const struct object *service, const struct service_want *want)
@@ -83,7 +89,7 @@ static bool service_says(const struct object *service, const struct service_want
     if (s->ingress_count != want->count ||
         !str_eq(label_find(annotations, POOL_ANNOTATION), want->pool) ||
         label_find(annotations, DEPRECATED_POOL_ANNOTATION) != NULL ||
-        (want->home != NULL && !str_eq(label_find(annotations, ANNOTATION_HOME), want->home)))
+        !is_wanted_home(label_find(annotations, ANNOTATION_HOME), want))
         return false;
     for (size_t i = 0; i < want->count; i++) {
         if (!str_eq(s->ingress[i].ip, ip_format(want->ips[i]).s))
@@ -113,8 +119,7 @@ static bool document_says(const json_t *document, const struct service_want *wan
                !(want->clears && json_array_size(ingress) > 0);
     if (json_array_size(ingress) != want->count || !str_eq(pool, want->pool) ||
         json_object_get(annotations, DEPRECATED_POOL_ANNOTATION) != NULL ||
-        (want->home != NULL &&
-         !str_eq(json_string_value(json_object_get(annotations, ANNOTATION_HOME)), want->home)))
+        !is_wanted_home(json_string_value(json_object_get(annotations, ANNOTATION_HOME)), want))
         return false;
     for (size_t i = 0; i < want->count; i++) {
         const json_t *ip = json_object_get(json_array_get(ingress, i), "ip");
@@ -143,9 +148,9 @@ static void set_annotations(json_t *metadata, const char *pool, const char *home
     else
         json_object_del(json_object_get(metadata, "annotations"), POOL_ANNOTATION);
     json_object_del(json_object_get(metadata, "annotations"), DEPRECATED_POOL_ANNOTATION);
-    if (home != NULL)
+    if (!str_empty(home))
         json_object_set_new(object_in(metadata, "annotations"), ANNOTATION_HOME, json_string(home));
-    else if (pool == NULL)
+    else if (home != NULL || pool == NULL)
         json_object_del(json_object_get(metadata, "annotations"), ANNOTATION_HOME);
 }
 
@@ -760,7 +765,7 @@ static struct unwritten *unwritten_new(struct service_writer *w, const struct ob
 static void set_want(struct unwritten *u, const struct service_want *want)
 {
     char *pool = want->pool != NULL ? xstrdup(want->pool) : NULL;
-    char *home = want->home != NULL ? xstrdup(want->home) : NULL;
+    char *home = !str_empty(want->home) ? xstrdup(want->home) : NULL;
 
     free(u->pool);
     free(u->home);
@@ -768,7 +773,7 @@ static void set_want(struct unwritten *u, const struct service_want *want)
     u->home = home;
     u->want = *want;
     u->want.pool = pool;
-    u->want.home = home;
+    u->want.home = home != NULL || want->home == NULL ? home : "";
     u->asked++;
     traces_tell(u);
 }

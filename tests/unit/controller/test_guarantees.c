@@ -239,6 +239,42 @@ static void a_replaced_manifest_keeps_the_first_address(void **state)
     check_ips("a", "192.0.2.3");
 }
 
+/* --- homes --- */
+
+#define HOME "\"steellb.io/home\":\"oak\""
+
+static void advertise(struct world *w, const char *annotations)
+{
+    CLEANUP(xfreep)
+    char *json = xasprintf("{\"apiVersion\":\"metallb.io/v1beta1\",\"kind\":\"L2Advertisement\","
+                           "\"metadata\":{\"namespace\":\"metallb-system\",\"name\":\"lan\","
+                           "\"annotations\":{%s}},\"spec\":{}}",
+                           annotations);
+
+    world_put(w, json);
+    world_settle(w);
+}
+
+/* An old home would move the address when steady placement applies again. */
+static void a_home_goes_with_steady_placement(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    advertise(w, "\"steellb.io/placement\":\"steady\"");
+    put(w, "a", WITH(HOME), "{}");
+    put(w, "b", WITH(HOME "," TWO_ADDRESSES), "{}");
+    put(w, "c", WITH(HOME), "{}");
+    put(w, "c", WITH(HOME), ASKS("invalid"));
+    assert_string_equal(world_annotation("a", "steellb.io/home"), "oak");
+    assert_null(world_annotation("b", "steellb.io/home"));
+    advertise(w, "");
+    world_settle(w);
+    assert_null(world_annotation("a", "steellb.io/home"));
+    assert_null(world_annotation("c", "steellb.io/home"));
+    check_ips("c", "192.0.2.3");
+}
+
 /* --- kept addresses --- */
 
 #define KEEP "\"steellb.io/keep\":\"720h\""
@@ -390,6 +426,7 @@ int main(void)
         TEST(fewer_addresses_than_requested),
         TEST(a_late_address_is_appended),
         TEST(a_replaced_manifest_keeps_the_first_address),
+        TEST(a_home_goes_with_steady_placement),
         TEST(a_second_family_comes_to_rest),
         TEST(a_shared_address_stays_kept),
         TEST(only_the_requested_address_is_taken),
