@@ -12,6 +12,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mono.h"
 #include "base/text.h"
 #include "config/config.h"
 #include "controller/allocator.h"
@@ -51,6 +52,8 @@ struct reconciler {
     bool config_due;      /* pools, communities or namespaces have changed */
     bool is_stale;        /* the latest configuration is invalid */
     bool is_stopped;
+    struct event patience; /* ends the wait for a prefix that a pool has lost */
+    bool is_impatient;     /* that wait is over */
 };
 
 enum pools_outcome {
@@ -374,6 +377,8 @@ static void on_gone(struct reconciler *r, const struct object *service)
     homes_on_gone(r->homes, service);
 }
 
+static void read_config(struct reconciler *r);
+
 /* Keeps the JSON if a write is likely. */
 static void on_service(struct reconciler *r, const struct kube_change *change)
 {
@@ -388,6 +393,10 @@ static void on_service(struct reconciler *r, const struct kube_change *change)
     if (change->old != NULL &&
         (change->new == NULL || !str_eq(change->old->meta.uid, change->new->meta.uid)))
         on_gone(r, change->old);
+    /* A pool, reservation or Gateway that has arrived just before it counts for a new Service. */
+    if (r->config_due && r->cfg != NULL && !r->is_stopped && change->old == NULL &&
+        is_pending(&change->new->service))
+        read_config(r);
     allocator_on_service(r->allocator, change->old, change->new, is_own);
     if (r->is_synced)
         schedule_work(r);
@@ -542,15 +551,58 @@ static void report_slips(struct reconciler *r, const struct fault_list *warnings
     }
 }
 
+#define PREFIX_PATIENCE_NS (3 * NS_PER_SEC)
+
+static bool loses_prefix(const struct snapshot *now, const struct snapshot *next)
+{
+    for (size_t i = 0; now != NULL && now->follows_prefixes && i < next->pool_count; i++) {
+        const struct pool *p = &next->pools[i], *was = snapshot_pool_find(now, p->name);
+
+        if (was != NULL && was->follows.now.len > 0 && p->follows.now.len == 0 &&
+            str_eq(was->follows.interface, p->follows.interface))
+            return true;
+    }
+    return false;
+}
+
+static void on_patience_over(evutil_socket_t fd, short what, void *arg)
+{
+    struct reconciler *r = arg;
+
+    (void)fd;
+    (void)what;
+    r->is_impatient = r->config_due = true;
+    schedule_work(r);
+}
+
+/* A replaced manifest of a pool lacks the annotation with its prefix, which `prefixes` writes again
+ * at once. Its Services must not lose their addresses in between. `next` may be NULL. */
+static bool awaits_prefix(struct reconciler *r, const struct snapshot *next)
+{
+    const struct timeval wait = delay_from_ns(PREFIX_PATIENCE_NS);
+    bool awaits = next != NULL && !r->is_impatient && loses_prefix(r->cfg, next);
+
+    r->is_impatient = false;
+    if (!awaits)
+        event_del(&r->patience);
+    else if (!event_pending(&r->patience, EV_TIMEOUT, NULL))
+        event_add(&r->patience, &wait);
+    return awaits;
+}
+
 static void read_config(struct reconciler *r)
 {
     CLEANUP(fault_list_done) struct fault_list warnings = {0};
     CLEANUP(text_done) struct text fault = {0};
-    struct snapshot *cfg = NULL;
+    CLEANUP(snapshot_unrefp) struct snapshot *cfg = NULL;
+    enum pools_outcome outcome = read_pools(&cfg, r, &fault, &warnings);
 
-    switch (read_pools(&cfg, r, &fault, &warnings)) {
+    r->config_due = false;
+    if (awaits_prefix(r, cfg))
+        return;
+    switch (outcome) {
     case POOLS_CHANGED:
-        use_config(r, cfg);
+        use_config(r, TAKE(cfg));
         break;
     case POOLS_SAME:
         break;
@@ -576,7 +628,6 @@ static void on_work(evutil_socket_t fd, short what, void *arg)
         return;
     if (r->config_due)
         read_config(r);
-    r->config_due = false;
     step = allocator_run(r->allocator);
     if (step != ALLOCATOR_RESTS)
         schedule_work(r);
@@ -639,6 +690,7 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
     r->pool_status = pool_status_new(cluster->base, cluster->writer, allocator_ipam(r->allocator));
     r->config_state = config_state_new(cluster, CONFIG_STATE_CONTROLLER, "");
     event_assign(&r->work, cluster->base, -1, 0, on_work, r);
+    event_assign(&r->patience, cluster->base, -1, 0, on_patience_over, r);
     event_priority_set(&r->work, LOOP_PRIORITY_WORK);
     return r;
 }
@@ -648,6 +700,7 @@ struct reconciler *reconciler_free(struct reconciler *r)
     if (r == NULL)
         return NULL;
     event_del(&r->work);
+    event_del(&r->patience);
     config_state_free(r->config_state);
     pool_status_free(r->pool_status);
     service_writer_free(r->writer);

@@ -413,6 +413,39 @@ static void an_edited_line_counts_without_a_restart(void **state)
     check_ips("a", "192.0.2.3");
 }
 
+/* --- changes of pools --- */
+
+static void a_reservation_counts_at_once(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    world_settle(w);
+    world_pool_with(w, "home", FOUR, "\"steellb.io/reserve\":\"192.0.2.0=default/b\"");
+    put(w, "a", "{}", "{}");
+    check_ips("a", "192.0.2.1");
+}
+
+static void a_replaced_pool_gets_its_prefix_again(void **state)
+{
+    struct world *w = *state;
+
+    world_pool_with(w, "home", HOST_PARTS, FOLLOWS("2001:db8:1::/64"));
+    put(w, "a", "{}", IPV6);
+    put(w, "b", "{}", IPV6);
+    delete_service(w, "a");
+    world_pool_with(w, "home", HOST_PARTS, "\"steellb.io/prefix-from\":\"eth0\"");
+    world_settle(w);
+    world_pool_with(w, "home", HOST_PARTS, FOLLOWS("2001:db8:1::/64"));
+    world_settle(w);
+    check_ips("b", "2001:db8:1::f000:1");
+    world_pool_with(w, "home", HOST_PARTS, "\"steellb.io/prefix-from\":\"eth0\"");
+    world_settle(w);
+    world_pass(w, 3100);
+    world_settle(w);
+    check_ips("b", ""); /* as after a restart */
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -434,6 +467,8 @@ int main(void)
         TEST(kept_addresses_outlast_their_pool),
         TEST(an_old_version_of_the_list_is_not_an_edit),
         TEST(an_edited_line_counts_without_a_restart),
+        TEST(a_reservation_counts_at_once),
+        TEST(a_replaced_pool_gets_its_prefix_again),
     };
 
     log_set_silent();
