@@ -37,37 +37,50 @@ static bool pools_have(struct store *s, const char *family)
     return false;
 }
 
-/* The family of addresses that Services request without naming a family in ipFamilies. IPv4 takes
- * precedence, and gives NULL, like no request at all. */
-static const char *family_of_requests(const struct object_list *services)
+/* Adds the families of a list of addresses to `families`; an invalid list says nothing. */
+static unsigned with_families(unsigned families, const char *list, struct arena *a)
 {
-    const char *family = NULL;
+    char *rest = arena_strdup(a, list), *word;
+    unsigned more = families;
+    struct ip ip;
 
-    for (size_t i = 0; i < services->count; i++) {
+    while ((word = strsep(&rest, ",")) != NULL) {
+        if (!ip_parse(&ip, arena_trimmed(a, word, strlen(word))))
+            return families;
+        more |= 1u << ip.family;
+    }
+    return more;
+}
+
+/* Do the Services without ipFamilies request addresses, and only of IPv6? */
+static bool requests_are_v6(const struct object_list *services)
+{
+    CLEANUP(arena_freep) struct arena *scratch = arena_new();
+    unsigned families = 0;
+
+    for (size_t i = 0; i < services->count && (families & 1u << IP_V4) == 0; i++) {
         const struct object *o = services->items[i];
         const char *wanted = annotation_find(&o->meta, ANNOTATION_IPS);
 
         if (str_empty(wanted))
             wanted = o->service.load_balancer_ip;
-        if (str_empty(wanted) || o->service.ip_families.count > 0)
-            continue;
-        if (strchr(wanted, '.') != NULL)
-            return NULL;
-        family = "IPv6";
+        if (!str_empty(wanted) && o->service.ip_families.count == 0)
+            families = with_families(families, wanted, scratch);
     }
-    return family;
+    return families == 1u << IP_V6;
 }
 
 /* The primary family of the cluster: "IPv4" or "IPv6". */
 static const char *assume_first_family(struct store *s)
 {
     struct object_list services = store_list(s, OBJ_SERVICE), nodes = store_list(s, OBJ_NODE);
-    bool is_v6_only = pools_have(s, "IPv6") && !pools_have(s, "IPv4");
-    const char *family = is_v6_only ? "IPv6" : family_of_requests(&services);
+    bool is_v6 = pools_have(s, "IPv6") && (!pools_have(s, "IPv4") || requests_are_v6(&services));
+    const char *family = is_v6 ? "IPv6" : "IPv4";
+
     for (size_t i = 0; i < services.count; i++) {
         const char *ip = cluster_ip_of(&services.items[i]->service);
 
-        if (!str_empty(ip) && !str_eq(ip, "None"))
+        if (ip_parse(&(struct ip){0}, ip))
             return family_of(ip);
     }
     for (size_t i = 0; i < nodes.count; i++) {
@@ -78,7 +91,7 @@ static const char *assume_first_family(struct store *s)
         if (n->internal_v6.family != IP_NONE)
             family = "IPv6";
     }
-    return family != NULL ? family : "IPv4";
+    return family;
 }
 
 static bool lacks_cluster_ip(const struct service *s)

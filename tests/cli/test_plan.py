@@ -340,3 +340,14 @@ def test_json_escapes_control_characters(steellb, write, command):
     result = steellb(*command, "-o", "json", "-f", write("in.yaml", *cluster(), pool("home", "192.0.2.0/29"), l2(), asking))
     assert not set(result.out) & set("\x7f\u009b\033")
     assert "u009b" in json.dumps(result.json)
+
+
+@pytest.mark.parametrize("asked, addresses", [
+    ("${WEB_IP}", ["192.0.2.0/28"]), ("${WEB_IP}", ["192.0.2.0/28", "2001:db8::/124"]),
+    ("192-0-2-5:80", ["192.0.2.0/28", "2001:db8::/124"]), ("2001:db8::5", ["192.0.2.0/28"])])
+def test_a_wrong_request_does_not_decide_the_family_of_others(steellb, write, asked, addresses):
+    services = [service("db"), service("web", loadBalancerIP=asked)]
+    for made in services:
+        del made["spec"]["clusterIP"], made["spec"]["clusterIPs"]
+    plan = steellb("plan", "-o", "json", "-f", write("all.yaml", pool("home", *addresses), l2(), *services)).json
+    assert {s["name"]: s.get("addresses", []) for s in plan["services"]} == {"db": ["192.0.2.0"], "web": []}
