@@ -50,6 +50,8 @@ struct config_input config_input_from(struct store *s, const char *namespace)
 
         *lists[i].list = lists[i].is_of_cluster ? all : of_namespace(all, namespace);
     }
+    if (in.gateways.count > 0)
+        in.services = store_list(s, OBJ_SERVICE);
     return in;
 }
 

@@ -26,6 +26,7 @@ struct config_input {
     struct object_list pools, l2_advs, bgp_advs, peers, bfd_profiles, communities;
     struct object_list secrets, namespaces, nodes;
     struct object_list gateways; /* of Gateway API; by namespace and name */
+    struct object_list services; /* all, if there are Gateways */
     bool pools_await_advs;       /* do not warn about pools without advertisement */
 };
 

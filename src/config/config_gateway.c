@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Collects the addresses that Gateways request for their generated Services. */
 #include "config/config_int.h"
+#include "model/gateway.h"
 
 #include <string.h>
 
@@ -35,6 +36,7 @@ void config_add_gateways(struct builder *b)
     struct gateway_request *requests = arena_calloc(b->arena, all->count, sizeof(*requests));
 
     b->snap->gateways = requests;
+    b->snap->envoy_namespace = arena_strdup(b->arena, gateway_envoy_namespace(b->in.services));
     for (size_t i = 0; i < all->count; i++) {
         const struct object *o = all->items[i];
         struct subject s = {.b = b, .o = o, .wrapper = ""};

@@ -24,6 +24,7 @@
 #include "ipam/kept_wire.h"
 #include "kube/kube_config_state.h"
 #include "kube/kube_events.h"
+#include "model/gateway.h"
 #include "model/store.h"
 #include "net/loop.h"
 
@@ -87,12 +88,13 @@ static bool node_addresses_eq(const struct pool *a, const struct pool *b)
     return a->node_address_count == b->node_address_count;
 }
 
-/* Compares the printed configurations, which are complete except for the addresses of nodes. */
+/* Compares the printed configurations, which are complete except for the addresses of nodes and the
+ * namespace of Envoy Gateway. */
 static bool is_same(const struct snapshot *a, const struct snapshot *b)
 {
     CLEANUP(text_done) struct text x = {0}, y = {0};
 
-    if (a == NULL)
+    if (a == NULL || !str_eq(a->envoy_namespace, b->envoy_namespace))
         return false;
     config_print(&x, a);
     config_print(&y, b);
@@ -117,7 +119,8 @@ static enum pools_outcome pools_read(struct snapshot **ret, struct store *store,
                                     .communities = all.communities,
                                     .namespaces = all.namespaces,
                                     .nodes = all.nodes,
-                                    .gateways = all.gateways};
+                                    .gateways = all.gateways,
+                                    .services = all.services};
     CLEANUP(fault_list_done) struct fault_list faults = {0};
     CLEANUP(snapshot_unrefp) struct snapshot *cfg = NULL;
 
@@ -222,7 +225,8 @@ static void service_report_verdict(const struct reconciler *r, const struct obje
 {
     for (size_t i = 0; i < v->event_count; i++) {
         report_event(r->cluster->events, service, &v->events[i]);
-        if (v->events[i].kind == IPAM_EVENT_GATEWAY)
+        if (v->events[i].kind == IPAM_EVENT_GATEWAY &&
+            v->events[i].why.code != IPAM_NOT_ITS_GATEWAY)
             tell_gateway(r, &v->events[i]);
     }
 }
@@ -393,6 +397,9 @@ static void on_service(struct reconciler *r, const struct kube_change *change)
     if (change->old != NULL &&
         (change->new == NULL || !str_eq(change->old->meta.uid, change->new->meta.uid)))
         on_gone(r, change->old);
+    if ((change->old == NULL || change->new == NULL) &&
+        str_eq((change->new != NULL ? change->new : change->old)->meta.name, ENVOY_SERVICE))
+        r->config_due = true;
     /* A pool, reservation or Gateway that has arrived just before it counts for a new Service. */
     if (r->config_due && r->cfg != NULL && !r->is_stopped && change->old == NULL &&
         is_pending(&change->new->service))

@@ -256,12 +256,23 @@ static void emit_gateway(struct run *r, const struct ipam_reason *why)
     emit(r, IPAM_EVENT_GATEWAY, why)->gateway = r->claim.gateway;
 }
 
+/* Returns false, with the reason in `why`, if the labels of the Service do not count. */
+static bool is_its_gateway(const struct run *r, struct ipam_reason *why)
+{
+    const char *namespace = r->service->meta.namespace, *envoy = r->m->cfg->envoy_namespace;
+
+    if (str_eq(namespace, r->claim.gateway->namespace) || str_eq(namespace, envoy))
+        return true;
+    *why = (struct ipam_reason){.code = IPAM_NOT_ITS_GATEWAY, .text = envoy};
+    return false;
+}
+
 /* Returns false on failure, with the reason in `why`. */
 static bool assign_for_gateway(struct run *r, struct ipam_reason *why)
 {
     struct claim asks = gateway_claim(r);
 
-    return assign_requested(r->m, &asks, r->a, why) == IPAM_OK;
+    return is_its_gateway(r, why) && assign_requested(r->m, &asks, r->a, why) == IPAM_OK;
 }
 
 static void compare_with_gateway(struct run *r)
@@ -275,6 +286,7 @@ static void compare_with_gateway(struct run *r)
             continue;
         why.addrs = arena_memdup(r->a, h->ips, h->ip_count * sizeof(*h->ips));
         why.addr_count = h->ip_count;
+        (void)is_its_gateway(r, &why); /* that reason comes first */
         emit_gateway(r, &why);
         return;
     }

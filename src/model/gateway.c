@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "model/gateway.h"
 
+#include "base/text.h"
+
 /*
  * The labels that Gateway implementations put on the Services they create. GEP-1762 defines the
  * first one: Istio, NGINX Gateway Fabric 2, Cilium, Contour, kgateway and Kong's operator use it.
@@ -29,4 +31,23 @@ struct gateway_name gateway_of_service(const struct meta *service)
             return (struct gateway_name){namespace != NULL ? namespace : service->namespace, name};
     }
     return (struct gateway_name){0};
+}
+
+#define ENVOY_NAMESPACE "envoy-gateway-system"
+
+const char *gateway_envoy_namespace(struct object_list services)
+{
+    const struct meta *oldest = NULL;
+
+    for (size_t i = 0; i < services.count; i++) {
+        const struct meta *m = &services.items[i]->meta;
+
+        if (!str_eq(m->name, ENVOY_SERVICE))
+            continue;
+        if (str_eq(m->namespace, ENVOY_NAMESPACE))
+            return ENVOY_NAMESPACE;
+        if (oldest == NULL || m->created_ns < oldest->created_ns)
+            oldest = m;
+    }
+    return oldest != NULL ? oldest->namespace : ENVOY_NAMESPACE;
 }

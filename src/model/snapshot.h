@@ -140,6 +140,7 @@ struct snapshot {
     size_t bfd_profile_count;
     const struct gateway_request *gateways; /* by namespace and name; those with addresses */
     size_t gateway_count;
+    const char *envoy_namespace; /* model/gateway.h */
 };
 
 struct snapshot *snapshot_ref(struct snapshot *c);
@@ -147,7 +148,7 @@ struct snapshot *snapshot_unref(struct snapshot *c); /* accepts NULL, returns NU
 DEFINE_CLEANUP(struct snapshot, snapshot_unref);
 
 const struct pool *snapshot_pool_find(const struct snapshot *c, const char *name);
-/* The request of the Gateway for which the Service was created, or NULL. */
+/* The request of the Gateway that the labels of the Service name, or NULL. */
 const struct gateway_request *snapshot_gateway_of(const struct snapshot *c,
                                                   const struct meta *service);
 const struct peer *snapshot_peer_find(const struct snapshot *c, const char *name);

@@ -55,8 +55,20 @@ def test_the_address_of_the_gateway(gateways, who):
     gateways.start()
     gateways.pools(pool("home", "198.18.0.0/28"))
     gateways.admin.create(gateway("198.18.0.7"))
+    if namespace != "default":
+        gateways.create("envoy-gateway", namespace=namespace, type="ClusterIP")
     gateways.create("made-for-edge", namespace=namespace, labels=labels)
     gateways.until_ips("made-for-edge", "198.18.0.7", namespace=namespace)
+
+
+def test_labels_in_the_namespace_of_a_tenant(gateways):
+    gateways.start()
+    gateways.pools(pool("home", "198.18.0.0/28"))
+    gateways.admin.create(gateway("198.18.0.7"))
+    gateways.create("forged", namespace="first", labels=LABELS["envoy gateway"][0])
+    gateways.until_ips("forged", "198.18.0.0", namespace="first")
+    gateways.until_event("forged", "GatewayAddressNotAssigned", "it is neither in the namespace of the Gateway")
+    assert not [e for e in gateways.admin.list("Event") if "first/forged" in e["message"] and e["involvedObject"]["kind"] == "Gateway"]
 
 
 def test_a_request_of_the_service_counts(gateways):
