@@ -233,8 +233,9 @@ struct ipam_service {
  * Runs ipam_converge for all Services until nothing changes. Services with goes_first come first,
  * then those that hold more addresses, then by creation time, namespace and name; the order of the
  * array does not matter, and is kept. Every Service that may keep its addresses gets them before
- * new ones are allocated. A verdict has the events of the last pass that changed it, and is
- * `released` if any pass released something.
+ * new ones are allocated; of two that can no longer share, the one that was edited later loses. A
+ * verdict has the events of the last pass that changed it, and is `released` if any pass released
+ * something.
  */
 void ipam_settle(struct ipam *m, struct ipam_service *services, size_t count, struct arena *a);
 

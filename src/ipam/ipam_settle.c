@@ -16,7 +16,8 @@ enum { MAX_PASSES = 16 };
 
 struct turn {
     struct ipam_service *service;
-    size_t rank; /* number of addresses held; higher comes first */
+    size_t rank;         /* number of addresses held; higher comes first */
+    const char *version; /* resource version if it may share; NULL: it may not, or has none */
     enum adoption adoption;
 };
 
@@ -34,6 +35,28 @@ static int turn_cmp(const void *a, const void *b)
         return m->created_ns < n->created_ns ? -1 : 1;
     c = strcmp(m->namespace, n->namespace);
     return c != 0 ? c : strcmp(m->name, n->name);
+}
+
+/*
+ * Services on one address come into conflict only by an edit, and a running controller takes the
+ * address from the edited one. So does this order: an unedited Service still has its sharing key,
+ * and an earlier resource version.
+ */
+static int adoption_cmp(const void *a, const void *b)
+{
+    const struct turn *x = a, *y = b;
+    size_t x_len, y_len;
+    int c;
+
+    if (x->service->goes_first != y->service->goes_first ||
+        (x->version == NULL && y->version == NULL))
+        return turn_cmp(a, b);
+    if (x->version == NULL || y->version == NULL)
+        return x->version != NULL ? -1 : 1;
+    x_len = strlen(x->version);
+    y_len = strlen(y->version);
+    c = x_len != y_len ? (x_len < y_len ? -1 : 1) : strcmp(x->version, y->version);
+    return c != 0 ? c : turn_cmp(a, b);
 }
 
 static bool same_verdict(const struct ipam_verdict *x, const struct ipam_verdict *y)
@@ -109,7 +132,7 @@ static size_t first_rank(const struct ipam_service *s)
 
 /* Reserves held addresses, and releases those that may not be kept. So the free addresses are the
  * same in a process that has been running as in one that has just started. */
-static void adopt_all(struct ipam *m, struct turn *turns, size_t count)
+static void adopt_in_order(struct ipam *m, struct turn *turns, size_t count)
 {
     CLEANUP(arena_freep) struct arena *scratch = arena_new();
 
@@ -121,6 +144,26 @@ static void adopt_all(struct ipam *m, struct turn *turns, size_t count)
             arena_reset(scratch);
         }
     }
+}
+
+/* Returns whether the order is no longer that of turn_cmp. */
+static bool adopt_all(struct ipam *m, struct turn *turns, size_t count)
+{
+    bool any = false;
+
+    for (struct turn *t = turns; t < turns + count; t++) {
+        const struct meta *meta = &t->service->service->meta;
+
+        if (t->service->held.count == 0 || str_empty(meta->resource_version) ||
+            str_empty(annotation_find(meta, ANNOTATION_SHARING)))
+            continue;
+        t->version = meta->resource_version;
+        any = true;
+    }
+    if (any)
+        qsort(turns, count, sizeof(*turns), adoption_cmp);
+    adopt_in_order(m, turns, count);
+    return any;
 }
 
 /* A further address has no precedence over the first one of another Service. Returns whether a rank
@@ -167,7 +210,7 @@ void ipam_settle(struct ipam *m, struct ipam_service *services, size_t count, st
 
     for (int pass = 0; pass < MAX_PASSES && changed; pass++) {
         CLEANUP(arena_freep) struct arena *own = arena_new();
-        bool kept;
+        bool kept, is_unsorted;
 
         for (size_t i = 0; i < count; i++) {
             struct ipam_service *s = &services[i];
@@ -176,9 +219,8 @@ void ipam_settle(struct ipam *m, struct ipam_service *services, size_t count, st
                 (struct turn){.service = s, .rank = pass == 0 ? first_rank(s) : s->held.count};
         }
         qsort(turns, count, sizeof(*turns), turn_cmp);
-        if (pass == 0)
-            adopt_all(m, turns, count);
-        if (rank_incomplete(turns, count))
+        is_unsorted = pass == 0 && adopt_all(m, turns, count);
+        if (rank_incomplete(turns, count) || is_unsorted)
             qsort(turns, count, sizeof(*turns), turn_cmp);
         changed = run_pass(m, turns, count, pass == 0, own, &kept);
         if (kept)

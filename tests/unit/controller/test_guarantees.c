@@ -200,6 +200,23 @@ static void a_decision_to_share_is_not_written_over_an_edit(void **state)
     check_ips("b", "192.0.2.1");
 }
 
+static void the_edited_service_leaves_also_after_a_restart(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    put(w, "first", WITH(SHARES), PORT(80));
+    put(w, "second", WITH(SHARES), PORT(81));
+    put(w, "third", WITH(SHARES), PORT(82));
+    world_service(w, "first", PORT(80));
+    world_service_meta(w, "second", WITH(SHARES), PORT(82));
+    restart(w);
+    world_settle(w);
+    check_ips("first", "192.0.2.1");
+    check_ips("second", "192.0.2.2");
+    check_ips("third", "192.0.2.0");
+}
+
 /* --- several addresses --- */
 
 static void fewer_addresses_than_requested(void **state)
@@ -456,6 +473,7 @@ int main(void)
         TEST(an_unconfirmed_address_is_not_free),
         TEST(a_replaced_manifest_leaves_no_address_behind),
         TEST(a_decision_to_share_is_not_written_over_an_edit),
+        TEST(the_edited_service_leaves_also_after_a_restart),
         TEST(fewer_addresses_than_requested),
         TEST(a_late_address_is_appended),
         TEST(a_replaced_manifest_keeps_the_first_address),
