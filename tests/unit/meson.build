@@ -104,7 +104,7 @@ foreach name, deps : {
   'config/warnings': [config_world],
   'controller/controller_options': [controller],
   'controller/guarantees': [controller_world],
-  'controller/invariants': [controller_world],
+  'controller/invariants': [controller_world, plan],
   'controller/kept_bytes': [controller],
   'controller/reconciler': [controller_world],
   'controller/service_rivals': [controller],
