@@ -8,6 +8,8 @@
  *   out      heard without a gap for 3 s, or longer     in       raise its counter, send at once
  *            after repeated outages
  *   out      all nodes are out                          in       the same for all; once a second
+ *   in       out, says a node that was cut off from     in       raise its counter beyond that
+ *            both of us
  *   any      heartbeat with a higher counter            as told  take over the counter
  */
 #include "membership/heartbeat_fsm.h"
@@ -66,6 +68,7 @@ static void send_soon(struct heartbeat *h, struct mono now)
 
 /* --- verdicts --- */
 
+#define APART_NS (1 * NS_PER_SEC)   /* shortest separation after which verdicts are outdated */
 #define RESTORE_NS (1 * NS_PER_SEC) /* least time between bringing back all nodes */
 
 static bool node_is_out(const struct node *n)
@@ -367,6 +370,34 @@ static void drop(struct heartbeat *h, enum heartbeat_drop why)
     h->dropped[why]++;
 }
 
+/* Whether the node was on our side while `regained` was not. */
+static bool was_with_us(const struct heartbeat *h, const struct node *n,
+                        const struct node *regained)
+{
+    return !node_is_out(n) &&
+           (n == &h->nodes[0] ||
+            (hears(h, n) && mono_sub(regained->c.steady, n->c.steady) >= APART_NS));
+}
+
+/*
+ * A node that was cut off has put out those that it missed, and brings these verdicts along. They
+ * say nothing about nodes that have heard each other all the time, if these are at least half.
+ */
+static bool is_outdated(const struct heartbeat *h, const struct node *from, const struct node *n,
+                        const struct heartbeat_entry *e, struct mono now)
+{
+    size_t side = 0, present = 0;
+
+    if ((e->epoch & 1) == 0 || e->epoch <= n->epoch || e->epoch == UINT32_MAX ||
+        mono_sub(now, from->c.steady) >= heartbeat_hold_ns(0) || !was_with_us(h, n, from))
+        return false;
+    for (size_t i = 0; i < h->used; i++) {
+        present += h->nodes[i].present ? 1 : 0;
+        side += was_with_us(h, &h->nodes[i], from) ? 1 : 0;
+    }
+    return side >= 2 && 2 * side >= present;
+}
+
 static void take_entries(struct heartbeat *h, struct node *from, const struct heartbeat_packet *k,
                          struct mono now)
 {
@@ -379,7 +410,12 @@ static void take_entries(struct heartbeat *h, struct node *from, const struct he
             continue;
         if (e->judges)
             from->votes[slot_of(h, n)] = e->missed ? VOTE_MISSES : VOTE_HEARS;
-        verdict_merge(h, n, e, now);
+        if (is_outdated(h, from, n, e, now)) {
+            n->epoch = e->epoch + 1;
+            send_soon(h, now);
+        } else {
+            verdict_merge(h, n, e, now);
+        }
     }
 }
 

@@ -16,6 +16,8 @@
  * for 3 s; that time doubles with each recent outage, up to 60 s. If all nodes are out, the network
  * was the cause, and all are back at once, since no node would serve otherwise.
  *
+ * The verdicts that a node has reached while it was cut off do not count when it is back.
+ *
  * A stall of our own process must not look like silence of the others. So the caller reads all
  * datagrams that have arrived before heartbeat_tick, and if that is called late, the time is added
  * for all nodes.

@@ -272,6 +272,29 @@ static void an_isolated_node_decides_nothing(void **state)
 
 /* Each of two nodes regards the other as out. When they hear each other again, both must be back at
  * once, since no node would serve otherwise. */
+/* Gossip drops the members of an isolated node one by one, and the last one is out for it. */
+static void an_isolated_node_brings_no_verdict_back(void **state)
+{
+    struct sim *s = set_up(1, 3);
+
+    (void)state;
+    sim_cut(s, 1, 0, true);
+    sim_cut(s, 1, 2, true);
+    sim_run(s, 5 * SEC);
+    sim_set_peers(s, 1, 6);
+    sim_run(s, 5 * SEC);
+    assert_true(s->nodes[1].sees_out[2]);
+    sim_cut(s, 1, 0, false);
+    sim_cut(s, 1, 2, false);
+    sim_set_peers(s, 1, 7);
+    sim_run(s, 500 * MS);
+    assert_true(sim_agrees(s));
+    assert_true(sim_all_say_out(s, 1));
+    assert_int_equal(s->nodes[0].outs, 1);
+    assert_int_equal(s->nodes[2].outs, 1);
+    sim_free(s);
+}
+
 static void two_halves_find_back(void **state)
 {
     (void)state;
@@ -549,6 +572,7 @@ int main(void)
         cmocka_unit_test(the_silent_have_no_vote),
         cmocka_unit_test(those_out_have_no_vote),
         cmocka_unit_test(an_isolated_node_decides_nothing),
+        cmocka_unit_test(an_isolated_node_brings_no_verdict_back),
         cmocka_unit_test(two_halves_find_back),
         cmocka_unit_test(flapping_is_damped),
         cmocka_unit_test(probation_begins_anew),
