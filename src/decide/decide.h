@@ -57,7 +57,7 @@ struct decide_node {
     size_t address_count;
     struct string_list interfaces;      /* all that it may use, if reported */
     struct ip internal_v4, internal_v6; /* from the Node object, or IP_NONE */
-    enum node_drain drain;              /* used only by decide/decide_node.h */
+    enum node_drain drain;              /* see decide/decide_node.h */
     uint16_t weight;                    /* copied from struct node */
     bool yields;                        /* its speaker implements decide_yields */
     bool knows_homes;                   /* its speaker supports ANNOTATION_HOME */

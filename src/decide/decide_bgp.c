@@ -573,7 +573,7 @@ static void add_other(struct bgp_others *others, const struct bgp_node_verdict *
         *others = (struct bgp_others){v->reason == BGP_OK, v->is_yielding, node};
 }
 
-/* Looks at the nodes other than `but`, until one may announce. */
+/* Looks at the nodes other than `but`, until one may announce and is not drained by force. */
 static struct bgp_others others_of(const struct bgp_question *q, int but)
 {
     struct bgp_others others = {0};
@@ -583,7 +583,7 @@ static struct bgp_others others_of(const struct bgp_question *q, int but)
          i = q->local ? bitset_next(&q->serving, i + 1) : i + 1) {
         struct bgp_node_verdict v = node_verdict(q, i);
 
-        if ((int)i != but)
+        if ((int)i != but && q->w->nodes[i].drain != NODE_DRAIN_FORCE)
             add_other(&others, &v, i);
     }
     return others;
