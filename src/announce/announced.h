@@ -26,7 +26,7 @@ struct announced {
     bool conflict_logged; /* the current conflict of its BGPAdvertisements was logged */
     bool is_given;        /* set by the feed: the Service got an address just now, which no node has
                              announced yet */
-    bool was_routed;      /* at the last decision, some node could announce it by BGP */
+    bool was_served;      /* some node can announce it, or could earlier */
     uint32_t holder;      /* node last elected for its first address: moves_holder */
 };
 

@@ -416,7 +416,8 @@ void announcer_put(struct announcer *a, struct announced *s, const struct announ
     defer_note(a, s, !is_settled);
     if (!is_elected || announced_by(s, ANNOUNCE_LAYER2))
         s->holder = moves_next_holder(&a->moves);
-    s->was_routed = announced_by(s, ANNOUNCE_BGP) || answer->bgp_others.any;
+    s->was_served =
+        s->was_served || s->protocols != 0 || answer->is_elsewhere || answer->bgp_others.any;
     a->moves.answer = NULL;
 }
 
@@ -436,7 +437,7 @@ void announcer_drop(struct announcer *a, struct announced *s, const char *reason
     withdraw_all(a, s, reason);
     end_waiting(a, s);
     s->holder = 0;
-    s->was_routed = false;
+    s->was_served = false;
 }
 
 void announcer_flush(struct announcer *a, bool settles)

@@ -102,7 +102,6 @@ static struct handover_wish l2_wish(const struct handover_question *q)
     };
     const char *peer;
 
-    w.was_announced = w.predecessor != 0;
     if (q->is_start && w.role != ROLE_ELECTED)
         w.predecessor = w.elected; /* no election has taken place that needs watching */
     if (w.role != ROLE_ELECTED || announced_by(s, ANNOUNCE_LAYER2))
@@ -134,7 +133,6 @@ static struct handover_wish bgp_wish(const struct handover_question *q)
         .others = a->bgp_others.any        ? OTHERS_SERVE
                   : a->bgp_others.yielding ? OTHERS_ENDING
                                            : OTHERS_NONE,
-        .was_announced = q->announced->was_routed,
         .linger_ns =
             a->bgp.is_yielding && waits_for_proxy(q) ? q->proxy_wait_ns + LINGER_MARGIN_NS : 0,
     };
@@ -153,5 +151,6 @@ struct handover_wish handover_wish_of(const struct handover_question *q,
 
     w.is_new = q->announced->is_given;
     w.is_start = q->is_start;
+    w.was_announced = q->announced->was_served || w.predecessor != 0;
     return w;
 }
