@@ -12,7 +12,11 @@
 #define SLOW_POLL_NS (1 * NS_PER_SEC) /* later */
 #define WATCH_NS (2 * NS_PER_SEC)     /* time for the elected node to learn of the election */
 #define CONTEST_NS (10 * NS_PER_MS)   /* time for the statement that follows a gratuitous frame */
-enum { QUICK_POLLS = 20, CONTEST_POLLS = 10 };
+enum {
+    QUICK_POLLS = 20,
+    CONTEST_POLLS = 10,
+    CONTEST_QUIET_POLLS = 2, /* nobody is asked yet, so that only the rival replies */
+};
 
 /* --- queries --- */
 
@@ -410,7 +414,7 @@ static void settle_contest(struct step *s)
         return;
     s->actions.tells_all = f->tries == 1;
     if (f->tries <= CONTEST_POLLS) {
-        s->actions.ask[0] = is_unsure ? f->wish.elected : 0;
+        s->actions.ask[0] = is_unsure && f->tries > CONTEST_QUIET_POLLS ? f->wish.elected : 0;
     } else if (is_unsure) {
         end(s);
     } else {
@@ -518,7 +522,8 @@ static void hear_of_conflict(struct step *s, const struct handover_heard *h)
 static void hear_announcing(struct step *s, const struct handover_heard *h)
 {
     struct handover_fsm *f = s->f;
-    bool is_rival = f->peer != 0 ? h->from == f->peer : h->from != f->wish.elected;
+    bool is_rival = f->peer != 0 ? h->from == f->peer
+                                 : h->from != f->wish.elected || f->tries <= CONTEST_QUIET_POLLS;
 
     if (!f->is_exclusive) {
         if (f->state == HANDOVER_OFFERING && h->stance >= STANCE_KEEPS)

@@ -14,6 +14,7 @@ fuzz_targets = {
   'gossip_fsm': [membership],
   'gossip_packet': [membership],
   'gossip_stream': [membership],
+  'handover': [announce],
   'history': [announce],
   'holdings': [plan],
   'kept': [ipam],

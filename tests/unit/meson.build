@@ -58,6 +58,8 @@ foreach name, deps : {
   'announce/drain_clock': [announce],
   'announce/shutdown': [announce_node, announce],
   'announce/proxy_health': [fake_clock, announce],
+  'announce/handover_fsm': [announce],
+  'announce/handover_wire': [announce],
   'announce/history': [announce],
   'announce/moves': [fake_hosts, decide_fixture, announce],
   'announce/path_mtu_wire': [announce],
