@@ -379,17 +379,24 @@ static void seed_exchange_ended(struct gossip *g, const struct exchange *e, bool
  * A ping without a name comes from a speaker of ours that looks for its seeds: answer with an alive
  * message, too. memberlist always names the node.
  *
+ * A member that we hold dead does not know it if we were cut off when we said so, and need not be
+ * one of our seeds. It is told now, and refutes it.
+ *
  * If TCP fails, a speaker of MetalLB knows us by UDP, but tells its own name only in its pings. A
  * suspect message makes it send an alive message, if the incarnation is not lower than its own,
  * which we have to guess.
  */
 void gossip_seed_on_ping(struct gossip *g, struct gossip_addr from, const struct gossip_ping *p)
 {
+    const struct member *source = gossip_find(g, p->source_node.s);
+
     if (p->source_node.s[0] == '\0' || g->leaving)
         return;
     if (p->node.s[0] == '\0')
         gossip_send_alive(g, from);
-    if (gossip_find(g, p->source_node.s) != NULL)
+    if (source != NULL && source->state == GOSSIP_IS_DEAD && ip_eq(source->addr.ip, from.ip))
+        gossip_accuse(g, source->addr, source->name, source->incarnation);
+    if (source != NULL)
         return;
     for (size_t i = 0; i < g->seed_count; i++) {
         const struct seed *s = &g->seeds[i];
