@@ -305,7 +305,10 @@ static bool is_held(const struct announcer *a, const struct announced *s,
     return false;
 }
 
-/* Does not ask during the first pass: this process has restarted, but the proxy has not. */
+/*
+ * Does not ask during the first pass: this process has restarted, but the proxy has not. Nor about
+ * terminating endpoints, to which kube-proxy forwards while it reports "not ready".
+ */
 static enum handover_obstacle proxy_obstacle(const struct announcer *a, const struct announced *s,
                                              const struct announce_answer *answer)
 {
@@ -317,7 +320,8 @@ static enum handover_obstacle proxy_obstacle(const struct announcer *a, const st
     };
     struct ip node;
 
-    if (a->proxies == NULL || answer->health_port == 0 || s->protocols != 0 || !a->is_complete)
+    if (a->proxies == NULL || answer->health_port == 0 || !answer->is_ready_here ||
+        s->protocols != 0 || !a->is_complete)
         return OBSTACLE_NONE;
     node = proxy_health_address(&a->node, answer->ips, answer->ip_count);
     return obstacles[proxy_health_look(a->proxies, s, node, answer->health_port)];

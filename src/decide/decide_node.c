@@ -237,6 +237,19 @@ static void find_missing_step(const struct inquiry *in, const struct decide_worl
         ret->missing != NULL && is_reporter(in->q->world, in->q->node, in->service.addrs[0]);
 }
 
+static void find_health_port(const struct inquiry *in, struct announce_answer *ret)
+{
+    struct endpoint_sum endpoints;
+
+    if (!decide_is_local(&in->service) || in->me < 0)
+        return;
+    ret->health_port = (uint16_t)in->service.service->service.health_check_node_port;
+    if (ret->refusals[ANNOUNCE_BGP] != NULL && ret->refusals[ANNOUNCE_LAYER2] != NULL)
+        return;
+    decide_endpoints(&endpoints, in->q->world, &in->service, ENDPOINT_ANY, in->a);
+    ret->is_ready_here = bitset_has(&endpoints.ready, (size_t)in->me);
+}
+
 static void choose_askers(const struct inquiry *in, struct announce_answer *ret)
 {
     if (!in->q->are_asked || in->me < 0)
@@ -273,8 +286,7 @@ static void decide_protocols(const struct announce_question *q, struct arena *a,
     l2 = decide_l2_own(q->world, &in.service, in.me, a, &ret->l2);
     ret->refusals[ANNOUNCE_LAYER2] = refuse_l2(&in, &l2, ret);
     choose_askers(&in, ret);
-    if (decide_is_local(&in.service))
-        ret->health_port = (uint16_t)q->service->service.health_check_node_port;
+    find_health_port(&in, ret);
     find_missing_step(&in, &w, ret);
 }
 

@@ -92,6 +92,7 @@ struct announce_answer {
 
     /* With policy Local, the health check port of the node's proxy for the Service; 0: none. */
     uint16_t health_port;
+    bool is_ready_here; /* it may announce, and has a ready endpoint */
 
     /* Why no node announces the Service, or NULL. */
     const char *missing;
