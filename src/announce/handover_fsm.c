@@ -11,6 +11,7 @@
 #define POLL_NS (50 * NS_PER_MS)      /* between questions to one speaker, in the first second */
 #define SLOW_POLL_NS (1 * NS_PER_SEC) /* later */
 #define WATCH_NS (2 * NS_PER_SEC)     /* time for the elected node to learn of the election */
+#define START_NS (1500 * NS_PER_MS)   /* speakers that start together have joined by then */
 #define CONTEST_NS (10 * NS_PER_MS)   /* time for the statement that follows a gratuitous frame */
 enum {
     QUICK_POLLS = 20,
@@ -204,7 +205,8 @@ static void start_wanting(struct step *s)
     f->since = s->c->now;
     f->was_announced = f->wish.was_announced;
     f->is_failover = f->wish.predecessor != 0 && !is_alive(s, f->wish.predecessor);
-    f->has_lost = f->has_lost || f->wish.is_start;
+    f->is_start = f->wish.is_start;
+    f->has_lost = f->has_lost || f->is_start;
     ask_all(s);
 }
 
@@ -372,6 +374,9 @@ static bool stays(const struct step *s)
 
     if (is_elected(f))
         return true;
+    if (f->wish.home == f->wish.elected && mono_is_set(f->provisional) &&
+        mono_before(s->c->now, f->provisional))
+        return false;
     return s->c->has_messages && f->wish.is_steady && f->wish.role >= ROLE_ELIGIBLE &&
            (f->wish.home != f->wish.elected || f->wish.home == f->instead_of);
 }
@@ -670,6 +675,7 @@ struct handover_actions handover_fsm_begin(struct handover_fsm *f, const struct 
 
     f->instead_of = f->wish.home != c->self ? f->wish.home : 0;
     f->has_lost = false;
+    f->provisional = f->is_start ? mono_add(c->now, START_NS) : (struct mono){0};
     if (!f->is_exclusive) {
         s.actions.tell[0] = f->peer;
         forget_peer(f);

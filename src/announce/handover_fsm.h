@@ -127,7 +127,9 @@ struct handover_fsm {
     enum handover_others others;
     uint64_t pending[HANDOVER_ASK_ALL_MAX / 64]; /* ASKING: peers without a reply, by index */
 
-    uint32_t instead_of; /* the home for which this node stands in; 0: none */
+    uint32_t instead_of;     /* the home for which this node stands in; 0: none */
+    struct mono provisional; /* until then it leaves the address to a home that has started later */
+    bool is_start;           /* it has wanted the address since this process started */
     bool was_announced;
     bool is_failover;       /* the node that had it has failed */
     bool is_overdue;        /* READY, though the proxy does not forward it */

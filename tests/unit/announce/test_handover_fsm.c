@@ -376,6 +376,27 @@ static void the_home_gets_nothing_back_after_a_partition(void **state)
     assert_int_equal(n.nodes[OAK].begins, 1);
 }
 
+/* The home joins a moment after the first speaker, or long after. */
+static void speakers_that_start_together_respect_the_home(void **state)
+{
+    (void)state;
+    for (int64_t ms = 500; ms <= 5000; ms *= 10) {
+        struct net n;
+
+        begin(&n, true, true);
+        set_members(&n, BIT(OAK), 0);
+        n.nodes[OAK].fsm = handover_fsm_new(true, false);
+        n.nodes[ELM].wish.is_start = true;
+        elect_on(&n, ELM, ELM, ROLE_ELECTED);
+        pass(&n, ms);
+        assert_int_equal(owners(&n), BIT(ELM));
+        set_members(&n, 0, 0);
+        elect(&n, OAK, ROLE_ELIGIBLE);
+        pass(&n, 3000);
+        assert_int_equal(owners(&n), ms == 500 ? BIT(OAK) : BIT(ELM));
+    }
+}
+
 static void without_statements_the_elected_node_remains(void **state)
 {
     struct net n;
@@ -456,6 +477,7 @@ int main(void)
         cmocka_unit_test(the_second_stands_in_for_a_node_that_does_not_begin),
         cmocka_unit_test(only_an_edit_of_the_home_moves_it),
         cmocka_unit_test(the_home_gets_nothing_back_after_a_partition),
+        cmocka_unit_test(speakers_that_start_together_respect_the_home),
         cmocka_unit_test(without_statements_the_elected_node_remains),
         cmocka_unit_test(chaos_ends_with_one_owner),
     };
