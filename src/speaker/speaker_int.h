@@ -26,7 +26,7 @@
 
 /* --- Services: service_table.c --- */
 
-/* The status objects of one kind: speaker_reports.c. */
+/* The status objects of one kind: speaker_statuses.c. */
 struct status_task {
     struct record_link *objects;  /* as the feed has them: first members of struct
                                      status_record, of any node; owned */
@@ -53,7 +53,7 @@ struct speaker_service {
     bool is_dirty;  /* in the list of those to evaluate */
     bool is_edited; /* the Service object has changed since its last evaluation */
 
-    /* speaker_reports.c */
+    /* speaker_events.c */
     bool is_unreported;    /* in the list of pending notAnnounced Events */
     uint64_t missing_hash; /* of the last or pending notAnnounced text; 0: none */
 
@@ -226,7 +226,7 @@ void speaker_feed_init(struct speaker *sp);  /* sp->feed, before the announcer i
 void speaker_feed_start(struct speaker *sp); /* finds other speakers, and reads the cluster */
 void speaker_feed_done(struct speaker *sp);
 
-/* --- Events on Services: speaker_reports.c --- */
+/* --- Events on Services: speaker_events.c --- */
 
 void service_events_init(struct speaker *sp);
 void service_events_done(struct speaker *sp);
@@ -238,13 +238,13 @@ void service_event_answers(void *arg, struct announced *announced,
 /* `missing` NULL: a node announces it, or another speaker reports it. */
 void service_note_missing(struct speaker *sp, struct speaker_service *s, const char *missing);
 
-/* --- warnings about a configuration that does not fit the nodes: speaker_reports.c --- */
+/* --- warnings about a configuration that does not fit the nodes: speaker_events.c --- */
 
 void advice_init(struct speaker *sp);
 void advice_schedule(struct speaker *sp); /* the nodes or the configuration have changed */
 void advice_done(struct speaker *sp);
 
-/* --- ServiceL2Status, ServiceBGPStatus: speaker_reports.c --- */
+/* --- ServiceL2Status, ServiceBGPStatus: speaker_statuses.c --- */
 
 void statuses_init(struct speaker *sp);
 void statuses_done(struct speaker *sp);
@@ -263,7 +263,7 @@ void budget_note_statuses(struct speaker *sp, size_t ours);
 /* Counts an Event that every node sends. Returns false if it exceeds the budget. */
 bool budget_takes_event(struct speaker *sp);
 
-/* --- Events on BGPPeers: speaker_reports.c --- */
+/* --- Events on BGPPeers: speaker_events.c --- */
 
 void peer_event(void *arg, enum bgp_event event, const char *peer, const char *text);
 

@@ -1,0 +1,360 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The Events of a speaker: on configuration objects, on BGPPeers, and on Services. */
+#include "base/hash.h"
+#include "base/log.h"
+#include "base/mono.h"
+#include "base/text.h"
+#include "model/several.h"
+#include "speaker/speaker_int.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/*
+ * Warnings about the configuration that depend on the interfaces and networks of the nodes: every
+ * speaker logs them, and the first live one by name adds an Event to the object. Each is reported
+ * once, after it has lasted for some seconds: while speakers start, a matching node may still be
+ * missing.
+ */
+
+#define ADVISE_AFTER_NS (5 * NS_PER_SEC)
+
+struct advice {
+    bool holds; /* found again by the last check */
+    char *key;
+};
+
+static void advice_free(struct advice *a)
+{
+    free(a->key);
+    free(a);
+}
+
+static bool is_first_alive(const struct speaker *sp)
+{
+    const struct decide_world *w = &sp->config.world;
+    size_t i = 0;
+
+    while (i < w->cfg->nodes.count && w->nodes[i].liveness != NODE_ALIVE)
+        i++;
+    return i < w->cfg->nodes.count && str_eq(w->cfg->nodes.items[i], sp->options->node);
+}
+
+static void tell(struct speaker *sp, enum object_kind kind, const char *name, const char *text)
+{
+    const struct object *o = store_find(sp->cluster.store, kind, sp->cluster.namespace, name);
+
+    log_warn("the configuration does not fit the nodes", F_S("kind", object_kind_name(kind)),
+             F_S("name", name), F_S("reason", text));
+    if (o != NULL && is_first_alive(sp))
+        kube_event(sp->cluster.events, o, KUBE_EVENT_WARNING, "doesNotFitNodes", "%s", text);
+}
+
+static void on_advice(void *arg, enum object_kind kind, const char *name, const char *text)
+{
+    struct speaker *sp = arg;
+    CLEANUP(xfreep) char *key = xasprintf("%s/%s: %s", object_kind_name(kind), name, text);
+    struct advice *a = map_find_str(&sp->advice, key);
+
+    if (a == NULL) {
+        a = xcalloc(1, sizeof(*a));
+        a->key = TAKE(key);
+        (void)map_put_str(&sp->advice, a->key, a); /* it is new */
+        tell(sp, kind, name, text);
+    }
+    a->holds = true;
+}
+
+static void advice_on_timer(evutil_socket_t fd, short what, void *arg)
+{
+    struct speaker *sp = arg;
+
+    (void)fd;
+    (void)what;
+    if (sp->config.cfg == NULL || sp->is_leaving)
+        return;
+    MAP_EACH (&sp->advice, e)
+        ((struct advice *)e->value)->holds = false;
+    decide_advise(&sp->config.world, on_advice, sp);
+    MAP_EACH (&sp->advice, e) {
+        struct advice *a = e->value;
+
+        if (a->holds)
+            continue;
+        (void)map_del_str(&sp->advice, a->key); /* it is `a` */
+        advice_free(a);
+    }
+}
+
+void advice_init(struct speaker *sp)
+{
+    (void)event_assign(&sp->advice_timer, sp->base, -1, 0, advice_on_timer, sp);
+}
+
+void advice_schedule(struct speaker *sp)
+{
+    const struct timeval delay = delay_from_ns(ADVISE_AFTER_NS);
+
+    (void)event_add(&sp->advice_timer, &delay); /* fails only without memory */
+}
+
+void advice_done(struct speaker *sp)
+{
+    if (event_initialized(&sp->advice_timer))
+        event_del(&sp->advice_timer);
+    MAP_EACH (&sp->advice, e)
+        advice_free(e->value);
+    map_done(&sp->advice);
+}
+
+/* Events on BGPPeers. */
+
+/* NULL: not worth a Warning. */
+static const char *reason_of(enum bgp_event event)
+{
+    switch (event) {
+    case BGP_PEER_SENT_ERROR:
+        return "notificationSent";
+    case BGP_PEER_GOT_ERROR:
+        return "notificationReceived";
+    case BGP_PEER_NO_NEXT_HOP:
+        return "noNextHop";
+    case BGP_PEER_STATE:
+    case BGP_PEER_UP:
+    case BGP_PEER_DOWN:
+        return NULL;
+    }
+    return NULL;
+}
+
+/* A session that the peer or a timer ended has its reason in the NOTIFICATION, an expired hold time
+ * included. */
+void peer_event(void *arg, enum bgp_event event, const char *peer, const char *text)
+{
+    const struct speaker *sp = arg;
+    const char *reason = reason_of(event);
+    const struct object *o;
+
+    if (reason == NULL || !sp->cluster_open)
+        return;
+    o = store_find(sp->cluster.store, OBJ_BGP_PEER, sp->cluster.namespace, peer);
+    if (o == NULL)
+        return; /* deleted: the session ends for that reason */
+    kube_event(sp->cluster.events, o, KUBE_EVENT_WARNING, reason, "node \"%s\": %s",
+               sp->options->node, text);
+}
+
+/*
+ * Events on Services: nodeAssigned when a node begins to announce one, and notAnnounced when no
+ * node announces an assigned one.
+ *
+ * The latter comes from one speaker, the live one of the lowest rank for the address, once for each
+ * text and only after five seconds: between the assignment and the first ready endpoint nothing is
+ * wrong.
+ */
+
+#define REPORT_AFTER_NS (5 * NS_PER_SEC)
+
+/* A pending notAnnounced Event; cancelled if a node announces the Service first. */
+struct report {
+    struct report *next;
+    struct speaker_service *service;
+    struct mono at;
+};
+
+void service_event_assigned(struct speaker *sp, const struct speaker_service *s,
+                            enum announce_protocol protocol)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+
+    if (protocol == ANNOUNCE_BGP && !budget_takes_event(sp))
+        return;
+    kube_event(sp->cluster.events, service_object(s, a), KUBE_EVENT_NORMAL, "nodeAssigned",
+               "announcing from node \"%s\" with protocol \"%s\"", sp->options->node,
+               announce_protocol_name(protocol));
+}
+
+void service_event_no_interface(void *arg, struct announced *announced, struct ip ip)
+{
+    const struct speaker *sp = arg;
+    const struct speaker_service *s = service_of_announced(announced);
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    struct ip_text text = ip_format(ip);
+
+    log_warn("the specified interfaces used to announce LB IP don't exist",
+             F_S("op", "SetBalancer"), F_S("protocol", "layer2"), F_S("service", s->key),
+             F_S("IP", text.s));
+    kube_event(
+        sp->cluster.events, service_object(s, a), KUBE_EVENT_WARNING, "announceFailed",
+        "the interfaces specified by LB IP \"%s\" doesn't exist in assigned node \"%s\" with "
+        "protocol \"layer2\"",
+        text.s, sp->options->node);
+}
+
+/* --- results of address probes --- */
+
+enum { SILENT_MAX = 100 }; /* in the annotation */
+
+struct silent_list {
+    struct text text;
+    size_t count;
+};
+
+static void add_silent(void *arg, const struct answer_view *v)
+{
+    const struct speaker_service *s = v->holder; /* `announced` is its first member */
+    struct silent_list *l = arg;
+
+    if (v->is_lost && l->count++ < SILENT_MAX)
+        text_printf(&l->text, "%s%.*s %s", l->text.len > 0 ? "\n" : "", (int)several_len(s->key),
+                    s->key, ip_format(v->ip).s);
+}
+
+/* For `kubectl steellb status`. */
+static void report_silent(const struct speaker *sp)
+{
+    struct silent_list l = {0};
+
+    if (sp->config_state == NULL)
+        return;
+    answers_each(announcer_answers(sp->announcer), add_silent, &l);
+    config_state_annotate(sp->config_state, DECIDE_SILENT_ANNOTATION, text_str(&l.text));
+    text_done(&l.text);
+}
+
+/* Also records the Event on the pool, whose administrator may not own the Service. */
+static void tell_pool(const struct speaker *sp, const struct speaker_service *s,
+                      const struct answer_change *change)
+{
+    const struct pool *p =
+        sp->config.cfg != NULL ? snapshot_pool_of(sp->config.cfg, &change->ip, 1) : NULL;
+    const struct object *o = p != NULL ? store_find(sp->cluster.store, OBJ_IP_ADDRESS_POOL,
+                                                    sp->cluster.namespace, p->name)
+                                       : NULL;
+
+    if (o != NULL)
+        kube_event(sp->cluster.events, o, KUBE_EVENT_WARNING, answer_event(change),
+                   "Service %s, asked from node \"%s\": %s", s->key, sp->options->node,
+                   change->text);
+}
+
+void service_event_answers(void *arg, struct announced *announced,
+                           const struct answer_change *change)
+{
+    const struct speaker *sp = arg;
+    const struct speaker_service *s = service_of_announced(announced);
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+
+    answer_log(s->key, change);
+    if (answer_event(change) != NULL)
+        kube_event(sp->cluster.events, service_object(s, a),
+                   change->kind == ANSWER_BACK ? KUBE_EVENT_NORMAL : KUBE_EVENT_WARNING,
+                   answer_event(change), "asked from node \"%s\": %s", sp->options->node,
+                   change->text);
+    if (change->kind == ANSWER_IN_USE || change->kind == ANSWER_CONTESTED)
+        tell_pool(sp, s, change);
+    report_silent(sp);
+}
+
+/* --- notAnnounced Events --- */
+
+static void report_arm(struct speaker *sp, struct mono now)
+{
+    const struct report *first = sp->unreported;
+    struct timeval delay;
+
+    if (first == NULL)
+        return;
+    delay = delay_from_ns(mono_sub(first->at, now));
+    (void)event_add(&sp->report_timer, &delay); /* fails only without memory */
+}
+
+static void report_add(struct speaker *sp, struct speaker_service *s)
+{
+    struct report *r = xcalloc(1, sizeof(*r));
+    bool was_empty = sp->unreported == NULL;
+    struct mono now = mono_now();
+
+    r->service = s;
+    r->at = mono_add(now, REPORT_AFTER_NS);
+    s->is_unreported = true;
+    *sp->unreported_tail = r;
+    sp->unreported_tail = &r->next;
+    if (was_empty)
+        report_arm(sp, now);
+}
+
+static struct speaker_service *report_take(struct speaker *sp)
+{
+    struct report *r = sp->unreported;
+    struct speaker_service *s = r->service;
+
+    sp->unreported = r->next;
+    if (sp->unreported == NULL)
+        sp->unreported_tail = &sp->unreported;
+    free(r);
+    s->is_unreported = false;
+    return s;
+}
+
+void service_note_missing(struct speaker *sp, struct speaker_service *s, const char *missing)
+{
+    uint64_t hash = missing != NULL ? hash_text(HASH_START, missing) : 0;
+
+    if (sp->config.is_partial) /* what other nodes announce by BGP is not known */
+        hash = 0;
+    if (hash == s->missing_hash)
+        return;
+    s->missing_hash = hash;
+    if (hash == 0)
+        return;
+    if (!s->is_unreported)
+        report_add(sp, s);
+}
+
+static void report(struct speaker *sp, struct speaker_service *s)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    CLEANUP(xfreep) char *missing = NULL;
+
+    if (s->missing_hash == 0 || s->record == NULL)
+        return; /* a node announces it now */
+    missing = sp->missing_step(sp, s);
+    if (missing == NULL)
+        return;
+    s->missing_hash = hash_text(HASH_START, missing); /* an evaluation may be still to come */
+    log_warn("no node announces the service", F_S("event", "notAnnounced"), F_S("service", s->key),
+             F_S("reason", missing));
+    kube_event(sp->cluster.events, service_object(s, a), KUBE_EVENT_WARNING, "notAnnounced",
+               "no node announces the addresses: %s", missing);
+}
+
+static void on_report_timer(evutil_socket_t fd, short what, void *arg)
+{
+    struct speaker *sp = arg;
+    struct mono now = mono_now();
+
+    (void)fd;
+    (void)what;
+    while (sp->unreported != NULL && !mono_before(now, sp->unreported->at)) {
+        struct speaker_service *s = report_take(sp);
+
+        report(sp, s);
+        service_table_release(&sp->services, s);
+    }
+    report_arm(sp, now);
+}
+
+void service_events_init(struct speaker *sp)
+{
+    sp->unreported_tail = &sp->unreported;
+    (void)event_assign(&sp->report_timer, sp->base, -1, 0, on_report_timer, sp);
+}
+
+void service_events_done(struct speaker *sp)
+{
+    if (event_initialized(&sp->report_timer))
+        event_del(&sp->report_timer);
+    while (sp->unreported != NULL)
+        (void)report_take(sp); /* the table owns it */
+}
