@@ -489,18 +489,9 @@ static void act_all(struct subscription *s)
         act(s, &a);
 }
 
-/* 0 if it is no number. */
-static uint64_t version_number(const char *version)
-{
-    char *end;
-    uint64_t number = strtoull(version, &end, 10);
-
-    return *end == '\0' ? number : 0;
-}
-
 static void use(struct subscription *s, struct kube_item *item, enum reflect_use how)
 {
-    uint64_t version = how != REFLECT_IGNORE ? version_number(item->resource_version) : 0;
+    uint64_t version = how != REFLECT_IGNORE ? kube_version_number(item->resource_version) : 0;
 
     if (version > s->changed)
         s->changed = version;
@@ -800,7 +791,7 @@ struct kube_position kube_watch_position(const struct kube_watch *w, enum object
 
         if (s->selection.kind != kind)
             continue;
-        current = version_number(kube_reflector_version(s->reflector));
+        current = kube_version_number(kube_reflector_version(s->reflector));
         /* Versions go back if the server was restored from a backup. */
         return (struct kube_position){s->changed < current ? s->changed : current, current};
     }

@@ -956,6 +956,14 @@ int kube_item_view(const struct object **ret, struct arena *a, struct kube_item 
 }
 
 /* Resource versions are decimal numbers without leading zeros. */
+uint64_t kube_version_number(const char *version)
+{
+    char *end;
+    uint64_t number = version != NULL ? strtoull(version, &end, 10) : 0;
+
+    return version != NULL && *end == '\0' ? number : 0;
+}
+
 bool kube_version_is_older(const char *version, const char *than)
 {
     size_t a = strlen(version), b = strlen(than);

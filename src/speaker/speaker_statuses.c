@@ -14,6 +14,7 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "kube/kube_api.h"
+#include "kube/kube_wire.h"
 #include "model/several.h"
 #include "speaker/speaker_int.h"
 
@@ -287,20 +288,12 @@ static bool is_fine(const struct status_call *call, const struct kube_reply *rep
     return reply->status < 300 || (reply->status == 404 && !call->is_create);
 }
 
-/* Resource versions are increasing numbers. Returns 0 if `text` is not a number. */
-static uint64_t version_of(const char *text)
-{
-    char *end;
-    uint64_t version = text != NULL ? strtoull(text, &end, 10) : 0;
-
-    return text != NULL && *end == '\0' ? version : 0;
-}
-
 static uint64_t version_of_reply(const struct kube_reply *reply)
 {
     json_t *root = json_loadb(reply->bytes, reply->len, 0, NULL);
     const json_t *meta = json_object_get(root, "metadata");
-    uint64_t version = version_of(json_string_value(json_object_get(meta, "resourceVersion")));
+    uint64_t version =
+        kube_version_number(json_string_value(json_object_get(meta, "resourceVersion")));
 
     json_decref(root);
     return version;
@@ -578,7 +571,7 @@ void status_on_change(struct speaker *sp, enum announce_protocol protocol,
     if (c->new != NULL && after == NULL)
         log_error("missing meta", F_S("controller", w->kind->controller),
                   F_S("name", c->new->meta.name));
-    version = after != NULL ? version_of(c->new->meta.resource_version) : 0;
+    version = after != NULL ? kube_version_number(c->new->meta.resource_version) : 0;
     if (before != NULL)
         objects_changed(w, before, before == after ? version : 0);
     if (after != NULL && after != before)
