@@ -220,6 +220,16 @@ static void tell_refusal(struct status_writer *w, const struct speaker_service *
         pause_all(w, NULL);
 }
 
+/* Compares the Service again at a later tick of the timer. */
+static void look_later(struct status_writer *w, struct speaker_service *s)
+{
+    struct status_task *t = task_of(w, s);
+
+    t->has_failed = true;
+    if (map_put_str(&w->failed, s->key, s) == NULL && !w->paused && w->failed.count == 1)
+        timer_arm(w, 1);
+}
+
 /* This write alone was refused. */
 static void put_off(struct status_writer *w, struct speaker_service *s,
                     const struct kube_reply *reply)
@@ -228,10 +238,8 @@ static void put_off(struct status_writer *w, struct speaker_service *s,
 
     if (t->failures < FAILURES_MAX)
         t->failures++;
-    t->has_failed = true;
     tell_refusal(w, s, reply);
-    if (map_put_str(&w->failed, s->key, s) == NULL && !w->paused && w->failed.count == 1)
-        timer_arm(w, 1);
+    look_later(w, s);
 }
 
 static void retry_failed(struct status_writer *w)
@@ -469,19 +477,29 @@ static bool is_ours_alone(const struct status_writer *w, const struct speaker_se
     return w->kind->is_exclusive && (s->record == NULL || s->record->parts < 2);
 }
 
-/* Deletes surplus status objects. Returns ours, if one is wanted. */
+/*
+ * Deletes surplus status objects. Returns ours, if one is wanted.
+ *
+ * During a partition of the gossip two nodes announce the address, and each writes its status again
+ * when the other has deleted it. So those of other nodes are deleted at most once a second.
+ */
 static const struct status_record *delete_surplus(struct status_writer *w,
                                                   struct speaker_service *s, bool any)
 {
+    bool evicts = any && is_ours_alone(w, s) && !task_of(w, s)->has_failed;
     const struct status_record *kept = NULL;
 
     for (const struct record_link *at = task_of(w, s)->objects; at != NULL; at = at->next) {
         const struct status_record *r = (const void *)at; /* its first member */
 
-        if (any && kept == NULL && r->is_ours)
+        if (any && kept == NULL && r->is_ours) {
             kept = r;
-        else if (r->is_ours || (any && is_ours_alone(w, s)))
+        } else if (r->is_ours) {
             send_delete(w, s, r);
+        } else if (evicts) {
+            send_delete(w, s, r);
+            look_later(w, s);
+        }
     }
     return kept;
 }
