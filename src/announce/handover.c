@@ -392,7 +392,9 @@ static struct party *join(struct handover *h, const struct handover_service *s,
 /* The addresses of a Service, summed up. */
 struct sum {
     enum handover_role role; /* the best */
-    bool any_announced, any_offered, all_ready;
+    bool any_announced, all_announced, any_offered;
+    bool any_ready, any_waits; /* any_waits: neither ready, nor kept by another node */
+    bool any_kept;
     bool any_lost; /* Layer 2: it was announced for the Service, and is not any more */
 };
 
@@ -404,24 +406,35 @@ static void add_to_sum(struct sum *sum, const struct party *p)
         sum->role = p->wish.role;
     sum->any_announced = sum->any_announced || handover_fsm_announces(f);
     sum->any_offered = sum->any_offered || f->state == HANDOVER_OFFERING;
-    sum->all_ready = sum->all_ready && f->state == HANDOVER_READY;
+    sum->all_announced = sum->all_announced && handover_fsm_announces(f);
+    sum->any_ready = sum->any_ready || f->state == HANDOVER_READY;
+    sum->any_kept = sum->any_kept || f->state == HANDOVER_STANDBY;
+    sum->any_waits = sum->any_waits || (f->state != HANDOVER_READY && f->state != HANDOVER_STANDBY);
     sum->any_lost =
         sum->any_lost || (f->is_exclusive && p->is_announced && !handover_fsm_announces(f));
 }
 
-/* Where speakers exchange statements, a Service is announced wherever its address is. Otherwise
- * the node that is elected for it announces it, too, whatever this one does. */
+/*
+ * Where speakers exchange statements, a Service is announced wherever its addresses are. Otherwise
+ * the node that is elected for it announces it, too, whatever this one does.
+ *
+ * A dual-stack Service may share each address with other Services, for which other nodes are
+ * elected. Its addresses then cannot stay together, and it is announced by those that are here.
+ */
 static bool is_announced(const struct event_scope *e, const struct handover_service *s,
                          const struct sum *sum)
 {
-    bool was = announced_by(s->announced, s->protocol);
+    bool was = announced_by(s->announced, s->protocol), is_elected = sum->role == ROLE_ELECTED;
 
-    if (sum->role == ROLE_BARRED || sum->any_lost)
+    if (sum->role == ROLE_BARRED || (sum->any_lost && !(s->is_shared && is_elected)))
         return false;
     if (!sum->any_announced)
-        return sum->all_ready && sum->role >= ROLE_ABLE;
-    return sum->role == ROLE_ELECTED || (was && sum->any_offered) ||
-           (e->c.has_messages && sum->role >= ROLE_ABLE && (was || s->protocol == ANNOUNCE_LAYER2));
+        return sum->any_ready && !sum->any_waits && (s->is_shared || !sum->any_kept) &&
+               sum->role >= ROLE_ABLE;
+    if (is_elected || (was && sum->any_offered))
+        return true;
+    return e->c.has_messages && sum->role >= ROLE_ABLE && (!s->is_shared || sum->all_announced) &&
+           (was || s->protocol == ANNOUNCE_LAYER2);
 }
 
 static void conclude(const struct event_scope *e, struct handover_service *s,
@@ -432,7 +445,7 @@ static void conclude(const struct event_scope *e, struct handover_service *s,
     struct handover_fsm *f = &r->fsm;
 
     if (announces && !handover_fsm_announces(f) &&
-        (f->state == HANDOVER_READY || handover_fsm_may_follow(f))) {
+        (f->state == HANDOVER_READY || (!s->is_shared && handover_fsm_may_follow(f)))) {
         s->is_overdue = s->is_overdue || (f->state == HANDOVER_READY && f->is_overdue);
         run(e, r, handover_fsm_begin);
     }
@@ -445,7 +458,7 @@ static void conclude(const struct event_scope *e, struct handover_service *s,
 bool handover_put(struct handover *h, struct handover_service *s)
 {
     const struct event_scope e = {h, context_of(h), s->announced};
-    struct sum sum = {.all_ready = true};
+    struct sum sum = {.all_announced = true};
     bool announces;
 
     leave_former(&e, s);

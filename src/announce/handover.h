@@ -3,9 +3,8 @@
  * Runs the state machines of handover_fsm.h, one for each address and protocol, and says whether a
  * Service is announced by this node now.
  *
- * Services that share an address share its state machine, and the addresses of one Service begin
- * and end together. So all that are connected in this way move together. An address that is at rest
- * and not shared takes no memory here.
+ * Services that share an address share its state machine, and so move together. The addresses of a
+ * Service begin and end together. An address that is at rest and not shared takes no memory here.
  */
 #pragma once
 
