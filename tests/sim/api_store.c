@@ -4,11 +4,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "kube/kube_api.h"
-#include "model/value.h"
 #include "verdict.h"
 
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { OBSERVERS_MAX = 4 };
@@ -79,28 +77,6 @@ json_t *api_new_object(enum object_kind kind, const char *namespace, const char 
     return json_pack("{s:s, s:s, s:{s:s, s:s*}}", "apiVersion", kube_api_version(kind), "kind",
                      object_kind_name(kind), "metadata", "name", name, "namespace",
                      str_empty(namespace) ? NULL : namespace);
-}
-
-/*
- * Every process parses every version that it is sent. The parser's result is known, and is not
- * changed by its users: taking it from here halves the time of a history.
- */
-struct value *__real_value_parse_json(struct arena *a, const char *bytes, size_t len, size_t flags,
-                                      json_error_t *error);
-struct value *__wrap_value_parse_json(struct arena *a, const char *bytes, size_t len, size_t flags,
-                                      json_error_t *error);
-struct value *__wrap_value_parse_json(struct arena *a, const char *bytes, size_t len, size_t flags,
-                                      json_error_t *error)
-{
-    static const char key[] = "\"resourceVersion\":\"";
-    const char *at = memmem(bytes, len, key, strlen(key));
-    size_t version = at != NULL ? strtoul(at + strlen(key), NULL, 10) : 0;
-    const struct api_object *o =
-        version > 0 && version <= store.version ? store.changes[version - 1].last : NULL;
-
-    if (o != NULL && o->len == len && memcmp(o->text, bytes, len) == 0)
-        return value_of_json(a, o->json);
-    return __real_value_parse_json(a, bytes, len, flags, error);
 }
 
 /* --- reading --- */

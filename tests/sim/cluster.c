@@ -14,7 +14,7 @@
 #define GRACE_NS SECONDS(30)  /* from SIGTERM to SIGKILL */
 #define RESTART_NS SECONDS(1) /* of a process that has ended by itself */
 
-enum { ARGUMENTS_MAX = 16 };
+enum { ARGUMENTS_MAX = 16, HEARTBEAT_PORT = 7947 };
 
 struct member {
     int host;
@@ -149,6 +149,13 @@ static char **arguments(const struct member *m)
     return argv;
 }
 
+/* Most turns only handle a heartbeat. If one changes anything, a second callback follows. */
+static void on_speaker_ran(struct process *p)
+{
+    if (p->callbacks > 1 || p->port != HEARTBEAT_PORT)
+        lan_ask(p);
+}
+
 static void on_ended(struct process *p)
 {
     struct member *m = &cluster.members[p->options.host];
@@ -184,7 +191,7 @@ static void start(struct member *m)
         .host = m->host,
         .main = is_speaker(m) ? speaker_main : controller_main,
         .argv = arguments(m),
-        .ran = is_speaker(m) ? lan_ask : NULL,
+        .ran = is_speaker(m) ? on_speaker_ran : NULL,
         .ended = on_ended,
     });
 }

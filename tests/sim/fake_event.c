@@ -206,6 +206,7 @@ static void count_callback(struct event_base *base)
     if (base->instant != clock_now())
         base->callbacks = 0;
     base->instant = clock_now();
+    base->process->callbacks++;
     if (++base->callbacks > CALLBACKS_MAX)
         verdict_fail("process-spins", "%s never waits", base->process->options.name);
 }

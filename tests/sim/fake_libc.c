@@ -191,6 +191,7 @@ WRAP(ssize_t, sendto, int fd, const void *bytes, size_t len, int flags, const st
      socklen_t to_len)
 {
     (void)flags;
+    process_current()->port = socket_find(fd)->local.port;
     socket_send_to(socket_find(fd), place_of(to, to_len), bytes, len);
     return (ssize_t)len;
 }
@@ -219,6 +220,7 @@ WRAP(ssize_t, recvfrom, int fd, void *bytes, size_t cap, int flags, struct socka
     ssize_t n = socket_read(socket_find(fd), bytes, cap, &from);
 
     (void)flags;
+    process_current()->port = socket_find(fd)->local.port;
     if (n >= 0)
         place_write(from, ret, ret_len);
     return result(n);

@@ -13,6 +13,8 @@ struct node_record {
     int64_t ready_at;        /* when it must be able to announce */
     int64_t unnoticed_until; /* of its last failure */
     int64_t split_until;
+    int64_t held_until; /* by fast detection */
+    unsigned outages;
     int64_t behind_from, behind_until;
 };
 
@@ -59,6 +61,16 @@ static void note_failure(struct node_record *r, bool has_said_so)
     }
 }
 
+/* Fast detection keeps a node out after an outage, twice as long after each further one. */
+static void note_outage(struct node_record *r, int64_t end)
+{
+    if (!cluster_shape()->is_fast || end < SECONDS(1))
+        return;
+    r->outages += (HOLD_NS << r->outages) < HOLD_MAX_NS;
+    r->held_until =
+        later_of(r->held_until, end + earlier_of(HOLD_NS << r->outages, HOLD_MAX_NS) + SECONDS(1));
+}
+
 static void look_at_process(int n)
 {
     struct node_record *r = &judge.nodes[n];
@@ -69,6 +81,7 @@ static void look_at_process(int n)
         r->ready_at = clock_now() + START_NS;
         r->unnoticed_until = earlier_of(r->unnoticed_until, r->ready_at);
         judge.now.returned_at = clock_now();
+        note_outage(r, clock_now());
     }
     if (!is_running && r->was_running)
         note_failure(r, p == NULL && r->process->is_leaving && !r->process->was_killed);
@@ -111,13 +124,16 @@ static void look_at_node(int n)
     look_at_view(n);
     is_starting = r->was_running && r->is_configured && now < r->ready_at;
     is_leaving = r->process != NULL && r->process->is_leaving;
-    if (is_starting || now < r->unnoticed_until || now < r->split_until + AFTER_SPLIT_NS)
+    if (is_starting || now < r->held_until || now < r->unnoticed_until ||
+        now < r->split_until + AFTER_SPLIT_NS)
         c->nodes[n].changed_at = now;
     c->attached |= network_is_attached(n) ? NODE_BIT(n) : 0;
     c->running |= r->was_running ? NODE_BIT(n) : 0;
     c->leaving |= is_leaving ? NODE_BIT(n) : 0;
     c->healthy |=
-        r->was_running && r->is_configured && !is_starting && !is_leaving ? NODE_BIT(n) : 0;
+        r->was_running && r->is_configured && !is_starting && !is_leaving && now >= r->held_until
+            ? NODE_BIT(n)
+            : 0;
     c->uncertain |= is_starting || now < r->unnoticed_until ? NODE_BIT(n) : 0;
     c->bad_proxies |= now < proxy_disturbed_until(n) + PROXY_NS ? NODE_BIT(n) : 0;
 }
@@ -226,8 +242,10 @@ void judge_on_split(unsigned nodes, int64_t until)
     for (int n = 0; n < NODES_MAX; n++) {
         struct node_record *r = &judge.nodes[n];
 
-        if ((nodes & NODE_BIT(n)) != 0)
+        if ((nodes & NODE_BIT(n)) != 0) {
             r->split_until = later_of(r->split_until, until);
+            note_outage(r, until);
+        }
         if (r->unnoticed_until > clock_now())
             r->unnoticed_until = later_of(r->unnoticed_until, until + DETECT_SLOW_NS);
     }
@@ -243,7 +261,7 @@ bool judge_is_settled(void)
 {
     const struct circumstances *c = &judge.now;
 
-    return judge.is_at_rest && c->healthy == NODE_BIT(cluster_shape()->nodes) - 1 &&
+    return judge.is_at_rest && c->running == NODE_BIT(cluster_shape()->nodes) - 1 &&
            (c->behind | c->uncertain) == 0 && clock_now() > c->split_until + AFTER_SPLIT_NS;
 }
 

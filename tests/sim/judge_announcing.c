@@ -46,6 +46,7 @@ static struct {
     int wishes[SERVICES];     /* 1 + the node that a user last made the home; 0: none */
     bool is_wished[SERVICES]; /* the annotation is still the user's */
     int64_t wish_ended_at[SERVICES];
+    int64_t kind_changed_at[OBJECT_KINDS];
     int64_t forced_until[NODES_MAX]; /* it was drained by force */
 } state;
 
@@ -183,6 +184,8 @@ void announcing_on_change(const struct api_change *c, const struct facts *before
 {
     if (c->last->kind == OBJ_SERVICE)
         on_service(c, &before->services[index_of_name(c->last->name, SERVICES)]);
+    if (c->author == NULL || c->last->kind == OBJ_SERVICE)
+        state.kind_changed_at[c->last->kind] = clock_now();
     if (facts()->is_valid)
         state.valid = *facts();
     for (size_t i = 0; i < wire_count(); i++)
@@ -220,12 +223,18 @@ static unsigned able_nodes(const struct look *l)
     return able;
 }
 
-/* Whether everything that the node can have seen allows it to announce, or everything does not. */
+/*
+ * Whether everything that the node can have seen allows it to announce, or everything does not.
+ * Changes of two kinds may reach it in the wrong order, and show it a state that never was.
+ */
 static bool is_certain(const struct look *l, int node)
 {
     int64_t from = l->c->nodes[node].view_from;
+    int kinds = 0;
 
-    return l->track->allowed_at[node] < from && l->record->unclear_until < from;
+    for (int kind = 0; kind < OBJECT_KINDS; kind++)
+        kinds += state.kind_changed_at[kind] >= from;
+    return kinds < 2 && l->track->allowed_at[node] < from && l->record->unclear_until < from;
 }
 
 static bool must_go_on(const struct look *l, int node)

@@ -140,6 +140,11 @@ void kept_on_given(int service, struct ip ip)
         const struct kept k = state.all[i];
         const struct pool_facts *p = &facts()->pools[k.pool];
 
+        if (k.service == service &&
+            !requests_are_same(facts()->services[service].object, k.deleted)) {
+            state.all[i] = state.all[--state.count]; /* it is back, and wants something else */
+            continue;
+        }
         if (!pool_has(p, ip) || !pool_is_same(p, k.ip, ip) ||
             holders_of(k.pool, ip) != 1U << service)
             continue;

@@ -2,7 +2,7 @@
 # directs these calls to its own functions.
 sim_wrapped = ['accept4', 'bind', 'clock_gettime', 'close', 'connect', 'exit', 'getrandom', 'getsockname', 'getsockopt', 'listen',
   'malloc_trim', 'recv', '__recv_chk', 'recvfrom', '__recvfrom_chk', 'sendmsg', 'sendto', 'setsockopt', 'shutdown', 'socket', 'time',
-  'held_addresses_list', 'http_port_is_taken', 'kube_config_load', 'value_parse_json']
+  'held_addresses_list', 'http_port_is_taken', 'kube_config_load', 'json_dumps', 'json_loadb', 'value_parse_json']
 
 sim = executable('sim',
   files(
@@ -17,6 +17,7 @@ sim = executable('sim',
     'fake_event.c',
     'fake_host.c',
     'fake_libc.c',
+    'fast_json.c',
     'faults.c',
     'generate.c',
     'judge.c',

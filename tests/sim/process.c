@@ -140,6 +140,7 @@ void process_turn(struct process *p)
     if (p->state != PROCESS_RUNS)
         return;
     scheduler.current = p;
+    p->callbacks = p->port = 0;
     if (_setjmp(scheduler.exited) == 0)
         run_current();
     scheduler.current = NULL;

@@ -40,6 +40,8 @@ struct process {
     uint64_t random;
     struct process_loop *loop; /* NULL: none */
     struct api_client *api;    /* NULL: none */
+    unsigned callbacks;        /* in this turn */
+    uint16_t port; /* of the last socket that it has read or sent a datagram from in this turn */
 
     bool is_queued, is_waiting;
     struct process *next;
