@@ -13,7 +13,7 @@
  *   split      IP packets between some nodes are cut, lost or delayed; except for N1, also the
  *              AFTER_SPLIT_NS after that. A node that is off, paused or unplugged is no split:
  *              the others must do right among themselves.
- *   unnoticed  A node has failed less than the detection time ago, or has just returned.
+ *   unnoticed  A node has failed less than the detection time ago.
  *   unclear    Speakers may rightly have different configurations: it lacks the pool of an
  *              address in use, or was edited while invalid. Or the controller has yet to take
  *              the address from a Service that may not share it, or no longer asks for it.
@@ -44,7 +44,7 @@
  *   N2-dropped      The last node stops while it is allowed;    Split, unclear. It may have seen
  *                   after SIGTERM, while another one is able.   itself not allowed. Its proxy is
  *                   By BGP the gap lasts ROUTE_SKEW_NS.         disturbed. Another node has just
- *                                                               stopped, or is unnoticed.
+ *                                                               stopped. After SIGTERM, as below.
  *   N2-failover     No node announces for FAILOVER_NS after     Split, unclear. A speaker is
  *                   the last one stopped, and one is able.      behind. By Layer 2, an allowed
  *   N2-unannounced  The same for FIRST_NS, if none announced.   node is unnoticed.

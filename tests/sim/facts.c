@@ -85,6 +85,7 @@ static bool is_valid(void)
 static struct service_facts read_service(const struct api_object *o)
 {
     struct service_facts s = {.object = o};
+    const char *count;
     const json_t *item;
     size_t i;
 
@@ -99,7 +100,8 @@ static struct service_facts read_service(const struct api_object *o)
     s.sharing_key = json_annotation(o->json, "metallb.io/" ANNOTATION_SHARING);
     s.sharing_key = s.sharing_key != NULL ? s.sharing_key : "";
     s.is_local = str_eq(json_text_at(o->json, "spec.externalTrafficPolicy"), "Local");
-    s.has_several = json_annotation(o->json, ANNOTATION_ADDRESSES) != NULL;
+    count = json_annotation(o->json, ANNOTATION_ADDRESSES);
+    s.wanted = !str_empty(s.sharing_key) ? 1 : str_eq(count, "3") ? 3 : str_eq(count, "2") ? 2 : 1;
     s.app = json_text_at(o->json, "spec.selector.app");
     return s;
 }

@@ -18,7 +18,8 @@ struct service_facts {
     size_t ip_count;
     const char *sharing_key; /* "": none */
     unsigned ports;          /* a bit for each */
-    bool is_local, has_v4, has_v6, has_several;
+    bool is_local, has_v4, has_v6;
+    int wanted;      /* addresses of each family */
     const char *app; /* its selector */
 };
 

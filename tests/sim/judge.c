@@ -16,6 +16,7 @@ struct node_record {
     int64_t held_until; /* by fast detection */
     unsigned outages;
     int64_t behind_from, behind_until;
+    int64_t delayed_from, delayed_until; /* behind, or the configuration was unclear */
 };
 
 static struct {
@@ -23,8 +24,7 @@ static struct {
     struct node_record nodes[NODES_MAX];
     struct facts before;
     struct alarm tick;
-    int64_t failed_at; /* the last failure or return of any node */
-    int64_t behind_from, behind_until;
+    int64_t failed_at;        /* the last failure or return of any node */
     bool is_stuck, is_edited; /* speakers do not take the configuration; it was edited since */
     bool is_at_rest;
 } judge;
@@ -134,22 +134,24 @@ static void look_at_node(int n)
         r->was_running && r->is_configured && !is_starting && !is_leaving && now >= r->held_until
             ? NODE_BIT(n)
             : 0;
-    c->uncertain |= is_starting || now < r->unnoticed_until ? NODE_BIT(n) : 0;
+    c->unnoticed |= now < r->unnoticed_until ? NODE_BIT(n) : 0;
+    c->starting |= is_starting ? NODE_BIT(n) : 0;
     c->bad_proxies |= now < proxy_disturbed_until(n) + PROXY_NS ? NODE_BIT(n) : 0;
 }
 
 /* A speaker that is behind acts on a cause when it learns of it. */
-static void look_at_causes(void)
+static void look_at_causes(int n)
 {
     struct circumstances *c = &judge.now;
+    struct node_record *r = &judge.nodes[n];
     int64_t now = clock_now(), window = CAUSE_NS + (c->bad_proxies != 0 ? PROXY_NS : 0);
 
-    if (c->behind != 0 || c->unclear_until == now) {
-        if (now > judge.behind_until + window)
-            judge.behind_from = now - LOOK_NS;
-        judge.behind_until = now;
+    if ((c->behind & NODE_BIT(n)) != 0 || c->unclear_until == now) {
+        if (now > r->delayed_until + window)
+            r->delayed_from = now - LOOK_NS;
+        r->delayed_until = now;
     }
-    c->causes_from = (now <= judge.behind_until + window ? judge.behind_from : now) - window;
+    c->nodes[n].causes_from = (now <= r->delayed_until + window ? r->delayed_from : now) - window;
 }
 
 static void look_around(void)
@@ -157,12 +159,13 @@ static void look_around(void)
     struct circumstances *c = &judge.now;
 
     c->attached = c->running = c->leaving = c->healthy = 0;
-    c->uncertain = c->behind = c->bad_proxies = 0;
+    c->unnoticed = c->starting = c->behind = c->bad_proxies = 0;
     if (judge.is_stuck && judge.is_edited)
         c->unclear_until = clock_now();
     for (int n = 0; n < cluster_shape()->nodes; n++)
         look_at_node(n);
-    look_at_causes();
+    for (int n = 0; n < cluster_shape()->nodes; n++)
+        look_at_causes(n);
 }
 
 static void look(void)
@@ -184,7 +187,7 @@ static void on_tick(struct alarm *a)
     v->looks_split += clock_now() < judge.now.split_until;
     v->looks_blind += clock_now() < judge.now.split_until + AFTER_SPLIT_NS ||
                       judge.now.unclear_until == clock_now() ||
-                      (judge.now.behind | judge.now.uncertain) != 0;
+                      (judge.now.behind | judge.now.unnoticed) != 0;
     alarm_set(a, clock_now() + LOOK_NS);
 }
 
@@ -262,13 +265,14 @@ bool judge_is_settled(void)
     const struct circumstances *c = &judge.now;
 
     return judge.is_at_rest && c->running == NODE_BIT(cluster_shape()->nodes) - 1 &&
-           (c->behind | c->uncertain) == 0 && clock_now() > c->split_until + AFTER_SPLIT_NS;
+           (c->behind | c->unnoticed | c->starting) == 0 &&
+           clock_now() > c->split_until + AFTER_SPLIT_NS;
 }
 
 void judge_start(void)
 {
     judge.before = *facts();
-    judge.failed_at = judge.behind_until = LONG_AGO;
+    judge.failed_at = LONG_AGO;
     judge.now.split_until = judge.now.unclear_until = LONG_AGO;
     for (int n = 0; n < NODES_MAX; n++)
         judge.nodes[n].split_until = judge.nodes[n].behind_until = LONG_AGO;

@@ -50,13 +50,21 @@ static struct {
     int64_t forced_until[NODES_MAX]; /* it was drained by force */
 } state;
 
+/* Of a pool that follows a prefix, now or earlier: other addresses begin with 2001:db8:0:0. */
+static bool is_in_a_prefix(struct ip ip)
+{
+    return (uint32_t)ip.hi != 0;
+}
+
 static struct record *record_of(const struct address *a)
 {
     struct record *r = &state.records[a->index];
 
     if (!r->is_known)
-        *r = (struct record){
-            .is_known = true, .tracks = {{.dropper = -1}, {.dropper = -1}}, .owner = -1};
+        *r = (struct record){.is_former = is_in_a_prefix(a->ip),
+                             .is_known = true,
+                             .tracks = {{.dropper = -1}, {.dropper = -1}},
+                             .owner = -1};
     return r;
 }
 
@@ -76,11 +84,7 @@ static void stamp(int64_t times[NODES_MAX], unsigned nodes)
 /* The Service no longer asks for that many addresses of the family. */
 static bool is_surplus(const struct service_facts *s, struct ip ip)
 {
-    const char *count = json_annotation(s->object->json, ANNOTATION_ADDRESSES);
-    int wanted = !str_empty(s->sharing_key) ? 1
-                 : str_eq(count, "3")       ? 3
-                 : str_eq(count, "2")       ? 2
-                                            : 1;
+    int wanted = s->wanted;
 
     for (size_t i = 0; !ip_eq(s->ips[i], ip); i++)
         wanted -= s->ips[i].family == ip.family;
@@ -104,7 +108,7 @@ static unsigned read_services(struct record *r, struct ip ip)
         serving |= s->is_local || e->serving == 0 ? e->serving : EVERY_NODE;
         ready |= s->is_local ? e->ready : 0;
         r->is_disputed |= (first != NULL && !services_may_share(first, s)) || is_surplus(s, ip);
-        r->is_several |= s->has_several;
+        r->is_several |= s->wanted > 1;
         r->has_key |= !str_empty(s->sharing_key);
         r->is_local |= s->is_local;
         first = first != NULL ? first : s;
@@ -127,7 +131,7 @@ static void read_objects(const struct address *a, const struct facts *config)
 
     while (pool < POOLS && !pool_has(&config->pools[pool], a->ip))
         pool++;
-    r->is_former = (uint32_t)a->ip.hi != 0 && (pool == POOLS || (r->is_former && r->services == 0));
+    r->is_former = is_in_a_prefix(a->ip) && (pool == POOLS || (r->is_former && r->services == 0));
     r->edited_at = r->is_steady && !is_steady ? clock_now() : r->edited_at;
     r->is_steady = is_steady;
     for (int p = 0; p < PROTOCOLS; p++) {
@@ -246,12 +250,13 @@ static bool must_go_on(const struct look *l, int node)
     if ((t->allowed & c->running & bit) == 0 && (t->allowed & c->leaving & bit) == 0)
         return false;
     if (l->is_split || !is_certain(l, node) || t->stopped_at > l->now - VIEW_NS ||
-        (c->uncertain & t->allowed) != 0 || (l->record->is_local && (c->bad_proxies & bit) != 0))
+        (l->record->is_local && (c->bad_proxies & bit) != 0))
         return false;
     if (l->protocol == BGP && state.forced_until[node] >= c->nodes[node].view_from)
         return false;
-    return (c->leaving & bit) == 0 || ((t->able & ~bit) != 0 && t->able_since < l->now - FIRST_NS &&
-                                       c->behind == 0 && (c->leaving & ~bit) == 0);
+    return (c->leaving & bit) == 0 ||
+           ((t->able & ~bit) != 0 && t->able_since < l->now - FIRST_NS && c->behind == 0 &&
+            (c->leaving & ~bit) == 0 && (c->unnoticed & t->allowed) == 0);
 }
 
 static void check_drop(const struct look *l)
@@ -278,7 +283,7 @@ static void check_gap(const struct look *l)
     struct track *t = l->track;
     unsigned able = able_nodes(l);
     bool is_excused = l->is_split || l->is_unclear || (l->c->behind & l->c->running) != 0 ||
-                      (l->protocol == LAYER2 && (l->c->uncertain & t->allowed) != 0);
+                      (l->protocol == LAYER2 && (l->c->unnoticed & t->allowed) != 0);
 
     if (t->present == 0 && t->able != 0 && !is_excused &&
         l->now - t->gap_since > (t->is_failover ? FAILOVER_NS : FIRST_NS))
@@ -302,10 +307,10 @@ static void check_unfit(const struct look *l)
     for (; unfit != 0; unfit &= unfit - 1) {
         int node = __builtin_ctz(unfit);
 
-        if (!is_certain(l, node) || l->is_split || l->c->behind != 0 || l->c->uncertain != 0)
+        if (!is_certain(l, node) || l->is_split || (l->c->behind | l->c->unnoticed) != 0)
             t->unfit_since[node] = l->now;
         if (is_certain(l, node) && (t->seen & NODE_BIT(node)) == 0 &&
-            (l->c->uncertain & NODE_BIT(node)) == 0)
+            ((l->c->unnoticed | l->c->starting) & NODE_BIT(node)) == 0)
             fail_at(l, "N3-unfit", NODE_BIT(node), "begins to announce it, and may not");
         if (l->now - t->unfit_since[node] > bound)
             fail_at(l, "N3-unfit", NODE_BIT(node), "still announces it, and may not");
@@ -320,7 +325,7 @@ static void check_owners(const struct look *l)
 
     if (is_several_nodes(was) && l->now - later_of(r->overlap_since, split) > OVERLAP_NS)
         fail_at(l, "N1-two-owners", was, "all answer");
-    if (is_several_nodes(was) && r->is_shared && !l->is_split && l->c->uncertain == 0 &&
+    if (is_several_nodes(was) && r->is_shared && !l->is_split && l->c->unnoticed == 0 &&
         l->now - later_of(r->overlap_since, l->c->returned_at + OVERLAP_NS) > SHARED_OVERLAP_NS)
         fail_at(l, "N4-apart", was, "all answer for the shared address");
     if (!is_several_nodes(was))
@@ -332,10 +337,9 @@ static void check_owners(const struct look *l)
         fail_at(l, "N1-neighbour", was, "answers, and the last gratuitous frame was another's");
 }
 
-static bool has_changed(const struct look *l, int node)
+static bool has_changed(const struct look *l, int node, int64_t since)
 {
-    return later_of(l->record->changed_at[node], l->c->nodes[node].changed_at) >=
-               l->c->causes_from ||
+    return later_of(l->record->changed_at[node], l->c->nodes[node].changed_at) >= since ||
            (l->record->is_local && (l->c->bad_proxies & NODE_BIT(node)) != 0);
 }
 
@@ -343,16 +347,18 @@ static bool has_cause(const struct look *l, int from, int to)
 {
     const struct record *r = l->record;
     int service = r->services != 0 ? __builtin_ctz(r->services) : -1;
+    int64_t since = earlier_of(l->c->nodes[from].causes_from, l->c->nodes[to].causes_from);
 
-    if (service < 0 || later_of(r->edited_at, r->unclear_until) >= l->c->causes_from ||
-        has_changed(l, from))
+    if (service < 0 || later_of(r->edited_at, r->unclear_until) >= since ||
+        has_changed(l, from, since))
+        return true;
+    if (state.valid.is_steady && state.wishes[service] == 1 + to &&
+        (state.is_wished[service] || state.wish_ended_at[service] >= since))
         return true;
     if (r->is_steady)
-        return (r->is_local && (r->ready & NODE_BIT(from)) == 0) ||
-               (state.wishes[service] == 1 + to &&
-                (state.is_wished[service] || state.wish_ended_at[service] >= l->c->causes_from));
+        return r->is_local && (r->ready & NODE_BIT(from)) == 0;
     for (int node = 0; node < NODES_MAX; node++) {
-        if ((node == to || r->is_several) && has_changed(l, node))
+        if ((node == to || r->is_several) && has_changed(l, node, since))
             return true;
     }
     return false;

@@ -9,23 +9,23 @@
 /* --- judge.c: the circumstances --- */
 
 struct node_standing {
-    int64_t view_from;  /* its speaker may still act on the objects as they were since then */
-    int64_t changed_at; /* last time that it started, failed, returned, or was split off */
+    int64_t view_from;   /* its speaker may still act on the objects as they were since then */
+    int64_t causes_from; /* earlier events explain nothing that it does */
+    int64_t changed_at;  /* last time that it started, failed, returned, or was split off */
 };
 
 /* The unsigned members are sets of nodes. */
 struct circumstances {
     unsigned attached;
-    unsigned healthy;   /* able, if it is allowed */
-    unsigned running;   /* attached, and its speaker runs */
-    unsigned leaving;   /* got SIGTERM */
-    unsigned uncertain; /* unnoticed, or starting */
+    unsigned healthy; /* able, if it is allowed */
+    unsigned running; /* attached, and its speaker runs */
+    unsigned leaving; /* got SIGTERM */
+    unsigned unnoticed, starting;
     unsigned behind;
     unsigned bad_proxies; /* disturbed within PROXY_NS */
     struct node_standing nodes[NODES_MAX];
     int64_t split_until, returned_at;
     int64_t unclear_until; /* now, while the configuration is unclear */
-    int64_t causes_from;   /* earlier events explain no move */
 };
 
 /* --- judge_addresses.c: A1 to A4 --- */
