@@ -46,8 +46,8 @@
  *                   By BGP the gap lasts ROUTE_SKEW_NS.         disturbed. Another node has just
  *                                                               stopped. After SIGTERM, as below.
  *   N2-failover     No node announces for FAILOVER_NS after     Split, unclear. A speaker is
- *                   the last one stopped, and one is able.      behind. By Layer 2, an allowed
- *   N2-unannounced  The same for FIRST_NS, if none announced.   node is unnoticed.
+ *                   the last one stopped, and one is able.      behind. An allowed node is
+ *   N2-unannounced  The same for FIRST_NS, if none announced.   unnoticed.
  *   N3-moved        An address passes from node X to Y without  Unclear.
  *                   a cause within CAUSE_NS: an edit of its
  *                   Services, or a change of X; with steady

@@ -79,7 +79,7 @@ static void look_at_process(int n)
 
     if (is_running && !r->was_running) {
         r->ready_at = clock_now() + START_NS;
-        r->unnoticed_until = earlier_of(r->unnoticed_until, r->ready_at);
+
         judge.now.returned_at = clock_now();
         note_outage(r, clock_now());
     }
@@ -116,12 +116,14 @@ static void look_at_view(int n)
 static void look_at_node(int n)
 {
     struct circumstances *c = &judge.now;
-    const struct node_record *r = &judge.nodes[n];
+    struct node_record *r = &judge.nodes[n];
     int64_t now = clock_now();
     bool is_starting, is_leaving;
 
     look_at_process(n);
     look_at_view(n);
+    if (r->was_running && r->is_configured)
+        r->unnoticed_until = earlier_of(r->unnoticed_until, r->ready_at);
     is_starting = r->was_running && r->is_configured && now < r->ready_at;
     is_leaving = r->process != NULL && r->process->is_leaving;
     if (is_starting || now < r->held_until || now < r->unnoticed_until ||

@@ -168,8 +168,10 @@ static void on_pool_changed(const struct api_change *c, int pool)
 
 static void on_service_edited(const struct api_change *c, int service, const struct facts *before)
 {
-    if (c->old == NULL || c->new == NULL || !requests_are_same(c->old, c->new))
+    if (c->old == NULL || c->new == NULL || !requests_are_same(c->old, c->new)) {
         state.edited_services |= 1U << service;
+        kept_on_edit(service);
+    }
     if (c->new == NULL && state.count > 0 && (state.edited_pools | state.renumbered_pools) == 0)
         kept_on_deleted(service, &before->services[service], &state.versions[0].services[service],
                         state.versions[0].pools);

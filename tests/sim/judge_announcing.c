@@ -18,7 +18,7 @@ struct track {
     int64_t able_since; /* of any node, without a break */
     int64_t stopped_at; /* the last time that a node stopped */
     int64_t gap_since;  /* nobody has announced, without an excuse */
-    bool is_failover;   /* nobody announces now, but a node did, and one has been able since */
+    bool is_failover;   /* a node announced it for these Services, and one has been able since */
     int dropper;        /* the node that left a gap, or -1 */
     unsigned unfit;     /* announce, and are not allowed */
     int64_t unfit_since[NODES_MAX];
@@ -28,6 +28,7 @@ struct record {
     bool is_known;
     struct track tracks[PROTOCOLS];
     unsigned services;
+    int64_t services_at; /* when they last changed */
     bool is_steady, is_several, is_local, is_shared, has_key;
     bool is_disputed; /* the controller has yet to take it from a Service */
     bool is_former;   /* no longer in the prefix of its pool, and announced for another hour */
@@ -91,6 +92,17 @@ static bool is_surplus(const struct service_facts *s, struct ip ip)
     return wanted <= 0 || !(ip.family == IP_V4 ? s->has_v4 : s->has_v6);
 }
 
+/* The addresses of a Service stay together, so each one's sharers matter to all. */
+static void note_edit(unsigned services)
+{
+    for (; services != 0; services &= services - 1) {
+        const struct service_facts *s = &facts()->services[__builtin_ctz(services)];
+
+        for (size_t i = 0; i < s->ip_count; i++)
+            record_of(wire_address(s->ips[i]))->edited_at = clock_now();
+    }
+}
+
 /* Returns the nodes that have what the Services need. */
 static unsigned read_services(struct record *r, struct ip ip)
 {
@@ -115,7 +127,11 @@ static unsigned read_services(struct record *r, struct ip ip)
     }
     stamp(r->changed_at, ready ^ r->ready);
     r->ready = ready;
-    r->edited_at = services != r->services ? clock_now() : r->edited_at;
+    if (services != r->services) {
+        r->services_at = clock_now();
+        note_edit(services | r->services);
+        r->edited_at = clock_now();
+    }
     r->services = services;
     r->is_shared = is_several_nodes(services);
     return serving;
@@ -177,11 +193,8 @@ static void on_service(const struct api_change *c, const struct service_facts *w
             state.wish_ended_at[service] = clock_now();
         state.is_wished[service] = c->author == NULL && home != NULL;
     }
-    for (size_t i = 0; i < s->ip_count; i++) {
-        struct record *r = record_of(wire_address(s->ips[i]));
-
-        r->edited_at = is_edited ? clock_now() : r->edited_at;
-    }
+    if (is_edited)
+        note_edit(1U << service);
 }
 
 void announcing_on_change(const struct api_change *c, const struct facts *before)
@@ -283,7 +296,7 @@ static void check_gap(const struct look *l)
     struct track *t = l->track;
     unsigned able = able_nodes(l);
     bool is_excused = l->is_split || l->is_unclear || (l->c->behind & l->c->running) != 0 ||
-                      (l->protocol == LAYER2 && (l->c->unnoticed & t->allowed) != 0);
+                      (l->c->unnoticed & t->allowed) != 0;
 
     if (t->present == 0 && t->able != 0 && !is_excused &&
         l->now - t->gap_since > (t->is_failover ? FAILOVER_NS : FIRST_NS))
@@ -291,7 +304,10 @@ static void check_gap(const struct look *l)
                 "could announce it, and no node does");
     if (t->present != 0 || t->able == 0 || is_excused)
         t->gap_since = l->now;
-    t->is_failover = able != 0 && !l->is_unclear && (l->present != 0 || t->is_failover);
+    t->is_failover = able != 0 && !l->is_unclear &&
+                     (l->present == 0 ? t->is_failover
+                                      : l->record->services_at <
+                                            l->c->nodes[__builtin_ctz(l->present)].view_from);
     t->able_since = t->able == 0 ? l->now : t->able_since;
     t->able = able;
 }

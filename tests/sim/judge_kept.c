@@ -17,6 +17,8 @@ struct kept {
     int pool, service;
     const struct api_object *deleted;
     int64_t until;
+    bool is_taken;      /* since the last rest, by a Service that did not ask for it */
+    bool is_incomplete; /* another address of the Service was given away */
 };
 
 static struct {
@@ -24,8 +26,9 @@ static struct {
     size_t count;
     struct ip used[ADDRESSES_MAX]; /* every address that was ever given; it may be kept */
     size_t used_count;
-    unsigned edited_pools; /* since the last rest */
-    bool is_off;           /* the ConfigMap may lack something */
+    unsigned edited_pools;    /* since the last rest */
+    unsigned edits[SERVICES]; /* the same */
+    bool is_off;              /* the ConfigMap may lack something */
 } state;
 
 bool requests_are_same(const struct api_object *a, const struct api_object *b)
@@ -67,8 +70,13 @@ void kept_on_deleted(int service, const struct service_facts *was,
         if (pool >= 0 && rested_pools[pool].keep > 0 && (state.edited_pools & 1U << pool) == 0 &&
             pool_reserved_for(&rested_pools[pool], was->ips[i]) == 0)
             state.all[state.count++] =
-                (struct kept){was->ips[i], pool, service, was->object,
-                              clock_now() + rested_pools[pool].keep - SECONDS(2)};
+                (struct kept){was->ips[i],
+                              pool,
+                              service,
+                              was->object,
+                              clock_now() + rested_pools[pool].keep - SECONDS(2),
+                              false,
+                              false};
     }
 }
 
@@ -134,30 +142,6 @@ static bool requests_addresses(const struct service_facts *s)
            json_object_size(json_at(s->object->json, "metadata.labels")) > 0;
 }
 
-void kept_on_given(int service, struct ip ip)
-{
-    for (size_t i = state.count; i-- > 0;) {
-        const struct kept k = state.all[i];
-        const struct pool_facts *p = &facts()->pools[k.pool];
-
-        if (k.service == service &&
-            !requests_are_same(facts()->services[service].object, k.deleted)) {
-            state.all[i] = state.all[--state.count]; /* it is back, and wants something else */
-            continue;
-        }
-        if (!pool_has(p, ip) || !pool_is_same(p, k.ip, ip) ||
-            holders_of(k.pool, ip) != 1U << service)
-            continue;
-        if (k.service != service && clock_now() < k.until &&
-            !requests_addresses(&facts()->services[service]) && has_unused(p, ip))
-            verdict_fail("A3-kept", "s%d gets %s, which is kept for s%d, while another one is free",
-                         service, ip_format(ip).s, k.service);
-        state.all[i] = state.all[--state.count];
-    }
-    if (!was_used(&(struct pool_facts){0}, ip) && state.used_count < ADDRESSES_MAX)
-        state.used[state.used_count++] = ip;
-}
-
 static bool has_reservation(int service)
 {
     for (int pool = 0; pool < POOLS; pool++) {
@@ -171,6 +155,36 @@ static bool has_reservation(int service)
     return false;
 }
 
+/* A Service that is back may rightly want other addresses, and then has no claim to the old. */
+static bool wants_back(const struct kept *k)
+{
+    const struct service_facts *s = &facts()->services[k->service];
+
+    return s->object == NULL || (requests_are_same(s->object, k->deleted) &&
+                                 !requests_addresses(s) && !has_reservation(k->service));
+}
+
+void kept_on_given(int service, struct ip ip)
+{
+    for (size_t i = 0; i < state.count; i++) {
+        struct kept *k = &state.all[i];
+        const struct pool_facts *p = &facts()->pools[k->pool];
+
+        if (!wants_back(k))
+            k->until = 0;
+        if (k->service == service || !pool_has(p, ip) || !pool_is_same(p, k->ip, ip) ||
+            holders_of(k->pool, ip) != 1U << service)
+            continue;
+        if (clock_now() < k->until && !requests_addresses(&facts()->services[service]))
+            k->is_taken = true;
+        k->until = 0;
+        for (size_t other = 0; other < state.count; other++)
+            state.all[other].is_incomplete |= state.all[other].service == k->service;
+    }
+    if (!was_used(&(struct pool_facts){0}, ip) && state.used_count < ADDRESSES_MAX)
+        state.used[state.used_count++] = ip;
+}
+
 static bool is_open(int pool)
 {
     const json_t *spec = json_at(facts()->pools[pool].object->json, "spec");
@@ -178,17 +192,36 @@ static bool is_open(int pool)
     return json_is_true(json_at(spec, "autoAssign")) && json_at(spec, "serviceAllocation") == NULL;
 }
 
+void kept_on_edit(int service)
+{
+    state.edits[service]++;
+}
+
+/* Judged at rest, since an address that looks free may be on its way to a Service. That leaves no
+ * trace if the Service is edited once more. */
+static void check_taken(struct kept *k)
+{
+    for (int s = 0; s < SERVICES; s++)
+        k->is_taken &= state.edits[s] < 2 || s == k->service;
+    if (k->is_taken && has_unused(&facts()->pools[k->pool], k->ip))
+        verdict_fail("A3-kept", "%s is kept for s%d, and given away while another one is free",
+                     ip_format(k->ip).s, k->service);
+    k->is_taken = false;
+}
+
 void kept_at_rest(void)
 {
+    for (size_t i = 0; i < state.count; i++)
+        check_taken(&state.all[i]);
+    memset(state.edits, 0, sizeof(state.edits));
     state.edited_pools = 0;
     for (size_t i = state.count; i-- > 0;) {
         const struct kept k = state.all[i];
-        const struct service_facts *s = &facts()->services[k.service];
 
-        if (s->object == NULL)
+        if (facts()->services[k.service].object == NULL)
             continue;
-        if (clock_now() < k.until && requests_are_same(s->object, k.deleted) && is_open(k.pool) &&
-            !requests_addresses(s) && !has_reservation(k.service) && holders_of(k.pool, k.ip) == 0)
+        if (clock_now() < k.until && !k.is_incomplete && wants_back(&k) && is_open(k.pool) &&
+            holders_of(k.pool, k.ip) == 0)
             verdict_fail("A3-forgotten", "s%d does not get back %s", k.service, ip_format(k.ip).s);
         state.all[i] = state.all[--state.count];
     }

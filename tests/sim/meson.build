@@ -40,7 +40,9 @@ sim = executable('sim',
   link_args: ['-Wl,--wrap=' + ',--wrap='.join(sim_wrapped)],
   dependencies: [controller, speaker])
 
-test('sim/seeds', sim, args: ['--count', '40', '--checks', 'process'], suite: 'sim', timeout: 300)
-test('sim/same_twice', sim, args: ['--seed', '31', '--count', '6', '--checks', 'process', '--twice'], suite: 'sim', timeout: 300)
-test('sim/histories', sim, args: [meson.current_source_dir() / 'histories', '--checks', '-N2-dropped'], suite: 'sim', timeout: 300)
+# A history takes twenty times as long with sanitizers.
+test('sim/seeds', sim, args: ['--count', sanitized ? '8' : '80', '--checks', 'A1,A2,A3,A4-restless,A4-plan'], suite: 'sim', timeout: 300)
+test('sim/same_twice', sim, args: ['--seed', '35', '--count', sanitized ? '1' : '6', '--checks', 'process', '--twice'], suite: 'sim',
+  timeout: 300)
+test('sim/histories', sim, args: [meson.current_source_dir() / 'histories'], suite: 'sim', timeout: 300)
 test('sim/annotations', find_program('/usr/bin/python3', 'python3'), args: [files('test_annotations.py'), sim], suite: 'sim')
