@@ -27,7 +27,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tools"))
 from lab import netns
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-os.environ["OPTIMIZED_PEERS"] = "1"  # for tools/build-cluster
+os.environ.setdefault("OPTIMIZED_PEERS", "1")  # for tools/build-cluster; an empty value takes the programs of the tests
 
 SKIPPED = 77  # exit status, as meson and automake have it
 ETH_P_ARP = 0x0806

@@ -35,8 +35,14 @@ struct connection {
     bool is_connected, is_late;
 };
 
+union address {
+    struct sockaddr any;
+    struct sockaddr_in v4;
+    struct sockaddr_in6 v6;
+};
+
 struct client {
-    struct sockaddr_in to, from;
+    union address to, from;
     int poll;
     struct connection *slots; /* a ring: begun in order, so they also time out in order */
     unsigned long begun, oldest, late, lost;
@@ -71,15 +77,15 @@ static void begin(struct client *c)
     struct connection *i = &c->slots[c->begun++ % SLOTS];
     struct epoll_event event = {.events = EPOLLOUT, .data.ptr = i};
 
-    *i = (struct connection){.fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0),
+    *i = (struct connection){.fd = socket(c->to.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK, 0),
                              .start = mono_now()};
     if (i->fd < 0 ||
         setsockopt(i->fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &yes, sizeof(yes)) < 0 ||
-        bind(i->fd, (const struct sockaddr *)&c->from, sizeof(c->from)) < 0) {
+        bind(i->fd, &c->from.any, sizeof(c->from)) < 0) {
         perror("connect: source address");
         exit(1);
     }
-    if (connect(i->fd, (const struct sockaddr *)&c->to, sizeof(c->to)) < 0 && errno != EINPROGRESS)
+    if (connect(i->fd, &c->to.any, sizeof(c->to)) < 0 && errno != EINPROGRESS)
         end(c, i, false);
     else if (epoll_ctl(c->poll, EPOLL_CTL_ADD, i->fd, &event) < 0)
         abort();
@@ -144,17 +150,26 @@ static void run(struct client *c, int rate)
     }
 }
 
+static bool parse_address(union address *ret, const char *text, uint16_t port)
+{
+    if (strchr(text, ':') != NULL) {
+        ret->v6 = (struct sockaddr_in6){.sin6_family = AF_INET6, .sin6_port = htons(port)};
+        return inet_pton(AF_INET6, text, &ret->v6.sin6_addr) == 1;
+    }
+    ret->v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons(port)};
+    return inet_pton(AF_INET, text, &ret->v4.sin_addr) == 1;
+}
+
 int main(int argc, char **argv)
 {
-    struct client c = {.to.sin_family = AF_INET, .from.sin_family = AF_INET};
+    struct client c = {0};
     int rate = argc == 5 ? atoi(argv[3]) : 0;
 
-    if (rate < 1 || rate > RATE_MAX || inet_pton(AF_INET, argv[1], &c.to.sin_addr) != 1 ||
-        inet_pton(AF_INET, argv[4], &c.from.sin_addr) != 1) {
+    if (rate < 1 || rate > RATE_MAX || !parse_address(&c.to, argv[1], (uint16_t)atoi(argv[2])) ||
+        !parse_address(&c.from, argv[4], 0)) {
         fputs("usage: connect ADDRESS PORT RATE SOURCE\n", stderr);
         return 2;
     }
-    c.to.sin_port = htons((uint16_t)atoi(argv[2]));
     c.poll = epoll_create1(EPOLL_CLOEXEC);
     c.slots = xcalloc(SLOTS, sizeof(*c.slots));
     signal(SIGTERM, stop);

@@ -10,6 +10,7 @@ controllers. Any number of labs run at the same time. Everything ends with the b
 """
 import atexit
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -17,7 +18,7 @@ import shutil
 import signal
 import subprocess
 
-from lab import cgroups, images, netns, runtime
+from lab import cgroups, images, lan, netns, runtime
 from lab.cluster import ControlPlane
 from lab.folder import NODES, binary
 from lab.programs import PATIENCE, folder_of
@@ -26,6 +27,9 @@ HERE = pathlib.Path(__file__).resolve().parent
 PLANE, CLIENT = "192.0.2.1", "192.0.2.9"
 ADDRESSES = {name: f"192.0.2.{11 + i}" for i, name in enumerate(NODES)}
 PODS = {name: f"198.18.{1 + i}.0/24" for i, name in enumerate(NODES)}
+CLIENT6 = "2001:db8::9"
+ADDRESSES6 = {name: f"2001:db8::{11 + i}" for i, name in enumerate(NODES)}
+PODS6 = {name: f"2001:db8:{1 + i}::/64" for i, name in enumerate(NODES)}
 SERVICES = "198.19.0.0/16"  # of ControlPlane
 
 CONTAINERD_SOCKET = "/run/containerd/containerd.sock"
@@ -62,12 +66,14 @@ class Plane(ControlPlane):
 class Lab:
     _open = set()
 
-    def __init__(self, pack=lambda _: None, nodes=NODES, proxy_mode="nftables"):
-        """`pack` puts archives with more images into a folder, where ours is already. The mode is that of kube-proxy."""
+    def __init__(self, pack=lambda _: None, nodes=NODES, proxy_mode="nftables", dual_stack=False):
+        """`pack` puts archives with more images into a folder, where ours is already. The mode is that of kube-proxy. With
+        `dual_stack`, nodes, Pods and the client also have IPv6 addresses."""
         cgroups.remove_leftovers()
         self.runtime, self.kube = runtime.folder(), folder_of("kube") / "kube"
         self.net = netns.Net()
         self.pack, self.proxy_mode, self.plane = pack, proxy_mode, None
+        self.dual_stack = dual_stack
         self.names, self.nodes = nodes, {}  # Programs by name
         Lab._open.add(self)
 
@@ -140,6 +146,17 @@ class Lab:
             for name in self.names:
                 if name != ns:
                     net.run(ns, "ip", "route", "add", PODS[name], "via", ADDRESSES[name])
+        if self.dual_stack:
+            self._add_ipv6()
+
+    def _add_ipv6(self):
+        lan.address(self.net, "client", "eth0", CLIENT6 + "/64")
+        for name in self.names:
+            lan.without_dad(self.net, name)
+            lan.forward(self.net, name)
+            lan.address(self.net, name, "eth0", ADDRESSES6[name] + "/64")
+        for name, other in itertools.permutations(self.names, 2):
+            self.net.run(name, "ip", "route", "add", PODS6[other], "via", ADDRESSES6[other])
 
     def _make_images(self):
         folder = self.folder / "images"
@@ -152,9 +169,11 @@ class Lab:
     def _start_node(self, name):
         folder = self.folder / "nodes" / name
         configure_containerd(folder, self.runtime)
+        families = [(ADDRESSES[name], PODS[name], "0.0.0.0/0"), *([(ADDRESSES6[name], PODS6[name], "::/0")] if self.dual_stack else [])]
+        addresses, subnets, defaults = zip(*families, strict=True)
         (folder / "cni" / "10-lab.conflist").write_text(json.dumps({"cniVersion": "0.3.1", "name": "lab", "plugins": [{
-            "type": "ptp", "ipam": {"type": "host-local", "dataDir": "/run/cni", "routes": [{"dst": "0.0.0.0/0"}],
-                                    "ranges": [[{"subnet": PODS[name]}]]}}]}))
+            "type": "ptp", "ipam": {"type": "host-local", "dataDir": "/run/cni", "routes": [{"dst": d} for d in defaults],
+                                    "ranges": [[{"subnet": s}] for s in subnets]}}]}))
         group = f"{self.net.tag}/{name}"
         cgroups.make(group)
         (folder / "kubelet.json").write_text(json.dumps(self._kubelet("/" + group)))
@@ -162,7 +181,7 @@ class Lab:
         shutil.copy(self.plane.kubeconfig_of("kubelet-" + name, certificate="kubelet-" + name), folder / "kubelet.kubeconfig")
         self.nodes[name] = self.plane.run("node-" + name, node(self.net, name, folder, self.runtime, [
             self.kube, "kubelet", "--config=kubelet.json", "--kubeconfig=kubelet.kubeconfig", "--hostname-override=" + name,
-            "--node-ip=" + ADDRESSES[name], "--root-dir=/var/lib/kubelet"]))
+            "--node-ip=" + ",".join(addresses), "--root-dir=/var/lib/kubelet"]))
 
     def _kubelet(self, group):
         return {**for_this_machine(group), "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration",

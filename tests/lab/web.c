@@ -27,8 +27,8 @@ static void answer(int client)
 
 int main(void)
 {
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(PORT)};
-    int server = socket(AF_INET, SOCK_STREAM, 0), on = 1;
+    struct sockaddr_in6 at = {.sin6_family = AF_INET6, .sin6_port = htons(PORT)}; // and IPv4
+    int server = socket(AF_INET6, SOCK_STREAM, 0), on = 1;
 
     signal(SIGTERM, leave); // the first process of a container has no default action
     signal(SIGPIPE, SIG_IGN);
