@@ -5,7 +5,7 @@ import pytest
 from lab import programs
 from lab.client import ApiError
 from lab.netns import until
-from lab.objects import pool
+from lab.objects import gateway, pool
 from lab.programs import PATIENCE
 
 # What each implementation writes on the Service, from its source, and where the Service is.
@@ -17,12 +17,6 @@ LABELS = {
     "contour": ({"projectcontour.io/owning-gateway-name": "edge"}, "default"),
 }
 NAMED = LABELS["gateway api"][0]
-
-
-def gateway(*addresses, name="edge"):
-    return {"apiVersion": "gateway.networking.k8s.io/v1", "kind": "Gateway", "metadata": {"name": name, "namespace": "default"},
-            "spec": {"gatewayClassName": "any", "listeners": [{"name": "http", "port": 80, "protocol": "HTTP"}],
-                     "addresses": [{"value": a} for a in addresses]}}
 
 
 @pytest.fixture

@@ -37,6 +37,12 @@ def deployment(name="controller", namespace=NAMESPACE):
                                   "spec": {"containers": [{"name": "main", "image": "none.invalid/none"}]}}}}
 
 
+def gateway(*addresses, name="edge"):
+    return {"apiVersion": "gateway.networking.k8s.io/v1", "kind": "Gateway", "metadata": {"name": name, "namespace": "default"},
+            "spec": {"gatewayClassName": "any", "listeners": [{"name": "http", "port": 80, "protocol": "HTTP"}],
+                     "addresses": [{"value": a} for a in addresses]}}
+
+
 def ips(obj):
     """The addresses in the status of a Service."""
     return [i["ip"] for i in obj.get("status", {}).get("loadBalancer", {}).get("ingress", [])]
