@@ -29,6 +29,7 @@ struct membership {
     struct ip at;              /* our address for the others */
     struct gossip_addr *peers; /* owned */
     size_t peer_count;
+    bool has_new_peers; /* since they were passed to the gossip */
     bool join_again;    /* requested during a join */
     struct mono sought; /* last membership_seek */
     bool events_ready;
@@ -119,10 +120,15 @@ static void on_settle(evutil_socket_t fd, short what, void *arg)
 /* Members have come or gone. */
 static void on_members(evutil_socket_t fd, short what, void *arg)
 {
+    struct membership *m = arg;
+
     (void)fd;
     (void)what;
-    update_fast(arg);
-    settle(arg);
+    if (m->has_new_peers)
+        gossip_session_set_seeds(m->gossip, m->peers, m->peer_count);
+    m->has_new_peers = false;
+    update_fast(m);
+    settle(m);
 }
 
 /* The network is back: find out what the others have decided meanwhile. */
@@ -159,15 +165,30 @@ static void log_event(const char *name, struct gossip_addr addr, enum gossip_act
              F_S("node name", name), F_S("node event", event_name(kind)));
 }
 
+/* A speaker that has started after our list was made is looked for, too, when it has failed. */
+static void add_peer(struct membership *m, struct gossip_addr addr)
+{
+    for (size_t i = 0; i < m->peer_count; i++) {
+        if (gossip_addr_eq(m->peers[i], addr))
+            return;
+    }
+    m->peers = xreallocarray(m->peers, m->peer_count + 1, sizeof(*m->peers));
+    m->peers[m->peer_count++] = addr;
+    m->has_new_peers = true;
+}
+
 static void on_gossip(void *arg, enum gossip_action_kind kind, const char *name,
                       struct gossip_addr addr)
 {
     struct membership *m = arg;
+    struct roster_loss loss;
 
     roster_on_gossip(m->roster, mono_now(), kind, name, addr);
     log_event(name, addr, kind);
     if (m->gossip == NULL)
         return; /* called from gossip_session_new */
+    if (kind == GOSSIP_TELL_LEAVE && roster_loss(m->roster, name, &loss) && !loss.has_left)
+        add_peer(m, addr);
     event_active(&m->members, EV_TIMEOUT, 0);
     report(m);
 }
