@@ -431,7 +431,7 @@ static bool is_announced(const struct event_scope *e, const struct handover_serv
     if (!sum->any_announced)
         return sum->any_ready && !sum->any_waits && (s->is_shared || !sum->any_kept) &&
                sum->role >= ROLE_ABLE;
-    if (is_elected || (was && sum->any_offered))
+    if (is_elected || (sum->any_offered && (was || e->c.has_messages)))
         return true;
     return e->c.has_messages && sum->role >= ROLE_ABLE && (!s->is_shared || sum->all_announced) &&
            (was || s->protocol == ANNOUNCE_LAYER2);

@@ -217,7 +217,7 @@ static void start_wanting(struct step *s)
 static unsigned ask_limit(const struct handover_fsm *f)
 {
     if (f->wish.is_steady)
-        return f->is_failover || f->wish.is_new ? 8 : 40;
+        return f->is_failover || f->wish.is_new || f->wish.unfit != 0 ? 8 : 40;
     return f->is_failover && f->is_exclusive ? 1 : 8;
 }
 
