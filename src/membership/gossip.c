@@ -333,6 +333,7 @@ struct gossip_session {
     struct gossip_conns *conns;
     int udp, listener;
     bool events_ready, is_admitted;
+    bool is_acting; /* session_act is running */
     struct event udp_event, listener_event, timer;
     uint8_t *packet; /* GOSSIP_PACKET_MAX bytes to receive into */
     struct log_limit limit_send, limit_peer, limit_drop, limit_refused, limit_conflict, limit_full;
@@ -511,13 +512,19 @@ static void session_arm(struct gossip_session *s)
     (void)evtimer_add(&s->timer, &tv); /* fails only without memory */
 }
 
-/* Call it after every event of the state machine. */
+/* Call it after every event of the state machine. A callback may cause another event; its actions
+ * are left to the outer call, since taking the next action frees the bytes that the callback has.
+ */
 static void session_act(struct gossip_session *s)
 {
     struct gossip_action a;
 
+    if (s->is_acting)
+        return;
+    s->is_acting = true;
     while (gossip_next_action(s->fsm, &a))
         session_perform(s, &a);
+    s->is_acting = false;
     log_drops(s);
     log_refused(s);
     session_arm(s);
