@@ -36,7 +36,7 @@ void config_add_gateways(struct builder *b)
     struct gateway_request *requests = arena_calloc(b->arena, all->count, sizeof(*requests));
 
     b->snap->gateways = requests;
-    b->snap->envoy_namespace = arena_strdup(b->arena, gateway_envoy_namespace(b->in.services));
+    b->snap->envoy_namespaces = gateway_envoy_namespaces(b->in.services, b->arena);
     for (size_t i = 0; i < all->count; i++) {
         const struct object *o = all->items[i];
         struct subject s = {.b = b, .o = o, .wrapper = ""};

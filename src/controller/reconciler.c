@@ -88,13 +88,22 @@ static bool node_addresses_eq(const struct pool *a, const struct pool *b)
     return a->node_address_count == b->node_address_count;
 }
 
+static bool same_names(const struct string_list *a, const struct string_list *b)
+{
+    for (size_t i = 0; i < a->count && i < b->count; i++) {
+        if (!str_eq(a->items[i], b->items[i]))
+            return false;
+    }
+    return a->count == b->count;
+}
+
 /* Compares the printed configurations, which are complete except for the addresses of nodes and the
- * namespace of Envoy Gateway. */
+ * namespaces of Envoy Gateway. */
 static bool is_same(const struct snapshot *a, const struct snapshot *b)
 {
     CLEANUP(text_done) struct text x = {0}, y = {0};
 
-    if (a == NULL || !str_eq(a->envoy_namespace, b->envoy_namespace))
+    if (a == NULL || !same_names(&a->envoy_namespaces, &b->envoy_namespaces))
         return false;
     config_print(&x, a);
     config_print(&y, b);
@@ -398,7 +407,7 @@ static void on_service(struct reconciler *r, const struct kube_change *change)
         (change->new == NULL || !str_eq(change->old->meta.uid, change->new->meta.uid)))
         on_gone(r, change->old);
     if ((change->old == NULL || change->new == NULL) &&
-        str_eq((change->new != NULL ? change->new : change->old)->meta.name, ENVOY_SERVICE))
+        gateway_is_envoy_service((change->new != NULL ? change->new : change->old)->meta.name))
         r->config_due = true;
     /* A pool, reservation or Gateway that has arrived just before it counts for a new Service. */
     if (r->config_due && r->cfg != NULL && !r->is_stopped && change->old == NULL &&

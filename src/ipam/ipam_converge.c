@@ -259,11 +259,12 @@ static void emit_gateway(struct run *r, const struct ipam_reason *why)
 /* Returns false, with the reason in `why`, if the labels of the Service do not count. */
 static bool is_its_gateway(const struct run *r, struct ipam_reason *why)
 {
-    const char *namespace = r->service->meta.namespace, *envoy = r->m->cfg->envoy_namespace;
+    const char *namespace = r->service->meta.namespace;
 
-    if (str_eq(namespace, r->claim.gateway->namespace) || str_eq(namespace, envoy))
+    if (str_eq(namespace, r->claim.gateway->namespace) ||
+        string_list_has(&r->m->cfg->envoy_namespaces, namespace))
         return true;
-    *why = (struct ipam_reason){.code = IPAM_NOT_ITS_GATEWAY, .text = envoy};
+    *why = (struct ipam_reason){.code = IPAM_NOT_ITS_GATEWAY};
     return false;
 }
 

@@ -220,9 +220,7 @@ static void add_sentence(struct text *t, const struct ipam_reason *r)
         text_add(t, " is still in the status of another Service, which cannot be updated");
         return;
     case IPAM_NOT_ITS_GATEWAY:
-        text_printf(
-            t, "it is neither in the namespace of the Gateway nor in %s, that of Envoy Gateway",
-            r->text);
+        text_add(t, "it is neither in the namespace of the Gateway nor in one of Envoy Gateway");
         return;
     case IPAM_HAS_ANOTHER:
         text_add(t, "it keeps the address that it has, ");

@@ -3,6 +3,8 @@
 
 #include "base/text.h"
 
+#include <string.h>
+
 /*
  * The labels that Gateway implementations put on the Services they create. GEP-1762 defines the
  * first one: Istio, NGINX Gateway Fabric 2, Cilium, Contour, kgateway and Kong's operator use it.
@@ -35,19 +37,26 @@ struct gateway_name gateway_of_service(const struct meta *service)
 
 #define ENVOY_NAMESPACE "envoy-gateway-system"
 
-const char *gateway_envoy_namespace(struct object_list services)
+bool gateway_is_envoy_service(const char *name)
 {
-    const struct meta *oldest = NULL;
+    static const char end[] = "envoy-gateway";
+    size_t len = strlen(name);
 
+    return len >= strlen(end) && str_eq(name + len - strlen(end), end);
+}
+
+struct string_list gateway_envoy_namespaces(struct object_list services, struct arena *a)
+{
+    struct string_list all = {.count = 1};
+    size_t room = 1;
+
+    for (size_t i = 0; i < services.count; i++)
+        room += gateway_is_envoy_service(services.items[i]->meta.name) ? 1 : 0;
+    all.items = arena_calloc(a, room, sizeof(*all.items));
+    all.items[0] = ENVOY_NAMESPACE;
     for (size_t i = 0; i < services.count; i++) {
-        const struct meta *m = &services.items[i]->meta;
-
-        if (!str_eq(m->name, ENVOY_SERVICE))
-            continue;
-        if (str_eq(m->namespace, ENVOY_NAMESPACE))
-            return ENVOY_NAMESPACE;
-        if (oldest == NULL || m->created_ns < oldest->created_ns)
-            oldest = m;
+        if (gateway_is_envoy_service(services.items[i]->meta.name))
+            all.items[all.count++] = arena_strdup(a, services.items[i]->meta.namespace);
     }
-    return oldest != NULL ? oldest->namespace : ENVOY_NAMESPACE;
+    return all;
 }

@@ -11,9 +11,9 @@ struct gateway_name {
 struct gateway_name gateway_of_service(const struct meta *service);
 
 /*
- * Anyone who may create a Service can set its labels. So a Service counts for a Gateway of another
- * namespace only in the namespace of Envoy Gateway itself. That is the one with its Service
- * ENVOY_SERVICE: of several the default namespace or else the oldest, without any the default.
+ * Only Envoy Gateway makes a Service for a Gateway of another namespace, in the namespace of its
+ * controller. A cluster may have several controllers. They are found by their own Service, whose
+ * name ends in "envoy-gateway"; the default namespace always counts.
  */
-#define ENVOY_SERVICE "envoy-gateway"
-const char *gateway_envoy_namespace(struct object_list services); /* borrowed from the Service */
+bool gateway_is_envoy_service(const char *name);
+struct string_list gateway_envoy_namespaces(struct object_list services, struct arena *a);

@@ -140,7 +140,7 @@ struct snapshot {
     size_t bfd_profile_count;
     const struct gateway_request *gateways; /* by namespace and name; those with addresses */
     size_t gateway_count;
-    const char *envoy_namespace; /* model/gateway.h */
+    struct string_list envoy_namespaces; /* model/gateway.h */
 };
 
 struct snapshot *snapshot_ref(struct snapshot *c);

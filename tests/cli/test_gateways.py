@@ -61,7 +61,7 @@ ENVOY = {"gateway.envoyproxy.io/owning-gateway-name": "edge", "gateway.envoyprox
 
 @pytest.mark.parametrize("namespace, installed_in, want", [
     ("default", [], "192.0.2.7"), ("envoy-gateway-system", [], "192.0.2.7"), ("network", ["network"], "192.0.2.7"),
-    ("tenant", [], "192.0.2.0"), ("tenant", ["network"], "192.0.2.0"), ("a-tenant", ["a-tenant", "envoy-gateway-system"], "192.0.2.0")])
+    ("tenant", [], "192.0.2.0"), ("tenant", ["network"], "192.0.2.0"), ("second", ["second", "envoy-gateway-system"], "192.0.2.7")])
 def test_the_labels_of_envoy_count_in_its_namespace(plan, namespace, installed_in, want):
     installed = [service("envoy-gateway", n, kind="ClusterIP") for n in installed_in]
     assert plan(gateway("192.0.2.7"), *installed, service("made", namespace, labels=ENVOY))[0] == [want]
