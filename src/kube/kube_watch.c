@@ -452,6 +452,7 @@ static void act(struct subscription *s, const struct reflect_action *a)
         cancel(s);
         break;
     case REFLECT_BEGIN:
+        s->changed = 0; /* versions go back if the server was restored from a backup */
         begin_replacing(s);
         break;
     case REFLECT_REPLACED:
@@ -792,7 +793,7 @@ struct kube_position kube_watch_position(const struct kube_watch *w, enum object
         if (s->selection.kind != kind)
             continue;
         current = kube_version_number(kube_reflector_version(s->reflector));
-        /* Versions go back if the server was restored from a backup. */
+        /* While a set arrives, its objects are ahead of the position. */
         return (struct kube_position){s->changed < current ? s->changed : current, current};
     }
     return (struct kube_position){0};
