@@ -21,13 +21,14 @@ struct announced {
     struct watched *watched; /* its addresses that this node probes (announce/answers.h) */
     struct party *parties;   /* its addresses that are not at rest (announce/handover.h) */
     uint32_t ip_count;
-    uint32_t replaced;    /* number of former addresses that are still answered for */
-    uint8_t protocols;    /* a bit for each enum announce_protocol */
-    bool conflict_logged; /* the current conflict of its BGPAdvertisements was logged */
-    bool is_given;        /* set by the feed: the Service got an address just now, which no node has
-                             announced yet */
-    bool was_served;      /* some node can announce it, or could earlier */
-    uint32_t holder;      /* node last elected for its first address: moves_holder */
+    uint32_t replaced;        /* number of former addresses that are still answered for */
+    uint8_t protocols;        /* a bit for each enum announce_protocol */
+    bool conflict_logged : 1; /* the current conflict of its BGPAdvertisements was logged */
+    bool is_given : 1;   /* set by the feed: the Service got an address just now, which no node has
+                        announced yet */
+    bool was_served : 1; /* some node can announce it, or could earlier */
+    bool is_runner_up : 1; /* at the last decision it was the second candidate for Layer 2 */
+    uint32_t holder;       /* node last elected for its first address: moves_holder */
 };
 
 const struct ip *announced_ips(const struct announced *s); /* ip_count of them */

@@ -368,6 +368,8 @@ static bool put_protocol(struct announcer *a, struct announced *s, enum announce
     const char *refusal = answer->refusals[protocol];
     bool is_settled = true;
 
+    if (protocol == ANNOUNCE_LAYER2)
+        s->is_runner_up = wish.role == ROLE_RUNNER_UP;
     if (wish.role == ROLE_BARRED && s->parties == NULL && !announced_by(s, protocol))
         return true;
     if (wish.role == ROLE_ELECTED)
@@ -441,7 +443,7 @@ void announcer_drop(struct announcer *a, struct announced *s, const char *reason
     withdraw_all(a, s, reason);
     end_waiting(a, s);
     s->holder = 0;
-    s->was_served = false;
+    s->was_served = s->is_runner_up = false;
 }
 
 void announcer_flush(struct announcer *a, bool settles)

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <event2/event_struct.h>
+#include <malloc.h>
 #include <stdlib.h>
 
 #define TICK_NS (5 * NS_PER_MS) /* least time between two passes over all records */
@@ -15,6 +16,7 @@
 
 enum {
     TICK_BATCH = 1024,   /* records that are due, per callback */
+    TRIM_FROM = 256,     /* records; the memory of that many is returned to the kernel */
     REGAINED_MAX = 4096, /* addresses; with more, only gratuitous frames reveal a second owner */
 };
 
@@ -583,7 +585,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 {
     struct handover *h = arg;
     const struct event_scope e = {h, context_of(h), NULL};
-    size_t done = 0;
+    size_t done = 0, before = h->records.cap;
 
     (void)fd;
     (void)what;
@@ -597,8 +599,11 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
         }
         record_rest(h, &e.c, r);
     }
-    if (h->records.count == 0)
-        map_done(&h->records); /* free its memory */
+    if (h->records.count > 0)
+        return;
+    map_done(&h->records);
+    if (before >= TRIM_FROM)
+        malloc_trim(0);
 }
 
 struct telling {

@@ -603,8 +603,7 @@ struct handover_actions handover_fsm_on_wish(struct handover_fsm *f,
     if (!changes || handover_fsm_announces(f) || is_elected(f))
         return settle(&s);
     forget_peer(f);
-    if (wish->role == ROLE_RUNNER_UP &&
-        (wish->predecessor != wish->elected || f->state != HANDOVER_IDLE))
+    if (wish->role == ROLE_RUNNER_UP && (wish->is_unwatched || f->state != HANDOVER_IDLE))
         enter(&s, HANDOVER_WATCHING, WATCH_NS);
     else
         enter(&s, HANDOVER_IDLE, -1);

@@ -97,6 +97,7 @@ struct handover_wish {
     uint32_t unfit;              /* `peer` or `predecessor`, if that node cannot serve */
     uint32_t home;               /* ANNOTATION_HOME, with steady placement */
     bool is_steady;
+    bool is_unwatched;  /* it has just become the second candidate, or the first is another */
     bool is_new;        /* the Service has just got the address */
     bool is_start;      /* this process has just started */
     bool was_announced; /* by any node, this one included */

@@ -102,8 +102,7 @@ static struct handover_wish l2_wish(const struct handover_question *q)
     };
     const char *peer;
 
-    if (q->is_start && w.role != ROLE_ELECTED)
-        w.predecessor = w.elected; /* no election has taken place that needs watching */
+    w.is_unwatched = w.role == ROLE_RUNNER_UP && (!s->is_runner_up || w.predecessor != w.elected);
     if (w.role != ROLE_ELECTED || announced_by(s, ANNOUNCE_LAYER2))
         return w;
     peer = handover_peer_of(q->handover, s);

@@ -564,7 +564,8 @@ static const char *key_of(const struct object *service, struct arena *a)
 
 static bool is_idle(const struct announced *s)
 {
-    return s->protocols == 0 && s->watched == NULL && s->parties == NULL && !s->is_given;
+    return s->protocols == 0 && s->watched == NULL && s->parties == NULL && !s->is_given &&
+           !s->is_runner_up;
 }
 
 /* Always false for the first plan after the process has started. */

@@ -171,6 +171,7 @@ static void elect_on(struct net *n, uint32_t i, uint32_t first, enum handover_ro
 
     me->wish.predecessor = before != first ? before : me->wish.predecessor;
     me->wish.was_announced = me->wish.predecessor != 0;
+    me->wish.is_unwatched = before != first;
     me->wish.elected = first != i ? first : 0;
     me->wish.role = first != i ? role : ROLE_ELECTED;
     perform(n, i, handover_fsm_on_wish(&me->fsm, &me->c, &me->wish));
