@@ -531,7 +531,7 @@ static void hear_announcing(struct step *s, const struct handover_heard *h)
                                  : h->from != f->wish.elected || f->tries <= CONTEST_QUIET_POLLS;
 
     if (!f->is_exclusive) {
-        if (f->state == HANDOVER_OFFERING && h->stance >= STANCE_KEEPS)
+        if (f->state == HANDOVER_OFFERING && h->stance >= STANCE_KEEPS && h->age != VIEW_OLDER)
             end(s);
         return;
     }

@@ -321,6 +321,20 @@ static void an_old_view_keeps_nothing_that_it_cannot_serve(void **state)
     assert_int_equal(n.nodes[OAK].begins, 1);
 }
 
+static void an_old_route_is_no_successor(void **state)
+{
+    struct net n;
+
+    (void)state;
+    begin(&n, false, false);
+    elect_on(&n, ELM, ELM, ROLE_ELECTED);
+    pass(&n, 100);
+    n.nodes[OAK].version = 2;
+    elect_on(&n, OAK, FIR, ROLE_ABLE);
+    pass(&n, 3000);
+    assert_int_equal(owners(&n), BIT(OAK) | BIT(ELM));
+}
+
 static void the_second_stands_in_for_a_node_that_does_not_begin(void **state)
 {
     struct net n;
@@ -475,6 +489,7 @@ int main(void)
         cmocka_unit_test(the_wait_ends_when_the_old_node_fails),
         cmocka_unit_test(an_old_view_takes_nothing),
         cmocka_unit_test(an_old_view_keeps_nothing_that_it_cannot_serve),
+        cmocka_unit_test(an_old_route_is_no_successor),
         cmocka_unit_test(the_second_stands_in_for_a_node_that_does_not_begin),
         cmocka_unit_test(only_an_edit_of_the_home_moves_it),
         cmocka_unit_test(the_home_gets_nothing_back_after_a_partition),
