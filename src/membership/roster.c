@@ -36,6 +36,7 @@ struct node {
     struct roster_member m; /* `name` is owned */
     uint64_t id;            /* heartbeat_id(name) */
     bool live;              /* gossip has it as alive or suspect */
+    bool was_live;          /* at the last roster_count */
     bool counted;           /* was alive at the last roster_count */
     bool farewell;          /* it sent a leave message */
     struct member_meta meta;
@@ -381,11 +382,13 @@ bool roster_count(struct roster *r)
         struct node *n = e->value;
         bool alive = n != r->me && roster_is_alive(r, n->m.name);
 
-        if (alive && !n->counted && !n->farewell)
+        /* One that is still out has ended its announcements, but hosts may remember them. */
+        if (n != r->me && !n->farewell && ((alive && !n->counted) || (n->live && !n->was_live)))
             returned = true;
         if (alive)
             n->farewell = false;
         n->counted = alive;
+        n->was_live = n->live;
     }
     return returned;
 }
