@@ -27,6 +27,7 @@
 
 #define START_NS (2 * NS_PER_SEC)  /* longest wait at the start */
 #define DOUBT_NS (1 * NS_PER_SEC)  /* longest wait when the network is back */
+#define BEAT_NS (10 * NS_PER_MS)   /* between looks for the first heartbeat, which is no event */
 #define GRACE_NS (300 * NS_PER_MS) /* wait for further members after the first */
 
 static const char not_asked[] = "it is not asked for";
@@ -333,6 +334,8 @@ struct mono roster_deadline(const struct roster *r, struct mono now)
 
     if (r->settled)
         return (struct mono){0};
+    if (r->obstacle == NULL && !hears_a_heartbeat(r))
+        return mono_earlier(mono_add(now, BEAT_NS), r->bound);
     return mono_is_set(r->heard) && mono_before(now, grace) ? mono_earlier(grace, r->bound)
                                                             : r->bound;
 }
