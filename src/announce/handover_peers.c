@@ -11,6 +11,9 @@
 /* How long after a partition the size of each side decides between two owners. */
 #define REGAINED_NS (10 * NS_PER_SEC)
 
+/* A peer that is back this soon was taken for dead by mistake, and has kept its addresses. */
+#define MISTAKE_NS (1 * NS_PER_SEC)
+
 struct peer_entry {
     uint32_t id;
     char *name;           /* owned */
@@ -26,6 +29,7 @@ struct handover_peers {
     struct peer_entry *entries; /* sorted by id */
     uint32_t *ids;              /* of the entries */
     size_t count;
+    struct mono lost; /* when the table last shrank */
     bool has_messages;
     struct event flush;
 };
@@ -111,6 +115,8 @@ static uint16_t company_now(const struct handover_peers *p, struct mono now)
 {
     uint16_t least = p->count < UINT16_MAX ? (uint16_t)(p->count + 1) : UINT16_MAX;
 
+    if (mono_is_set(p->lost) && mono_sub(now, p->lost) < MISTAKE_NS)
+        return 0;
     for (size_t i = 0; i < p->count; i++) {
         uint16_t company = company_towards(&p->entries[i], now);
 
@@ -141,6 +147,8 @@ bool handover_peers_update(struct handover_peers *p, struct mono now, bool is_ru
             u.has_messages = false;
     }
     changes = u.has_new || u.count != p->count || u.has_messages != p->has_messages;
+    if (u.count < p->count)
+        p->lost = now;
     entries_free(p->entries, p->count);
     p->entries = u.entries;
     p->count = u.count;
