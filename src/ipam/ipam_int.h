@@ -256,7 +256,8 @@ NODISCARD enum ipam_code claim_from_pool(struct ipam *m, struct claim *c, struct
                                          struct ipam_reason *why);
 NODISCARD enum ipam_code claim_from_any(struct ipam *m, struct claim *c, struct arena *a,
                                         struct ipam_reason *why);
-/* Assigns an address that is reserved for the Service. Returns false if none is usable. */
+/* Assigns an address that is reserved for the Service, with any of the other family. Returns false
+ * if that is not possible. */
 bool claim_reserved(struct ipam *m, const struct claim *c, struct arena *a);
 /* Adds an address of the other family from the pool of `held`, the Service's only address. */
 NODISCARD enum ipam_code claim_second_family(struct ipam *m, const struct claim *c, struct ip held,

@@ -253,6 +253,8 @@ enum ipam_code claim_from_pool(struct ipam *m, struct claim *c, struct arena *a,
     count = select_ips(ips, c, f);
     if (count == 0) {
         c->takes_kept = true;
+        if (claim_reserved(m, c, a))
+            return IPAM_OK;
         f = search_pool(m, i, c, STACK_DUAL);
         count = select_ips(ips, c, f);
     }
@@ -408,6 +410,8 @@ enum ipam_code claim_from_any(struct ipam *m, struct claim *c, struct arena *a,
     f = search_all(m, c);
     if (!has_any(f)) {
         c->takes_kept = true;
+        if (claim_reserved(m, c, a))
+            return IPAM_OK;
         f = search_all(m, c);
     }
     if (!has_any(f))

@@ -139,6 +139,17 @@ static void the_second_family_follows_the_same_rules(void **state)
            .status = "192.0.2.2");
 }
 
+static void a_listed_address_is_paired_with_a_kept_one(void **state)
+{
+    CLEANUP(ipam_freep) struct ipam *m = ipam_new();
+
+    (void)state;
+    use_snapshot(
+        m, POOLS(POOL("p", "192.0.2.0/32,2001:db8::/128", .reserved = "2001:db8::=default/a")));
+    keep(m, "default/old", "192.0.2.0", 100);
+    EXPECT(m, "192.0.2.0 2001:db8::", .name = "a", .cluster = DUAL, .policy = "RequireDualStack");
+}
+
 /* The newcomer would take the port of the deleted Service. */
 static void a_sharing_key_does_not_open_a_kept_address(void **state)
 {
@@ -285,6 +296,7 @@ int main(void)
         cmocka_unit_test(a_sharing_key_does_not_open_a_kept_address),
         cmocka_unit_test(a_shared_address_is_kept_as_long_as_for_any),
         cmocka_unit_test(kept_addresses_are_taken_oldest_first),
+        cmocka_unit_test(a_listed_address_is_paired_with_a_kept_one),
         cmocka_unit_test(both_families),
         cmocka_unit_test(kept_addresses_wait_for_their_service),
         cmocka_unit_test(kept_addresses_stay_with_another_configuration),
