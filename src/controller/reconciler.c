@@ -388,9 +388,18 @@ static void on_gone(struct reconciler *r, const struct object *service)
 {
     kept_addresses_on_gone(r->kept, service);
     homes_on_gone(r->homes, service);
+    r->config_due |= gateway_is_envoy_service(service->meta.name);
 }
 
 static void read_config(struct reconciler *r);
+
+/* A pool, reservation or Gateway that has arrived just before it counts for a new Service. */
+static void on_created(struct reconciler *r, const struct object *service)
+{
+    r->config_due |= gateway_is_envoy_service(service->meta.name);
+    if (r->config_due && r->cfg != NULL && !r->is_stopped && is_pending(&service->service))
+        read_config(r);
+}
 
 /* Keeps the JSON if a write is likely. */
 static void on_service(struct reconciler *r, const struct kube_change *change)
@@ -406,13 +415,8 @@ static void on_service(struct reconciler *r, const struct kube_change *change)
     if (change->old != NULL &&
         (change->new == NULL || !str_eq(change->old->meta.uid, change->new->meta.uid)))
         on_gone(r, change->old);
-    if ((change->old == NULL || change->new == NULL) &&
-        gateway_is_envoy_service((change->new != NULL ? change->new : change->old)->meta.name))
-        r->config_due = true;
-    /* A pool, reservation or Gateway that has arrived just before it counts for a new Service. */
-    if (r->config_due && r->cfg != NULL && !r->is_stopped && change->old == NULL &&
-        is_pending(&change->new->service))
-        read_config(r);
+    if (change->old == NULL && change->new != NULL)
+        on_created(r, change->new);
     allocator_on_service(r->allocator, change->old, change->new, is_own);
     if (r->is_synced)
         schedule_work(r);
