@@ -41,6 +41,7 @@ struct announcer {
     struct moves moves;
     struct path_mtu *path_mtu;          /* NULL: off */
     bool is_complete;                   /* every Service was evaluated once */
+    struct mono completed;              /* when */
     struct ip held[HELD_ADDRESSES_MAX]; /* by other processes of this host */
     size_t held_count;
 };

@@ -353,12 +353,18 @@ static void describe_address(struct announcer *a, const struct handover_service 
     }
 }
 
+/* A node takes part in elections up to 2 s after its first evaluation (membership/roster.h). */
+static bool is_start(const struct announcer *a)
+{
+    return !a->is_complete || mono_sub(mono_now(), a->completed) < 2500 * NS_PER_MS;
+}
+
 /* Returns whether the announcement is as decided, and complete. */
 static bool put_protocol(struct announcer *a, struct announced *s, enum announce_protocol protocol,
                          const struct announce_answer *answer)
 {
     const struct handover_question question = {a->handover, s, answer, a->options.proxy_wait_ns,
-                                               !a->is_complete};
+                                               is_start(a)};
     struct handover_service service = {.announced = s,
                                        .protocol = protocol,
                                        .is_shared = answer->is_shared,
@@ -472,7 +478,9 @@ void announcer_forget(struct announcer *a, struct announced *s)
 
 void announcer_complete(struct announcer *a)
 {
-    if (!a->is_complete)
-        peering_complete(a->peering);
+    if (a->is_complete)
+        return;
+    peering_complete(a->peering);
     a->is_complete = true;
+    a->completed = mono_now();
 }

@@ -374,6 +374,8 @@ static bool stays(const struct step *s)
 
     if (is_elected(f))
         return true;
+    if (f->wish.home == 0 && f->wish.is_start)
+        return false; /* so addresses spread over nodes that start together */
     if (f->wish.home == f->wish.elected && mono_is_set(f->provisional) &&
         mono_before(s->c->now, f->provisional))
         return false;

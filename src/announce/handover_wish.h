@@ -10,7 +10,7 @@ struct handover_question {
     const struct announced *announced;
     const struct announce_answer *answer;
     int64_t proxy_wait_ns; /* 0: no node waits for its proxy */
-    bool is_start;         /* the first evaluation of all Services */
+    bool is_start;         /* this process has just started */
 };
 
 /* The wish for every address of the Service, without obstacles. */

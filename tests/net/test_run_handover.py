@@ -57,7 +57,7 @@ def test_steady_placement_moves_only_the_addresses_of_a_node_that_ends(cluster):
     cluster.start("oak", "elm", args=PEERS)
     cluster.until_adopted(lambda s: sum(m["alive"] for m in s["members"]) == 2)
     for p in cluster.processes.values():
-        p.until_status(lambda s: s["upSeconds"] >= 4)
+        p.until_status(lambda s: s["upSeconds"] >= 5)
     before = {a["address"]: name for name, p in cluster.processes.items() for a in p.status()["announcing"]}
     assert len(before) == 12
 

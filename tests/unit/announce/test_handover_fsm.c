@@ -369,6 +369,20 @@ static void only_an_edit_of_the_home_moves_it(void **state)
     assert_int_equal(n.ms_with[0], 0);
 }
 
+static void addresses_spread_over_nodes_that_start_together(void **state)
+{
+    struct net n;
+
+    (void)state;
+    begin(&n, true, true);
+    set_homes(&n, 0);
+    n.nodes[OAK].wish.is_start = true;
+    elect(&n, ELM, ROLE_ELIGIBLE);
+    pass(&n, 10);
+    assert_int_equal(owners(&n), BIT(ELM));
+    assert_int_equal(n.ms_with[0], 0);
+}
+
 static void the_home_gets_nothing_back_after_a_partition(void **state)
 {
     struct net n;
@@ -492,6 +506,7 @@ int main(void)
         cmocka_unit_test(an_old_route_is_no_successor),
         cmocka_unit_test(the_second_stands_in_for_a_node_that_does_not_begin),
         cmocka_unit_test(only_an_edit_of_the_home_moves_it),
+        cmocka_unit_test(addresses_spread_over_nodes_that_start_together),
         cmocka_unit_test(the_home_gets_nothing_back_after_a_partition),
         cmocka_unit_test(speakers_that_start_together_respect_the_home),
         cmocka_unit_test(without_statements_the_elected_node_remains),
