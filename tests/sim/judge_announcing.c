@@ -265,7 +265,9 @@ static bool must_go_on(const struct look *l, int node)
     if (l->is_split || !is_certain(l, node) || t->stopped_at > l->now - VIEW_NS ||
         (l->record->is_local && (c->bad_proxies & bit) != 0))
         return false;
-    if (l->protocol == BGP && state.forced_until[node] >= c->nodes[node].view_from)
+    /* The routes of a node that has crashed end when it connects again. */
+    if (l->protocol == BGP && (state.forced_until[node] >= c->nodes[node].view_from ||
+                               (c->starting & bit) != 0 || (c->unnoticed & bit) != 0))
         return false;
     return (c->leaving & bit) == 0 ||
            ((t->able & ~bit) != 0 && t->able_since < l->now - FIRST_NS && c->behind == 0 &&

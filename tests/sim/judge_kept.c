@@ -164,6 +164,13 @@ static bool wants_back(const struct kept *k)
                                  !requests_addresses(s) && !has_reservation(k->service));
 }
 
+/* It may have joined the Service before the controller saw the deletion. */
+static bool has_key_of(int service, const struct kept *k)
+{
+    return str_eq(facts()->services[service].sharing_key,
+                  json_annotation(k->deleted->json, "metallb.io/" ANNOTATION_SHARING));
+}
+
 void kept_on_given(int service, struct ip ip)
 {
     for (size_t i = 0; i < state.count; i++) {
@@ -175,7 +182,8 @@ void kept_on_given(int service, struct ip ip)
         if (k->service == service || !pool_has(p, ip) || !pool_is_same(p, k->ip, ip) ||
             holders_of(k->pool, ip) != 1U << service)
             continue;
-        if (clock_now() < k->until && !requests_addresses(&facts()->services[service]))
+        if (clock_now() < k->until && !requests_addresses(&facts()->services[service]) &&
+            !has_key_of(service, k))
             k->is_taken = true;
         k->until = 0;
         for (size_t other = 0; other < state.count; other++)
