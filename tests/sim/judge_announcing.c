@@ -219,6 +219,7 @@ struct look {
     enum protocol protocol;
     int64_t now;
     unsigned nodes, present;
+    unsigned late; /* nodes of which the router has old routes */
     bool is_split; /* or shortly after */
     bool is_unclear;
 };
@@ -262,12 +263,12 @@ static bool must_go_on(const struct look *l, int node)
 
     if ((t->allowed & c->running & bit) == 0 && (t->allowed & c->leaving & bit) == 0)
         return false;
-    if (l->is_split || !is_certain(l, node) || t->stopped_at > l->now - VIEW_NS ||
-        (l->record->is_local && (c->bad_proxies & bit) != 0))
+    if (l->is_split || (l->late & t->allowed) != 0 || !is_certain(l, node) ||
+        t->stopped_at > l->now - VIEW_NS || (l->record->is_local && (c->bad_proxies & bit) != 0))
         return false;
     /* The routes of a node that has crashed end when it connects again. */
     if (l->protocol == BGP && (state.forced_until[node] >= c->nodes[node].view_from ||
-                               (c->starting & bit) != 0 || (c->unnoticed & bit) != 0))
+                               ((c->healthy | c->leaving) & bit) == 0))
         return false;
     return (c->leaving & bit) == 0 ||
            ((t->able & ~bit) != 0 && t->able_since < l->now - FIRST_NS && c->behind == 0 &&
@@ -298,7 +299,7 @@ static void check_gap(const struct look *l)
     struct track *t = l->track;
     unsigned able = able_nodes(l);
     bool is_excused = l->is_split || l->is_unclear || (l->c->behind & l->c->running) != 0 ||
-                      (l->c->unnoticed & t->allowed) != 0;
+                      ((l->c->unnoticed | l->late) & t->allowed) != 0;
 
     if (t->present == 0 && t->able != 0 && !is_excused &&
         l->now - t->gap_since > (t->is_failover ? FAILOVER_NS : FIRST_NS))
@@ -317,7 +318,7 @@ static void check_gap(const struct look *l)
 static void check_unfit(const struct look *l)
 {
     struct track *t = l->track;
-    unsigned unfit = l->record->is_former ? 0 : l->present & ~t->allowed & l->c->running;
+    unsigned unfit = l->record->is_former ? 0 : l->present & ~t->allowed & l->c->running & ~l->late;
     int64_t bound = UNFIT_NS + (l->c->bad_proxies != 0 ? PROXY_NS : 0);
 
     stamp(t->unfit_since, (l->present | t->present) & ~(unfit & t->unfit));
@@ -414,6 +415,7 @@ void announcing_look(const struct circumstances *c, struct address *a)
         l.track = &l.record->tracks[l.protocol];
         l.nodes = a->nodes[l.protocol];
         l.present = l.nodes & c->attached;
+        l.late = l.protocol == BGP ? router_late_nodes() : 0;
         if ((l.nodes | l.track->seen | l.track->allowed | l.track->able) == 0 &&
             l.track->dropper < 0)
             continue;

@@ -31,6 +31,16 @@ bool router_has_session(int node)
     return sessions[node].is_established;
 }
 
+unsigned router_late_nodes(void)
+{
+    unsigned nodes = 0;
+
+    for (int n = 0; n < NODES_MAX; n++)
+        nodes |=
+            sessions[n].socket != NULL && sessions[n].socket->peer->tries > 0 ? NODE_BIT(n) : 0;
+    return nodes;
+}
+
 static void session_end(struct session *s)
 {
     if (s->socket == NULL)

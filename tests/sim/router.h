@@ -8,3 +8,5 @@ enum { ROUTER_ASN = 64500, NODES_ASN = 64501 };
 
 void router_start(void);
 bool router_has_session(int node);
+/* The nodes whose messages wait for a retransmission, or are arriving by one. */
+unsigned router_late_nodes(void);

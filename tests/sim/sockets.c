@@ -256,9 +256,9 @@ static void on_transmit(struct alarm *a)
     bool is_syn = s->state == STREAM_CONNECTS;
 
     if (network_passes(s->host, host)) {
-        s->tries = 0;
         while (!STAILQ_EMPTY(&s->unsent))
             stream_deliver(s, host, segments_take(&s->unsent));
+        s->tries = 0;
         alarm_clear(a);
     } else if (s->tries == (is_syn ? SYN_TRIES : DATA_TRIES)) {
         stream_fail(s, ETIMEDOUT);
