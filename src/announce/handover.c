@@ -159,6 +159,8 @@ static bool is_needed(const struct record *r)
     for (const struct party *p = r->parties; p != NULL; p = p->next) {
         if (p->is_lasting || p->is_announced != handover_fsm_announces(&r->fsm))
             return true;
+        if (p->is_announced && p->wish.role != ROLE_ELECTED)
+            return true; /* see adopt */
     }
     return r->parties != NULL && !handover_fsm_is_at_rest(&r->fsm);
 }
