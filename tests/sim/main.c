@@ -228,12 +228,19 @@ static bool parse_number(int64_t *ret, const char *text)
 static bool parse_options(struct options *o, int argc, char **argv)
 {
     static const struct option all[] = {
-        {"seed", required_argument, NULL, 0},    {"count", required_argument, NULL, 0},
-        {"seconds", required_argument, NULL, 0}, {"jobs", required_argument, NULL, 0},
-        {"steps", required_argument, NULL, 0},   {"checks", required_argument, NULL, 'c'},
-        {"kinds", required_argument, NULL, 'k'}, {"keep-going", no_argument, NULL, 'g'},
-        {"shrink", no_argument, NULL, 's'},      {"twice", no_argument, NULL, 't'},
-        {"print", no_argument, NULL, 'p'},       {0},
+        {"seed", required_argument, NULL, 0},
+        {"count", required_argument, NULL, 0},
+        {"seconds", required_argument, NULL, 0},
+        {"jobs", required_argument, NULL, 0},
+        {"steps", required_argument, NULL, 0},
+        {"checks", required_argument, NULL, 'c'},
+        {"kinds", required_argument, NULL, 'k'},
+        {"keep-going", no_argument, NULL, 'g'},
+        {"shrink", no_argument, NULL, 's'},
+        {"twice", no_argument, NULL, 't'},
+        {"print", no_argument, NULL, 'p'},
+        {"help", no_argument, NULL, '?'},
+        {0},
     };
     int64_t *const numbers[] = {&o->seed, &o->count, &o->seconds, &o->jobs, &o->steps};
 
