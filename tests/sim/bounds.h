@@ -48,7 +48,8 @@
  *                                                               stopped. After SIGTERM, as below.
  *   N2-failover     No node announces for FAILOVER_NS after     Split, unclear. A speaker is
  *                   the last one stopped, and one is able.      behind. An allowed node is
- *   N2-unannounced  The same for FIRST_NS, if none announced.   unnoticed.
+ *   N2-unannounced  The same for PROMPT_NS, if none announced;  unnoticed.
+ *                   FIRST_NS while a proxy is disturbed.
  *   N3-moved        An address passes from node X to Y without  Unclear.
  *                   a cause within CAUSE_NS: an edit of its
  *                   Services, or a change of X; with steady
@@ -78,6 +79,7 @@ enum { WRITES_MAX = 150 };
 #define NEIGHBOUR_NS SECONDS(1)
 #define ROUTE_SKEW_NS MS(2) /* the updates of two nodes take different times to the router */
 #define FAILOVER_NS MS(500)
+#define PROMPT_NS MS(1500)  /* less than --wait-for-proxy */
 #define FIRST_NS SECONDS(3) /* --wait-for-proxy, and conflict detection */
 #define START_NS SECONDS(3) /* a speaker waits 2 s for the other members */
 #define CAUSE_NS SECONDS(3)

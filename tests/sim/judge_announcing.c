@@ -300,9 +300,10 @@ static void check_gap(const struct look *l)
     unsigned able = able_nodes(l);
     bool is_excused = l->is_split || l->is_unclear || (l->c->behind & l->c->running) != 0 ||
                       ((l->c->unnoticed | l->late) & t->allowed) != 0;
+    int64_t first_ns = l->c->bad_proxies != 0 ? FIRST_NS : PROMPT_NS;
 
     if (t->present == 0 && t->able != 0 && !is_excused &&
-        l->now - t->gap_since > (t->is_failover ? FAILOVER_NS : FIRST_NS))
+        l->now - t->gap_since > (t->is_failover ? FAILOVER_NS : first_ns))
         fail_at(l, t->is_failover ? "N2-failover" : "N2-unannounced", t->able,
                 "could announce it, and no node does");
     if (t->present != 0 || t->able == 0 || is_excused)
