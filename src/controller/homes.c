@@ -293,7 +293,7 @@ static void on_status(struct homes *h, const struct kube_change *c)
     struct reports *all;
     struct report **at;
 
-    if (key == NULL || node == NULL || (c->old != NULL && c->new != NULL))
+    if (key == NULL || node == NULL || (c->new != NULL && c->old != NULL))
         return;
     all = reports_get(h, key);
     all->changed = mono_now();

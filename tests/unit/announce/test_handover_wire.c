@@ -47,7 +47,7 @@ static void a_route_is_no_longer_than_its_address(void **state)
 static void any_number_of_kinds(void **state)
 {
     (void)state;
-    for (uint8_t kinds = 1; kinds <= VIEW_KINDS + 2; kinds++) {
+    for (uint8_t kinds = 1, most = VIEW_KINDS + 2; kinds <= most; kinds++) {
         uint8_t bytes[200];
         struct wr w = wr_to(bytes, sizeof(bytes));
         struct handover_header h;
