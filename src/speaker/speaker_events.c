@@ -162,33 +162,44 @@ struct report {
     struct mono at;
 };
 
+/* A Service that was deleted stays in the table until its next evaluation, and gets no Event.
+ * Frees `text`. */
+static void tell_service(const struct speaker *sp, const struct speaker_service *s,
+                         enum kube_event_type type, const char *reason, char *text)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct object *o = service_object(s, a);
+
+    if (o != NULL)
+        kube_event(sp->cluster.events, o, type, reason, "%s", text);
+    free(text);
+}
+
 void service_event_assigned(struct speaker *sp, const struct speaker_service *s,
                             enum announce_protocol protocol)
 {
-    CLEANUP(arena_freep) struct arena *a = arena_new();
-
     if (protocol == ANNOUNCE_BGP && !budget_takes_event(sp))
         return;
-    kube_event(sp->cluster.events, service_object(s, a), KUBE_EVENT_NORMAL, "nodeAssigned",
-               "announcing from node \"%s\" with protocol \"%s\"", sp->options->node,
-               announce_protocol_name(protocol));
+    tell_service(sp, s, KUBE_EVENT_NORMAL, "nodeAssigned",
+                 xasprintf("announcing from node \"%s\" with protocol \"%s\"", sp->options->node,
+                           announce_protocol_name(protocol)));
 }
 
 void service_event_no_interface(void *arg, struct announced *announced, struct ip ip)
 {
     const struct speaker *sp = arg;
     const struct speaker_service *s = service_of_announced(announced);
-    CLEANUP(arena_freep) struct arena *a = arena_new();
     struct ip_text text = ip_format(ip);
 
     log_warn("the specified interfaces used to announce LB IP don't exist",
              F_S("op", "SetBalancer"), F_S("protocol", "layer2"), F_S("service", s->key),
              F_S("IP", text.s));
-    kube_event(
-        sp->cluster.events, service_object(s, a), KUBE_EVENT_WARNING, "announceFailed",
-        "the interfaces specified by LB IP \"%s\" doesn't exist in assigned node \"%s\" with "
-        "protocol \"layer2\"",
-        text.s, sp->options->node);
+    tell_service(
+        sp, s, KUBE_EVENT_WARNING, "announceFailed",
+        xasprintf(
+            "the interfaces specified by LB IP \"%s\" doesn't exist in assigned node \"%s\" with "
+            "protocol \"layer2\"",
+            text.s, sp->options->node));
 }
 
 /* --- results of address probes --- */
@@ -243,14 +254,12 @@ void service_event_answers(void *arg, struct announced *announced,
 {
     const struct speaker *sp = arg;
     const struct speaker_service *s = service_of_announced(announced);
-    CLEANUP(arena_freep) struct arena *a = arena_new();
 
     answer_log(s->key, change);
     if (answer_event(change) != NULL)
-        kube_event(sp->cluster.events, service_object(s, a),
-                   change->kind == ANSWER_BACK ? KUBE_EVENT_NORMAL : KUBE_EVENT_WARNING,
-                   answer_event(change), "asked from node \"%s\": %s", sp->options->node,
-                   change->text);
+        tell_service(sp, s, change->kind == ANSWER_BACK ? KUBE_EVENT_NORMAL : KUBE_EVENT_WARNING,
+                     answer_event(change),
+                     xasprintf("asked from node \"%s\": %s", sp->options->node, change->text));
     if (change->kind == ANSWER_IN_USE || change->kind == ANSWER_CONTESTED)
         tell_pool(sp, s, change);
     report_silent(sp);
@@ -314,7 +323,6 @@ void service_note_missing(struct speaker *sp, struct speaker_service *s, const c
 
 static void report(struct speaker *sp, struct speaker_service *s)
 {
-    CLEANUP(arena_freep) struct arena *a = arena_new();
     CLEANUP(xfreep) char *missing = NULL;
 
     if (s->missing_hash == 0 || s->record == NULL)
@@ -325,8 +333,8 @@ static void report(struct speaker *sp, struct speaker_service *s)
     s->missing_hash = hash_text(HASH_START, missing); /* an evaluation may be still to come */
     log_warn("no node announces the service", F_S("event", "notAnnounced"), F_S("service", s->key),
              F_S("reason", missing));
-    kube_event(sp->cluster.events, service_object(s, a), KUBE_EVENT_WARNING, "notAnnounced",
-               "no node announces the addresses: %s", missing);
+    tell_service(sp, s, KUBE_EVENT_WARNING, "notAnnounced",
+                 xasprintf("no node announces the addresses: %s", missing));
 }
 
 static void on_report_timer(evutil_socket_t fd, short what, void *arg)
