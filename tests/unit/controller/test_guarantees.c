@@ -19,14 +19,6 @@
 #define REQUEST(ips) "\"metallb.io/loadBalancerIPs\":\"" ips "\""
 #define SHARES "\"metallb.io/allow-shared-ip\":\"k\""
 
-static void check_ips(const char *name, const char *want)
-{
-    CLEANUP(xfreep) char *got = world_ips(name);
-
-    if (strcmp(got, want) != 0)
-        fail_msg("%s has \"%s\", not \"%s\"\n%s", name, got, want, text_str(&fake_server.events));
-}
-
 static bool was_told(const char *what)
 {
     return strstr(text_str(&fake_server.events), what) != NULL;

@@ -16,14 +16,6 @@
 #define POOL_KEY "metallb.io/ip-allocated-from-pool"
 #define OLD_KEY "metallb.universe.tf/ip-allocated-from-pool"
 
-static void check_ips(const char *name, const char *want)
-{
-    CLEANUP(xfreep) char *got = world_ips(name);
-
-    if (strcmp(got, want) != 0)
-        fail_msg("%s has \"%s\", not \"%s\"\n%s", name, got, want, text_str(&fake_server.events));
-}
-
 static size_t count_told(const char *what)
 {
     size_t count = 0;

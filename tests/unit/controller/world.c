@@ -414,6 +414,14 @@ char *world_ips(const char *name)
     return t.chars != NULL ? text_take(&t) : xstrdup("");
 }
 
+void check_ips(const char *name, const char *want)
+{
+    CLEANUP(xfreep) char *got = world_ips(name);
+
+    if (strcmp(got, want) != 0)
+        fail_msg("%s has \"%s\", not \"%s\"\n%s", name, got, want, text_str(&fake_server.events));
+}
+
 const char *world_annotation(const char *name, const char *key)
 {
     const json_t *metadata = json_object_get(world_document(OBJ_SERVICE, name), "metadata");

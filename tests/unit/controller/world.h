@@ -74,6 +74,7 @@ void world_settle_pools(struct world *w); /* also completes the writes of pools 
 /* The addresses in the status on the server: "1.2.3.0 1000::", "" for none. The caller frees the
  * text. */
 char *world_ips(const char *name);
+void check_ips(const char *name, const char *want); /* fails the test, and prints the Events */
 const char *world_annotation(const char *name, const char *key);
 json_t *world_document(enum object_kind kind, const char *name);
 /* The fault reported in the ConfigurationState; NULL: none. */
