@@ -160,7 +160,7 @@ static bool is_needed(const struct record *r)
         if (p->is_lasting || p->is_announced != handover_fsm_announces(&r->fsm))
             return true;
         if (p->is_announced && p->wish.role != ROLE_ELECTED)
-            return true; /* see adopt */
+            return true; /* without a record, this Service would count as elected */
     }
     return r->parties != NULL && !handover_fsm_is_at_rest(&r->fsm);
 }

@@ -366,8 +366,8 @@ static void end(struct step *s)
         enter(s, HANDOVER_IDLE, -1);
 }
 
-/* With steady placement, the home moves the address only if it has changed since this node began.
- */
+/* Whether this node goes on announcing. With steady placement it also does when another node is
+ * elected, unless that node became the home after this one began. */
 static bool stays(const struct step *s)
 {
     const struct handover_fsm *f = s->f;
@@ -375,7 +375,7 @@ static bool stays(const struct step *s)
     if (is_elected(f))
         return true;
     if (f->wish.home == 0 && f->wish.is_start)
-        return false; /* so addresses spread over nodes that start together */
+        return false; /* else the first node to start would keep all addresses */
     if (f->wish.home == f->wish.elected && mono_is_set(f->provisional) &&
         mono_before(s->c->now, f->provisional))
         return false;

@@ -955,7 +955,6 @@ int kube_item_view(const struct object **ret, struct arena *a, struct kube_item 
     return r;
 }
 
-/* Resource versions are decimal numbers without leading zeros. */
 uint64_t kube_version_number(const char *version)
 {
     char *end;
@@ -964,6 +963,7 @@ uint64_t kube_version_number(const char *version)
     return version != NULL && *end == '\0' ? number : 0;
 }
 
+/* Resource versions are decimal numbers without leading zeros. */
 bool kube_version_is_older(const char *version, const char *than)
 {
     size_t a = strlen(version), b = strlen(than);

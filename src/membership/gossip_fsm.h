@@ -107,7 +107,8 @@ void gossip_share(struct gossip *g, struct mono now);
  */
 void gossip_hand_on(struct gossip *g, struct mono now, struct gossip_part bytes);
 
-/* The same for one member, also a suspect one, at once and in one datagram: GOSSIP_NOTE_MAX. */
+/* Sends at most GOSSIP_NOTE_MAX bytes to one member that is alive or suspect, at once and in one
+ * datagram. */
 #define GOSSIP_NOTE_MAX ((size_t)512)
 void gossip_note(struct gossip *g, struct mono now, const char *name, struct gossip_part bytes);
 
