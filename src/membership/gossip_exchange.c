@@ -182,16 +182,10 @@ void gossip_set_seeds(struct gossip *g, struct mono now, const struct gossip_add
 /* Without messages of the queue, since most seeds that get this are dead. */
 static void seed_ping(struct gossip *g, struct seed *s)
 {
-    struct gossip_ping p = gossip_own_ping(g, ++g->seq, "");
-    uint8_t bytes[GOSSIP_MESSAGE_MAX];
-    struct wr w = wr_to(bytes, sizeof(bytes));
-
-    gossip_write_ping(&w, &p);
-    assert(!w.bad);
     if (s->seq != 0)
         s->answers = (struct mono){0};
-    s->seq = p.seq;
-    gossip_send(g, s->addr, (struct gossip_part){bytes, w.len}, false);
+    s->seq = ++g->seq;
+    gossip_send_bare_ping(g, s->addr, s->seq, "");
 }
 
 /* Push/pulls with silent seeds are counted separately, so their timeouts do not delay others. */

@@ -206,6 +206,8 @@ void gossip_send(struct gossip *g, struct gossip_addr to, struct gossip_part mes
 void gossip_send_to_all(struct gossip *g, struct gossip_part message);
 
 struct gossip_ping gossip_own_ping(const struct gossip *g, uint32_t seq, const char *node);
+/* Sends a ping without messages of the queue. */
+void gossip_send_bare_ping(struct gossip *g, struct gossip_addr to, uint32_t seq, const char *node);
 
 /* --- gossip_members.c --- */
 

@@ -407,23 +407,12 @@ static void member_take(struct gossip *g, struct member *m, const struct gossip_
 
 enum { MOVE_ROUNDS = 4 }; /* of pings within ProbeTimeout */
 
-static void move_ping(struct gossip *g, struct gossip_addr to, uint32_t seq, const char *name)
-{
-    struct gossip_ping p = gossip_own_ping(g, seq, name);
-    uint8_t bytes[GOSSIP_MESSAGE_MAX];
-    struct wr w = wr_to(bytes, sizeof(bytes));
-
-    gossip_write_ping(&w, &p);
-    assert(!w.bad);
-    gossip_send(g, to, (struct gossip_part){bytes, w.len}, false);
-}
-
 static void move_ask(struct gossip *g, struct move *v)
 {
     if (!v->old_answered)
-        move_ping(g, v->from, v->old_seq, v->claim.name.s);
+        gossip_send_bare_ping(g, v->from, v->old_seq, v->claim.name.s);
     if (!v->new_answered)
-        move_ping(g, v->claim.addr, v->new_seq, v->claim.name.s);
+        gossip_send_bare_ping(g, v->claim.addr, v->new_seq, v->claim.name.s);
     v->rounds++;
     v->next = mono_add(g->now, g->options.profile.probe_timeout_ns / MOVE_ROUNDS);
 }

@@ -481,6 +481,17 @@ struct gossip_ping gossip_own_ping(const struct gossip *g, uint32_t seq, const c
     return p;
 }
 
+void gossip_send_bare_ping(struct gossip *g, struct gossip_addr to, uint32_t seq, const char *node)
+{
+    struct gossip_ping p = gossip_own_ping(g, seq, node);
+    uint8_t bytes[GOSSIP_MESSAGE_MAX];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+
+    gossip_write_ping(&w, &p);
+    assert(!w.bad);
+    gossip_send(g, to, (struct gossip_part){bytes, w.len}, false);
+}
+
 void gossip_count_unopened(struct gossip *g, enum gossip_opened o)
 {
     switch (o) {
