@@ -125,6 +125,7 @@ static void longest_zero_run(const uint16_t groups[8], int *ret_start, int *ret_
     *ret_len = best < 0 ? 0 : best_len;
 }
 
+/* Both formats avoid printf, for speed: metrics and logs contain tens of thousands of addresses. */
 static struct ip_text format_v6(struct ip a)
 {
     struct ip_text t = {""};
@@ -137,18 +138,21 @@ static struct ip_text format_v6(struct ip a)
     longest_zero_run(groups, &run, &run_len);
     for (int i = 0; i < 8; i++) {
         if (i == run) {
-            at += (size_t)snprintf(t.s + at, sizeof(t.s) - at, "::");
+            t.s[at++] = ':';
+            t.s[at++] = ':';
             i += run_len - 1;
             continue;
         }
         if (i > 0 && i != run + run_len)
-            at += (size_t)snprintf(t.s + at, sizeof(t.s) - at, ":");
-        at += (size_t)snprintf(t.s + at, sizeof(t.s) - at, "%x", groups[i]);
+            t.s[at++] = ':';
+        for (int shift = 12; shift >= 0; shift -= 4) {
+            if (groups[i] >> shift != 0 || shift == 0)
+                t.s[at++] = "0123456789abcdef"[groups[i] >> shift & 15];
+        }
     }
     return t;
 }
 
-/* Without printf, for speed: metrics and logs contain tens of thousands of addresses. */
 static struct ip_text format_v4(uint32_t a)
 {
     struct ip_text t = {""};
@@ -206,7 +210,7 @@ struct ip_key ip_key(struct ip a)
 
 bool ip_eq(struct ip a, struct ip b)
 {
-    return ip_cmp(a, b) == 0;
+    return a.lo == b.lo && a.hi == b.hi && a.family == b.family;
 }
 
 int ip_cmp(struct ip a, struct ip b)

@@ -16,7 +16,8 @@ void text_done(struct text *t)
 
 char *text_room(struct text *t, size_t len)
 {
-    t->chars = array_grow(t->chars, &t->cap, t->len + len + 1, 1);
+    if (t->len + len >= t->cap)
+        t->chars = array_grow(t->chars, &t->cap, t->len + len + 1, 1);
     return t->chars + t->len;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/wire.h"
 
+#include <endian.h>
 #include <string.h>
 
 /* Replaces a NULL that a library returned for "no bytes": `pos` is NULL only in a cursor that is
@@ -31,14 +32,14 @@ static const uint8_t *rd_take(struct rd *r, size_t n)
     return p;
 }
 
-static uint64_t rd_uint(struct rd *r, size_t n)
+static inline uint64_t rd_uint(struct rd *r, size_t n)
 {
     const uint8_t *p = rd_take(r, n);
     uint64_t v = 0;
 
-    for (size_t i = 0; p != NULL && i < n; i++)
-        v = v << 8 | p[i];
-    return v;
+    if (p != NULL)
+        memcpy(&v, p, n);
+    return be64toh(v) >> (64 - 8 * n);
 }
 
 uint8_t rd_u8(struct rd *r)
@@ -117,12 +118,13 @@ static uint8_t *wr_take(struct wr *w, size_t n)
     return p;
 }
 
-static void wr_uint(struct wr *w, uint64_t v, size_t n)
+static inline void wr_uint(struct wr *w, uint64_t v, size_t n)
 {
     uint8_t *p = wr_take(w, n);
 
-    for (size_t i = 0; p != NULL && i < n; i++)
-        p[i] = (uint8_t)(v >> (8 * (n - 1 - i)));
+    v = htobe64(v << (64 - 8 * n));
+    if (p != NULL)
+        memcpy(p, &v, n);
 }
 
 void wr_u8(struct wr *w, uint8_t v)
