@@ -17,6 +17,7 @@
 #include "kube/kube_api.h"
 #include "kube/kube_proto.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -127,17 +128,42 @@ static bool scan_skip_blanks(struct kube_scan *s)
     return s->pos < s->end;
 }
 
-static const char *scan_skip_string(struct nesting *n, const char *pos, const char *end)
+/* Returns the next quote or backslash, or `end`. Looks at eight bytes at a time. */
+static inline const char *skip_plain(const char *pos, const char *end)
 {
-    for (; pos < end; pos++) {
+    const uint64_t ones = UINT64_MAX / 0xff;
+
+    for (uint64_t word; end - pos >= (ptrdiff_t)sizeof(word); pos += sizeof(word)) {
+        uint64_t quotes, slashes, found;
+
+        memcpy(&word, pos, sizeof(word));
+        quotes = le64toh(word) ^ ones * '"';
+        slashes = le64toh(word) ^ ones * '\\';
+        /* The lowest bit that remains is in the first byte that is zero. */
+        found = (((quotes - ones) & ~quotes) | ((slashes - ones) & ~slashes)) & ones * 0x80;
+        if (found != 0)
+            return pos + __builtin_ctzll(found) / 8;
+    }
+    while (pos < end && *pos != '"' && *pos != '\\')
+        pos++;
+    return pos;
+}
+
+static inline const char *scan_skip_string(struct nesting *n, const char *pos, const char *end)
+{
+    while (pos < end) {
         if (n->is_escaped) {
             n->is_escaped = false;
-        } else if (*pos == '\\') {
-            n->is_escaped = true;
-        } else if (*pos == '"') {
-            n->in_string = false;
-            return pos + 1;
+            pos++;
         }
+        pos = skip_plain(pos, end);
+        if (pos == end)
+            break;
+        if (*pos++ == '"') {
+            n->in_string = false;
+            break;
+        }
+        n->is_escaped = true;
     }
     return pos;
 }
@@ -552,27 +578,6 @@ NODISCARD static int parse(struct value **ret, struct arena *a, const char *byte
 /* Within a string the quotes would be escaped, so this is always a key and its value. */
 static const char managed_fields[] = "\"managedFields\":[";
 
-/* Returns the end of the list or object that begins at `from`. */
-static size_t end_of_value(const char *json, size_t from, size_t len)
-{
-    unsigned depth = 0;
-    bool quoted = false;
-
-    for (size_t i = from; i < len; i++) {
-        char c = json[i];
-
-        if (c == '\\' && quoted)
-            i++;
-        else if (c == '"')
-            quoted = !quoted;
-        else if (!quoted && (c == '[' || c == '{'))
-            depth++;
-        else if (!quoted && (c == ']' || c == '}') && --depth == 0)
-            return i + 1;
-    }
-    return len;
-}
-
 size_t kube_cut_managed_fields(char *json, size_t len)
 {
     const size_t name_len = sizeof(managed_fields) - 1;
@@ -582,7 +587,7 @@ size_t kube_cut_managed_fields(char *json, size_t len)
     if (found == NULL)
         return len;
     start = (size_t)(found - json);
-    end = end_of_value(json, start + name_len - 1, len);
+    end = (size_t)(skip_brackets(&(struct nesting){0}, found + name_len - 1, json + len) - json);
     if (end < len && json[end] == ',')
         end++;
     else if (start > 0 && json[start - 1] == ',')
@@ -647,7 +652,7 @@ struct cursor {
 
 static void cursor_skip_blanks(struct cursor *c)
 {
-    while (c->pos < c->end && memchr(" \t\r\n", *c->pos, 4) != NULL)
+    while (c->pos < c->end && is_blank(*c->pos))
         c->pos++;
 }
 
@@ -660,40 +665,20 @@ static bool take(struct cursor *c, char wanted)
     return true;
 }
 
-static void cursor_skip_string(struct cursor *c)
-{
-    for (c->pos++; c->pos < c->end; c->pos++) {
-        if (*c->pos == '"') {
-            c->pos++;
-            return;
-        }
-        if (*c->pos == '\\' && c->end - c->pos > 1)
-            c->pos++;
-    }
-}
-
 /* Returns the next string, object, list or literal, without validating it. */
 static struct span cursor_take_value(struct cursor *c)
 {
-    size_t depth = 0;
     const char *start;
 
     cursor_skip_blanks(c);
     start = c->pos;
-    while (c->pos < c->end) {
-        char b = *c->pos;
-
-        if (depth == 0 && memchr(",:]} \t\r\n", b, 8) != NULL)
-            break;
-        if (b == '"') {
-            cursor_skip_string(c);
-        } else {
-            depth += b == '{' || b == '[';
-            depth -= depth > 0 && (b == '}' || b == ']');
+    if (start < c->end && *start == '"') {
+        c->pos = scan_skip_string(&(struct nesting){0}, start + 1, c->end);
+    } else if (start < c->end && (*start == '{' || *start == '[')) {
+        c->pos = skip_brackets(&(struct nesting){0}, start, c->end);
+    } else {
+        while (c->pos < c->end && memchr(",:]} \t\r\n", *c->pos, 8) == NULL)
             c->pos++;
-        }
-        if (depth == 0 && memchr("\"}]", b, 3) != NULL)
-            break;
     }
     return (struct span){start, (size_t)(c->pos - start)};
 }
@@ -963,10 +948,7 @@ uint64_t kube_version_number(const char *version)
     return version != NULL && *end == '\0' ? number : 0;
 }
 
-/* Resource versions are decimal numbers without leading zeros. */
 bool kube_version_is_older(const char *version, const char *than)
 {
-    size_t a = strlen(version), b = strlen(than);
-
-    return a != b ? a < b : strcmp(version, than) < 0;
+    return kube_version_number(version) < kube_version_number(than);
 }

@@ -70,7 +70,7 @@ size_t kube_cut_managed_fields(char *json, size_t len);
  * NULL when there is none. */
 char *kube_version_of(const char *json, size_t len);
 uint64_t kube_version_number(const char *version); /* 0 for NULL, or if it is no number */
-bool kube_version_is_older(const char *version, const char *than);
+bool kube_version_is_older(const char *version, const char *than); /* by their numbers */
 /* An item of a list of `kind`, as JSON or protobuf. -EBADMSG */
 NODISCARD int kube_listed_read(struct kube_item *ret, struct arena *a, enum object_kind kind,
                                const char *bytes, size_t len, struct err *err);
