@@ -52,6 +52,7 @@ struct api_client {
     unsigned lost[API_KINDS]; /* lists and watches that have failed, and were not started again */
     int64_t lost_at;
     size_t compacted;
+    bool is_idle; /* each view was found to be a watch with nothing on its way, and still is */
 };
 
 static struct {
@@ -106,6 +107,7 @@ static void respond(struct call *c, struct chunk chunk)
     struct chunk *k = xmalloc(sizeof(*k));
 
     *k = chunk;
+    c->client->is_idle = false;
     k->is_late = c->is_watching && clock_now() < f->lag_until &&
                  (f->lag_kind < 0 || f->lag_kind == c->target.kind);
     k->at += clock_now() + usual_delay() + (k->is_late ? f->lag : 0);
@@ -289,6 +291,7 @@ struct kube_call *kube_call_start(struct kube_client *client, const struct kube_
     TAILQ_INSERT_TAIL(&c->client->calls, c, link);
     c->is_view = is_view(c);
     if (c->is_view) {
+        c->client->is_idle = false;
         c->client->kinds |= 1U << c->target.kind;
         c->client->lost[c->target.kind] -= c->client->lost[c->target.kind] > 0;
     }
@@ -413,7 +416,8 @@ static bool is_late(const struct call *c)
 
 bool api_client_is_behind(const struct process *p)
 {
-    const struct api_client *l = p->api;
+    struct api_client *l = p->api;
+    bool is_idle = true;
 
     if (l == NULL || l->kinds == 0 || p->state != PROCESS_RUNS)
         return true;
@@ -421,10 +425,14 @@ bool api_client_is_behind(const struct process *p)
         if (l->lost[kind] > 0)
             return true;
     }
+    if (l->is_idle)
+        return false;
     for (const struct call *c = TAILQ_FIRST(&l->calls); c != NULL; c = TAILQ_NEXT(c, link)) {
         if (c->is_view && !c->is_cancelled && is_late(c))
             return true;
+        is_idle = is_idle && (!c->is_view || STAILQ_EMPTY(&c->chunks));
     }
+    l->is_idle = is_idle;
     return false;
 }
 

@@ -8,6 +8,7 @@
 #include <getopt.h>
 #include <glob.h>
 #include <inttypes.h>
+#include <openssl/sha.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -276,6 +277,8 @@ int main(int argc, char **argv)
         kinds_print(stdout);
         return 0;
     }
+    /* The first digest loads OpenSSL's algorithms, which each history would do again. */
+    (void)SHA256((const uint8_t *)"", 0, (uint8_t[SHA256_DIGEST_LENGTH]){0});
     is_whole = optind < argc ? run_files(argv + optind, &o, t) : run_jobs(&o, t);
     if (!o.prints)
         print_tally(t, real_seconds() - start);

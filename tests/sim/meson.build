@@ -2,7 +2,8 @@
 # directs these calls to its own functions.
 sim_wrapped = ['accept4', 'bind', 'clock_gettime', 'close', 'connect', 'exit', 'getrandom', 'getsockname', 'getsockopt', 'listen',
   'malloc_trim', 'recv', '__recv_chk', 'recvfrom', '__recvfrom_chk', 'sendmsg', 'sendto', 'setsockopt', 'shutdown', 'socket', 'time',
-  'held_addresses_list', 'http_port_is_taken', 'kube_config_load', 'json_dumps', 'json_loadb', 'value_parse_json']
+  'held_addresses_list', 'http_port_is_taken', 'kube_config_load', 'json_deep_copy', 'json_dumps', 'json_loadb',
+  'value_parse_json']
 
 sim = executable('sim',
   files(
@@ -37,6 +38,7 @@ sim = executable('sim',
     'verdict.c',
     'wire.c',
   ),
+  sanitized ? [] : files('fast_heap.c'),
   link_args: ['-Wl,--wrap=' + ',--wrap='.join(sim_wrapped)],
   dependencies: [controller, speaker])
 
