@@ -121,7 +121,7 @@ static void settle(void)
     processes_run_until(clock_now() + LAST_LOOK_NS);
 }
 
-static void run(const struct script *h)
+static void start(const struct script *h)
 {
     clock_start(h->shape.seed);
     network_start();
@@ -131,9 +131,6 @@ static void run(const struct script *h)
     cluster_start(&h->shape, judge_on_host);
     edits_start(h->shape.nodes);
     processes_run_until(WARM_UP_NS);
-    for (size_t i = 0; i < h->count; i++)
-        perform(&h->steps[i]);
-    settle();
 }
 
 static void prepare_child(const struct run_options *options)
@@ -149,6 +146,24 @@ static void prepare_child(const struct run_options *options)
     (void)log_output_new(NULL); /* also for what is logged before a role opens its output */
 }
 
+void script_advance(const struct script *h, size_t count, const struct run_options *options)
+{
+    if (verdict_get() == NULL)
+        verdict_start(xcalloc(1, sizeof(struct verdict)), options->checks);
+    if (clock_now() == 0) {
+        prepare_child(options);
+        start(h);
+    }
+    while (verdict_get()->steps < count)
+        perform(&h->steps[verdict_get()->steps]);
+}
+
+static void on_deadline(void *arg)
+{
+    (void)arg;
+    verdict_end();
+}
+
 struct verdict script_run(const struct script *h, const struct run_options *options)
 {
     struct verdict *shared =
@@ -161,9 +176,13 @@ struct verdict script_run(const struct script *h, const struct run_options *opti
     if (shared == MAP_FAILED || (child = fork()) < 0)
         abort();
     if (child == 0) {
-        prepare_child(options);
+        if (verdict_get() != NULL)
+            *shared = *verdict_get();
         verdict_start(shared, options->checks);
-        run(h);
+        if (options->until > 0)
+            clock_after(options->until - clock_now(), on_deadline, NULL);
+        script_advance(h, h->count, options);
+        settle();
         verdict_end();
     }
     (void)waitpid(child, &status, 0);

@@ -27,7 +27,14 @@ struct run_options {
     const char *checks; /* as in verdict_start */
     enum trace_level level;
     bool is_quiet; /* discards what a crash prints */
+    int64_t until; /* not 0: the history ends at that time, if it has not before */
 };
 
 /* Runs it in a child process. */
 struct verdict script_run(const struct script *h, const struct run_options *options);
+
+/*
+ * Runs the first `count` steps, or those of them that it has not yet, in this process. From then on
+ * script_run continues from there, and takes only scripts with that beginning.
+ */
+void script_advance(const struct script *h, size_t count, const struct run_options *options);
