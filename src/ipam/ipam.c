@@ -110,19 +110,37 @@ static struct ip_use *ip_use_new(struct ipam *m, struct ip a)
     return s;
 }
 
+static void shared_add(const struct ipam *m, struct ip a, const struct holder *h)
+{
+    struct ip serial;
+
+    if (h->group == NULL)
+        return;
+    serial = ipam_serial_of(m, a);
+    ip_set_add(&h->group->members, serial);
+    for (size_t i = 0; i < h->port_count; i++)
+        ip_set_add(&h->ports[i]->shared, serial);
+}
+
+static void shared_del(const struct ipam *m, struct ip a, const struct holder *h, bool is_last)
+{
+    struct ip serial = ipam_serial_of(m, a);
+
+    if (is_last)
+        ip_set_del(&h->group->members, serial);
+    for (size_t i = 0; i < h->port_count; i++)
+        ip_set_del(&h->ports[i]->shared, serial);
+}
+
 static void ip_use_add(struct ipam *m, struct ip a, struct holder *h)
 {
     struct ip_use *s = ip_use_find(m, a);
 
-    if (s == NULL) {
+    if (s == NULL)
         s = ip_use_new(m, a);
-        if (h->group != NULL)
-            ip_set_add(&h->group->members, a);
-    }
     ip_use_grow(s);
     ip_use_holders(s)[s->count++] = h;
-    for (size_t i = 0; h->group != NULL && i < h->port_count; i++)
-        ip_set_add(&h->ports[i]->shared, a);
+    shared_add(m, a, h);
 }
 
 static struct ip_use *ip_use_free(struct ip_use *s)
@@ -138,8 +156,8 @@ static void ip_use_del(struct ipam *m, struct ip a, const struct holder *h)
     struct ip_use *s = ip_use_find(m, a);
     struct holder **holders = ip_use_holders(s);
 
-    for (size_t i = 0; h->group != NULL && i < h->port_count; i++)
-        ip_set_del(&h->ports[i]->shared, a);
+    if (h->group != NULL && s->is_used)
+        shared_del(m, a, h, s->count == 1);
     for (size_t i = 0; i < s->count; i++) {
         if (holders[i] == h) {
             holders[i] = holders[--s->count];
@@ -148,8 +166,6 @@ static void ip_use_del(struct ipam *m, struct ip a, const struct holder *h)
     }
     if (s->count > 0)
         return;
-    if (h->group != NULL)
-        ip_set_del(&h->group->members, a);
     if (s->is_used)
         count_address(m, span_find(m, a), -1);
     map_del(&m->ip_uses, &s->key, sizeof(s->key));
@@ -363,19 +379,27 @@ bool ipam_manages(const struct ipam *m, struct ip ip)
     return span_find(m, ip) != NULL;
 }
 
+/* The counters and the serial numbers of the last snapshot are void. */
+static void uses_reset(struct ipam *m)
+{
+    MAP_EACH (&m->ip_uses, e)
+        ((struct ip_use *)e->value)->is_used = false;
+    MAP_EACH (&m->groups, e)
+        ip_set_done(&((struct group *)e->value)->members);
+    MAP_EACH (&m->ports, e)
+        ip_set_done(&((struct port_use *)e->value)->shared);
+}
+
 /* As in MetalLB, service allocation and sharing are not checked again here. */
 void ipam_set_snapshot(struct ipam *m, struct snapshot *cfg)
 {
     reserves_drop_snapshot(&m->reserves);
     spans_done(m);
     spans_init(m, cfg);
+    scopes_init(m);
     reserves_set_snapshot(m);
     index_withheld(m);
-    MAP_EACH (&m->ip_uses, e) {
-        struct ip_use *s = e->value;
-
-        s->is_used = false;
-    }
+    uses_reset(m);
     MAP_EACH (&m->holders, e) {
         struct holder *h = e->value;
         size_t pool;
@@ -385,8 +409,10 @@ void ipam_set_snapshot(struct ipam *m, struct snapshot *cfg)
             continue;
         }
         h->pool = (uint32_t)pool;
-        for (size_t i = 0; i < h->ip_count; i++)
+        for (size_t i = 0; i < h->ip_count; i++) {
             ip_use_reoccupy(m, h->ips[i]);
+            shared_add(m, h->ips[i], h);
+        }
     }
 }
 

@@ -5,7 +5,9 @@
  * Each prefix of a pool is a `struct span` with the set of its addresses that are taken. Each
  * address in use is a `struct ip_use` with the Services on it. A Service that holds addresses is a
  * `struct holder`. Sharing keys and ports are stored once and compared by pointer. Each has the set
- * of its addresses, so that a Service that may share looks only at those.
+ * of its addresses, so that a Service that may share looks only at those. These sets hold serial
+ * numbers, which count the addresses of a family in the order of the search: one run covers any
+ * number of full pools.
  */
 #pragma once
 
@@ -22,14 +24,14 @@ enum stack { STACK_NONE = 0, STACK_V4 = 1, STACK_V6 = 2, STACK_DUAL = 3 };
 struct group {
     unsigned holders;
     size_t key_len;        /* sharing key, NUL, backend key */
-    struct ip_set members; /* the addresses of its holders */
+    struct ip_set members; /* serial numbers of the addresses of its holders */
     char key[];
 };
 
 /* A protocol and port, "TCP/80". */
 struct port_use {
     unsigned holders;
-    struct ip_set shared; /* addresses of groups on which the port is taken */
+    struct ip_set shared; /* serial numbers of the addresses of groups on which it is taken */
     char key[];
 };
 
@@ -68,12 +70,16 @@ struct reserves {
     struct map kept_addresses; /* struct ip_key -> struct kept_address, owned */
 };
 
+enum { FAMILIES = 2 }; /* arrays by family_index */
+
 struct span {
     size_t pool; /* index in the snapshot */
     struct prefix prefix;
-    bool avoid_buggy;      /* IPv4 with avoidBuggyIPs: positions skip .0 and .255 */
-    struct ip first, last; /* positions; first > last when no address is usable */
-    struct ip_set taken;   /* positions that the search for a free address skips: ipam_index */
+    bool avoid_buggy;        /* IPv4 with avoidBuggyIPs: positions skip .0 and .255 */
+    struct ip first, last;   /* positions; first > last when no address is usable */
+    struct ip_set taken;     /* positions that the search for a free address skips: ipam_index */
+    struct ip serial;        /* of `first` */
+    size_t before[FAMILIES]; /* the number of earlier spans in `by_serial` */
 };
 
 /* An address in use. It has at least one holder; several are all of one group. */
@@ -87,9 +93,8 @@ struct ip_use {
     };
 };
 
-enum { FAMILIES = 2 }; /* arrays by family_index */
-
 struct pool_state {
+    size_t rank; /* index in `ranking` */
     size_t first_span, span_count;
     unsigned families;                          /* enum stack */
     int64_t capacity_v4, capacity_v6, capacity; /* saturating */
@@ -105,6 +110,10 @@ struct ipam {
     size_t span_count;
     struct span **by_address; /* sorted */
     size_t *ranking;          /* pool indexes: scoped pools by priority, then the others by name */
+    struct span **by_serial[FAMILIES]; /* those with a usable address */
+    size_t serial_count[FAMILIES];
+    struct scope *scopes; /* ipam_scopes.c */
+    size_t scope_count;
     /* Indexes of `spans`, so that a search does not visit full pools: spans with an address that is
      * not taken, and the first span of each pool whose kept_queue is not empty. */
     struct bitset with_free[FAMILIES], with_kept[FAMILIES];
@@ -245,10 +254,20 @@ void spans_done(struct ipam *m);
 struct span *span_find(const struct ipam *m, struct ip a);
 struct ip span_position_of(const struct span *s, struct ip a);
 struct ip span_address(const struct span *s, struct ip position);
+struct ip span_serial_of(const struct span *s, struct ip position);
+struct ip span_position_at(const struct span *s, struct ip serial);
+const struct span *span_with_serial(const struct ipam *m, struct ip serial);
+struct ip ipam_serial_of(const struct ipam *m, struct ip a); /* of an address in a pool */
 /* The index of the pool that has the address, or -1. */
 int ipam_pool_index(const struct ipam *m, struct ip ip);
 /* Finds the pool that contains all of the addresses. */
 bool ipam_pool_of_all(const struct ipam *m, size_t *ret, const struct ip *ips, size_t count);
+
+/* ipam_scopes.c */
+void scopes_init(struct ipam *m); /* after the spans were set */
+bool pool_is_searched(const struct pool *p, const struct meta *service); /* by claim_from_any */
+/* The rank of the first such pool from `rank` on, or the number of pools. */
+size_t scopes_next(const struct ipam *m, const struct meta *service, size_t rank);
 
 /* ipam_place.c: chooses addresses for a claim, and assigns them. Its cluster IPs must determine a
  * family. */

@@ -37,14 +37,13 @@ static struct ip lowest_free(const struct ipam *m, const struct claim *c, const 
 }
 
 /*
- * The lowest address of the span, up to `last`, that the claim's group holds and on which its ports
- * are free; or IP_NONE. When a port is taken, the search continues after the run of addresses on
- * which it is taken.
+ * The lowest serial number in from..last of an address that the claim's group holds and on which
+ * its ports are free; or IP_NONE. When a port is taken, the search continues after the run of
+ * addresses on which it is taken.
  */
-static struct ip lowest_shared(const struct ipam *m, const struct claim *c, const struct span *s,
-                               struct ip last)
+static struct ip next_shared(const struct claim *c, struct ip from, struct ip last)
 {
-    struct ip at, from = prefix_first(s->prefix);
+    struct ip at;
 
     while (ip_set_next_present(&at, &c->group->members, from, last)) {
         from = at;
@@ -53,30 +52,49 @@ static struct ip lowest_shared(const struct ipam *m, const struct claim *c, cons
                 !ip_set_next_absent(&from, &c->ports[i].use->shared, from, last))
                 return (struct ip){0};
         }
-        if (!ip_eq(from, at))
-            continue;
-        if (claim_may_choose(m, c, at, s->pool))
+        if (ip_eq(from, at))
             return at;
-        if (ip_eq(at, last) || !ip_next(&from, at))
-            break;
     }
     return (struct ip){0};
 }
 
 static struct ip lowest_in_span(const struct ipam *m, const struct claim *c, const struct span *s)
 {
-    struct ip free = lowest_free(m, c, s), shared = {0};
+    struct ip free = lowest_free(m, c, s), from = s->serial, last, at;
 
-    if (c->group != NULL)
-        shared = lowest_shared(m, c, s, has(free) ? free : prefix_last(s->prefix));
-    return has(shared) ? shared : free;
+    if (c->group == NULL)
+        return free;
+    last = span_serial_of(s, has(free) ? span_position_of(s, free) : s->last);
+    while (has(at = next_shared(c, from, last))) {
+        struct ip ip = span_address(s, span_position_at(s, at));
+
+        if (claim_may_choose(m, c, ip, s->pool))
+            return ip;
+        if (!ip_next(&from, at))
+            break;
+    }
+    return free;
 }
 
-/* The first span from index `from` on that may have an address of the family for the claim. */
+/* The first span in from..end - 1 with an address of the family that is free or can be shared;
+ * otherwise `end`. */
 static size_t next_span(const struct ipam *m, const struct claim *c, enum ip_family family,
-                        size_t from)
+                        size_t from, size_t end)
 {
-    return c->group != NULL ? from : bitset_next(&m->with_free[family_index(family)], from);
+    size_t f = family_index(family), free = bitset_next(&m->with_free[f], from), low, high;
+    const struct span *last;
+    struct ip at;
+
+    end = free < end ? free : end;
+    if (c->group == NULL || from >= end)
+        return end;
+    low = m->spans[from].before[f];
+    high = end < m->span_count ? m->spans[end].before[f] : m->serial_count[f];
+    if (low == high)
+        return end;
+    last = m->by_serial[f][high - 1];
+    at = next_shared(c, m->by_serial[f][low]->serial, span_serial_of(last, last->last));
+    return has(at) ? (size_t)(span_with_serial(m, at) - m->spans) : end;
 }
 
 static struct ip search_spans(const struct ipam *m, size_t pool, const struct claim *c,
@@ -86,10 +104,8 @@ static struct ip search_spans(const struct ipam *m, size_t pool, const struct cl
     size_t end = p->first_span + p->span_count;
     struct ip ip = {0};
 
-    for (size_t i = p->first_span; !has(ip) && (i = next_span(m, c, family, i)) < end; i++) {
-        if (m->spans[i].prefix.addr.family == family)
-            ip = lowest_in_span(m, c, &m->spans[i]);
-    }
+    for (size_t i = p->first_span; !has(ip) && (i = next_span(m, c, family, i, end)) < end; i++)
+        ip = lowest_in_span(m, c, &m->spans[i]);
     return ip;
 }
 
@@ -265,11 +281,6 @@ enum ipam_code claim_from_pool(struct ipam *m, struct claim *c, struct arena *a,
 
 /* --- any pool --- */
 
-static bool is_searched(const struct pool *p, const struct claim *c)
-{
-    return p->auto_assign && pool_serves(p, &c->service->meta);
-}
-
 static struct ipam_tried why_skipped(const struct pool *p, const struct claim *c)
 {
     struct ipam_tried why = {.pool = p->name, .why = IPAM_TRY_LABELS};
@@ -286,20 +297,18 @@ static enum ipam_code refuse_all(const struct ipam *m, const struct claim *c, st
                                  struct ipam_reason *why)
 {
     struct ipam_tried *tried = arena_calloc(a, IPAM_TRIED_MAX, sizeof(*tried));
-    struct ipam_tried skipped[IPAM_TRIED_MAX];
-    size_t n = 0, skipped_count = 0;
+    const struct meta *service = &c->service->meta;
+    size_t n = 0, end = m->cfg->pool_count;
 
-    for (size_t i = 0; i < m->cfg->pool_count && n < IPAM_TRIED_MAX; i++) {
-        size_t pool = m->ranking[i];
-        const struct pool *p = &m->cfg->pools[pool];
+    for (size_t i = 0; n < IPAM_TRIED_MAX && (i = scopes_next(m, service, i)) < end; i++)
+        tried[n++] =
+            why_not_enough(m, m->ranking[i], c, search_pool(m, m->ranking[i], c, c->families));
+    for (size_t i = 0; n < IPAM_TRIED_MAX && i < end; i++) {
+        const struct pool *p = &m->cfg->pools[m->ranking[i]];
 
-        if (is_searched(p, c))
-            tried[n++] = why_not_enough(m, pool, c, search_pool(m, pool, c, c->families));
-        else if (skipped_count < IPAM_TRIED_MAX)
-            skipped[skipped_count++] = why_skipped(p, c);
+        if (!pool_is_searched(p, service))
+            tried[n++] = why_skipped(p, c);
     }
-    for (size_t i = 0; i < skipped_count && n < IPAM_TRIED_MAX; i++)
-        tried[n++] = skipped[i];
     return ipam_refuse(why, (struct ipam_reason){.code = IPAM_EXHAUSTED,
                                                  .tried = tried,
                                                  .tried_count = n,
@@ -339,26 +348,39 @@ static struct found best_of(const struct best *b)
 
 /* The same as next_span, with kept addresses. `from` is the first span of a pool. */
 static size_t next_with_kept(const struct ipam *m, const struct claim *c, enum ip_family family,
-                             size_t from)
+                             size_t from, size_t end)
 {
-    size_t free = next_span(m, c, family, from), kept;
+    size_t kept = c->takes_kept ? bitset_next(&m->with_kept[family_index(family)], from) : end;
 
-    if (!c->takes_kept)
-        return free;
-    kept = bitset_next(&m->with_kept[family_index(family)], from);
-    return kept < free ? kept : free;
+    return next_span(m, c, family, from, kept < end ? kept : end);
 }
 
-/* A span of the next pool that is worth a search; no pool before it can satisfy the claim. */
+/* A span of the next pool that has addresses for the claim; no pool before it can satisfy it. */
 static size_t next_candidate(const struct ipam *m, const struct claim *c, size_t from)
 {
-    size_t v4, v6;
+    size_t end = m->span_count, v4, v6;
 
     if (c->families != STACK_DUAL)
-        return next_with_kept(m, c, c->families == STACK_V4 ? IP_V4 : IP_V6, from);
-    v4 = next_with_kept(m, c, IP_V4, from);
-    v6 = next_with_kept(m, c, IP_V6, from);
-    return (v4 < v6) == (c->policy == POLICY_PREFER) ? v4 : v6;
+        return next_with_kept(m, c, c->families == STACK_V4 ? IP_V4 : IP_V6, from, end);
+    v6 = next_with_kept(m, c, IP_V6, from, end);
+    if (c->policy == POLICY_PREFER)
+        return next_with_kept(m, c, IP_V4, from, v6);
+    v4 = next_with_kept(m, c, IP_V4, from, end);
+    return v4 > v6 ? v4 : v6;
+}
+
+/* The rank of the first pool from `rank` on that is worth a search, or the number of pools. */
+static size_t next_pool(const struct ipam *m, const struct claim *c, size_t rank)
+{
+    while ((rank = scopes_next(m, &c->service->meta, rank)) < m->cfg->pool_count) {
+        size_t span = next_candidate(m, c, m->pools[m->ranking[rank]].first_span), next;
+
+        next = span < m->span_count ? m->pools[m->spans[span].pool].rank : m->cfg->pool_count;
+        if (next == rank)
+            break;
+        rank = next;
+    }
+    return rank;
 }
 
 /*
@@ -371,17 +393,14 @@ static struct found search_all(const struct ipam *m, const struct claim *c)
     struct best best = {0};
     bool is_scoped = true;
 
-    for (size_t i = 0; (i = next_candidate(m, c, i)) < m->span_count;) {
-        size_t pool = m->spans[i].pool;
+    for (size_t i = 0; (i = next_pool(m, c, i)) < m->cfg->pool_count; i++) {
+        size_t pool = m->ranking[i];
         const struct pool *p = &m->cfg->pools[pool];
         struct found f;
 
         if (p->is_scoped != is_scoped && has_any(best_of(&best)))
             break;
         is_scoped = p->is_scoped;
-        i = m->pools[pool].first_span + m->pools[pool].span_count;
-        if (!is_searched(p, c))
-            continue;
         f = search_pool(m, pool, c, c->families);
         if (is_enough(c, f))
             return f;

@@ -72,12 +72,14 @@ static const struct claim_port *port_in_use(const struct ipam *m, const struct c
 {
     const struct holder *own = holder_find(m, c->key);
     size_t own_count = own != NULL && ips_have(own->ips, own->ip_count, ip) ? own->port_count : 0;
+    const struct ip serial = ipam_serial_of(m, ip);
     CLEANUP(map_done) struct map own_ports = {0}; /* needed only after a change of the ports */
 
     for (size_t i = 0; i < c->port_count; i++) {
         const struct port_use *use = c->ports[i].use;
 
-        if (use == NULL || (i < own_count && own->ports[i] == use) || !ip_set_has(&use->shared, ip))
+        if (use == NULL || (i < own_count && own->ports[i] == use) ||
+            !ip_set_has(&use->shared, serial))
             continue;
         for (size_t k = own_ports.count; k < own_count; k++)
             (void)map_put_str(&own_ports, own->ports[k]->key, own->ports[k]);

@@ -32,6 +32,26 @@ struct ip span_address(const struct span *s, struct ip position)
     return ip_v4(n / USABLE_PER_24 << 8 | (n % USABLE_PER_24 + 1));
 }
 
+/* a - from + to, of one family. The result fits, since spans do not overlap. */
+static struct ip shifted(struct ip a, struct ip from, struct ip to)
+{
+    uint64_t lo = a.lo - from.lo, hi = a.hi - from.hi - (a.lo < from.lo ? 1 : 0);
+
+    a.lo = to.lo + lo;
+    a.hi = to.hi + hi + (a.lo < lo ? 1 : 0);
+    return a;
+}
+
+struct ip span_serial_of(const struct span *s, struct ip position)
+{
+    return shifted(position, s->first, s->serial);
+}
+
+struct ip span_position_at(const struct span *s, struct ip serial)
+{
+    return shifted(serial, s->serial, s->first);
+}
+
 /* Takes at most two steps, as .255 and .0 are adjacent. */
 static bool skip_buggy(struct ip *a, bool step(struct ip *, struct ip))
 {
@@ -86,12 +106,25 @@ static int pool_rank_cmp(const void *a, const void *b, void *arg)
     return (i > j) - (i < j); /* the snapshot's order is by name */
 }
 
-static void add_pool(struct ipam *m, size_t pool)
+static void add_usable(struct ipam *m, struct span *s)
 {
+    size_t f = family_index(s->prefix.addr.family), n = m->serial_count[f]++;
+    const struct span *previous = n > 0 ? m->by_serial[f][n - 1] : NULL;
+
+    if (previous == NULL || !ip_next(&s->serial, span_serial_of(previous, previous->last)))
+        s->serial = (struct ip){.family = s->prefix.addr.family};
+    m->by_serial[f][n] = s;
+    bitset_add(&m->with_free[f], (size_t)(s - m->spans));
+}
+
+static void add_pool(struct ipam *m, size_t rank)
+{
+    size_t pool = m->ranking[rank];
     const struct pool *p = &m->cfg->pools[pool];
     struct pool_state *state = &m->pools[pool];
 
     ipam_pool_capacity(state, p);
+    state->rank = rank;
     state->first_span = m->span_count;
     state->span_count = p->prefix_count;
     for (size_t k = 0; k < p->prefix_count; k++) {
@@ -100,8 +133,10 @@ static void add_pool(struct ipam *m, size_t pool)
 
         span_init(s, pool, p, p->prefixes[k]);
         state->families |= stack_of_family(s->prefix.addr.family);
+        for (size_t f = 0; f < FAMILIES; f++)
+            s->before[f] = m->serial_count[f];
         if (ip_cmp(s->first, s->last) <= 0)
-            bitset_add(&m->with_free[family_index(s->prefix.addr.family)], i);
+            add_usable(m, s);
     }
 }
 
@@ -120,13 +155,15 @@ void spans_init(struct ipam *m, struct snapshot *cfg)
     m->spans = arena_calloc(m->arena, n, sizeof(*m->spans));
     m->by_address = arena_calloc(m->arena, n, sizeof(*m->by_address));
     for (size_t f = 0; f < FAMILIES; f++) {
+        m->by_serial[f] = arena_calloc(m->arena, n, sizeof(*m->by_serial[f]));
+        m->serial_count[f] = 0;
         m->with_free[f] = bitset_new(m->arena, n);
         m->with_kept[f] = bitset_new(m->arena, n);
     }
     if (cfg->pool_count > 1)
         qsort_r(m->ranking, cfg->pool_count, sizeof(*m->ranking), pool_rank_cmp, cfg);
     for (size_t i = 0; i < cfg->pool_count; i++)
-        add_pool(m, m->ranking[i]);
+        add_pool(m, i);
     if (n > 1)
         qsort(m->by_address, n, sizeof(*m->by_address), span_cmp);
 }
@@ -163,6 +200,29 @@ struct span *span_find(const struct ipam *m, struct ip a)
     if (!prefix_contains(s->prefix, a) || (s->avoid_buggy && ip_is_buggy(a)))
         return NULL;
     return s;
+}
+
+const struct span *span_with_serial(const struct ipam *m, struct ip serial)
+{
+    struct span *const *spans = m->by_serial[family_index(serial.family)];
+    size_t low = 0, high = m->serial_count[family_index(serial.family)];
+
+    while (high - low > 1) {
+        size_t mid = low + (high - low) / 2;
+
+        if (ip_cmp(spans[mid]->serial, serial) <= 0)
+            low = mid;
+        else
+            high = mid;
+    }
+    return spans[low];
+}
+
+struct ip ipam_serial_of(const struct ipam *m, struct ip a)
+{
+    const struct span *s = span_find(m, a);
+
+    return span_serial_of(s, span_position_of(s, a));
 }
 
 int ipam_pool_index(const struct ipam *m, struct ip ip)

@@ -53,8 +53,45 @@ def single_addresses_in_one_pool(n):
     return [pool("home", *(f"{FIRST + 2 * i}/32" for i in range(n))), *services(n)]
 
 
+def sharing(count, key):
+    return [annotated(service(f"s{i:05}", ports=ports(1, 1)), {"metallb.io/allow-shared-ip": key(i)}) for i in range(count)]
+
+
+def one_sharing_key_in_full_pools(n):
+    return [*(pool(f"p{i}", f"{FIRST + 2 * i}/32") for i in range(n)), *sharing(n, lambda i: "k")]
+
+
+def many_sharing_keys_in_full_pools(n):
+    return [*(pool(f"p{i}", f"{FIRST + 2 * i}/32") for i in range(n)), *sharing(n, lambda i: f"k{i // 4}")]
+
+
+def tenants(n, allocation, metadata):
+    made = []
+    for i in range(n):
+        made += [pool(f"p{i}", f"{FIRST + 2 * i}/31"), service(f"s{i}")]
+        made[-2]["spec"]["serviceAllocation"] = allocation(f"t{i}")
+        made[-1]["metadata"].update(metadata(f"t{i}"))
+    return made
+
+
+def a_pool_for_each_namespace(n):
+    return tenants(n, lambda name: {"namespaces": [name]}, lambda name: {"namespace": name})
+
+
+def a_pool_for_each_label(n):
+    return tenants(n, lambda name: {"serviceSelectors": [{"matchLabels": {"team": name}}]}, lambda name: {"labels": {"team": name}})
+
+
+def pools_without_auto_assign(n):
+    made = [pool(f"p{i}", f"{FIRST + 2 * i}/32") for i in range(n)]
+    for one in made[1:]:
+        one["spec"]["autoAssign"] = False
+    return [*made, *services(n)]
+
+
 @pytest.mark.parametrize("objects", [many_ports, many_shared_ports, a_pool_full_of_kept_addresses, every_other_address_kept, full_pools,
-                                     single_addresses_in_one_pool])
+                                     single_addresses_in_one_pool, one_sharing_key_in_full_pools, many_sharing_keys_in_full_pools,
+                                     a_pool_for_each_namespace, a_pool_for_each_label, pools_without_auto_assign])
 def test_ten_times_the_input(steellb, write, objects):
     def cpu_seconds(n):
         path = write("all.yaml", *objects(n))
