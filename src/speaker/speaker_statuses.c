@@ -122,6 +122,8 @@ struct status_writer {
     struct map failed; /* key -> Services to try again; their time is a multiple of the tick */
     unsigned ticks;
     struct status_call *calls; /* under way; owned */
+    struct map evictions;      /* key -> struct eviction, owned */
+    struct event eviction_timer;
 };
 
 /* One request. */
@@ -130,7 +132,7 @@ struct status_call {
     struct status_writer *w;
     struct speaker_service *s;
     uint64_t hash; /* of the status that it writes; 0: none */
-    bool is_create;
+    bool is_create, is_eviction;
 };
 
 static struct status_task *task_of(const struct status_writer *w, struct speaker_service *s)
@@ -220,16 +222,6 @@ static void tell_refusal(struct status_writer *w, const struct speaker_service *
         pause_all(w, NULL);
 }
 
-/* Compares the Service again at a later tick of the timer. */
-static void look_later(struct status_writer *w, struct speaker_service *s)
-{
-    struct status_task *t = task_of(w, s);
-
-    t->has_failed = true;
-    if (map_put_str(&w->failed, s->key, s) == NULL && !w->paused && w->failed.count == 1)
-        timer_arm(w, 1);
-}
-
 /* This write alone was refused. */
 static void put_off(struct status_writer *w, struct speaker_service *s,
                     const struct kube_reply *reply)
@@ -239,7 +231,9 @@ static void put_off(struct status_writer *w, struct speaker_service *s,
     if (t->failures < FAILURES_MAX)
         t->failures++;
     tell_refusal(w, s, reply);
-    look_later(w, s);
+    t->has_failed = true;
+    if (map_put_str(&w->failed, s->key, s) == NULL && !w->paused && w->failed.count == 1)
+        timer_arm(w, 1);
 }
 
 static void retry_failed(struct status_writer *w)
@@ -257,9 +251,91 @@ static void retry_failed(struct status_writer *w)
     }
 }
 
-/* --- requests --- */
+/* --- the statuses of other nodes --- */
+
+/*
+ * A node that has failed cannot delete its status, so its successor does. But during a partition of
+ * the gossip two nodes announce the address, and each writes its status again when the other has
+ * deleted it. Such a node deletes its own status when it stops, and only its failure is left to
+ * detect. So the pause before the next deletion grows fast.
+ */
+enum { EVICTION_FACTOR = 8, EVICTION_PAUSE_MAX_S = 4096 };
+#define EVICTION_MEMORY_NS (60 * NS_PER_SEC) /* after the pause */
+
+struct eviction {
+    struct mono next; /* the end of the pause */
+    int pause_s;
+    bool is_wanted; /* a status was spared during the pause */
+    char key[];     /* of the Service */
+};
 
 static void queue_work(struct status_writer *w);
+
+static void evictions_arm(struct status_writer *w)
+{
+    const struct timeval tick = {.tv_sec = 1};
+
+    if (!event_pending(&w->eviction_timer, EV_TIMEOUT, NULL))
+        (void)event_add(&w->eviction_timer, &tick); /* fails only without memory */
+}
+
+/* Returns whether the statuses of other nodes may be deleted now. If not, the Service is compared
+ * again after the pause. */
+static bool eviction_begin(struct status_writer *w, const struct speaker_service *s)
+{
+    struct eviction *e = map_find_str(&w->evictions, s->key);
+    size_t size = strlen(s->key) + 1;
+
+    if (e == NULL) {
+        e = xcalloc(1, sizeof(*e) + size);
+        memcpy(e->key, s->key, size);
+        e->pause_s = 1;
+        (void)map_put_str(&w->evictions, e->key, e);
+        evictions_arm(w);
+    } else if (mono_before(mono_now(), e->next)) {
+        e->is_wanted = true;
+        return false;
+    } else if (e->pause_s < EVICTION_PAUSE_MAX_S) {
+        e->pause_s *= EVICTION_FACTOR;
+    }
+    e->next = mono_add(mono_now(), e->pause_s * NS_PER_SEC);
+    return true;
+}
+
+static void eviction_forget(struct status_writer *w, const char *key)
+{
+    free(map_del_str(&w->evictions, key));
+}
+
+static void on_eviction_timer(evutil_socket_t fd, short what, void *arg)
+{
+    struct status_writer *w = arg;
+    struct mono now = mono_now();
+
+    (void)fd;
+    (void)what;
+    MAP_EACH (&w->evictions, i) {
+        struct eviction *e = i->value;
+        int64_t over = mono_sub(now, e->next);
+
+        if (over >= 0 && e->is_wanted) {
+            struct speaker_service *s = map_find_str(&w->sp->services.by_key, e->key);
+
+            e->is_wanted = false;
+            if (s != NULL)
+                queue_add(w, s);
+        } else if (over > EVICTION_MEMORY_NS) {
+            eviction_forget(w, e->key);
+        }
+    }
+    if (w->evictions.count > 0)
+        evictions_arm(w);
+    else
+        map_done(&w->evictions);
+    queue_work(w);
+}
+
+/* --- requests --- */
 
 static char *path_of(const struct status_writer *w, const char *namespace, const char *name,
                      const char *subresource)
@@ -312,6 +388,8 @@ static void call_judge(const struct status_call *call, const struct kube_reply *
 {
     struct status_task *t = task_of(call->w, call->s);
 
+    if (call->is_eviction && (reply->code != 0 || !is_fine(call, reply)))
+        eviction_forget(call->w, call->s->key); /* the retry has a pause of its own */
     if (reply->code != 0) {
         t->again = true;
         pause_all(call->w, reply->text);
@@ -360,8 +438,10 @@ static void send_delete(struct status_writer *w, struct speaker_service *s,
 {
     CLEANUP(xfreep) char *path = path_of(w, r->strings, record_name(r->strings), NULL);
     const struct kube_request request = {.method = "DELETE", .path = path};
+    struct status_call *call = call_new(w, s, 0);
 
-    kube_writer_send(w->sp->cluster.writer, path, &request, on_reply, call_new(w, s, 0));
+    call->is_eviction = !r->is_ours;
+    kube_writer_send(w->sp->cluster.writer, path, &request, on_reply, call);
 }
 
 static json_t *status_json(const struct status_writer *w, const struct service_status *status)
@@ -477,29 +557,35 @@ static bool is_ours_alone(const struct status_writer *w, const struct speaker_se
     return w->kind->is_exclusive && (s->record == NULL || s->record->parts < 2);
 }
 
-/*
- * Deletes surplus status objects. Returns ours, if one is wanted.
- *
- * During a partition of the gossip two nodes announce the address, and each writes its status again
- * when the other has deleted it. So those of other nodes are deleted at most once a second.
- */
+static bool has_others(const struct status_task *t)
+{
+    for (const struct record_link *at = t->objects; at != NULL; at = at->next) {
+        const struct status_record *r = (const void *)at; /* its first member */
+
+        if (!r->is_ours)
+            return true;
+    }
+    return false;
+}
+
+/* Deletes surplus status objects. Returns ours, if one is wanted. */
 static const struct status_record *delete_surplus(struct status_writer *w,
                                                   struct speaker_service *s, bool any)
 {
-    bool evicts = any && is_ours_alone(w, s) && !task_of(w, s)->has_failed;
+    const struct status_task *t = task_of(w, s);
+    bool evicts =
+        any && is_ours_alone(w, s) && !t->has_failed && has_others(t) && eviction_begin(w, s);
     const struct status_record *kept = NULL;
 
-    for (const struct record_link *at = task_of(w, s)->objects; at != NULL; at = at->next) {
+    if (!any)
+        eviction_forget(w, s->key);
+    for (const struct record_link *at = t->objects; at != NULL; at = at->next) {
         const struct status_record *r = (const void *)at; /* its first member */
 
-        if (any && kept == NULL && r->is_ours) {
+        if (any && kept == NULL && r->is_ours)
             kept = r;
-        } else if (r->is_ours) {
+        else if (r->is_ours || evicts)
             send_delete(w, s, r);
-        } else if (evicts) {
-            send_delete(w, s, r);
-            look_later(w, s);
-        }
     }
     return kept;
 }
@@ -628,6 +714,7 @@ static struct status_writer *writer_new(struct speaker *sp, enum announce_protoc
     w->kind = kinds[protocol];
     w->queue.tail = &w->queue.head;
     (void)event_assign(&w->timer, sp->base, -1, 0, on_timer, w);
+    (void)event_assign(&w->eviction_timer, sp->base, -1, 0, on_eviction_timer, w);
     return w;
 }
 
@@ -642,6 +729,10 @@ static struct status_writer *writer_free(struct status_writer *w)
     if (w == NULL)
         return NULL;
     event_del(&w->timer);
+    event_del(&w->eviction_timer);
+    MAP_EACH (&w->evictions, e)
+        free(e->value);
+    map_done(&w->evictions);
     while (w->calls != NULL)
         call_free(w->calls);
     map_done(&w->failed);
