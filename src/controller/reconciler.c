@@ -297,15 +297,16 @@ static void schedule_work(struct reconciler *r)
 /* --- decisions --- */
 
 /* Such an address must go, even if a replaced manifest has removed our annotation. */
-static bool has_our_address(const struct reconciler *r, const struct service *s)
+static bool has_our_address(const struct reconciler *r, const struct object *service)
 {
+    const struct service *s = &service->service;
     struct ip ip;
 
     for (size_t i = 0; i < s->ingress_count; i++) {
         if (ip_parse(&ip, s->ingress[i].ip) && ipam_manages(allocator_ipam(r->allocator), ip))
             return true;
     }
-    return false;
+    return service_writer_has_assigned(r->writer, service);
 }
 
 static void on_decided(void *arg, const struct object *service, const struct ipam_verdict *v,
@@ -316,7 +317,7 @@ static void on_decided(void *arg, const struct object *service, const struct ipa
     bool may_write = !v->keeps_old || v->addr_count > 0;
 
     want.is_early = !kept_addresses_note(r->kept, service, v);
-    want.clears = v->addr_count == 0 && has_our_address(r, &service->service);
+    want.clears = v->addr_count == 0 && has_our_address(r, service);
     want.home = homes_of(r->homes, service, v);
     if (is_news)
         service_report_verdict(r, service, v);

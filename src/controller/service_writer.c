@@ -50,6 +50,15 @@ static bool is_marked(const struct object *service)
            label_find(annotations, DEPRECATED_POOL_ANNOTATION) != NULL;
 }
 
+static bool same_ingress(const struct service *a, const struct service *b)
+{
+    for (size_t i = 0; i < a->ingress_count && i < b->ingress_count; i++) {
+        if (!str_eq(a->ingress[i].ip, b->ingress[i].ip))
+            return false;
+    }
+    return a->ingress_count == b->ingress_count;
+}
+
 /* True when another client has changed the addresses that we had written. `old` and `new` may be
  * NULL; no write of ours may be in progress. */
 static bool service_is_overwritten(const struct object *old, const struct object *new)
@@ -62,13 +71,7 @@ static bool service_is_overwritten(const struct object *old, const struct object
     after = &new->service;
     if (before->ingress_count == 0 || !str_eq(after->type, "LoadBalancer"))
         return false; /* the server clears the status when the type changes */
-    if (before->ingress_count != after->ingress_count)
-        return true;
-    for (size_t i = 0; i < before->ingress_count; i++) {
-        if (!str_eq(before->ingress[i].ip, after->ingress[i].ip))
-            return true;
-    }
-    return false;
+    return !same_ingress(before, after);
 }
 
 /* `home` may be NULL. */
@@ -237,6 +240,7 @@ struct unwritten {
 struct service_writer {
     struct service_writer_options options;
     struct map by_key;
+    struct map unmarked; /* uid -> the same, owned: see note_mark */
     struct kept_bytes kept;
     struct vacating *vacating;
     struct unwritten *first, *last; /* waiting ones */
@@ -290,6 +294,9 @@ struct service_writer *service_writer_free(struct service_writer *w)
     MAP_EACH (&w->by_key, e)
         unwritten_free(e->value);
     map_done(&w->by_key);
+    MAP_EACH (&w->unmarked, e)
+        free(e->value);
+    map_done(&w->unmarked);
     kept_bytes_done(&w->kept);
     vacating_free(w->vacating);
     free(w);
@@ -857,12 +864,33 @@ bool service_writer_held(const struct service_writer *w, const struct object *se
     return true;
 }
 
+bool service_writer_has_assigned(const struct service_writer *w, const struct object *service)
+{
+    return map_find_str(&w->unmarked, service->meta.uid) != NULL;
+}
+
+/* Remembers the Services that have lost our annotation, for as long as they have our addresses. */
+static void note_mark(struct service_writer *w, const struct object *old, const struct object *new)
+{
+    CLEANUP(xfreep) char *uid = old != NULL ? map_del_str(&w->unmarked, old->meta.uid) : NULL;
+
+    if (old == NULL || new == NULL || !str_eq(old->meta.uid, new->meta.uid) || is_marked(new) ||
+        new->service.ingress_count == 0 || !same_ingress(&old->service, &new->service))
+        return;
+    if (uid != NULL || is_marked(old)) {
+        char *copy = xstrdup(new->meta.uid);
+
+        (void)map_put_str(&w->unmarked, copy, copy);
+    }
+}
+
 bool service_writer_on_change(struct service_writer *w, const struct object *old,
                               const struct object *new)
 {
     struct unwritten *u = unwritten_find(w, new != NULL ? new : old);
     bool is_own;
 
+    note_mark(w, old, new);
     if (u == NULL) {
         if (service_is_overwritten(old, new))
             service_rivals_note(w->options.rivals, new, mono_now());
