@@ -143,8 +143,8 @@ static bool update_waiter(struct allocator *a, const struct object *o, const str
 
 /*
  * The addresses in the status, or those of the decision that is being written. If the
- * status was emptied, the Service keeps its addresses; in MetalLB it releases them and gets new
- * ones.
+ * status was emptied, the Service keeps those that are not reserved for others; in MetalLB it
+ * releases them and gets new ones.
  */
 static struct ipam_held held_by(const struct allocator *a, const struct object *o, struct arena *to)
 {
@@ -153,7 +153,11 @@ static struct ipam_held held_by(const struct allocator *a, const struct object *
     if (a->options.held(a->options.arg, o, to, &held))
         return held;
     held = ipam_held_from_status(&o->service, to);
-    return held.count > 0 ? held : ipam_held_by(a->ipam, &o->meta, to);
+    if (held.count > 0)
+        return held;
+    held = ipam_held_by(a->ipam, &o->meta, to);
+    held.is_lost = true;
+    return held;
 }
 
 static void conclude(struct allocator *a, const struct object *o, const struct ipam_verdict *v,
@@ -223,6 +227,11 @@ void allocator_set_snapshot(struct allocator *a, struct snapshot *cfg)
         tell_some(a);
     ipam_set_snapshot(a->ipam, cfg);
     a->has_snapshot = true;
+    a->pass_due = true;
+}
+
+void allocator_postpone(struct allocator *a)
+{
     a->pass_due = true;
 }
 

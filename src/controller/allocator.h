@@ -41,6 +41,9 @@ void allocator_set_snapshot(struct allocator *a, struct snapshot *cfg);
 void allocator_on_service(struct allocator *a, const struct object *old, const struct object *new,
                           bool is_own);
 
+/* Makes a pass over all Services due; until it begins, no Service is decided. */
+void allocator_postpone(struct allocator *a);
+
 /* An address has become available without a change of a Service: makes a pass over the waiting ones
  * due. */
 void allocator_wake(struct allocator *a);

@@ -394,11 +394,18 @@ static void on_gone(struct reconciler *r, const struct object *service)
 
 static void read_config(struct reconciler *r);
 
-/* A pool, reservation or Gateway that has arrived just before it counts for a new Service. */
-static void on_created(struct reconciler *r, const struct object *service)
+/*
+ * A pool, reservation or Gateway that has arrived before a change of a Service counts for it. While
+ * we are stopped, the configuration is not read. Nor can it be while the allocator has a verdict
+ * for a Service that was replaced.
+ */
+static void before_decision(struct reconciler *r, const struct object *service, bool is_replaced)
 {
-    r->config_due |= gateway_is_envoy_service(service->meta.name);
-    if (r->config_due && r->cfg != NULL && !r->is_stopped && is_pending(&service->service))
+    if (!r->config_due || r->cfg == NULL || !str_eq(service->service.type, "LoadBalancer"))
+        return;
+    if (r->is_stopped || is_replaced)
+        allocator_postpone(r->allocator);
+    else
         read_config(r);
 }
 
@@ -406,6 +413,8 @@ static void on_created(struct reconciler *r, const struct object *service)
 static void on_service(struct reconciler *r, const struct kube_change *change)
 {
     bool is_own = service_writer_on_change(r->writer, change->old, change->new);
+    bool is_gone = change->old != NULL &&
+                   (change->new == NULL || !str_eq(change->old->meta.uid, change->new->meta.uid));
 
     if (change->new == NULL)
         log_deletion(r, &change->old->meta);
@@ -413,11 +422,12 @@ static void on_service(struct reconciler *r, const struct kube_change *change)
         check_addresses(r, change->old, change->new);
     if (change->new != NULL && !is_own && (r->cfg != NULL || is_pending(&change->new->service)))
         service_writer_offer(r->writer, change->new, change->json, change->json_len);
-    if (change->old != NULL &&
-        (change->new == NULL || !str_eq(change->old->meta.uid, change->new->meta.uid)))
+    if (is_gone)
         on_gone(r, change->old);
     if (change->old == NULL && change->new != NULL)
-        on_created(r, change->new);
+        r->config_due |= gateway_is_envoy_service(change->new->meta.name);
+    if (change->new != NULL && !is_own)
+        before_decision(r, change->new, is_gone);
     allocator_on_service(r->allocator, change->old, change->new, is_own);
     if (r->is_synced)
         schedule_work(r);

@@ -183,6 +183,7 @@ struct ipam_held {
     const struct ip *addrs;
     size_t count;
     const char *pool; /* from which we assigned them; "": unknown; NULL: they are from a status */
+    bool is_lost;     /* they were removed from its status, so a reservation takes precedence */
 };
 
 /* The addresses of status.loadBalancer.ingress, without entries that have only a hostname. */

@@ -8,7 +8,7 @@
  *   in another pool than the requested one          no         no          no
  *   in use, and cannot be shared                    no         no          no
  *   withheld: still in the status of another        yes        no          no
- *   listed, but only for other Services             yes        no          no
+ *   listed, but only for other Services          if not lost   no          no
  *   requested for another part of the Service       no         -           no
  *   kept, but only for other Services               yes        yes         if no other is free
  *   the address of a node                           yes        yes         if reserved for it
@@ -145,7 +145,9 @@ static enum ipam_code check_set_aside(const struct ipam *m, const struct claim *
     if (!is_requested && ips_have(c->named.ips, c->named.count, ip))
         return IPAM_ONLY_ON_REQUEST;
     if (ips_have(c->had.addrs, c->had.count, ip))
-        return IPAM_OK;
+        return c->had.is_lost && reserve_listed(m, ip, c->owner, ret_other) == LISTED_FOR_OTHERS
+                   ? IPAM_RESERVED
+                   : IPAM_OK;
     if (ip_set_has(&m->withheld, ip) && !status_has(c, ip))
         return IPAM_WITHHELD;
     listed = reserve_listed(m, ip, c->owner, ret_other);

@@ -435,6 +435,32 @@ static void a_reservation_counts_at_once(void **state)
     check_ips("a", "192.0.2.1");
 }
 
+static void a_reservation_counts_while_the_lease_is_lost(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    world_settle(w);
+    reconciler_stop(w->reconciler);
+    world_pool_with(w, "home", FOUR, "\"steellb.io/reserve\":\"192.0.2.0=default/b\"");
+    world_service(w, "a", "{}");
+    tell_all(w);
+    reconciler_resume(w->reconciler);
+    world_settle(w);
+    check_ips("a", "192.0.2.1");
+}
+
+static void a_reservation_counts_for_an_edit(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    put(w, "a", "{}", "{}");
+    world_pool_with(w, "home", FOUR, "\"steellb.io/reserve\":\"192.0.2.1=default/b\"");
+    put(w, "a", WITH(TWO_ADDRESSES), "{}");
+    check_ips("a", "192.0.2.0 192.0.2.2");
+}
+
 static void a_replaced_pool_gets_its_prefix_again(void **state)
 {
     struct world *w = *state;
@@ -478,6 +504,8 @@ int main(void)
         TEST(an_old_version_of_the_list_is_not_an_edit),
         TEST(an_edited_line_counts_without_a_restart),
         TEST(a_reservation_counts_at_once),
+        TEST(a_reservation_counts_while_the_lease_is_lost),
+        TEST(a_reservation_counts_for_an_edit),
         TEST(a_replaced_pool_gets_its_prefix_again),
     };
 
