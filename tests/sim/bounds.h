@@ -26,19 +26,29 @@
  *   A1-stays        Two such Services have it at rest.
  *   A2-changed      It takes an address from a Service, or      Since the last rest, its request
  *                   changes their order.                        or spec was edited, or the spec
- *                                                               of its old or new pool.
+ *                                                               of its old or new pool; with
+ *                                                               several addresses, of the pool
+ *                                                               of one that it requests.
  *   A2-renumbered   After a change of prefix, a Service has     The same.
  *                   another pool or host part.
  *   A3-reserved     It gives a Service an address that is       It was not reserved at some time
- *                   reserved for others.                        since the last rest.
- *   A3-kept         It gives away a kept address that was not   Its writes were forbidden.
- *                   requested, while another one is free.
- *   A3-forgotten    A Service that was created again lacks its  The same; its request or its pool
- *                   kept address at rest, and nobody has it.    has changed.
+ *                   reserved for others.                        since the last rest. It still had
+ *                                                               it at its or a pool's last edit.
+ *   A3-kept         It gives away a kept address that was not   Its writes were forbidden. It
+ *                   requested, while another one is free.       is kept for that Service, too.
+ *   A3-forgotten    A Service that was created again lacks its  Writes were forbidden. Its request
+ *                   kept address at rest, and nobody has it.    or pool has changed, or it had
+ *                                                               a reservation. It needs both
+ *                                                               families, its other address is
+ *                                                               reserved, and none is free. A
+ *                                                               Service that could rightly take it
+ *                                                               was edited while it waited.
  *   A4-restless     WRITES_MAX writes of a controller without   Writes fail.
  *                   a step; no rest END_NS after all faults.
  *   A4-speaker      WRITES_MAX writes of a speaker.             The same.
- *   A4-plan         At rest, `plan` gives other addresses.
+ *   A4-plan         At rest, `plan` gives other addresses.      They are in no pool, and this
+ *                                                               controller did not see the removal
+ *                                                               of the annotation with their pool.
  *   N1-two-owners   Two attached nodes answer for OVERLAP_NS.   Split.
  *   N1-neighbour    One answers, and for NEIGHBOUR_NS the       Split.
  *                   client's cache has another.
@@ -71,6 +81,7 @@
 #define VIEW_NS MS(10)  /* until a process that is not behind has acted on a change */
 
 #define REST_NS MS(500)
+#define LEASE_NS SECONDS(10) /* after its last renewal, the holder stops */
 #define END_NS SECONDS(120)
 enum { WRITES_MAX = 150 };
 

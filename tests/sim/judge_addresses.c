@@ -19,7 +19,32 @@ static struct {
     int64_t busy_at;                                          /* the last time that was no rest */
     int64_t retries_until;                                    /* of writes that have failed */
     unsigned writes[HOSTS];                                   /* since the last step */
+    /* The controller that was watching when the Service lost ANNOTATION_FROM_POOL, or NULL. */
+    const struct process *witnesses[SERVICES];
+    size_t last_edits[SERVICES];    /* of it or of a pool: the index of that version; 0: none */
+    const struct api_object *lease; /* at the last look */
+    int64_t renewed_at;
 } state;
+
+/* The holder of the Lease, if it runs and watches Services. */
+static const struct process *acting_controller(void)
+{
+    const struct api_object *lease = api_at(KIND_LEASE, 0);
+
+    for (int host = HOST_CONTROLLER; lease != NULL && host < HOSTS; host++) {
+        const struct process *p = cluster_process(host);
+
+        if (process_runs(p) && !p->is_leaving && api_client_watches(p, OBJ_SERVICE) &&
+            strstr(json_text_at(lease->json, "spec.holderIdentity"), host_name(host)) != NULL)
+            return p;
+    }
+    return NULL;
+}
+
+static bool is_marked(const struct api_object *service)
+{
+    return json_annotation(service->json, "metallb.io/" ANNOTATION_FROM_POOL) != NULL;
+}
 
 static void add_version(void)
 {
@@ -59,8 +84,11 @@ static void check_sharing(int service, struct ip ip)
 
 static void check_reserved(int service, const struct service_facts *was, struct ip ip)
 {
+    size_t edit = state.last_edits[service];
     bool is_denied = false;
 
+    if (edit > 0 && service_has(&state.versions[edit].services[service], ip))
+        return; /* the write that removed it may have been under way */
     for (size_t v = 0; v < state.count * POOLS; v++) {
         const struct pool_facts *p = &state.versions[v / POOLS].pools[v % POOLS];
         unsigned reserved = pool_reserved_for(p, ip);
@@ -93,6 +121,32 @@ static unsigned pools_of(const struct service_facts *s)
     return pools;
 }
 
+/* A Service with several addresses belongs to the pool of one that it requests, even if it does not
+ * get that one. A request may be a host part. */
+static unsigned requested_pools(const struct service_facts *s)
+{
+    const char *list = json_annotation(s->object->json, "metallb.io/" ANNOTATION_IPS);
+    CLEANUP(xfreep) char *copy = xstrdup(list != NULL && s->wanted > 1 ? list : "");
+    struct service_facts asked = {0};
+
+    for (char *rest = copy, *word; (word = strsep(&rest, ",")) != NULL;) {
+        struct ip ip;
+
+        if (!ip_parse(&ip, word))
+            continue;
+        for (int pool = 0; pool < POOLS && asked.ip_count < SERVICE_IPS_MAX; pool++) {
+            const struct pool_facts *p = &facts()->pools[pool];
+            struct ip whole = ip;
+
+            if (p->follows_prefix && p->range_count > 0 && ip.family == IP_V6 && ip.hi == 0)
+                whole.hi = p->ranges[0].first.hi;
+            if (pool_has(p, whole))
+                asked.ips[asked.ip_count++] = whole;
+        }
+    }
+    return pools_of(&asked);
+}
+
 /* Whether `now` has the addresses of `was`, in their order. */
 static bool keeps(const struct service_facts *was, const struct service_facts *now, bool by_host)
 {
@@ -114,7 +168,7 @@ static void check_kept_by(int service, const struct service_facts *was)
         return;
     from = pools_of(was);
     to = pools_of(now);
-    if (from == 0 || (state.edited_pools & (from | to)) != 0)
+    if (from == 0 || (state.edited_pools & (from | to | requested_pools(now))) != 0)
         return;
     if ((state.renumbered_pools & from) == 0)
         verdict_fail("A2-changed", "s%d goes from %s to %s without an edit", service,
@@ -158,6 +212,8 @@ static void on_pool_changed(const struct api_change *c, int pool)
         !json_equal(json_at(c->old->json, "spec"), json_at(c->new->json, "spec")) ||
         (c->author == NULL && differs_at(c, ANNOTATION_PREFIX))) {
         state.edited_pools |= 1U << pool;
+        for (int service = 0; service < SERVICES; service++)
+            state.last_edits[service] = state.count - 1;
         kept_on_pool(pool);
     } else if (differs_at(c, ANNOTATION_PREFIX)) {
         state.renumbered_pools |= 1U << pool;
@@ -170,8 +226,11 @@ static void on_service_edited(const struct api_change *c, int service, const str
 {
     if (c->old == NULL || c->new == NULL || !requests_are_same(c->old, c->new)) {
         state.edited_services |= 1U << service;
-        kept_on_edit(service);
+        state.last_edits[service] = state.count; /* the version is added next */
+        kept_on_edit(service, &before->services[service]);
     }
+    if (c->old != NULL && c->new != NULL &&is_marked(c->old) && !is_marked(c->new))
+        state.witnesses[service] = acting_controller();
     if (c->new == NULL && state.count > 0 && (state.edited_pools | state.renumbered_pools) == 0)
         kept_on_deleted(service, &before->services[service], &state.versions[0].services[service],
                         state.versions[0].pools);
@@ -240,6 +299,19 @@ static void check_all_sharing(void)
     }
 }
 
+/* Nothing tells this controller that the addresses are not of another load balancer. */
+static bool looks_foreign(int service)
+{
+    const struct service_facts *s = &facts()->services[service];
+
+    for (size_t i = 0; i < s->ip_count; i++) {
+        if (pool_of_address(s->ips[i]) >= 0)
+            return false;
+    }
+    return s->ip_count > 0 && !is_marked(s->object) &&
+           state.witnesses[service] != acting_controller();
+}
+
 static void compare_with_plan(int service, const struct plan *p, struct arena *a)
 {
     const struct service_facts *s = &facts()->services[service];
@@ -258,7 +330,7 @@ static void compare_with_plan(int service, const struct plan *p, struct arena *a
             found += service_has(s, v.verdict->addrs[k]);
         }
     }
-    if (count != s->ip_count || found != count)
+    if ((count != s->ip_count || found != count) && !(count == 0 && looks_foreign(service)))
         verdict_fail("A4-plan", "s%d has %s, and by `plan` %s", service,
                      ips_text(&status, s->ips, s->ip_count), ips_text(&planned, ips, count));
 }
@@ -281,21 +353,18 @@ static void check_plan(void)
 
 static bool has_able_controller(void)
 {
-    const struct api_object *lease = api_at(KIND_LEASE, 0);
+    const struct process *p = acting_controller();
 
-    for (int host = HOST_CONTROLLER; lease != NULL && host < HOSTS; host++) {
-        const struct process *p = cluster_process(host);
-
-        if (process_runs(p) && !p->is_leaving && api_client_watches(p, OBJ_SERVICE) &&
-            strstr(json_text_at(lease->json, "spec.holderIdentity"), host_name(host)) != NULL)
-            return !api_client_is_behind(p) && api_client_can_write(p);
-    }
-    return false;
+    if (state.lease != api_at(KIND_LEASE, 0))
+        state.renewed_at = clock_now();
+    state.lease = api_at(KIND_LEASE, 0);
+    return p != NULL && clock_now() < state.renewed_at + LEASE_NS && !api_client_is_behind(p) &&
+           api_client_can_write(p);
 }
 
 bool addresses_look(void)
 {
-    if (!facts()->is_valid || clock_now() < state.retries_until || !has_able_controller())
+    if (!has_able_controller() || !facts()->is_valid || clock_now() < state.retries_until)
         state.busy_at = clock_now();
     if (clock_now() < state.busy_at + REST_NS)
         return false;
@@ -307,6 +376,7 @@ bool addresses_look(void)
     if (verdict_counts("A4-plan"))
         check_plan();
     state.edited_services = state.edited_pools = state.renumbered_pools = 0;
+    memset(state.last_edits, 0, sizeof(state.last_edits));
     state.count = 0;
     add_version();
     return true;

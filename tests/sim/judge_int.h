@@ -43,7 +43,7 @@ void kept_on_deleted(int service, const struct service_facts *was,
                      const struct service_facts *rested,
                      const struct pool_facts rested_pools[POOLS]);
 void kept_on_given(int service, struct ip ip);
-void kept_on_edit(int service);
+void kept_on_edit(int service, const struct service_facts *was);
 void kept_on_pool(int pool);
 void kept_on_gateway(int service);
 void kept_on_write_fault(void);

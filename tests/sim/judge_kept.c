@@ -6,6 +6,7 @@
 #include "judge_int.h"
 
 #include "base/text.h"
+#include "ipam/kept_wire.h"
 #include "verdict.h"
 
 #include <string.h>
@@ -19,6 +20,8 @@ struct kept {
     int64_t until;
     bool is_taken;      /* since the last rest, by a Service that did not ask for it */
     bool is_incomplete; /* another address of the Service was given away */
+    bool is_single;     /* its address of the other family is reserved, and it needs both */
+    unsigned sharers;   /* other Services for which it was kept already */
 };
 
 static struct {
@@ -28,6 +31,7 @@ static struct {
     size_t used_count;
     unsigned edited_pools;    /* since the last rest */
     unsigned edits[SERVICES]; /* the same */
+    unsigned listed;          /* the same: Services that have had a reservation */
     bool is_off;              /* the ConfigMap may lack something */
 } state;
 
@@ -57,6 +61,32 @@ static void forget(int service, int pool)
     }
 }
 
+/* The Services that have the address in their line of the ConfigMap. */
+static unsigned stored_for(struct ip ip)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct api_object *o = api_find(OBJ_CONFIG_MAP, HOME_NAMESPACE, KEPT_CONFIG_MAP);
+    const char *text = o != NULL ? json_text_at(o->json, "data." KEPT_KEY) : "";
+    struct kept_line line;
+    unsigned services = 0;
+
+    while (kept_wire_next(&line, &text, a)) {
+        if (ips_have(line.ips, line.count, ip))
+            services |= 1U << index_of_name(strchr(line.service, '/') + 1, SERVICES);
+    }
+    return services;
+}
+
+static bool loses_other_family(const struct service_facts *s, const struct pool_facts *p,
+                               struct ip ip)
+{
+    for (size_t i = 0; i < s->ip_count; i++) {
+        if (s->ips[i].family != ip.family && pool_reserved_for(p, s->ips[i]) != 0)
+            return str_eq(json_text_at(s->object->json, "spec.ipFamilyPolicy"), "RequireDualStack");
+    }
+    return false;
+}
+
 void kept_on_deleted(int service, const struct service_facts *was,
                      const struct service_facts *rested,
                      const struct pool_facts rested_pools[POOLS])
@@ -69,19 +99,34 @@ void kept_on_deleted(int service, const struct service_facts *was,
 
         if (pool >= 0 && rested_pools[pool].keep > 0 && (state.edited_pools & 1U << pool) == 0 &&
             pool_reserved_for(&rested_pools[pool], was->ips[i]) == 0)
-            state.all[state.count++] =
-                (struct kept){was->ips[i],
-                              pool,
-                              service,
-                              was->object,
-                              clock_now() + rested_pools[pool].keep - SECONDS(2),
-                              false,
-                              false};
+            state.all[state.count++] = (struct kept){
+                .ip = was->ips[i],
+                .pool = pool,
+                .service = service,
+                .deleted = was->object,
+                .until = clock_now() + rested_pools[pool].keep - SECONDS(2),
+                .is_single = loses_other_family(was, &rested_pools[pool], was->ips[i]),
+                .sharers = stored_for(was->ips[i]),
+            };
     }
+}
+
+static unsigned listed_services(void)
+{
+    unsigned services = 0;
+
+    for (int pool = 0; pool < POOLS; pool++) {
+        const struct pool_facts *p = &facts()->pools[pool];
+
+        for (size_t i = 0; i < p->reservation_count; i++)
+            services |= 1U << p->reservations[i].service;
+    }
+    return services;
 }
 
 void kept_on_pool(int pool)
 {
+    state.listed |= listed_services();
     state.edited_pools |= 1U << pool;
     forget(-1, pool);
 }
@@ -123,12 +168,12 @@ static bool was_used(const struct pool_facts *p, struct ip ip)
     return false;
 }
 
-static bool has_unused(const struct pool_facts *p, struct ip except)
+static bool has_unused(const struct pool_facts *p, enum ip_family family)
 {
     for (size_t i = 0; i < p->range_count; i++) {
         struct ip ip = p->ranges[i].first;
 
-        for (; ip.family == except.family && ip_cmp(ip, p->ranges[i].last) <= 0; ip.lo++) {
+        for (; ip.family == family && ip_cmp(ip, p->ranges[i].last) <= 0; ip.lo++) {
             if (!was_used(p, ip) && pool_reserved_for(p, ip) == 0)
                 return true;
         }
@@ -142,26 +187,13 @@ static bool requests_addresses(const struct service_facts *s)
            json_object_size(json_at(s->object->json, "metadata.labels")) > 0;
 }
 
-static bool has_reservation(int service)
-{
-    for (int pool = 0; pool < POOLS; pool++) {
-        const struct pool_facts *p = &facts()->pools[pool];
-
-        for (size_t i = 0; i < p->reservation_count; i++) {
-            if (p->reservations[i].service == service)
-                return true;
-        }
-    }
-    return false;
-}
-
 /* A Service that is back may rightly want other addresses, and then has no claim to the old. */
 static bool wants_back(const struct kept *k)
 {
     const struct service_facts *s = &facts()->services[k->service];
 
     return s->object == NULL || (requests_are_same(s->object, k->deleted) &&
-                                 !requests_addresses(s) && !has_reservation(k->service));
+                                 !requests_addresses(s) && (state.listed & 1U << k->service) == 0);
 }
 
 /* It may have joined the Service before the controller saw the deletion. */
@@ -169,6 +201,13 @@ static bool has_key_of(int service, const struct kept *k)
 {
     return str_eq(facts()->services[service].sharing_key,
                   json_annotation(k->deleted->json, "metallb.io/" ANNOTATION_SHARING));
+}
+
+static void give_up(struct kept *k)
+{
+    k->until = 0;
+    for (size_t other = 0; other < state.count; other++)
+        state.all[other].is_incomplete |= state.all[other].service == k->service;
 }
 
 void kept_on_given(int service, struct ip ip)
@@ -183,11 +222,9 @@ void kept_on_given(int service, struct ip ip)
             holders_of(k->pool, ip) != 1U << service)
             continue;
         if (clock_now() < k->until && !requests_addresses(&facts()->services[service]) &&
-            !has_key_of(service, k))
+            !has_key_of(service, k) && (k->sharers & 1U << service) == 0)
             k->is_taken = true;
-        k->until = 0;
-        for (size_t other = 0; other < state.count; other++)
-            state.all[other].is_incomplete |= state.all[other].service == k->service;
+        give_up(k);
     }
     if (!was_used(&(struct pool_facts){0}, ip) && state.used_count < ADDRESSES_MAX)
         state.used[state.used_count++] = ip;
@@ -200,9 +237,50 @@ static bool is_open(int pool)
     return json_is_true(json_at(spec, "autoAssign")) && json_at(spec, "serviceAllocation") == NULL;
 }
 
-void kept_on_edit(int service)
+static bool lacks_address(const struct service_facts *s, enum ip_family family)
 {
+    int count = 0;
+
+    for (size_t i = 0; i < s->ip_count; i++)
+        count += s->ips[i].family == family;
+    return (family == IP_V4 ? s->has_v4 : s->has_v6) && count < s->wanted;
+}
+
+/* By its annotation, which may have a host part, or through a Gateway. */
+static bool may_request(const struct service_facts *s, const struct kept *k)
+{
+    const char *list = json_annotation(s->object->json, "metallb.io/" ANNOTATION_IPS);
+    struct ip ip = k->ip;
+
+    if (facts()->pools[k->pool].follows_prefix)
+        ip.hi = 0;
+    return list != NULL ? strstr(list, ip_format(ip).s) != NULL : requests_addresses(s);
+}
+
+/* Could the controller rightly have chosen the address for this version of the Service? */
+static bool may_take(int service, const struct service_facts *s, const struct kept *k)
+{
+    if (s->object == NULL || (!lacks_address(s, k->ip.family) && state.edits[service] == 0))
+        return false;
+    return may_request(s, k) || !has_unused(&facts()->pools[k->pool], k->ip.family);
+}
+
+/* An edit can overtake the write of a decision that has changed what is kept. */
+void kept_on_edit(int service, const struct service_facts *was)
+{
+    for (size_t i = 0; i < state.count; i++) {
+        struct kept *k = &state.all[i];
+
+        if (k->service == service ? !wants_back(k) : may_take(service, was, k))
+            give_up(k);
+    }
     state.edits[service]++;
+}
+
+static bool lacks_other_family(const struct kept *k)
+{
+    return k->is_single &&
+           !has_unused(&facts()->pools[k->pool], k->ip.family == IP_V4 ? IP_V6 : IP_V4);
 }
 
 /* Judged at rest, since an address that looks free may be on its way to a Service. That leaves no
@@ -211,7 +289,7 @@ static void check_taken(struct kept *k)
 {
     for (int s = 0; s < SERVICES; s++)
         k->is_taken &= state.edits[s] < 2 || s == k->service;
-    if (k->is_taken && has_unused(&facts()->pools[k->pool], k->ip))
+    if (k->is_taken && has_unused(&facts()->pools[k->pool], k->ip.family))
         verdict_fail("A3-kept", "%s is kept for s%d, and given away while another one is free",
                      ip_format(k->ip).s, k->service);
     k->is_taken = false;
@@ -229,8 +307,9 @@ void kept_at_rest(void)
         if (facts()->services[k.service].object == NULL)
             continue;
         if (clock_now() < k.until && !k.is_incomplete && wants_back(&k) && is_open(k.pool) &&
-            holders_of(k.pool, k.ip) == 0)
+            holders_of(k.pool, k.ip) == 0 && !lacks_other_family(&k))
             verdict_fail("A3-forgotten", "s%d does not get back %s", k.service, ip_format(k.ip).s);
         state.all[i] = state.all[--state.count];
     }
+    state.listed = listed_services();
 }
