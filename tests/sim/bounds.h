@@ -28,7 +28,10 @@
  *                   changes their order.                        or spec was edited, or the spec
  *                                                               of its old or new pool; with
  *                                                               several addresses, of the pool
- *                                                               of one that it requests.
+ *                                                               of one that it requests. It was
+ *                                                               changed after the edit of one on
+ *                                                               its address, and another
+ *                                                               controller has begun.
  *   A2-renumbered   After a change of prefix, a Service has     The same.
  *                   another pool or host part.
  *   A3-reserved     It gives a Service an address that is       It was not reserved at some time
@@ -39,10 +42,11 @@
  *   A3-forgotten    A Service that was created again lacks its  Writes were forbidden. Its request
  *                   kept address at rest, and nobody has it.    or pool has changed, or it had
  *                                                               a reservation. It needs both
- *                                                               families, its other address is
- *                                                               reserved, and none is free. A
+ *                                                               families, may not have its other
+ *                                                               address, and none is free. A
  *                                                               Service that could rightly take it
- *                                                               was edited while it waited.
+ *                                                               was edited while it waited, or
+ *                                                               the pool of its request was.
  *   A4-restless     WRITES_MAX writes of a controller without   Writes fail.
  *                   a step; no rest END_NS after all faults.
  *   A4-speaker      WRITES_MAX writes of a speaker.             The same.

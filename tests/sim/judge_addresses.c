@@ -21,8 +21,14 @@ static struct {
     unsigned writes[HOSTS];                                   /* since the last step */
     /* The controller that was watching when the Service lost ANNOTATION_FROM_POOL, or NULL. */
     const struct process *witnesses[SERVICES];
-    size_t last_edits[SERVICES];    /* of it or of a pool: the index of that version; 0: none */
-    const struct api_object *lease; /* at the last look */
+    /* What a Service had before the controller's last write, and at the last edit of it or of a
+     * pool since the last rest. */
+    struct service_facts overwritten[SERVICES], at_edit[SERVICES];
+    int64_t written_at[SERVICES];
+    int64_t failing_since[SERVICES]; /* of the writes of its status; 0: they do not fail */
+    unsigned earlier[SERVICES];      /* the edited Services that were changed before it */
+    const struct process *rested;    /* the controller at the last rest */
+    const struct api_object *lease;  /* at the last look */
     int64_t renewed_at;
 } state;
 
@@ -84,10 +90,9 @@ static void check_sharing(int service, struct ip ip)
 
 static void check_reserved(int service, const struct service_facts *was, struct ip ip)
 {
-    size_t edit = state.last_edits[service];
     bool is_denied = false;
 
-    if (edit > 0 && service_has(&state.versions[edit].services[service], ip))
+    if (service_has(&state.at_edit[service], ip))
         return; /* the write that removed it may have been under way */
     for (size_t v = 0; v < state.count * POOLS; v++) {
         const struct pool_facts *p = &state.versions[v / POOLS].pools[v % POOLS];
@@ -125,8 +130,9 @@ static unsigned pools_of(const struct service_facts *s)
  * get that one. A request may be a host part. */
 static unsigned requested_pools(const struct service_facts *s)
 {
-    const char *list = json_annotation(s->object->json, "metallb.io/" ANNOTATION_IPS);
-    CLEANUP(xfreep) char *copy = xstrdup(list != NULL && s->wanted > 1 ? list : "");
+    const char *list =
+        s->wanted > 1 ? json_annotation(s->object->json, "metallb.io/" ANNOTATION_IPS) : NULL;
+    CLEANUP(xfreep) char *copy = xstrdup(list != NULL ? list : "");
     struct service_facts asked = {0};
 
     for (char *rest = copy, *word; (word = strsep(&rest, ",")) != NULL;) {
@@ -157,6 +163,19 @@ static bool keeps(const struct service_facts *was, const struct service_facts *n
     return kept == was->ip_count;
 }
 
+/* A controller that has started since cannot know which of two Services has caused their conflict.
+ */
+static bool is_later_of_two(int service, const struct service_facts *was)
+{
+    for (int other = 0; other < SERVICES && acting_controller() != state.rested; other++) {
+        for (size_t i = 0; i < was->ip_count && (state.earlier[service] & 1U << other) != 0; i++) {
+            if (service_has(&state.versions[0].services[other], was->ips[i]))
+                return true;
+        }
+    }
+    return false;
+}
+
 static void check_kept_by(int service, const struct service_facts *was)
 {
     const struct service_facts *now = &facts()->services[service];
@@ -164,7 +183,8 @@ static void check_kept_by(int service, const struct service_facts *was)
     CLEANUP(text_done) struct text new = {0};
     unsigned from, to;
 
-    if (keeps(was, now, false) || (state.edited_services & 1U << service) != 0)
+    if (keeps(was, now, false) || (state.edited_services & 1U << service) != 0 ||
+        is_later_of_two(service, was))
         return;
     from = pools_of(was);
     to = pools_of(now);
@@ -196,6 +216,9 @@ static void on_service_written(int service, const struct service_facts *was, con
     }
     if (now->object != NULL)
         check_kept_by(service, was);
+    state.overwritten[service] = *was;
+    state.written_at[service] = clock_now();
+    state.earlier[service] |= state.edited_services & ~(1U << service);
 }
 
 /* --- edits --- */
@@ -206,19 +229,33 @@ static bool differs_at(const struct api_change *c, const char *annotation)
                    json_annotation(c->new->json, annotation));
 }
 
+/* The controller may not know yet that its last write has removed all addresses. */
+static void note_addresses(int service)
+{
+    const struct service_facts *s = &facts()->services[service];
+    bool is_unconfirmed =
+        s->object != NULL && s->ip_count == 0 && clock_now() < state.written_at[service] + VIEW_NS;
+
+    state.at_edit[service] = is_unconfirmed ? state.overwritten[service] : *s;
+}
+
 static void on_pool_changed(const struct api_change *c, int pool)
 {
     if (c->old == NULL || c->new == NULL ||
         !json_equal(json_at(c->old->json, "spec"), json_at(c->new->json, "spec")) ||
         (c->author == NULL && differs_at(c, ANNOTATION_PREFIX))) {
+        unsigned requesters = 0;
+
         state.edited_pools |= 1U << pool;
-        for (int service = 0; service < SERVICES; service++)
-            state.last_edits[service] = state.count - 1;
-        kept_on_pool(pool);
+        for (int service = 0; service < SERVICES; service++) {
+            note_addresses(service);
+            requesters |= (requested_pools(&facts()->services[service]) >> pool & 1) << service;
+        }
+        kept_on_pool(pool, requesters);
     } else if (differs_at(c, ANNOTATION_PREFIX)) {
         state.renumbered_pools |= 1U << pool;
     } else if (differs_at(c, ANNOTATION_KEEP) || differs_at(c, ANNOTATION_RESERVE)) {
-        kept_on_pool(pool);
+        kept_on_pool(pool, 0);
     }
 }
 
@@ -226,9 +263,12 @@ static void on_service_edited(const struct api_change *c, int service, const str
 {
     if (c->old == NULL || c->new == NULL || !requests_are_same(c->old, c->new)) {
         state.edited_services |= 1U << service;
-        state.last_edits[service] = state.count; /* the version is added next */
+        note_addresses(service);
         kept_on_edit(service, &before->services[service]);
     }
+    for (int other = 0; other < SERVICES; other++)
+        state.earlier[other] &= ~(1U << service);
+    state.earlier[service] = state.edited_services & ~(1U << service);
     if (c->old != NULL && c->new != NULL &&is_marked(c->old) && !is_marked(c->new))
         state.witnesses[service] = acting_controller();
     if (c->new == NULL && state.count > 0 && (state.edited_pools | state.renumbered_pools) == 0)
@@ -259,6 +299,23 @@ void addresses_on_step(void)
     memset(state.writes, 0, sizeof(state.writes));
 }
 
+/* The pause also doubles if a retry meets a later fault. */
+static void note_retry(const struct process *author, const char *path)
+{
+    const char *at = strstr(path, "/services/");
+    int service = at != NULL ? index_of_name(at + strlen("/services/"), SERVICES) : -1;
+    int64_t *since = service >= 0 ? &state.failing_since[service] : NULL, now = clock_now();
+
+    if (since == NULL)
+        return;
+    if (api_client_can_write(author))
+        *since = 0;
+    else if (*since == 0)
+        *since = now;
+    else
+        state.retries_until = later_of(state.retries_until, now + (now - *since));
+}
+
 void addresses_on_write(const struct process *author, const char *path)
 {
     int host = author->options.host;
@@ -267,6 +324,7 @@ void addresses_on_write(const struct process *author, const char *path)
         return;
     if (host >= HOST_CONTROLLER)
         state.busy_at = clock_now();
+    note_retry(author, path);
     if (clock_now() > state.retries_until && api_client_can_write(author) &&
         ++state.writes[host] > WRITES_MAX)
         verdict_fail(host >= HOST_CONTROLLER ? "A4-restless" : "A4-speaker",
@@ -376,7 +434,10 @@ bool addresses_look(void)
     if (verdict_counts("A4-plan"))
         check_plan();
     state.edited_services = state.edited_pools = state.renumbered_pools = 0;
-    memset(state.last_edits, 0, sizeof(state.last_edits));
+    memset(state.at_edit, 0, sizeof(state.at_edit));
+    memset(state.earlier, 0, sizeof(state.earlier));
+    memset(state.failing_since, 0, sizeof(state.failing_since));
+    state.rested = acting_controller();
     state.count = 0;
     add_version();
     return true;

@@ -44,7 +44,8 @@ void kept_on_deleted(int service, const struct service_facts *was,
                      const struct pool_facts rested_pools[POOLS]);
 void kept_on_given(int service, struct ip ip);
 void kept_on_edit(int service, const struct service_facts *was);
-void kept_on_pool(int pool);
+/* `requesters`: the Services with several addresses that request one of the pool. */
+void kept_on_pool(int pool, unsigned requesters);
 void kept_on_gateway(int service);
 void kept_on_write_fault(void);
 void kept_at_rest(void);

@@ -20,7 +20,7 @@ struct kept {
     int64_t until;
     bool is_taken;      /* since the last rest, by a Service that did not ask for it */
     bool is_incomplete; /* another address of the Service was given away */
-    bool is_single;     /* its address of the other family is reserved, and it needs both */
+    struct ip partner;  /* its address of the other family, if it needs both; or IP_NONE */
     unsigned sharers;   /* other Services for which it was kept already */
 };
 
@@ -77,14 +77,14 @@ static unsigned stored_for(struct ip ip)
     return services;
 }
 
-static bool loses_other_family(const struct service_facts *s, const struct pool_facts *p,
-                               struct ip ip)
+static struct ip partner_of(const struct service_facts *s, struct ip ip)
 {
     for (size_t i = 0; i < s->ip_count; i++) {
-        if (s->ips[i].family != ip.family && pool_reserved_for(p, s->ips[i]) != 0)
-            return str_eq(json_text_at(s->object->json, "spec.ipFamilyPolicy"), "RequireDualStack");
+        if (s->ips[i].family != ip.family &&
+            str_eq(json_text_at(s->object->json, "spec.ipFamilyPolicy"), "RequireDualStack"))
+            return s->ips[i];
     }
-    return false;
+    return (struct ip){0};
 }
 
 void kept_on_deleted(int service, const struct service_facts *was,
@@ -105,30 +105,10 @@ void kept_on_deleted(int service, const struct service_facts *was,
                 .service = service,
                 .deleted = was->object,
                 .until = clock_now() + rested_pools[pool].keep - SECONDS(2),
-                .is_single = loses_other_family(was, &rested_pools[pool], was->ips[i]),
+                .partner = partner_of(was, was->ips[i]),
                 .sharers = stored_for(was->ips[i]),
             };
     }
-}
-
-static unsigned listed_services(void)
-{
-    unsigned services = 0;
-
-    for (int pool = 0; pool < POOLS; pool++) {
-        const struct pool_facts *p = &facts()->pools[pool];
-
-        for (size_t i = 0; i < p->reservation_count; i++)
-            services |= 1U << p->reservations[i].service;
-    }
-    return services;
-}
-
-void kept_on_pool(int pool)
-{
-    state.listed |= listed_services();
-    state.edited_pools |= 1U << pool;
-    forget(-1, pool);
 }
 
 void kept_on_gateway(int service)
@@ -215,14 +195,18 @@ void kept_on_given(int service, struct ip ip)
     for (size_t i = 0; i < state.count; i++) {
         struct kept *k = &state.all[i];
         const struct pool_facts *p = &facts()->pools[k->pool];
+        bool is_alone;
 
         if (!wants_back(k))
             k->until = 0;
-        if (k->service == service || !pool_has(p, ip) || !pool_is_same(p, k->ip, ip) ||
-            holders_of(k->pool, ip) != 1U << service)
+        if (k->service == service || !pool_has(p, ip) || !pool_is_same(p, k->ip, ip))
             continue;
-        if (clock_now() < k->until && !requests_addresses(&facts()->services[service]) &&
-            !has_key_of(service, k) && (k->sharers & 1U << service) == 0)
+        is_alone = holders_of(k->pool, ip) == 1U << service;
+        if (!is_alone && (k->sharers & 1U << service) != 0)
+            continue;
+        if (is_alone && clock_now() < k->until &&
+            !requests_addresses(&facts()->services[service]) && !has_key_of(service, k) &&
+            (k->sharers & 1U << service) == 0)
             k->is_taken = true;
         give_up(k);
     }
@@ -277,10 +261,48 @@ void kept_on_edit(int service, const struct service_facts *was)
     state.edits[service]++;
 }
 
+static unsigned listed_services(void)
+{
+    unsigned services = 0;
+
+    for (int pool = 0; pool < POOLS; pool++) {
+        const struct pool_facts *p = &facts()->pools[pool];
+
+        for (size_t i = 0; i < p->reservation_count; i++)
+            services |= 1U << p->reservations[i].service;
+    }
+    return services;
+}
+
+/* So can a pool that gets an address which a Service with several addresses requests. */
+void kept_on_pool(int pool, unsigned requesters)
+{
+    state.listed |= listed_services();
+    state.edited_pools |= 1U << pool;
+    forget(-1, pool);
+    for (size_t i = 0; i < state.count * SERVICES; i++) {
+        int service = (int)(i % SERVICES);
+        const struct service_facts *s = &facts()->services[service];
+        struct kept *k = &state.all[i / SERVICES];
+
+        if ((requesters & 1U << service) != 0 && k->service != service && may_take(service, s, k))
+            give_up(k);
+    }
+}
+
 static bool lacks_other_family(const struct kept *k)
 {
-    return k->is_single &&
-           !has_unused(&facts()->pools[k->pool], k->ip.family == IP_V4 ? IP_V6 : IP_V4);
+    const struct service_facts *all = facts()->services;
+    const struct pool_facts *p = &facts()->pools[k->pool];
+    bool is_denied;
+
+    if (k->partner.family == IP_NONE || has_unused(p, k->partner.family))
+        return false;
+    is_denied = pool_reserved_for(p, k->partner) != 0;
+    for (int s = 0; s < SERVICES; s++)
+        is_denied |= s != k->service && (holders_of(k->pool, k->partner) & 1U << s) != 0 &&
+                     !services_may_share(&all[s], &all[k->service]);
+    return is_denied;
 }
 
 /* Judged at rest, since an address that looks free may be on its way to a Service. That leaves no
