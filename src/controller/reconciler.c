@@ -655,7 +655,7 @@ static void on_work(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    if (r->is_stopped)
+    if (r->is_stopped || !r->is_synced)
         return;
     if (r->config_due)
         read_config(r);
