@@ -586,11 +586,26 @@ static void report_slips(struct reconciler *r, const struct fault_list *warnings
 
 static bool loses_prefix(const struct snapshot *now, const struct snapshot *next)
 {
-    for (size_t i = 0; now != NULL && now->follows_prefixes && i < next->pool_count; i++) {
+    for (size_t i = 0; now->follows_prefixes && i < next->pool_count; i++) {
         const struct pool *p = &next->pools[i], *was = snapshot_pool_find(now, p->name);
 
         if (was != NULL && was->follows.now.len > 0 && p->follows.now.len == 0 &&
             str_eq(was->follows.interface, p->follows.interface))
+            return true;
+    }
+    return false;
+}
+
+/* The same without an earlier configuration: the Services show that their pool had a prefix. */
+static bool has_lost_prefix(struct store *store, const struct snapshot *cfg)
+{
+    struct object_list all = store_list(store, OBJ_SERVICE);
+
+    for (size_t i = 0; i < all.count; i++) {
+        const char *name = annotation_find(&all.items[i]->meta, ANNOTATION_FROM_POOL);
+        const struct pool *p = name != NULL ? snapshot_pool_find(cfg, name) : NULL;
+
+        if (p != NULL && !str_empty(p->follows.interface) && p->follows.now.len == 0)
             return true;
     }
     return false;
@@ -611,7 +626,9 @@ static void on_patience_over(evutil_socket_t fd, short what, void *arg)
 static bool awaits_prefix(struct reconciler *r, const struct snapshot *next)
 {
     const struct timeval wait = delay_from_ns(PREFIX_PATIENCE_NS);
-    bool awaits = next != NULL && !r->is_impatient && loses_prefix(r->cfg, next);
+    bool awaits =
+        next != NULL && !r->is_impatient &&
+        (r->cfg != NULL ? loses_prefix(r->cfg, next) : has_lost_prefix(r->cluster->store, next));
 
     r->is_impatient = false;
     if (!awaits)

@@ -478,7 +478,23 @@ static void a_replaced_pool_gets_its_prefix_again(void **state)
     world_settle(w);
     world_pass(w, 3100);
     world_settle(w);
-    check_ips("b", ""); /* as after a restart */
+    check_ips("b", "");
+}
+
+static void a_new_controller_waits_for_the_prefix(void **state)
+{
+    struct world *w = *state;
+
+    world_pool_with(w, "home", HOST_PARTS, FOLLOWS("2001:db8:1::/64"));
+    put(w, "a", "{}", IPV6);
+    world_restart(w);
+    world_pool_with(w, "home", HOST_PARTS, "\"steellb.io/prefix-from\":\"eth0\"");
+    world_synced(w);
+    world_settle(w);
+    check_ips("a", "2001:db8:1::f000:0");
+    world_pass(w, 3100);
+    world_settle(w);
+    check_ips("a", "");
 }
 
 int main(void)
@@ -507,6 +523,7 @@ int main(void)
         TEST(a_reservation_counts_while_the_lease_is_lost),
         TEST(a_reservation_counts_for_an_edit),
         TEST(a_replaced_pool_gets_its_prefix_again),
+        TEST(a_new_controller_waits_for_the_prefix),
     };
 
     log_set_silent();
