@@ -452,12 +452,14 @@ static void add_configuration(struct generator *g)
     }
 }
 
-void script_generate(struct script *h, uint64_t seed, size_t steps, const char *selection)
+void script_generate(struct script *h, uint64_t seed, size_t steps, const char *selection,
+                     const char *always)
 {
     struct generator g = {.script = h, .random = seed};
 
     for (int k = 0; k < KINDS; k++)
-        g.uses[k] = percent(&g, kinds[k].percent) &&
+        g.uses[k] = (percent(&g, kinds[k].percent) ||
+                     (always != NULL && list_selects(always, kinds[k].name))) &&
                     (k == SERVICE || list_selects(selection, kinds[k].name));
     g.uses[LAYER_2] |= !g.uses[BY_BGP] && list_selects(selection, kinds[LAYER_2].name);
     g.uses[BY_BGP] |= !g.uses[LAYER_2] && list_selects(selection, kinds[BY_BGP].name);

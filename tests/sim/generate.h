@@ -7,7 +7,9 @@
 
 #include "script.h"
 
-/* `kinds`: those that may be used, in the form of list_selects. */
-void script_generate(struct script *h, uint64_t seed, size_t steps, const char *kinds);
+/* `kinds`: those that may be used, in the form of list_selects; `always`: those that are, or NULL.
+ */
+void script_generate(struct script *h, uint64_t seed, size_t steps, const char *kinds,
+                     const char *always);
 
 void kinds_print(FILE *to);

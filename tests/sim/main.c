@@ -28,6 +28,7 @@
     "  --steps N      in each history (100)\n"                                                     \
     "  --checks LIST  only these rules, as A,N1,N2-dropped; or all but these, as -A4,N3\n"         \
     "  --kinds LIST   only these kinds of steps, or all but these; \"help\" lists them\n"          \
+    "  --always LIST  these kinds of steps in every history, not only in some\n"                   \
     "  --keep-going   goes on after a violation, and shrinks only the first of each rule\n"        \
     "  --shrink       shrinks files, too\n"                                                        \
     "  --twice        runs each history twice, and fails if the effects differ\n"                  \
@@ -38,7 +39,7 @@ enum { RULES_MAX = 32 };
 
 struct options {
     int64_t seed, count, seconds, jobs, steps;
-    const char *kinds;
+    const char *kinds, *always;
     struct run_options run;
     bool keeps_going, shrinks, runs_twice, prints;
 };
@@ -133,7 +134,7 @@ static void run_seeds(const struct options *o, struct tally *t, double end)
 
         if (o->count > 0 && number >= o->count)
             break;
-        script_generate(&h, (uint64_t)seed, (size_t)o->steps, o->kinds);
+        script_generate(&h, (uint64_t)seed, (size_t)o->steps, o->kinds, o->always);
         if (o->prints)
             script_print(&h, stdout);
         else
@@ -229,19 +230,13 @@ static bool parse_number(int64_t *ret, const char *text)
 static bool parse_options(struct options *o, int argc, char **argv)
 {
     static const struct option all[] = {
-        {"seed", required_argument, NULL, 0},
-        {"count", required_argument, NULL, 0},
-        {"seconds", required_argument, NULL, 0},
-        {"jobs", required_argument, NULL, 0},
-        {"steps", required_argument, NULL, 0},
-        {"checks", required_argument, NULL, 'c'},
-        {"kinds", required_argument, NULL, 'k'},
-        {"keep-going", no_argument, NULL, 'g'},
-        {"shrink", no_argument, NULL, 's'},
-        {"twice", no_argument, NULL, 't'},
-        {"print", no_argument, NULL, 'p'},
-        {"help", no_argument, NULL, '?'},
-        {0},
+        {"seed", required_argument, NULL, 0},    {"count", required_argument, NULL, 0},
+        {"seconds", required_argument, NULL, 0}, {"jobs", required_argument, NULL, 0},
+        {"steps", required_argument, NULL, 0},   {"checks", required_argument, NULL, 'c'},
+        {"kinds", required_argument, NULL, 'k'}, {"always", required_argument, NULL, 'a'},
+        {"keep-going", no_argument, NULL, 'g'},  {"shrink", no_argument, NULL, 's'},
+        {"twice", no_argument, NULL, 't'},       {"print", no_argument, NULL, 'p'},
+        {"help", no_argument, NULL, '?'},        {0},
     };
     int64_t *const numbers[] = {&o->seed, &o->count, &o->seconds, &o->jobs, &o->steps};
 
@@ -250,6 +245,7 @@ static bool parse_options(struct options *o, int argc, char **argv)
             return false;
         o->run.checks = c == 'c' ? optarg : o->run.checks;
         o->kinds = c == 'k' ? optarg : o->kinds;
+        o->always = c == 'a' ? optarg : o->always;
         o->run.level += c == 'v' && o->run.level < TRACE_DETAILS;
         o->keeps_going |= c == 'g';
         o->shrinks |= c == 's';
