@@ -14,7 +14,8 @@
  *              AFTER_SPLIT_NS after that. A node that is off, paused or unplugged is no split:
  *              the others must do right among themselves.
  *   unnoticed  A node has failed less than the detection time ago. By BGP, also a node whose
- *              messages to the router wait for a retransmission.
+ *              messages to the router wait for a retransmission, or whose session has
+ *              outlived its process.
  *   unclear    Speakers may rightly have different configurations: it lacks the pool of an
  *              address in use, or was edited while invalid. Or the controller has yet to take
  *              the address from a Service that may not share it, or no longer asks for it.
@@ -54,21 +55,26 @@
  *                                                               controller did not see the removal
  *                                                               of the annotation with their pool.
  *   N1-two-owners   Two attached nodes answer for OVERLAP_NS.   Split.
- *   N1-neighbour    One answers, and for NEIGHBOUR_NS the       Split.
- *                   client's cache has another.
+ *   N1-neighbour    One answers, and for NEIGHBOUR_NS the       Split; the other one has failed
+ *                   client's cache has another.                 during it. The owner was unplugged,
+ *                                                               and has yet to hear a speaker.
  *   N2-dropped      The last node stops while it is allowed;    Split, unclear. It may have seen
  *                   after SIGTERM, while another one is able.   itself not allowed. Its proxy is
  *                   By BGP the gap lasts ROUTE_SKEW_NS.         disturbed. Another node has just
- *                                                               stopped. After SIGTERM, as below.
+ *                                                               stopped. After SIGTERM, or if it
+ *                                                               is kept out, as below.
  *   N2-failover     No node announces for FAILOVER_NS after     Split, unclear. A speaker is
  *                   the last one stopped, and one is able.      behind. An allowed node is
  *   N2-unannounced  The same for PROMPT_NS, if none announced;  unnoticed.
  *                   FIRST_NS while a proxy is disturbed.
- *   N3-moved        An address passes from node X to Y without  Unclear.
- *                   a cause within CAUSE_NS: an edit of its
- *                   Services, or a change of X; with steady
- *                   placement a user's wish for Y, without it
- *                   a change of Y. A split changes its nodes.
+ *   N3-moved        An address passes from node X to Y without  Unclear. X was the only healthy
+ *                   a cause within CAUSE_NS: an edit of its     node, and Y returns. Y was replaced
+ *                   Services or prefix, or a change of X; with  for less than OVERLAP_NS, and has
+ *                   steady placement a user's wish for Y,       not stopped. X began while Y was
+ *                   without it a change of Y; with several      behind; with steady placement only
+ *                   addresses, of any node. A split changes     for one address of two.
+ *                   its nodes. A cause lasts while X or Y is    X or Y may have seen edits in the
+ *                   behind, or a node is unnoticed.             wrong order.
  *   N3-unfit        A node begins to announce while it is not   Unclear; it is behind. For going
  *                   allowed, or goes on for UNFIT_NS.           on: split; any node is behind or
  *                                                               unnoticed.
@@ -92,11 +98,13 @@ enum { WRITES_MAX = 150 };
 #define OVERLAP_NS SECONDS(1)
 #define SHARED_OVERLAP_NS MS(250)
 #define NEIGHBOUR_NS SECONDS(1)
-#define ROUTE_SKEW_NS MS(2) /* the updates of two nodes take different times to the router */
+#define RETURN_NS SECONDS(1) /* until a node whose link works again hears another */
+#define ROUTE_SKEW_NS MS(2)  /* the updates of two nodes take different times to the router */
 #define FAILOVER_NS MS(500)
-#define PROMPT_NS MS(1500)  /* less than --wait-for-proxy */
-#define FIRST_NS SECONDS(3) /* --wait-for-proxy, and conflict detection */
-#define START_NS SECONDS(3) /* a speaker waits 2 s for the other members */
+#define STEADY_ASK_NS SECONDS(1) /* added to the next ones while a node is unnoticed */
+#define PROMPT_NS MS(1500)       /* less than --wait-for-proxy */
+#define FIRST_NS SECONDS(3)      /* --wait-for-proxy, and conflict detection */
+#define START_NS SECONDS(3)      /* a speaker waits 2 s for the other members */
 #define CAUSE_NS SECONDS(3)
 #define PROXY_NS SECONDS(10) /* added to CAUSE_NS and UNFIT_NS while a proxy is disturbed */
 #define UNFIT_NS SECONDS(3)
@@ -106,7 +114,7 @@ enum { WRITES_MAX = 150 };
 #define DETECT_FAST_NS MS(500)
 #define DETECT_NS SECONDS(15)
 #define DETECT_SLOW_NS SECONDS(40)
-/* Fast detection lets a node back in after HOLD_NS, doubled for each outage. */
+/* Fast detection lets a node back in after HOLD_NS, doubled for each outage in the cluster. */
 #define HOLD_NS SECONDS(3)
 #define HOLD_MAX_NS SECONDS(60)
 /* A suspicion from the time of a split can still take effect. It does not excuse N1 or N4. */

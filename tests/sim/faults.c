@@ -190,6 +190,7 @@ bool fault_apply(const struct step *s)
     int index = index_of_name(s->target, is_node ? NODES_MAX : CONTROLLERS_MAX);
 
     if (str_eq(s->verb, "prefix")) {
+        judge_on_prefix();
         hosts_set_prefix(str_eq(s->target, "eth1"), (unsigned)step_number(s, "to", 1));
         return true;
     }

@@ -14,7 +14,7 @@ struct node_record {
     int64_t unnoticed_until; /* of its last failure */
     int64_t split_until;
     int64_t held_until; /* by fast detection */
-    unsigned outages;
+    bool has_failed, is_unaware;
     int64_t behind_from, behind_until;
     int64_t delayed_from, delayed_until; /* behind, or the configuration was unclear */
 };
@@ -26,7 +26,9 @@ static struct {
     struct alarm tick;
     int64_t failed_at;        /* the last failure or return of any node */
     bool is_stuck, is_edited; /* speakers do not take the configuration; it was edited since */
+    int64_t configured_at;    /* the last change of the configuration */
     bool is_at_rest;
+    unsigned outages;
 } judge;
 
 /* --- nodes --- */
@@ -36,13 +38,14 @@ static int64_t detection_time(void)
     int64_t now = clock_now();
     bool is_alone = now > judge.failed_at + DETECT_NS && now > judge.now.split_until + DETECT_NS &&
                     now > judge.now.returned_at + START_NS;
+    bool are_noticed = true;
 
     for (int n = 0; n < cluster_shape()->nodes; n++)
-        is_alone = is_alone && now >= judge.nodes[n].unnoticed_until;
-    if (cluster_shape()->is_fast && now > judge.now.returned_at + START_NS &&
+        are_noticed = are_noticed && now >= judge.nodes[n].unnoticed_until;
+    if (cluster_shape()->is_fast && are_noticed && now > judge.now.returned_at + START_NS &&
         now > judge.now.split_until + AFTER_SPLIT_NS)
         return DETECT_FAST_NS;
-    return is_alone ? DETECT_NS : DETECT_SLOW_NS;
+    return is_alone && are_noticed ? DETECT_NS : DETECT_SLOW_NS;
 }
 
 static void note_failure(struct node_record *r, bool has_said_so)
@@ -61,14 +64,25 @@ static void note_failure(struct node_record *r, bool has_said_so)
     }
 }
 
-/* Fast detection keeps a node out after an outage, twice as long after each further one. */
+/*
+ * Fast detection keeps a node out after an outage, twice as long after each further one. A node
+ * that is cut off counts that as an outage of those that it misses, so all outages count for all
+ * nodes.
+ */
+static void hold(struct node_record *r, int64_t from)
+{
+    if (cluster_shape()->is_fast && r->has_failed)
+        r->held_until = later_of(
+            r->held_until, from + earlier_of(HOLD_NS << judge.outages, HOLD_MAX_NS) + SECONDS(1));
+}
+
 static void note_outage(struct node_record *r, int64_t end)
 {
-    if (!cluster_shape()->is_fast || end < SECONDS(1))
+    if (end < SECONDS(1))
         return;
-    r->outages += (HOLD_NS << r->outages) < HOLD_MAX_NS;
-    r->held_until =
-        later_of(r->held_until, end + earlier_of(HOLD_NS << r->outages, HOLD_MAX_NS) + SECONDS(1));
+    judge.outages += (HOLD_NS << judge.outages) < HOLD_MAX_NS;
+    r->has_failed = true;
+    hold(r, end);
 }
 
 static void look_at_process(int n)
@@ -107,6 +121,7 @@ static void look_at_view(int n)
     if (r->process != NULL && !is_behind && !r->is_configured && !judge.is_stuck) {
         r->is_configured = true;
         r->ready_at = now + START_NS;
+        hold(r, now);
         judge.now.returned_at = now;
     }
     judge.now.nodes[n].view_from =
@@ -141,19 +156,32 @@ static void look_at_node(int n)
     c->bad_proxies |= now < proxy_disturbed_until(n) + PROXY_NS ? NODE_BIT(n) : 0;
 }
 
-/* A speaker that is behind acts on a cause when it learns of it. */
+/* A speaker that is behind acts on a cause when it learns of it. A handover to a node that has
+ * failed waits until that is noticed. */
 static void look_at_causes(int n)
 {
     struct circumstances *c = &judge.now;
     struct node_record *r = &judge.nodes[n];
     int64_t now = clock_now(), window = CAUSE_NS + (c->bad_proxies != 0 ? PROXY_NS : 0);
 
-    if ((c->behind & NODE_BIT(n)) != 0 || c->unclear_until == now) {
+    if ((c->behind & NODE_BIT(n)) != 0 || c->unnoticed != 0 || c->unclear_until == now) {
         if (now > r->delayed_until + window)
             r->delayed_from = now - LOOK_NS;
         r->delayed_until = now;
     }
     c->nodes[n].causes_from = (now <= r->delayed_until + window ? r->delayed_from : now) - window;
+}
+
+/* Only another speaker can show a node that its link works again. */
+static void look_at_link(int n)
+{
+    struct circumstances *c = &judge.now;
+    struct node_record *r = &judge.nodes[n];
+    bool is_alone = (c->healthy & ~NODE_BIT(n)) == 0;
+
+    c->nodes[n].alone_at = is_alone ? clock_now() : c->nodes[n].alone_at;
+    r->is_unaware = !network_is_attached(n) || (r->is_unaware && is_alone);
+    c->nodes[n].unplugged_at = r->is_unaware ? clock_now() : c->nodes[n].unplugged_at;
 }
 
 static void look_around(void)
@@ -166,8 +194,10 @@ static void look_around(void)
         c->unclear_until = clock_now();
     for (int n = 0; n < cluster_shape()->nodes; n++)
         look_at_node(n);
-    for (int n = 0; n < cluster_shape()->nodes; n++)
+    for (int n = 0; n < cluster_shape()->nodes; n++) {
         look_at_causes(n);
+        look_at_link(n);
+    }
 }
 
 static void look(void)
@@ -210,6 +240,16 @@ static bool lacks_a_pool(const struct facts *f)
     return false;
 }
 
+/* Whether a speaker may lack a change of that time. */
+static bool is_unseen(int64_t at)
+{
+    for (int n = 0; n < cluster_shape()->nodes; n++) {
+        if (judge.now.nodes[n].view_from <= at)
+            return true;
+    }
+    return false;
+}
+
 static void on_change(const struct api_change *c)
 {
     int kind = c->last->kind;
@@ -221,7 +261,9 @@ static void on_change(const struct api_change *c)
         return;
     judge.is_stuck = !facts()->is_valid || lacks_a_pool(facts());
     judge.is_edited = judge.is_stuck && (judge.is_edited || facts()->is_valid ||
-                                         (was_stuck && is_config && c->author == NULL));
+                                         (was_stuck && is_config && c->author == NULL) ||
+                                         (!was_stuck && is_unseen(judge.configured_at)));
+    judge.configured_at = is_config ? clock_now() : judge.configured_at;
     proxies_on_change();
     addresses_on_change(c, &judge.before);
     announcing_on_change(c, &judge.before);
@@ -239,6 +281,11 @@ void judge_on_host(int host)
 {
     if (host < NODES_MAX)
         look();
+}
+
+void judge_on_prefix(void)
+{
+    judge.now.renumbered_at = clock_now();
 }
 
 void judge_on_split(unsigned nodes, int64_t until)
@@ -275,7 +322,7 @@ void judge_start(void)
 {
     judge.before = *facts();
     judge.failed_at = LONG_AGO;
-    judge.now.split_until = judge.now.unclear_until = LONG_AGO;
+    judge.now.split_until = judge.now.unclear_until = judge.now.renumbered_at = LONG_AGO;
     for (int n = 0; n < NODES_MAX; n++)
         judge.nodes[n].split_until = judge.nodes[n].behind_until = LONG_AGO;
     judge.tick.fn = on_tick;

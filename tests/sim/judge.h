@@ -8,6 +8,7 @@ void judge_start(void);
 
 /* Steps tell the judge what it cannot see. */
 void judge_on_step(void);
+void judge_on_prefix(void);
 void judge_on_host(int host);                       /* its process or its link has changed */
 void judge_on_split(unsigned nodes, int64_t until); /* of those nodes from others */
 void judge_on_write_fault(int host, int64_t duration, bool is_forbidden);

@@ -18,6 +18,7 @@ struct track {
     int64_t able_since; /* of any node, without a break */
     int64_t stopped_at; /* the last time that a node stopped */
     int64_t gap_since;  /* nobody has announced, without an excuse */
+    int64_t patience;   /* with a node that does not reply */
     bool is_failover;   /* a node announced it for these Services, and one has been able since */
     int dropper;        /* the node that left a gap, or -1 */
     unsigned unfit;     /* announce, and are not allowed */
@@ -36,8 +37,12 @@ struct record {
 
     unsigned ready;                /* nodes with a ready endpoint */
     int64_t changed_at[NODES_MAX]; /* what the node has for this address */
-    int64_t edited_at;
-    int owner; /* the last node that answered alone, or -1 */
+    unsigned served;               /* Services with an endpoint */
+    int64_t edited_at, steady_since;
+    int owner;              /* the last node that answered alone, or -1 */
+    unsigned stands_in_for; /* the nodes that were behind when it began */
+    unsigned unaware;       /* answer still, though it has replaced them */
+    int64_t owner_since;
     int64_t overlap_since, misled_since;
 };
 
@@ -107,7 +112,7 @@ static void note_edit(unsigned services)
 static unsigned read_services(struct record *r, struct ip ip)
 {
     const struct service_facts *first = NULL;
-    unsigned services = 0, serving = 0, ready = 0;
+    unsigned services = 0, served = 0, serving = 0, ready = 0;
 
     r->is_disputed = r->is_several = r->is_local = r->has_key = false;
     for (int i = 0; i < SERVICES; i++) {
@@ -117,6 +122,7 @@ static unsigned read_services(struct record *r, struct ip ip)
         if (!service_has(s, ip))
             continue;
         services |= 1U << i;
+        served |= e->serving != 0 ? 1U << i : 0;
         serving |= s->is_local || e->serving == 0 ? e->serving : EVERY_NODE;
         ready |= s->is_local ? e->ready : 0;
         r->is_disputed |= (first != NULL && !services_may_share(first, s)) || is_surplus(s, ip);
@@ -132,6 +138,9 @@ static unsigned read_services(struct record *r, struct ip ip)
         note_edit(services | r->services);
         r->edited_at = clock_now();
     }
+    if (served != r->served && is_several_nodes(services))
+        r->edited_at = clock_now();
+    r->served = served;
     r->services = services;
     r->is_shared = is_several_nodes(services);
     return serving;
@@ -149,6 +158,7 @@ static void read_objects(const struct address *a, const struct facts *config)
         pool++;
     r->is_former = is_in_a_prefix(a->ip) && (pool == POOLS || (r->is_former && r->services == 0));
     r->edited_at = r->is_steady && !is_steady ? clock_now() : r->edited_at;
+    r->steady_since = r->is_steady ? r->steady_since : clock_now();
     r->is_steady = is_steady;
     for (int p = 0; p < PROTOCOLS; p++) {
         struct track *t = &r->tracks[p];
@@ -266,6 +276,8 @@ static bool must_go_on(const struct look *l, int node)
     if (l->is_split || (l->late & t->allowed) != 0 || !is_certain(l, node) ||
         t->stopped_at > l->now - VIEW_NS || (l->record->is_local && (c->bad_proxies & bit) != 0))
         return false;
+    if ((c->healthy & bit) == 0 && (c->unnoticed & t->allowed) != 0 && cluster_shape()->is_fast)
+        return false; /* it is kept out, and does not wait long for the elected node */
     /* The routes of a node that has crashed end when it connects again. */
     if (l->protocol == BGP && (state.forced_until[node] >= c->nodes[node].view_from ||
                                ((c->healthy | c->leaving) & bit) == 0))
@@ -301,17 +313,21 @@ static void check_gap(const struct look *l)
     bool is_excused = l->is_split || l->is_unclear || (l->c->behind & l->c->running) != 0 ||
                       ((l->c->unnoticed | l->late) & t->allowed) != 0;
     int64_t first_ns = l->c->bad_proxies != 0 ? FIRST_NS : PROMPT_NS;
+    int64_t ask_ns =
+        l->protocol == LAYER2 && l->record->is_steady && l->c->unnoticed != 0 ? STEADY_ASK_NS : 0;
 
+    t->patience = t->present != 0 ? ask_ns : later_of(t->patience, ask_ns);
     if (t->present == 0 && t->able != 0 && !is_excused &&
-        l->now - t->gap_since > (t->is_failover ? FAILOVER_NS : first_ns))
+        l->now - t->gap_since > (t->is_failover ? FAILOVER_NS : first_ns) + t->patience)
         fail_at(l, t->is_failover ? "N2-failover" : "N2-unannounced", t->able,
                 "could announce it, and no node does");
     if (t->present != 0 || t->able == 0 || is_excused)
         t->gap_since = l->now;
-    t->is_failover = able != 0 && !l->is_unclear &&
-                     (l->present == 0 ? t->is_failover
-                                      : l->record->services_at <
-                                            l->c->nodes[__builtin_ctz(l->present)].view_from);
+    if (l->present != 0 && (l->present & ~l->c->leaving) == 0)
+        t->is_failover = t->is_failover && l->record->services_at < l->now;
+    else if (l->present != 0)
+        t->is_failover = l->record->services_at < l->c->nodes[__builtin_ctz(l->present)].view_from;
+    t->is_failover = t->is_failover && able != 0 && !l->is_unclear;
     t->able_since = t->able == 0 ? l->now : t->able_since;
     t->able = able;
 }
@@ -353,7 +369,12 @@ static void check_owners(const struct look *l)
     if (was != l->present || was == 0 || is_several_nodes(was) || l->address->neighbour < 0 ||
         NODE_BIT(l->address->neighbour) == was)
         r->misled_since = l->now;
-    if (l->now - later_of(r->misled_since, split) > NEIGHBOUR_NS)
+    if (was != 0 && l->c->nodes[__builtin_ctz(was)].unplugged_at > l->now - RETURN_NS)
+        r->misled_since = l->now;
+    if (r->misled_since < earlier_of(split, l->now) && l->address->neighbour >= 0 &&
+        (l->c->running & NODE_BIT(l->address->neighbour)) == 0)
+        l->address->neighbour = -1; /* RFC 5227 limits the defence against a second owner */
+    else if (l->now - later_of(r->misled_since, split) > NEIGHBOUR_NS)
         fail_at(l, "N1-neighbour", was, "answers, and the last gratuitous frame was another's");
 }
 
@@ -361,6 +382,13 @@ static bool has_changed(const struct look *l, int node, int64_t since)
 {
     return later_of(l->record->changed_at[node], l->c->nodes[node].changed_at) >= since ||
            (l->record->is_local && (l->c->bad_proxies & NODE_BIT(node)) != 0);
+}
+
+/* Edits of a Node and of an advertisement may reach it in the wrong order. */
+static bool may_be_reordered(const struct look *l, int node)
+{
+    return earlier_of(state.kind_changed_at[OBJ_NODE],
+                      state.kind_changed_at[OBJ_L2_ADVERTISEMENT]) >= l->c->nodes[node].view_from;
 }
 
 static bool has_cause(const struct look *l, int from, int to)
@@ -375,7 +403,22 @@ static bool has_cause(const struct look *l, int from, int to)
     if (state.valid.is_steady && state.wishes[service] == 1 + to &&
         (state.is_wished[service] || state.wish_ended_at[service] >= since))
         return true;
-    if (r->is_steady)
+    if (may_be_reordered(l, from) || may_be_reordered(l, to))
+        return true;
+    if (is_in_a_prefix(l->address->ip) && l->c->renumbered_at >= since)
+        return true;
+    if (r->is_several && later_of(state.kind_changed_at[OBJ_NODE],
+                                  state.kind_changed_at[OBJ_L2_ADVERTISEMENT]) >= since)
+        return true;
+    if ((r->stands_in_for & NODE_BIT(to)) != 0 &&
+        (!r->is_steady || facts()->services[service].ip_count > 1))
+        return true;
+    if ((r->unaware & NODE_BIT(to)) != 0 && r->owner_since > l->now - OVERLAP_NS)
+        return true;
+    if (l->c->nodes[from].alone_at >= since && has_changed(l, to, since))
+        return true;
+    if (r->is_steady &&
+        r->steady_since < l->c->nodes[from].view_from - (l->c->bad_proxies != 0 ? PROXY_NS : 0))
         return r->is_local && (r->ready & NODE_BIT(from)) == 0;
     for (int node = 0; node < NODES_MAX; node++) {
         if ((node == to || r->is_several) && has_changed(l, node, since))
@@ -389,7 +432,9 @@ static void check_move(const struct look *l)
     struct record *r = l->record;
     int owner;
 
-    if (l->present == 0 && l->track->allowed == 0)
+    r->unaware &= l->nodes;
+    if (l->present == 0 && r->owner >= 0 &&
+        (l->track->allowed & l->c->running & NODE_BIT(r->owner)) == 0)
         r->owner = -1;
     if (l->present == 0 || is_several_nodes(l->present))
         return;
@@ -399,6 +444,11 @@ static void check_move(const struct look *l)
         if (!has_cause(l, r->owner, owner))
             verdict_fail("N3-moved", "%s moves from n%d to n%d without a cause",
                          ip_format(l->address->ip).s, r->owner, owner);
+    }
+    if (owner != r->owner) {
+        r->stands_in_for = l->c->behind;
+        r->unaware = l->nodes & ~l->present;
+        r->owner_since = l->now;
     }
     r->owner = owner;
 }

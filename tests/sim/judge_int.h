@@ -9,9 +9,11 @@
 /* --- judge.c: the circumstances --- */
 
 struct node_standing {
-    int64_t view_from;   /* its speaker may still act on the objects as they were since then */
-    int64_t causes_from; /* earlier events explain nothing that it does */
-    int64_t changed_at;  /* last time that it started, failed, returned, or was split off */
+    int64_t view_from;    /* its speaker may still act on the objects as they were since then */
+    int64_t causes_from;  /* earlier events explain nothing that it does */
+    int64_t alone_at;     /* last time that no other node was healthy */
+    int64_t unplugged_at; /* last time that it was not attached */
+    int64_t changed_at;   /* last time that it started, failed, returned, or was split off */
 };
 
 /* The unsigned members are sets of nodes. */
@@ -25,6 +27,7 @@ struct circumstances {
     unsigned bad_proxies; /* disturbed within PROXY_NS */
     struct node_standing nodes[NODES_MAX];
     int64_t split_until, returned_at;
+    int64_t renumbered_at; /* the last change of a prefix */
     int64_t unclear_until; /* now, while the configuration is unclear */
 };
 

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/wire.h"
+#include "cluster.h"
 #include "sockets.h"
 #include "wire.h"
 
@@ -35,9 +36,12 @@ unsigned router_late_nodes(void)
 {
     unsigned nodes = 0;
 
-    for (int n = 0; n < NODES_MAX; n++)
-        nodes |=
-            sessions[n].socket != NULL && sessions[n].socket->peer->tries > 0 ? NODE_BIT(n) : 0;
+    for (int n = 0; n < NODES_MAX; n++) {
+        const struct socket *theirs = sessions[n].socket != NULL ? sessions[n].socket->peer : NULL;
+
+        if (theirs != NULL && (theirs->tries > 0 || theirs->owner != cluster_process(n)))
+            nodes |= NODE_BIT(n);
+    }
     return nodes;
 }
 

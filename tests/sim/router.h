@@ -8,5 +8,6 @@ enum { ROUTER_ASN = 64500, NODES_ASN = 64501 };
 
 void router_start(void);
 bool router_has_session(int node);
-/* The nodes whose messages wait for a retransmission, or are arriving by one. */
+/* The nodes whose messages wait for a retransmission, or are arriving by one; and those whose
+ * session is of a process that has crashed. */
 unsigned router_late_nodes(void);
