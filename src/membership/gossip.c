@@ -408,6 +408,12 @@ static void log_full(struct gossip_session *s, const struct gossip_action *a)
                   F_U("limit", GOSSIP_KNOWN_MAX), F_U("unlogged", s->limit_full.suppressed));
 }
 
+static void tell_missed(const struct gossip_session *s)
+{
+    if (s->options.missed != NULL)
+        s->options.missed(s->options.arg);
+}
+
 /* Callbacks may call the session, which invalidates `a`: so they are called last. */
 static void session_perform(struct gossip_session *s, const struct gossip_action *a)
 {
@@ -444,6 +450,10 @@ static void session_perform(struct gossip_session *s, const struct gossip_action
         return;
     case GOSSIP_TELL_REFUTE:
         log_warn("refuting a report about this node", F_S("from", a->name));
+        tell_missed(s);
+        return;
+    case GOSSIP_TELL_SILENCE:
+        tell_missed(s);
         return;
     case GOSSIP_TELL_CONFLICT:
         log_conflict(s, a);

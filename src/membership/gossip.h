@@ -29,6 +29,7 @@ struct gossip_session_options {
     /* The others may be NULL. None may free the session. */
     void (*joined)(void *arg, size_t count, size_t expected); /* a join has ended */
     void (*answered)(void *arg);                              /* a seed has answered a ping */
+    void (*missed)(void *arg); /* this node was suspected, or has heard nobody for seconds */
     /* After a push/pull: the shared bytes of the peer, and their age. */
     void (*shared)(void *arg, struct gossip_part bytes, int64_t age_ns);
     void (*message)(void *arg,

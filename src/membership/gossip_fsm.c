@@ -10,7 +10,8 @@
  *   suspect         suspect message of another node       suspect  shorten the timer
  *   suspect         alive message with news               alive    stop the timer
  *   suspect         the timer expires                     dead     GOSSIP_TELL_LEAVE
- *   alive, suspect  dead message of another node          dead     GOSSIP_TELL_LEAVE
+ *   alive           dead message of another node          suspect  tell it; a timer of 0.2 s
+ *   suspect         dead message of another node          dead     GOSSIP_TELL_LEAVE
  *   alive, suspect  dead message of the node itself       left     GOSSIP_TELL_LEAVE
  *   dead, left      alive message with news               alive    GOSSIP_TELL_JOIN
  *   dead, left      GossipToTheDeadTime is over           unknown  at the end of a round of probes
@@ -486,7 +487,7 @@ static void on_accusation(struct gossip *g, uint8_t type, struct rd *body)
     else if (type == GOSSIP_SUSPECT)
         gossip_on_suspect(g, &a);
     else
-        gossip_on_dead(g, &a);
+        gossip_on_dead_report(g, &a);
 }
 
 static void on_probing(struct gossip *g, struct gossip_addr from, uint8_t type, struct rd *body)
@@ -558,6 +559,22 @@ static void on_message(void *arg, uint8_t type, struct rd *body)
     }
 }
 
+/* Even a probe of a dead member brings a packet, from those that were asked to repeat it. */
+enum { SILENT_PROBES = 2 };
+
+/* The members that we have suspected meanwhile have not heard of it, and could not refute it. */
+static void end_silence(struct gossip *g)
+{
+    g->silence_ended = g->now;
+    gossip_tell(g, GOSSIP_TELL_SILENCE, g->me->name, g->me->addr);
+    for (size_t i = 0; i < g->count; i++) {
+        const struct member *m = g->members[i];
+
+        if (m->state == GOSSIP_IS_SUSPECT)
+            gossip_accuse(g, m->addr, m->name, m->incarnation);
+    }
+}
+
 void gossip_on_packet(struct gossip *g, struct mono now, struct gossip_addr from,
                       struct gossip_part bytes)
 {
@@ -572,6 +589,9 @@ void gossip_on_packet(struct gossip *g, struct mono now, struct gossip_addr from
         gossip_count_unopened(g, o);
         return;
     }
+    if (mono_sub(now, g->heard) > SILENT_PROBES * g->options.profile.probe_interval_ns)
+        end_silence(g);
+    g->heard = now;
     gossip_remember_key(g, from.ip, m.key);
     g->dropped[GOSSIP_DROP_MALFORMED] += gossip_message_each(&m, on_message, &a);
     leave_check(g);
@@ -636,7 +656,7 @@ struct gossip *gossip_new(const struct gossip_options *options, struct mono now)
     const struct gossip_profile *p = &g->options.profile;
 
     g->options = *options;
-    g->now = now;
+    g->now = g->heard = now;
     g->random_state = options->seed;
     g->queue = gossip_queue_new();
     g->scratch_len = p->udp_buffer_size + 2 * GOSSIP_MESSAGE_MAX;
@@ -675,6 +695,11 @@ struct gossip *gossip_free(struct gossip *g)
 unsigned gossip_health(const struct gossip *g)
 {
     return g->health;
+}
+
+struct mono gossip_silence_ended(const struct gossip *g)
+{
+    return g->silence_ended;
 }
 
 uint64_t gossip_dropped(const struct gossip *g, enum gossip_drop why)

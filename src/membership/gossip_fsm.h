@@ -131,6 +131,7 @@ enum gossip_action_kind {
     GOSSIP_TELL_SUSPECT,   /* our probe of `name` failed: it is suspect */
     GOSSIP_TELL_FAILED,    /* `name` did not refute and is dead; `count` other nodes suspected it */
     GOSSIP_TELL_REFUTE,    /* `name` sent outdated news of us; we refute it */
+    GOSSIP_TELL_SILENCE,   /* gossip_silence_ended has changed */
     GOSSIP_TELL_CONFLICT,  /* a second node, at `addr`, answers to the name of the member `name` */
     GOSSIP_TELL_TCP_ONLY,  /* `name` answers over TCP, but not over UDP */
     GOSSIP_TELL_PEER_ERROR,  /* the peer at `addr` refused a push/pull: `text` */
@@ -175,6 +176,10 @@ static inline bool gossip_is_live(enum gossip_state state)
 {
     return state == GOSSIP_IS_ALIVE || state == GOSSIP_IS_SUSPECT;
 }
+
+/* When the first packet arrived after two probe intervals without any: this node was cut off, or
+ * did not run. Unset: never. */
+struct mono gossip_silence_ended(const struct gossip *g);
 
 /* memberlist's health score. 0: healthy; higher: failed probes may be our own fault. */
 unsigned gossip_health(const struct gossip *g);

@@ -136,6 +136,8 @@ struct gossip {
     size_t count, cap;
     struct gossip_index by_name, by_ip; /* of members */
     struct member *me;
+    struct mono heard;          /* the last packet, or the start */
+    struct mono silence_ended;  /* see gossip_silence_ended */
     struct mono next_suspicion; /* no suspicion timer expires earlier; unset: there is none */
     unsigned health;
     struct mono raised; /* the last gossip_raise_incarnation */
@@ -218,6 +220,7 @@ bool gossip_has_live_member_at(const struct gossip *g, struct gossip_addr addr);
 void gossip_on_alive(struct gossip *g, const struct gossip_record *a);
 void gossip_on_suspect(struct gossip *g, const struct gossip_accusation *a);
 void gossip_on_dead(struct gossip *g, const struct gossip_accusation *a);
+void gossip_on_dead_report(struct gossip *g, const struct gossip_accusation *a); /* in a datagram */
 /* Sends a suspect message to the node itself, for it to refute. */
 void gossip_accuse(struct gossip *g, struct gossip_addr to, const char *name, uint32_t incarnation);
 bool gossip_move_on_ack(struct gossip *g, uint32_t seq); /* false: not for a ping of a move */

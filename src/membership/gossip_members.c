@@ -307,12 +307,19 @@ void gossip_raise_incarnation(struct gossip *g)
     broadcast_alive(g, g->me->name, &a);
 }
 
+static void tell_accuser(struct gossip *g, const char *name)
+{
+    const struct member *accuser = gossip_find(g, name);
+
+    if (accuser != NULL && accuser != g->me)
+        gossip_send_alive(g, accuser->addr);
+}
+
 /* Sends an alive message with an incarnation above `accused`, which is not lower than ours. As in
  * memberlist, the subject in the queue is our address, not our name: it must not replace a suspect
  * message there. The accuser gets it at once. */
 static void refute(struct gossip *g, uint32_t accused, const char *from)
 {
-    const struct member *accuser = gossip_find(g, from);
     struct gossip_record a;
 
     if (accused == UINT32_MAX)
@@ -321,8 +328,7 @@ static void refute(struct gossip *g, uint32_t accused, const char *from)
     gossip_add_health(g, 1);
     a = gossip_record_of(g->me);
     broadcast_alive(g, ip_format(g->me->addr.ip).s, &a);
-    if (accuser != NULL && accuser != g->me)
-        gossip_send_alive(g, accuser->addr);
+    tell_accuser(g, from);
     gossip_tell(g, GOSSIP_TELL_REFUTE, from, g->me->addr);
 }
 
@@ -570,6 +576,8 @@ void gossip_on_suspect(struct gossip *g, const struct gossip_accusation *a)
 {
     struct member *m = gossip_find(g, a->node.s);
 
+    if (m == g->me && a->incarnation < m->incarnation && !g->leaving)
+        tell_accuser(g, a->from.s); /* which has missed our last alive message */
     if (m == NULL || a->incarnation < m->incarnation)
         return;
     if (m->suspicion != NULL) {
@@ -589,6 +597,27 @@ void gossip_on_suspect(struct gossip *g, const struct gossip_accusation *a)
     m->incarnation = a->incarnation;
     member_enter(g, m, GOSSIP_IS_SUSPECT);
     suspicion_start(g, m, a->from.s);
+}
+
+/*
+ * The report of a death follows seconds after the suspicion. If it comes without one, the reporter
+ * was probably cut off itself. Unlike memberlist, we first give the member a moment to refute it.
+ */
+void gossip_on_dead_report(struct gossip *g, const struct gossip_accusation *a)
+{
+    struct member *m = gossip_find(g, a->node.s);
+    int64_t wait_ns = g->options.profile.gossip_interval_ns;
+
+    if (m == NULL || m == g->me || m->state != GOSSIP_IS_ALIVE || a->incarnation < m->incarnation ||
+        str_eq(a->node.s, a->from.s)) {
+        gossip_on_dead(g, a);
+        return;
+    }
+    m->incarnation = a->incarnation;
+    member_enter(g, m, GOSSIP_IS_SUSPECT);
+    m->suspicion = gossip_suspicion_new(a->from.s, 0, wait_ns, wait_ns, g->now);
+    g->next_suspicion = mono_earlier(g->next_suspicion, m->suspicion->deadline);
+    gossip_accuse(g, m->addr, m->name, m->incarnation);
 }
 
 void gossip_on_dead(struct gossip *g, const struct gossip_accusation *a)

@@ -1,201 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One state machine and single messages. test_gossip_cluster.c has whole clusters. */
-#include "membership/gossip_fsm.h"
-
-#include "base/mem.h"
-#include "base/text.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-#define MS NS_PER_MS
-#define START (1000 * NS_PER_SEC)
-
-static const struct gossip_vsn metallb = {6, 1, 5, 2, 0, 0, 0};
-
-static struct gossip_addr addr(unsigned i)
-{
-    return (struct gossip_addr){ip_v4(UINT32_C(0xc6120000) | i), 7946};
-}
-
-static struct gossip_name name(unsigned i)
-{
-    struct gossip_name n = {{0}};
-
-    snprintf(n.s, sizeof(n.s), "n%u", i);
-    return n;
-}
-
-/* The state machine under test is the node n0. */
-struct fixture {
-    struct gossip *g;
-    struct mono now;
-    struct gossip_profile profile;
-    unsigned told[GOSSIP_TELL_UDP_ONLY + 1];
-    char last_text[64]; /* of the last refusal */
-    size_t joined, expected;
-    /* For each type of message: the last datagram, and their number. */
-    unsigned sent[256];
-    struct gossip_addr to[256];
-    uint8_t bodies[256][512];
-    size_t body_len[256];
-    uint8_t last_datagram; /* first byte of the last datagram */
-    bool last_crc;
-    struct gossip_addr connects[32];
-    uint32_t streams[32];
-    unsigned connect_count;
-    uint8_t connect_bytes[2048];
-};
-
-static void see(void *arg, uint8_t type, struct rd *body)
-{
-    struct fixture *f = arg;
-
-    assert_true(body->left <= sizeof(f->bodies[type]));
-    f->sent[type]++;
-    f->body_len[type] = body->left;
-    rd_copy(body, f->bodies[type], body->left);
-}
-
-static void saw_datagram(struct fixture *f, const struct gossip_action *a)
-{
-    const struct gossip_keyring none = {0};
-    const struct gossip_unwrap u = {.ring = &none};
-    struct gossip_message m;
-    unsigned before[256];
-
-    memcpy(before, f->sent, sizeof(before));
-    f->last_crc = a->bytes.bytes[0] == GOSSIP_CRC;
-    assert_int_equal(gossip_packet_open(&m, &u, a->bytes), GOSSIP_OPENED);
-    f->last_datagram = m.type;
-    assert_int_equal(gossip_message_each(&m, see, f), 0);
-    gossip_message_done(&m);
-    for (size_t i = 0; i < ARRAY_SIZE(before); i++) {
-        if (f->sent[i] > before[i])
-            f->to[i] = a->addr;
-    }
-}
-
-static void act(struct fixture *f)
-{
-    struct gossip_action a;
-
-    while (gossip_next_action(f->g, &a)) {
-        f->told[a.kind]++;
-        if (a.kind == GOSSIP_DO_SEND)
-            saw_datagram(f, &a);
-        if (a.kind == GOSSIP_DO_CONNECT) {
-            struct rd in = rd_from(a.bytes.bytes, a.bytes.len);
-
-            f->connects[f->connect_count % 32] = a.addr;
-            f->streams[f->connect_count++ % 32] = a.stream;
-            rd_copy(&in, f->connect_bytes, a.bytes.len < 2048 ? a.bytes.len : 2048);
-        }
-        if (a.kind == GOSSIP_TELL_JOIN_DONE) {
-            f->joined = a.count;
-            f->expected = a.expected;
-        }
-        if (*a.text != '\0')
-            snprintf(f->last_text, sizeof(f->last_text), "%s", a.text);
-    }
-}
-
-static struct fixture *set_up(void)
-{
-    static const struct gossip_keyring none;
-    struct fixture *f = xcalloc(1, sizeof(*f));
-    struct gossip_options o = {
-        .profile = gossip_profile_lan(), .name = "n0", .addr = addr(0), .keys = &none};
-
-    f->now = (struct mono){START};
-    o.profile.compress = false;
-    f->profile = o.profile;
-    f->g = gossip_new(&o, f->now);
-    act(f);
-    assert_int_equal(f->told[GOSSIP_TELL_JOIN], 1); /* our own node */
-    return f;
-}
-
-static void tear_down(struct fixture *f)
-{
-    gossip_free(f->g);
-    free(f);
-}
-
-/* Advances the time, with a tick at each deadline. */
-static void run(struct fixture *f, int64_t ns)
-{
-    struct mono end = mono_add(f->now, ns);
-
-    while (!mono_before(end, gossip_deadline(f->g))) {
-        if (mono_before(f->now, gossip_deadline(f->g)))
-            f->now = gossip_deadline(f->g);
-        gossip_tick(f->g, f->now);
-        act(f);
-    }
-    f->now = end;
-}
-
-static void hear(struct fixture *f, unsigned from, const struct wr *w)
-{
-    assert_false(w->bad);
-    gossip_on_packet(f->g, f->now, addr(from), (struct gossip_part){w->start, w->len});
-    act(f);
-}
-
-static struct gossip_record record(unsigned i, uint32_t incarnation)
-{
-    return (struct gossip_record){
-        .name = name(i), .addr = addr(i), .incarnation = incarnation, .vsn = metallb};
-}
-
-static void hear_alive(struct fixture *f, const struct gossip_record *a)
-{
-    uint8_t bytes[GOSSIP_MESSAGE_MAX];
-    struct wr w = wr_to(bytes, sizeof(bytes));
-
-    gossip_write_alive(&w, a);
-    hear(f, 9, &w);
-}
-
-static void hear_accusation(struct fixture *f, enum gossip_type type, unsigned of, unsigned from,
-                            uint32_t incarnation)
-{
-    const struct gossip_accusation a = {incarnation, name(of), name(from)};
-    uint8_t bytes[GOSSIP_MESSAGE_MAX];
-    struct wr w = wr_to(bytes, sizeof(bytes));
-
-    gossip_write_accusation(&w, type, &a);
-    hear(f, from, &w);
-}
-
-static void meet(struct fixture *f, unsigned count)
-{
-    for (unsigned i = 1; i <= count; i++) {
-        struct gossip_record a = record(i, 1);
-
-        hear_alive(f, &a);
-    }
-    memset(f->told, 0, sizeof(f->told));
-}
-
-static struct gossip_member view(const struct fixture *f, unsigned of)
-{
-    for (size_t i = 0; i < gossip_member_count(f->g); i++) {
-        struct gossip_member m = gossip_member_at(f->g, i);
-
-        if (str_eq(m.name, name(of).s))
-            return m;
-    }
-    return (struct gossip_member){0};
-}
+#include "gossip_fixture.h"
 
 static void answers_pings(void **state)
 {
@@ -257,7 +62,7 @@ static const struct {
     {"suspect, older", GOSSIP_IS_ALIVE, SUSPECT, 4, NO_CHANGE, 5, -1},
     {"suspect, newer", GOSSIP_IS_ALIVE, SUSPECT, 9, GOSSIP_IS_SUSPECT, 9, -1},
     {"suspect, the last", GOSSIP_IS_ALIVE, SUSPECT, UINT32_MAX, GOSSIP_IS_SUSPECT, UINT32_MAX, -1},
-    {"dead", GOSSIP_IS_ALIVE, DEAD, 5, GOSSIP_IS_DEAD, 5, GOSSIP_TELL_LEAVE},
+    {"dead, without a suspicion", GOSSIP_IS_ALIVE, DEAD, 5, GOSSIP_IS_SUSPECT, 5, -1},
     {"dead, older", GOSSIP_IS_ALIVE, DEAD, 4, NO_CHANGE, 5, -1},
     {"leave", GOSSIP_IS_ALIVE, LEAVE, 5, GOSSIP_HAS_LEFT, 5, GOSSIP_TELL_LEAVE},
     {"refutes", GOSSIP_IS_SUSPECT, ALIVE, 6, GOSSIP_IS_ALIVE, 6, -1},
@@ -287,6 +92,7 @@ static void make_known(struct fixture *f, enum gossip_state as)
         hear_accusation(f, GOSSIP_SUSPECT, 1, 2, 5);
         break;
     case GOSSIP_IS_DEAD:
+        hear_accusation(f, GOSSIP_SUSPECT, 1, 2, 5);
         hear_accusation(f, GOSSIP_DEAD, 1, 2, 5);
         break;
     case GOSSIP_HAS_LEFT:
@@ -402,6 +208,59 @@ static void judges_versions(void **state)
 }
 
 /* Suspect and dead messages about our own node are refuted with a higher incarnation. */
+/* The reporter was cut off, or this node has missed the suspicion. */
+static void lets_a_member_refute_a_sudden_death(void **state)
+{
+    (void)state;
+    for (int refutes = 0; refutes < 2; refutes++) {
+        struct fixture *f = set_up();
+        struct gossip_record a = record(1, 6);
+
+        make_known(f, GOSSIP_IS_ALIVE);
+        hear_accusation(f, GOSSIP_DEAD, 1, 2, 5);
+        assert_true(gossip_addr_eq(f->to[GOSSIP_SUSPECT], addr(1)));
+        if (refutes)
+            hear_alive(f, &a);
+        run(f, 201 * MS);
+        assert_int_equal(view(f, 1).state, refutes ? GOSSIP_IS_ALIVE : GOSSIP_IS_DEAD);
+        assert_int_equal(f->told[GOSSIP_TELL_LEAVE], !refutes);
+        tear_down(f);
+    }
+}
+
+static void answers_an_outdated_suspicion(void **state)
+{
+    struct fixture *f = set_up();
+    unsigned sent;
+
+    (void)state;
+    meet(f, 3);
+    hear_accusation(f, GOSSIP_SUSPECT, 0, 1, 7);
+    sent = f->sent[GOSSIP_ALIVE];
+    hear_accusation(f, GOSSIP_SUSPECT, 0, 2, 1);
+    assert_true(f->sent[GOSSIP_ALIVE] > sent);
+    assert_true(gossip_addr_eq(f->to[GOSSIP_ALIVE], addr(2)));
+    assert_int_equal(view(f, 0).incarnation, 8);
+    tear_down(f);
+}
+
+static void notices_the_end_of_a_silence(void **state)
+{
+    struct fixture *f = set_up();
+    struct gossip_record a = record(1, 1);
+
+    (void)state;
+    meet(f, 3);
+    run(f, 1900 * MS);
+    hear_alive(f, &a);
+    assert_false(mono_is_set(gossip_silence_ended(f->g)));
+    run(f, 2100 * MS);
+    hear_alive(f, &a);
+    assert_int_equal(gossip_silence_ended(f->g).ns, f->now.ns);
+    assert_int_equal(f->told[GOSSIP_TELL_SILENCE], 1);
+    tear_down(f);
+}
+
 static void refutes(void **state)
 {
     static const enum gossip_type types[] = {GOSSIP_SUSPECT, GOSSIP_DEAD};
@@ -980,6 +839,9 @@ int main(void)
         cmocka_unit_test(follows_the_rules_of_states),
         cmocka_unit_test(ignores_strangers_that_are_accused),
         cmocka_unit_test(judges_versions),
+        cmocka_unit_test(lets_a_member_refute_a_sudden_death),
+        cmocka_unit_test(answers_an_outdated_suspicion),
+        cmocka_unit_test(notices_the_end_of_a_silence),
         cmocka_unit_test(refutes),
         cmocka_unit_test(outdoes_its_former_self),
         cmocka_unit_test(probes),
