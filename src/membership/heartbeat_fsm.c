@@ -436,6 +436,10 @@ static void take_heartbeat(struct heartbeat *h, struct node *n, const struct hea
     if (was_missed)
         send_soon(h, now);
     take_entries(h, n, k, now);
+    for (size_t i = 0; was_missed && i < h->used; i++) {
+        if (n->votes[i] == VOTE_MISSES) /* it has sent this before it could hear the others again */
+            n->votes[i] = VOTE_HEARS;
+    }
     verdicts_update(h, now);
 }
 
