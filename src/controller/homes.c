@@ -341,13 +341,13 @@ static const char *home_after(const struct homes *h, struct reports *all, const 
  * gets the node with the fewest.
  */
 static void find_home(struct homes *h, struct resident *r, const struct decide_service *s,
-                      struct arena *a)
+                      bool is_outdated, struct arena *a)
 {
     const char *home = label_find(&s->service->meta.annotations, ANNOTATION_HOME);
     struct reports *all = map_find_str(&h->reports, r->service);
     int chosen;
 
-    if (home == NULL && is_node(h, r->home))
+    if ((home == NULL || is_outdated) && is_node(h, r->home))
         home = r->home; /* it is being written, or was removed */
     if (home == NULL && all != NULL)
         home = all->newest->node;
@@ -362,7 +362,8 @@ static void find_home(struct homes *h, struct resident *r, const struct decide_s
         set_home(h, r, h->cfg->nodes.items[chosen]);
 }
 
-const char *homes_of(struct homes *h, const struct object *service, const struct ipam_verdict *v)
+const char *homes_of(struct homes *h, const struct object *service, const struct ipam_verdict *v,
+                     bool is_outdated)
 {
     CLEANUP(arena_freep) struct arena *a = NULL;
     CLEANUP(xfreep) char *key = NULL;
@@ -383,7 +384,7 @@ const char *homes_of(struct homes *h, const struct object *service, const struct
     }
     r = resident_get(h, key);
     if (placement_is_possible(&h->placement))
-        find_home(h, r, &s, a);
+        find_home(h, r, &s, is_outdated, a);
     else
         set_home(h, r, NULL); /* until every speaker reports support for homes */
     return r->home;

@@ -27,8 +27,10 @@ DEFINE_CLEANUP(struct homes, homes_free);
 void homes_on_advertisements(struct homes *h);
 
 /* The node to write into the annotation; NULL: leave it as it is; "": remove it, since steady
- * placement does not apply. Valid until the next call. */
-const char *homes_of(struct homes *h, const struct object *service, const struct ipam_verdict *v);
+ * placement does not apply. Valid until the next call. `is_outdated`: the Service was written
+ * since. */
+const char *homes_of(struct homes *h, const struct object *service, const struct ipam_verdict *v,
+                     bool is_outdated);
 
 /* The Service was deleted. */
 void homes_on_gone(struct homes *h, const struct object *service);

@@ -318,7 +318,7 @@ static void on_decided(void *arg, const struct object *service, const struct ipa
 
     want.is_early = !kept_addresses_note(r->kept, service, v);
     want.clears = v->addr_count == 0 && has_our_address(r, service);
-    want.home = homes_of(r->homes, service, v);
+    want.home = homes_of(r->homes, service, v, service_writer_is_ahead(r->writer, service));
     if (is_news)
         service_report_verdict(r, service, v);
     if (v->released && v->addr_count == 0)

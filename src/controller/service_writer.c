@@ -315,6 +315,13 @@ static struct unwritten *unwritten_find(const struct service_writer *w, const st
     return map_find_str(&w->by_key, key);
 }
 
+bool service_writer_is_ahead(const struct service_writer *w, const struct object *service)
+{
+    const struct unwritten *u = unwritten_find(w, service);
+
+    return u != NULL && u->stage == STAGE_WRITTEN;
+}
+
 bool service_writer_is_under_way(const struct service_writer *w, const struct object *service)
 {
     return unwritten_find(w, service) != NULL;

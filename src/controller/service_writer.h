@@ -84,6 +84,8 @@ bool service_writer_on_change(struct service_writer *w, const struct object *old
 /* True if the status has addresses of ours, and the annotation that showed it was removed. */
 bool service_writer_has_assigned(const struct service_writer *w, const struct object *service);
 
+/* The server has confirmed a write that the store does not contain yet. */
+bool service_writer_is_ahead(const struct service_writer *w, const struct object *service);
 bool service_writer_is_under_way(const struct service_writer *w, const struct object *service);
 
 /* While the Service is under way, returns the addresses on which the next decision builds, in `a`:
