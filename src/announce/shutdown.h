@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Shutdown without an outage: the speaker sends a leave message to the members, and answers for
- * each address until its next owner announces it, for at most a second. Meanwhile BGP peers are
- * told to prefer other nodes or, with graceful restart, to keep the routes until it is back.
+ * each address until its next owner announces it, for at most a second. After 0.1 s, in which other
+ * nodes can send their routes, it ends its BGP sessions. Peers with graceful restart keep the
+ * routes until it is back.
  */
 #pragma once
 
@@ -23,10 +24,10 @@ struct shutdown_parts {
 
 struct shutdown {
     struct event_base *base; /* its loop ends when everything is handed over */
-    struct l2 *l2;
+    struct shutdown_parts parts;
     bool is_leaving; /* the shutdown has begun: no new announcements */
     bool addresses_given, routes_given;
-    struct event bound;
+    struct event bound, routes_due;
 };
 
 /* All parts are borrowed. A second call ends the loop at once. */

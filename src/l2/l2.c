@@ -92,6 +92,8 @@ static void rounds_collect(struct l2 *l2, struct mono now)
     struct burst_round r;
 
     for (int i = 0; i < COLLECT_BATCH && burst_next(l2->burst, now, &r); i++) {
+        if (l2->is_quiet)
+            continue;
         switch (r.kind) {
         case BURST_ADDRESS:
             collect_address(l2, r.ip, now);
@@ -415,6 +417,11 @@ void l2_withdraw(struct l2 *l2, struct ip ip)
     address_withdraw(l2, address);
     addr_filter_del(ip.family == IP_V4 ? l2->arp_filter : l2->nd_filter, ip);
     arm(l2, mono_now());
+}
+
+void l2_quiet(struct l2 *l2)
+{
+    l2->is_quiet = true;
 }
 
 void l2_again(struct l2 *l2)

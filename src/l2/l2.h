@@ -57,6 +57,9 @@ void l2_each_holder(const struct l2 *l2, struct ip ip, void (*fn)(void *arg, con
 /* Starts a new burst for one address at once, after another node has announced it. */
 void l2_repeat(struct l2 *l2, struct ip ip);
 
+/* Sends no more gratuitous frames: they could arrive after those of the next owner. */
+void l2_quiet(struct l2 *l2);
+
 /* Starts a burst for every address, in case another node has announced some of them. */
 void l2_again(struct l2 *l2);
 

@@ -65,6 +65,7 @@ struct l2 {
     struct mono send_at;   /* when to continue sending; set while an outbox is not empty */
     struct mono reopen_at; /* when to retry opening sessions */
     struct mono defend_at; /* the earliest defend_at of all addresses */
+    bool is_quiet;         /* l2_quiet */
     struct log_limit limit_send, limit_open;
 };
 
