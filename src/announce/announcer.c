@@ -154,6 +154,7 @@ void announcer_know(const struct announcer *a, const char *node, struct decide_n
     if (!membership_is_alive(a->membership, node)) {
         ret->liveness = NODE_NO_SPEAKER;
         ret->liveness_detail = "no live speaker there";
+        ret->is_returning = membership_is_returning(a->membership, node);
     }
     reach_heard(ret, a->membership, node, to);
 }
@@ -192,8 +193,9 @@ static void decide_again(const struct announcer *a)
 
 static void on_members(void *arg)
 {
-    const struct announcer *a = arg;
+    struct announcer *a = arg;
 
+    announcer_note_start(a);
     handover_on_members(a->handover, a->is_complete);
     decide_again(a);
 }
@@ -452,6 +454,7 @@ struct announcer *announcer_free(struct announcer *a)
     shutdown_done(&a->shutdown);
     moves_done(&a->moves);
     snapshot_unref(a->cfg);
+    announcer_forget_rerouted(a);
     map_done(&a->rules);
     free(a);
     return NULL;

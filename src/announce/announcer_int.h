@@ -36,15 +36,19 @@ struct announcer {
     struct snapshot *cfg; /* current; NULL before the first */
     struct map rules;     /* of the Services: l2_rule.h */
     struct replaced *replaced;
+    struct map rerouted; /* struct ip_key, owned: lost their routes with a change of addresses,
+                            since the last flush */
     struct drain_clock drain;
     struct shutdown shutdown;
     struct moves moves;
-    struct path_mtu *path_mtu;          /* NULL: off */
-    bool is_complete;                   /* every Service was evaluated once */
-    struct mono completed;              /* when */
+    struct path_mtu *path_mtu; /* NULL: off */
+    bool is_complete;          /* every Service was evaluated once */
+    struct mono started;       /* since then it is complete, and has heard the other speakers */
     struct ip held[HELD_ADDRESSES_MAX]; /* by other processes of this host */
     size_t held_count;
 };
 
 void announcer_tell_feed(const struct announcer *a, struct announced *s,
                          enum announce_protocol protocol, enum announce_change change);
+void announcer_note_start(struct announcer *a); /* sets `started` when that is due */
+void announcer_forget_rerouted(struct announcer *a);

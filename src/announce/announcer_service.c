@@ -96,6 +96,46 @@ static void drop_routes(struct announcer *a, struct announced *s)
     peering_drop(a->peering, s);
 }
 
+/* The Service, or another part of it, may get some of these routes back before peers are told. */
+static void note_rerouted(struct announcer *a, const struct announced *s)
+{
+    for (size_t i = 0; announced_by(s, ANNOUNCE_BGP) && i < s->ip_count; i++) {
+        const struct ip_key key = ip_key(announced_ips(s)[i]);
+        struct ip_key *copy;
+
+        if (map_find(&a->rerouted, &key, sizeof(key)) != NULL)
+            continue;
+        copy = xmalloc(sizeof(*copy));
+        *copy = key;
+        (void)map_put(&a->rerouted, copy, sizeof(*copy), copy); /* it is new */
+    }
+}
+
+void announcer_forget_rerouted(struct announcer *a)
+{
+    MAP_EACH (&a->rerouted, e)
+        free(e->value);
+    map_done(&a->rerouted);
+}
+
+/* Whether peers have a route of ours to an address of the Service, perhaps for another part. */
+static bool is_routed(const struct announcer *a, const struct announced *s,
+                      const struct announce_answer *answer)
+{
+    if (announced_by(s, ANNOUNCE_BGP))
+        return true;
+    for (size_t i = 0; i < answer->ip_count && answer->ad_count > 0; i++) {
+        const struct ip ip = answer->ips[i];
+        const struct ip_key key = ip_key(ip);
+
+        if (map_find(&a->rerouted, &key, sizeof(key)) != NULL ||
+            (!answer->is_shared && answer->health_port != 0 &&
+             handover_has_sent(a->handover, prefix_of(ip, ip_bits(ip.family)))))
+            return true;
+    }
+    return false;
+}
+
 /* --- Layer 2 --- */
 
 /* Returns whether the interfaces changed. */
@@ -130,6 +170,8 @@ static void put_addresses(struct announcer *a, const struct handover_service *se
         if (!l2_put(a->l2, s, ip, s->rule) && changes)
             a->feed->no_interface(a->feed->arg, s, ip);
     }
+    changes = changes || s->has_first != service->addresses[0].is_announced;
+    s->has_first = service->addresses[0].is_announced;
     if (changes)
         announcer_tell_feed(a, s, ANNOUNCE_LAYER2, ANNOUNCE_DIFFERS);
 }
@@ -344,7 +386,7 @@ static void describe_address(struct announcer *a, const struct handover_service 
     if (s->protocol == ANNOUNCE_BGP) {
         ret->route_len = handover_route_len(answer, ret->ip);
         /* A route that no router has is not worth keeping. */
-        if (wish->role == ROLE_ABLE &&
+        if (wish->role == ROLE_ABLE && announced_by(s->announced, ANNOUNCE_BGP) &&
             !handover_has_sent(a->handover, prefix_of(ret->ip, ret->route_len)))
             wish->role = ROLE_BARRED;
     } else if ((wish->role == ROLE_ELECTED || handover_holds_any(a->handover, answer)) &&
@@ -353,29 +395,46 @@ static void describe_address(struct announcer *a, const struct handover_service 
     }
 }
 
-/* A node takes part in elections up to 2 s after its first evaluation (membership/roster.h). */
+static bool is_unsure(const struct announcer *a)
+{
+    return a->membership != NULL && membership_is_unsure(a->membership);
+}
+
+/* Lasts until the speakers that were started together with this one have joined. */
 static bool is_start(const struct announcer *a)
 {
-    return !a->is_complete || mono_sub(mono_now(), a->completed) < 2500 * NS_PER_MS;
+    return !mono_is_set(a->started) || mono_sub(mono_now(), a->started) < 2 * NS_PER_SEC;
 }
 
 /* Returns whether the announcement is as decided, and complete. */
 static bool put_protocol(struct announcer *a, struct announced *s, enum announce_protocol protocol,
                          const struct announce_answer *answer)
 {
-    const struct handover_question question = {a->handover, s, answer, a->options.proxy_wait_ns,
-                                               is_start(a)};
+    const struct handover_question question = {
+        .handover = a->handover,
+        .announced = s,
+        .answer = answer,
+        .proxy_wait_ns = a->options.proxy_wait_ns,
+        .is_start = is_start(a),
+        .is_routed = protocol == ANNOUNCE_BGP && is_routed(a, s, answer),
+        .is_first_pass = !a->is_complete,
+        .is_unsure = is_unsure(a),
+        .has_controller = a->feed->view != NULL,
+    };
     struct handover_service service = {.announced = s,
                                        .protocol = protocol,
                                        .is_shared = answer->is_shared,
+                                       .is_routed = question.is_routed,
                                        .count = answer->ip_count};
     CLEANUP(xfreep) struct handover_address *addresses = NULL;
     struct handover_wish wish = handover_wish_of(&question, protocol);
     const char *refusal = answer->refusals[protocol];
     bool is_settled = true;
 
-    if (protocol == ANNOUNCE_LAYER2)
+    if (protocol == ANNOUNCE_LAYER2) {
         s->is_runner_up = wish.role == ROLE_RUNNER_UP;
+        s->had_home = wish.home != 0;
+    }
     if (wish.role == ROLE_BARRED && s->parties == NULL && !announced_by(s, protocol))
         return true;
     if (wish.role == ROLE_ELECTED)
@@ -407,20 +466,28 @@ static bool answers_for_all(const struct announcer *a, const struct announced *s
 
 void announcer_put(struct announcer *a, struct announced *s, const struct announce_answer *answer)
 {
-    bool is_elected = answer->refusals[ANNOUNCE_LAYER2] == NULL, is_settled;
+    bool is_elected = answer->refusals[ANNOUNCE_LAYER2] == NULL, is_settled, was_announced;
     const char *peer = handover_peer_of(a->handover, s);
+    uint32_t instead_of = handover_instead_of(s);
 
     a->moves.answer = answer;
     if (s->protocols != 0 &&
-        !announce_same_ips(announced_ips(s), s->ip_count, answer->ips, answer->ip_count))
+        !announce_same_ips(announced_ips(s), s->ip_count, answer->ips, answer->ip_count)) {
+        note_rerouted(a, s);
         withdraw_all(a, s, "loadBalancerIPChanged");
-    if (peer != NULL)
+    }
+    if (peer != NULL) {
         s->holder = moves_holder(peer, answer->ips[0]);
+        end_claims(a, s);
+    }
     log_conflict(a, s, answer);
+    was_announced = s->protocols != 0;
     is_settled = put_protocol(a, s, ANNOUNCE_BGP, answer);
     is_settled = put_protocol(a, s, ANNOUNCE_LAYER2, answer) && is_settled;
-    if (a->proxies != NULL &&
-        (s->protocols != 0 || (!is_elected && answer->refusals[ANNOUNCE_BGP] != NULL)))
+    if (announced_by(s, ANNOUNCE_LAYER2) && handover_instead_of(s) != instead_of)
+        announcer_tell_feed(a, s, ANNOUNCE_LAYER2, ANNOUNCE_DIFFERS);
+    if (a->proxies != NULL && ((s->protocols != 0 && (is_settled || was_announced)) ||
+                               (!is_elected && answer->refusals[ANNOUNCE_BGP] != NULL)))
         proxy_health_forget(a->proxies, s);
     if (announced_by(s, ANNOUNCE_LAYER2) ? answers_for_all(a, s) : answer->is_elsewhere)
         end_claims(a, s);
@@ -449,13 +516,15 @@ void announcer_drop(struct announcer *a, struct announced *s, const char *reason
     withdraw_all(a, s, reason);
     end_waiting(a, s);
     s->holder = 0;
-    s->was_served = s->is_runner_up = false;
+    s->was_served = s->is_runner_up = s->had_home = false;
 }
 
 void announcer_flush(struct announcer *a, bool settles)
 {
     while (settles && a->replaced != NULL)
         drop_one(a, &a->replaced);
+    if (settles)
+        announcer_forget_rerouted(a);
     l2_flush(a->l2);
 }
 
@@ -476,11 +545,17 @@ void announcer_forget(struct announcer *a, struct announced *s)
     announced_done(s);
 }
 
+void announcer_note_start(struct announcer *a)
+{
+    if (a->is_complete && !is_unsure(a) && !mono_is_set(a->started))
+        a->started = mono_now();
+}
+
 void announcer_complete(struct announcer *a)
 {
     if (a->is_complete)
         return;
     peering_complete(a->peering);
     a->is_complete = true;
-    a->completed = mono_now();
+    announcer_note_start(a);
 }

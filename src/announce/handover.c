@@ -40,6 +40,8 @@ struct party {
     struct announced *service;
     struct record *record;
     struct handover_wish wish;
+    struct ip first;   /* address of the Service, by which its nodes are ranked */
+    bool has_siblings; /* the Service has further addresses */
     bool is_lasting;   /* the address is shared, or not announced like the others of the Service */
     bool is_announced; /* as of the last put */
 };
@@ -115,6 +117,8 @@ static void adopt(void *arg, const void *holder)
         return;
     p = party_get(r, s);
     p->wish.role = ROLE_ELECTED;
+    p->first = announced_ips(s)[0];
+    p->has_siblings = s->ip_count > 1;
     p->is_announced = true;
 }
 
@@ -246,6 +250,8 @@ static bool concerns_services(struct standing before, const struct handover_fsm 
         return true;
     if (f->state == HANDOVER_STANDBY)
         return before.state != HANDOVER_STANDBY || before.peer != f->peer;
+    if (f->state == HANDOVER_WAITING)
+        return f->wish.obstacle == OBSTACLE_IN_USE && before.peer != f->peer;
     return f->state == HANDOVER_READY && before.state != HANDOVER_READY;
 }
 
@@ -308,42 +314,61 @@ static void run(const struct event_scope *e, struct record *r, event_fn *event)
 
 /* --- Services --- */
 
-/* The wish of the Service with the best role, with the worst obstacle of those that are elected. */
-static struct handover_wish wish_of(const struct record *r)
+/*
+ * Services on one address elect different nodes if their first addresses differ. The election of a
+ * dual-stack Service then counts, so that its addresses stay together; of several, that with the
+ * lowest first address. Returns less than 0 if that of `a` counts.
+ */
+static int election_cmp(const struct party *a, const struct party *b)
 {
-    enum handover_obstacle obstacle = OBSTACLE_NONE;
-    struct handover_wish wish = {0};
-    bool any_ends = false;
+    bool a_elects = a->wish.role == ROLE_ELECTED || a->wish.elected != 0;
+    bool b_elects = b->wish.role == ROLE_ELECTED || b->wish.elected != 0;
+
+    if (a_elects != b_elects)
+        return a_elects ? -1 : 1;
+    if (ip_eq(a->first, b->first))
+        return 0;
+    if (a->has_siblings != b->has_siblings)
+        return a->has_siblings ? -1 : 1;
+    return ip_cmp(a->first, b->first);
+}
+
+/* Without messages, the other speakers act on every election, and so does this one. */
+static const struct party *leader_of(const struct event_scope *e, const struct record *r)
+{
+    const struct party *leader = r->parties;
+
+    for (const struct party *p = leader->next; p != NULL; p = p->next) {
+        int order = e->c.has_messages && r->fsm.is_exclusive ? election_cmp(p, leader) : 0;
+
+        if (order < 0 || (order == 0 && p->wish.role > leader->wish.role))
+            leader = p;
+    }
+    return leader;
+}
+
+/* The wish of the leading Service, with the worst obstacle of all. */
+static struct handover_wish wish_of(const struct event_scope *e, const struct record *r)
+{
+    struct handover_wish wish = leader_of(e, r)->wish;
 
     for (const struct party *p = r->parties; p != NULL; p = p->next) {
-        if (p == r->parties || p->wish.role > wish.role)
-            wish = p->wish;
-        if (p->wish.obstacle > obstacle)
-            obstacle = p->wish.obstacle;
-        any_ends = any_ends || p->wish.role == ROLE_ENDING;
+        if (p->wish.obstacle > wish.obstacle)
+            wish.obstacle = p->wish.obstacle;
+        if (wish.role == ROLE_ELECTED && p->wish.role == ROLE_ENDING)
+            wish.role = ROLE_ELECTED_PARTLY;
+        if (wish.role < ROLE_ABLE && p->wish.role >= ROLE_ABLE)
+            wish.role = ROLE_ABLE;
     }
-    wish.obstacle = obstacle;
-    if (wish.role == ROLE_ELECTED && any_ends)
-        wish.role = ROLE_ELECTED_PARTLY;
     return wish;
 }
 
 static void run_wish(const struct event_scope *e, struct record *r)
 {
-    const struct handover_wish wish = wish_of(r);
+    const struct handover_wish wish = wish_of(e, r);
     struct standing before = standing_of(r);
 
     perform(e, r, before, handover_fsm_on_wish(&r->fsm, &e->c, &wish));
-}
-
-static void end_if_unused(const struct event_scope *e, struct record *r)
-{
-    for (const struct party *p = r->parties; p != NULL; p = p->next) {
-        if (p->is_announced)
-            return;
-    }
-    if (handover_fsm_announces(&r->fsm))
-        run(e, r, handover_fsm_end);
 }
 
 /* If it is the last one, the caller withdraws the address, which may go to another Service. */
@@ -352,9 +377,11 @@ static void leave(const struct event_scope *e, struct party *p)
     struct record *r = p->record;
 
     party_free(p);
-    if (r->parties != NULL) {
+    if (r->parties != NULL)
         run_wish(e, r);
-        end_if_unused(e, r);
+    for (p = r->parties; p != NULL; p = p->next) {
+        if (!p->is_announced && handover_fsm_announces(&r->fsm))
+            e->h->options.again(e->h->options.arg, p->service);
     }
     record_rest(e->h, &e->c, r);
 }
@@ -377,8 +404,8 @@ static void leave_former(const struct event_scope *e, const struct handover_serv
     }
 }
 
-static struct party *join(struct handover *h, const struct handover_service *s,
-                          const struct handover_address *a)
+static void join(struct handover *h, const struct handover_service *s,
+                 const struct handover_address *a)
 {
     struct record *r = record_find(h, a->ip, s->protocol);
     struct party *p;
@@ -386,101 +413,134 @@ static struct party *join(struct handover *h, const struct handover_service *s,
     if (r == NULL)
         r = record_new(h, a->ip, s->protocol,
                        s->protocol == ANNOUNCE_LAYER2 ? l2_has(h->options.l2, a->ip)
-                                                      : announced_by(s->announced, ANNOUNCE_BGP));
+                                                      : s->is_routed);
     r->route_len = a->route_len;
     p = party_get(r, s->announced);
     p->wish = a->wish;
-    return p;
+    p->first = s->addresses[0].ip;
+    p->has_siblings = s->count > 1;
+}
+
+static struct party *party_of(const struct event_scope *e, const struct handover_service *s,
+                              size_t address)
+{
+    return party_get(record_find(e->h, s->addresses[address].ip, s->protocol), s->announced);
 }
 
 /* The addresses of a Service, summed up. */
 struct sum {
-    enum handover_role role; /* the best */
-    bool any_announced, all_announced, any_offered;
-    bool any_ready, any_waits; /* any_waits: neither ready, nor kept by another node */
-    bool any_kept;
-    bool any_lost; /* Layer 2: it was announced for the Service, and is not any more */
+    bool any_announced, any_active;
+    bool any_waits; /* for replies, for the proxy, or for the probe */
+    bool any_kept;  /* by another node */
 };
 
-static void add_to_sum(struct sum *sum, const struct party *p)
+static void add_to_sum(struct sum *sum, const struct handover_fsm *f)
+{
+    sum->any_announced = sum->any_announced || handover_fsm_announces(f);
+    sum->any_active = sum->any_active || f->state == HANDOVER_ACTIVE;
+    sum->any_waits = sum->any_waits || f->state == HANDOVER_ASKING || f->state == HANDOVER_WAITING;
+    sum->any_kept = sum->any_kept || f->state == HANDOVER_STANDBY;
+}
+
+/*
+ * The addresses of a Service begin together, unless one has lost its node. A new address goes to
+ * the node that has the others, whether that is elected or keeps them. That does not hold with a
+ * sharing key: other Services may tie each address to another node.
+ */
+static bool begins(const struct handover_service *s, const struct party *p, const struct sum *sum)
 {
     const struct handover_fsm *f = &p->record->fsm;
 
-    if (p->wish.role > sum->role)
-        sum->role = p->wish.role;
-    sum->any_announced = sum->any_announced || handover_fsm_announces(f);
-    sum->any_offered = sum->any_offered || f->state == HANDOVER_OFFERING;
-    sum->all_announced = sum->all_announced && handover_fsm_announces(f);
-    sum->any_ready = sum->any_ready || f->state == HANDOVER_READY;
-    sum->any_kept = sum->any_kept || f->state == HANDOVER_STANDBY;
-    sum->any_waits = sum->any_waits || (f->state != HANDOVER_READY && f->state != HANDOVER_STANDBY);
-    sum->any_lost =
-        sum->any_lost || (f->is_exclusive && p->is_announced && !handover_fsm_announces(f));
+    if (handover_fsm_announces(f) || p->wish.role < ROLE_ABLE)
+        return false;
+    if (f->state != HANDOVER_READY)
+        return !s->is_shared && sum->any_active && handover_fsm_may_follow(f);
+    if (sum->any_announced)
+        return true;
+    return (s->is_shared || !sum->any_kept) && (!sum->any_waits || handover_fsm_is_orphan(f));
 }
 
 /*
  * Where speakers exchange statements, a Service is announced wherever its addresses are. Otherwise
  * the node that is elected for it announces it, too, whatever this one does.
- *
- * A dual-stack Service may share each address with other Services, for which other nodes are
- * elected. Its addresses then cannot stay together, and it is announced by those that are here.
  */
 static bool is_announced(const struct event_scope *e, const struct handover_service *s,
-                         const struct sum *sum)
+                         const struct party *p)
 {
-    bool was = announced_by(s->announced, s->protocol), is_elected = sum->role == ROLE_ELECTED;
+    const struct handover_fsm *f = &p->record->fsm;
+    bool was = s->is_routed || announced_by(s->announced, s->protocol);
 
-    if (sum->role == ROLE_BARRED || (sum->any_lost && !(s->is_shared && is_elected)))
+    if (!handover_fsm_announces(f) || p->wish.role == ROLE_BARRED)
         return false;
-    if (!sum->any_announced)
-        return sum->any_ready && !sum->any_waits && (s->is_shared || !sum->any_kept) &&
-               sum->role >= ROLE_ABLE;
-    if (is_elected || (sum->any_offered && (was || e->c.has_messages)))
+    if (p->wish.role == ROLE_ELECTED)
         return true;
-    return e->c.has_messages && sum->role >= ROLE_ABLE && (!s->is_shared || sum->all_announced) &&
-           (was || s->protocol == ANNOUNCE_LAYER2);
+    if (f->state == HANDOVER_OFFERING)
+        return was || e->c.has_messages;
+    return e->c.has_messages && p->wish.role >= ROLE_ABLE && (was || f->is_exclusive);
 }
 
-static void conclude(const struct event_scope *e, struct handover_service *s,
-                     struct handover_address *a, bool announces)
+/* This node has only some addresses of the Service, and will not get the others. */
+static bool is_split(const struct event_scope *e, const struct handover_service *s)
 {
-    struct record *r = record_find(e->h, a->ip, s->protocol);
-    struct party *p = party_get(r, s->announced);
-    struct handover_fsm *f = &r->fsm;
+    bool any_here = false, any_away = false;
 
-    if (announces && !handover_fsm_announces(f) &&
-        (f->state == HANDOVER_READY || (!s->is_shared && handover_fsm_may_follow(f)))) {
-        s->is_overdue = s->is_overdue || (f->state == HANDOVER_READY && f->is_overdue);
-        run(e, r, handover_fsm_begin);
+    for (size_t i = 0; i < s->count; i++) {
+        const struct party *p = party_of(e, s, i);
+        const struct handover_fsm *f = &p->record->fsm;
+
+        any_here = any_here || handover_fsm_announces(f);
+        any_away = any_away || (!handover_fsm_announces(f) && (f->has_lost || !p->wish.is_new));
     }
-    a->is_announced = announces && handover_fsm_announces(f);
-    p->is_announced = a->is_announced;
-    p->is_lasting = s->is_shared || announces != a->is_announced;
-    end_if_unused(e, r);
+    return any_here && any_away;
+}
+
+/* Steady placement does not keep the addresses of a Service apart: they go to the elected node. */
+static void reunite(const struct event_scope *e, const struct handover_service *s)
+{
+    const struct handover_wish *wish = &s->addresses[0].wish;
+
+    if (!wish->is_steady || wish->role == ROLE_ELECTED || !is_split(e, s))
+        return;
+    for (size_t i = 0; i < s->count; i++)
+        party_of(e, s, i)->wish.is_steady = false;
 }
 
 bool handover_put(struct handover *h, struct handover_service *s)
 {
     const struct event_scope e = {h, context_of(h), s->announced};
-    struct sum sum = {.all_announced = true};
-    bool announces;
+    struct sum sum = {0};
+    bool announces = false, has_begun = false;
 
     leave_former(&e, s);
-    for (size_t i = 0; i < s->count; i++) {
-        struct party *p = join(h, s, &s->addresses[i]);
-
-        run_wish(&e, p->record);
-        add_to_sum(&sum, p);
-    }
-    announces = is_announced(&e, s, &sum);
     for (size_t i = 0; i < s->count; i++)
-        conclude(&e, s, &s->addresses[i], announces);
+        join(h, s, &s->addresses[i]);
+    reunite(&e, s);
+    for (size_t i = 0; i < s->count; i++) {
+        struct record *r = party_of(&e, s, i)->record;
+
+        run_wish(&e, r);
+        add_to_sum(&sum, &r->fsm);
+    }
+    for (size_t i = 0; i < s->count; i++) {
+        struct party *p = party_of(&e, s, i);
+        const struct handover_fsm *f = &p->record->fsm;
+
+        if (begins(s, p, &sum)) {
+            s->is_overdue = s->is_overdue || (f->state == HANDOVER_READY && f->is_overdue);
+            run(&e, p->record, handover_fsm_begin);
+            has_begun = true;
+        }
+        p->is_announced = s->addresses[i].is_announced = is_announced(&e, s, p);
+        announces = announces || p->is_announced;
+    }
+    if (has_begun && is_split(&e, s))
+        h->options.again(h->options.arg, s->announced);
     for (struct party *p = s->announced->parties, *next; p != NULL; p = next) {
         next = p->next_of_service;
+        if (p->record->key.protocol == s->protocol)
+            p->is_lasting = s->is_shared || announces != p->is_announced;
         record_rest(h, &e.c, p->record);
     }
-    if (sum.any_lost && sum.role == ROLE_ELECTED)
-        h->options.again(h->options.arg, s->announced); /* it may begin again at once */
     return announces;
 }
 

@@ -4,7 +4,8 @@
  * Service is announced by this node now.
  *
  * Services that share an address share its state machine, and so move together. The addresses of a
- * Service begin and end together. An address that is at rest and not shared takes no memory here.
+ * Service have the same election, but none ends because another one has. An address that is at rest
+ * and not shared takes no memory here.
  */
 #pragma once
 
@@ -41,6 +42,7 @@ struct handover_service {
     struct announced *announced;
     enum announce_protocol protocol;
     bool is_shared;
+    bool is_routed; /* struct handover_question */
     struct handover_address *addresses;
     size_t count;
     bool is_overdue; /* a result: it begins, though the proxy does not forward it */

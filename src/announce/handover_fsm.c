@@ -10,10 +10,12 @@
 #define ASK_NS (25 * NS_PER_MS)       /* between questions to all speakers */
 #define POLL_NS (50 * NS_PER_MS)      /* between questions to one speaker, in the first second */
 #define SLOW_POLL_NS (1 * NS_PER_SEC) /* later */
+#define VERIFY_NS (400 * NS_PER_MS)   /* between questions to silent speakers, while it announces */
 #define WATCH_NS (2 * NS_PER_SEC)     /* time for the elected node to learn of the election */
-#define START_NS (1500 * NS_PER_MS)   /* speakers that start together have joined by then */
 #define CONTEST_NS (10 * NS_PER_MS)   /* time for the statement that follows a gratuitous frame */
 enum {
+    ASKS_FEW = 8,
+    ASKS_MANY = 40,
     QUICK_POLLS = 20,
     CONTEST_POLLS = 10,
     CONTEST_QUIET_POLLS = 2, /* nobody is asked yet, so that only the rival replies */
@@ -79,7 +81,13 @@ bool handover_fsm_may_follow(const struct handover_fsm *f)
 {
     if (!f->is_exclusive)
         return is_elected(f);
-    return f->state != HANDOVER_STANDBY && !f->has_lost && f->wish.obstacle != OBSTACLE_IN_USE;
+    return f->wish.is_new && f->state != HANDOVER_STANDBY && !f->has_lost &&
+           f->wish.obstacle != OBSTACLE_IN_USE;
+}
+
+bool handover_fsm_is_orphan(const struct handover_fsm *f)
+{
+    return f->others == OTHERS_NONE && f->was_announced;
 }
 
 bool handover_fsm_is_at_rest(const struct handover_fsm *f)
@@ -170,7 +178,14 @@ static bool any_is_pending(const struct handover_fsm *f)
         if (f->pending[i] != 0)
             return true;
     }
-    return f->peer != 0;
+    return false;
+}
+
+static void await_all(struct step *s)
+{
+    memset(s->f->pending, 0, sizeof(s->f->pending));
+    for (size_t i = 0; s->c->peer_count <= HANDOVER_ASK_ALL_MAX && i < s->c->peer_count; i++)
+        s->f->pending[i / 64] |= UINT64_C(1) << i % 64;
 }
 
 static void choose_asked(struct step *s)
@@ -180,14 +195,12 @@ static void choose_asked(struct step *s)
 
     forget_peer(f);
     memset(f->pending, 0, sizeof(f->pending));
-    if (!s->c->has_messages || (!f->is_exclusive && f->wish.others == OTHERS_NONE))
+    if (!s->c->has_messages || f->wish.is_unopposed ||
+        (!f->is_exclusive && f->wish.others == OTHERS_NONE))
         return;
-    if (s->c->peer_count > HANDOVER_ASK_ALL_MAX) {
+    if (s->c->peer_count > HANDOVER_ASK_ALL_MAX)
         f->peer = is_alive(s, likely) ? likely : 0;
-        return;
-    }
-    for (size_t i = 0; i < s->c->peer_count; i++)
-        f->pending[i / 64] |= UINT64_C(1) << i % 64;
+    await_all(s);
 }
 
 /* For BGP the proxy usually answers first, and makes the question needless. */
@@ -205,8 +218,7 @@ static void start_wanting(struct step *s)
     f->since = s->c->now;
     f->was_announced = f->wish.was_announced;
     f->is_failover = f->wish.predecessor != 0 && !is_alive(s, f->wish.predecessor);
-    f->is_start = f->wish.is_start;
-    f->has_lost = f->has_lost || f->is_start;
+    f->has_lost = f->has_lost || f->wish.is_start;
     ask_all(s);
 }
 
@@ -216,9 +228,11 @@ static void start_wanting(struct step *s)
  */
 static unsigned ask_limit(const struct handover_fsm *f)
 {
+    bool may_be_kept = f->wish.is_start || (f->wish.predecessor != 0 && f->wish.unfit == 0);
+
     if (f->wish.is_steady)
-        return f->is_failover || f->wish.is_new || f->wish.unfit != 0 ? 8 : 40;
-    return f->is_failover && f->is_exclusive ? 1 : 8;
+        return may_be_kept && !f->is_failover && !f->wish.is_new ? ASKS_MANY : ASKS_FEW;
+    return f->is_failover && f->is_exclusive ? 1 : ASKS_FEW;
 }
 
 static void settle_asking(struct step *s)
@@ -226,7 +240,7 @@ static void settle_asking(struct step *s)
     struct handover_fsm *f = s->f;
     bool is_over = f->tries >= ask_limit(f) && mono_is_due(f->due, s->c->now);
 
-    if (any_is_pending(f) && !is_over) {
+    if ((any_is_pending(f) || f->peer != 0) && !is_over) {
         s->actions.asks_pending = take_turn(s, ASK_NS);
         s->actions.ask[0] = s->actions.asks_pending ? f->peer : 0;
         return;
@@ -248,6 +262,15 @@ static bool is_released(const struct handover_fsm *f)
 {
     return !f->is_exclusive || f->peer_stance == STANCE_ENDS || f->peer_stance == STANCE_OFFERS ||
            (f->peer_stance == STANCE_SHARES && f->wish.role == ROLE_ELECTED);
+}
+
+/* With steady placement, a third node may keep what the peer offers. */
+static bool awaits_others(const struct step *s)
+{
+    const struct handover_fsm *f = s->f;
+
+    return f->state == HANDOVER_ASKING && f->is_exclusive && f->wish.is_steady && is_released(f) &&
+           any_is_pending(f) && (f->tries < ASKS_FEW || !mono_is_due(f->due, s->c->now));
 }
 
 /* Chooses between STANDBY and WAITING, by what the peer has said. */
@@ -324,7 +347,13 @@ static void settle_wanting(struct step *s)
     } else if (!s->c->has_messages && (f->state == HANDOVER_ASKING || f->peer != 0)) {
         ask_all(s); /* which asks nobody */
     }
-    if (f->peer_stance != STANCE_NONE)
+    if (f->state == HANDOVER_STANDBY && f->wish.is_steady && is_released(f)) {
+        f->since = s->c->now;
+        ask_all(s);
+    }
+    if (awaits_others(s))
+        s->actions.asks_pending = take_turn(s, ASK_NS);
+    else if (f->peer_stance != STANCE_NONE)
         follow_peer(s);
     else if (f->state == HANDOVER_ASKING && !f->is_exclusive && f->wish.obstacle == OBSTACLE_NONE)
         enter(s, HANDOVER_WAITING, -1);
@@ -350,15 +379,19 @@ static void settle_silent(struct step *s)
 
 /* --- while it announces --- */
 
-/* The second candidate checks later that the address has found an owner. */
+/* A node that knows of no successor tells all, since one may stand by. The second candidate checks
+ * later that the address has found an owner. */
 static void end(struct step *s)
 {
     struct handover_fsm *f = s->f;
 
     s->actions.tell[0] = f->wish.elected;
     s->actions.tell[1] = f->peer != f->wish.elected ? f->peer : 0;
+    s->actions.tells_all = f->is_exclusive && f->wish.role == ROLE_BARRED && f->wish.elected == 0 &&
+                           s->c->peer_count <= HANDOVER_ASK_ALL_MAX;
     f->instead_of = 0;
     f->is_contested = false;
+    memset(f->pending, 0, sizeof(f->pending));
     forget_peer(f);
     if (f->wish.role == ROLE_RUNNER_UP)
         enter(s, HANDOVER_WATCHING, WATCH_NS);
@@ -374,11 +407,8 @@ static bool stays(const struct step *s)
 
     if (is_elected(f))
         return true;
-    if (f->wish.home == 0 && f->wish.is_start)
+    if (f->wish.is_start && (f->wish.home == 0 || f->wish.home == f->wish.elected))
         return false; /* else the first node to start would keep all addresses */
-    if (f->wish.home == f->wish.elected && mono_is_set(f->provisional) &&
-        mono_before(s->c->now, f->provisional))
-        return false;
     return s->c->has_messages && f->wish.is_steady && f->wish.role >= ROLE_ELIGIBLE &&
            (f->wish.home != f->wish.elected || f->wish.home == f->instead_of);
 }
@@ -402,8 +432,9 @@ static void settle_offering(struct step *s)
     }
     if (!take_poll(s))
         return;
-    s->actions.asks_pending = !f->is_exclusive && s->c->peer_count <= HANDOVER_ASK_ALL_MAX;
-    memset(f->pending, s->actions.asks_pending ? 0xff : 0, sizeof(f->pending));
+    if (!f->is_exclusive)
+        await_all(s);
+    s->actions.asks_pending = !f->is_exclusive && any_is_pending(f);
     s->actions.ask[0] = s->actions.asks_pending ? 0 : f->wish.elected;
     s->actions.ask[1] = f->peer != f->wish.elected ? f->peer : 0;
 }
@@ -426,16 +457,29 @@ static void settle_contest(struct step *s)
         end(s);
     } else {
         f->is_contested = false;
-        enter(s, HANDOVER_ACTIVE, -1);
+        await_all(s);
+        enter(s, HANDOVER_ACTIVE, POLL_NS);
     }
+}
+
+/* A home takes the address from this node only if it is an edit, and can serve at that time. */
+static void note_home(struct step *s)
+{
+    struct handover_fsm *f = s->f;
+
+    if (f->wish.home == 0 || f->wish.home == f->instead_of)
+        return;
+    if (f->wish.home != s->c->self && (f->wish.is_home_first || f->wish.home != f->wish.elected))
+        f->instead_of = f->wish.home;
+    else
+        f->instead_of = 0;
 }
 
 static void settle_announcing(struct step *s)
 {
     struct handover_fsm *f = s->f;
 
-    if (f->wish.home != 0 && f->wish.home != f->instead_of)
-        f->instead_of = 0;
+    note_home(s);
     if (f->peer != 0 && (!is_alive(s, f->peer) || !s->c->has_messages))
         forget_peer(f);
     if (f->wish.role == ROLE_BARRED) {
@@ -452,6 +496,8 @@ static void settle_announcing(struct step *s)
         s->actions.ask[0] = take_poll(s) ? f->peer : 0;
     else if (f->is_contested)
         settle_contest(s);
+    else if (f->is_exclusive && s->c->has_messages && any_is_pending(f))
+        s->actions.asks_pending = take_turn(s, VERIFY_NS);
     else
         f->due = (struct mono){0};
 }
@@ -563,7 +609,6 @@ static void hear_watching(struct step *s, const struct handover_heard *h)
 static void hear_wanting(struct step *s, const struct handover_heard *h)
 {
     struct handover_fsm *f = s->f;
-    int index = handover_find_peer(s->c, h->from);
 
     if (h->stance >= STANCE_ENDS ||
         (h->stance == STANCE_WANTS && h->age == VIEW_NEWER && f->is_exclusive)) {
@@ -575,8 +620,6 @@ static void hear_wanting(struct step *s, const struct handover_heard *h)
             ask_all(s);
     } else if (h->from == f->peer) {
         forget_peer(f);
-    } else if (index >= 0 && index < HANDOVER_ASK_ALL_MAX) {
-        f->pending[index / 64] &= ~(UINT64_C(1) << index % 64);
     }
 }
 
@@ -598,6 +641,8 @@ struct handover_actions handover_fsm_on_wish(struct handover_fsm *f,
     struct step s = {.f = f, .c = c};
     bool changes = wish->role != f->wish.role || wish->elected != f->wish.elected;
 
+    f->was_announced = f->was_announced || (!f->is_exclusive && f->wish.others != OTHERS_NONE &&
+                                            wish->others == OTHERS_NONE);
     f->wish = *wish;
     f->has_lost = f->has_lost && !changes;
     if (changes && f->state == HANDOVER_OFFERING)
@@ -617,9 +662,12 @@ struct handover_actions handover_fsm_on_heard(struct handover_fsm *f,
                                               const struct handover_heard *heard)
 {
     struct step s = {.f = f, .c = c};
+    int index = handover_find_peer(c, heard->from);
 
     if (!c->has_messages || f->state == HANDOVER_IDLE)
         return s.actions;
+    if (index >= 0 && index < HANDOVER_ASK_ALL_MAX)
+        f->pending[index / 64] &= ~(UINT64_C(1) << index % 64);
     if (handover_fsm_announces(f))
         hear_announcing(&s, heard);
     else if (f->state == HANDOVER_WATCHING)
@@ -651,7 +699,9 @@ struct handover_actions handover_fsm_on_peers(struct handover_fsm *f,
 
     if (f->state == HANDOVER_ASKING)
         choose_asked(&s); /* the indexes have changed */
-    else if (f->state == HANDOVER_OFFERING)
+    else if (any_is_pending(f))
+        await_all(&s);
+    if (f->state == HANDOVER_OFFERING)
         enter(&s, HANDOVER_OFFERING, 0);
     return settle(&s);
 }
@@ -676,19 +726,10 @@ struct handover_actions handover_fsm_begin(struct handover_fsm *f, const struct 
 
     f->instead_of = f->wish.home != c->self ? f->wish.home : 0;
     f->has_lost = false;
-    f->provisional = f->is_start ? mono_add(c->now, START_NS) : (struct mono){0};
     if (!f->is_exclusive) {
         s.actions.tell[0] = f->peer;
         forget_peer(f);
     }
-    enter(&s, HANDOVER_ACTIVE, 0);
-    return settle(&s);
-}
-
-struct handover_actions handover_fsm_end(struct handover_fsm *f, const struct handover_context *c)
-{
-    struct step s = {.f = f, .c = c};
-
-    end(&s);
+    enter(&s, HANDOVER_ACTIVE, f->peer != 0 ? 0 : VERIFY_NS);
     return settle(&s);
 }

@@ -13,11 +13,12 @@
  *   WATCHING  after 2 s, the elected node has it or wants it IDLE
  *   WATCHING  it does not, and its view is not newer         ASKING    ask all speakers
  *   ASKING    no node announces it, or time is up            WAITING
- *   ASKING    a node offers it                               WAITING
+ *   ASKING    a node offers it; with steady placement, when  WAITING
+ *             all have replied
  *   ASKING    a node keeps it that cannot serve, and whose   WAITING
  *             view is not newer
  *   ASKING    a node keeps it                                STANDBY   ask it every second
- *   STANDBY   that node offers it                            WAITING
+ *   STANDBY   that node offers it                            WAITING   steady: ASKING
  *   STANDBY,  that node has ended or failed                  ASKING    ask all speakers
  *   WAITING
  *   WAITING   the proxy forwards it, or its time is up; at   READY
@@ -28,6 +29,7 @@
  *             the home was edited
  *   ACTIVE    another node announces it, and comes first     STANDBY   tell it
  *   ACTIVE    another node announced it, and has ended       ACTIVE    send gratuitous frames
+ *   ACTIVE    a speaker has not replied                      ACTIVE    ask it every 0.4 s
  *   OFFERING  elected again                                  ACTIVE
  *   OFFERING  another node has begun                         IDLE      tell it
  *   OFFERING  no endpoint is left, and `linger_ns` is up     IDLE      tell the elected node
@@ -97,7 +99,9 @@ struct handover_wish {
     uint32_t unfit;              /* `peer` or `predecessor`, if that node cannot serve */
     uint32_t home;               /* ANNOTATION_HOME, with steady placement */
     bool is_steady;
+    bool is_home_first; /* `home` is no edit: there was none, or no steady placement */
     bool is_unwatched;  /* it has just become the second candidate, or the first is another */
+    bool is_unopposed;  /* no other node can keep it, and this view is as new as any */
     bool is_new;        /* the Service has just got the address */
     bool is_start;      /* this process has just started */
     bool was_announced; /* by any node, this one included */
@@ -126,11 +130,9 @@ struct handover_fsm {
     enum handover_stance peer_stance;
     enum handover_age peer_age;
     enum handover_others others;
-    uint64_t pending[HANDOVER_ASK_ALL_MAX / 64]; /* ASKING: peers without a reply, by index */
+    uint64_t pending[HANDOVER_ASK_ALL_MAX / 64]; /* peers without a reply, by index */
 
-    uint32_t instead_of;     /* the home for which this node stands in; 0: none */
-    struct mono provisional; /* until then it leaves the address to a home that has started later */
-    bool is_start;           /* it has wanted the address since this process started */
+    uint32_t instead_of; /* the home for which this node stands in; 0: none */
     bool was_announced;
     bool is_failover;       /* the node that had it has failed */
     bool is_overdue;        /* READY, though the proxy does not forward it */
@@ -178,12 +180,12 @@ struct mono handover_fsm_deadline(const struct handover_fsm *f, const struct han
 /* This node has begun: in READY, or if handover_fsm_may_follow. */
 struct handover_actions handover_fsm_begin(struct handover_fsm *f,
                                            const struct handover_context *c);
-/* This node has ended, because no Service on the address is announced any more. */
-struct handover_actions handover_fsm_end(struct handover_fsm *f, const struct handover_context *c);
 
 bool handover_fsm_announces(const struct handover_fsm *f);
 /* May it begin before READY, to join the other addresses of a Service on this node? */
 bool handover_fsm_may_follow(const struct handover_fsm *f);
+/* In WAITING or READY: the address was in service, and no node announces it. */
+bool handover_fsm_is_orphan(const struct handover_fsm *f);
 /* True if handover_fsm_new and the wish give the same behaviour, so that it need not be stored. */
 bool handover_fsm_is_at_rest(const struct handover_fsm *f);
 bool handover_fsm_is_pending(const struct handover_fsm *f, size_t peer);

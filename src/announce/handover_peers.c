@@ -11,8 +11,7 @@
 /* How long after a partition the size of each side decides between two owners. */
 #define REGAINED_NS (10 * NS_PER_SEC)
 
-/* A peer that is back this soon was taken for dead by mistake, and has kept its addresses. */
-#define MISTAKE_NS (1 * NS_PER_SEC)
+#define BACKLOG_NS (10 * NS_PER_MS) /* to read a full socket */
 
 struct peer_entry {
     uint32_t id;
@@ -29,7 +28,6 @@ struct handover_peers {
     struct peer_entry *entries; /* sorted by id */
     uint32_t *ids;              /* of the entries */
     size_t count;
-    struct mono lost; /* when the table last shrank */
     bool has_messages;
     struct event flush;
 };
@@ -42,9 +40,18 @@ static struct peer_entry *find(const struct handover_peers *p, uint32_t node)
     return index >= 0 ? &p->entries[index] : NULL;
 }
 
-static uint16_t company_towards(const struct peer_entry *e, struct mono now)
+static bool is_recent(struct mono end, struct mono now)
 {
-    return mono_is_set(e->regained) && mono_sub(now, e->regained) < REGAINED_NS ? e->company : 0;
+    return mono_is_set(end) && mono_sub(now, end) < REGAINED_NS;
+}
+
+/* A node that was cut off or stopped need not have noticed that its peers were gone. */
+static uint16_t company_towards(const struct handover_peers *p, const struct peer_entry *e,
+                                struct mono now)
+{
+    if (is_recent(membership_isolation_ended(p->options.membership), now))
+        return 1;
+    return is_recent(e->regained, now) ? e->company : HANDOVER_COMPANY_ALL;
 }
 
 static struct handover_view own_view(const struct handover_peers *p)
@@ -84,7 +91,8 @@ static void add_member(const struct membership_peer *member, void *arg)
     struct peer_entry *old, *e;
     uint32_t id;
 
-    if (!member->alive || str_eq(member->node, o->node))
+    if (str_eq(member->node, o->node) ||
+        (!member->alive && !membership_is_returning(o->membership, member->node)))
         return;
     told = membership_interfaces(o->membership, member->node);
     u->has_messages = u->has_messages && told != NULL && told->reach.knows_handover;
@@ -115,13 +123,9 @@ static uint16_t company_now(const struct handover_peers *p, struct mono now)
 {
     uint16_t least = p->count < UINT16_MAX ? (uint16_t)(p->count + 1) : UINT16_MAX;
 
-    if (mono_is_set(p->lost) && mono_sub(now, p->lost) < MISTAKE_NS)
-        return 0;
     for (size_t i = 0; i < p->count; i++) {
-        uint16_t company = company_towards(&p->entries[i], now);
-
-        if (company != 0 && company < least)
-            least = company;
+        if (is_recent(p->entries[i].regained, now) && p->entries[i].company < least)
+            least = p->entries[i].company;
     }
     return least;
 }
@@ -147,8 +151,6 @@ bool handover_peers_update(struct handover_peers *p, struct mono now, bool is_ru
             u.has_messages = false;
     }
     changes = u.has_new || u.count != p->count || u.has_messages != p->has_messages;
-    if (u.count < p->count)
-        p->lost = now;
     entries_free(p->entries, p->count);
     p->entries = u.entries;
     p->count = u.count;
@@ -212,7 +214,7 @@ void handover_peers_send(struct handover_peers *p, uint32_t node,
     if (e->outbox.len + HANDOVER_STATEMENT_MAX > GOSSIP_NOTE_MAX)
         send_outbox(p, e);
     if (e->outbox.start == NULL) {
-        const struct handover_header header = {p->self, company_towards(e, mono_now()),
+        const struct handover_header header = {p->self, company_towards(p, e, mono_now()),
                                                own_view(p)};
 
         e->outbox = wr_to(xmalloc(GOSSIP_NOTE_MAX), GOSSIP_NOTE_MAX);
@@ -222,19 +224,27 @@ void handover_peers_send(struct handover_peers *p, uint32_t node,
     handover_write_statement(&e->outbox, statement);
 }
 
+/* A process that was stopped first reads what has arrived meanwhile. Questions are repeated. */
+static bool may_be_stale(const struct handover_peers *p)
+{
+    struct mono resumed = membership_isolation_ended(p->options.membership);
+
+    return mono_is_set(resumed) && mono_sub(mono_now(), resumed) < BACKLOG_NS;
+}
+
 bool handover_peers_hear(const struct handover_peers *p, const struct handover_header *header,
                          struct handover_heard *ret)
 {
     const struct peer_entry *e = find(p, header->sender);
     const struct handover_view view = own_view(p);
 
-    if (e == NULL)
+    if (e == NULL || may_be_stale(p))
         return false;
     *ret = (struct handover_heard){
         .from = header->sender,
         .age = handover_age_of(&header->view, &view),
         .company = header->company,
-        .own_company = company_towards(e, mono_now()),
+        .own_company = company_towards(p, e, mono_now()),
     };
     return true;
 }

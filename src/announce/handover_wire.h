@@ -39,10 +39,12 @@ struct handover_view {
     uint64_t current[VIEW_KINDS]; /* it has seen every change up to here */
 };
 
+enum { HANDOVER_COMPANY_ALL = UINT16_MAX };
+
 struct handover_header {
     uint32_t sender; /* decide_announcer_hash */
-    /* If the sender has regained the receiver within the last seconds: the number of nodes on its
-     * side while they were apart. Otherwise 0. */
+    /* If the sender was apart from the receiver within the last seconds: the number of nodes on its
+     * side. Otherwise HANDOVER_COMPANY_ALL, or 0 from commit b5c723e. */
     uint16_t company;
     struct handover_view view;
 };

@@ -4,6 +4,8 @@
 #include "announce/moves.h"
 
 #define LINGER_MARGIN_NS (1 * NS_PER_SEC) /* beyond the successor's wait for its proxy */
+/* The others may not hear a node that they keep out, and then have replaced it long ago. */
+#define RETURNING_LINGER_NS (500 * NS_PER_MS)
 
 static const char *node_name(const struct announce_answer *answer, size_t node)
 {
@@ -31,6 +33,7 @@ static enum handover_role role_of_fitness(enum l2_fitness fitness)
     switch (fitness) {
     case L2_BARRED:
         return ROLE_BARRED;
+    case L2_RETURNING:
     case L2_WITHOUT_ENDPOINT:
         return ROLE_ENDING;
     case L2_LAST_RESORT:
@@ -47,6 +50,8 @@ static enum handover_role l2_role(const struct handover_question *q)
     const struct announce_answer *a = q->answer;
     const struct l2_verdict *v = &a->l2;
 
+    if (q->is_unsure && a->l2.has_returning && !handover_holds_any(q->handover, a))
+        return ROLE_BARRED;
     if (a->refusals[ANNOUNCE_LAYER2] == NULL)
         return ROLE_ELECTED;
     if (!a->is_elsewhere)
@@ -71,7 +76,7 @@ static uint32_t unfit(const struct handover_question *q, uint32_t node)
     index = snapshot_node_index(a->world->cfg, name);
     if (index < 0)
         return node;
-    if (a->world->nodes[index].liveness != NODE_ALIVE)
+    if (a->world->nodes[index].liveness != NODE_ALIVE && !a->world->nodes[index].is_returning)
         return 0; /* it has just joined, and the next decision will know that */
     return decide_l2_fitness(a->world, &a->service, &a->l2, (size_t)index) != L2_FIT ? node : 0;
 }
@@ -87,6 +92,16 @@ static enum handover_others l2_others(const struct handover_question *q, uint32_
     return v->eligible_count > 1 ? OTHERS_SERVE : OTHERS_ENDING;
 }
 
+/* How long this node goes on answering when it should not. */
+static int64_t l2_linger_ns(const struct handover_question *q)
+{
+    const struct announce_answer *a = q->answer;
+
+    if (a->is_elsewhere && a->node >= 0 && a->world->nodes[a->node].is_returning)
+        return handover_has_messages(q->handover) ? RETURNING_LINGER_NS : 0;
+    return waits_for_proxy(q) ? HANDOVER_PROXY_MAX_NS + LINGER_MARGIN_NS : 0;
+}
+
 static struct handover_wish l2_wish(const struct handover_question *q)
 {
     const struct announce_answer *a = q->answer;
@@ -98,7 +113,8 @@ static struct handover_wish l2_wish(const struct handover_question *q)
         .predecessor = s->is_given ? 0 : moves_holder_node(s->holder, a->ips[0]),
         .home = a->home != NULL ? decide_announcer_hash(a->home) : 0,
         .is_steady = a->is_steady,
-        .linger_ns = waits_for_proxy(q) ? HANDOVER_PROXY_MAX_NS + LINGER_MARGIN_NS : 0,
+        .is_home_first = q->has_controller && !s->had_home && a->home != NULL,
+        .linger_ns = l2_linger_ns(q),
     };
     const char *peer;
 
@@ -108,6 +124,7 @@ static struct handover_wish l2_wish(const struct handover_question *q)
     peer = handover_peer_of(q->handover, s);
     w.unfit = unfit(q, peer != NULL ? decide_announcer_hash(peer) : w.predecessor);
     w.others = l2_others(q, w.predecessor);
+    w.is_unopposed = q->is_first_pass && a->l2.eligible_count == 1 && !a->l2.has_returning;
     return w;
 }
 
@@ -136,7 +153,7 @@ static struct handover_wish bgp_wish(const struct handover_question *q)
             a->bgp.is_yielding && waits_for_proxy(q) ? q->proxy_wait_ns + LINGER_MARGIN_NS : 0,
     };
 
-    if (a->may_keep_routes && announced_by(q->announced, ANNOUNCE_BGP))
+    if (a->may_keep_routes && q->is_routed)
         w.role = ROLE_ABLE;
     if (w.others != OTHERS_NONE)
         w.elected = decide_announcer_hash(node_name(a, a->bgp_others.node));

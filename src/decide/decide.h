@@ -44,6 +44,9 @@ enum node_reach { REACH_UNKNOWN, REACH_TOLD, REACH_NOT_TOLD };
 struct decide_node {
     enum node_liveness liveness;
     const char *liveness_detail; /* for messages: "no speaker Pod runs there"; may be NULL */
+    /* NODE_NO_SPEAKER, but the speaker is back and will count as alive soon. By Layer 2 it gets
+     * the addresses that no other node can serve. */
+    bool is_returning;
     bool network_unavailable;
     bool exclude_from_lb;
     const struct prefix *cut_off; /* networks on interfaces without carrier */
@@ -194,6 +197,7 @@ struct l2_verdict {
     bool no_endpoint;    /* no endpoint of the Service counts, on any node */
     bool shared_refused; /* L2_SHARED_SELECTORS, on any node */
     bool any_address;    /* no node reaches all addresses: it suffices to reach one */
+    bool has_returning;  /* no live node is eligible: those that are returning count */
     bool has_yielded;    /* only nodes with ready endpoints count (decide_yields) */
     int home;            /* the node where the address stays while it is eligible; -1: none */
 };
@@ -226,6 +230,7 @@ enum l2_reason decide_l2_reason(const struct decide_world *w, const struct decid
 /* How well a node could go on announcing an address for which another one is elected. */
 enum l2_fitness {
     L2_BARRED,           /* not at all */
+    L2_RETURNING,        /* its speaker does not count as alive yet */
     L2_WITHOUT_ENDPOINT, /* it lacks only a local endpoint */
     L2_LAST_RESORT,      /* its endpoints terminate, or it is outside the address's network */
     L2_FIT,              /* as well as the elected node */

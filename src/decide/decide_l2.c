@@ -453,6 +453,7 @@ struct l2_question {
     bool local;
     bool has_node_address; /* an address belongs to a node, and that matters */
     bool any_address;      /* it suffices to reach one address */
+    bool has_returning;    /* nodes that are returning count as alive */
     bool is_waiting;       /* ignore that no node has a named interface */
 };
 
@@ -474,7 +475,7 @@ static enum l2_reason l2_reason_of(const struct l2_question *q, size_t node)
     const struct decide_node *n = &q->w->nodes[node];
     enum l2_reason reach;
 
-    if (n->liveness == NODE_NO_SPEAKER)
+    if (n->liveness == NODE_NO_SPEAKER && !(q->has_returning && n->is_returning))
         return L2_NO_SPEAKER;
     if (n->network_unavailable)
         return L2_NETWORK_UNAVAILABLE;
@@ -731,11 +732,46 @@ static struct l2_question question_of(const struct decide_world *w, const struct
         .s = s,
         .v = v,
         .local = decide_is_local(s),
+        .has_returning = v->has_returning,
         .has_node_address = v->rules != L2_RULES_METALLB && has_node_address(w, s),
     };
 
     decide_endpoints(&q.endpoints, w, s, ENDPOINT_ANY, a);
     return q;
+}
+
+/* Drops one condition after the other until a node is eligible. */
+static void elect_somehow(struct l2_verdict *v, const struct decide_world *w,
+                          const struct decide_service *s, struct arena *a)
+{
+    struct l2_question q = question_of(w, s, v, a);
+    const struct bitset serving = q.endpoints.nodes;
+
+    v->no_endpoint = !q.endpoints.any;
+    v->any_address = false;
+    v->has_yielded = q.endpoints.any_ready && decide_yields(w, s);
+    if (v->has_yielded)
+        q.endpoints.nodes = q.endpoints.ready;
+    if (!elect(v, &q) && v->has_yielded) { /* the nodes with ready endpoints may not announce */
+        v->has_yielded = false;
+        q.endpoints.nodes = serving;
+        (void)elect(v, &q);
+    }
+    if (v->eligible_count == 0 && s->addr_count > 1) {
+        q.any_address = v->any_address = true;
+        (void)elect(v, &q);
+    }
+    if (v->eligible_count == 0 && v->counts[L2_NO_INTERFACE] > 0)
+        elect_waiting(v, &q);
+}
+
+static bool any_is_returning(const struct decide_world *w)
+{
+    for (size_t i = 0; i < w->cfg->nodes.count; i++) {
+        if (w->nodes[i].is_returning)
+            return true;
+    }
+    return false;
 }
 
 void decide_l2_one(const struct decide_world *w, const struct decide_service *s, int home,
@@ -744,8 +780,6 @@ void decide_l2_one(const struct decide_world *w, const struct decide_service *s,
     size_t nodes = w->cfg->nodes.count;
     struct l2_verdict v = {.is_short = !w->lists_all_nodes &&
                                        (nodes > L2_NODES_LISTED || w->ranking != NULL)};
-    struct l2_question q;
-    struct bitset serving;
 
     *ret = (struct l2_verdict){.home = -1};
     if (!decide_has_address(s))
@@ -754,24 +788,13 @@ void decide_l2_one(const struct decide_world *w, const struct decide_service *s,
     v.advs = decide_l2_covering(s, a, &v.adv_count);
     v.shared_refused = is_shared_refused(&v, s);
     v.home = home >= 0 ? home : home_of(w, s, &v);
-    q = question_of(w, s, &v, a);
-    v.no_endpoint = !q.endpoints.any;
     v.candidates = arena_calloc(a, v.is_short ? SHORT_ROOM : nodes, sizeof(*v.candidates));
-    serving = q.endpoints.nodes;
-    v.has_yielded = q.endpoints.any_ready && decide_yields(w, s);
-    if (v.has_yielded)
-        q.endpoints.nodes = q.endpoints.ready;
-    if (!elect(&v, &q) && v.has_yielded) { /* the nodes with ready endpoints may not announce */
-        v.has_yielded = false;
-        q.endpoints.nodes = serving;
-        (void)elect(&v, &q);
+    elect_somehow(&v, w, s, a);
+    if (v.eligible_count == 0 && v.counts[L2_NO_SPEAKER] > 0 && any_is_returning(w)) {
+        v.has_returning = true;
+        v.awaits_interface = false;
+        elect_somehow(&v, w, s, a);
     }
-    if (v.eligible_count == 0 && s->addr_count > 1) {
-        q.any_address = v.any_address = true;
-        (void)elect(&v, &q);
-    }
-    if (v.eligible_count == 0 && v.counts[L2_NO_INTERFACE] > 0)
-        elect_waiting(&v, &q);
     *ret = v;
 }
 
@@ -798,9 +821,12 @@ enum l2_fitness decide_l2_fitness(const struct decide_world *w, const struct dec
     struct l2_candidate c;
 
     q.any_address = v->any_address;
+    q.has_returning = true;
     c = candidate_of(&q, node);
     if (c.reason != L2_OK)
         return c.reason == L2_NO_LOCAL_ENDPOINT ? L2_WITHOUT_ENDPOINT : L2_BARRED;
+    if (w->nodes[node].is_returning && !v->has_returning)
+        return L2_RETURNING;
     if (v->has_yielded && !bitset_has(&q.endpoints.ready, node))
         return L2_LAST_RESORT;
     return c.is_near == v->candidates[0].is_near ? L2_FIT : L2_LAST_RESORT;

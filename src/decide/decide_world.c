@@ -289,6 +289,7 @@ struct decide_world decide_world_alive(const struct decide_world *w, size_t node
         return alive;
     nodes = arena_memdup(a, w->nodes, w->cfg->nodes.count * sizeof(*nodes));
     nodes[node].liveness = NODE_ALIVE;
+    nodes[node].is_returning = false;
     alive.nodes = nodes;
     alive.facts = NULL;
     return alive;

@@ -17,7 +17,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { REJOIN_S = 60, LEAVE_S = 1, RETURN_WAIT_US = 500000, SHARE_WAIT_US = 300000 };
+enum {
+    REJOIN_S = 60,
+    LEAVE_S = 1,
+    RETURN_WAIT_US = 500000,
+    SHARE_WAIT_US = 300000,
+    PEERS_FEW = 16
+};
 #define SEEK_NS (200 * NS_PER_MS) /* least time between two runs of membership_seek */
 
 struct membership {
@@ -46,15 +52,21 @@ static void report(struct membership *m)
     event_active(&m->report, EV_TIMEOUT, 0);
 }
 
-static void on_report(evutil_socket_t fd, short what, void *arg)
+static void report_return(struct membership *m)
 {
     const struct timeval wait = {.tv_usec = RETURN_WAIT_US};
+
+    (void)evtimer_add(&m->returned, &wait); /* fails only without memory */
+}
+
+static void on_report(evutil_socket_t fd, short what, void *arg)
+{
     struct membership *m = arg;
 
     (void)fd;
     (void)what;
     if (roster_count(m->roster))
-        (void)evtimer_add(&m->returned, &wait); /* fails only without memory */
+        report_return(m);
     m->options.changed(m->options.arg);
 }
 
@@ -117,6 +129,25 @@ static void on_settle(evutil_socket_t fd, short what, void *arg)
     settle(arg);
 }
 
+/* For a speaker that has started after our list was made. */
+static void add_peer(struct membership *m, struct gossip_addr addr)
+{
+    for (size_t i = 0; i < m->peer_count; i++) {
+        if (gossip_addr_eq(m->peers[i], addr))
+            return;
+    }
+    m->peers = xreallocarray(m->peers, m->peer_count + 1, sizeof(*m->peers));
+    m->peers[m->peer_count++] = addr;
+    m->has_new_peers = true;
+}
+
+static void pass_peers(struct membership *m)
+{
+    if (m->has_new_peers)
+        gossip_session_set_seeds(m->gossip, m->peers, m->peer_count);
+    m->has_new_peers = false;
+}
+
 /* Members have come or gone. */
 static void on_members(evutil_socket_t fd, short what, void *arg)
 {
@@ -124,16 +155,25 @@ static void on_members(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    if (m->has_new_peers)
-        gossip_session_set_seeds(m->gossip, m->peers, m->peer_count);
-    m->has_new_peers = false;
+    pass_peers(m);
     update_fast(m);
     settle(m);
 }
 
-/* The network is back: find out what the others have decided meanwhile. */
+static void add_live_peer(const struct roster_member *r, void *arg)
+{
+    struct membership *m = arg;
+
+    if (!r->is_self && m->peer_count < PEERS_FEW && roster_is_alive(m->roster, r->name))
+        add_peer(m, r->addr);
+}
+
+/* The network is back: find out what the others have decided meanwhile. The few that were in our
+ * list may all be down. */
 static void doubt(struct membership *m)
 {
+    roster_each(m->roster, add_live_peer, m);
+    pass_peers(m);
     roster_doubt(m->roster, mono_now());
     gossip_session_seek(m->gossip);
     settle(m);
@@ -165,18 +205,6 @@ static void log_event(const char *name, struct gossip_addr addr, enum gossip_act
              F_S("node name", name), F_S("node event", event_name(kind)));
 }
 
-/* A speaker that has started after our list was made is looked for, too, when it has failed. */
-static void add_peer(struct membership *m, struct gossip_addr addr)
-{
-    for (size_t i = 0; i < m->peer_count; i++) {
-        if (gossip_addr_eq(m->peers[i], addr))
-            return;
-    }
-    m->peers = xreallocarray(m->peers, m->peer_count + 1, sizeof(*m->peers));
-    m->peers[m->peer_count++] = addr;
-    m->has_new_peers = true;
-}
-
 static void on_gossip(void *arg, enum gossip_action_kind kind, const char *name,
                       struct gossip_addr addr)
 {
@@ -199,6 +227,15 @@ static void on_answered(void *arg)
 
     roster_on_answer(m->roster, mono_now());
     settle(m);
+}
+
+/* At the start, the report is about the previous process. */
+static void on_missed(void *arg)
+{
+    struct membership *m = arg;
+
+    if (!roster_is_unsure(m->roster))
+        report_return(m);
 }
 
 static void on_shared(void *arg, struct gossip_part bytes, int64_t age_ns)
@@ -314,6 +351,21 @@ void membership_seek(struct membership *m)
 bool membership_is_alive(const struct membership *m, const char *node)
 {
     return roster_is_alive(m->roster, node);
+}
+
+bool membership_is_returning(const struct membership *m, const char *node)
+{
+    return roster_is_returning(m->roster, node);
+}
+
+bool membership_is_unsure(const struct membership *m)
+{
+    return roster_is_unsure(m->roster);
+}
+
+struct mono membership_isolation_ended(const struct membership *m)
+{
+    return gossip_silence_ended(gossip_session_state(m->gossip));
 }
 
 bool membership_loss(const struct membership *m, const char *node, bool *ret_has_left,
@@ -573,6 +625,7 @@ static int open_gossip(struct membership *m, struct err *err)
         .changed = on_gossip,
         .joined = on_joined,
         .answered = on_answered,
+        .missed = on_missed,
         .shared = on_shared,
         .message = on_message,
         .left = on_gossip_left,

@@ -33,9 +33,9 @@ struct membership_options {
     /* The live nodes, or their interfaces, have changed. Called once for all changes of a round of
      * the loop, before the loop sleeps. Must not free the membership. */
     void (*changed)(void *arg);
-    /* A member that we had regarded as dead is back. Meanwhile it may have announced our addresses,
-     * so that hosts still send to it. Called half a second later, when it knows the owners again.
-     * May be NULL; must not free the membership. */
+    /* A member that we had regarded as dead is back, or this node was regarded so. Meanwhile
+     * another node may have announced our addresses, so that hosts still send to it. Called half a
+     * second later, when all know the owners again. May be NULL; must not free the membership. */
     void (*returned)(void *arg);
     /* The bytes that another speaker shares (membership_share), and their age. Called before
      * `changed` for a new member. May be NULL; must not free the membership. */
@@ -70,6 +70,13 @@ void membership_seek(struct membership *m);
  * membership_leave.
  */
 bool membership_is_alive(const struct membership *m, const char *node);
+
+/* The node is back after a failure, and does not count as alive yet: roster_is_returning. */
+bool membership_is_returning(const struct membership *m, const char *node);
+/* This node has yet to hear the others, at the start or after a loss of the network. */
+bool membership_is_unsure(const struct membership *m);
+/* When this node last heard another one after it had heard none for seconds; unset: never. */
+struct mono membership_isolation_ended(const struct membership *m);
 
 /* Reports how a node was lost; returns false if it is alive or unknown. *ret_silent_ns: time since
  * it was last heard; -1 if it sent a leave message, or if the time is unknown. */

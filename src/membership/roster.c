@@ -54,6 +54,7 @@ struct roster {
     const char *obstacle; /* why fast detection is not in effect, or NULL */
 
     bool settled;       /* our own node counts as alive; if not: */
+    bool doubts;        /* it did before the network was lost */
     bool join_done;     /* a join has ended */
     bool exchanged;     /* a push/pull has brought what the others share */
     bool must_answer;   /* a peer must answer: our members may not regard us as one */
@@ -300,6 +301,7 @@ void roster_on_answer(struct roster *r, struct mono now)
 
 void roster_doubt(struct roster *r, struct mono now)
 {
+    r->doubts = r->doubts || r->settled;
     r->settled = false;
     r->unsure = now;
     r->heard = (struct mono){0};
@@ -348,6 +350,23 @@ bool roster_is_alive(const struct roster *r, const char *name)
 
     return n != NULL && n->live && (n != r->me || r->settled) &&
            (r->obstacle != NULL || !detector_is_out(r->detector, n->id));
+}
+
+bool roster_is_returning(const struct roster *r, const char *name)
+{
+    const struct node *n = node_find(r, name);
+    struct heartbeat_view v;
+
+    if (n == NULL || !n->live || roster_is_alive(r, name))
+        return false;
+    if (n == r->me)
+        return r->settled || r->doubts;
+    return detector_view(r->detector, n->id, &v) && v.met && !v.missed;
+}
+
+bool roster_is_unsure(const struct roster *r)
+{
+    return !r->settled;
 }
 
 bool roster_loss(const struct roster *r, const char *name, struct roster_loss *ret)

@@ -63,6 +63,10 @@ const char *roster_obstacle(const struct roster *r);
 /* --- queries --- */
 
 bool roster_is_alive(const struct roster *r, const char *name);
+/* The node does not count as alive yet, but works: fast detection keeps it out although its
+ * heartbeats arrive; or it is our own, and waits for the others after roster_doubt. */
+bool roster_is_returning(const struct roster *r, const char *name);
+bool roster_is_unsure(const struct roster *r); /* our own node waits for the others */
 
 /* Details about a node that no longer counts as alive. */
 struct roster_loss {

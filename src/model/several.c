@@ -83,20 +83,24 @@ size_t several_parts_in(const struct ip *ips, size_t count)
     return count > 0 ? sorter.part + 1 : 0;
 }
 
-/* True if SteelLB assigned it several addresses of one family, which MetalLB never does. */
-static bool has_several(const struct object *o)
+static size_t parts_in_status(const struct object *o)
 {
     struct sorter sorter = {0};
     struct ip ip;
 
-    if (o->service.ingress_count < 2 ||
-        (!o->service.is_pinned && annotation_find(&o->meta, ANNOTATION_FROM_POOL) == NULL))
-        return false;
     for (size_t i = 0; i < o->service.ingress_count; i++) {
         if (ip_parse(&ip, o->service.ingress[i].ip))
             (void)part_of_next(&sorter, ip.family);
     }
-    return sorter.part > 0;
+    return sorter.part + 1;
+}
+
+/* True if SteelLB assigned it several addresses of one family, which MetalLB never does. */
+static bool has_several(const struct object *o)
+{
+    return o->service.ingress_count > 1 &&
+           (o->service.is_pinned || annotation_find(&o->meta, ANNOTATION_FROM_POOL) != NULL) &&
+           parts_in_status(o) > 1;
 }
 
 size_t several_count(const struct object *o)
@@ -108,6 +112,13 @@ size_t several_count(const struct object *o)
         return 0;
     (void)several_read(&count, o, &why);
     return count > 1 || has_several(o) ? count : 0;
+}
+
+size_t several_count_announced(const struct object *o)
+{
+    size_t wanted = several_count(o), present = wanted > 0 ? parts_in_status(o) : 0;
+
+    return present > wanted && present <= SERVICE_PARTS_MAX ? present : wanted;
 }
 
 /* --- the parts --- */

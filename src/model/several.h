@@ -32,6 +32,9 @@ struct several {
  * removed: the Service then keeps its first address.
  */
 size_t several_count(const struct object *service);
+/* The same for a speaker, with parts that the controller has yet to remove: any of their addresses
+ * may be among those that stay. */
+size_t several_count_announced(const struct object *service);
 /* Parses the annotation. Returns false, with *ret_why, if it is invalid or does not apply. */
 bool several_read(size_t *ret, const struct object *service, const char **ret_why);
 

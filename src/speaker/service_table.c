@@ -76,7 +76,7 @@ struct service_record *service_record_new(const struct object *o)
     r->asked_port = decide_asked_port(s);
     r->health_port = (uint16_t)s->health_check_node_port;
     r->yield = yield_of(o);
-    r->parts = (uint8_t)several_count(o);
+    r->parts = (uint8_t)several_count_announced(o);
     r->may_share = annotation_find(&o->meta, ANNOTATION_SHARING) != NULL;
     return r;
 }
@@ -110,12 +110,14 @@ struct slice_record *slice_record_new(const struct object *o)
 struct status_record *status_record_new(const struct object *o, const char *our_node)
 {
     CLEANUP(text_done) struct text t = {0};
+    const char *home = label_find(&o->meta.annotations, ANNOTATION_INSTEAD_OF);
     struct status_record *r;
 
     put(&t, o->meta.namespace);
     put(&t, o->meta.name);
     r = record_new(offsetof(struct status_record, strings), &t);
     r->says = status_hash(&o->service_status);
+    r->instead_of = home != NULL ? decide_announcer_hash(home) : 0;
     r->is_ours = str_eq(label_find(&o->meta.labels, LABEL_NODE), our_node);
     return r;
 }

@@ -16,7 +16,7 @@ struct service_record {
     uint16_t asked_port; /* decide_asked_port */
     uint16_t health_port;
     uint8_t yield; /* the annotation: an index of yields in service_table.c */
-    uint8_t parts; /* several_count */
+    uint8_t parts; /* several_count_announced */
     bool is_load_balancer, is_local, has_class, may_share;
     char strings[]; /* uid, resource version, class, home, labels with their values, addresses */
 };
@@ -37,7 +37,8 @@ struct slice_record {
 /* A cached ServiceL2Status or ServiceBGPStatus. */
 struct status_record {
     struct record_link link;
-    uint64_t says; /* status_hash */
+    uint64_t says;       /* status_hash */
+    uint32_t instead_of; /* ANNOTATION_INSTEAD_OF, as decide_announcer_hash; 0: none */
     bool is_ours;
     char strings[]; /* namespace, name */
 };

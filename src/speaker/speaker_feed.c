@@ -327,6 +327,19 @@ static void adopt(struct speaker *sp, struct reading *r, uint64_t hash)
         discovery_on_configured(sp->discovery);
 }
 
+/* Those under a former prefix come last, and end when the configuration says so. */
+static size_t count_assigned(const struct speaker *sp, const struct announced *s)
+{
+    const struct ip *ips = announced_ips(s);
+    const struct pool *pool = snapshot_pool_of(sp->config.cfg, ips, 1);
+    size_t count = s->ip_count;
+
+    while (count > 1 && pool != NULL && pool->follows.former.len > 0 &&
+           prefix_contains(pool->follows.former, ips[count - 1]))
+        count--;
+    return count;
+}
+
 /* An announced Service whose addresses are in no pool of that configuration, or NULL. */
 static const struct speaker_service *service_without_pool(const struct speaker *sp,
                                                           const struct snapshot *cfg)
@@ -335,7 +348,8 @@ static const struct speaker_service *service_without_pool(const struct speaker *
         const struct speaker_service *s = e->value;
 
         if (s->announced.protocols != 0 &&
-            snapshot_pool_of(cfg, announced_ips(&s->announced), s->announced.ip_count) == NULL)
+            snapshot_pool_of(cfg, announced_ips(&s->announced),
+                             count_assigned(sp, &s->announced)) == NULL)
             return s;
     }
     return NULL;
@@ -539,14 +553,33 @@ static void evaluate_batch(struct speaker *sp)
     }
 }
 
+static struct handover_view view_now(const struct speaker *sp)
+{
+    static const enum object_kind kinds[VIEW_KINDS] = {OBJ_SERVICE, OBJ_ENDPOINT_SLICE, OBJ_NODE,
+                                                       OBJ_IP_ADDRESS_POOL, OBJ_L2_ADVERTISEMENT};
+    struct handover_view view = {0};
+
+    for (size_t i = 0; sp->cluster.watch != NULL && i < VIEW_KINDS; i++) {
+        struct kube_position p = kube_watch_position(sp->cluster.watch, kinds[i]);
+
+        view.changed[i] = p.changed;
+        view.current[i] = p.current;
+    }
+    return view;
+}
+
 /* Returns true if marked Services remain. */
 static bool evaluate(struct speaker *sp)
 {
     struct mono begin = mono_now();
 
+    sp->is_evaluating = true;
     do
         evaluate_batch(sp);
     while (sp->dirty.head != NULL && mono_sub(mono_now(), begin) < EVALUATION_NS);
+    sp->is_evaluating = false;
+    if (sp->dirty.head == NULL)
+        sp->evaluated = view_now(sp);
     announcer_flush(sp->announcer, true);
     return sp->dirty.head != NULL;
 }
@@ -797,9 +830,19 @@ static void on_announced(void *arg, struct announced *s, enum announce_protocol 
         speaker_schedule(sp, TODO_CONFIG);
 }
 
-static void on_again_one(void *arg, struct announced *s)
+/* A handover that can go on does not wait for the rest of a long pass. */
+static void on_again_one(void *arg, struct announced *announced)
 {
-    mark(arg, service_of_announced(s));
+    struct speaker_service *s = service_of_announced(announced);
+    struct speaker *sp = arg;
+
+    if (s->is_dirty || sp->dirty.head == NULL || sp->is_evaluating) {
+        mark(sp, s);
+        return;
+    }
+    s->is_dirty = true;
+    s->next_dirty = sp->dirty.head;
+    sp->dirty.head = s;
 }
 
 static void each_address(const void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg)
@@ -814,18 +857,13 @@ static void each_address(const void *arg, void (*fn)(void *fn_arg, struct ip ip)
     }
 }
 
+/* A stance that waits for an evaluation rests on the objects as they were at the last one. */
 static void fill_view(const void *arg, struct handover_view *ret)
 {
-    static const enum object_kind kinds[VIEW_KINDS] = {OBJ_SERVICE, OBJ_ENDPOINT_SLICE, OBJ_NODE,
-                                                       OBJ_IP_ADDRESS_POOL, OBJ_L2_ADVERTISEMENT};
     const struct speaker *sp = arg;
 
-    for (size_t i = 0; sp->cluster.watch != NULL && i < VIEW_KINDS; i++) {
-        struct kube_position p = kube_watch_position(sp->cluster.watch, kinds[i]);
-
-        ret->changed[i] = p.changed;
-        ret->current[i] = p.current;
-    }
+    *ret = sp->is_evaluating || (sp->todo == 0 && sp->dirty.head == NULL) ? view_now(sp)
+                                                                          : sp->evaluated;
 }
 
 static void on_again(void *arg)

@@ -188,6 +188,8 @@ struct speaker {
 
     unsigned todo; /* enum speaker_todo */
     struct event work;
+    struct handover_view evaluated; /* when no Service was left to evaluate */
+    bool is_evaluating;
     bool synced;     /* the feed has everything */
     bool settled;    /* the first join has succeeded or timed out */
     bool passed;     /* all Services were evaluated once */

@@ -61,7 +61,8 @@ static const struct status_kind bgp_status_kind = {
     .wish = peers_to_report,
 };
 
-/* ServiceL2Status: which node announces a Service by Layer 2, and on which interfaces. */
+/* ServiceL2Status: which node announces a Service by Layer 2, and on which interfaces. If its
+ * addresses are apart, the node of the first. */
 
 static bool interfaces_to_report(const struct speaker *sp, const struct speaker_service *s,
                                  struct arena *a, struct string_list *ret)
@@ -71,7 +72,7 @@ static bool interfaces_to_report(const struct speaker *sp, const struct speaker_
     (void)a;
     *ret = part != NULL && part->rule != NULL ? part->rule->interfaces
                                               : (struct string_list){0}; /* none: everywhere */
-    return part != NULL;
+    return part != NULL && part->has_first;
 }
 
 static json_t *item(const char *name)
@@ -479,12 +480,16 @@ static void send_status(struct status_writer *w, struct speaker_service *s,
 
 /* --- creating --- */
 
-/* A status is created when a node starts to announce. If the node stands in for the address's home
- * node, this annotation lets the controller make it the new home. */
+static char *lost_home(const struct status_writer *w, const struct speaker_service *s)
+{
+    return w->protocol == ANNOUNCE_LAYER2 ? w->sp->lost_home(w->sp, s) : NULL;
+}
+
+/* If the node stands in for the address's home node, this annotation lets the controller make it
+ * the new home. It is never edited: the status is created again. */
 static json_t *annotations_json(const struct status_writer *w, const struct speaker_service *s)
 {
-    CLEANUP(xfreep)
-    char *home = w->protocol == ANNOUNCE_LAYER2 ? w->sp->lost_home(w->sp, s) : NULL;
+    CLEANUP(xfreep) char *home = lost_home(w, s);
 
     return home != NULL ? json_pack("{s:s}", ANNOTATION_INSTEAD_OF, home) : json_object();
 }
@@ -575,6 +580,7 @@ static const struct status_record *delete_surplus(struct status_writer *w,
     const struct status_task *t = task_of(w, s);
     bool evicts =
         any && is_ours_alone(w, s) && !t->has_failed && has_others(t) && eviction_begin(w, s);
+    CLEANUP(xfreep) char *home = lost_home(w, s);
     const struct status_record *kept = NULL;
 
     if (!any)
@@ -582,7 +588,8 @@ static const struct status_record *delete_surplus(struct status_writer *w,
     for (const struct record_link *at = t->objects; at != NULL; at = at->next) {
         const struct status_record *r = (const void *)at; /* its first member */
 
-        if (any && kept == NULL && r->is_ours)
+        if (any && kept == NULL && r->is_ours &&
+            (home == NULL || r->instead_of == decide_announcer_hash(home)))
             kept = r;
         else if (r->is_ours || evicts)
             send_delete(w, s, r);

@@ -419,6 +419,7 @@ static void speakers_that_start_together_respect_the_home(void **state)
         elect_on(&n, ELM, ELM, ROLE_ELECTED);
         pass(&n, ms);
         assert_int_equal(owners(&n), BIT(ELM));
+        n.nodes[ELM].wish.is_start = ms == 500;
         set_members(&n, 0, 0);
         elect(&n, OAK, ROLE_ELIGIBLE);
         pass(&n, 3000);
