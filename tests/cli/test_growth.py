@@ -58,7 +58,7 @@ def sharing(count, key):
 
 
 def one_sharing_key_in_full_pools(n):
-    return [*(pool(f"p{i}", f"{FIRST + 2 * i}/32") for i in range(n)), *sharing(n, lambda i: "k")]
+    return [*(pool(f"p{i}", f"{FIRST + 2 * i}/32") for i in range(n)), *sharing(n, lambda _: "k")]
 
 
 def many_sharing_keys_in_full_pools(n):
