@@ -22,12 +22,12 @@
 
 static const struct gossip_vsn metallb = {6, 1, 5, 2, 0, 0, 0};
 
-static inline struct gossip_addr addr(unsigned i)
+static struct gossip_addr addr(unsigned i)
 {
     return (struct gossip_addr){ip_v4(UINT32_C(0xc6120000) | i), 7946};
 }
 
-static inline struct gossip_name name(unsigned i)
+static struct gossip_name name(unsigned i)
 {
     struct gossip_name n = {{0}};
 
@@ -56,7 +56,7 @@ struct fixture {
     uint8_t connect_bytes[2048];
 };
 
-static inline void see(void *arg, uint8_t type, struct rd *body)
+static void see(void *arg, uint8_t type, struct rd *body)
 {
     struct fixture *f = arg;
 
@@ -66,7 +66,7 @@ static inline void see(void *arg, uint8_t type, struct rd *body)
     rd_copy(body, f->bodies[type], body->left);
 }
 
-static inline void saw_datagram(struct fixture *f, const struct gossip_action *a)
+static void saw_datagram(struct fixture *f, const struct gossip_action *a)
 {
     const struct gossip_keyring none = {0};
     const struct gossip_unwrap u = {.ring = &none};
@@ -85,7 +85,7 @@ static inline void saw_datagram(struct fixture *f, const struct gossip_action *a
     }
 }
 
-static inline void act(struct fixture *f)
+static void act(struct fixture *f)
 {
     struct gossip_action a;
 
@@ -109,7 +109,7 @@ static inline void act(struct fixture *f)
     }
 }
 
-static inline struct fixture *set_up(void)
+static struct fixture *set_up(void)
 {
     static const struct gossip_keyring none;
     struct fixture *f = xcalloc(1, sizeof(*f));
@@ -125,14 +125,14 @@ static inline struct fixture *set_up(void)
     return f;
 }
 
-static inline void tear_down(struct fixture *f)
+static void tear_down(struct fixture *f)
 {
     gossip_free(f->g);
     free(f);
 }
 
 /* Advances the time, with a tick at each deadline. */
-static inline void run(struct fixture *f, int64_t ns)
+static void run(struct fixture *f, int64_t ns)
 {
     struct mono end = mono_add(f->now, ns);
 
@@ -145,20 +145,20 @@ static inline void run(struct fixture *f, int64_t ns)
     f->now = end;
 }
 
-static inline void hear(struct fixture *f, unsigned from, const struct wr *w)
+static void hear(struct fixture *f, unsigned from, const struct wr *w)
 {
     assert_false(w->bad);
     gossip_on_packet(f->g, f->now, addr(from), (struct gossip_part){w->start, w->len});
     act(f);
 }
 
-static inline struct gossip_record record(unsigned i, uint32_t incarnation)
+static struct gossip_record record(unsigned i, uint32_t incarnation)
 {
     return (struct gossip_record){
         .name = name(i), .addr = addr(i), .incarnation = incarnation, .vsn = metallb};
 }
 
-static inline void hear_alive(struct fixture *f, const struct gossip_record *a)
+static void hear_alive(struct fixture *f, const struct gossip_record *a)
 {
     uint8_t bytes[GOSSIP_MESSAGE_MAX];
     struct wr w = wr_to(bytes, sizeof(bytes));
@@ -167,8 +167,8 @@ static inline void hear_alive(struct fixture *f, const struct gossip_record *a)
     hear(f, 9, &w);
 }
 
-static inline void hear_accusation(struct fixture *f, enum gossip_type type, unsigned of,
-                                   unsigned from, uint32_t incarnation)
+static void hear_accusation(struct fixture *f, enum gossip_type type, unsigned of, unsigned from,
+                            uint32_t incarnation)
 {
     const struct gossip_accusation a = {incarnation, name(of), name(from)};
     uint8_t bytes[GOSSIP_MESSAGE_MAX];
@@ -178,7 +178,7 @@ static inline void hear_accusation(struct fixture *f, enum gossip_type type, uns
     hear(f, from, &w);
 }
 
-static inline void meet(struct fixture *f, unsigned count)
+static void meet(struct fixture *f, unsigned count)
 {
     for (unsigned i = 1; i <= count; i++) {
         struct gossip_record a = record(i, 1);
@@ -188,7 +188,7 @@ static inline void meet(struct fixture *f, unsigned count)
     memset(f->told, 0, sizeof(f->told));
 }
 
-static inline struct gossip_member view(const struct fixture *f, unsigned of)
+static struct gossip_member view(const struct fixture *f, unsigned of)
 {
     for (size_t i = 0; i < gossip_member_count(f->g); i++) {
         struct gossip_member m = gossip_member_at(f->g, i);
