@@ -118,7 +118,7 @@ enum handover_stance handover_fsm_stance(const struct handover_fsm *f, uint32_t 
             return f->is_taking ? STANCE_TAKES : STANCE_OWNS;
         return is_elected(f) ? STANCE_SHARES : STANCE_KEEPS;
     case HANDOVER_OFFERING:
-        if (f->wish.role == ROLE_ENDING)
+        if (f->wish.role == ROLE_ENDING || f->wish.role == ROLE_RETURNING)
             return STANCE_ENDS;
         return !f->is_exclusive || towards == f->wish.elected ? STANCE_OFFERS : STANCE_KEEPS;
     }
@@ -415,7 +415,9 @@ static bool stays(const struct step *s)
 
 static bool lingers(const struct handover_fsm *f, const struct handover_context *c)
 {
-    return f->state == HANDOVER_OFFERING && (!c->has_messages || f->wish.role == ROLE_ENDING);
+    return f->state == HANDOVER_OFFERING &&
+           (!c->has_messages || f->wish.role == ROLE_ENDING ||
+            (f->wish.role == ROLE_RETURNING && !f->has_heard_elected));
 }
 
 static void settle_offering(struct step *s)
@@ -424,6 +426,7 @@ static void settle_offering(struct step *s)
 
     if (f->state != HANDOVER_OFFERING) {
         f->since = s->c->now;
+        f->has_heard_elected = false;
         enter(s, HANDOVER_OFFERING, 0);
     }
     if (lingers(f, s->c) && mono_sub(s->c->now, f->since) >= f->wish.linger_ns) {

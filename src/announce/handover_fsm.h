@@ -33,6 +33,8 @@
  *   OFFERING  elected again                                  ACTIVE
  *   OFFERING  another node has begun                         IDLE      tell it
  *   OFFERING  no endpoint is left, and `linger_ns` is up     IDLE      tell the elected node
+ *   OFFERING  this node is returning, and the elected one    IDLE      the same
+ *             has not replied within `linger_ns`
  *   any       the configuration does not allow it            IDLE      tell the elected node
  *
  * BGP has no single owner: it uses neither WATCHING nor STANDBY, and asks only to learn how long it
@@ -67,6 +69,7 @@ enum handover_state {
 enum handover_role {
     ROLE_BARRED,         /* it must not announce */
     ROLE_ENDING,         /* it has no endpoint, and another node has */
+    ROLE_RETURNING,      /* it can serve, but does not count as alive yet, and another node can */
     ROLE_ABLE,           /* it can serve, but others come first: its endpoints terminate, say */
     ROLE_ELIGIBLE,       /* it is a candidate */
     ROLE_RUNNER_UP,      /* it is the second candidate */
@@ -139,7 +142,7 @@ struct handover_fsm {
     bool is_taking;         /* `peer` does not agree to the handover */
     bool has_lost;          /* it does not take it from a node with the same view */
     bool is_contested;      /* hosts may have learned the hardware address of another node */
-    bool has_heard_elected; /* since it is contested */
+    bool has_heard_elected; /* since it is contested, or OFFERING */
 };
 
 /* Statements to send, each with the stance after the event. Nodes are 0 for none. */

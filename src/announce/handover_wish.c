@@ -34,6 +34,7 @@ static enum handover_role role_of_fitness(enum l2_fitness fitness)
     case L2_BARRED:
         return ROLE_BARRED;
     case L2_RETURNING:
+        return ROLE_RETURNING;
     case L2_WITHOUT_ENDPOINT:
         return ROLE_ENDING;
     case L2_LAST_RESORT:
@@ -92,12 +93,9 @@ static enum handover_others l2_others(const struct handover_question *q, uint32_
     return v->eligible_count > 1 ? OTHERS_SERVE : OTHERS_ENDING;
 }
 
-/* How long this node goes on answering when it should not. */
-static int64_t l2_linger_ns(const struct handover_question *q)
+static int64_t l2_linger_ns(const struct handover_question *q, enum handover_role role)
 {
-    const struct announce_answer *a = q->answer;
-
-    if (a->is_elsewhere && a->node >= 0 && a->world->nodes[a->node].is_returning)
+    if (role == ROLE_RETURNING)
         return handover_has_messages(q->handover) ? RETURNING_LINGER_NS : 0;
     return waits_for_proxy(q) ? HANDOVER_PROXY_MAX_NS + LINGER_MARGIN_NS : 0;
 }
@@ -114,10 +112,10 @@ static struct handover_wish l2_wish(const struct handover_question *q)
         .home = a->home != NULL ? decide_announcer_hash(a->home) : 0,
         .is_steady = a->is_steady,
         .is_home_first = q->has_controller && !s->had_home && a->home != NULL,
-        .linger_ns = l2_linger_ns(q),
     };
     const char *peer;
 
+    w.linger_ns = l2_linger_ns(q, w.role);
     w.is_unwatched = w.role == ROLE_RUNNER_UP && (!s->is_runner_up || w.predecessor != w.elected);
     if (w.role != ROLE_ELECTED || announced_by(s, ANNOUNCE_LAYER2))
         return w;
