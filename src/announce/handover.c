@@ -347,13 +347,20 @@ static const struct party *leader_of(const struct event_scope *e, const struct r
     return leader;
 }
 
-/* The wish of the leading Service, with the worst obstacle of all. */
+/* The wish of the leading Service, with the worst obstacle of all. An address that is new for only
+ * some of them waits for no probe. */
 static struct handover_wish wish_of(const struct event_scope *e, const struct record *r)
 {
     struct handover_wish wish = leader_of(e, r)->wish;
+    bool is_known = false;
 
+    wish.obstacle = OBSTACLE_NONE;
+    for (const struct party *p = r->parties; p != NULL; p = p->next)
+        is_known = is_known || (!p->wish.is_new && p->wish.role >= ROLE_ABLE);
     for (const struct party *p = r->parties; p != NULL; p = p->next) {
-        if (p->wish.obstacle > wish.obstacle)
+        bool is_probed = p->wish.obstacle == OBSTACLE_IN_USE && p->wish.is_new;
+
+        if (p->wish.obstacle > wish.obstacle && !(is_probed && is_known))
             wish.obstacle = p->wish.obstacle;
         if (wish.role == ROLE_ELECTED && p->wish.role == ROLE_ENDING)
             wish.role = ROLE_ELECTED_PARTLY;
