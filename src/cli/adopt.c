@@ -300,7 +300,7 @@ NODISCARD static int look(struct scene *s, const struct adopt_options *o, struct
     int r = input_read_cluster(&s->in, &access, &options, err);
 
     if (r == 0)
-        r = sync_api_open(&s->api, o->kubeconfig, err);
+        r = sync_api_open(&s->api, o->kubeconfig, NULL, err);
     if (r == 0)
         r = adopt_read_workload(&s->speaker, s->api, s->in.namespace, ADOPT_SPEAKER, err);
     if (r == 0)

@@ -126,7 +126,7 @@ static int apply(const struct moves *m, const struct cli_options *o, struct err 
 {
     CLEANUP(sync_api_closep) struct sync_api *api = NULL;
     const char *kubeconfig = o->access.kubeconfig != NULL ? o->access.kubeconfig : "";
-    int r = sync_api_open(&api, kubeconfig, err);
+    int r = sync_api_open(&api, kubeconfig, o->access.context, err);
 
     for (size_t i = 0; i < m->count && r == 0; i++) {
         const struct meta *service = &service_of(m, i)->service->meta;

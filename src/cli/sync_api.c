@@ -20,7 +20,8 @@ struct sync_api {
     struct kube_access access;
 };
 
-int sync_api_open(struct sync_api **ret, const char *kubeconfig, struct err *err)
+int sync_api_open(struct sync_api **ret, const char *kubeconfig, const char *context,
+                  struct err *err)
 {
     CLEANUP(sync_api_closep) struct sync_api *a = xcalloc(1, sizeof(*a));
     int r;
@@ -30,7 +31,7 @@ int sync_api_open(struct sync_api **ret, const char *kubeconfig, struct err *err
     a->base = loop_new();
     if (a->base == NULL)
         return err_set(err, -ENOMEM, "no event loop");
-    r = kube_access_open(&a->access, a->base, kubeconfig, NULL, err);
+    r = kube_access_open(&a->access, a->base, kubeconfig, context, err);
     if (r < 0)
         return r;
     *ret = TAKE(a);

@@ -13,8 +13,10 @@
 
 struct sync_api;
 
-/* With `kubeconfig` "", kube_config_load finds it. Connects on the first request. */
-NODISCARD int sync_api_open(struct sync_api **ret, const char *kubeconfig, struct err *err);
+/* With `kubeconfig` "", kube_config_load finds it; `context` NULL: the current one. Connects on the
+ * first request. */
+NODISCARD int sync_api_open(struct sync_api **ret, const char *kubeconfig, const char *context,
+                            struct err *err);
 struct sync_api *sync_api_close(struct sync_api *a); /* accepts NULL, returns NULL */
 DEFINE_CLEANUP(struct sync_api, sync_api_close);
 

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Addresses that stay on their node, in plans and in `steellb rebalance`."""
 import collections
+import json
 
-from manifests import cluster, endpoints, l2, pool, ready, service
+from lab import api_server
+from manifests import cluster, endpoints, l2, metallb, pool, ready, service
 
 HOME = "steellb.io/home"
 
@@ -48,3 +50,34 @@ def test_nothing_stays_in_place(steellb, write):
 def test_another_word(steellb, write):
     path = write("all.yaml", *cluster(), steady("sticky"), pool("home", "192.0.2.0/27"))
     assert 'annotation steellb.io/placement is "sticky", and has no effect; use steady' in steellb("check", "-f", path).out
+
+
+class Recording(api_server.Handler):
+    def parse_request(self):
+        is_valid = super().parse_request()
+        self.server.methods.add(self.command)
+        return is_valid
+
+
+def test_apply_writes_to_the_chosen_context(steellb, tmp_path):
+    servers = {name: api_server.ApiServer(("127.0.0.1", 0)) for name in ("production", "staging")}
+    for server in servers.values():
+        server.methods, server.RequestHandlerClass = set(), Recording
+        server.put("nodes", *cluster("n1", "n2"))
+        server.put("ipaddresspools", pool("home", "192.0.2.0/27"))
+        server.put("l2advertisements", steady())
+        server.put("services", *(at(f"s{i}", "n1", status=[f"192.0.2.{i + 1}"]) for i in range(2)))
+        moved = metallb("ServiceL2Status", "l2-1")
+        moved["metadata"]["labels"] = {"metallb.io/node": "n2"}
+        server.put("servicel2statuses", moved)
+    kubeconfig = tmp_path / "kubeconfig"
+    kubeconfig.write_text(json.dumps({
+        "current-context": "production", "users": [{"name": "u", "user": {}}],
+        "clusters": [{"name": name, "cluster": {"server": f"http://127.0.0.1:{s.server_port}"}} for name, s in servers.items()],
+        "contexts": [{"name": name, "context": {"cluster": name, "user": "u"}} for name in servers]}))
+    result = steellb("rebalance", "--apply", "--context=staging", "--kubeconfig", kubeconfig)
+    for server in servers.values():
+        server.shutdown()
+        server.server_close()
+    assert result.status == 0, result.err
+    assert {name: s.methods - {None} for name, s in servers.items()} == {"production": set(), "staging": {"GET", "PATCH"}}
