@@ -221,12 +221,16 @@ static bool is_open(int pool)
     return json_is_true(json_at(spec, "autoAssign")) && json_at(spec, "serviceAllocation") == NULL;
 }
 
+/* It may have lost the addresses of an edited pool. */
 static bool lacks_address(const struct service_facts *s, enum ip_family family)
 {
     int count = 0;
 
-    for (size_t i = 0; i < s->ip_count; i++)
-        count += s->ips[i].family == family;
+    for (size_t i = 0; i < s->ip_count; i++) {
+        int pool = pool_of_address(s->ips[i]);
+
+        count += s->ips[i].family == family && pool >= 0 && (state.edited_pools & 1U << pool) == 0;
+    }
     return (family == IP_V4 ? s->has_v4 : s->has_v6) && count < s->wanted;
 }
 
