@@ -16,10 +16,10 @@ void claim_set_had(const struct ipam *m, struct claim *c, struct ipam_held held,
     c->had.addrs = ips;
 }
 
-static bool has_other_request(const struct ipam *m, const struct claim *c, size_t pool)
+static bool has_any_of(const struct ipam *m, size_t pool, const struct ip *ips, size_t count)
 {
-    for (size_t i = 0; i < c->ip_count; i++) {
-        if (ipam_pool_index(m, c->ips[i]) == (int)pool)
+    for (size_t i = 0; i < count; i++) {
+        if (ipam_pool_index(m, ips[i]) == (int)pool)
             return true;
     }
     return false;
@@ -32,6 +32,7 @@ enum fit {
     FIT_SERVES,
     FIT_AUTO,
     FIT_LISTED,
+    FIT_HAS_OTHERS, /* of its several addresses, which it would lose in another pool */
     FIT_HAS_IT,
     FIT_OTHER_REQUEST,
     FIT_REQUESTED,
@@ -49,10 +50,12 @@ static enum fit fit_of(const struct ipam *m, const struct claim *c, struct ip ho
         return FIT_REQUESTED;
     if (!pool_serves(p, &c->service->meta))
         return FIT_REFUSES;
-    if (has_other_request(m, c, pool))
+    if (has_any_of(m, pool, c->ips, c->ip_count))
         return FIT_OTHER_REQUEST;
     if (ips_have(c->had.addrs, c->had.count, ip))
         return FIT_HAS_IT;
+    if (c->parts > 1 && has_any_of(m, pool, c->had.addrs, c->had.count))
+        return FIT_HAS_OTHERS;
     if (reserve_listed(m, ip, c->owner, &other) == LISTED_FOR_IT)
         return FIT_LISTED;
     return p->auto_assign ? FIT_AUTO : FIT_SERVES;
