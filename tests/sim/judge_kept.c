@@ -20,8 +20,8 @@ struct kept {
     int64_t until;
     bool is_taken;      /* since the last rest, by a Service that did not ask for it */
     bool is_incomplete; /* another address of the Service was given away */
-    struct ip partner;  /* its address of the other family, if it needs both; or IP_NONE */
-    unsigned sharers;   /* other Services for which it was kept already */
+    struct service_facts was;
+    unsigned sharers; /* other Services for which it was kept already */
 };
 
 static struct {
@@ -77,16 +77,6 @@ static unsigned stored_for(struct ip ip)
     return services;
 }
 
-static struct ip partner_of(const struct service_facts *s, struct ip ip)
-{
-    for (size_t i = 0; i < s->ip_count; i++) {
-        if (s->ips[i].family != ip.family &&
-            str_eq(json_text_at(s->object->json, "spec.ipFamilyPolicy"), "RequireDualStack"))
-            return s->ips[i];
-    }
-    return (struct ip){0};
-}
-
 void kept_on_deleted(int service, const struct service_facts *was,
                      const struct service_facts *rested,
                      const struct pool_facts rested_pools[POOLS])
@@ -105,7 +95,7 @@ void kept_on_deleted(int service, const struct service_facts *was,
                 .service = service,
                 .deleted = was->object,
                 .until = clock_now() + rested_pools[pool].keep - SECONDS(2),
-                .partner = partner_of(was, was->ips[i]),
+                .was = *was,
                 .sharers = stored_for(was->ips[i]),
             };
     }
@@ -294,19 +284,29 @@ void kept_on_pool(int pool, unsigned requesters)
     }
 }
 
-static bool lacks_other_family(const struct kept *k)
+static bool is_denied(const struct kept *k, struct ip ip)
 {
     const struct service_facts *all = facts()->services;
-    const struct pool_facts *p = &facts()->pools[k->pool];
-    bool is_denied;
 
-    if (k->partner.family == IP_NONE || has_unused(p, k->partner.family))
+    for (int s = 0; s < SERVICES; s++) {
+        if (s != k->service && (holders_of(k->pool, ip) & 1U << s) != 0 &&
+            !services_may_share(&all[s], &all[k->service]))
+            return true;
+    }
+    return pool_reserved_for(&facts()->pools[k->pool], ip) != 0;
+}
+
+static bool lacks_other_family(const struct kept *k)
+{
+    if (!str_eq(json_text_at(k->deleted->json, "spec.ipFamilyPolicy"), "RequireDualStack"))
         return false;
-    is_denied = pool_reserved_for(p, k->partner) != 0;
-    for (int s = 0; s < SERVICES; s++)
-        is_denied |= s != k->service && (holders_of(k->pool, k->partner) & 1U << s) != 0 &&
-                     !services_may_share(&all[s], &all[k->service]);
-    return is_denied;
+    for (size_t i = 0; i < k->was.ip_count; i++) {
+        struct ip ip = k->was.ips[i];
+
+        if (ip.family != k->ip.family && is_denied(k, ip))
+            return !has_unused(&facts()->pools[k->pool], ip.family);
+    }
+    return false;
 }
 
 /* Judged at rest, since an address that looks free may be on its way to a Service. That leaves no
