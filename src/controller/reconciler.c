@@ -412,23 +412,23 @@ static void before_decision(struct reconciler *r, const struct object *service, 
 /* Keeps the JSON if a write is likely. */
 static void on_service(struct reconciler *r, const struct kube_change *change)
 {
-    bool is_own = service_writer_on_change(r->writer, change->old, change->new);
-    bool is_gone = change->old != NULL &&
-                   (change->new == NULL || !str_eq(change->old->meta.uid, change->new->meta.uid));
+    const struct object *old = change->old, *new = change->new;
+    bool is_own = service_writer_on_change(r->writer, old, new);
+    bool is_gone = old != NULL && (new == NULL || !str_eq(old->meta.uid, new->meta.uid));
 
-    if (change->new == NULL)
-        log_deletion(r, &change->old->meta);
-    else
-        check_addresses(r, change->old, change->new);
-    if (change->new != NULL && !is_own && (r->cfg != NULL || is_pending(&change->new->service)))
-        service_writer_offer(r->writer, change->new, change->json, change->json_len);
+    if (new != NULL)
+        check_addresses(r, old, new);
+    else if (is_gone)
+        log_deletion(r, &old->meta);
+    if (new != NULL && !is_own && (r->cfg != NULL || is_pending(&new->service)))
+        service_writer_offer(r->writer, new, change->json, change->json_len);
     if (is_gone)
-        on_gone(r, change->old);
-    if (change->old == NULL && change->new != NULL)
-        r->config_due |= gateway_is_envoy_service(change->new->meta.name);
-    if (change->new != NULL && !is_own)
-        before_decision(r, change->new, is_gone);
-    allocator_on_service(r->allocator, change->old, change->new, is_own);
+        on_gone(r, old);
+    if (old == NULL && new != NULL)
+        r->config_due |= gateway_is_envoy_service(new->meta.name);
+    if (new != NULL && !is_own)
+        before_decision(r, new, is_gone);
+    allocator_on_service(r->allocator, old, new, is_own);
     if (r->is_synced)
         schedule_work(r);
 }
