@@ -142,6 +142,20 @@ void gossip_seek_done(struct gossip *g)
     seeds_free(g);
 }
 
+/* A seed that has just started would get such a push/pull late, and take the dead for alive. */
+void gossip_seek_cancel_outdated(struct gossip *g)
+{
+    for (size_t i = 0; g->has_lost_member && i < g->seed_count; i++) {
+        struct seed *s = &g->seeds[i];
+
+        if (s->stream == 0 || !s->is_unanswered)
+            continue;
+        gossip_stream_forget(g, s->stream);
+        s->stream = 0;
+    }
+    g->has_lost_member = false;
+}
+
 static const struct seed *seed_at(const struct gossip *g, struct gossip_addr addr)
 {
     struct gossip_link *link = NULL;
@@ -388,7 +402,7 @@ void gossip_seed_on_ping(struct gossip *g, struct gossip_addr from, const struct
         return;
     if (p->node.s[0] == '\0')
         gossip_send_alive(g, from);
-    if (source != NULL && source->state == GOSSIP_IS_DEAD && ip_eq(source->addr.ip, from.ip))
+    if (source != NULL && !gossip_is_live(source->state) && ip_eq(source->addr.ip, from.ip))
         gossip_accuse(g, source->addr, source->name, source->incarnation);
     if (source != NULL)
         return;

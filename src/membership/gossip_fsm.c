@@ -10,7 +10,7 @@
  *   suspect         suspect message of another node       suspect  shorten the timer
  *   suspect         alive message with news               alive    stop the timer
  *   suspect         the timer expires                     dead     GOSSIP_TELL_LEAVE
- *   alive           dead message of another node          suspect  tell it; a timer of 0.2 s
+ *   alive           dead message of another node          suspect  tell it; a timer of one round
  *   suspect         dead message of another node          dead     GOSSIP_TELL_LEAVE
  *   alive, suspect  dead message of the node itself       left     GOSSIP_TELL_LEAVE
  *   dead, left      alive message with news               alive    GOSSIP_TELL_JOIN
@@ -524,8 +524,13 @@ static void on_note(const struct arrival *a, struct rd body)
 {
     struct gossip_blob copy;
 
-    if (!is_live_member(a->g, a->from.ip))
+    if (!is_live_member(a->g, a->from.ip)) {
+        const struct member *lost = gossip_next_at(a->g, NULL, a->from.ip);
+
+        if (lost != NULL && !a->g->leaving) /* it is back, and refutes that */
+            gossip_accuse(a->g, lost->addr, lost->name, lost->incarnation);
         return;
+    }
     copy = (struct gossip_blob){xmalloc(body.left + 1), body.left};
     rd_copy(&body, copy.bytes, copy.len);
     gossip_add_action(a->g, GOSSIP_TELL_MESSAGE)->addr = a->from;
@@ -560,19 +565,24 @@ static void on_message(void *arg, uint8_t type, struct rd *body)
 }
 
 /* Even a probe of a dead member brings a packet, from those that were asked to repeat it. */
-enum { SILENT_PROBES = 2 };
+enum { SILENT_PROBES = 3 };
 
 /* The members that we have suspected meanwhile have not heard of it, and could not refute it. */
 static void end_silence(struct gossip *g)
 {
-    g->silence_ended = g->now;
-    gossip_tell(g, GOSSIP_TELL_SILENCE, g->me->name, g->me->addr);
+    bool has_others = false;
+
     for (size_t i = 0; i < g->count; i++) {
         const struct member *m = g->members[i];
 
+        has_others = has_others || (m != g->me && gossip_is_live(m->state));
         if (m->state == GOSSIP_IS_SUSPECT)
             gossip_accuse(g, m->addr, m->name, m->incarnation);
     }
+    if (!has_others)
+        return;
+    g->silence_ended = g->now;
+    gossip_tell(g, GOSSIP_TELL_SILENCE, g->me->name, g->me->addr);
 }
 
 void gossip_on_packet(struct gossip *g, struct mono now, struct gossip_addr from,
@@ -594,6 +604,7 @@ void gossip_on_packet(struct gossip *g, struct mono now, struct gossip_addr from
     g->heard = now;
     gossip_remember_key(g, from.ip, m.key);
     g->dropped[GOSSIP_DROP_MALFORMED] += gossip_message_each(&m, on_message, &a);
+    gossip_seek_cancel_outdated(g);
     leave_check(g);
 }
 
@@ -607,6 +618,7 @@ void gossip_tick(struct gossip *g, struct mono now)
     gossip_fire_suspicions(g); /* after probe_tick, which may confirm a suspicion */
     gossip_moves_tick(g);
     gossip_exchange_tick(g);
+    gossip_seek_cancel_outdated(g);
     gossip_seek_tick(g);
     gossip_round_tick(g);
     leave_check(g);

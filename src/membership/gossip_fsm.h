@@ -177,8 +177,8 @@ static inline bool gossip_is_live(enum gossip_state state)
     return state == GOSSIP_IS_ALIVE || state == GOSSIP_IS_SUSPECT;
 }
 
-/* When the first packet arrived after two probe intervals without any: this node was cut off, or
- * did not run. Unset: never. */
+/* When the first packet arrived after three probe intervals without any, though there were live
+ * members: this node was cut off, or did not run. Unset: never. */
 struct mono gossip_silence_ended(const struct gossip *g);
 
 /* memberlist's health score. 0: healthy; higher: failed probes may be our own fault. */

@@ -136,6 +136,7 @@ struct gossip {
     size_t count, cap;
     struct gossip_index by_name, by_ip; /* of members */
     struct member *me;
+    bool has_lost_member;       /* since gossip_seek_cancel_outdated */
     struct mono heard;          /* the last packet, or the start */
     struct mono silence_ended;  /* see gossip_silence_ended */
     struct mono next_suspicion; /* no suspicion timer expires earlier; unset: there is none */
@@ -259,6 +260,7 @@ void gossip_seeds_set_live(struct gossip *g, struct gossip_addr addr, bool is_li
 bool gossip_seed_on_ack(struct gossip *g, uint32_t seq); /* false: not for a ping to a seed */
 void gossip_seed_on_ping(struct gossip *g, struct gossip_addr from, const struct gossip_ping *p);
 void gossip_seek_tick(struct gossip *g);
+void gossip_seek_cancel_outdated(struct gossip *g); /* push/pulls with silent seeds */
 void gossip_seek_done(struct gossip *g);
 
 /* --- gossip_state.c --- */

@@ -251,10 +251,10 @@ static void notices_the_end_of_a_silence(void **state)
 
     (void)state;
     meet(f, 3);
-    run(f, 1900 * MS);
+    run(f, 2900 * MS);
     hear_alive(f, &a);
     assert_false(mono_is_set(gossip_silence_ended(f->g)));
-    run(f, 2100 * MS);
+    run(f, 3100 * MS);
     hear_alive(f, &a);
     assert_int_equal(gossip_silence_ended(f->g).ns, f->now.ns);
     assert_int_equal(f->told[GOSSIP_TELL_SILENCE], 1);
