@@ -389,6 +389,8 @@ static void describe_address(struct announcer *a, const struct handover_service 
         if (wish->role == ROLE_ABLE && announced_by(s->announced, ANNOUNCE_BGP) &&
             !handover_has_sent(a->handover, prefix_of(ret->ip, ret->route_len)))
             wish->role = ROLE_BARRED;
+    } else if (handover_is_left_to_others(answer, ret->ip)) {
+        *wish = (struct handover_wish){.role = ROLE_BARRED};
     } else if ((wish->role == ROLE_ELECTED || handover_holds_any(a->handover, answer)) &&
                is_in_use(a, s->announced, answer->pool, ret->ip)) {
         wish->obstacle = OBSTACLE_IN_USE;
@@ -424,6 +426,7 @@ static bool put_protocol(struct announcer *a, struct announced *s, enum announce
     struct handover_service service = {.announced = s,
                                        .protocol = protocol,
                                        .is_shared = answer->is_shared,
+                                       .endpoints_hash = answer->endpoints_hash,
                                        .is_routed = question.is_routed,
                                        .count = answer->ip_count};
     CLEANUP(xfreep) struct handover_address *addresses = NULL;

@@ -40,7 +40,8 @@ struct party {
     struct announced *service;
     struct record *record;
     struct handover_wish wish;
-    struct ip first;   /* address of the Service, by which its nodes are ranked */
+    struct ip first; /* address of the Service, by which its nodes are ranked */
+    uint64_t endpoints_hash;
     bool has_siblings; /* the Service has further addresses */
     bool is_lasting;   /* the address is shared, or not announced like the others of the Service */
     bool is_announced; /* as of the last put */
@@ -314,6 +315,25 @@ static void run(const struct event_scope *e, struct record *r, event_fn *event)
 
 /* --- Services --- */
 
+static bool elects(const struct party *p)
+{
+    return p->wish.role == ROLE_ELECTED || p->wish.elected != 0;
+}
+
+static bool have_same_endpoints(const struct record *r)
+{
+    const struct party *first = NULL;
+
+    for (const struct party *p = r->parties; p != NULL; p = p->next) {
+        if (!elects(p))
+            continue;
+        first = first != NULL ? first : p;
+        if (p->endpoints_hash != first->endpoints_hash)
+            return false;
+    }
+    return true;
+}
+
 /*
  * Services on one address elect different nodes if their first addresses differ. The election of a
  * dual-stack Service then counts, so that its addresses stay together; of several, that with the
@@ -321,11 +341,8 @@ static void run(const struct event_scope *e, struct record *r, event_fn *event)
  */
 static int election_cmp(const struct party *a, const struct party *b)
 {
-    bool a_elects = a->wish.role == ROLE_ELECTED || a->wish.elected != 0;
-    bool b_elects = b->wish.role == ROLE_ELECTED || b->wish.elected != 0;
-
-    if (a_elects != b_elects)
-        return a_elects ? -1 : 1;
+    if (elects(a) != elects(b))
+        return elects(a) ? -1 : 1;
     if (ip_eq(a->first, b->first))
         return 0;
     if (a->has_siblings != b->has_siblings)
@@ -333,13 +350,15 @@ static int election_cmp(const struct party *a, const struct party *b)
     return ip_cmp(a->first, b->first);
 }
 
-/* Without messages, the other speakers act on every election, and so does this one. */
+/* Every election counts without messages, since the other speakers act on each; and if the node of
+ * one may lack the endpoints of another. */
 static const struct party *leader_of(const struct event_scope *e, const struct record *r)
 {
     const struct party *leader = r->parties;
+    bool one_counts = e->c.has_messages && r->fsm.is_exclusive && have_same_endpoints(r);
 
     for (const struct party *p = leader->next; p != NULL; p = p->next) {
-        int order = e->c.has_messages && r->fsm.is_exclusive ? election_cmp(p, leader) : 0;
+        int order = one_counts ? election_cmp(p, leader) : 0;
 
         if (order < 0 || (order == 0 && p->wish.role > leader->wish.role))
             leader = p;
@@ -426,6 +445,7 @@ static void join(struct handover *h, const struct handover_service *s,
     p->wish = a->wish;
     p->first = s->addresses[0].ip;
     p->has_siblings = s->count > 1;
+    p->endpoints_hash = s->endpoints_hash;
 }
 
 static struct party *party_of(const struct event_scope *e, const struct handover_service *s,
@@ -450,9 +470,9 @@ static void add_to_sum(struct sum *sum, const struct handover_fsm *f)
 }
 
 /*
- * The addresses of a Service begin together, unless one has lost its node. A new address goes to
- * the node that has the others, whether that is elected or keeps them. That does not hold with a
- * sharing key: other Services may tie each address to another node.
+ * The addresses of a Service begin together, unless one has lost its node or has waited too long. A
+ * new address goes to the node that has the others, whether that is elected or keeps them. That
+ * does not hold with a sharing key: other Services may tie each address to another node.
  */
 static bool begins(const struct handover_service *s, const struct party *p, const struct sum *sum)
 {
@@ -464,7 +484,8 @@ static bool begins(const struct handover_service *s, const struct party *p, cons
         return !s->is_shared && sum->any_active && handover_fsm_may_follow(f);
     if (sum->any_announced)
         return true;
-    return (s->is_shared || !sum->any_kept) && (!sum->any_waits || handover_fsm_is_orphan(f));
+    return (s->is_shared || !sum->any_kept) &&
+           (!sum->any_waits || f->is_overdue || handover_fsm_is_orphan(f));
 }
 
 /*

@@ -42,7 +42,8 @@ struct handover_service {
     struct announced *announced;
     enum announce_protocol protocol;
     bool is_shared;
-    bool is_routed; /* struct handover_question */
+    uint64_t endpoints_hash; /* struct announce_answer */
+    bool is_routed;          /* struct handover_question */
     struct handover_address *addresses;
     size_t count;
     bool is_overdue; /* a result: it begins, though the proxy does not forward it */

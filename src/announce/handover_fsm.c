@@ -11,12 +11,14 @@
 #define POLL_NS (50 * NS_PER_MS)      /* between questions to one speaker, in the first second */
 #define SLOW_POLL_NS (1 * NS_PER_SEC) /* later */
 #define VERIFY_NS (400 * NS_PER_MS)   /* between questions to silent speakers, while it announces */
-#define WATCH_NS (2 * NS_PER_SEC)     /* time for the elected node to learn of the election */
-#define CONTEST_NS (10 * NS_PER_MS)   /* time for the statement that follows a gratuitous frame */
+#define SLOW_VERIFY_NS (10 * NS_PER_SEC) /* after a minute */
+#define WATCH_NS (2 * NS_PER_SEC)        /* time for the elected node to learn of the election */
+#define CONTEST_NS (10 * NS_PER_MS) /* time for the statement that follows a gratuitous frame */
 enum {
     ASKS_FEW = 8,
     ASKS_MANY = 40,
     QUICK_POLLS = 20,
+    QUICK_VERIFIES = 150,
     CONTEST_POLLS = 10,
     CONTEST_QUIET_POLLS = 2, /* nobody is asked yet, so that only the rival replies */
 };
@@ -500,7 +502,8 @@ static void settle_announcing(struct step *s)
     else if (f->is_contested)
         settle_contest(s);
     else if (f->is_exclusive && s->c->has_messages && any_is_pending(f))
-        s->actions.asks_pending = take_turn(s, VERIFY_NS);
+        s->actions.asks_pending =
+            take_turn(s, f->tries < QUICK_VERIFIES ? VERIFY_NS : SLOW_VERIFY_NS);
     else
         f->due = (struct mono){0};
 }
@@ -648,8 +651,11 @@ struct handover_actions handover_fsm_on_wish(struct handover_fsm *f,
                                             wish->others == OTHERS_NONE);
     f->wish = *wish;
     f->has_lost = f->has_lost && !changes;
-    if (changes && f->state == HANDOVER_OFFERING)
+    if (changes && f->state == HANDOVER_OFFERING) {
+        f->since = wish->role == ROLE_RETURNING ? c->now : f->since;
+        f->has_heard_elected = false;
         enter(&s, HANDOVER_OFFERING, 0);
+    }
     if (!changes || handover_fsm_announces(f) || is_elected(f))
         return settle(&s);
     forget_peer(f);

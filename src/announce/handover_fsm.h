@@ -29,7 +29,7 @@
  *             the home was edited
  *   ACTIVE    another node announces it, and comes first     STANDBY   tell it
  *   ACTIVE    another node announced it, and has ended       ACTIVE    send gratuitous frames
- *   ACTIVE    a speaker has not replied                      ACTIVE    ask it every 0.4 s
+ *   ACTIVE    a speaker has not replied                      ACTIVE    ask it again
  *   OFFERING  elected again                                  ACTIVE
  *   OFFERING  another node has begun                         IDLE      tell it
  *   OFFERING  no endpoint is left, and `linger_ns` is up     IDLE      tell the elected node
@@ -104,7 +104,7 @@ struct handover_wish {
     bool is_steady;
     bool is_home_first; /* `home` is no edit: there was none, or no steady placement */
     bool is_unwatched;  /* it has just become the second candidate, or the first is another */
-    bool is_unopposed;  /* no other node can keep it, and this view is as new as any */
+    bool is_unopposed;  /* no other node can keep it, by objects that were just listed */
     bool is_new;        /* the Service has just got the address */
     bool is_start;      /* this process has just started */
     bool was_announced; /* by any node, this one included */

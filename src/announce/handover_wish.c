@@ -28,6 +28,17 @@ bool handover_holds_any(const struct handover *h, const struct announce_answer *
     return false;
 }
 
+bool handover_is_left_to_others(const struct announce_answer *answer, struct ip ip)
+{
+    const struct l2_verdict *v = &answer->l2;
+    const struct decide_node *n;
+
+    if (!answer->is_shared || v->rules != L2_RULES_REACH || v->eligible_count == 0)
+        return false;
+    n = &answer->world->nodes[v->candidates[0].node];
+    return !(ip.family == IP_V4 ? n->answers_v4 : n->answers_v6);
+}
+
 static enum handover_role role_of_fitness(enum l2_fitness fitness)
 {
     switch (fitness) {
@@ -122,7 +133,8 @@ static struct handover_wish l2_wish(const struct handover_question *q)
     peer = handover_peer_of(q->handover, s);
     w.unfit = unfit(q, peer != NULL ? decide_announcer_hash(peer) : w.predecessor);
     w.others = l2_others(q, w.predecessor);
-    w.is_unopposed = q->is_first_pass && a->l2.eligible_count == 1 && !a->l2.has_returning;
+    w.is_unopposed =
+        q->is_first_pass && !a->is_shared && a->l2.eligible_count == 1 && !a->l2.has_returning;
     return w;
 }
 

@@ -26,3 +26,7 @@ uint8_t handover_route_len(const struct announce_answer *answer, struct ip ip);
 
 /* Does this node announce an address of the Service by Layer 2, perhaps for another Service? */
 bool handover_holds_any(const struct handover *h, const struct announce_answer *answer);
+
+/* With a sharing key the election ignores the second family, which the elected node may lack. The
+ * address then goes by the elections of the other Services on it. */
+bool handover_is_left_to_others(const struct announce_answer *answer, struct ip ip);

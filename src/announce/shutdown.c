@@ -91,6 +91,8 @@ void shutdown_begin(struct shutdown *s, struct event_base *base, const struct sh
     bool has_session = false;
 
     if (s->is_leaving) {
+        if (event_pending(&s->routes_due, EV_TIMEOUT, NULL) && event_del(&s->routes_due) == 0)
+            end_routes(s);
         event_base_loopbreak(base);
         return;
     }

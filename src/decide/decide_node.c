@@ -2,6 +2,7 @@
 /* What one node announces of a Service, while it is drained or not. */
 #include "decide/decide_node.h"
 
+#include "base/hash.h"
 #include "base/text.h"
 #include "decide/decide_int.h"
 #include "decide/ranking.h"
@@ -179,6 +180,18 @@ static const char *refuse_bgp(struct inquiry *in, const struct decide_world *w,
 
 /* --- Layer 2 --- */
 
+static uint64_t hash_endpoints(const struct inquiry *in)
+{
+    const struct decide_world *w = in->q->world;
+    struct endpoint_sum e;
+    uint64_t hash = HASH_START;
+
+    decide_endpoints(&e, w, &in->service, ENDPOINT_ANY, in->a);
+    for (size_t i = bitset_next(&e.nodes, 0); i < e.nodes.size; i = bitset_next(&e.nodes, i + 1))
+        hash = hash_text(hash, w->cfg->nodes.items[i]);
+    return hash;
+}
+
 /* `own`: what ret->l2 says about our node. */
 static const char *refuse_l2(const struct inquiry *in, const struct l2_own *own,
                              struct announce_answer *ret)
@@ -188,6 +201,7 @@ static const char *refuse_l2(const struct inquiry *in, const struct l2_own *own,
     ret->world = in->q->world;
     ret->node = in->me;
     ret->is_shared = annotation_find(m, ANNOTATION_SHARING) != NULL;
+    ret->endpoints_hash = ret->is_shared && decide_is_local(&in->service) ? hash_endpoints(in) : 0;
     ret->is_steady = decide_is_steady(ret->world, &in->service, &ret->l2);
     ret->home = ret->is_steady ? label_find(&m->annotations, ANNOTATION_HOME) : NULL;
     ret->service = in->service;

@@ -66,8 +66,9 @@ struct announce_answer {
     const char
         *refusals[ANNOUNCE_PROTOCOLS]; /* MetalLB's reason for not announcing; NULL: announced */
 
-    int node;       /* our index in the configuration, or -1 */
-    bool is_shared; /* the Service has ANNOTATION_SHARING */
+    int node;                /* our index in the configuration, or -1 */
+    bool is_shared;          /* the Service has ANNOTATION_SHARING */
+    uint64_t endpoints_hash; /* then, with policy Local: of the nodes with endpoints */
 
     /* BGP */
     bool may_keep_routes; /* it is refused only in favour of other nodes; `ads` are valid */

@@ -428,8 +428,12 @@ void l2_again(struct l2 *l2)
 {
     struct mono now = mono_now();
 
-    MAP_EACH (&l2->addresses, e)
-        burst_address(l2->burst, ((const struct address *)e->value)->ip, now);
+    MAP_EACH (&l2->addresses, e) {
+        const struct address *address = e->value;
+
+        burst_cancel_address(l2->burst, address->ip); /* its next frame may be a second away */
+        burst_address(l2->burst, address->ip, now);
+    }
     l2_work(l2, now);
 }
 

@@ -164,6 +164,11 @@ bool detector_is_out(const struct detector *d, uint64_t id)
     return false;
 }
 
+bool detector_is_mesh(const struct detector *d)
+{
+    return d->kind == KIND_MESH;
+}
+
 bool detector_view(const struct detector *d, uint64_t id, struct heartbeat_view *ret)
 {
     switch (d->kind) {

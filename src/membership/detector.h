@@ -39,6 +39,7 @@ uint64_t detector_version(const struct detector *d);
 
 /* `id`: heartbeat_id of a node's name, which may be ours. False if the node is in, or unknown. */
 bool detector_is_out(const struct detector *d, uint64_t id);
+bool detector_is_mesh(const struct detector *d); /* every node hears every other */
 /* Returns false if nothing is known about the node. */
 bool detector_view(const struct detector *d, uint64_t id, struct heartbeat_view *ret);
 /* Time of the last heartbeat from any node; unset: none. */

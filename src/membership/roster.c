@@ -359,9 +359,11 @@ bool roster_is_returning(const struct roster *r, const char *name)
 
     if (n == NULL || !n->live || roster_is_alive(r, name))
         return false;
-    if (n == r->me)
-        return r->settled || r->doubts;
-    return detector_view(r->detector, n->id, &v) && v.met && !v.missed;
+    if (n == r->me && !r->settled)
+        return r->doubts;
+    if (!detector_is_mesh(r->detector))
+        return false; /* only its neighbours would know */
+    return n == r->me || (detector_view(r->detector, n->id, &v) && v.met && !v.missed);
 }
 
 bool roster_is_unsure(const struct roster *r)

@@ -830,12 +830,25 @@ static void on_announced(void *arg, struct announced *s, enum announce_protocol 
         speaker_schedule(sp, TODO_CONFIG);
 }
 
+static bool is_idle(const struct speaker *sp)
+{
+    return sp->todo == 0 && sp->dirty.head == NULL;
+}
+
+/* Before work that no watch has caused: changes since the last evaluation have needed none. */
+static void note_view(struct speaker *sp)
+{
+    if (is_idle(sp))
+        sp->evaluated = view_now(sp);
+}
+
 /* A handover that can go on does not wait for the rest of a long pass. */
 static void on_again_one(void *arg, struct announced *announced)
 {
     struct speaker_service *s = service_of_announced(announced);
     struct speaker *sp = arg;
 
+    note_view(sp);
     if (s->is_dirty || sp->dirty.head == NULL || sp->is_evaluating) {
         mark(sp, s);
         return;
@@ -862,14 +875,14 @@ static void fill_view(const void *arg, struct handover_view *ret)
 {
     const struct speaker *sp = arg;
 
-    *ret = sp->is_evaluating || (sp->todo == 0 && sp->dirty.head == NULL) ? view_now(sp)
-                                                                          : sp->evaluated;
+    *ret = sp->is_evaluating || is_idle(sp) ? view_now(sp) : sp->evaluated;
 }
 
 static void on_again(void *arg)
 {
     struct speaker *sp = arg;
 
+    note_view(sp);
     if (sp->discovery != NULL)
         discovery_on_members(sp->discovery);
     speaker_schedule(sp, TODO_NODES);

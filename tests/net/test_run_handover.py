@@ -97,3 +97,39 @@ def test_another_node_stands_in_for_one_that_does_not_know_the_service(cluster):
         assert set(owners(cluster, 12).values()) == {"fir"}
     finally:
         oak.stop()
+
+
+V4, V6 = str(FIRST), "2001:db8:16::1"
+
+
+def share_the_second_address(cluster, nodes_of_six, **spec):
+    def sharing(name, port, families, addresses):
+        return service(name, *families, ports=[{"port": port, "protocol": "TCP"}], selector={"app": "a"}, **spec,
+                       annotations={"metallb.io/allow-shared-ip": "k", "metallb.io/loadBalancerIPs": addresses})
+    cluster.folder.put("cluster.yaml", pool("home", V4 + "/32", V6 + "/128"), l2_advertisement())
+    cluster.folder.put("services.yaml", sharing("both", 80, ["IPv4", "IPv6"], f"{V4},{V6}"), endpoints("both"),
+                       sharing("six", 81, ["IPv6"], V6), endpoints("six", nodes_of_six))
+
+
+def nodes_of(cluster, address):
+    return {name for name, p in cluster.processes.items() if any(a["address"] == address for a in p.status()["announcing"])}
+
+
+def test_a_shared_address_is_on_the_node_that_serves_all_its_services(cluster):
+    share_the_second_address(cluster, NODES, externalTrafficPolicy="Local")
+    cluster.start(args=PEERS)
+    cluster.until_adopted(lambda s: sum(m["alive"] for m in s["members"]) == 3)
+    for name in NODES:
+        share_the_second_address(cluster, [name], externalTrafficPolicy="Local")
+        until(lambda name=name: nodes_of(cluster, V6) == {name}, PATIENCE, f"{name} has the address")
+
+
+def test_a_shared_address_leaves_a_node_without_its_family(cluster):
+    share_the_second_address(cluster, NODES)
+    cluster.start(args=PEERS)
+    cluster.until_adopted(lambda s: sum(m["alive"] for m in s["members"]) == 3 and s["upSeconds"] >= 2)
+    (owner,) = nodes_of(cluster, V4)
+    assert nodes_of(cluster, V6) == {owner}
+    cluster.net.run(owner, "ip", "-6", "addr", "flush", "dev", "eth0")
+    until(lambda: len(nodes := nodes_of(cluster, V6)) == 1 and owner not in nodes, PATIENCE, "another node has the address")
+    assert nodes_of(cluster, V4) == {owner}

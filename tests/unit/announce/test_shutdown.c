@@ -131,7 +131,7 @@ static void the_second_signal_ends_it(void **state)
     assert_false(event_base_got_break(n->b.base));
     announcer_leave(n->a);
     assert_true(event_base_got_break(n->b.base));
-    bench_pass(&n->b, 100);
+    bench_pass(&n->b, 10);
     assert_int_equal(n->b.ceases, 1); /* once */
 }
 
