@@ -4,10 +4,10 @@
  *
  *   behind     A process lacks a change in the API server for longer than the usual 2 ms: its
  *              watch lags, is broken, or has not begun.
- *   at rest    The holder of the Lease runs, is not behind and can write, the configuration is
+ *   at rest    The holder of a valid Lease runs, is not behind and can write, the configuration is
  *              valid, and neither it nor a user has written for REST_NS.
  *   allowed    The configuration and the endpoints let the node announce the address.
- *   able       It is allowed, attached to the LAN, and not held out by fast detection. Its
+ *   able       It is allowed, and attached to the LAN. Its
  *              speaker has run for START_NS with a valid configuration, and was not told to end.
  *              By BGP it also has a session, and is not drained by force.
  *   split      IP packets between some nodes are cut, lost or delayed; except for N1, also the
@@ -96,12 +96,14 @@
 enum { WRITES_MAX = 150 };
 
 #define OVERLAP_NS SECONDS(1)
+#define LEAVE_NS SECONDS(2) /* the same, if one of the nodes got SIGTERM */
 #define SHARED_OVERLAP_NS MS(250)
 #define NEIGHBOUR_NS SECONDS(1)
 #define RETURN_NS SECONDS(1) /* until a node whose link works again hears another */
 #define ROUTE_SKEW_NS MS(2)  /* the updates of two nodes take different times to the router */
 #define FAILOVER_NS MS(500)
-#define STEADY_ASK_NS SECONDS(1) /* added to the next ones while a node is unnoticed */
+#define STEADY_ASK_NS SECONDS(1) /* added to the bounds of N2 while a node is unnoticed */
+#define JOIN_NS MS(500)          /* added to them while an allowed node starts */
 #define PROMPT_NS MS(1500)       /* less than --wait-for-proxy */
 #define FIRST_NS SECONDS(3)      /* --wait-for-proxy, and conflict detection */
 #define START_NS SECONDS(3)      /* a speaker waits 2 s for the other members */

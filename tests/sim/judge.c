@@ -14,7 +14,7 @@ struct node_record {
     int64_t unnoticed_until; /* of its last failure */
     int64_t split_until;
     int64_t held_until; /* by fast detection */
-    bool has_failed, is_unaware;
+    bool has_failed, has_left, is_unaware;
     int64_t behind_from, behind_until;
     int64_t delayed_from, delayed_until; /* behind, or the configuration was unclear */
 };
@@ -52,8 +52,9 @@ static void note_failure(struct node_record *r, bool has_said_so)
 {
     int64_t now = clock_now();
 
-    if (has_said_so && now > judge.now.split_until + AFTER_SPLIT_NS &&
-        now > judge.now.returned_at + START_NS)
+    r->has_left = has_said_so && now > judge.now.split_until + AFTER_SPLIT_NS &&
+                  now > judge.now.returned_at + START_NS;
+    if (r->has_left)
         return;
     r->unnoticed_until = now + detection_time();
     judge.failed_at = now;
@@ -95,7 +96,8 @@ static void look_at_process(int n)
         r->ready_at = clock_now() + START_NS;
 
         judge.now.returned_at = clock_now();
-        note_outage(r, clock_now());
+        if (!r->has_left)
+            note_outage(r, clock_now());
     }
     if (!is_running && r->was_running)
         note_failure(r, p == NULL && r->process->is_leaving && !r->process->was_killed);
@@ -147,10 +149,8 @@ static void look_at_node(int n)
     c->attached |= network_is_attached(n) ? NODE_BIT(n) : 0;
     c->running |= r->was_running ? NODE_BIT(n) : 0;
     c->leaving |= is_leaving ? NODE_BIT(n) : 0;
-    c->healthy |=
-        r->was_running && r->is_configured && !is_starting && !is_leaving && now >= r->held_until
-            ? NODE_BIT(n)
-            : 0;
+    if (r->was_running && r->is_configured && !is_starting && !is_leaving)
+        *(now < r->held_until ? &c->held : &c->healthy) |= NODE_BIT(n);
     c->unnoticed |= now < r->unnoticed_until ? NODE_BIT(n) : 0;
     c->starting |= is_starting ? NODE_BIT(n) : 0;
     c->bad_proxies |= now < proxy_disturbed_until(n) + PROXY_NS ? NODE_BIT(n) : 0;
@@ -180,7 +180,8 @@ static void look_at_link(int n)
     bool is_alone = (c->healthy & ~NODE_BIT(n)) == 0;
 
     c->nodes[n].alone_at = is_alone ? clock_now() : c->nodes[n].alone_at;
-    r->is_unaware = !network_is_attached(n) || (r->is_unaware && is_alone);
+    r->is_unaware = network_host(n)->unplugged > 0 ||
+                    (r->is_unaware && is_alone && (c->held & ~NODE_BIT(n)) == 0);
     c->nodes[n].unplugged_at = r->is_unaware ? clock_now() : c->nodes[n].unplugged_at;
 }
 
@@ -189,7 +190,7 @@ static void look_around(void)
     struct circumstances *c = &judge.now;
 
     c->attached = c->running = c->leaving = c->healthy = 0;
-    c->unnoticed = c->starting = c->behind = c->bad_proxies = 0;
+    c->held = c->unnoticed = c->starting = c->behind = c->bad_proxies = 0;
     if (judge.is_stuck && judge.is_edited)
         c->unclear_until = clock_now();
     for (int n = 0; n < cluster_shape()->nodes; n++)
@@ -259,6 +260,8 @@ static void on_change(const struct api_change *c)
     facts_on_change(c);
     if (!is_config && kind != OBJ_SERVICE && kind != OBJ_ENDPOINT_SLICE && kind != OBJ_GATEWAY)
         return;
+    if (judge.is_stuck && judge.is_edited)
+        judge.now.unclear_until = clock_now();
     judge.is_stuck = !facts()->is_valid || lacks_a_pool(facts());
     judge.is_edited = judge.is_stuck && (judge.is_edited || facts()->is_valid ||
                                          (was_stuck && is_config && c->author == NULL) ||

@@ -169,7 +169,8 @@ static bool is_later_of_two(int service, const struct service_facts *was)
 {
     for (int other = 0; other < SERVICES && acting_controller() != state.rested; other++) {
         for (size_t i = 0; i < was->ip_count && (state.earlier[service] & 1U << other) != 0; i++) {
-            if (service_has(&state.versions[0].services[other], was->ips[i]))
+            if (service_has(&state.versions[0].services[other], was->ips[i]) &&
+                !services_may_share(was, &facts()->services[other]))
                 return true;
         }
     }

@@ -42,7 +42,7 @@ struct record {
     int owner;              /* the last node that answered alone, or -1 */
     unsigned stands_in_for; /* the nodes that were behind when it began */
     unsigned unaware;       /* answer still, though it has replaced them */
-    int64_t owner_since;
+    int64_t owner_since, reordered_at[NODES_MAX];
     int64_t overlap_since, misled_since;
 };
 
@@ -242,7 +242,7 @@ static void fail_at(const struct look *l, const char *rule, unsigned nodes, cons
 
 static unsigned able_nodes(const struct look *l)
 {
-    unsigned able = l->track->allowed & l->c->healthy;
+    unsigned able = l->track->allowed & (l->c->healthy | l->c->held);
 
     for (int n = 0; l->protocol == BGP && able >> n != 0; n++) {
         if (!router_has_session(n) || (facts()->drained & NODE_BIT(n)) != 0)
@@ -276,11 +276,12 @@ static bool must_go_on(const struct look *l, int node)
     if (l->is_split || (l->late & t->allowed) != 0 || !is_certain(l, node) ||
         t->stopped_at > l->now - VIEW_NS || (l->record->is_local && (c->bad_proxies & bit) != 0))
         return false;
-    if ((c->healthy & bit) == 0 && (c->unnoticed & t->allowed) != 0 && cluster_shape()->is_fast)
+    if (((c->held | c->starting) & bit) != 0 && (c->unnoticed & t->allowed) != 0 &&
+        cluster_shape()->is_fast)
         return false; /* it is kept out, and does not wait long for the elected node */
     /* The routes of a node that has crashed end when it connects again. */
     if (l->protocol == BGP && (state.forced_until[node] >= c->nodes[node].view_from ||
-                               ((c->healthy | c->leaving) & bit) == 0))
+                               ((c->healthy | c->held | c->leaving) & bit) == 0))
         return false;
     return (c->leaving & bit) == 0 ||
            ((t->able & ~bit) != 0 && t->able_since < l->now - FIRST_NS && c->behind == 0 &&
@@ -316,6 +317,7 @@ static void check_gap(const struct look *l)
     int64_t ask_ns =
         l->protocol == LAYER2 && l->record->is_steady && l->c->unnoticed != 0 ? STEADY_ASK_NS : 0;
 
+    ask_ns += (l->c->starting & t->allowed) != 0 ? JOIN_NS : 0;
     t->patience = t->present != 0 ? ask_ns : later_of(t->patience, ask_ns);
     if (t->present == 0 && t->able != 0 && !is_excused &&
         l->now - t->gap_since > (t->is_failover ? FAILOVER_NS : first_ns) + t->patience)
@@ -357,9 +359,11 @@ static void check_owners(const struct look *l)
 {
     struct record *r = l->record;
     unsigned was = l->track->present;
+    unsigned leaving = l->c->leaving | ~l->c->running; /* it may have ended just now */
     int64_t split = l->c->split_until;
 
-    if (is_several_nodes(was) && l->now - later_of(r->overlap_since, split) > OVERLAP_NS)
+    if (is_several_nodes(was) &&
+        l->now - later_of(r->overlap_since, split) > ((was & leaving) != 0 ? LEAVE_NS : OVERLAP_NS))
         fail_at(l, "N1-two-owners", was, "all answer");
     if (is_several_nodes(was) && r->is_shared && !l->is_split && l->c->unnoticed == 0 &&
         l->now - later_of(r->overlap_since, l->c->returned_at + OVERLAP_NS) > SHARED_OVERLAP_NS)
@@ -371,7 +375,7 @@ static void check_owners(const struct look *l)
         r->misled_since = l->now;
     if (was != 0 && l->c->nodes[__builtin_ctz(was)].unplugged_at > l->now - RETURN_NS)
         r->misled_since = l->now;
-    if (r->misled_since < earlier_of(split, l->now) && l->address->neighbour >= 0 &&
+    if (r->misled_since < earlier_of(split + LEAVE_NS, l->now) && l->address->neighbour >= 0 &&
         (l->c->running & NODE_BIT(l->address->neighbour)) == 0)
         l->address->neighbour = -1; /* RFC 5227 limits the defence against a second owner */
     else if (l->now - later_of(r->misled_since, split) > NEIGHBOUR_NS)
@@ -403,14 +407,14 @@ static bool has_cause(const struct look *l, int from, int to)
     if (state.valid.is_steady && state.wishes[service] == 1 + to &&
         (state.is_wished[service] || state.wish_ended_at[service] >= since))
         return true;
-    if (may_be_reordered(l, from) || may_be_reordered(l, to))
+    if (later_of(r->reordered_at[from], r->reordered_at[to]) >= since)
         return true;
     if (is_in_a_prefix(l->address->ip) && l->c->renumbered_at >= since)
         return true;
     if (r->is_several && later_of(state.kind_changed_at[OBJ_NODE],
                                   state.kind_changed_at[OBJ_L2_ADVERTISEMENT]) >= since)
         return true;
-    if ((r->stands_in_for & NODE_BIT(to)) != 0 &&
+    if ((r->stands_in_for & NODE_BIT(to)) != 0 && r->owner_since >= l->c->nodes[to].causes_from &&
         (!r->is_steady || facts()->services[service].ip_count > 1))
         return true;
     if ((r->unaware & NODE_BIT(to)) != 0 && r->owner_since > l->now - OVERLAP_NS)
@@ -433,6 +437,8 @@ static void check_move(const struct look *l)
     int owner;
 
     r->unaware &= l->nodes;
+    for (int node = 0; node < cluster_shape()->nodes; node++)
+        r->reordered_at[node] = may_be_reordered(l, node) ? l->now : r->reordered_at[node];
     if (l->present == 0 && r->owner >= 0 &&
         (l->track->allowed & l->c->running & NODE_BIT(r->owner)) == 0)
         r->owner = -1;

@@ -21,6 +21,7 @@ struct circumstances {
     unsigned attached;
     unsigned healthy; /* able, if it is allowed */
     unsigned running; /* attached, and its speaker runs */
+    unsigned held;    /* healthy, but fast detection may keep it out */
     unsigned leaving; /* got SIGTERM */
     unsigned unnoticed, starting;
     unsigned behind;
