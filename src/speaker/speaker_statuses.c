@@ -585,9 +585,11 @@ static const struct status_record *delete_surplus(struct status_writer *w,
 
     if (!any)
         eviction_forget(w, s->key);
-    for (const struct record_link *at = t->objects; at != NULL; at = at->next) {
-        const struct status_record *r = (const void *)at; /* its first member */
+    for (struct record_link *at = t->objects; at != NULL; at = at->next) {
+        struct status_record *r = (void *)at; /* its first member */
 
+        if (home == NULL)
+            r->instead_of = 0; /* the controller acts on it only once */
         if (any && kept == NULL && r->is_ours &&
             (home == NULL || r->instead_of == decide_announcer_hash(home)))
             kept = r;

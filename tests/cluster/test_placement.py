@@ -67,6 +67,20 @@ def test_addresses_spread_and_stay(cluster, speakers):
         assert speakers.owners(ip) == {"elm"}
 
 
+def test_a_home_that_is_down_is_set_back(cluster, speakers):
+    """Also for the second time that the node stands in for it."""
+    for name in NODES:
+        cluster.until(lambda _: True, "ConfigurationState", f"speaker-{name}", NAMESPACE)
+    create(cluster, "web")
+    [(ip, first)] = homes(cluster).values()
+    speakers.until_owned(ip, first)
+    speakers.stop(first)
+    for _ in range(2):
+        until(lambda: homes(cluster)["web"][1] != first, PATIENCE, "the other node is the home")
+        cluster.patch("Service", "web", {"metadata": {"annotations": {HOME: first}}}, "default")
+    until(lambda: homes(cluster)["web"][1] != first, PATIENCE, "the other node is the home")
+
+
 def test_a_service_that_comes_before_a_speaker(cluster, speakers):
     """Until it reports, the speaker could be one of MetalLB, which knows no homes."""
     cluster.until(lambda _: True, "ConfigurationState", "speaker-oak", NAMESPACE)
