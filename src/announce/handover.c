@@ -288,6 +288,9 @@ static void perform(const struct event_scope *e, struct record *r, struct standi
         l2_withdraw(h->options.l2, r->ip);
     if (actions.repeats)
         l2_repeat(h->options.l2, r->ip);
+    if (actions.concede != 0)
+        handover_peers_send(h->peers, actions.concede,
+                            &(struct handover_statement){.ip = r->ip, .stance = STANCE_ENDS});
     for (size_t i = 0; i < ARRAY_SIZE(actions.ask); i++) {
         send_to(h, actions.ask[i], r, true);
         send_to(h, actions.tell[i], r, false);
@@ -480,6 +483,8 @@ static bool begins(const struct handover_service *s, const struct party *p, cons
 
     if (handover_fsm_announces(f) || p->wish.role < ROLE_ABLE)
         return false;
+    if (p->wish.role != ROLE_ELECTED && f->wish.role >= ROLE_ELECTED_PARTLY)
+        return false; /* left to the Service that is elected, which asks the proxy */
     if (f->state != HANDOVER_READY)
         return !s->is_shared && sum->any_active && handover_fsm_may_follow(f);
     if (sum->any_announced)

@@ -568,6 +568,8 @@ static void hear_of_conflict(struct step *s, const struct handover_heard *h)
         f->is_contested = true;
         return;
     }
+    if (h->own_company != HANDOVER_COMPANY_ALL)
+        s->actions.concede = h->from; /* which may not know that hosts have learned this node */
     f->peer = h->from;
     end(s);
     f->has_lost = true;
@@ -647,8 +649,8 @@ struct handover_actions handover_fsm_on_wish(struct handover_fsm *f,
     struct step s = {.f = f, .c = c};
     bool changes = wish->role != f->wish.role || wish->elected != f->wish.elected;
 
-    f->was_announced = f->was_announced || (!f->is_exclusive && f->wish.others != OTHERS_NONE &&
-                                            wish->others == OTHERS_NONE);
+    if (!f->is_exclusive && wish->others < f->wish.others)
+        f->was_announced = true; /* perhaps, while this node was waiting */
     f->wish = *wish;
     f->has_lost = f->has_lost && !changes;
     if (changes && f->state == HANDOVER_OFFERING) {

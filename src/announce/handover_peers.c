@@ -51,7 +51,9 @@ static uint16_t company_towards(const struct handover_peers *p, const struct pee
 {
     if (is_recent(membership_isolation_ended(p->options.membership), now))
         return 1;
-    return is_recent(e->regained, now) ? e->company : HANDOVER_COMPANY_ALL;
+    if (is_recent(e->regained, now))
+        return e->company;
+    return membership_is_unheard(p->options.membership) ? 1 : HANDOVER_COMPANY_ALL;
 }
 
 static struct handover_view own_view(const struct handover_peers *p)

@@ -452,7 +452,7 @@ static void session_perform(struct gossip_session *s, const struct gossip_action
         log_warn("refuting a report about this node", F_S("from", a->name));
         tell_missed(s);
         return;
-    case GOSSIP_TELL_SILENCE:
+    case GOSSIP_TELL_MISSED:
         tell_missed(s);
         return;
     case GOSSIP_TELL_CONFLICT:

@@ -582,7 +582,7 @@ static void end_silence(struct gossip *g)
     if (!has_others)
         return;
     g->silence_ended = g->now;
-    gossip_tell(g, GOSSIP_TELL_SILENCE, g->me->name, g->me->addr);
+    gossip_tell(g, GOSSIP_TELL_MISSED, g->me->name, g->me->addr);
 }
 
 void gossip_on_packet(struct gossip *g, struct mono now, struct gossip_addr from,

@@ -131,7 +131,7 @@ enum gossip_action_kind {
     GOSSIP_TELL_SUSPECT,   /* our probe of `name` failed: it is suspect */
     GOSSIP_TELL_FAILED,    /* `name` did not refute and is dead; `count` other nodes suspected it */
     GOSSIP_TELL_REFUTE,    /* `name` sent outdated news of us; we refute it */
-    GOSSIP_TELL_SILENCE,   /* gossip_silence_ended has changed */
+    GOSSIP_TELL_MISSED,    /* gossip_silence_ended has changed, or an old suspicion has arrived */
     GOSSIP_TELL_CONFLICT,  /* a second node, at `addr`, answers to the name of the member `name` */
     GOSSIP_TELL_TCP_ONLY,  /* `name` answers over TCP, but not over UDP */
     GOSSIP_TELL_PEER_ERROR,  /* the peer at `addr` refused a push/pull: `text` */

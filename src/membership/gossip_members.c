@@ -576,8 +576,10 @@ void gossip_on_suspect(struct gossip *g, const struct gossip_accusation *a)
 {
     struct member *m = gossip_find(g, a->node.s);
 
-    if (m == g->me && a->incarnation < m->incarnation && !g->leaving)
+    if (m == g->me && a->incarnation < m->incarnation && !g->leaving) {
         tell_accuser(g, a->from.s); /* which has missed our last alive message */
+        gossip_tell(g, GOSSIP_TELL_MISSED, a->from.s, m->addr);
+    }
     if (m == NULL || a->incarnation < m->incarnation)
         return;
     if (m->suspicion != NULL) {

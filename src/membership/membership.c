@@ -24,6 +24,7 @@ enum {
     SHARE_WAIT_US = 300000,
     PEERS_FEW = 16
 };
+enum { UNHEARD_HEALTH = 3 };      /* a single false suspicion gives 1 */
 #define SEEK_NS (200 * NS_PER_MS) /* least time between two runs of membership_seek */
 
 struct membership {
@@ -366,6 +367,11 @@ bool membership_is_unsure(const struct membership *m)
 struct mono membership_isolation_ended(const struct membership *m)
 {
     return gossip_silence_ended(gossip_session_state(m->gossip));
+}
+
+bool membership_is_unheard(const struct membership *m)
+{
+    return gossip_health(gossip_session_state(m->gossip)) >= UNHEARD_HEALTH;
 }
 
 bool membership_loss(const struct membership *m, const char *node, bool *ret_has_left,

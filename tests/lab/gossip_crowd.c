@@ -125,7 +125,7 @@ static void perform(struct crowd *c, size_t i, const struct gossip_action *a)
     case GOSSIP_TELL_FULL:
     case GOSSIP_TELL_SUSPECT:
     case GOSSIP_TELL_REFUTE:
-    case GOSSIP_TELL_SILENCE:
+    case GOSSIP_TELL_MISSED:
     case GOSSIP_TELL_CONFLICT:
     case GOSSIP_TELL_TCP_ONLY:
     case GOSSIP_TELL_PEER_ERROR:

@@ -74,6 +74,8 @@ static void perform(struct net *n, uint32_t i, struct handover_actions a)
 
     if (a.repeats)
         send_frame(n, i);
+    if (a.concede != 0 && me->company != 0)
+        post(n, (struct message){i, a.concede, STANCE_ENDS, false, false});
     for (size_t k = 0; k < 2; k++) {
         state_to(n, i, a.ask[k], true);
         state_to(n, i, a.tell[k], false);

@@ -159,7 +159,7 @@ static void sim_tell(struct sim *s, struct sim_node *n, const struct gossip_acti
     case GOSSIP_TELL_SUSPECT:
     case GOSSIP_TELL_FAILED:
     case GOSSIP_TELL_REFUTE:
-    case GOSSIP_TELL_SILENCE:
+    case GOSSIP_TELL_MISSED:
     case GOSSIP_TELL_CONFLICT:
     case GOSSIP_TELL_TCP_ONLY:
     case GOSSIP_TELL_PEER_ERROR:

@@ -257,7 +257,7 @@ static void notices_the_end_of_a_silence(void **state)
     run(f, 3100 * MS);
     hear_alive(f, &a);
     assert_int_equal(gossip_silence_ended(f->g).ns, f->now.ns);
-    assert_int_equal(f->told[GOSSIP_TELL_SILENCE], 1);
+    assert_int_equal(f->told[GOSSIP_TELL_MISSED], 1);
     tear_down(f);
 }
 
