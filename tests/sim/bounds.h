@@ -74,7 +74,7 @@
  *                   without it a change of Y; with several      behind; with steady placement only
  *                   addresses, of any node. A split changes     for one address of two.
  *                   its nodes. A cause lasts while X or Y is    X or Y may have seen edits in the
- *                   behind, or a node is unnoticed.             wrong order.
+ *                   behind, or a node is unnoticed.             wrong order, or began at once.
  *   N3-unfit        A node begins to announce while it is not   Unclear; it is behind. For going
  *                   allowed, or goes on for UNFIT_NS.           on: split; any node is behind or
  *                                                               unnoticed.

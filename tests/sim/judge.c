@@ -29,11 +29,12 @@ static struct {
     int64_t configured_at;    /* the last change of the configuration */
     bool is_at_rest;
     unsigned outages;
+    unsigned was_healthy; /* at the last look */
 } judge;
 
 /* --- nodes --- */
 
-static int64_t detection_time(void)
+static int64_t detection_time(int node)
 {
     int64_t now = clock_now();
     bool is_alone = now > judge.failed_at + DETECT_NS && now > judge.now.split_until + DETECT_NS &&
@@ -42,8 +43,8 @@ static int64_t detection_time(void)
 
     for (int n = 0; n < cluster_shape()->nodes; n++)
         are_noticed = are_noticed && now >= judge.nodes[n].unnoticed_until;
-    if (cluster_shape()->is_fast && are_noticed && now > judge.now.returned_at + START_NS &&
-        now > judge.now.split_until + AFTER_SPLIT_NS)
+    if (cluster_shape()->is_fast && are_noticed && (judge.was_healthy & ~NODE_BIT(node)) != 0 &&
+        now > judge.now.returned_at + START_NS && now > judge.now.split_until + AFTER_SPLIT_NS)
         return DETECT_FAST_NS;
     return is_alone && are_noticed ? DETECT_NS : DETECT_SLOW_NS;
 }
@@ -56,7 +57,7 @@ static void note_failure(struct node_record *r, bool has_said_so)
                   now > judge.now.returned_at + START_NS;
     if (r->has_left)
         return;
-    r->unnoticed_until = now + detection_time();
+    r->unnoticed_until = now + detection_time((int)(r - judge.nodes));
     judge.failed_at = now;
     /* A suspicion may now lack its confirmations. */
     for (int n = 0; n < NODES_MAX && r->unnoticed_until > now + DETECT_FAST_NS; n++) {
@@ -189,6 +190,7 @@ static void look_around(void)
 {
     struct circumstances *c = &judge.now;
 
+    judge.was_healthy = c->healthy;
     c->attached = c->running = c->leaving = c->healthy = 0;
     c->held = c->unnoticed = c->starting = c->behind = c->bad_proxies = 0;
     if (judge.is_stuck && judge.is_edited)

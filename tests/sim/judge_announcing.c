@@ -329,6 +329,8 @@ static void check_gap(const struct look *l)
         t->is_failover = t->is_failover && l->record->services_at < l->now;
     else if (l->present != 0)
         t->is_failover = l->record->services_at < l->c->nodes[__builtin_ctz(l->present)].view_from;
+    if (l->protocol == BGP && l->present != 0 && (l->present & ~facts()->drained) == 0)
+        t->is_failover = false;
     t->is_failover = t->is_failover && able != 0 && !l->is_unclear;
     t->able_since = t->able == 0 ? l->now : t->able_since;
     t->able = able;
@@ -419,6 +421,8 @@ static bool has_cause(const struct look *l, int from, int to)
         return true;
     if ((r->unaware & NODE_BIT(to)) != 0 && r->owner_since > l->now - OVERLAP_NS)
         return true;
+    if (r->owner_since > l->now - LOOK_NS && has_changed(l, to, since))
+        return true; /* both began at once */
     if (l->c->nodes[from].alone_at >= since && has_changed(l, to, since))
         return true;
     if (r->is_steady &&
@@ -441,6 +445,9 @@ static void check_move(const struct look *l)
         r->reordered_at[node] = may_be_reordered(l, node) ? l->now : r->reordered_at[node];
     if (l->present == 0 && r->owner >= 0 &&
         (l->track->allowed & l->c->running & NODE_BIT(r->owner)) == 0)
+        r->owner = -1;
+    if (l->is_split && r->owner >= 0 && is_several_nodes(l->present) &&
+        (l->present & NODE_BIT(r->owner)) == 0)
         r->owner = -1;
     if (l->present == 0 || is_several_nodes(l->present))
         return;
