@@ -68,13 +68,14 @@
  *   N2-unannounced  The same for PROMPT_NS, if none announced;  unnoticed.
  *                   FIRST_NS while a proxy is disturbed.
  *   N3-moved        An address passes from node X to Y without  Unclear. X was the only healthy
- *                   a cause within CAUSE_NS: an edit of its     node, and Y returns. Y was replaced
- *                   Services or prefix, or a change of X; with  for less than OVERLAP_NS, and has
+ *                   a cause within CAUSE_NS: an edit of its     node, and Y returns. Y was away
+ *                   Services or prefix, or a change of X; with  for less than SILENCE_NS, and has
  *                   steady placement a user's wish for Y,       not stopped. X began while Y was
  *                   without it a change of Y; with several      behind; with steady placement only
  *                   addresses, of any node. A split changes     for one address of two.
  *                   its nodes. A cause lasts while X or Y is    X or Y may have seen edits in the
  *                   behind, or a node is unnoticed.             wrong order, or began at once.
+ *                                                               Y is the home, and split off.
  *   N3-unfit        A node begins to announce while it is not   Unclear; it is behind. For going
  *                   allowed, or goes on for UNFIT_NS.           on: split; any node is behind or
  *                                                               unnoticed.
@@ -99,8 +100,9 @@ enum { WRITES_MAX = 150 };
 #define LEAVE_NS SECONDS(2) /* the same, if one of the nodes got SIGTERM */
 #define SHARED_OVERLAP_NS MS(250)
 #define NEIGHBOUR_NS SECONDS(1)
-#define RETURN_NS SECONDS(1) /* until a node whose link works again hears another */
-#define ROUTE_SKEW_NS MS(2)  /* the updates of two nodes take different times to the router */
+#define RETURN_NS SECONDS(1)  /* until a node whose link works again hears another */
+#define SILENCE_NS SECONDS(3) /* a node does not notice a shorter absence of its own */
+#define ROUTE_SKEW_NS MS(2)   /* the updates of two nodes take different times to the router */
 #define FAILOVER_NS MS(500)
 #define STEADY_ASK_NS SECONDS(1) /* added to the bounds of N2 while a node is unnoticed */
 #define JOIN_NS MS(500)          /* added to them while an allowed node starts */

@@ -13,6 +13,7 @@ struct node_record {
     int64_t ready_at;        /* when it must be able to announce */
     int64_t unnoticed_until; /* of its last failure */
     int64_t split_until;
+    int64_t away_since;
     int64_t held_until; /* by fast detection */
     bool has_failed, has_left, is_unaware;
     int64_t behind_from, behind_until;
@@ -95,11 +96,12 @@ static void look_at_process(int n)
 
     if (is_running && !r->was_running) {
         r->ready_at = clock_now() + START_NS;
-
+        judge.now.nodes[n].away_for = clock_now() - r->away_since;
         judge.now.returned_at = clock_now();
         if (!r->has_left)
             note_outage(r, clock_now());
     }
+    r->away_since = r->was_running ? clock_now() : r->away_since;
     if (!is_running && r->was_running)
         note_failure(r, p == NULL && r->process->is_leaving && !r->process->was_killed);
     if (is_running != r->was_running || (p != NULL && p->is_leaving))

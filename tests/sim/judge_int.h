@@ -11,6 +11,7 @@
 struct node_standing {
     int64_t view_from;    /* its speaker may still act on the objects as they were since then */
     int64_t causes_from;  /* earlier events explain nothing that it does */
+    int64_t away_for;     /* how long it last did not run, or was not attached */
     int64_t alone_at;     /* last time that no other node was healthy */
     int64_t unplugged_at; /* last time that it was not attached */
     int64_t changed_at;   /* last time that it started, failed, returned, or was split off */
