@@ -11,6 +11,7 @@
 /* How long after a partition the size of each side decides between two owners. */
 #define REGAINED_NS (10 * NS_PER_SEC)
 
+#define REUNION_NS (3 * NS_PER_SEC) /* in which the nodes of the other side come back */
 #define BACKLOG_NS (10 * NS_PER_MS) /* to read a full socket */
 
 struct peer_entry {
@@ -126,8 +127,11 @@ static uint16_t company_now(const struct handover_peers *p, struct mono now)
     uint16_t least = p->count < UINT16_MAX ? (uint16_t)(p->count + 1) : UINT16_MAX;
 
     for (size_t i = 0; i < p->count; i++) {
-        if (is_recent(p->entries[i].regained, now) && p->entries[i].company < least)
-            least = p->entries[i].company;
+        const struct peer_entry *e = &p->entries[i];
+
+        if (mono_is_set(e->regained) && mono_sub(now, e->regained) < REUNION_NS &&
+            e->company < least)
+            least = e->company;
     }
     return least;
 }
