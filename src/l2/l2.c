@@ -424,16 +424,19 @@ void l2_quiet(struct l2 *l2)
     l2->is_quiet = true;
 }
 
+/* The next frame of a burst that is under way may be a second away. */
+static void restart_burst(struct l2 *l2, struct ip ip, struct mono now)
+{
+    burst_cancel_address(l2->burst, ip);
+    burst_address(l2->burst, ip, now);
+}
+
 void l2_again(struct l2 *l2)
 {
     struct mono now = mono_now();
 
-    MAP_EACH (&l2->addresses, e) {
-        const struct address *address = e->value;
-
-        burst_cancel_address(l2->burst, address->ip); /* its next frame may be a second away */
-        burst_address(l2->burst, address->ip, now);
-    }
+    MAP_EACH (&l2->addresses, e)
+        restart_burst(l2, ((const struct address *)e->value)->ip, now);
     l2_work(l2, now);
 }
 
@@ -445,8 +448,7 @@ void l2_repeat(struct l2 *l2, struct ip ip)
     if (address == NULL)
         return;
     address->defend_at = (struct mono){0};
-    burst_cancel_address(l2->burst, ip);
-    burst_address(l2->burst, ip, now);
+    restart_burst(l2, ip, now);
     arm(l2, now);
 }
 
