@@ -29,7 +29,7 @@ struct announced {
     bool was_served : 1; /* some node can announce it, or could earlier */
     bool is_runner_up : 1; /* at the last decision it was the second candidate for Layer 2 */
     bool has_first : 1;    /* by Layer 2, its first address is among those that are announced */
-    bool had_home : 1;     /* then it had steady placement, and ANNOTATION_HOME */
+    bool had_home : 1;     /* at the last decision it had steady placement and a home */
     uint32_t holder;       /* node last elected for its first address: moves_holder */
 };
 

@@ -353,8 +353,11 @@ static int election_cmp(const struct party *a, const struct party *b)
     return ip_cmp(a->first, b->first);
 }
 
-/* Every election counts without messages, since the other speakers act on each; and if the node of
- * one may lack the endpoints of another. */
+/*
+ * The Service whose wish counts for the address. That is the one with the best role if speakers
+ * exchange no statements, since the others then act on every election; and if the Services have
+ * their endpoints on different nodes, since the node that one elects may not serve another.
+ */
 static const struct party *leader_of(const struct event_scope *e, const struct record *r)
 {
     const struct party *leader = r->parties;

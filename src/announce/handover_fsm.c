@@ -650,7 +650,7 @@ struct handover_actions handover_fsm_on_wish(struct handover_fsm *f,
     bool changes = wish->role != f->wish.role || wish->elected != f->wish.elected;
 
     if (!f->is_exclusive && wish->others < f->wish.others)
-        f->was_announced = true; /* perhaps, while this node was waiting */
+        f->was_announced = true; /* another node may have begun and ended during our wait */
     f->wish = *wish;
     f->has_lost = f->has_lost && !changes;
     if (changes && f->state == HANDOVER_OFFERING) {

@@ -11,8 +11,8 @@
 /* How long after a partition the size of each side decides between two owners. */
 #define REGAINED_NS (10 * NS_PER_SEC)
 
-#define REUNION_NS (3 * NS_PER_SEC) /* in which the nodes of the other side come back */
-#define BACKLOG_NS (10 * NS_PER_MS) /* to read a full socket */
+#define REUNION_NS (3 * NS_PER_SEC) /* after a partition, all nodes are back within this time */
+#define BACKLOG_NS (10 * NS_PER_MS) /* time that a resumed process needs to empty its socket */
 
 struct peer_entry {
     uint32_t id;

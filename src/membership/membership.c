@@ -130,7 +130,7 @@ static void on_settle(evutil_socket_t fd, short what, void *arg)
     settle(arg);
 }
 
-/* For a speaker that has started after our list was made. */
+/* Adds a seed for a speaker that has started after our list of peers was made. */
 static void add_peer(struct membership *m, struct gossip_addr addr)
 {
     for (size_t i = 0; i < m->peer_count; i++) {

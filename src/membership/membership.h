@@ -77,7 +77,7 @@ bool membership_is_returning(const struct membership *m, const char *node);
 bool membership_is_unsure(const struct membership *m);
 /* When this node last heard another one after it had heard none for seconds; unset: never. */
 struct mono membership_isolation_ended(const struct membership *m);
-/* The recent probes of this node have failed in a way that points to itself. */
+/* The others probably do not hear this node: its health score in the gossip is bad. */
 bool membership_is_unheard(const struct membership *m);
 
 /* Reports how a node was lost; returns false if it is alive or unknown. *ret_silent_ns: time since

@@ -54,7 +54,7 @@ struct roster {
     const char *obstacle; /* why fast detection is not in effect, or NULL */
 
     bool settled;       /* our own node counts as alive; if not: */
-    bool doubts;        /* it did before the network was lost */
+    bool doubts;        /* it counted as alive until roster_doubt */
     bool join_done;     /* a join has ended */
     bool exchanged;     /* a push/pull has brought what the others share */
     bool must_answer;   /* a peer must answer: our members may not regard us as one */

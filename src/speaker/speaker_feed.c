@@ -327,7 +327,8 @@ static void adopt(struct speaker *sp, struct reading *r, uint64_t hash)
         discovery_on_configured(sp->discovery);
 }
 
-/* Those under a former prefix come last, and end when the configuration says so. */
+/* Counts the announced addresses without those under a former prefix, which come last. A
+ * configuration that lacks the former prefix is acceptable. */
 static size_t count_assigned(const struct speaker *sp, const struct announced *s)
 {
     const struct ip *ips = announced_ips(s);
@@ -835,7 +836,8 @@ static bool is_idle(const struct speaker *sp)
     return sp->todo == 0 && sp->dirty.head == NULL;
 }
 
-/* Before work that no watch has caused: changes since the last evaluation have needed none. */
+/* Call it before scheduling work that no watch has caused. An idle speaker has acted on all changes
+ * that it has seen, so its evaluated view is the current one. */
 static void note_view(struct speaker *sp)
 {
     if (is_idle(sp))
@@ -870,7 +872,7 @@ static void each_address(const void *arg, void (*fn)(void *fn_arg, struct ip ip)
     }
 }
 
-/* A stance that waits for an evaluation rests on the objects as they were at the last one. */
+/* While Services wait for their evaluation, statements carry the view of the last complete one. */
 static void fill_view(const void *arg, struct handover_view *ret)
 {
     const struct speaker *sp = arg;
