@@ -257,7 +257,14 @@ class Judge:
         seen = set().union(*(r.owners[address] for r in rounds))
         yield from self._faults_of_gaps(address, holders, rounds, seen)
         if not holders & (causes.readdressed | causes.movable):
-            yield from self._faults_of_moves(address, holders, seen - causes.cut | state.owners[address])
+            yield from self._faults_of_moves(address, holders, seen - causes.cut - causes.resumed | state.owners[address])
+        yield from self._faults_of_late_answers(address, rounds, state.owners[address])
+
+    def _faults_of_late_answers(self, address, rounds, owners):
+        """A speaker that resumes answers the requests that have queued up. The owner must then correct the caches of the hosts."""
+        late = [i for i, r in enumerate(rounds) if r.owners[address] & self.actor.causes.resumed - owners]
+        if late and owners and not any(r.announcers[address] & owners for r in rounds[max(late[-1] - 1, 0):]):
+            yield f"N1: {sorted(rounds[late[-1]].owners[address])} answered for {address}, and {sorted(owners)} did not announce it again"
 
     def _faults_of_gaps(self, address, holders, rounds, seen):
         causes, old = self.actor.causes, self.last.owners[address]

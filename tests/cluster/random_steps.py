@@ -128,6 +128,7 @@ class Causes:
     disturbed: set = dataclasses.field(default_factory=set)  # nodes that may lose or win addresses
     failed: set = dataclasses.field(default_factory=set)  # nodes that went without a handover
     cut: set = dataclasses.field(default_factory=set)  # nodes that were cut off
+    resumed: set = dataclasses.field(default_factory=set)  # nodes that were paused, and answer until they hear of their successors
     partitions: list = dataclasses.field(default_factory=list)  # [begin, end]
     specs: dict = dataclasses.field(default_factory=dict)  # Service: every Spec that it had
     always_eligible: dict = dataclasses.field(default_factory=dict)  # Service: nodes
@@ -347,6 +348,7 @@ class Actor:
         if self.down.pop(node) == "pause":
             self.cluster.speakers[node].resume()
             self.cluster.set_ready(node, True)
+            self.causes.resumed.add(node)
         else:
             self.cluster.start_speaker(node)
         self.causes.disturbed.add(node)

@@ -5,6 +5,7 @@
         ...
         watch.rounds[-1].owners["198.18.0.10"]       # {"oak"}
 """
+import collections
 import dataclasses
 import ipaddress
 import socket
@@ -24,6 +25,7 @@ class Round:
     time: float  # monotonic, when the requests were sent
     owners: dict  # address: the nodes that answered
     routed: set  # addresses for which the router had a route
+    announcers: dict = dataclasses.field(default_factory=lambda: collections.defaultdict(set))  # address: who sent gratuitous frames
 
 
 def solicitation(mac, address):
@@ -89,4 +91,5 @@ class WireWatch:
                     now.owners[address].add(node)
                 elif node and address in now.owners and frame[0] & 1:
                     self.gratuitous[address] = node
+                    now.announcers[address].add(node)
             self.rounds.append(now)
