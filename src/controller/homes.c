@@ -3,9 +3,9 @@
 
 #include "base/log.h"
 #include "base/map.h"
-#include "base/mono.h"
 #include "base/text.h"
 #include "config/config.h"
+#include "controller/l2_reports.h"
 #include "decide/placement.h"
 #include "net/loop.h"
 
@@ -15,38 +15,17 @@
 
 enum { ASKED_AT_ONCE = 50 }; /* Services per turn of the loop */
 
-/*
- * A node that was cut off has announced every address, and its reports arrive when it is back. The
- * real owner deletes them at once. So a report counts only when it has been the only one this long.
- */
-#define SETTLE_NS (2 * NS_PER_SEC)
-#define SETTLE_CHECK_NS (250 * NS_PER_MS)
-
 /* A Service whose address has a home, or waits for one. */
 struct resident {
     char *home; /* owned; NULL: no node is eligible, or a speaker does not support homes */
     char service[];
 };
 
-/* A ServiceL2Status. */
-struct report {
-    struct report *next;
-    char *name, *node; /* owned */
-    char *instead_of;  /* the home that the node stands in for; owned; NULL: none */
-};
-
-/* The nodes that report that they announce a Service. */
-struct reports {
-    struct report *newest; /* owned */
-    struct mono changed;
-    bool is_settled; /* SETTLE_NS have passed since then */
-    char service[];
-};
-
 struct homes {
     struct homes_options options;
-    struct store *store; /* of the watch */
     struct kube_watch *watch;
+    struct store *store;        /* of the watch */
+    struct l2_reports *reports; /* likewise */
     bool is_synced;
 
     /* Cached from the objects; NULL: must be rebuilt. */
@@ -56,10 +35,9 @@ struct homes {
     struct placement placement;
 
     struct map residents; /* "namespace/name" -> struct resident, owned */
-    struct map reports;   /* "namespace/name" -> struct reports, owned */
     struct map due;       /* Services to re-evaluate; owned keys */
     bool all_are_due;
-    struct event work, settle;
+    struct event work;
 };
 
 /* --- Services to re-evaluate --- */
@@ -213,126 +191,11 @@ static bool world_read(struct homes *h)
     return true;
 }
 
-/* --- nodes that announce --- */
-
-static char *key_of_status(const struct meta *m)
-{
-    const char *name = label_find(&m->labels, "metallb.io/service-name");
-    const char *namespace = label_find(&m->labels, "metallb.io/service-namespace");
-
-    return name != NULL && namespace != NULL ? xasprintf("%s/%s", namespace, name) : NULL;
-}
-
-static void report_del(struct report **at)
-{
-    struct report *r = *at;
-
-    *at = r->next;
-    free(r->name);
-    free(r->node);
-    free(r->instead_of);
-    free(r);
-}
-
-static void reports_del(struct homes *h, struct reports *all)
-{
-    (void)map_del_str(&h->reports, all->service); /* which is `all` */
-    while (all->newest != NULL)
-        report_del(&all->newest);
-    free(all);
-}
-
-static struct reports *reports_get(struct homes *h, const char *key)
-{
-    struct reports *all = map_find_str(&h->reports, key);
-    size_t size = strlen(key) + 1;
-
-    if (all != NULL)
-        return all;
-    all = xcalloc(1, sizeof(*all) + size);
-    memcpy(all->service, key, size);
-    (void)map_put_str(&h->reports, all->service, all);
-    return all;
-}
-
-static void settle_later(struct homes *h)
-{
-    const struct timeval delay = delay_from_ns(SETTLE_CHECK_NS);
-
-    if (!evtimer_pending(&h->settle, NULL))
-        (void)event_add(&h->settle, &delay); /* fails only without memory */
-}
-
-static void on_settle(evutil_socket_t fd, short what, void *arg)
-{
-    struct homes *h = arg;
-    struct mono now = mono_now();
-
-    (void)fd;
-    (void)what;
-    MAP_EACH (&h->reports, e) {
-        struct reports *all = e->value;
-
-        if (all->is_settled)
-            continue;
-        all->is_settled = mono_sub(now, all->changed) >= SETTLE_NS;
-        if (!all->is_settled)
-            settle_later(h);
-        else if (map_find_str(&h->residents, all->service) != NULL)
-            ask_again(h, all->service);
-    }
-}
-
-/* Ignores updates: the labels and the annotation of a status do not change after its creation. */
-static void on_status(struct homes *h, const struct kube_change *c)
-{
-    const struct meta *m = c->new != NULL ? &c->new->meta : &c->old->meta;
-    CLEANUP(xfreep) char *key = key_of_status(m);
-    const char *node = label_find(&m->labels, "metallb.io/node");
-    const char *instead_of = label_find(&m->annotations, ANNOTATION_INSTEAD_OF);
-    struct reports *all;
-    struct report **at;
-
-    if (key == NULL || node == NULL || (c->new != NULL && c->old != NULL))
-        return;
-    all = reports_get(h, key);
-    all->changed = mono_now();
-    all->is_settled = false;
-    settle_later(h);
-    if (c->new != NULL) {
-        struct report *r = xcalloc(1, sizeof(*r));
-
-        *r = (struct report){all->newest, xstrdup(m->name), xstrdup(node),
-                             instead_of != NULL ? xstrdup(instead_of) : NULL};
-        all->newest = r;
-        return;
-    }
-    for (at = &all->newest; *at != NULL && !str_eq((*at)->name, m->name);)
-        at = &(*at)->next;
-    if (*at != NULL)
-        report_del(at);
-    if (all->newest == NULL)
-        reports_del(h, all);
-}
-
 /* --- the home of a Service --- */
 
 static bool is_node(const struct homes *h, const char *name)
 {
     return name != NULL && snapshot_node_index(h->cfg, name) >= 0;
-}
-
-/* The home after `home`: the node that stands in for it, once that is certain. */
-static const char *home_after(const struct homes *h, struct reports *all, const char *home)
-{
-    struct report *only = all != NULL && all->newest->next == NULL ? all->newest : NULL;
-
-    if (only == NULL || !is_node(h, only->node))
-        return home;
-    if (str_eq(only->node, home))
-        free(TAKE(only->instead_of)); /* it has become the home, and may be sent back by an edit */
-    return all->is_settled && (!is_node(h, home) || str_eq(only->instead_of, home)) ? only->node
-                                                                                    : home;
 }
 
 /*
@@ -344,15 +207,16 @@ static void find_home(struct homes *h, struct resident *r, const struct decide_s
                       bool is_outdated, struct arena *a)
 {
     const char *home = label_find(&s->service->meta.annotations, ANNOTATION_HOME);
-    struct reports *all = map_find_str(&h->reports, r->service);
     int chosen;
 
     if ((home == NULL || is_outdated) && is_node(h, r->home))
         home = r->home; /* it is being written, or was removed */
-    if (home == NULL && all != NULL)
-        home = all->newest->node;
+    if (home == NULL)
+        home = l2_reports_newest(h->reports, r->service);
     if (home != NULL) {
-        home = home_after(h, all, home);
+        const char *stand_in = l2_reports_stand_in(h->reports, r->service, home, is_node(h, home));
+
+        home = is_node(h, stand_in) ? stand_in : home;
         set_home(h, r, is_node(h, home) ? home : NULL);
         return;
     }
@@ -402,12 +266,20 @@ static void on_slice(struct homes *h, const struct kube_change *c)
         ask_again(h, key);
 }
 
+static void on_settled(void *arg, const char *service)
+{
+    struct homes *h = arg;
+
+    if (map_find_str(&h->residents, service) != NULL)
+        ask_again(h, service);
+}
+
 static void on_change(void *arg, const struct kube_change *c)
 {
     struct homes *h = arg;
 
     if (c->kind == OBJ_SERVICE_L2_STATUS) {
-        on_status(h, c);
+        l2_reports_on_change(h->reports, c);
     } else if (c->kind == OBJ_ENDPOINT_SLICE) {
         on_slice(h, c);
     } else {
@@ -464,6 +336,7 @@ static void watch_start(struct homes *h)
     };
 
     h->store = store_new();
+    h->reports = l2_reports_new(&(struct l2_reports_options){h->options.cluster, on_settled, h});
     h->watch = kube_watch_new(&(struct kube_watch_options){
         .base = h->options.cluster->base,
         .client = h->options.cluster->client,
@@ -485,8 +358,7 @@ static void watch_stop(struct homes *h)
     h->store = store_free(h->store);
     MAP_EACH (&h->residents, e)
         resident_del(h, ((const struct resident *)e->value)->service);
-    MAP_EACH (&h->reports, e)
-        reports_del(h, e->value);
+    h->reports = l2_reports_free(h->reports);
 }
 
 void homes_on_advertisements(struct homes *h)
@@ -514,7 +386,6 @@ struct homes *homes_new(const struct homes_options *options)
     h->options = *options;
     event_assign(&h->work, options->cluster->base, -1, 0, on_work, h);
     event_priority_set(&h->work, LOOP_PRIORITY_WORK);
-    evtimer_assign(&h->settle, options->cluster->base, on_settle, h);
     return h;
 }
 
@@ -523,14 +394,12 @@ struct homes *homes_free(struct homes *h)
     if (h == NULL)
         return NULL;
     event_del(&h->work);
-    event_del(&h->settle);
     if (h->watch != NULL)
         watch_stop(h);
     MAP_EACH (&h->due, e)
         free(e->value);
     map_done(&h->due);
     map_done(&h->residents);
-    map_done(&h->reports);
     free(h);
     return NULL;
 }

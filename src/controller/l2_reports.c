@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "controller/l2_reports.h"
+
+#include "base/map.h"
+#include "base/mono.h"
+#include "base/text.h"
+#include "decide/placement.h"
+
+#include <event2/event_struct.h>
+#include <stdlib.h>
+#include <string.h>
+
+/*
+ * A node that was cut off has announced every address, and its reports arrive when it is back. The
+ * real owner deletes them at once. So a report counts only when it has been the only one this long.
+ */
+#define SETTLE_NS (2 * NS_PER_SEC)
+#define SETTLE_CHECK_NS (250 * NS_PER_MS)
+
+/* A ServiceL2Status. */
+struct report {
+    struct report *next;
+    char *name, *node; /* owned */
+    char *instead_of;  /* the home that the node stands in for; owned; NULL: none */
+};
+
+/* The nodes that report that they announce a Service. */
+struct reports {
+    struct report *newest; /* owned */
+    struct mono changed;
+    bool is_settled; /* SETTLE_NS have passed since then */
+    char service[];
+};
+
+struct l2_reports {
+    struct l2_reports_options options;
+    struct map services; /* "namespace/name" -> struct reports, owned */
+    struct event settle;
+};
+
+static char *key_of_status(const struct meta *m)
+{
+    const char *name = label_find(&m->labels, "metallb.io/service-name");
+    const char *namespace = label_find(&m->labels, "metallb.io/service-namespace");
+
+    return name != NULL && namespace != NULL ? xasprintf("%s/%s", namespace, name) : NULL;
+}
+
+static void report_del(struct report **at)
+{
+    struct report *r = *at;
+
+    *at = r->next;
+    free(r->name);
+    free(r->node);
+    free(r->instead_of);
+    free(r);
+}
+
+static void reports_del(struct l2_reports *r, struct reports *all)
+{
+    (void)map_del_str(&r->services, all->service); /* which is `all` */
+    while (all->newest != NULL)
+        report_del(&all->newest);
+    free(all);
+}
+
+static struct reports *reports_get(struct l2_reports *r, const char *key)
+{
+    struct reports *all = map_find_str(&r->services, key);
+    size_t size = strlen(key) + 1;
+
+    if (all != NULL)
+        return all;
+    all = xcalloc(1, sizeof(*all) + size);
+    memcpy(all->service, key, size);
+    (void)map_put_str(&r->services, all->service, all);
+    return all;
+}
+
+static void settle_later(struct l2_reports *r)
+{
+    const struct timeval delay = delay_from_ns(SETTLE_CHECK_NS);
+
+    if (!evtimer_pending(&r->settle, NULL))
+        (void)event_add(&r->settle, &delay); /* fails only without memory */
+}
+
+static void on_settle(evutil_socket_t fd, short what, void *arg)
+{
+    struct l2_reports *r = arg;
+    struct mono now = mono_now();
+
+    (void)fd;
+    (void)what;
+    MAP_EACH (&r->services, e) {
+        struct reports *all = e->value;
+
+        if (all->is_settled)
+            continue;
+        all->is_settled = mono_sub(now, all->changed) >= SETTLE_NS;
+        if (!all->is_settled)
+            settle_later(r);
+        else
+            r->options.settled(r->options.arg, all->service);
+    }
+}
+
+/* Ignores updates: the labels and the annotation of a status do not change after its creation. */
+void l2_reports_on_change(struct l2_reports *r, const struct kube_change *c)
+{
+    const struct meta *m = c->new != NULL ? &c->new->meta : &c->old->meta;
+    CLEANUP(xfreep) char *key = key_of_status(m);
+    const char *node = label_find(&m->labels, "metallb.io/node");
+    const char *instead_of = label_find(&m->annotations, ANNOTATION_INSTEAD_OF);
+    struct reports *all;
+    struct report **at;
+
+    if (key == NULL || node == NULL || (c->new != NULL && c->old != NULL))
+        return;
+    all = reports_get(r, key);
+    all->changed = mono_now();
+    all->is_settled = false;
+    settle_later(r);
+    if (c->new != NULL) {
+        struct report *one = xcalloc(1, sizeof(*one));
+
+        *one = (struct report){all->newest, xstrdup(m->name), xstrdup(node),
+                               instead_of != NULL ? xstrdup(instead_of) : NULL};
+        all->newest = one;
+        return;
+    }
+    for (at = &all->newest; *at != NULL && !str_eq((*at)->name, m->name);)
+        at = &(*at)->next;
+    if (*at != NULL)
+        report_del(at);
+    if (all->newest == NULL)
+        reports_del(r, all);
+}
+
+const char *l2_reports_newest(const struct l2_reports *r, const char *service)
+{
+    const struct reports *all = map_find_str(&r->services, service);
+
+    return all != NULL ? all->newest->node : NULL;
+}
+
+const char *l2_reports_stand_in(struct l2_reports *r, const char *service, const char *home,
+                                bool is_node)
+{
+    struct reports *all = map_find_str(&r->services, service);
+    struct report *only = all != NULL && all->newest->next == NULL ? all->newest : NULL;
+
+    if (only == NULL)
+        return NULL;
+    if (str_eq(only->node, home)) {
+        free(TAKE(only->instead_of)); /* it has become the home, and may be sent back by an edit */
+        return NULL;
+    }
+    return all->is_settled && (!is_node || str_eq(only->instead_of, home)) ? only->node : NULL;
+}
+
+struct l2_reports *l2_reports_new(const struct l2_reports_options *options)
+{
+    struct l2_reports *r = xcalloc(1, sizeof(*r));
+
+    r->options = *options;
+    (void)evtimer_assign(&r->settle, options->cluster->base, on_settle, r); /* valid arguments */
+    return r;
+}
+
+struct l2_reports *l2_reports_free(struct l2_reports *r)
+{
+    if (r == NULL)
+        return NULL;
+    (void)event_del(&r->settle);
+    MAP_EACH (&r->services, e)
+        reports_del(r, e->value);
+    map_done(&r->services);
+    free(r);
+    return NULL;
+}
