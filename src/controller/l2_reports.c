@@ -5,6 +5,7 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "decide/placement.h"
+#include "kube/kube_api.h"
 
 #include <event2/event_struct.h>
 #include <stdlib.h>
@@ -26,9 +27,12 @@ struct report {
 
 /* The nodes that report that they announce a Service. */
 struct reports {
+    struct l2_reports *owner;
     struct report *newest; /* owned */
     struct mono changed;
-    bool is_settled; /* SETTLE_NS have passed since then */
+    bool is_settled;          /* SETTLE_NS have passed since then */
+    bool is_confirmed;        /* after that, the API server still had the newest one */
+    struct kube_fetch *fetch; /* which asks for it */
     char service[];
 };
 
@@ -57,9 +61,18 @@ static void report_del(struct report **at)
     free(r);
 }
 
+static void unsettle(struct reports *all)
+{
+    if (all->fetch != NULL)
+        kube_fetch_cancel(TAKE(all->fetch));
+    all->changed = mono_now();
+    all->is_settled = all->is_confirmed = false;
+}
+
 static void reports_del(struct l2_reports *r, struct reports *all)
 {
     (void)map_del_str(&r->services, all->service); /* which is `all` */
+    unsettle(all);
     while (all->newest != NULL)
         report_del(&all->newest);
     free(all);
@@ -73,6 +86,7 @@ static struct reports *reports_get(struct l2_reports *r, const char *key)
     if (all != NULL)
         return all;
     all = xcalloc(1, sizeof(*all) + size);
+    all->owner = r;
     memcpy(all->service, key, size);
     (void)map_put_str(&r->services, all->service, all);
     return all;
@@ -119,8 +133,7 @@ void l2_reports_on_change(struct l2_reports *r, const struct kube_change *c)
     if (key == NULL || node == NULL || (c->new != NULL && c->old != NULL))
         return;
     all = reports_get(r, key);
-    all->changed = mono_now();
-    all->is_settled = false;
+    unsettle(all);
     settle_later(r);
     if (c->new != NULL) {
         struct report *one = xcalloc(1, sizeof(*one));
@@ -145,6 +158,33 @@ const char *l2_reports_newest(const struct l2_reports *r, const char *service)
     return all != NULL ? all->newest->node : NULL;
 }
 
+static void on_confirmation(void *arg, const struct kube_reply *reply)
+{
+    struct reports *all = arg;
+    struct l2_reports *r = all->owner;
+
+    all->fetch = NULL;
+    if (reply->code == 0 && reply->status == 200) {
+        all->is_confirmed = true;
+        r->options.settled(r->options.arg, all->service);
+    } else if (reply->status != 404) { /* else the watch will bring the deletion */
+        unsettle(all);
+        settle_later(r);
+    }
+}
+
+/* The watch may be late, or cut off without notice. A home that named the node of a report which is
+ * gone would move the address back to that node. */
+static void confirm(struct reports *all)
+{
+    const struct cluster *c = all->owner->options.cluster;
+    CLEANUP(xfreep)
+    char *path = kube_path(OBJ_SERVICE_L2_STATUS, c->namespace, all->newest->name, NULL);
+    const struct kube_request get = {.method = "GET", .path = path};
+
+    all->fetch = kube_fetch_start(c->client, &get, on_confirmation, all);
+}
+
 const char *l2_reports_stand_in(struct l2_reports *r, const char *service, const char *home,
                                 bool is_node)
 {
@@ -157,7 +197,11 @@ const char *l2_reports_stand_in(struct l2_reports *r, const char *service, const
         free(TAKE(only->instead_of)); /* it has become the home, and may be sent back by an edit */
         return NULL;
     }
-    return all->is_settled && (!is_node || str_eq(only->instead_of, home)) ? only->node : NULL;
+    if (!all->is_settled || (is_node && !str_eq(only->instead_of, home)))
+        return NULL;
+    if (!all->is_confirmed && all->fetch == NULL)
+        confirm(all);
+    return all->is_confirmed ? only->node : NULL;
 }
 
 struct l2_reports *l2_reports_new(const struct l2_reports_options *options)
