@@ -657,6 +657,9 @@ struct handover_actions handover_fsm_on_wish(struct handover_fsm *f,
         f->since = wish->role == ROLE_RETURNING ? c->now : f->since;
         f->has_heard_elected = false;
         enter(&s, HANDOVER_OFFERING, 0);
+    } else if (changes && f->state == HANDOVER_ACTIVE && f->is_contested && f->peer == 0) {
+        f->has_heard_elected = false;
+        enter(&s, HANDOVER_ACTIVE, 0); /* the node that is elected now has yet to be asked */
     }
     if (!changes || handover_fsm_announces(f) || is_elected(f))
         return settle(&s);
