@@ -625,10 +625,7 @@ bool handover_is_alive(const struct handover *h, uint32_t node)
 
 bool handover_has_messages(const struct handover *h)
 {
-    struct handover_context c;
-
-    handover_peers_describe(h->peers, &c);
-    return c.has_messages;
+    return context_of(h).has_messages;
 }
 
 /* --- events --- */

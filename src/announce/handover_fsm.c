@@ -447,6 +447,7 @@ static void settle_offering(struct step *s)
 /*
  * After a gratuitous frame of an unknown sender, tells all speakers; the sender replies. If
  * statements do not get through, a node that is not elected gives way, so that one owner remains.
+ * One that has just resumed does not: the frame may be old, and its sender dead.
  */
 static void settle_contest(struct step *s)
 {
@@ -458,7 +459,7 @@ static void settle_contest(struct step *s)
     s->actions.tells_all = f->tries == 1;
     if (f->tries <= CONTEST_POLLS) {
         s->actions.ask[0] = is_unsure && f->tries > CONTEST_QUIET_POLLS ? f->wish.elected : 0;
-    } else if (is_unsure) {
+    } else if (is_unsure && !s->c->has_resumed) {
         end(s);
     } else {
         f->is_contested = false;

@@ -118,6 +118,7 @@ struct handover_context {
     const uint32_t *peers; /* the other live speakers, sorted */
     size_t peer_count;
     bool has_messages;     /* all of them exchange statements */
+    bool has_resumed;      /* a moment ago, this node was paused or cut off */
     int64_t proxy_wait_ns; /* --wait-for-proxy */
 };
 

@@ -12,6 +12,7 @@
 #define REGAINED_NS (10 * NS_PER_SEC)
 
 #define REUNION_NS (3 * NS_PER_SEC) /* after a partition, all nodes are back within this time */
+#define RESUMED_NS (1 * NS_PER_SEC) /* longer than the contest that an old frame begins */
 #define BACKLOG_NS (10 * NS_PER_MS) /* time that a resumed process needs to empty its socket */
 
 struct peer_entry {
@@ -41,18 +42,24 @@ static struct peer_entry *find(const struct handover_peers *p, uint32_t node)
     return index >= 0 ? &p->entries[index] : NULL;
 }
 
-static bool is_recent(struct mono end, struct mono now)
+static bool is_within(struct mono end, struct mono now, int64_t ns)
 {
-    return mono_is_set(end) && mono_sub(now, end) < REGAINED_NS;
+    return mono_is_set(end) && mono_sub(now, end) < ns;
+}
+
+static bool has_resumed(const struct handover_peers *p, struct mono now, int64_t within_ns)
+{
+    return p->options.membership != NULL &&
+           is_within(membership_isolation_ended(p->options.membership), now, within_ns);
 }
 
 /* A node that was cut off or stopped need not have noticed that its peers were gone. */
 static uint16_t company_towards(const struct handover_peers *p, const struct peer_entry *e,
                                 struct mono now)
 {
-    if (is_recent(membership_isolation_ended(p->options.membership), now))
+    if (has_resumed(p, now, REGAINED_NS))
         return 1;
-    if (is_recent(e->regained, now))
+    if (is_within(e->regained, now, REGAINED_NS))
         return e->company;
     return membership_is_unheard(p->options.membership) ? 1 : HANDOVER_COMPANY_ALL;
 }
@@ -129,8 +136,7 @@ static uint16_t company_now(const struct handover_peers *p, struct mono now)
     for (size_t i = 0; i < p->count; i++) {
         const struct peer_entry *e = &p->entries[i];
 
-        if (mono_is_set(e->regained) && mono_sub(now, e->regained) < REUNION_NS &&
-            e->company < least)
+        if (is_within(e->regained, now, REUNION_NS) && e->company < least)
             least = e->company;
     }
     return least;
@@ -170,6 +176,7 @@ void handover_peers_describe(const struct handover_peers *p, struct handover_con
     c->peers = p->ids;
     c->peer_count = p->count;
     c->has_messages = p->has_messages;
+    c->has_resumed = has_resumed(p, c->now, RESUMED_NS);
 }
 
 const char *handover_peers_name(const struct handover_peers *p, uint32_t node)
@@ -230,21 +237,14 @@ void handover_peers_send(struct handover_peers *p, uint32_t node,
     handover_write_statement(&e->outbox, statement);
 }
 
-/* A process that was stopped first reads what has arrived meanwhile. Questions are repeated. */
-static bool may_be_stale(const struct handover_peers *p)
-{
-    struct mono resumed = membership_isolation_ended(p->options.membership);
-
-    return mono_is_set(resumed) && mono_sub(mono_now(), resumed) < BACKLOG_NS;
-}
-
 bool handover_peers_hear(const struct handover_peers *p, const struct handover_header *header,
                          struct handover_heard *ret)
 {
     const struct peer_entry *e = find(p, header->sender);
     const struct handover_view view = own_view(p);
 
-    if (e == NULL || may_be_stale(p))
+    /* A process that was stopped first reads what has arrived meanwhile. Questions are repeated. */
+    if (e == NULL || has_resumed(p, mono_now(), BACKLOG_NS))
         return false;
     *ret = (struct handover_heard){
         .from = header->sender,

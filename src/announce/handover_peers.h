@@ -24,7 +24,7 @@ struct handover_peers *handover_peers_free(struct handover_peers *p); /* accepts
  * addresses already, so that it was apart from those that appear. */
 bool handover_peers_update(struct handover_peers *p, struct mono now, bool is_running);
 
-/* Fills in `self`, the peers and `has_messages`; valid until the next update. */
+/* Fills in what it knows, as of `c->now`; valid until the next update. */
 void handover_peers_describe(const struct handover_peers *p, struct handover_context *c);
 const char *handover_peers_name(const struct handover_peers *p,
                                 uint32_t node); /* NULL: not alive */
