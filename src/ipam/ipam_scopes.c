@@ -2,8 +2,8 @@
 /*
  * An index of the pools with autoAssign by the Services that they may serve, so that a search does
  * not visit the pools of other tenants. A pool is listed under each of its namespaces, or else
- * under one label of each of its selectors, or else for all Services. pool_serves has the last
- * word.
+ * under a label that each of its selectors requires, or else for all Services. pool_serves has the
+ * last word.
  */
 #include "ipam/ipam_int.h"
 
@@ -13,6 +13,7 @@
 /* Neither is a valid key of a label. */
 #define KEY_NAMESPACE " "
 #define KEY_ALL ""
+#define VALUE_ANY " " /* no valid value either */
 
 struct scope {
     const char *key, *value; /* of the snapshot */
@@ -29,45 +30,77 @@ static int scope_cmp(const void *a, const void *b)
     return c != 0 ? c : (x->rank > y->rank) - (x->rank < y->rank);
 }
 
+/* An expression that holds only for objects with its key; NULL if there is none. */
+static const struct selector_expr *requiring_expr(const struct selector *s)
+{
+    const struct selector_expr *found = NULL;
+
+    for (size_t i = 0; i < s->expr_count; i++) {
+        if (str_eq(s->exprs[i].op, "In"))
+            return &s->exprs[i];
+        found = str_eq(s->exprs[i].op, "Exists") ? &s->exprs[i] : found;
+    }
+    return found;
+}
+
 static bool needs_label(const struct selector_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
-        if (list->items[i].labels.count == 0)
+        if (list->items[i].labels.count == 0 && requiring_expr(&list->items[i]) == NULL)
             return false;
     }
     return list->count > 0;
 }
 
-static void add_scopes(struct ipam *m, const struct pool *p, size_t rank)
+/* Only counts while there is no array. */
+static void add(struct ipam *m, const char *key, const char *value, size_t rank)
+{
+    if (m->scopes != NULL)
+        m->scopes[m->scope_count] = (struct scope){key, value, rank};
+    m->scope_count++;
+}
+
+static void add_selector(struct ipam *m, const struct selector *s, size_t rank)
+{
+    const struct selector_expr *e = requiring_expr(s);
+
+    if (s->labels.count > 0) {
+        add(m, s->labels.items[0].key, s->labels.items[0].value, rank);
+    } else if (str_eq(e->op, "Exists")) {
+        add(m, e->key, VALUE_ANY, rank);
+    } else {
+        for (size_t i = 0; i < e->values.count; i++)
+            add(m, e->key, e->values.items[i], rank);
+    }
+}
+
+static void add_pool(struct ipam *m, const struct pool *p, size_t rank)
 {
     if (p->is_scoped && p->by_namespace) {
         for (size_t i = 0; i < p->namespaces.count; i++)
-            m->scopes[m->scope_count++] =
-                (struct scope){KEY_NAMESPACE, p->namespaces.items[i], rank};
+            add(m, KEY_NAMESPACE, p->namespaces.items[i], rank);
     } else if (p->is_scoped && needs_label(&p->service_selectors)) {
-        for (size_t i = 0; i < p->service_selectors.count; i++) {
-            const struct label *l = &p->service_selectors.items[i].labels.items[0];
-
-            m->scopes[m->scope_count++] = (struct scope){l->key, l->value, rank};
-        }
+        for (size_t i = 0; i < p->service_selectors.count; i++)
+            add_selector(m, &p->service_selectors.items[i], rank);
     } else {
-        m->scopes[m->scope_count++] = (struct scope){KEY_ALL, "", rank};
+        add(m, KEY_ALL, "", rank);
+    }
+}
+
+static void add_pools(struct ipam *m, struct scope *scopes)
+{
+    m->scopes = scopes;
+    m->scope_count = 0;
+    for (size_t rank = 0; rank < m->cfg->pool_count; rank++) {
+        if (m->cfg->pools[m->ranking[rank]].auto_assign)
+            add_pool(m, &m->cfg->pools[m->ranking[rank]], rank);
     }
 }
 
 void scopes_init(struct ipam *m)
 {
-    const struct pool *pools = m->cfg->pools;
-    size_t room = 0;
-
-    for (size_t i = 0; i < m->cfg->pool_count; i++)
-        room += 1 + pools[i].namespaces.count + pools[i].service_selectors.count;
-    m->scopes = arena_calloc(m->arena, room, sizeof(*m->scopes));
-    m->scope_count = 0;
-    for (size_t rank = 0; rank < m->cfg->pool_count; rank++) {
-        if (pools[m->ranking[rank]].auto_assign)
-            add_scopes(m, &pools[m->ranking[rank]], rank);
-    }
+    add_pools(m, NULL);
+    add_pools(m, arena_calloc(m->arena, m->scope_count, sizeof(*m->scopes)));
     if (m->scope_count > 1)
         qsort(m->scopes, m->scope_count, sizeof(*m->scopes), scope_cmp);
 }
@@ -113,6 +146,7 @@ size_t scopes_next(const struct ipam *m, const struct meta *service, size_t rank
             const struct label *l = &service->labels.items[i];
 
             rank = next_under(m, (struct scope){l->key, l->value, from}, rank);
+            rank = next_under(m, (struct scope){l->key, VALUE_ANY, from}, rank);
         }
     }
     return rank;

@@ -82,6 +82,20 @@ def a_pool_for_each_label(n):
     return tenants(n, lambda name: {"serviceSelectors": [{"matchLabels": {"team": name}}]}, lambda name: {"labels": {"team": name}})
 
 
+def a_pool_for_each_value_of_an_expression(n):
+    def allocation(name):
+        return {"serviceSelectors": [{"matchExpressions": [{"key": "team", "operator": "In", "values": ["all", name]}]}]}
+
+    return tenants(n, allocation, lambda name: {"labels": {"team": name}})
+
+
+def a_pool_for_each_key_of_an_expression(n):
+    def allocation(name):
+        return {"serviceSelectors": [{"matchExpressions": [{"key": name, "operator": "Exists"}]}]}
+
+    return tenants(n, allocation, lambda name: {"labels": {name: "yes"}})
+
+
 def pools_without_auto_assign(n):
     made = [pool(f"p{i}", f"{FIRST + 2 * i}/32") for i in range(n)]
     for one in made[1:]:
@@ -91,7 +105,8 @@ def pools_without_auto_assign(n):
 
 @pytest.mark.parametrize("objects", [many_ports, many_shared_ports, a_pool_full_of_kept_addresses, every_other_address_kept, full_pools,
                                      single_addresses_in_one_pool, one_sharing_key_in_full_pools, many_sharing_keys_in_full_pools,
-                                     a_pool_for_each_namespace, a_pool_for_each_label, pools_without_auto_assign])
+                                     a_pool_for_each_namespace, a_pool_for_each_label, a_pool_for_each_value_of_an_expression,
+                                     a_pool_for_each_key_of_an_expression, pools_without_auto_assign])
 def test_ten_times_the_input(steellb, write, objects):
     def cpu_seconds(n):
         path = write("all.yaml", *objects(n))
@@ -102,3 +117,10 @@ def test_ten_times_the_input(steellb, write, objects):
         return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
     small, large = cpu_seconds(1000), cpu_seconds(10000)
     assert large < 0.3 + 25 * small
+
+
+@pytest.mark.parametrize("objects", [a_pool_for_each_namespace, a_pool_for_each_label, a_pool_for_each_value_of_an_expression,
+                                     a_pool_for_each_key_of_an_expression])
+def test_the_index_of_pools_skips_no_pool_that_serves(steellb, write, objects):
+    result = steellb("plan", "-o", "json", "-f", write("all.yaml", *objects(20)))
+    assert {s["name"]: s["pool"] for s in result.json["services"]} == {f"s{i}": f"p{i}" for i in range(20)}
