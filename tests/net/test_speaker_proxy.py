@@ -13,6 +13,7 @@ from lab.folder import PATIENCE, ask, binary, endpoints, l2_advertisement, node,
 from lab.lan import Wire, address, build_lan
 from lab.netns import ENV, InNamespace, mac_bytes, until
 from lab.objects import pod
+from lab.speakers import natural_owner
 
 IP, PORT = "198.18.0.10", 30999
 NODES = {"oak": "198.18.0.101", "elm": "198.18.0.102"}
@@ -142,3 +143,30 @@ def test_off(pair):
     pair.until_answered("oak")
     pair.put("endpointslices", endpoints("web", ["elm"]))
     pair.until_answered("elm")
+
+
+def test_a_returning_node_waits_for_its_proxy_with_a_shared_address(pair):
+    """The Service that has only the IPv6 address elects the other node, and does not ask this one's proxy."""
+    first = natural_owner(IP, NODES)
+    second, = set(NODES) - {first}
+    ip6 = next(a for a in (f"2001:db8::1:{i}" for i in range(1, 99)) if natural_owner(a, NODES) == second)
+    pair.put("ipaddresspools", pool("home", IP + "/32", ip6 + "/128"))
+    for name, port, ips in (("web", 80, [IP, ip6]), ("ntp", 123, [ip6]), ("news", 119, [IP])):
+        made = service(name, *("IPv6" if ":" in ip else "IPv4" for ip in ips), annotations={"metallb.io/allow-shared-ip": "k"},
+                       externalTrafficPolicy="Local", healthCheckNodePort=PORT, selector={"app": "web"}, ports=[{"port": port}])
+        pair.put("services", {**made, "status": {"loadBalancer": {"ingress": [{"ip": ip} for ip in ips]}}})
+        pair.put("endpointslices", endpoints(name, NODES))
+    pair.start("--wait-for-proxy=30s")
+    pair.until_answered(first)
+    pair.net.stop(pair.wire.processes.pop(first).process)
+    pair.until_answered(second)
+
+    pair.proxies[first].forwards = False
+    pair.wire.processes[first] = Speaker(pair.net, first, pair.apis[first], "--wait-for-proxy=30s")
+    until(lambda: pair.knows_all(pair.wire.processes[first]), PATIENCE, "it has joined")
+    until(lambda: "default/web" in pair.wire.processes[first].status()["waiting"], PATIENCE, "it waits for its proxy")
+    pair.until_answered(second)
+    assert pair.wire.processes[first].status()["announcing"] == []
+
+    pair.proxies[first].forwards = True
+    pair.until_answered(first)
