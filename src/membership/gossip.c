@@ -38,7 +38,9 @@ struct gossip_conn_ops {
     void (*request)(void *arg, struct gossip_addr from, struct gossip_part frame,
                     struct gossip_blob *ret_answer);
     void (*bad_request)(void *arg, enum gossip_reading why, struct gossip_blob *ret_answer);
-    /* On a connection of ours: the reply, or the end without one. */
+    /* On a connection of ours: it is open, and *request may be replaced; the reply, or the end
+     * without one. */
+    void (*connected)(void *arg, uint32_t stream, struct gossip_blob *request);
     void (*reply)(void *arg, uint32_t stream, struct gossip_part frame);
     void (*lost)(void *arg, uint32_t stream);
 };
@@ -49,9 +51,10 @@ struct gossip_conn {
     struct bufferevent *stream_events;
     struct event timer; /* for the whole exchange */
     struct gossip_reader reader;
-    struct gossip_addr from; /* of an accepted connection */
-    uint32_t stream;         /* of a connection of ours; 0: accepted */
-    bool answering;          /* the answer is being sent; then it closes */
+    struct gossip_blob request; /* to send when a connection of ours is open */
+    struct gossip_addr from;    /* of an accepted connection */
+    uint32_t stream;            /* of a connection of ours; 0: accepted */
+    bool answering;             /* the answer is being sent; then it closes */
 };
 
 struct gossip_conns {
@@ -88,6 +91,7 @@ static void conn_free(struct gossip_conn *c)
 {
     bufferevent_free(c->stream_events);
     gossip_reader_done(&c->reader);
+    gossip_blob_done(&c->request);
     free(c);
 }
 
@@ -205,9 +209,15 @@ static void conn_on_written(struct bufferevent *b, void *arg)
 
 static void conn_on_event(struct bufferevent *b, short what, void *arg)
 {
-    (void)b;
-    if ((what & (BEV_EVENT_EOF | BEV_EVENT_ERROR | BEV_EVENT_TIMEOUT)) != 0)
-        conn_fail(arg);
+    struct gossip_conn *c = arg;
+
+    if ((what & (BEV_EVENT_EOF | BEV_EVENT_ERROR | BEV_EVENT_TIMEOUT)) != 0) {
+        conn_fail(c);
+    } else if ((what & BEV_EVENT_CONNECTED) != 0) {
+        c->all->ops->connected(c->all->arg, c->stream, &c->request);
+        (void)bufferevent_write(b, c->request.bytes, c->request.len); /* else it times out */
+        gossip_blob_done(&c->request);
+    }
 }
 
 static void conn_on_timeout(evutil_socket_t fd, short what, void *arg)
@@ -300,7 +310,7 @@ static void conns_open(struct gossip_conns *all, uint32_t stream, struct gossip_
         event_active(&c->timer, EV_TIMEOUT, 0);
         return;
     }
-    (void)bufferevent_write(c->stream_events, bytes.bytes, bytes.len);
+    c->request = gossip_blob_of(bytes);
     (void)bufferevent_enable(c->stream_events, EV_READ | EV_WRITE); /* else it times out */
 }
 
@@ -624,9 +634,17 @@ static void session_lost(void *arg, uint32_t stream)
     session_act(s);
 }
 
+static void session_connected(void *arg, uint32_t stream, struct gossip_blob *request)
+{
+    const struct gossip_session *s = arg;
+
+    gossip_on_connected(s->fsm, mono_now(), stream, request);
+}
+
 static const struct gossip_conn_ops conn_ops = {
     .request = session_request,
     .bad_request = session_bad_request,
+    .connected = session_connected,
     .reply = session_reply,
     .lost = session_lost,
 };

@@ -45,10 +45,17 @@ static uint32_t exchange_open(struct gossip *g, const struct exchange *e,
     return added->stream;
 }
 
+static struct gossip_blob state_for(struct gossip *g, const struct exchange *e)
+{
+    return gossip_state_frame(g, e->key, e->kind != EXCHANGE_PERIODIC);
+}
+
 static uint32_t push_pull(struct gossip *g, struct exchange e)
 {
+    e.has_state = true;
+    e.losses = g->losses;
     e.deadline = mono_add(g->now, g->options.profile.tcp_timeout_ns);
-    return exchange_open(g, &e, gossip_state_frame(g, e.key, e.kind != EXCHANGE_PERIODIC));
+    return exchange_open(g, &e, state_for(g, &e));
 }
 
 static uint32_t tcp_ping(struct gossip *g, struct exchange e, const struct gossip_ping *p)
@@ -88,6 +95,20 @@ static struct exchange exchange_del(struct gossip *g, struct exchange *e)
 
     *e = g->exchanges[--g->exchange_count];
     return deleted;
+}
+
+/* TCP can take seconds to reach a peer that is restarting. That peer knows of no earlier death, and
+ * would take the dead of an old list for alive. */
+void gossip_on_connected(struct gossip *g, struct mono now, uint32_t stream,
+                         struct gossip_blob *request)
+{
+    const struct exchange *e = exchange_find(g, stream);
+
+    g->now = now;
+    if (e == NULL || !e->has_state || e->losses == g->losses)
+        return;
+    gossip_blob_done(request);
+    *request = state_for(g, e);
 }
 
 void gossip_stream_forget(struct gossip *g, uint32_t stream)
@@ -140,20 +161,6 @@ static void seeds_free(struct gossip *g)
 void gossip_seek_done(struct gossip *g)
 {
     seeds_free(g);
-}
-
-/* A seed that has just started would get such a push/pull late, and take the dead for alive. */
-void gossip_seek_cancel_outdated(struct gossip *g)
-{
-    for (size_t i = 0; g->has_lost_member && i < g->seed_count; i++) {
-        struct seed *s = &g->seeds[i];
-
-        if (s->stream == 0 || !s->is_unanswered)
-            continue;
-        gossip_stream_forget(g, s->stream);
-        s->stream = 0;
-    }
-    g->has_lost_member = false;
 }
 
 static const struct seed *seed_at(const struct gossip *g, struct gossip_addr addr)

@@ -604,7 +604,6 @@ void gossip_on_packet(struct gossip *g, struct mono now, struct gossip_addr from
     g->heard = now;
     gossip_remember_key(g, from.ip, m.key);
     g->dropped[GOSSIP_DROP_MALFORMED] += gossip_message_each(&m, on_message, &a);
-    gossip_seek_cancel_outdated(g);
     leave_check(g);
 }
 
@@ -618,7 +617,6 @@ void gossip_tick(struct gossip *g, struct mono now)
     gossip_fire_suspicions(g); /* after probe_tick, which may confirm a suspicion */
     gossip_moves_tick(g);
     gossip_exchange_tick(g);
-    gossip_seek_cancel_outdated(g);
     gossip_seek_tick(g);
     gossip_round_tick(g);
     leave_check(g);

@@ -54,6 +54,10 @@ void gossip_on_request(struct gossip *g, struct mono now, struct gossip_addr fro
 void gossip_on_bad_request(struct gossip *g, enum gossip_reading why,
                            struct gossip_blob *ret_answer);
 
+/* A stream of GOSSIP_DO_CONNECT is open. Replaces *request, a copy of the bytes of that action, if
+ * they are outdated. No actions follow. */
+void gossip_on_connected(struct gossip *g, struct mono now, uint32_t stream,
+                         struct gossip_blob *request);
 /* The reply on a stream of GOSSIP_DO_CONNECT; the caller closes the stream. */
 void gossip_on_reply(struct gossip *g, struct mono now, uint32_t stream, struct gossip_part frame);
 /* The stream could not be opened, or ended without a reply. */

@@ -79,7 +79,9 @@ struct exchange {
     struct gossip_addr addr;
     struct mono deadline;
     size_t key;
-    bool retried; /* with the key of the peer */
+    bool has_state;  /* the request lists the members */
+    uint32_t losses; /* of the gossip, when that list was made */
+    bool retried;    /* with the key of the peer */
 };
 
 struct join {
@@ -136,7 +138,7 @@ struct gossip {
     size_t count, cap;
     struct gossip_index by_name, by_ip; /* of members */
     struct member *me;
-    bool has_lost_member;       /* since gossip_seek_cancel_outdated */
+    uint32_t losses;            /* members that have died or left, counted */
     struct mono heard;          /* the last packet, or the start */
     struct mono silence_ended;  /* see gossip_silence_ended */
     struct mono next_suspicion; /* no suspicion timer expires earlier; unset: there is none */
@@ -221,7 +223,8 @@ bool gossip_has_live_member_at(const struct gossip *g, struct gossip_addr addr);
 void gossip_on_alive(struct gossip *g, const struct gossip_record *a);
 void gossip_on_suspect(struct gossip *g, const struct gossip_accusation *a);
 void gossip_on_dead(struct gossip *g, const struct gossip_accusation *a);
-void gossip_on_dead_report(struct gossip *g, const struct gossip_accusation *a); /* in a datagram */
+void gossip_on_dead_report(struct gossip *g,
+                           const struct gossip_accusation *a); /* by a third node */
 /* Sends a suspect message to the node itself, for it to refute. */
 void gossip_accuse(struct gossip *g, struct gossip_addr to, const char *name, uint32_t incarnation);
 bool gossip_move_on_ack(struct gossip *g, uint32_t seq); /* false: not for a ping of a move */
@@ -260,7 +263,6 @@ void gossip_seeds_set_live(struct gossip *g, struct gossip_addr addr, bool is_li
 bool gossip_seed_on_ack(struct gossip *g, uint32_t seq); /* false: not for a ping to a seed */
 void gossip_seed_on_ping(struct gossip *g, struct gossip_addr from, const struct gossip_ping *p);
 void gossip_seek_tick(struct gossip *g);
-void gossip_seek_cancel_outdated(struct gossip *g); /* push/pulls with silent seeds */
 void gossip_seek_done(struct gossip *g);
 
 /* --- gossip_state.c --- */

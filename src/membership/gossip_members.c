@@ -643,7 +643,7 @@ void gossip_on_dead(struct gossip *g, const struct gossip_accusation *a)
     m->incarnation = a->incarnation;
     member_enter(g, m, by_itself ? GOSSIP_HAS_LEFT : GOSSIP_IS_DEAD);
     gossip_seeds_set_live(g, m->addr, false);
-    g->has_lost_member = true;
+    g->losses++;
     gossip_tell(g, GOSSIP_TELL_LEAVE, m->name, m->addr);
 }
 

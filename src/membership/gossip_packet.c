@@ -162,6 +162,15 @@ enum {
     EXPANSIONS_MAX = 4,     /* all parts of a datagram may expand to so many GOSSIP_PACKET_MAX */
 };
 
+struct gossip_blob gossip_blob_of(struct gossip_part bytes)
+{
+    struct rd in = rd_from(bytes.bytes, bytes.len);
+    struct gossip_blob copy = {xmalloc(bytes.len + 1), bytes.len};
+
+    rd_copy(&in, copy.bytes, copy.len);
+    return copy;
+}
+
 void gossip_blob_done(struct gossip_blob *b)
 {
     free(b->bytes);

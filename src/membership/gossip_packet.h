@@ -74,6 +74,7 @@ struct gossip_blob {
     size_t len;
 };
 
+struct gossip_blob gossip_blob_of(struct gossip_part bytes); /* a copy */
 void gossip_blob_done(struct gossip_blob *b);
 
 struct gossip_wrap {

@@ -66,32 +66,24 @@ static bool may_send_again(const struct gossip *g, size_t key, bool join)
            k->incarnation == g->me->incarnation && !mono_before(k->until, g->now);
 }
 
-static struct gossip_blob copy_of(const struct gossip_blob *b)
-{
-    struct rd in = rd_from(b->bytes, b->len);
-    struct gossip_blob copy = {xmalloc(b->len + 1), b->len};
-
-    rd_copy(&in, copy.bytes, copy.len);
-    return copy;
-}
-
 struct gossip_blob gossip_state_frame(struct gossip *g, size_t key, bool join)
 {
     CLEANUP(gossip_blob_done) struct gossip_blob state = {0};
     struct gossip_blob frame;
 
     if (may_send_again(g, key, join))
-        return copy_of(&g->kept.frame);
+        return gossip_blob_of((struct gossip_part){g->kept.frame.bytes, g->kept.frame.len});
     state = local_state(g, join);
     frame = gossip_frame(g, key, (struct gossip_part){state.bytes, state.len});
     if (g->count < GOSSIP_LARGE)
         return frame;
     gossip_blob_done(&g->kept.frame);
-    g->kept = (struct kept_frame){.frame = copy_of(&frame),
-                                  .key = key,
-                                  .join = join,
-                                  .incarnation = g->me->incarnation,
-                                  .until = mono_add(g->now, (int64_t)g->count * KEPT_NS)};
+    g->kept =
+        (struct kept_frame){.frame = gossip_blob_of((struct gossip_part){frame.bytes, frame.len}),
+                            .key = key,
+                            .join = join,
+                            .incarnation = g->me->incarnation,
+                            .until = mono_add(g->now, (int64_t)g->count * KEPT_NS)};
     return frame;
 }
 
