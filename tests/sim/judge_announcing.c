@@ -42,7 +42,7 @@ struct record {
     int owner;              /* the last node that answered alone, or -1 */
     unsigned stands_in_for; /* the nodes that were behind when it began */
     unsigned unaware;       /* answer still, though it has replaced them */
-    int64_t owner_since, reordered_at[NODES_MAX];
+    int64_t owner_since, reordered_at[NODES_MAX], answered_at[NODES_MAX];
     int64_t overlap_since, misled_since;
 };
 
@@ -408,14 +408,17 @@ static bool has_cause(const struct look *l, int from, int to)
 {
     const struct record *r = l->record;
     int service = r->services != 0 ? __builtin_ctz(r->services) : -1;
+    int wished = service >= 0 && state.valid.is_steady ? state.wishes[service] - 1 : -1;
     int64_t since = earlier_of(l->c->nodes[from].causes_from, l->c->nodes[to].causes_from);
 
     if (service < 0 || later_of(r->edited_at, r->unclear_until) >= since ||
         has_changed(l, from, since))
         return true;
-    if (state.valid.is_steady && state.wishes[service] == 1 + to &&
-        (state.is_wished[service] || state.wish_ended_at[service] >= since))
+    if (wished == to && (state.is_wished[service] || state.wish_ended_at[service] >= since))
         return true;
+    if (wished >= 0 && wished != to && r->answered_at[wished] > l->now - FAILOVER_NS &&
+        has_changed(l, wished, since))
+        return true; /* it went by way of that node */
     if (later_of(r->reordered_at[from], r->reordered_at[to]) >= since)
         return true;
     if (is_in_a_prefix(l->address->ip) && l->c->renumbered_at >= since)
@@ -450,6 +453,7 @@ static void check_move(const struct look *l)
     int owner;
 
     r->unaware &= l->nodes;
+    stamp(r->answered_at, l->present);
     for (int node = 0; node < cluster_shape()->nodes; node++)
         r->reordered_at[node] = may_be_reordered(l, node) ? l->now : r->reordered_at[node];
     if (l->present == 0 && r->owner >= 0 &&
