@@ -13,9 +13,9 @@
  *   split      IP packets between some nodes are cut, lost or delayed; except for N1, also the
  *              AFTER_SPLIT_NS after that. A node that is off, paused or unplugged is no split:
  *              the others must do right among themselves.
- *   unnoticed  A node has failed less than the detection time ago. By BGP, also a node whose
- *              messages to the router wait for a retransmission, or whose session has
- *              outlived its process.
+ *   unnoticed  A node has failed less than the detection time ago, or has left while another
+ *              one was cut off. By BGP, also a node whose messages to the router wait for a
+ *              retransmission, or whose session has outlived its process.
  *   unclear    Speakers may rightly have different configurations: it lacks the pool of an
  *              address in use, or was edited while invalid. Or the controller has yet to take
  *              the address from a Service that may not share it, or no longer asks for it.

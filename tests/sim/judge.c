@@ -50,11 +50,22 @@ static int64_t detection_time(int node)
     return is_alone && are_noticed ? DETECT_NS : DETECT_SLOW_NS;
 }
 
+/* It misses a farewell, and has to find out by itself. */
+static bool is_any_unplugged(void)
+{
+    for (int n = 0; n < cluster_shape()->nodes; n++) {
+        if (cluster_process(n) != NULL && !network_is_attached(n))
+            return true;
+    }
+    return false;
+}
+
 static void note_failure(struct node_record *r, bool has_said_so)
 {
     int64_t now = clock_now();
 
-    r->has_left = has_said_so && now > judge.now.split_until + AFTER_SPLIT_NS &&
+    r->has_left = has_said_so && !is_any_unplugged() &&
+                  now > judge.now.split_until + AFTER_SPLIT_NS &&
                   now > judge.now.returned_at + START_NS;
     if (r->has_left)
         return;
