@@ -619,8 +619,12 @@ static void hear_wanting(struct step *s, const struct handover_heard *h)
 {
     struct handover_fsm *f = s->f;
 
-    if (h->stance >= STANCE_ENDS ||
-        (h->stance == STANCE_WANTS && h->age == VIEW_NEWER && f->is_exclusive)) {
+    if (h->stance == STANCE_WANTS && f->is_exclusive && !is_elected(f) &&
+        h->from == f->wish.elected) {
+        forget_peer(f);
+        enter(s, HANDOVER_WATCHING, WATCH_NS); /* that node knows by now */
+    } else if (h->stance >= STANCE_ENDS ||
+               (h->stance == STANCE_WANTS && h->age == VIEW_NEWER && f->is_exclusive)) {
         f->was_announced = f->was_announced || h->stance >= STANCE_ENDS;
         if (h->from == f->peer || h->stance > f->peer_stance)
             note_peer(f, h);

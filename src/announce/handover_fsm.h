@@ -12,6 +12,8 @@
  *   IDLE      another node is elected; this one is second    WATCHING
  *   WATCHING  after 2 s, the elected node has it or wants it IDLE
  *   WATCHING  it does not, and its view is not newer         ASKING    ask all speakers
+ *   ASKING,   the elected node wants it after all            WATCHING
+ *   WAITING
  *   ASKING    no node announces it, or time is up            WAITING
  *   ASKING    a node offers it; with steady placement, when  WAITING
  *             all have replied
