@@ -486,6 +486,8 @@ static void on_accusation(struct gossip *g, uint8_t type, struct rd *body)
         g->dropped[GOSSIP_DROP_MALFORMED]++;
     else if (type == GOSSIP_SUSPECT)
         gossip_on_suspect(g, &a);
+    else if (str_eq(a.node.s, a.from.s))
+        gossip_on_dead(g, &a);
     else
         gossip_on_dead_report(g, &a);
 }

@@ -603,15 +603,15 @@ void gossip_on_suspect(struct gossip *g, const struct gossip_accusation *a)
 
 /*
  * The report of a death follows seconds after the suspicion. If it comes without one, the reporter
- * was probably cut off itself. Unlike memberlist, we first give the member a moment to refute it.
+ * was probably cut off itself. A farewell in its member list may be that of a former process.
+ * Unlike memberlist, we first give the member a moment to refute either.
  */
 void gossip_on_dead_report(struct gossip *g, const struct gossip_accusation *a)
 {
     struct member *m = gossip_find(g, a->node.s);
     int64_t wait_ns = g->options.profile.gossip_interval_ns;
 
-    if (m == NULL || m == g->me || m->state != GOSSIP_IS_ALIVE || a->incarnation < m->incarnation ||
-        str_eq(a->node.s, a->from.s)) {
+    if (m == NULL || m == g->me || m->state != GOSSIP_IS_ALIVE || a->incarnation < m->incarnation) {
         gossip_on_dead(g, a);
         return;
     }
@@ -650,10 +650,13 @@ void gossip_on_dead(struct gossip *g, const struct gossip_accusation *a)
 static void suspicion_fire(struct gossip *g, struct member *m)
 {
     struct gossip_accusation a = {.incarnation = m->incarnation};
+    bool has_left = str_eq(m->suspicion->from[0], m->name);
+    const char *from = has_left ? m->name : g->me->name;
 
-    gossip_tell(g, GOSSIP_TELL_FAILED, m->name, m->addr)->count = m->suspicion->confirmations;
+    if (!has_left)
+        gossip_tell(g, GOSSIP_TELL_FAILED, m->name, m->addr)->count = m->suspicion->confirmations;
     memcpy(a.node.s, m->name, strlen(m->name) + 1);
-    memcpy(a.from.s, g->me->name, strlen(g->me->name) + 1);
+    memcpy(a.from.s, from, strlen(from) + 1);
     gossip_on_dead(g, &a);
 }
 

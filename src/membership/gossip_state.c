@@ -167,7 +167,7 @@ static void merge_state(struct gossip *g, const struct gossip_record *s)
         gossip_on_suspect(g, &a);
         return;
     case GOSSIP_HAS_LEFT:
-        gossip_on_dead(g, &a);
+        gossip_on_dead_report(g, &a);
         return;
     default: /* from a later version */
         return;

@@ -525,8 +525,10 @@ static void merges(void **state)
     assert_int_equal(exchange(f, states, 3), 5);
     assert_int_equal(view(f, 1).state, GOSSIP_IS_SUSPECT);
     assert_int_equal(view(f, 2).state, GOSSIP_IS_SUSPECT); /* not dead: it may refute */
-    assert_int_equal(view(f, 3).state, GOSSIP_HAS_LEFT);
+    assert_int_equal(view(f, 3).state, GOSSIP_IS_SUSPECT); /* the farewell may be an old one */
     assert_int_equal(view(f, 4).state, GOSSIP_IS_ALIVE);
+    run(f, 200 * NS_PER_MS);
+    assert_int_equal(view(f, 3).state, GOSSIP_HAS_LEFT);
     tear_down(f);
 }
 
