@@ -531,6 +531,15 @@ static int tier_of(enum handover_stance stance)
     return stance < STANCE_KEEPS ? (int)stance : STANCE_KEEPS;
 }
 
+/* A node that was cut off may have caught up with the objects sooner than another. That counts only
+ * if it has concluded from them that the other one cannot serve. */
+static bool view_decides(const struct handover_heard *h, enum handover_stance ours)
+{
+    if (h->age == VIEW_OLDER)
+        return h->own_company >= h->company || ours == STANCE_TAKES;
+    return h->age == VIEW_NEWER && (h->company >= h->own_company || h->stance == STANCE_TAKES);
+}
+
 /*
  * Two nodes announce the address. Both evaluate this with the same values, and one of them comes
  * first: the one that wants to keep it; has the newer view; has just taken it over; was on the
@@ -542,7 +551,7 @@ static bool comes_first(const struct step *s, const struct handover_heard *h)
 
     if (tier_of(ours) != tier_of(h->stance))
         return tier_of(ours) > tier_of(h->stance);
-    if (h->age != VIEW_SAME)
+    if (view_decides(h, ours))
         return h->age == VIEW_OLDER;
     if ((ours == STANCE_TAKES) != (h->stance == STANCE_TAKES))
         return ours == STANCE_TAKES;
