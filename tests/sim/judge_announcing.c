@@ -52,6 +52,7 @@ static struct {
     int wishes[SERVICES];     /* 1 + the node that a user last made the home; 0: none */
     bool is_wished[SERVICES]; /* the annotation is still the user's */
     int64_t wish_ended_at[SERVICES];
+    int64_t wished_at[SERVICES][NODES_MAX]; /* also if another wish followed at once */
     int64_t kind_changed_at[OBJECT_KINDS];
     int64_t forced_until[NODES_MAX]; /* it was drained by force */
 } state;
@@ -201,6 +202,8 @@ static void on_service(const struct api_change *c, const struct service_facts *w
             state.wishes[service] = 1 + index_of_name(home, NODES_MAX);
         else
             state.wish_ended_at[service] = clock_now();
+        if (c->author == NULL && state.wishes[service] > 0 && state.wishes[service] <= NODES_MAX)
+            state.wished_at[service][state.wishes[service] - 1] = clock_now();
         state.is_wished[service] = c->author == NULL && home != NULL;
     }
     if (is_edited)
@@ -415,6 +418,8 @@ static bool has_cause(const struct look *l, int from, int to)
         has_changed(l, from, since))
         return true;
     if (wished == to && (state.is_wished[service] || state.wish_ended_at[service] >= since))
+        return true;
+    if (state.valid.is_steady && state.wished_at[service][to] >= since)
         return true;
     if (wished >= 0 && wished != to && r->answered_at[wished] > l->now - FAILOVER_NS &&
         has_changed(l, wished, since))
