@@ -75,7 +75,8 @@
  *                   addresses, of any node. A split changes     for one address of two.
  *                   its nodes. A cause lasts while X or Y is    X or Y may have seen edits in the
  *                   behind, or a node is unnoticed.             wrong order, or began at once.
- *                                                               Y is the home, and split off.
+ *                                                               Y is split off.
+ *                                                               Only X and Y run after a split.
  *                                                               The node of a user's wish began in
  *                                                               between, and changed at once.
  *   N3-unfit        A node begins to announce while it is not   Unclear; it is behind. For going

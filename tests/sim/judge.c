@@ -192,8 +192,10 @@ static void look_at_link(int n)
     struct circumstances *c = &judge.now;
     struct node_record *r = &judge.nodes[n];
     bool is_alone = (c->healthy & ~NODE_BIT(n)) == 0;
+    bool is_one_of_two =
+        __builtin_popcount(c->running & ~c->leaving) == 2 && clock_now() < c->split_until;
 
-    c->nodes[n].alone_at = is_alone ? clock_now() : c->nodes[n].alone_at;
+    c->nodes[n].alone_at = is_alone || is_one_of_two ? clock_now() : c->nodes[n].alone_at;
     r->is_unaware = network_host(n)->unplugged > 0 ||
                     (r->is_unaware && is_alone && (c->held & ~NODE_BIT(n)) == 0);
     c->nodes[n].unplugged_at = r->is_unaware ? clock_now() : c->nodes[n].unplugged_at;

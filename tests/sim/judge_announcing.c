@@ -400,13 +400,6 @@ static bool may_be_reordered(const struct look *l, int node)
                       state.kind_changed_at[OBJ_L2_ADVERTISEMENT]) >= l->c->nodes[node].view_from;
 }
 
-static bool is_home(int service, int node)
-{
-    const char *home = json_annotation(facts()->services[service].object->json, ANNOTATION_HOME);
-
-    return home != NULL && index_of_name(home, NODES_MAX) == node;
-}
-
 static bool has_cause(const struct look *l, int from, int to)
 {
     const struct record *r = l->record;
@@ -438,7 +431,7 @@ static bool has_cause(const struct look *l, int from, int to)
         return true;
     if (r->owner_since > l->now - LOOK_NS && has_changed(l, to, since))
         return true; /* both began at once */
-    if (l->now < l->c->split_until && has_changed(l, to, since) && is_home(service, to))
+    if (l->now < l->c->split_until && has_changed(l, to, since))
         return true;
     if (l->c->nodes[from].alone_at >= since && has_changed(l, to, since))
         return true;
