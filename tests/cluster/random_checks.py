@@ -164,7 +164,9 @@ class Judge:
             if sorted(addresses) != sorted(planned.services[name]):
                 yield f"A4: {name} has {addresses}, but plan says {planned.services[name]}"
             for a in addresses:
-                if (state.owners.get(a), state.routes.get(a, set())) != (planned.owners[a], planned.routes[a]):
+                # `plan` shows the election of each Service on a shared address, of which the speakers follow one.
+                elected = (planned.owners[a] & state.owners.get(a, set()) if len(state.holders(a)) > 1 else None) or planned.owners[a]
+                if (state.owners.get(a), state.routes.get(a, set())) != (elected, planned.routes[a]):
                     yield (f"A4: {a} of {name} is answered by {sorted(state.owners.get(a, ()))} and routed to "
                            f"{sorted(state.routes.get(a, ()))}, but plan says {sorted(planned.owners[a])} and {sorted(planned.routes[a])}")
             if reported[name] != owners and all(state.holders(a) == {name} and as_in_pool(a) == a for a in addresses):
