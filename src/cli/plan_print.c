@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `steellb plan` and `steellb check`. First changes, then the plan as text and JSON, the
- * commands. */
+/* `steellb plan` and `steellb check`: the plan as text and JSON, then the commands. */
 #include "cli/cli.h"
 #include "cli/input.h"
+#include "cli/plan_change.h"
 #include "cli/print.h"
 #include "model/json_text.h"
 #include "plan/plan.h"
@@ -12,245 +12,6 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <string.h>
-
-static json_t *string_array(const struct string_list *list)
-{
-    json_t *array = json_array();
-
-    for (size_t i = 0; i < list->count; i++)
-        json_array_append_new(array, json_text(list->items[i]));
-    return array;
-}
-
-/* Adds localPref, communities, asPathPrepend and, if there is one, the weight. `a` is for temporary
- * memory. */
-static void add_route_attributes(json_t *o, const struct bgp_route *r, struct arena *a)
-{
-    struct string_list communities = view_communities(r, a);
-
-    json_object_set_new_nocheck(o, "localPref", json_integer(r->local_pref));
-    json_object_set_new_nocheck(o, "communities", string_array(&communities));
-    json_object_set_new_nocheck(o, "asPathPrepend", json_integer(r->as_path_prepend));
-    if (r->weight != 0)
-        json_object_set_new_nocheck(o, "weight", json_integer(r->weight));
-}
-
-/* --- changes --- */
-
-static const char *change_name(const struct route_change *c)
-{
-    if (c->from == NULL)
-        return "added";
-    return c->to == NULL ? "removed" : "changed";
-}
-
-/* Collects the faults of both plans. Those of the old one are marked, since the file being checked
- * may be valid. */
-static void collect_faults(const struct diff *d, struct fault_list *ret)
-{
-    const struct fault_list *old = &d->old->faults, *new = &d->new->faults;
-
-    for (size_t i = 0; i < old->count && !d->comparable; i++) {
-        const struct fault *f = &old->items[i];
-
-        fault_add_named(ret, f->kind, f->namespace, f->name, "in the set to compare against: %s",
-                        f->message);
-    }
-    for (size_t i = 0; i < new->count; i++) {
-        const struct fault *f = &new->items[i];
-
-        fault_add_named(ret, f->kind, f->namespace, f->name, "%s", f->message);
-    }
-}
-
-/* --- changes as JSON --- */
-
-static json_t *name_or_null(const char *name)
-{
-    return name != NULL ? json_text(name) : json_null();
-}
-
-static json_t *addresses_json(const struct diff *d)
-{
-    json_t *array = json_array();
-
-    for (size_t i = 0; i < d->address_count; i++) {
-        const struct address_change *c = &d->addresses[i];
-        json_t *o = json_object();
-
-        report_json_put(o, "namespace", c->namespace);
-        report_json_put(o, "name", c->name);
-        json_object_set_new_nocheck(o, "from", report_json_ips(c->from, c->from_count));
-        json_object_set_new_nocheck(o, "to", report_json_ips(c->to, c->to_count));
-        json_array_append_new(array, o);
-    }
-    return array;
-}
-
-static json_t *owners_json(const struct diff *d)
-{
-    json_t *array = json_array();
-
-    for (size_t i = 0; i < d->owner_count; i++) {
-        const struct owner_change *c = &d->owners[i];
-        json_t *o = json_object();
-
-        report_json_put(o, "namespace", c->namespace);
-        report_json_put(o, "name", c->name);
-        report_json_put(o, "address", ip_format(c->address).s);
-        json_object_set_new_nocheck(o, "from", name_or_null(c->from));
-        json_object_set_new_nocheck(o, "to", name_or_null(c->to));
-        json_array_append_new(array, o);
-    }
-    return array;
-}
-
-static json_t *attributes_or_null(const struct bgp_route *r, struct arena *a)
-{
-    json_t *o;
-
-    if (r == NULL)
-        return json_null();
-    o = json_object();
-    add_route_attributes(o, r, a);
-    return o;
-}
-
-static json_t *route_change_json(const struct route_change *c, struct arena *a)
-{
-    const struct bgp_route *r = c->to != NULL ? c->to : c->from;
-    json_t *o = json_object();
-
-    report_json_put(o, "change", change_name(c));
-    report_json_put(o, "node", c->node);
-    report_json_put(o, "peer", r->peer->name);
-    report_json_put(o, "prefix", prefix_format(r->prefix).s);
-    json_object_set_new_nocheck(o, "from", attributes_or_null(c->from, a));
-    json_object_set_new_nocheck(o, "to", attributes_or_null(c->to, a));
-    return o;
-}
-
-static void diff_print_json(FILE *out, const struct diff *d, const struct fault_list *assumed)
-{
-    CLEANUP(fault_list_done) struct fault_list faults = {0};
-
-    collect_faults(d, &faults);
-    fputs("{\"kind\": \"PlanDiff\", \"version\": 1,\n\"faults\": ", out);
-    report_json_dump_take(out, report_json_faults(&faults));
-    fputs(",\n\"warnings\": ", out);
-    report_json_dump_take(out, report_json_faults(&d->warnings));
-    report_json_assumed(out, assumed);
-    fputs(",\n\"addresses\": ", out);
-    report_json_dump_take(out, addresses_json(d));
-    fputs(",\n\"owners\": ", out);
-    report_json_dump_take(out, owners_json(d));
-    fputs(",\n\"routes\": [", out);
-    for (size_t i = 0; i < d->route_count; i++) {
-        fputs(i > 0 ? ",\n" : "\n", out);
-        report_json_dump_take(out, route_change_json(&d->routes[i], d->arena));
-    }
-    fputs("]}\n", out);
-}
-
-/* --- changes as text --- */
-
-static void address_line(struct text *t, const struct address_change *c)
-{
-    if (c->from_count == 0) {
-        text_add(t, "gets ");
-        text_add_ips(t, c->to, c->to_count);
-        return;
-    }
-    text_add_ips(t, c->from, c->from_count);
-    text_add(t, " -> ");
-    if (c->to_count == 0)
-        text_add(t, "no address");
-    text_add_ips(t, c->to, c->to_count);
-}
-
-static void print_addresses(const struct term *t, const struct diff *d)
-{
-    if (d->address_count > 0)
-        term_print(t, TERM_BOLD, "addresses\n");
-    for (size_t i = 0; i < d->address_count; i++) {
-        const struct address_change *c = &d->addresses[i];
-        CLEANUP(text_done) struct text line = {0};
-
-        address_line(&line, c);
-        term_print(t, c->from_count > 0 ? TERM_NOTICE : TERM_GOOD, "  %s/%s  %s\n", c->namespace,
-                   c->name, text_str(&line));
-    }
-}
-
-static void print_owners(const struct term *t, const struct diff *d)
-{
-    if (d->owner_count > 0)
-        term_print(t, TERM_BOLD, "layer 2\n");
-    for (size_t i = 0; i < d->owner_count; i++) {
-        const struct owner_change *c = &d->owners[i];
-
-        term_print(t, TERM_PLAIN, "  %s/%s  %s: %s -> %s\n", c->namespace, c->name,
-                   ip_format(c->address).s, c->from != NULL ? c->from : "none",
-                   c->to != NULL ? c->to : "none");
-    }
-}
-
-static void print_unannounced(const struct term *t, const struct diff *d)
-{
-    if (d->unannounced_count > 0)
-        term_print(t, TERM_BOLD, "no longer announced\n");
-    for (size_t i = 0; i < d->unannounced_count; i++) {
-        const struct address_of_service *c = &d->unannounced[i];
-
-        term_print(t, TERM_BAD, "  %s/%s  %s\n", c->namespace, c->name, ip_format(c->address).s);
-    }
-}
-
-static void print_changed_routes(const struct term *t, const struct diff *d)
-{
-    if (d->route_count > 0)
-        term_print(t, TERM_BOLD, "routes\n");
-    for (size_t i = 0; i < d->route_count; i++) {
-        const struct route_change *c = &d->routes[i];
-        const struct bgp_route *shown = c->from != NULL ? c->from : c->to;
-        CLEANUP(text_done) struct text line = {0};
-
-        view_route_text(&line, shown);
-        if (c->from != NULL && c->to != NULL) {
-            text_add(&line, " -> ");
-            view_route_text(&line, c->to);
-        }
-        term_print(t, TERM_PLAIN, "  %s  %s to %s: %s\n", change_name(c), c->node,
-                   shown->peer->name, text_str(&line));
-    }
-}
-
-static void diff_print_text(const struct term *t, const struct diff *d,
-                            const struct fault_list *assumed)
-{
-    CLEANUP(fault_list_done) struct fault_list faults = {0};
-
-    collect_faults(d, &faults);
-    report_faults(t, &faults);
-    report_warnings(t, &d->warnings);
-    report_assumed(t, assumed);
-    if (!d->comparable) {
-        term_print(t, TERM_PLAIN,
-                   "A configuration with faults replaces nothing, so nothing is compared.\n");
-        return;
-    }
-    print_addresses(t, d);
-    print_owners(t, d);
-    print_changed_routes(t, d);
-    print_unannounced(t, d);
-    if (d->address_count + d->owner_count + d->route_count == 0)
-        term_print(t, TERM_PLAIN, "nothing changes\n");
-    if (d->disturbs)
-        term_print(t, TERM_BAD,
-                   d->unannounced_count > 0
-                       ? "An address that is in use would move, vanish or not be announced.\n"
-                       : "An address that is in use would move or vanish.\n");
-}
 
 /* --- the plan as text --- */
 
@@ -525,8 +286,8 @@ static json_t *layer2_entry(const struct view *v, struct ip address, struct aren
     report_json_put(o, "address", ip_format(address).s);
     if (owner != NULL)
         report_json_put(o, "node", owner);
-    json_object_set_new_nocheck(o, "advertisements", string_array(&names));
-    json_object_set_new_nocheck(o, "interfaces", string_array(&interfaces));
+    json_object_set_new_nocheck(o, "advertisements", report_json_strings(&names));
+    json_object_set_new_nocheck(o, "interfaces", report_json_strings(&interfaces));
     for (size_t i = 0; i < v->l2->candidate_count; i++)
         json_array_append_new(nodes, candidate_json(v, i));
     json_object_set_new_nocheck(o, "nodes", nodes);
@@ -555,7 +316,7 @@ static json_t *bgp_json(const struct view *v, struct arena *a)
         report_json_put(o, "node", v->nodes[r->node]);
         report_json_put(o, "peer", r->peer->name);
         report_json_put(o, "prefix", prefix_format(r->prefix).s);
-        add_route_attributes(o, r, a);
+        report_json_route(o, r, a);
         json_array_append_new(array, o);
     }
     return array;

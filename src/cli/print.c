@@ -215,6 +215,26 @@ json_t *report_json_ips(const struct ip *ips, size_t count)
     return array;
 }
 
+json_t *report_json_strings(const struct string_list *list)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < list->count; i++)
+        json_array_append_new(array, json_text(list->items[i]));
+    return array;
+}
+
+void report_json_route(json_t *o, const struct bgp_route *r, struct arena *a)
+{
+    struct string_list communities = view_communities(r, a);
+
+    json_object_set_new_nocheck(o, "localPref", json_integer(r->local_pref));
+    json_object_set_new_nocheck(o, "communities", report_json_strings(&communities));
+    json_object_set_new_nocheck(o, "asPathPrepend", json_integer(r->as_path_prepend));
+    if (r->weight != 0)
+        json_object_set_new_nocheck(o, "weight", json_integer(r->weight));
+}
+
 static int add_piece(const char *piece, size_t len, void *arg)
 {
     text_add_n(arg, piece, len);

@@ -14,6 +14,7 @@
 #include "base/macro.h"
 #include "base/text.h"
 #include "model/fault.h"
+#include "plan/plan.h"
 
 struct term {
     FILE *out;
@@ -61,6 +62,10 @@ void report_warnings(const struct term *t, const struct fault_list *warnings);
 void report_json_put(json_t *object, const char *key, const char *s);
 json_t *report_json_faults(const struct fault_list *list);
 json_t *report_json_ips(const struct ip *ips, size_t count);
+json_t *report_json_strings(const struct string_list *list);
+/* Adds localPref, communities, asPathPrepend and, if there is one, the weight. `a` is for temporary
+ * memory. */
+void report_json_route(json_t *o, const struct bgp_route *r, struct arena *a);
 
 /* Prints a value as json_dumpf does, with all control characters in its strings escaped. */
 void report_json_dump(FILE *out, const json_t *value, size_t flags);
