@@ -36,6 +36,49 @@ static json_t *name_or_null(const char *name)
     return name != NULL ? json_text(name) : json_null();
 }
 
+static const char *edit_name(const struct object_edit *e)
+{
+    return e->is_added ? "added" : e->is_removed ? "removed" : "changed";
+}
+
+static json_t *edit_json(const struct object_edit *e)
+{
+    json_t *o = json_object(), *fields = json_array();
+
+    report_json_put(o, "change", edit_name(e));
+    report_json_put(o, "kind", object_kind_name(e->kind));
+    report_json_put(o, "name", e->name);
+    for (size_t i = 0; i < e->field_count; i++) {
+        json_t *field = json_object();
+
+        report_json_put(field, "field", e->fields[i].field);
+        json_object_set_new_nocheck(field, "from", name_or_null(e->fields[i].from));
+        json_object_set_new_nocheck(field, "to", name_or_null(e->fields[i].to));
+        json_array_append_new(fields, field);
+    }
+    json_object_set_new_nocheck(o, "fields", fields);
+    return o;
+}
+
+static json_t *edits_json(const struct diff *d)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < d->edits.count; i++)
+        json_array_append_new(array, edit_json(&d->edits.items[i]));
+    return array;
+}
+
+static void print_unless_empty(FILE *out, const char *key, json_t *array_take)
+{
+    CLEANUP(json_decrefp) json_t *array = array_take;
+
+    if (json_array_size(array) == 0)
+        return;
+    fprintf(out, ",\n\"%s\": ", key);
+    report_json_dump(out, array, 0);
+}
+
 static json_t *addresses_json(const struct diff *d)
 {
     json_t *array = json_array();
@@ -106,6 +149,7 @@ void diff_print_json(FILE *out, const struct diff *d, const struct fault_list *a
     fputs(",\n\"warnings\": ", out);
     report_json_dump_take(out, report_json_faults(&d->warnings));
     report_json_assumed(out, assumed);
+    print_unless_empty(out, "configuration", edits_json(d));
     fputs(",\n\"addresses\": ", out);
     report_json_dump_take(out, addresses_json(d));
     fputs(",\n\"owners\": ", out);
@@ -119,6 +163,31 @@ void diff_print_json(FILE *out, const struct diff *d, const struct fault_list *a
 }
 
 /* --- as text --- */
+
+static void print_edit(const struct term *t, const struct object_edit *e)
+{
+    term_print(t, TERM_PLAIN, "  %s  %s %s\n", edit_name(e), object_kind_name(e->kind), e->name);
+    for (size_t i = 0; i < e->field_count; i++) {
+        const struct field_edit *f = &e->fields[i];
+        CLEANUP(text_done) struct text line = {0};
+
+        text_add_printable(&line, f->from != NULL ? f->from : e->is_added ? f->to : "none");
+        if (!e->is_added && !e->is_removed) {
+            text_add(&line, " -> ");
+            text_add_printable(&line, f->to != NULL ? f->to : "none");
+        }
+        term_print(t, TERM_DIM, "    %s:", f->field);
+        term_print(t, TERM_PLAIN, " %s\n", text_str(&line));
+    }
+}
+
+static void print_edits(const struct term *t, const struct diff *d)
+{
+    if (d->edits.count > 0)
+        term_print(t, TERM_BOLD, "configuration\n");
+    for (size_t i = 0; i < d->edits.count; i++)
+        print_edit(t, &d->edits.items[i]);
+}
 
 static void address_line(struct text *t, const struct address_change *c)
 {
@@ -204,12 +273,17 @@ void diff_print_text(const struct term *t, const struct diff *d, const struct fa
                    "A configuration with faults replaces nothing, so nothing is compared.\n");
         return;
     }
+    print_edits(t, d);
     print_addresses(t, d);
     print_owners(t, d);
     print_changed_routes(t, d);
     print_unannounced(t, d);
     if (d->address_count + d->owner_count + d->route_count == 0)
-        term_print(t, TERM_PLAIN, "nothing changes\n");
+        term_print(t, TERM_PLAIN, "%s\n",
+                   d->edits.count == 0 ? "nothing changes"
+                   : d->old->is_cluster
+                       ? "No address or route of a Service changes."
+                       : "No address or route of a Service in these files changes.");
     if (d->disturbs)
         term_print(t, TERM_BAD,
                    d->unannounced_count > 0

@@ -303,8 +303,10 @@ void diff_compute(struct diff *ret, const struct plan *old, const struct plan *n
 
     d.comparable = new->cfg != NULL && (is_old_good || is_cluster);
     compare_warnings(&d);
-    if (d.comparable)
+    if (d.comparable) {
+        d.edits = edits_between(old, new, d.arena);
         compare_services(&d);
+    }
     if (d.comparable && is_old_good)
         compare_routes(&d);
     else if (d.comparable)

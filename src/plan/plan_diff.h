@@ -4,6 +4,7 @@
 
 #include "model/fault.h"
 #include "plan/plan.h"
+#include "plan/plan_edits.h"
 
 /* Sets of addresses; either may be empty. */
 struct address_change {
@@ -37,6 +38,7 @@ struct diff {
     const struct plan *old, *new;
     bool comparable; /* neither plan has faults, except that a cluster's old one may */
     bool disturbs;   /* an address in use moves, is lost or no longer announced */
+    struct edits edits;
     struct address_change *addresses;
     size_t address_count, address_cap;
     struct owner_change *owners;

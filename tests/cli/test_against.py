@@ -8,7 +8,7 @@ EMPTY = {"addresses": [], "owners": [], "routes": []}
 def changes(result):
     diff = result.json
     assert (diff["kind"], diff["version"]) == ("PlanDiff", 1)
-    assert set(diff) == {"kind", "version", "faults", "warnings", *EMPTY}
+    assert set(diff) - {"configuration"} == {"kind", "version", "faults", "warnings", *EMPTY}
     return {key: diff[key] for key in EMPTY}
 
 
@@ -203,3 +203,51 @@ def test_unreadable(steellb, write, tmp_path):
     result = steellb("plan", "-f", good, "--against", tmp_path / "absent.yaml")
     assert (result.status, result.out) == (2, "")
     assert "absent.yaml" in result.err
+
+
+def edits(result):
+    return {(e["change"], e["kind"], e["name"]): {f["field"]: (f["from"], f["to"]) for f in e["fields"]}
+            for e in result.json.get("configuration", ())}
+
+
+def test_an_edit_of_the_configuration_is_shown_without_any_service(steellb, write):
+    selector = {"matchLabels": {"zone": "a"}, "matchExpressions": [{"key": "rack", "operator": "In", "values": ["1", "2"]}]}
+    steady = l2(nodeSelectors=[selector])
+    steady["metadata"]["annotations"] = {"steellb.io/placement": "steady", "other.example/note": "ignored"}
+    old = write("old.yaml", pool("home", "192.0.2.0/29"), l2(), bgp(), peer("tor", "198.18.0.1", holdTime="90s"))
+    new = write("new.yaml", pool("home", "192.0.2.128/29", serviceAllocation={"priority": 5}), steady, peer("tor", "198.18.0.1"),
+                pool("more", "192.0.2.64/29", autoAssign=False))
+    result = compare(steellb, old, new)
+    assert (result.status, changes(result)) == (0, EMPTY)
+    assert edits(result) == {
+        ("changed", "IPAddressPool", "home"): {"spec.addresses": ("[192.0.2.0/29]", "[192.0.2.128/29]"),
+                                               "spec.serviceAllocation": (None, "present"), "spec.serviceAllocation.priority": (None, "5")},
+        ("added", "IPAddressPool", "more"): {"spec.addresses": (None, "[192.0.2.64/29]"), "spec.autoAssign": (None, "false")},
+        ("changed", "L2Advertisement", "lan"): {
+            "annotation steellb.io/placement": (None, "steady"),
+            "spec.nodeSelectors": (None, "[{matchLabels: {zone: a}, matchExpressions: [{key: rack, operator: In, values: [1, 2]}]}]")},
+        ("removed", "BGPAdvertisement", "routed"): {},
+        ("changed", "BGPPeer", "tor"): {"spec.holdTime": ("1m30s", None)}}
+    text = steellb("plan", "-f", new, "--against", old).out
+    assert "  changed  IPAddressPool home\n    spec.addresses: [192.0.2.0/29] -> [192.0.2.128/29]\n" in text
+    assert "nothing changes" not in text
+
+
+def test_defaults_that_the_api_server_adds_are_no_edit(steellb, write):
+    old = write("old.yaml", pool("home", "192.0.2.0/29"), bgp(), peer("tor", "198.18.0.1"))
+    new = write("new.yaml", pool("home", "192.0.2.0/29", autoAssign=True, avoidBuggyIPs=False),
+                bgp(aggregationLength=32, aggregationLengthV6=128), peer("tor", "198.18.0.1", peerPort=179, passwordSecret={}))
+    assert steellb("plan", "-f", new, "--against", old).out == "nothing changes\n"
+
+
+def test_a_change_of_a_password_is_shown_without_the_password(steellb, write):
+    def objects(password):
+        return [peer("plain", "198.18.0.1", password=password), peer("safe", "198.18.0.2", passwordSecret={"name": "bgp"}),
+                {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "bgp", "namespace": "metallb-system"},
+                 "type": "kubernetes.io/basic-auth", "stringData": {"password": password}}]
+
+    result = compare(steellb, write("old.yaml", *objects("sesame")), write("new.yaml", *objects("simsim")))
+    assert edits(result) == {("changed", "BGPPeer", "plain"): {"spec.password": ("a password", "another password")},
+                             ("changed", "BGPPeer", "safe"): {"spec.passwordSecret": ("a password", "another password")}}
+    added = compare(steellb, write("none.yaml", l2()), write("new.yaml", *objects("simsim")))
+    assert "sesame" not in result.out and "simsim" not in result.out + added.out

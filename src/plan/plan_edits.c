@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "plan/plan_edits.h"
+
+#include "model/settings.h"
+
+#include <string.h>
+
+struct comparison {
+    const struct plan *old, *new;
+    struct arena *arena;
+    struct edits edits;
+};
+
+static void compare_field(const struct comparison *c, struct object_edit *e, struct field_edit f)
+{
+    /* `kubectl apply` leaves the labels that other tools have added. */
+    bool stays = c->old->is_cluster && f.to == NULL &&
+                 strncmp(f.field, SETTING_LABEL, strlen(SETTING_LABEL)) == 0;
+
+    if (str_eq(f.from, f.to) || stays)
+        return;
+    if (str_eq(f.field, SETTING_PASSWORD)) {
+        f.to = f.to == NULL ? NULL : f.from == NULL ? "a password" : "another password";
+        f.from = f.from == NULL ? NULL : "a password";
+    }
+    e->fields[e->field_count++] = f;
+}
+
+/* Of a cluster, the Secrets are not known. */
+static bool has_other_secret(const struct comparison *c, const struct object *peer)
+{
+    const char *name = peer->peer.secret_name;
+    const struct object *x = store_find(c->old->store, OBJ_SECRET, c->old->namespace, name);
+    const struct object *y = store_find(c->new->store, OBJ_SECRET, c->new->namespace, name);
+
+    return !c->old->is_cluster && x != NULL && y != NULL &&
+           !str_eq(x->secret.password, y->secret.password);
+}
+
+/* One of `before` and `after` may be NULL; `o` is one that is not. */
+static void compare_objects(struct comparison *c, const struct object *o,
+                            const struct object *before, const struct object *after)
+{
+    struct label_set x = before != NULL ? settings_of(before, c->arena) : (struct label_set){0};
+    struct label_set y = after != NULL ? settings_of(after, c->arena) : (struct label_set){0};
+    struct object_edit e = {
+        .kind = o->kind,
+        .name = o->meta.name,
+        .is_added = before == NULL,
+        .is_removed = after == NULL,
+        .fields = arena_calloc(c->arena, x.count + y.count + 1, sizeof(*e.fields)),
+    };
+
+    for (size_t i = 0, k = 0; i < x.count || k < y.count;) {
+        int order = i == x.count ? 1 : k == y.count ? -1 : strcmp(x.items[i].key, y.items[k].key);
+
+        compare_field(c, &e,
+                      (struct field_edit){order <= 0 ? x.items[i].key : y.items[k].key,
+                                          order <= 0 ? x.items[i].value : NULL,
+                                          order >= 0 ? y.items[k].value : NULL});
+        i += order <= 0;
+        k += order >= 0;
+    }
+    if (o->kind == OBJ_BGP_PEER && before != NULL && after != NULL && has_other_secret(c, o))
+        e.fields[e.field_count++] =
+            (struct field_edit){"spec.passwordSecret", "a password", "another password"};
+    if (e.is_added || e.is_removed || e.field_count > 0)
+        c->edits.items[c->edits.count++] = e;
+}
+
+/* The objects of MetalLB's namespace, which are adjacent. */
+static struct object_list in_effect(const struct plan *p, enum object_kind kind)
+{
+    struct object_list list = store_list(p->store, kind);
+
+    for (; list.count > 0 && !str_eq(list.items[0]->meta.namespace, p->namespace); list.count--)
+        list.items++;
+    while (list.count > 0 && !str_eq(list.items[list.count - 1]->meta.namespace, p->namespace))
+        list.count--;
+    return list;
+}
+
+static void compare_kind(struct comparison *c, enum object_kind kind)
+{
+    struct object_list x = in_effect(c->old, kind), y = in_effect(c->new, kind);
+
+    for (size_t i = 0, k = 0; i < x.count || k < y.count;) {
+        int order = i == x.count   ? 1
+                    : k == y.count ? -1
+                                   : strcmp(x.items[i]->meta.name, y.items[k]->meta.name);
+
+        compare_objects(c, order < 0 ? x.items[i] : y.items[k], order <= 0 ? x.items[i] : NULL,
+                        order >= 0 ? y.items[k] : NULL);
+        i += order <= 0;
+        k += order >= 0;
+    }
+}
+
+struct edits edits_between(const struct plan *old, const struct plan *new, struct arena *a)
+{
+    struct comparison c = {.old = old, .new = new, .arena = a};
+    size_t room = 0;
+
+    for (enum object_kind k = 0; object_kind_is_config(k); k++)
+        room += in_effect(old, k).count + in_effect(new, k).count;
+    c.edits.items = arena_calloc(a, room, sizeof(*c.edits.items));
+    for (enum object_kind k = 0; object_kind_is_config(k); k++)
+        compare_kind(&c, k);
+    return c.edits;
+}
