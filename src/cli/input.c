@@ -114,6 +114,7 @@ static struct plan_options options_of_cluster(const struct input *in,
 
     how.namespace = in->namespace;
     how.is_listed = in->is_listed;
+    how.unrendered = in->manifest.unrendered;
     for (size_t i = 0; i < pods.count; i++) {
         const struct string_list *args = &pods.items[i]->pod.args;
         const char *lb_class, *ignore;
@@ -145,6 +146,7 @@ static void evaluate_files(struct input *in, const struct plan_options *options,
 
     how.namespace = in->manifest.namespace;
     how.held_from = held_from;
+    how.unrendered = in->manifest.unrendered;
     in->plan = plan_new(in->manifest.store, &how, &in->manifest.faults, &in->manifest.warnings);
 }
 

@@ -69,14 +69,42 @@ static json_t *edits_json(const struct diff *d)
     return array;
 }
 
-static void print_unless_empty(FILE *out, const char *key, json_t *array_take)
+static json_t *ip_or_null(struct ip ip)
 {
-    CLEANUP(json_decrefp) json_t *array = array_take;
+    return name_or_null(ip.family != IP_NONE ? ip_format(ip).s : NULL);
+}
 
-    if (json_array_size(array) == 0)
-        return;
-    fprintf(out, ",\n\"%s\": ", key);
-    report_json_dump(out, array, 0);
+static json_t *requests_json(const struct unrendered_diff *d)
+{
+    static const char *const outcomes[] = {
+        [REQUEST_GETS] = "gets",           [REQUEST_MOVES] = "moves",
+        [REQUEST_LOSES] = "loses",         [REQUEST_UNANNOUNCED] = "unannounced",
+        [REQUEST_POOL_GOES] = "pool-goes",
+    };
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < d->count; i++) {
+        const struct request_change *c = &d->changes[i];
+        json_t *o = json_object();
+
+        report_json_put(o, "change", outcomes[c->outcome]);
+        report_json_put(o, "source", c->source);
+        report_json_put(o, "path", c->path);
+        json_object_set_new_nocheck(o, "from", ip_or_null(c->from));
+        json_object_set_new_nocheck(o, "to", ip_or_null(c->to));
+        json_array_append_new(array, o);
+    }
+    return array;
+}
+
+/* Those that are the same as before matter only if the configuration is not. */
+static json_t *unseen_json(const struct diff *d)
+{
+    json_t *array = report_json_strings(&d->unrendered.changed);
+
+    for (size_t i = 0; d->edits.count > 0 && i < d->unrendered.same.count; i++)
+        json_array_append_new(array, json_text(d->unrendered.same.items[i]));
+    return array;
 }
 
 static json_t *addresses_json(const struct diff *d)
@@ -149,7 +177,9 @@ void diff_print_json(FILE *out, const struct diff *d, const struct fault_list *a
     fputs(",\n\"warnings\": ", out);
     report_json_dump_take(out, report_json_faults(&d->warnings));
     report_json_assumed(out, assumed);
-    print_unless_empty(out, "configuration", edits_json(d));
+    report_json_unless_empty(out, "configuration", edits_json(d));
+    report_json_unless_empty(out, "requests", requests_json(&d->unrendered));
+    report_json_unless_empty(out, "unseen", unseen_json(d));
     fputs(",\n\"addresses\": ", out);
     report_json_dump_take(out, addresses_json(d));
     fputs(",\n\"owners\": ", out);
@@ -203,9 +233,44 @@ static void address_line(struct text *t, const struct address_change *c)
     text_add_ips(t, c->to, c->to_count);
 }
 
+static void request_line(struct text *t, const struct request_change *c)
+{
+    switch (c->outcome) {
+    case REQUEST_GETS:
+        text_printf(t, "requests %s", ip_format(c->to).s);
+        break;
+    case REQUEST_MOVES:
+        text_printf(t, "%s -> %s", ip_format(c->from).s, ip_format(c->to).s);
+        break;
+    case REQUEST_LOSES:
+        text_printf(t, "%s is lost", ip_format(c->from).s);
+        break;
+    case REQUEST_UNANNOUNCED:
+        text_printf(t, "%s is no longer announced", ip_format(c->from).s);
+        break;
+    case REQUEST_POOL_GOES:
+        text_add(t, "its address is lost, since none that it can have remains in a pool");
+        break;
+    }
+    if (*c->path != '\0')
+        text_printf(t, " (%s)", c->path);
+}
+
+static void print_requests(const struct term *t, const struct unrendered_diff *d)
+{
+    for (size_t i = 0; i < d->count; i++) {
+        const struct request_change *c = &d->changes[i];
+        CLEANUP(text_done) struct text line = {0};
+
+        request_line(&line, c);
+        term_print(t, c->outcome != REQUEST_GETS ? TERM_NOTICE : TERM_GOOD, "  %s  %s\n", c->source,
+                   text_str(&line));
+    }
+}
+
 static void print_addresses(const struct term *t, const struct diff *d)
 {
-    if (d->address_count > 0)
+    if (d->address_count + d->unrendered.count > 0)
         term_print(t, TERM_BOLD, "addresses\n");
     for (size_t i = 0; i < d->address_count; i++) {
         const struct address_change *c = &d->addresses[i];
@@ -215,6 +280,7 @@ static void print_addresses(const struct term *t, const struct diff *d)
         term_print(t, c->from_count > 0 ? TERM_NOTICE : TERM_GOOD, "  %s/%s  %s\n", c->namespace,
                    c->name, text_str(&line));
     }
+    print_requests(t, &d->unrendered);
 }
 
 static void print_owners(const struct term *t, const struct diff *d)
@@ -260,6 +326,15 @@ static void print_changed_routes(const struct term *t, const struct diff *d)
     }
 }
 
+static const char *calm_words(const struct diff *d)
+{
+    if (d->edits.count + d->unrendered.changed.count == 0)
+        return "nothing changes";
+    return d->old->is_cluster && d->unrendered.changed.count == 0
+               ? "No address or route of a Service changes."
+               : "No address or route of a Service in these files changes.";
+}
+
 void diff_print_text(const struct term *t, const struct diff *d, const struct fault_list *assumed)
 {
     CLEANUP(fault_list_done) struct fault_list faults = {0};
@@ -278,12 +353,13 @@ void diff_print_text(const struct term *t, const struct diff *d, const struct fa
     print_owners(t, d);
     print_changed_routes(t, d);
     print_unannounced(t, d);
-    if (d->address_count + d->owner_count + d->route_count == 0)
-        term_print(t, TERM_PLAIN, "%s\n",
-                   d->edits.count == 0 ? "nothing changes"
-                   : d->old->is_cluster
-                       ? "No address or route of a Service changes."
-                       : "No address or route of a Service in these files changes.");
+    report_unseen(t, &d->unrendered.changed, "the effect of the change in",
+                  "render it, and compare the results");
+    if (d->edits.count > 0)
+        report_unseen(t, &d->unrendered.same, "the effect on the Services of",
+                      "`kubectl steellb plan -f` compares with those in the cluster");
+    if (d->address_count + d->owner_count + d->route_count + d->unrendered.count == 0)
+        term_print(t, TERM_PLAIN, "%s\n", calm_words(d));
     if (d->disturbs)
         term_print(t, TERM_BAD,
                    d->unannounced_count > 0

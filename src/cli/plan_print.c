@@ -13,6 +13,47 @@
 #include <jansson.h>
 #include <string.h>
 
+/* --- Services that were not rendered --- */
+
+static struct string_list unseen_names(const struct plan *e, struct arena *a)
+{
+    struct string_list names = {.count = e->unrendered != NULL ? e->unrendered->count : 0};
+
+    names.items = arena_calloc(a, names.count, sizeof(*names.items));
+    for (size_t i = 0; i < names.count; i++)
+        names.items[i] = e->unrendered->items[i].name;
+    return names;
+}
+
+static void print_unseen(const struct term *t, const struct plan *e)
+{
+    CLEANUP(arena_freep) struct arena *scratch = arena_new();
+    struct string_list names = unseen_names(e, scratch);
+
+    report_unseen(t, &names, "the Services of", "only the addresses in values were checked");
+}
+
+static void print_unseen_json(FILE *out, const struct plan *e)
+{
+    CLEANUP(arena_freep) struct arena *scratch = arena_new();
+    struct string_list names = unseen_names(e, scratch);
+
+    report_json_unless_empty(out, "unseen", report_json_strings(&names));
+}
+
+static void print_requests(const struct term *t, const struct unrendered_list *list)
+{
+    for (size_t i = 0; list != NULL && i < list->count; i++) {
+        const struct unrendered *u = &list->items[i];
+
+        for (size_t k = 0; k < u->request_count; k++) {
+            term_print(t, TERM_BOLD, "%s", u->name);
+            term_print(t, TERM_PLAIN, "  requests %s%s\n", u->requests[k].is_pool ? "pool " : "",
+                       u->requests[k].text);
+        }
+    }
+}
+
 /* --- the plan as text --- */
 
 enum { LABEL_WIDTH = 9 };
@@ -181,6 +222,8 @@ static void plan_print_text(const struct term *t, const struct input *in)
         term_print(t, TERM_PLAIN, "no Service of type LoadBalancer\n");
     for (size_t i = 0; i < e->count; i++)
         print_service_text(t, in, i);
+    print_requests(t, e->unrendered);
+    print_unseen(t, e);
 }
 
 /* --- the plan as JSON: one Service a line, so that thousands never exist as one value --- */
@@ -363,6 +406,7 @@ static void plan_print_json(FILE *out, const struct input *in)
     fputs(",\n\"warnings\": ", out);
     report_json_dump_take(out, report_json_faults(&e->warnings));
     report_json_assumed(out, &in->manifest.assumed);
+    print_unseen_json(out, e);
     fputs(",\n\"pools\": ", out);
     report_json_dump_take(out, pools_json(e));
     fputs(",\n\"services\": [", out);
@@ -390,6 +434,7 @@ static void print_json(const struct plan *e, const struct fault_list *assumed)
     fputs(",\n\"warnings\": ", stdout);
     report_json_dump_take(stdout, report_json_faults(&e->warnings));
     report_json_assumed(stdout, assumed);
+    print_unseen_json(stdout, e);
     fputs("}\n", stdout);
 }
 
@@ -401,6 +446,7 @@ static void print_text(const struct plan *e, const struct fault_list *assumed)
     report_faults(&t, &e->faults);
     report_warnings(&t, &e->warnings);
     report_assumed(&t, assumed);
+    print_unseen(&t, e);
     if (e->faults.count == 0)
         text_add(&summary, "no faults");
     else

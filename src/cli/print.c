@@ -166,17 +166,26 @@ void report_assumed(const struct term *t, const struct fault_list *assumed)
     term_print(t, TERM_PLAIN, " %s\n", text_str(&line));
 }
 
+void report_unseen(const struct term *t, const struct string_list *names, const char *what,
+                   const char *remedy)
+{
+    CLEANUP(text_done) struct text list = {0};
+
+    if (names->count == 0)
+        return;
+    text_add_names(&list, names->items, names->count);
+    term_print(t, TERM_NOTICE, "not seen:");
+    term_print(t, TERM_PLAIN, " %s %s, which %s not rendered; %s\n", what, text_str(&list),
+               names->count == 1 ? "was" : "were", remedy);
+}
+
 void report_json_assumed(FILE *out, const struct fault_list *assumed)
 {
-    json_t *array;
+    json_t *array = json_array();
 
-    if (assumed->count == 0)
-        return;
-    array = json_array();
     for (size_t i = 0; i < assumed->count; i++)
         json_array_append_new(array, json_text(assumed->items[i].message));
-    fputs(",\n\"assumed\": ", out);
-    report_json_dump_take(out, array);
+    report_json_unless_empty(out, "assumed", array);
 }
 
 void report_warnings(const struct term *t, const struct fault_list *warnings)
@@ -267,4 +276,14 @@ void report_json_dump_take(FILE *out, json_t *value)
 {
     report_json_dump(out, value, JSON_ENCODE_ANY);
     json_decref(value);
+}
+
+void report_json_unless_empty(FILE *out, const char *key, json_t *array_take)
+{
+    CLEANUP(json_decrefp) json_t *array = array_take;
+
+    if (json_array_size(array) == 0)
+        return;
+    fprintf(out, ",\n\"%s\": ", key);
+    report_json_dump(out, array, 0);
 }

@@ -56,6 +56,9 @@ void table_print(const struct term *term, const struct table *t);
 void report_faults(const struct term *t, const struct fault_list *faults);
 /* Prints all assumptions on one line, or nothing. */
 void report_assumed(const struct term *t, const struct fault_list *assumed);
+/* Prints "not seen: WHAT a, b and 3 more, which were not rendered; REMEDY", or nothing. */
+void report_unseen(const struct term *t, const struct string_list *names, const char *what,
+                   const char *remedy);
 void report_warnings(const struct term *t, const struct fault_list *warnings);
 
 /* Uses json_text, because a file name in a message may contain any bytes. */
@@ -72,5 +75,7 @@ void report_json_dump(FILE *out, const json_t *value, size_t flags);
 /* Prints a value on one line and frees it. */
 void report_json_dump_take(FILE *out, json_t *value);
 
+/* Adds `,\n"KEY": [...]` to an object that is being printed. */
+void report_json_unless_empty(FILE *out, const char *key, json_t *array_take);
 /* Adds `,\n"assumed": [sentence, ...]` to an object that is being printed, if there is any. */
 void report_json_assumed(FILE *out, const struct fault_list *assumed);

@@ -22,6 +22,7 @@
 #include "model/fault.h"
 #include "model/object.h"
 #include "model/store.h"
+#include "model/unrendered.h"
 
 #define MANIFEST_PINS_FILE "pins.yaml"
 
@@ -49,6 +50,9 @@ struct manifest {
     /* Folders for several clusters may define an object differently. `variant` selects a
      * definition, from 0 on; `definitions` is the maximum number for any object. */
     size_t variant, definitions;
+
+    const struct unrendered_list
+        *unrendered; /* of the repository, after manifest_finish; or NULL */
 
     /* Private. */
     char *ignored_kinds[MANIFEST_KINDS_SHOWN + 1]; /* distinct, in order of appearance; owned */

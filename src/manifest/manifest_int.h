@@ -3,6 +3,7 @@
 #pragma once
 
 #include <jansson.h>
+#include <string.h>
 
 #include "manifest/manifest.h"
 #include "manifest/manifest_documents.h"
@@ -63,6 +64,13 @@ static inline const char *manifest_text_at(const json_t *mapping, const char *ke
     const char *text = json_string_value(json_object_get(mapping, key));
 
     return text != NULL ? text : "";
+}
+
+static inline const char *manifest_file_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash != NULL ? slash + 1 : path;
 }
 
 bool manifest_is_endpoints(const json_t *doc);

@@ -9,6 +9,7 @@ lib_manifest = static_library('manifest',
     'manifest_file.c',
     'manifest_watch.c',
     'repository.c',
+    'repository_unrendered.c',
   ),
   dependencies: [model, libevent, threads],
   include_directories: src_inc)

@@ -268,7 +268,9 @@ static int load_resource(const struct walk *w, const char *folder, int at, const
     struct stat st;
 
     if (stat(path, &st) < 0) {
-        if (!is_remote(name))
+        if (is_remote(name))
+            repository_note_remote(w->m->repository, name);
+        else
             fault_add(&w->m->warnings, NULL, "%s: %s; its kustomization.yaml names %s", folder,
                       strerror(errno), name);
         return 0;
@@ -416,6 +418,7 @@ int repository_load_folder(struct manifest *m, const char *folder, bool recurses
     if (result < 0 || was_read(r, folder))
         return result;
     r->paths_named++;
+    r->root = arena_strdup(r->arena, folder);
     recurses = recurses || e.is_checkout;
     result = visit(&w, folder, recurses);
     if (result >= 0 && !recurses && r->object_count == objects_before) {
@@ -459,6 +462,7 @@ struct repository *repository_free(struct repository *r)
     for (size_t i = 0; i < ARRAY_SIZE(r->skipped); i++)
         free(r->skipped[i].items);
     map_done(&r->files);
+    unrendered_list_done(&r->unrendered);
     arena_free(r->arena);
     free(r);
     return NULL;
@@ -466,17 +470,10 @@ struct repository *repository_free(struct repository *r)
 
 /* --- documents --- */
 
-static const char *file_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash != NULL ? slash + 1 : path;
-}
-
 /* Files of tools that look like manifests. */
 static bool is_of_a_tool(const char *path)
 {
-    const char *name = file_name(path);
+    const char *name = manifest_file_name(path);
 
     return kustomize_is_file_name(name) || str_eq(name, "Chart.yaml") ||
            strncmp(name, "values", strlen("values")) == 0;
@@ -490,7 +487,7 @@ static bool is_no_object(const json_t *doc, const char *path)
          has_kind = *manifest_text_at(doc, "kind") != '\0';
 
     if (has_version && has_kind)
-        return kustomize_is_file_name(file_name(path));
+        return kustomize_is_file_name(manifest_file_name(path));
     return (!has_version && !has_kind) || !json_is_object(json_object_get(doc, "metadata")) ||
            is_of_a_tool(path);
 }
@@ -595,14 +592,23 @@ static void warn_placeholder(struct load *l, const json_t *doc)
                         "%s", texts[as]);
 }
 
+/* A kustomization.yaml has no object either, but is followed. */
+static void skip(struct load *l, const json_t *doc, enum skip_reason as)
+{
+    if (as == SKIP_NO_OBJECT)
+        repository_note_values(l->m->repository, l->file, doc);
+    else
+        repository_note_object(l->m->repository, doc);
+    l->skipped[as] = l->skipped[as] || !kustomize_is_file_name(manifest_file_name(l->file));
+}
+
 static bool repository_take(struct load *l, json_t *doc, unsigned line)
 {
     const struct repository *r = l->m->repository;
     enum skip_reason as = SKIP_NONE;
 
-    if (is_encrypted_secret(doc))
-        return true;
-    if (r->is_patch && (json_is_object(doc) || json_is_array(doc))) {
+    if (unrendered_is_release(doc) || is_encrypted_secret(doc) ||
+        (r->is_patch && (json_is_object(doc) || json_is_array(doc)))) {
         add_waiting(l, doc, line);
         return true;
     }
@@ -611,7 +617,7 @@ static bool repository_take(struct load *l, json_t *doc, unsigned line)
     else if (r->is_in_folder)
         as = is_layered(doc) ? mark_of(doc) : mark_in(json_object_get(doc, "kind"));
     if (as != SKIP_NONE) {
-        l->skipped[as] = true;
+        skip(l, doc, as);
         return true;
     }
     if (!r->is_in_folder && manifest_is_config(doc))
@@ -679,6 +685,8 @@ static bool can_skip(struct repository *r, const char *path)
     if (has_objects && !holds(&s, "{{"))
         return false;
     r->file_count++;
+    if (has_objects || strstr(manifest_file_name(path), "values") != NULL)
+        repository_note_bytes(r, path, &s);
     add_skipped(r, has_objects ? SKIP_TEMPLATE : SKIP_NO_OBJECT, path);
     return true;
 }
@@ -797,7 +805,8 @@ static void load_waiting(struct manifest *m)
         const struct document *d = &r->documents[i];
 
         l.file = d->file;
-        if (d->json != NULL && !manifest_is_endpoints(d->json))
+        if (d->json != NULL && !manifest_is_endpoints(d->json) && !unrendered_is_release(d->json) &&
+            !is_encrypted_secret(d->json))
             (void)load_object(&l, d->json, d->line, &err); /* faults have the error */
     }
     load_commit(&l, m);
@@ -821,6 +830,8 @@ void repository_settle(struct manifest *m)
     if (m->repository->finds_namespace)
         find_namespace(m);
     repository_choose(m);
+    repository_note_releases(m->repository);
+    m->unrendered = &m->repository->unrendered;
     load_waiting(m);
     mirror_endpoints(m);
     warn_all_skipped(m);

@@ -33,7 +33,10 @@ struct repository {
         size_t count, cap;
     } skipped[SKIP_REASONS]; /* skipped files by reason */
 
+    struct unrendered_list unrendered;
+
     /* The current input. */
+    const char *root; /* the folder that the user named, or NULL */
     bool is_in_folder, is_patch;
     int folder;
     json_t *target; /* of a patch; borrowed from the kustomization */
@@ -46,3 +49,14 @@ NODISCARD int repository_load_file(struct manifest *m, const char *path, struct 
 void repository_build(struct manifest *m);
 /* Selects one of several definitions of an object, unless they are a fault. */
 void repository_choose(struct manifest *m);
+
+/* --- repository_unrendered.c --- */
+
+void repository_note_object(struct repository *r, const json_t *doc); /* it has a placeholder */
+/* A document that is no object; ignored unless it belongs to a chart. */
+void repository_note_values(struct repository *r, const char *path, const json_t *doc);
+/* A file that cannot be parsed. */
+void repository_note_bytes(struct repository *r, const char *path, const struct input_bytes *s);
+void repository_note_remote(struct repository *r, const char *url);
+/* After repository_choose; completes the list. */
+void repository_note_releases(struct repository *r);

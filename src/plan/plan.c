@@ -6,6 +6,7 @@
 #include "ipam/kept_wire.h"
 #include "model/slip.h"
 #include "plan/plan_place.h"
+#include "plan/plan_unrendered.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -483,6 +484,7 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
     if (e->is_cluster)
         memcpy(e->is_listed, options->is_listed, sizeof(e->is_listed));
     e->lb_class = options->lb_class;
+    e->unrendered = options->unrendered;
     fault_move_all(&e->faults, faults);
     fault_move_all(&e->warnings, warnings);
     e->read_warnings = e->warnings.count;
@@ -508,6 +510,7 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
         add_known(e, options);
     decide_advise(&e->world, add_advice, &(struct advice_target){&e->warnings, options->namespace});
     decide_all(e);
+    unrendered_warn(e);
     for (size_t i = 0; i < e->count; i++) {
         if (e->services[i].addr_count > 0)
             warn_about_service(e, i);

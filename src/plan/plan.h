@@ -8,6 +8,7 @@
 #include "ipam/ipam.h"
 #include "model/fault.h"
 #include "model/store.h"
+#include "model/unrendered.h"
 #include "plan/holdings_wire.h"
 
 /* --- view: one Service of a plan with all its verdicts --- */
@@ -74,18 +75,21 @@ struct plan_options {
     /* Not NULL: the objects come from a cluster. True for each kind of which all objects were
      * read. */
     const bool *is_listed;
+
+    const struct unrendered_list *unrendered; /* or NULL; must outlive the plan */
 };
 
 /* Without a snapshot, allocations show the addresses in each status, which Services keep. */
 struct plan {
     struct arena *arena;
-    struct store *store;          /* borrowed: the objects */
-    const char *namespace;        /* of the options */
-    bool is_cluster;              /* the objects come from a cluster */
-    bool is_listed[OBJECT_KINDS]; /* in a cluster: all objects of the kind were read */
-    const char *lb_class;         /* of the options */
-    struct snapshot *cfg;         /* NULL when there are faults, and nothing was decided */
-    struct ipam *ipam;            /* NULL without a snapshot */
+    struct store *store;                      /* borrowed: the objects */
+    const char *namespace;                    /* of the options */
+    bool is_cluster;                          /* the objects come from a cluster */
+    bool is_listed[OBJECT_KINDS];             /* in a cluster: all objects of the kind were read */
+    const char *lb_class;                     /* of the options */
+    const struct unrendered_list *unrendered; /* likewise */
+    struct snapshot *cfg; /* NULL when there are faults, and nothing was decided */
+    struct ipam *ipam;    /* NULL without a snapshot */
     struct decide_world world;
 
     /* The load balancers of our class, by namespace and name, in parallel arrays. One with several

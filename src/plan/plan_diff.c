@@ -305,6 +305,8 @@ void diff_compute(struct diff *ret, const struct plan *old, const struct plan *n
     compare_warnings(&d);
     if (d.comparable) {
         d.edits = edits_between(old, new, d.arena);
+        d.unrendered = unrendered_compare(old, new, d.arena);
+        d.disturbs = d.unrendered.disturbs;
         compare_services(&d);
     }
     if (d.comparable && is_old_good)
@@ -316,6 +318,7 @@ void diff_compute(struct diff *ret, const struct plan *old, const struct plan *n
 
 void diff_done(struct diff *d)
 {
+    free(d->unrendered.changes);
     free(d->addresses);
     free(d->owners);
     free(d->unannounced);

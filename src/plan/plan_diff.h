@@ -5,6 +5,7 @@
 #include "model/fault.h"
 #include "plan/plan.h"
 #include "plan/plan_edits.h"
+#include "plan/plan_unrendered.h"
 
 /* Sets of addresses; either may be empty. */
 struct address_change {
@@ -39,6 +40,7 @@ struct diff {
     bool comparable; /* neither plan has faults, except that a cluster's old one may */
     bool disturbs;   /* an address in use moves, is lost or no longer announced */
     struct edits edits;
+    struct unrendered_diff unrendered;
     struct address_change *addresses;
     size_t address_count, address_cap;
     struct owner_change *owners;

@@ -8,7 +8,7 @@ EMPTY = {"addresses": [], "owners": [], "routes": []}
 def changes(result):
     diff = result.json
     assert (diff["kind"], diff["version"]) == ("PlanDiff", 1)
-    assert set(diff) - {"configuration"} == {"kind", "version", "faults", "warnings", *EMPTY}
+    assert set(diff) - {"configuration", "requests", "unseen"} == {"kind", "version", "faults", "warnings", *EMPTY}
     return {key: diff[key] for key in EMPTY}
 
 

@@ -70,10 +70,8 @@ def test_flux(steellb):
         "the only Node is some-node",
     ]
     assert warnings(plan) == [
-        "4 files without a Kubernetes object were skipped (flux/apps/web/kustomization.yaml, "
-        "flux/clusters/home/flux-system/kustomization.yaml, flux/infrastructure/metallb/kustomization.yaml, "
-        "flux/infrastructure/metallb/values.yaml)",
-        "5 documents of other kinds were ignored (Deployment, Kustomization, GitRepository, HelmRelease)",
+        "1 file without a Kubernetes object was skipped (flux/infrastructure/metallb/values.yaml)",
+        "4 documents of other kinds were ignored (Deployment, Kustomization, GitRepository)",
         "the files do not contain its password: Secret router is assumed to exist",
     ]
 
@@ -112,10 +110,11 @@ def test_encrypted(steellb):
 
 def test_check_says_the_same(steellb):
     result = steellb("check", "-f", HERE / "flux")
-    *lines, assumed, summary = result.out.splitlines()
+    *lines, assumed, unseen, summary = result.out.splitlines()
     assert result.status == 0
     assert all(line.startswith("warning: ") for line in lines)
     assert assumed.startswith("assumed: MetalLB is in namespace metallb, as its objects are; 1 Service has a cluster IP")
+    assert unseen.startswith("not seen: the Services of HelmRelease metallb/metallb, infrastructure/metallb/values.yaml, which were not")
     assert summary == "no faults, 3 warnings"
 
 
@@ -149,7 +148,7 @@ def test_an_address_goes_off_the_network(steellb, checkouts):
     checkouts("flux", {POOLS: ("ipAddressPools: [home]", "ipAddressPools: [hone]")})
     result = steellb("plan", "--against", "main/", "-f", "branch/")
     assert result.status == 3
-    assert result.out.splitlines()[-5:] == [
+    assert [line for line in result.out.splitlines() if not line.startswith("not seen: ")][-5:] == [
         "layer 2",
         "  shop/web  192.0.2.240: some-node -> none",
         "no longer announced",
@@ -472,8 +471,9 @@ def test_a_slip_in_a_folder(steellb, tmp_path):
 def test_named_by_itself(steellb, tmp_path):
     (tmp_path / "values.yaml").write_text("speaker: {}\n")
     assert steellb("check", "-f", tmp_path / "values.yaml").status == 2
-    assert steellb("check", "-f", tmp_path).out == (
-        f"warning: 1 file without a Kubernetes object was skipped ({tmp_path}/values.yaml)\nno faults, 1 warning\n")
+    lines = steellb("check", "-f", tmp_path).out.splitlines()
+    assert lines[0] == f"warning: 1 file without a Kubernetes object was skipped ({tmp_path}/values.yaml)"
+    assert lines[-1] == "no faults, 1 warning"
 
 
 def test_the_same_object_twice(steellb, tmp_path, write):

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Charts have no common schema, but nearly all pass on the names that a Service has. */
+#include "model/unrendered.h"
+
+#include "base/hash.h"
+#include "base/text.h"
+#include "model/yaml_json.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+enum { EMBEDDED_MAX = 3 }; /* YAML in a string of YAML in a string … */
+
+static const char *text_at(const json_t *mapping, const char *key)
+{
+    const char *text = json_string_value(json_object_get(mapping, key));
+
+    return text != NULL ? text : "";
+}
+
+bool unrendered_is_release(const json_t *doc)
+{
+    static const struct label kinds[] = {
+        {"helm.toolkit.fluxcd.io/", "HelmRelease"}, {"argoproj.io/", "Application"},
+        {"argoproj.io/", "ApplicationSet"},         {"helm.cattle.io/", "HelmChart"},
+        {"helm.cattle.io/", "HelmChartConfig"},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+        if (strncmp(text_at(doc, "apiVersion"), kinds[i].key, strlen(kinds[i].key)) == 0 &&
+            str_eq(text_at(doc, "kind"), kinds[i].value))
+            return true;
+    }
+    return false;
+}
+
+/* --- the search in values --- */
+
+struct search {
+    struct arena *arena;
+    struct unrendered *u;
+    struct text path;
+    unsigned embedded;
+};
+
+static void search_value(struct search *s, const char *key, const json_t *value);
+
+/* A key may be a whole path, as for `helm --set`, where dots within a name have a backslash. */
+static bool key_ends_in(const char *key, const char *name)
+{
+    CLEANUP(xfreep) char *plain = xstrdup(key);
+    size_t len = 0, name_len = strlen(name);
+
+    for (const char *c = key; *c != '\0'; c++) {
+        if (*c != '\\' && *c != '"')
+            plain[len++] = *c;
+    }
+    plain[len] = '\0';
+    return len >= name_len && strcasecmp(plain + len - name_len, name) == 0 &&
+           (len == name_len || plain[len - name_len - 1] == '.');
+}
+
+static void add_request(struct unrendered *u, struct value_request request)
+{
+    u->requests =
+        array_grow(u->requests, &u->request_cap, u->request_count + 1, sizeof(*u->requests));
+    u->requests[u->request_count++] = request;
+    u->has_load_balancer = true;
+}
+
+/* Values are often a string: Argo CD's `values`, k3s' `valuesContent`, the data of a ConfigMap. */
+static void search_embedded(struct search *s, const char *text)
+{
+    CLEANUP(yaml_reader_freep) struct yaml_reader *r = yaml_reader_new("", text, strlen(text));
+    CLEANUP(yaml_doc_done) struct yaml_doc doc = {0};
+    CLEANUP(err_done) struct err err = {0};
+
+    s->embedded++;
+    if (yaml_reader_next(r, &doc, &err) > 0 && json_is_object(doc.value))
+        search_value(s, "", doc.value);
+    s->embedded--;
+}
+
+static void search_text(struct search *s, const char *key, const char *text)
+{
+    bool is_pool = key_ends_in(key, "metallb.io/" ANNOTATION_POOL) ||
+                   key_ends_in(key, "metallb.universe.tf/" ANNOTATION_POOL);
+
+    if (is_pool || key_ends_in(key, "loadBalancerIP") ||
+        key_ends_in(key, "metallb.io/" ANNOTATION_IPS) ||
+        key_ends_in(key, "metallb.universe.tf/" ANNOTATION_IPS))
+        add_request(s->u, (struct value_request){arena_strdup(s->arena, text_str(&s->path)),
+                                                 arena_strdup(s->arena, text), is_pool});
+    else if (str_eq(text, "LoadBalancer"))
+        s->u->has_load_balancer = true;
+    else if (s->embedded < EMBEDDED_MAX &&
+             (strcasestr(text, "loadBalancer") != NULL || strstr(text, "metallb.") != NULL))
+        search_embedded(s, text);
+}
+
+/* The values of a Service that is switched off, or is not for MetalLB, request nothing. */
+static bool is_out_of_use(const json_t *mapping)
+{
+    const char *type = text_at(mapping, "type");
+
+    return json_is_false(json_object_get(mapping, "enabled")) || str_eq(type, "ClusterIP") ||
+           str_eq(type, "NodePort") || *text_at(mapping, "loadBalancerClass") != '\0';
+}
+
+static void search_member(struct search *s, const char *key, const json_t *value)
+{
+    size_t len = s->path.len;
+
+    text_printf(&s->path, "%s%s", len > 0 ? "." : "", key);
+    search_value(s, key, value);
+    text_end_at(&s->path, s->path.chars + len);
+}
+
+/* The readers of YAML and JSON limit the depth. */
+static void search_value(struct search *s, const char *key, const json_t *value)
+{
+    const char *member_key;
+    json_t *member;
+    size_t i;
+
+    if (!str_empty(json_string_value(value)))
+        search_text(s, key, json_string_value(value));
+    json_array_foreach(value, i, member)
+    {
+        const char *name = text_at(member, "name");
+        const json_t *parameter = json_object_get(member, "value"); /* of Argo CD */
+        CLEANUP(xfreep) char *index = xasprintf("%zu", i);
+
+        search_member(s, *name != '\0' ? name : index, parameter != NULL ? parameter : member);
+    }
+    if (is_out_of_use(value))
+        return;
+    json_object_foreach((json_t *)(uintptr_t)value, member_key, member)
+    {
+        search_member(s, member_key, member);
+    }
+}
+
+/* --- the list --- */
+
+struct unrendered *unrendered_add(struct unrendered_list *list, const char *name)
+{
+    list->arena = list->arena != NULL ? list->arena : arena_new();
+    list->items = array_grow(list->items, &list->cap, list->count + 1, sizeof(*list->items));
+    list->items[list->count] = (struct unrendered){.name = arena_strdup(list->arena, name)};
+    return &list->items[list->count++];
+}
+
+/* Digests are added up, so that the order of the documents does not matter. */
+void unrendered_read_bytes(struct unrendered *u, const char *bytes, size_t len)
+{
+    CLEANUP(xfreep) char *text = xstrndup(bytes, len);
+
+    u->digest += hash_text(HASH_START, text);
+}
+
+void unrendered_read(struct unrendered_list *list, struct unrendered *u, const char *path,
+                     const json_t *doc)
+{
+    CLEANUP(xfreep) char *text = json_dumps(doc, JSON_SORT_KEYS | JSON_COMPACT | JSON_ENCODE_ANY);
+    struct search s = {.arena = list->arena, .u = u};
+
+    if (text != NULL)
+        unrendered_read_bytes(u, text, strlen(text));
+    text_add(&s.path, path);
+    search_value(&s, "", doc);
+    text_done(&s.path);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(((const struct unrendered *)a)->name, ((const struct unrendered *)b)->name);
+}
+
+static void join(struct unrendered *to, const struct unrendered *from)
+{
+    for (size_t i = 0; i < from->request_count; i++)
+        add_request(to, from->requests[i]);
+    to->digest += from->digest;
+    to->has_load_balancer = to->has_load_balancer || from->has_load_balancer;
+    free(from->requests);
+}
+
+void unrendered_finish(struct unrendered_list *list)
+{
+    size_t kept = 0;
+
+    if (list->count > 1)
+        qsort(list->items, list->count, sizeof(*list->items), by_name);
+    for (size_t i = 0; i < list->count; i++) {
+        if (kept > 0 && str_eq(list->items[kept - 1].name, list->items[i].name))
+            join(&list->items[kept - 1], &list->items[i]);
+        else
+            list->items[kept++] = list->items[i];
+    }
+    list->count = kept;
+}
+
+const struct unrendered *unrendered_find(const struct unrendered_list *list, const char *name)
+{
+    const struct unrendered key = {.name = name};
+
+    if (list == NULL || list->count == 0)
+        return NULL;
+    return bsearch(&key, list->items, list->count, sizeof(key), by_name);
+}
+
+void unrendered_list_done(struct unrendered_list *list)
+{
+    for (size_t i = 0; i < list->count; i++)
+        free(list->items[i].requests);
+    free(list->items);
+    arena_free(list->arena);
+    *list = (struct unrendered_list){0};
+}

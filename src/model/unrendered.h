@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Parts of a repository from which Services come that only another tool can render: HelmReleases,
+ * Applications, values of charts, templates. Without rendering, two things are known of them:
+ * whether they have changed, and which addresses their values request.
+ */
+#pragma once
+
+#include <jansson.h>
+
+#include "model/object.h"
+
+/* A value with MetalLB's annotation loadBalancerIPs or address-pool, or named loadBalancerIP. */
+struct value_request {
+    const char *path; /* "spec.values.service.loadBalancerIP" */
+    const char *text;
+    bool is_pool; /* `text` names a pool; else it lists addresses */
+};
+
+struct unrendered {
+    const char *name; /* "HelmRelease network/ingress", or a path below the repository */
+    uint64_t digest;
+    bool has_load_balancer; /* the values ask for one; the chart may have one all the same */
+    struct value_request *requests;
+    size_t request_count, request_cap;
+};
+
+struct unrendered_list {
+    struct arena *arena; /* of all strings; NULL while the list is empty */
+    struct unrendered *items;
+    size_t count, cap;
+};
+
+void unrendered_list_done(struct unrendered_list *list);
+
+/* A HelmRelease of Flux, an Application or ApplicationSet of Argo CD, or a HelmChart or
+ * HelmChartConfig of k3s. */
+bool unrendered_is_release(const json_t *doc);
+
+/* Adds an entry; the result is valid until the next call. */
+struct unrendered *unrendered_add(struct unrendered_list *list, const char *name);
+/* Adds a document to its digest, and the requests in it. `path`: where it is, or "". */
+void unrendered_read(struct unrendered_list *list, struct unrendered *u, const char *path,
+                     const json_t *doc);
+/* Adds text that cannot be parsed to its digest. */
+void unrendered_read_bytes(struct unrendered *u, const char *bytes, size_t len);
+
+/* Sorts by name, and joins entries that have the same one. */
+void unrendered_finish(struct unrendered_list *list);
+/* After unrendered_finish; NULL if there is none. `list` may be NULL. */
+const struct unrendered *unrendered_find(const struct unrendered_list *list, const char *name);

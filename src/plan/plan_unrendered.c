@@ -1,0 +1,262 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "plan/plan_unrendered.h"
+
+#include "model/several.h"
+
+#include <string.h>
+
+/* --- one request --- */
+
+struct requested {
+    struct ip ips[SERVICE_MAX_ADDRS];
+    size_t count; /* 0: a pool, or text that is no list of addresses */
+};
+
+static struct requested requested_by(const struct value_request *r)
+{
+    CLEANUP(arena_freep) struct arena *scratch = arena_new();
+    char *rest = arena_strdup(scratch, r->text), *word;
+    struct requested all = {0};
+
+    while (!r->is_pool && (word = strsep(&rest, ",")) != NULL) {
+        if (all.count == ARRAY_SIZE(all.ips) ||
+            !ip_parse(&all.ips[all.count++], arena_trimmed(scratch, word, strlen(word))))
+            return (struct requested){0};
+    }
+    return all;
+}
+
+static bool is_among(const struct requested *all, struct ip ip)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        if (ip_eq(all->ips[i], ip))
+            return true;
+    }
+    return false;
+}
+
+static bool has_placeholder(const struct value_request *r)
+{
+    return strpbrk(r->text, "${<[") != NULL;
+}
+
+static const struct pool *pool_with(const struct plan *p, struct ip ip)
+{
+    return snapshot_pool_of(p->cfg, &ip, 1);
+}
+
+/* --- warnings --- */
+
+static void warn_request(struct plan *p, const struct unrendered *u, const struct value_request *r)
+{
+    struct requested all = requested_by(r);
+
+    if (has_placeholder(r))
+        fault_add(&p->warnings, NULL, "%s: %s is %s, which was not checked: it has a placeholder",
+                  u->name, r->path, r->text);
+    else if (r->is_pool && snapshot_pool_find(p->cfg, r->text) == NULL)
+        fault_add(&p->warnings, NULL,
+                  "%s: %s names \"%s\", and there is no such IPAddressPool: its Service would get "
+                  "no address",
+                  u->name, r->path, r->text);
+    else if (!r->is_pool && all.count == 0)
+        fault_add(&p->warnings, NULL,
+                  "%s: %s is \"%s\", which is no list of addresses: its Service would get none",
+                  u->name, r->path, r->text);
+    for (size_t i = 0; i < all.count; i++) {
+        if (pool_with(p, all.ips[i]) == NULL)
+            fault_add(&p->warnings, NULL,
+                      "%s: %s requests %s, which is in no IPAddressPool: its Service would get no "
+                      "address",
+                      u->name, r->path, ip_format(all.ips[i]).s);
+    }
+}
+
+void unrendered_warn(struct plan *p)
+{
+    const struct unrendered_list *list = p->unrendered;
+
+    /* Without any pool, the configuration is in another repository. */
+    for (size_t i = 0; list != NULL && p->cfg->pool_count > 0 && i < list->count; i++) {
+        for (size_t k = 0; k < list->items[i].request_count; k++)
+            warn_request(p, &list->items[i], &list->items[i].requests[k]);
+    }
+}
+
+/* --- changes --- */
+
+/* One source, before and after the change. */
+struct comparison {
+    const struct plan *old, *new;
+    const struct unrendered *before, *after; /* `before` may be NULL */
+    struct unrendered_diff *diff;
+};
+
+static void add_change(const struct comparison *c, struct request_change change)
+{
+    struct unrendered_diff *d = c->diff;
+
+    change.source = c->after->name;
+    d->changes = array_grow(d->changes, &d->cap, d->count + 1, sizeof(*d->changes));
+    d->changes[d->count++] = change;
+    d->disturbs = d->disturbs || change.outcome != REQUEST_GETS;
+}
+
+static bool requests(const struct unrendered *u, struct ip ip)
+{
+    for (size_t i = 0; u != NULL && i < u->request_count; i++) {
+        struct requested all = requested_by(&u->requests[i]);
+
+        if (is_among(&all, ip))
+            return true;
+    }
+    return false;
+}
+
+/* The first address of the family that `u` requests at the path, and `other` nowhere. */
+static struct ip only_in(const struct unrendered *u, const char *path, enum ip_family family,
+                         const struct unrendered *other)
+{
+    for (size_t i = 0; u != NULL && i < u->request_count; i++) {
+        struct requested all = requested_by(&u->requests[i]);
+
+        for (size_t k = 0; k < all.count && str_eq(u->requests[i].path, path); k++) {
+            if (all.ips[k].family == family && !requests(other, all.ips[k]))
+                return all.ips[k];
+        }
+    }
+    return (struct ip){0};
+}
+
+static bool is_advertised(const struct pool *p)
+{
+    return p->l2_count + p->bgp_count > 0;
+}
+
+/* A Service keeps an address that it no longer requests, unless it requests another one. */
+static void compare_address(const struct comparison *c, const char *path, struct ip ip)
+{
+    const struct pool *before = pool_with(c->old, ip), *after = pool_with(c->new, ip);
+    struct request_change change = {.path = path, .from = ip};
+
+    if (before == NULL || !c->after->has_load_balancer)
+        return;
+    if (!requests(c->after, ip))
+        change.to = only_in(c->after, path, ip.family, c->before);
+    if (change.to.family != IP_NONE && pool_with(c->new, change.to) != NULL)
+        change.outcome = REQUEST_MOVES;
+    else if (change.to.family != IP_NONE || after == NULL)
+        change = (struct request_change){.outcome = REQUEST_LOSES, .path = path, .from = ip};
+    else if (is_advertised(before) && !is_advertised(after))
+        change.outcome = REQUEST_UNANNOUNCED;
+    else
+        return;
+    add_change(c, change);
+}
+
+static void note_new_address(const struct comparison *c, const char *path, struct ip ip)
+{
+    struct ip replaced = only_in(c->before, path, ip.family, c->after);
+
+    if (pool_with(c->new, ip) == NULL ||
+        (requests(c->before, ip) && pool_with(c->old, ip) != NULL) ||
+        (replaced.family != IP_NONE && pool_with(c->old, replaced) != NULL))
+        return;
+    add_change(c, (struct request_change){.outcome = REQUEST_GETS, .path = path, .to = ip});
+}
+
+static bool pool_remains(const struct pool *p, const struct snapshot *in)
+{
+    for (size_t i = 0; i < in->pool_count; i++) {
+        for (size_t k = 0; k < in->pools[i].prefix_count * p->prefix_count; k++) {
+            if (prefix_overlaps(in->pools[i].prefixes[k / p->prefix_count],
+                                p->prefixes[k % p->prefix_count]))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* `name`: the pool that is requested, or NULL. A pool without prefixes follows an unknown one. */
+static bool loses_its_pools(const struct comparison *c, const char *name)
+{
+    const struct snapshot *old = c->old->cfg;
+    size_t count = 0;
+
+    for (size_t i = 0; i < old->pool_count; i++) {
+        const struct pool *p = &old->pools[i];
+
+        if (name != NULL && !str_eq(p->name, name))
+            continue;
+        if (p->prefix_count == 0 || pool_remains(p, c->new->cfg))
+            return false;
+        count++;
+    }
+    return count > 0;
+}
+
+static void compare_pools(const struct comparison *c)
+{
+    size_t count = c->diff->count;
+
+    if (c->before == NULL || !c->before->has_load_balancer || !c->after->has_load_balancer)
+        return;
+    for (size_t i = 0; i < c->before->request_count; i++) {
+        const struct value_request *r = &c->before->requests[i];
+
+        if (r->is_pool && loses_its_pools(c, r->text))
+            add_change(c, (struct request_change){.outcome = REQUEST_POOL_GOES, .path = r->path});
+    }
+    if (c->diff->count == count && loses_its_pools(c, NULL))
+        add_change(c, (struct request_change){.outcome = REQUEST_POOL_GOES, .path = ""});
+}
+
+static void each_address(const struct comparison *c, const struct unrendered *u,
+                         void (*fn)(const struct comparison *c, const char *path, struct ip ip))
+{
+    for (size_t i = 0; u != NULL && i < u->request_count; i++) {
+        struct requested all = requested_by(&u->requests[i]);
+
+        for (size_t k = 0; k < all.count; k++)
+            fn(c, u->requests[i].path, all.ips[k]);
+    }
+}
+
+static void compare_requests(const struct comparison *c)
+{
+    size_t count = c->diff->count;
+
+    each_address(c, c->before, compare_address);
+    if (c->diff->count == count)
+        compare_pools(c);
+    each_address(c, c->after, note_new_address);
+}
+
+struct unrendered_diff unrendered_compare(const struct plan *old, const struct plan *new,
+                                          struct arena *a)
+{
+    size_t old_count = old->unrendered != NULL ? old->unrendered->count : 0;
+    size_t new_count = new->unrendered != NULL ? new->unrendered->count : 0;
+    struct unrendered_diff d = {
+        .changed.items = arena_calloc(a, old_count + new_count, sizeof(const char *)),
+        .same.items = arena_calloc(a, new_count, sizeof(const char *)),
+    };
+
+    for (size_t i = 0; i < new_count; i++) {
+        const struct unrendered *after = &new->unrendered->items[i];
+        const struct comparison c = {old, new, unrendered_find(old->unrendered, after->name), after,
+                                     &d};
+        struct string_list *list =
+            c.before != NULL && c.before->digest == after->digest ? &d.same : &d.changed;
+
+        list->items[list->count++] = after->name;
+        /* Which Services of a cluster come from it is not known. */
+        if (!old->is_cluster && old->cfg != NULL && new->cfg != NULL)
+            compare_requests(&c);
+    }
+    for (size_t i = 0; i < old_count; i++) {
+        if (unrendered_find(new->unrendered, old->unrendered->items[i].name) == NULL)
+            d.changed.items[d.changed.count++] = old->unrendered->items[i].name;
+    }
+    return d;
+}

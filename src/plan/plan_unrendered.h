@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What a configuration means for the Services that were not rendered (model/unrendered.h). */
+#pragma once
+
+#include "plan/plan.h"
+
+/* Warns about requests that the configuration of the plan cannot meet. */
+void unrendered_warn(struct plan *p);
+
+enum request_outcome {
+    REQUEST_GETS,        /* `to` is requested anew */
+    REQUEST_MOVES,       /* `to` is requested instead of `from` */
+    REQUEST_LOSES,       /* `from` is in no pool any more */
+    REQUEST_UNANNOUNCED, /* the pool of `from` has no advertisement any more */
+    REQUEST_POOL_GOES,   /* none is requested, and no address remains that it can have */
+};
+
+struct request_change {
+    enum request_outcome outcome;
+    const char *source, *path; /* `path` is "" without a request */
+    struct ip from, to;        /* or IP_NONE */
+};
+
+/* Borrows from the plans. */
+struct unrendered_diff {
+    struct request_change *changes; /* owned */
+    size_t count, cap;
+    bool disturbs;
+    struct string_list changed; /* the names of those that differ, or exist in one plan only */
+    struct string_list same;
+};
+
+/* Both plans need a configuration for `changes`. The lists are in the arena. */
+struct unrendered_diff unrendered_compare(const struct plan *old, const struct plan *new,
+                                          struct arena *a);

@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: Apache-2.0
+"""check and plan with Services that come from charts: the addresses in values are read, and what is not seen is said."""
+import json
+
+import pytest
+
+from manifests import l2, pool
+
+IPS = "metallb.io/loadBalancerIPs"
+HOME, SMALLER, OTHER = (pool("home", addresses) for addresses in ("192.0.2.240-192.0.2.249", "192.0.2.244-192.0.2.249", "192.0.2.0/29"))
+
+
+def of_kind(api_version, kind, spec):
+    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": "ingress", "namespace": "network"}, "spec": spec}
+
+
+def release(values=None, **spec):
+    return of_kind("helm.toolkit.fluxcd.io/v2", "HelmRelease", {"values": values, **spec})
+
+
+def application(**helm):
+    return of_kind("argoproj.io/v1alpha1", "Application", {"sources": [{"chart": "ingress", "helm": helm}]})
+
+
+def asking(address, **more):
+    return {"controller": {"service": {"annotations": {IPS: address}, **more}}}
+
+
+def values_from(text):
+    return [release(valuesFrom=[{"kind": "ConfigMap", "name": "ingress-values"}]),
+            {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "ingress-values", "namespace": "network"},
+             "data": {"values.yaml": text}}]
+
+
+SOURCES = {
+    "HelmRelease": lambda ip: {"app.yaml": [release(asking(ip))]},
+    "loadBalancerIP": lambda ip: {"app.yaml": [release({"services": [{"name": "main", "loadBalancerIP": ip}]})]},
+    "old prefix": lambda ip: {"app.yaml": [release({"annotations": f"metallb.universe.tf/loadBalancerIPs: {ip}\n"})]},
+    "valuesFrom": lambda ip: {"app.yaml": values_from(json.dumps(asking(ip)))},
+    "valuesObject": lambda ip: {"app.yaml": [application(valuesObject=asking(ip))]},
+    "values as text": lambda ip: {"app.yaml": [application(values=f"service:\n  loadBalancerIP: {ip}\n")]},
+    "parameters": lambda ip: {"app.yaml": [application(parameters=[{"name": r"service.annotations.metallb\.io/loadBalancerIPs",
+                                                                     "value": ip}])]},
+    "k3s": lambda ip: {"app.yaml": [of_kind("helm.cattle.io/v1", "HelmChart", {"set": {"service.spec.loadBalancerIP": ip}})]},
+    "file of values": lambda ip: {"ingress-values.yaml": [asking(ip)]},
+    "helmCharts": lambda ip: {"kustomization.yaml": [{"helmCharts": [{"name": "ingress", "valuesInline": asking(ip)}]}]},
+    "patch": lambda ip: {"app.yaml": [release(asking("192.0.2.249"))], "patch.yaml": [release(asking(ip))],
+                         "kustomization.yaml": [{"resources": ["app.yaml"], "patches": [{"path": "patch.yaml"}]}]},
+}
+
+
+@pytest.fixture
+def compare(steellb, write, tmp_path):
+    """compare(old, new): each is the objects of the configuration, and {file: documents}."""
+
+    def run(old, new, *args):
+        for folder, (config, files) in (("old", old), ("new", new)):
+            (tmp_path / folder).mkdir(exist_ok=True)
+            for name, documents in {"config.yaml": config, **files}.items():
+                write(f"{folder}/{name}", *documents)
+        return steellb("plan", "--against", tmp_path / "old", "-f", f"{tmp_path}/new/", *args)
+
+    return run
+
+
+def outcome(compare, old, new):
+    result = compare(old, new, "-o", "json")
+    return result.status, [(r["change"], r["from"], r["to"]) for r in result.json.get("requests", ())]
+
+
+@pytest.mark.parametrize("source", SOURCES.values(), ids=SOURCES)
+def test_requests_in_values(compare, source):
+    files = source("192.0.2.240")
+    old = [HOME, l2()], files
+    assert compare(old, old).out.endswith("nothing changes\n")
+    assert outcome(compare, old, ([SMALLER, l2()], files)) == (3, [("loses", "192.0.2.240", None)])
+    assert outcome(compare, old, ([HOME], files)) == (3, [("unannounced", "192.0.2.240", None)])
+    assert outcome(compare, old, ([HOME, l2()], source("192.0.2.241"))) == (3, [("moves", "192.0.2.240", "192.0.2.241")])
+    assert outcome(compare, old, ([HOME, l2()], source("198.51.100.1"))) == (3, [("loses", "192.0.2.240", None)])
+    assert outcome(compare, ([SMALLER, l2()], files), old) == (0, [("gets", None, "192.0.2.240")])
+
+
+@pytest.mark.parametrize("more", [{"enabled": False}, {"type": "ClusterIP"}, {"loadBalancerClass": "other.example/lb"}])
+def test_values_that_are_not_in_use_request_nothing(compare, more):
+    files = {"app.yaml": [release(asking("192.0.2.240", **more))]}
+    assert outcome(compare, ([HOME, l2()], files), ([OTHER, l2()], files)) == (0, [])
+
+
+def test_a_load_balancer_without_a_request(compare):
+    files = {"app.yaml": [release({"service": {"type": "LoadBalancer"}})]}
+    old = [HOME, l2()], files
+    assert outcome(compare, old, ([OTHER, l2()], files)) == (3, [("pool-goes", None, None)])
+    result = compare(old, ([SMALLER, l2()], files))
+    assert result.status == 0
+    assert "not seen: the effect on the Services of HelmRelease network/ingress, which was not rendered" in result.out
+    assert "nothing changes" not in result.out
+
+
+def test_a_requested_pool_goes(compare):
+    files = {"app.yaml": [release({"annotations": {"metallb.io/address-pool": "edge"}})]}
+    old, new = ([HOME, pool("edge", "198.51.100.0/29"), l2()], files), ([HOME, l2()], files)
+    assert outcome(compare, old, new) == (3, [("pool-goes", None, None)])
+    assert 'names "edge", and there is no such IPAddressPool' in compare(old, new).out
+
+
+def service_with(address):
+    return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"}, "spec": {"type": "LoadBalancer", "loadBalancerIP": address}}
+
+
+@pytest.mark.parametrize(("name", "files"), [
+    ("HelmRelease network/ingress", lambda v: {"app.yaml": [release(chart={"spec": {"version": v}})]}),
+    ("HelmRelease network/ingress", lambda v: {"app.yaml": values_from(f"replicas: {v}")}),
+    ("values.yaml", lambda v: {"values.yaml": [{"replicas": v}]}),
+    ("Service web", lambda v: {"web.yaml": [service_with(f"${{IP_{v}}}")]}),
+    ("https://git.example/app?ref=2", lambda v: {"kustomization.yaml": [{"resources": [f"https://git.example/app?ref={v}"]}]}),
+])
+def test_a_change_that_is_not_seen_is_named(compare, name, files):
+    old, new = ([HOME, l2()], files("1")), ([HOME, l2()], files("2"))
+    assert compare(old, old).out.endswith("nothing changes\n")
+    result = compare(old, new)
+    assert result.status == 0
+    assert f"not seen: the effect of the change in {name}" in result.out
+    assert "nothing changes" not in result.out
+    assert name in compare(old, new, "-o", "json").json["unseen"]
+
+
+@pytest.mark.parametrize(("address", "words"), [
+    ("198.51.100.1", "requests 198.51.100.1, which is in no IPAddressPool"),
+    ("192.0.2.241, 2001:db8::1", "requests 2001:db8::1, which is in no IPAddressPool"),
+    ("192.0.2.", "which is no list of addresses"),
+    ("${INGRESS_IP}", "which was not checked"),
+])
+def test_check_warns_about_a_request(steellb, write, address, words):
+    result = steellb("check", "-o", "json", "-f", write("all.yaml", HOME, l2(), release(asking(address))))
+    assert (result.status, result.json["unseen"]) == (0, ["HelmRelease network/ingress"])
+    (warning,) = result.json["warnings"]
+    assert warning["message"].startswith(f"HelmRelease network/ingress: spec.values.controller.service.annotations.{IPS} ")
+    assert words in warning["message"]
+
+
+def test_plan_lists_the_requests(steellb, write):
+    result = steellb("plan", "-f", write("all.yaml", HOME, l2(), release(asking("192.0.2.240"))))
+    assert "\nHelmRelease network/ingress  requests 192.0.2.240\nnot seen: the Services of HelmRelease" in result.out
+    assert "warning" not in result.out
