@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "manifest/manifest_json.h"
+#include "model/decode.h"
 #include "model/yaml_json.h"
 
 #include <errno.h>
@@ -347,12 +348,21 @@ static int deliver(const struct sink *sink, json_t *doc, const struct yaml_doc *
     return 0;
 }
 
+/* A mistake in another document must not keep these from being read. */
+static bool has_objects_to_read(const json_t *doc)
+{
+    const char *kind = text_at(doc, "kind");
+
+    return kind == NULL || is_list(doc) || object_kind_is_read(kind) || str_eq(kind, "Endpoints");
+}
+
 int documents_read_yaml(struct input_bytes *s, document_fn fn, void *arg, struct err *err)
 {
     CLEANUP(yaml_reader_freep)
     struct yaml_reader *reader = yaml_reader_new(s->name, s->bytes, s->len);
     const struct sink sink = {.name = s->name, .fn = fn, .arg = arg};
 
+    yaml_reader_defer_doubled_keys(reader);
     for (;;) {
         CLEANUP(yaml_doc_done) struct yaml_doc doc = {0};
         int r = yaml_reader_next(reader, &doc, err);
@@ -361,6 +371,8 @@ int documents_read_yaml(struct input_bytes *s, document_fn fn, void *arg, struct
             return r;
         if (json_is_null(doc.value))
             continue;
+        if (doc.doubled != NULL && has_objects_to_read(doc.value))
+            return err_set(err, -EBADMSG, "%s", doc.doubled);
         r = deliver(&sink, doc.value, &doc, err);
         if (r < 0)
             return r;

@@ -7,6 +7,7 @@
 #include "manifest/kustomize.h"
 #include "manifest/manifest_documents.h"
 #include "manifest/repository_int.h"
+#include "model/decode.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -479,8 +480,18 @@ static bool is_of_a_tool(const char *path)
            strncmp(name, "values", strlen("values")) == 0;
 }
 
-/* False for anything resembling an object, which may be a mistake: it has metadata, and apiVersion
- * or kind. */
+/* A document that lacks apiVersion or kind, and has the other one of an object that is read. */
+static bool is_ours_by_half(const json_t *doc)
+{
+    const char *api_version = manifest_text_at(doc, "apiVersion");
+    const json_t *spec = json_object_get(doc, "spec");
+
+    return strncmp(api_version, "metallb.", strlen("metallb.")) == 0 ||
+           object_kind_is_read(manifest_text_at(doc, "kind")) ||
+           (str_eq(api_version, "v1") && json_object_get(spec, "ports") != NULL);
+}
+
+/* False for an object of ours with a mistake, which must not look like a deleted one. */
 static bool is_no_object(const json_t *doc, const char *path)
 {
     bool has_version = *manifest_text_at(doc, "apiVersion") != '\0',
@@ -488,7 +499,7 @@ static bool is_no_object(const json_t *doc, const char *path)
 
     if (has_version && has_kind)
         return kustomize_is_file_name(manifest_file_name(path));
-    return (!has_version && !has_kind) || !json_is_object(json_object_get(doc, "metadata")) ||
+    return !is_ours_by_half(doc) || !json_is_object(json_object_get(doc, "metadata")) ||
            is_of_a_tool(path);
 }
 

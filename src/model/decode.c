@@ -277,3 +277,12 @@ enum decode_result object_decode_value(struct object **ret, const struct value *
 {
     return decode_from(ret, doc, (struct origin){.file = ""}, scratch, faults, err);
 }
+
+bool object_kind_is_read(const char *kind)
+{
+    for (const struct kind_row *row = decode_kinds; row->kind != NULL; row++) {
+        if (str_eq(row->kind, kind))
+            return true;
+    }
+    return false;
+}

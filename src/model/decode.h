@@ -39,6 +39,8 @@ enum decode_result {
 enum decode_result object_decode(struct object **ret, const json_t *json, struct origin origin,
                                  struct fault_list *faults, struct err *err);
 
+bool object_kind_is_read(const char *kind); /* in any API group or version */
+
 /* Like object_decode, but the object lives in the arena and must not be freed. */
 enum decode_result object_decode_view(struct object **ret, const struct value *doc, struct arena *a,
                                       struct fault_list *faults, struct err *err);

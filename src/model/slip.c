@@ -191,7 +191,7 @@ static bool is_group_of_metallb(const char *api_version)
     return false;
 }
 
-/* Also true for a misspelt group, such as MetalLB.io. */
+/* Also true for a misspelt group, such as MetalLB.io; not for that of the project Metal3. */
 static bool means_group_of_metallb(const char *api_version)
 {
     CLEANUP(xfreep) char *group = xstrndup(api_version, group_len(api_version));
@@ -199,7 +199,7 @@ static bool means_group_of_metallb(const char *api_version)
 
     for (size_t i = 0; i < ARRAY_SIZE(groups); i++)
         nearest_offer(&near, groups[i]);
-    return near.name != NULL;
+    return near.name != NULL && !str_eq(group, "metal3.io");
 }
 
 /* The newest version of MetalLB's kind of that name, or NULL. */
@@ -321,7 +321,8 @@ static size_t prefix_len(const char *key)
 {
     const char *slash = strchr(key, '/');
 
-    if (slash == NULL || (strncmp(key, "metal", 5) != 0 && strncmp(key, "steel", 5) != 0))
+    if (slash == NULL || (strncmp(key, "metal", 5) != 0 && strncmp(key, "steel", 5) != 0) ||
+        strncmp(key, "metal3.io/", strlen("metal3.io/")) == 0)
         return 0;
     return (size_t)(slash - key) + 1;
 }

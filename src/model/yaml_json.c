@@ -381,12 +381,19 @@ struct yaml_reader {
     size_t weight;        /* of the document so far */
     struct yaml_doc *doc; /* the document being read */
     bool is_items;        /* the next node is the value of the top-level key "items" */
+    bool defers_doubled;
 };
+
+void yaml_reader_defer_doubled_keys(struct yaml_reader *r)
+{
+    r->defers_doubled = true;
+}
 
 void yaml_doc_done(struct yaml_doc *d)
 {
     json_decref(d->value);
     free(d->item_lines);
+    free(d->doubled);
     *d = (struct yaml_doc){0};
 }
 
@@ -697,13 +704,19 @@ static int read_key(struct yaml_reader *r, const yaml_event_t *event, struct map
     return 0;
 }
 
+/* At the top level, it means that the line between two documents is missing. */
 static int given_twice(const struct yaml_reader *r, const char *key, unsigned line, struct err *err)
 {
-    CLEANUP(text_done) struct text quoted = {0};
+    CLEANUP(text_done) struct text message = {0};
 
-    text_quote(&quoted, key);
-    return err_set(err, -EBADMSG, "%s:%u: key %s is given twice in this mapping", r->name, line,
-                   text_str(&quoted));
+    text_printf(&message, "%s:%u: key ", r->name, line);
+    text_quote(&message, key);
+    text_add(&message, " is given twice in this mapping");
+    if (!r->defers_doubled || r->depth == 1)
+        return err_set(err, -EBADMSG, "%s", text_str(&message));
+    if (r->doc->doubled == NULL)
+        r->doc->doubled = text_take(&message);
+    return 0;
 }
 
 static int read_pair(struct yaml_reader *r, const yaml_event_t *event, struct mapping *m,
@@ -720,7 +733,9 @@ static int read_pair(struct yaml_reader *r, const yaml_event_t *event, struct ma
     if (rc < 0)
         return rc;
     if (!forget_merged(m, key) && json_object_get(m->node->value, key) != NULL)
-        return given_twice(r, key, line, err);
+        rc = given_twice(r, key, line, err);
+    if (rc < 0)
+        return rc;
     r->is_items = r->depth == 1 && str_eq(key, "items");
     rc = read_value(r, m, &value, err);
     r->is_items = false;

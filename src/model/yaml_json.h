@@ -21,6 +21,7 @@ struct yaml_doc {
     unsigned line;        /* where its content begins, from 1 */
     unsigned *item_lines; /* owned; where each element of its top-level "items" begins */
     size_t item_count, item_cap;
+    char *doubled; /* owned; see yaml_reader_defer_doubled_keys; or NULL */
 };
 
 void yaml_doc_done(struct yaml_doc *d); /* the struct can be used again */
@@ -31,6 +32,10 @@ struct yaml_reader;
 struct yaml_reader *yaml_reader_new(const char *name, const char *bytes, size_t len);
 struct yaml_reader *yaml_reader_free(struct yaml_reader *r); /* accepts NULL, returns NULL */
 DEFINE_CLEANUP(struct yaml_reader, yaml_reader_free);
+
+/* From now on, a key that is given twice below the top level does not end the reading. Its last
+ * value counts, and the document has the first such error in `doubled`. */
+void yaml_reader_defer_doubled_keys(struct yaml_reader *r);
 
 /*
  * Returns 1 with the next document (JSON null for an empty one), 0 after the last, or -EBADMSG with

@@ -501,3 +501,35 @@ def test_run_assumes_cluster_ips_alone(steellb, tmp_path, write):
     assert '- ip: "192.0.2.0"' in (tmp_path / "pins.yaml").read_text()
     (tmp_path / "values.yaml").write_text("speaker: {}\n")
     assert steellb("pin", "-f", tmp_path).status == 2
+
+
+# --- files of other programs ---
+
+DEPLOYMENT = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\nspec:\n  replicas: 1\n  replicas: 2\n"
+
+
+@pytest.mark.parametrize(("text", "note"), [
+    ("apiVersion: v1\nbaseDomain: example.org\nmetadata: {name: lab}\n", "1 file without a Kubernetes object was skipped"),
+    ("kind: Cluster\nmetadata: {name: lab}\n", "1 file without a Kubernetes object was skipped"),
+    (DEPLOYMENT, "1 document of another kind was ignored (Deployment)"),
+    ("apiVersion: metal3.io/v1alpha1\nkind: BareMetalHost\nmetadata: {name: n1}\n", "1 document of another kind was ignored"),
+])
+def test_a_file_of_another_program_is_skipped_with_a_note(steellb, write, tmp_path, text, note):
+    write("pool.yaml", pool("home", "192.0.2.0/29"), l2())
+    (tmp_path / "other.yaml").write_text(text)
+    result = steellb("plan", "-o", "json", "-f", tmp_path)
+    assert (result.status, len(result.json["pools"])) == (0, 1)
+    (warning,) = result.json["warnings"]
+    assert warning["message"].startswith(note)
+
+
+@pytest.mark.parametrize("text", [
+    "apiVersion: metallb.io/v1beta1\nmetadata: {name: home}\nspec: {addresses: [192.0.2.0/29]}\n",
+    "kind: IPAddressPool\nmetadata: {name: home}\nspec: {addresses: [192.0.2.0/29]}\n",
+    "apiVersion: v1\nmetadata: {name: web}\nspec: {type: LoadBalancer, ports: [{port: 80}]}\n",
+    "apiVersion: v1\nkind: Service\nmetadata: {name: web}\nspec: {type: ClusterIP, type: LoadBalancer}\n",
+    DEPLOYMENT + "apiVersion: v1\nkind: Service\n",
+])
+def test_a_mistake_in_an_object_that_is_read_is_not_skipped(steellb, tmp_path, text):
+    (tmp_path / "object.yaml").write_text(text)
+    assert steellb("check", "-f", tmp_path).status == 2
