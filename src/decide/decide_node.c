@@ -257,7 +257,7 @@ static void find_health_port(const struct inquiry *in, struct announce_answer *r
 
     if (!decide_is_local(&in->service) || in->me < 0)
         return;
-    ret->health_port = (uint16_t)in->service.service->service.health_check_node_port;
+    ret->health_port = in->service.service->service.health_check_node_port;
     if (ret->refusals[ANNOUNCE_BGP] != NULL && ret->refusals[ANNOUNCE_LAYER2] != NULL)
         return;
     decide_endpoints(&endpoints, in->q->world, &in->service, ENDPOINT_ANY, in->a);

@@ -60,7 +60,8 @@ static const struct message service_port = MESSAGE(
 static const struct message service_spec = MESSAGE(
     {1, FORM_MESSAGES, "ports", &service_port}, {2, FORM_MAP, "selector", NULL},
     {3, FORM_TEXT, "clusterIP", NULL}, {4, FORM_TEXT, "type", NULL},
-    {8, FORM_TEXT, "loadBalancerIP", NULL}, {9, FORM_TEXTS, "loadBalancerSourceRanges", NULL},
+    {5, FORM_TEXTS, "externalIPs", NULL}, {8, FORM_TEXT, "loadBalancerIP", NULL},
+    {9, FORM_TEXTS, "loadBalancerSourceRanges", NULL},
     {11, FORM_TEXT, "externalTrafficPolicy", NULL}, {12, FORM_INT, "healthCheckNodePort", NULL},
     {13, FORM_BOOL, "publishNotReadyAddresses", NULL}, {17, FORM_TEXT, "ipFamilyPolicy", NULL},
     {18, FORM_TEXTS, "clusterIPs", NULL}, {19, FORM_TEXTS, "ipFamilies", NULL},

@@ -175,13 +175,14 @@ struct service {
     const char *load_balancer_class;     /* NULL when absent, which differs from "" */
     const char *external_traffic_policy; /* anything but "Local" is Cluster */
     struct label_set selector;
+    struct string_list external_ips;
     struct string_list source_ranges; /* loadBalancerSourceRanges */
-    int64_t health_check_node_port;   /* 0: none */
     struct service_port *ports;
     size_t port_count;
-    bool publish_not_ready_addresses;
     struct ingress *ingress; /* status.loadBalancer.ingress */
     size_t ingress_count;
+    uint16_t health_check_node_port; /* 0: none */
+    bool publish_not_ready_addresses;
     bool is_pinned;          /* the ingress comes from a pin, not from the object */
     uint8_t part;            /* index of this part, if `several` is set */
     struct several *several; /* not NULL if the object is a part of a Service (model/several.h) */

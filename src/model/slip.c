@@ -354,6 +354,12 @@ static void add_annotation_advice(struct text *t, const struct object *o, const 
     struct nearest near = {.to = key + len};
     const char *prefix = "metallb.io/";
 
+    for (size_t i = 0; i < ARRAY_SIZE(steellb_keys); i++) {
+        if (str_eq(steellb_keys[i].key, key)) {
+            text_printf(t, "; it belongs on the %s", object_kind_name(steellb_keys[i].kind));
+            return;
+        }
+    }
     for (size_t i = 0; i < ARRAY_SIZE(metallb_keys) && o->kind == OBJ_SERVICE; i++)
         nearest_offer(&near, metallb_keys[i]);
     if (near.name == NULL) {
@@ -418,8 +424,29 @@ static void check_weight(const struct object *o, struct fault_list *warnings)
                   value, NODE_WEIGHT_MAX);
 }
 
+/* Somebody who moves in from another load balancer would get other addresses. */
+static void check_requests_to_others(const struct object *o, struct fault_list *warnings)
+{
+    static const char *const keys[] = {"lbipam.cilium.io/ips", "io.cilium/lb-ipam-ips",
+                                       "kube-vip.io/loadbalancerIPs"};
+
+    if (o->kind != OBJ_SERVICE || !str_empty(o->service.load_balancer_ip) ||
+        annotation_find(&o->meta, ANNOTATION_IPS) != NULL)
+        return;
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        const char *value = label_find(&o->meta.annotations, keys[i]);
+
+        if (!str_empty(value))
+            fault_add(warnings, o,
+                      "annotation %s is for another load balancer, and has no effect; to get %s, "
+                      "add metallb.io/" ANNOTATION_IPS " with that value",
+                      keys[i], value);
+    }
+}
+
 void slip_in_annotations(const struct object *o, struct fault_list *warnings)
 {
+    check_requests_to_others(o, warnings);
     check_yield(o, warnings);
     check_addresses(o, warnings);
     check_probe(o, warnings);

@@ -5,6 +5,7 @@
 #include "config/config.h"
 #include "ipam/kept_wire.h"
 #include "model/slip.h"
+#include "plan/plan_external.h"
 #include "plan/plan_place.h"
 #include "plan/plan_unrendered.h"
 
@@ -510,6 +511,7 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
         add_known(e, options);
     decide_advise(&e->world, add_advice, &(struct advice_target){&e->warnings, options->namespace});
     decide_all(e);
+    external_warn(e);
     unrendered_warn(e);
     for (size_t i = 0; i < e->count; i++) {
         if (e->services[i].addr_count > 0)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 import pytest
-from manifests import SYSTEM, cluster, l2, peer, pool, web
+from manifests import SYSTEM, cluster, l2, peer, pool, service, web
 
 
 def test_no_faults(steellb, write):
@@ -54,3 +54,40 @@ def test_password_that_is_another_than_the_routers(steellb, write, password, tol
     result = steellb("check", "-f", write("in.yaml", *cluster(), peer("tor", "198.18.0.1", passwordSecret={"name": "tor"}), secret))
     [warning] = [line for line in result.out.splitlines() if "password" in line]
     assert warning.startswith("warning: BGPPeer metallb-system/tor: ") and told in warning
+
+
+def warnings_of(steellb, write, *services):
+    result = steellb("check", "-o", "json", "-f", write("all.yaml", *cluster(), pool("home", "192.0.2.240-192.0.2.249"), l2(), *services))
+    return {w["name"]: w["message"] for w in result.json["warnings"] if not w["message"].startswith("no node announces it")}
+
+
+def test_external_ips_in_a_pool(steellb, write):
+    assert warnings_of(
+        steellb, write,
+        service("new"),
+        service("old", kind="ClusterIP", externalIPs=["192.0.2.240"]),
+        service("other", externalIPs=["192.0.2.249"]),
+        service("outside", externalIPs=["198.51.100.1"]),
+        service("same", externalIPs=["192.0.2.245"], loadBalancerIP="192.0.2.245"),
+    ) == {
+        "old": "spec.externalIPs has 192.0.2.240, which IPAddressPool home gives to Service default/new; on a port that both have, only "
+               "one is reached: take it out of the pool",
+        "other": "spec.externalIPs has 192.0.2.249, which IPAddressPool home may give to another Service: request it with the annotation "
+                 "metallb.io/loadBalancerIPs instead"}
+
+
+def test_annotations_that_are_meant_for_another_program_or_kind(steellb, write):
+    def annotated(name, annotations):
+        made = service(name)
+        made["metadata"]["annotations"] = annotations
+        return made
+
+    found = warnings_of(
+        steellb, write,
+        annotated("cilium", {"lbipam.cilium.io/ips": "192.0.2.247"}),
+        annotated("kube-vip", {"kube-vip.io/loadbalancerIPs": "192.0.2.248"}),
+        annotated("both", {"kube-vip.io/loadbalancerIPs": "192.0.2.249", "metallb.io/loadBalancerIPs": "192.0.2.249"}),
+        annotated("keep", {"steellb.io/keep": "1h"}))
+    assert set(found) == {"cilium", "kube-vip", "keep"}
+    assert found["cilium"].endswith("to get 192.0.2.247, add metallb.io/loadBalancerIPs with that value")
+    assert found["keep"].endswith("it belongs on the IPAddressPool")
