@@ -155,7 +155,7 @@ static void add_json_string(struct text *line, const char *s)
             text_add(line, "\\n");
             s++;
         } else if (str_control_len(s) > 0) {
-            text_printf(line, "\\u%04x", (unsigned char)s[len - 1]);
+            text_printf(line, "\\u%04x", str_control(s));
             s += len;
         } else {
             text_add_n(line, s, len);

@@ -84,21 +84,41 @@ static void escape_char(struct text *t, unsigned char c)
     }
 }
 
-size_t str_control_len(const char *s)
+/* The marks that reorder text (Unicode's property Bidi_Control), and the separators of lines. */
+static bool is_invisible_control(unsigned code)
+{
+    return code == 0x061c || code == 0x200e || code == 0x200f ||
+           (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+}
+
+unsigned str_control(const char *s)
 {
     const unsigned char *u = (const unsigned char *)s;
+    unsigned code;
 
-    if (u[0] == 0xc2)
-        return u[1] >= 0x80 && u[1] <= 0x9f ? 2 : 0;
-    return (u[0] > 0 && u[0] < 0x20) || u[0] == 0x7f ? 1 : 0;
+    if (u[0] < 0x80)
+        return u[0] < 0x20 || u[0] == 0x7f ? u[0] : 0;
+    if ((u[0] != 0xc2 && u[0] != 0xd8 && u[0] != 0xe2) || u[1] >> 6 != 2)
+        return 0;
+    code = (u[0] & 0x1fu) << 6 | (u[1] & 0x3fu);
+    if (u[0] == 0xe2)
+        code = u[2] >> 6 == 2 ? code << 6 | (u[2] & 0x3fu) : 0;
+    return code <= 0x9f || is_invisible_control(code) ? code : 0;
+}
+
+size_t str_control_len(const char *s)
+{
+    unsigned code = str_control(s);
+
+    return code == 0 ? 0 : code < 0x80 ? 1 : code < 0x800 ? 2 : 3;
 }
 
 /* Adds the first byte of `s`, or the escape of its first character. Returns the bytes taken. */
 static size_t add_printable(struct text *t, const char *s)
 {
-    if (str_control_len(s) == 2) {
-        text_printf(t, "\\u%04x", (unsigned char)s[1]);
-        return 2;
+    if (str_control(s) >= 0x80) {
+        text_printf(t, "\\u%04x", str_control(s));
+        return str_control_len(s);
     }
     escape_char(t, (unsigned char)*s);
     return 1;

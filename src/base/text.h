@@ -40,10 +40,11 @@ void text_add_one_line(struct text *t, const char *s); /* each line break become
 const char *text_str(const struct text *t); /* never NULL */
 char *text_take(struct text *t);            /* the caller owns the result; `t` is empty then */
 
-/* The length of the control character at the start of `s`, or 0. Those are the C0 controls, DEL,
- * and the C1 controls in UTF-8 (U+0080 to U+009F), which some terminals obey. The last byte of such
- * a character is its code point. */
-size_t str_control_len(const char *s);
+/* The code point of the control character at the start of `s`, or 0. Those are the C0 controls,
+ * DEL, the C1 controls (U+0080 to U+009F), which some terminals obey, and the marks that change the
+ * direction of text. */
+unsigned str_control(const char *s);
+size_t str_control_len(const char *s); /* its bytes in UTF-8, or 0 */
 /* Makes text safe for terminals: the bytes of control characters except '\n' become '?'. */
 void str_replace_controls(char *s);
 

@@ -251,10 +251,10 @@ static int add_piece(const char *piece, size_t len, void *arg)
 }
 
 /* jansson writes a few bytes at a time; collecting them saves a tenth of the time for a large
- * plan. It escapes the C0 controls, but neither DEL nor the C1 controls. */
+ * plan. It escapes the C0 controls, but not the others of str_control. */
 void report_json_dump(FILE *out, const json_t *value, size_t flags)
 {
-    static const char first_bytes[] = "\x7f\xc2";
+    static const char first_bytes[] = "\x7f\xc2\xd8\xe2";
     CLEANUP(text_done) struct text whole = {0};
 
     (void)json_dump_callback(value, add_piece, &whole, flags); /* add_piece cannot fail */
@@ -262,7 +262,7 @@ void report_json_dump(FILE *out, const json_t *value, size_t flags)
         size_t control = str_control_len(s), len;
 
         if (control > 0 && *s != '\n') {
-            fprintf(out, "\\u%04x", (unsigned char)s[control - 1]);
+            fprintf(out, "\\u%04x", str_control(s));
             s += control;
             continue;
         }

@@ -334,11 +334,12 @@ def test_control_characters_stay_out(steellb, write):
 
 @pytest.mark.parametrize("command", [["plan"], ["check"], ["explain", "web"]], ids=lambda words: words[0])
 def test_json_escapes_control_characters(steellb, write, command):
-    hostile = "a\x7f\u009b\033b"
+    hostile = "a\x7f\u009b\033b\u202e\u2066\u061c\u200f\u20ac"
     asking = service("web")
     asking["metadata"]["annotations"] = dict.fromkeys(["steellb.io/addresses", "steellb.io/placement", "metallb.io/address-pool"], hostile)
-    result = steellb(*command, "-o", "json", "-f", write("in.yaml", *cluster(), pool("home", "192.0.2.0/29"), l2(), asking))
-    assert not set(result.out) & set("\x7f\u009b\033")
+    path = write("in.yaml", *cluster(), pool("home", "192.0.2.0/29"), l2(), asking)
+    result, text = steellb(*command, "-o", "json", "-f", path), steellb(*command, "-f", path)
+    assert set(result.out + text.out) & set(hostile) == set("ab\u20ac")
     assert "u009b" in json.dumps(result.json)
 
 

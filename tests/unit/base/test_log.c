@@ -119,6 +119,7 @@ static void test_values_are_quoted(void **state)
         {"line feed", "a\nerror forged", "\"a\\nerror forged\""},
         {"escape", "\x1b[2J", "\"\\x1b[2J\""},
         {"delete", "\x7f", "\"\\x7f\""},
+        {"right-to-left override", "\xe2\x80\xae", "\"\\u202e\""},
         {"C1 control", "\xc2\x9b", "\"\\u009b\""},
         {"UTF-8", "gr\xc3\xbcn", "gr\xc3\xbcn"},
     };
