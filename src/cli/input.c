@@ -88,20 +88,32 @@ static struct object *assumed_secret(const char *namespace, const char *name)
     return o;
 }
 
-/* Reports each assumption in `warnings`, which may be NULL. */
-static void assume_secrets(struct store *s, const char *namespace, struct fault_list *warnings)
+static void report_secret(struct manifest *m, const struct object *peer)
 {
-    struct object_list peers = store_list(s, OBJ_BGP_PEER);
+    const char *name = peer->peer.secret_name, *elsewhere = manifest_secret_elsewhere(m, name);
+
+    if (elsewhere != NULL)
+        fault_add(&m->faults, peer,
+                  "spec.passwordSecret: Secret %s is in namespace %s, but is read only from that "
+                  "of MetalLB: put it into %s",
+                  name, elsewhere, m->namespace);
+    else
+        fault_add(&m->warnings, peer,
+                  "the files do not contain its password: Secret %s is assumed to exist", name);
+}
+
+static void assume_secrets(struct manifest *m, bool reports)
+{
+    struct object_list peers = store_list(m->store, OBJ_BGP_PEER);
 
     for (size_t i = 0; i < peers.count; i++) {
         const char *name = peers.items[i]->peer.secret_name;
 
-        if (*name == '\0' || store_find(s, OBJ_SECRET, namespace, name) != NULL)
+        if (*name == '\0' || store_find(m->store, OBJ_SECRET, m->namespace, name) != NULL)
             continue;
-        store_put_take(s, assumed_secret(namespace, name));
-        if (warnings != NULL)
-            fault_add(warnings, peers.items[i],
-                      "the files do not contain its password: Secret %s is assumed to exist", name);
+        store_put_take(m->store, assumed_secret(m->namespace, name));
+        if (reports)
+            report_secret(m, peers.items[i]);
     }
 }
 
@@ -135,7 +147,7 @@ static void input_evaluate_cluster(struct input *in, const struct plan_options *
 {
     struct plan_options how = options_of_cluster(in, options);
 
-    assume_secrets(in->manifest.store, in->namespace, NULL);
+    assume_secrets(&in->manifest, false);
     in->plan = plan_new(in->manifest.store, &how, &in->manifest.faults, &in->manifest.warnings);
 }
 
@@ -158,9 +170,9 @@ static void input_evaluate_files(struct input *in, struct input *old,
     struct manifest *m = &in->manifest;
 
     assume_cluster(m->store, old != NULL ? old->manifest.store : NULL, &m->assumed);
-    assume_secrets(m->store, m->namespace, &m->warnings);
+    assume_secrets(m, true);
     if (old != NULL) {
-        assume_secrets(old->manifest.store, old->manifest.namespace, NULL);
+        assume_secrets(&old->manifest, false);
         evaluate_files(old, options, NULL);
     }
     evaluate_files(in, options, old != NULL ? old->plan : NULL);

@@ -83,6 +83,10 @@ NODISCARD int manifest_load_bytes(struct manifest *m, const char *name, const ch
 /* Call after the last load: applies pins to Services and adds summary warnings. */
 void manifest_finish(struct manifest *m);
 
+/* After manifest_finish of a repository: the namespace of a Secret with this name, if the files
+ * have it only outside MetalLB's namespace; else NULL. */
+const char *manifest_secret_elsewhere(const struct manifest *m, const char *name);
+
 /* --- cache --- */
 
 /*

@@ -806,6 +806,23 @@ static void find_namespace(struct manifest *m)
     fault_add(&m->assumed, NULL, "MetalLB is in namespace %s, as its objects are", best);
 }
 
+const char *manifest_secret_elsewhere(const struct manifest *m, const char *name)
+{
+    const char *found = NULL;
+
+    for (size_t i = 0; i < m->repository->document_count; i++) {
+        const struct document *d = &m->repository->documents[i];
+
+        if (!manifest_is_core(d->json, OBJ_SECRET) ||
+            !str_eq(manifest_text_at(json_object_get(d->json, "metadata"), "name"), name))
+            continue;
+        found = namespace_of(d);
+        if (*found == '\0' || str_eq(found, m->namespace))
+            return NULL;
+    }
+    return found;
+}
+
 static void load_waiting(struct manifest *m)
 {
     const struct repository *r = m->repository;

@@ -533,3 +533,18 @@ def test_a_file_of_another_program_is_skipped_with_a_note(steellb, write, tmp_pa
 def test_a_mistake_in_an_object_that_is_read_is_not_skipped(steellb, tmp_path, text):
     (tmp_path / "object.yaml").write_text(text)
     assert steellb("check", "-f", tmp_path).status == 2
+
+
+@pytest.mark.parametrize("more", [{"stringData": {"password": "x"}}, {"sops": {}, "data": {"password": "ENC[AES256_GCM,data:x]"}}],
+                         ids=["plain", "encrypted"])
+def test_a_secret_in_another_namespace_is_a_fault(steellb, write, more):
+    def check(*namespaces):
+        secrets = [{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "bgp", "namespace": namespace},
+                    "type": "kubernetes.io/basic-auth", **more} for namespace in namespaces]
+        router = peer("tor", "198.18.0.1", passwordSecret={"name": "bgp", "namespace": "network"})
+        return steellb("check", "-f", write("all.yaml", router, *secrets))
+
+    result = check("network")
+    assert result.status == 1
+    assert "Secret bgp is in namespace network, but is read only from that of MetalLB: put it into metallb-system" in result.out
+    assert (check().status, check("network", "metallb-system").status) == (0, 0)
