@@ -5,8 +5,10 @@
 #include "base/flags.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "ipam/kept_wire.h"
 #include "kube/kube_api.h"
 #include "kube/kube_read.h"
+#include "model/gateway.h"
 #include "net/loop.h"
 #include "plan/assume.h"
 #include "plan/plan_diff.h"
@@ -318,22 +320,46 @@ static const char *consequence(enum object_kind kind)
         return "the nodes that announce now are not known";
     case OBJ_CONFIGURATION_STATE:
         return "whether the speakers accepted the configuration is not known";
-    case OBJ_SECRET:     /* not read */
-    case OBJ_CONFIG_MAP: /* see note_forbidden */
+    case OBJ_CONFIG_MAP:
+        return "kept addresses look free";
     case OBJ_GATEWAY:
+        return "the addresses that Gateways ask for are not known";
+    case OBJ_SECRET: /* not read */
         break;
     }
     return "";
 }
 
+static bool keeps_addresses(struct store *s)
+{
+    struct object_list pools = store_list(s, OBJ_IP_ADDRESS_POOL);
+
+    for (size_t i = 0; i < pools.count; i++) {
+        if (label_find(&pools.items[i]->meta.annotations, ANNOTATION_KEEP) != NULL)
+            return true;
+    }
+    return false;
+}
+
+static bool serves_gateways(struct store *s)
+{
+    struct object_list services = store_list(s, OBJ_SERVICE);
+
+    for (size_t i = 0; i < services.count; i++) {
+        if (gateway_of_service(&services.items[i]->meta).name != NULL)
+            return true;
+    }
+    return false;
+}
+
 /* MetalLB's own service accounts may read its objects only in its namespace. A list that is refused
- * before the namespace is known is repeated there. ConfigMaps and Gateways matter only to
- * new Services. */
+ * before the namespace is known is repeated there. */
 static void note_forbidden(struct part *p, const char *text)
 {
     p->is_refused = true;
     if ((p->reading->manifest->namespace[0] == '\0' && *p->namespace == '\0') ||
-        p->kind == OBJ_CONFIG_MAP || p->kind == OBJ_GATEWAY)
+        (p->kind == OBJ_CONFIG_MAP && !keeps_addresses(p->reading->manifest->store)) ||
+        (p->kind == OBJ_GATEWAY && !serves_gateways(p->reading->manifest->store)))
         return;
     fault_add(&p->reading->manifest->warnings, NULL, "%s cannot be read, so %s: %s",
               kube_plural(p->kind), consequence(p->kind), text);
@@ -393,7 +419,8 @@ static void add_part(struct cluster_reading *r, enum object_kind kind, const cha
 
     *p = (struct part){.reading = r, .kind = kind, .namespace = namespace};
     r->open++;
-    p->list = kube_list_new(r->access.client, kind, namespace, &handlers, p);
+    p->list = kube_list_new(r->access.client, kind, namespace,
+                            kind == OBJ_CONFIG_MAP ? KEPT_CONFIG_MAP : NULL, &handlers, p);
 }
 
 /* Waits for all lists. -errno after an error that makes the rest useless. */
@@ -444,11 +471,12 @@ NODISCARD static int read_all(struct cluster_reading *r, const char *namespace)
     static const enum object_kind of_metallb[] = {
         OBJ_L2_ADVERTISEMENT,  OBJ_BGP_ADVERTISEMENT,  OBJ_BGP_PEER,
         OBJ_BFD_PROFILE,       OBJ_COMMUNITY,          OBJ_POD,
-        OBJ_SERVICE_L2_STATUS, OBJ_SERVICE_BGP_STATUS, OBJ_CONFIG_MAP,
+        OBJ_SERVICE_L2_STATUS, OBJ_SERVICE_BGP_STATUS,
     };
     static const enum object_kind of_all[] = {OBJ_SERVICE, OBJ_ENDPOINT_SLICE, OBJ_NODE,
-                                              OBJ_NAMESPACE, OBJ_GATEWAY};
+                                              OBJ_NAMESPACE};
     size_t signs = r->part_count;
+    int code;
 
     for (size_t i = 0; i < signs; i++) {
         if (r->parts[i].is_refused && *r->parts[i].namespace == '\0')
@@ -458,6 +486,11 @@ NODISCARD static int read_all(struct cluster_reading *r, const char *namespace)
         add_part(r, of_metallb[i], namespace);
     for (size_t i = 0; i < ARRAY_SIZE(of_all); i++)
         add_part(r, of_all[i], "");
+    code = finish_round(r);
+    if (code < 0)
+        return code;
+    add_part(r, OBJ_CONFIG_MAP, namespace); /* whether these two matter shows in the others */
+    add_part(r, OBJ_GATEWAY, "");
     return finish_round(r);
 }
 

@@ -171,13 +171,22 @@ static void on_again(evutil_socket_t fd, short what, void *arg)
 }
 
 struct kube_list *kube_list_new(struct kube_client *client, enum object_kind kind,
-                                const char *namespace, const struct kube_list_handlers *handlers,
-                                void *arg)
+                                const char *namespace, const char *name,
+                                const struct kube_list_handlers *handlers, void *arg)
 {
     struct kube_list *l = xcalloc(1, sizeof(*l));
 
     l->client = client;
     l->path = kube_path(kind, namespace, NULL, NULL);
+    if (name != NULL) {
+        CLEANUP(xfreep) char *selector = xasprintf("metadata.name=%s", name);
+        struct text path = {0};
+
+        text_add(&path, l->path);
+        kube_path_add(&path, "fieldSelector", selector);
+        free(l->path);
+        l->path = text_take(&path);
+    }
     l->kind = kind;
     l->handlers = handlers;
     l->arg = arg;

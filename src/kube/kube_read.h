@@ -42,11 +42,12 @@ struct kube_list_handlers {
 
 struct kube_list;
 
-/* `namespace` "": all namespaces. The response is decoded object by object, so the whole list is
- * never in memory. Handlers are called from the loop and must not free the list. */
+/* `namespace` "": all namespaces; `name` NULL: all names. The response is decoded object by object,
+ * so the whole list is never in memory. Handlers are called from the loop and must not free the
+ * list. */
 struct kube_list *kube_list_new(struct kube_client *client, enum object_kind kind,
-                                const char *namespace, const struct kube_list_handlers *handlers,
-                                void *arg);
+                                const char *namespace, const char *name,
+                                const struct kube_list_handlers *handlers, void *arg);
 /* To be called before its client is freed. Cancels the list without calling `end`. */
 struct kube_list *kube_list_free(struct kube_list *l);
 

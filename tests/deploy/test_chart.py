@@ -35,7 +35,8 @@ def workloads(values):
 @pytest.mark.parametrize("values", BEFORE)
 def test_same_objects(values):
     ours, other = chart(OURS, BEFORE[values]), theirs(BEFORE[values])
-    assert {(o["kind"], o["metadata"]["name"]) for o in ours} == {(o["kind"], o["metadata"]["name"]) for o in other}
+    viewer = {("ClusterRole", "steellb-viewer")}
+    assert {(o["kind"], o["metadata"]["name"]) for o in ours} - viewer == {(o["kind"], o["metadata"]["name"]) for o in other}
 
 
 @pytest.mark.parametrize("length", [7, 44, 45, 53])
@@ -172,6 +173,18 @@ def test_no_more_rights(values):
     assert ours.keys() == other.keys()
     for account, allowed in ours.items():
         assert allowed - other[account] == (EXTRA if account == controller else set()), account
+
+
+def test_the_role_for_viewers():
+    ours, applied = (one(made, "ClusterRole", "steellb-viewer") for made in (chart(OURS, {}), kustomize("full")))
+    assert ours["rules"] == applied["rules"]
+
+
+@pytest.mark.parametrize("zero", [0, "0"])
+@pytest.mark.parametrize("key, flag", [("probeInterval", "probe-interval"), ("waitForProxy", "wait-for-proxy"),
+                                       ("drainDelay", "drain-delay")])
+def test_a_time_of_zero(key, flag, zero):
+    assert f"--{flag}=0" in container(one(chart(OURS, {"speaker": {key: zero}}), "DaemonSet"))["args"]
 
 
 # --- rejected values and messages ---

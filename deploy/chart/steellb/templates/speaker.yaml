@@ -74,14 +74,14 @@ spec:
             {{- if $own.returnPath }}
             - --return-path
             {{- end }}
-            {{- with $own.drainDelay }}
-            - --drain-delay={{ . }}
+            {{- if or $own.drainDelay (eq (toString $own.drainDelay) "0") }}
+            - --drain-delay={{ $own.drainDelay }}
             {{- end }}
-            {{- with $own.probeInterval }}
-            - --probe-interval={{ . }}
+            {{- if or $own.probeInterval (eq (toString $own.probeInterval) "0") }}
+            - --probe-interval={{ $own.probeInterval }}
             {{- end }}
-            {{- with $own.waitForProxy }}
-            - --wait-for-proxy={{ . }}
+            {{- if or $own.waitForProxy (eq (toString $own.waitForProxy) "0") }}
+            - --wait-for-proxy={{ $own.waitForProxy }}
             {{- end }}
             {{- if $own.sharePathMTU }}
             - --share-path-mtu

@@ -1,0 +1,35 @@
+# SPDX-License-Identifier: Apache-2.0
+# Permissions for `kubectl steellb plan`, `check`, `explain` and `status`; bind this role to the users of these commands. It does not
+# include Secrets. It is not aggregated to the role `view`, because a BGPPeer may contain a plain-text password.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: steellb-viewer
+  labels:
+    app: metallb
+rules:
+  - apiGroups: [""]
+    resources: ["services", "nodes", "namespaces", "pods"]
+    verbs: ["get", "list", "watch"]
+  - apiGroups: [""]
+    resources: ["configmaps"]
+    resourceNames: ["steellb-kept-addresses"]
+    verbs: ["get", "list", "watch"]
+  - apiGroups: ["gateway.networking.k8s.io"]
+    resources: ["gateways"]
+    verbs: ["get", "list", "watch"]
+  - apiGroups: ["discovery.k8s.io"]
+    resources: ["endpointslices"]
+    verbs: ["get", "list", "watch"]
+  - apiGroups: ["metallb.io"]
+    resources:
+      - bfdprofiles
+      - bgpadvertisements
+      - bgppeers
+      - communities
+      - configurationstates
+      - ipaddresspools
+      - l2advertisements
+      - servicebgpstatuses
+      - servicel2statuses
+    verbs: ["get", "list", "watch"]
