@@ -598,14 +598,16 @@ struct answers_walk {
 static void emit_answer(void *arg, const struct answer_view *v)
 {
     const struct answers_walk *w = arg;
-    uint64_t value = w->which == ANSWERS ? !v->is_lost : v->owners;
+    enum outcome outcome = cause_outcome(v->finding.cause);
+    uint64_t value = w->which == ANSWERS ? outcome == OUTCOME_ANSWERS : v->owners;
     const char *name = w->feed->name(v->holder);
     CLEANUP(xfreep) char *service = NULL;
 
-    if (v->result == PROBE_UNDECIDED || (w->which == OWNERS && v->is_routed))
+    if (w->which == ANSWERS ? outcome == OUTCOME_UNTOLD
+                            : v->is_routed || (outcome == OUTCOME_UNTOLD && v->owners == 0))
         return;
     service = xstrndup(name, several_len(name));
-    exposition_uint(w->x, value, {"service", service}, {"ip", ip_format(v->ip).s});
+    exposition_uint(w->x, value, {"service", service}, {"ip", ip_format(v->finding.ip).s});
 }
 
 static void emit_answers(struct exposition *x, unsigned which, const void *owner)

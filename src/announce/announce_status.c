@@ -129,13 +129,20 @@ struct service_report {
 static void add_asked(void *arg, const struct answer_view *v)
 {
     const struct service_report *r = arg;
-    json_t *entry = json_pack("{s:s, s:s, s:s, s:b}", "address", ip_format(v->ip).s, "service",
-                              r->feed->name(v->holder), "result", probe_result_name(v->result),
-                              "answers", !v->is_lost && v->result != PROBE_UNDECIDED);
+    const struct finding *f = &v->finding;
+    enum outcome outcome = cause_outcome(f->cause);
+    const char *result = outcome == OUTCOME_UNTOLD     ? probe_result_name(PROBE_UNDECIDED)
+                         : cause_is_conflict(f->cause) ? "foreign"
+                                                       : probe_result_name(v->result);
+    json_t *entry = json_pack("{s:s, s:s, s:s, s:b, s:s}", "address", ip_format(f->ip).s, "service",
+                              r->feed->name(v->holder), "result", result, "answers",
+                              outcome == OUTCOME_ANSWERS, "cause", cause_name(f->cause));
 
-    if (v->port != 0)
-        json_object_set_new(entry, "port", json_integer(v->port));
-    if (v->result == PROBE_ANSWERS)
+    if (*f->text != '\0')
+        json_object_set_new(entry, "text", json_text(f->text));
+    if (f->port != 0)
+        json_object_set_new(entry, "port", json_integer(f->port));
+    if (f->cause == CAUSE_ACCEPTED)
         json_object_set_new(entry, "milliseconds",
                             json_real((double)v->took_ns / (double)NS_PER_MS));
     json_array_append_new(r->array, entry);

@@ -36,43 +36,24 @@ static const char *node_of_hash(const struct snapshot *cfg, uint32_t hash)
     return NULL;
 }
 
-static bool name_hosts(void *arg, uint32_t announcer, const struct probe_fsm *f,
-                       struct probe_hosts *ret)
+static void identify(void *arg, uint32_t announcer, struct observation *o)
 {
     const struct announcer *a = arg;
-    const char *expected = node_of_hash(a->cfg, announcer), *node;
+    const struct probe_fsm *f = o->probe;
+    const char *answering = NULL;
 
-    /* After a handover, the only node that answers need not be the elected one. */
-    if (f->station_count == 1 && handover_has_messages(a->handover) &&
-        stations_look(a->stations, f->stations[0], f->question.ip, &node) == STATION_NODE)
-        expected = node;
-    return stations_name(a->stations, expected, f, ret);
+    o->announcer = node_of_hash(a->cfg, announcer);
+    for (unsigned i = 0; i < f->station_count; i++) {
+        const struct station *s = &o->stations[i];
+
+        o->stations[i] = stations_look(a->stations, f->stations[i], f->question.ip, SEEN_BY_PROBE);
+        if (s->kind == STATION_NODE && (answering == NULL || str_eq(s->node, o->announcer)))
+            answering = s->node;
+    }
+    /* After a handover, the node that answers need not be the elected one. */
+    if (answering != NULL && handover_has_messages(a->handover))
+        o->announcer = answering;
 }
-
-struct router_search {
-    enum ip_family family;
-    struct ip found;
-};
-
-static void find_router(void *arg, const struct peering_peer_view *v)
-{
-    struct router_search *s = arg;
-
-    if (s->found.family == IP_NONE && v->bgp.state == BGP_STATE_ESTABLISHED &&
-        v->bgp.key.address.family == s->family && !ip_is_link_local(v->bgp.key.address))
-        s->found = v->bgp.key.address;
-}
-
-static struct ip router_of(void *arg, enum ip_family family)
-{
-    const struct announcer *a = arg;
-    struct router_search s = {.family = family};
-
-    peering_each_peer(a->peering, find_router, &s);
-    return s.found;
-}
-
-/* --- address conflict detection --- */
 
 static const struct pool *pool_of(void *arg, struct ip ip)
 {
@@ -80,6 +61,49 @@ static const struct pool *pool_of(void *arg, struct ip ip)
 
     return a->cfg != NULL ? snapshot_pool_of(a->cfg, &ip, 1) : NULL;
 }
+
+struct router_search {
+    const struct pool *pool;
+    enum ip_family family;
+    struct ip found;
+};
+
+/* Advertisements for only some Services may not cover this one, so all of these must agree. */
+static bool gets_routes(const struct pool *p, const char *peer)
+{
+    bool gets_selected = true;
+
+    for (size_t i = 0; i < p->bgp_count; i++) {
+        bool gets = p->bgp[i]->peers.count == 0 || string_list_has(&p->bgp[i]->peers, peer);
+
+        if (gets && p->bgp[i]->service_selectors.count == 0)
+            return true;
+        gets_selected = gets_selected && gets;
+    }
+    return gets_selected;
+}
+
+static void find_router(void *arg, const struct peering_peer_view *v)
+{
+    struct router_search *s = arg;
+
+    if (s->found.family == IP_NONE && v->bgp.state == BGP_STATE_ESTABLISHED &&
+        v->bgp.key.address.family == s->family && !ip_is_link_local(v->bgp.key.address) &&
+        gets_routes(s->pool, v->bgp.name))
+        s->found = v->bgp.key.address;
+}
+
+static struct ip router_of(void *arg, struct ip ip)
+{
+    const struct announcer *a = arg;
+    struct router_search s = {.pool = pool_of(arg, ip), .family = ip.family};
+
+    if (s.pool != NULL)
+        peering_each_peer(a->peering, find_router, &s);
+    return s.found;
+}
+
+/* --- address conflict detection --- */
 
 static void each_address(void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg)
 {
@@ -95,36 +119,72 @@ static void on_found_out(void *arg)
     claims_found_out(a->claims);
 }
 
-static void tell_stranger(struct announcer *a, const void *holder, struct ip ip,
-                          const uint8_t mac[ETH_ALEN], int kind, const char *what, const char *end)
+/* "HOST has 192.0.2.1, which is new here: REMEDY" */
+static void add_rival_text(struct text *t, const struct station *s, const uint8_t mac[ETH_ALEN],
+                           const char *verb, struct ip ip, const char *which)
 {
-    CLEANUP(text_done) struct text t = {0};
-    char vendor[MAC_VENDOR_MAX] = "";
-    struct answer_change change = {.ip = ip};
+    station_add_name(t, s, mac);
+    text_printf(t, " %s %s, which %s: ", verb, ip_format(ip).s, which);
+    station_add_remedy(t, s);
+}
 
-    (void)mac_vendor(vendor, MAC_VENDORS, mac);
-    probe_text_add_station(&t, "an unknown host", mac, vendor);
-    text_printf(&t, " %s %s%s: give that host another address, or take this one out of the pool",
-                what, ip_format(ip).s, end);
-    change.kind = kind;
-    change.text = text_str(&t);
-    on_answer(a, holder, &change);
+static bool holds_back(struct announcer *a, struct ip ip)
+{
+    const struct pool *p = pool_of(a, ip);
+
+    return p != NULL && p->in_use == IN_USE_HOLD;
+}
+
+static void add_taken_text(struct text *t, struct announcer *a, struct ip ip,
+                           const uint8_t mac[ETH_ALEN])
+{
+    const struct station s = stations_look(a->stations, mac, ip, SEEN_BY_CLAIM);
+
+    add_rival_text(t, &s, mac, "has", ip,
+                   holds_back(a, ip) ? "is therefore not announced (annotation " ANNOTATION_IN_USE
+                                       ")"
+                                     : "is new here");
 }
 
 static void on_claim(void *arg, const void *holder, struct ip ip, enum claim_state state,
                      const uint8_t mac[ETH_ALEN])
 {
+    CLEANUP(text_done) struct text t = {0};
     struct announcer *a = arg;
-    const struct pool *p = pool_of(a, ip);
 
     if (a->shutdown.is_leaving)
         return;
-    if (state == CLAIM_TAKEN)
-        tell_stranger(a, holder, ip, mac, ANSWER_IN_USE, "has",
-                      p != NULL && p->in_use == IN_USE_HOLD
-                          ? ", which is therefore not announced (annotation " ANNOTATION_IN_USE ")"
-                          : ", which is new here");
+    if (state == CLAIM_TAKEN) {
+        add_taken_text(&t, a, ip, mac);
+        on_answer(a, holder, &(struct answer_change){ip, ANSWER_IN_USE, text_str(&t)});
+    }
     a->feed->again_one(a->feed->arg, (struct announced *)(uintptr_t)holder);
+}
+
+struct held_walk {
+    struct announcer *announcer;
+    finding_fn fn;
+    void *arg;
+};
+
+static void tell_held(void *arg, const void *holder, struct ip ip, const uint8_t mac[ETH_ALEN])
+{
+    CLEANUP(text_done) struct text t = {0};
+    const struct held_walk *w = arg;
+
+    if (!holds_back(w->announcer, ip))
+        return;
+    add_taken_text(&t, w->announcer, ip, mac);
+    w->fn(w->arg, &(struct finding){.service = w->announcer->feed->name(holder),
+                                    .ip = ip,
+                                    .cause = CAUSE_HELD,
+                                    .text = text_str(&t)});
+}
+
+void announcer_each_held(struct announcer *a, finding_fn fn, void *arg)
+{
+    if (a->claims != NULL)
+        claims_each_taken(a->claims, tell_held, &(struct held_walk){a, fn, arg});
 }
 
 /* --- handovers --- */
@@ -196,6 +256,8 @@ static void on_members(void *arg)
     struct announcer *a = arg;
 
     announcer_note_start(a);
+    if (a->stations != NULL)
+        stations_on_members(a->stations);
     handover_on_members(a->handover, a->is_complete);
     decide_again(a);
 }
@@ -246,8 +308,9 @@ static void on_interfaces(void *arg)
 /* Two nodes announce one address: they may not know of each other. */
 static void on_rival(void *arg, const void *holder, struct ip ip, const uint8_t mac[ETH_ALEN])
 {
+    CLEANUP(text_done) struct text t = {0};
     struct announcer *a = arg;
-    const char *node;
+    struct station s;
 
     shutdown_on_rival(&a->shutdown, ip);
     handover_on_rival(a->handover, ip);
@@ -255,10 +318,13 @@ static void on_rival(void *arg, const void *holder, struct ip ip, const uint8_t 
         return;
     if (a->membership != NULL)
         membership_seek(a->membership);
-    if (a->stations != NULL && log_limit_pass(&a->rivals_told, mono_now().ns, RIVAL_NS) &&
-        stations_look(a->stations, mac, ip, &node) == STATION_STRANGER)
-        tell_stranger(a, holder, ip, mac, ANSWER_CONTESTED, "announces",
-                      ", which this node announces");
+    if (a->stations == NULL || !log_limit_pass(&a->rivals_told, mono_now().ns, RIVAL_NS))
+        return;
+    s = stations_look(a->stations, mac, ip, SEEN_BY_PROBE);
+    if (s.kind != STATION_STRANGER && s.kind != STATION_LOST_NODE)
+        return;
+    add_rival_text(&t, &s, mac, "announces", ip, "this node announces");
+    on_answer(a, holder, &(struct answer_change){ip, ANSWER_CONTESTED, text_str(&t)});
 }
 
 static void on_peer(void *arg, enum bgp_event event, const char *peer, const char *text)
@@ -334,7 +400,7 @@ NODISCARD static int open_answers(struct announcer *a, struct err *err)
         .interfaces = l2_interfaces(a->l2),
         .interval_ns = a->options.probe_interval_ns,
         .router = router_of,
-        .hosts = name_hosts,
+        .identify = identify,
         .changed = on_answer,
         .arg = a,
     };
@@ -399,7 +465,7 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
 
     a->options = *options;
     a->feed = options->feed;
-    moves_init(&a->moves, options->node, options->probe_interval_ns);
+    moves_init(&a->moves, options->node);
     drain_clock_init(&a->drain, options->base, options->drain_delay_ns, on_yielded, a);
     if (options->proxy_wait_ns > 0)
         a->proxies = proxy_health_new(

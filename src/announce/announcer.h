@@ -148,6 +148,9 @@ const struct moves *announcer_moves(const struct announcer *a);
 /* Each Service (struct announced) that is announced once the proxy of this node forwards it. */
 void announcer_each_waiting(const struct announcer *a, void (*fn)(void *arg, const void *holder),
                             void *arg);
+/* Each address that is not announced because another host has it. */
+typedef void (*finding_fn)(void *arg, const struct finding *f);
+void announcer_each_held(struct announcer *a, finding_fn fn, void *arg);
 const struct path_mtu *announcer_path_mtu(const struct announcer *a); /* NULL: off */
 bool announcer_is_draining(const struct announcer *a);
 const struct announcer_options *announcer_options(const struct announcer *a);

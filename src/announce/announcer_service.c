@@ -195,7 +195,6 @@ static void note(struct announcer *a, const struct announced *s, enum announce_p
         .ips = announced_ips(s),
         .ip_count = s->ip_count,
         .holder = s->holder,
-        .is_lost = answers_are_lost(s->watched),
     };
 
     if (a->feed->edited != NULL)
@@ -292,13 +291,15 @@ static void log_skip(const struct announcer *a, const struct announced *s,
 static void watch(struct announcer *a, struct announced *s, const struct announce_answer *answer)
 {
     struct answers_wish wish = {0};
+    uint16_t ports[DECIDE_PORTS_MAX];
 
     /* A node gets no answer for an address that it announces itself. */
     if (answer != NULL && answer->asks && !announced_by(s, ANNOUNCE_LAYER2))
         wish = (struct answers_wish){
             .ips = answer->ips,
             .ip_count = answer->ip_count,
-            .port = answer->askers.port,
+            .ports = ports,
+            .port_count = decide_asked_ports(ports, &answer->service.service->service),
             .is_routed = answer->askers.is_routed,
             .announcer = answer->askers.announcer,
         };

@@ -10,23 +10,41 @@
 #include <event2/event_struct.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
+
+enum { ASKING_MAX = 32 }; /* at a time; with many dead addresses, the rest has to wait */
 
 struct watched {
     struct scheduled scheduled; /* the first member */
     struct watched *next;       /* of the same holder */
     const void *holder;
     struct ip ip;
+    char *text;        /* of the cause in `scheduled`; owned; NULL while it answers */
+    uint64_t answered; /* the ports that have ever accepted or refused a probe, by index */
     uint32_t announcer;
-    uint32_t took_us;
-    uint16_t port;
-    uint8_t owners;
+    uint32_t took_us, since_s;
+    uint16_t good_from_port;  /* of the last SYN that was accepted */
+    uint8_t result, owners;   /* enum probe_result; diagnosis_owners */
+    uint8_t port, port_count; /* `port`: the index of that of the cause */
     bool is_routed, is_kept;
+    uint16_t ports[];
 };
 
+/* One round over the ports of an address. Its result is the worst one. */
 struct asking {
     struct asking *next;
     struct answers *answers;
     struct watched *watched;
+    struct probe_path path;
+    size_t port; /* index of the one that is being asked */
+    unsigned owners;
+    struct {
+        enum cause cause;
+        enum probe_result result;
+        size_t port;
+        int64_t took_ns;
+        struct text text;
+    } worst;
 };
 
 static const int64_t bounds_ns[] = {
@@ -40,6 +58,7 @@ struct answers {
     struct event timer;
     struct asking_tools tools;
     struct asking *asking;
+    size_t asking_count;
     uint64_t counts[ARRAY_SIZE(bounds_ns) + 1];
     int64_t sum_ns;
 };
@@ -49,7 +68,7 @@ static void arm(struct answers *a, struct mono now)
     struct mono due = schedule_due(&a->schedule);
     struct timeval delay;
 
-    if (!mono_is_set(due)) {
+    if (!mono_is_set(due) || a->asking_count >= ASKING_MAX) {
         (void)event_del(&a->timer);
         return;
     }
@@ -81,64 +100,133 @@ static void stop_asking(struct answers *a, const struct watched *w)
     if (found == NULL)
         return;
     *at = found->next;
+    a->asking_count--;
     prober_cancel(a->tools.prober, found);
+    text_done(&found->worst.text);
     free(found);
+}
+
+static struct answer_change change_of(const struct watched *w, enum cause before, const char *text)
+{
+    enum cause now = w->scheduled.cause;
+    struct answer_change c = {.ip = w->ip, .kind = ANSWER_DIFFERS, .text = text};
+    bool failed = cause_outcome(before) == OUTCOME_FAILS;
+
+    if (cause_outcome(now) == OUTCOME_FAILS &&
+        (!failed || cause_is_conflict(now) != cause_is_conflict(before)))
+        c.kind = cause_is_conflict(now) ? ANSWER_CONTESTED : ANSWER_LOST;
+    else if (failed && cause_outcome(now) == OUTCOME_ANSWERS)
+        c.kind = ANSWER_BACK;
+    else
+        c.text = "";
+    return c;
+}
+
+/* Frees `asking`. */
+static void end_round(struct answers *a, struct asking *asking)
+{
+    CLEANUP(xfreep) char *text = text_take(&asking->worst.text);
+    struct watched *w = asking->watched;
+    enum cause before = w->scheduled.cause, cause = asking->worst.cause;
+    struct mono now = mono_now();
+    bool counts = schedule_end(&a->schedule, &w->scheduled, cause, now);
+    bool differs = counts && (cause != before || w->port != asking->worst.port);
+    struct answer_change change;
+
+    if (counts) {
+        w->result = (uint8_t)asking->worst.result;
+        w->port = (uint8_t)asking->worst.port;
+        w->owners = (uint8_t)asking->owners;
+        w->took_us = (uint32_t)(asking->worst.took_ns / NS_PER_US);
+    }
+    stop_asking(a, w);
+    arm(a, now);
+    if (!differs)
+        return;
+    free(w->text);
+    w->text = cause_outcome(cause) != OUTCOME_ANSWERS ? xstrdup(text) : NULL;
+    w->since_s = (uint32_t)time(NULL);
+    change = change_of(w, before, text);
+    a->options.changed(a->options.arg, w->holder, &change);
+}
+
+static enum cause note_result(struct asking *asking, struct observation *o)
+{
+    struct watched *w = asking->watched;
+    const struct probe_fsm *f = o->probe;
+    enum cause cause;
+
+    o->is_routed = w->is_routed;
+    o->has_answered = (w->answered >> asking->port & 1) != 0;
+    cause = diagnose(o);
+    if (f->result == PROBE_ANSWERS || f->result == PROBE_RESET)
+        w->answered |= UINT64_C(1) << asking->port;
+    if (f->result == PROBE_ANSWERS) {
+        w->good_from_port = f->from_port;
+        count_time(asking->answers, f->took_ns);
+    }
+    if (cause_severity(cause) <= cause_severity(asking->worst.cause))
+        return cause;
+    text_done(&asking->worst.text);
+    diagnosis_add_text(&asking->worst.text, o);
+    asking->worst.cause = cause;
+    asking->worst.result = f->result;
+    asking->worst.port = asking->port;
+    asking->worst.took_ns = f->took_ns;
+    return cause;
+}
+
+static void on_end(void *arg, const struct probe_fsm *f);
+
+/*
+ * A router that spreads connections may send a probe back to this node, where an eBPF proxy takes
+ * it unseen. So the second try uses the source port that led to another node before.
+ */
+static bool ask_port(struct asking *asking, struct probe_question q)
+{
+    const struct watched *w = asking->watched;
+
+    q.port = w->port_count > 0 ? w->ports[asking->port] : 0;
+    q.from_port = w->is_routed && w->scheduled.failures == 1 ? w->good_from_port : 0;
+    return prober_ask(asking->answers->tools.prober, &asking->path, &q, on_end, asking) >= 0;
 }
 
 static void on_end(void *arg, const struct probe_fsm *f)
 {
-    CLEANUP(text_done) struct text text = {0};
-    const struct asking *asking = arg;
+    struct asking *asking = arg;
     struct answers *a = asking->answers;
-    struct watched *w = asking->watched;
-    struct mono now = mono_now();
-    enum probe_result result = f->result;
-    struct probe_hosts hosts = {0};
-    enum schedule_change change;
+    const struct watched *w = asking->watched;
+    struct observation o = {.probe = f};
+    struct probe_question next = f->question;
+    enum cause cause;
 
-    if (!w->is_routed && f->station_count > 0 &&
-        a->options.hosts(a->options.arg, w->announcer, f, &hosts))
-        result = PROBE_FOREIGN;
-    change = schedule_end(&a->schedule, &w->scheduled, result, now);
-    stop_asking(a, w);
-    w->owners = w->is_routed ? 0 : (uint8_t)f->station_count;
-    w->took_us = (uint32_t)(f->took_ns / NS_PER_US);
-    if (result == PROBE_ANSWERS)
-        count_time(a, f->took_ns);
-    arm(a, now);
-    if (change == SCHEDULE_SAME)
-        return;
-    probe_text_add(&text, f, result, &hosts);
-    a->options.changed(a->options.arg, w->holder,
-                       &(struct answer_change){
-                           .ip = w->ip,
-                           .kind = change == SCHEDULE_BACK   ? ANSWER_BACK
-                                   : result == PROBE_FOREIGN ? ANSWER_CONTESTED
-                                                             : ANSWER_LOST,
-                           .text = text_str(&text),
-                       });
+    if (ip_eq(f->question.via, w->ip))
+        a->options.identify(a->options.arg, w->announcer, &o);
+    if (asking->port == 0)
+        asking->owners = diagnosis_owners(&o);
+    cause = note_result(asking, &o);
+    next.has_station = true;
+    memcpy(next.station, f->stations[0], ETH_ALEN);
+    if (cause_outcome(cause) == OUTCOME_FAILS || f->station_count == 0 ||
+        ++asking->port >= w->port_count || !ask_port(asking, next))
+        end_round(a, asking);
 }
 
-/* Returns false without a path to the address or a socket: the probe is inconclusive. */
-static bool ask(struct answers *a, struct watched *w)
+static void ask(struct answers *a, struct watched *w)
 {
-    struct probe_question q = {.ip = w->ip, .port = w->port};
-    struct ip to = w->ip;
-    struct probe_path path;
-    struct asking *asking;
+    struct asking *asking = xcalloc(1, sizeof(*asking));
+    struct ip to = w->is_routed ? a->options.router(a->options.arg, w->ip) : w->ip;
+    const struct probe_fsm none = {.question = {.ip = w->ip}};
 
-    if (w->is_routed)
-        to = a->options.router(a->options.arg, w->ip.family);
-    if (to.family == IP_NONE || !probe_path_find(&path, a->tools.interfaces, a->tools.routes, to))
-        return false;
-    q.via = path.via;
-    asking = xcalloc(1, sizeof(*asking));
     *asking = (struct asking){.next = a->asking, .answers = a, .watched = w};
     a->asking = asking;
-    if (prober_ask(a->tools.prober, &path, &q, on_end, asking) >= 0)
-        return true;
-    stop_asking(a, w);
-    return false;
+    a->asking_count++;
+    if (to.family != IP_NONE &&
+        probe_path_find(&asking->path, a->tools.interfaces, a->tools.routes, to) &&
+        ask_port(asking, (struct probe_question){.ip = w->ip, .via = asking->path.via}))
+        return;
+    (void)note_result(asking, &(struct observation){.probe = &none});
+    end_round(a, asking);
 }
 
 static void on_timer(evutil_socket_t fd, short what, void *arg)
@@ -149,8 +237,8 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    if (next != NULL && !ask(a, (struct watched *)next))
-        (void)schedule_end(&a->schedule, next, PROBE_UNDECIDED, now);
+    if (next != NULL)
+        ask(a, (struct watched *)next);
     arm(a, now);
 }
 
@@ -167,7 +255,7 @@ const char *answer_event(const struct answer_change *c)
         return "addressAnswers";
     case ANSWER_IN_USE:
         return "addressInUse";
-    case ANSWER_NOT_ASKED:
+    case ANSWER_DIFFERS:
         return NULL;
     }
     return NULL;
@@ -193,18 +281,27 @@ void answer_log(const char *service, const struct answer_change *c)
 
 static void forget(struct answers *a, struct watched *w)
 {
-    const struct answer_change change = {.ip = w->ip, .kind = ANSWER_NOT_ASKED, .text = ""};
+    const struct answer_change change = {.ip = w->ip, .kind = ANSWER_DIFFERS, .text = ""};
 
     schedule_remove(&a->schedule, &w->scheduled);
     stop_asking(a, w);
-    if (w->scheduled.is_lost)
+    if (w->scheduled.cause != CAUSE_NOT_PROBED)
         a->options.changed(a->options.arg, w->holder, &change);
+    free(w->text);
     free(w);
 }
 
-static struct watched *find(struct watched *first, struct ip ip)
+static bool has_ports(const struct watched *w, const struct answers_wish *wish)
 {
-    while (first != NULL && !ip_eq(first->ip, ip))
+    return w->port_count == wish->port_count &&
+           (w->port_count == 0 ||
+            memcmp(w->ports, wish->ports, w->port_count * sizeof(*w->ports)) == 0);
+}
+
+/* What was found out about other ports does not count. */
+static struct watched *find(struct watched *first, struct ip ip, const struct answers_wish *wish)
+{
+    while (first != NULL && !(ip_eq(first->ip, ip) && has_ports(first, wish)))
         first = first->next;
     return first;
 }
@@ -212,25 +309,25 @@ static struct watched *find(struct watched *first, struct ip ip)
 static void update(struct answers *a, struct watched *w, const struct answers_wish *wish,
                    struct mono now)
 {
-    bool has_moved =
-        w->announcer != wish->announcer || w->port != wish->port || w->is_routed != wish->is_routed;
-
     w->is_kept = true;
-    if (!has_moved)
+    if (w->scheduled.is_added && w->announcer == wish->announcer && w->is_routed == wish->is_routed)
         return;
+    w->answered = w->is_routed == wish->is_routed ? w->answered : 0; /* else it takes another way */
     w->announcer = wish->announcer;
-    w->port = wish->port;
     w->is_routed = wish->is_routed;
     stop_asking(a, w);
     schedule_add(&a->schedule, &w->scheduled, now);
 }
 
-static struct watched *watched_new(const void *holder, struct ip ip)
+static struct watched *watched_new(const void *holder, struct ip ip,
+                                   const struct answers_wish *wish)
 {
-    struct watched *w = xcalloc(1, sizeof(*w));
+    struct watched *w = xcalloc(1, sizeof(*w) + wish->port_count * sizeof(*w->ports));
 
     w->holder = holder;
     w->ip = ip;
+    for (; w->port_count < wish->port_count; w->port_count++)
+        w->ports[w->port_count] = wish->ports[w->port_count];
     return w;
 }
 
@@ -243,13 +340,12 @@ void answers_put(struct answers *a, struct watched **of, const void *holder,
         return;
     now = mono_now();
     for (size_t i = 0; i < wish->ip_count; i++) {
-        struct watched *w = find(*of, wish->ips[i]);
+        struct watched *w = find(*of, wish->ips[i], wish);
 
         if (w == NULL) {
-            w = watched_new(holder, wish->ips[i]);
+            w = watched_new(holder, wish->ips[i], wish);
             w->next = *of;
             *of = w;
-            schedule_add(&a->schedule, &w->scheduled, now);
         }
         update(a, w, wish, now);
     }
@@ -267,19 +363,13 @@ void answers_put(struct answers *a, struct watched **of, const void *holder,
     arm(a, now);
 }
 
-bool answers_are_lost(const struct watched *of)
-{
-    while (of != NULL && !of->scheduled.is_lost)
-        of = of->next;
-    return of != NULL;
-}
-
 struct watched *watched_free(struct watched *first)
 {
     while (first != NULL) {
         struct watched *w = first;
 
         first = w->next;
+        free(w->text);
         free(w);
     }
     return NULL;
@@ -297,10 +387,13 @@ static void view(const struct scheduled *scheduled, answer_view_fn fn, void *arg
     const struct watched *w = (const struct watched *)scheduled;
     const struct answer_view v = {
         .holder = w->holder,
-        .ip = w->ip,
-        .port = w->port,
-        .result = (enum probe_result)scheduled->result,
-        .is_lost = scheduled->is_lost,
+        .finding = {.ip = w->ip,
+                    .port = w->port_count > 0 ? w->ports[w->port] : 0,
+                    .cause = scheduled->cause,
+                    .text = w->text != NULL ? w->text : "",
+                    .since_s = w->since_s},
+        .has_answered = (w->answered >> w->port & 1) != 0,
+        .result = w->result,
         .is_routed = w->is_routed,
         .owners = w->owners,
         .took_ns = w->took_us * NS_PER_US,
@@ -345,6 +438,7 @@ int answers_new(struct answers **ret, const struct answers_options *options, str
     a->tools.base = options->base;
     a->tools.interfaces = options->interfaces;
     a->tools.prober = prober_new(options->base);
+    prober_set_gap(a->tools.prober, SCHEDULE_GAP_NS);
     schedule_init(&a->schedule, options->interval_ns);
     (void)evtimer_assign(&a->timer, options->base, on_timer, a); /* fails only for bad arguments */
     (void)event_priority_set(&a->timer, LOOP_PRIORITY_WORK);
@@ -363,6 +457,7 @@ struct answers *answers_free(struct answers *a)
         struct asking *at = a->asking;
 
         a->asking = at->next;
+        text_done(&at->worst.text);
         free(at);
     }
     free(a);

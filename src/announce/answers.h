@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Monitors whether the addresses of Services answer. One node that does not announce an address
- * probes it as a client would (probe/probe.h). Results are reported, and change no announcement.
+ * probes it as a client would (probe/probe.h), at each port. Results are reported, and change no
+ * announcement.
  */
 #pragma once
 
@@ -21,10 +22,10 @@ struct answer_change {
         ANSWER_LOST,
         ANSWER_CONTESTED, /* another host has the address */
         ANSWER_BACK,
-        ANSWER_NOT_ASKED, /* it was lost, and this node no longer probes it */
-        ANSWER_IN_USE,    /* another host had it before it was announced here */
+        ANSWER_DIFFERS, /* any other change of what is known, which is worth no Event */
+        ANSWER_IN_USE,  /* another host had it before it was announced here */
     } kind;
-    const char *text; /* what a client sees; "" for ANSWER_NOT_ASKED */
+    const char *text; /* what a client sees; "" for ANSWER_DIFFERS */
 };
 
 /* The name for the Event and the log line, such as "addressSilent"; NULL: none. */
@@ -35,14 +36,10 @@ struct answers_options {
     struct event_base *base;
     const struct interfaces *interfaces; /* outlives the object */
     int64_t interval_ns;                 /* --probe-interval */
-    /* The address of a router to which this node has a BGP session; IP_NONE: none. */
-    struct ip (*router)(void *arg, enum ip_family family);
-    /*
-     * Identifies the hosts that replied to a probe. Returns true if one is certainly not the
-     * announcing node (answers_wish.announcer).
-     */
-    bool (*hosts)(void *arg, uint32_t announcer, const struct probe_fsm *f,
-                  struct probe_hosts *ret);
+    /* A router that gets the route to the address, and has a session with this node; or IP_NONE. */
+    struct ip (*router)(void *arg, struct ip ip);
+    /* Fills in the stations and the announcer (answers_wish.announcer) of o->probe. */
+    void (*identify)(void *arg, uint32_t announcer, struct observation *o);
     void (*changed)(void *arg, const void *holder, const struct answer_change *change);
     void *arg;
 };
@@ -58,8 +55,9 @@ struct watched *watched_free(struct watched *first);
 /* The addresses that this node must probe for a holder (a Service). */
 struct answers_wish {
     const struct ip *ips;
-    size_t ip_count;    /* 0: nothing */
-    uint16_t port;      /* TCP; 0: ARP or NDP only */
+    size_t ip_count; /* 0: nothing */
+    const uint16_t *ports;
+    size_t port_count;  /* TCP, at most 64; 0: ARP or NDP only */
     bool is_routed;     /* announced by BGP alone: probe through the router */
     uint32_t announcer; /* hash of the announcing node; changes when the address moves */
 };
@@ -68,15 +66,13 @@ struct answers_wish {
 void answers_put(struct answers *a, struct watched **of, const void *holder,
                  const struct answers_wish *wish);
 
-bool answers_are_lost(const struct watched *of); /* one of them does not answer; accepts NULL */
-
 struct answer_view {
     const void *holder;
-    struct ip ip;
-    uint16_t port;
-    enum probe_result result; /* PROBE_UNDECIDED: not probed yet */
-    bool is_lost, is_routed;
-    unsigned owners; /* hosts that replied to the last ARP or NDP request; 0 if routed */
+    struct finding finding; /* without `service`; `text` is "" if it answers */
+    bool has_answered;      /* the port of the finding, at any time */
+    enum probe_result result;
+    unsigned owners; /* diagnosis_owners of the last probe */
+    bool is_routed;
     int64_t took_ns;
 };
 

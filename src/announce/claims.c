@@ -68,8 +68,8 @@ static void settle(struct claim *i, enum claim_state state)
 /* Classifies the host with the address `mac`. Returns false if it is to be ignored. */
 static bool is_taken(struct claim *i)
 {
-    const char *node;
-    enum station_kind kind = stations_look(i->claims->options.stations, i->mac, i->ip, &node);
+    enum station_kind kind =
+        stations_look(i->claims->options.stations, i->mac, i->ip, SEEN_BY_CLAIM).kind;
 
     i->awaits_station = kind == STATION_SUSPECT;
     return kind == STATION_STRANGER || kind == STATION_SUSPECT;
@@ -152,6 +152,14 @@ void claims_forget(struct claims *c, const void *holder)
         }
         *at = i->next;
         claim_free(i);
+    }
+}
+
+void claims_each_taken(const struct claims *c, claim_fn fn, void *arg)
+{
+    for (const struct claim *i = c->first; i != NULL; i = i->next) {
+        if (i->state == CLAIM_TAKEN)
+            fn(arg, i->holder, i->ip, i->mac);
     }
 }
 

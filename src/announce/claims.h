@@ -38,3 +38,6 @@ struct claims *claims_free(struct claims *c); /* before the prober; accepts and 
 enum claim_state claims_look(struct claims *c, const void *holder, struct ip ip);
 void claims_forget(struct claims *c, const void *holder); /* once announced, or no longer wanted */
 void claims_found_out(struct claims *c);                  /* stations_options.found_out */
+
+typedef void (*claim_fn)(void *arg, const void *holder, struct ip ip, const uint8_t mac[ETH_ALEN]);
+void claims_each_taken(const struct claims *c, claim_fn fn, void *arg);

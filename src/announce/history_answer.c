@@ -110,3 +110,19 @@ struct control_answer *history_answer(const struct history *h, const char *servi
     t->history = history_copy(h, service);
     return &t->answer;
 }
+
+char *history_json(const struct history *h, size_t count)
+{
+    json_t *changes = json_array();
+    char *text;
+
+    for (size_t i = history_count(h) > count ? history_count(h) - count : 0; i < history_count(h);
+         i++) {
+        const struct history_change c = history_at(h, i);
+
+        json_array_append_new(changes, change_report(&c));
+    }
+    text = json_dumps(changes, JSON_COMPACT);
+    json_decref(changes);
+    return text;
+}

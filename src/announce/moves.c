@@ -6,7 +6,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "decide/decide_asker.h"
-#include "probe/schedule.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +14,8 @@
 /* A decision within this time after this node became a member is attributed to the join. */
 #define JOINED_NS (3 * NS_PER_SEC)
 #define AHEAD_MS 60000 /* how far the clocks of other nodes may be ahead */
+
+#define CUT_OFF "cut-off"
 
 #define DEFERRED_NS (15 * NS_PER_SEC) /* a later move has another cause */
 
@@ -31,16 +32,9 @@ static void deferred_edit_free(struct deferred_edit *d)
     free(d);
 }
 
-void moves_init(struct moves *m, const char *node, int64_t probe_interval_ns)
+void moves_init(struct moves *m, const char *node)
 {
-    int64_t again_ns =
-        probe_interval_ns < SCHEDULE_RETRY_NS ? probe_interval_ns : SCHEDULE_RETRY_NS;
-
-    *m = (struct moves){
-        .node = node,
-        .doubt_ms = (SCHEDULE_FAILURES - 1) * again_ns / NS_PER_MS,
-        .history = history_new(),
-    };
+    *m = (struct moves){.node = node, .history = history_new()};
 }
 
 void moves_done(struct moves *m)
@@ -163,17 +157,21 @@ static const char *why_lost(const struct moves *m, const struct move *v, const c
         return has_just_joined(m, v) ? "joined" : "elected";
     if (reason != L2_NO_SPEAKER || m->membership == NULL)
         return l2_reason_name(reason);
-    if (membership_loss(m->membership, node, &has_left, &silent_ns) && silent_ns >= 0)
+    if (membership_loss(m->membership, node, &has_left, &silent_ns) && has_left)
+        return "left";
+    if (membership_may_be_cut_off(m->membership))
+        return CUT_OFF;
+    if (silent_ns >= 0)
         *ret_silent_ms = silent_ns / NS_PER_MS;
-    return has_left ? "left" : "silent";
+    return "silent";
 }
 
 /* True if the reason fully explains the move, so that a simultaneous edit is irrelevant. */
 static bool is_enough(const char *reason)
 {
     static const char *const reasons[] = {
-        "silent",      "left",     "joined",         "node-deleted",      "link-down",
-        "no-endpoint", "draining", "serviceDeleted", "no-local-endpoint",
+        "silent", "left",        "joined",   "node-deleted",   "link-down",
+        CUT_OFF,  "no-endpoint", "draining", "serviceDeleted", "no-local-endpoint",
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(reasons); i++) {
@@ -206,25 +204,8 @@ static void add(struct moves *m, const struct move *v, struct history_change c)
     history_add(m->history, &c);
 }
 
-/* How long a lost address has not answered this node; -1: no longer in the history. */
-static int64_t silence_ms(const struct moves *m, const struct move *v)
-{
-    for (size_t i = history_count(m->history); i > 0; i--) {
-        const struct history_change c = history_at(m->history, i - 1);
-
-        if (c.kind != HISTORY_ASKED || !str_eq(c.service, v->service) || !str_eq(c.node, m->node))
-            continue;
-        if (!str_eq(c.reason, "addressSilent") || wall_ms() < c.at_ms) /* the clock was set */
-            return -1;
-        return wall_ms() - c.at_ms + c.silent_ms;
-    }
-    return -1;
-}
-
 static const char *note_begin(struct moves *m, const struct move *v, struct history_change c)
 {
-    int64_t silent_ms = v->is_lost ? silence_ms(m, v) : -1;
-
     if (c.protocol == HISTORY_LAYER2)
         c.other = name_of_holder(m, v);
     if (str_eq(c.other, m->node))
@@ -233,8 +214,7 @@ static const char *note_begin(struct moves *m, const struct move *v, struct hist
         c.reason = why_lost(m, v, c.other, &c.silent_ms);
     else
         c.reason = has_just_joined(m, v) ? "joined" : "";
-    if (silent_ms > c.silent_ms)
-        c.silent_ms = silent_ms;
+    m->was_cut_off = m->was_cut_off || str_eq(c.reason, CUT_OFF);
     add(m, v, c);
     return c.reason;
 }
@@ -246,10 +226,26 @@ static bool is_election(const struct moves *m, const struct move *v)
            announce_same_ips(v->ips, v->ip_count, m->answer->ips, m->answer->ip_count);
 }
 
+/* The node that had the address all the time is then not known here: this node meets the others
+ * one by one, and elects among those. */
+static bool began_cut_off(const struct moves *m, const struct move *v)
+{
+    for (size_t i = m->was_cut_off ? history_count(m->history) : 0; i > 0; i--) {
+        const struct history_change c = history_at(m->history, i - 1);
+
+        if (c.kind == HISTORY_BEGAN && c.protocol == HISTORY_LAYER2 &&
+            str_eq(c.service, v->service) && str_eq(c.node, m->node))
+            return str_eq(c.reason, CUT_OFF);
+    }
+    return false;
+}
+
 static const char *note_end(struct moves *m, const struct move *v, struct history_change c)
 {
-    if (c.protocol == HISTORY_LAYER2 && is_election(m, v)) {
-        if (elected(m) != NULL)
+    if (c.protocol == HISTORY_LAYER2 && str_eq(c.reason, "notOwner") && began_cut_off(m, v)) {
+        c.reason = CUT_OFF;
+    } else if (c.protocol == HISTORY_LAYER2 && is_election(m, v)) {
+        if (elected(m) != NULL && !str_eq(elected(m), m->node))
             c.other = elected(m);
         /* The log says "notOwner" for every lost election; record the specific reason. */
         if (str_eq(c.reason, "notOwner") && reason_of(m, m->node) != L2_OK)
@@ -319,11 +315,9 @@ void moves_asked(struct moves *m, const char *service, uint32_t holder,
         .service = service, .ips = &change->ip, .ip_count = 1, .edited = "", .holder = holder};
     struct history_change c = {.kind = HISTORY_ASKED, .silent_ms = -1};
 
-    c.other = name_of_holder(m, &v);
     switch (change->kind) {
     case ANSWER_LOST:
         c.reason = "addressSilent";
-        c.silent_ms = m->doubt_ms;
         break;
     case ANSWER_CONTESTED:
         c.reason = "addressConflict";
@@ -333,11 +327,11 @@ void moves_asked(struct moves *m, const char *service, uint32_t holder,
         break;
     case ANSWER_BACK:
         c.reason = "addressAnswers";
-        c.silent_ms = silence_ms(m, &v);
         break;
-    case ANSWER_NOT_ASKED:
+    case ANSWER_DIFFERS:
         return;
     }
+    c.other = name_of_holder(m, &v);
     add(m, &v, c);
 }
 

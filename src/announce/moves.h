@@ -7,6 +7,8 @@
  * Reasons in the history, beside those of the log and of l2_reason_name:
  *
  *     silent         the other node does not answer any more
+ *     cut-off        the same, but this node hears few others or none: the fault may be its own.
+ *                    Also the end of such an announcement
  *     left           its speaker has shut down and sent a leave message
  *     node-deleted   its Node object is gone
  *     joined         this node has just become a live member
@@ -32,13 +34,13 @@ struct move_count {
 };
 
 struct moves {
-    const char *node; /* ours; borrowed */
-    int64_t doubt_ms; /* from the first failed probe until an address counts as lost */
+    const char *node;                     /* ours; borrowed */
     const struct membership *membership;  /* borrowed; NULL: off */
     struct history *history;              /* owned */
     const struct announce_answer *answer; /* the decision under way; NULL: none */
     const struct snapshot *cfg;           /* in force; borrowed */
     struct mono joined;        /* when this node became a live member; unset: not a member */
+    bool was_cut_off;          /* the history may have that reason */
     char *gone[MOVES_GONE];    /* the last nodes that were deleted; owned */
     size_t gone_count;         /* so far */
     struct move_count *counts; /* owned; one for each reason */
@@ -46,7 +48,7 @@ struct moves {
     struct map deferred; /* Service -> the edit that has yet to move it; owned */
 };
 
-void moves_init(struct moves *m, const char *node, int64_t probe_interval_ns);
+void moves_init(struct moves *m, const char *node);
 void moves_done(struct moves *m);
 
 /* The configuration in force, before the decisions that follow from it. */
@@ -59,7 +61,6 @@ struct move {
     size_t ip_count;
     const char *edited; /* the object whose edit led to the decision; "": none, or unknown */
     uint32_t holder;    /* moves_holder of the previous decision; 0: no node */
-    bool is_lost;       /* this node's probes of its addresses fail */
 };
 
 /* Hashes the node that announces the address by Layer 2; 0 if `node` is NULL. */

@@ -83,6 +83,34 @@ static void add_interface(void *arg, const struct l2_interface_view *i)
     }
 }
 
+struct port_search {
+    const struct interfaces *interfaces;
+    struct member_reach *reach;
+    uint32_t bond;
+};
+
+static void add_port(const struct interface *i, void *arg)
+{
+    const struct port_search *s = arg;
+    struct member_reach *r = s->reach;
+    bool is_new = i->master == s->bond && i->ethernet;
+
+    for (size_t k = 0; k < r->mac_count; k++)
+        is_new = is_new && memcmp(r->macs[k], i->mac, ETH_ALEN) != 0;
+    if (is_new && r->mac_count < MEMBER_MACS_MAX)
+        memcpy(r->macs[r->mac_count++], i->mac, ETH_ALEN);
+}
+
+/* In the mode balance-alb, a bond puts the address of one of its ports into each ARP reply. */
+static void add_ports_of_bond(const struct interface *i, void *arg)
+{
+    struct port_search *s = arg;
+
+    s->bond = i->ifindex;
+    if (i->bond)
+        interfaces_each(s->interfaces, add_port, s);
+}
+
 /* --- the report in the ConfigurationState --- */
 
 struct reporting {
@@ -218,6 +246,9 @@ void reach_tell(struct membership *m, const struct l2 *a, const struct snapshot 
     l.cut_off_count = l2_cut_off(a, l.cut_off, MEMBER_CUT_OFF_MAX);
     add_held(&l.reach, held, held_count);
     l2_each_interface(a, add_interface, &telling);
+    if (l.reach.mac_count > 0)
+        interfaces_each(l2_interfaces(a), add_ports_of_bond,
+                        &(struct port_search){.interfaces = l2_interfaces(a), .reach = &l.reach});
     for (size_t i = 0; cfg != NULL && i < cfg->pool_count; i++)
         add_named(&l, a, &cfg->pools[i]);
     membership_set_interfaces(m, &l, interfaces_changed);

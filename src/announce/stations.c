@@ -9,14 +9,26 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SUSPECTS_MAX = 16 };              /* forged frames can only evict other entries */
+enum {
+    SUSPECTS_MAX = 16, /* forged frames can only evict other entries */
+    LOST_MAX = 16,
+};
 #define REMEMBERED_NS (600 * NS_PER_SEC) /* cache lifetime: a router may be reconfigured */
 
 struct suspect {
     uint8_t mac[ETH_ALEN];
     struct ip ip; /* the address that it claimed */
     enum station_kind kind;
+    enum sighting sighting;
     struct mono since; /* unset: no suspect */
+};
+
+/* A node that has ceased to be a member without a farewell. */
+struct lost {
+    char *node; /* owned; NULL: none */
+    struct gossip_addr addr;
+    size_t mac_count;
+    uint8_t macs[MEMBER_MACS_MAX][ETH_ALEN];
 };
 
 struct stations {
@@ -24,6 +36,8 @@ struct stations {
     struct suspect suspects[SUSPECTS_MAX];
     size_t next;    /* to be overwritten */
     bool is_asking; /* one probe at a time */
+    struct lost lost[LOST_MAX];
+    size_t next_lost;
     bool is_alone;
 };
 
@@ -66,6 +80,23 @@ static bool is_same_segment(const struct stations *s, struct ip a, struct ip b)
     return a.family == b.family && ifindex_of(s, a) == ifindex_of(s, b);
 }
 
+static bool is_used(const struct used *u, struct ip ip)
+{
+    return bsearch(&ip, u->items, u->count, sizeof(ip), by_address) != NULL;
+}
+
+/* For a pool that is full. If another host has that address, it answers beside the router. */
+static struct ip find_neighbour(const struct stations *s, struct ip like, const struct used *u)
+{
+    struct ip at = like;
+
+    for (int k = 0; k < TRIES && ip_prev(&at, at) && is_same_segment(s, at, like); k++) {
+        if (!is_used(u, at))
+            return at;
+    }
+    return (struct ip){0};
+}
+
 /* Searches from the end, since Services get the first addresses. */
 static struct ip find_free(const struct stations *s, const struct pool *p, struct ip like,
                            const struct used *u)
@@ -75,8 +106,7 @@ static struct ip find_free(const struct stations *s, const struct pool *p, struc
 
         for (int k = 0;
              k < TRIES && at.family == like.family && prefix_contains(p->prefixes[i], at); k++) {
-            if (bsearch(&at, u->items, u->count, sizeof(at), by_address) == NULL &&
-                !pool_spares(p, at)) {
+            if (!is_used(u, at) && !pool_spares(p, at)) {
                 if (is_same_segment(s, at, like))
                     return at;
                 break; /* the prefix is in another network */
@@ -85,7 +115,7 @@ static struct ip find_free(const struct stations *s, const struct pool *p, struc
                 break;
         }
     }
-    return (struct ip){0};
+    return find_neighbour(s, like, u);
 }
 
 static struct ip free_address(const struct stations *s, struct ip like)
@@ -127,10 +157,10 @@ static bool has_answered(const struct probe_fsm *f, const uint8_t mac[ETH_ALEN])
     return false;
 }
 
-static bool ask(struct stations *s, struct ip ip);
+static bool ask(struct stations *s, const struct suspect *p);
 
 /* The probe of the unused address has ended: suspects that replied use proxy ARP. Suspects of
- * another interface or family need a probe of their own. */
+ * another interface, family or sighting need a probe of their own. */
 static void on_end(void *arg, const struct probe_fsm *f)
 {
     struct stations *s = arg;
@@ -143,22 +173,24 @@ static void on_end(void *arg, const struct probe_fsm *f)
             continue;
         if (has_answered(f, p->mac))
             p->kind = STATION_PROXY;
-        else if (is_same_segment(s, p->ip, f->question.ip) || !ask(s, p->ip))
+        else if ((is_same_segment(s, p->ip, f->question.ip) &&
+                  f->question.is_claim == (p->sighting == SEEN_BY_CLAIM)) ||
+                 !ask(s, p))
             p->kind = STATION_STRANGER;
     }
     s->options.found_out(s->options.arg);
 }
 
 /* Probes an unused address of the pool. Returns false if that is not possible. */
-static bool ask(struct stations *s, struct ip ip)
+static bool ask(struct stations *s, const struct suspect *p)
 {
     const struct asking_tools *t = s->options.tools;
-    struct probe_question q = {.is_claim = true};
+    struct probe_question q = {.is_claim = p->sighting == SEEN_BY_CLAIM, .awaits_all = true};
     struct probe_path path;
 
     if (s->is_asking)
         return true;
-    q.ip = q.via = free_address(s, ip);
+    q.ip = q.via = free_address(s, p->ip);
     if (q.ip.family == IP_NONE || !probe_path_find(&path, t->interfaces, t->routes, q.ip) ||
         !ip_eq(path.via, q.ip))
         return false;
@@ -166,7 +198,8 @@ static bool ask(struct stations *s, struct ip ip)
     return s->is_asking;
 }
 
-static enum station_kind suspect(struct stations *s, const uint8_t mac[ETH_ALEN], struct ip ip)
+static enum station_kind suspect(struct stations *s, const uint8_t mac[ETH_ALEN], struct ip ip,
+                                 enum sighting sighting)
 {
     struct suspect *p = find_suspect(s, mac);
     struct mono now = mono_now();
@@ -177,9 +210,9 @@ static enum station_kind suspect(struct stations *s, const uint8_t mac[ETH_ALEN]
         p = &s->suspects[s->next];
         s->next = (s->next + 1) % SUSPECTS_MAX;
     }
-    *p = (struct suspect){.ip = ip, .since = now};
+    *p = (struct suspect){.ip = ip, .sighting = sighting, .since = now};
     memcpy(p->mac, mac, ETH_ALEN);
-    p->kind = ask(s, ip) ? STATION_SUSPECT : STATION_STRANGER;
+    p->kind = ask(s, p) ? STATION_SUSPECT : STATION_STRANGER;
     return p->kind;
 }
 
@@ -209,10 +242,20 @@ static void find_node(const struct membership_peer *p, void *arg)
     }
 }
 
+/* Two interfaces of this node may be on one link. */
+static void find_own(const struct interface *i, void *arg)
+{
+    struct search *s = arg;
+
+    if (i->ethernet && memcmp(i->mac, s->mac, ETH_ALEN) == 0)
+        s->found = s->stations->options.node;
+}
+
 static struct search search(const struct stations *s, const uint8_t mac[ETH_ALEN])
 {
     struct search search = {.stations = s, .mac = mac, .all_tell = true};
 
+    interfaces_each(s->options.tools->interfaces, find_own, &search);
     if (s->options.membership != NULL)
         membership_each(s->options.membership, find_node, &search);
     else
@@ -227,48 +270,88 @@ bool stations_tell_apart(const struct stations *s)
     return search(s, none).all_tell;
 }
 
-enum station_kind stations_look(struct stations *s, const uint8_t mac[ETH_ALEN], struct ip ip,
-                                const char **ret_node)
+/* --- nodes that gossip does not reach --- */
+
+static void note_lost(const struct membership_peer *p, void *arg)
+{
+    struct stations *s = arg;
+    const struct member_interfaces *told = membership_interfaces(s->options.membership, p->node);
+    struct lost *l = s->lost;
+    int64_t silent_ns;
+    bool has_left;
+
+    if (p->alive || told == NULL || str_eq(p->node, s->options.node) ||
+        !membership_loss(s->options.membership, p->node, &has_left, &silent_ns) || has_left)
+        return;
+    while (l < s->lost + LOST_MAX && !str_eq(l->node, p->node))
+        l++;
+    if (l == s->lost + LOST_MAX) {
+        l = &s->lost[s->next_lost++ % LOST_MAX];
+        free(l->node);
+        l->node = xstrdup(p->node);
+    }
+    l->addr = p->addr;
+    l->mac_count = told->reach.mac_count;
+    memcpy(l->macs, told->reach.macs, sizeof(l->macs));
+}
+
+void stations_on_members(struct stations *s)
+{
+    membership_each(s->options.membership, note_lost, s);
+}
+
+static const struct lost *find_lost(const struct stations *s, const uint8_t mac[ETH_ALEN])
+{
+    for (const struct lost *l = s->lost; l < s->lost + LOST_MAX; l++) {
+        for (size_t i = 0; i < l->mac_count; i++) {
+            if (memcmp(l->macs[i], mac, ETH_ALEN) == 0)
+                return l;
+        }
+    }
+    return NULL;
+}
+
+struct unmet {
+    const struct stations *stations;
+    struct gossip_addr addr;
+};
+
+static void find_unmet(void *arg, struct gossip_addr addr, bool has_left)
+{
+    struct unmet *u = arg;
+
+    for (const struct lost *l = u->stations->lost; l < u->stations->lost + LOST_MAX; l++) {
+        if (l->mac_count > 0 && gossip_addr_eq(l->addr, addr))
+            return;
+    }
+    if (!has_left)
+        u->addr = addr;
+}
+
+struct station stations_look(struct stations *s, const uint8_t mac[ETH_ALEN], struct ip ip,
+                             enum sighting sighting)
 {
     const struct search found = search(s, mac);
+    const struct lost *lost = find_lost(s, mac);
+    struct unmet unmet = {.stations = s};
+    struct station other = {0};
 
-    *ret_node = found.found;
     if (found.found != NULL)
-        return STATION_NODE;
-    return found.all_tell ? suspect(s, mac, ip) : STATION_UNKNOWN;
-}
-
-/* --- probes --- */
-
-static bool name_one(struct stations *s, const char *expected, const struct probe_fsm *f,
-                     unsigned i, struct probe_hosts *ret)
-{
-    switch (stations_look(s, f->stations[i], f->question.ip, &ret->names[i])) {
-    case STATION_NODE:
-        return !str_eq(ret->names[i], expected);
-    case STATION_UNKNOWN:
-        return false;
-    case STATION_PROXY:
-        ret->names[i] = "a router with proxy ARP";
-        return false;
-    case STATION_SUSPECT: /* if it is a router, only this one probe fails */
-    case STATION_STRANGER:
-        ret->names[i] = "an unknown host";
-        (void)mac_vendor(ret->vendors[i], MAC_VENDORS, f->stations[i]);
-        return true;
-    }
-    return false;
-}
-
-bool stations_name(struct stations *s, const char *expected, const struct probe_fsm *f,
-                   struct probe_hosts *ret)
-{
-    bool is_contested = false;
-
-    ret->expected = expected;
-    for (unsigned i = 0; i < f->station_count; i++)
-        is_contested = name_one(s, expected, f, i, ret) || is_contested;
-    return is_contested && expected != NULL;
+        return (struct station){.kind = STATION_NODE, .node = found.found};
+    if (lost != NULL)
+        return (struct station){.kind = STATION_LOST_NODE,
+                                .node = lost->node,
+                                .gossip_ip = lost->addr.ip,
+                                .gossip_port = lost->addr.port};
+    other.kind = found.all_tell ? suspect(s, mac, ip, sighting) : STATION_UNKNOWN;
+    if (other.kind != STATION_STRANGER)
+        return other;
+    (void)mac_vendor(other.vendor, MAC_VENDORS, mac); /* else it stays empty */
+    if (s->options.membership != NULL)
+        membership_each_missing(s->options.membership, find_unmet, &unmet);
+    other.gossip_ip = unmet.addr.ip;
+    other.gossip_port = unmet.addr.port;
+    return other;
 }
 
 /* --- lifecycle --- */
@@ -291,6 +374,8 @@ struct stations *stations_free(struct stations *s)
     if (s == NULL)
         return NULL;
     prober_cancel(s->options.tools->prober, s);
+    for (size_t i = 0; i < LOST_MAX; i++)
+        free(s->lost[i].node);
     free(s);
     return NULL;
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Classifies MAC addresses. Nodes send theirs to all members (member_wire.h). Any other belongs to
- * a host that also uses one of our addresses (a "stranger"), or to a router with proxy ARP, which
- * is recognized because it also answers for an address that no Service has.
+ * Classifies MAC addresses. Nodes send theirs to all members (member_wire.h), and those of a node
+ * that gossip loses are remembered. Any other belongs to a host that also uses one of our addresses
+ * (a "stranger"), or to a router with proxy ARP, which is recognized because it also answers for an
+ * address that no Service has.
  */
 #pragma once
 
@@ -13,8 +14,8 @@
 #include "model/snapshot.h"
 #include "net/interfaces.h"
 #include "net/routes.h"
+#include "probe/diagnosis.h"
 #include "probe/probe.h"
-#include "probe/probe_text.h"
 
 /* The objects needed to send probes; all borrowed. */
 struct asking_tools {
@@ -22,14 +23,6 @@ struct asking_tools {
     const struct interfaces *interfaces;
     struct routes *routes;
     struct prober *prober;
-};
-
-enum station_kind {
-    STATION_NODE,    /* one of our nodes */
-    STATION_UNKNOWN, /* may be a node: some speaker does not report its MAC addresses */
-    STATION_SUSPECT, /* another host, or a router with proxy ARP: a probe is pending */
-    STATION_PROXY,
-    STATION_STRANGER,
 };
 
 struct stations;
@@ -46,21 +39,19 @@ struct stations_options {
 };
 
 struct stations *stations_new(const struct stations_options *options);
-struct stations *
-stations_free(struct stations *s); /* before the prober; accepts and returns NULL */
+/* Before the prober; accepts and returns NULL. */
+struct stations *stations_free(struct stations *s);
 
 /* True if nodes can be distinguished from other hosts: all live nodes report their MACs. */
 bool stations_tell_apart(const struct stations *s);
 /* Sets whether this is the only node. If so, other hosts are strangers even without membership. */
 void stations_set_alone(struct stations *s, bool is_alone);
+void stations_on_members(struct stations *s); /* after each change of the membership */
 
-/* `ip`: an address of ours that it claims. *ret_node: the name of a STATION_NODE, else NULL. */
-enum station_kind stations_look(struct stations *s, const uint8_t mac[ETH_ALEN], struct ip ip,
-                                const char **ret_node);
+/* How a host has shown that it has an address of ours. Some routers answer only requests with a
+ * source address by proxy, and some only the others. */
+enum sighting { SEEN_BY_PROBE, SEEN_BY_CLAIM };
 
-/*
- * Identifies the hosts that replied to a probe. Returns true if one is neither the node `expected`
- * nor a router with proxy ARP; false if `expected` is NULL.
- */
-bool stations_name(struct stations *s, const char *expected, const struct probe_fsm *f,
-                   struct probe_hosts *ret);
+/* `ip`: the address that it has. The name of a node is valid during the current callback. */
+struct station stations_look(struct stations *s, const uint8_t mac[ETH_ALEN], struct ip ip,
+                             enum sighting sighting);

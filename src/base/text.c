@@ -240,3 +240,17 @@ void text_add_ip_field(struct text *t, const struct ip *ips, size_t count)
 {
     add_ips(t, ips, count, ",");
 }
+
+void text_add_age(struct text *t, int64_t seconds)
+{
+    long long hours = seconds / 3600;
+
+    if (seconds < 120)
+        text_printf(t, "%llds", (long long)seconds);
+    else if (hours < 3)
+        text_printf(t, "%lldm", (long long)seconds / 60);
+    else if (hours < 48)
+        text_printf(t, "%lldh", hours);
+    else
+        text_printf(t, "%lldd", hours / 24);
+}

@@ -35,6 +35,7 @@ void text_add_ips(struct text *t, const struct ip *ips, size_t count);
 /* "192.0.2.1,2001:db8::1", as in the fields of log lines. */
 void text_add_ip_field(struct text *t, const struct ip *ips, size_t count);
 void text_add_count(struct text *t, size_t n, const char *one, const char *many); /* "2 faults" */
+void text_add_age(struct text *t, int64_t seconds); /* in one unit, as kubectl does: "90s", "5h" */
 void text_add_one_line(struct text *t, const char *s); /* each line break becomes "; " */
 
 const char *text_str(const struct text *t); /* never NULL */

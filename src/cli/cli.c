@@ -31,6 +31,7 @@ enum {
     OPT_WORD = 1,
     OPT_FILE = 'f',
     OPT_HELP = 'h',
+    OPT_VERBOSE = 'v',
     OPT_NAMESPACE = 'n',
     OPT_OUTPUT = 'o',
     OPT_RECURSIVE = 'R',
@@ -67,6 +68,7 @@ static const struct option longopts[] = {
     {"ignore-exclude-lb", no_argument, NULL, OPT_IGNORE_EXCLUDE_LB},
     {"control-socket", required_argument, NULL, OPT_CONTROL_SOCKET},
     {"history", no_argument, NULL, OPT_HISTORY},
+    {"verbose", no_argument, NULL, OPT_VERBOSE},
     {"all-nodes", no_argument, NULL, OPT_ALL_NODES},
     {"all", no_argument, NULL, OPT_ALL_NODES}, /* for `reserve`; else an abbreviation */
     {"apply", no_argument, NULL, OPT_APPLY},
@@ -172,6 +174,8 @@ static const char *unsupported_option(const struct command *c, int opt)
         return c->takes_service ? NULL : "--control-socket";
     case OPT_HISTORY:
         return c->takes_service ? NULL : "--history";
+    case OPT_VERBOSE:
+        return c->takes_service ? NULL : "--verbose";
     case OPT_APPLY:
         return c->takes_apply ? NULL : "--apply";
     case OPT_METALLB_NAMESPACE:
@@ -224,6 +228,9 @@ static enum options_result take_option(struct cli_options *o, const struct comma
         return OPTIONS_GO;
     case OPT_HISTORY:
         o->history = true;
+        return OPTIONS_GO;
+    case OPT_VERBOSE:
+        o->is_verbose = true;
         return OPTIONS_GO;
     case OPT_ALL_NODES:
         o->plan.lists_all_nodes = true;
@@ -291,7 +298,7 @@ static enum options_result parse_words(struct cli_options *o, const struct comma
 
     optind = 0; /* GNU extension: restart, since getopt may have parsed argv before */
     opterr = 0;
-    while ((opt = getopt_long(argc, argv, "-:f:n:o:hR", longopts, NULL)) != -1) {
+    while ((opt = getopt_long(argc, argv, "-:f:n:o:hRv", longopts, NULL)) != -1) {
         result = opt == '?' || opt == ':' ? refuse(c, opt, argv) : take_option(o, c, opt, &open);
         if (result != OPTIONS_GO)
             return result;

@@ -56,6 +56,7 @@ struct cli_options {
     const char *object_namespace; /* in a cluster: for objects that name none, or NULL */
     struct plan_options plan;
     const char *control_socket; /* explain: --control-socket, or NULL */
+    bool is_verbose;            /* explain: -v */
     bool history;               /* explain: --history */
     bool apply;                 /* rebalance: --apply */
     bool json;

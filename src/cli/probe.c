@@ -6,7 +6,7 @@
 #include "cli/cli.h"
 #include "cli/print.h"
 #include "net/loop.h"
-#include "probe/probe_text.h"
+#include "probe/diagnosis.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -173,17 +173,24 @@ static bool is_good(const struct target *t)
     return t->result.result == PROBE_ANSWERS || t->result.result == PROBE_HAS_STATION;
 }
 
+/* This machine stands for a client, so silence needs no further evidence. */
+static void add_text(struct text *text, const struct target *t)
+{
+    diagnosis_add_text(text, &(struct observation){.probe = &t->result, .has_answered = true});
+}
+
 static json_t *document(const struct target *t)
 {
     CLEANUP(text_done) struct text text = {0};
     json_t *stations = json_array(), *object;
 
-    probe_text_add(&text, &t->result, t->result.result, &(struct probe_hosts){0});
+    add_text(&text, t);
     for (unsigned i = 0; i < t->result.station_count; i++)
         json_array_append_new(stations, json_string(mac_format(t->result.stations[i]).s));
     object = json_pack("{s:s, s:s, s:s, s:s, s:o}", "address", ip_format(t->ip).s, "result",
                        probe_result_name(t->result.result), "text", text_str(&text), "interface",
                        t->path.interface, "stations", stations);
+    json_object_set_new(object, "via", json_string(ip_format(t->path.via).s));
     if (t->port != 0)
         json_object_set_new(object, "port", json_integer(t->port));
     if (is_good(t))
@@ -201,7 +208,7 @@ static int print(const struct probing *p)
         const struct target *t = &p->targets[i];
         CLEANUP(text_done) struct text text = {0};
 
-        probe_text_add(&text, &t->result, t->result.result, &(struct probe_hosts){0});
+        add_text(&text, t);
         if (!p->json && is_good(t))
             printf("ok      %s, asked on %s\n", text_str(&text), t->path.interface);
         else if (!p->json)

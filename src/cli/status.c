@@ -48,21 +48,16 @@ static void add_program(struct table *table, const char *image)
  * "-". */
 static void add_age(struct table *table, const char *before, int64_t then_ns, int64_t now_ns)
 {
-    int64_t seconds = (now_ns - then_ns) / NS_PER_SEC, hours = seconds / 3600;
+    CLEANUP(text_done) struct text age = {0};
 
-    if (then_ns <= 0 || then_ns > now_ns)
-        table_add(table, "%s", *before != '\0' ? before : "-");
-    else if (seconds < 120)
-        table_add(table, "%s%" PRId64 "s", before, seconds);
-    else if (hours < 3)
-        table_add(table, "%s%" PRId64 "m", before, seconds / 60);
-    else if (hours < 48)
-        table_add(table, "%s%" PRId64 "h", before, hours);
-    else
-        table_add(table, "%s%" PRId64 "d", before, hours / 24);
+    if (then_ns > 0 && then_ns <= now_ns)
+        text_add_age(&age, (now_ns - then_ns) / NS_PER_SEC);
+    table_add(table, "%s%s", *before != '\0' || age.len > 0 ? before : "-", text_str(&age));
 }
 
-static void add_row(struct table *table, const struct node_status *n, int64_t now_ns)
+enum { BGP_COLUMNS = 2 }; /* the last ones */
+
+static void add_row(struct table *table, const struct node_status *n, bool has_bgp, int64_t now_ns)
 {
     CLEANUP(xfreep) char *configuration = xasprintf("%s ", n->configuration);
 
@@ -75,6 +70,8 @@ static void add_row(struct table *table, const struct node_status *n, int64_t no
     else
         table_add(table, "-");
     table_add(table, "%zu", n->addresses.count);
+    if (!has_bgp)
+        return;
     table_add(table, "%zu", n->peers.count);
     table_add(table, "%zu", n->bgp_services);
 }
@@ -85,13 +82,21 @@ static void cluster_status_print(const struct term *t, const struct cluster_stat
 {
     static const char *const heads[] = {"NODE",   "SPEAKER",  "SINCE",     "IMAGE",
                                         "CONFIG", "L2 ADDRS", "BGP PEERS", "BGP SERVICES"};
-    CLEANUP(table_done) struct table table = {.columns = ARRAY_SIZE(heads)};
+    CLEANUP(table_done)
+    struct table table = {.columns = ARRAY_SIZE(heads) - (s->has_bgp ? 0 : BGP_COLUMNS)};
 
-    for (size_t i = 0; i < ARRAY_SIZE(heads); i++)
+    for (size_t i = 0; i < table.columns; i++)
         table_add(&table, "%s", heads[i]);
     for (size_t i = 0; i < s->node_count; i++)
-        add_row(&table, &s->nodes[i], now_ns);
+        add_row(&table, &s->nodes[i], s->has_bgp, now_ns);
     table_print(t, &table);
+    term_print(t, TERM_PLAIN, "\n");
+    for (size_t i = 0; i < s->overview.count; i++) {
+        const struct overview_line *line = &s->overview.lines[i];
+
+        term_print(t, TERM_DIM, "%-16s", line->part);
+        term_print(t, TERM_PLAIN, "%s\n", line->is_problem ? "see below" : line->text);
+    }
     term_print(t, TERM_PLAIN, "\n");
     for (size_t i = 0; i < s->problem_count; i++)
         term_print(t, TERM_NOTICE, "%s\n", s->problems[i]);
@@ -137,13 +142,17 @@ static json_t *node_json(const struct node_status *n)
 
 static void cluster_status_print_json(FILE *out, const struct cluster_status *s)
 {
-    json_t *o = json_object(), *nodes = json_array();
+    json_t *o = json_object(), *nodes = json_array(), *parts = json_array();
 
     report_json_put(o, "kind", "ClusterStatus");
     json_object_set_new_nocheck(o, "version", json_integer(1));
     for (size_t i = 0; i < s->node_count; i++)
         json_array_append_new(nodes, node_json(&s->nodes[i]));
     json_object_set_new_nocheck(o, "nodes", nodes);
+    for (size_t i = 0; i < s->overview.count; i++)
+        json_array_append_new(parts, json_pack("{s:s, s:o}", "part", s->overview.lines[i].part,
+                                               "text", json_text(s->overview.lines[i].text)));
+    json_object_set_new_nocheck(o, "parts", parts);
     json_object_set_new_nocheck(o, "problems", strings(s->problems, s->problem_count));
     json_object_set_new_nocheck(o, "notes", strings(s->notes, s->note_count));
     report_json_dump_take(out, o);
@@ -271,11 +280,11 @@ static int status_node(int argc, char **argv)
 
 /* --- history, merged from all speakers --- */
 
-static int print_history(struct store *store, const struct cluster_access *access,
-                         const struct status_options *o)
+static int print_history(struct store *pods, struct store *states,
+                         const struct cluster_access *access, const struct status_options *o)
 {
     const char *service = *o->service != '\0' ? o->service : NULL;
-    json_t *changes = status_history_ask(store, access, service);
+    json_t *changes = status_history_ask(pods, states, access, service);
 
     if (changes == NULL) {
         fputs("steellb status: no speaker returned its history\n", stderr);
@@ -295,6 +304,7 @@ static int status_history(int argc, char **argv)
 {
     CLEANUP(err_done) struct err err = {0};
     CLEANUP(input_done) struct input in = {0};
+    CLEANUP(input_done) struct input states = {0};
     struct target t = {0};
     int count = take_options(&t, argc, argv), exit_status = CLI_OK;
     const struct cluster_access access = {.kubeconfig = t.kubeconfig, .context = t.context};
@@ -309,7 +319,10 @@ static int status_history(int argc, char **argv)
         fprintf(stderr, "steellb status: %s\n", err_text(&err));
         return CLI_UNREADABLE;
     }
-    return print_history(in.manifest.store, &access, &o);
+    if (input_read_kind(&states, &access, OBJ_CONFIGURATION_STATE,
+                        t.namespace != NULL ? t.namespace : "", &err) < 0)
+        return print_history(in.manifest.store, in.manifest.store, &access, &o);
+    return print_history(in.manifest.store, states.manifest.store, &access, &o);
 }
 
 /* --- the command --- */

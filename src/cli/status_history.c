@@ -6,6 +6,8 @@
 #include "cli/pod_exec.h"
 #include "cli/print.h"
 #include "decide/decide.h"
+#include "model/several.h"
+#include "plan/plan_reports.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -134,7 +136,9 @@ static const struct {
     const char *after;
 } sentences[] = {
     {"silent", "", "from", " is silent"},
+    {"cut-off", "as seen by ", "node", ", which was cut off from the others"},
     {"left", "", "from", " has left"},
+    {"no-speaker", "", "from", " has no live speaker"},
     {"link-down", "the link of ", "from", " is down"},
     {"node-deleted", "the Node ", "from", " was deleted"},
     {"network-unavailable", "the network of ", "from", " is unavailable"},
@@ -233,8 +237,8 @@ static void add_line(struct text *out, const json_t *change, bool of_one, const 
 
     add_time(out, time_of(change));
     text_printf(out, "  %s%s", of_one ? "" : word(change, "service"), of_one ? "" : "  ");
-    json_array_foreach(json_object_get(change, "addresses"), i, address)
-        text_printf(out, "%s%s", i > 0 ? "," : "", json_string_value(address));
+    json_array_foreach(json_object_get(change, "addresses"), i, address) text_printf(
+        out, "%s%s", i > 0 ? "," : "", json_is_string(address) ? json_string_value(address) : "?");
     text_add(out, "  ");
     add_move(out, change, arrow);
     if (str_eq(word(change, "protocol"), "bgp"))
@@ -270,8 +274,43 @@ struct asked {
     struct pod_exec run;
 };
 
-/* Returns whether the speaker has answered. */
-static bool take_answer(json_t *all, struct asked *a)
+struct gathering {
+    json_t *all;
+    const char *service; /* NULL: all */
+    struct node_reports reports;
+    size_t answered, stood_in;
+};
+
+static bool is_of(const json_t *change, const char *service)
+{
+    const char *own = word(change, "service");
+
+    return service == NULL || str_eq(own, service) ||
+           (several_len(own) == strlen(service) && strncmp(own, service, strlen(service)) == 0);
+}
+
+static bool take_reported(struct gathering *g, const char *node)
+{
+    for (size_t i = 0; i < g->reports.count; i++) {
+        const struct node_report *r = &g->reports.items[i];
+        json_t *changes, *change;
+        size_t k;
+
+        if (!str_eq(r->node, node) || r->report.history == NULL)
+            continue;
+        changes = json_loads(r->report.history, 0, NULL);
+        json_array_foreach(changes, k, change)
+        {
+            if (json_is_object(change) && is_of(change, g->service))
+                json_array_append(g->all, change);
+        }
+        json_decref(changes);
+        return true;
+    }
+    return false;
+}
+
+static void take_answer(struct gathering *g, struct asked *a)
 {
     CLEANUP(err_done) struct err err = {0};
     CLEANUP(text_done) struct text output = {0};
@@ -283,50 +322,49 @@ static bool take_answer(json_t *all, struct asked *a)
             (void)err_set(&err, -1, "unexpected output");
     }
     if (json_is_array(changes))
-        json_array_extend(all, changes);
-    else
+        g->answered += json_array_extend(g->all, changes) == 0;
+    else if (!take_reported(g, a->pod->pod.node))
         fprintf(stderr, "the speaker on %s did not return its history: %s\n", a->pod->pod.node,
                 err_text(&err));
+    else if (g->stood_in++ == 0)
+        fprintf(stderr, "only the newest changes are shown, from the speakers' reports: %s\n",
+                err_text(&err));
     json_decref(changes);
-    return err.code == 0;
 }
 
-static size_t take_answers(json_t *all, struct asked *asked, size_t count)
+static void take_answers(struct gathering *g, struct asked *asked, size_t count)
 {
-    size_t answered = 0;
-
     for (size_t i = 0; i < count; i++)
-        answered += take_answer(all, &asked[i]);
-    return answered;
+        take_answer(g, &asked[i]);
 }
 
-json_t *status_history_ask(struct store *store, const struct cluster_access *access,
-                           const char *service)
+json_t *status_history_ask(struct store *pods, struct store *states,
+                           const struct cluster_access *access, const char *service)
 {
     const char *const words[] = {"status", "history", "--output=json", service};
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct object_list pods = store_list(store, OBJ_POD);
+    struct gathering g = {json_array(), service, node_reports_read(states, a), 0, 0};
+    struct object_list all = store_list(pods, OBJ_POD);
     struct asked asked[AT_ONCE];
-    size_t count = 0, answered = 0;
-    json_t *all = json_array();
+    size_t count = 0;
 
-    for (size_t i = 0; i < pods.count; i++) {
-        const struct object *pod = pods.items[i];
+    for (size_t i = 0; i < all.count; i++) {
+        const struct object *pod = all.items[i];
 
         if (!decide_pod_runs(pod, pod->meta.namespace, "speaker") ||
-            pod_exec_find(store, pod->pod.node) != pod)
+            pod_exec_find(pods, pod->pod.node) != pod)
             continue;
         if (count == AT_ONCE) {
-            answered += take_answers(all, asked, count);
+            take_answers(&g, asked, count);
             count = 0;
         }
         asked[count].pod = pod;
         pod_exec_begin(&asked[count++].run,
                        pod_exec_argv(pod, access, words, service != NULL ? 4 : 3, a));
     }
-    answered += take_answers(all, asked, count);
-    if (answered > 0)
-        return status_history_merge_take(all);
-    json_decref(all);
+    take_answers(&g, asked, count);
+    if (g.answered + g.stood_in > 0)
+        return status_history_merge_take(g.all);
+    json_decref(g.all);
     return NULL;
 }

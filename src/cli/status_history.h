@@ -17,11 +17,11 @@
  */
 json_t *status_history_merge_take(json_t *changes_take);
 
-/* Asks all speakers whose Pods are in the store, for a Service ("namespace/name") or with NULL for
- * all. Returns the merged changes; NULL if none answers. Speakers that do not answer are reported
- * on stderr. */
-json_t *status_history_ask(struct store *store, const struct cluster_access *access,
-                           const char *service);
+/* Asks all speakers in `pods`, for a Service ("namespace/name") or with NULL for all. For one that
+ * cannot be asked, its report in `states` stands in, and stderr says so. Returns the merged
+ * changes; NULL if there is no answer and no report. */
+json_t *status_history_ask(struct store *pods, struct store *states,
+                           const struct cluster_access *access, const char *service);
 
 /* Prints one line per change. `of_one`: all belong to one Service, whose name is omitted. */
 void status_history_print(const json_t *changes, bool of_one);

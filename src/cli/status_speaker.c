@@ -520,22 +520,26 @@ static void add_addresses(struct text *out, const json_t *announcing)
 /* Prints the probe counts, and lists only the addresses that do not answer. */
 static void add_asked(struct text *out, const json_t *asked)
 {
+    CLEANUP(text_done) struct text lines = {0};
     const json_t *a;
     size_t i, count = json_array_size(asked), lost = 0;
 
     if (count == 0)
         return;
-    json_array_foreach(asked, i, a) lost += !json_is_true(json_object_get(a, "answers")) &&
-                                            !str_eq(value_text(a, "result"), "undecided");
-    text_printf(out, "asking %zu address%s of other nodes, %zu do%s not answer\n", count,
-                count == 1 ? "" : "es", lost, lost == 1 ? "es" : "");
     json_array_foreach(asked, i, a)
     {
-        if (!json_is_true(json_object_get(a, "answers")) &&
-            !str_eq(value_text(a, "result"), "undecided"))
-            text_printf(out, "  %s for %s: %s\n", value_text(a, "address"),
-                        value_text(a, "service"), value_text(a, "result"));
+        bool is_untold = str_eq(value_text(a, "result"), "undecided");
+        bool has_text = json_object_get(a, "text") != NULL;
+
+        if (json_is_true(json_object_get(a, "answers")) || (is_untold && !has_text))
+            continue;
+        lost += !is_untold;
+        text_printf(&lines, "  %s for %s: %s%s\n", value_text(a, "address"),
+                    value_text(a, "service"), is_untold ? "cannot be told from here: " : "",
+                    value_text(a, has_text ? "text" : "result"));
     }
+    text_printf(out, "asking %zu address%s of other nodes, %zu do%s not answer\n%s", count,
+                count == 1 ? "" : "es", lost, lost == 1 ? "es" : "", text_str(&lines));
 }
 
 static void add_waiting(struct text *out, const json_t *waiting)

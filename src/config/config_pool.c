@@ -557,6 +557,8 @@ static void add_pool(struct builder *b, size_t i, struct claims *claims)
     p->avoid_buggy_ips = d->o->pool.avoid_buggy_ips;
     p->auto_assign = d->o->pool.auto_assign != TRI_FALSE;
     p->in_use = in_use_of(&s);
+    p->is_unmonitored =
+        str_eq(label_find(&d->o->meta.annotations, ANNOTATION_MONITOR), MONITOR_OFF);
     p->follows = follows_of(&s);
     if (str_empty(p->name))
         subject_fault(&s, "missing pool name");

@@ -11,13 +11,21 @@ uint32_t decide_announcer_hash(const char *node)
     return (uint32_t)hash_text(HASH_START, node);
 }
 
-uint16_t decide_asked_port(const struct service *s)
+bool decide_is_monitored(const struct meta *service, const struct pool *pool)
 {
+    return !str_eq(label_find(&service->annotations, ANNOTATION_MONITOR), MONITOR_OFF) &&
+           (pool == NULL || !pool->is_unmonitored);
+}
+
+size_t decide_asked_ports(uint16_t ret[DECIDE_PORTS_MAX], const struct service *s)
+{
+    size_t count = 0;
+
     for (size_t i = 0; s->source_ranges.count == 0 && i < s->port_count; i++) {
-        if (str_eq(s->ports[i].protocol, "TCP"))
-            return s->ports[i].port;
+        if (count < DECIDE_PORTS_MAX && str_eq(s->ports[i].protocol, "TCP"))
+            ret[count++] = s->ports[i].port;
     }
-    return 0;
+    return count;
 }
 
 uint64_t decide_place(const struct decide_world *w, size_t node)
@@ -84,8 +92,10 @@ static int next_node(const struct decide_world *w, struct ip address, const int 
 struct decide_askers decide_askers(const struct decide_world *w, const struct decide_service *s,
                                    const struct l2_verdict *l2, bool is_routed)
 {
-    struct decide_askers a = {.nodes = {-1, -1}, .port = decide_asked_port(&s->service->service)};
+    struct decide_askers a = {.nodes = {-1, -1}};
 
+    if (!decide_is_monitored(&s->service->meta, s->pool))
+        return a;
     if (l2->eligible_count > 0) {
         const int owner[2] = {(int)l2->candidates[0].node, -1};
 

@@ -13,14 +13,18 @@ struct decide_askers {
     int nodes[2];
     bool is_routed;     /* only BGP announces it */
     uint32_t announcer; /* a hash of the node that answers by layer 2; 0: by BGP */
-    uint16_t port;      /* decide_asked_port */
 };
 
 uint32_t decide_announcer_hash(const char *node);
-/* Selects no node when no node announces the Service, or no other node could probe it. `is_routed`:
- * a node may announce it by BGP. */
+/* Selects no node when no node announces the Service, no other node could probe it, or it is not
+ * monitored. `is_routed`: a node may announce it by BGP. */
 struct decide_askers decide_askers(const struct decide_world *w, const struct decide_service *s,
                                    const struct l2_verdict *l2, bool is_routed);
-/* Returns the port to probe, or 0 for address resolution only: the Service has no TCP port, or
- * restricts source addresses. */
-uint16_t decide_asked_port(const struct service *s);
+/* False if the Service or its pool has ANNOTATION_MONITOR "off". `pool` may be NULL. */
+bool decide_is_monitored(const struct meta *service, const struct pool *pool);
+
+enum { DECIDE_PORTS_MAX = 64 };
+
+/* Stores the first TCP ports, and returns their number: 0 if the Service restricts source
+ * addresses, since nodes may not be among them. */
+size_t decide_asked_ports(uint16_t ret[DECIDE_PORTS_MAX], const struct service *s);

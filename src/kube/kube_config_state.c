@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Compares the object in the store with what it should be and sends one write at a time, in this
- * order: create the object; labels, owner and annotation; our condition; result and summary. The
+ * order: create the object; labels, owner and annotation; our conditions; result and summary. The
  * change that a write causes arrives by the watch and leads to the next write.
  *
  * The store does not keep owner references. So metadata is checked in the response to a write of
@@ -14,6 +14,7 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "kube/kube_api.h"
+#include "model/speaker_report.h"
 
 #include <assert.h>
 #include <event2/event_struct.h>
@@ -39,7 +40,8 @@ struct config_state {
     enum config_state_of of;
     char *name, *node, *field_selector;
     bool is_reported;
-    char *fault; /* NULL: the configuration is valid */
+    char *report; /* NULL: none */
+    char *fault;  /* NULL: the configuration is valid */
     struct {
         char *key, *value; /* key NULL: none */
     } annotations[CONFIG_STATE_ANNOTATIONS];
@@ -403,20 +405,46 @@ static void edit(struct config_state *s, const char *subresource, kube_edit_fn f
     kube_writer_edit(s->cluster->writer, &request);
 }
 
-static void apply_condition(struct config_state *s)
+static json_t *condition_json(const struct condition *c)
+{
+    return json_pack("{s:s, s:s, s:s, s:s, s:s}", "type", c->type, "status", c->status, "reason",
+                     c->reason, "message", c->message, "lastTransitionTime",
+                     kube_time_format(c->changed_ns > 0 ? c->changed_ns : kube_time_now()).s);
+}
+
+/* The report has the field manager of the other condition, so that a successor which knows no
+ * reports removes it. */
+static void apply_conditions(struct config_state *s, const struct configuration_state *have)
 {
     CLEANUP(xfreep) char *message = condition_message(s->fault);
-    json_t *object = new_object(s);
-    json_t *condition =
-        json_pack("{s:s, s:s, s:s, s:s, s:s}", "type", roles[s->of].condition, "status",
-                  s->fault == NULL ? "True" : "False", "reason",
-                  s->fault == NULL ? "Reconciled" : "ConfigurationError", "message", message,
-                  "lastTransitionTime", kube_time_format(kube_time_now()).s);
+    json_t *object = new_object(s), *list = json_array();
+    struct condition own = {.type = roles[s->of].condition,
+                            .status = s->fault == NULL ? "True" : "False",
+                            .reason = s->fault == NULL ? "Reconciled" : "ConfigurationError",
+                            .message = message};
 
-    json_object_set_new(object, "status", json_pack("{s:[o]}", "conditions", condition));
+    for (size_t i = 0; i < have->condition_count; i++) {
+        if (str_eq(have->conditions[i].type, own.type) && is_condition_right(s, have))
+            own.changed_ns = have->conditions[i].changed_ns;
+    }
+    json_array_append_new(list, condition_json(&own));
+    if (s->report != NULL)
+        json_array_append_new(list,
+                              condition_json(&(struct condition){SPEAKER_REPORT_CONDITION, "True",
+                                                                 "Reported", s->report, 0}));
+    json_object_set_new(object, "status", json_pack("{s:o}", "conditions", list));
     kube_writer_apply_status(s->cluster->writer, OBJ_CONFIGURATION_STATE, s->cluster->namespace,
                              s->name, roles[s->of].field_manager, object, on_written, s);
     json_decref(object);
+}
+
+static bool is_report_right(const struct config_state *s, const struct configuration_state *have)
+{
+    for (size_t i = 0; i < have->condition_count; i++) {
+        if (str_eq(have->conditions[i].type, SPEAKER_REPORT_CONDITION))
+            return str_eq(have->conditions[i].message, s->report) || s->report == NULL;
+    }
+    return s->report == NULL;
 }
 
 /* Starts the next write. False when none is needed. */
@@ -426,8 +454,9 @@ static bool begin_write(struct config_state *s, const struct object *o)
         create(s);
     else if (!str_eq(s->checked, o->meta.resource_version))
         edit(s, NULL, edit_metadata, on_metadata_written);
-    else if (s->is_reported && !is_condition_right(s, &o->configuration_state))
-        apply_condition(s);
+    else if (s->is_reported && (!is_condition_right(s, &o->configuration_state) ||
+                                !is_report_right(s, &o->configuration_state)))
+        apply_conditions(s, &o->configuration_state);
     else if (!is_result_right(&o->configuration_state))
         edit(s, "status", edit_result, on_written);
     else
@@ -480,6 +509,7 @@ struct config_state *config_state_free(struct config_state *s)
     free(s->node);
     free(s->field_selector);
     free(s->fault);
+    free(s->report);
     for (size_t i = 0; i < ARRAY_SIZE(s->annotations); i++) {
         free(s->annotations[i].key);
         free(s->annotations[i].value);
@@ -510,6 +540,14 @@ void config_state_report(struct config_state *s, const char *fault)
         return;
     s->is_reported = true;
     replace_text(&s->fault, fault);
+    reconcile(s);
+}
+
+void config_state_publish(struct config_state *s, const char *report)
+{
+    if (str_eq(s->report, report))
+        return;
+    replace_text(&s->report, report);
     reconcile(s);
 }
 

@@ -264,6 +264,18 @@ static void on_answered(void *arg, struct ip ip, bool sent)
     address->responses_sent += sent;
 }
 
+/* Two interfaces of this node may be on one link. */
+static bool is_own(const struct l2 *l2, const uint8_t mac[ETH_ALEN])
+{
+    MAP_EACH (&l2->interfaces, e) {
+        const struct l2_interface *i = e->value;
+
+        if (memcmp(i->iface.mac, mac, ETH_ALEN) == 0)
+            return true;
+    }
+    return false;
+}
+
 /*
  * Another node, perhaps one that has just recovered, believes that it is the owner. Its
  * announcement would stay in the neighbours' caches, so we announce the address again, at most
@@ -277,7 +289,7 @@ static void on_rival(void *arg, struct ip ip, const uint8_t mac[ETH_ALEN])
     struct mono now = mono_now();
     struct address *address = address_find(l2, ip);
 
-    if (address == NULL)
+    if (address == NULL || is_own(l2, mac))
         return;
     if (l2->rival != NULL)
         l2->rival(l2->arg, address->holders->holder, ip, mac);

@@ -569,6 +569,11 @@ static void on_message(void *arg, uint8_t type, struct rd *body)
 /* Even a probe of a dead member brings a packet, from those that were asked to repeat it. */
 enum { SILENT_PROBES = 3 };
 
+bool gossip_is_silent(const struct gossip *g, struct mono now)
+{
+    return mono_sub(now, g->heard) > SILENT_PROBES * g->options.profile.probe_interval_ns;
+}
+
 /* The members that we have suspected meanwhile have not heard of it, and could not refute it. */
 static void end_silence(struct gossip *g)
 {
@@ -601,7 +606,7 @@ void gossip_on_packet(struct gossip *g, struct mono now, struct gossip_addr from
         gossip_count_unopened(g, o);
         return;
     }
-    if (mono_sub(now, g->heard) > SILENT_PROBES * g->options.profile.probe_interval_ns)
+    if (gossip_is_silent(g, now))
         end_silence(g);
     g->heard = now;
     gossip_remember_key(g, from.ip, m.key);

@@ -166,13 +166,13 @@ struct gossip_member {
     enum gossip_state state;
     uint32_t incarnation;
     struct gossip_part meta; /* its metadata, valid as long as the name */
-    /* When it became suspect; kept after it is declared dead. Unset: it was not suspect. */
-    struct mono suspected;
 };
 
 /* All known nodes in any order, including our own and dead ones. */
 size_t gossip_member_count(const struct gossip *g);
 struct gossip_member gossip_member_at(const struct gossip *g, size_t i);
+/* The best state of a member at that address; GOSSIP_IS_DEAD if none is known. */
+enum gossip_state gossip_state_at(const struct gossip *g, struct gossip_addr addr);
 /* False: unknown. */
 bool gossip_member_find(const struct gossip *g, const char *name, struct gossip_member *ret);
 
@@ -184,6 +184,7 @@ static inline bool gossip_is_live(enum gossip_state state)
 /* When the first packet arrived after three probe intervals without any, though there were live
  * members: this node was cut off, or did not run. Unset: never. */
 struct mono gossip_silence_ended(const struct gossip *g);
+bool gossip_is_silent(const struct gossip *g, struct mono now); /* no packet for that long */
 
 /* memberlist's health score. 0: healthy; higher: failed probes may be our own fault. */
 unsigned gossip_health(const struct gossip *g);

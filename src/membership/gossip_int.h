@@ -29,7 +29,6 @@ struct member {
     enum gossip_state state;
     uint32_t incarnation;
     struct mono changed;                /* when it entered that state */
-    struct mono suspected;              /* when it became suspect; kept when it is declared dead */
     struct gossip_suspicion *suspicion; /* while the timer runs */
     char name[];
 };

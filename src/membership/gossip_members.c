@@ -134,15 +134,21 @@ struct member *gossip_next_at(const struct gossip *g, const struct member *after
     return link != NULL ? container_of(link, struct member, by_ip) : NULL;
 }
 
-bool gossip_has_live_member_at(const struct gossip *g, struct gossip_addr addr)
+enum gossip_state gossip_state_at(const struct gossip *g, struct gossip_addr addr)
 {
+    enum gossip_state found = GOSSIP_IS_DEAD;
     const struct member *m = NULL;
 
-    while ((m = gossip_next_at(g, m, addr.ip)) != NULL) {
-        if (gossip_is_live(m->state) && m->addr.port == addr.port)
-            return true;
+    while (!gossip_is_live(found) && (m = gossip_next_at(g, m, addr.ip)) != NULL) {
+        if (m->addr.port == addr.port && m->state != GOSSIP_IS_DEAD)
+            found = m->state;
     }
-    return false;
+    return found;
+}
+
+bool gossip_has_live_member_at(const struct gossip *g, struct gossip_addr addr)
+{
+    return gossip_is_live(gossip_state_at(g, addr));
 }
 
 static void member_move(struct gossip *g, struct member *m, struct gossip_addr addr)
@@ -160,10 +166,6 @@ static void member_enter(struct gossip *g, struct member *m, enum gossip_state t
 {
     m->state = to; /* nothing else sets it, except member_new */
     m->changed = g->now;
-    if (to == GOSSIP_IS_SUSPECT)
-        m->suspected = g->now;
-    else if (to != GOSSIP_IS_DEAD)
-        m->suspected = (struct mono){0};
 }
 
 static void member_unsuspect(struct member *m)
@@ -793,7 +795,7 @@ size_t gossip_member_count(const struct gossip *g)
 
 static struct gossip_member describe(const struct member *m)
 {
-    struct gossip_member d = {m->name, m->addr, m->state, m->incarnation, {0}, m->suspected};
+    struct gossip_member d = {m->name, m->addr, m->state, m->incarnation, {0}};
 
     if (m->meta != NULL)
         d.meta = (struct gossip_part){m->meta, m->meta_len};

@@ -374,6 +374,24 @@ bool membership_is_unheard(const struct membership *m)
     return gossip_health(gossip_session_state(m->gossip)) >= UNHEARD_HEALTH;
 }
 
+static void count_lost(void *arg, struct gossip_addr addr, bool has_left)
+{
+    size_t *counts = arg;
+
+    (void)addr;
+    counts[has_left]++;
+}
+
+bool membership_may_be_cut_off(const struct membership *m)
+{
+    size_t counts[2] = {0}; /* lost; have left */
+
+    membership_each_missing(m, count_lost, counts);
+    return m->peer_count - counts[1] >= 3 &&
+           (gossip_is_silent(gossip_session_state(m->gossip), mono_now()) ||
+            2 * counts[0] > m->peer_count - counts[1]);
+}
+
 bool membership_loss(const struct membership *m, const char *node, bool *ret_has_left,
                      int64_t *ret_silent_ns)
 {
@@ -383,8 +401,25 @@ bool membership_loss(const struct membership *m, const char *node, bool *ret_has
         return false;
     *ret_has_left = loss.has_left;
     *ret_silent_ns =
-        loss.has_left || !mono_is_set(loss.heard) ? -1 : mono_sub(mono_now(), loss.heard);
+        loss.has_left || !mono_is_set(loss.heard) || m->options.fast.interval_ns > 500 * NS_PER_MS
+            ? -1
+            : mono_sub(mono_now(), loss.heard);
     return true;
+}
+
+void membership_each_missing(const struct membership *m, membership_missing_fn fn, void *arg)
+{
+    for (size_t i = 0; i < m->peer_count; i++) {
+        enum gossip_state state = gossip_state_at(gossip_session_state(m->gossip), m->peers[i]);
+
+        if (!gossip_is_live(state))
+            fn(arg, m->peers[i], state == GOSSIP_HAS_LEFT);
+    }
+}
+
+size_t membership_peer_count(const struct membership *m)
+{
+    return m->peer_count;
 }
 
 const struct member_interfaces *membership_interfaces(const struct membership *m, const char *node)
@@ -403,6 +438,11 @@ const struct member_unready *membership_unready(const struct membership *m, cons
     if (r == NULL)
         return NULL;
     return r->is_self ? &m->own.unready : &r->meta->unready;
+}
+
+bool membership_has_fast(const struct membership *m)
+{
+    return m->heartbeat != NULL;
 }
 
 const char *membership_fast_obstacle(const struct membership *m)

@@ -80,8 +80,12 @@ struct mono membership_isolation_ended(const struct membership *m);
 /* The others probably do not hear this node: its health score in the gossip is bad. */
 bool membership_is_unheard(const struct membership *m);
 
+/* Of three or more speakers, this one has heard none for seconds, or has lost the majority. */
+bool membership_may_be_cut_off(const struct membership *m);
+
 /* Reports how a node was lost; returns false if it is alive or unknown. *ret_silent_ns: time since
- * it was last heard; -1 if it sent a leave message, or if the time is unknown. */
+ * it was last heard; -1 if it sent a leave message, or if that is not known within half a second.
+ */
 bool membership_loss(const struct membership *m, const char *node, bool *ret_has_left,
                      int64_t *ret_silent_ns);
 
@@ -122,9 +126,15 @@ struct membership_peer {
 };
 /* Why fast detection is not in effect, a constant; NULL: it is. */
 const char *membership_fast_obstacle(const struct membership *m);
+bool membership_has_fast(const struct membership *m); /* it is switched on */
 
 typedef void (*membership_peer_fn)(const struct membership_peer *p, void *arg);
 void membership_each(const struct membership *m, membership_peer_fn fn, void *arg);
+
+/* The other speakers of membership_set_peers at whose address gossip has no live member. */
+typedef void (*membership_missing_fn)(void *arg, struct gossip_addr addr, bool has_left);
+void membership_each_missing(const struct membership *m, membership_missing_fn fn, void *arg);
+size_t membership_peer_count(const struct membership *m); /* of membership_set_peers */
 
 /* Discarded packets by protocol ("gossip", "heartbeat") and reason. */
 typedef void (*membership_drop_fn)(void *arg, const char *protocol, const char *reason,

@@ -378,9 +378,8 @@ bool roster_loss(const struct roster *r, const char *name, struct roster_loss *r
 
     if (roster_is_alive(r, name) || !gossip_member_find(r->gossip, name, &g))
         return false;
-    *ret = (struct roster_loss){.has_left = g.state == GOSSIP_HAS_LEFT, .heard = g.suspected};
-    if (r->detector != NULL && detector_view(r->detector, heartbeat_id(name), &v) &&
-        mono_is_set(v.heard))
+    *ret = (struct roster_loss){.has_left = g.state == GOSSIP_HAS_LEFT};
+    if (r->obstacle == NULL && detector_view(r->detector, heartbeat_id(name), &v))
         ret->heard = v.heard;
     return true;
 }

@@ -71,7 +71,7 @@ bool roster_is_unsure(const struct roster *r); /* our own node waits for the oth
 /* Details about a node that no longer counts as alive. */
 struct roster_loss {
     bool has_left;     /* it sent a leave message */
-    struct mono heard; /* the last sign of life, or when it began to be missed; unset: unknown */
+    struct mono heard; /* its last heartbeat; unset: unknown, since gossip probes it too rarely */
 };
 
 /* Returns false if the node is alive or unknown. */

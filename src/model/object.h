@@ -352,6 +352,9 @@ bool label_set_eq(const struct label_set *a, const struct label_set *b);
 #define ANNOTATION_RETURN "steellb.io/return"
 /* On a Service with policy Local: "early" or "late", see decide_yields. */
 #define ANNOTATION_YIELD "steellb.io/yield"
+/* On a Service or an IPAddressPool: "off" keeps the speakers from probing its addresses. */
+#define ANNOTATION_MONITOR "steellb.io/monitor"
+#define MONITOR_OFF "off"
 #define ANNOTATION_PINNED "steellb.io/pinned" /* the Service is a pin, see manifest/manifest.h */
 
 /*

@@ -308,6 +308,8 @@ static const struct {
                     {OBJ_SERVICE, ANNOTATION_YIELD},
                     {OBJ_SERVICE, ANNOTATION_PROBE},
                     {OBJ_SERVICE, ANNOTATION_PROBE_INTERVAL},
+                    {OBJ_SERVICE, ANNOTATION_MONITOR},
+                    {OBJ_IP_ADDRESS_POOL, ANNOTATION_MONITOR},
                     {OBJ_IP_ADDRESS_POOL, ANNOTATION_IN_USE},
                     {OBJ_IP_ADDRESS_POOL, ANNOTATION_RESERVE},
                     {OBJ_IP_ADDRESS_POOL, ANNOTATION_KEEP},
@@ -388,6 +390,17 @@ static void check_yield(const struct object *o, struct fault_list *warnings)
                   value);
 }
 
+static void check_monitor(const struct object *o, struct fault_list *warnings)
+{
+    const char *value = label_find(&o->meta.annotations, ANNOTATION_MONITOR);
+
+    if (value != NULL && !str_eq(value, MONITOR_OFF) && !str_eq(value, "on"))
+        fault_add(warnings, o,
+                  "annotation " ANNOTATION_MONITOR
+                  " is \"%s\", which has no effect; use \"off\" or \"on\", in quotes",
+                  value);
+}
+
 static void check_addresses(const struct object *o, struct fault_list *warnings)
 {
     const char *why;
@@ -448,6 +461,7 @@ void slip_in_annotations(const struct object *o, struct fault_list *warnings)
 {
     check_requests_to_others(o, warnings);
     check_yield(o, warnings);
+    check_monitor(o, warnings);
     check_addresses(o, warnings);
     check_probe(o, warnings);
     check_weight(o, warnings);

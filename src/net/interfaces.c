@@ -238,8 +238,10 @@ static int interface_read_info(const struct nlattr *attr, void *arg)
     struct interface *iface = arg;
 
     if (mnl_attr_get_type(attr) == IFLA_INFO_KIND &&
-        mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) >= 0)
+        mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) >= 0) {
         iface->vrf = strcmp(mnl_attr_get_str(attr), "vrf") == 0;
+        iface->bond = strcmp(mnl_attr_get_str(attr), "bond") == 0;
+    }
     return MNL_CB_OK;
 }
 
@@ -284,7 +286,7 @@ static bool interface_eq(const struct interface *a, const struct interface *b)
 {
     return a->master == b->master && strcmp(a->name, b->name) == 0 &&
            memcmp(a->mac, b->mac, ETH_ALEN) == 0 && a->ethernet == b->ethernet &&
-           a->vrf == b->vrf && a->up == b->up && a->carrier == b->carrier &&
+           a->vrf == b->vrf && a->bond == b->bond && a->up == b->up && a->carrier == b->carrier &&
            a->carrier_ups == b->carrier_ups && a->broadcast == b->broadcast && a->noarp == b->noarp;
 }
 

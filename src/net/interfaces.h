@@ -24,6 +24,7 @@ struct interface {
     uint8_t mac[ETH_ALEN]; /* zeros unless `ethernet` */
     bool ethernet;         /* Ethernet framing and a 6-byte MAC address */
     bool vrf;              /* is a VRF device */
+    bool bond;             /* is a bonding device */
     bool up;               /* administratively */
     bool carrier, broadcast, noarp;
     bool leads_elsewhere; /* its peer is in another network namespace: a Pod's */

@@ -1,62 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: reports of speakers, problems of the cluster, the state of each node. */
+/* In this order: problems of the cluster, the state of each node. */
 #include "plan/plan_cluster.h"
 
 #include "base/map.h"
 #include "base/text.h"
 #include "decide/decide.h"
+#include "plan/plan_answers.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* --- reports of speakers --- */
-
-bool reported_now(struct store *s, const struct object *report, const char *node)
-{
-    struct object_list pods = store_list(s, OBJ_POD);
-    bool has_speakers = false;
-
-    for (size_t i = 0; i < pods.count; i++) {
-        const struct object *o = pods.items[i];
-
-        if (!decide_pod_runs(o, report->meta.namespace, "speaker") || decide_pod_has_ended(&o->pod))
-            continue;
-        has_speakers = true;
-        if (str_eq(o->pod.node, node) && o->meta.created_ns <= report->meta.created_ns)
-            return true;
-    }
-    return !has_speakers;
-}
-
-bool reported_has_state(const char *image)
-{
-    static const char name[] = "metallb/speaker:v0.";
-    const char *version = strstr(image, name);
-    unsigned minor = 0, patch = 0;
-
-    if (version == NULL || sscanf(version + strlen(name), "%u.%u", &minor, &patch) != 2)
-        return true;
-    return minor > 15 || (minor == 15 && patch >= 3);
-}
-
-struct string_list reported_nodes(struct store *s, enum object_kind kind,
-                                  const struct meta *service, struct arena *a)
-{
-    struct object_list all = store_list(s, kind);
-    struct string_list nodes = {.items = arena_calloc(a, all.count, sizeof(*nodes.items))};
-
-    for (size_t i = 0; i < all.count; i++) {
-        const struct service_status *status = &all.items[i]->service_status;
-
-        if (str_eq(status->service, service->name) &&
-            str_eq(status->service_namespace, service->namespace) &&
-            !string_list_has(&nodes, status->node) && reported_now(s, all.items[i], status->node))
-            nodes.items[nodes.count++] = status->node;
-    }
-    qsort(nodes.items, nodes.count, sizeof(*nodes.items), str_cmp_ptr);
-    return nodes;
-}
 
 /* --- problems --- */
 
@@ -71,6 +24,12 @@ PRINTF_LIKE(2, 3) static void problem_add(struct cluster_status *s, const char *
     s->problems =
         array_grow(s->problems, &s->problem_cap, s->problem_count + 1, sizeof(*s->problems));
     s->problems[s->problem_count++] = arena_strdup(s->arena, text);
+}
+
+static void note_add(struct cluster_status *s, const char *text)
+{
+    s->notes = array_grow(s->notes, &s->note_cap, s->note_count + 1, sizeof(*s->notes));
+    s->notes[s->note_count++] = text;
 }
 
 /* Names of all nodes or Services with the same problem, reported in one sentence. */
@@ -95,19 +54,6 @@ static void report_names(struct cluster_status *s, const struct names *n, const 
 }
 
 /* --- problems: Pods --- */
-
-static void check_controller(struct cluster_status *s, const struct plan *e)
-{
-    struct object_list pods = store_list(e->store, OBJ_POD);
-
-    for (size_t i = 0; i < pods.count; i++) {
-        if (decide_pod_runs(pods.items[i], e->namespace, "controller") &&
-            !decide_pod_has_ended(&pods.items[i]->pod) && pods.items[i]->pod.ready != TRI_FALSE)
-            return;
-    }
-    problem_add(s, "no controller is ready in %s, so that no Service gets an address",
-                e->namespace);
-}
 
 /* A node without a speaker is no problem, since it may be intended. */
 static void check_speakers(struct cluster_status *s)
@@ -244,26 +190,42 @@ static void check_owners(struct cluster_status *s, const struct plan *e, const s
     }
 }
 
+enum { EXPLAINED_MAX = 10 }; /* further Services are only named */
+
+/* Adds the verdict of `explain`, unless that has nothing to add to the problems of the cluster. */
+static bool add_verdict(struct cluster_status *s, const struct plan *e, size_t service)
+{
+    CLEANUP(plan_steps_done) struct plan_steps h = {0};
+
+    if (e->cfg == NULL || s->problem_count >= EXPLAINED_MAX)
+        return false;
+    plan_explain(&h, e, e->allocations[service].service);
+    plan_explain_answers(&h, e, &(struct answer_sources){.reports = &s->reports});
+    if (plan_steps_fail(&h))
+        problem_add(s, "%s", h.verdict);
+    return plan_steps_fail(&h);
+}
+
 static void check_services(struct cluster_status *s, const struct plan *e)
 {
     struct map l2 = reporters(s, e, OBJ_SERVICE_L2_STATUS);
     struct map bgp = reporters(s, e, OBJ_SERVICE_BGP_STATUS);
     struct names silent = names_new(s->arena, e->count), pending = names_new(s->arena, e->count);
+    bool is_known = e->is_listed[OBJ_SERVICE_L2_STATUS] && e->is_listed[OBJ_SERVICE_BGP_STATUS];
 
     for (size_t i = 0; i < e->count; i++) {
-        const struct object *o = e->allocations[i].service;
-        const char *key = arena_printf(s->arena, "%s/%s", o->meta.namespace, several_service(o));
+        const char *key = plan_service_key(e, i, s->arena);
+        struct names *names =
+            e->allocations[i].service->service.ingress_count == 0 ? &pending : &silent;
 
-        if (o->service.ingress_count == 0)
-            pending.list.items[pending.list.count++] = key;
-        else if (map_find_str(&l2, key) == NULL && map_find_str(&bgp, key) == NULL)
-            silent.list.items[silent.list.count++] = key;
+        if (names == &silent &&
+            (!is_known || map_find_str(&l2, key) != NULL || map_find_str(&bgp, key) != NULL))
+            continue;
+        if (!add_verdict(s, e, i))
+            names->list.items[names->list.count++] = key;
     }
-    report_names(s, &pending, "has no address; `kubectl steellb explain` says why",
-                 "have no address; `kubectl steellb explain` says why");
-    if (e->is_listed[OBJ_SERVICE_L2_STATUS] && e->is_listed[OBJ_SERVICE_BGP_STATUS])
-        report_names(s, &silent, "is not announced; `kubectl steellb explain` says why",
-                     "are not announced; `kubectl steellb explain` says why");
+    report_names(s, &pending, "has no address", "have no address");
+    report_names(s, &silent, "is not announced", "are not announced");
     check_owners(s, e, &l2);
     map_done(&l2);
     map_done(&bgp);
@@ -287,7 +249,44 @@ static bool has_address(const struct plan *e, const char *line, size_t len)
     return false;
 }
 
-/* Reports addresses that did not answer the speakers' probes. */
+static void check_finding(struct cluster_status *s, const struct plan *e, const char *node,
+                          const struct finding *f)
+{
+    bool fails = cause_outcome(f->cause) == OUTCOME_FAILS && f->cause != CAUSE_HELD;
+    const char *what = arena_printf(s->arena, "%s %s", f->service, ip_format(f->ip).s);
+
+    if ((!fails && f->cause != CAUSE_NEVER_ANSWERED) || !has_address(e, what, strlen(what)) ||
+        node_reports_find(&s->reports, f->service, f->ip).node != node)
+        return;
+    if (fails)
+        problem_add(s, "%s does not answer %s%s: %s", what, node,
+                    cause_is_conflict(f->cause) ? " reliably" : "", f->text);
+    else
+        note_add(s,
+                 arena_printf(s->arena, "%s does not answer %s, which need not affect clients: %s",
+                              what, node, f->text));
+}
+
+static void check_findings(struct cluster_status *s, const struct plan *e)
+{
+    for (size_t i = 0; i < s->reports.count; i++) {
+        const struct node_report *r = &s->reports.items[i];
+
+        for (size_t k = 0; k < r->report.finding_count; k++)
+            check_finding(s, e, r->node, &r->report.findings[k]);
+    }
+}
+
+static bool has_report(const struct cluster_status *s, const char *node)
+{
+    for (size_t i = 0; i < s->reports.count; i++) {
+        if (str_eq(s->reports.items[i].node, node))
+            return true;
+    }
+    return false;
+}
+
+/* Speakers of earlier releases only list the addresses that did not answer. */
 static void check_answers(struct cluster_status *s, const struct plan *e)
 {
     struct object_list states = store_list(e->store, OBJ_CONFIGURATION_STATE);
@@ -297,7 +296,7 @@ static void check_answers(struct cluster_status *s, const struct plan *e)
         const char *node = label_find(&m->labels, "metallb.io/node-name");
         const char *line = label_find(&m->annotations, DECIDE_SILENT_ANNOTATION);
 
-        while (node != NULL && line != NULL && *line != '\0') {
+        while (node != NULL && !has_report(s, node) && line != NULL && *line != '\0') {
             size_t len = strcspn(line, "\n");
 
             if (has_address(e, line, len))
@@ -320,22 +319,23 @@ static void add_advice(void *arg, enum object_kind kind, const char *name, const
         problem_add(s, "%s %s: %s", object_kind_name(kind), name, text);
         return;
     }
-    s->notes = array_grow(s->notes, &s->note_cap, s->note_count + 1, sizeof(*s->notes));
-    s->notes[s->note_count++] =
-        arena_printf(s->arena, "%s %s: %s", object_kind_name(kind), name, text);
+    note_add(s, arena_printf(s->arena, "%s %s: %s", object_kind_name(kind), name, text));
 }
 
 /* Lists everything that prevents announcements. The nodes must be filled in. */
 static void find_problems(struct cluster_status *s, const struct plan *e)
 {
-    if (e->is_listed[OBJ_POD]) {
-        check_controller(s, e);
-        check_speakers(s);
+    for (size_t i = 0; i < s->overview.count; i++) {
+        if (s->overview.lines[i].is_problem)
+            problem_add(s, "%s", s->overview.lines[i].text);
     }
+    if (e->is_listed[OBJ_POD])
+        check_speakers(s);
     if (e->is_listed[OBJ_CONFIGURATION_STATE])
         check_reports(s);
     check_configuration(s, e);
     check_services(s, e);
+    check_findings(s, e);
     check_answers(s, e);
     if (e->cfg != NULL)
         decide_advise(&e->world, add_advice, s);
@@ -404,7 +404,8 @@ static void add_state(struct node_status *s, const struct configuration_state *s
 {
     s->configuration = state->result;
     for (size_t i = 0; i < state->condition_count; i++) {
-        if (state->conditions[i].changed_ns > s->configured_ns)
+        if (state->conditions[i].changed_ns > s->configured_ns &&
+            !str_eq(state->conditions[i].type, SPEAKER_REPORT_CONDITION))
             s->configured_ns = state->conditions[i].changed_ns;
     }
 }
@@ -526,6 +527,10 @@ void cluster_status_fill(struct cluster_status *ret, const struct plan *e)
     add_l2(&d, e);
     add_bgp(&d, e);
     take_drafts(&s, &d);
+    s.has_bgp = store_list(e->store, OBJ_BGP_PEER).count > 0 ||
+                store_list(e->store, OBJ_SERVICE_BGP_STATUS).count > 0;
+    s.reports = node_reports_read(e->store, s.arena);
+    s.overview = overview_of(e, &s.reports, s.arena);
     find_problems(&s, e);
     *ret = s;
 }

@@ -1,26 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * The state of a cluster: what its speakers report (ServiceL2Status, ServiceBGPStatus,
- * ConfigurationState), and what is wrong.
- *
- * The reports of a speaker outlive it until Kubernetes' garbage collector has noticed that its Pod
- * is gone. Reports older than the speaker's Pod, and those of nodes without one, are ignored.
- */
+/* The state of a cluster: its nodes, and what is wrong. */
 #pragma once
 
 #include "model/store.h"
 #include "plan/plan.h"
-
-/* The nodes that report to announce a Service, sorted. The strings belong to the store. */
-struct string_list reported_nodes(struct store *s, enum object_kind kind,
-                                  const struct meta *service, struct arena *a);
-
-/* Was the report made by a speaker that still runs on the node? True when the store has no speaker
- * Pods. */
-bool reported_now(struct store *s, const struct object *report, const char *node);
-
-/* Does a speaker of that image write a ConfigurationState? MetalLB before 0.15.3 does not. */
-bool reported_has_state(const char *image);
+#include "plan/plan_overview.h"
 
 enum speaker_state { SPEAKER_NONE, SPEAKER_NOT_READY, SPEAKER_READY };
 
@@ -41,6 +25,9 @@ struct cluster_status {
     struct arena *arena;
     struct node_status *nodes; /* by name */
     size_t node_count;
+    bool has_bgp; /* there is a BGPPeer, or a node announces by BGP */
+    struct node_reports reports;
+    struct overview overview;
     const char **problems; /* one sentence each; the array is owned */
     size_t problem_count, problem_cap;
     const char **notes; /* observations that may be intended; likewise */

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "decide/decide.h"
 #include "model/selector.h"
-#include "plan/plan_cluster.h"
+#include "plan/plan_reports.h"
 #include "plan/releases.h"
 
 #include <assert.h>
@@ -16,6 +16,30 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+
+/* --- folding --- */
+
+/* Makes details of the steps of that link that are in order, and returns their number. */
+static size_t fold(struct plan_steps *h, const char *link)
+{
+    size_t count = 0;
+
+    for (struct plan_step *s = h->items; s < h->items + h->count; s++) {
+        if (s->mark != MARK_OK || s->shown != STEP_ALWAYS || !str_eq(s->link, link))
+            continue;
+        s->shown = STEP_DETAIL;
+        count++;
+    }
+    return count;
+}
+
+static void summarize(struct plan_steps *h, const char *link, const char *text)
+{
+    if (fold(h, link) == 0)
+        return;
+    plan_step_add(h, link, MARK_OK, "%s", text);
+    h->items[h->count - 1].shown = STEP_SUMMARY;
+}
 
 /* --- shared addresses --- */
 
@@ -143,7 +167,8 @@ static void explain_bgp_nodes(struct plan_steps *h, const struct view *v)
         if (v->bgp->nodes[i].reason != BGP_OK) {
             explain_bgp_refusal(h, v, i, mark_lost);
             /* The same for all nodes, and reported for the endpoints. */
-            h->items[h->count - 1].is_implied = v->bgp->nodes[i].reason == BGP_NO_ENDPOINTS;
+            if (v->bgp->nodes[i].reason == BGP_NO_ENDPOINTS)
+                h->items[h->count - 1].shown = STEP_IMPLIED;
             continue;
         }
         for (size_t k = 0; k < v->route_count; k++)
@@ -228,6 +253,8 @@ static void explain_routes(struct plan_steps *h, const struct view *v)
         plan_step_add(h, "route", MARK_OK, "%s to %s: %s", v->nodes[v->routes[i].node],
                       v->routes[i].peer->name, text_str(&line));
     }
+    if (v->route_count > 1)
+        summarize(h, "route", arena_printf(h->arena, "%zu routes are sent", v->route_count));
 }
 
 /* Explains which nodes announce by BGP, and what each of their peers is sent or why not. */
@@ -319,10 +346,10 @@ static void correct_verdict(struct plan_steps *h, const struct meta *service,
         how.len > 0
             ? arena_printf(h->arena, "%s/%s is announced%s", service->namespace, service->name,
                            text_str(&how))
-            : arena_printf(h->arena,
-                           "%s/%s should be announced, but no speaker reports it: `kubectl steellb "
-                           "status` shows whether they run, and which configuration they have",
-                           service->namespace, service->name);
+            : arena_printf(
+                  h->arena,
+                  "%s/%s is not announced, though it should be: no speaker reports it; see whether they run and are ready",
+                  service->namespace, service->name);
 }
 
 /* The index of the first part after `i` that belongs to the same Service, or the end. */
@@ -333,6 +360,11 @@ static size_t next_part(const struct plan *e, size_t i)
     return all != NULL && i + 1 < e->count && e->allocations[i + 1].service->service.several == all
                ? i + 1
                : e->count;
+}
+
+size_t plan_explained_after(const struct plan_steps *h, const struct plan *e, size_t part)
+{
+    return e->allocations[h->service].service->service.part == 0 ? next_part(e, part) : e->count;
 }
 
 static struct string_list owners_of(const struct view *v, size_t service, struct arena *a)
@@ -381,10 +413,9 @@ static void explain_unassigned(struct plan_steps *h, const struct object *servic
     plan_step_add(h, "now", MARK_BROKEN,
                   "its status has no address: the controller has not assigned it yet");
     h->announced = false;
-    h->verdict = arena_printf(h->arena,
-                              "%s/%s has no address yet: `kubectl steellb status` shows whether a "
-                              "controller runs",
-                              service->meta.namespace, service->meta.name);
+    h->verdict = arena_printf(
+        h->arena, "%s/%s has no address yet: see whether the controller runs and is ready",
+        service->meta.namespace, service->meta.name);
 }
 
 static void explain_reports(struct plan_steps *h, const struct view *v)
@@ -403,6 +434,10 @@ static void explain_reports(struct plan_steps *h, const struct view *v)
     bgp = compare(e, OBJ_SERVICE_BGP_STATUS, "by BGP", m, routers_of(v, h->arena), h->arena);
     add_report_steps(h, &l2);
     add_report_steps(h, &bgp);
+    if (l2.reported.count == 0 && bgp.reported.count > 1 && bgp.is_as_expected)
+        summarize(h, "now",
+                  arena_printf(h->arena, "%zu nodes report that they announce by BGP",
+                               bgp.reported.count));
     if (l2.is_known && bgp.is_known && !(l2.is_as_expected && bgp.is_as_expected))
         correct_verdict(h, m, &l2, &bgp);
 }
@@ -420,7 +455,7 @@ void plan_step_add(struct plan_steps *h, const char *link, enum plan_mark mark, 
     text_add_one_line(&line, s);
     h->items = array_grow(h->items, &h->cap, h->count + 1, sizeof(*h->items));
     h->items[h->count++] =
-        (struct plan_step){link, mark, arena_strdup(h->arena, text_str(&line)), false};
+        (struct plan_step){link, mark, arena_strdup(h->arena, text_str(&line)), STEP_ALWAYS};
 }
 
 /* --- the Service and its address --- */
@@ -625,7 +660,7 @@ static void explain_endpoint(struct plan_steps *h, const struct endpoint *e,
 static void explain_endpoints(struct plan_steps *h, const struct view *v)
 {
     enum plan_mark mark_lost = any_endpoint_counts(v) ? MARK_ATTENTION : MARK_BROKEN;
-    size_t total = 0;
+    size_t total = 0, ready = 0;
 
     for (size_t i = 0; i < v->slices.count; i++) {
         const struct endpoint_slice *slice = &v->slices.items[i]->slice;
@@ -633,10 +668,16 @@ static void explain_endpoints(struct plan_steps *h, const struct view *v)
         if (slice->is_assumed)
             plan_step_add(h, "endpoint", MARK_OK,
                           "its Pods are assumed to be ready, on every node");
-        for (size_t k = 0; k < slice->endpoint_count && !slice->is_assumed; k++)
+        for (size_t k = 0; k < slice->endpoint_count && !slice->is_assumed; k++) {
             explain_endpoint(h, &slice->endpoints[k], mark_lost);
+            ready += slice->endpoints[k].ready != TRI_FALSE;
+        }
         total += slice->endpoint_count;
     }
+    if (ready > 0)
+        summarize(h, "endpoint",
+                  arena_printf(h->arena, "%zu of %zu endpoint%s %s ready", ready, total,
+                               total > 1 ? "s" : "", ready > 1 ? "are" : "is"));
     if (total == 0)
         plan_step_add(h, "endpoint", MARK_BROKEN, "%s",
                       v->slices.count == 0
@@ -688,7 +729,8 @@ static void explain_candidates(struct plan_steps *h, const struct view *v)
         plan_step_add(h, "node", mark_lost, "%s may not announce by Layer 2 (%s): %s", name,
                       l2_reason_name(c->reason), text_str(&sentence));
         /* The same for all nodes, and reported for the endpoints. */
-        h->items[h->count - 1].is_implied = c->reason == L2_NO_ENDPOINT;
+        if (c->reason == L2_NO_ENDPOINT)
+            h->items[h->count - 1].shown = STEP_IMPLIED;
     }
     explain_other_nodes(h, v->l2);
 }
@@ -843,7 +885,16 @@ void plan_explain(struct plan_steps *ret, const struct plan *e, const struct obj
         add_unread(&h, e);
     if (v.plan != NULL)
         explain_reports(&h, &v);
+    (void)fold(&h, "service");
+    (void)fold(&h, "advertisement");
+    (void)fold(&h, "election");
+    (void)fold(&h, "node");
     *ret = h;
+}
+
+bool plan_steps_fail(const struct plan_steps *h)
+{
+    return !h->announced || cause_outcome(h->cause) == OUTCOME_FAILS;
 }
 
 void plan_steps_done(struct plan_steps *h)

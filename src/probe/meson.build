@@ -1,12 +1,12 @@
 lib_probe = static_library('probe',
   files(
+    'diagnosis.c',
     'endpoint_probe.c',
     'mac_vendor.c',
     'probe.c',
     'probe_fsm.c',
     'probe_path.c',
     'probe_socket.c',
-    'probe_text.c',
     'probe_wire.c',
     'schedule.c',
   ),

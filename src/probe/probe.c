@@ -46,6 +46,8 @@ struct prober {
     size_t run_count;
     uint64_t random;
     uint16_t mark, port;
+    int64_t gap_ns;
+    struct mono next_request;
 };
 
 /* --- sending --- */
@@ -95,6 +97,19 @@ static void act(const struct run *r, enum probe_act what)
     }
 }
 
+/* A request that would follow the last one too soon is put off. */
+static void tick(struct prober *p, struct run *r, struct mono now)
+{
+    if (!r->fsm.question.is_claim && probe_fsm_requests(&r->fsm, now)) {
+        if (mono_is_set(p->next_request) && mono_before(now, p->next_request)) {
+            r->fsm.due = p->next_request;
+            return;
+        }
+        p->next_request = mono_add(now, p->gap_ns);
+    }
+    act(r, probe_fsm_tick(&r->fsm, now));
+}
+
 /* --- the loop --- */
 
 static void arm(struct prober *p, struct mono now)
@@ -119,9 +134,9 @@ static void work(struct prober *p)
 
     while (*at != NULL) {
         struct run *r = *at;
-        enum probe_act what = probe_fsm_tick(&r->fsm, now);
 
-        act(r, what);
+        if (r->fn != NULL)
+            tick(p, r, now);
         if (r->fsm.step != PROBE_DONE && r->fn != NULL) {
             at = &r->next;
             continue;
@@ -158,7 +173,7 @@ static void on_heard(void *arg, const struct probe_heard *h)
         if (r->at != at)
             continue;
         act(r, probe_fsm_hear(&r->fsm, h, now));
-        act(r, probe_fsm_tick(&r->fsm, now)); /* the SYN follows the answer at once */
+        tick(at->prober, r, now); /* the SYN follows the answer at once */
     }
     arm(at->prober, now);
 }
@@ -220,6 +235,21 @@ static int listener_for(struct prober *p, const struct probe_path *path, struct 
     return 0;
 }
 
+/* Older runs send their requests first, or new ones could take every turn. */
+static void add_run(struct prober *p, struct run *run, struct mono now)
+{
+    struct run **end = &p->runs;
+
+    for (; *end != NULL; end = &(*end)->next) {
+        if ((*end)->fn != NULL && probe_fsm_requests(&(*end)->fsm, now))
+            tick(p, *end, now);
+    }
+    *end = run;
+    p->run_count++;
+    tick(p, run, now);
+    arm(p, now);
+}
+
 int prober_ask(struct prober *p, const struct probe_path *path, const struct probe_question *q,
                probe_fn fn, void *arg)
 {
@@ -238,15 +268,12 @@ int prober_ask(struct prober *p, const struct probe_path *path, const struct pro
     run->at = at;
     run->fn = fn;
     run->arg = arg;
-    run->fsm.from_port = (uint16_t)(PORT_FIRST + p->port++ % PORTS);
+    run->fsm.from_port =
+        q->from_port != 0 ? q->from_port : (uint16_t)(PORT_FIRST + p->port++ % PORTS);
     /* The lower half is below 0xffff, so that the acknowledgement (+1) still has the mark. */
     run->fsm.sequence = (uint32_t)p->mark << 16 | (uint32_t)random_below(&p->random, 0xffff);
     probe_fsm_start(&run->fsm, q, now);
-    act(run, probe_fsm_tick(&run->fsm, now));
-    run->next = p->runs;
-    p->runs = run;
-    p->run_count++;
-    arm(p, now);
+    add_run(p, run, now);
     return 0;
 }
 
@@ -271,6 +298,11 @@ struct prober *prober_new(struct event_base *base)
     p->port = (uint16_t)random_next(&p->random);
     (void)evtimer_assign(&p->timer, base, on_timer, p); /* fails only for bad arguments */
     return p;
+}
+
+void prober_set_gap(struct prober *p, int64_t ns)
+{
+    p->gap_ns = ns;
 }
 
 struct prober *prober_free(struct prober *p)

@@ -19,6 +19,10 @@ struct prober *prober_new(struct event_base *base);
 struct prober *prober_free(struct prober *p); /* runs no callbacks; accepts NULL */
 DEFINE_CLEANUP(struct prober, prober_free);
 
+/* From now on, ARP requests and Neighbor Solicitations leave at least that far apart, except those
+ * of is_claim, which an announcement waits for. */
+void prober_set_gap(struct prober *p, int64_t ns);
+
 /* The probe has ended; `f` is valid during the call. The callback may start another probe. */
 typedef void (*probe_fn)(void *arg, const struct probe_fsm *f);
 

@@ -13,7 +13,8 @@
  *   waiting   0.1 s after the first request done
  *   any       another station answers       the same  remember it
  *
- * With is_claim, the request is repeated after 0.1 and 0.2 s, and the probe ends after 0.3 s.
+ * With is_claim, the request is repeated after 0.1 and 0.2 s, and the probe ends after 0.3 s. With
+ * has_station, it begins with the SYN.
  */
 #include "probe/probe_fsm.h"
 
@@ -23,6 +24,7 @@ static const int64_t retry_ns[] = {250 * NS_PER_MS, 750 * NS_PER_MS, 1000 * NS_P
 enum { TRIES = sizeof(retry_ns) / sizeof(retry_ns[0]) };
 #define CLAIM_RETRY_NS (100 * NS_PER_MS)
 #define STATIONS_NS (100 * NS_PER_MS) /* wait for replies of further hosts */
+#define PROXY_DELAY_NS NS_PER_SEC     /* Linux's proxy_delay is up to 0.8 s */
 
 const char *probe_result_name(enum probe_result result)
 {
@@ -31,7 +33,6 @@ const char *probe_result_name(enum probe_result result)
         [PROBE_HAS_STATION] = "station", [PROBE_NO_STATION] = "no-station",
         [PROBE_SILENT] = "silent",       [PROBE_RESET] = "reset",
         [PROBE_REJECTED] = "rejected",   [PROBE_RETURNED] = "returned",
-        [PROBE_FOREIGN] = "foreign",
     };
 
     return names[result];
@@ -47,6 +48,17 @@ void probe_fsm_start(struct probe_fsm *f, const struct probe_question *q, struct
     f->station_count = 0;
     f->result = PROBE_UNDECIDED;
     f->took_ns = 0;
+    if (!q->has_station)
+        return;
+    memcpy(f->stations[f->station_count++], q->station, ETH_ALEN);
+    f->step = PROBE_KNOCKING;
+}
+
+static int64_t stations_ns(const struct probe_question *q)
+{
+    if (q->has_station)
+        return 0;
+    return q->awaits_all && !q->is_claim ? PROXY_DELAY_NS : STATIONS_NS;
 }
 
 static void decide(struct probe_fsm *f, enum probe_result result, struct mono now)
@@ -54,15 +66,22 @@ static void decide(struct probe_fsm *f, enum probe_result result, struct mono no
     f->result = result;
     f->took_ns = mono_sub(now, f->sent);
     f->step = PROBE_WAITING;
-    f->due = mono_add(f->first_sent, STATIONS_NS);
+    f->due = mono_add(f->first_sent, stations_ns(&f->question));
 }
 
 static enum probe_act send_again(struct probe_fsm *f, enum probe_act act, struct mono now)
 {
+    if (!mono_is_set(f->sent))
+        f->first_sent = now;
     f->sent = now;
     f->due = mono_add(now, f->question.is_claim ? CLAIM_RETRY_NS : retry_ns[f->tries]);
     f->tries++;
     return act;
+}
+
+bool probe_fsm_requests(const struct probe_fsm *f, struct mono now)
+{
+    return f->step == PROBE_ASKING && f->tries < TRIES && mono_is_due(f->due, now);
 }
 
 enum probe_act probe_fsm_tick(struct probe_fsm *f, struct mono now)

@@ -19,6 +19,10 @@ struct probe_question {
      * section 2.1.1; for IPv6 duplicate address detection, RFC 4862 section 5.4).
      */
     bool is_claim;
+    bool awaits_all;    /* stations for a second, since Linux delays replies by proxy */
+    uint16_t from_port; /* of the SYN; 0: a new one */
+    bool has_station;   /* `via` was resolved a moment ago, to `station` */
+    uint8_t station[ETH_ALEN];
 };
 
 /* What a client would see. */
@@ -31,9 +35,8 @@ enum probe_result {
     PROBE_RESET,       /* the connection is refused by a RST */
     PROBE_REJECTED,    /* the connection is refused by an ICMP error */
     PROBE_RETURNED,    /* the router sends the packet back to this node: inconclusive */
-    PROBE_FOREIGN,     /* a host other than the announcing node replied (set by the caller) */
 };
-enum { PROBE_RESULTS = PROBE_FOREIGN + 1 };
+enum { PROBE_RESULTS = PROBE_RETURNED + 1 };
 
 const char *probe_result_name(enum probe_result result); /* "no-station" */
 
@@ -70,5 +73,6 @@ enum probe_act {
 void probe_fsm_start(struct probe_fsm *f, const struct probe_question *q, struct mono now);
 /* Call it at `due`, and after probe_fsm_hear, until it returns PROBE_SEND_NOTHING. */
 enum probe_act probe_fsm_tick(struct probe_fsm *f, struct mono now);
+bool probe_fsm_requests(const struct probe_fsm *f, struct mono now); /* the next tick would */
 /* Handles a received frame; ignores it unless it concerns the probed address or `via`. */
 enum probe_act probe_fsm_hear(struct probe_fsm *f, const struct probe_heard *h, struct mono now);

@@ -236,6 +236,22 @@ static int read_quoted(struct rd r, enum ip_family family, uint16_t mark, struct
     return p.protocol == IPPROTO_TCP && h->sequence >> 16 == mark ? 0 : -ENOMSG;
 }
 
+/* The option Target Link-Layer Address, if there is one (RFC 4861 section 4.6.1). */
+static void read_target_mac(struct rd options, uint8_t mac[ETH_ALEN])
+{
+    enum { TARGET_ADDRESS = 2, UNIT = 8 };
+
+    while (options.left >= UNIT) {
+        uint8_t type = rd_u8(&options), units = rd_u8(&options);
+
+        if (type == TARGET_ADDRESS && units == 1)
+            rd_copy(&options, mac, ETH_ALEN);
+        if (type == TARGET_ADDRESS || units == 0 || units * (size_t)UNIT - 2 > options.left)
+            return;
+        rd_skip(&options, units * (size_t)UNIT - 2);
+    }
+}
+
 static int read_advertisement(struct rd r, const struct packet *p, struct probe_heard *h)
 {
     rd_skip(&r, 4); /* flags, reserved */
@@ -243,6 +259,7 @@ static int read_advertisement(struct rd r, const struct packet *p, struct probe_
     h->kind = PROBE_HEARD_STATION;
     if (r.bad)
         return -EBADMSG;
+    read_target_mac(r, h->mac);
     return p->hop_limit == NDP_HOP_LIMIT ? 0 : -ENOMSG; /* else it passed a router */
 }
 
@@ -301,6 +318,7 @@ static int read_arp(const uint8_t *frame, size_t len, struct probe_heard *h)
         return e;
     h->kind = PROBE_HEARD_STATION;
     h->ip = p.sender_ip;
+    memcpy(h->mac, p.sender_mac, ETH_ALEN);
     return p.op == ARP_REPLY ? 0 : -ENOMSG;
 }
 
@@ -322,12 +340,11 @@ int probe_read(struct probe_heard *ret, uint16_t mark, const uint8_t *frame, siz
 {
     struct rd r = rd_from(frame, len);
     struct probe_heard h = {0};
-    uint8_t from[ETH_ALEN];
     uint16_t ethertype;
     int e;
 
     rd_skip(&r, ETH_ALEN);
-    rd_copy(&r, from, ETH_ALEN);
+    rd_copy(&r, h.mac, ETH_ALEN); /* unless the message names another, which clients then use */
     ethertype = rd_u16(&r);
     if (r.bad)
         return -EBADMSG;
@@ -341,7 +358,6 @@ int probe_read(struct probe_heard *ret, uint16_t mark, const uint8_t *frame, siz
         e = -ENOMSG;
     if (e < 0)
         return e;
-    memcpy(h.mac, from, ETH_ALEN);
     *ret = h;
     return 0;
 }

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- *   state     event                    next      done
- *   (none)    added, or it has moved   fresh     probe after 1 s
- *   any       answers                  answers   probe after the interval; SCHEDULE_BACK if lost
- *   any       inconclusive             the same  probe after the interval
- *   any       fails, less than thrice  failing   probe after 5 s
- *   failing   fails for the third time lost      probe after 5 s; SCHEDULE_LOST
- *   lost      fails                    lost      probe after the interval
+ *   event                                  counts  next probe
+ *   added, or it has moved                         after 1 s
+ *   it answers                             yes     after the interval
+ *   it fails, or has never answered        no      after 5 s
+ *   the same for the third time in a row   yes     after 5 s, later after the interval
+ *   a host has yet to be identified        no      after 5 s
+ *   the router returns it; another doubt   if nothing has counted yet, or it is only the router;
+ *                                                  after the interval
  */
 #include "probe/schedule.h"
+
+#define SPREAD_NS NS_PER_SEC /* probes need not be further apart */
 
 /* --- queues --- */
 
@@ -50,6 +53,8 @@ void schedule_init(struct schedule *s, int64_t interval_ns)
 void schedule_add(struct schedule *s, struct scheduled *a, struct mono now)
 {
     take_out(s, a);
+    s->count += !a->is_added;
+    a->is_added = true;
     a->failures = 0;
     a->due = mono_add(now, SCHEDULE_FIRST_NS);
     append(&s->fresh, a);
@@ -58,33 +63,44 @@ void schedule_add(struct schedule *s, struct scheduled *a, struct mono now)
 void schedule_remove(struct schedule *s, struct scheduled *a)
 {
     take_out(s, a);
+    s->count -= a->is_added;
+    a->is_added = false;
 }
 
-static struct scheduled *first(const struct schedule *s)
+/* When the first of the queue may leave; unset if it is empty. */
+static struct mono due_in(const struct schedule *s, const struct schedule_queue *q)
 {
-    struct scheduled *const heads[] = {s->fresh.first, s->failed.first, s->regular.first};
-    struct scheduled *found = NULL;
+    int64_t gap_ns = q == &s->regular && s->count > 0 ? s->interval_ns / (int64_t)s->count : 0;
+    struct mono free_at;
 
-    for (size_t i = 0; i < ARRAY_SIZE(heads); i++) {
-        if (heads[i] != NULL && (found == NULL || mono_before(heads[i]->due, found->due)))
-            found = heads[i];
+    if (q->first == NULL)
+        return (struct mono){0};
+    gap_ns = gap_ns > SPREAD_NS ? SPREAD_NS : gap_ns;
+    free_at = mono_add(s->last, gap_ns > SCHEDULE_GAP_NS ? gap_ns : SCHEDULE_GAP_NS);
+    return mono_is_set(s->last) && mono_before(q->first->due, free_at) ? free_at : q->first->due;
+}
+
+/* Of those that may leave at the same time, one that is in doubt comes first. */
+static const struct schedule_queue *next_queue(const struct schedule *s)
+{
+    const struct schedule_queue *const queues[] = {&s->fresh, &s->regular}, *found = &s->failed;
+
+    for (size_t i = 0; i < ARRAY_SIZE(queues); i++) {
+        if (found->first == NULL ||
+            (queues[i]->first != NULL && mono_before(due_in(s, queues[i]), due_in(s, found))))
+            found = queues[i];
     }
     return found;
 }
 
 struct mono schedule_due(const struct schedule *s)
 {
-    const struct scheduled *a = first(s);
-    struct mono free_at = mono_add(s->last, SCHEDULE_GAP_NS);
-
-    if (a == NULL)
-        return (struct mono){0};
-    return mono_is_set(s->last) && mono_before(a->due, free_at) ? free_at : a->due;
+    return due_in(s, next_queue(s));
 }
 
 struct scheduled *schedule_next(struct schedule *s, struct mono now)
 {
-    struct scheduled *a = first(s);
+    struct scheduled *a = next_queue(s)->first;
 
     if (a == NULL || !mono_is_due(schedule_due(s), now))
         return NULL;
@@ -103,25 +119,22 @@ static void again(struct schedule *s, struct scheduled *a, bool soon, struct mon
     append(is_soon ? &s->failed : &s->regular, a);
 }
 
-enum schedule_change schedule_end(struct schedule *s, struct scheduled *a, enum probe_result result,
-                                  struct mono now)
+bool schedule_end(struct schedule *s, struct scheduled *a, enum cause cause, struct mono now)
 {
-    bool was_lost = a->is_lost;
+    bool is_failure = cause_outcome(cause) == OUTCOME_FAILS || cause == CAUSE_NEVER_ANSWERED;
+    bool was_known = a->failures == SCHEDULE_FAILURES, counts;
 
-    if (result == PROBE_UNDECIDED || result == PROBE_RETURNED) {
-        again(s, a, false, now);
-        return SCHEDULE_SAME;
-    }
-    a->result = (uint8_t)result;
-    if (result == PROBE_ANSWERS || result == PROBE_HAS_STATION) {
+    if (is_failure) {
+        a->failures += !was_known;
+        counts = a->failures == SCHEDULE_FAILURES;
+    } else if (cause_outcome(cause) == OUTCOME_ANSWERS || cause == CAUSE_ONLY_ROUTER) {
         a->failures = 0;
-        a->is_lost = false;
-        again(s, a, false, now);
-        return was_lost ? SCHEDULE_BACK : SCHEDULE_SAME;
+        counts = true;
+    } else {
+        counts = a->cause == CAUSE_NOT_PROBED && cause != CAUSE_UNIDENTIFIED;
     }
-    if (a->failures < SCHEDULE_FAILURES)
-        a->failures++;
-    a->is_lost = was_lost || a->failures == SCHEDULE_FAILURES;
-    again(s, a, !was_lost, now);
-    return a->is_lost && !was_lost ? SCHEDULE_LOST : SCHEDULE_SAME;
+    again(s, a, is_failure ? !was_known : cause == CAUSE_UNIDENTIFIED, now);
+    if (counts)
+        a->cause = (uint8_t)cause;
+    return counts;
 }

@@ -3,8 +3,8 @@
  * Schedules probes, and tracks whether each address answers. Pure.
  *
  * An address is probed a second after it was added, or has moved, and then once in each interval;
- * if it does not answer, again after a few seconds. Probes leave at least SCHEDULE_GAP_NS apart,
- * however many addresses there are: then the interval becomes longer.
+ * if it does not answer, again after a few seconds. Probes are spread over the interval, and leave
+ * at least SCHEDULE_GAP_NS apart: with many addresses, the interval becomes longer.
  */
 #pragma once
 
@@ -13,9 +13,11 @@
 #include <stdint.h>
 
 #include "base/mono.h"
-#include "probe/probe_fsm.h"
+#include "model/finding.h"
 
-#define SCHEDULE_GAP_NS (20 * NS_PER_MS)   /* 50 a second */
+/* Five requests a second, and as many replies to other nodes. Dynamic ARP Inspection disables a
+ * port above 15 frames a second. */
+#define SCHEDULE_GAP_NS (200 * NS_PER_MS)
 #define SCHEDULE_FIRST_NS (1 * NS_PER_SEC) /* kube-proxy may need that long for a new Service */
 #define SCHEDULE_RETRY_NS (5 * NS_PER_SEC)
 
@@ -26,8 +28,8 @@ struct scheduled {
     struct scheduled *next, **link; /* in one of the queues; NULL: being probed */
     struct mono due;
     uint8_t failures; /* in a row, up to SCHEDULE_FAILURES */
-    uint8_t result;   /* enum probe_result of the last conclusive probe */
-    bool is_lost;     /* does not answer */
+    uint8_t cause;    /* enum cause: the last one that counted */
+    bool is_added;
 };
 
 struct schedule_queue {
@@ -37,7 +39,8 @@ struct schedule_queue {
 struct schedule {
     int64_t interval_ns;
     struct schedule_queue fresh, regular, failed; /* each sorted by due time */
-    struct mono last;                             /* time of the last probe */
+    size_t count;
+    struct mono last; /* time of the last probe */
 };
 
 void schedule_init(struct schedule *s, int64_t interval_ns);
@@ -48,12 +51,5 @@ void schedule_remove(struct schedule *s, struct scheduled *a); /* also while it 
 struct scheduled *schedule_next(struct schedule *s, struct mono now);
 struct mono schedule_due(const struct schedule *s); /* of the next; unset: none */
 
-enum schedule_change {
-    SCHEDULE_SAME,
-    SCHEDULE_LOST, /* it does not answer any more, or never did */
-    SCHEDULE_BACK, /* it answers again */
-};
-
-/* Its probe has ended. */
-enum schedule_change schedule_end(struct schedule *s, struct scheduled *a, enum probe_result result,
-                                  struct mono now);
+/* Its probe has ended. True if the cause counts, and is now in `a`. */
+bool schedule_end(struct schedule *s, struct scheduled *a, enum cause cause, struct mono now);

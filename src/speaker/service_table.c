@@ -55,6 +55,8 @@ struct service_record *service_record_new(const struct object *o)
 {
     CLEANUP(text_done) struct text t = {0};
     const struct service *s = &o->service;
+    uint16_t ports[DECIDE_PORTS_MAX];
+    size_t port_count = decide_asked_ports(ports, s);
     struct service_record *r;
 
     put(&t, o->meta.uid);
@@ -67,14 +69,16 @@ struct service_record *service_record_new(const struct object *o)
     }
     for (size_t i = 0; i < s->ingress_count; i++)
         put(&t, s->ingress[i].ip);
+    text_add_n(&t, (const char *)ports, port_count * sizeof(*ports));
     r = record_new(offsetof(struct service_record, strings), &t);
     r->label_count = (uint32_t)o->meta.labels.count;
     r->ingress_count = (uint32_t)s->ingress_count;
     r->is_load_balancer = str_eq(s->type, "LoadBalancer");
     r->is_local = str_eq(s->external_traffic_policy, "Local");
     r->has_class = s->load_balancer_class != NULL;
-    r->asked_port = decide_asked_port(s);
-    r->health_port = (uint16_t)s->health_check_node_port;
+    r->port_count = (uint8_t)port_count;
+    r->is_unmonitored = !decide_is_monitored(&o->meta, NULL);
+    r->health_port = s->health_check_node_port;
     r->yield = yield_of(o);
     r->parts = (uint8_t)several_count_announced(o);
     r->may_share = annotation_find(&o->meta, ANNOTATION_SHARING) != NULL;
@@ -166,11 +170,20 @@ static void read_ingress(struct service *ret, size_t count, const char **at, str
         ret->ingress[i] = (struct ingress){.ip = take(at), .hostname = "", .ip_mode = ""};
 }
 
+static void read_ports(struct service *ret, size_t count, const char *at, struct arena *a)
+{
+    ret->ports = arena_calloc(a, count, sizeof(*ret->ports));
+    ret->port_count = count;
+    for (size_t i = 0; i < count; i++) {
+        ret->ports[i] = (struct service_port){.protocol = "TCP", .name = ""};
+        memcpy(&ret->ports[i].port, at + i * sizeof(uint16_t), sizeof(uint16_t));
+    }
+}
+
 struct object *service_record_read(const struct service_record *r, struct arena *a)
 {
-    struct label *annotations = arena_calloc(a, 3, sizeof(*annotations));
+    struct label *annotations = arena_calloc(a, 4, sizeof(*annotations));
     struct object *o = arena_alloc(a, sizeof(*o));
-    const struct service_port port = {.protocol = "TCP", .name = "", .port = r->asked_port};
     const char *at = r->strings, *class, *home;
 
     o->kind = OBJ_SERVICE;
@@ -183,8 +196,7 @@ struct object *service_record_read(const struct service_record *r, struct arena 
     o->service.type = r->is_load_balancer ? "LoadBalancer" : "";
     o->service.external_traffic_policy = r->is_local ? "Local" : "Cluster";
     o->service.load_balancer_class = r->has_class ? class : NULL;
-    o->service.ports = arena_memdup(a, &port, sizeof(port));
-    o->service.port_count = r->asked_port != 0;
+    read_ports(&o->service, r->port_count, at, a);
     o->service.health_check_node_port = r->health_port;
     o->meta.annotations.items = annotations;
     if (r->may_share)
@@ -193,6 +205,9 @@ struct object *service_record_read(const struct service_record *r, struct arena 
     if (*home != '\0')
         annotations[o->meta.annotations.count++] =
             (struct label){.key = ANNOTATION_HOME, .value = home};
+    if (r->is_unmonitored)
+        annotations[o->meta.annotations.count++] =
+            (struct label){.key = ANNOTATION_MONITOR, .value = MONITOR_OFF};
     if (r->yield != 0)
         annotations[o->meta.annotations.count++] =
             (struct label){.key = ANNOTATION_YIELD, .value = yields[r->yield]};

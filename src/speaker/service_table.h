@@ -13,12 +13,13 @@ struct speaker_service;
 /* A cached Service, without its name. */
 struct service_record {
     uint32_t label_count, ingress_count;
-    uint16_t asked_port; /* decide_asked_port */
     uint16_t health_port;
-    uint8_t yield; /* the annotation: an index of yields in service_table.c */
-    uint8_t parts; /* several_count_announced */
-    bool is_load_balancer, is_local, has_class, may_share;
-    char strings[]; /* uid, resource version, class, home, labels with their values, addresses */
+    uint8_t port_count; /* decide_asked_ports */
+    uint8_t yield;      /* the annotation: an index of yields in service_table.c */
+    uint8_t parts;      /* several_count_announced */
+    bool is_load_balancer, is_local, has_class, may_share, is_unmonitored;
+    /* uid, resource version, class, home, labels with their values, addresses; then the ports */
+    char strings[];
 };
 
 /* Links an EndpointSlice or a status object to its Service. */

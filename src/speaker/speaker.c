@@ -299,6 +299,7 @@ static void speaker_close(struct speaker *sp)
     service_table_done(&sp->services);
     speaker_feed_done(sp);
     announcer_free(sp->announcer);
+    findings_done(sp);
 }
 
 static int speaker_run(struct speaker *sp)
@@ -338,6 +339,7 @@ int speaker_main(int argc, char **argv)
     }
     speaker_feed_init(&sp);
     service_events_init(&sp);
+    findings_init(&sp);
     advice_init(&sp);
     statuses_init(&sp);
     status = speaker_run(&sp);

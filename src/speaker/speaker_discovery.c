@@ -121,8 +121,10 @@ static void list_after(struct discovery *d, long seconds)
 
 static void join(struct discovery *d)
 {
-    if (d->may_join && d->peers != NULL)
-        membership_set_peers(announcer_membership(d->sp->announcer), d->peers, d->peer_count);
+    if (!d->may_join || d->peers == NULL)
+        return;
+    membership_set_peers(announcer_membership(d->sp->announcer), d->peers, d->peer_count);
+    findings_changed(d->sp, false);
 }
 
 static void take_peers(struct discovery *d, const struct kube_pods *pods)

@@ -204,35 +204,6 @@ void service_event_no_interface(void *arg, struct announced *announced, struct i
 
 /* --- results of address probes --- */
 
-enum { SILENT_MAX = 100 }; /* in the annotation */
-
-struct silent_list {
-    struct text text;
-    size_t count;
-};
-
-static void add_silent(void *arg, const struct answer_view *v)
-{
-    const struct speaker_service *s = v->holder; /* `announced` is its first member */
-    struct silent_list *l = arg;
-
-    if (v->is_lost && l->count++ < SILENT_MAX)
-        text_printf(&l->text, "%s%.*s %s", l->text.len > 0 ? "\n" : "", (int)several_len(s->key),
-                    s->key, ip_format(v->ip).s);
-}
-
-/* For `kubectl steellb status`. */
-static void report_silent(const struct speaker *sp)
-{
-    struct silent_list l = {0};
-
-    if (sp->config_state == NULL)
-        return;
-    answers_each(announcer_answers(sp->announcer), add_silent, &l);
-    config_state_annotate(sp->config_state, DECIDE_SILENT_ANNOTATION, text_str(&l.text));
-    text_done(&l.text);
-}
-
 /* Also records the Event on the pool, whose administrator may not own the Service. */
 static void tell_pool(const struct speaker *sp, const struct speaker_service *s,
                       const struct answer_change *change)
@@ -262,7 +233,7 @@ void service_event_answers(void *arg, struct announced *announced,
                      xasprintf("asked from node \"%s\": %s", sp->options->node, change->text));
     if (change->kind == ANSWER_IN_USE || change->kind == ANSWER_CONTESTED)
         tell_pool(sp, s, change);
-    report_silent(sp);
+    findings_changed(arg, change->kind != ANSWER_DIFFERS);
 }
 
 /* --- notAnnounced Events --- */

@@ -582,6 +582,7 @@ static bool evaluate(struct speaker *sp)
     if (sp->dirty.head == NULL)
         sp->evaluated = view_now(sp);
     announcer_flush(sp->announcer, true);
+    findings_changed(sp, false);
     return sp->dirty.head != NULL;
 }
 
@@ -887,6 +888,7 @@ static void on_again(void *arg)
     note_view(sp);
     if (sp->discovery != NULL)
         discovery_on_members(sp->discovery);
+    findings_changed(sp, false);
     speaker_schedule(sp, TODO_NODES);
 }
 

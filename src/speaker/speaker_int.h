@@ -207,6 +207,12 @@ struct speaker {
     /* The address's home node if this node stands in for it, else NULL. The caller frees it. */
     char *(*lost_home)(const struct speaker *sp, const struct speaker_service *s);
     struct event report_timer;
+    struct findings {
+        struct event timer;
+        int64_t pause_ns;      /* of the timer, when it was last set */
+        struct mono published; /* unset: never */
+        bool had_silent;       /* the object has DECIDE_SILENT_ANNOTATION */
+    } findings;
     struct report_budget budget;
 
     struct map advice; /* advice that was reported */
@@ -232,6 +238,11 @@ void speaker_feed_done(struct speaker *sp);
 
 void service_events_init(struct speaker *sp);
 void service_events_done(struct speaker *sp);
+
+/* speaker_findings.c. `is_urgent`: an address has begun or ceased to fail. */
+void findings_changed(struct speaker *sp, bool is_urgent);
+void findings_init(struct speaker *sp);
+void findings_done(struct speaker *sp);
 void service_event_assigned(struct speaker *sp, const struct speaker_service *s,
                             enum announce_protocol protocol);
 void service_event_no_interface(void *arg, struct announced *announced, struct ip ip);

@@ -6,9 +6,9 @@ from manifests import SYSTEM, bgp, cluster, endpoint, endpoints, l2, metallb, no
 def explain(steellb, path, name="default/web"):
     result = steellb("explain", name, "-f", path, "-o", "json")
     doc = result.json
-    assert set(doc) == {"kind", "version", "namespace", "name", "announced", "verdict", "releases", "hops"}
+    assert set(doc) == {"kind", "version", "namespace", "name", "announced", "answers", "cause", "verdict", "releases", "hops"}
     assert (doc["kind"], doc["version"]) == ("Explanation", 1)
-    assert all(set(h) == {"link", "mark", "text"} for h in doc["hops"])
+    assert all(set(h) == {"link", "mark", "text", "basis"} for h in doc["hops"])
     assert {h["mark"] for h in doc["hops"]} <= {"ok", "attention", "broken"}
     assert all("\n" not in h["text"] for h in doc["hops"])
     assert result.status == (0 if doc["announced"] else 1)
@@ -55,9 +55,28 @@ def test_text_has_words_when_piped(steellb, write):
     path = write("in.yaml", *cluster("n1"), pool("home", "192.0.2.0/29"), l2(), *web())
     result = steellb("explain", "web", "-f", path)
     assert result.status == 0
-    assert result.out.startswith("ok        service       type LoadBalancer, no class")
-    assert result.out.endswith("default/web is announced: 192.0.2.0 by n1 on Layer 2\n")
+    assert result.out == """\
+default/web is announced: 192.0.2.0 by n1 on Layer 2
+  ok        predicted allocation    192.0.2.0 from pool home
+  ok        read      endpoint      1 of 1 endpoint is ready
+  ok        predicted announcer     n1 answers for 192.0.2.0 on all interfaces
+default/web is announced: 192.0.2.0 by n1 on Layer 2
+"""
+    unfolded = steellb("explain", "web", "-v", "-f", path).out
+    assert "type LoadBalancer, no class" in unfolded and "10.0.0.5 on n1 counts" in unfolded and "1 of 1" not in unfolded
     assert result.out.isascii()
+
+
+def test_other_names_of_a_service(steellb, write):
+    edge, other = service("edge-nginx"), service("web", status=["192.0.2.5"])
+    edge["metadata"]["labels"] = {"gateway.networking.k8s.io/gateway-name": "edge"}
+    other["metadata"].update(namespace="svc", name="db")
+    path = write("in.yaml", *cluster("n1"), pool("home", "192.0.2.0/29"), l2(), *web(), edge, other)
+    for word, found in {"svc/web": "default/web", "gateway/edge": "default/edge-nginx", "192.0.2.5": "svc/db", "svc/db": "svc/db"}.items():
+        assert "{namespace}/{name}".format(**explain(steellb, path, word)) == found
+    for word, error in {"192.0.2.7": "no Service has the address 192.0.2.7", "gateway/web": "a Gateway default/web"}.items():
+        result = steellb("explain", word, "-f", path)
+        assert result.status == 2 and error in result.err
 
 
 def test_the_name_may_follow_another_option(steellb, write):
@@ -285,7 +304,7 @@ def test_says_why_a_sharing_key_has_no_effect(steellb, write):
 def test_a_selector_without_a_pod_is_told_once(steellb, write):
     path = write("in.yaml", *cluster(), pool("home", "192.0.2.0/29"), l2(), service("web", selector={"app": "wbe"}), endpoints("web"))
     out = steellb("explain", "web", "-f", path).out
-    assert out.count("no Pod has the labels app=wbe") == 1
+    assert out.count("no Pod has the labels app=wbe") == 2  # in the first and the last line
     assert "default/web: no node announces it: no Pod has the labels app=wbe" in out
     assert "no-endpoint" not in out  # per-node reasons appear only in the JSON output
     assert "n1 may not announce by Layer 2 (no-endpoint)" in " ".join(texts(explain(steellb, path), "node"))

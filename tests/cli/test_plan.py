@@ -188,7 +188,7 @@ def test_weights(steellb, write):
         plan = steellb("plan", "-f", path, "-o", "json").json
         conforms(plan, PLAN)
         assert [r.get("weight") for r in by_name(plan, "web")["bgp"]] == want
-    assert "elm to tor: 192.0.2.0/32 weight 1\n" in steellb("explain", "web", "-f", by_endpoints).out
+    assert "elm to tor: 192.0.2.0/32 weight 1\n" in steellb("explain", "web", "-v", "-f", by_endpoints).out
     result = steellb("plan", "-f", numbered)
     assert "Node elm: annotation steellb.io/weight is \"ten\", and has no effect; use a number from 1 to 1000" in result.out + result.err
     result = steellb("plan", "-f", by_endpoints, "--against", plain)
@@ -291,7 +291,7 @@ def test_many_nodes(steellb, write):
     assert short["nodes"][:3] == entry["nodes"][:3] and [n["verdict"] for n in short["nodes"]] == ["owner", "standby", "standby", "no"]
     (whole,) = by_name(steellb("plan", "-f", many, "-o", "json", "--all-nodes").json, "web")["layer2"]
     assert len(whole["nodes"]) == 101
-    assert "47 more nodes: standby (--all-nodes names them)" in steellb("explain", "web", "-f", many).out
+    assert "47 more nodes: standby (--all-nodes names them)" in steellb("explain", "web", "-v", "-f", many).out
 
 
 @pytest.mark.parametrize(

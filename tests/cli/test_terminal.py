@@ -59,7 +59,7 @@ def test_empty_no_color_means_nothing(on_terminal):
 def test_dumb(on_terminal):
     out = on_terminal(TERM="dumb")
     assert "\033" not in out and CHECK not in out
-    assert out.startswith("ok        service")
+    assert "\n  ok        predicted allocation" in out
 
 
 def test_no_utf8(on_terminal):

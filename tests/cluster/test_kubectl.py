@@ -134,16 +134,17 @@ def viewer(running):
 
 def without_the_wire(text):
     """Removes the line about the probe, which needs an extra permission and a running container."""
-    return re.sub(r"^ok +answer +not asked: the speaker on .*\n", "", text, flags=re.MULTILINE)
+    return re.sub(r"^  unknown +open +answer .*\n", "", text, flags=re.MULTILINE)
 
 
 def test_explain(running, viewer):
     """A read-only user gets the same output as the admin, except for the probe from a Pod."""
     owner = natural_owner(running.address("web"), NODES)
+    until(lambda: "cannot be told" in running.ask("explain", "web").out, PATIENCE, "a speaker has tried to probe it")
     answer = running.ask("explain", "web", config=viewer)
     assert (answer.status, answer.err) == (0, ""), answer
     assert f"{owner} reports that it announces by Layer 2\n" in answer.out
-    assert f"default/web is announced: {running.address('web')} by {owner} on Layer 2\n" in answer.out
+    assert f"default/web is announced: {running.address('web')} by {owner} on Layer 2; whether it answers " in answer.out
     assert "cannot be read" not in answer.out
     assert "pool home: no node that announces it has an address in its network" in answer.out
     for words in (["web"], ["-n", "default", "web"], ["web", "--namespace=default"], ["default/web"]):
@@ -166,7 +167,7 @@ def test_explain_where_the_speakers_differ(running):
         assert answer.status == 0, answer
         assert f"{owner} reports that it announces by Layer 2, but should not\n" in answer.out
         assert f"{other} should announce by Layer 2, but does not report it\n" in answer.out
-        assert f"default/web is announced by Layer 2 from {owner} (should be {other})\n" in answer.out
+        assert f"default/web is announced by Layer 2 from {owner} (should be {other}); " in answer.out
         status = running.ask("status")
         assert status.status == 1 and f"{owner} has a speaker that is not ready\n" in status.out, status
     finally:
@@ -243,11 +244,14 @@ def test_secrets_are_not_read(running, viewer):
 # --- status ---
 
 def test_status(running, viewer):
+    until(lambda: "all speakers see" in running.ask("status").out, PATIENCE, "the speakers have reported")
     answer = running.ask("status", config=viewer)
     assert (answer.status, answer.err) == (0, ""), answer
     lines = answer.out.splitlines()
-    assert lines[0].split()[:2] == ["NODE", "SPEAKER"] and lines[0].endswith("BGP SERVICES") and lines[-1] == "nothing is wrong"
+    assert lines[0].split()[:2] == ["NODE", "SPEAKER"] and lines[0].endswith("L2 ADDRS") and lines[-1] == "nothing is wrong"
     assert lines[-2].startswith("note: IPAddressPool home: no node that announces it has an address in its network")
+    assert lines[5:9] == ["controller      1 ready, none.invalid/none", "gossip          all speakers see each other",
+                          "fast detection  off", "pool            home: 1 of 16 addresses in use"]
     assert [line.split()[:2] for line in lines[1:4]] == [[n, "ready"] for n in sorted(NODES)]
     assert max(len(line) for line in lines if not line.startswith("note: ")) <= WIDTH
     found = running.ask("status", "-o", "json", config=viewer).json
@@ -267,8 +271,8 @@ def test_status_of_long_names_and_troubles(running):
         answer = running.ask("status")
         assert answer.status == 1 and max(map(len, answer.out.split("\n\n")[0].splitlines())) <= WIDTH, answer
         [row] = [line.split() for line in answer.out.splitlines() if line.startswith("ip-10-")]
-        assert row[0].endswith(".internal") and row[1:] == ["none", "-", "-", "-", "0", "0", "0"]
-        assert "default/lost has no address; `kubectl steellb explain` says why\n" in answer.out
+        assert row[0].endswith(".internal") and row[1:] == ["none", "-", "-", "-", "0"]
+        assert running.ask("explain", "lost").out.splitlines()[0] in answer.out.splitlines()
         assert "AllocationFailed" in running.ask("explain", "lost").out
     finally:
         running.admin.delete("Service", "lost")
@@ -352,6 +356,28 @@ def test_without_some_rights(running):
     assert answer.status == 0 and "default/web is announced: " in answer.out, answer
     assert "pods cannot be read, so every node is assumed to have a speaker: pods is forbidden" in answer.out
     assert "bgppeers cannot be read" in answer.out and "reports that it announces" not in answer.out
+
+
+def test_a_viewer_plans_as_an_administrator(running, viewer):
+    """With a kept address and a Gateway, every kind that the commands read matters, and one that the role lacks gives a warning."""
+    keeping = {**POOL, "metadata": {**POOL["metadata"], "annotations": {"steellb.io/keep": "1h"}}}
+    edge = service("edge")
+    edge["metadata"]["labels"] = {"gateway.networking.k8s.io/gateway-name": "edge"}
+    running.admin.apply(keeping)
+    running.admin.create(edge)
+    try:
+        kept = running.serve("gone")
+        running.admin.delete("Service", "gone")
+        running.admin.delete("EndpointSlice", "gone-1")
+        until(lambda: ", 1 kept" in running.ask("status").out, PATIENCE, "the address is kept")
+        new = running.write(service("new"))
+        planned = running.ask("plan", "-f", new, config=viewer).out
+        assert planned == running.ask("plan", "-f", new).out and kept not in planned and "cannot be read" not in planned
+        answer = running.ask("plan", "-f", new, config=running.plane.kubeconfig("speaker")).out
+        assert "gateways cannot be read" in answer
+    finally:
+        running.admin.apply(POOL)
+        running.admin.delete("Service", "edge")
 
 
 def test_flags_of_the_speakers(running):

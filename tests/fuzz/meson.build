@@ -42,6 +42,7 @@ fuzz_targets = {
   'keepalived': [cli],
   'decode': [model],
   'decide_report': [decide],
+  'speaker_report': [model],
   'values': [base],
 }
 

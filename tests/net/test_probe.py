@@ -101,12 +101,13 @@ def test_firewall(net, family, verdict, words):
 def test_no_station(net, family):
     free = {4: "198.18.0.99", 6: "2001:db8::99"}[family]
     status, said = probe(net, at(free, 80))
-    assert status == 1 and f"no station answers for {free} by {'ARP' if family == 4 else 'Neighbor Discovery'}" in said
+    assert status == 1 and f"no host answers for {free} by {'ARP' if family == 4 else 'Neighbor Discovery'}" in said
 
 
 def test_without_a_port(net, family):
     status, said = probe(net, ADDRESSES[family]["oak"])
-    assert (status, said) == (0, f"ok      {ADDRESSES[family]['oak']} has the station {net.mac('oak', 'eth0')}, asked on eth0\n")
+    how = "ARP" if family == 4 else "Neighbor Discovery"
+    assert (status, said) == (0, f"ok      {net.mac('oak', 'eth0')} answers for {ADDRESSES[family]['oak']} by {how}, asked on eth0\n")
 
 
 def test_through_a_router(net, family):

@@ -80,6 +80,7 @@ def start(cluster, with_peers=True):
 
 def test_rules_are_gone_and_come_back(cluster):
     owner, asker = start(cluster)
+    until(lambda: answers(asker).get(VIP6) == ("answers", True), PATIENCE, "silence counts only after an answer")
     cluster.net.run(owner, "nft", "flush", "ruleset")
     asker.until_log("warn", "address does not answer", f"ip={VIP}",
                     f"{owner} ({cluster.net.mac(owner, 'eth0')}) answers for {VIP}, but port 80 does not")

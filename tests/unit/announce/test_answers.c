@@ -29,6 +29,8 @@ struct fixture {
     struct watched *watched; /* of the only holder, which is this object */
     struct fake_host hosts[HOSTS];
     struct ip router;
+    uint16_t second_port; /* 0: none */
+    unsigned changes;
     struct text told, shown;
 };
 
@@ -42,42 +44,39 @@ static struct ip ip(const char *text)
 
 /* --- stand-in for the announcer --- */
 
-static struct ip router_of(void *arg, enum ip_family family)
+static struct ip router_of(void *arg, struct ip to)
 {
     const struct fixture *f = arg;
 
-    return f->router.family == family ? f->router : (struct ip){0};
+    return f->router.family == to.family ? f->router : (struct ip){0};
 }
 
-/* Identifies every host except oak as an unexpected owner. */
-static bool name_hosts(void *arg, uint32_t announcer, const struct probe_fsm *probe,
-                       struct probe_hosts *ret)
+/* Every host except oak is no node. */
+static void identify(void *arg, uint32_t announcer, struct observation *o)
 {
     const struct fixture *f = arg;
-    bool is_contested = false;
 
     assert_int_equal(announcer, OAK_HASH);
-    ret->expected = "oak";
-    for (unsigned i = 0; i < probe->station_count; i++) {
-        bool is_oak = probe->stations[i][ETH_ALEN - 1] == f->hosts[OAK].mac;
-
-        ret->names[i] = is_oak ? "oak" : "elm";
-        is_contested |= !is_oak;
+    o->announcer = "oak";
+    for (unsigned i = 0; i < o->probe->station_count; i++) {
+        if (o->probe->stations[i][ETH_ALEN - 1] == f->hosts[OAK].mac)
+            o->stations[i] = (struct station){.kind = STATION_NODE, .node = "oak"};
+        else
+            o->stations[i].kind = STATION_STRANGER;
     }
-    return is_contested;
 }
 
 static void on_changed(void *arg, const void *holder, const struct answer_change *change)
 {
-    static const char *const kinds[] = {[ANSWER_LOST] = "lost",
-                                        [ANSWER_CONTESTED] = "contested",
-                                        [ANSWER_BACK] = "back",
-                                        [ANSWER_NOT_ASKED] = "not asked"};
+    static const char *const kinds[] = {
+        [ANSWER_LOST] = "lost", [ANSWER_CONTESTED] = "contested", [ANSWER_BACK] = "back"};
     struct fixture *f = arg;
 
     assert_ptr_equal(holder, f);
-    text_printf(&f->told, "%s %s: %s\n", ip_format(change->ip).s, kinds[change->kind],
-                change->text);
+    f->changes++;
+    if (change->kind != ANSWER_DIFFERS)
+        text_printf(&f->told, "%s %s: %s\n", ip_format(change->ip).s, kinds[change->kind],
+                    change->text);
 }
 
 /* --- test utilities --- */
@@ -88,7 +87,7 @@ static int set_up(void **state)
     struct answers_options options = {
         .interval_ns = 30 * NS_PER_SEC,
         .router = router_of,
-        .hosts = name_hosts,
+        .identify = identify,
         .changed = on_changed,
         .arg = &f,
     };
@@ -138,9 +137,13 @@ static void pass(struct fixture *f, int64_t ms)
 /* NULL: no address. */
 static void put(struct fixture *f, const char *first, const char *second, bool is_routed)
 {
+    const uint16_t ports[] = {PORT, f->second_port};
     struct ip ips[2];
-    struct answers_wish wish = {
-        .ips = ips, .port = PORT, .is_routed = is_routed, .announcer = OAK_HASH};
+    struct answers_wish wish = {.ips = ips,
+                                .ports = ports,
+                                .port_count = f->second_port != 0 ? 2 : 1,
+                                .is_routed = is_routed,
+                                .announcer = OAK_HASH};
 
     if (first != NULL)
         ips[wish.ip_count++] = ip(first);
@@ -162,8 +165,8 @@ static void add_view(void *arg, const struct answer_view *v)
 {
     struct text *t = arg;
 
-    text_printf(t, "%s %s%s, %u owners\n", ip_format(v->ip).s, probe_result_name(v->result),
-                v->is_lost ? ", lost" : "", v->owners);
+    text_printf(t, "%s %s, %u owners\n", ip_format(v->finding.ip).s, cause_name(v->finding.cause),
+                v->owners);
 }
 
 /* The addresses that are watched. */
@@ -192,12 +195,12 @@ static void an_address_answers(void **state)
 
     let_oak_answer(f);
     put(f, V6, V4, false);
-    assert_string_equal(views(f), V6 " undecided, 0 owners\n" V4 " undecided, 0 owners\n");
+    assert_string_equal(views(f), V6 " not-probed, 0 owners\n" V4 " not-probed, 0 owners\n");
     pass(f, 2000);
-    assert_string_equal(views(f), V6 " answers, 1 owners\n" V4 " answers, 1 owners\n");
+    assert_string_equal(views(f), V6 " accepted, 1 owners\n" V4 " accepted, 1 owners\n");
     assert_int_equal(f->hosts[OAK].syns, 2);
     assert_int_equal(f->hosts[OAK].resets, 2); /* the application sees no connection */
-    pass(f, 30000);
+    pass(f, 32000);
     assert_int_equal(f->hosts[OAK].syns, 4); /* once in each interval */
     exposition_family(&metrics, &times, f->answers);
     assert_non_null(strstr(text_str(&metrics), "seconds_count 4\n"));
@@ -213,14 +216,17 @@ static void an_address_is_lost_and_comes_back(void **state)
     pass(f, 16800);
     assert_string_equal(told(f), "");
     pass(f, 400);
-    assert_string_equal(told(f), V4 " lost: no station answers for " V4 " by ARP\n");
-    assert_string_equal(views(f), V4 " no-station, lost, 0 owners\n");
+    assert_string_equal(
+        told(f), V4
+        " lost: no host answers for " V4
+        " by ARP: see the link and the interfaces of oak, and whether the network filters these frames\n");
+    assert_string_equal(views(f), V4 " unresolved, 0 owners\n");
     pass(f, 60000);
     assert_string_equal(told(f), ""); /* once */
     let_oak_answer(f);
     pass(f, 32000);
     assert_string_equal(told(f), V4 " back: " V4 " port 80 answers in 0.0 ms\n");
-    assert_string_equal(views(f), V4 " answers, 1 owners\n");
+    assert_string_equal(views(f), V4 " accepted, 1 owners\n");
 }
 
 /* The node answers ARP, but not the port. */
@@ -231,10 +237,27 @@ static void a_port_is_silent(void **state)
     let_oak_answer(f);
     f->hosts[OAK].port = 0;
     put(f, V6, NULL, false);
-    pass(f, 20000);
+    pass(f, 60000);
+    assert_string_equal(told(f), ""); /* a policy may admit only clients */
+    assert_string_equal(views(f), V6 " never-answered, 1 owners\n");
+    f->hosts[OAK].port = PORT;
+    pass(f, 32000);
+    f->hosts[OAK].port = 0;
+    pass(f, 50000);
     assert_string_equal(told(f), V6 " lost: oak (02:00:00:00:00:0a) answers for " V6
                                     ", but port 80 does not: see "
                                     "kube-proxy, the network plugin and firewalls on that node\n");
+}
+
+static void every_port_is_asked(void **state)
+{
+    struct fixture *f = *state;
+
+    let_oak_answer(f);
+    f->second_port = PORT + 1;
+    put(f, V4, NULL, false);
+    pass(f, 20000);
+    assert_string_equal(views(f), V4 " never-answered, 1 owners\n");
 }
 
 static void another_host_has_the_address(void **state)
@@ -245,10 +268,10 @@ static void another_host_has_the_address(void **state)
     f->hosts[ELM] = (struct fake_host){.mac = f->hosts[ELM].mac, .ips = {ip(V4)}, .port = PORT};
     put(f, V4, NULL, false);
     pass(f, 20000);
-    assert_string_equal(told(f), V4 " contested: " V4 " is announced by oak, but elm "
+    assert_string_equal(told(f), V4 " contested: " V4 " is announced by oak, but an unknown host "
                                     "(02:00:00:00:00:0e) has it, too: give that host another "
                                     "address, or take this one out of the pool\n");
-    assert_string_equal(views(f), V4 " foreign, lost, 2 owners\n");
+    assert_string_equal(views(f), V4 " other-host, 2 owners\n");
 }
 
 static void dropped_while_it_is_asked(void **state)
@@ -258,7 +281,7 @@ static void dropped_while_it_is_asked(void **state)
     put(f, V4, V6, false);
     pass(f, 1500);
     put(f, V6, NULL, false);
-    assert_string_equal(views(f), V6 " undecided, 0 owners\n");
+    assert_string_equal(views(f), V6 " not-probed, 0 owners\n");
     put(f, NULL, NULL, false);
     assert_null(f->watched);
     assert_string_equal(views(f), "");
@@ -276,8 +299,10 @@ static void dropped_while_it_is_lost(void **state)
     put(f, V4, NULL, false);
     pass(f, 20000);
     assert_non_null(strstr(told(f), V4 " lost: "));
+    f->changes = 0;
     put(f, NULL, NULL, false);
-    assert_string_equal(told(f), V4 " not asked: \n");
+    assert_int_equal(f->changes, 1);
+    assert_string_equal(told(f), "");
 }
 
 static void the_process_ends_while_it_is_asked(void **state)
@@ -295,15 +320,15 @@ static void asked_through_a_router(void **state)
 
     put(f, FAR, NULL, true);
     pass(f, 60000);
-    assert_string_equal(views(f), FAR " undecided, 0 owners\n"); /* no session, so no router */
+    assert_string_equal(views(f), FAR " no-path, 0 owners\n"); /* no session, so no router */
     f->router = ip(ROUTER);
     f->hosts[ELM] = (struct fake_host){.mac = f->hosts[ELM].mac, .ips = {f->router}, .port = PORT};
     pass(f, 30000);
-    assert_string_equal(views(f), FAR " answers, 0 owners\n");
+    assert_string_equal(views(f), FAR " accepted, 0 owners\n");
     assert_int_equal(f->hosts[ELM].syns, 1);
     f->hosts[ELM].returns = true; /* this node now announces it, too: inconclusive */
     pass(f, 120000);
-    assert_string_equal(views(f), FAR " answers, 0 owners\n");
+    assert_string_equal(views(f), FAR " accepted, 0 owners\n");
     assert_true(f->hosts[ELM].syns >= 4);
     f->hosts[ELM].returns = false;
     f->hosts[ELM].port = 0;
@@ -318,6 +343,7 @@ int main(void)
         TEST(an_address_answers),
         TEST(an_address_is_lost_and_comes_back),
         TEST(a_port_is_silent),
+        TEST(every_port_is_asked),
         TEST(another_host_has_the_address),
         TEST(dropped_while_it_is_asked),
         TEST(dropped_while_it_is_lost),

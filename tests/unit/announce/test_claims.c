@@ -172,7 +172,7 @@ static void a_free_address_is_known_after_300_ms(void **state)
     pass(f, 250);
     assert_string_equal(told(f), "");
     pass(f, 50);
-    assert_string_equal(told(f), V4 " free\n" V6 " free\n");
+    assert_string_equal(told(f), V6 " free\n" V4 " free\n");
     assert_int_equal(claims_look(f->claims, f, ip(V4)), CLAIM_FREE);
 }
 
@@ -201,7 +201,7 @@ static void another_host_has_it_for_a_while(void **state)
     assert_int_equal(claims_look(f->claims, f, ip(V4)), CLAIM_TAKEN);
     f->hosts[ELM].ips[0] = f->hosts[ELM].ips[1] = (struct ip){0};
     pass(f, 11000);
-    assert_string_equal(told(f), V6 " free\n" V4 " free\n");
+    assert_string_equal(told(f), V4 " free\n" V6 " free\n");
 }
 
 static void a_router_with_proxy_arp_is_disregarded(void **state)
@@ -262,12 +262,12 @@ static void forged_stations_are_bounded(void **state)
 {
     enum { FORGED = 5000 };
     struct fixture *f = *state;
-    const char *node;
 
     for (uint32_t i = 0; i < FORGED; i++) {
         const uint8_t mac[ETH_ALEN] = {2, 1, 0, 0, (uint8_t)(i >> 8), (uint8_t)i};
 
-        assert_int_equal(stations_look(f->stations, mac, ip(V4), &node), STATION_SUSPECT);
+        assert_int_equal(stations_look(f->stations, mac, ip(V4), SEEN_BY_CLAIM).kind,
+                         STATION_SUSPECT);
     }
     pass(f, 1000); /* one probe for all of them */
     assert_string_equal(told(f), "");

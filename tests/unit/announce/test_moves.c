@@ -56,7 +56,7 @@ static int set_up(void **state)
     assert(w->answer.l2.candidates != NULL); /* the analyzer does not know cmocka's asserts */
     w->first = w->f.cfg.nodes.items[w->answer.l2.candidates[0].node];
     w->second = w->f.cfg.nodes.items[w->answer.l2.candidates[1].node];
-    moves_init(&w->moves, w->second, 30 * NS_PER_SEC);
+    moves_init(&w->moves, w->second);
     moves_configure(&w->moves, fixture_snapshot(&w->f));
     decide(w);
     w->holder = moves_next_holder(&w->moves);
@@ -202,8 +202,8 @@ static void an_end_names_the_next_node(void **state)
     assert_string_equal(newest(w).edited, "");
 }
 
-/* An address counts as lost after two retries, five seconds apart. */
-static void silence_is_measured(void **state)
+/* Probes are too rare to tell how long clients had no answer. */
+static void probes_give_no_duration(void **state)
 {
     struct world *w = *state;
     struct answer_change change = {.ip = w->ip, .kind = ANSWER_LOST, .text = ""};
@@ -211,22 +211,14 @@ static void silence_is_measured(void **state)
 
     moves_asked(&w->moves, v.service, w->holder, &change);
     assert_string_equal(newest(w).other, w->first);
-    assert_true(newest(w).silent_ms == 10000);
+    assert_true(newest(w).silent_ms == -1);
     fake_clock.ns += 2 * NS_PER_SEC;
     change.kind = ANSWER_BACK;
     moves_asked(&w->moves, v.service, w->holder, &change);
     assert_string_equal(newest(w).reason, "addressAnswers");
-    assert_true(newest(w).silent_ms == 12000);
-    begin(w);
     assert_true(newest(w).silent_ms == -1);
-
-    change.kind = ANSWER_LOST;
-    moves_asked(&w->moves, v.service, w->holder, &change);
-    fake_clock.ns += 1 * NS_PER_SEC;
-    v.is_lost = true;
-    moves_note(&w->moves, &v, ANNOUNCE_LAYER2, NULL);
-    assert_true(newest(w).silent_ms == 11000);
-    change.kind = ANSWER_NOT_ASKED;
+    begin(w);
+    change.kind = ANSWER_DIFFERS;
     moves_asked(&w->moves, v.service, w->holder, &change);
     assert_int_equal(newest(w).kind, HISTORY_BEGAN);
 }
@@ -241,7 +233,7 @@ int main(void)
         TEST(a_deleted_node_is_the_reason),
         TEST(another_address_did_not_move),
         TEST(an_end_names_the_next_node),
-        TEST(silence_is_measured),
+        TEST(probes_give_no_duration),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

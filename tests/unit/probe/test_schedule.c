@@ -23,7 +23,7 @@ static struct mono after(int64_t seconds)
 /* Each address is probed once per interval, and the probes are evenly spaced. */
 static void test_even(void **state)
 {
-    enum { COUNT = 1000 };
+    enum { COUNT = 100 };
     static struct scheduled all[COUNT];
     static unsigned asked[COUNT];
     struct mono now = start, last = {0};
@@ -44,19 +44,19 @@ static void test_even(void **state)
         assert_true(!mono_is_set(last) || mono_sub(now, last) >= SCHEDULE_GAP_NS);
         last = now;
         asked[a - all]++;
-        assert_int_equal(schedule_end(&s, a, PROBE_ANSWERS, now), SCHEDULE_SAME);
+        assert_true(schedule_end(&s, a, CAUSE_ACCEPTED, now));
     }
     for (size_t i = 0; i < COUNT; i++)
-        assert_int_equal(asked[i], 3 + (i == 0)); /* 1 s, 31 s, 61 s, and the first at 91 s */
+        assert_in_range(asked[i], 3, 4);
 }
 
-static struct mono probe(struct schedule *s, enum probe_result result, enum schedule_change want)
+static struct mono probe(struct schedule *s, enum cause cause, bool counts)
 {
     struct mono due = schedule_due(s);
     struct scheduled *a = schedule_next(s, due);
 
     assert_non_null(a);
-    assert_int_equal(schedule_end(s, a, result, due), want);
+    assert_int_equal(schedule_end(s, a, cause, due), counts);
     return due;
 }
 
@@ -68,22 +68,44 @@ static void test_lost_and_back(void **state)
     (void)state;
     schedule_init(&s, INTERVAL_NS);
     schedule_add(&s, &a, start);
-    assert_int_equal(probe(&s, PROBE_ANSWERS, SCHEDULE_SAME).ns, after(1).ns);
-    assert_int_equal(probe(&s, PROBE_SILENT, SCHEDULE_SAME).ns, after(31).ns);
-    assert_int_equal(probe(&s, PROBE_SILENT, SCHEDULE_SAME).ns, after(36).ns);
-    assert_int_equal(probe(&s, PROBE_NO_STATION, SCHEDULE_LOST).ns, after(41).ns);
-    assert_int_equal(a.result, PROBE_NO_STATION);
-    assert_int_equal(probe(&s, PROBE_NO_STATION, SCHEDULE_SAME).ns, after(46).ns);
-    assert_int_equal(probe(&s, PROBE_RETURNED, SCHEDULE_SAME).ns, after(76).ns);
-    assert_true(a.is_lost);
-    assert_int_equal(probe(&s, PROBE_ANSWERS, SCHEDULE_BACK).ns, after(106).ns);
+    assert_int_equal(probe(&s, CAUSE_ACCEPTED, true).ns, after(1).ns);
+    assert_int_equal(probe(&s, CAUSE_SILENT, false).ns, after(31).ns);
+    assert_int_equal(probe(&s, CAUSE_SILENT, false).ns, after(36).ns);
+    assert_int_equal(probe(&s, CAUSE_UNRESOLVED, true).ns, after(41).ns);
+    assert_int_equal(probe(&s, CAUSE_UNRESOLVED, true).ns, after(46).ns);
+    assert_int_equal(probe(&s, CAUSE_RETURNED, false).ns, after(76).ns);
+    assert_int_equal(a.cause, CAUSE_UNRESOLVED);
+    assert_int_equal(probe(&s, CAUSE_ACCEPTED, true).ns, after(106).ns);
     /* Two failures, then a reply: nothing is reported. */
-    (void)probe(&s, PROBE_SILENT, SCHEDULE_SAME);
-    (void)probe(&s, PROBE_SILENT, SCHEDULE_SAME);
-    (void)probe(&s, PROBE_ANSWERS, SCHEDULE_SAME);
-    (void)probe(&s, PROBE_SILENT, SCHEDULE_SAME);
-    (void)probe(&s, PROBE_SILENT, SCHEDULE_SAME);
-    assert_false(a.is_lost);
+    (void)probe(&s, CAUSE_SILENT, false);
+    (void)probe(&s, CAUSE_SILENT, false);
+    (void)probe(&s, CAUSE_ACCEPTED, true);
+    (void)probe(&s, CAUSE_SILENT, false);
+    (void)probe(&s, CAUSE_SILENT, false);
+    assert_int_equal(a.cause, CAUSE_ACCEPTED);
+}
+
+/* Also when all addresses are new, or all fail. */
+static void test_five_a_second(void **state)
+{
+    enum { COUNT = 1000 };
+    static struct scheduled all[COUNT];
+    struct mono last = start;
+    struct schedule s;
+
+    (void)state;
+    schedule_init(&s, INTERVAL_NS);
+    for (size_t i = 0; i < COUNT; i++)
+        schedule_add(&s, &all[i], start);
+    for (size_t i = 0; i < 10 * COUNT; i++) {
+        struct mono now = schedule_due(&s);
+
+        assert_true(mono_sub(now, last) >= 200 * NS_PER_MS);
+        (void)schedule_end(&s, schedule_next(&s, now), CAUSE_UNRESOLVED, now);
+        last = now;
+    }
+    for (size_t i = 0; i < COUNT; i++)
+        assert_int_equal(all[i].cause, CAUSE_UNRESOLVED);
 }
 
 /* Adding, moving and removing at any time leave the queues consistent. */
@@ -115,8 +137,7 @@ static void test_random(void **state)
         default:
             a = schedule_next(&s, now);
             if (a != NULL)
-                (void)schedule_end(&s, a, (enum probe_result)random_below(&random, PROBE_RESULTS),
-                                   now);
+                (void)schedule_end(&s, a, (enum cause)random_below(&random, CAUSES), now);
         }
         for (size_t k = 0; k < COUNT; k++)
             count += is_in[k] == (all[k].link != NULL);
@@ -131,6 +152,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_even),
         cmocka_unit_test(test_lost_and_back),
+        cmocka_unit_test(test_five_a_second),
         cmocka_unit_test(test_random),
     };
 

@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/explain_ask.h"
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/pod_exec.h"
+#include "cli/status_speaker.h"
+#include "decide/decide_asker.h"
+#include "model/several.h"
+#include "plan/plan_answers.h"
+#include "probe/diagnosis.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+/* --- routes of the speaker on this machine --- */
+
+static void add_route(struct plan_steps *h, const json_t *route)
+{
+    CLEANUP(text_done) struct text line = {0};
+    const char *state = json_string_value(json_object_get(route, "state"));
+
+    status_bgp_route(&line, route);
+    plan_step_add(h, "wire", str_eq(state, "sent") ? MARK_OK : MARK_ATTENTION, "%s",
+                  text_str(&line));
+}
+
+/* Adds the routes for an address, and their number to *found. Returns 0 or -errno. */
+static int add_routes_of(struct plan_steps *h, struct ip address, const char *control_socket,
+                         size_t *found, struct err *err)
+{
+    CLEANUP(xfreep) char *request = xasprintf("routes within %s", ip_format(address).s);
+    json_t *routes, *route;
+    size_t i;
+    int r = status_ask(&routes, control_socket, request, err);
+
+    if (r < 0)
+        return r;
+    json_array_foreach(routes, i, route) add_route(h, route);
+    *found += json_array_size(routes);
+    json_decref(routes);
+    return 0;
+}
+
+int explain_sent(struct plan_steps *h, const struct decide_service *s, const char *control_socket,
+                 struct err *err)
+{
+    size_t found = 0;
+
+    for (size_t i = 0; i < s->addr_count; i++) {
+        int r = add_routes_of(h, s->addrs[i], control_socket, &found, err);
+
+        if (r < 0)
+            return r;
+    }
+    if (found == 0)
+        plan_step_add(h, "wire", MARK_ATTENTION, "the speaker on this machine has no route for it");
+    return 0;
+}
+
+/* --- nodes that wait for their proxy --- */
+
+enum { NODES_ASKED = 16 };
+
+static bool is_announcer(const struct plan *plan, int service, size_t node)
+{
+    const struct l2_verdict *l2 = &plan->l2[service];
+    const struct bgp_node_verdict *bgp = plan->bgp[service].nodes;
+
+    return (l2->eligible_count > 0 && l2->candidates[0].node == node) ||
+           (bgp != NULL && bgp[node].reason == BGP_OK);
+}
+
+/* Speakers of earlier releases do not support this request, and never wait for the proxy. */
+static void add_if_waiting(struct plan_steps *h, struct pod_exec *run, const char *node,
+                           const char *service)
+{
+    CLEANUP(err_done) struct err err = {0};
+    CLEANUP(text_done) struct text output = {0};
+    const json_t *name;
+    json_t *waiting;
+    size_t i;
+
+    if (pod_exec_end(run, &output, &err) < 0)
+        return;
+    waiting = json_loadb(output.chars, output.len, 0, NULL);
+    json_array_foreach(waiting, i, name)
+    {
+        if (!str_eq(json_string_value(name), service))
+            continue;
+        plan_step_add(h, "proxy", MARK_ATTENTION,
+                      "%s waits for the proxy: it does not forward the Service yet", node);
+        if (!h->announced)
+            h->verdict = arena_printf(
+                h->arena, "%s will be announced when the proxy of %s forwards it", service, node);
+    }
+    json_decref(waiting);
+}
+
+static void explain_waiting(struct plan_steps *h, const struct plan *plan,
+                            const struct cluster_access *access)
+{
+    static const char *const words[] = {"status", "waiting", "--output=json"};
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const char *nodes[NODES_ASKED], *service;
+    struct pod_exec runs[NODES_ASKED];
+    const struct object *o;
+    size_t count = 0;
+
+    if (h->service < 0 || plan->cfg == NULL)
+        return;
+    o = plan->services[h->service].service;
+    if (o->service.health_check_node_port == 0)
+        return;
+    service = arena_printf(a, "%s/%s", o->meta.namespace, o->meta.name);
+    for (size_t i = 0; i < plan->cfg->nodes.count && count < NODES_ASKED; i++) {
+        const char *node = plan->cfg->nodes.items[i];
+        const struct object *pod =
+            is_announcer(plan, h->service, i) ? pod_exec_find(plan->store, node) : NULL;
+
+        if (pod == NULL)
+            continue;
+        nodes[count] = node;
+        pod_exec_begin(&runs[count++], pod_exec_argv(pod, access, words, ARRAY_SIZE(words), a));
+    }
+    for (size_t i = 0; i < count; i++)
+        add_if_waiting(h, &runs[i], nodes[i], service);
+}
+
+/* --- probing the addresses --- */
+
+enum { ADDRESSES_OF_PART = 2 }; /* one of each family */
+
+struct probing {
+    const struct plan *plan;
+    const struct cluster_access *access;
+    struct arena *arena;
+    struct answer_sources sources;
+    struct witnessed *results; /* sources.probed, with room for all addresses */
+};
+
+/* "192.0.2.240:443", "[2001:db8::1]:443", or without a port. */
+static const char *target(struct ip ip, uint16_t port, struct arena *a)
+{
+    if (port == 0)
+        return arena_strdup(a, ip_format(ip).s);
+    return arena_printf(a, "%s:%u", ip_format_host(ip).s, port);
+}
+
+static const char *word(const json_t *answer, const char *key)
+{
+    const char *s = json_string_value(json_object_get(answer, key));
+
+    return s != NULL ? s : "";
+}
+
+/* Reads an element of the output of `steellb probe`. Earlier releases do not give `via`. */
+static struct probe_fsm probe_of(const json_t *answer, struct ip ip)
+{
+    struct probe_fsm f = {.question = {.ip = ip, .via = ip}};
+    const json_t *station;
+    size_t i;
+
+    f.question.port = (uint16_t)json_integer_value(json_object_get(answer, "port"));
+    if (!ip_parse(&f.question.via, word(answer, "via")))
+        f.question.via = ip;
+    f.took_ns = (int64_t)(json_number_value(json_object_get(answer, "milliseconds")) * 1e6);
+    for (i = 0; i < PROBE_RESULTS; i++) {
+        if (str_eq(probe_result_name((enum probe_result)i), word(answer, "result")))
+            f.result = (enum probe_result)i;
+    }
+    json_array_foreach(json_object_get(answer, "stations"), i, station)
+    {
+        uint8_t *m = f.stations[f.station_count % PROBE_STATIONS_MAX];
+
+        if (i < PROBE_STATIONS_MAX && json_is_string(station))
+            f.station_count += sscanf(json_string_value(station), "%hhx:%hhx:%hhx:%hhx:%hhx:%hhx",
+                                      m, m + 1, m + 2, m + 3, m + 4, m + 5) == ETH_ALEN;
+    }
+    return f;
+}
+
+/* The worst of the ports. The speaker's finding is the evidence that a port has answered before. */
+static struct finding finding_of(const struct probing *p, size_t service, struct ip ip,
+                                 const json_t *answers)
+{
+    const struct finding known =
+        node_reports_find(p->sources.reports, plan_service_key(p->plan, service, p->arena), ip)
+            .finding;
+    struct finding worst = {.ip = ip};
+    const json_t *answer;
+    size_t i;
+
+    json_array_foreach(answers, i, answer)
+    {
+        const struct probe_fsm f = probe_of(answer, ip);
+        const struct observation o = {
+            .probe = &f,
+            .announcer = plan_owner(p->plan, service),
+            .is_routed = plan_owner(p->plan, service) == NULL,
+            .has_answered = known.cause == CAUSE_ACCEPTED ||
+                            (known.port == f.question.port &&
+                             (known.cause == CAUSE_SILENT || known.cause == CAUSE_REFUSED)),
+        };
+        CLEANUP(text_done) struct text text = {0};
+
+        if (cause_severity(diagnose(&o)) <= cause_severity(worst.cause))
+            continue;
+        diagnosis_add_text(&text, &o);
+        if (diagnose(&o) == CAUSE_ACCEPTED && json_array_size(answers) > 1)
+            text_printf(&text, ", as do all %zu TCP ports", json_array_size(answers));
+        worst.cause = diagnose(&o);
+        worst.port = f.question.port;
+        worst.text = arena_strdup(p->arena, text_str(&text));
+    }
+    return worst;
+}
+
+/* Returns 0, or -errno if the probe could not run. */
+static int probe_from(struct probing *p, const struct object *pod, size_t service, struct ip ip,
+                      struct err *err)
+{
+    const char *words[DECIDE_PORTS_MAX + 2] = {"probe", "--output=json"};
+    uint16_t ports[DECIDE_PORTS_MAX] = {0};
+    size_t count = decide_asked_ports(ports, &p->plan->services[service].service->service);
+    CLEANUP(text_done) struct text output = {0};
+    json_t *answers;
+    int r;
+
+    count += count == 0;
+    for (size_t i = 0; i < count; i++)
+        words[2 + i] = target(ip, ports[i], p->arena);
+    r = pod_exec_read(&output, pod_exec_argv(pod, p->access, words, count + 2, p->arena), err);
+    if (r < 0)
+        return r;
+    answers = json_loadb(output.chars, output.len, 0, NULL);
+    if (json_array_size(answers) > 0)
+        p->results[p->sources.probed_count++] = (struct witnessed){
+            .finding = finding_of(p, service, ip, answers), .node = pod->pod.node};
+    else
+        r = err_set(err, -EBADMSG, "unexpected output");
+    json_decref(answers);
+    return r;
+}
+
+static void probe_part(struct probing *p, size_t service)
+{
+    const struct decide_service *s = &p->plan->services[service];
+    const char *why_not, *node = plan_asker(p->plan, service, &why_not);
+    const struct object *pod = node != NULL ? pod_exec_find(p->plan->store, node) : NULL;
+
+    if (node != NULL && pod == NULL)
+        p->sources.not_probed = "its Pod is not known";
+    for (size_t i = 0; pod != NULL && i < s->addr_count && i < ADDRESSES_OF_PART; i++) {
+        CLEANUP(err_done) struct err err = {0};
+
+        if (probe_from(p, pod, service, s->addrs[i], &err) < 0)
+            p->sources.not_probed =
+                arena_printf(p->arena, "no probe could be started there: %s", err_text(&err));
+    }
+}
+
+void explain_asked(struct plan_steps *h, const struct plan *plan,
+                   const struct cluster_access *access)
+{
+    struct witnessed results[SERVICE_PARTS_MAX * ADDRESSES_OF_PART];
+    const struct node_reports reports = node_reports_read(plan->store, h->arena);
+    struct probing p = {
+        .plan = plan,
+        .access = access,
+        .arena = h->arena,
+        .sources = {.reports = &reports, .probed = results, .now_s = time(NULL)},
+        .results = results,
+    };
+
+    explain_waiting(h, plan, access);
+    if (h->service < 0)
+        return;
+    for (size_t i = (size_t)h->service; h->announced && plan->cfg != NULL && i < plan->count;
+         i = plan_explained_after(h, plan, i))
+        probe_part(&p, i);
+    plan_explain_answers(h, plan, &p.sources);
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps of `steellb explain` that need a running speaker. */
+#pragma once
+
+#include "base/err.h"
+#include "cli/cli.h"
+#include "plan/plan_explain.h"
+
+/* The routes that the speaker at that socket sends. -errno with `err` if none answers there. */
+NODISCARD int explain_sent(struct plan_steps *h, const struct decide_service *s,
+                           const char *control_socket, struct err *err);
+
+/*
+ * With externalTrafficPolicy Local, asks the nodes whether they wait for their proxy
+ * (announce/proxy_health.h). Then probes each TCP port of each address from the speaker that does
+ * so periodically (announce/answers.h). Where that is not allowed, its last results stand in.
+ */
+void explain_asked(struct plan_steps *h, const struct plan *plan,
+                   const struct cluster_access *access);

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/explain_print.h"
+
+#include "cli/print.h"
+#include "cli/status_history.h"
+
+/* JSON has only the first three words: its readers may know no others. */
+static const struct {
+    const char *word, *json, *sign;
+    enum term_style style;
+} marks[] = {
+    [MARK_OK] = {"ok", "ok", "\xe2\x9c\x93", TERM_GOOD},
+    [MARK_ATTENTION] = {"attention", "attention", "!", TERM_NOTICE},
+    [MARK_BROKEN] = {"broken", "broken", "\xe2\x9c\x97", TERM_BAD},
+    [MARK_UNKNOWN] = {"unknown", "attention", "?", TERM_NOTICE},
+};
+
+/* How a step is known. */
+static const char *basis_of(const struct plan_step *step)
+{
+    static const char *const bases[][2] = {
+        {"service", "read"},  {"configuration", "read"}, {"endpoint", "read"},
+        {"cluster", "read"},  {"now", "observed"},       {"proxy", "observed"},
+        {"wire", "observed"}, {"answer", "observed"},
+    };
+
+    if (step->mark == MARK_UNKNOWN)
+        return "open";
+    for (size_t i = 0; i < ARRAY_SIZE(bases); i++) {
+        if (str_eq(bases[i][0], step->link))
+            return bases[i][1];
+    }
+    return "predicted";
+}
+
+static void print_verdict(const struct term *t, const struct plan_steps *h)
+{
+    bool is_open = h->count > 0 && h->items[h->count - 1].mark == MARK_UNKNOWN;
+
+    term_print(t,
+               plan_steps_fail(h) ? TERM_BAD
+               : is_open          ? TERM_NOTICE
+                                  : TERM_GOOD,
+               "%s\n", h->verdict);
+}
+
+void explain_print_text(const struct plan_steps *h, bool is_verbose, const json_t *history)
+{
+    struct term t = term_for(stdout);
+
+    print_verdict(&t, h);
+    for (const struct plan_step *step = h->items; step < h->items + h->count; step++) {
+        if (step->shown == STEP_IMPLIED || step->shown == (is_verbose ? STEP_SUMMARY : STEP_DETAIL))
+            continue;
+        term_print(&t, marks[step->mark].style, t.unicode ? "  %s" : "  %-9s",
+                   t.unicode ? marks[step->mark].sign : marks[step->mark].word);
+        term_print(&t, TERM_DIM, " %-9s %-13s", basis_of(step), step->link);
+        term_print(&t, TERM_PLAIN, " %s\n", step->text);
+    }
+    if (*h->releases != '\0')
+        term_print(&t, TERM_NOTICE, "%s\n", h->releases);
+    if (history != NULL) {
+        puts(json_array_size(history) > 0 ? "" : "\nno speaker has recorded a change");
+        status_history_print(history, true);
+        puts("");
+    }
+    print_verdict(&t, h);
+}
+
+static json_t *hops_of(const struct plan_steps *h)
+{
+    json_t *hops = json_array();
+
+    for (const struct plan_step *step = h->items; step < h->items + h->count; step++) {
+        json_t *hop;
+
+        if (step->shown == STEP_SUMMARY)
+            continue;
+        hop = json_object();
+        report_json_put(hop, "link", step->link);
+        report_json_put(hop, "mark", marks[step->mark].json);
+        report_json_put(hop, "text", step->text);
+        report_json_put(hop, "basis", basis_of(step));
+        json_array_append_new(hops, hop);
+    }
+    return hops;
+}
+
+void explain_print_json(const struct plan_steps *h, const struct meta *service, json_t *history)
+{
+    bool answers = cause_outcome(h->cause) == OUTCOME_ANSWERS;
+    json_t *o = json_object();
+
+    report_json_put(o, "kind", "Explanation");
+    json_object_set_new_nocheck(o, "version", json_integer(1));
+    report_json_put(o, "namespace", service->namespace);
+    report_json_put(o, "name", service->name);
+    json_object_set_new_nocheck(o, "announced", json_boolean(h->announced));
+    json_object_set_new_nocheck(
+        o, "answers", answers || plan_steps_fail(h) ? json_boolean(answers) : json_null());
+    report_json_put(o, "cause", cause_name(h->cause));
+    report_json_put(o, "verdict", h->verdict);
+    report_json_put(o, "releases", h->releases);
+    json_object_set_new_nocheck(o, "hops", hops_of(h));
+    if (history != NULL)
+        json_object_set_nocheck(o, "history", history);
+    report_json_dump_take(stdout, o);
+    fputs("\n", stdout);
+}

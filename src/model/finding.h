@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What is known of whether an address answers its clients. probe/diagnosis.h concludes it from a
+ * probe; the log, Events, metrics, `status` and `explain` only show it.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/ip.h"
+
+enum outcome {
+    OUTCOME_UNTOLD, /* it cannot be told from the node that probes */
+    OUTCOME_ANSWERS,
+    OUTCOME_FAILS, /* there is evidence that clients are affected */
+};
+
+enum cause {
+    CAUSE_NOT_PROBED,
+    CAUSE_NO_PATH,        /* the node has no interface towards the address */
+    CAUSE_ONLY_ROUTER,    /* the probe shows something about a router, not about the address */
+    CAUSE_RETURNED,       /* the router sends the probe back */
+    CAUSE_UNIDENTIFIED,   /* a second host answers, which may be a router with proxy ARP */
+    CAUSE_NEVER_ANSWERED, /* the port is silent, as if a policy admitted only clients */
+
+    CAUSE_ACCEPTED,
+    CAUSE_RESOLVED, /* by ARP or NDP; there is no port to probe */
+
+    CAUSE_UNRESOLVED, /* no ARP reply, no Neighbor Advertisement */
+    CAUSE_SILENT,     /* the port has answered this probe before */
+    CAUSE_REFUSED,
+    CAUSE_REJECTED,    /* by an ICMP error */
+    CAUSE_SECOND_NODE, /* a live member answers, too */
+    CAUSE_GOSSIP,      /* a node that gossip does not reach answers, too; or it may be one */
+    CAUSE_STRANGER,    /* a host that is no node answers, too */
+    CAUSE_HELD,        /* so it is not announced: ANNOTATION_IN_USE */
+};
+enum { CAUSES = CAUSE_HELD + 1 };
+
+enum outcome cause_outcome(enum cause cause);
+int cause_severity(enum cause cause);     /* 0: not probed; then answers, untold, fails */
+bool cause_is_conflict(enum cause cause); /* another host has the address */
+const char *cause_name(enum cause cause); /* "never-answered" */
+bool cause_parse(enum cause *ret, const char *name);
+
+/* About one address of a Service. The strings are borrowed. */
+struct finding {
+    const char *service; /* "namespace/name" */
+    struct ip ip;
+    uint16_t port; /* 0: none */
+    enum cause cause;
+    const char *text; /* what a client sees, and the remedy */
+    int64_t since_s;  /* since 1970 UTC; 0: just now */
+};

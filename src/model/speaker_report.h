@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What a speaker knows and no other object shows, for users who may only read the cluster. It is
+ * the message of a condition of the speaker's ConfigurationState, in JSON:
+ *
+ *     {"pod": UID, "probeIntervalMs": 30000, "unreached": ["192.0.2.12"], "fastDetection": "",
+ *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
+ *                    "cause": "refused", "text": "...", "since": 1797861727}],
+ *      "history": [as `status history -o json`]}
+ *
+ * Readers skip keys and causes that they do not know.
+ */
+#pragma once
+
+#include <jansson.h>
+
+#include "base/mem.h"
+#include "model/finding.h"
+#include "model/object.h"
+
+#define SPEAKER_REPORT_CONDITION "steellb.io/Report"
+
+enum { SPEAKER_REPORT_MAX = 32768 }; /* the schema's limit for a message */
+
+struct speaker_report {
+    const char *pod_uid;       /* "": not known */
+    int64_t probe_interval_ms; /* 0: it does not probe */
+    bool has_gossip;
+    struct string_list unreached; /* addresses of the speakers that are no live members */
+    const char *fast_obstacle;    /* NULL: no fast detection; "": it is in effect */
+    const struct finding *findings;
+    size_t finding_count;
+    const char *history; /* a JSON array, oldest first; NULL: none */
+};
+
+/* Leaves out the last findings and the oldest changes if they do not fit. The caller frees it. */
+char *speaker_report_encode(const struct speaker_report *r);
+bool speaker_report_decode(struct speaker_report *ret, const char *text, struct arena *a);

@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "plan/plan_answers.h"
+
+#include "base/text.h"
+#include "decide/decide_asker.h"
+#include "model/several.h"
+
+const char *plan_asker(const struct plan *e, size_t service, const char **ret_why_not)
+{
+    struct decide_askers askers;
+
+    *ret_why_not = "the configuration has faults";
+    if (e->cfg == NULL || e->services[service].addr_count == 0)
+        return NULL;
+    *ret_why_not = "the annotation " ANNOTATION_MONITOR " is \"off\"";
+    if (!decide_is_monitored(&e->services[service].service->meta, e->services[service].pool))
+        return NULL;
+    *ret_why_not = "no other node has a speaker";
+    askers = decide_askers(&e->world, &e->services[service], &e->l2[service],
+                           bgp_own_of(&e->bgp[service], e->cfg->nodes.count, -1).others.any);
+    if (askers.nodes[0] < 0)
+        return NULL;
+    *ret_why_not = NULL;
+    return e->cfg->nodes.items[askers.nodes[0]];
+}
+
+const char *plan_service_key(const struct plan *e, size_t service, struct arena *a)
+{
+    const struct object *o = e->allocations[service].service;
+
+    return arena_printf(a, "%s/%s", o->meta.namespace, several_service(o));
+}
+
+/* A probe of this moment comes first, but only the speaker can tell hosts apart and name them. */
+static struct witnessed best_of(const struct answer_sources *from, const char *service,
+                                struct ip ip)
+{
+    struct witnessed reported = node_reports_find(from->reports, service, ip);
+    enum cause known = reported.finding.cause;
+
+    for (size_t i = 0; i < from->probed_count && !cause_is_conflict(known); i++) {
+        struct witnessed now = from->probed[i];
+        enum cause cause = now.finding.cause;
+
+        if (!ip_eq(now.finding.ip, ip) || (cause == CAUSE_RETURNED && known != CAUSE_NOT_PROBED))
+            continue;
+        if (cause == known && now.finding.port == reported.finding.port &&
+            *reported.finding.text != '\0')
+            now.finding.text = reported.finding.text;
+        return now;
+    }
+    return reported;
+}
+
+static void add_source(struct text *t, const struct witnessed *w, int64_t now_s)
+{
+    if (w->finding.cause == CAUSE_HELD) {
+        text_printf(t, "seen by %s", w->node);
+        return;
+    }
+    text_printf(t, "asked from %s", w->node);
+    if (w->interval_ms == 0)
+        return;
+    text_printf(t, " every %g s", (double)w->interval_ms / 1000);
+    if (w->finding.since_s > 0 && w->finding.since_s <= now_s) {
+        text_add(t, ", unchanged for ");
+        text_add_age(t, now_s - w->finding.since_s);
+    }
+}
+
+static void add_step(struct plan_steps *h, const struct witnessed *w, int64_t now_s)
+{
+    static const enum plan_mark marks[] = {[OUTCOME_UNTOLD] = MARK_UNKNOWN,
+                                           [OUTCOME_ANSWERS] = MARK_OK,
+                                           [OUTCOME_FAILS] = MARK_BROKEN};
+    const struct finding *f = &w->finding;
+    CLEANUP(text_done) struct text t = {0};
+
+    if (*f->text != '\0')
+        text_add(&t, f->text);
+    else
+        text_printf(&t, "%s answers%s", ip_format(f->ip).s,
+                    f->cause == CAUSE_RESOLVED ? "; there is no port to ask" : "");
+    text_add(&t, cause_outcome(f->cause) == OUTCOME_ANSWERS ? ", " : "; ");
+    add_source(&t, w, now_s);
+    plan_step_add(h, "answer", marks[cause_outcome(f->cause)], "%s", text_str(&t));
+}
+
+static const char *why_not_asked(const struct plan *e, size_t service,
+                                 const struct answer_sources *from, struct arena *a)
+{
+    const char *why, *node = plan_asker(e, service, &why);
+    const char *state = "has no report";
+
+    if (node == NULL)
+        return why;
+    for (size_t i = 0; i < from->reports->count; i++) {
+        if (str_eq(from->reports->items[i].node, node))
+            state = from->reports->items[i].report.probe_interval_ms > 0
+                        ? "reports no result for it yet"
+                        : "does not probe (--probe-interval)";
+    }
+    return arena_printf(a, "the speaker on %s %s%s%s", node, state,
+                        from->not_probed != NULL ? ", and " : "",
+                        from->not_probed != NULL ? from->not_probed : "");
+}
+
+static void conclude(struct plan_steps *h, const struct witnessed *worst)
+{
+    const struct finding *f = &worst->finding;
+
+    h->cause = f->cause;
+    if (f->cause == CAUSE_HELD)
+        h->verdict = arena_printf(h->arena, "%s is not announced: %s", f->service, f->text);
+    else if (cause_outcome(f->cause) == OUTCOME_FAILS)
+        h->verdict = arena_printf(h->arena, "%s does not answer%s: %s", f->service,
+                                  cause_is_conflict(f->cause) ? " reliably" : "", f->text);
+    else if (f->cause == CAUSE_NEVER_ANSWERED)
+        h->verdict = arena_printf(
+            h->arena, "%s is announced, but does not answer %s, which need not affect clients: %s",
+            f->service, worst->node, f->text);
+    else if (cause_outcome(f->cause) == OUTCOME_ANSWERS)
+        h->verdict = arena_printf(h->arena, "%s, and answers", h->verdict);
+    else if (h->announced)
+        h->verdict =
+            arena_printf(h->arena, "%s; whether it answers %s", h->verdict,
+                         f->cause == CAUSE_NOT_PROBED ? "was not asked" : "cannot be told");
+    h->announced = h->announced && f->cause != CAUSE_HELD;
+}
+
+/* An address that was not asked leaves the Service in doubt, like one of which nothing can be told.
+ */
+static int doubt_of(enum cause cause)
+{
+    return cause == CAUSE_NOT_PROBED ? 3 : 2 * cause_severity(cause);
+}
+
+void plan_explain_answers(struct plan_steps *h, const struct plan *e,
+                          const struct answer_sources *from)
+{
+    struct witnessed worst = {0};
+    const char *key;
+
+    if (h->service < 0)
+        return;
+    key = plan_service_key(e, (size_t)h->service, h->arena);
+    for (size_t i = (size_t)h->service; i < e->count; i = plan_explained_after(h, e, i)) {
+        const struct ipam_verdict *v = &e->allocations[i].verdict;
+
+        for (size_t k = 0; k < v->addr_count; k++) {
+            struct witnessed w = best_of(from, key, v->addrs[k]);
+
+            if (!h->announced && w.finding.cause != CAUSE_HELD)
+                continue;
+            if (w.finding.cause != CAUSE_NOT_PROBED)
+                add_step(h, &w, from->now_s);
+            else
+                plan_step_add(h, "answer", MARK_UNKNOWN, "%s was not asked: %s",
+                              ip_format(v->addrs[k]).s, why_not_asked(e, i, from, h->arena));
+            w.finding.service = key;
+            if (worst.finding.service == NULL ||
+                doubt_of(w.finding.cause) > doubt_of(worst.finding.cause))
+                worst = w;
+        }
+    }
+    if (worst.finding.service != NULL)
+        conclude(h, &worst);
+}

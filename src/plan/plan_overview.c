@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "plan/plan_overview.h"
+
+#include "base/text.h"
+#include "decide/decide.h"
+
+#include <inttypes.h>
+
+static bool is_ready(const struct plan *e, const struct object *pod, const char *component)
+{
+    return decide_pod_runs(pod, e->namespace, component) && !decide_pod_has_ended(&pod->pod) &&
+           pod->pod.ready != TRI_FALSE;
+}
+
+static size_t count_ready(const struct plan *e, const char *component, const char **ret_image)
+{
+    struct object_list pods = store_list(e->store, OBJ_POD);
+    size_t count = 0;
+
+    for (size_t i = 0; i < pods.count; i++) {
+        if (!is_ready(e, pods.items[i], component))
+            continue;
+        *ret_image = pods.items[i]->pod.image;
+        count++;
+    }
+    return count;
+}
+
+static struct overview_line controller_line(const struct plan *e, struct arena *a)
+{
+    const char *image = "";
+    size_t count = count_ready(e, "controller", &image);
+
+    if (!e->is_listed[OBJ_POD])
+        return (struct overview_line){"controller", "not known: Pods cannot be read", false};
+    if (count == 0)
+        return (struct overview_line){
+            "controller",
+            arena_printf(a, "no controller is ready in %s, so that no Service gets an address",
+                         e->namespace),
+            true};
+    return (struct overview_line){"controller", arena_printf(a, "%zu ready, %s", count, image),
+                                  false};
+}
+
+/* A speaker that is not ready is a problem of its own. */
+static struct string_list unreached_by(const struct plan *e, const struct node_report *r,
+                                       struct arena *a)
+{
+    struct object_list pods = store_list(e->store, OBJ_POD);
+    struct string_list nodes = {.items = arena_calloc(a, pods.count, sizeof(*nodes.items))};
+
+    for (size_t i = 0; i < pods.count; i++) {
+        const struct pod *p = &pods.items[i]->pod;
+
+        if (is_ready(e, pods.items[i], "speaker") && !str_eq(p->node, r->node) &&
+            string_list_has(&r->report.unreached, p->ip))
+            nodes.items[nodes.count++] = p->node;
+    }
+    return nodes;
+}
+
+static struct overview_line gossip_line(const struct plan *e, const struct node_reports *reports,
+                                        struct arena *a)
+{
+    enum { NAMED = 3 };
+    CLEANUP(text_done) struct text t = {0};
+    const char *image;
+    size_t speakers = count_ready(e, "speaker", &image), gossips = 0, lacking = 0;
+
+    for (size_t i = 0; i < reports->count; i++) {
+        struct string_list nodes = unreached_by(e, &reports->items[i], a);
+
+        gossips += reports->items[i].report.has_gossip;
+        if (nodes.count == 0 || lacking++ >= NAMED)
+            continue;
+        text_printf(&t, "%s from %s to ", lacking == 1 ? "gossip fails" : ";",
+                    reports->items[i].node);
+        text_add_names(&t, nodes.items, nodes.count);
+    }
+    if (lacking > NAMED)
+        text_printf(&t, "; and from %zu more", lacking - NAMED);
+    if (lacking > 0)
+        text_add(&t, ": if those nodes run, several may announce one address; open the port of "
+                     "gossip (7946 by default, TCP and UDP) between the nodes");
+    else if (reports->count < speakers || reports->count == 0)
+        text_printf(&t, "not known: %zu of %zu speakers report it", reports->count, speakers);
+    else if (gossips < reports->count)
+        text_printf(&t, "off on %zu of %zu speakers", reports->count - gossips, reports->count);
+    else
+        text_add(&t, "all speakers see each other");
+    return (struct overview_line){"gossip", arena_strdup(a, text_str(&t)), lacking > 0};
+}
+
+static const char *fast_text(const struct node_reports *reports, struct arena *a)
+{
+    const char *text = reports->count > 0 ? "off" : "not known";
+
+    for (const struct node_report *r = reports->items; r < reports->items + reports->count; r++) {
+        if (!str_empty(r->report.fast_obstacle))
+            return arena_printf(a, "not in effect on %s: %s", r->node, r->report.fast_obstacle);
+        if (r->report.fast_obstacle != NULL)
+            text = "in effect";
+    }
+    return text;
+}
+
+static const char *pool_text(const struct plan *e, const struct pool *p, struct arena *a)
+{
+    struct ipam_counters c = ipam_pool_counters(e->ipam, p);
+    struct ipam_reserved reserved = ipam_pool_reserved(e->ipam, p);
+    CLEANUP(text_done) struct text t = {0};
+
+    text_printf(&t, "%s: %" PRId64 " of %" PRId64 " addresses in use", p->name,
+                c.assigned_v4 + c.assigned_v6, c.total);
+    if (reserved.listed > 0)
+        text_printf(&t, ", %zu reserved", reserved.listed);
+    if (reserved.kept > 0)
+        text_printf(&t, ", %zu kept", reserved.kept);
+    return arena_strdup(a, text_str(&t));
+}
+
+struct overview overview_of(const struct plan *e, const struct node_reports *reports,
+                            struct arena *a)
+{
+    size_t pools = e->cfg != NULL ? e->cfg->pool_count : 0;
+    struct overview o = {.lines = arena_calloc(a, 3 + pools, sizeof(*o.lines))};
+
+    o.lines[o.count++] = controller_line(e, a);
+    o.lines[o.count++] = gossip_line(e, reports, a);
+    o.lines[o.count++] = (struct overview_line){"fast detection", fast_text(reports, a), false};
+    for (size_t i = 0; i < pools; i++)
+        o.lines[o.count++] =
+            (struct overview_line){"pool", pool_text(e, &e->cfg->pools[i], a), false};
+    return o;
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The parts of a cluster beside its nodes: the controller, gossip, fast detection, the pools. */
+#pragma once
+
+#include "plan/plan.h"
+#include "plan/plan_reports.h"
+
+struct overview_line {
+    const char *part; /* "controller", "gossip", "fast detection", "pool" */
+    const char *text;
+    bool is_problem;
+};
+
+struct overview {
+    struct overview_line *lines; /* in the arena */
+    size_t count;
+};
+
+struct overview overview_of(const struct plan *e, const struct node_reports *reports,
+                            struct arena *a);

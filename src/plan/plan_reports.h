@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What speakers report: ServiceL2Status, ServiceBGPStatus, and ConfigurationState with the
+ * condition of model/speaker_report.h.
+ *
+ * The reports of a speaker outlive it until Kubernetes' garbage collector has noticed that its Pod
+ * is gone. Reports older than the speaker's Pod, and those of nodes without one, are ignored.
+ */
+#pragma once
+
+#include "model/speaker_report.h"
+#include "model/store.h"
+
+/* The nodes that report to announce a Service, sorted. The strings belong to the store. */
+struct string_list reported_nodes(struct store *s, enum object_kind kind,
+                                  const struct meta *service, struct arena *a);
+
+/* Was the report made by a speaker that still runs on the node? True when the store has no speaker
+ * Pods. */
+bool reported_now(struct store *s, const struct object *report, const char *node);
+
+/* Does a speaker of that image write a ConfigurationState? MetalLB before 0.15.3 does not. */
+bool reported_has_state(const char *image);
+
+struct node_report {
+    const char *node;
+    struct speaker_report report;
+};
+
+struct node_reports {
+    struct node_report *items;
+    size_t count;
+};
+
+/* Speakers of MetalLB and of earlier releases have none. Borrows from the store. */
+struct node_reports node_reports_read(struct store *s, struct arena *a);
+
+/* A finding and the speaker that has it. */
+struct witnessed {
+    struct finding finding;
+    const char *node;
+    int64_t interval_ms; /* of that speaker's probes; 0: the finding is of this moment */
+};
+
+/* The finding that says most; CAUSE_NOT_PROBED if there is none. `service`: "namespace/name". */
+struct witnessed node_reports_find(const struct node_reports *r, const char *service, struct ip ip);

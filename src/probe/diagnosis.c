@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "probe/diagnosis.h"
+
+/* --- stations --- */
+
+enum cause station_cause(const struct station *s)
+{
+    if (s->kind == STATION_NODE)
+        return CAUSE_SECOND_NODE;
+    return s->gossip_ip.family != IP_NONE ? CAUSE_GOSSIP : CAUSE_STRANGER;
+}
+
+static const char *name_of(const struct station *s)
+{
+    switch (s->kind) {
+    case STATION_NODE:
+    case STATION_LOST_NODE:
+        return s->node;
+    case STATION_PROXY:
+        return "a router with proxy ARP";
+    case STATION_STRANGER:
+        return station_cause(s) == CAUSE_STRANGER ? "an unknown host" : "another host";
+    case STATION_SUSPECT:
+    case STATION_UNKNOWN:
+        break;
+    }
+    return NULL;
+}
+
+void station_add_name(struct text *t, const struct station *s, const uint8_t mac[ETH_ALEN])
+{
+    const char *comma = s->vendor[0] != '\0' ? ", " : "";
+
+    if (name_of(s) != NULL)
+        text_printf(t, "%s (%s%s%s)", name_of(s), mac_format(mac).s, comma, s->vendor);
+    else
+        text_printf(t, "%s%s%s", mac_format(mac).s, comma, s->vendor);
+}
+
+void station_add_remedy(struct text *t, const struct station *s)
+{
+    if (s->kind == STATION_NODE) {
+        text_add(t, "remove the address from the interfaces of that node; kube-proxy in IPVS mode "
+                    "needs strictARP: true");
+    } else if (s->kind == STATION_LOST_NODE) {
+        text_printf(t,
+                    "gossip does not reach %s, so both announce it; open port %u (TCP and UDP) "
+                    "between the nodes",
+                    s->node, s->gossip_port);
+    } else if (station_cause(s) == CAUSE_GOSSIP) {
+        text_printf(t,
+                    "gossip does not reach the speaker at %s, whose node that may be; if so, open "
+                    "port %u (TCP and UDP) between the nodes, else give that host another address",
+                    ip_format(s->gossip_ip).s, s->gossip_port);
+    } else {
+        text_add(t, "give that host another address, or take this one out of the pool");
+    }
+}
+
+/* --- the conclusion --- */
+
+/* The stations are those of the address itself, and not of a router. */
+static bool is_on_link(const struct observation *o)
+{
+    return ip_eq(o->probe->question.via, o->probe->question.ip);
+}
+
+/* Returns the first station that answers and should not, or -1. */
+static int find_rival(const struct observation *o)
+{
+    for (unsigned i = 0; is_on_link(o) && o->announcer != NULL && i < o->probe->station_count;
+         i++) {
+        const struct station *s = &o->stations[i];
+
+        if (s->kind == STATION_STRANGER || (s->node != NULL && !str_eq(s->node, o->announcer)))
+            return (int)i;
+    }
+    return -1;
+}
+
+static unsigned count_kind(const struct observation *o, enum station_kind kind)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < o->probe->station_count; i++)
+        count += o->stations[i].kind == kind;
+    return count;
+}
+
+unsigned diagnosis_owners(const struct observation *o)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; is_on_link(o) && i < o->probe->station_count; i++) {
+        const struct station *s = &o->stations[i];
+        bool counts = s->kind != STATION_PROXY && s->kind != STATION_SUSPECT;
+
+        for (unsigned k = 0; k < i && s->node != NULL; k++)
+            counts = counts && !str_eq(o->stations[k].node, s->node);
+        count += counts;
+    }
+    return count;
+}
+
+enum cause diagnose(const struct observation *o)
+{
+    int rival = find_rival(o);
+    bool is_direct = is_on_link(o);
+
+    if (rival >= 0)
+        return station_cause(&o->stations[rival]);
+    if (is_direct && count_kind(o, STATION_SUSPECT) > 0)
+        return CAUSE_UNIDENTIFIED;
+    switch (o->probe->result) {
+    case PROBE_ANSWERS:
+        return CAUSE_ACCEPTED;
+    case PROBE_HAS_STATION:
+        return diagnosis_owners(o) > 0 ? CAUSE_RESOLVED : CAUSE_ONLY_ROUTER;
+    case PROBE_NO_STATION:
+        return is_direct ? CAUSE_UNRESOLVED : CAUSE_ONLY_ROUTER;
+    case PROBE_SILENT:
+        return o->has_answered ? CAUSE_SILENT : CAUSE_NEVER_ANSWERED;
+    case PROBE_RESET:
+        return CAUSE_REFUSED;
+    case PROBE_REJECTED: /* the node's gateway need not lead to the network of the clients */
+        return is_direct || o->is_routed || o->has_answered ? CAUSE_REJECTED : CAUSE_ONLY_ROUTER;
+    case PROBE_RETURNED:
+        return CAUSE_RETURNED;
+    case PROBE_UNDECIDED:
+        break;
+    }
+    return CAUSE_NO_PATH;
+}
+
+/* --- sentences --- */
+
+static const char *resolution_of(struct ip ip)
+{
+    return ip.family == IP_V4 ? "ARP" : "Neighbor Discovery";
+}
+
+static void add_station(struct text *t, const struct observation *o, unsigned i)
+{
+    station_add_name(t, &o->stations[i], o->probe->stations[i]);
+}
+
+static void add_only_router(struct text *t, const struct observation *o)
+{
+    const struct probe_question *q = &o->probe->question;
+    const struct ip_text ip = ip_format(q->ip), via = ip_format(q->via);
+
+    if (is_on_link(o))
+        text_printf(t, "only a router with proxy ARP answers for %s", ip.s);
+    else if (o->probe->result == PROBE_NO_STATION)
+        text_printf(t, "the router %s, which leads to %s, does not answer by %s", via.s, ip.s,
+                    resolution_of(q->via));
+    else if (o->probe->result == PROBE_REJECTED)
+        text_printf(t,
+                    "%s port %u is rejected on the way through the router %s, which clients "
+                    "may not take",
+                    ip.s, q->port, via.s);
+    else
+        text_printf(t, "%s is behind the router %s, and there is no port to ask", ip.s, via.s);
+}
+
+static void add_silent_port(struct text *t, const struct observation *o)
+{
+    const struct probe_question *q = &o->probe->question;
+
+    if (is_on_link(o)) {
+        add_station(t, o, 0);
+        text_printf(t, " answers for %s, but port %u does not", ip_format(q->ip).s, q->port);
+    } else {
+        text_printf(t, "%s port %u is silent behind the router %s", ip_format(q->ip).s, q->port,
+                    ip_format(q->via).s);
+    }
+    if (!o->has_answered)
+        text_add(t, ", and never has. A policy or tunnel that concerns only nodes looks the same: "
+                    "try it from a client, and if that fails");
+    text_add(t, o->has_answered ? ": " : ", ");
+    text_printf(t, "see kube-proxy, the network plugin and firewalls on %s",
+                is_on_link(o) ? "that node" : "the nodes");
+}
+
+/* The announcer may answer, too: then a client reaches the one whose answer came last. */
+static void add_rival(struct text *t, const struct observation *o, unsigned rival)
+{
+    bool is_announced = false;
+
+    for (unsigned i = 0; i < o->probe->station_count; i++)
+        is_announced = is_announced || str_eq(o->stations[i].node, o->announcer);
+    text_printf(t, "%s %s announced by %s, but ", ip_format(o->probe->question.ip).s,
+                is_announced ? "is" : "should be", o->announcer);
+    add_station(t, o, rival);
+    text_add(t, is_announced ? " has it, too: " : " has it: ");
+    station_add_remedy(t, &o->stations[rival]);
+}
+
+/* long: one case for each cause */
+static void add_cause(struct text *t, const struct observation *o, enum cause cause)
+{
+    const struct probe_question *q = &o->probe->question;
+    const struct ip_text ip = ip_format(q->ip);
+
+    switch (cause) {
+    case CAUSE_NOT_PROBED:
+    case CAUSE_NO_PATH:
+    case CAUSE_HELD:
+        text_printf(t, "the node has no interface or router towards %s", ip.s);
+        break;
+    case CAUSE_ONLY_ROUTER:
+        add_only_router(t, o);
+        break;
+    case CAUSE_RETURNED:
+        text_printf(t, "the router %s sends packets for %s back to this node: ask from another",
+                    ip_format(q->via).s, ip.s);
+        break;
+    case CAUSE_UNIDENTIFIED:
+        text_printf(t, "a host answers for %s that may be a router with proxy ARP", ip.s);
+        break;
+    case CAUSE_ACCEPTED:
+        text_printf(t, "%s port %u answers in %.1f ms", ip.s, q->port,
+                    (double)o->probe->took_ns / (double)NS_PER_MS);
+        break;
+    case CAUSE_RESOLVED:
+        add_station(t, o, 0);
+        text_printf(t, " answers for %s by %s", ip.s, resolution_of(q->ip));
+        break;
+    case CAUSE_UNRESOLVED:
+        text_printf(t,
+                    "no host answers for %s by %s: see the link and the interfaces of %s, and "
+                    "whether the network filters these frames",
+                    ip.s, resolution_of(q->ip), o->announcer != NULL ? o->announcer : "its node");
+        break;
+    case CAUSE_NEVER_ANSWERED:
+    case CAUSE_SILENT:
+        add_silent_port(t, o);
+        break;
+    case CAUSE_REFUSED:
+        text_printf(t, "%s port %u refuses connections: see whether the Pods listen there", ip.s,
+                    q->port);
+        break;
+    case CAUSE_REJECTED:
+        text_printf(t,
+                    "%s port %u is rejected by an ICMP error: kube-proxy has no endpoint for "
+                    "it, or a firewall rejects it",
+                    ip.s, q->port);
+        break;
+    case CAUSE_SECOND_NODE:
+    case CAUSE_GOSSIP:
+    case CAUSE_STRANGER:
+        add_rival(t, o, (unsigned)find_rival(o));
+        break;
+    }
+}
+
+/* Where the hosts cannot be told apart, any of them may be the one that should not answer. */
+void diagnosis_add_text(struct text *t, const struct observation *o)
+{
+    enum cause cause = diagnose(o);
+    unsigned count = o->probe->station_count;
+
+    add_cause(t, o, cause);
+    for (unsigned i = 0; !cause_is_conflict(cause) && diagnosis_owners(o) > 1 && i < count; i++) {
+        text_add(t, i == 0 ? "; several hosts claim it: " : ", ");
+        add_station(t, o, i);
+    }
+}

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What a probe shows about an address, and the sentence for it with the remedy. Pure.
+ *
+ * A node is no client: a network policy may admit only clients, replies to nodes may take a tunnel,
+ * and its way to the address may lead through a router. So an address fails only with evidence: a
+ * refusal, no reply to ARP or NDP on the link, another host that answers, or silence where the same
+ * probe was answered before.
+ */
+#pragma once
+
+#include "base/text.h"
+#include "model/finding.h"
+#include "probe/mac_vendor.h"
+#include "probe/probe_fsm.h"
+
+enum station_kind {
+    STATION_UNKNOWN,   /* may be a node: some speaker does not report its MAC addresses */
+    STATION_NODE,      /* a live member, or this node */
+    STATION_LOST_NODE, /* a node that gossip has lost */
+    STATION_SUSPECT,   /* another host, or a router with proxy ARP: a probe is pending */
+    STATION_PROXY,
+    STATION_STRANGER,
+};
+
+/* A host that has answered by ARP or NDP. Zeroed: nothing is known of it. */
+struct station {
+    enum station_kind kind;
+    const char *node;            /* of the two kinds of nodes */
+    char vendor[MAC_VENDOR_MAX]; /* mac_vendor; "": not known */
+    /* The gossip of a lost node. For a stranger, that of a speaker which was never met and whose
+     * node it may be, or IP_NONE. */
+    struct ip gossip_ip;
+    uint16_t gossip_port;
+};
+
+struct observation {
+    const struct probe_fsm *probe;               /* that has ended */
+    struct station stations[PROBE_STATIONS_MAX]; /* in the order of probe->stations */
+    const char *announcer;                       /* the node that should answer, or NULL */
+    bool is_routed;                              /* by BGP, to the router that was asked */
+    bool has_answered; /* this port has accepted or refused a probe of this node */
+};
+
+enum cause diagnose(const struct observation *o);
+/* "192.0.2.240 port 443 answers in 0.4 ms" */
+void diagnosis_add_text(struct text *t, const struct observation *o);
+/* The hosts that have the address: routers with proxy ARP do not count, and a node counts once. */
+unsigned diagnosis_owners(const struct observation *o);
+
+/* For a host that has one of our addresses: the cause; "elm (02:00:00:00:00:01)"; what to do. */
+enum cause station_cause(const struct station *s);
+void station_add_name(struct text *t, const struct station *s, const uint8_t mac[ETH_ALEN]);
+void station_add_remedy(struct text *t, const struct station *s);

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Publishes the speaker's report (model/speaker_report.h) in its ConfigurationState. Changes are
+ * collected for a second, and for longer while they go on; nothing is written at rest.
+ */
+#include "speaker/speaker_int.h"
+
+#include "announce/answers.h"
+#include "announce/history_answer.h"
+#include "announce/moves.h"
+#include "model/several.h"
+#include "model/speaker_report.h"
+#include "net/loop.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define FIRST_PAUSE_NS NS_PER_SEC
+#define LONGEST_PAUSE_NS (16 * NS_PER_SEC)
+
+enum { SILENT_MAX = 100, CHANGES_MAX = 100 }; /* in the annotation; of the history */
+
+struct collected {
+    struct arena *arena;
+    struct finding *findings; /* owned */
+    size_t count, cap;
+    struct string_list unreached;
+};
+
+static void add_finding(void *arg, const struct finding *f)
+{
+    struct collected *c = arg;
+    struct finding copy = *f;
+
+    if (f->cause == CAUSE_NOT_PROBED)
+        return;
+    copy.service = arena_strndup(c->arena, f->service, several_len(f->service));
+    copy.text = arena_strdup(c->arena, f->text);
+    c->findings = array_grow(c->findings, &c->cap, c->count + 1, sizeof(*c->findings));
+    c->findings[c->count++] = copy;
+}
+
+static void add_view(void *arg, const struct answer_view *v)
+{
+    const struct speaker_service *s = v->holder; /* `announced` is its first member */
+    struct finding f = v->finding;
+
+    f.service = s->key;
+    add_finding(arg, &f);
+}
+
+static void add_unreached(void *arg, struct gossip_addr addr, bool has_left)
+{
+    struct collected *c = arg;
+
+    if (!has_left)
+        c->unreached.items[c->unreached.count++] = arena_strdup(c->arena, ip_format(addr.ip).s);
+}
+
+/* The worst first, since the last ones may not fit. */
+static int by_severity(const void *x, const void *y)
+{
+    const struct finding *a = x, *b = y;
+
+    if (cause_severity(a->cause) != cause_severity(b->cause))
+        return cause_severity(b->cause) - cause_severity(a->cause);
+    return ip_eq(a->ip, b->ip) ? strcmp(a->service, b->service) : ip_cmp(a->ip, b->ip);
+}
+
+/* What commands of earlier releases read. */
+static void annotate_silent(const struct speaker *sp, const struct collected *c)
+{
+    CLEANUP(text_done) struct text t = {0};
+
+    for (size_t i = 0; i < c->count && i < SILENT_MAX; i++) {
+        const struct finding *f = &c->findings[i];
+
+        if (cause_outcome(f->cause) == OUTCOME_FAILS && f->cause != CAUSE_HELD)
+            text_printf(&t, "%s%s %s", t.len > 0 ? "\n" : "", f->service, ip_format(f->ip).s);
+    }
+    if (t.len > 0 || sp->findings.had_silent)
+        config_state_annotate(sp->config_state, DECIDE_SILENT_ANNOTATION, text_str(&t));
+}
+
+static void collect(struct collected *c, struct speaker_report *r, const struct speaker *sp)
+{
+    const struct membership *m = announcer_membership(sp->announcer);
+
+    if (announcer_answers(sp->announcer) != NULL)
+        answers_each(announcer_answers(sp->announcer), add_view, c);
+    announcer_each_held(sp->announcer, add_finding, c);
+    if (c->count > 1)
+        qsort(c->findings, c->count, sizeof(*c->findings), by_severity);
+    r->findings = c->findings;
+    r->finding_count = c->count;
+    if (m == NULL)
+        return;
+    c->unreached.items = arena_calloc(c->arena, membership_peer_count(m), sizeof(char *));
+    membership_each_missing(m, add_unreached, c);
+    r->has_gossip = true;
+    r->unreached = c->unreached;
+    if (membership_has_fast(m))
+        r->fast_obstacle = membership_fast_obstacle(m) != NULL ? membership_fast_obstacle(m) : "";
+}
+
+static void publish(evutil_socket_t fd, short what, void *arg)
+{
+    struct speaker *sp = arg;
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    CLEANUP(xfreep)
+    char *history = history_json(announcer_moves(sp->announcer)->history, CHANGES_MAX);
+    CLEANUP(xfreep) char *text = NULL;
+    struct collected c = {.arena = a};
+    struct speaker_report r = {
+        .pod_uid = sp->cluster.pod_uid != NULL ? sp->cluster.pod_uid : "",
+        .probe_interval_ms = announcer_options(sp->announcer)->probe_interval_ns / NS_PER_MS,
+        .history = history,
+    };
+
+    (void)fd;
+    (void)what;
+    collect(&c, &r, sp);
+    text = speaker_report_encode(&r);
+    sp->findings.had_silent |= c.count > 0 && cause_outcome(c.findings[0].cause) == OUTCOME_FAILS;
+    annotate_silent(sp, &c);
+    config_state_publish(sp->config_state, text);
+    sp->findings.published = mono_now();
+    free(c.findings);
+}
+
+void findings_changed(struct speaker *sp, bool is_urgent)
+{
+    struct findings *f = &sp->findings;
+    bool is_pending = event_pending(&f->timer, EV_TIMEOUT, NULL) != 0;
+    struct timeval delay;
+
+    if (sp->config_state == NULL || (is_pending && (!is_urgent || f->pause_ns == FIRST_PAUSE_NS)))
+        return;
+    if (is_urgent || !mono_is_set(f->published) || mono_sub(mono_now(), f->published) > f->pause_ns)
+        f->pause_ns = FIRST_PAUSE_NS;
+    else if (f->pause_ns < LONGEST_PAUSE_NS)
+        f->pause_ns *= 2;
+    delay = delay_from_ns(f->pause_ns);
+    (void)event_add(&f->timer, &delay); /* fails only without memory */
+}
+
+void findings_init(struct speaker *sp)
+{
+    (void)evtimer_assign(&sp->findings.timer, sp->base, publish, sp); /* cannot fail */
+    (void)event_priority_set(&sp->findings.timer, LOOP_PRIORITY_WORK);
+}
+
+void findings_done(struct speaker *sp)
+{
+    if (event_initialized(&sp->findings.timer))
+        (void)event_del(&sp->findings.timer);
+}

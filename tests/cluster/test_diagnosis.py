@@ -1,0 +1,266 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A table of healthy and of broken set-ups, each with a Service of its own and in both families, beside real speakers. A healthy one
+gets no Warning. For a broken one, the first line of `explain` names the cause: for an administrator, and for a viewer without kubectl."""
+import contextlib
+import dataclasses
+import ipaddress
+import json
+import shlex
+import shutil
+import socket
+import subprocess
+import time
+
+import pytest
+
+from lab import netns
+from lab.cluster import NAMESPACE, ControlPlane
+from lab.folder import NODES, binary
+from lab.netns import ENV, until
+from lab.objects import endpoints, l2_advertisement, node, pool, service
+from lab.plane import PLANE, build_lab
+from lab.programs import PATIENCE
+from lab.speakers import Speakers, natural_owner
+
+RBAC = "rbac.authorization.k8s.io"
+TWO_PORTS = {"ports": [{"name": "a", "port": 80}, {"name": "b", "port": 81}]}
+UDP = {"ports": [{"port": 53, "protocol": "UDP"}]}
+MONITOR_OFF = {"steellb.io/monitor": "off"}
+# Pool: third byte of its IPv4 addresses, which are all in the nodes' network but those of "outside"; annotations.
+POOLS = {"home": (1, {}), "hold": (2, {"steellb.io/in-use": "hold"}), "unwatched": (3, MONITOR_OFF), "hidden": (4, {}), "outside": (9, {})}
+# In place of kube-proxy. A rule of a set-up comes before it.
+PROXY = """table inet t {
+    chain filter { type filter hook prerouting priority -300; }
+    chain replies { type filter hook postrouting priority 300; }
+    chain proxy { type nat hook prerouting priority -100; iifname eth0 tcp dport { 80, 81 } redirect to :8080; }
+}"""
+RESET = "filter {ip} daddr {address} tcp dport 80 reject with tcp reset"
+DROP = "filter {ip} daddr {address} tcp dport 80 drop"
+
+
+@dataclasses.dataclass
+class SetUp:
+    """`first` is done before the Service exists, and `then` after it has answered: a rule for all nodes, or a method of Lab."""
+    verdict: str
+    first: str = ""
+    then: str = ""
+    spec: dict = dataclasses.field(default_factory=dict)
+    pool: str = "home"
+    conditions: dict = dataclasses.field(default_factory=dict)
+
+
+ANSWERS, UNTOLD, NOT_ASKED = ", and answers", "which need not affect clients", "whether it answers was not asked"
+HEALTHY = {
+    "plain": SetUp(ANSWERS),
+    "two-ports": SetUp(ANSWERS, spec=TWO_PORTS),
+    "udp": SetUp(ANSWERS, spec=UDP),
+    "local": SetUp(ANSWERS, spec={"externalTrafficPolicy": "Local"}),
+    "publish-not-ready": SetUp(ANSWERS, spec={"publishNotReadyAddresses": True}, conditions={"ready": True, "serving": False}),
+    "source-ranges": SetUp(ANSWERS, DROP, spec={"loadBalancerSourceRanges": ["203.0.113.0/24"]}),
+    "policy-for-clients": SetUp(UNTOLD, DROP),
+    "policy-on-one-port": SetUp(UNTOLD, "filter {ip} daddr {address} tcp dport 81 drop", spec=TWO_PORTS),
+    "replies-in-a-tunnel": SetUp(UNTOLD, "replies {ip} saddr {address} drop"),
+    "service-opts-out": SetUp(NOT_ASKED, RESET, spec={"annotations": MONITOR_OFF}),
+    "pool-opts-out": SetUp(NOT_ASKED, RESET, pool="unwatched"),
+    "outside": SetUp("whether it answers cannot be told", pool="outside"),
+    "outside-udp": SetUp("whether it answers cannot be told", spec=UDP, pool="outside"),
+}
+BROKEN = {
+    "refused": SetUp("port 80 refuses connections", RESET),
+    "refused-later": SetUp("port 80 refuses connections", then=RESET),
+    "second-port-refused": SetUp("port 81 refuses connections", RESET.replace("80", "81"), spec=TWO_PORTS),
+    "silent": SetUp("but port 80 does not: see kube-proxy", then=DROP),
+    "second-port-silent": SetUp("but port 81 does not: see kube-proxy", then=DROP.replace("80", "81"), spec=TWO_PORTS),
+    "replies-lost": SetUp("but port 80 does not: see kube-proxy", then="replies {ip} saddr {address} drop"),
+    "rejected": SetUp("is rejected by an ICMP error", "filter {ip} daddr {address} tcp dport 80 reject"),
+    "other-host": SetUp("but an unknown host", then="give_to_client"),
+    "second-node": SetUp("remove the address from the interfaces of that node", then="give_to_node"),
+    "held": SetUp("is therefore not announced (annotation steellb.io/in-use)", "give_to_client", pool="hold"),
+    "not-ready": SetUp("none of its 3 endpoints is ready or serving", conditions={"ready": False, "serving": False}),
+    "no-advertisement": SetUp("no L2Advertisement", pool="hidden"),
+    "filtered-by-the-switch": SetUp("no host answers for", "filter_at_switch"),
+}
+CASES = {f"{name}-v{family}": (set_up, family, 10 + i) for i, (name, set_up) in enumerate((HEALTHY | BROKEN).items()) for family in (4, 6)}
+
+
+def address_of(name):
+    set_up, family, host = CASES[name]
+    third = POOLS[set_up.pool][0]
+    return f"198.18.{third}.{host}" if family == 4 else f"2001:db8:{'9:' if set_up.pool == 'outside' else ''}:{third}:{host}"
+
+
+class Lab:
+    def __init__(self, net, plane, folder):
+        self.net, self.plane = net, plane
+        self.paths = {"admin": folder / "admin", "viewer": folder / "viewer"}
+        for path in self.paths.values():
+            path.mkdir()
+            (path / "ip").symlink_to(shutil.which("ip", path=ENV["PATH"]))
+        # There is no kubelet: this runs the command in the namespace of the Pod's node.
+        nodes = "".join(f'*speaker-{n}*) at="{shlex.join(net.command(n, binary()))}";; ' for n in NODES)
+        kubectl = self.paths["admin"] / "kubectl"
+        kubectl.write_text(f'#!/bin/sh\ncase "$*" in {nodes}esac\nwhile [ "$1" != /steellb ]; do shift; done; shift\nexec $at "$@"\n')
+        kubectl.chmod(0o755)
+
+    def ask(self, who, *words):
+        env = {**ENV, "KUBECONFIG": self.plane.kubeconfig(who), "PATH": str(self.paths[who])}
+        return subprocess.run(self.net.command("plane", binary(), *words, "--cluster"), env=env, timeout=PATIENCE, capture_output=True,
+                              text=True, check=False)
+
+    def until_verdict(self, who, name, verdict):
+        last = []
+
+        def is_given():
+            last[:] = [self.ask(who, "explain", f"default/{name}")]
+            return verdict in last[0].stdout.partition("\n")[0]
+        try:
+            until(is_given, PATIENCE, verdict, step=0.5)
+        except AssertionError:
+            raise AssertionError(f"{verdict!r} is not in the first line of\n{last[0].stdout}{last[0].stderr}") from None
+        return last[0]
+
+    def give(self, ns, address):
+        self.net.run(ns, "ip", "addr", "add", address, "dev", "eth0", *(["nodad"] if ":" in address else ["noprefixroute"]))
+
+    def give_to_client(self, address):
+        self.give("client", address)
+
+    def give_to_node(self, address):
+        """Not to the one that probes it, which would have no path to it."""
+        asker = next(n for n, report in self.reports().items() if any(f["address"] == address for f in report["findings"]))
+        self.give(next(n for n in NODES if n not in (asker, natural_owner(address, NODES))), address)
+
+    def filter_at_switch(self, address):
+        match = f"arp saddr ip {address}"
+        if ":" in address:  # the target of a Neighbor Advertisement
+            match = f"icmpv6 type nd-neighbor-advert @th,64,128 {int(ipaddress.ip_address(address)):#x}"
+        for name in NODES:
+            self.net.run("lan", "nft", f"table netdev t {{ chain {name} {{ type filter hook ingress device {name} priority 0; "
+                                            f"{match} drop; }}; }}")
+
+    def do(self, what, name):
+        if " " in what:
+            rule = what.format(ip="ip" if CASES[name][1] == 4 else "ip6", address=address_of(name))
+            for ns in NODES:
+                self.net.run(ns, "nft", "add rule inet t " + rule)
+        elif what:
+            getattr(self, what)(address_of(name))
+
+    def reports(self):
+        return {state["metadata"]["labels"]["metallb.io/node-name"]: json.loads(c["message"])
+                for state in self.plane.admin.list("ConfigurationState", NAMESPACE)
+                for c in state.get("status", {}).get("conditions", []) if c["type"] == "steellb.io/Report"}
+
+    def configure(self):
+        admin = self.plane.admin
+        self.plane.create_account("viewer")
+        admin.create({"apiVersion": RBAC + "/v1", "kind": "ClusterRoleBinding", "metadata": {"name": "viewer"},
+                      "roleRef": {"apiGroup": RBAC, "kind": "ClusterRole", "name": "steellb-viewer"},
+                      "subjects": [{"kind": "ServiceAccount", "name": "viewer", "namespace": NAMESPACE}]})
+        for name, (third, annotations) in POOLS.items():
+            made = pool(name, f"198.18.{third}.0/24", f"2001:db8:{'9:' if name == 'outside' else ''}:{third}:0/120")
+            made["metadata"]["annotations"] = annotations
+            admin.create(made)
+        admin.create(l2_advertisement(ipAddressPools=[name for name in POOLS if name != "hidden"]))
+        for i, name in enumerate(NODES):
+            admin.create(node(name))
+            self.net.run(name, "ip", "addr", "add", f"198.18.0.{101 + i}/21", "dev", "eth0")
+            self.net.run(name, "ip", "addr", "add", f"2001:db8::{101 + i}/64", "dev", "eth0", "nodad")
+            self.net.run(name, "sysctl", "-qw", "net.ipv4.icmp_ratelimit=0", "net.ipv6.icmp.ratelimit=0")
+            self.net.run(name, "nft", PROXY.replace("\n", ";").replace("{;", "{"))
+        self.net.run("client", "ip", "addr", "add", "198.18.0.200/21", "dev", "eth0")
+
+    def publish(self, name):
+        set_up, family, _ = CASES[name]
+        self.do(set_up.first, name)
+        spec = {"ipFamilies": [f"IPv{family}"], **set_up.spec}
+        if family == 6 and "loadBalancerSourceRanges" in spec:
+            spec["loadBalancerSourceRanges"] = ["2001:db8:7::/48"]
+        made = self.plane.admin.create(service(name, **spec))
+        self.plane.admin.create(endpoints(name, NODES, **set_up.conditions))
+        self.plane.admin.set_status(made, {"loadBalancer": {"ingress": [{"ip": address_of(name)}]}})
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory):
+    reason = netns.missing(("ip", "nft"))
+    if reason:
+        pytest.skip(reason)
+    with netns.Net() as net, contextlib.ExitStack() as stack:
+        build_lab(net, NODES)
+        plane = stack.enter_context(ControlPlane(net=net, ns="plane", address=PLANE))
+        speakers = stack.enter_context(Speakers(net, plane, NODES))
+        plane.install()
+        made = Lab(net, plane, tmp_path_factory.mktemp("diagnosis"))
+        made.configure()
+        for name in NODES:
+            listener = stack.enter_context(net.socket(name, "eth0", socket.AF_INET6, socket.SOCK_STREAM))
+            listener.bind(("::", 8080))
+            listener.listen()
+            speakers.start(name, "--probe-interval=1s")
+        until(lambda: "all speakers see each other" in made.ask("viewer", "status").stdout, PATIENCE, "the speakers have met")
+        time.sleep(3)  # addresses that a speaker finds at its start are not new, and so not held
+        for name in CASES:
+            made.publish(name)
+        for name, (set_up, _, _) in CASES.items():
+            if set_up.then:
+                made.until_verdict("viewer", name, ANSWERS)
+                made.do(set_up.then, name)
+        yield made
+
+
+def cases_of(table):
+    return [name for name in CASES if name[:-3] in table]
+
+
+@pytest.mark.parametrize("name", cases_of(BROKEN))
+def test_broken(lab, name):
+    for who in ("viewer", "admin"):
+        answer = lab.until_verdict(who, name, CASES[name][0].verdict)
+        lines = answer.stdout.splitlines()
+        assert (answer.returncode, lines[0]) == (1, lines[-1]), answer.stdout
+    assert any(f"default/{name}" in line and CASES[name][0].verdict in line for line in lab.ask("viewer", "status").stdout.splitlines())
+
+
+@pytest.mark.parametrize("name", cases_of(HEALTHY))
+def test_healthy(lab, name):
+    """After the broken ones, so that a false alarm has had its time."""
+    for who in ("viewer", "admin"):
+        answer = lab.until_verdict(who, name, CASES[name][0].verdict)
+        assert answer.returncode == 0, answer.stdout
+    assert [e["message"] for e in lab.plane.admin.list("Event", "default")
+            if e["type"] == "Warning" and e["involvedObject"]["name"] == name] == []
+
+
+def test_a_healthy_service_is_short(lab):
+    address = address_of("plain-v4")
+    lines = lab.ask("viewer", "explain", address).stdout.splitlines()
+    assert [line.split()[:3] for line in lines[1:-1]] == [
+        ["ok", "predicted", "allocation"], ["ok", "read", "endpoint"], ["ok", "predicted", "announcer"], ["ok", "observed", "now"],
+        ["ok", "observed", "answer"]]
+    assert lines[2].endswith("3 of 3 endpoints are ready") and " every 1 s, unchanged for " in lines[5]
+    assert f"{address} port 80 answers in " in lab.ask("admin", "explain", "default/plain-v4").stdout
+
+
+def test_a_viewer_gets_the_history(lab):
+    name = list(CASES)[-1]
+    assert f"-> {natural_owner(address_of(name), NODES)}" in lab.ask("viewer", "explain", f"default/{name}", "--history").stdout
+
+
+def test_nothing_is_written_at_rest(lab):
+    def versions():
+        return [state["metadata"]["resourceVersion"] for state in lab.plane.admin.list("ConfigurationState", NAMESPACE)]
+
+    def rests():
+        before = versions()
+        time.sleep(8)  # each address is probed meanwhile
+        return versions() == before
+    until(rests, PATIENCE, "the reports rest")
+
+
+def test_a_closed_gossip_port(lab):
+    lab.net.run("oak", "nft", "table inet closed { chain i { type filter hook input priority 0; "
+                              "meta l4proto { tcp, udp } th dport 7946 drop; meta l4proto { tcp, udp } th sport 7946 drop; }; }")
+    until(lambda: "gossip fails from" in lab.ask("viewer", "status").stdout, PATIENCE, "status names the gossip", step=1)
+    name = next(n for n in ("plain-v4", "two-ports-v4", "udp-v4", "local-v4") if natural_owner(address_of(n), NODES) != "oak")
+    lab.until_verdict("viewer", name, "open port 7946")
