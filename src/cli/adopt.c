@@ -236,9 +236,7 @@ static const char adopt_help[] =
     "      --force             apply although there are faults, obstacles or addresses that would move,\n"
     "                          and continue after a node that does not announce all its Services\n"
     "      --timeout=DURATION  how long a Pod may take to start and to announce (5m)\n"
-    "      --namespace=NS      namespace of MetalLB (detected)\n"
-    "      --kubeconfig=FILE   kubeconfig of the cluster; by default KUBECONFIG or ~/.kube/config\n"
-    "  -h, --help\n"
+    "  -n, --namespace=NS      namespace of MetalLB (detected)\n" HELP_ACCESS "  -h, --help\n"
     "\n"
     "Exit status: 0; 1 when the configuration has faults, or a change has failed; 2 when the cluster\n"
     "cannot be read; 3 when an address that is in use would move or vanish.\n";
@@ -251,8 +249,6 @@ enum {
     OPT_UNDO,
     OPT_FORCE,
     OPT_TIMEOUT,
-    OPT_NAMESPACE,
-    OPT_KUBECONFIG,
 };
 
 static const struct option longopts[] = {
@@ -262,14 +258,14 @@ static const struct option longopts[] = {
     {"undo", no_argument, NULL, OPT_UNDO},
     {"force", no_argument, NULL, OPT_FORCE},
     {"timeout", required_argument, NULL, OPT_TIMEOUT},
-    {"namespace", required_argument, NULL, OPT_NAMESPACE},
-    {"kubeconfig", required_argument, NULL, OPT_KUBECONFIG},
+    CLUSTER_LONGOPTS,
     {"help", no_argument, NULL, OPT_HELP},
     {0},
 };
 
 struct adopt_options {
-    const char *output, *image, *timeout, *namespace, *kubeconfig;
+    const char *output, *image, *timeout;
+    struct cluster_access access;
     bool apply, undo, force;
     int64_t timeout_ns;
 };
@@ -295,12 +291,11 @@ static void scene_done(struct scene *s)
 
 NODISCARD static int look(struct scene *s, const struct adopt_options *o, struct err *err)
 {
-    const struct cluster_access access = {.kubeconfig = o->kubeconfig, .namespace = o->namespace};
     const struct plan_options options = {.lb_class = ""};
-    int r = input_read_cluster(&s->in, &access, &options, err);
+    int r = input_read_cluster(&s->in, &o->access, &options, err);
 
     if (r == 0)
-        r = sync_api_open(&s->api, o->kubeconfig, NULL, err);
+        r = sync_api_open(&s->api, &o->access, err);
     if (r == 0)
         r = adopt_read_workload(&s->speaker, s->api, s->in.namespace, ADOPT_SPEAKER, err);
     if (r == 0)
@@ -329,10 +324,11 @@ static int change(const struct scene *s, const struct adopt_options *o)
         .namespace = s->in.namespace,
         .image = o->undo ? NULL : o->image,
         .patience_ns = o->timeout_ns,
-        .kubeconfig = o->kubeconfig,
+        .access = o->access,
         .is_forced = o->force,
     };
 
+    sync_api_name_cluster(s->api, "adopt");
     if (adopt_change_run(&c, &err) < 0) {
         fprintf(stderr, "steellb adopt: %s\nNo further changes are made.\n%s", err_text(&err),
                 o->undo ? "Run the same command again to continue.\n"
@@ -463,26 +459,19 @@ static bool take(struct adopt_options *o, int c)
     case OPT_TIMEOUT:
         o->timeout = optarg;
         return true;
-    case OPT_NAMESPACE:
-        o->namespace = optarg;
-        return true;
-    case OPT_KUBECONFIG:
-        o->kubeconfig = optarg;
-        return true;
     default:
-        return false;
+        return cluster_access_take(&o->access, c, optarg);
     }
 }
 
 int cli_adopt(int argc, char **argv)
 {
-    struct adopt_options o = {
-        .output = "text", .image = "", .timeout = "5m", .namespace = "", .kubeconfig = ""};
+    struct adopt_options o = {.output = "text", .image = "", .timeout = "5m"};
     const char *problem;
     int c;
 
     optind = 0; /* GNU extension: restart, since getopt may have parsed argv before */
-    while ((c = getopt_long(argc, argv, "ho:", longopts, NULL)) != -1) {
+    while ((c = getopt_long(argc, argv, "ho:" CLUSTER_SHORTOPTS, longopts, NULL)) != -1) {
         if (c == OPT_HELP) {
             fputs(adopt_help, stdout);
             return CLI_OK;

@@ -17,11 +17,11 @@
 
 struct adopt_change {
     struct sync_api *api;
-    const char *namespace;  /* MetalLB's */
-    const char *image;      /* SteelLB's; NULL: undo */
-    int64_t patience_ns;    /* timeout for each Pod */
-    const char *kubeconfig; /* as in struct cluster_access */
-    bool is_forced;         /* continue after a speaker that does not announce what it should */
+    const char *namespace; /* MetalLB's */
+    const char *image;     /* SteelLB's; NULL: undo */
+    int64_t patience_ns;   /* timeout for each Pod */
+    struct cluster_access access;
+    bool is_forced; /* continue after a speaker that does not announce what it should */
 
     /* Filled in by adopt_change_run. */
     char *webhook_service; /* owned; see adopt_webhook_service */

@@ -103,7 +103,7 @@ static json_t *elected_of(const struct input *in)
 int adopt_elected_read(json_t **ret, const struct adopt_change *c, struct err *err)
 {
     CLEANUP(input_done) struct input in = {0};
-    const struct cluster_access access = {.kubeconfig = c->kubeconfig, .namespace = c->namespace};
+    const struct cluster_access access = {c->access.kubeconfig, c->access.context, c->namespace};
     const struct plan_options options = {.lb_class = ""};
     int r = input_read_cluster(&in, &access, &options, err);
 

@@ -32,13 +32,10 @@ enum {
     OPT_FILE = 'f',
     OPT_HELP = 'h',
     OPT_VERBOSE = 'v',
-    OPT_NAMESPACE = 'n',
     OPT_OUTPUT = 'o',
     OPT_RECURSIVE = 'R',
     OPT_AGAINST = 256,
     OPT_CLUSTER,
-    OPT_KUBECONFIG,
-    OPT_CONTEXT,
     OPT_METALLB_NAMESPACE,
     OPT_LB_CLASS,
     OPT_IGNORE_EXCLUDE_LB,
@@ -60,9 +57,7 @@ static const struct option longopts[] = {
     {"output", required_argument, NULL, OPT_OUTPUT},
     {"against", required_argument, NULL, OPT_AGAINST},
     {"cluster", no_argument, NULL, OPT_CLUSTER},
-    {"kubeconfig", required_argument, NULL, OPT_KUBECONFIG},
-    {"context", required_argument, NULL, OPT_CONTEXT},
-    {"namespace", required_argument, NULL, OPT_NAMESPACE},
+    CLUSTER_LONGOPTS,
     {"metallb-namespace", required_argument, NULL, OPT_METALLB_NAMESPACE},
     {"lb-class", required_argument, NULL, OPT_LB_CLASS},
     {"ignore-exclude-lb", no_argument, NULL, OPT_IGNORE_EXCLUDE_LB},
@@ -144,18 +139,9 @@ static enum options_result refuse(const struct command *c, int opt, char **argv)
 /* Handles the options that select a cluster. False for others. */
 static bool take_access(struct cli_options *o, int opt)
 {
-    switch (opt) {
-    case OPT_CLUSTER:
-        break;
-    case OPT_KUBECONFIG:
-        o->access.kubeconfig = optarg;
-        break;
-    case OPT_CONTEXT:
-        o->access.context = optarg;
-        break;
-    default:
+    if (opt == OPT_NAMESPACE || /* its meaning depends on the others: set_namespaces */
+        (opt != OPT_CLUSTER && !cluster_access_take(&o->access, opt, optarg)))
         return false;
-    }
     o->in_cluster = true;
     return true;
 }
@@ -298,7 +284,7 @@ static enum options_result parse_words(struct cli_options *o, const struct comma
 
     optind = 0; /* GNU extension: restart, since getopt may have parsed argv before */
     opterr = 0;
-    while ((opt = getopt_long(argc, argv, "-:f:n:o:hRv", longopts, NULL)) != -1) {
+    while ((opt = getopt_long(argc, argv, "-:f:o:hRv" CLUSTER_SHORTOPTS, longopts, NULL)) != -1) {
         result = opt == '?' || opt == ':' ? refuse(c, opt, argv) : take_option(o, c, opt, &open);
         if (result != OPTIONS_GO)
             return result;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/macro.h"
+#include "cli/cluster_access.h"
 #include "plan/plan.h"
 
 /* Exit statuses. Bad usage and unreadable input have the same status, since neither gives an
@@ -40,13 +41,6 @@ struct path_list {
     bool recurses; /* read sub-folders, too */
 };
 
-/* The API server, and MetalLB's namespace. NULL or "": found like kubectl does, and by MetalLB's
- * objects. */
-struct cluster_access {
-    const char *kubeconfig, *context;
-    const char *namespace;
-};
-
 struct cli_options {
     struct path_list files, against;
     bool in_cluster; /* use a cluster, to which the files are applied */
@@ -75,12 +69,12 @@ struct cli_options {
     "      --metallb-namespace=NS\n"                                                                         \
     "                            namespace of the MetalLB objects (metallb-system; detected in a cluster)\n" \
     "      --lb-class=CLASS      handle only Services with this spec.loadBalancerClass\n"
-#define HELP_EVALUATION                                                                                     \
-    "  -n, --namespace=NS        namespace of Services and manifests that name none, as in kubectl;\n"      \
-    "                            without a cluster: as --metallb-namespace\n" HELP_METALLB                  \
-    "      --ignore-exclude-lb   also announce from nodes labelled exclude-from-external-load-balancers\n"  \
-    "      --all-nodes           name every node in reasons and in JSON, also if there are more than 100\n" \
-    "  -o, --output=FORM         text or json (text)\n"
+#define HELP_OUTPUT "  -o, --output=FORM         text or json (text)\n"
+#define HELP_EVALUATION                                                                                    \
+    "  -n, --namespace=NS        namespace of Services and manifests that name none, as in kubectl;\n"     \
+    "                            without a cluster: as --metallb-namespace\n" HELP_METALLB                 \
+    "      --ignore-exclude-lb   also announce from nodes labelled exclude-from-external-load-balancers\n" \
+    "      --all-nodes           name every node in reasons and in JSON, also if there are more than 100\n" HELP_OUTPUT
 
 /* A command, with the options that it accepts. */
 struct command {

@@ -3,6 +3,7 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "cli/input.h"
+#include "cli/print.h"
 #include "cli/sync_api.h"
 #include "kube/kube_api.h"
 #include "plan/plan_place.h"
@@ -19,7 +20,7 @@ static const char rebalance_help[] =
     "(annotation " ANNOTATION_PLACEMENT
     ": steady); they do not move by themselves when a node is added.\n\n"
     "      --apply               move them; each move waits until the new node announces the address\n" HELP_FILES
-        HELP_CLUSTER HELP_METALLB "\n"
+        HELP_CLUSTER HELP_METALLB HELP_OUTPUT "\n"
     "Exit status: 0, 1 when a move failed or the configuration has faults, 2 when the input cannot be read.\n";
 
 #define LOOK_NS (100 * NS_PER_MS)
@@ -33,6 +34,7 @@ struct moves {
     struct placed *placed;
     struct placement_move *items;
     size_t count, placed_count;
+    json_t *listed; /* for -o json: the moves so far; else NULL */
 };
 
 static void find_moves(struct moves *m, struct plan *e)
@@ -60,6 +62,14 @@ static void print_move(const struct moves *m, size_t i)
     const struct decide_service *s = service_of(m, i);
     const struct string_list *nodes = &m->plan->cfg->nodes;
 
+    if (m->listed != NULL) {
+        json_array_append_new(
+            m->listed,
+            json_pack("{s:s, s:s, s:s, s:s, s:s}", "namespace", s->service->meta.namespace, "name",
+                      s->service->meta.name, "address", ip_format(s->addrs[0]).s, "from",
+                      nodes->items[m->items[i].from], "to", nodes->items[m->items[i].to]));
+        return;
+    }
     printf("%s/%s  %s  %s -> %s\n", s->service->meta.namespace, s->service->meta.name,
            ip_format(s->addrs[0]).s, nodes->items[m->items[i].from], nodes->items[m->items[i].to]);
     fflush(stdout);
@@ -125,9 +135,10 @@ static int await(struct sync_api *api, const struct plan *e, const struct meta *
 static int apply(const struct moves *m, const struct cli_options *o, struct err *err)
 {
     CLEANUP(sync_api_closep) struct sync_api *api = NULL;
-    const char *kubeconfig = o->access.kubeconfig != NULL ? o->access.kubeconfig : "";
-    int r = sync_api_open(&api, kubeconfig, o->access.context, err);
+    int r = sync_api_open(&api, &o->access, err);
 
+    if (r == 0)
+        sync_api_name_cluster(api, "rebalance");
     for (size_t i = 0; i < m->count && r == 0; i++) {
         const struct meta *service = &service_of(m, i)->service->meta;
         const char *node = m->plan->cfg->nodes.items[m->items[i].to];
@@ -146,20 +157,21 @@ static int rebalance_plan(struct plan *e, const struct cli_options *o)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     CLEANUP(err_done) struct err err = {0};
-    struct moves m = {.arena = a};
+    struct moves m = {.arena = a, .listed = o->json ? json_array() : NULL};
 
     find_moves(&m, e);
-    if (m.count == 0) {
+    if (m.count == 0 && !o->json)
         printf(m.placed_count == 0 ? "no address stays in place\n" : "nothing to move\n");
-        return CLI_OK;
-    }
-    if (o->apply && apply(&m, o, &err) < 0) {
+    if (m.count > 0 && o->apply && apply(&m, o, &err) < 0)
         fprintf(stderr, "steellb rebalance: %s\n", err_text(&err));
-        return CLI_FAULTS;
-    }
     for (size_t i = 0; i < m.count && !o->apply; i++)
         print_move(&m, i);
-    return CLI_OK;
+    if (o->json) {
+        report_json_dump_take(stdout, json_pack("{s:s, s:i, s:o}", "kind", "Rebalance", "version",
+                                                1, "moves", m.listed));
+        fputs("\n", stdout);
+    }
+    return err.code < 0 ? CLI_FAULTS : CLI_OK;
 }
 
 static int rebalance(const struct cli_options *o)
@@ -168,8 +180,6 @@ static int rebalance(const struct cli_options *o)
     CLEANUP(question_done) struct question q = {0};
     const struct input *in;
 
-    if (o->json)
-        return cli_usage_error("rebalance", "the output is text");
     if (o->apply && o->files.count > 0)
         return cli_usage_error("rebalance", "--apply moves addresses of a cluster, not of files");
     in = question_read(&q, o, &err);

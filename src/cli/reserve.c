@@ -2,6 +2,9 @@
 /* `steellb reserve`: the annotation that reserves the addresses which Services have now. */
 #include "base/text.h"
 #include "cli/input.h"
+#include "cli/print.h"
+#include "cli/sync_api.h"
+#include "kube/kube_api.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,12 +14,11 @@ static const char reserve_help[] =
     "Usage: steellb reserve [OPTION]...\n"
     "Prints an annotation for each IPAddressPool that reserves the addresses in use for their Services,\n"
     "so that a Service that is deleted and created again has its address again. Put it into the pool's\n"
-    "manifest, or apply it to the cluster:\n\n"
-    "  kubectl steellb reserve | kubectl apply --server-side --field-manager=steellb-reserve -f -\n\n"
-    "Existing reservations are kept.\n\n"
+    "manifest, or write it to the cluster with --apply. Existing reservations are kept.\n\n"
+    "      --apply               annotate the pools in the cluster\n"
     "      --all                 every Service; this is the default\n" HELP_FILES HELP_CLUSTER
-        HELP_METALLB "\n"
-    "Exit status: 0, 1 when the configuration has faults, 2 when the input cannot be read.\n";
+        HELP_METALLB HELP_OUTPUT "\n"
+    "Exit status: 0, 1 when the configuration has faults or a write failed, 2 when the input cannot be read.\n";
 
 /* A reservation of a pool: in use, or listed in its annotation. */
 struct line {
@@ -71,7 +73,19 @@ static void add_listed(struct lines *l, const struct pool *p, struct arena *a)
     }
 }
 
-static void print_pool(const struct plan *e, const struct pool *p)
+static json_t *pool_json(const struct plan *e, const struct pool *p, const struct lines *l)
+{
+    CLEANUP(text_done) struct text t = {0};
+
+    for (size_t i = 0; i < l->count; i++)
+        text_printf(&t, "%s%s=%s", i > 0 ? "\n" : "", ip_format(l->items[i].ip).s,
+                    l->items[i].service);
+    return json_pack("{s:s, s:s, s:{s:s, s:s, s:{s:s}}}", "apiVersion", "metallb.io/v1beta1",
+                     "kind", "IPAddressPool", "metadata", "name", p->name, "namespace",
+                     e->namespace, "annotations", ANNOTATION_RESERVE, text_str(&t));
+}
+
+static void add_pool(json_t *pools, const struct plan *e, const struct pool *p, bool prints_yaml)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     struct lines l = {
@@ -83,11 +97,57 @@ static void print_pool(const struct plan *e, const struct pool *p)
     if (l.count == 0)
         return;
     qsort(l.items, l.count, sizeof(*l.items), line_cmp);
+    json_array_append_new(pools, pool_json(e, p, &l));
+    if (!prints_yaml)
+        return;
     printf("---\napiVersion: metallb.io/v1beta1\nkind: IPAddressPool\nmetadata:\n  name: %s\n"
            "  namespace: %s\n  annotations:\n    " ANNOTATION_RESERVE ": |-\n",
            p->name, e->namespace);
     for (size_t i = 0; i < l.count; i++)
         printf("      %s=%s\n", ip_format(l.items[i].ip).s, l.items[i].service);
+}
+
+/* A merge patch, since kubectl's server-side apply would make its manager the owner of the spec of
+ * a pool that `kubectl apply` has made, and then remove it. */
+static int apply(const json_t *pools, const struct cluster_access *access, struct err *err)
+{
+    CLEANUP(sync_api_closep) struct sync_api *api = NULL;
+    int r = sync_api_open(&api, access, err);
+
+    if (r == 0)
+        sync_api_name_cluster(api, "reserve");
+    for (size_t i = 0; r == 0 && i < json_array_size(pools); i++) {
+        const json_t *pool = json_array_get(pools, i), *meta = json_object_get(pool, "metadata");
+        const char *name = json_string_value(json_object_get(meta, "name"));
+        CLEANUP(xfreep)
+        char *path = kube_path(OBJ_IP_ADDRESS_POOL,
+                               json_string_value(json_object_get(meta, "namespace")), name, NULL);
+        json_t *written = NULL;
+
+        r = sync_api_patch(api, path, pool, &written, err);
+        json_decref(written);
+        if (r < 0)
+            return err_wrap(err, "IPAddressPool %s", name);
+    }
+    return r;
+}
+
+static int reserve_pools(const struct plan *e, const struct cli_options *o)
+{
+    CLEANUP(err_done) struct err err = {0};
+    json_t *pools = json_array();
+
+    for (size_t i = 0; i < e->cfg->pool_count; i++)
+        add_pool(pools, e, &e->cfg->pools[i], !o->json);
+    if (o->apply && apply(pools, &o->access, &err) < 0)
+        fprintf(stderr, "steellb reserve: %s\n", err_text(&err));
+    if (o->json) {
+        report_json_dump_take(stdout, json_pack("{s:s, s:s, s:O}", "apiVersion", "v1", "kind",
+                                                "List", "items", pools));
+        fputs("\n", stdout);
+    }
+    json_decref(pools);
+    return err.code < 0 ? CLI_FAULTS : CLI_OK;
 }
 
 static int reserve(const struct cli_options *o)
@@ -96,8 +156,8 @@ static int reserve(const struct cli_options *o)
     CLEANUP(question_done) struct question q = {0};
     const struct input *in = question_read(&q, o, &err);
 
-    if (o->json)
-        return cli_usage_error("reserve", "the output is YAML");
+    if (o->apply && o->files.count > 0)
+        return cli_usage_error("reserve", "--apply changes the pools of a cluster, not of files");
     if (in == NULL) {
         fprintf(stderr, "steellb reserve: %s\n", err_text(&err));
         return CLI_UNREADABLE;
@@ -107,9 +167,7 @@ static int reserve(const struct cli_options *o)
                 "steellb reserve: the configuration has faults; 'steellb check' shows them\n");
         return CLI_FAULTS;
     }
-    for (size_t i = 0; i < in->plan->cfg->pool_count; i++)
-        print_pool(in->plan, &in->plan->cfg->pools[i]);
-    return CLI_OK;
+    return reserve_pools(in->plan, o);
 }
 
 static const struct command reserve_command = {
@@ -117,6 +175,7 @@ static const struct command reserve_command = {
     .help = reserve_help,
     .run = reserve,
     .takes_files = true,
+    .takes_apply = true,
 };
 
 int cli_reserve(int argc, char **argv)

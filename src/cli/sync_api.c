@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,8 +21,7 @@ struct sync_api {
     struct kube_access access;
 };
 
-int sync_api_open(struct sync_api **ret, const char *kubeconfig, const char *context,
-                  struct err *err)
+int sync_api_open(struct sync_api **ret, const struct cluster_access *access, struct err *err)
 {
     CLEANUP(sync_api_closep) struct sync_api *a = xcalloc(1, sizeof(*a));
     int r;
@@ -31,11 +31,21 @@ int sync_api_open(struct sync_api **ret, const char *kubeconfig, const char *con
     a->base = loop_new();
     if (a->base == NULL)
         return err_set(err, -ENOMEM, "no event loop");
-    r = kube_access_open(&a->access, a->base, kubeconfig, context, err);
+    r = kube_access_open(&a->access, a->base, access->kubeconfig != NULL ? access->kubeconfig : "",
+                         access->context, err);
     if (r < 0)
         return r;
     *ret = TAKE(a);
     return 0;
+}
+
+void sync_api_name_cluster(const struct sync_api *a, const char *command)
+{
+    const struct kube_config *c = a->access.config;
+
+    (void)fflush(stdout); /* keeps the order on a terminal */
+    fprintf(stderr, "steellb %s: changing the cluster at %s port %u (%s)\n", command, c->host,
+            c->port, c->source);
 }
 
 struct sync_api *sync_api_close(struct sync_api *a)

@@ -8,15 +8,17 @@
 
 #include "base/err.h"
 #include "base/macro.h"
+#include "cli/cluster_access.h"
 
 #define ADOPT_FIELD_MANAGER "steellb-adopt" /* owner of the fields that sync_api_apply writes */
 
 struct sync_api;
 
-/* With `kubeconfig` "", kube_config_load finds it; `context` NULL: the current one. Connects on the
- * first request. */
-NODISCARD int sync_api_open(struct sync_api **ret, const char *kubeconfig, const char *context,
+/* Connects on the first request. */
+NODISCARD int sync_api_open(struct sync_api **ret, const struct cluster_access *access,
                             struct err *err);
+/* Says on stderr which cluster the command is about to change. */
+void sync_api_name_cluster(const struct sync_api *a, const char *command);
 struct sync_api *sync_api_close(struct sync_api *a); /* accepts NULL, returns NULL */
 DEFINE_CLEANUP(struct sync_api, sync_api_close);
 

@@ -3,6 +3,8 @@
 import collections
 import json
 
+import pytest
+
 from lab import api_server
 from manifests import cluster, endpoints, l2, metallb, pool, ready, service
 
@@ -39,6 +41,7 @@ def test_moves(steellb, write):
     moves = steellb("rebalance", "-f", path)
     assert moves.status == 0
     assert collections.Counter(line.split()[-1] for line in moves.out.splitlines()) == {"n2": 2, "n3": 2}
+    assert [m["to"] for m in steellb("rebalance", "-o", "json", "-f", path).json["moves"]] == moves.out.split()[4::5]
     assert steellb("rebalance", "--apply", "-f", path).status == 2
 
 
@@ -59,7 +62,8 @@ class Recording(api_server.Handler):
         return is_valid
 
 
-def test_apply_writes_to_the_chosen_context(steellb, tmp_path):
+@pytest.mark.parametrize("words", [("rebalance", "--apply"), ("reserve", "--apply"), ("drain", "n1")], ids=lambda words: words[0])
+def test_writes_go_to_the_chosen_context(steellb, tmp_path, words):
     servers = {name: api_server.ApiServer(("127.0.0.1", 0)) for name in ("production", "staging")}
     for server in servers.values():
         server.methods, server.RequestHandlerClass = set(), Recording
@@ -75,9 +79,10 @@ def test_apply_writes_to_the_chosen_context(steellb, tmp_path):
         "current-context": "production", "users": [{"name": "u", "user": {}}],
         "clusters": [{"name": name, "cluster": {"server": f"http://127.0.0.1:{s.server_port}"}} for name, s in servers.items()],
         "contexts": [{"name": name, "context": {"cluster": name, "user": "u"}} for name in servers]}))
-    result = steellb("rebalance", "--apply", "--context=staging", "--kubeconfig", kubeconfig)
+    result = steellb(*words, "-o", "json", "--context=staging", "--kubeconfig", kubeconfig)
     for server in servers.values():
         server.shutdown()
         server.server_close()
     assert result.status == 0, result.err
-    assert {name: s.methods - {None} for name, s in servers.items()} == {"production": set(), "staging": {"GET", "PATCH"}}
+    assert f"changing the cluster at 127.0.0.1 port {servers['staging'].server_port} " in result.err and "kind" in result.json
+    assert not servers["production"].methods and "PATCH" in servers["staging"].methods

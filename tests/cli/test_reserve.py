@@ -57,5 +57,10 @@ def test_a_pool_that_keeps_nothing(steellb, write):
 def test_faults_and_bad_usage(steellb, write):
     broken = write("broken.yaml", pool("home", "192.0.2.0/33"))
     assert steellb("reserve", "-f", broken).status == 1
-    result = steellb("reserve", "-o", "json", "-f", broken)
-    assert result.status == 2 and "the output is YAML" in result.err
+    result = steellb("reserve", "--apply", "-f", broken)
+    assert result.status == 2 and "not of files" in result.err
+
+
+def test_json(steellb, write):
+    path = write("all.yaml", annotated("192.0.2.0/28", reserve="192.0.2.9=shop/old"), service("web"))
+    assert steellb("reserve", "-o", "json", "-f", path).json["items"] == list(yaml.safe_load_all(steellb("reserve", "-f", path).out))

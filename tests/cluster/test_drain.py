@@ -49,7 +49,7 @@ def test_sets_the_annotation_and_says_so(plane, admin):
                               (["--undo"], None, "is no longer drained"),
                               (["--undo"], None, "is no longer drained")):
         r = drain(NODE, *args, kubeconfig=plane.kubeconfig("admin"))
-        assert (r.returncode, r.stderr) == (0, ""), r
+        assert r.returncode == 0 and r.stderr.startswith("steellb drain: changing the cluster at ") and r.stderr.count("\n") == 1, r
         assert r.stdout.startswith(f"node {NODE} is ") and said in r.stdout and r.stdout.count("\n") == 1
         assert annotations(admin) == {**OTHERS, **({KEY: value} if value else {})}
     after = admin.get("Node", NODE)
@@ -105,7 +105,7 @@ def test_no_server(plane, tmp_path):
         free.bind(("127.0.0.1", 0))  # bound, but not listening
         r = drain(NODE, kubeconfig=elsewhere(plane, tmp_path, free.getsockname()[1]))
     assert (r.returncode, r.stdout) == (2, "") and f"node {NODE}: " in r.stderr and "refused" in r.stderr.lower(), r
-    assert r.stderr.count("\n") == 1, "it is said once"
+    assert r.stderr.count("\n") == 2, "it is said once, after the name of the cluster"
 
 
 def test_server_that_says_nothing(plane, tmp_path):

@@ -380,6 +380,17 @@ def test_a_viewer_plans_as_an_administrator(running, viewer):
         running.admin.delete("Service", "edge")
 
 
+def test_reserve_twice(running):
+    before = running.admin.get("IPAddressPool", "home", NAMESPACE)["spec"]
+    try:
+        for _ in range(2):
+            assert running.ask("reserve", "--apply").status == 0
+        after = running.admin.get("IPAddressPool", "home", NAMESPACE)
+        assert after["spec"] == before and after["metadata"]["annotations"]["steellb.io/reserve"] == f"{running.address('web')}=default/web"
+    finally:
+        running.admin.patch("IPAddressPool", "home", {"metadata": {"annotations": None}}, NAMESPACE)
+
+
 def test_flags_of_the_speakers(running):
     """The load balancer class is read from the arguments of the speaker Pods."""
     other = pod("speaker-other", "oak")
