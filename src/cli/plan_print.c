@@ -65,6 +65,19 @@ static void print_row(const struct term *t, enum term_style style, const char *l
     term_print(t, style, " %s\n", content);
 }
 
+/* Both kinds count as free, as in the status of the pool. */
+static void print_reserved(const struct term *t, const struct plan *e, const struct pool *p)
+{
+    struct ipam_reserved held = ipam_pool_reserved(e->ipam, p);
+
+    if (held.listed + held.kept > 0)
+        term_print(t, TERM_PLAIN, "    of the free ones, %zu reserved and %zu kept\n", held.listed,
+                   held.kept);
+    for (size_t i = 0; i < p->reserved_count; i++)
+        term_print(t, TERM_PLAIN, "    %s is reserved for %s\n", ip_format(p->reserved[i].ip).s,
+                   p->reserved[i].service);
+}
+
 static void print_pools(const struct term *t, const struct plan *e)
 {
     int width = 0;
@@ -85,6 +98,7 @@ static void print_pools(const struct term *t, const struct plan *e)
                    "  %-*s  IPv4 %" PRId64 " assigned, %" PRId64 " free;  IPv6 %" PRId64
                    " assigned, %" PRId64 " free\n",
                    width, p->name, c.assigned_v4, c.available_v4, c.assigned_v6, c.available_v6);
+        print_reserved(t, e, p);
     }
     term_print(t, TERM_PLAIN, "\n");
 }
@@ -165,7 +179,17 @@ static void print_notes(const struct term *t, const struct view *v)
     }
 }
 
-static void print_state(const struct term *t, const struct view *v)
+/* One node announces it by Layer 2 on all interfaces, and that is all. */
+static bool is_plain(const struct view *v, struct arena *a)
+{
+    bool all = false;
+
+    if (v->owner != NULL && v->route_count == 0)
+        (void)decide_l2_interfaces(v->l2, v->l2->candidates[0].node, a, &all);
+    return all;
+}
+
+static void print_state(const struct term *t, const struct view *v, bool with_owner)
 {
     CLEANUP(text_done) struct text line = {0};
 
@@ -183,6 +207,9 @@ static void print_state(const struct term *t, const struct view *v)
     term_print(t, TERM_GOOD, "  %s", text_str(&line));
     if (v->pool != NULL)
         term_print(t, TERM_PLAIN, "  pool %s", v->pool);
+    if (with_owner)
+        term_print(t, TERM_PLAIN, "  layer 2 from %s, %zu standby%s", v->owner,
+                   v->l2->eligible_count - 1, v->l2->eligible_count == 2 ? "" : "s");
     term_print(t, TERM_PLAIN, "\n");
     print_notes(t, v);
 }
@@ -192,9 +219,10 @@ static void print_service_text(const struct term *t, const struct input *in, siz
     CLEANUP(arena_freep) struct arena *scratch = arena_new();
     struct view v = view_of(in->plan, i, scratch);
     CLEANUP(text_done) struct text releases = {0};
+    bool is_one_line = is_plain(&v, scratch);
 
-    print_state(t, &v);
-    for (size_t k = 0; v.l2 != NULL && k < v.decided->addr_count; k++)
+    print_state(t, &v, is_one_line);
+    for (size_t k = 0; v.l2 != NULL && !is_one_line && k < v.decided->addr_count; k++)
         print_address(t, &v, v.decided->addrs[k], scratch);
     print_routes_text(t, &v, scratch);
     if (v.bgp != NULL && v.l2 == NULL && v.route_count == 0)

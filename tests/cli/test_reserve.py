@@ -64,3 +64,8 @@ def test_faults_and_bad_usage(steellb, write):
 def test_json(steellb, write):
     path = write("all.yaml", annotated("192.0.2.0/28", reserve="192.0.2.9=shop/old"), service("web"))
     assert steellb("reserve", "-o", "json", "-f", path).json["items"] == list(yaml.safe_load_all(steellb("reserve", "-f", path).out))
+
+
+def test_a_plan_shows_reservations(steellb, write):
+    out = steellb("plan", "-f", write("all.yaml", annotated("192.0.2.0/28", reserve="192.0.2.9=shop/old"))).out
+    assert "    of the free ones, 1 reserved and 0 kept\n    192.0.2.9 is reserved for shop/old\n" in out
