@@ -243,13 +243,23 @@ static bool may_take(int service, const struct service_facts *s, const struct ke
     return may_request(s, k) || !has_unused(&facts()->pools[k->pool], k->ip.family);
 }
 
+/* The Service that comes back meanwhile cannot have the address, and gets another. */
+static bool stops_sharing(int service, const struct service_facts *was, const struct kept *k)
+{
+    const struct service_facts *now = &facts()->services[service];
+
+    return was->object != NULL && now->object != NULL && ips_have(was->ips, was->ip_count, k->ip) &&
+           !services_may_share(now, &k->was);
+}
+
 /* An edit can overtake the write of a decision that has changed what is kept. */
 void kept_on_edit(int service, const struct service_facts *was)
 {
     for (size_t i = 0; i < state.count; i++) {
         struct kept *k = &state.all[i];
 
-        if (k->service == service ? !wants_back(k) : may_take(service, was, k))
+        if (k->service == service ? !wants_back(k)
+                                  : may_take(service, was, k) || stops_sharing(service, was, k))
             give_up(k);
     }
     state.edits[service]++;
@@ -309,13 +319,27 @@ static bool lacks_other_family(const struct kept *k)
     return false;
 }
 
+/* It is back in another pool, since another of its addresses is denied to it. */
+static bool has_left_pool(const struct kept *k)
+{
+    const struct service_facts *s = &facts()->services[k->service];
+
+    if (s->object == NULL || s->ip_count == 0 || pool_of_address(s->ips[0]) == k->pool)
+        return false;
+    for (size_t i = 0; i < k->was.ip_count; i++) {
+        if (!ip_eq(k->was.ips[i], k->ip) && is_denied(k, k->was.ips[i]))
+            return true;
+    }
+    return false;
+}
+
 /* Judged at rest, since an address that looks free may be on its way to a Service. That leaves no
  * trace if the Service is edited once more. */
 static void check_taken(struct kept *k)
 {
     for (int s = 0; s < SERVICES; s++)
         k->is_taken &= state.edits[s] < 2 || s == k->service;
-    if (k->is_taken && has_unused(&facts()->pools[k->pool], k->ip.family))
+    if (k->is_taken && !has_left_pool(k) && has_unused(&facts()->pools[k->pool], k->ip.family))
         verdict_fail("A3-kept", "%s is kept for s%d, and given away while another one is free",
                      ip_format(k->ip).s, k->service);
     k->is_taken = false;
