@@ -89,7 +89,7 @@ static const struct object *find_by_address(const struct plan *plan, struct ip i
         if (found != NULL)
             fprintf(stderr, "steellb explain: %s/%s has this address, too\n", o->meta.namespace,
                     o->meta.name);
-        found = found != NULL ? found : o;
+        found = found != NULL ? found : plan->allocations[i - o->service.part].service;
     }
     if (found == NULL)
         fprintf(stderr, "steellb explain: no Service has the address %s\n", ip_format(ip).s);

@@ -184,13 +184,14 @@ static struct probe_fsm probe_of(const json_t *answer, struct ip ip)
 }
 
 /* The worst of the ports. The speaker's finding is the evidence that a port has answered before. */
-static struct finding finding_of(const struct probing *p, size_t service, struct ip ip,
-                                 const json_t *answers)
+static struct witnessed finding_of(const struct probing *p, size_t service, struct ip ip,
+                                   const struct asker *asker, const json_t *answers)
 {
     const struct finding known =
         node_reports_find(p->sources.reports, plan_service_key(p->plan, service, p->arena), ip)
             .finding;
     struct finding worst = {.ip = ip};
+    unsigned hosts = 0;
     const json_t *answer;
     size_t i;
 
@@ -199,14 +200,15 @@ static struct finding finding_of(const struct probing *p, size_t service, struct
         const struct probe_fsm f = probe_of(answer, ip);
         const struct observation o = {
             .probe = &f,
-            .announcer = plan_owner(p->plan, service),
-            .is_routed = plan_owner(p->plan, service) == NULL,
+            .announcer = asker->announcer,
+            .is_routed = asker->announcer == NULL,
             .has_answered = known.cause == CAUSE_ACCEPTED ||
                             (known.port == f.question.port &&
                              (known.cause == CAUSE_SILENT || known.cause == CAUSE_REFUSED)),
         };
         CLEANUP(text_done) struct text text = {0};
 
+        hosts = diagnosis_owners(&o) > hosts ? diagnosis_owners(&o) : hosts;
         if (cause_severity(diagnose(&o)) <= cause_severity(worst.cause))
             continue;
         diagnosis_add_text(&text, &o);
@@ -216,20 +218,30 @@ static struct finding finding_of(const struct probing *p, size_t service, struct
         worst.port = f.question.port;
         worst.text = arena_strdup(p->arena, text_str(&text));
     }
-    return worst;
+    if (hosts > 1 && asker->has_two_owners && cause_outcome(worst.cause) != OUTCOME_FAILS) {
+        worst.cause = CAUSE_GOSSIP;
+        worst.text = arena_printf(
+            p->arena,
+            "several nodes announce %s and answer for it; see whether the port of gossip is open between them",
+            ip_format(ip).s);
+    }
+    return (struct witnessed){.finding = worst, .node = asker->node, .hosts = hosts};
 }
 
 /* Returns 0, or -errno if the probe could not run. */
-static int probe_from(struct probing *p, const struct object *pod, size_t service, struct ip ip,
+static int probe_from(struct probing *p, const struct asker *asker, size_t service, struct ip ip,
                       struct err *err)
 {
     const char *words[DECIDE_PORTS_MAX + 2] = {"probe", "--output=json"};
     uint16_t ports[DECIDE_PORTS_MAX] = {0};
     size_t count = decide_asked_ports(ports, &p->plan->services[service].service->service);
     CLEANUP(text_done) struct text output = {0};
+    const struct object *pod = pod_exec_find(p->plan->store, asker->node);
     json_t *answers;
     int r;
 
+    if (pod == NULL)
+        return err_set(err, -ENOENT, "its Pod is not known");
     count += count == 0;
     for (size_t i = 0; i < count; i++)
         words[2 + i] = target(ip, ports[i], p->arena);
@@ -238,8 +250,7 @@ static int probe_from(struct probing *p, const struct object *pod, size_t servic
         return r;
     answers = json_loadb(output.chars, output.len, 0, NULL);
     if (json_array_size(answers) > 0)
-        p->results[p->sources.probed_count++] = (struct witnessed){
-            .finding = finding_of(p, service, ip, answers), .node = pod->pod.node};
+        p->results[p->sources.probed_count++] = finding_of(p, service, ip, asker, answers);
     else
         r = err_set(err, -EBADMSG, "unexpected output");
     json_decref(answers);
@@ -249,15 +260,13 @@ static int probe_from(struct probing *p, const struct object *pod, size_t servic
 static void probe_part(struct probing *p, size_t service)
 {
     const struct decide_service *s = &p->plan->services[service];
-    const char *why_not, *node = plan_asker(p->plan, service, &why_not);
-    const struct object *pod = node != NULL ? pod_exec_find(p->plan->store, node) : NULL;
 
-    if (node != NULL && pod == NULL)
-        p->sources.not_probed = "its Pod is not known";
-    for (size_t i = 0; pod != NULL && i < s->addr_count && i < ADDRESSES_OF_PART; i++) {
+    for (size_t i = 0; i < s->addr_count && i < ADDRESSES_OF_PART; i++) {
+        const struct asker asker =
+            plan_asker(p->plan, p->sources.reports, service, s->addrs[i], p->arena);
         CLEANUP(err_done) struct err err = {0};
 
-        if (probe_from(p, pod, service, s->addrs[i], &err) < 0)
+        if (asker.node != NULL && probe_from(p, &asker, service, s->addrs[i], &err) < 0)
             p->sources.not_probed =
                 arena_printf(p->arena, "no probe could be started there: %s", err_text(&err));
     }

@@ -281,14 +281,6 @@ struct gathering {
     size_t answered, stood_in;
 };
 
-static bool is_of(const json_t *change, const char *service)
-{
-    const char *own = word(change, "service");
-
-    return service == NULL || str_eq(own, service) ||
-           (several_len(own) == strlen(service) && strncmp(own, service, strlen(service)) == 0);
-}
-
 static bool take_reported(struct gathering *g, const char *node)
 {
     for (size_t i = 0; i < g->reports.count; i++) {
@@ -301,7 +293,8 @@ static bool take_reported(struct gathering *g, const char *node)
         changes = json_loads(r->report.history, 0, NULL);
         json_array_foreach(changes, k, change)
         {
-            if (json_is_object(change) && is_of(change, g->service))
+            if (json_is_object(change) &&
+                (g->service == NULL || several_is_of(word(change, "service"), g->service)))
                 json_array_append(g->all, change);
         }
         json_decref(changes);

@@ -409,7 +409,7 @@ static json_t *condition_json(const struct condition *c)
 {
     return json_pack("{s:s, s:s, s:s, s:s, s:s}", "type", c->type, "status", c->status, "reason",
                      c->reason, "message", c->message, "lastTransitionTime",
-                     kube_time_format(c->changed_ns > 0 ? c->changed_ns : kube_time_now()).s);
+                     kube_time_format(c->changed_ns).s);
 }
 
 /* The report has the field manager of the other condition, so that a successor which knows no
@@ -421,7 +421,8 @@ static void apply_conditions(struct config_state *s, const struct configuration_
     struct condition own = {.type = roles[s->of].condition,
                             .status = s->fault == NULL ? "True" : "False",
                             .reason = s->fault == NULL ? "Reconciled" : "ConfigurationError",
-                            .message = message};
+                            .message = message,
+                            .changed_ns = kube_time_now()};
 
     for (size_t i = 0; i < have->condition_count; i++) {
         if (str_eq(have->conditions[i].type, own.type) && is_condition_right(s, have))
@@ -429,9 +430,9 @@ static void apply_conditions(struct config_state *s, const struct configuration_
     }
     json_array_append_new(list, condition_json(&own));
     if (s->report != NULL)
-        json_array_append_new(list,
-                              condition_json(&(struct condition){SPEAKER_REPORT_CONDITION, "True",
-                                                                 "Reported", s->report, 0}));
+        json_array_append_new(
+            list, condition_json(&(struct condition){SPEAKER_REPORT_CONDITION, "True", "Reported",
+                                                     s->report, own.changed_ns}));
     json_object_set_new(object, "status", json_pack("{s:o}", "conditions", list));
     kube_writer_apply_status(s->cluster->writer, OBJ_CONFIGURATION_STATE, s->cluster->namespace,
                              s->name, roles[s->of].field_manager, object, on_written, s);

@@ -174,3 +174,10 @@ struct object **several_parts(const struct object *o, size_t count, struct arena
         shared->of[i] = addresses_of(&parts[i]->service, a);
     return parts;
 }
+
+bool several_is_of(const char *name, const char *service)
+{
+    size_t len = strlen(service);
+
+    return strncmp(name, service, len) == 0 && (name[len] == '\0' || several_len(name) == len);
+}

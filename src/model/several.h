@@ -49,6 +49,7 @@ struct object **several_parts(const struct object *service, size_t count, struct
 const char *several_service(const struct object *o);
 /* The name of a part other than the first: "web#2". */
 const char *several_name(const char *service, size_t part, struct arena *a);
+bool several_is_of(const char *name, const char *service); /* the same, or that of a part of it */
 /* Parse a part's name or "namespace/name": the length without "#2", and the index of the part. */
 size_t several_len(const char *name);
 size_t several_part(const char *name);

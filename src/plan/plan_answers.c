@@ -5,7 +5,7 @@
 #include "decide/decide_asker.h"
 #include "model/several.h"
 
-const char *plan_asker(const struct plan *e, size_t service, const char **ret_why_not)
+static const char *planned_asker(const struct plan *e, size_t service, const char **ret_why_not)
 {
     struct decide_askers askers;
 
@@ -31,6 +31,31 @@ const char *plan_service_key(const struct plan *e, size_t service, struct arena 
     return arena_printf(a, "%s/%s", o->meta.namespace, several_service(o));
 }
 
+struct asker plan_asker(const struct plan *e, const struct node_reports *reports, size_t service,
+                        struct ip ip, struct arena *a)
+{
+    const struct object *o = e->allocations[service].service;
+    const struct meta whole = {.namespace = o->meta.namespace, .name = several_service(o)};
+    const struct string_list owners = reported_nodes(e->store, OBJ_SERVICE_L2_STATUS, &whole, a);
+    const struct witnessed known = node_reports_find(reports, plan_service_key(e, service, a), ip);
+    bool is_whole = o->service.several == NULL; /* else `owners` are those of all its addresses */
+    struct asker found = {.has_two_owners = is_whole && owners.count > 1};
+
+    found.node = planned_asker(e, service, &found.why_not);
+    if (found.node == NULL)
+        return found;
+    found.announcer = is_whole && owners.count == 1 ? owners.items[0] : plan_owner(e, service);
+    if (known.node != NULL && known.finding.cause != CAUSE_HELD)
+        found.node = known.node;
+    if (is_whole ? string_list_has(&owners, found.node)
+                 : known.node == NULL && owners.count > 0 && found.announcer != NULL &&
+                       !string_list_has(&owners, found.announcer)) {
+        found.node = NULL;
+        found.why_not = "it has moved, and no other speaker has a result for it yet";
+    }
+    return found;
+}
+
 /* A probe of this moment comes first, but only the speaker can tell hosts apart and name them. */
 static struct witnessed best_of(const struct answer_sources *from, const char *service,
                                 struct ip ip)
@@ -38,12 +63,15 @@ static struct witnessed best_of(const struct answer_sources *from, const char *s
     struct witnessed reported = node_reports_find(from->reports, service, ip);
     enum cause known = reported.finding.cause;
 
-    for (size_t i = 0; i < from->probed_count && !cause_is_conflict(known); i++) {
+    for (size_t i = 0; i < from->probed_count && known != CAUSE_STRANGER && known != CAUSE_HELD;
+         i++) {
         struct witnessed now = from->probed[i];
         enum cause cause = now.finding.cause;
 
         if (!ip_eq(now.finding.ip, ip) || (cause == CAUSE_RETURNED && known != CAUSE_NOT_PROBED))
             continue;
+        if (cause_is_conflict(known) && now.hosts != 1)
+            break;
         if (cause == known && now.finding.port == reported.finding.port &&
             *reported.finding.text != '\0')
             now.finding.text = reported.finding.text;
@@ -86,16 +114,16 @@ static void add_step(struct plan_steps *h, const struct witnessed *w, int64_t no
     plan_step_add(h, "answer", marks[cause_outcome(f->cause)], "%s", text_str(&t));
 }
 
-static const char *why_not_asked(const struct plan *e, size_t service,
+static const char *why_not_asked(const struct plan *e, size_t service, struct ip ip,
                                  const struct answer_sources *from, struct arena *a)
 {
-    const char *why, *node = plan_asker(e, service, &why);
-    const char *state = "has no report";
+    const struct asker asker = plan_asker(e, from->reports, service, ip, a);
+    const char *node = asker.node, *state = "has no report";
 
     if (node == NULL)
-        return why;
+        return asker.why_not;
     for (size_t i = 0; i < from->reports->count; i++) {
-        if (str_eq(from->reports->items[i].node, node))
+        if (str_eq(from->reports->items[i].node, node) && i < from->reports->whole_count)
             state = from->reports->items[i].report.probe_interval_ms > 0
                         ? "reports no result for it yet"
                         : "does not probe (--probe-interval)";
@@ -156,7 +184,8 @@ void plan_explain_answers(struct plan_steps *h, const struct plan *e,
                 add_step(h, &w, from->now_s);
             else
                 plan_step_add(h, "answer", MARK_UNKNOWN, "%s was not asked: %s",
-                              ip_format(v->addrs[k]).s, why_not_asked(e, i, from, h->arena));
+                              ip_format(v->addrs[k]).s,
+                              why_not_asked(e, i, v->addrs[k], from, h->arena));
             w.finding.service = key;
             if (worst.finding.service == NULL ||
                 doubt_of(w.finding.cause) > doubt_of(worst.finding.cause))

@@ -17,7 +17,15 @@ struct answer_sources {
 void plan_explain_answers(struct plan_steps *h, const struct plan *e,
                           const struct answer_sources *from);
 
-/* The node that probes a Service or one of its parts; NULL with the reason in *ret_why_not. */
-const char *plan_asker(const struct plan *e, size_t service, const char **ret_why_not);
+struct asker {
+    const char *node;      /* from which an address can be probed; NULL: none */
+    const char *why_not;   /* in that case */
+    const char *announcer; /* by Layer 2, or NULL */
+    bool has_two_owners;   /* several nodes report that they announce it by Layer 2 */
+};
+
+/* Speakers know of failures before the objects do, so their reports come before the plan. */
+struct asker plan_asker(const struct plan *e, const struct node_reports *reports, size_t service,
+                        struct ip ip, struct arena *a);
 /* "namespace/name", also for a part. */
 const char *plan_service_key(const struct plan *e, size_t service, struct arena *a);

@@ -277,38 +277,6 @@ static void check_findings(struct cluster_status *s, const struct plan *e)
     }
 }
 
-static bool has_report(const struct cluster_status *s, const char *node)
-{
-    for (size_t i = 0; i < s->reports.count; i++) {
-        if (str_eq(s->reports.items[i].node, node))
-            return true;
-    }
-    return false;
-}
-
-/* Speakers of earlier releases only list the addresses that did not answer. */
-static void check_answers(struct cluster_status *s, const struct plan *e)
-{
-    struct object_list states = store_list(e->store, OBJ_CONFIGURATION_STATE);
-
-    for (size_t i = 0; i < states.count; i++) {
-        const struct meta *m = &states.items[i]->meta;
-        const char *node = label_find(&m->labels, "metallb.io/node-name");
-        const char *line = label_find(&m->annotations, DECIDE_SILENT_ANNOTATION);
-
-        while (node != NULL && !has_report(s, node) && line != NULL && *line != '\0') {
-            size_t len = strcspn(line, "\n");
-
-            if (has_address(e, line, len))
-                problem_add(s,
-                            "%.*s does not answer %s; the Events of the Service name the part that "
-                            "fails",
-                            (int)len, line, node);
-            line += len + (line[len] == '\n');
-        }
-    }
-}
-
 /* A pool outside of the nodes' networks is a note, not a problem: a router may forward its traffic
  * to the nodes. */
 static void add_advice(void *arg, enum object_kind kind, const char *name, const char *text)
@@ -336,7 +304,6 @@ static void find_problems(struct cluster_status *s, const struct plan *e)
     check_configuration(s, e);
     check_services(s, e);
     check_findings(s, e);
-    check_answers(s, e);
     if (e->cfg != NULL)
         decide_advise(&e->world, add_advice, s);
     for (size_t i = 0; i < e->read_warnings; i++) {
@@ -404,8 +371,7 @@ static void add_state(struct node_status *s, const struct configuration_state *s
 {
     s->configuration = state->result;
     for (size_t i = 0; i < state->condition_count; i++) {
-        if (state->conditions[i].changed_ns > s->configured_ns &&
-            !str_eq(state->conditions[i].type, SPEAKER_REPORT_CONDITION))
+        if (state->conditions[i].changed_ns > s->configured_ns)
             s->configured_ns = state->conditions[i].changed_ns;
     }
 }

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "decide/decide.h"
 #include "model/selector.h"
+#include "model/several.h"
 #include "plan/plan_reports.h"
 #include "plan/releases.h"
 
@@ -421,7 +422,9 @@ static void explain_unassigned(struct plan_steps *h, const struct object *servic
 static void explain_reports(struct plan_steps *h, const struct view *v)
 {
     const struct plan *e = v->plan;
-    const struct meta *m = &v->service->meta;
+    const struct meta whole = {.namespace = v->service->meta.namespace,
+                               .name = several_service(v->service)};
+    const struct meta *m = &whole; /* speakers report the Service, not its parts */
     struct comparison l2, bgp;
 
     if (e->is_listed[OBJ_SERVICE] && v->service->service.ingress_count == 0) {
@@ -430,7 +433,7 @@ static void explain_reports(struct plan_steps *h, const struct view *v)
         return;
     }
     l2 = compare(e, OBJ_SERVICE_L2_STATUS, "by Layer 2", m,
-                 owners_of(v, (size_t)h->service, h->arena), h->arena);
+                 owners_of(v, (size_t)h->service - v->service->service.part, h->arena), h->arena);
     bgp = compare(e, OBJ_SERVICE_BGP_STATUS, "by BGP", m, routers_of(v, h->arena), h->arena);
     add_report_steps(h, &l2);
     add_report_steps(h, &bgp);
@@ -728,8 +731,10 @@ static void explain_candidates(struct plan_steps *h, const struct view *v)
         l2_candidate_text(&sentence, &v->plan->world, v->decided, c);
         plan_step_add(h, "node", mark_lost, "%s may not announce by Layer 2 (%s): %s", name,
                       l2_reason_name(c->reason), text_str(&sentence));
-        /* The same for all nodes, and reported for the endpoints. */
-        if (c->reason == L2_NO_ENDPOINT)
+        if (c->reason == L2_NO_LOCAL_ENDPOINT && v->is_announced)
+            h->items[h->count - 1].shown = STEP_DETAIL;
+        else if (c->reason ==
+                 L2_NO_ENDPOINT) /* the same for all nodes, and reported for the endpoints */
             h->items[h->count - 1].shown = STEP_IMPLIED;
     }
     explain_other_nodes(h, v->l2);

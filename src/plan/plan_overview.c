@@ -68,7 +68,7 @@ static struct overview_line gossip_line(const struct plan *e, const struct node_
     const char *image;
     size_t speakers = count_ready(e, "speaker", &image), gossips = 0, lacking = 0;
 
-    for (size_t i = 0; i < reports->count; i++) {
+    for (size_t i = 0; i < reports->whole_count; i++) {
         struct string_list nodes = unreached_by(e, &reports->items[i], a);
 
         gossips += reports->items[i].report.has_gossip;
@@ -83,10 +83,11 @@ static struct overview_line gossip_line(const struct plan *e, const struct node_
     if (lacking > 0)
         text_add(&t, ": if those nodes run, several may announce one address; open the port of "
                      "gossip (7946 by default, TCP and UDP) between the nodes");
-    else if (reports->count < speakers || reports->count == 0)
-        text_printf(&t, "not known: %zu of %zu speakers report it", reports->count, speakers);
-    else if (gossips < reports->count)
-        text_printf(&t, "off on %zu of %zu speakers", reports->count - gossips, reports->count);
+    else if (reports->whole_count < speakers || reports->whole_count == 0)
+        text_printf(&t, "not known: %zu of %zu speakers report it", reports->whole_count, speakers);
+    else if (gossips < reports->whole_count)
+        text_printf(&t, "off on %zu of %zu speakers", reports->whole_count - gossips,
+                    reports->whole_count);
     else
         text_add(&t, "all speakers see each other");
     return (struct overview_line){"gossip", arena_strdup(a, text_str(&t)), lacking > 0};
@@ -94,9 +95,10 @@ static struct overview_line gossip_line(const struct plan *e, const struct node_
 
 static const char *fast_text(const struct node_reports *reports, struct arena *a)
 {
-    const char *text = reports->count > 0 ? "off" : "not known";
+    const char *text = reports->whole_count > 0 ? "off" : "not known";
 
-    for (const struct node_report *r = reports->items; r < reports->items + reports->count; r++) {
+    for (const struct node_report *r = reports->items; r < reports->items + reports->whole_count;
+         r++) {
         if (!str_empty(r->report.fast_obstacle))
             return arena_printf(a, "not in effect on %s: %s", r->node, r->report.fast_obstacle);
         if (r->report.fast_obstacle != NULL)

@@ -73,6 +73,42 @@ static bool runs(struct store *s, const char *node, const char *uid)
     return pods.count == 0;
 }
 
+/* The annotation has a line "NAMESPACE/NAME ADDRESS" for each address that does not answer. */
+static struct speaker_report read_silent(const char *text, struct arena *a)
+{
+    struct finding *all = arena_calloc(a, strlen(text) / sizeof("a/b ::") + 1, sizeof(*all));
+    struct speaker_report r = {.pod_uid = "", .findings = all};
+
+    for (size_t len; *text != '\0'; text += len + (text[len] == '\n')) {
+        char *line = arena_strndup(a, text, len = strcspn(text, "\n")), *blank = strchr(line, ' ');
+        struct finding f = {.service = line, .cause = CAUSE_SILENT};
+
+        if (blank == NULL || blank - line < 3 || !ip_parse(&f.ip, blank + 1))
+            continue;
+        *blank = '\0';
+        f.text = arena_printf(
+            a,
+            "a speaker of an earlier release gets no answer from %s; its Event names the part that fails",
+            blank + 1);
+        all[r.finding_count++] = f;
+    }
+    return r;
+}
+
+static void add_earlier(struct node_reports *all, struct store *s, const struct meta *state,
+                        struct arena *a)
+{
+    const char *node = label_find(&state->labels, "metallb.io/node-name");
+    const char *silent = label_find(&state->annotations, DECIDE_SILENT_ANNOTATION);
+
+    for (size_t i = 0; i < all->whole_count; i++) {
+        if (str_eq(all->items[i].node, node))
+            return;
+    }
+    if (node != NULL && silent != NULL && runs(s, node, ""))
+        all->items[all->count++] = (struct node_report){node, read_silent(silent, a)};
+}
+
 struct node_reports node_reports_read(struct store *s, struct arena *a)
 {
     struct object_list states = store_list(s, OBJ_CONFIGURATION_STATE);
@@ -91,6 +127,9 @@ struct node_reports node_reports_read(struct store *s, struct arena *a)
                      speaker_report_decode(&r->report, state->conditions[k].message, a) &&
                      runs(s, r->node, r->report.pod_uid);
     }
+    all.whole_count = all.count;
+    for (size_t i = 0; i < states.count; i++)
+        add_earlier(&all, s, &states.items[i]->meta, a);
     return all;
 }
 
@@ -112,7 +151,7 @@ struct witnessed node_reports_find(const struct node_reports *r, const char *ser
 
             if (ip_eq(f->ip, ip) && str_eq(f->service, service) &&
                 says_more(f->cause, found.finding.cause))
-                found = (struct witnessed){*f, n->node, n->report.probe_interval_ms};
+                found = (struct witnessed){*f, n->node, n->report.probe_interval_ms, 0};
         }
     }
     return found;

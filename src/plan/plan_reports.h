@@ -29,10 +29,11 @@ struct node_report {
 
 struct node_reports {
     struct node_report *items;
+    size_t whole_count; /* the others are of earlier releases, and only list failures */
     size_t count;
 };
 
-/* Speakers of MetalLB and of earlier releases have none. Borrows from the store. */
+/* Speakers of MetalLB have none. Borrows from the store. */
 struct node_reports node_reports_read(struct store *s, struct arena *a);
 
 /* A finding and the speaker that has it. */
@@ -40,6 +41,7 @@ struct witnessed {
     struct finding finding;
     const char *node;
     int64_t interval_ms; /* of that speaker's probes; 0: the finding is of this moment */
+    unsigned hosts;      /* that have answered a probe of this moment by ARP or NDP */
 };
 
 /* The finding that says most; CAUSE_NOT_PROBED if there is none. `service`: "namespace/name". */

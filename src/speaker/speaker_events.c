@@ -294,6 +294,7 @@ void service_note_missing(struct speaker *sp, struct speaker_service *s, const c
 
 static void report(struct speaker *sp, struct speaker_service *s)
 {
+    const struct membership *m = announcer_membership(sp->announcer);
     CLEANUP(xfreep) char *missing = NULL;
 
     if (s->missing_hash == 0 || s->record == NULL)
@@ -304,8 +305,15 @@ static void report(struct speaker *sp, struct speaker_service *s)
     s->missing_hash = hash_text(HASH_START, missing); /* an evaluation may be still to come */
     log_warn("no node announces the service", F_S("event", "notAnnounced"), F_S("service", s->key),
              F_S("reason", missing));
-    tell_service(sp, s, KUBE_EVENT_WARNING, "notAnnounced",
-                 xasprintf("no node announces the addresses: %s", missing));
+    if (m != NULL && membership_may_be_cut_off(m)) /* then others may well announce it */
+        tell_service(
+            sp, s, KUBE_EVENT_NORMAL, "notAnnounced",
+            xasprintf(
+                "as seen by node \"%s\", which has lost the other speakers, no node announces the addresses: %s",
+                sp->options->node, missing));
+    else
+        tell_service(sp, s, KUBE_EVENT_WARNING, "notAnnounced",
+                     xasprintf("no node announces the addresses: %s", missing));
 }
 
 static void on_report_timer(evutil_socket_t fd, short what, void *arg)

@@ -258,9 +258,22 @@ def test_nothing_is_written_at_rest(lab):
     until(rests, PATIENCE, "the reports rest")
 
 
+def test_after_a_failover(lab):
+    """The objects do not show a link that is down. The node that has taken over cannot probe its own address."""
+    owner = natural_owner(address_of("plain-v4"), NODES)
+    lab.net.run("lan", "ip", "link", "set", owner, "down")
+    try:
+        lab.until_verdict("viewer", "plain-v4", f"(should be {owner}), and answers")
+        assert lab.until_verdict("admin", "plain-v4", ", and answers").returncode == 0
+    finally:
+        lab.net.run("lan", "ip", "link", "set", owner, "up")
+    lab.until_verdict("viewer", "plain-v4", f"by {owner} on Layer 2, and answers")
+
+
 def test_a_closed_gossip_port(lab):
     lab.net.run("oak", "nft", "table inet closed { chain i { type filter hook input priority 0; "
                               "meta l4proto { tcp, udp } th dport 7946 drop; meta l4proto { tcp, udp } th sport 7946 drop; }; }")
     until(lambda: "gossip fails from" in lab.ask("viewer", "status").stdout, PATIENCE, "status names the gossip", step=1)
     name = next(n for n in ("plain-v4", "two-ports-v4", "udp-v4", "local-v4") if natural_owner(address_of(n), NODES) != "oak")
     lab.until_verdict("viewer", name, "open port 7946")
+    assert lab.ask("admin", "explain", f"default/{name}").returncode == 1

@@ -51,6 +51,8 @@ def test_each_on_another_node(cluster, speakers):
         return "default/web is announced" in explained and "should" not in explained
     until(is_explained, PATIENCE, "explain expects what the speakers report")
     assert "both report" not in ask("status")
+    for name in (had[1], "default/web#2"):
+        assert "is announced" in ask("explain", name) and "should" not in ask("explain", name)
     speakers.stop("oak")
     for ip in had:
         speakers.until_owned(ip, "elm")
