@@ -5,6 +5,7 @@
 #include "model/json_text.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 /* Bytes of SPEAKER_REPORT_MAX for each list; the rest is for the other keys. */
 enum { UNREACHED_ROOM = 2000, FINDINGS_ROOM = 18000, HISTORY_ROOM = 11000, OBSTACLE_MAX = 250 };
@@ -136,4 +137,25 @@ bool speaker_report_decode(struct speaker_report *ret, const char *text, struct 
     decode_lists(ret, o, a);
     json_decref(o);
     return is_report;
+}
+
+struct speaker_report speaker_report_of_silent(const char *text, struct arena *a)
+{
+    struct finding *all = arena_calloc(a, strlen(text) / sizeof("a/b ::") + 1, sizeof(*all));
+    struct speaker_report r = {.pod_uid = "", .findings = all};
+
+    for (size_t len; *text != '\0'; text += len + (text[len] == '\n')) {
+        char *line = arena_strndup(a, text, len = strcspn(text, "\n")), *blank = strchr(line, ' ');
+        struct finding f = {.service = line, .cause = CAUSE_SILENT};
+
+        if (blank == NULL || blank - line < 3 || !ip_parse(&f.ip, blank + 1))
+            continue;
+        *blank = '\0';
+        f.text = arena_printf(
+            a,
+            "a speaker of an earlier release gets no answer from %s; its Event names the part that fails",
+            blank + 1);
+        all[r.finding_count++] = f;
+    }
+    return r;
 }

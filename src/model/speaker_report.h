@@ -36,3 +36,6 @@ struct speaker_report {
 /* Leaves out the last findings and the oldest changes if they do not fit. The caller frees it. */
 char *speaker_report_encode(const struct speaker_report *r);
 bool speaker_report_decode(struct speaker_report *ret, const char *text, struct arena *a);
+/* Speakers of earlier releases only have the annotation steellb.io/silent, with a line
+ * "NAMESPACE/NAME ADDRESS" for each address that does not answer. Other lines are skipped. */
+struct speaker_report speaker_report_of_silent(const char *text, struct arena *a);

@@ -73,28 +73,6 @@ static bool runs(struct store *s, const char *node, const char *uid)
     return pods.count == 0;
 }
 
-/* The annotation has a line "NAMESPACE/NAME ADDRESS" for each address that does not answer. */
-static struct speaker_report read_silent(const char *text, struct arena *a)
-{
-    struct finding *all = arena_calloc(a, strlen(text) / sizeof("a/b ::") + 1, sizeof(*all));
-    struct speaker_report r = {.pod_uid = "", .findings = all};
-
-    for (size_t len; *text != '\0'; text += len + (text[len] == '\n')) {
-        char *line = arena_strndup(a, text, len = strcspn(text, "\n")), *blank = strchr(line, ' ');
-        struct finding f = {.service = line, .cause = CAUSE_SILENT};
-
-        if (blank == NULL || blank - line < 3 || !ip_parse(&f.ip, blank + 1))
-            continue;
-        *blank = '\0';
-        f.text = arena_printf(
-            a,
-            "a speaker of an earlier release gets no answer from %s; its Event names the part that fails",
-            blank + 1);
-        all[r.finding_count++] = f;
-    }
-    return r;
-}
-
 static void add_earlier(struct node_reports *all, struct store *s, const struct meta *state,
                         struct arena *a)
 {
@@ -106,7 +84,7 @@ static void add_earlier(struct node_reports *all, struct store *s, const struct 
             return;
     }
     if (node != NULL && silent != NULL && runs(s, node, ""))
-        all->items[all->count++] = (struct node_report){node, read_silent(silent, a)};
+        all->items[all->count++] = (struct node_report){node, speaker_report_of_silent(silent, a)};
 }
 
 struct node_reports node_reports_read(struct store *s, struct arena *a)

@@ -11,10 +11,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     CLEANUP(xfreep) char *text = NULL;
+    const char *input = arena_strndup(a, (const char *)bytes, len);
     struct speaker_report r, again;
 
-    if (!speaker_report_decode(&r, arena_strndup(a, (const char *)bytes, len), a))
-        return 0;
+    if (!speaker_report_decode(&r, input, a))
+        r = speaker_report_of_silent(input, a);
     r.pod_uid = "uid";
     text = speaker_report_encode(&r);
     if (strlen(text) > SPEAKER_REPORT_MAX || !speaker_report_decode(&again, text, a) ||
