@@ -392,7 +392,6 @@ static void view(const struct scheduled *scheduled, answer_view_fn fn, void *arg
                     .cause = scheduled->cause,
                     .text = w->text != NULL ? w->text : "",
                     .since_s = w->since_s},
-        .has_answered = (w->answered >> w->port & 1) != 0,
         .result = w->result,
         .is_routed = w->is_routed,
         .owners = w->owners,

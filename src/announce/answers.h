@@ -69,7 +69,6 @@ void answers_put(struct answers *a, struct watched **of, const void *holder,
 struct answer_view {
     const void *holder;
     struct finding finding; /* without `service`; `text` is "" if it answers */
-    bool has_answered;      /* the port of the finding, at any time */
     enum probe_result result;
     unsigned owners; /* diagnosis_owners of the last probe */
     bool is_routed;

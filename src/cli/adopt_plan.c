@@ -771,19 +771,10 @@ static const struct ip *addresses_now(const struct service *s, struct arena *a, 
     return list;
 }
 
-static bool holds(const struct adopt_service *s, struct ip address)
-{
-    for (size_t i = 0; i < s->then_count; i++) {
-        if (ip_eq(s->then[i], address))
-            return true;
-    }
-    return false;
-}
-
 static bool loses_address(const struct adopt_service *s)
 {
     for (size_t i = 0; i < s->now_count; i++) {
-        if (!holds(s, s->now[i]))
+        if (!ips_have(s->then, s->then_count, s->now[i]))
             return true;
     }
     return false;

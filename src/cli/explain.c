@@ -67,15 +67,6 @@ static const struct object *find_named(const struct input *in, const char *names
     return service != NULL || part < 0 ? service : in->plan->allocations[part].service;
 }
 
-static bool has_address(const struct ipam_service *s, struct ip ip)
-{
-    for (size_t i = 0; i < s->verdict.addr_count; i++) {
-        if (ip_eq(s->verdict.addrs[i], ip))
-            return true;
-    }
-    return false;
-}
-
 /* Of Services that share the address, the first; the others are named on stderr. */
 static const struct object *find_by_address(const struct plan *plan, struct ip ip)
 {
@@ -83,8 +74,9 @@ static const struct object *find_by_address(const struct plan *plan, struct ip i
 
     for (size_t i = 0; i < plan->count; i++) {
         const struct object *o = plan->allocations[i].service;
+        const struct ipam_verdict *v = &plan->allocations[i].verdict;
 
-        if (!has_address(&plan->allocations[i], ip))
+        if (!ips_have(v->addrs, v->addr_count, ip))
             continue;
         if (found != NULL)
             fprintf(stderr, "steellb explain: %s/%s has this address, too\n", o->meta.namespace,

@@ -6,6 +6,7 @@
 #include "cli/pod_exec.h"
 #include "cli/status_speaker.h"
 #include "decide/decide_asker.h"
+#include "model/json_text.h"
 #include "model/several.h"
 #include "plan/plan_answers.h"
 #include "probe/diagnosis.h"
@@ -150,13 +151,6 @@ static const char *target(struct ip ip, uint16_t port, struct arena *a)
     return arena_printf(a, "%s:%u", ip_format_host(ip).s, port);
 }
 
-static const char *word(const json_t *answer, const char *key)
-{
-    const char *s = json_string_value(json_object_get(answer, key));
-
-    return s != NULL ? s : "";
-}
-
 /* Reads an element of the output of `steellb probe`. Earlier releases do not give `via`. */
 static struct probe_fsm probe_of(const json_t *answer, struct ip ip)
 {
@@ -165,11 +159,11 @@ static struct probe_fsm probe_of(const json_t *answer, struct ip ip)
     size_t i;
 
     f.question.port = (uint16_t)json_integer_value(json_object_get(answer, "port"));
-    if (!ip_parse(&f.question.via, word(answer, "via")))
+    if (!ip_parse(&f.question.via, json_member_text(answer, "via")))
         f.question.via = ip;
     f.took_ns = (int64_t)(json_number_value(json_object_get(answer, "milliseconds")) * 1e6);
     for (i = 0; i < PROBE_RESULTS; i++) {
-        if (str_eq(probe_result_name((enum probe_result)i), word(answer, "result")))
+        if (str_eq(probe_result_name((enum probe_result)i), json_member_text(answer, "result")))
             f.result = (enum probe_result)i;
     }
     json_array_foreach(json_object_get(answer, "stations"), i, station)

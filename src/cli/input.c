@@ -489,7 +489,8 @@ NODISCARD static int read_all(struct cluster_reading *r, const char *namespace)
     code = finish_round(r);
     if (code < 0)
         return code;
-    add_part(r, OBJ_CONFIG_MAP, namespace); /* whether these two matter shows in the others */
+    /* These come last, since note_forbidden needs the pools and Services to judge a refusal. */
+    add_part(r, OBJ_CONFIG_MAP, namespace);
     add_part(r, OBJ_GATEWAY, "");
     return finish_round(r);
 }

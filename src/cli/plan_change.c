@@ -97,7 +97,7 @@ static json_t *requests_json(const struct unrendered_diff *d)
     return array;
 }
 
-/* Those that are the same as before matter only if the configuration is not. */
+/* Lists the unrendered objects that have changed, and all of them if the configuration has. */
 static json_t *unseen_json(const struct diff *d)
 {
     json_t *array = report_json_strings(&d->unrendered.changed);

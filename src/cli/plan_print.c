@@ -65,7 +65,7 @@ static void print_row(const struct term *t, enum term_style style, const char *l
     term_print(t, style, " %s\n", content);
 }
 
-/* Both kinds count as free, as in the status of the pool. */
+/* Reserved and kept addresses are among the free ones, as in the status of the pool. */
 static void print_reserved(const struct term *t, const struct plan *e, const struct pool *p)
 {
     struct ipam_reserved held = ipam_pool_reserved(e->ipam, p);

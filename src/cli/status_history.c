@@ -6,6 +6,7 @@
 #include "cli/pod_exec.h"
 #include "cli/print.h"
 #include "decide/decide.h"
+#include "model/json_text.h"
 #include "model/several.h"
 #include "plan/plan_reports.h"
 
@@ -15,13 +16,6 @@
 
 /* Maximum time between two nodes' records of one move: clock skew plus decision delay. */
 enum { PAIR_MS = 5000 };
-
-static const char *word(const json_t *change, const char *key)
-{
-    const char *s = json_string_value(json_object_get(change, key));
-
-    return s != NULL ? s : "";
-}
 
 static json_int_t time_of(const json_t *change)
 {
@@ -58,12 +52,13 @@ static void drop_copies(struct entry *e, size_t count)
 /* Do `ended` on the old node and `began` on the new node record the same move? */
 static bool is_same_move(const json_t *ended, const json_t *began)
 {
-    const char *from = word(began, "from");
+    const char *from = json_member_text(began, "from");
 
-    return str_eq(word(began, "event"), "began") && str_eq(word(began, "protocol"), "layer2") &&
-           str_eq(word(ended, "to"), word(began, "node")) &&
-           (*from == '\0' || str_eq(from, word(ended, "node"))) &&
-           str_eq(word(ended, "service"), word(began, "service")) &&
+    return str_eq(json_member_text(began, "event"), "began") &&
+           str_eq(json_member_text(began, "protocol"), "layer2") &&
+           str_eq(json_member_text(ended, "to"), json_member_text(began, "node")) &&
+           (*from == '\0' || str_eq(from, json_member_text(ended, "node"))) &&
+           str_eq(json_member_text(ended, "service"), json_member_text(began, "service")) &&
            json_equal(json_object_get(ended, "addresses"), json_object_get(began, "addresses"));
 }
 
@@ -115,8 +110,8 @@ json_t *status_history_merge_take(json_t *changes_take)
         qsort(e, count, sizeof(*e), by_time);
     drop_copies(e, count);
     for (size_t i = 0; i < count; i++) {
-        if (e[i].change != NULL && str_eq(word(e[i].change, "event"), "ended") &&
-            str_eq(word(e[i].change, "protocol"), "layer2"))
+        if (e[i].change != NULL && str_eq(json_member_text(e[i].change, "event"), "ended") &&
+            str_eq(json_member_text(e[i].change, "protocol"), "layer2"))
             pair(e, count, i);
     }
     for (size_t i = 0; i < count; i++) {
@@ -177,10 +172,11 @@ static void add_part(struct text *out, const char *part)
 static void add_reason(struct text *out, const json_t *change)
 {
     CLEANUP(text_done) struct text t = {0};
-    const char *reason = word(change, "reason");
+    const char *reason = json_member_text(change, "reason");
 
     for (size_t i = 0; i < ARRAY_SIZE(sentences); i++) {
-        const char *whom = sentences[i].whom != NULL ? word(change, sentences[i].whom) : "";
+        const char *whom =
+            sentences[i].whom != NULL ? json_member_text(change, sentences[i].whom) : "";
 
         if (!str_eq(sentences[i].reason, reason) || (sentences[i].whom != NULL && *whom == '\0'))
             continue;
@@ -219,9 +215,9 @@ static void add_time(struct text *out, json_int_t at_ms)
 
 static void add_move(struct text *out, const json_t *change, const char *arrow)
 {
-    const char *from = word(change, "from"), *to = word(change, "to");
+    const char *from = json_member_text(change, "from"), *to = json_member_text(change, "to");
 
-    if (str_eq(word(change, "event"), "asked")) {
+    if (str_eq(json_member_text(change, "event"), "asked")) {
         text_add(out, from);
         return;
     }
@@ -236,16 +232,18 @@ static void add_line(struct text *out, const json_t *change, bool of_one, const 
     size_t i;
 
     add_time(out, time_of(change));
-    text_printf(out, "  %s%s", of_one ? "" : word(change, "service"), of_one ? "" : "  ");
+    text_printf(out, "  %s%s", of_one ? "" : json_member_text(change, "service"),
+                of_one ? "" : "  ");
     json_array_foreach(json_object_get(change, "addresses"), i, address) text_printf(
         out, "%s%s", i > 0 ? "," : "", json_is_string(address) ? json_string_value(address) : "?");
     text_add(out, "  ");
     add_move(out, change, arrow);
-    if (str_eq(word(change, "protocol"), "bgp"))
+    if (str_eq(json_member_text(change, "protocol"), "bgp"))
         add_part(&why, "by BGP");
     add_reason(&why, change);
-    if (*word(change, "edited") != '\0')
-        text_printf(&why, "%s%s changed", why.len > 0 ? "; " : "", word(change, "edited"));
+    if (*json_member_text(change, "edited") != '\0')
+        text_printf(&why, "%s%s changed", why.len > 0 ? "; " : "",
+                    json_member_text(change, "edited"));
     add_silence(&why, change);
     text_printf(out, "%s%s", why.len > 0 ? "  " : "", text_str(&why));
 }
@@ -294,7 +292,8 @@ static bool take_reported(struct gathering *g, const char *node)
         json_array_foreach(changes, k, change)
         {
             if (json_is_object(change) &&
-                (g->service == NULL || several_is_of(word(change, "service"), g->service)))
+                (g->service == NULL ||
+                 several_is_of(json_member_text(change, "service"), g->service)))
                 json_array_append(g->all, change);
         }
         json_decref(changes);

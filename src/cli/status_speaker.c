@@ -10,6 +10,7 @@
 #include "base/mono.h"
 #include "cli/print.h"
 #include "cli/status_history.h"
+#include "model/json_text.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -21,14 +22,6 @@
 #include <unistd.h>
 
 /* --- members of an answer --- */
-
-/* "" when the member is missing */
-static const char *value_text(const json_t *object, const char *key)
-{
-    const char *s = json_string_value(json_object_get(object, key));
-
-    return s != NULL ? s : "";
-}
 
 /* 0 when the member is missing */
 static long long value_number(const json_t *object, const char *key)
@@ -241,18 +234,18 @@ static struct duration_text seconds(const json_t *object, const char *key)
 
 static void add_place(struct text *out, const json_t *p)
 {
-    text_printf(out, "%s: ", value_text(p, "name"));
-    text_add(out,
-             json_object_get(p, "address") != NULL ? value_text(p, "address") : "no address yet");
+    text_printf(out, "%s: ", json_member_text(p, "name"));
+    text_add(out, json_object_get(p, "address") != NULL ? json_member_text(p, "address")
+                                                        : "no address yet");
     if (value_number(p, "port") != 179)
         text_printf(out, " port %lld", value_number(p, "port"));
     if (json_object_get(p, "interface") != NULL)
-        text_printf(out, " on %s", value_text(p, "interface"));
+        text_printf(out, " on %s", json_member_text(p, "interface"));
     if (json_object_get(p, "vrf") != NULL)
-        text_printf(out, " in VRF %s", value_text(p, "vrf"));
+        text_printf(out, " in VRF %s", json_member_text(p, "vrf"));
     if (json_object_get(p, "peerASN") != NULL)
         text_printf(out, ", AS %lld", value_number(p, "peerASN"));
-    text_printf(out, ", %s for %s", value_text(p, "state"), seconds(p, "sinceSeconds").s);
+    text_printf(out, ", %s for %s", json_member_text(p, "state"), seconds(p, "sinceSeconds").s);
     if (json_object_get(p, "nextDialSeconds") != NULL)
         text_printf(out, ", next attempt in %s", seconds(p, "nextDialSeconds").s);
     text_add(out, "\n");
@@ -262,8 +255,8 @@ static void add_session(struct text *out, const json_t *p)
 {
     if (json_object_get(p, "families") == NULL)
         return;
-    text_printf(out, "    %s from %s, families ", value_text(p, "class"),
-                value_text(p, "localAddress"));
+    text_printf(out, "    %s from %s, families ", json_member_text(p, "class"),
+                json_member_text(p, "localAddress"));
     value_add_names(out, json_object_get(p, "families"), "none");
     if (value_number(p, "holdSeconds") > 0)
         text_printf(out, ", hold time %s, keepalive %s", seconds(p, "holdSeconds").s,
@@ -279,12 +272,13 @@ static void add_bfd(struct text *out, const json_t *bfd)
 {
     if (bfd == NULL)
         return;
-    text_printf(out, "    BFD %s for %s", value_text(bfd, "state"), seconds(bfd, "sinceSeconds").s);
+    text_printf(out, "    BFD %s for %s", json_member_text(bfd, "state"),
+                seconds(bfd, "sinceSeconds").s);
     if (value_number(bfd, "detectMicroseconds") > 0)
         text_printf(out, ", detects in %s",
                     duration_format(value_number(bfd, "detectMicroseconds") * NS_PER_US).s);
     if (json_object_get(bfd, "diagnostic") != NULL)
-        text_printf(out, ", last went down: %s", value_text(bfd, "diagnostic"));
+        text_printf(out, ", last went down: %s", json_member_text(bfd, "diagnostic"));
     text_add(out, "\n");
 }
 
@@ -300,16 +294,16 @@ static void add_obstacles(struct text *out, const json_t *p)
         text_printf(out, "    %lld route%s not fit into a message\n", too_long,
                     too_long == 1 ? " does" : "s do");
     if (json_object_get(p, "lastError") != NULL)
-        text_printf(out, "    last error: %s\n", value_text(p, "lastError"));
+        text_printf(out, "    last error: %s\n", json_member_text(p, "lastError"));
     if (json_object_get(p, "hint") != NULL)
-        text_printf(out, "    hint: %s\n", value_text(p, "hint"));
+        text_printf(out, "    hint: %s\n", json_member_text(p, "hint"));
 }
 
 static void add_return(struct text *out, const json_t *p)
 {
     if (json_object_get(p, "returnObstacle") != NULL)
         text_printf(out, "    replies may not leave the way their requests came: %s\n",
-                    value_text(p, "returnObstacle"));
+                    json_member_text(p, "returnObstacle"));
     else if (json_object_get(p, "return") != NULL && json_object_get(p, "families") != NULL)
         text_add(out, "    replies leave the way their requests came\n");
 }
@@ -357,8 +351,8 @@ void status_bgp_route(struct text *out, const json_t *r)
 {
     const json_t *communities = json_object_get(r, "communities");
 
-    text_printf(out, "%s to %s: %s", value_text(r, "prefix"), value_text(r, "peer"),
-                state_text(value_text(r, "state")));
+    text_printf(out, "%s to %s: %s", json_member_text(r, "prefix"), json_member_text(r, "peer"),
+                state_text(json_member_text(r, "state")));
     if (json_object_get(r, "localPref") != NULL)
         text_printf(out, ", localPref %lld", value_number(r, "localPref"));
     if (value_number(r, "med") > 0)
@@ -506,7 +500,7 @@ static void add_addresses(struct text *out, const json_t *announcing)
     text_printf(out, "announcing %zu address%s\n", count, count == 1 ? "" : "es");
     json_array_foreach(announcing, i, a)
     {
-        text_printf(out, "  %s on ", value_text(a, "address"));
+        text_printf(out, "  %s on ", json_member_text(a, "address"));
         value_add_names(out, json_object_get(a, "interfaces"), "all interfaces");
         text_add(out, " for ");
         value_add_names(out, json_object_get(a, "services"), "-");
@@ -528,15 +522,15 @@ static void add_asked(struct text *out, const json_t *asked)
         return;
     json_array_foreach(asked, i, a)
     {
-        bool is_untold = str_eq(value_text(a, "result"), "undecided");
+        bool is_untold = str_eq(json_member_text(a, "result"), "undecided");
         bool has_text = json_object_get(a, "text") != NULL;
 
         if (json_is_true(json_object_get(a, "answers")) || (is_untold && !has_text))
             continue;
         lost += !is_untold;
-        text_printf(&lines, "  %s for %s: %s%s\n", value_text(a, "address"),
-                    value_text(a, "service"), is_untold ? "cannot be told from here: " : "",
-                    value_text(a, has_text ? "text" : "result"));
+        text_printf(&lines, "  %s for %s: %s%s\n", json_member_text(a, "address"),
+                    json_member_text(a, "service"), is_untold ? "cannot be told from here: " : "",
+                    json_member_text(a, has_text ? "text" : "result"));
     }
     text_printf(out, "asking %zu address%s of other nodes, %zu do%s not answer\n%s", count,
                 count == 1 ? "" : "es", lost, lost == 1 ? "es" : "", text_str(&lines));
@@ -572,10 +566,10 @@ static void add_services(struct text *out, const json_t *services)
     {
         const json_t *answers = json_object_get(s, "endpointHereIsReady");
 
-        text_printf(out, "  %s/%s ", value_text(s, "namespace"), value_text(s, "name"));
+        text_printf(out, "  %s/%s ", json_member_text(s, "namespace"), json_member_text(s, "name"));
         value_add_names(out, json_object_get(s, "addresses"), "no address");
         if (json_object_get(s, "pending") != NULL)
-            text_printf(out, ": %s", value_text(s, "pending"));
+            text_printf(out, ": %s", json_member_text(s, "pending"));
         else
             add_announcers(out, json_string_value(json_object_get(s, "node")),
                            json_object_get(s, "bgpNodes"));
@@ -596,10 +590,10 @@ static void add_steps(struct text *out, const json_t *links)
         bool arp = json_is_true(json_object_get(l, "arp")),
              ndp = json_is_true(json_object_get(l, "ndp"));
 
-        text_printf(out, "  %s: %s%s%s%s%s\n", value_text(l, "name"), arp ? "ARP" : "",
+        text_printf(out, "  %s: %s%s%s%s%s\n", json_member_text(l, "name"), arp ? "ARP" : "",
                     arp && ndp ? " and " : "", ndp ? "NDP" : "",
                     (arp || ndp) && json_object_get(l, "reason") != NULL ? ", " : "",
-                    value_text(l, "reason"));
+                    json_member_text(l, "reason"));
     }
 }
 
@@ -608,11 +602,11 @@ static void add_members(struct text *out, const json_t *status)
     const json_t *members = json_object_get(status, "members"), *m;
     size_t i;
 
-    text_printf(out, "members; fast detection: %s\n", value_text(status, "fastDetection"));
+    text_printf(out, "members; fast detection: %s\n", json_member_text(status, "fastDetection"));
     json_array_foreach(members, i, m)
     {
-        text_printf(out, "  %s at %s port %lld: %s", value_text(m, "node"),
-                    value_text(m, "address"), value_number(m, "port"),
+        text_printf(out, "  %s at %s port %lld: %s", json_member_text(m, "node"),
+                    json_member_text(m, "address"), value_number(m, "port"),
                     json_is_true(json_object_get(m, "alive")) ? "alive" : "not alive");
         if (json_is_true(json_object_get(m, "fast")))
             text_printf(out, ", heard %lld ms ago", value_number(m, "heartbeatAgeMs"));
@@ -627,12 +621,13 @@ static const char *draining_text(const json_t *status)
 
 static void add_run(struct text *out, const json_t *status)
 {
-    text_printf(out, "node %s, folder %s, up %lld s, %lld readings%s\n", value_text(status, "node"),
-                value_text(status, "folder"), value_number(status, "upSeconds"),
-                value_number(status, "readings"), draining_text(status));
+    text_printf(out, "node %s, folder %s, up %lld s, %lld readings%s\n",
+                json_member_text(status, "node"), json_member_text(status, "folder"),
+                value_number(status, "upSeconds"), value_number(status, "readings"),
+                draining_text(status));
     if (json_object_get(status, "refused") != NULL)
         text_printf(out, "NOT IN FORCE: the newest reading of the folder was refused: %s\n",
-                    value_text(status, "refused"));
+                    json_member_text(status, "refused"));
 }
 
 static void add_peers(struct text *out, const json_t *bgp)
@@ -652,7 +647,7 @@ static void add_all(struct text *out, const json_t *status)
     if (json_object_get(status, "folder") != NULL)
         add_run(out, status);
     else
-        text_printf(out, "node %s, up %lld s%s\n", value_text(status, "node"),
+        text_printf(out, "node %s, up %lld s%s\n", json_member_text(status, "node"),
                     value_number(status, "upSeconds"), draining_text(status));
     add_addresses(out, json_object_get(status, "announcing"));
     add_waiting(out, json_object_get(status, "waiting"));

@@ -17,3 +17,10 @@ json_t *json_text(const char *s)
     }
     return json_string(plain);
 }
+
+const char *json_member_text(const json_t *object, const char *key)
+{
+    const char *s = json_string_value(json_object_get(object, key));
+
+    return s != NULL ? s : "";
+}

@@ -56,7 +56,8 @@ struct asker plan_asker(const struct plan *e, const struct node_reports *reports
     return found;
 }
 
-/* A probe of this moment comes first, but only the speaker can tell hosts apart and name them. */
+/* Prefers the command's own probe to the speaker's report, except for conflicts: only the speaker
+ * knows which hardware addresses belong to nodes. */
 static struct witnessed best_of(const struct answer_sources *from, const char *service,
                                 struct ip ip)
 {
@@ -156,8 +157,7 @@ static void conclude(struct plan_steps *h, const struct witnessed *worst)
     h->announced = h->announced && f->cause != CAUSE_HELD;
 }
 
-/* An address that was not asked leaves the Service in doubt, like one of which nothing can be told.
- */
+/* Ranks the addresses of a Service for its verdict: answers, not asked, cannot be told, fails. */
 static int doubt_of(enum cause cause)
 {
     return cause == CAUSE_NOT_PROBED ? 3 : 2 * cause_severity(cause);

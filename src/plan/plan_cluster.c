@@ -232,7 +232,7 @@ static void check_services(struct cluster_status *s, const struct plan *e)
 }
 
 /* Does the Service still have the address? `line`: "NAMESPACE/NAME ADDRESS". */
-static bool has_address(const struct plan *e, const char *line, size_t len)
+static bool has_address(const struct plan *e, const char *line)
 {
     for (size_t i = 0; i < e->count; i++) {
         const struct object *o = e->allocations[i].service;
@@ -242,7 +242,7 @@ static bool has_address(const struct plan *e, const char *line, size_t len)
             char *own = xasprintf("%s/%s %s", o->meta.namespace, several_service(o),
                                   o->service.ingress[k].ip);
 
-            if (strlen(own) == len && strncmp(own, line, len) == 0)
+            if (str_eq(own, line))
                 return true;
         }
     }
@@ -255,7 +255,7 @@ static void check_finding(struct cluster_status *s, const struct plan *e, const 
     bool fails = cause_outcome(f->cause) == OUTCOME_FAILS && f->cause != CAUSE_HELD;
     const char *what = arena_printf(s->arena, "%s %s", f->service, ip_format(f->ip).s);
 
-    if ((!fails && f->cause != CAUSE_NEVER_ANSWERED) || !has_address(e, what, strlen(what)) ||
+    if ((!fails && f->cause != CAUSE_NEVER_ANSWERED) || !has_address(e, what) ||
         node_reports_find(&s->reports, f->service, f->ip).node != node)
         return;
     if (fails)

@@ -44,19 +44,10 @@ static void summarize(struct plan_steps *h, const char *link, const char *text)
 
 /* --- shared addresses --- */
 
-static bool has_address(const struct ipam_verdict *v, struct ip address)
-{
-    for (size_t i = 0; i < v->addr_count; i++) {
-        if (ip_eq(v->addrs[i], address))
-            return true;
-    }
-    return false;
-}
-
 static bool share(const struct ipam_verdict *a, const struct ipam_verdict *b)
 {
     for (size_t i = 0; i < a->addr_count; i++) {
-        if (has_address(b, a->addrs[i]))
+        if (ips_have(b->addrs, b->addr_count, a->addrs[i]))
             return true;
     }
     return false;

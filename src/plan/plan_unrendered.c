@@ -26,15 +26,6 @@ static struct requested requested_by(const struct value_request *r)
     return all;
 }
 
-static bool is_among(const struct requested *all, struct ip ip)
-{
-    for (size_t i = 0; i < all->count; i++) {
-        if (ip_eq(all->ips[i], ip))
-            return true;
-    }
-    return false;
-}
-
 static bool has_placeholder(const struct value_request *r)
 {
     return strpbrk(r->text, "${<[") != NULL;
@@ -107,7 +98,7 @@ static bool requests(const struct unrendered *u, struct ip ip)
     for (size_t i = 0; u != NULL && i < u->request_count; i++) {
         struct requested all = requested_by(&u->requests[i]);
 
-        if (is_among(&all, ip))
+        if (ips_have(all.ips, all.count, ip))
             return true;
     }
     return false;

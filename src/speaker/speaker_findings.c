@@ -67,7 +67,7 @@ static int by_severity(const void *x, const void *y)
     return ip_eq(a->ip, b->ip) ? strcmp(a->service, b->service) : ip_cmp(a->ip, b->ip);
 }
 
-/* What commands of earlier releases read. */
+/* `status` of earlier releases reads the failing addresses from an annotation. */
 static void annotate_silent(const struct speaker *sp, const struct collected *c)
 {
     CLEANUP(text_done) struct text t = {0};
@@ -78,7 +78,7 @@ static void annotate_silent(const struct speaker *sp, const struct collected *c)
         if (cause_outcome(f->cause) == OUTCOME_FAILS && f->cause != CAUSE_HELD)
             text_printf(&t, "%s%s %s", t.len > 0 ? "\n" : "", f->service, ip_format(f->ip).s);
     }
-    if (t.len > 0 || sp->findings.had_silent)
+    if (sp->findings.had_silent)
         config_state_annotate(sp->config_state, DECIDE_SILENT_ANNOTATION, text_str(&t));
 }
 
