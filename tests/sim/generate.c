@@ -44,14 +44,18 @@ enum kind {
     WRITES,
     FAST,
 };
-enum { KINDS = FAST + 1, UNDOS_MAX = 8 };
+enum { KINDS = FAST + 1, UNDOS_MAX = 8, CHOICES_MAX = 80 };
 
 struct generator {
     struct script *script;
     uint64_t random;
     bool uses[KINDS];
-    int64_t delay; /* of the next step */
-    int target;    /* the first digit that was chosen for it, or -1 */
+    bool is_dense;
+    int services[SERVICES], service_count; /* those that steps may name */
+    int weights[CHOICES_MAX];
+    int64_t now, fault_end; /* of the last step; of the last fault */
+    int64_t delay;          /* of the next step */
+    int target;             /* the first digit that was chosen for it, or -1 */
     struct {
         size_t due; /* number of steps */
         const char *line;
@@ -83,6 +87,11 @@ static const char *one_of(struct generator *g, const char *words)
     return arena_strndup(g->script->arena, words, strcspn(words, "|"));
 }
 
+static int any_service(struct generator *g)
+{
+    return g->services[below(g, g->service_count)];
+}
+
 static int any_pool(struct generator *g)
 {
     return below(g, g->uses[PREFIX] ? 4 : 2);
@@ -101,6 +110,13 @@ static int64_t any_delay(struct generator *g)
 {
     int dice = below(g, 100);
 
+    if (g->is_dense && g->fault_end > g->now && percent(g, 30)) {
+        int spread = percent(g, 40) ? 3 : percent(g, 60) ? 200 : 1000;
+
+        return later_of(g->fault_end - g->now + MS(below(g, 3 * spread) - spread), 0);
+    }
+    if (g->is_dense && percent(g, 25))
+        dice = below(g, 30);
     return MS(dice < 12   ? below(g, 5)
               : dice < 30 ? below(g, 300)
               : dice < 80 ? 700 + below(g, 800)
@@ -156,7 +172,7 @@ static void add_request(struct generator *g, struct text *t)
 static void add_reservations(struct generator *g, struct text *t)
 {
     for (int i = 0, count = 1 + below(g, 2); i < count; i++) {
-        int service = below(g, SERVICES);
+        int service = any_service(g);
 
         text_add(t, i > 0 ? "," : "");
         add_address(g, t, g->target, g->uses[FAMILIES] && percent(g, 25));
@@ -173,11 +189,14 @@ static void expand_one(struct generator *g, struct text *t, char letter)
     } else if (letter == 'R') {
         add_reservations(g, t);
     } else if (letter == 'D') {
-        text_printf(t, "%d", below(g, percent(g, 30) ? 1000 : percent(g, 60) ? 6000 : 20000));
+        int ms = below(g, percent(g, 30) ? 1000 : percent(g, 60) ? 6000 : 20000);
+
+        text_printf(t, "%d", ms);
+        g->fault_end = g->now + g->delay + MS(ms);
     } else if (letter == 'H') {
         text_add(t, expand(g, "<n$N|n$N|c$C>"));
     } else {
-        int digit = letter == 'S'   ? below(g, SERVICES)
+        int digit = letter == 'S'   ? any_service(g)
                     : letter == 'N' ? below(g, shape->nodes)
                     : letter == 'C' ? below(g, shape->controllers)
                     : letter == 'P' ? any_pool(g)
@@ -196,6 +215,7 @@ static void add_line(struct generator *g, const char *line)
 
     assert(r == 0);
     h->steps[h->count++].delay = g->delay;
+    g->now += g->delay;
     g->delay = 0;
 }
 
@@ -390,9 +410,36 @@ static const struct choice {
 
 /* --- a history --- */
 
+static_assert(ARRAY_SIZE(choices) <= CHOICES_MAX, "each has a weight");
+
+static void set_weights(struct generator *g)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(choices); i++) {
+        const struct choice *c = &choices[i];
+
+        if (!g->uses[c->kind] || !g->uses[c->also])
+            continue;
+        if (!g->is_dense)
+            g->weights[i] = c->weight;
+        else if (c->fn == create_service || percent(g, c->kind == SERVICE ? 25 : 50))
+            g->weights[i] = 1 + below(g, 4);
+    }
+}
+
+static void set_services(struct generator *g)
+{
+    for (int i = 0; i < SERVICES; i++) {
+        int other = g->is_dense ? below(g, i + 1) : i;
+
+        g->services[i] = g->services[other];
+        g->services[other] = i;
+    }
+    g->service_count = g->is_dense ? 2 + below(g, 3) : SERVICES;
+}
+
 static int weight_of(const struct generator *g, const struct choice *c)
 {
-    return g->uses[c->kind] && g->uses[c->also] ? c->weight : 0;
+    return g->weights[c - choices];
 }
 
 static const struct choice *choose(struct generator *g)
@@ -452,10 +499,11 @@ static void add_configuration(struct generator *g)
     }
 }
 
-void script_generate(struct script *h, uint64_t seed, size_t steps, const char *selection,
-                     const char *always)
+void script_generate(struct script *h, uint64_t seed, size_t steps,
+                     const struct generate_options *options)
 {
-    struct generator g = {.script = h, .random = seed};
+    struct generator g = {.script = h, .random = seed, .is_dense = options->is_dense};
+    const char *selection = options->kinds, *always = options->always;
 
     for (int k = 0; k < KINDS; k++)
         g.uses[k] = (percent(&g, kinds[k].percent) ||
@@ -467,7 +515,11 @@ void script_generate(struct script *h, uint64_t seed, size_t steps, const char *
     h->shape.nodes = one_of(&g, "3|3|3|3|4|4|4|5|5|6|7")[0] - '0';
     h->shape.controllers = 1 + percent(&g, 40);
     h->shape.is_fast = g.uses[FAST];
+    set_weights(&g);
+    set_services(&g);
     add_configuration(&g);
+    for (int i = 0; g.is_dense && i < 2 * g.service_count; i++)
+        create_service(&g);
     while (h->count < steps)
         add_step(&g);
     do

@@ -7,9 +7,15 @@
 
 #include "script.h"
 
-/* `kinds`: those that may be used, in the form of list_selects; `always`: those that are, or NULL.
- */
-void script_generate(struct script *h, uint64_t seed, size_t steps, const char *kinds,
-                     const char *always);
+struct generate_options {
+    const char *kinds;  /* those that may be used, in the form of list_selects */
+    const char *always; /* those that are, or NULL */
+    /* Few Services and few sorts of steps, all about as likely. More steps race with the one
+     * before, or with the end of a fault. */
+    bool is_dense;
+};
+
+void script_generate(struct script *h, uint64_t seed, size_t steps,
+                     const struct generate_options *options);
 
 void kinds_print(FILE *to);

@@ -29,6 +29,7 @@
     "  --checks LIST  only these rules, as A,N1,N2-dropped; or all but these, as -A4,N3\n"         \
     "  --kinds LIST   only these kinds of steps, or all but these; \"help\" lists them\n"          \
     "  --always LIST  these kinds of steps in every history, not only in some\n"                   \
+    "  --dense        few Services and sorts of steps in each history, and more races\n"           \
     "  --keep-going   goes on after a violation, and shrinks only the first of each rule\n"        \
     "  --shrink       shrinks files, too\n"                                                        \
     "  --twice        runs each history twice, and fails if the effects differ\n"                  \
@@ -39,7 +40,7 @@ enum { RULES_MAX = 32 };
 
 struct options {
     int64_t seed, count, seconds, jobs, steps;
-    const char *kinds, *always;
+    struct generate_options generate;
     struct run_options run;
     bool keeps_going, shrinks, runs_twice, prints;
 };
@@ -134,7 +135,7 @@ static void run_seeds(const struct options *o, struct tally *t, double end)
 
         if (o->count > 0 && number >= o->count)
             break;
-        script_generate(&h, (uint64_t)seed, (size_t)o->steps, o->kinds, o->always);
+        script_generate(&h, (uint64_t)seed, (size_t)o->steps, &o->generate);
         if (o->prints)
             script_print(&h, stdout);
         else
@@ -230,13 +231,21 @@ static bool parse_number(int64_t *ret, const char *text)
 static bool parse_options(struct options *o, int argc, char **argv)
 {
     static const struct option all[] = {
-        {"seed", required_argument, NULL, 0},    {"count", required_argument, NULL, 0},
-        {"seconds", required_argument, NULL, 0}, {"jobs", required_argument, NULL, 0},
-        {"steps", required_argument, NULL, 0},   {"checks", required_argument, NULL, 'c'},
-        {"kinds", required_argument, NULL, 'k'}, {"always", required_argument, NULL, 'a'},
-        {"keep-going", no_argument, NULL, 'g'},  {"shrink", no_argument, NULL, 's'},
-        {"twice", no_argument, NULL, 't'},       {"print", no_argument, NULL, 'p'},
-        {"help", no_argument, NULL, '?'},        {0},
+        {"seed", required_argument, NULL, 0},
+        {"count", required_argument, NULL, 0},
+        {"seconds", required_argument, NULL, 0},
+        {"jobs", required_argument, NULL, 0},
+        {"steps", required_argument, NULL, 0},
+        {"checks", required_argument, NULL, 'c'},
+        {"kinds", required_argument, NULL, 'k'},
+        {"always", required_argument, NULL, 'a'},
+        {"keep-going", no_argument, NULL, 'g'},
+        {"shrink", no_argument, NULL, 's'},
+        {"twice", no_argument, NULL, 't'},
+        {"print", no_argument, NULL, 'p'},
+        {"dense", no_argument, NULL, 'd'},
+        {"help", no_argument, NULL, '?'},
+        {0},
     };
     int64_t *const numbers[] = {&o->seed, &o->count, &o->seconds, &o->jobs, &o->steps};
 
@@ -244,8 +253,9 @@ static bool parse_options(struct options *o, int argc, char **argv)
         if (c == '?' || (c == 0 && !parse_number(numbers[index], optarg)))
             return false;
         o->run.checks = c == 'c' ? optarg : o->run.checks;
-        o->kinds = c == 'k' ? optarg : o->kinds;
-        o->always = c == 'a' ? optarg : o->always;
+        o->generate.kinds = c == 'k' ? optarg : o->generate.kinds;
+        o->generate.always = c == 'a' ? optarg : o->generate.always;
+        o->generate.is_dense |= c == 'd';
         o->run.level += c == 'v' && o->run.level < TRACE_DETAILS;
         o->keeps_going |= c == 'g';
         o->shrinks |= c == 's';
@@ -269,7 +279,7 @@ int main(int argc, char **argv)
         fputs(USAGE, stderr);
         return 2;
     }
-    if (str_eq(o.kinds, "help")) {
+    if (str_eq(o.generate.kinds, "help")) {
         kinds_print(stdout);
         return 0;
     }
