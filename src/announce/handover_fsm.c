@@ -567,11 +567,19 @@ static void note_peer(struct handover_fsm *f, const struct handover_heard *h)
     f->peer_age = h->age;
 }
 
+/* A node that has just resumed speaks before it reads the changes that it has missed, and may stop
+ * because of them. So an older view wins only if it lasts until the second question. */
+static bool may_be_outdated(const struct handover_fsm *f, const struct handover_heard *h)
+{
+    return f->state == HANDOVER_ACTIVE && h->age == VIEW_OLDER &&
+           (f->peer != h->from || f->tries < 2);
+}
+
 static void hear_of_conflict(struct step *s, const struct handover_heard *h)
 {
     struct handover_fsm *f = s->f;
 
-    if (comes_first(s, h)) {
+    if (comes_first(s, h) || may_be_outdated(f, h)) {
         if (f->peer != h->from)
             enter(s, f->state, 0);
         f->peer = h->from;
