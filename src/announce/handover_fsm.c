@@ -7,10 +7,11 @@
 
 #include <string.h>
 
-#define ASK_NS (25 * NS_PER_MS)       /* between questions to all speakers */
-#define POLL_NS (50 * NS_PER_MS)      /* between questions to one speaker, in the first second */
-#define SLOW_POLL_NS (1 * NS_PER_SEC) /* later */
-#define VERIFY_NS (400 * NS_PER_MS)   /* between questions to silent speakers, while it announces */
+#define ASK_NS (25 * NS_PER_MS)         /* between questions to all speakers */
+#define POLL_NS (50 * NS_PER_MS)        /* between questions to one speaker, in the first second */
+#define SLOW_POLL_NS (1 * NS_PER_SEC)   /* later */
+#define PROXY_POLL_NS (200 * NS_PER_MS) /* later, while this node could take over at once */
+#define VERIFY_NS (400 * NS_PER_MS) /* between questions to silent speakers, while it announces */
 #define SLOW_VERIFY_NS (10 * NS_PER_SEC) /* after a minute */
 #define WATCH_NS (2 * NS_PER_SEC)        /* time for the elected node to learn of the election */
 #define CONTEST_NS (10 * NS_PER_MS) /* time for the statement that follows a gratuitous frame */
@@ -155,9 +156,18 @@ static bool take_turn(struct step *s, int64_t interval_ns)
     return true;
 }
 
+static bool awaits_proxy(const struct handover_fsm *f)
+{
+    return f->wish.obstacle != OBSTACLE_NONE && f->wish.obstacle != OBSTACLE_IN_USE;
+}
+
+/* A node that stops does not know all that wait for it, so they have to find out. */
 static bool take_poll(struct step *s)
 {
-    return take_turn(s, s->f->tries < QUICK_POLLS ? POLL_NS : SLOW_POLL_NS);
+    if (s->f->tries < QUICK_POLLS)
+        return take_turn(s, POLL_NS);
+    return take_turn(s, s->f->state == HANDOVER_WAITING && awaits_proxy(s->f) ? PROXY_POLL_NS
+                                                                              : SLOW_POLL_NS);
 }
 
 static bool is_alive(const struct step *s, uint32_t node)
@@ -318,11 +328,6 @@ static int64_t proxy_limit_ns(const struct handover_fsm *f, const struct handove
         break;
     }
     return c->proxy_wait_ns;
-}
-
-static bool awaits_proxy(const struct handover_fsm *f)
-{
-    return f->wish.obstacle != OBSTACLE_NONE && f->wish.obstacle != OBSTACLE_IN_USE;
 }
 
 static void settle_waiting(struct step *s)
