@@ -110,19 +110,24 @@ static json_t *ingress_of(const json_t *document)
     return json_object_get(balancer, "ingress");
 }
 
+static const char *document_annotation(const json_t *document, const char *key)
+{
+    const json_t *metadata = json_object_get(document, "metadata");
+
+    return json_string_value(json_object_get(json_object_get(metadata, "annotations"), key));
+}
+
 static bool document_says(const json_t *document, const struct service_want *want)
 {
-    const json_t *annotations =
-        json_object_get(json_object_get(document, "metadata"), "annotations");
-    const char *pool = json_string_value(json_object_get(annotations, POOL_ANNOTATION));
+    const char *pool = document_annotation(document, POOL_ANNOTATION);
     const json_t *ingress = ingress_of(document);
 
     if (want->count == 0)
-        return pool == NULL && json_object_get(annotations, DEPRECATED_POOL_ANNOTATION) == NULL &&
+        return pool == NULL && document_annotation(document, DEPRECATED_POOL_ANNOTATION) == NULL &&
                !(want->clears && json_array_size(ingress) > 0);
     if (json_array_size(ingress) != want->count || !str_eq(pool, want->pool) ||
-        json_object_get(annotations, DEPRECATED_POOL_ANNOTATION) != NULL ||
-        !is_wanted_home(json_string_value(json_object_get(annotations, ANNOTATION_HOME)), want))
+        document_annotation(document, DEPRECATED_POOL_ANNOTATION) != NULL ||
+        !is_wanted_home(document_annotation(document, ANNOTATION_HOME), want))
         return false;
     for (size_t i = 0; i < want->count; i++) {
         const json_t *ip = json_object_get(json_array_get(ingress, i), "ip");
@@ -221,6 +226,7 @@ struct unwritten {
     const char *key, *namespace, *name, *uid; /* `name` points into `key` */
     struct service_want want;
     char *pool, *home; /* owned: those of `want` */
+    char *old_home;    /* owned: ANNOTATION_HOME when `want` was decided; NULL: none */
     enum stage stage;
     bool is_gone;    /* the Service was deleted; freed at the end of the write */
     bool is_stuck;   /* it was paused for long, and has not succeeded since */
@@ -275,6 +281,7 @@ static struct unwritten *unwritten_free(struct unwritten *u)
         event_free(u->retry);
     free(u->pool);
     free(u->home);
+    free(u->old_home);
     free(u->version);
     free(u->traces);
     free(u);
@@ -535,12 +542,23 @@ static void forget_gone(struct service_writer *w, struct unwritten *u)
 
 static void start_write(struct unwritten *u);
 
+/* A home that the decision has not seen is a user's wish. The Service is decided again when the
+ * store has it. */
+static bool has_newer_home(const struct unwritten *u, const json_t *document)
+{
+    const char *home = document_annotation(document, ANNOTATION_HOME);
+
+    return u->home != NULL && home != NULL && !str_eq(home, u->old_home);
+}
+
 static enum kube_edit edit_permitted(struct unwritten *u, json_t *document)
 {
     struct service_want now;
     enum permit permit = permit_of(u, &now);
 
     u->is_partial = permit != PERMIT_ALL;
+    if (has_newer_home(u, document))
+        now.home = NULL;
     if (permit == PERMIT_NOTHING || service_status_edit(document, &now) == KUBE_EDIT_NOTHING)
         return KUBE_EDIT_NOTHING;
     for (size_t i = 0; i < u->trace_count; i++)
@@ -776,13 +794,17 @@ static struct unwritten *unwritten_new(struct service_writer *w, const struct ob
     return u;
 }
 
-static void set_want(struct unwritten *u, const struct service_want *want)
+static void set_want(struct unwritten *u, const struct object *service,
+                     const struct service_want *want)
 {
+    const char *old_home = label_find(&service->meta.annotations, ANNOTATION_HOME);
     char *pool = want->pool != NULL ? xstrdup(want->pool) : NULL;
     char *home = !str_empty(want->home) ? xstrdup(want->home) : NULL;
 
     free(u->pool);
     free(u->home);
+    free(u->old_home);
+    u->old_home = old_home != NULL ? xstrdup(old_home) : NULL;
     u->pool = pool;
     u->home = home;
     u->want = *want;
@@ -807,7 +829,7 @@ static void begin_first(struct service_writer *w, const struct object *service,
     if (want->clears && !is_marked(service))
         service_rivals_note(w->options.rivals, service, mono_now());
     pause = service_rivals_pause(w->options.rivals, service);
-    set_want(u, want);
+    set_want(u, service, want);
     if (pause > 0)
         pause_for(u, pause);
     else
@@ -829,7 +851,7 @@ bool service_writer_want(struct service_writer *w, const struct object *service,
     is_new = !service_want_eq(&u->want, want);
     if (!is_new && u->want.is_early == want->is_early && (u->want.clears || !want->clears))
         return false;
-    set_want(u, want);
+    set_want(u, service, want);
     switch (u->stage) {
     case STAGE_WAITING:
         kept_bytes_want(&w->kept, service);
