@@ -196,6 +196,13 @@ static struct address *address_free(struct address *address)
 
 /* --- the timer --- */
 
+/* The next frame of a burst that is under way may be a second away. */
+static void restart_burst(struct l2 *l2, struct ip ip, struct mono now)
+{
+    burst_cancel_address(l2->burst, ip);
+    burst_address(l2->burst, ip, now);
+}
+
 static void defend(struct l2 *l2, struct mono now)
 {
     l2->defend_at = (struct mono){0};
@@ -210,7 +217,7 @@ static void defend(struct l2 *l2, struct mono now)
         log_warn("another node announced an address of ours, announcing again; nodes have to reach "
                  "each other by the port of the gossip, UDP and TCP",
                  F_S("ip", ip_format(address->ip).s), F_S("mac", mac_format(address->rival).s));
-        burst_address(l2->burst, address->ip, now);
+        restart_burst(l2, address->ip, now);
     }
 }
 
@@ -422,13 +429,6 @@ void l2_withdraw(struct l2 *l2, struct ip ip)
 void l2_quiet(struct l2 *l2)
 {
     l2->is_quiet = true;
-}
-
-/* The next frame of a burst that is under way may be a second away. */
-static void restart_burst(struct l2 *l2, struct ip ip, struct mono now)
-{
-    burst_cancel_address(l2->burst, ip);
-    burst_address(l2->burst, ip, now);
 }
 
 void l2_again(struct l2 *l2)
