@@ -50,7 +50,8 @@
  *                                                               the pool of its request was.
  *   A4-restless     WRITES_MAX writes of a controller without   Writes fail.
  *                   a step; no rest END_NS after all faults.
- *   A4-speaker      WRITES_MAX writes of a speaker.             The same.
+ *   A4-speaker      WRITES_MAX writes of a speaker.             The same. It has begun or stopped
+ *                                                               to announce in a split meanwhile.
  *   A4-plan         At rest, `plan` gives other addresses.      They are in no pool, and this
  *                                                               controller did not see the removal
  *                                                               of the annotation with their pool.

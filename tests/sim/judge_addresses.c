@@ -300,6 +300,11 @@ void addresses_on_step(void)
     memset(state.writes, 0, sizeof(state.writes));
 }
 
+void addresses_on_move(int node)
+{
+    state.writes[node] = 0;
+}
+
 /* The pause also doubles if a retry meets a later fault. */
 static void note_retry(const struct process *author, const char *path)
 {

@@ -498,6 +498,8 @@ void announcing_look(const struct circumstances *c, struct address *a)
         if ((l.nodes | l.track->seen | l.track->allowed | l.track->able) == 0 &&
             l.track->dropper < 0)
             continue;
+        for (unsigned n = l.nodes ^ l.track->seen; n != 0 && l.now < c->split_until; n &= n - 1)
+            addresses_on_move(__builtin_ctz(n));
         check_drop(&l);
         check_gap(&l);
         check_unfit(&l);

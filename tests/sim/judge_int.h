@@ -38,6 +38,7 @@ struct circumstances {
 /* `before`: the facts without this change. */
 void addresses_on_change(const struct api_change *c, const struct facts *before);
 void addresses_on_step(void);
+void addresses_on_move(int node); /* it has begun or stopped to announce, in a split */
 void addresses_on_write(const struct process *author, const char *path);
 void addresses_on_write_fault(int64_t duration, bool is_forbidden);
 bool addresses_look(void); /* true: at rest */
