@@ -591,8 +591,9 @@ static void hear_of_conflict(struct step *s, const struct handover_heard *h)
         f->is_contested = true;
         return;
     }
-    if (h->own_company != HANDOVER_COMPANY_ALL)
-        s->actions.concede = h->from; /* which may not know that hosts have learned this node */
+    /* Unless it has begun upon our offer, it may not know that hosts have learned this node. */
+    if (f->state != HANDOVER_OFFERING || h->from != f->wish.elected || !f->has_heard_elected)
+        s->actions.concede = h->from;
     f->peer = h->from;
     end(s);
     f->has_lost = true;
@@ -614,7 +615,6 @@ static void hear_announcing(struct step *s, const struct handover_heard *h)
             end(s);
         return;
     }
-    f->has_heard_elected = f->has_heard_elected || h->from == f->wish.elected;
     if (h->stance >= STANCE_ENDS) {
         hear_of_conflict(s, h);
     } else if (is_rival) {
@@ -622,6 +622,7 @@ static void hear_announcing(struct step *s, const struct handover_heard *h)
         f->is_contested = false;
         forget_peer(f);
     }
+    f->has_heard_elected = f->has_heard_elected || h->from == f->wish.elected;
 }
 
 static void hear_watching(struct step *s, const struct handover_heard *h)
