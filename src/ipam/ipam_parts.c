@@ -140,7 +140,8 @@ const char *parts_pool(const struct ipam *m, const struct claim *c)
     for (size_t i = 0; i < c->ip_count && str_empty(c->pool); i++) {
         int pool = ipam_pool_index(m, c->ips[i]);
 
-        if (pool < 0 || !pool_serves(&m->cfg->pools[pool], &c->service->meta))
+        if (pool < 0 || !pool_serves(&m->cfg->pools[pool], &c->service->meta) ||
+            (stack_of_family(c->ips[i].family) & c->families) == 0)
             continue;
         if (ips_have(c->had.addrs, c->had.count, c->ips[i]))
             return m->cfg->pools[pool].name;
