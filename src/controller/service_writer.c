@@ -551,6 +551,17 @@ static bool has_newer_home(const struct unwritten *u, const json_t *document)
     return u->home != NULL && home != NULL && !str_eq(home, u->old_home);
 }
 
+/* The decision rests on addresses that the Service has lost since, and they may be reserved for
+ * another one. It is decided again when the store has this version. */
+static bool has_lost_status(const struct unwritten *u, const json_t *document)
+{
+    const struct object *o = service_of(u);
+
+    return u->want.count > 0 && json_array_size(ingress_of(document)) == 0 && o != NULL &&
+           o->service.ingress_count > 0 &&
+           kube_version_is_older(o->meta.resource_version, u->version);
+}
+
 static enum kube_edit edit_permitted(struct unwritten *u, json_t *document)
 {
     struct service_want now;
@@ -585,7 +596,9 @@ static enum kube_edit on_edit(void *arg, json_t *document)
         return KUBE_EDIT_NOTHING;
     trace_document(u, document);
     traces_tell(u);
-    return u->owner->is_stopped ? KUBE_EDIT_NOTHING : edit_permitted(u, document);
+    if (u->owner->is_stopped || has_lost_status(u, document))
+        return KUBE_EDIT_NOTHING;
+    return edit_permitted(u, document);
 }
 
 static void take_version(struct unwritten *u, const struct kube_reply *reply)
