@@ -29,7 +29,8 @@
  *                   changes their order.                        or spec was edited, or the spec
  *                                                               of its old or new pool; with
  *                                                               several addresses, of the pool
- *                                                               of one that it requests. It was
+ *                                                               of one that it requests, or that
+ *                                                               pool has got a prefix. It was
  *                                                               changed after the edit of one on
  *                                                               its address, and another
  *                                                               controller has begun.

@@ -191,6 +191,8 @@ static void check_kept_by(int service, const struct service_facts *was)
     to = pools_of(now);
     if (from == 0 || (state.edited_pools & (from | to | requested_pools(now))) != 0)
         return;
+    if ((state.renumbered_pools & requested_pools(now) & ~from) != 0)
+        return; /* that pool has just got the requested address */
     if ((state.renumbered_pools & from) == 0)
         verdict_fail("A2-changed", "s%d goes from %s to %s without an edit", service,
                      ips_text(&old, was->ips, was->ip_count),
