@@ -240,6 +240,8 @@ static bool may_take(int service, const struct service_facts *s, const struct ke
 {
     if (s->object == NULL || (!lacks_address(s, k->ip.family) && state.edits[service] == 0))
         return false;
+    if ((k->sharers & 1U << service) != 0 && !services_may_share(s, &k->was))
+        return true; /* it is kept for both, and this one is back first */
     return may_request(s, k) || !has_unused(&facts()->pools[k->pool], k->ip.family);
 }
 
