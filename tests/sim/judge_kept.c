@@ -321,12 +321,13 @@ static bool lacks_other_family(const struct kept *k)
     return false;
 }
 
-/* It is back in another pool, since another of its addresses is denied to it. */
-static bool has_left_pool(const struct kept *k)
+/* It is back with less, or in another pool, since another of its addresses is denied to it. Only
+ * what it has now is kept for it. */
+static bool is_back_without(const struct kept *k)
 {
     const struct service_facts *s = &facts()->services[k->service];
 
-    if (s->object == NULL || s->ip_count == 0 || pool_of_address(s->ips[0]) == k->pool)
+    if (s->object == NULL || s->ip_count == 0)
         return false;
     for (size_t i = 0; i < k->was.ip_count; i++) {
         if (!ip_eq(k->was.ips[i], k->ip) && is_denied(k, k->was.ips[i]))
@@ -341,7 +342,7 @@ static void check_taken(struct kept *k)
 {
     for (int s = 0; s < SERVICES; s++)
         k->is_taken &= state.edits[s] < 2 || s == k->service;
-    if (k->is_taken && !has_left_pool(k) && has_unused(&facts()->pools[k->pool], k->ip.family))
+    if (k->is_taken && !is_back_without(k) && has_unused(&facts()->pools[k->pool], k->ip.family))
         verdict_fail("A3-kept", "%s is kept for s%d, and given away while another one is free",
                      ip_format(k->ip).s, k->service);
     k->is_taken = false;
