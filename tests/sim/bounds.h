@@ -78,7 +78,8 @@
  *                   its nodes. A cause lasts while X or Y is    X or Y may have seen edits in the
  *                   behind, or a node is unnoticed.             wrong order, or began at once.
  *                                                               Y is split off.
- *                                                               Only X and Y run after a split.
+ *                                                               Only X and Y run after a split,
+ *                                                               or all but X were split off.
  *                                                               The node of a user's wish began in
  *                                                               between, and changed at once.
  *   N3-unfit        A node begins to announce while it is not   Unclear; it is behind. For going

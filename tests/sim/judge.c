@@ -186,16 +186,29 @@ static void look_at_causes(int n)
     c->nodes[n].causes_from = (now <= r->delayed_until + window ? r->delayed_from : now) - window;
 }
 
+/* It cannot tell whether it is the one that is cut off. */
+static bool reaches_nobody(int n)
+{
+    const struct circumstances *c = &judge.now;
+    unsigned others = c->running & ~c->leaving & ~NODE_BIT(n);
+
+    if (__builtin_popcount(c->running & ~c->leaving) == 2 && clock_now() < c->split_until)
+        return true;
+    for (; others != 0; others &= others - 1) {
+        if (clock_now() >= judge.nodes[__builtin_ctz(others)].split_until)
+            return false;
+    }
+    return true;
+}
+
 /* Only another speaker can show a node that its link works again. */
 static void look_at_link(int n)
 {
     struct circumstances *c = &judge.now;
     struct node_record *r = &judge.nodes[n];
     bool is_alone = (c->healthy & ~NODE_BIT(n)) == 0;
-    bool is_one_of_two =
-        __builtin_popcount(c->running & ~c->leaving) == 2 && clock_now() < c->split_until;
 
-    c->nodes[n].alone_at = is_alone || is_one_of_two ? clock_now() : c->nodes[n].alone_at;
+    c->nodes[n].alone_at = is_alone || reaches_nobody(n) ? clock_now() : c->nodes[n].alone_at;
     r->is_unaware = network_host(n)->unplugged > 0 ||
                     (r->is_unaware && is_alone && (c->held & ~NODE_BIT(n)) == 0);
     c->nodes[n].unplugged_at = r->is_unaware ? clock_now() : c->nodes[n].unplugged_at;
