@@ -138,17 +138,22 @@ static bool was_used(const struct pool_facts *p, struct ip ip)
     return false;
 }
 
-static bool has_unused(const struct pool_facts *p, enum ip_family family)
+static int count_unused(const struct pool_facts *p, enum ip_family family)
 {
+    int count = 0;
+
     for (size_t i = 0; i < p->range_count; i++) {
         struct ip ip = p->ranges[i].first;
 
-        for (; ip.family == family && ip_cmp(ip, p->ranges[i].last) <= 0; ip.lo++) {
-            if (!was_used(p, ip) && pool_reserved_for(p, ip) == 0)
-                return true;
-        }
+        for (; ip.family == family && ip_cmp(ip, p->ranges[i].last) <= 0; ip.lo++)
+            count += !was_used(p, ip) && pool_reserved_for(p, ip) == 0;
     }
-    return false;
+    return count;
+}
+
+static bool has_unused(const struct pool_facts *p, enum ip_family family)
+{
+    return count_unused(p, family) > 0;
 }
 
 static bool requests_addresses(const struct service_facts *s)
@@ -242,7 +247,7 @@ static bool may_take(int service, const struct service_facts *s, const struct ke
         return false;
     if ((k->sharers & 1U << service) != 0 && !services_may_share(s, &k->was))
         return true; /* it is kept for both, and this one is back first */
-    return may_request(s, k) || !has_unused(&facts()->pools[k->pool], k->ip.family);
+    return may_request(s, k) || count_unused(&facts()->pools[k->pool], k->ip.family) < s->wanted;
 }
 
 /* The Service that comes back meanwhile cannot have the address, and gets another. */
