@@ -225,17 +225,26 @@ struct search {
     bool all_tell; /* every live node reports its MAC addresses */
 };
 
+static bool has_said_farewell(const struct membership *m, const char *node)
+{
+    int64_t silent_ns;
+    bool has_left;
+
+    return membership_loss(m, node, &has_left, &silent_ns) && has_left;
+}
+
+/* A speaker goes on answering for a moment after its farewell. */
 static void find_node(const struct membership_peer *p, void *arg)
 {
     struct search *s = arg;
     const struct stations_options *o = &s->stations->options;
     const struct member_interfaces *l = membership_interfaces(o->membership, p->node);
 
-    if (!p->alive || str_eq(p->node, o->node))
+    if (str_eq(p->node, o->node) || (!p->alive && !has_said_farewell(o->membership, p->node)))
         return;
     /* A full list may be truncated. */
-    s->all_tell =
-        s->all_tell && l != NULL && l->reach.mac_count > 0 && l->reach.mac_count < MEMBER_MACS_MAX;
+    if (p->alive && (l == NULL || l->reach.mac_count == 0 || l->reach.mac_count >= MEMBER_MACS_MAX))
+        s->all_tell = false;
     for (size_t i = 0; l != NULL && i < l->reach.mac_count; i++) {
         if (memcmp(l->reach.macs[i], s->mac, ETH_ALEN) == 0)
             s->found = p->node;
