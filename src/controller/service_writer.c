@@ -555,11 +555,11 @@ static bool has_newer_home(const struct unwritten *u, const json_t *document)
  * another one. It is decided again when the store has this version. */
 static bool has_lost_status(const struct unwritten *u, const json_t *document)
 {
-    const struct object *o = service_of(u);
-
-    return u->want.count > 0 && json_array_size(ingress_of(document)) == 0 && o != NULL &&
-           o->service.ingress_count > 0 &&
-           kube_version_is_older(o->meta.resource_version, u->version);
+    for (size_t i = 0; i < u->trace_count && json_array_size(ingress_of(document)) == 0; i++) {
+        if (u->traces[i].is_certain && ips_have(u->want.ips, u->want.count, u->traces[i].ip))
+            return true;
+    }
+    return false;
 }
 
 static enum kube_edit edit_permitted(struct unwritten *u, json_t *document)
@@ -585,6 +585,7 @@ static enum kube_edit on_edit(void *arg, json_t *document)
     const json_t *metadata = json_object_get(document, "metadata");
     const char *uid = json_string_value(json_object_get(metadata, "uid"));
     const char *version = json_string_value(json_object_get(metadata, "resourceVersion"));
+    bool is_lost = has_lost_status(u, document);
 
     u->edited = u->asked;
     free(u->version);
@@ -596,9 +597,7 @@ static enum kube_edit on_edit(void *arg, json_t *document)
         return KUBE_EDIT_NOTHING;
     trace_document(u, document);
     traces_tell(u);
-    if (u->owner->is_stopped || has_lost_status(u, document))
-        return KUBE_EDIT_NOTHING;
-    return edit_permitted(u, document);
+    return u->owner->is_stopped || is_lost ? KUBE_EDIT_NOTHING : edit_permitted(u, document);
 }
 
 static void take_version(struct unwritten *u, const struct kube_reply *reply)
