@@ -290,7 +290,10 @@ static void perform(const struct event_scope *e, struct record *r, struct standi
         l2_repeat(h->options.l2, r->ip);
     if (actions.concede != 0)
         handover_peers_send(h->peers, actions.concede,
-                            &(struct handover_statement){.ip = r->ip, .stance = STANCE_ENDS});
+                            &(struct handover_statement){.ip = r->ip,
+                                                         .stance = STANCE_ENDS,
+                                                         .is_bgp = !r->fsm.is_exclusive,
+                                                         .route_len = r->route_len});
     for (size_t i = 0; i < ARRAY_SIZE(actions.ask); i++) {
         send_to(h, actions.ask[i], r, true);
         send_to(h, actions.tell[i], r, false);

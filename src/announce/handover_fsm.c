@@ -392,6 +392,8 @@ static void end(struct step *s)
 {
     struct handover_fsm *f = s->f;
 
+    if (!f->is_exclusive && f->wish.role == ROLE_BARRED)
+        s->actions.concede = f->wish.elected; /* which may not know that it was in service */
     s->actions.tell[0] = f->wish.elected;
     s->actions.tell[1] = f->peer != f->wish.elected ? f->peer : 0;
     s->actions.tells_all = f->is_exclusive && f->wish.role == ROLE_BARRED && f->wish.elected == 0 &&

@@ -151,7 +151,7 @@ struct handover_fsm {
 /* Statements to send, each with the stance after the event. Nodes are 0 for none. */
 struct handover_actions {
     uint32_t ask[2], tell[2];
-    uint32_t concede;  /* first tell it STANCE_ENDS, so that it repeats its frames */
+    uint32_t concede;  /* first tell it STANCE_ENDS: it learns that this node has announced */
     bool asks_pending; /* ask the peers for which handover_fsm_is_pending */
     bool tells_all;
     bool repeats; /* send gratuitous frames */
