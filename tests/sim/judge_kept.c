@@ -313,6 +313,17 @@ static bool is_denied(const struct kept *k, struct ip ip)
     return pool_reserved_for(&facts()->pools[k->pool], ip) != 0;
 }
 
+/* An address that looks free may have been on its way to a Service. That leaves no trace if the
+ * Service is edited once more. */
+static bool may_have_been_full(const struct kept *k, enum ip_family family)
+{
+    for (int s = 0; s < SERVICES; s++) {
+        if (state.edits[s] >= 2 && s != k->service)
+            return true;
+    }
+    return !has_unused(&facts()->pools[k->pool], family);
+}
+
 static bool lacks_other_family(const struct kept *k)
 {
     if (!str_eq(json_text_at(k->deleted->json, "spec.ipFamilyPolicy"), "RequireDualStack"))
@@ -321,7 +332,7 @@ static bool lacks_other_family(const struct kept *k)
         struct ip ip = k->was.ips[i];
 
         if (ip.family != k->ip.family && is_denied(k, ip))
-            return !has_unused(&facts()->pools[k->pool], ip.family);
+            return may_have_been_full(k, ip.family);
     }
     return false;
 }
@@ -341,13 +352,10 @@ static bool is_back_without(const struct kept *k)
     return false;
 }
 
-/* Judged at rest, since an address that looks free may be on its way to a Service. That leaves no
- * trace if the Service is edited once more. */
+/* Judged at rest, since an address that looks free may be on its way to a Service. */
 static void check_taken(struct kept *k)
 {
-    for (int s = 0; s < SERVICES; s++)
-        k->is_taken &= state.edits[s] < 2 || s == k->service;
-    if (k->is_taken && !is_back_without(k) && has_unused(&facts()->pools[k->pool], k->ip.family))
+    if (k->is_taken && !is_back_without(k) && !may_have_been_full(k, k->ip.family))
         verdict_fail("A3-kept", "%s is kept for s%d, and given away while another one is free",
                      ip_format(k->ip).s, k->service);
     k->is_taken = false;
@@ -357,7 +365,6 @@ void kept_at_rest(void)
 {
     for (size_t i = 0; i < state.count; i++)
         check_taken(&state.all[i]);
-    memset(state.edits, 0, sizeof(state.edits));
     state.edited_pools = 0;
     for (size_t i = state.count; i-- > 0;) {
         const struct kept k = state.all[i];
@@ -369,5 +376,6 @@ void kept_at_rest(void)
             verdict_fail("A3-forgotten", "s%d does not get back %s", k.service, ip_format(k.ip).s);
         state.all[i] = state.all[--state.count];
     }
+    memset(state.edits, 0, sizeof(state.edits));
     state.listed = listed_services();
 }
