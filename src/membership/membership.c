@@ -53,11 +53,13 @@ static void report(struct membership *m)
     event_active(&m->report, EV_TIMEOUT, 0);
 }
 
+/* Further returns do not put it off: after a partition they go on for a while. */
 static void report_return(struct membership *m)
 {
     const struct timeval wait = {.tv_usec = RETURN_WAIT_US};
 
-    (void)evtimer_add(&m->returned, &wait); /* fails only without memory */
+    if (!evtimer_pending(&m->returned, NULL))
+        (void)evtimer_add(&m->returned, &wait); /* fails only without memory */
 }
 
 static void on_report(evutil_socket_t fd, short what, void *arg)
