@@ -397,9 +397,24 @@ void roster_each(const struct roster *r, roster_fn fn, void *arg)
         fn(&((const struct node *)e->value)->m, arg);
 }
 
+/* At the last roster_count there was no other member, and not all had sent a leave message. */
+static bool was_cut_off(const struct roster *r)
+{
+    bool any_lost = false;
+
+    MAP_EACH (&r->nodes, e) {
+        const struct node *n = e->value;
+
+        if (n != r->me && n->was_live)
+            return false;
+        any_lost = any_lost || (!n->live && !n->farewell);
+    }
+    return any_lost;
+}
+
 bool roster_count(struct roster *r)
 {
-    bool returned = false;
+    bool returned = was_cut_off(r) && has_members(r);
 
     MAP_EACH (&r->nodes, e) {
         struct node *n = e->value;

@@ -89,5 +89,6 @@ const struct roster_member *roster_find(const struct roster *r, const char *name
 typedef void (*roster_fn)(const struct roster_member *m, void *arg);
 void roster_each(const struct roster *r, roster_fn fn, void *arg);
 
-/* True if, since the last call, a member has come back that had not left by itself. */
+/* True if, since the last call, a member has come back that had not left by itself, or any after
+ * this node had lost all. */
 bool roster_count(struct roster *r);
