@@ -195,7 +195,7 @@ static bool reaches_nobody(int n)
     if (__builtin_popcount(c->running & ~c->leaving) == 2 && clock_now() < c->split_until)
         return true;
     for (; others != 0; others &= others - 1) {
-        if (clock_now() >= judge.nodes[__builtin_ctz(others)].split_until)
+        if (clock_now() >= judge.nodes[__builtin_ctz(others)].split_until + RETURN_NS)
             return false;
     }
     return true;
