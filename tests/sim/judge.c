@@ -16,6 +16,7 @@ struct node_record {
     int64_t away_since;
     int64_t held_until; /* by fast detection */
     bool has_failed, has_left, is_unaware;
+    unsigned witnesses; /* the other healthy nodes at its last failure */
     int64_t behind_from, behind_until;
     int64_t delayed_from, delayed_until; /* behind, or the configuration was unclear */
 };
@@ -69,6 +70,7 @@ static void note_failure(struct node_record *r, bool has_said_so)
                   now > judge.now.returned_at + START_NS;
     if (r->has_left)
         return;
+    r->witnesses = judge.was_healthy & ~NODE_BIT((int)(r - judge.nodes));
     r->unnoticed_until = now + detection_time((int)(r - judge.nodes));
     judge.failed_at = now;
     /* A suspicion may now lack its confirmations. */
@@ -111,6 +113,9 @@ static void look_at_process(int n)
         judge.now.returned_at = clock_now();
         if (!r->has_left)
             note_outage(r, clock_now());
+        /* Of two nodes, either can be kept out. */
+        if (!r->has_left && r->process == p && __builtin_popcount(r->witnesses) == 1)
+            note_outage(&judge.nodes[__builtin_ctz(r->witnesses)], clock_now());
     }
     r->away_since = r->was_running ? clock_now() : r->away_since;
     if (!is_running && r->was_running)
