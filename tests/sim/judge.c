@@ -214,8 +214,9 @@ static void look_at_link(int n)
     bool is_alone = (c->healthy & ~NODE_BIT(n)) == 0;
 
     c->nodes[n].alone_at = is_alone || reaches_nobody(n) ? clock_now() : c->nodes[n].alone_at;
-    r->is_unaware = network_host(n)->unplugged > 0 ||
-                    (r->is_unaware && is_alone && (c->held & ~NODE_BIT(n)) == 0);
+    r->is_unaware =
+        network_host(n)->unplugged > 0 || (clock_now() < c->nodes[n].unplugged_at + RETURN_NS &&
+                                           is_alone && (c->held & ~NODE_BIT(n)) == 0);
     c->nodes[n].unplugged_at = r->is_unaware ? clock_now() : c->nodes[n].unplugged_at;
 }
 
