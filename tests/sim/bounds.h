@@ -59,7 +59,8 @@
  *   N1-two-owners   Two attached nodes answer for OVERLAP_NS.   Split.
  *   N1-neighbour    One answers, and for NEIGHBOUR_NS the       Split; the other one has failed
  *                   client's cache has another.                 during it. The owner was unplugged,
- *                                                               and has yet to hear a speaker.
+ *                                                               and has yet to hear a speaker; it
+ *                                                               got SIGTERM.
  *   N2-dropped      The last node stops while it is allowed;    Split, unclear. It may have seen
  *                   after SIGTERM, while another one is able.   itself not allowed. Its proxy is
  *                   By BGP the gap lasts ROUTE_SKEW_NS.         disturbed. Another node has just

@@ -382,7 +382,8 @@ static void check_owners(const struct look *l)
     if (was != l->present || was == 0 || is_several_nodes(was) || l->address->neighbour < 0 ||
         NODE_BIT(l->address->neighbour) == was)
         r->misled_since = l->now;
-    if (was != 0 && l->c->nodes[__builtin_ctz(was)].unplugged_at > l->now - RETURN_NS)
+    if (was != 0 && ((was & l->c->leaving) != 0 ||
+                     l->c->nodes[__builtin_ctz(was)].unplugged_at > l->now - RETURN_NS))
         r->misled_since = l->now;
     if (r->misled_since < earlier_of(split + LEAVE_NS, l->now) && l->address->neighbour >= 0 &&
         (l->c->running & NODE_BIT(l->address->neighbour)) == 0)
