@@ -346,6 +346,7 @@ void membership_seek(struct membership *m)
     if (mono_is_set(m->sought) && mono_sub(now, m->sought) < SEEK_NS)
         return;
     m->sought = now;
+    roster_forget_farewells(m->roster);
     gossip_session_seek(m->gossip);
 }
 

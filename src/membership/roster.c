@@ -310,6 +310,12 @@ void roster_doubt(struct roster *r, struct mono now)
     r->must_answer = has_other_peers(r);
 }
 
+void roster_forget_farewells(struct roster *r)
+{
+    MAP_EACH (&r->nodes, e)
+        ((struct node *)e->value)->farewell = false;
+}
+
 static bool has_heard_enough(const struct roster *r, struct mono now)
 {
     if (!r->has_peers || r->must_answer)

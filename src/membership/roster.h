@@ -92,3 +92,5 @@ void roster_each(const struct roster *r, roster_fn fn, void *arg);
 /* True if, since the last call, a member has come back that had not left by itself, or any after
  * this node had lost all. */
 bool roster_count(struct roster *r);
+/* Those that have left may have started again, out of our reach: they count as lost. */
+void roster_forget_farewells(struct roster *r);
