@@ -15,13 +15,15 @@
 #include <string.h>
 
 #define FORMER_NS (3600 * NS_PER_SEC)
-#define RETRY_NS (5 * NS_PER_SEC)
+#define RETRY_MIN_NS (100 * NS_PER_MS)
+#define RETRY_MAX_NS (5 * NS_PER_SEC)
 
 struct prefixes {
     const struct cluster *cluster;
     struct store *store; /* of the watch */
     struct kube_watch *watch;
-    struct event timer; /* checks all pools */
+    struct event timer;        /* checks all pools */
+    struct mono failing_since; /* of the writes; unset: the last one succeeded */
     bool is_synced, is_stopped;
 };
 
@@ -71,15 +73,22 @@ static struct prefix elect(const struct prefixes *p, const struct followed_prefi
 
 /* --- writing --- */
 
+/* The pause before a retry is as long as the failures have lasted, so it doubles. */
 static void on_written(void *arg, const struct kube_reply *reply)
 {
     struct prefixes *p = arg;
+    struct mono now = mono_now();
+    int64_t pause;
 
-    if (reply->code == 0 && reply->status < 300)
+    if (reply->code == 0 && reply->status < 300) {
+        p->failing_since = (struct mono){0};
         return;
+    }
     log_error("cannot write the prefix of a pool", F_S("op", "followPrefix"),
               F_S("error", reply->text));
-    look_in(p, RETRY_NS);
+    p->failing_since = mono_earlier(p->failing_since, now);
+    pause = RETRY_MIN_NS + mono_sub(now, p->failing_since);
+    look_in(p, pause < RETRY_MAX_NS ? pause : RETRY_MAX_NS);
 }
 
 static void write_prefix(struct prefixes *p, const struct object *pool, struct prefix now,
