@@ -310,6 +310,8 @@ static void relays_tick(struct gossip *g)
 }
 
 /* Begins the next probe. If that is due during another one, it follows at its end. */
+enum { META_PROBES = 10 }; /* a change of our metadata is gossiped again with that many probes */
+
 static void probe_start(struct gossip *g)
 {
     int64_t interval_ns = g->options.profile.probe_interval_ns;
@@ -322,8 +324,13 @@ static void probe_start(struct gossip *g)
     if (g->leaving)
         return;
     m = probe_next(g);
-    if (m != NULL)
-        probe_begin(g, m);
+    if (m == NULL)
+        return;
+    probe_begin(g, m);
+    /* A partition of a second outlasts a broadcast, and the next push/pull may be far away. */
+    if (mono_is_set(g->meta_changed) &&
+        mono_sub(g->now, g->meta_changed) < META_PROBES * interval_ns)
+        gossip_repeat_alive(g);
 }
 
 static void probe_tick(struct gossip *g)

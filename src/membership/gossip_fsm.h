@@ -91,7 +91,7 @@ void gossip_seek(struct gossip *g, struct mono now);
 
 /*
  * Sets the metadata of our node, at most GOSSIP_META_MAX bytes; copies it. A change is sent to
- * every live member at once, and gossiped.
+ * every live member at once, and gossiped for ten probe intervals.
  */
 void gossip_set_meta(struct gossip *g, struct mono now, struct gossip_part meta);
 

@@ -139,6 +139,7 @@ struct gossip {
     struct member *me;
     uint32_t losses;            /* members that have died or left, counted */
     struct mono heard;          /* the last packet, or the start */
+    struct mono meta_changed;   /* ours, while there were other members; unset: never */
     struct mono silence_ended;  /* see gossip_silence_ended */
     struct mono next_suspicion; /* no suspicion timer expires earlier; unset: there is none */
     unsigned health;
@@ -236,6 +237,7 @@ void gossip_add_health(struct gossip *g, int delta);
 /* Gossips our alive message with a higher incarnation, to override a dead state. Rate-limited. */
 void gossip_raise_incarnation(struct gossip *g);
 void gossip_send_alive(struct gossip *g, struct gossip_addr to); /* an alive message of ours */
+void gossip_repeat_alive(struct gossip *g); /* gossips our last alive message again */
 /* Sends our alive message directly to every live member, since gossip takes some rounds. */
 void gossip_present(struct gossip *g);
 struct gossip_record gossip_record_of(const struct member *m);

@@ -765,6 +765,13 @@ size_t gossip_choose(struct gossip *g, struct member **ret, size_t max, gossip_c
 /* --- our metadata --- */
 
 /* Like memberlist's UpdateNode: an alive message with a higher incarnation. */
+void gossip_repeat_alive(struct gossip *g)
+{
+    struct gossip_record a = gossip_record_of(g->me);
+
+    broadcast_alive(g, g->me->name, &a);
+}
+
 void gossip_set_meta(struct gossip *g, struct mono now, struct gossip_part meta)
 {
     struct gossip_meta next = {.len = (uint16_t)meta.len};
@@ -779,6 +786,8 @@ void gossip_set_meta(struct gossip *g, struct mono now, struct gossip_part meta)
     if (g->leaving || has_meta(g->me, &next) || g->me->incarnation == UINT32_MAX)
         return;
     member_set_meta(g->me, &next);
+    if (g->count > 1)
+        g->meta_changed = now;
     g->me->incarnation++;
     a = gossip_record_of(g->me);
     message = write_alive(bytes, &a);
