@@ -296,7 +296,12 @@ void kept_on_pool(int pool, unsigned requesters)
         const struct service_facts *s = &facts()->services[service];
         struct kept *k = &state.all[i / SERVICES];
 
-        if ((requesters & 1U << service) != 0 && k->service != service && may_take(service, s, k))
+        if (k->service == service)
+            continue;
+        if ((requesters & 1U << service) != 0 && may_take(service, s, k))
+            give_up(k);
+        /* The controller may see this edit before that of a Service, which then loses its pool. */
+        if (state.edits[service] > 0 && !has_unused(&facts()->pools[k->pool], k->ip.family))
             give_up(k);
     }
 }
