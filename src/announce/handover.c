@@ -390,6 +390,8 @@ static struct handover_wish wish_of(const struct event_scope *e, const struct re
 
         if (p->wish.obstacle > wish.obstacle && !(is_probed && is_known))
             wish.obstacle = p->wish.obstacle;
+        if (p->wish.elected == wish.unfit)
+            wish.unfit = 0; /* it can serve this Service, and says so if it cannot serve all */
         if (wish.role == ROLE_ELECTED && p->wish.role == ROLE_ENDING)
             wish.role = ROLE_ELECTED_PARTLY;
         if (wish.role < ROLE_ABLE && p->wish.role >= ROLE_ABLE)
