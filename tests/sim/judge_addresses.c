@@ -47,6 +47,14 @@ static const struct process *acting_controller(void)
     return NULL;
 }
 
+/* NULL also while it may still wait for its first lists. */
+static const struct process *informed_controller(void)
+{
+    const struct process *p = acting_controller();
+
+    return p != NULL && (p == state.rested || !api_client_is_behind(p)) ? p : NULL;
+}
+
 static bool is_marked(const struct api_object *service)
 {
     return json_annotation(service->json, "metallb.io/" ANNOTATION_FROM_POOL) != NULL;
@@ -273,7 +281,7 @@ static void on_service_edited(const struct api_change *c, int service, const str
         state.earlier[other] &= ~(1U << service);
     state.earlier[service] = state.edited_services & ~(1U << service);
     if (c->old != NULL && c->new != NULL &&is_marked(c->old) && !is_marked(c->new))
-        state.witnesses[service] = acting_controller();
+        state.witnesses[service] = informed_controller();
     if (c->new == NULL && state.count > 0 && (state.edited_pools | state.renumbered_pools) == 0)
         kept_on_deleted(service, &before->services[service], &state.versions[0].services[service],
                         state.versions[0].pools);
