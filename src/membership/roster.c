@@ -51,6 +51,7 @@ struct roster {
     struct gossip_addr *peers; /* owned */
     size_t peer_count;
     bool has_peers;       /* roster_set_peers was called */
+    struct mono left;     /* when a member last left or failed */
     const char *obstacle; /* why fast detection is not in effect, or NULL */
 
     bool settled;       /* our own node counts as alive; if not: */
@@ -152,6 +153,17 @@ static void node_refresh(const struct roster *r, struct node *n)
         return; /* a speaker of MetalLB: it has no metadata */
 }
 
+static bool has_members(const struct roster *r)
+{
+    MAP_EACH (&r->nodes, e) {
+        const struct node *n = e->value;
+
+        if (n->live && n != r->me)
+            return true;
+    }
+    return false;
+}
+
 void roster_on_gossip(struct roster *r, struct mono now, enum gossip_action_kind kind,
                       const char *name, struct gossip_addr addr)
 {
@@ -162,6 +174,12 @@ void roster_on_gossip(struct roster *r, struct mono now, enum gossip_action_kind
         r->me = n; /* our own name comes first */
         n->m.is_self = true;
     }
+    /* We may have been cut off, and a restarted speaker waits only this long before it announces.
+     */
+    if (kind == GOSSIP_TELL_JOIN && !has_members(r) && mono_sub(now, r->left) > START_NS)
+        n->farewell = false;
+    if (kind == GOSSIP_TELL_LEAVE)
+        r->left = now;
     n->live = kind != GOSSIP_TELL_LEAVE;
     node_refresh(r, n);
     if (kind == GOSSIP_TELL_JOIN && n != r->me && !mono_is_set(r->heard))
@@ -184,17 +202,6 @@ static bool roster_lacks_peers(const struct roster *r)
 {
     for (size_t i = 0; i < r->peer_count; i++) {
         if (!is_member_at(r, r->peers[i]))
-            return true;
-    }
-    return false;
-}
-
-static bool has_members(const struct roster *r)
-{
-    MAP_EACH (&r->nodes, e) {
-        const struct node *n = e->value;
-
-        if (n->live && n != r->me)
             return true;
     }
     return false;
