@@ -146,7 +146,7 @@ static unsigned requested_pools(const struct service_facts *s)
     for (char *rest = copy, *word; (word = strsep(&rest, ",")) != NULL;) {
         struct ip ip;
 
-        if (!ip_parse(&ip, word))
+        if (!ip_parse(&ip, word) || !(ip.family == IP_V4 ? s->has_v4 : s->has_v6))
             continue;
         for (int pool = 0; pool < POOLS && asked.ip_count < SERVICE_IPS_MAX; pool++) {
             const struct pool_facts *p = &facts()->pools[pool];
