@@ -280,7 +280,7 @@ static bool must_go_on(const struct look *l, int node)
     if (l->is_split || (l->late & t->allowed) != 0 || !is_certain(l, node) ||
         t->stopped_at > l->now - VIEW_NS || (l->record->is_local && (c->bad_proxies & bit) != 0))
         return false;
-    if (((c->held | c->starting) & bit) != 0 && (c->unnoticed & t->allowed) != 0 &&
+    if (((c->held | c->starting) & bit) != 0 && ((c->unnoticed | c->leaving) & t->allowed) != 0 &&
         cluster_shape()->is_fast)
         return false; /* it is kept out, and does not wait long for the elected node */
     /* The routes of a node that has crashed end when it connects again. */
