@@ -37,20 +37,14 @@ static bool has_other_secret(const struct comparison *c, const struct object *pe
            !str_eq(x->secret.password, y->secret.password);
 }
 
-/* One of `before` and `after` may be NULL; `o` is one that is not. */
-static void compare_objects(struct comparison *c, const struct object *o,
-                            const struct object *before, const struct object *after)
+/* `e` says which of `before` and `after` is missing. */
+static void compare_objects(struct comparison *c, struct object_edit e, const struct object *before,
+                            const struct object *after)
 {
-    struct label_set x = before != NULL ? settings_of(before, c->arena) : (struct label_set){0};
-    struct label_set y = after != NULL ? settings_of(after, c->arena) : (struct label_set){0};
-    struct object_edit e = {
-        .kind = o->kind,
-        .name = o->meta.name,
-        .is_added = before == NULL,
-        .is_removed = after == NULL,
-        .fields = arena_calloc(c->arena, x.count + y.count + 1, sizeof(*e.fields)),
-    };
+    struct label_set x = !e.is_added ? settings_of(before, c->arena) : (struct label_set){0};
+    struct label_set y = !e.is_removed ? settings_of(after, c->arena) : (struct label_set){0};
 
+    e.fields = arena_calloc(c->arena, x.count + y.count + 1, sizeof(*e.fields));
     for (size_t i = 0, k = 0; i < x.count || k < y.count;) {
         int order = i == x.count ? 1 : k == y.count ? -1 : strcmp(x.items[i].key, y.items[k].key);
 
@@ -61,7 +55,7 @@ static void compare_objects(struct comparison *c, const struct object *o,
         i += order <= 0;
         k += order >= 0;
     }
-    if (o->kind == OBJ_BGP_PEER && before != NULL && after != NULL && has_other_secret(c, o))
+    if (e.kind == OBJ_BGP_PEER && !e.is_added && !e.is_removed && has_other_secret(c, after))
         e.fields[e.field_count++] =
             (struct field_edit){"spec.passwordSecret", "a password", "another password"};
     if (e.is_added || e.is_removed || e.field_count > 0)
@@ -88,9 +82,14 @@ static void compare_kind(struct comparison *c, enum object_kind kind)
         int order = i == x.count   ? 1
                     : k == y.count ? -1
                                    : strcmp(x.items[i]->meta.name, y.items[k]->meta.name);
+        const struct object_edit e = {
+            .kind = kind,
+            .name = (order < 0 ? x.items[i] : y.items[k])->meta.name,
+            .is_added = order > 0,
+            .is_removed = order < 0,
+        };
 
-        compare_objects(c, order < 0 ? x.items[i] : y.items[k], order <= 0 ? x.items[i] : NULL,
-                        order >= 0 ? y.items[k] : NULL);
+        compare_objects(c, e, order <= 0 ? x.items[i] : NULL, order >= 0 ? y.items[k] : NULL);
         i += order <= 0;
         k += order >= 0;
     }
