@@ -108,7 +108,8 @@ def test_rebalance(cluster, speakers):
     shown = rebalance()
     assert len(shown) == 3 and all(line.endswith("elm -> oak") for line in shown)
     assert residents(homes(cluster)) == {"elm": 6}
-    assert rebalance("--apply") == shown
+    cluster_line, *applied = rebalance("--apply")
+    assert cluster_line.startswith("steellb rebalance: ") and applied == shown
     placed = homes(cluster)
     assert residents(placed) == {"oak": 3, "elm": 3}
     for ip, home in placed.values():
