@@ -13,7 +13,7 @@ from lab.speakers import Speakers
 
 def pytest_sessionstart():
     try:
-        for module in ("kube", "metallb", "gateway-api"):
+        for module in ("kube", "gateway-api"):
             programs.folder_of(module)
     except programs.Cannot as reason:
         print(f"skipped: {reason}")

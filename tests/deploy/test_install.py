@@ -15,7 +15,7 @@ from lab.controllers import Controllers
 from lab.helm import DEPLOY, MANIFESTS, NAMESPACE, OURS, ROOT, THEIRS, VALUES, Refused, chart, helm, kustomize, notes, run
 from lab.netns import until
 from lab.objects import pool, service
-from lab.programs import PATIENCE, folder_of, folder_or_skip
+from lab.programs import PATIENCE, folder_or_skip
 
 UPGRADE = "upgrade-from-metallb.md"
 IMAGE = "registry.example/steellb:0.1.0"
@@ -140,7 +140,7 @@ def test_over_the_chart_by_helm_4(plane, tmp_path, theirs, flags):
     upgrade."""
     folder_or_skip("helm-4")
     config = plane.kubeconfig("admin")
-    helm("install", folder_of(theirs) / "chart", {}, "--create-namespace", config=config, module="helm-4")
+    helm("install", folder_or_skip(theirs) / "chart", {}, "--create-namespace", config=config, module="helm-4")
     before, made = workloads(plane), create_pool(plane)
     set_certificate(plane)
     upgrade = block(UPGRADE, "The chart", "sh").replace("values.yaml", str(tmp_path / "values.yaml"))

@@ -337,7 +337,7 @@ class ControlPlane:
     def install_release(self, version):
         """Installs only the namespace, CRDs and RBAC from the manifests of a MetalLB release."""
         module = "metallb-chart" if version == METALLB else "metallb-" + version
-        manifest = folder_of(module) / "manifests" / "metallb-native.yaml"
+        manifest = folder_or_skip(module) / "manifests" / "metallb-native.yaml"
         self.apply_objects([o for o in documents(manifest) if o["kind"] in TYPES_AND_RIGHTS])
         self.create_account("default")
 

@@ -13,7 +13,7 @@ import functools
 
 from lab import images
 from lab.cluster import NAMESPACE, documents
-from lab.programs import PATIENCE, folder_of
+from lab.programs import PATIENCE, Cannot, folder_of
 
 OLD_POOLS = "addresspools.metallb.io"
 EARLIER = "metallb-0.13"  # of tools/build-cluster
@@ -40,6 +40,16 @@ class Release:
     def __init__(self, version, manifests, programs):
         """`manifests` and `programs` name modules of tools/build-cluster."""
         self.version, self.manifests, self.programs = version, manifests, programs
+
+    @functools.cached_property
+    def missing(self):
+        """Why its modules are unavailable here, or None."""
+        try:
+            for module in self.manifests, self.programs:
+                folder_of(module)
+        except Cannot as reason:
+            return str(reason)
+        return None
 
     @functools.cached_property
     def objects(self):

@@ -8,12 +8,12 @@ import os
 
 from lab.cluster import NAMESPACE
 from lab.objects import pod
-from lab.programs import folder_of
+from lab.programs import folder_or_skip
 
 
 def crds():
     """The folder with MetalLB's own resource types."""
-    return folder_of("metallb") / "crds"
+    return folder_or_skip("metallb") / "crds"
 
 
 def gossip_env(address, key_folder):
@@ -51,5 +51,5 @@ class Roles:
         return self.run(plane, "speaker", name, flags, env, net, node)
 
 
-METALLB = Roles("metallb", lambda kind: [folder_of("metallb") / kind])
+METALLB = Roles("metallb", lambda kind: [folder_or_skip("metallb") / kind])
 STEELLB = Roles("steellb", lambda kind: [os.environ["STEELLB"], kind])

@@ -31,7 +31,7 @@ LOOK_S = 0.05
 
 def pack_all(folder):
     """Images for the nodes: those of all releases, and the silent one."""
-    pack_images(folder, *RELEASES.values())
+    pack_images(folder, *(release for release in RELEASES.values() if not release.missing))
     images.pack(folder / "silent.tar", SILENT, {"speaker": images.compiled("flags", folder)},
                 {"PROGRAM": "/steellb", "WITH": "--lb-class=example.org/none"}, base=folder / images.OURS)
 

@@ -5,7 +5,7 @@ import pytest
 from lab import programs, runtime
 from lab.kubelets import Lab
 
-MODULES = ("kube", "kubectl", "metallb", "metallb-chart", "metallb-0.13", "metallb-0.13.12", "metallb-0.14.9", "metallb-0.15.2")
+MODULES = ("kube", "kubectl", "metallb", "metallb-chart")  # tests that need an older MetalLB are skipped without it
 
 
 def pytest_sessionstart():

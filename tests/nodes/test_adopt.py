@@ -43,6 +43,8 @@ def all_of(image):
 
 @pytest.mark.parametrize("version", RELEASES)
 def test_there_and_back_under_traffic(cluster, version):
+    if RELEASES[version].missing:
+        pytest.skip(RELEASES[version].missing)
     cluster.install(RELEASES[version])
     assert f"Nothing would change: {SERVICES} Services keep their addresses" in cluster.run()
     before, types, silences = cluster.addresses(), cluster.types(), []

@@ -8,7 +8,7 @@ from installation import Installation
 from lab.folder import NODES
 from lab.helm import OURS, THEIRS, VALUES, chart, kustomize, merged
 from lab.objects import NAMESPACE
-from lab.programs import PATIENCE, folder_of
+from lab.programs import PATIENCE, folder_or_skip
 
 ADDRESS = "192.0.2.240"
 WITH_OURS = {role: {"command": "/" + role, "image": {"repository": "registry.example/steellb", "tag": "0.1.0"}}
@@ -23,7 +23,7 @@ SOURCES = {
     "theirs": lambda: chart(THEIRS, WITH_OURS),
     "theirs-native-tls": lambda: chart(THEIRS, merged(merged(VALUES["native"], VALUES["tls"]), WITH_OURS)),
     "theirs-alone": lambda: chart(THEIRS, merged(VALUES["no-membership"], WITH_OURS)),
-    **{"theirs-" + version: lambda v=version: chart(folder_of("metallb-" + v) / "chart", WITH_OURS_BEFORE) for version in OLDER},
+    **{"theirs-" + version: lambda v=version: chart(folder_or_skip("metallb-" + v) / "chart", WITH_OURS_BEFORE) for version in OLDER},
     "ours": lambda: chart(OURS, {}),
     "ours-more": lambda: chart(OURS, VALUES["ours"]),
     "layer2": lambda: kustomize("layer2"),
