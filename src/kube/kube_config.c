@@ -909,13 +909,17 @@ static int load(struct kube_config *c, const struct kube_environment *env, struc
         return load_file(c, env->context, env->kubeconfig_flag, err);
     if (!str_empty(env->kubeconfig))
         return load_list(c, env->context, env->kubeconfig, err);
-    if (is_in_cluster(env) && str_empty(env->context))
+    if (is_in_cluster(env) && str_empty(env->context) && !env->is_command)
         return load_in_cluster(c, env, err);
     if (!str_empty(env->home)) {
         home = xasprintf("%s/.kube/config", env->home);
         r = load_file(c, env->context, home, err);
         if (r != -ENOENT)
             return r;
+    }
+    if (is_in_cluster(env) && str_empty(env->context)) { /* kubectl prefers the file, too */
+        err_done(err);
+        return load_in_cluster(c, env, err);
     }
     return err_set(err, -ENOENT,
                    "no --kubeconfig, no KUBECONFIG, not in a cluster, no ~/.kube/config");

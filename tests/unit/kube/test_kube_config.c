@@ -459,6 +459,16 @@ static void test_order(void **state)
     assert_string_equal(c->namespace, "metallb-system");
     assert_non_null(strstr(c->ca.file, "/ca.crt"));
     assert_non_null(strstr(c->token.file, "/token"));
+    env.is_command = true; /* as kubectl */
+    kube_config_free(c);
+    c = load(&env);
+    assert_string_equal(c->host, "home");
+    env.home = "/nowhere";
+    kube_config_free(c);
+    c = load(&env);
+    assert_string_equal(c->source, "in-cluster");
+    env.is_command = false;
+    env.home = folder;
     env.service_host = "";
     kube_config_free(c);
     c = load(&env);
