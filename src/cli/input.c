@@ -24,8 +24,9 @@
 struct input_files {
     const struct path_list *paths;
     const char *namespace; /* MetalLB's */
-    bool finds_namespace;  /* use another one if the objects are there */
-    size_t variant;        /* see struct manifest */
+    const char *lb_class;
+    bool finds_namespace; /* use another one if the objects are there */
+    size_t variant;       /* see struct manifest */
 };
 
 /* Moves the content out and leaves a zeroed struct. */
@@ -57,6 +58,7 @@ NODISCARD static int input_read(struct input *ret, const struct input_files *wha
     int r;
 
     manifest_init_repository(&in.manifest, what->namespace, what->finds_namespace);
+    manifest_set_class(&in.manifest, what->lb_class);
     in.manifest.recurses = what->paths->recurses;
     in.manifest.variant = what->variant;
     r = input_load(&in.manifest, what->paths, err);
@@ -246,6 +248,7 @@ NODISCARD static int input_read_over(struct input *ret, const struct input *belo
     int r;
 
     manifest_init_repository(&in.manifest, in.namespace, false);
+    manifest_set_class(&in.manifest, options->lb_class);
     in.manifest.recurses = paths->recurses;
     in.manifest.apply_namespace = below->default_namespace;
     r = input_load(&in.manifest, paths, err);
@@ -613,6 +616,7 @@ NODISCARD static int ask_files(struct question *q, const struct cli_options *o, 
 {
     struct input_files what = {.paths = &o->against,
                                .namespace = o->plan.namespace,
+                               .lb_class = o->plan.lb_class,
                                .finds_namespace = o->access.namespace == NULL,
                                .variant = variant};
     bool is_change = o->against.count > 0;

@@ -10,6 +10,7 @@
 #include "model/object.h"
 #include "model/snapshot.h"
 #include "model/store.h"
+#include "model/unrendered.h"
 
 /*
  * Builds the snapshot from all objects of a store. Returns 0 and a snapshot with one reference, or
@@ -25,9 +26,10 @@ struct config_input {
     const char *namespace; /* MetalLB's own; Secrets are looked up here */
     struct object_list pools, l2_advs, bgp_advs, peers, bfd_profiles, communities;
     struct object_list secrets, namespaces, nodes;
-    struct object_list gateways; /* of Gateway API; by namespace and name */
-    struct object_list services; /* all, if there are Gateways */
-    bool pools_await_advs;       /* do not warn about pools without advertisement */
+    struct object_list gateways;              /* of Gateway API; by namespace and name */
+    struct object_list services;              /* all, if there are Gateways */
+    const struct unrendered_list *unrendered; /* what files have beside the objects, or NULL */
+    bool pools_await_advs;                    /* do not warn about pools without advertisement */
 };
 
 /* Collects the relevant objects of a store. The lists are borrowed from the store. */

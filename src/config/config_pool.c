@@ -258,6 +258,15 @@ static struct prefix prefix_within(const struct pool_entry *e, struct ip first, 
     return *p;
 }
 
+static bool are_in_different_folders(struct origin a, struct origin b)
+{
+    const char *x = str_empty(a.file) ? NULL : strrchr(a.file, '/');
+    const char *y = str_empty(b.file) ? NULL : strrchr(b.file, '/');
+
+    return x != NULL && y != NULL &&
+           (x - a.file != y - b.file || strncmp(a.file, b.file, (size_t)(x - a.file)) != 0);
+}
+
 static void report_overlap(struct builder *b, const struct claim *new, const struct claim *old)
 {
     struct subject s = {.b = b, .o = new->o, .wrapper = ""};
@@ -266,6 +275,11 @@ static void report_overlap(struct builder *b, const struct claim *new, const str
 
     subject_fault(&s, "CIDR \"%s\" in pool \"%s\" overlaps with already defined CIDR \"%s\"",
                   prefix_format(p).s, new->o->meta.name, prefix_format(q).s);
+    if (are_in_different_folders(new->o->origin, old->o->origin))
+        subject_warn(&s,
+                     "it is in %s, and pool %s in %s; if these are for different clusters, name "
+                     "the folder of one",
+                     new->o->origin.file, old->o->meta.name, old->o->origin.file);
 }
 
 /* Reports each pair of pools once, however many of their entries overlap. */

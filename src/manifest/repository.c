@@ -464,6 +464,7 @@ struct repository *repository_free(struct repository *r)
         free(r->skipped[i].items);
     map_done(&r->files);
     unrendered_list_done(&r->unrendered);
+    unrendered_list_done(&r->loose);
     arena_free(r->arena);
     free(r);
     return NULL;
@@ -633,6 +634,8 @@ static bool repository_take(struct load *l, json_t *doc, unsigned line)
     }
     if (!r->is_in_folder && manifest_is_config(doc))
         warn_placeholder(l, doc);
+    if (!manifest_is_config(doc))
+        repository_note_other(l->m->repository, doc);
     if (!(r->is_in_folder && is_layered(doc)) && !manifest_is_config(doc) &&
         !manifest_is_settled(doc) && !manifest_is_endpoints(doc))
         return false;
@@ -696,7 +699,8 @@ static bool can_skip(struct repository *r, const char *path)
     if (has_objects && !holds(&s, "{{"))
         return false;
     r->file_count++;
-    if (has_objects || strstr(manifest_file_name(path), "values") != NULL)
+    if (has_objects || strstr(manifest_file_name(path), "values") != NULL ||
+        strstr(path, "values/") != NULL)
         repository_note_bytes(r, path, &s);
     add_skipped(r, has_objects ? SKIP_TEMPLATE : SKIP_NO_OBJECT, path);
     return true;

@@ -34,6 +34,7 @@ struct repository {
     } skipped[SKIP_REASONS]; /* skipped files by reason */
 
     struct unrendered_list unrendered;
+    struct unrendered_list loose; /* files without objects, which may be values of a release */
 
     /* The current input. */
     const char *root; /* the folder that the user named, or NULL */
@@ -53,6 +54,8 @@ void repository_choose(struct manifest *m);
 /* --- repository_unrendered.c --- */
 
 void repository_note_object(struct repository *r, const json_t *doc); /* it has a placeholder */
+/* An object of a kind that is not read; ignored unless it asks for a load balancer. */
+void repository_note_other(struct repository *r, const json_t *doc);
 /* A document that is no object; ignored unless it belongs to a chart. */
 void repository_note_values(struct repository *r, const char *path, const json_t *doc);
 /* A file that cannot be parsed. */

@@ -46,17 +46,37 @@ void repository_note_object(struct repository *r, const json_t *doc)
         unrendered_read(&r->unrendered, add_object(r, doc), "", doc);
 }
 
+/* Operators make Services from their custom resources, and so do implementations of Gateways. */
+void repository_note_other(struct repository *r, const json_t *doc)
+{
+    const char *version = manifest_text_at(doc, "apiVersion");
+    const json_t *spec = json_object_get(doc, "spec");
+    bool is_gateway = strstr(version, "gateway.networking.k8s.io/") == version &&
+                      str_eq(manifest_text_at(doc, "kind"), "Gateway");
+    bool is_custom = strchr(version, '.') != NULL && strstr(version, ".k8s.io/") == NULL;
+    bool has_addresses = is_gateway && json_array_size(json_object_get(spec, "addresses")) > 0;
+
+    if (has_addresses ||
+        ((is_gateway || is_custom) && unrendered_has_load_balancer(&r->unrendered, spec)))
+        unrendered_read(&r->unrendered, add_object(r, doc), "spec", spec);
+}
+
 void repository_note_values(struct repository *r, const char *path, const json_t *doc)
 {
-    const char *name = manifest_file_name(path);
+    const char *name = manifest_file_name(path), *below = below_root(r, path);
     const json_t *charts = json_object_get(doc, "helmCharts");
-    bool is_kustomization = kustomize_is_file_name(name);
+    struct unrendered_list *list = &r->loose;
 
-    if (is_kustomization ? charts == NULL
-                         : strstr(name, "values") == NULL && !str_eq(name, "Chart.yaml"))
+    if (kustomize_is_file_name(name)) {
+        if (charts != NULL)
+            unrendered_read(&r->unrendered, unrendered_add(&r->unrendered, below), "helmCharts",
+                            charts);
         return;
-    unrendered_read(&r->unrendered, unrendered_add(&r->unrendered, below_root(r, path)),
-                    is_kustomization ? "helmCharts" : "", is_kustomization ? charts : doc);
+    }
+    if (strstr(below, "values") != NULL || str_eq(name, "Chart.yaml") ||
+        unrendered_has_load_balancer(&r->unrendered, doc))
+        list = &r->unrendered;
+    unrendered_read(list, unrendered_add(list, below), "", doc);
 }
 
 void repository_note_bytes(struct repository *r, const char *path, const struct input_bytes *s)
@@ -69,8 +89,38 @@ void repository_note_remote(struct repository *r, const char *url)
     (void)unrendered_add(&r->unrendered, url); /* another version has another name */
 }
 
-/* The ConfigMaps and Secrets that a release names, in whatever namespace. */
-static void read_values_from(struct repository *r, struct unrendered *u, const json_t *references)
+/* Kustomize or Flux may still give either a namespace. */
+static bool is_named(const json_t *doc, const json_t *release, const json_t *reference)
+{
+    const char *own = meta_text(doc, "namespace"), *wanted = meta_text(release, "namespace");
+
+    return manifest_is_settled(doc) &&
+           str_eq(meta_text(doc, "name"), manifest_text_at(reference, "name")) &&
+           str_eq(manifest_text_at(doc, "kind"), manifest_text_at(reference, "kind")) &&
+           (*own == '\0' || *wanted == '\0' || str_eq(own, wanted));
+}
+
+/* With `targetPath`, one key of the object is the value at that path. */
+static void read_referenced(struct repository *r, struct unrendered *u, const json_t *reference,
+                            const json_t *doc)
+{
+    const char *target = manifest_text_at(reference, "targetPath");
+    const char *key = manifest_text_at(reference, "valuesKey");
+    const char *path =
+        arena_printf(r->arena, "%s %s", manifest_text_at(doc, "kind"), meta_text(doc, "name"));
+    const json_t *data =
+        json_object_get(doc, manifest_is_core(doc, OBJ_SECRET) ? "stringData" : "data");
+    json_t *value = json_object_get(data, *key != '\0' ? key : "values.yaml");
+    CLEANUP(json_decrefp)
+    json_t *part =
+        value != NULL ? json_pack("{s:O}", *target != '\0' ? target : "data", value) : NULL;
+
+    unrendered_read(&r->unrendered, u, path, part != NULL ? part : doc);
+}
+
+/* The ConfigMaps and Secrets that a release names. */
+static void read_references(struct repository *r, struct unrendered *u, const json_t *release,
+                            const json_t *references)
 {
     json_t *reference;
     size_t at;
@@ -78,28 +128,58 @@ static void read_values_from(struct repository *r, struct unrendered *u, const j
     json_array_foreach(references, at, reference)
     {
         for (size_t i = 0; i < r->document_count; i++) {
-            const json_t *doc = r->documents[i].json;
-            const char *name = meta_text(doc, "name");
-
-            if (manifest_is_settled(doc) && str_eq(name, manifest_text_at(reference, "name")))
-                unrendered_read(
-                    &r->unrendered, u,
-                    arena_printf(r->arena, "%s %s", manifest_text_at(doc, "kind"), name), doc);
+            if (is_named(r->documents[i].json, release, reference))
+                read_referenced(r, u, reference, r->documents[i].json);
         }
+    }
+}
+
+/* Collects the last parts of the paths in `valueFiles` (Argo CD) and `valuesFiles` (Flux). */
+static void find_value_files(struct map *ret, json_t *value, bool is_list)
+{
+    const char *key;
+    json_t *member;
+    size_t i;
+
+    if (is_list && json_is_string(value))
+        (void)map_put_str(ret, manifest_file_name(json_string_value(value)), value);
+    json_array_foreach(value, i, member) find_value_files(ret, member, is_list);
+    json_object_foreach(value, key, member)
+        find_value_files(ret, member, str_eq(key, "valueFiles") || str_eq(key, "valuesFiles"));
+}
+
+static void take_value_files(struct repository *r, const struct map *names)
+{
+    for (size_t i = 0; i < r->loose.count; i++) {
+        const struct unrendered *file = &r->loose.items[i];
+
+        if (map_find_str(names, manifest_file_name(file->name)) != NULL)
+            unrendered_add(&r->unrendered, file->name)->digest = file->digest;
     }
 }
 
 void repository_note_releases(struct repository *r)
 {
+    CLEANUP(map_done) struct map value_files = {0};
+
     for (size_t i = 0; i < r->document_count; i++) {
-        const json_t *spec = json_object_get(r->documents[i].json, "spec");
+        json_t *spec = json_object_get(r->documents[i].json, "spec");
         struct unrendered *u;
 
         if (!unrendered_is_release(r->documents[i].json))
             continue;
         u = add_object(r, r->documents[i].json);
         unrendered_read(&r->unrendered, u, "spec", spec);
-        read_values_from(r, u, json_object_get(spec, "valuesFrom"));
+        read_references(r, u, r->documents[i].json, json_object_get(spec, "valuesFrom"));
+        read_references(r, u, r->documents[i].json,
+                        json_object_get(json_object_get(spec, "postBuild"), "substituteFrom"));
+        find_value_files(&value_files, spec, false);
     }
+    take_value_files(r, &value_files);
     unrendered_finish(&r->unrendered);
+}
+
+void manifest_set_class(struct manifest *m, const char *lb_class)
+{
+    m->repository->unrendered.lb_class = m->repository->loose.lb_class = lb_class;
 }

@@ -19,20 +19,28 @@ static const char *text_at(const json_t *mapping, const char *key)
     return text != NULL ? text : "";
 }
 
+static bool is_kind(const json_t *doc, const char *group, const char *kind)
+{
+    return strncmp(text_at(doc, "apiVersion"), group, strlen(group)) == 0 &&
+           str_eq(text_at(doc, "kind"), kind);
+}
+
 bool unrendered_is_release(const json_t *doc)
 {
     static const struct label kinds[] = {
         {"helm.toolkit.fluxcd.io/", "HelmRelease"}, {"argoproj.io/", "Application"},
         {"argoproj.io/", "ApplicationSet"},         {"helm.cattle.io/", "HelmChart"},
-        {"helm.cattle.io/", "HelmChartConfig"},
+        {"helm.cattle.io/", "HelmChartConfig"},     {"gateway.envoyproxy.io/", "EnvoyProxy"},
+        {"gateway.nginx.org/", "NginxProxy"},       {"gateway.kgateway.dev/", "GatewayParameters"},
     };
+    const json_t *spec = json_object_get(doc, "spec");
 
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
-        if (strncmp(text_at(doc, "apiVersion"), kinds[i].key, strlen(kinds[i].key)) == 0 &&
-            str_eq(text_at(doc, "kind"), kinds[i].value))
+        if (is_kind(doc, kinds[i].key, kinds[i].value))
             return true;
     }
-    return false;
+    return is_kind(doc, "kustomize.toolkit.fluxcd.io/", "Kustomization") &&
+           (json_object_get(spec, "postBuild") != NULL || json_object_get(spec, "patches") != NULL);
 }
 
 /* --- the search in values --- */
@@ -42,6 +50,10 @@ struct search {
     struct unrendered *u;
     struct text path;
     unsigned embedded;
+    const char *lb_class;
+    bool is_internal;  /* the nearest `type` above is ClusterIP or NodePort */
+    bool names_chart;  /* one whose Service is a load balancer by default */
+    bool changes_type; /* some values may switch that off */
 };
 
 static void search_value(struct search *s, const char *key, const json_t *value);
@@ -82,30 +94,48 @@ static void search_embedded(struct search *s, const char *text)
     s->embedded--;
 }
 
+static bool is_balanced_by_default(const char *chart)
+{
+    static const char *const charts[] = {"ingress-nginx", "nginx-ingress", "traefik", "gateway",
+                                         "kong"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(charts); i++) {
+        if (str_eq(charts[i], chart))
+            return true;
+    }
+    return false;
+}
+
 static void search_text(struct search *s, const char *key, const char *text)
 {
     bool is_pool = key_ends_in(key, "metallb.io/" ANNOTATION_POOL) ||
                    key_ends_in(key, "metallb.universe.tf/" ANNOTATION_POOL);
 
-    if (is_pool || key_ends_in(key, "loadBalancerIP") ||
+    s->names_chart = s->names_chart || (str_eq(key, "chart") && is_balanced_by_default(text));
+    if (s->is_internal)
+        return;
+    if (is_pool || key_ends_in(key, "loadBalancerIP") || key_ends_in(key, "loadBalancerIPv6") ||
         key_ends_in(key, "metallb.io/" ANNOTATION_IPS) ||
         key_ends_in(key, "metallb.universe.tf/" ANNOTATION_IPS))
         add_request(s->u, (struct value_request){arena_strdup(s->arena, text_str(&s->path)),
                                                  arena_strdup(s->arena, text), is_pool});
     else if (str_eq(text, "LoadBalancer"))
         s->u->has_load_balancer = true;
+    else if (str_eq(text, "ClusterIP") || str_eq(text, "NodePort"))
+        s->changes_type = true;
     else if (s->embedded < EMBEDDED_MAX &&
-             (strcasestr(text, "loadBalancer") != NULL || strstr(text, "metallb.") != NULL))
+             (strcasestr(text, "loadBalancer") != NULL || strstr(text, "metallb.") != NULL ||
+              strstr(text, "ClusterIP") != NULL || strstr(text, "NodePort") != NULL))
         search_embedded(s, text);
 }
 
 /* The values of a Service that is switched off, or is not for MetalLB, request nothing. */
-static bool is_out_of_use(const json_t *mapping)
+static bool is_out_of_use(const struct search *s, const json_t *mapping)
 {
-    const char *type = text_at(mapping, "type");
+    const char *class = text_at(mapping, "loadBalancerClass");
 
-    return json_is_false(json_object_get(mapping, "enabled")) || str_eq(type, "ClusterIP") ||
-           str_eq(type, "NodePort") || *text_at(mapping, "loadBalancerClass") != '\0';
+    return json_is_false(json_object_get(mapping, "enabled")) ||
+           (*class != '\0' && !str_eq(class, s->lb_class));
 }
 
 static void search_member(struct search *s, const char *key, const json_t *value)
@@ -117,10 +147,31 @@ static void search_member(struct search *s, const char *key, const json_t *value
     text_end_at(&s->path, s->path.chars + len);
 }
 
+/* The values of one Service may contain those of another, with a type of its own. */
+static void search_mapping(struct search *s, const char *key, const json_t *mapping)
+{
+    const char *type = text_at(mapping, "type"), *member_key;
+    bool was_internal = s->is_internal;
+    json_t *member;
+
+    if (is_out_of_use(s, mapping)) {
+        s->changes_type = s->changes_type || str_eq(key, "service") || str_eq(key, "spec");
+        return;
+    }
+    if (str_eq(type, "ClusterIP") || str_eq(type, "NodePort"))
+        s->is_internal = s->changes_type = true;
+    else if (str_eq(type, "LoadBalancer"))
+        s->is_internal = false;
+    json_object_foreach((json_t *)(uintptr_t)mapping, member_key, member)
+    {
+        search_member(s, member_key, member);
+    }
+    s->is_internal = was_internal;
+}
+
 /* The readers of YAML and JSON limit the depth. */
 static void search_value(struct search *s, const char *key, const json_t *value)
 {
-    const char *member_key;
     json_t *member;
     size_t i;
 
@@ -134,12 +185,8 @@ static void search_value(struct search *s, const char *key, const json_t *value)
 
         search_member(s, *name != '\0' ? name : index, parameter != NULL ? parameter : member);
     }
-    if (is_out_of_use(value))
-        return;
-    json_object_foreach((json_t *)(uintptr_t)value, member_key, member)
-    {
-        search_member(s, member_key, member);
-    }
+    if (json_is_object(value))
+        search_mapping(s, key, value);
 }
 
 /* --- the list --- */
@@ -164,13 +211,26 @@ void unrendered_read(struct unrendered_list *list, struct unrendered *u, const c
                      const json_t *doc)
 {
     CLEANUP(xfreep) char *text = json_dumps(doc, JSON_SORT_KEYS | JSON_COMPACT | JSON_ENCODE_ANY);
-    struct search s = {.arena = list->arena, .u = u};
+    struct search s = {.arena = list->arena, .u = u, .lb_class = list->lb_class};
 
     if (text != NULL)
         unrendered_read_bytes(u, text, strlen(text));
     text_add(&s.path, path);
     search_value(&s, "", doc);
     text_done(&s.path);
+    u->has_load_balancer = u->has_load_balancer || (s.names_chart && !s.changes_type);
+}
+
+bool unrendered_has_load_balancer(const struct unrendered_list *list, const json_t *doc)
+{
+    CLEANUP(arena_freep) struct arena *scratch = arena_new();
+    struct unrendered u = {0};
+    struct search s = {.arena = scratch, .u = &u, .lb_class = list->lb_class};
+
+    search_value(&s, "", doc);
+    text_done(&s.path);
+    free(u.requests);
+    return u.has_load_balancer;
 }
 
 static int by_name(const void *a, const void *b)
@@ -209,6 +269,22 @@ const struct unrendered *unrendered_find(const struct unrendered_list *list, con
     if (list == NULL || list->count == 0)
         return NULL;
     return bsearch(&key, list->items, list->count, sizeof(key), by_name);
+}
+
+bool unrendered_has_pool(const struct unrendered_list *list, const char *name)
+{
+    static const char kind[] = "IPAddressPool ";
+
+    for (size_t i = 0; list != NULL && i < list->count; i++) {
+        const char *own = list->items[i].name, *slash = strchr(own, '/');
+
+        if (strncmp(own, kind, strlen(kind)) != 0)
+            continue;
+        own = slash != NULL ? slash + 1 : own + strlen(kind);
+        if (name == NULL || str_eq(own, name) || strpbrk(own, "${") != NULL)
+            return true;
+    }
+    return false;
 }
 
 void unrendered_list_done(struct unrendered_list *list)

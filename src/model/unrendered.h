@@ -26,15 +26,17 @@ struct unrendered {
 };
 
 struct unrendered_list {
-    struct arena *arena; /* of all strings; NULL while the list is empty */
+    struct arena *arena;  /* of all strings; NULL while the list is empty */
+    const char *lb_class; /* --lb-class, set before anything is read; NULL: none */
     struct unrendered *items;
     size_t count, cap;
 };
 
 void unrendered_list_done(struct unrendered_list *list);
 
-/* A HelmRelease of Flux, an Application or ApplicationSet of Argo CD, or a HelmChart or
- * HelmChartConfig of k3s. */
+/* A HelmRelease of Flux, or a Kustomization with variables or patches; an Application or
+ * ApplicationSet of Argo CD; a HelmChart or HelmChartConfig of k3s; the settings for the Services
+ * of Gateways. */
 bool unrendered_is_release(const json_t *doc);
 
 /* Adds an entry; the result is valid until the next call. */
@@ -42,6 +44,8 @@ struct unrendered *unrendered_add(struct unrendered_list *list, const char *name
 /* Adds a document to its digest, and the requests in it. `path`: where it is, or "". */
 void unrendered_read(struct unrendered_list *list, struct unrendered *u, const char *path,
                      const json_t *doc);
+/* Is there a request, or `type: LoadBalancer`, anywhere in the document? */
+bool unrendered_has_load_balancer(const struct unrendered_list *list, const json_t *doc);
 /* Adds text that cannot be parsed to its digest. */
 void unrendered_read_bytes(struct unrendered *u, const char *bytes, size_t len);
 
@@ -49,3 +53,5 @@ void unrendered_read_bytes(struct unrendered *u, const char *bytes, size_t len);
 void unrendered_finish(struct unrendered_list *list);
 /* After unrendered_finish; NULL if there is none. `list` may be NULL. */
 const struct unrendered *unrendered_find(const struct unrendered_list *list, const char *name);
+/* Is an IPAddressPool among the objects with placeholders? `name` NULL: of any name. */
+bool unrendered_has_pool(const struct unrendered_list *list, const char *name);

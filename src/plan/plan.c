@@ -476,6 +476,7 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
                       struct fault_list *faults, struct fault_list *warnings)
 {
     struct plan *e = xcalloc(1, sizeof(*e));
+    struct config_input in = config_input_from(store, options->namespace);
     int r;
 
     e->arena = arena_new();
@@ -492,7 +493,8 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
     collect_services(e, options);
 
     warn_about_annotations(e, store);
-    r = config_build_from_store(&e->cfg, store, options->namespace, &e->faults, &e->warnings);
+    in.unrendered = options->unrendered;
+    r = config_build(&e->cfg, &in, &e->faults, &e->warnings);
     if (r < 0 || e->faults.count > 0) {
         e->cfg = snapshot_unref(e->cfg);
         keep_held_addresses(e);

@@ -45,7 +45,8 @@ static void warn_request(struct plan *p, const struct unrendered *u, const struc
     if (has_placeholder(r))
         fault_add(&p->warnings, NULL, "%s: %s is %s, which was not checked: it has a placeholder",
                   u->name, r->path, r->text);
-    else if (r->is_pool && snapshot_pool_find(p->cfg, r->text) == NULL)
+    else if (r->is_pool && snapshot_pool_find(p->cfg, r->text) == NULL &&
+             !unrendered_has_pool(p->unrendered, r->text))
         fault_add(&p->warnings, NULL,
                   "%s: %s names \"%s\", and there is no such IPAddressPool: its Service would get "
                   "no address",
@@ -55,7 +56,7 @@ static void warn_request(struct plan *p, const struct unrendered *u, const struc
                   "%s: %s is \"%s\", which is no list of addresses: its Service would get none",
                   u->name, r->path, r->text);
     for (size_t i = 0; i < all.count; i++) {
-        if (pool_with(p, all.ips[i]) == NULL)
+        if (pool_with(p, all.ips[i]) == NULL && !unrendered_has_pool(p->unrendered, NULL))
             fault_add(&p->warnings, NULL,
                       "%s: %s requests %s, which is in no IPAddressPool: its Service would get no "
                       "address",

@@ -26,10 +26,20 @@ def asking(address, **more):
     return {"controller": {"service": {"annotations": {IPS: address}, **more}}}
 
 
-def values_from(text):
-    return [release(valuesFrom=[{"kind": "ConfigMap", "name": "ingress-values"}]),
-            {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "ingress-values", "namespace": "network"},
-             "data": {"values.yaml": text}}]
+def config_map(data, namespace="network"):
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings", "namespace": namespace}, "data": data}
+
+
+def values_from(text, **more):
+    return [release(valuesFrom=[{"kind": "ConfigMap", "name": "settings", **more}]),
+            config_map({more.get("valuesKey", "values.yaml"): text}),
+            config_map({"values.yaml": json.dumps(asking("192.0.2.243"))}, "elsewhere")]
+
+
+def with_variables(value):
+    return [of_kind("kustomize.toolkit.fluxcd.io/v1", "Kustomization",
+                    {"postBuild": {"substituteFrom": [{"kind": "ConfigMap", "name": "settings"}]}}),
+            config_map({"INGRESS_IP": f"192.0.2.24{value}"}), release(asking("${INGRESS_IP}"))]
 
 
 SOURCES = {
@@ -43,6 +53,11 @@ SOURCES = {
                                                                      "value": ip}])]},
     "k3s": lambda ip: {"app.yaml": [of_kind("helm.cattle.io/v1", "HelmChart", {"set": {"service.spec.loadBalancerIP": ip}})]},
     "file of values": lambda ip: {"ingress-values.yaml": [asking(ip)]},
+    "file of any name": lambda ip: {"prod.yaml": [asking(ip)]},
+    "targetPath": lambda ip: {"app.yaml": values_from(ip, valuesKey="ip", targetPath="service.spec.loadBalancerIP")},
+    "second Service": lambda ip: {"app.yaml": [release({"type": "ClusterIP", "internal": {"type": "LoadBalancer", "loadBalancerIP": ip}})]},
+    "EnvoyProxy": lambda ip: {"app.yaml": [of_kind("gateway.envoyproxy.io/v1alpha1", "EnvoyProxy", {"envoyService": asking(ip)})]},
+    "operator": lambda ip: {"app.yaml": [of_kind("db.example/v1", "Cluster", {"serviceTemplate": {"loadBalancerIP": ip}})]},
     "helmCharts": lambda ip: {"kustomization.yaml": [{"helmCharts": [{"name": "ingress", "valuesInline": asking(ip)}]}]},
     "patch": lambda ip: {"app.yaml": [release(asking("192.0.2.249"))], "patch.yaml": [release(asking(ip))],
                          "kustomization.yaml": [{"resources": ["app.yaml"], "patches": [{"path": "patch.yaml"}]}]},
@@ -86,6 +101,17 @@ def test_values_that_are_not_in_use_request_nothing(compare, more):
     assert outcome(compare, ([HOME, l2()], files), ([OTHER, l2()], files)) == (0, [])
 
 
+def test_values_of_our_class(compare):
+    files = {"app.yaml": [release(asking("192.0.2.240", loadBalancerClass="metallb"))]}
+    assert compare(([HOME, l2()], files), ([SMALLER, l2()], files), "--lb-class=metallb").status == 3
+
+
+@pytest.mark.parametrize(("values", "status"), [(None, 3), ({"service": {"type": "NodePort"}}, 0), ({"service": {"enabled": False}}, 0)])
+def test_a_chart_that_has_a_load_balancer_by_default(compare, values, status):
+    files = {"app.yaml": [release(values, chart={"spec": {"chart": "traefik"}})]}
+    assert compare(([HOME, l2()], files), ([OTHER, l2()], files)).status == status
+
+
 def test_a_load_balancer_without_a_request(compare):
     files = {"app.yaml": [release({"service": {"type": "LoadBalancer"}})]}
     old = [HOME, l2()], files
@@ -111,6 +137,10 @@ def service_with(address):
     ("HelmRelease network/ingress", lambda v: {"app.yaml": [release(chart={"spec": {"version": v}})]}),
     ("HelmRelease network/ingress", lambda v: {"app.yaml": values_from(f"replicas: {v}")}),
     ("values.yaml", lambda v: {"values.yaml": [{"replicas": v}]}),
+    ("prod.yaml", lambda v: {"app.yaml": [application(valueFiles=["$values/prod.yaml"])], "prod.yaml": [{"replicas": v}]}),
+    ("Kustomization network/ingress", lambda v: {"app.yaml": with_variables(v)}),
+    ("Gateway network/ingress", lambda v: {"app.yaml": [of_kind("gateway.networking.k8s.io/v1", "Gateway",
+                                                                {"addresses": [{"value": f"192.0.2.24{v}"}]})]}),
     ("Service web", lambda v: {"web.yaml": [service_with(f"${{IP_{v}}}")]}),
     ("https://git.example/app?ref=2", lambda v: {"kustomization.yaml": [{"resources": [f"https://git.example/app?ref={v}"]}]}),
 ])
@@ -142,3 +172,22 @@ def test_plan_lists_the_requests(steellb, write):
     result = steellb("plan", "-f", write("all.yaml", HOME, l2(), release(asking("192.0.2.240"))))
     assert "\nHelmRelease network/ingress  requests 192.0.2.240\nnot seen: the Services of HelmRelease" in result.out
     assert "warning" not in result.out
+
+
+def test_a_file_of_another_program_changes_nothing(compare):
+    old, new = (([HOME, l2()], {"app.yaml": [release()], "mkdocs.yml": [{"site_name": name}]}) for name in "ab")
+    assert compare(old, new).out.endswith("nothing changes\n")
+
+
+def test_a_pool_with_a_variable_is_not_missing(steellb, write, tmp_path):
+    write("pool.yaml", pool("edge", "${RANGE}"))
+    write("rest.yaml", HOME, l2(ipAddressPools=["home", "edge"]), release(asking("198.51.100.1")))
+    out = steellb("check", "-f", tmp_path).out
+    assert "has a ${VARIABLE} without its value" in out and "no such IPAddressPool" not in out and "in no IPAddressPool" not in out
+
+
+def test_pools_of_two_clusters(steellb, write, tmp_path):
+    for name in ("staging", "production"):
+        (tmp_path / name).mkdir()
+        write(f"{name}/pool.yaml", pool(name, "192.0.2.240/29"))
+    assert "if these are for different clusters, name the folder of one" in steellb("check", "-f", tmp_path).out

@@ -43,6 +43,7 @@ fuzz_targets = {
   'decode': [model],
   'decide_report': [decide],
   'speaker_report': [model],
+  'unrendered': [model],
   'values': [base],
 }
 
