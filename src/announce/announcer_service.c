@@ -301,6 +301,8 @@ static void watch(struct announcer *a, struct announced *s, const struct announc
             .ports = ports,
             .port_count = decide_asked_ports(ports, &answer->service.service->service),
             .is_routed = answer->askers.is_routed,
+            .keeps_source =
+                str_eq(answer->service.service->service.external_traffic_policy, "Local"),
             .announcer = answer->askers.announcer,
         };
     if (a->answers != NULL)

@@ -23,11 +23,10 @@ struct watched {
     uint64_t answered; /* the ports that have ever accepted or refused a probe, by index */
     uint32_t announcer;
     uint32_t took_us, since_s;
-    uint16_t good_from_port;  /* of the last SYN that was accepted */
     uint8_t result, owners;   /* enum probe_result; diagnosis_owners */
     uint8_t port, port_count; /* `port`: the index of that of the cause */
-    bool is_routed, is_kept;
-    uint16_t ports[];
+    bool is_routed, keeps_source, is_kept;
+    uint16_t ports[]; /* followed by the source port of the last SYN that each has accepted */
 };
 
 /* One round over the ports of an address. Its result is the worst one. */
@@ -158,11 +157,13 @@ static enum cause note_result(struct asking *asking, struct observation *o)
 
     o->is_routed = w->is_routed;
     o->has_answered = (w->answered >> asking->port & 1) != 0;
+    o->is_optional = diagnosis_is_optional(w->ports, w->port_count, f->question.port);
+    o->keeps_source = w->keeps_source;
     cause = diagnose(o);
-    if (f->result == PROBE_ANSWERS || f->result == PROBE_RESET)
+    if (f->result == PROBE_ANSWERS || (f->result == PROBE_RESET && !o->is_optional))
         w->answered |= UINT64_C(1) << asking->port;
     if (f->result == PROBE_ANSWERS) {
-        w->good_from_port = f->from_port;
+        w->ports[w->port_count + asking->port] = f->from_port;
         count_time(asking->answers, f->took_ns);
     }
     if (cause_severity(cause) <= cause_severity(asking->worst.cause))
@@ -179,15 +180,18 @@ static enum cause note_result(struct asking *asking, struct observation *o)
 static void on_end(void *arg, const struct probe_fsm *f);
 
 /*
- * A router that spreads connections may send a probe back to this node, where an eBPF proxy takes
- * it unseen. So the second try uses the source port that led to another node before.
+ * A router or proxy that spreads connections may send a probe back to this node, where an eBPF
+ * proxy takes it, or with direct server return answers it, unseen. So the second try uses the
+ * source port that led to another node before.
  */
 static bool ask_port(struct asking *asking, struct probe_question q)
 {
     const struct watched *w = asking->watched;
 
     q.port = w->port_count > 0 ? w->ports[asking->port] : 0;
-    q.from_port = w->is_routed && w->scheduled.failures == 1 ? w->good_from_port : 0;
+    q.from_port = w->port_count > 0 && w->scheduled.failures == 1
+                      ? w->ports[w->port_count + asking->port]
+                      : 0;
     return prober_ask(asking->answers->tools.prober, &asking->path, &q, on_end, asking) >= 0;
 }
 
@@ -310,6 +314,8 @@ static void update(struct answers *a, struct watched *w, const struct answers_wi
                    struct mono now)
 {
     w->is_kept = true;
+    w->answered = w->keeps_source == wish->keeps_source ? w->answered : 0;
+    w->keeps_source = wish->keeps_source;
     if (w->scheduled.is_added && w->announcer == wish->announcer && w->is_routed == wish->is_routed)
         return;
     w->answered = w->is_routed == wish->is_routed ? w->answered : 0; /* else it takes another way */
@@ -322,7 +328,7 @@ static void update(struct answers *a, struct watched *w, const struct answers_wi
 static struct watched *watched_new(const void *holder, struct ip ip,
                                    const struct answers_wish *wish)
 {
-    struct watched *w = xcalloc(1, sizeof(*w) + wish->port_count * sizeof(*w->ports));
+    struct watched *w = xcalloc(1, sizeof(*w) + 2 * wish->port_count * sizeof(*w->ports));
 
     w->holder = holder;
     w->ip = ip;

@@ -59,6 +59,7 @@ struct answers_wish {
     const uint16_t *ports;
     size_t port_count;  /* TCP, at most 64; 0: ARP or NDP only */
     bool is_routed;     /* announced by BGP alone: probe through the router */
+    bool keeps_source;  /* as in struct observation */
     uint32_t announcer; /* hash of the announcing node; changes when the address moves */
 };
 

@@ -10,6 +10,7 @@
 #include "model/several.h"
 #include "plan/plan_answers.h"
 #include "probe/diagnosis.h"
+#include "probe/schedule.h"
 
 #include <errno.h>
 #include <jansson.h>
@@ -177,14 +178,38 @@ static struct probe_fsm probe_of(const json_t *answer, struct ip ip)
     return f;
 }
 
-/* The worst of the ports. The speaker's finding is the evidence that a port has answered before. */
+/* The speaker's finding is the evidence that a port has answered before. */
+static struct observation observation_of(const struct probe_fsm *f, const struct service *s,
+                                         const struct asker *asker, const struct finding *known)
+{
+    uint16_t ports[DECIDE_PORTS_MAX];
+    bool is_optional = diagnosis_is_optional(ports, decide_asked_ports(ports, s), f->question.port);
+
+    return (struct observation){
+        .probe = f,
+        .announcer = asker->announcer,
+        .is_routed = asker->announcer == NULL,
+        .has_answered = (known->cause == CAUSE_ACCEPTED && !is_optional) ||
+                        (known->port == f->question.port && known->cause >= CAUSE_SILENT &&
+                         known->cause <= CAUSE_REJECTED),
+        .is_optional = is_optional,
+        .keeps_source = str_eq(s->external_traffic_policy, "Local"),
+    };
+}
+
+static struct finding known_of(const struct probing *p, size_t service, struct ip ip)
+{
+    return node_reports_find(p->sources.reports, plan_service_key(p->plan, service, p->arena), ip)
+        .finding;
+}
+
+/* The worst of the ports. */
 static struct witnessed finding_of(const struct probing *p, size_t service, struct ip ip,
                                    const struct asker *asker, const json_t *answers)
 {
-    const struct finding known =
-        node_reports_find(p->sources.reports, plan_service_key(p->plan, service, p->arena), ip)
-            .finding;
-    struct finding worst = {.ip = ip};
+    const struct finding known = known_of(p, service, ip);
+    CLEANUP(text_done) struct text unused = {0};
+    struct finding worst = {.ip = ip, .text = ""};
     unsigned hosts = 0;
     const json_t *answer;
     size_t i;
@@ -192,26 +217,26 @@ static struct witnessed finding_of(const struct probing *p, size_t service, stru
     json_array_foreach(answers, i, answer)
     {
         const struct probe_fsm f = probe_of(answer, ip);
-        const struct observation o = {
-            .probe = &f,
-            .announcer = asker->announcer,
-            .is_routed = asker->announcer == NULL,
-            .has_answered = known.cause == CAUSE_ACCEPTED ||
-                            (known.port == f.question.port &&
-                             (known.cause == CAUSE_SILENT || known.cause == CAUSE_REFUSED)),
-        };
+        const struct observation o =
+            observation_of(&f, &p->plan->services[service].service->service, asker, &known);
         CLEANUP(text_done) struct text text = {0};
 
         hosts = diagnosis_owners(&o) > hosts ? diagnosis_owners(&o) : hosts;
+        if (diagnose(&o) == CAUSE_NOT_PROBED)
+            text_printf(&unused, " %u", f.question.port);
         if (cause_severity(diagnose(&o)) <= cause_severity(worst.cause))
             continue;
         diagnosis_add_text(&text, &o);
-        if (diagnose(&o) == CAUSE_ACCEPTED && json_array_size(answers) > 1)
-            text_printf(&text, ", as do all %zu TCP ports", json_array_size(answers));
         worst.cause = diagnose(&o);
         worst.port = f.question.port;
         worst.text = arena_strdup(p->arena, text_str(&text));
     }
+    if (worst.cause == CAUSE_ACCEPTED && unused.len > 0)
+        worst.text = arena_printf(p->arena, "%s (Istio does not listen on%s)", worst.text,
+                                  text_str(&unused));
+    else if (worst.cause == CAUSE_ACCEPTED && json_array_size(answers) > 1)
+        worst.text = arena_printf(p->arena, "%s, as do all %zu TCP ports", worst.text,
+                                  json_array_size(answers));
     if (hosts > 1 && asker->has_two_owners && cause_outcome(worst.cause) != OUTCOME_FAILS) {
         worst.cause = CAUSE_GOSSIP;
         worst.text = arena_printf(
@@ -222,7 +247,7 @@ static struct witnessed finding_of(const struct probing *p, size_t service, stru
     return (struct witnessed){.finding = worst, .node = asker->node, .hosts = hosts};
 }
 
-/* Returns 0, or -errno if the probe could not run. */
+/* Puts the result after the last one. Returns 0, or -errno if the probe could not run. */
 static int probe_from(struct probing *p, const struct asker *asker, size_t service, struct ip ip,
                       struct err *err)
 {
@@ -244,10 +269,24 @@ static int probe_from(struct probing *p, const struct asker *asker, size_t servi
         return r;
     answers = json_loadb(output.chars, output.len, 0, NULL);
     if (json_array_size(answers) > 0)
-        p->results[p->sources.probed_count++] = finding_of(p, service, ip, asker, answers);
+        p->results[p->sources.probed_count] = finding_of(p, service, ip, asker, answers);
     else
         r = err_set(err, -EBADMSG, "unexpected output");
     json_decref(answers);
+    return r;
+}
+
+/* Like a speaker, tries again before it believes that a port which answers has fallen silent. */
+static int probe_address(struct probing *p, const struct asker *asker, size_t service, struct ip ip,
+                         struct err *err)
+{
+    const struct finding *found = &p->results[p->sources.probed_count].finding;
+    int tries = known_of(p, service, ip).cause == CAUSE_ACCEPTED ? SCHEDULE_FAILURES : 1, r;
+
+    do
+        r = probe_from(p, asker, service, ip, err);
+    while (r == 0 && found->cause == CAUSE_SILENT && --tries > 0);
+    p->sources.probed_count += r == 0;
     return r;
 }
 
@@ -260,7 +299,7 @@ static void probe_part(struct probing *p, size_t service)
             plan_asker(p->plan, p->sources.reports, service, s->addrs[i], p->arena);
         CLEANUP(err_done) struct err err = {0};
 
-        if (asker.node != NULL && probe_from(p, &asker, service, s->addrs[i], &err) < 0)
+        if (asker.node != NULL && probe_address(p, &asker, service, s->addrs[i], &err) < 0)
             p->sources.not_probed =
                 arena_printf(p->arena, "no probe could be started there: %s", err_text(&err));
     }

@@ -22,7 +22,7 @@ enum cause {
     CAUSE_ONLY_ROUTER,    /* the probe shows something about a router, not about the address */
     CAUSE_RETURNED,       /* the router sends the probe back */
     CAUSE_UNIDENTIFIED,   /* a second host answers, which may be a router with proxy ARP */
-    CAUSE_NEVER_ANSWERED, /* the port is silent, as if a policy admitted only clients */
+    CAUSE_NEVER_ANSWERED, /* the port is silent or rejected, as by a policy for clients only */
 
     CAUSE_ACCEPTED,
     CAUSE_RESOLVED, /* by ARP or NDP; there is no port to probe */

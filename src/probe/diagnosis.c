@@ -102,6 +102,28 @@ unsigned diagnosis_owners(const struct observation *o)
     return count;
 }
 
+bool diagnosis_is_optional(const uint16_t *ports, size_t count, uint16_t port)
+{
+    enum { ISTIO_STATUS_PORT = 15021 };
+
+    for (size_t i = 0; i < count && port != ISTIO_STATUS_PORT; i++) {
+        if (ports[i] == ISTIO_STATUS_PORT)
+            return true;
+    }
+    return false;
+}
+
+/* The node's gateway need not lead to the network of the clients. kube-router, which k3s has,
+ * enforces network policies by ICMP errors. */
+static enum cause rejection_cause(const struct observation *o)
+{
+    if (o->has_answered)
+        return CAUSE_REJECTED;
+    if (!is_on_link(o) && !o->is_routed)
+        return CAUSE_ONLY_ROUTER;
+    return o->keeps_source ? CAUSE_NEVER_ANSWERED : CAUSE_REJECTED;
+}
+
 enum cause diagnose(const struct observation *o)
 {
     int rival = find_rival(o);
@@ -121,9 +143,9 @@ enum cause diagnose(const struct observation *o)
     case PROBE_SILENT:
         return o->has_answered ? CAUSE_SILENT : CAUSE_NEVER_ANSWERED;
     case PROBE_RESET:
-        return CAUSE_REFUSED;
-    case PROBE_REJECTED: /* the node's gateway need not lead to the network of the clients */
-        return is_direct || o->is_routed || o->has_answered ? CAUSE_REJECTED : CAUSE_ONLY_ROUTER;
+        return o->is_optional && !o->has_answered ? CAUSE_NOT_PROBED : CAUSE_REFUSED;
+    case PROBE_REJECTED:
+        return rejection_cause(o);
     case PROBE_RETURNED:
         return CAUSE_RETURNED;
     case PROBE_UNDECIDED:
@@ -167,7 +189,9 @@ static void add_silent_port(struct text *t, const struct observation *o)
 {
     const struct probe_question *q = &o->probe->question;
 
-    if (is_on_link(o)) {
+    if (o->probe->result == PROBE_REJECTED) {
+        text_printf(t, "%s port %u answers only with an ICMP error", ip_format(q->ip).s, q->port);
+    } else if (is_on_link(o)) {
         add_station(t, o, 0);
         text_printf(t, " answers for %s, but port %u does not", ip_format(q->ip).s, q->port);
     } else {
@@ -175,8 +199,12 @@ static void add_silent_port(struct text *t, const struct observation *o)
                     ip_format(q->via).s);
     }
     if (!o->has_answered)
-        text_add(t, ", and never has. A policy or tunnel that concerns only nodes looks the same: "
-                    "try it from a client, and if that fails");
+        text_add(
+            t,
+            o->probe->result == PROBE_REJECTED
+                ? ". A policy that admits only clients looks the same: try it from a client, and if that fails"
+                : ", and never has. A policy or tunnel that concerns only nodes looks the same: "
+                  "try it from a client, and if that fails");
     text_add(t, o->has_answered ? ": " : ", ");
     text_printf(t, "see kube-proxy, the network plugin and firewalls on %s",
                 is_on_link(o) ? "that node" : "the nodes");

@@ -40,8 +40,15 @@ struct observation {
     const char *announcer;                       /* the node that should answer, or NULL */
     bool is_routed;                              /* by BGP, to the router that was asked */
     bool has_answered; /* this port has accepted or refused a probe of this node */
+    bool is_optional;  /* diagnosis_is_optional */
+    bool keeps_source; /* policy Local: a network policy sees the node's address, not a client's */
 };
 
+/* The Service of Istio's gateway chart has fixed ports, and its Pods listen only on those that a
+ * Gateway uses. It is known by its status port. */
+bool diagnosis_is_optional(const uint16_t *ports, size_t count, uint16_t port);
+
+/* CAUSE_NOT_PROBED: the port is optional, and not in use. */
 enum cause diagnose(const struct observation *o);
 /* "192.0.2.240 port 443 answers in 0.4 ms" */
 void diagnosis_add_text(struct text *t, const struct observation *o);

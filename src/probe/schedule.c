@@ -5,6 +5,8 @@
  *   it answers                             yes     after the interval
  *   it fails, or has never answered        no      after 5 s
  *   the same for the third time in a row   yes     after 5 s, later after the interval
+ *   it still has never answered            yes     after the interval; another port that fails
+ *                                                  needs three probes of its own
  *   a host has yet to be identified        no      after 5 s
  *   the router returns it; another doubt   if nothing has counted yet, or it is only the router;
  *                                                  after the interval
@@ -121,13 +123,16 @@ static void again(struct schedule *s, struct scheduled *a, bool soon, struct mon
 
 bool schedule_end(struct schedule *s, struct scheduled *a, enum cause cause, struct mono now)
 {
-    bool is_failure = cause_outcome(cause) == OUTCOME_FAILS || cause == CAUSE_NEVER_ANSWERED;
+    bool is_as_ever = cause == CAUSE_NEVER_ANSWERED && a->cause == cause;
+    bool is_failure =
+        cause_outcome(cause) == OUTCOME_FAILS || (cause == CAUSE_NEVER_ANSWERED && !is_as_ever);
     bool was_known = a->failures == SCHEDULE_FAILURES, counts;
 
     if (is_failure) {
         a->failures += !was_known;
         counts = a->failures == SCHEDULE_FAILURES;
-    } else if (cause_outcome(cause) == OUTCOME_ANSWERS || cause == CAUSE_ONLY_ROUTER) {
+    } else if (cause_outcome(cause) == OUTCOME_ANSWERS || cause == CAUSE_ONLY_ROUTER ||
+               is_as_ever) {
         a->failures = 0;
         counts = true;
     } else {
@@ -136,5 +141,7 @@ bool schedule_end(struct schedule *s, struct scheduled *a, enum cause cause, str
     again(s, a, is_failure ? !was_known : cause == CAUSE_UNIDENTIFIED, now);
     if (counts)
         a->cause = (uint8_t)cause;
+    if (counts && cause == CAUSE_NEVER_ANSWERED)
+        a->failures = 0;
     return counts;
 }

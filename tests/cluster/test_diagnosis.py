@@ -24,6 +24,8 @@ from lab.speakers import Speakers, natural_owner
 
 RBAC = "rbac.authorization.k8s.io"
 TWO_PORTS = {"ports": [{"name": "a", "port": 80}, {"name": "b", "port": 81}]}
+ISTIO = {"ports": [{"name": "status-port", "port": 15021}, {"name": "http2", "port": 80}, {"name": "https", "port": 81}]}
+LOCAL = {"externalTrafficPolicy": "Local"}
 UDP = {"ports": [{"port": 53, "protocol": "UDP"}]}
 MONITOR_OFF = {"steellb.io/monitor": "off"}
 # Pool: third byte of its IPv4 addresses, which are all in the nodes' network but those of "outside"; annotations.
@@ -32,7 +34,7 @@ POOLS = {"home": (1, {}), "hold": (2, {"steellb.io/in-use": "hold"}), "unwatched
 PROXY = """table inet t {
     chain filter { type filter hook prerouting priority -300; }
     chain replies { type filter hook postrouting priority 300; }
-    chain proxy { type nat hook prerouting priority -100; iifname eth0 tcp dport { 80, 81 } redirect to :8080; }
+    chain proxy { type nat hook prerouting priority -100; iifname eth0 tcp dport { 80, 81, 15021 } redirect to :8080; }
 }"""
 RESET = "filter {ip} daddr {address} tcp dport 80 reject with tcp reset"
 DROP = "filter {ip} daddr {address} tcp dport 80 drop"
@@ -54,11 +56,13 @@ HEALTHY = {
     "plain": SetUp(ANSWERS),
     "two-ports": SetUp(ANSWERS, spec=TWO_PORTS),
     "udp": SetUp(ANSWERS, spec=UDP),
-    "local": SetUp(ANSWERS, spec={"externalTrafficPolicy": "Local"}),
+    "local": SetUp(ANSWERS, spec=LOCAL),
     "publish-not-ready": SetUp(ANSWERS, spec={"publishNotReadyAddresses": True}, conditions={"ready": True, "serving": False}),
     "source-ranges": SetUp(ANSWERS, DROP, spec={"loadBalancerSourceRanges": ["203.0.113.0/24"]}),
     "policy-for-clients": SetUp(UNTOLD, DROP),
     "policy-on-one-port": SetUp(UNTOLD, "filter {ip} daddr {address} tcp dport 81 drop", spec=TWO_PORTS),
+    "policy-that-rejects": SetUp(UNTOLD, "filter {ip} daddr {address} tcp dport 80 reject", spec=LOCAL),
+    "istio-with-unused-port": SetUp(ANSWERS, RESET, spec=ISTIO),
     "replies-in-a-tunnel": SetUp(UNTOLD, "replies {ip} saddr {address} drop"),
     "service-opts-out": SetUp(NOT_ASKED, RESET, spec={"annotations": MONITOR_OFF}),
     "pool-opts-out": SetUp(NOT_ASKED, RESET, pool="unwatched"),
@@ -73,6 +77,8 @@ BROKEN = {
     "second-port-silent": SetUp("but port 81 does not: see kube-proxy", then=DROP.replace("80", "81"), spec=TWO_PORTS),
     "replies-lost": SetUp("but port 80 does not: see kube-proxy", then="replies {ip} saddr {address} drop"),
     "rejected": SetUp("is rejected by an ICMP error", "filter {ip} daddr {address} tcp dport 80 reject"),
+    "rejected-later": SetUp("is rejected by an ICMP error", then="filter {ip} daddr {address} tcp dport 80 reject", spec=LOCAL),
+    "istio-stops-listening": SetUp("port 81 refuses connections", RESET, then=RESET.replace("80", "81"), spec=ISTIO),
     "other-host": SetUp("but an unknown host", then="give_to_client"),
     "second-node": SetUp("remove the address from the interfaces of that node", then="give_to_node"),
     "held": SetUp("is therefore not announced (annotation steellb.io/in-use)", "give_to_client", pool="hold"),

@@ -7,9 +7,10 @@ import time
 
 import pytest
 
-from lab import lan, netns
+from lab import bgp, lan, netns
 from lab.folder import NODES, PATIENCE, endpoints, l2_advertisement, pool, service
 from lab.netns import until
+from lab.peers import Frr, Neighbor
 
 VIP, VIP6 = "198.18.0.10", "2001:db8::10"
 AT = {name: f"198.18.2.{i + 1}" for i, name in enumerate(NODES)}
@@ -62,14 +63,18 @@ def read_answers(status):
     return {a["address"]: (a["result"], a["answers"]) for a in status["asking"]}
 
 
-def start(cluster, with_peers=True):
-    """Starts all nodes. Returns the owner's name and the probing process."""
+def start_nodes(cluster, with_peers=True):
     secret = cluster.folder.path + "-secret"
     with open(secret, "w", encoding="utf-8") as f:
         f.write("0123456789abcdef")
     for name in NODES:
         gossip = ("--peers", ",".join(AT.values()), "--bind", AT[name], "--secret-file", secret) if with_peers else ()
         cluster.start(name, args=(*PROBES, *gossip))
+
+
+def start(cluster, with_peers=True):
+    """Starts all nodes. Returns the owner's name and the probing process."""
+    start_nodes(cluster, with_peers)
     askers = []
     until(lambda: askers.extend(n for n, p in cluster.processes.items() if answers(p).get(VIP) == ("answers", True)) or askers,
           PATIENCE, "a node asks")
@@ -125,6 +130,73 @@ def test_a_switch_sends_frames_elsewhere(cluster):
     asker.until_log("address does not answer", f"{mac} answers for {VIP}, but port 80 does not")
     cluster.net.run("lan", "bridge", "fdb", "replace", mac, "dev", owner, "master", "sticky", "static")
     asker.until_log("address answers again")
+
+
+def with_proxy_arp(cluster):
+    """Local proxy ARP, as a router has it for isolated ports."""
+    lan.forward(cluster.net, "client")
+    cluster.net.run("client", "sysctl", "-qw", "net.ipv4.conf.eth0.proxy_arp_pvlan=1", "net.ipv4.neigh.eth0.proxy_delay=0")
+
+
+def with_second_interfaces(cluster):
+    """Cable and Wi-Fi in one network."""
+    for i, name in enumerate(NODES):
+        cluster.net.veth(name, "wlan0", "lan", name + "2")
+        cluster.net.run("lan", "ip", "link", "set", name + "2", "master", "br0")
+        cluster.net.run(name, "ip", "addr", "add", f"198.18.3.{i + 1}/15", "dev", "wlan0", "metric", "600")
+
+
+def with_bonds(cluster):
+    """In the mode balance-alb, ARP replies name the ports in turn."""
+    net = cluster.net
+    for name in NODES:
+        if net.run(name, "ip", "link", "add", "bond0", "type", "bond", "mode", "balance-alb", check=False):
+            pytest.skip("the kernel has no bonds")
+        net.veth(name, "eth2", "lan", name + "2")
+        net.run("lan", "ip", "link", "set", name + "2", "master", "br0")
+        net.run(name, "sh", "-ec", "ip addr flush dev eth0; for i in eth0 eth2; do ip link set $i down; ip link set $i master bond0; done; "
+                                   "ip link set bond0 up")
+        lan.address(net, name, "bond0", AT[name] + "/15", AT6[name] + "/64")
+
+
+def with_routers(cluster):
+    """Only the second router gets the route; the first one would reject a probe."""
+    net = cluster.net
+    lan.namespaces(net, "other")
+    net.veth("other", "eth0", "lan", "other")
+    net.run("lan", "ip", "link", "set", "other", "master", "br0")
+    lan.address(net, "other", "eth0", "198.18.2.100/24")
+    lan.forward(net, "client", "other")
+    if Frr.missing():
+        pytest.skip(Frr.missing())
+    neighbors = [Neighbor(ip, asn=64512, passive=True) for ip in AT.values()]
+    Frr(net, "other", 64514, "198.18.2.100", neighbors).start()
+    Frr(net, "client", 64513, lan.CLIENT4, neighbors).start()
+    cluster.folder.put("cluster.yaml", pool("home", VIP + "/32", VIP6 + "/128"), bgp.bgp_advertisement(peers=["public"]),
+                       bgp.bgp_peer("internal", "198.18.2.100", 64514, 64512), bgp.bgp_peer("public", lan.CLIENT4, 64513, 64512))
+
+
+@pytest.mark.parametrize("set_up", [with_proxy_arp, with_second_interfaces, with_bonds, with_routers])
+def test_healthy_networks(cluster, set_up):
+    """Those that tests/cluster/test_diagnosis.py cannot have beside its other set-ups."""
+    set_up(cluster)
+    start_nodes(cluster)
+    until(lambda: any(answers(p).get(VIP) == ("answers", True) for p in cluster.processes.values()), PATIENCE, "the address answers")
+    time.sleep(5)  # a Warning takes three probes
+    assert [line for p in cluster.processes.values() for line in p.log().splitlines() if "warn" in line and "event=address" in line] == []
+
+
+def test_replies_that_only_some_probes_see(cluster):
+    """With direct server return, the endpoint on the probing node answers unseen. Here that is so for most source ports."""
+    owner, asker = start(cluster)
+    cluster.net.run(owner, "nft", "table ip t { chain c { type filter hook input priority 0; tcp dport 8080 tcp sport & 3 != 0 drop;};}")
+    seen = "table ip seen { chain c { type filter hook input priority 10; tcp dport 8080 tcp flags syn counter;};}"
+    cluster.net.run(owner, "nft", seen)
+    until(lambda: "packets 0 " not in cluster.net.run(owner, "nft", "list", "table", "ip", "seen"), PATIENCE, "a probe gets through")
+    until(lambda: answers(asker).get(VIP) == ("answers", True), PATIENCE, "it answers")
+    before = asker.log().count("address does not answer")
+    time.sleep(12)
+    assert asker.log().count("address does not answer") == before
 
 
 def test_no_false_alarm_in_rolling_updates(cluster):
