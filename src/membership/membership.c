@@ -385,13 +385,31 @@ static void count_lost(void *arg, struct gossip_addr addr, bool has_left)
     counts[has_left]++;
 }
 
+struct hearing {
+    int64_t interval_ns;
+    size_t silent, heard;
+};
+
+static void count_heard(const struct membership_peer *p, void *arg)
+{
+    struct hearing *h = arg;
+
+    if (p->fast && 2 * p->last_heartbeat_age_ns > 3 * h->interval_ns)
+        h->silent++;
+    else if (p->fast)
+        h->heard++;
+}
+
 bool membership_may_be_cut_off(const struct membership *m)
 {
     size_t counts[2] = {0}; /* lost; have left */
+    struct hearing beats = {.interval_ns = m->options.fast.interval_ns};
 
     membership_each_missing(m, count_lost, counts);
+    membership_each(m, count_heard, &beats);
     return m->peer_count - counts[1] >= 3 &&
-           (gossip_is_silent(gossip_session_state(m->gossip), mono_now()) ||
+           ((beats.silent > 1 && beats.heard == 0) ||
+            gossip_is_silent(gossip_session_state(m->gossip), mono_now()) ||
             2 * counts[0] > m->peer_count - counts[1]);
 }
 

@@ -80,7 +80,8 @@ struct mono membership_isolation_ended(const struct membership *m);
 /* The others probably do not hear this node: its health score in the gossip is bad. */
 bool membership_is_unheard(const struct membership *m);
 
-/* Of three or more speakers, this one has heard none for seconds, or has lost the majority. */
+/* Of three or more speakers, this one has heard none for seconds, misses the heartbeats of all, or
+ * has lost the majority. */
 bool membership_may_be_cut_off(const struct membership *m);
 
 /* Reports how a node was lost; returns false if it is alive or unknown. *ret_silent_ns: time since

@@ -283,3 +283,15 @@ def test_a_closed_gossip_port(lab):
     name = next(n for n in ("plain-v4", "two-ports-v4", "udp-v4", "local-v4") if natural_owner(address_of(n), NODES) != "oak")
     lab.until_verdict("viewer", name, "open port 7946")
     assert lab.ask("admin", "explain", f"default/{name}").returncode == 1
+
+
+def test_a_node_that_is_cut_off_raises_no_alarm(lab):
+    """Oak is still alone. It cannot serve this Service, and does not see the node that does."""
+    def told():
+        return [e for e in lab.plane.admin.list("Event", "default") if e["involvedObject"]["name"] == "elsewhere"
+                and e["reason"] == "notAnnounced"]
+    made = lab.plane.admin.create(service("elsewhere", **LOCAL))
+    lab.plane.admin.create(endpoints("elsewhere", ["elm"]))
+    lab.plane.admin.set_status(made, {"loadBalancer": {"ingress": [{"ip": "198.18.1.250"}]}})
+    [event] = until(told, PATIENCE, "an Event from oak")
+    assert event["type"] == "Normal" and event["message"].startswith('as seen by node "oak", which has lost the other speakers')

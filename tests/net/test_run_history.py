@@ -2,6 +2,7 @@
 """The address history: previous owners, reasons for moves, and outage durations. A node that leaves passes on its entries."""
 import re
 import signal
+import time
 
 import pytest
 
@@ -9,6 +10,7 @@ from lab import lan, netns
 from lab.bgp import bgp_advertisement, drained
 from lab.folder import NODES, PATIENCE, endpoints, l2_advertisement, pool, service, steellb
 from lab.netns import until
+from lab.speakers import natural_owner
 
 VIP = "198.18.0.10"
 AT = {name: f"198.18.2.{i + 1}" for i, name in enumerate(NODES)}
@@ -83,3 +85,42 @@ def test_history(cluster):
     until_told(survivor, rf"^{VIP}  {killed} -> {second}  {killed} is silent; ")
     until_told(survivor, rf"^{VIP}  {second} ->  by BGP; {second} is drained$")
     assert "default/web  " in history(survivor) and history(survivor, "default/db") == ""
+
+
+def settled_owner(cluster):
+    elected = natural_owner(VIP, NODES)
+    cluster.until_answered(VIP, elected)
+    return elected
+
+
+def cut_off(cluster, name):
+    """The node keeps its carrier."""
+    cluster.net.run("lan", "ip", "link", "set", name, "nomaster")
+
+
+def test_the_view_of_a_node_that_is_cut_off_is_marked(cluster):
+    start(cluster)
+    cut = next(name for name in NODES if name != settled_owner(cluster))
+    cut_off(cluster, cut)
+    until_told(cluster.processes[cut], rf"-> {cut}  as seen by {cut}, which was cut off from the others$")
+
+
+def test_the_time_without_an_answer_is_what_a_client_measures(cluster):
+    start(cluster)
+    cut = settled_owner(cluster)
+    cut_off(cluster, cut)
+    since = time.monotonic()
+    cluster.ear.frames()
+
+    def replier():
+        cluster.ear.socket.send(lan.request(cluster.mac, VIP))
+        return next((source for _, source, _, sender, _ in map(lan.arp_fields, cluster.ear.frames()) if sender == VIP), None)
+    mac = until(replier, PATIENCE, "another node answers", step=0.01)
+    measured = time.monotonic() - since
+    [second] = [name for name in NODES if cluster.mac_of(name) == mac]
+    until_told(cluster.processes[second], rf"^{VIP}  {cut} -> {second}  {cut} is silent; unanswered for")
+    assert abs(float(re.search(r"unanswered for ([\d.]+) s", history(cluster.processes[second]))[1]) - measured) <= 0.5
+
+    [third] = set(NODES) - {cut, second}
+    cut_off(cluster, third)
+    until_told(cluster.processes[third], rf"-> {third}  ({second} is silent|as seen by {third}, .*)$")  # the address did answer
