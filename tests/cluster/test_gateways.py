@@ -81,6 +81,9 @@ def test_an_address_that_cannot_be_had(gateways):
     gateways.create("made", labels=NAMED)
     gateways.until_ips("made", "198.18.0.0")
     gateways.until_event("edge", "GatewayAddressNotAssigned", '["203.0.113.1"] is not allowed in config')
+    gateways.annotate("made", "example.com/edited", "yes")
+    gateways.until_quiet()
+    assert not [text for _, text in gateways.events("edge") if "delete the Service" in text], "that would not help"
 
 
 def test_a_service_keeps_its_address(gateways):
