@@ -90,9 +90,10 @@ static void print_service(const struct term *t, const struct adopt_service *s)
 
 static void print_services(const struct term *t, const struct adopt_plan *p)
 {
-    size_t changed = 0;
+    size_t changed = 0, with_address = 0;
 
     for (size_t i = 0; i < p->service_count; i++) {
+        with_address += p->services[i].now_count > 0;
         if (!adopt_service_changes(&p->services[i]))
             continue;
         if (changed++ == 0)
@@ -103,9 +104,12 @@ static void print_services(const struct term *t, const struct adopt_plan *p)
         term_print(t, TERM_GOOD,
                    "Nothing would change: %zu Services keep their addresses, and the nodes that "
                    "announce them.\n",
-                   p->service_count);
+                   with_address);
     else
         term_print(t, TERM_PLAIN, "%zu of %zu Services would change.\n", changed, p->service_count);
+    if (changed == 0 && with_address < p->service_count)
+        term_print(t, TERM_PLAIN, "Services without an address, before and after: %zu.\n",
+                   p->service_count - with_address);
 }
 
 static void print_unknown(const struct term *t, const struct adopt_plan *p)

@@ -137,9 +137,10 @@ static const struct {
     [STEP_NO_INTERFACE] = {"without an interface that the L2Advertisement names",
                            "has no interface that the L2Advertisement names",
                            "correct spec.interfaces of the L2Advertisement"},
-    [STEP_NO_SOURCE] = {"without an interface that can answer for the address",
-                        "has no interface that can answer for the address",
-                        "for IPv6, give the interface an IPv6 address"},
+    [STEP_NO_SOURCE] =
+        {"without an interface that can answer for the address",
+         "has no interface that can answer for the address",
+         "it takes an Ethernet interface that is not excluded, and for IPv6 an IPv6 address on it"},
     [STEP_NODE_ADDRESS] = {"leaving the address to the node that has it",
                            "leaves the address to the node that has it",
                            "take the addresses of nodes out of the pool"},
