@@ -83,10 +83,16 @@ static const struct field endpoint_conditions_fields[] = {
 };
 static const struct table endpoint_conditions_table = TABLE(endpoint_conditions_fields);
 
+static const struct field target_fields[] = {
+    {"name", FIELD_STRING, AT(endpoint, pod)},
+};
+static const struct table target_table = TABLE(target_fields);
+
 static const struct field endpoint_fields[] = {
     {"addresses", FIELD_STRINGS, AT(endpoint, addresses)},
     {"nodeName", FIELD_STRING, AT(endpoint, node)},
     {"conditions", FIELD_MAPPING, .table = &endpoint_conditions_table},
+    {"targetRef", FIELD_MAPPING, .table = &target_table},
 };
 static const struct table endpoint_table = ITEM_TABLE(endpoint_fields, endpoint);
 

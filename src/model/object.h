@@ -191,6 +191,7 @@ struct service {
 struct endpoint {
     struct string_list addresses;
     const char *node; /* "" when absent */
+    const char *pod;  /* name of the targetRef; "" when absent, and from protobuf */
     enum tri ready, serving, terminating;
 };
 

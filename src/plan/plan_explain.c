@@ -646,6 +646,8 @@ static void explain_endpoint(struct plan_steps *h, const struct endpoint *e,
         e->addresses.count > 0 ? e->addresses.items[0] : "an endpoint without address";
     bool has_node = *e->node != '\0';
 
+    if (!str_empty(e->pod))
+        address = arena_printf(h->arena, "Pod %s", e->pod);
     plan_step_add(h, "endpoint", v.counts ? MARK_OK : mark_lost, "%s on %s %s (%s): %s", address,
                   has_node ? e->node : "no node", v.counts ? "counts" : "does not count",
                   endpoint_rule_name(v.rule), rule_text(v.rule, e));

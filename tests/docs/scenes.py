@@ -53,6 +53,7 @@ def troubles(world):
     world.plane.admin.apply(service("wiki"))
     slice_ = endpoints("wiki", ["oak"], ready=False)
     slice_["endpoints"][0]["addresses"] = ["198.18.1.7"]
+    slice_["endpoints"][0]["targetRef"] = {"kind": "Pod", "name": "wiki-0"}
     world.plane.admin.apply(slice_)
 
 

@@ -184,11 +184,11 @@ static void put_many(struct store *s, const char *doc, unsigned count, unsigned 
     }
 }
 
-/* The objects of a speaker in a large cluster, with the overhead of the store. */
+/* The objects of a large cluster as a command reads them, with the overhead of the store. */
 static void test_memory(void **state)
 {
     (void)state;
-    enum { COUNT = 10000, BYTES_MAX = 11 << 20 };
+    enum { COUNT = 10000, BYTES_MAX = 12 << 20 };
     CLEANUP(store_freep) struct store *s = store_new();
     size_t before, services, slices;
 
