@@ -198,3 +198,15 @@ def test_oldest_kubernetes():
         controllers.start(pod_name="")
         plane.admin.create(service("web"))
         controllers.until_ips("web", "198.18.0.0")
+
+
+def test_a_viewer_role_that_was_applied_by_hand(plane):
+    """Helm refuses to take over an object that is not of the release."""
+    def manifest():
+        return helm("install", OURS, {}, "--dry-run=server", config=plane.kubeconfig("admin"))
+    with contextlib.suppress(ApiError):
+        plane.admin.delete("ClusterRole", "steellb-viewer")
+    assert "name: steellb-viewer" in manifest()
+    plane.apply(DEPLOY / "rbac" / "viewer.yaml")
+    assert "name: steellb-viewer" not in manifest()
+    plane.admin.delete("ClusterRole", "steellb-viewer")
