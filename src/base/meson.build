@@ -18,3 +18,8 @@ lib_base = static_library('base',
   ),
   include_directories: src_inc)
 base = declare_dependency(link_with: lib_base, include_directories: src_inc)
+
+lib_commit = static_library('commit',
+  vcs_tag(input: 'commit.c.in', output: 'commit.c', fallback: 'unknown',
+    command: ['sh', '-c', 'git describe --always --exclude="*" --abbrev=12 --dirty 2>/dev/null']),
+  include_directories: src_inc)

@@ -29,9 +29,6 @@ int cli_control_plane(int argc, char **argv);  /* writes files */
 int cli_completion(int argc, char **argv);
 int cli_version(int argc, char **argv);
 
-/* The commit of the build, with "-dirty" when the source was modified; empty without git. */
-const char *cli_commit(void);
-
 /* --- the command line of plan, check, explain and status --cluster --- */
 
 /* Borrows the strings of argv; the array is owned. */

@@ -9,6 +9,7 @@
 #include "cli/explain_ask.h"
 #include "cli/explain_print.h"
 #include "cli/input.h"
+#include "cli/print.h"
 #include "cli/status_history.h"
 #include "cli/status_speaker.h"
 #include "model/gateway.h"
@@ -57,32 +58,46 @@ static void unknown_service(const struct input *in, bool is_cluster, const char 
     fputs("\n", stderr);
 }
 
-static const struct object *find_named(const struct input *in, const char *namespace,
+static const struct object *find_named(const struct plan *plan, const char *namespace,
                                        const char *name)
 {
-    const struct object *service = store_find(in->manifest.store, OBJ_SERVICE, namespace, name);
-    int part =
-        plan_find(in->plan, namespace, name); /* "web#2" of a Service with several addresses */
+    const struct object *service = store_find(plan->store, OBJ_SERVICE, namespace, name);
+    int part = plan_find(plan, namespace, name); /* "web#2" of a Service with several addresses */
 
-    return service != NULL || part < 0 ? service : in->plan->allocations[part].service;
+    return service != NULL || part < 0 ? service : plan->allocations[part].service;
 }
 
-/* Of Services that share the address, the first; the others are named on stderr. */
+/* Returns the next Service from *at on that has the address, or NULL. */
+static const struct object *next_by_address(const struct plan *plan, struct ip ip, size_t *at)
+{
+    while (*at < plan->count) {
+        const struct ipam_service *s = &plan->allocations[(*at)++];
+
+        if (ips_have(s->verdict.addrs, s->verdict.addr_count, ip))
+            return (s - s->service->service.part)->service;
+    }
+    return NULL;
+}
+
+static bool has_in_status(const struct object *service, struct ip ip)
+{
+    struct ip own;
+
+    for (size_t i = 0; i < service->service.ingress_count; i++) {
+        if (ip_parse(&own, service->service.ingress[i].ip) && ip_eq(own, ip))
+            return true;
+    }
+    return false;
+}
+
+/* A Service of another class is found by its status. */
 static const struct object *find_by_address(const struct plan *plan, struct ip ip)
 {
-    const struct object *found = NULL;
+    struct object_list all = store_list(plan->store, OBJ_SERVICE);
+    const struct object *found = next_by_address(plan, ip, &(size_t){0});
 
-    for (size_t i = 0; i < plan->count; i++) {
-        const struct object *o = plan->allocations[i].service;
-        const struct ipam_verdict *v = &plan->allocations[i].verdict;
-
-        if (!ips_have(v->addrs, v->addr_count, ip))
-            continue;
-        if (found != NULL)
-            fprintf(stderr, "steellb explain: %s/%s has this address, too\n", o->meta.namespace,
-                    o->meta.name);
-        found = found != NULL ? found : plan->allocations[i - o->service.part].service;
-    }
+    for (size_t i = 0; found == NULL && i < all.count; i++)
+        found = has_in_status(all.items[i], ip) ? all.items[i] : NULL;
     if (found == NULL)
         fprintf(stderr, "steellb explain: no Service has the address %s\n", ip_format(ip).s);
     return found;
@@ -91,14 +106,20 @@ static const struct object *find_by_address(const struct plan *plan, struct ip i
 static const struct object *find_by_gateway(const struct plan *plan, const char *namespace,
                                             const char *name)
 {
-    for (size_t i = 0; i < plan->count; i++) {
-        struct gateway_name g = gateway_of_service(&plan->allocations[i].service->meta);
+    struct object_list all = store_list(plan->store, OBJ_SERVICE);
 
-        if (str_eq(g.name, name) && str_eq(g.namespace, namespace))
-            return plan->allocations[i].service;
+    for (size_t i = 0; i < all.count; i++) {
+        struct gateway_name g = gateway_of_service(&all.items[i]->meta);
+
+        if (str_eq(g.name, name) && str_eq(g.namespace, namespace) &&
+            str_eq(all.items[i]->service.type, "LoadBalancer"))
+            return find_named(plan, all.items[i]->meta.namespace, all.items[i]->meta.name);
     }
-    fprintf(stderr, "steellb explain: no Service of type LoadBalancer belongs to a Gateway %s/%s\n",
-            namespace, name);
+    fprintf(
+        stderr,
+        "steellb explain: no Service of type LoadBalancer is labelled as that of a Gateway %s/%s; "
+        "if one Service serves several Gateways, name it or its address\n",
+        namespace, name);
     return NULL;
 }
 
@@ -109,7 +130,7 @@ static const struct object *find(const struct input *in, const char *context, co
     const char *name = slash != NULL ? slash + 1 : word;
     CLEANUP(xfreep)
     char *first = slash != NULL ? xstrndup(word, (size_t)(slash - word)) : xstrdup(own);
-    const struct object *found = find_named(in, first, name);
+    const struct object *found = find_named(in->plan, first, name);
     bool is_kind = str_eq(first, "svc") || str_eq(first, "service") || str_eq(first, "services");
     struct ip ip;
 
@@ -118,7 +139,7 @@ static const struct object *find(const struct input *in, const char *context, co
     if (found == NULL && (str_eq(first, "gateway") || str_eq(first, "gtw")))
         return find_by_gateway(in->plan, own, name);
     if (found == NULL && is_kind)
-        found = find_named(in, own, name);
+        found = find_named(in->plan, own, name);
     if (found == NULL)
         unknown_service(in, context != NULL, is_kind ? own : first, name);
     return found;
@@ -157,6 +178,43 @@ static json_t *history_of(const struct input *in, const struct object *service,
     return changes;
 }
 
+static void examine(struct plan_steps *ret, const struct question *q, const struct input *in,
+                    const struct object *service, const struct cli_options *o)
+{
+    plan_explain(ret, in->plan, service);
+    add_sent(ret, in->plan, o->control_socket);
+    if (in == &q->below) /* the cluster itself, without files of -f */
+        explain_asked(ret, in->plan, &o->access);
+}
+
+/* Of the Services that share an address, the first one that fails is shown, or else the first one.
+ * The verdicts of the others go to stderr. */
+static void examine_sharers(struct plan_steps *shown, const struct object **service,
+                            const struct question *q, const struct input *in,
+                            const struct cli_options *o)
+{
+    const struct object *other;
+    size_t at = 0;
+    struct ip ip;
+
+    if (!ip_parse(&ip, o->service) || next_by_address(in->plan, ip, &at) != *service)
+        return;
+    while ((other = next_by_address(in->plan, ip, &at)) != NULL) {
+        CLEANUP(plan_steps_done) struct plan_steps h = {0};
+
+        examine(&h, q, in, other, o);
+        if (plan_steps_fail(&h) && !plan_steps_fail(shown)) {
+            const struct plan_steps first = *shown;
+
+            *shown = h;
+            h = first;
+            *service = other;
+        }
+        term_print(&(struct term){.out = stderr}, TERM_PLAIN,
+                   "steellb explain: on the same address, %s\n", h.verdict);
+    }
+}
+
 static int explain_in(const struct question *q, const struct input *in, const struct cli_options *o)
 {
     const struct object *service = find(in, q->below.default_namespace, o->service);
@@ -165,10 +223,8 @@ static int explain_in(const struct question *q, const struct input *in, const st
 
     if (service == NULL)
         return CLI_UNREADABLE;
-    plan_explain(&h, in->plan, service);
-    add_sent(&h, in->plan, o->control_socket);
-    if (in == &q->below) /* the cluster itself, without files of -f */
-        explain_asked(&h, in->plan, &o->access);
+    examine(&h, q, in, service, o);
+    examine_sharers(&h, &service, q, in, o);
     history = o->history ? history_of(in, service, o) : NULL;
     if (o->json)
         explain_print_json(&h, &service->meta, history);

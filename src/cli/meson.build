@@ -1,6 +1,3 @@
-commit = vcs_tag(input: 'commit.c.in', output: 'commit.c', fallback: 'unknown',
-  command: ['sh', '-c', 'git describe --always --exclude="*" --abbrev=12 --dirty 2>/dev/null'])
-
 # Resource definitions and roles that `steellb adopt` creates if the installed MetalLB lacks them.
 adopt_objects = custom_target('adopt_objects',
   input: ['../../deploy/crds/metallb.io_configurationstates.yaml',
@@ -11,7 +8,6 @@ adopt_objects = custom_target('adopt_objects',
   command: [find_program('../../tools/embed'), 'adopt_objects', '@OUTPUT@', '@INPUT@'])
 
 lib_cli = static_library('cli',
-  commit,
   adopt_objects,
   files(
     'adopt.c',
@@ -50,4 +46,4 @@ lib_cli = static_library('cli',
   ),
   dependencies: [plan, manifest, announce, probe, kube],
   include_directories: src_inc)
-cli = declare_dependency(link_with: lib_cli, dependencies: [plan, manifest, announce, probe, kube], include_directories: src_inc)
+cli = declare_dependency(link_with: [lib_cli, lib_commit], dependencies: [plan, manifest, announce, probe, kube], include_directories: src_inc)

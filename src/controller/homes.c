@@ -7,6 +7,7 @@
 #include "config/config.h"
 #include "controller/l2_reports.h"
 #include "decide/placement.h"
+#include "kube/kube_api.h"
 #include "net/loop.h"
 
 #include <event2/event_struct.h>
@@ -293,12 +294,28 @@ static void on_change(void *arg, const struct kube_change *c)
     }
 }
 
-/* If permissions or CRDs are missing, no homes are assigned; the log has the details. */
+/* Without one of these, no homes are assigned. */
+static const enum object_kind needed[] = {OBJ_L2_ADVERTISEMENT, OBJ_NODE, OBJ_POD,
+                                          OBJ_ENDPOINT_SLICE, OBJ_SERVICE_L2_STATUS};
+
+void homes_add_refused(struct text *t, const struct homes *h)
+{
+    for (size_t i = 0; h->watch != NULL && i < ARRAY_SIZE(needed); i++) {
+        if (kube_watch_is_refused(h->watch, needed[i]))
+            text_printf(t, "%s%s", t->len > 0 ? ", " : "", kube_plural(needed[i]));
+    }
+}
+
+static void on_rights(void *arg)
+{
+    const struct homes *h = arg;
+
+    h->options.rights(h->options.arg);
+}
+
 static void on_synced(void *arg)
 {
     struct homes *h = arg;
-    static const enum object_kind needed[] = {OBJ_L2_ADVERTISEMENT, OBJ_NODE, OBJ_POD,
-                                              OBJ_ENDPOINT_SLICE, OBJ_SERVICE_L2_STATUS};
 
     for (size_t i = 0; i < ARRAY_SIZE(needed); i++) {
         if (!kube_watch_has_all(h->watch, needed[i]))
@@ -313,6 +330,7 @@ static void on_completed(void *arg, enum object_kind kind)
     struct homes *h = arg;
 
     (void)kind;
+    on_rights(h);
     if (!h->is_synced && h->watch != NULL && kube_watch_is_synced(h->watch))
         on_synced(h);
 }
@@ -346,6 +364,7 @@ static void watch_start(struct homes *h)
         .changed = on_change,
         .synced = on_synced,
         .completed = on_completed,
+        .refused = on_rights,
         .arg = h,
     });
 }
@@ -374,6 +393,7 @@ void homes_on_advertisements(struct homes *h)
     if (any || h->watch == NULL)
         return;
     watch_stop(h);
+    on_rights(h);
     ask_all(h); /* their homes are removed */
 }
 

@@ -16,6 +16,7 @@ struct homes_options {
     const struct cluster *cluster; /* all members are borrowed */
     /* The home of the Service may have changed: it must be re-evaluated. */
     void (*again)(void *arg, const struct object *service);
+    void (*rights)(void *arg); /* the result of homes_add_refused may have changed */
     void *arg;
 };
 
@@ -34,3 +35,6 @@ const char *homes_of(struct homes *h, const struct object *service, const struct
 
 /* The Service was deleted. */
 void homes_on_gone(struct homes *h, const struct object *service);
+
+/* Adds the resources that steady placement needs and the API server refuses: "nodes, pods". */
+void homes_add_refused(struct text *t, const struct homes *h);

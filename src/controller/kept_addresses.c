@@ -248,6 +248,7 @@ static void on_written(void *arg, const struct kube_reply *reply)
     } else {
         on_failure(k, reply);
     }
+    k->options.rights(k->options.arg);
     load_missed(k);
     tell_stored(k);
     if (k->stored != k->changes)
@@ -586,4 +587,9 @@ size_t kept_addresses_count(const struct kept_addresses *k)
     MAP_EACH (&k->by_service, e)
         n += is_gone(e->value) ? 1 : 0;
     return n;
+}
+
+bool kept_addresses_is_forbidden(const struct kept_addresses *k)
+{
+    return k->lack.status != 0;
 }

@@ -26,6 +26,7 @@ struct kept_addresses_options {
     /* Called once the address is stored, if kept_addresses_note had returned false. */
     void (*stored)(void *arg, const struct object *service);
     void (*offered)(void *arg); /* an address is no longer kept */
+    void (*rights)(void *arg);  /* the result of kept_addresses_is_forbidden may have changed */
     void *arg;
 };
 
@@ -53,3 +54,4 @@ void kept_addresses_resume(struct kept_addresses *k);
 
 /* The number of deleted Services for which an address is kept. */
 size_t kept_addresses_count(const struct kept_addresses *k);
+bool kept_addresses_is_forbidden(const struct kept_addresses *k); /* to write the ConfigMap */

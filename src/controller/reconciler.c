@@ -18,6 +18,7 @@
 #include "controller/allocator.h"
 #include "controller/homes.h"
 #include "controller/kept_addresses.h"
+#include "controller/outsiders.h"
 #include "controller/pool_status.h"
 #include "controller/prefixes.h"
 #include "controller/service_writer.h"
@@ -25,6 +26,8 @@
 #include "kube/kube_config_state.h"
 #include "kube/kube_events.h"
 #include "model/gateway.h"
+#include "model/slip.h"
+#include "model/speaker_report.h"
 #include "model/store.h"
 #include "net/loop.h"
 
@@ -40,6 +43,7 @@ struct reconciler {
     struct kept_addresses *kept;
     struct homes *homes;
     struct prefixes *prefixes;
+    struct outsiders *outsiders;
     struct service_rivals *rivals;
     struct service_writer *writer;
     struct pool_status *pool_status;
@@ -258,25 +262,29 @@ static void service_report_deprecated(struct kube_events *events, const struct o
     }
 }
 
-/* Warns about an invalid value of the annotation `key` when it changes. `old` may be NULL. */
-static void report_slip(const struct reconciler *r, const struct object *old,
-                        const struct object *new, const char *key, const char *remedy)
+static bool has_message(const struct fault_list *list, const char *message)
 {
-    const char *value = label_find(&new->meta.annotations, key);
-
-    if (old == NULL || !str_eq(label_find(&old->meta.annotations, key), value))
-        kube_event(r->cluster->events, new, KUBE_EVENT_WARNING, "InvalidAnnotation",
-                   "annotation %s is \"%s\", which has no effect; %s", key, value, remedy);
+    for (size_t i = 0; i < list->count; i++) {
+        if (str_eq(list->items[i].message, message))
+            return true;
+    }
+    return false;
 }
 
-static void check_addresses(const struct reconciler *r, const struct object *old,
-                            const struct object *service)
+/* Warns about invalid values of annotations when they appear. `old` may be NULL. */
+static void check_values(const struct reconciler *r, const struct object *old,
+                         const struct object *service)
 {
-    const char *why;
-    size_t count;
+    CLEANUP(fault_list_done) struct fault_list before = {0}, now = {0};
 
-    if (!several_read(&count, service, &why))
-        report_slip(r, old, service, ANNOTATION_ADDRESSES, why);
+    slip_in_values(service, &now);
+    if (old != NULL && now.count > 0)
+        slip_in_values(old, &before);
+    for (size_t i = 0; i < now.count; i++) {
+        if (!has_message(&before, now.items[i].message))
+            kube_event(r->cluster->events, service, KUBE_EVENT_WARNING, "InvalidAnnotation", "%s",
+                       now.items[i].message);
+    }
 }
 
 static void check_placement(const struct reconciler *r, const struct object *old,
@@ -285,13 +293,56 @@ static void check_placement(const struct reconciler *r, const struct object *old
     const char *value =
         adv != NULL ? label_find(&adv->meta.annotations, ANNOTATION_PLACEMENT) : NULL;
 
-    if (value != NULL && !str_eq(value, "steady"))
-        report_slip(r, old, adv, ANNOTATION_PLACEMENT, "use steady");
+    if (value != NULL && !str_eq(value, "steady") &&
+        (old == NULL || !str_eq(label_find(&old->meta.annotations, ANNOTATION_PLACEMENT), value)))
+        kube_event(r->cluster->events, adv, KUBE_EVENT_WARNING, "InvalidAnnotation",
+                   "annotation " ANNOTATION_PLACEMENT " is \"%s\", which has no effect; use steady",
+                   value);
 }
 
 static void schedule_work(struct reconciler *r)
 {
     event_active(&r->work, 0, 0);
+}
+
+static bool keeps_addresses(const struct snapshot *cfg)
+{
+    for (size_t i = 0; cfg != NULL && i < cfg->pool_count; i++) {
+        if (cfg->pools[i].keep_ns > 0)
+            return true;
+    }
+    return false;
+}
+
+/* Tells `status` which of the features in use lack a permission, as with the roles of MetalLB. */
+static void report_lacks(void *arg)
+{
+    const struct reconciler *r = arg;
+    const char *sentences[2];
+    struct speaker_report report = {
+        .pod_uid = r->cluster->pod_uid != NULL ? r->cluster->pod_uid : "",
+        .lacks.items = sentences,
+    };
+    CLEANUP(text_done) struct text refused = {0};
+    CLEANUP(xfreep) char *steady = NULL;
+    CLEANUP(xfreep) char *text = NULL;
+
+    if (keeps_addresses(r->cfg) && (kept_addresses_is_forbidden(r->kept) ||
+                                    kube_watch_is_refused(r->cluster->watch, OBJ_CONFIG_MAP)))
+        sentences[report.lacks.count++] =
+            "the controller may not use the ConfigMap " KEPT_CONFIG_MAP
+            ", so that it forgets kept addresses (" ANNOTATION_KEEP ") when it restarts";
+    homes_add_refused(&refused, r->homes);
+    if (refused.len > 0) {
+        steady = xasprintf(
+            "the controller may not watch %s, so that it assigns no homes (" ANNOTATION_PLACEMENT
+            ")",
+            text_str(&refused));
+        sentences[report.lacks.count++] = steady;
+    }
+    if (report.lacks.count > 0)
+        text = speaker_report_encode(&report);
+    config_state_publish(r->config_state, text);
 }
 
 /* --- decisions --- */
@@ -321,6 +372,7 @@ static void on_decided(void *arg, const struct object *service, const struct ipa
     want.home = homes_of(r->homes, service, v, service_writer_is_ahead(r->writer, service));
     if (is_news)
         service_report_verdict(r, service, v);
+    outsiders_on_verdict(r->outsiders, v);
     if (v->released && v->addr_count == 0)
         log_info("removed loadbalancer from service, services will be reprocessed",
                  F_S("event", "serviceUpdated"), F_S("service", service->meta.name),
@@ -417,7 +469,7 @@ static void on_service(struct reconciler *r, const struct kube_change *change)
     bool is_gone = old != NULL && (new == NULL || !str_eq(old->meta.uid, new->meta.uid));
 
     if (new != NULL)
-        check_addresses(r, old, new);
+        check_values(r, old, new);
     else if (is_gone)
         log_deletion(r, &old->meta);
     if (new != NULL && !is_own && (r->cfg != NULL || is_pending(&new->service)))
@@ -429,6 +481,7 @@ static void on_service(struct reconciler *r, const struct kube_change *change)
     if (new != NULL && !is_own)
         before_decision(r, new, is_gone);
     allocator_on_service(r->allocator, old, new, is_own);
+    outsiders_on_service(r->outsiders, old, new);
     if (r->is_synced)
         schedule_work(r);
 }
@@ -498,6 +551,8 @@ static void on_completed(void *arg, enum object_kind kind)
 
     if (kind == OBJ_CONFIGURATION_STATE)
         config_state_on_change(r->config_state);
+    if (kind == OBJ_CONFIG_MAP)
+        report_lacks(r);
     if (kind != OBJ_NAMESPACE)
         return;
     r->has_namespaces = r->config_due = true;
@@ -521,6 +576,7 @@ static void use_config(struct reconciler *r, struct snapshot *cfg_take)
     r->cfg = cfg_take;
     allocator_set_snapshot(r->allocator, cfg_take);
     kept_addresses_on_snapshot(r->kept, before);
+    report_lacks(r);
     log_info("", F_S("controller", "PoolReconciler"), F_S("event", "config reloaded"));
 }
 
@@ -707,10 +763,12 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
         .store = cluster->store,
         .namespace = cluster->namespace,
         .stored = on_again,
+        .rights = report_lacks,
         .offered = on_offered,
         .arg = r,
     };
-    const struct homes_options homes = {.cluster = cluster, .again = on_again, .arg = r};
+    const struct homes_options homes = {
+        .cluster = cluster, .again = on_again, .rights = report_lacks, .arg = r};
     const struct service_rivals_options rivals = {
         .writer = cluster->writer,
         .events = cluster->events,
@@ -733,6 +791,7 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
     r->kept = kept_addresses_new(&kept);
     r->homes = homes_new(&homes);
     r->prefixes = prefixes_new(cluster);
+    r->outsiders = outsiders_new(cluster, allocator_ipam(r->allocator), options->lb_class);
     r->rivals = writer.rivals = service_rivals_new(&rivals);
     r->writer = service_writer_new(&writer);
     r->pool_status = pool_status_new(cluster->base, cluster->writer, allocator_ipam(r->allocator));
@@ -753,6 +812,7 @@ struct reconciler *reconciler_free(struct reconciler *r)
     pool_status_free(r->pool_status);
     service_writer_free(r->writer);
     service_rivals_free(r->rivals);
+    outsiders_free(r->outsiders);
     prefixes_free(r->prefixes);
     homes_free(r->homes);
     kept_addresses_free(r->kept);
@@ -785,6 +845,7 @@ void reconciler_start(struct reconciler *r)
         .changed = on_change,
         .synced = on_synced,
         .completed = on_completed,
+        .refused = report_lacks,
         .arg = r,
     };
 

@@ -428,6 +428,18 @@ struct ipam_held ipam_held_by(const struct ipam *m, const struct meta *service, 
     return parts_held(m, arena_printf(a, "%s/%s", service->namespace, service->name), a);
 }
 
+const char *ipam_holder_of(const struct ipam *m, struct ip ip, struct arena *a,
+                           const struct pool **ret_pool)
+{
+    struct ip_use *use = ip_use_find(m, ip);
+    const struct holder *h = use != NULL ? ip_use_holders(use)[0] : NULL;
+
+    if (h == NULL)
+        return NULL;
+    *ret_pool = &m->cfg->pools[h->pool];
+    return arena_strndup(a, holder_key(h), several_len(holder_key(h)));
+}
+
 size_t ipam_holding(const struct ipam *m, const char *namespace, const char *name,
                     struct ip ret[IPAM_MAX_ADDRS], const struct pool **ret_pool)
 {

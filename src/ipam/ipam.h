@@ -221,6 +221,10 @@ bool ipam_release(struct ipam *m, const char *namespace, const char *name);
 /* All addresses that the Service holds, in their order, copied into `a`. */
 struct ipam_held ipam_held_by(const struct ipam *m, const struct meta *service, struct arena *a);
 
+/* One of the Services that hold the address, as "namespace/name" in `a`; NULL if it is free. */
+const char *ipam_holder_of(const struct ipam *m, struct ip ip, struct arena *a,
+                           const struct pool **ret_pool);
+
 /* A Service for ipam_settle: `held` is its current addresses, and is updated; `verdict` is the
  * result. */
 struct ipam_service {

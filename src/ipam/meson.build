@@ -2,6 +2,7 @@ lib_ipam = static_library('ipam',
   files(
     'ipam.c',
     'ipam_converge.c',
+    'ipam_outsiders.c',
     'ipam_parts.c',
     'ipam_place.c',
     'ipam_prefix.c',

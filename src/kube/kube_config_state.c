@@ -443,7 +443,8 @@ static bool is_report_right(const struct config_state *s, const struct configura
 {
     for (size_t i = 0; i < have->condition_count; i++) {
         if (str_eq(have->conditions[i].type, SPEAKER_REPORT_CONDITION))
-            return str_eq(have->conditions[i].message, s->report) || s->report == NULL;
+            return str_eq(have->conditions[i].message, s->report) ||
+                   (s->report == NULL && s->of == CONFIG_STATE_SPEAKER); /* it is still to come */
     }
     return s->report == NULL;
 }

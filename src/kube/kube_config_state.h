@@ -33,7 +33,7 @@ void config_state_on_change(struct config_state *s);
 /* Reports the result of a configuration: NULL when it is valid, else the text after "configuration
  * error: ". */
 void config_state_report(struct config_state *s, const char *fault);
-/* Sets the message of SPEAKER_REPORT_CONDITION. */
+/* Sets the message of SPEAKER_REPORT_CONDITION. The controller removes it with NULL. */
 void config_state_publish(struct config_state *s, const char *report);
 
 enum { CONFIG_STATE_ANNOTATIONS = 2 };

@@ -373,11 +373,16 @@ static void note_complete(struct subscription *s)
 
 static void note_refused(struct subscription *s, const struct reflect_action *a)
 {
+    const struct kube_watch_options *o = &s->watch->options;
+    bool is_news = s->lack.status == 0;
+
     s->is_complete = false;
     if (s->selection.is_of_others)
         s->lack.status = a->status;
     else
         kube_lack_begin(&s->lack, kind_name(s), a->status, a->text);
+    if (is_news && o->refused != NULL)
+        o->refused(o->arg);
     note_synced(s->watch);
 }
 
@@ -782,6 +787,15 @@ bool kube_watch_has_all(const struct kube_watch *w, enum object_kind kind)
             return false;
     }
     return true;
+}
+
+bool kube_watch_is_refused(const struct kube_watch *w, enum object_kind kind)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        if (w->subscriptions[i].selection.kind == kind && w->subscriptions[i].lack.status != 0)
+            return true;
+    }
+    return false;
 }
 
 struct kube_position kube_watch_position(const struct kube_watch *w, enum object_kind kind)

@@ -65,6 +65,7 @@ struct kube_watch_options {
     void (*synced)(void *arg); /* called once, when every needed selection is complete */
     /* The set of this kind is complete, for the first time or after a refusal. May be NULL. */
     void (*completed)(void *arg, enum object_kind kind);
+    void (*refused)(void *arg); /* kube_watch_is_refused has become true for a kind; may be NULL */
     /*
      * For selections with is_unstored; may be NULL without them. Before a complete set arrives, the
      * caller must call `fn` with the name of each object of which it keeps data, so that deleted
@@ -89,6 +90,8 @@ void kube_watch_want_all(struct kube_watch *w, enum object_kind kind);
 bool kube_watch_is_synced(const struct kube_watch *w);
 /* True when the store has all objects of that kind. */
 bool kube_watch_has_all(const struct kube_watch *w, enum object_kind kind);
+/* True when the permission or the resource type is missing. */
+bool kube_watch_is_refused(const struct kube_watch *w, enum object_kind kind);
 
 /*
  * How far a watch has come, in resource versions; 0: unknown. Those of one kind are numbers that

@@ -457,12 +457,17 @@ static void check_requests_to_others(const struct object *o, struct fault_list *
     }
 }
 
-void slip_in_annotations(const struct object *o, struct fault_list *warnings)
+void slip_in_values(const struct object *o, struct fault_list *warnings)
 {
-    check_requests_to_others(o, warnings);
     check_yield(o, warnings);
     check_monitor(o, warnings);
     check_addresses(o, warnings);
+}
+
+void slip_in_annotations(const struct object *o, struct fault_list *warnings)
+{
+    check_requests_to_others(o, warnings);
+    slip_in_values(o, warnings);
     check_probe(o, warnings);
     check_weight(o, warnings);
     for (size_t i = 0; i < o->meta.annotations.count; i++) {

@@ -21,3 +21,6 @@ bool slip_in_kind(const json_t *doc, struct origin origin, struct fault_list *wa
 /* Warns about unknown annotations of a Service or Node with a prefix of MetalLB or SteelLB, about
  * an invalid weight of a Node, and about labels that should be annotations. */
 void slip_in_annotations(const struct object *o, struct fault_list *warnings);
+
+/* The part of those about invalid values of the annotations yield, monitor and addresses. */
+void slip_in_values(const struct object *o, struct fault_list *warnings);

@@ -8,7 +8,7 @@
 #include <string.h>
 
 /* Bytes of SPEAKER_REPORT_MAX for each list; the rest is for the other keys. */
-enum { UNREACHED_ROOM = 2000, FINDINGS_ROOM = 18000, HISTORY_ROOM = 11000, OBSTACLE_MAX = 250 };
+enum { STRINGS_ROOM = 1000, FINDINGS_ROOM = 17500, HISTORY_ROOM = 11000, TEXT_MAX = 250 };
 
 /* --- encoding --- */
 
@@ -49,9 +49,26 @@ static json_t *newest_changes(const char *history)
     return kept;
 }
 
+static json_t *strings_json(const struct string_list *list)
+{
+    json_t *array = json_array();
+    size_t room = STRINGS_ROOM;
+
+    for (size_t i = 0; i < list->count; i++)
+        (void)insert_take(array, json_array_size(array), json_text(list->items[i]), &room);
+    return array;
+}
+
+static void put_short(json_t *o, const char *key, const char *text)
+{
+    CLEANUP(xfreep) char *beginning = xasprintf("%.*s", TEXT_MAX, text);
+
+    json_object_set_new(o, key, json_text(beginning));
+}
+
 char *speaker_report_encode(const struct speaker_report *r)
 {
-    json_t *findings = json_array(), *unreached = json_array();
+    json_t *findings = json_array();
     json_t *o = json_pack("{s:o, s:I, s:o}", "pod", json_text(r->pod_uid), "probeIntervalMs",
                           (json_int_t)r->probe_interval_ms, "findings", findings);
     size_t room = FINDINGS_ROOM, i = 0;
@@ -59,21 +76,19 @@ char *speaker_report_encode(const struct speaker_report *r)
 
     while (i < r->finding_count && insert_take(findings, i, finding_json(&r->findings[i]), &room))
         i++;
-    room = UNREACHED_ROOM;
-    for (i = 0; i < r->unreached.count; i++)
-        (void)insert_take(unreached, json_array_size(unreached), json_text(r->unreached.items[i]),
-                          &room);
+    if (!str_empty(r->version))
+        put_short(o, "version", r->version);
     if (r->has_gossip)
-        json_object_set(o, "unreached", unreached);
-    if (r->fast_obstacle != NULL) {
-        CLEANUP(xfreep) char *obstacle = xasprintf("%.*s", OBSTACLE_MAX, r->fast_obstacle);
-
-        json_object_set_new(o, "fastDetection", json_text(obstacle));
-    }
+        json_object_set_new(o, "unreached", strings_json(&r->unreached));
+    if (r->fast_obstacle != NULL)
+        put_short(o, "fastDetection", r->fast_obstacle);
+    if (r->no_carrier.count > 0)
+        json_object_set_new(o, "noCarrier", strings_json(&r->no_carrier));
+    if (r->lacks.count > 0)
+        json_object_set_new(o, "lacks", strings_json(&r->lacks));
     if (r->history != NULL)
         json_object_set_new(o, "history", newest_changes(r->history));
     text = json_dumps(o, JSON_COMPACT);
-    json_decref(unreached);
     json_decref(o);
     return text;
 }
@@ -102,6 +117,16 @@ static bool decode_finding(struct finding *ret, const json_t *o, struct arena *a
            cause_parse(&ret->cause, copy_of(json_object_get(o, "cause"), "", a));
 }
 
+static struct string_list strings_of(const json_t *o, const char *key, struct arena *a)
+{
+    const json_t *array = json_object_get(o, key), *item;
+    struct string_list list = {.items = arena_calloc(a, json_array_size(array), sizeof(char *))};
+    size_t i;
+
+    json_array_foreach(array, i, item) list.items[list.count++] = copy_of(item, "", a);
+    return list;
+}
+
 static void decode_lists(struct speaker_report *r, const json_t *o, struct arena *a)
 {
     const json_t *list = json_object_get(o, "findings"), *item;
@@ -111,11 +136,10 @@ static void decode_lists(struct speaker_report *r, const json_t *o, struct arena
     json_array_foreach(list, i, item) r->finding_count +=
         decode_finding(&findings[r->finding_count], item, a);
     r->findings = findings;
-    list = json_object_get(o, "unreached");
-    r->has_gossip = json_is_array(list);
-    r->unreached.items = arena_calloc(a, json_array_size(list), sizeof(*r->unreached.items));
-    json_array_foreach(list, i, item) r->unreached.items[r->unreached.count++] =
-        copy_of(item, "", a);
+    r->has_gossip = json_is_array(json_object_get(o, "unreached"));
+    r->unreached = strings_of(o, "unreached", a);
+    r->no_carrier = strings_of(o, "noCarrier", a);
+    r->lacks = strings_of(o, "lacks", a);
     list = json_object_get(o, "history");
     if (json_is_array(list)) {
         CLEANUP(xfreep) char *history = json_dumps(list, JSON_COMPACT);
@@ -131,6 +155,7 @@ bool speaker_report_decode(struct speaker_report *ret, const char *text, struct 
 
     *ret = (struct speaker_report){
         .pod_uid = copy_of(json_object_get(o, "pod"), "", a),
+        .version = copy_of(json_object_get(o, "version"), "", a),
         .probe_interval_ms = number_of(o, "probeIntervalMs", UINT32_MAX),
         .fast_obstacle = copy_of(json_object_get(o, "fastDetection"), NULL, a),
     };

@@ -3,11 +3,13 @@
  * What a speaker knows and no other object shows, for users who may only read the cluster. It is
  * the message of a condition of the speaker's ConfigurationState, in JSON:
  *
- *     {"pod": UID, "probeIntervalMs": 30000, "unreached": ["192.0.2.12"], "fastDetection": "",
+ *     {"pod": UID, "version": "0.1.0 (69b23d92c1a4)", "probeIntervalMs": 30000,
+ *      "unreached": ["192.0.2.12"], "fastDetection": "", "noCarrier": ["192.0.2.0/24", "eth1"],
  *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
  *                    "cause": "refused", "text": "...", "since": 1797861727}],
  *      "history": [as `status history -o json`]}
  *
+ * The controller has the condition only while it lacks a permission: {"pod": UID, "lacks": [TEXT]}.
  * Readers skip keys and causes that they do not know.
  */
 #pragma once
@@ -24,10 +26,14 @@ enum { SPEAKER_REPORT_MAX = 32768 }; /* the schema's limit for a message */
 
 struct speaker_report {
     const char *pod_uid;       /* "": not known */
+    const char *version;       /* "" or NULL: not known */
     int64_t probe_interval_ms; /* 0: it does not probe */
     bool has_gossip;
     struct string_list unreached; /* addresses of the speakers that are no live members */
     const char *fast_obstacle;    /* NULL: no fast detection; "": it is in effect */
+    /* Networks of pools, and interfaces that L2Advertisements name, whose link is down. */
+    struct string_list no_carrier;
+    struct string_list lacks; /* a sentence for each feature that a missing permission prevents */
     const struct finding *findings;
     size_t finding_count;
     const char *history; /* a JSON array, oldest first; NULL: none */

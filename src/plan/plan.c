@@ -7,6 +7,7 @@
 #include "model/slip.h"
 #include "plan/plan_external.h"
 #include "plan/plan_place.h"
+#include "plan/plan_reports.h"
 #include "plan/plan_unrendered.h"
 
 #include <inttypes.h>
@@ -349,6 +350,21 @@ static void add_known(struct plan *e, const struct plan_options *options)
     e->world.nodes = nodes;
 }
 
+static void add_reported(struct plan *e)
+{
+    const struct node_reports reports = node_reports_read(e->store, e->arena);
+    struct decide_node *nodes =
+        arena_memdup(e->arena, e->world.nodes, e->cfg->nodes.count * sizeof(*e->world.nodes));
+
+    for (size_t i = 0; i < reports.whole_count; i++) {
+        int node = snapshot_node_index(e->cfg, reports.items[i].node);
+
+        if (node >= 0)
+            reported_add_links(&nodes[node], &reports.items[i].report, e->arena);
+    }
+    e->world.nodes = nodes;
+}
+
 static void take_addresses(struct plan *e)
 {
     for (size_t i = 0; i < e->count; i++) {
@@ -438,6 +454,13 @@ static void warn_about_service(struct plan *e, size_t i)
         fault_add(&e->warnings, v.service, "no node announces it: %s", missing);
 }
 
+static void warn_external(void *arg, const struct external *x)
+{
+    struct plan *e = arg;
+
+    fault_add(&e->warnings, x->service, "%s", x->text);
+}
+
 static void warn_about_annotations(struct plan *e, struct store *store)
 {
     struct object_list nodes = store_list(store, OBJ_NODE);
@@ -511,9 +534,11 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
     e->world.lists_all_nodes = options->lists_all_nodes;
     if (options->node_known != NULL)
         add_known(e, options);
+    else if (e->is_cluster)
+        add_reported(e);
     decide_advise(&e->world, add_advice, &(struct advice_target){&e->warnings, options->namespace});
     decide_all(e);
-    external_warn(e);
+    external_each(e, warn_external, e);
     unrendered_warn(e);
     for (size_t i = 0; i < e->count; i++) {
         if (e->services[i].addr_count > 0)

@@ -119,16 +119,14 @@ static const char *why_not_asked(const struct plan *e, size_t service, struct ip
                                  const struct answer_sources *from, struct arena *a)
 {
     const struct asker asker = plan_asker(e, from->reports, service, ip, a);
+    const struct speaker_report *report = node_reports_of(from->reports, asker.node);
     const char *node = asker.node, *state = "has no report";
 
     if (node == NULL)
         return asker.why_not;
-    for (size_t i = 0; i < from->reports->count; i++) {
-        if (str_eq(from->reports->items[i].node, node) && i < from->reports->whole_count)
-            state = from->reports->items[i].report.probe_interval_ms > 0
-                        ? "reports no result for it yet"
-                        : "does not probe (--probe-interval)";
-    }
+    if (report != NULL)
+        state = report->probe_interval_ms > 0 ? "reports no result for it yet"
+                                              : "does not probe (--probe-interval)";
     return arena_printf(a, "the speaker on %s %s%s%s", node, state,
                         from->not_probed != NULL ? ", and " : "",
                         from->not_probed != NULL ? from->not_probed : "");

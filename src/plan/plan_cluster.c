@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "decide/decide.h"
 #include "plan/plan_answers.h"
+#include "plan/plan_external.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,6 +73,29 @@ static void check_speakers(struct cluster_status *s)
         problem_add(s, "no node has a speaker Pod, so that nothing is announced");
     report_names(s, &waiting, "has a speaker that is not ready",
                  "have speakers that are not ready");
+}
+
+static void check_links(struct cluster_status *s)
+{
+    for (size_t i = 0; i < s->reports.whole_count; i++) {
+        const struct string_list *links = &s->reports.items[i].report.no_carrier;
+        CLEANUP(text_done) struct text names = {0};
+
+        text_add_names(&names, links->items, links->count);
+        if (links->count > 0)
+            problem_add(s,
+                        "%s has no carrier towards %s, and announces nothing there: see its cable, "
+                        "switch port or bond",
+                        s->reports.items[i].node, text_str(&names));
+    }
+}
+
+static void check_rights(struct cluster_status *s, const struct plan *e)
+{
+    const struct string_list lacks = reported_lacks(e->store, e->namespace, s->arena);
+
+    for (size_t i = 0; i < lacks.count; i++)
+        problem_add(s, "%s: apply the roles of this release", lacks.items[i]);
 }
 
 /* --- problems: configuration --- */
@@ -231,20 +255,18 @@ static void check_services(struct cluster_status *s, const struct plan *e)
     map_done(&bgp);
 }
 
-/* Does the Service still have the address? `line`: "NAMESPACE/NAME ADDRESS". */
-static bool has_address(const struct plan *e, const char *line)
+/* Does the Service still have the address? */
+static bool has_address(const struct plan *e, const struct finding *f)
 {
-    for (size_t i = 0; i < e->count; i++) {
-        const struct object *o = e->allocations[i].service;
+    const char *slash = strchr(f->service, '/');
+    CLEANUP(xfreep) char *namespace = xstrndup(f->service, strcspn(f->service, "/"));
+    const struct object *o =
+        slash != NULL ? store_find(e->store, OBJ_SERVICE, namespace, slash + 1) : NULL;
+    struct ip ip;
 
-        for (size_t k = 0; k < o->service.ingress_count; k++) {
-            CLEANUP(xfreep)
-            char *own = xasprintf("%s/%s %s", o->meta.namespace, several_service(o),
-                                  o->service.ingress[k].ip);
-
-            if (str_eq(own, line))
-                return true;
-        }
+    for (size_t i = 0; o != NULL && i < o->service.ingress_count; i++) {
+        if (ip_parse(&ip, o->service.ingress[i].ip) && ip_eq(ip, f->ip))
+            return true;
     }
     return false;
 }
@@ -255,7 +277,7 @@ static void check_finding(struct cluster_status *s, const struct plan *e, const 
     bool fails = cause_outcome(f->cause) == OUTCOME_FAILS && f->cause != CAUSE_HELD;
     const char *what = arena_printf(s->arena, "%s %s", f->service, ip_format(f->ip).s);
 
-    if ((!fails && f->cause != CAUSE_NEVER_ANSWERED) || !has_address(e, what) ||
+    if ((!fails && f->cause != CAUSE_NEVER_ANSWERED) || !has_address(e, f) ||
         node_reports_find(&s->reports, f->service, f->ip).node != node)
         return;
     if (fails)
@@ -290,6 +312,15 @@ static void add_advice(void *arg, enum object_kind kind, const char *name, const
     note_add(s, arena_printf(s->arena, "%s %s: %s", object_kind_name(kind), name, text));
 }
 
+/* Two Services on one address work if their ports differ. */
+static void add_external(void *arg, const struct external *x)
+{
+    struct cluster_status *s = arg;
+    const struct meta *m = &x->service->meta;
+
+    note_add(s, arena_printf(s->arena, "%s/%s: %s", m->namespace, m->name, x->text));
+}
+
 /* Lists everything that prevents announcements. The nodes must be filled in. */
 static void find_problems(struct cluster_status *s, const struct plan *e)
 {
@@ -301,9 +332,12 @@ static void find_problems(struct cluster_status *s, const struct plan *e)
         check_speakers(s);
     if (e->is_listed[OBJ_CONFIGURATION_STATE])
         check_reports(s);
+    check_links(s);
+    check_rights(s, e);
     check_configuration(s, e);
     check_services(s, e);
     check_findings(s, e);
+    external_each(e, add_external, s);
     if (e->cfg != NULL)
         decide_advise(&e->world, add_advice, s);
     for (size_t i = 0; i < e->read_warnings; i++) {
@@ -376,7 +410,8 @@ static void add_state(struct node_status *s, const struct configuration_state *s
     }
 }
 
-static void add_states(struct drafts *d, const struct plan *e)
+/* A new speaker takes over the object of its predecessor, if that has not been collected yet. */
+static void add_states(struct drafts *d, const struct plan *e, const struct node_reports *reports)
 {
     struct object_list states = store_list(e->store, OBJ_CONFIGURATION_STATE);
 
@@ -385,7 +420,7 @@ static void add_states(struct drafts *d, const struct plan *e)
         const char *node = label_find(&o->meta.labels, "metallb.io/node-name");
 
         if (node != NULL && str_eq(o->meta.namespace, e->namespace) &&
-            reported_now(e->store, o, node))
+            (node_reports_of(reports, node) != NULL || reported_now(e->store, o, node)))
             add_state(draft_of(d, node)->status, &o->configuration_state);
     }
 }
@@ -488,14 +523,14 @@ void cluster_status_fill(struct cluster_status *ret, const struct plan *e)
 
     for (size_t i = 0; i < nodes.count; i++)
         (void)draft_of(&d, nodes.items[i]->meta.name); /* list nodes without a speaker, too */
+    s.reports = node_reports_read(e->store, s.arena);
     add_pods(&d, e);
-    add_states(&d, e);
+    add_states(&d, e, &s.reports);
     add_l2(&d, e);
     add_bgp(&d, e);
     take_drafts(&s, &d);
     s.has_bgp = store_list(e->store, OBJ_BGP_PEER).count > 0 ||
                 store_list(e->store, OBJ_SERVICE_BGP_STATUS).count > 0;
-    s.reports = node_reports_read(e->store, s.arena);
     s.overview = overview_of(e, &s.reports, s.arena);
     find_problems(&s, e);
     *ret = s;

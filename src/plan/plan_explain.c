@@ -7,8 +7,10 @@
 
 #include "base/mem.h"
 #include "decide/decide.h"
+#include "model/gateway.h"
 #include "model/selector.h"
 #include "model/several.h"
+#include "plan/plan_external.h"
 #include "plan/plan_reports.h"
 #include "plan/releases.h"
 
@@ -479,7 +481,11 @@ static void explain_service(struct plan_steps *h, const struct object *o, const 
                       class != NULL ? class : "not set",
                       *lb_class != '\0' ? "only Services of class " : "only those without a class",
                       lb_class);
-        verdict_not(h, o, "its loadBalancerClass belongs to another load balancer");
+        verdict_not(
+            h, o,
+            str_eq(class, NGINX_GATEWAY_CLASS)
+                ? "NGINX Gateway Fabric has given it a loadBalancerClass of its own; " NGINX_GATEWAY_REMEDY
+                : "its loadBalancerClass belongs to another load balancer");
         return;
     }
     plan_step_add(h, "service", MARK_OK, "type LoadBalancer, %s%s, externalTrafficPolicy %s",
@@ -530,6 +536,20 @@ static void explain_pools(struct plan_steps *h, const struct view *v)
     }
 }
 
+struct external_search {
+    struct plan_steps *steps;
+    const struct ipam_verdict *verdict;
+};
+
+static void explain_external(void *arg, const struct external *x)
+{
+    const struct external_search *s = arg;
+
+    if (ips_have(s->verdict->addrs, s->verdict->addr_count, x->ip))
+        plan_step_add(s->steps, "allocation", MARK_ATTENTION, "Service %s/%s: %s",
+                      x->service->meta.namespace, x->service->meta.name, x->text);
+}
+
 /* False when the Service has no address. */
 static bool explain_allocation(struct plan_steps *h, const struct view *v)
 {
@@ -559,6 +579,7 @@ static bool explain_allocation(struct plan_steps *h, const struct view *v)
     }
     text_add_ips(&addresses, a->addrs, a->addr_count);
     plan_step_add(h, "allocation", MARK_OK, "%s from pool %s", text_str(&addresses), v->pool);
+    external_each(v->plan, explain_external, &(struct external_search){h, a});
     plan_explain_sharing(h, v);
     return true;
 }
@@ -787,17 +808,31 @@ static void explain_owner(struct plan_steps *h, const struct view *v)
 
 /* --- all steps --- */
 
+static void add_announcers(struct text *t, const struct view *v)
+{
+    text_add_ips(t, v->decided->addrs, v->decided->addr_count);
+    if (v->owner != NULL)
+        text_printf(t, " by %s on Layer 2", v->owner);
+    if (v->route_count > 0) {
+        text_printf(t, "%s by BGP with ", v->owner != NULL ? " and" : "");
+        text_add_count(t, v->route_count, "route", "routes");
+    }
+    if (!v->is_announced)
+        text_add(t, " by no node");
+}
+
 static void verdict_announced(struct plan_steps *h, const struct view *v)
 {
+    const struct plan *e = v->plan;
     CLEANUP(text_done) struct text how = {0};
-    const char *owner = v->owner;
 
-    text_add_ips(&how, v->decided->addrs, v->decided->addr_count);
-    if (owner != NULL)
-        text_printf(&how, " by %s on Layer 2", owner);
-    if (v->route_count > 0) {
-        text_printf(&how, "%s by BGP with ", owner != NULL ? " and" : "");
-        text_add_count(&how, v->route_count, "route", "routes");
+    for (size_t i = (size_t)h->service; i < e->count; i = plan_explained_after(h, e, i)) {
+        const struct view part = view_of(e, i, h->arena);
+
+        if (part.pending != NULL)
+            continue;
+        text_add(&how, how.len > 0 ? "; " : "");
+        add_announcers(&how, &part);
     }
     h->announced = true;
     h->verdict = arena_printf(h->arena, "%s/%s is announced: %s", v->service->meta.namespace,

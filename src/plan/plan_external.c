@@ -2,7 +2,16 @@
 #include "plan/plan_external.h"
 
 #include "base/map.h"
+#include "ipam/ipam_outsiders.h"
 #include "model/several.h"
+
+struct search {
+    const struct plan *plan;
+    struct arena *arena;
+    struct map holders; /* by index_holders; empty until it is needed */
+    external_fn found;
+    void *arg;
+};
 
 static const char *pair_key(const struct object *service, struct ip ip, struct arena *a)
 {
@@ -23,45 +32,35 @@ static void index_holders(struct map *ret, const struct plan *p, struct arena *a
     }
 }
 
-static void warn_address(struct plan *p, const struct map *holders, const struct object *service,
-                         struct ip ip)
+static void on_outsider(void *arg, const struct outsider *o)
 {
-    const struct ipam_service *holder = map_find_str(holders, ip_format(ip).s);
-    const struct pool *pool = snapshot_pool_of(p->cfg, &ip, 1);
+    struct search *s = arg;
+    const struct pool *pool = snapshot_pool_of(s->plan->cfg, &o->ip, 1);
+    const struct ipam_service *holder;
     CLEANUP(text_done) struct text t = {0};
 
     if (pool == NULL)
         return;
-    text_printf(&t, "spec.externalIPs has %s, which IPAddressPool %s ", ip_format(ip).s,
-                pool->name);
-    if (holder != NULL)
-        text_printf(&t, "gives to Service %s/%s; on a port that both have, only one is reached",
-                    holder->service->meta.namespace, several_service(holder->service));
-    else
-        text_add(&t, "may give to another Service");
-    fault_add(&p->warnings, service, "%s: %s", text_str(&t),
-              str_eq(service->service.type, "LoadBalancer")
-                  ? "request it with the annotation metallb.io/" ANNOTATION_IPS " instead"
-                  : "take it out of the pool");
+    if (s->holders.count == 0)
+        index_holders(&s->holders, s->plan, s->arena);
+    if (map_find_str(&s->holders, pair_key(o->service, o->ip, s->arena)) != NULL)
+        return;
+    holder = map_find_str(&s->holders, ip_format(o->ip).s);
+    outsider_add_text(&t, o, pool->name,
+                      holder != NULL
+                          ? arena_printf(s->arena, "%s/%s", holder->service->meta.namespace,
+                                         several_service(holder->service))
+                          : NULL);
+    s->found(s->arg, &(struct external){o->service, o->ip, text_str(&t)});
 }
 
-void external_warn(struct plan *p)
+void external_each(const struct plan *p, external_fn fn, void *arg)
 {
     CLEANUP(arena_freep) struct arena *scratch = arena_new();
     struct object_list all = store_list(p->store, OBJ_SERVICE);
-    struct map holders = {0};
-    struct ip ip;
+    struct search s = {.plan = p, .arena = scratch, .found = fn, .arg = arg};
 
-    for (size_t i = 0; i < all.count; i++) {
-        const struct string_list *ips = &all.items[i]->service.external_ips;
-
-        if (ips->count > 0 && holders.count == 0)
-            index_holders(&holders, p, scratch);
-        for (size_t k = 0; k < ips->count; k++) {
-            if (ip_parse(&ip, ips->items[k]) &&
-                map_find_str(&holders, pair_key(all.items[i], ip, scratch)) == NULL)
-                warn_address(p, &holders, all.items[i], ip);
-        }
-    }
-    map_done(&holders);
+    for (size_t i = 0; p->cfg != NULL && i < all.count; i++)
+        outsider_each(all.items[i], p->lb_class, on_outsider, &s);
+    map_done(&s.holders);
 }

@@ -1,9 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Addresses in spec.externalIPs. Proxies forward them, but the allocation ignores them, as
- * MetalLB's does. */
+/* Finds the addresses of pools that Services use without an allocation (ipam/ipam_outsiders.h). */
 #pragma once
 
 #include "plan/plan.h"
 
-/* Warns about those that are in a pool. The plan must have a configuration. */
-void external_warn(struct plan *p);
+/* Valid during the call. */
+struct external {
+    const struct object *service;
+    struct ip ip;
+    const char *text; /* about `service`, with the remedy */
+};
+
+typedef void (*external_fn)(void *arg, const struct external *x);
+void external_each(const struct plan *p, external_fn fn, void *arg);

@@ -43,6 +43,34 @@ static struct overview_line controller_line(const struct plan *e, struct arena *
                                   false};
 }
 
+/* An image's tag need not tell the version. Speakers of MetalLB and of earlier releases report
+ * none. */
+static const char *versions_text(const struct plan *e, const struct node_reports *reports,
+                                 struct arena *a)
+{
+    struct string_list seen = {.items = arena_calloc(a, reports->count, sizeof(*seen.items))};
+    CLEANUP(text_done) struct text t = {0};
+    const char *image;
+    size_t speakers = count_ready(e, "speaker", &image), told = 0;
+
+    for (size_t i = 0; i < reports->whole_count; i++) {
+        const char *version = reports->items[i].report.version;
+        size_t count = 0;
+
+        if (*version == '\0' || string_list_has(&seen, version))
+            continue;
+        seen.items[seen.count++] = version;
+        for (size_t k = i; k < reports->whole_count; k++)
+            count += str_eq(reports->items[k].report.version, version);
+        text_printf(&t, "%s%zu of version %s", told > 0 ? ", " : "", count, version);
+        told += count;
+    }
+    if (told < speakers)
+        text_printf(&t, "%s%zu without a report of the version", told > 0 ? ", " : "",
+                    speakers - told);
+    return t.len > 0 ? arena_strdup(a, text_str(&t)) : "none is known to be ready";
+}
+
 /* A speaker that is not ready is a problem of its own. */
 static struct string_list unreached_by(const struct plan *e, const struct node_report *r,
                                        struct arena *a)
@@ -126,9 +154,10 @@ struct overview overview_of(const struct plan *e, const struct node_reports *rep
                             struct arena *a)
 {
     size_t pools = e->cfg != NULL ? e->cfg->pool_count : 0;
-    struct overview o = {.lines = arena_calloc(a, 3 + pools, sizeof(*o.lines))};
+    struct overview o = {.lines = arena_calloc(a, 4 + pools, sizeof(*o.lines))};
 
     o.lines[o.count++] = controller_line(e, a);
+    o.lines[o.count++] = (struct overview_line){"speakers", versions_text(e, reports, a), false};
     o.lines[o.count++] = gossip_line(e, reports, a);
     o.lines[o.count++] = (struct overview_line){"fast detection", fast_text(reports, a), false};
     for (size_t i = 0; i < pools; i++)

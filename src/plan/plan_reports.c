@@ -2,7 +2,6 @@
 #include "plan/plan_reports.h"
 
 #include "base/text.h"
-#include "decide/decide.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,12 +78,60 @@ static void add_earlier(struct node_reports *all, struct store *s, const struct 
     const char *node = label_find(&state->labels, "metallb.io/node-name");
     const char *silent = label_find(&state->annotations, DECIDE_SILENT_ANNOTATION);
 
-    for (size_t i = 0; i < all->whole_count; i++) {
-        if (str_eq(all->items[i].node, node))
-            return;
-    }
-    if (node != NULL && silent != NULL && runs(s, node, ""))
+    if (node != NULL && node_reports_of(all, node) == NULL && silent != NULL && runs(s, node, ""))
         all->items[all->count++] = (struct node_report){node, speaker_report_of_silent(silent, a)};
+}
+
+static bool decode_report(struct speaker_report *ret, const struct object *state, struct arena *a)
+{
+    const struct configuration_state *s = &state->configuration_state;
+
+    for (size_t i = 0; i < s->condition_count; i++) {
+        if (str_eq(s->conditions[i].type, SPEAKER_REPORT_CONDITION))
+            return speaker_report_decode(ret, s->conditions[i].message, a);
+    }
+    return false;
+}
+
+struct string_list reported_lacks(struct store *s, const char *namespace, struct arena *a)
+{
+    const struct object *state = store_find(s, OBJ_CONFIGURATION_STATE, namespace, "controller");
+    struct object_list pods = store_list(s, OBJ_POD);
+    struct speaker_report r;
+
+    if (state == NULL || !decode_report(&r, state, a))
+        return (struct string_list){0};
+    for (size_t i = 0; i < pods.count; i++) {
+        if (str_eq(pods.items[i]->meta.uid, r.pod_uid))
+            return r.lacks;
+    }
+    return *r.pod_uid == '\0' ? r.lacks : (struct string_list){0};
+}
+
+const struct speaker_report *node_reports_of(const struct node_reports *r, const char *node)
+{
+    for (size_t i = 0; i < r->whole_count; i++) {
+        if (str_eq(r->items[i].node, node))
+            return &r->items[i].report;
+    }
+    return NULL;
+}
+
+void reported_add_links(struct decide_node *n, const struct speaker_report *r, struct arena *a)
+{
+    struct prefix *networks = arena_calloc(a, r->no_carrier.count, sizeof(*networks));
+
+    n->cut_off = networks;
+    n->cut_off_count = 0;
+    n->dark = (struct string_list){.items = arena_calloc(a, r->no_carrier.count, sizeof(char *))};
+    for (size_t i = 0; i < r->no_carrier.count; i++) {
+        const char *name = r->no_carrier.items[i];
+
+        if (strchr(name, '/') == NULL) /* no name of an interface has one */
+            n->dark.items[n->dark.count++] = name;
+        else
+            n->cut_off_count += prefix_parse(&networks[n->cut_off_count], name);
+    }
 }
 
 struct node_reports node_reports_read(struct store *s, struct arena *a)
@@ -93,16 +140,10 @@ struct node_reports node_reports_read(struct store *s, struct arena *a)
     struct node_reports all = {.items = arena_calloc(a, states.count, sizeof(*all.items))};
 
     for (size_t i = 0; i < states.count; i++) {
-        const struct configuration_state *state = &states.items[i]->configuration_state;
         struct node_report *r = &all.items[all.count];
-        size_t k = 0;
 
-        while (k < state->condition_count &&
-               !str_eq(state->conditions[k].type, SPEAKER_REPORT_CONDITION))
-            k++;
         r->node = label_find(&states.items[i]->meta.labels, "metallb.io/node-name");
-        all.count += r->node != NULL && k < state->condition_count &&
-                     speaker_report_decode(&r->report, state->conditions[k].message, a) &&
+        all.count += r->node != NULL && decode_report(&r->report, states.items[i], a) &&
                      runs(s, r->node, r->report.pod_uid);
     }
     all.whole_count = all.count;

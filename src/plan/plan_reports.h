@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include "decide/decide.h"
 #include "model/speaker_report.h"
 #include "model/store.h"
 
@@ -35,6 +36,15 @@ struct node_reports {
 
 /* Speakers of MetalLB have none. Borrows from the store. */
 struct node_reports node_reports_read(struct store *s, struct arena *a);
+
+/* NULL if the node has no whole report. */
+const struct speaker_report *node_reports_of(const struct node_reports *r, const char *node);
+
+/* Sets the links that are down. Borrows from `r`. */
+void reported_add_links(struct decide_node *n, const struct speaker_report *r, struct arena *a);
+
+/* The `lacks` of the controller that runs. */
+struct string_list reported_lacks(struct store *s, const char *namespace, struct arena *a);
 
 /* A finding and the speaker that has it. */
 struct witnessed {

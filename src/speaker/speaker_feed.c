@@ -895,6 +895,7 @@ static void on_again(void *arg)
 static void on_interfaces(void *arg)
 {
     report_interfaces(arg);
+    findings_changed(arg, false);
 }
 
 /* --- start and end --- */

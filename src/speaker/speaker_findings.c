@@ -8,6 +8,7 @@
 #include "announce/answers.h"
 #include "announce/history_answer.h"
 #include "announce/moves.h"
+#include "base/commit.h"
 #include "model/several.h"
 #include "model/speaker_report.h"
 #include "net/loop.h"
@@ -82,6 +83,34 @@ static void annotate_silent(const struct speaker *sp, const struct collected *c)
         config_state_annotate(sp->config_state, DECIDE_SILENT_ANNOTATION, text_str(&t));
 }
 
+static bool has_pool_in(const struct snapshot *cfg, struct prefix network)
+{
+    for (size_t i = 0; cfg != NULL && i < cfg->pool_count; i++) {
+        for (size_t k = 0; cfg->pools[i].l2_count > 0 && k < cfg->pools[i].prefix_count; k++) {
+            if (prefix_overlaps(cfg->pools[i].prefixes[k], network))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Other networks, as that of an idle container bridge, are often without carrier. */
+static struct string_list without_carrier(const struct speaker *sp, struct arena *a)
+{
+    struct decide_node me = {0};
+    struct string_list list = {0};
+
+    announcer_know(sp->announcer, sp->options->node, &me, a);
+    list.items = arena_calloc(a, me.cut_off_count + me.dark.count, sizeof(*list.items));
+    for (size_t i = 0; i < me.cut_off_count; i++) {
+        if (has_pool_in(sp->config.cfg, me.cut_off[i]))
+            list.items[list.count++] = arena_strdup(a, prefix_format(me.cut_off[i]).s);
+    }
+    for (size_t i = 0; i < me.dark.count; i++)
+        list.items[list.count++] = me.dark.items[i];
+    return list;
+}
+
 static void collect(struct collected *c, struct speaker_report *r, const struct speaker *sp)
 {
     const struct membership *m = announcer_membership(sp->announcer);
@@ -98,6 +127,7 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
     c->unreached.items = arena_calloc(c->arena, membership_peer_count(m), sizeof(char *));
     membership_each_missing(m, add_unreached, c);
     r->has_gossip = true;
+    r->no_carrier = without_carrier(sp, c->arena);
     r->unreached = c->unreached;
     if (membership_has_fast(m))
         r->fast_obstacle = membership_fast_obstacle(m) != NULL ? membership_fast_obstacle(m) : "";
@@ -113,6 +143,9 @@ static void publish(evutil_socket_t fd, short what, void *arg)
     struct collected c = {.arena = a};
     struct speaker_report r = {
         .pod_uid = sp->cluster.pod_uid != NULL ? sp->cluster.pod_uid : "",
+        .version = *commit_of_build() != '\0'
+                       ? arena_printf(a, STEELLB_VERSION " (%s)", commit_of_build())
+                       : STEELLB_VERSION,
         .probe_interval_ms = announcer_options(sp->announcer)->probe_interval_ns / NS_PER_MS,
         .history = history,
     };

@@ -315,3 +315,32 @@ def test_a_full_pool_has_a_next_step(steellb, write):
     verdict = steellb("explain", "b", "-f", path, "-o", "json").json["verdict"]
     assert verdict == "default/b is not announced: it has no address, since pool home is full; add addresses to that IPAddressPool"
     assert "no free IPv4 address; add addresses to IPAddressPool home" in steellb("plan", "-f", path).out
+
+
+def test_pods_are_named(steellb, write):
+    sick = {**endpoint("10.0.0.5", "n1", ready=False), "targetRef": {"kind": "Pod", "name": "web-7d4b9"}}
+    doc = explain(steellb, write("in.yaml", *cluster("n1"), pool("home", "192.0.2.0/29"), l2(), service("web"), endpoints("web", sick)))
+    assert texts(doc, "endpoint")[0].startswith("Pod web-7d4b9 on n1 does not count")
+
+
+def test_a_shared_address_is_as_good_as_its_worst_service(steellb, write):
+    def sharing(name, port):
+        made = service(name, status=["192.0.2.1"], ports=[{"port": port}])
+        made["metadata"]["annotations"] = {"metallb.io/allow-shared-ip": "key"}
+        return made
+    path = write("in.yaml", *cluster("n1"), pool("home", "192.0.2.0/29"), l2(), sharing("a", 80), sharing("b", 81),
+                 endpoints("a", endpoint("10.0.0.5", "n1", ready=True)), endpoints("b", endpoint("10.0.0.6", "n1", ready=False)))
+    result = steellb("explain", "192.0.2.1", "-f", path)
+    assert result.status == 1 and result.out.startswith("default/b: no node announces it")
+    assert "on the same address, default/a is announced" in result.err
+
+
+def test_a_gateway_of_nginx_with_addresses(steellb, write):
+    made = service("edge-nginx", status=["192.0.2.0"], labels={"gateway.networking.k8s.io/gateway-name": "edge"},
+                   loadBalancerClass="gateway.nginx.org/nginx-gateway-controller")
+    path = write("in.yaml", *cluster("n1"), pool("home", "192.0.2.0/29"), l2(), made, *web())
+    for name in ("gateway/edge", "edge-nginx"):
+        assert "remove spec.addresses from the Gateway" in explain(steellb, path, name)["verdict"]
+    [_, twice] = texts(explain(steellb, path), "allocation")
+    assert twice.startswith("Service default/edge-nginx: ") and "gives to Service default/web" in twice
+    assert "its status has 192.0.2.0, which IPAddressPool home gives" in steellb("check", "-f", path).out

@@ -454,6 +454,28 @@ def test_events(lab, annotations, kind, reason, text):
     assert event["source"]["component"] == "metallb-controller"
 
 
+@pytest.mark.parametrize("order", [("old", "new"), ("new", "old")])
+def test_an_address_in_external_ips(lab, order):
+    lab.start()
+    lab.pools(pool("home", "198.18.0.0/30"))
+    for name in order:
+        lab.create(name, **({"type": "ClusterIP", "externalIPs": ["198.18.0.0"]} if name == "old" else {}))
+        lab.until_quiet()
+    lab.until_ips("new", "198.18.0.0")
+    text = "spec.externalIPs has 198.18.0.0, which IPAddressPool home gives to Service default/new"
+    lab.until_event("old", "AddressUsedTwice", text)
+    lab.until_event("new", "AddressUsedTwice", "Service default/old: " + text)
+    lab.annotate("old", "example.com/edited", "yes")
+    lab.until_quiet()
+    assert [e.get("count", 1) for e in lab.admin.list("Event") if e["reason"] == "AddressUsedTwice"] == [1, 1]
+
+
+def test_a_monitor_that_cannot_be_read(lab):
+    lab.start()
+    lab.create("web", annotations={"steellb.io/monitor": "false"})
+    lab.until_event("web", "InvalidAnnotation", 'annotation steellb.io/monitor is "false", which has no effect; use "off"')
+
+
 def test_bad_request_keeps_what_it_has(lab):
     lab.start()
     lab.pools(pool("home", "198.18.1.0/30"))

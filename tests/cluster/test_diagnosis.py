@@ -265,11 +265,14 @@ def test_nothing_is_written_at_rest(lab):
 
 
 def test_after_a_failover(lab):
-    """The objects do not show a link that is down. The node that has taken over cannot probe its own address."""
+    """The report of the node shows that its link is down. The node that has taken over cannot probe its own address."""
     owner = natural_owner(address_of("plain-v4"), NODES)
     lab.net.run("lan", "ip", "link", "set", owner, "down")
     try:
-        lab.until_verdict("viewer", "plain-v4", f"(should be {owner}), and answers")
+        second = natural_owner(address_of("plain-v4"), [n for n in NODES if n != owner])
+        answer = lab.until_verdict("viewer", "plain-v4", f"by {second} on Layer 2, and answers")
+        assert f"{owner} may not announce by Layer 2 (link-down)" in answer.stdout
+        assert f"{owner} has no carrier towards 198.18.0.0/21, 2001:db8::/64, " in lab.ask("viewer", "status").stdout
         assert lab.until_verdict("admin", "plain-v4", ", and answers").returncode == 0
     finally:
         lab.net.run("lan", "ip", "link", "set", owner, "up")

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Addresses that stay reserved for their Services: the annotations steellb.io/reserve and steellb.io/keep of a pool."""
 import random
+import subprocess
 import threading
 
 from lab.cluster import NAMESPACE
+from lab.folder import binary
 from lab.netns import until
 from lab.objects import ips, l2_advertisement, pool
 from lab.programs import PATIENCE
@@ -150,5 +152,29 @@ def test_without_the_right_to_store(lab):
         lab.until_some("b")
         lab.create("a")
         lab.until_ips("a", *before)
+        until_status(lab, f"the controller may not use the ConfigMap {KEPT}, so that it forgets kept addresses")
+        lab.pools(annotated("home", "198.18.0.0/30"))
+        until(lambda: len(lab.state()["conditions"]) == 1, PATIENCE, "the report is removed")
     finally:
+        lab.plane.install()
+
+
+def until_status(lab, text):
+    def status():
+        return subprocess.run([binary(), "status", "--kubeconfig", lab.plane.kubeconfig("admin")], capture_output=True, text=True,
+                              check=False).stdout
+    until(lambda: text in status(), PATIENCE, text, step=0.3)
+
+
+def test_steady_placement_without_its_rights(lab):
+    lab.admin.patch("Role", "controller", {"rules": [r for r in lab.admin.get("Role", "controller", NAMESPACE)["rules"]
+                                                     if r["resources"] != ["servicel2statuses"]]}, NAMESPACE)
+    steady = l2_advertisement("steady")
+    steady["metadata"]["annotations"] = {"steellb.io/placement": "steady"}
+    try:
+        lab.start()
+        lab.admin.apply(steady)
+        until_status(lab, "the controller may not watch servicel2statuses, so that it assigns no homes (steellb.io/placement): apply ")
+    finally:
+        lab.admin.delete("L2Advertisement", "steady", NAMESPACE)
         lab.plane.install()

@@ -46,6 +46,7 @@ class Lab:
 
     def __init__(self, net, plane, folder):
         self.net, self.plane, self.admin, self.folder = net, plane, plane.admin, folder
+        self.speakers = {}
         self.program = folder / "kubectl-steellb"
         self.program.symlink_to(binary())
 
@@ -59,8 +60,11 @@ class Lab:
         (key / "secretkey").write_text("c2VjcmV0")
         STEELLB.controller(self.plane)
         for name in NODES:
-            STEELLB.speaker(self.plane, self.net, name, MANAGEMENT[name], gossip=True, key_folder=key)
+            self.start_speaker(name)
         self.serve("web")
+
+    def start_speaker(self, name):
+        self.speakers[name] = STEELLB.speaker(self.plane, self.net, name, MANAGEMENT[name], gossip=True, key_folder=self.folder / "key")
 
     def serve(self, name, **spec):
         """A Service with endpoints everywhere, once it is announced. Returns its address."""
@@ -250,8 +254,11 @@ def test_status(running, viewer):
     lines = answer.out.splitlines()
     assert lines[0].split()[:2] == ["NODE", "SPEAKER"] and lines[0].endswith("L2 ADDRS") and lines[-1] == "nothing is wrong"
     assert lines[-2].startswith("note: IPAddressPool home: no node that announces it has an address in its network")
-    assert lines[5:9] == ["controller      1 ready, none.invalid/none", "gossip          all speakers see each other",
-                          "fast detection  off", "pool            home: 1 of 16 addresses in use"]
+    ours = json.loads(subprocess.check_output([binary(), "version", "--json"]))
+    version = ours["steellb"] + (f" ({ours['commit']})" if ours["commit"] else "")
+    assert lines[5:10] == ["controller      1 ready, none.invalid/none", f"speakers        3 of version {version}",
+                           "gossip          all speakers see each other", "fast detection  off",
+                           "pool            home: 1 of 16 addresses in use"]
     assert [line.split()[:2] for line in lines[1:4]] == [[n, "ready"] for n in sorted(NODES)]
     assert max(len(line) for line in lines if not line.startswith("note: ")) <= WIDTH
     found = running.ask("status", "-o", "json", config=viewer).json
@@ -321,6 +328,16 @@ def test_status_of_one_node(running, tmp_path):
     assert answer.status == 2 and "cannot start kubectl" in answer.err, answer
 
 
+def test_status_of_a_speaker_that_was_replaced(running):
+    """The new one takes over reports that are older than its Pod."""
+    owner = natural_owner(running.address("web"), NODES)
+    time.sleep(1.1)  # the API server counts whole seconds
+    running.speakers[owner].kill()
+    running.start_speaker(owner)
+    until(lambda: running.ask("status").status == 0, PATIENCE, "all is well")
+    assert running.ask("explain", "web").status == 0
+
+
 def test_status_of_a_speaker_that_is_gone(running):
     """Its reports stay behind until they are collected. They are older than the Pod that has taken its place."""
     owner = natural_owner(running.address("web"), NODES)
@@ -337,11 +354,9 @@ def test_status_of_a_speaker_that_is_gone(running):
         [found] = [n for n in running.ask("status", "-o", "json").json["nodes"] if n["name"] == owner]
         assert (found["configuration"], found["configurationSince"], found["layer2Addresses"]) == ("", 0, [])
         assert f"{owner} should announce by Layer 2, but does not report it\n" in running.ask("explain", "web").out
-    finally:  # the speaker recreates the reports
-        for kind in ("ServiceL2Status", "ConfigurationState"):
-            for report in running.admin.list(kind, NAMESPACE):
-                if owner in report["metadata"].get("labels", {}).values():
-                    running.admin.delete(kind, report["metadata"]["name"], NAMESPACE)
+    finally:
+        running.speakers[owner].kill()
+        running.start_speaker(owner)
         until(lambda: running.ask("status").status == 0, PATIENCE, "all is well")
 
 

@@ -53,6 +53,8 @@ def test_each_on_another_node(cluster, speakers):
     assert "both report" not in ask("status")
     for name in (had[1], "default/web#2"):
         assert "is announced" in ask("explain", name) and "should" not in ask("explain", name)
+    assert all(f"{ip} by " in ask("explain", "default/web").splitlines()[0] for ip in had)
+    until(lambda: had[1] in ask("status", "history", "default/web"), PATIENCE, "the history has the further address")
     speakers.stop("oak")
     for ip in had:
         speakers.until_owned(ip, "elm")
