@@ -111,18 +111,29 @@ struct control_answer *history_answer(const struct history *h, const char *servi
     return &t->answer;
 }
 
-char *history_json(const struct history *h, size_t count)
+static char *change_text(const struct history *h, size_t i)
 {
-    json_t *changes = json_array();
-    char *text;
+    const struct history_change c = history_at(h, i);
+    json_t *report = change_report(&c);
+    char *text = json_dumps(report, JSON_COMPACT);
 
-    for (size_t i = history_count(h) > count ? history_count(h) - count : 0; i < history_count(h);
-         i++) {
-        const struct history_change c = history_at(h, i);
-
-        json_array_append_new(changes, change_report(&c));
-    }
-    text = json_dumps(changes, JSON_COMPACT);
-    json_decref(changes);
+    json_decref(report);
     return text;
+}
+
+char *history_json(const struct history *h, size_t room)
+{
+    CLEANUP(xfreep) char *buffer = xcalloc(room + 1, 1);
+    size_t at = room; /* it is filled from the end, with a comma before each change */
+
+    for (size_t i = history_count(h); i > 0; i--) {
+        CLEANUP(xfreep) char *text = change_text(h, i - 1);
+
+        if (text == NULL || strlen(text) + strlen("[]") > at)
+            break;
+        at -= strlen(text);
+        memcpy(buffer + at, text, strlen(text));
+        buffer[--at] = ',';
+    }
+    return xasprintf("[%s]", buffer + at + (at < room));
 }

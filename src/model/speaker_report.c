@@ -4,25 +4,25 @@
 #include "base/text.h"
 #include "model/json_text.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Bytes of SPEAKER_REPORT_MAX for each list; the rest is for the other keys. */
-enum { STRINGS_ROOM = 1000, FINDINGS_ROOM = 17500, HISTORY_ROOM = 11000, TEXT_MAX = 250 };
+/* Bytes of SPEAKER_REPORT_MAX for each value, beside the history; the rest is for the keys. */
+enum { TEXT_ROOM = 300, STRINGS_ROOM = 1000, FINDINGS_ROOM = 17500 };
 
-/* --- encoding --- */
+/* --- encoding: item by item, since a tree of all would take ten times the memory --- */
 
-/* Inserts `item` at `at`, unless it takes more than *room. */
-static bool insert_take(json_t *list, size_t at, json_t *item, size_t *room)
+/* Appends `before` and the item, unless the text would then be longer than `end`. */
+static bool add_take(struct text *t, const char *before, json_t *item, size_t end)
 {
-    size_t len = json_dumpb(item, NULL, 0, JSON_COMPACT | JSON_ENCODE_ANY) + 1;
+    CLEANUP(xfreep) char *text = json_dumps(item, JSON_COMPACT | JSON_ENCODE_ANY);
 
-    if (len > *room) {
-        json_decref(item);
+    json_decref(item);
+    if (text == NULL || t->len + strlen(before) + strlen(text) > end)
         return false;
-    }
-    *room -= len;
-    return json_array_insert_new(list, at, item) == 0;
+    text_printf(t, "%s%s", before, text);
+    return true;
 }
 
 static json_t *finding_json(const struct finding *f)
@@ -38,59 +38,48 @@ static json_t *finding_json(const struct finding *f)
     return o;
 }
 
-static json_t *newest_changes(const char *history)
+static void add_findings(struct text *t, const struct speaker_report *r)
 {
-    json_t *all = json_loads(history, 0, NULL), *kept = json_array();
-    size_t room = HISTORY_ROOM, i = json_array_size(all);
+    size_t end = t->len + FINDINGS_ROOM, i = 0;
 
-    while (i > 0 && insert_take(kept, 0, json_incref(json_array_get(all, i - 1)), &room))
-        i--;
-    json_decref(all);
-    return kept;
+    text_add(t, ",\"findings\":[");
+    while (i < r->finding_count &&
+           add_take(t, i > 0 ? "," : "", finding_json(&r->findings[i]), end))
+        i++;
+    text_add(t, "]");
 }
 
-static json_t *strings_json(const struct string_list *list)
+static void add_strings(struct text *t, const char *key, const struct string_list *list)
 {
-    json_t *array = json_array();
-    size_t room = STRINGS_ROOM;
+    size_t end = t->len + STRINGS_ROOM, i = 0;
 
-    for (size_t i = 0; i < list->count; i++)
-        (void)insert_take(array, json_array_size(array), json_text(list->items[i]), &room);
-    return array;
-}
-
-static void put_short(json_t *o, const char *key, const char *text)
-{
-    CLEANUP(xfreep) char *beginning = xasprintf("%.*s", TEXT_MAX, text);
-
-    json_object_set_new(o, key, json_text(beginning));
+    text_printf(t, ",\"%s\":[", key);
+    while (i < list->count && add_take(t, i > 0 ? "," : "", json_text(list->items[i]), end))
+        i++;
+    text_add(t, "]");
 }
 
 char *speaker_report_encode(const struct speaker_report *r)
 {
-    json_t *findings = json_array();
-    json_t *o = json_pack("{s:o, s:I, s:o}", "pod", json_text(r->pod_uid), "probeIntervalMs",
-                          (json_int_t)r->probe_interval_ms, "findings", findings);
-    size_t room = FINDINGS_ROOM, i = 0;
-    char *text;
+    struct text t = {0};
 
-    while (i < r->finding_count && insert_take(findings, i, finding_json(&r->findings[i]), &room))
-        i++;
+    text_printf(&t, "{\"probeIntervalMs\":%" PRId64, r->probe_interval_ms);
+    (void)add_take(&t, ",\"pod\":", json_text(r->pod_uid), t.len + TEXT_ROOM);
     if (!str_empty(r->version))
-        put_short(o, "version", r->version);
-    if (r->has_gossip)
-        json_object_set_new(o, "unreached", strings_json(&r->unreached));
+        (void)add_take(&t, ",\"version\":", json_text(r->version), t.len + TEXT_ROOM);
     if (r->fast_obstacle != NULL)
-        put_short(o, "fastDetection", r->fast_obstacle);
+        (void)add_take(&t, ",\"fastDetection\":", json_text(r->fast_obstacle), t.len + TEXT_ROOM);
+    if (r->has_gossip)
+        add_strings(&t, "unreached", &r->unreached);
     if (r->no_carrier.count > 0)
-        json_object_set_new(o, "noCarrier", strings_json(&r->no_carrier));
+        add_strings(&t, "noCarrier", &r->no_carrier);
     if (r->lacks.count > 0)
-        json_object_set_new(o, "lacks", strings_json(&r->lacks));
-    if (r->history != NULL)
-        json_object_set_new(o, "history", newest_changes(r->history));
-    text = json_dumps(o, JSON_COMPACT);
-    json_decref(o);
-    return text;
+        add_strings(&t, "lacks", &r->lacks);
+    add_findings(&t, r);
+    if (r->history != NULL && strlen(r->history) <= SPEAKER_HISTORY_MAX)
+        text_printf(&t, ",\"history\":%s", r->history);
+    text_add(&t, "}");
+    return text_take(&t);
 }
 
 /* --- decoding --- */

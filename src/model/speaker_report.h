@@ -22,7 +22,10 @@
 
 #define SPEAKER_REPORT_CONDITION "steellb.io/Report"
 
-enum { SPEAKER_REPORT_MAX = 32768 }; /* the schema's limit for a message */
+enum {
+    SPEAKER_REPORT_MAX = 32768,  /* the schema's limit for a message */
+    SPEAKER_HISTORY_MAX = 11000, /* of those bytes */
+};
 
 struct speaker_report {
     const char *pod_uid;       /* "": not known */
@@ -39,7 +42,7 @@ struct speaker_report {
     const char *history; /* a JSON array, oldest first; NULL: none */
 };
 
-/* Leaves out the last findings and the oldest changes if they do not fit. The caller frees it. */
+/* Leaves out what does not fit; of a list, the last items. The caller frees it. */
 char *speaker_report_encode(const struct speaker_report *r);
 bool speaker_report_decode(struct speaker_report *ret, const char *text, struct arena *a);
 /* Speakers of earlier releases only have the annotation steellb.io/silent, with a line

@@ -19,7 +19,7 @@
 #define FIRST_PAUSE_NS NS_PER_SEC
 #define LONGEST_PAUSE_NS (16 * NS_PER_SEC)
 
-enum { SILENT_MAX = 100, CHANGES_MAX = 100 }; /* in the annotation; of the history */
+enum { SILENT_MAX = 100 }; /* lines of the annotation */
 
 struct collected {
     struct arena *arena;
@@ -138,7 +138,7 @@ static void publish(evutil_socket_t fd, short what, void *arg)
     struct speaker *sp = arg;
     CLEANUP(arena_freep) struct arena *a = arena_new();
     CLEANUP(xfreep)
-    char *history = history_json(announcer_moves(sp->announcer)->history, CHANGES_MAX);
+    char *history = history_json(announcer_moves(sp->announcer)->history, SPEAKER_HISTORY_MAX);
     CLEANUP(xfreep) char *text = NULL;
     struct collected c = {.arena = a};
     struct speaker_report r = {
