@@ -5,6 +5,7 @@
 #include "cli/print.h"
 #include "cli/sync_api.h"
 #include "kube/kube_api.h"
+#include "model/json_text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -85,7 +86,7 @@ static json_t *pool_json(const struct plan *e, const struct pool *p, const struc
                      e->namespace, "annotations", ANNOTATION_RESERVE, text_str(&t));
 }
 
-static void add_pool(json_t *pools, const struct plan *e, const struct pool *p, bool prints_yaml)
+static void add_pool(json_t *pools, const struct plan *e, const struct pool *p)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     struct lines l = {
@@ -98,17 +99,110 @@ static void add_pool(json_t *pools, const struct plan *e, const struct pool *p, 
         return;
     qsort(l.items, l.count, sizeof(*l.items), line_cmp);
     json_array_append_new(pools, pool_json(e, p, &l));
-    if (!prints_yaml)
-        return;
-    printf("---\napiVersion: metallb.io/v1beta1\nkind: IPAddressPool\nmetadata:\n  name: %s\n"
-           "  namespace: %s\n  annotations:\n    " ANNOTATION_RESERVE ": |-\n",
-           p->name, e->namespace);
-    for (size_t i = 0; i < l.count; i++)
-        printf("      %s=%s\n", ip_format(l.items[i].ip).s, l.items[i].service);
 }
 
-/* A merge patch, since kubectl's server-side apply would make its manager the owner of the spec of
- * a pool that `kubectl apply` has made, and then remove it. */
+static void print_member(const char *indent, const char *key, const json_t *value)
+{
+    CLEANUP(xfreep) char *text = json_dumps(value, JSON_ENCODE_ANY); /* which is YAML, too */
+
+    if (text != NULL)
+        printf("%s%s: %s\n", indent, key, text);
+}
+
+static void print_yaml(const json_t *pool)
+{
+    const json_t *meta = json_object_get(pool, "metadata");
+    json_t *annotations = json_object_get(meta, "annotations"), *value;
+    const char *key, *rest = json_member_text(annotations, ANNOTATION_RESERVE);
+
+    printf("---\napiVersion: metallb.io/v1beta1\nkind: IPAddressPool\nmetadata:\n  name: %s\n"
+           "  namespace: %s\n  annotations:\n    " ANNOTATION_RESERVE ": |-\n",
+           json_member_text(meta, "name"), json_member_text(meta, "namespace"));
+    for (size_t len; *rest != '\0'; rest += len + (rest[len] == '\n')) {
+        len = strcspn(rest, "\n");
+        printf("      %.*s\n", (int)len, rest);
+    }
+    json_object_foreach(annotations, key, value)
+    {
+        if (!str_eq(key, ANNOTATION_RESERVE))
+            print_member("    ", key, value);
+    }
+    print_member("  ", "labels", json_object_get(meta, "labels"));
+    print_member("", "spec", json_object_get(pool, "spec"));
+}
+
+/* --- the pools of a cluster --- */
+
+#define LAST_APPLIED "kubectl.kubernetes.io/last-applied-configuration"
+
+static char *path_of(const json_t *pool)
+{
+    const json_t *meta = json_object_get(pool, "metadata");
+
+    return kube_path(OBJ_IP_ADDRESS_POOL, json_member_text(meta, "namespace"),
+                     json_member_text(meta, "name"), NULL);
+}
+
+/* Copies the labels or annotations that `fields`, a set of managed fields, has. */
+static void copy_managed(json_t *meta, const json_t *live, const json_t *fields, const char *kind)
+{
+    CLEANUP(xfreep) char *set = xasprintf("f:%s", kind);
+    const json_t *managed = json_object_get(json_object_get(fields, "f:metadata"), set);
+    json_t *now = json_object_get(json_object_get(live, "metadata"), kind), *value;
+    const char *key;
+
+    json_object_foreach(now, key, value)
+    {
+        CLEANUP(xfreep) char *field = xasprintf("f:%s", key);
+
+        if (str_eq(key, ANNOTATION_RESERVE) || str_eq(key, LAST_APPLIED) ||
+            json_object_get(managed, field) == NULL)
+            continue;
+        if (json_object_get(meta, kind) == NULL)
+            json_object_set_new(meta, kind, json_object());
+        json_object_set(json_object_get(meta, kind), key, value);
+    }
+}
+
+/* `kubectl apply --server-side --field-manager=steellb-reserve` takes over the fields of an earlier
+ * `kubectl apply`, and removes those that its input lacks. So they are printed, too. */
+static void copy_applied(json_t *pool, const json_t *live)
+{
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(json_object_get(json_object_get(live, "metadata"), "managedFields"), i,
+                       entry)
+    {
+        const char *manager = json_member_text(entry, "manager");
+        const json_t *fields = json_object_get(entry, "fieldsV1");
+
+        if (!str_eq(manager, "kubectl-client-side-apply") && !str_eq(manager, "steellb-reserve"))
+            continue;
+        copy_managed(json_object_get(pool, "metadata"), live, fields, "annotations");
+        copy_managed(json_object_get(pool, "metadata"), live, fields, "labels");
+        if (json_object_get(fields, "f:spec") != NULL)
+            json_object_set(pool, "spec", json_object_get(live, "spec"));
+    }
+}
+
+static int add_applied(json_t *pools, const struct cluster_access *access, struct err *err)
+{
+    CLEANUP(sync_api_closep) struct sync_api *api = NULL;
+    int r = sync_api_open(&api, access, err);
+
+    for (size_t i = 0; r == 0 && i < json_array_size(pools); i++) {
+        json_t *pool = json_array_get(pools, i), *live = NULL;
+        CLEANUP(xfreep) char *path = path_of(pool);
+
+        r = sync_api_get(api, path, &live, err);
+        copy_applied(pool, live);
+        json_decref(live);
+    }
+    return r;
+}
+
+/* A merge patch, which leaves the other fields and their managers alone. */
 static int apply(const json_t *pools, const struct cluster_access *access, struct err *err)
 {
     CLEANUP(sync_api_closep) struct sync_api *api = NULL;
@@ -117,11 +211,9 @@ static int apply(const json_t *pools, const struct cluster_access *access, struc
     if (r == 0)
         sync_api_name_cluster(api, "reserve");
     for (size_t i = 0; r == 0 && i < json_array_size(pools); i++) {
-        const json_t *pool = json_array_get(pools, i), *meta = json_object_get(pool, "metadata");
-        const char *name = json_string_value(json_object_get(meta, "name"));
-        CLEANUP(xfreep)
-        char *path = kube_path(OBJ_IP_ADDRESS_POOL,
-                               json_string_value(json_object_get(meta, "namespace")), name, NULL);
+        const json_t *pool = json_array_get(pools, i);
+        const char *name = json_member_text(json_object_get(pool, "metadata"), "name");
+        CLEANUP(xfreep) char *path = path_of(pool);
         json_t *written = NULL;
 
         r = sync_api_patch(api, path, pool, &written, err);
@@ -138,9 +230,15 @@ static int reserve_pools(const struct plan *e, const struct cli_options *o)
     json_t *pools = json_array();
 
     for (size_t i = 0; i < e->cfg->pool_count; i++)
-        add_pool(pools, e, &e->cfg->pools[i], !o->json);
-    if (o->apply && apply(pools, &o->access, &err) < 0)
+        add_pool(pools, e, &e->cfg->pools[i]);
+    if (o->apply)
+        (void)apply(pools, &o->access, &err); /* `err` has the result */
+    else if (e->is_cluster && o->files.count == 0)
+        (void)add_applied(pools, &o->access, &err);
+    if (err.code < 0)
         fprintf(stderr, "steellb reserve: %s\n", err_text(&err));
+    for (size_t i = 0; !o->json && i < json_array_size(pools); i++)
+        print_yaml(json_array_get(pools, i));
     if (o->json) {
         report_json_dump_take(stdout, json_pack("{s:s, s:s, s:O}", "apiVersion", "v1", "kind",
                                                 "List", "items", pools));

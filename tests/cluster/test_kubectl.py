@@ -16,7 +16,7 @@ from lab.folder import NODES, binary
 from lab.netns import ENV, until
 from lab.objects import endpoints, ips, l2_advertisement, node, pod, pool, service
 from lab.plane import MANAGEMENT, PLANE, build_lab
-from lab.programs import PATIENCE
+from lab.programs import PATIENCE, folder_or_skip
 from lab.roles import STEELLB
 from lab.speakers import natural_owner
 
@@ -403,6 +403,31 @@ def test_reserve_twice(running):
         after = running.admin.get("IPAddressPool", "home", NAMESPACE)
         assert after["spec"] == before and after["metadata"]["annotations"]["steellb.io/reserve"] == f"{running.address('web')}=default/web"
     finally:
+        running.admin.patch("IPAddressPool", "home", {"metadata": {"annotations": None}}, NAMESPACE)
+
+
+def test_reserve_through_kubectl(running):
+    """For a pool that `kubectl apply` has made, and that was patched since."""
+    def kubectl(*words, stdin):
+        running.net.run("plane", folder_or_skip("kubectl") / "kubectl", "--kubeconfig", running.plane.kubeconfig("admin"), "--cache-dir",
+                        running.folder / "cache", "apply", *words, "-f", "-", stdin=stdin)
+    made = pool("applied", "198.18.2.0/30")
+    made["metadata"].update(annotations={"steellb.io/keep": "1h"}, labels={"zone": "a"})
+    kubectl(stdin=json.dumps(made))
+    running.admin.patch("IPAddressPool", "applied", {"spec": {"addresses": ["198.18.2.0/29"]}}, NAMESPACE)
+    try:
+        for name in ("one", "two"):
+            address = running.serve(name, annotations={"metallb.io/address-pool": "applied"})
+            kubectl("--server-side", "--field-manager=steellb-reserve", "--force-conflicts", stdin=running.ask("reserve").out)
+            after = running.admin.get("IPAddressPool", "applied", NAMESPACE)
+            assert f"{address}=default/{name}" in after["metadata"]["annotations"]["steellb.io/reserve"]
+            assert (after["spec"]["addresses"], after["metadata"]["labels"]) == (["198.18.2.0/29"], {"zone": "a"})
+            assert after["metadata"]["annotations"]["steellb.io/keep"] == "1h"
+    finally:
+        for name in ("one", "two"):
+            if running.admin.find("Service", name):
+                running.admin.delete("Service", name)
+        running.admin.delete("IPAddressPool", "applied", NAMESPACE)
         running.admin.patch("IPAddressPool", "home", {"metadata": {"annotations": None}}, NAMESPACE)
 
 
