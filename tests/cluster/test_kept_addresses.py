@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Addresses that stay reserved for their Services: the annotations steellb.io/reserve and steellb.io/keep of a pool."""
+import itertools
 import random
 import subprocess
 import threading
@@ -123,7 +124,10 @@ def test_services_come_back_while_controllers_are_killed(lab):
         for name in names:
             lab.create(name)
         had = until_all()
-        for _ in range(2):
+        for turn in itertools.count():
+            assert killer.is_alive()
+            if turn >= 2 and len(controllers) > 5:
+                break
             chance.shuffle(names)
             for name in names:
                 lab.delete(name)
@@ -134,7 +138,6 @@ def test_services_come_back_while_controllers_are_killed(lab):
     finally:
         done.set()
         killer.join()
-    assert len(controllers) > 5
 
 
 def test_without_the_right_to_store(lab):
