@@ -117,6 +117,8 @@ static void on_found_out(void *arg)
     const struct announcer *a = arg;
 
     claims_found_out(a->claims);
+    if (a->feed->interfaces != NULL)
+        a->feed->interfaces(a->feed->arg);
 }
 
 /* "HOST has 192.0.2.1, which is new here: REMEDY" */
@@ -185,6 +187,11 @@ void announcer_each_held(struct announcer *a, finding_fn fn, void *arg)
 {
     if (a->claims != NULL)
         claims_each_taken(a->claims, tell_held, &(struct held_walk){a, fn, arg});
+}
+
+struct string_list announcer_proxies(const struct announcer *a, struct arena *to)
+{
+    return a->stations != NULL ? stations_proxies(a->stations, to) : (struct string_list){0};
 }
 
 /* --- handovers --- */

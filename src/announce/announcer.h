@@ -47,7 +47,8 @@ struct announce_feed {
     void (*edited)(void *arg, const struct announced *s, struct text *to);
     /* None of the interfaces that its L2Advertisements name is on this node. */
     void (*no_interface)(void *arg, struct announced *s, struct ip ip);
-    /* Interfaces, addresses or carriers of this node changed. May be NULL. */
+    /* Interfaces, addresses or carriers of this node changed, or a host on its links was
+     * identified. May be NULL. */
     void (*interfaces)(void *arg);
     /* Reports an event of a BGP peer. May be NULL. */
     void (*peer)(void *arg, enum bgp_event event, const char *peer, const char *text);
@@ -151,6 +152,8 @@ void announcer_each_waiting(const struct announcer *a, void (*fn)(void *arg, con
 /* Each address that is not announced because another host has it. */
 typedef void (*finding_fn)(void *arg, const struct finding *f);
 void announcer_each_held(struct announcer *a, finding_fn fn, void *arg);
+/* The hardware addresses of routers with proxy ARP. */
+struct string_list announcer_proxies(const struct announcer *a, struct arena *to);
 const struct path_mtu *announcer_path_mtu(const struct announcer *a); /* NULL: off */
 bool announcer_is_draining(const struct announcer *a);
 const struct announcer_options *announcer_options(const struct announcer *a);

@@ -216,6 +216,17 @@ static enum station_kind suspect(struct stations *s, const uint8_t mac[ETH_ALEN]
     return p->kind;
 }
 
+struct string_list stations_proxies(const struct stations *s, struct arena *a)
+{
+    struct string_list macs = {.items = arena_calloc(a, SUSPECTS_MAX, sizeof(*macs.items))};
+
+    for (const struct suspect *p = s->suspects; p < s->suspects + SUSPECTS_MAX; p++) {
+        if (p->kind == STATION_PROXY)
+            macs.items[macs.count++] = arena_strdup(a, mac_format(p->mac).s);
+    }
+    return macs;
+}
+
 /* --- nodes --- */
 
 struct search {

@@ -48,6 +48,9 @@ bool stations_tell_apart(const struct stations *s);
 void stations_set_alone(struct stations *s, bool is_alone);
 void stations_on_members(struct stations *s); /* after each change of the membership */
 
+/* The routers with proxy ARP that were found. */
+struct string_list stations_proxies(const struct stations *s, struct arena *a);
+
 /* How a host has shown that it has an address of ours. Some routers answer only requests with a
  * source address by proxy, and some only the others. */
 enum sighting { SEEN_BY_PROBE, SEEN_BY_CLAIM };

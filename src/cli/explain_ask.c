@@ -197,6 +197,34 @@ static struct observation observation_of(const struct probe_fsm *f, const struct
     };
 }
 
+/* A host that is no node is a stranger if it answers beside a node, and the speaker, which has
+ * probed the address before, has found no proxy ARP there. Alone it may be a port of a bond. */
+static void identify(struct observation *o, const struct probing *p, const struct finding *known)
+{
+    const char *answering = NULL;
+
+    for (unsigned i = 0; i < o->probe->station_count; i++) {
+        const struct mac_text mac = mac_format(o->probe->stations[i]);
+        struct station *s = &o->stations[i];
+
+        s->node = reported_node_with(p->plan->store, mac.s);
+        if (s->node != NULL)
+            s->kind = STATION_NODE;
+        else if (node_reports_know_proxy(p->sources.reports, mac.s))
+            s->kind = STATION_PROXY;
+        if (s->node != NULL && (answering == NULL || str_eq(s->node, o->announcer)))
+            answering = s->node;
+    }
+    if (answering == NULL || o->announcer == NULL)
+        return;
+    o->announcer = answering; /* the reports may be late */
+    for (unsigned i = 0; i < o->probe->station_count; i++) {
+        if (o->stations[i].kind == STATION_UNKNOWN &&
+            cause_outcome(known->cause) == OUTCOME_ANSWERS)
+            o->stations[i].kind = STATION_STRANGER;
+    }
+}
+
 static struct finding known_of(const struct probing *p, size_t service, struct ip ip)
 {
     return node_reports_find(p->sources.reports, plan_service_key(p->plan, service, p->arena), ip)
@@ -217,10 +245,11 @@ static struct witnessed finding_of(const struct probing *p, size_t service, stru
     json_array_foreach(answers, i, answer)
     {
         const struct probe_fsm f = probe_of(answer, ip);
-        const struct observation o =
+        struct observation o =
             observation_of(&f, &p->plan->services[service].service->service, asker, &known);
         CLEANUP(text_done) struct text text = {0};
 
+        identify(&o, p, &known);
         hosts = diagnosis_owners(&o) > hosts ? diagnosis_owners(&o) : hosts;
         if (diagnose(&o) == CAUSE_NOT_PROBED)
             text_printf(&unused, " %u", f.question.port);
@@ -237,7 +266,8 @@ static struct witnessed finding_of(const struct probing *p, size_t service, stru
     else if (worst.cause == CAUSE_ACCEPTED && json_array_size(answers) > 1)
         worst.text = arena_printf(p->arena, "%s, as do all %zu TCP ports", worst.text,
                                   json_array_size(answers));
-    if (hosts > 1 && asker->has_two_owners && cause_outcome(worst.cause) != OUTCOME_FAILS) {
+    if (hosts > 1 && asker->has_two_owners &&
+        (cause_outcome(worst.cause) != OUTCOME_FAILS || worst.cause == CAUSE_SECOND_NODE)) {
         worst.cause = CAUSE_GOSSIP;
         worst.text = arena_printf(
             p->arena,
@@ -276,16 +306,20 @@ static int probe_from(struct probing *p, const struct asker *asker, size_t servi
     return r;
 }
 
-/* Like a speaker, tries again before it believes that a port which answers has fallen silent. */
+/* Like a speaker, tries again before it believes that an address which answers has fallen silent,
+ * or has a second host. */
 static int probe_address(struct probing *p, const struct asker *asker, size_t service, struct ip ip,
                          struct err *err)
 {
     const struct finding *found = &p->results[p->sources.probed_count].finding;
-    int tries = known_of(p, service, ip).cause == CAUSE_ACCEPTED ? SCHEDULE_FAILURES : 1, r;
+    int tries = cause_outcome(known_of(p, service, ip).cause) == OUTCOME_ANSWERS ? SCHEDULE_FAILURES
+                                                                                 : 1,
+        r;
 
     do
         r = probe_from(p, asker, service, ip, err);
-    while (r == 0 && found->cause == CAUSE_SILENT && --tries > 0);
+    while (r == 0 && (found->cause == CAUSE_SILENT || cause_is_conflict(found->cause)) &&
+           --tries > 0);
     p->sources.probed_count += r == 0;
     return r;
 }

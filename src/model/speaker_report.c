@@ -9,7 +9,7 @@
 #include <string.h>
 
 /* Bytes of SPEAKER_REPORT_MAX for each value, beside the history; the rest is for the keys. */
-enum { TEXT_ROOM = 300, STRINGS_ROOM = 1000, FINDINGS_ROOM = 17500 };
+enum { TEXT_ROOM = 300, STRINGS_ROOM = 800, FINDINGS_ROOM = 17500 };
 
 /* --- encoding: item by item, since a tree of all would take ten times the memory --- */
 
@@ -73,6 +73,8 @@ char *speaker_report_encode(const struct speaker_report *r)
         add_strings(&t, "unreached", &r->unreached);
     if (r->no_carrier.count > 0)
         add_strings(&t, "noCarrier", &r->no_carrier);
+    if (r->proxies.count > 0)
+        add_strings(&t, "proxyArp", &r->proxies);
     if (r->lacks.count > 0)
         add_strings(&t, "lacks", &r->lacks);
     add_findings(&t, r);
@@ -128,6 +130,7 @@ static void decode_lists(struct speaker_report *r, const json_t *o, struct arena
     r->has_gossip = json_is_array(json_object_get(o, "unreached"));
     r->unreached = strings_of(o, "unreached", a);
     r->no_carrier = strings_of(o, "noCarrier", a);
+    r->proxies = strings_of(o, "proxyArp", a);
     r->lacks = strings_of(o, "lacks", a);
     list = json_object_get(o, "history");
     if (json_is_array(list)) {

@@ -117,6 +117,29 @@ const struct speaker_report *node_reports_of(const struct node_reports *r, const
     return NULL;
 }
 
+const char *reported_node_with(struct store *s, const char *mac)
+{
+    struct object_list states = store_list(s, OBJ_CONFIGURATION_STATE);
+
+    for (size_t i = 0; i < states.count; i++) {
+        const struct meta *m = &states.items[i]->meta;
+        const char *interfaces = label_find(&m->annotations, DECIDE_REPORT_ANNOTATION);
+
+        if (interfaces != NULL && strstr(interfaces, mac) != NULL)
+            return label_find(&m->labels, "metallb.io/node-name");
+    }
+    return NULL;
+}
+
+bool node_reports_know_proxy(const struct node_reports *r, const char *mac)
+{
+    for (size_t i = 0; i < r->whole_count; i++) {
+        if (string_list_has(&r->items[i].report.proxies, mac))
+            return true;
+    }
+    return false;
+}
+
 void reported_add_links(struct decide_node *n, const struct speaker_report *r, struct arena *a)
 {
     struct prefix *networks = arena_calloc(a, r->no_carrier.count, sizeof(*networks));

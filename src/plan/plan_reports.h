@@ -43,6 +43,10 @@ const struct speaker_report *node_reports_of(const struct node_reports *r, const
 /* Sets the links that are down. Borrows from `r`. */
 void reported_add_links(struct decide_node *n, const struct speaker_report *r, struct arena *a);
 
+/* The node whose speaker lists an interface with that hardware address, or NULL. */
+const char *reported_node_with(struct store *s, const char *mac);
+bool node_reports_know_proxy(const struct node_reports *r, const char *mac);
+
 /* The `lacks` of the controller that runs. */
 struct string_list reported_lacks(struct store *s, const char *namespace, struct arena *a);
 

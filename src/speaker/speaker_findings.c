@@ -122,6 +122,7 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
         qsort(c->findings, c->count, sizeof(*c->findings), by_severity);
     r->findings = c->findings;
     r->finding_count = c->count;
+    r->proxies = announcer_proxies(sp->announcer, c->arena);
     if (m == NULL)
         return;
     c->unreached.items = arena_calloc(c->arena, membership_peer_count(m), sizeof(char *));

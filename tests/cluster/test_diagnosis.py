@@ -264,6 +264,33 @@ def test_nothing_is_written_at_rest(lab):
     until(rests, PATIENCE, "the reports rest")
 
 
+def test_an_administrator_sees_another_host_at_once(lab):
+    """Before the speakers have probed the address three times."""
+    address = address_of("two-ports-v4")
+    lab.give_to_client(address)
+    try:
+        first = lab.ask("admin", "explain", address).stdout.partition("\n")[0]
+        assert f"is announced by {natural_owner(address, NODES)}, but an unknown host ({lab.net.mac('client', 'eth0')})" in first
+    finally:
+        lab.net.run("client", "ip", "addr", "del", address + "/32", "dev", "eth0")
+
+
+def test_a_router_with_proxy_arp(lab):
+    """It answers each request at once, beside the node."""
+    lab.net.add_ns("router")
+    lab.net.veth("router", "eth0", "lan", "router")
+    lab.net.run("lan", "ip", "link", "set", "router", "master", "br0")
+    lab.net.run("router", "ip", "addr", "add", "198.18.0.201/21", "dev", "eth0")
+    lab.net.run("router", "sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv4.neigh.eth0.proxy_delay=0",
+                "net.ipv4.conf.eth0.proxy_arp_pvlan=1")
+    try:
+        until(lambda: any(lab.net.mac("router", "eth0") in r.get("proxyArp", ()) for r in lab.reports().values()), PATIENCE, "it is known")
+        for who in ("viewer", "admin"):
+            assert lab.ask(who, "explain", "default/udp-v4").stdout.partition("\n")[0].endswith(ANSWERS)
+    finally:
+        lab.net.run("lan", "ip", "link", "set", "router", "nomaster")
+
+
 def test_after_a_failover(lab):
     """The report of the node shows that its link is down. The node that has taken over cannot probe its own address."""
     owner = natural_owner(address_of("plain-v4"), NODES)
