@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Explains one Service step by step. In this order: shared addresses, BGP, reports of speakers,
+ * Explains one Service step by step. In this order: shared addresses, BGP,
  * then the other steps and plan_explain.
  */
 #include "plan/plan_explain.h"
@@ -11,38 +11,12 @@
 #include "model/selector.h"
 #include "model/several.h"
 #include "plan/plan_external.h"
-#include "plan/plan_reports.h"
+#include "plan/plan_now.h"
 #include "plan/releases.h"
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
-
-/* --- folding --- */
-
-/* Makes details of the steps of that link that are in order, and returns their number. */
-static size_t fold(struct plan_steps *h, const char *link)
-{
-    size_t count = 0;
-
-    for (struct plan_step *s = h->items; s < h->items + h->count; s++) {
-        if (s->mark != MARK_OK || s->shown != STEP_ALWAYS || !str_eq(s->link, link))
-            continue;
-        s->shown = STEP_DETAIL;
-        count++;
-    }
-    return count;
-}
-
-static void summarize(struct plan_steps *h, const char *link, const char *text)
-{
-    if (fold(h, link) == 0)
-        return;
-    plan_step_add(h, link, MARK_OK, "%s", text);
-    h->items[h->count - 1].shown = STEP_SUMMARY;
-}
 
 /* --- shared addresses --- */
 
@@ -248,7 +222,8 @@ static void explain_routes(struct plan_steps *h, const struct view *v)
                       v->routes[i].peer->name, text_str(&line));
     }
     if (v->route_count > 1)
-        summarize(h, "route", arena_printf(h->arena, "%zu routes are sent", v->route_count));
+        plan_steps_summarize(h, "route",
+                             arena_printf(h->arena, "%zu routes are sent", v->route_count));
 }
 
 /* Explains which nodes announce by BGP, and what each of their peers is sent or why not. */
@@ -259,136 +234,7 @@ static void plan_explain_bgp(struct plan_steps *h, const struct view *v)
     explain_peers(h, v);
 }
 
-/* --- reports of speakers --- */
-
-/* The nodes that should announce by one protocol, and those that report to do so; sorted. */
-struct comparison {
-    const char *by; /* "by Layer 2" */
-    bool is_known;  /* the reports were read */
-    bool is_as_expected;
-    struct string_list expected, reported;
-};
-
-static bool have_all(const struct string_list *of, const struct string_list *in)
-{
-    for (size_t i = 0; i < of->count; i++) {
-        if (!string_list_has(in, of->items[i]))
-            return false;
-    }
-    return true;
-}
-
-/* With faults there are no decisions, so the reported nodes are taken to be right. */
-static struct comparison compare(const struct plan *e, enum object_kind kind, const char *by,
-                                 const struct meta *service, struct string_list expected,
-                                 struct arena *a)
-{
-    struct comparison c = {.by = by, .is_known = e->is_listed[kind], .expected = expected};
-
-    if (!c.is_known)
-        return c;
-    c.reported = reported_nodes(e->store, kind, service, a);
-    if (e->cfg == NULL)
-        c.expected = c.reported;
-    c.is_as_expected = have_all(&c.expected, &c.reported) && have_all(&c.reported, &c.expected);
-    return c;
-}
-
-static void add_report_steps(struct plan_steps *h, const struct comparison *c)
-{
-    for (size_t i = 0; i < c->reported.count; i++) {
-        const char *node = c->reported.items[i];
-
-        if (string_list_has(&c->expected, node))
-            plan_step_add(h, "now", MARK_OK, "%s reports that it announces %s", node, c->by);
-        else
-            plan_step_add(h, "now", MARK_ATTENTION,
-                          "%s reports that it announces %s, but should not", node, c->by);
-    }
-    for (size_t i = 0; c->is_known && i < c->expected.count; i++) {
-        if (!string_list_has(&c->reported, c->expected.items[i]))
-            plan_step_add(h, "now", MARK_ATTENTION, "%s should announce %s, but does not report it",
-                          c->expected.items[i], c->by);
-    }
-}
-
-static void add_to_verdict(struct text *t, const struct comparison *c)
-{
-    if (c->reported.count == 0)
-        return;
-    text_printf(t, "%s %s from ", t->len > 0 ? " and" : "", c->by);
-    text_add_names(t, c->reported.items, c->reported.count);
-    if (c->is_as_expected)
-        return;
-    text_add(t, " (should be ");
-    if (c->expected.count == 0)
-        text_add(t, "none");
-    text_add_names(t, c->expected.items, c->expected.count);
-    text_add(t, ")");
-}
-
-/* The verdict follows the reports, because the speakers may not have applied the objects yet. */
-static void correct_verdict(struct plan_steps *h, const struct meta *service,
-                            const struct comparison *l2, const struct comparison *bgp)
-{
-    CLEANUP(text_done) struct text how = {0};
-
-    add_to_verdict(&how, l2);
-    add_to_verdict(&how, bgp);
-    h->announced = how.len > 0;
-    h->verdict =
-        how.len > 0
-            ? arena_printf(h->arena, "%s/%s is announced%s", service->namespace, service->name,
-                           text_str(&how))
-            : arena_printf(
-                  h->arena,
-                  "%s/%s is not announced, though it should be: no speaker reports it; see whether they run and are ready",
-                  service->namespace, service->name);
-}
-
-/* The index of the first part after `i` that belongs to the same Service, or the end. */
-static size_t next_part(const struct plan *e, size_t i)
-{
-    const struct several *all = e->allocations[i].service->service.several;
-
-    return all != NULL && i + 1 < e->count && e->allocations[i + 1].service->service.several == all
-               ? i + 1
-               : e->count;
-}
-
-size_t plan_explained_after(const struct plan_steps *h, const struct plan *e, size_t part)
-{
-    return e->allocations[h->service].service->service.part == 0 ? next_part(e, part) : e->count;
-}
-
-static struct string_list owners_of(const struct view *v, size_t service, struct arena *a)
-{
-    struct string_list list = {.items = arena_calloc(a, SERVICE_PARTS_MAX, sizeof(*list.items))};
-
-    for (size_t i = service; i < v->plan->count; i = next_part(v->plan, i)) {
-        const struct l2_verdict *l2 = &v->plan->l2[i];
-        const char *owner = v->plan->cfg != NULL ? plan_owner(v->plan, i) : NULL;
-
-        if (l2->awaits_interface) /* the waiting node still reports the Service */
-            owner = v->nodes[l2->candidates[0].node];
-        if (owner != NULL && !string_list_has(&list, owner))
-            list.items[list.count++] = owner;
-    }
-    return list;
-}
-
-static struct string_list routers_of(const struct view *v, struct arena *a)
-{
-    struct string_list list = {.items = arena_calloc(a, v->route_count, sizeof(*list.items))};
-
-    for (size_t i = 0; i < v->route_count; i++) {
-        const char *node = v->nodes[v->routes[i].node];
-
-        if (!string_list_has(&list, node))
-            list.items[list.count++] = node;
-    }
-    return list;
-}
+/* --- the cluster --- */
 
 /* Reports which objects could not be read, and what is assumed instead. */
 static void add_unread(struct plan_steps *h, const struct plan *e)
@@ -399,59 +245,6 @@ static void add_unread(struct plan_steps *h, const struct plan *e)
         if (str_empty(f->kind))
             plan_step_add(h, "cluster", MARK_ATTENTION, "%s", f->message);
     }
-}
-
-/* The controller has not yet assigned the planned address. */
-static void explain_unassigned(struct plan_steps *h, const struct object *service)
-{
-    plan_step_add(h, "now", MARK_BROKEN,
-                  "its status has no address: the controller has not assigned it yet");
-    h->announced = false;
-    h->verdict = arena_printf(
-        h->arena, "%s/%s has no address yet: see whether the controller runs and is ready",
-        service->meta.namespace, service->meta.name);
-}
-
-static void explain_reports(struct plan_steps *h, const struct view *v)
-{
-    const struct plan *e = v->plan;
-    const struct meta whole = {.namespace = v->service->meta.namespace,
-                               .name = several_service(v->service)};
-    const struct meta *m = &whole; /* speakers report the Service, not its parts */
-    struct comparison l2, bgp;
-
-    if (e->is_listed[OBJ_SERVICE] && v->service->service.ingress_count == 0) {
-        if (v->verdict->addr_count > 0)
-            explain_unassigned(h, v->service);
-        return;
-    }
-    l2 = compare(e, OBJ_SERVICE_L2_STATUS, "by Layer 2", m,
-                 owners_of(v, (size_t)h->service - v->service->service.part, h->arena), h->arena);
-    bgp = compare(e, OBJ_SERVICE_BGP_STATUS, "by BGP", m, routers_of(v, h->arena), h->arena);
-    add_report_steps(h, &l2);
-    add_report_steps(h, &bgp);
-    if (l2.reported.count == 0 && bgp.reported.count > 1 && bgp.is_as_expected)
-        summarize(h, "now",
-                  arena_printf(h->arena, "%zu nodes report that they announce by BGP",
-                               bgp.reported.count));
-    if (l2.is_known && bgp.is_known && !(l2.is_as_expected && bgp.is_as_expected))
-        correct_verdict(h, m, &l2, &bgp);
-}
-
-void plan_step_add(struct plan_steps *h, const char *link, enum plan_mark mark, const char *fmt,
-                   ...)
-{
-    CLEANUP(text_done) struct text line = {0};
-    CLEANUP(xfreep) char *s = NULL;
-    va_list ap;
-
-    va_start(ap, fmt);
-    s = xvasprintf(fmt, ap);
-    va_end(ap);
-    text_add_one_line(&line, s);
-    h->items = array_grow(h->items, &h->cap, h->count + 1, sizeof(*h->items));
-    h->items[h->count++] =
-        (struct plan_step){link, mark, arena_strdup(h->arena, text_str(&line)), STEP_ALWAYS};
 }
 
 /* --- the Service and its address --- */
@@ -692,9 +485,9 @@ static void explain_endpoints(struct plan_steps *h, const struct view *v)
         total += slice->endpoint_count;
     }
     if (ready > 0)
-        summarize(h, "endpoint",
-                  arena_printf(h->arena, "%zu of %zu endpoint%s %s ready", ready, total,
-                               total > 1 ? "s" : "", ready > 1 ? "are" : "is"));
+        plan_steps_summarize(h, "endpoint",
+                             arena_printf(h->arena, "%zu of %zu endpoint%s %s ready", ready, total,
+                                          total > 1 ? "s" : "", ready > 1 ? "are" : "is"));
     if (total == 0)
         plan_step_add(h, "endpoint", MARK_BROKEN, "%s",
                       v->slices.count == 0
@@ -844,7 +637,7 @@ static void explain_other_parts(struct plan_steps *h, const struct view *first)
 {
     const struct plan *e = first->plan;
 
-    for (size_t i = next_part(e, (size_t)h->service); i < e->count; i = next_part(e, i)) {
+    for (size_t i = plan_next_part(e, (size_t)h->service); i < e->count; i = plan_next_part(e, i)) {
         struct view v = view_of(e, i, h->arena);
         CLEANUP(text_done) struct text addresses = {0};
 
@@ -917,22 +710,10 @@ void plan_explain(struct plan_steps *ret, const struct plan *e, const struct obj
     if (e->is_cluster)
         add_unread(&h, e);
     if (v.plan != NULL)
-        explain_reports(&h, &v);
-    (void)fold(&h, "service");
-    (void)fold(&h, "advertisement");
-    (void)fold(&h, "election");
-    (void)fold(&h, "node");
+        plan_explain_now(&h, &v);
+    (void)plan_steps_fold(&h, "service");
+    (void)plan_steps_fold(&h, "advertisement");
+    (void)plan_steps_fold(&h, "election");
+    (void)plan_steps_fold(&h, "node");
     *ret = h;
-}
-
-bool plan_steps_fail(const struct plan_steps *h)
-{
-    return !h->announced || cause_outcome(h->cause) == OUTCOME_FAILS;
-}
-
-void plan_steps_done(struct plan_steps *h)
-{
-    free(h->items);
-    arena_free(h->arena);
-    *h = (struct plan_steps){0};
 }

@@ -5,54 +5,8 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
-#include "base/text.h"
-#include "model/finding.h"
-#include "model/object.h"
-#include "plan/plan.h"
-
-enum plan_mark {
-    MARK_OK,
-    MARK_ATTENTION, /* a fault, but the Service is announced nevertheless */
-    MARK_BROKEN,    /* prevents the announcement, or the answer */
-    MARK_UNKNOWN,   /* it was not checked, or cannot be told */
-};
-
-struct plan_step {
-    const char *link; /* "service", "allocation", … */
-    enum plan_mark mark;
-    const char *text; /* one line */
-    enum {
-        STEP_ALWAYS,
-        STEP_IMPLIED, /* follows from another step: shown to programs only */
-        STEP_DETAIL,  /* shown to programs, and with -v */
-        STEP_SUMMARY, /* shown in place of the details */
-    } shown;
-};
-
-struct plan_steps {
-    struct arena *arena;
-    int service; /* its index in the plan; -1: not a load balancer of our class */
-    struct plan_step *items;
-    size_t count, cap;
-    bool announced;
-    enum cause cause;     /* of the worst address, after plan_explain_answers */
-    const char *verdict;  /* one sentence */
-    const char *releases; /* result of releases_text */
-};
+#include "plan/plan_steps.h"
 
 /* `service` must be in the store of `e`. When that has the objects of a cluster, the reports of
  * speakers count, too. */
 void plan_explain(struct plan_steps *ret, const struct plan *e, const struct object *service);
-void plan_steps_done(struct plan_steps *h); /* accepts a zeroed one */
-
-/* Is it known that clients cannot use the Service? */
-bool plan_steps_fail(const struct plan_steps *h);
-/* From h->service on, the parts of a Service that `h` is about; e->count after the last. */
-size_t plan_explained_after(const struct plan_steps *h, const struct plan *e, size_t part);
-
-/* Adds a step. */
-PRINTF_LIKE(4, 5)
-void plan_step_add(struct plan_steps *h, const char *link, enum plan_mark mark, const char *fmt,
-                   ...);

@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "plan/plan_now.h"
+
+#include "model/several.h"
+#include "plan/plan_reports.h"
+
+/* The nodes that should announce by one protocol, and those that report to do so; sorted. */
+struct comparison {
+    const char *by; /* "by Layer 2" */
+    bool is_known;  /* the reports were read */
+    bool is_as_expected;
+    struct string_list expected, reported;
+};
+
+static bool have_all(const struct string_list *of, const struct string_list *in)
+{
+    for (size_t i = 0; i < of->count; i++) {
+        if (!string_list_has(in, of->items[i]))
+            return false;
+    }
+    return true;
+}
+
+/* With faults there are no decisions, so the reported nodes are taken to be right. */
+static struct comparison compare(const struct plan *e, enum object_kind kind, const char *by,
+                                 const struct meta *service, struct string_list expected,
+                                 struct arena *a)
+{
+    struct comparison c = {.by = by, .is_known = e->is_listed[kind], .expected = expected};
+
+    if (!c.is_known)
+        return c;
+    c.reported = reported_nodes(e->store, kind, service, a);
+    if (e->cfg == NULL)
+        c.expected = c.reported;
+    c.is_as_expected = have_all(&c.expected, &c.reported) && have_all(&c.reported, &c.expected);
+    return c;
+}
+
+static void add_report_steps(struct plan_steps *h, const struct comparison *c)
+{
+    for (size_t i = 0; i < c->reported.count; i++) {
+        const char *node = c->reported.items[i];
+
+        if (string_list_has(&c->expected, node))
+            plan_step_add(h, "now", MARK_OK, "%s reports that it announces %s", node, c->by);
+        else
+            plan_step_add(h, "now", MARK_ATTENTION,
+                          "%s reports that it announces %s, but should not", node, c->by);
+    }
+    for (size_t i = 0; c->is_known && i < c->expected.count; i++) {
+        if (!string_list_has(&c->reported, c->expected.items[i]))
+            plan_step_add(h, "now", MARK_ATTENTION, "%s should announce %s, but does not report it",
+                          c->expected.items[i], c->by);
+    }
+}
+
+static void add_to_verdict(struct text *t, const struct comparison *c)
+{
+    if (c->reported.count == 0)
+        return;
+    text_printf(t, "%s %s from ", t->len > 0 ? " and" : "", c->by);
+    text_add_names(t, c->reported.items, c->reported.count);
+    if (c->is_as_expected)
+        return;
+    text_add(t, " (should be ");
+    if (c->expected.count == 0)
+        text_add(t, "none");
+    text_add_names(t, c->expected.items, c->expected.count);
+    text_add(t, ")");
+}
+
+/* The verdict follows the reports, because the speakers may not have applied the objects yet. */
+static void correct_verdict(struct plan_steps *h, const struct meta *service,
+                            const struct comparison *l2, const struct comparison *bgp)
+{
+    CLEANUP(text_done) struct text how = {0};
+
+    add_to_verdict(&how, l2);
+    add_to_verdict(&how, bgp);
+    h->announced = how.len > 0;
+    h->verdict =
+        how.len > 0
+            ? arena_printf(h->arena, "%s/%s is announced%s", service->namespace, service->name,
+                           text_str(&how))
+            : arena_printf(
+                  h->arena,
+                  "%s/%s is not announced, though it should be: no speaker reports it; see whether they run and are ready",
+                  service->namespace, service->name);
+}
+
+static struct string_list owners_of(const struct view *v, size_t service, struct arena *a)
+{
+    struct string_list list = {.items = arena_calloc(a, SERVICE_PARTS_MAX, sizeof(*list.items))};
+
+    for (size_t i = service; i < v->plan->count; i = plan_next_part(v->plan, i)) {
+        const struct l2_verdict *l2 = &v->plan->l2[i];
+        const char *owner = v->plan->cfg != NULL ? plan_owner(v->plan, i) : NULL;
+
+        if (l2->awaits_interface) /* the waiting node still reports the Service */
+            owner = v->nodes[l2->candidates[0].node];
+        if (owner != NULL && !string_list_has(&list, owner))
+            list.items[list.count++] = owner;
+    }
+    return list;
+}
+
+static struct string_list routers_of(const struct view *v, struct arena *a)
+{
+    struct string_list list = {.items = arena_calloc(a, v->route_count, sizeof(*list.items))};
+
+    for (size_t i = 0; i < v->route_count; i++) {
+        const char *node = v->nodes[v->routes[i].node];
+
+        if (!string_list_has(&list, node))
+            list.items[list.count++] = node;
+    }
+    return list;
+}
+
+/* The controller has not yet assigned the planned address. */
+static void explain_unassigned(struct plan_steps *h, const struct object *service)
+{
+    plan_step_add(h, "now", MARK_BROKEN,
+                  "its status has no address: the controller has not assigned it yet");
+    h->announced = false;
+    h->verdict = arena_printf(
+        h->arena, "%s/%s has no address yet: see whether the controller runs and is ready",
+        service->meta.namespace, service->meta.name);
+}
+
+void plan_explain_now(struct plan_steps *h, const struct view *v)
+{
+    const struct plan *e = v->plan;
+    const struct meta whole = {.namespace = v->service->meta.namespace,
+                               .name = several_service(v->service)};
+    const struct meta *m = &whole; /* speakers report the Service, not its parts */
+    struct comparison l2, bgp;
+
+    if (e->is_listed[OBJ_SERVICE] && v->service->service.ingress_count == 0) {
+        if (v->verdict->addr_count > 0)
+            explain_unassigned(h, v->service);
+        return;
+    }
+    l2 = compare(e, OBJ_SERVICE_L2_STATUS, "by Layer 2", m,
+                 owners_of(v, (size_t)h->service - v->service->service.part, h->arena), h->arena);
+    bgp = compare(e, OBJ_SERVICE_BGP_STATUS, "by BGP", m, routers_of(v, h->arena), h->arena);
+    add_report_steps(h, &l2);
+    add_report_steps(h, &bgp);
+    if (l2.reported.count == 0 && bgp.reported.count > 1 && bgp.is_as_expected)
+        plan_steps_summarize(h, "now",
+                             arena_printf(h->arena, "%zu nodes report that they announce by BGP",
+                                          bgp.reported.count));
+    if (l2.is_known && bgp.is_known && !(l2.is_as_expected && bgp.is_as_expected))
+        correct_verdict(h, m, &l2, &bgp);
+}

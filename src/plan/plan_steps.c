@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "plan/plan_steps.h"
+
+#include "model/several.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+
+void plan_step_add(struct plan_steps *h, const char *link, enum plan_mark mark, const char *fmt,
+                   ...)
+{
+    CLEANUP(text_done) struct text line = {0};
+    CLEANUP(xfreep) char *s = NULL;
+    va_list ap;
+
+    va_start(ap, fmt);
+    s = xvasprintf(fmt, ap);
+    va_end(ap);
+    text_add_one_line(&line, s);
+    h->items = array_grow(h->items, &h->cap, h->count + 1, sizeof(*h->items));
+    h->items[h->count++] =
+        (struct plan_step){link, mark, arena_strdup(h->arena, text_str(&line)), STEP_ALWAYS};
+}
+
+size_t plan_steps_fold(struct plan_steps *h, const char *link)
+{
+    size_t count = 0;
+
+    for (struct plan_step *s = h->items; s < h->items + h->count; s++) {
+        if (s->mark != MARK_OK || s->shown != STEP_ALWAYS || !str_eq(s->link, link))
+            continue;
+        s->shown = STEP_DETAIL;
+        count++;
+    }
+    return count;
+}
+
+void plan_steps_summarize(struct plan_steps *h, const char *link, const char *text)
+{
+    if (plan_steps_fold(h, link) == 0)
+        return;
+    plan_step_add(h, link, MARK_OK, "%s", text);
+    h->items[h->count - 1].shown = STEP_SUMMARY;
+}
+
+size_t plan_next_part(const struct plan *e, size_t i)
+{
+    const struct several *all = e->allocations[i].service->service.several;
+
+    return all != NULL && i + 1 < e->count && e->allocations[i + 1].service->service.several == all
+               ? i + 1
+               : e->count;
+}
+
+size_t plan_explained_after(const struct plan_steps *h, const struct plan *e, size_t part)
+{
+    return e->allocations[h->service].service->service.part == 0 ? plan_next_part(e, part)
+                                                                 : e->count;
+}
+
+bool plan_steps_fail(const struct plan_steps *h)
+{
+    return !h->announced || cause_outcome(h->cause) == OUTCOME_FAILS;
+}
+
+void plan_steps_done(struct plan_steps *h)
+{
+    free(h->items);
+    arena_free(h->arena);
+    *h = (struct plan_steps){0};
+}

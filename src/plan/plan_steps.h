@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The result of plan/plan_explain.h: a list of steps, and a verdict. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "base/text.h"
+#include "model/finding.h"
+#include "model/object.h"
+#include "plan/plan.h"
+
+enum plan_mark {
+    MARK_OK,
+    MARK_ATTENTION, /* a fault, but the Service is announced nevertheless */
+    MARK_BROKEN,    /* prevents the announcement, or the answer */
+    MARK_UNKNOWN,   /* it was not checked, or cannot be told */
+};
+
+struct plan_step {
+    const char *link; /* "service", "allocation", … */
+    enum plan_mark mark;
+    const char *text; /* one line */
+    enum {
+        STEP_ALWAYS,
+        STEP_IMPLIED, /* follows from another step: shown to programs only */
+        STEP_DETAIL,  /* shown to programs, and with -v */
+        STEP_SUMMARY, /* shown in place of the details */
+    } shown;
+};
+
+struct plan_steps {
+    struct arena *arena;
+    int service; /* its index in the plan; -1: not a load balancer of our class */
+    struct plan_step *items;
+    size_t count, cap;
+    bool announced;
+    enum cause cause;     /* of the worst address, after plan_explain_answers */
+    const char *verdict;  /* one sentence */
+    const char *releases; /* result of releases_text */
+};
+
+void plan_steps_done(struct plan_steps *h); /* accepts a zeroed one */
+
+/* Is it known that clients cannot use the Service? */
+bool plan_steps_fail(const struct plan_steps *h);
+/* The index of the first part after `i` that belongs to the same Service, or e->count. */
+size_t plan_next_part(const struct plan *e, size_t i);
+/* From h->service on, the parts of a Service that `h` is about; e->count after the last. */
+size_t plan_explained_after(const struct plan_steps *h, const struct plan *e, size_t part);
+
+/* Adds a step. */
+PRINTF_LIKE(4, 5)
+void plan_step_add(struct plan_steps *h, const char *link, enum plan_mark mark, const char *fmt,
+                   ...);
+/* Makes details of the steps of that link that are in order, and returns their number. */
+size_t plan_steps_fold(struct plan_steps *h, const char *link);
+/* The same, and adds `text` in their place. */
+void plan_steps_summarize(struct plan_steps *h, const char *link, const char *text);
