@@ -25,8 +25,9 @@ struct input_files {
     const struct path_list *paths;
     const char *namespace; /* MetalLB's */
     const char *lb_class;
-    bool finds_namespace; /* use another one if the objects are there */
-    size_t variant;       /* see struct manifest */
+    bool finds_namespace;                 /* use another one if the objects are there */
+    size_t variant;                       /* see struct manifest */
+    const struct unrendered_list *before; /* likewise */
 };
 
 /* Moves the content out and leaves a zeroed struct. */
@@ -61,6 +62,7 @@ NODISCARD static int input_read(struct input *ret, const struct input_files *wha
     manifest_set_class(&in.manifest, what->lb_class);
     in.manifest.recurses = what->paths->recurses;
     in.manifest.variant = what->variant;
+    in.manifest.before = what->before;
     r = input_load(&in.manifest, what->paths, err);
     if (r < 0)
         return r;
@@ -626,6 +628,7 @@ NODISCARD static int ask_files(struct question *q, const struct cli_options *o, 
         r = input_read(&q->below, &what, err);
         if (r < 0)
             return r;
+        what.before = q->below.manifest.unrendered;
         if (has_configuration(&q->below)) {
             what.namespace = q->below.manifest.namespace;
             what.finds_namespace = false;
@@ -650,14 +653,22 @@ const struct input *question_read(struct question *ret, const struct cli_options
     return o->files.count > 0 ? &ret->files : &ret->below;
 }
 
-static bool is_harmless(const struct question *q)
+enum weight { CHANGES_NOTHING, CHANGES_SOMETHING, DOES_HARM };
+
+static enum weight weight_of(const struct question *q)
 {
     CLEANUP(diff_done) struct diff d = {0};
 
     if (!question_is_change(q))
-        return q->files.plan->faults.count == 0;
+        return q->files.plan->faults.count == 0 ? CHANGES_NOTHING : DOES_HARM;
     diff_compute(&d, q->below.plan, q->files.plan);
-    return d.comparable && !d.disturbs;
+    if (!d.comparable || d.disturbs)
+        return DOES_HARM;
+    return d.edits.count + d.address_count + d.owner_count + d.route_count +
+                       d.unrendered.changed.count >
+                   0
+               ? CHANGES_SOMETHING
+               : CHANGES_NOTHING;
 }
 
 /* False with standard input, which can be read only once. */
@@ -680,20 +691,32 @@ const struct input *question_read_worst(struct question *ret, const struct cli_o
     const struct input *in = question_read(ret, o, err);
     size_t old = ret->below.manifest.definitions, new = ret->files.manifest.definitions;
     size_t count = old > new ? old : new;
+    enum weight worst;
+    size_t changed;
 
-    if (in == NULL || o->in_cluster || count < 2 || !can_read_again(o) || !is_harmless(ret))
+    if (in == NULL || o->in_cluster || count < 2 || !can_read_again(o))
         return in;
+    worst = weight_of(ret);
+    changed = worst != CHANGES_NOTHING;
     for (size_t variant = 1; variant < count; variant++) {
         CLEANUP(question_done) struct question other = {0};
+        enum weight weight;
 
         if (ask_files(&other, o, variant, err) < 0)
             return NULL;
-        if (!is_harmless(&other)) {
-            question_done(ret);
-            *ret = TAKE_STRUCT(other);
-            break;
-        }
+        weight = weight_of(&other);
+        changed += weight != CHANGES_NOTHING;
+        if (weight <= worst)
+            continue;
+        worst = weight;
+        question_done(ret);
+        *ret = TAKE_STRUCT(other);
     }
+    if (changed > 1 && question_is_change(ret))
+        fault_add(
+            &ret->files.plan->warnings, NULL,
+            "the change concerns %zu overlays, of which one is shown; to see another, name its folder",
+            changed);
     return in;
 }
 

@@ -42,8 +42,8 @@ NODISCARD const struct input *question_read(struct question *ret, const struct c
                                             struct err *err);
 /*
  * The same for a repository with folders for several clusters, which define the same object
- * differently. Tries each definition, and returns the first with faults or disturbances, else that
- * of the first definition.
+ * differently. Tries each definition, and returns the first with faults or disturbances, else the
+ * first that changes anything, else the first.
  */
 NODISCARD const struct input *question_read_worst(struct question *ret, const struct cli_options *o,
                                                   struct err *err);

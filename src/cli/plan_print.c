@@ -17,11 +17,13 @@
 
 static struct string_list unseen_names(const struct plan *e, struct arena *a)
 {
-    struct string_list names = {.count = e->unrendered != NULL ? e->unrendered->count : 0};
+    size_t count = e->unrendered != NULL ? e->unrendered->count : 0;
+    struct string_list names = {.items = arena_calloc(a, count, sizeof(*names.items))};
 
-    names.items = arena_calloc(a, names.count, sizeof(*names.items));
-    for (size_t i = 0; i < names.count; i++)
-        names.items[i] = e->unrendered->items[i].name;
+    for (size_t i = 0; i < count; i++) {
+        if (!e->unrendered->items[i].is_indirect)
+            names.items[names.count++] = e->unrendered->items[i].name;
+    }
     return names;
 }
 

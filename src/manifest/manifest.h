@@ -54,6 +54,9 @@ struct manifest {
     const struct unrendered_list
         *unrendered; /* of the repository, after manifest_finish; or NULL */
 
+    const struct unrendered_list
+        *before; /* borrowed: the same of the files before a change, or NULL */
+
     /* Private. */
     char *ignored_kinds[MANIFEST_KINDS_SHOWN + 1]; /* distinct, in order of appearance; owned */
     size_t ignored_kind_count;

@@ -212,10 +212,14 @@ static int find_folder(const struct repository *r, const char *real)
     return NO_FOLDER;
 }
 
-static int add_folder(struct repository *r, const char *real, struct kustomization *k_take)
+static int add_folder(struct repository *r, const char *folder, const char *real,
+                      struct kustomization *k_take)
 {
+    const char *name = str_eq(folder, r->root) ? "" : repository_below_root(r, folder);
+
     r->folders = array_grow(r->folders, &r->folder_cap, r->folder_count + 1, sizeof(*r->folders));
     r->folders[r->folder_count] = (struct repository_folder){.path = arena_strdup(r->arena, real),
+                                                             .name = arena_strdup(r->arena, name),
                                                              .kustomization = *k_take,
                                                              .path_named = r->paths_named};
     return (int)r->folder_count++;
@@ -261,6 +265,14 @@ static bool is_remote(const char *name)
            strstr(name, "?ref=") != NULL || strncmp(name, "github.com/", 11) == 0;
 }
 
+static void note_listed(struct repository *r, const char *path)
+{
+    CLEANUP(xfreep) char *real = realpath(path, NULL);
+
+    if (real != NULL)
+        (void)map_put_str(&r->listed, arena_strdup(r->arena, real), r);
+}
+
 /* Reads a resource of a kustomization.yaml: a file or folder. Remote resources are ignored. */
 static int load_resource(const struct walk *w, const char *folder, int at, const char *name,
                          bool recurses)
@@ -276,8 +288,10 @@ static int load_resource(const struct walk *w, const char *folder, int at, const
                       strerror(errno), name);
         return 0;
     }
-    return S_ISDIR(st.st_mode) ? load_below(w, at, path, recurses)
-                               : repository_load_file(w->m, path, w->err);
+    if (S_ISDIR(st.st_mode))
+        return load_below(w, at, path, recurses);
+    note_listed(w->m->repository, path);
+    return repository_load_file(w->m, path, w->err);
 }
 
 static int load_patch(const struct walk *w, const char *folder, const struct kustomize_patch *patch)
@@ -370,7 +384,7 @@ static int visit(const struct walk *w, const char *folder, bool recurses)
     if (result < 0)
         return result;
     k = read_kustomization(folder, &e);
-    result = load_all(w, folder, &e, add_folder(r, real, &k), recurses);
+    result = load_all(w, folder, &e, add_folder(r, folder, real, &k), recurses);
     return result < 0 || !recurses ? result : visit_folders(w, folder, &e);
 }
 
@@ -463,6 +477,7 @@ struct repository *repository_free(struct repository *r)
     for (size_t i = 0; i < ARRAY_SIZE(r->skipped); i++)
         free(r->skipped[i].items);
     map_done(&r->files);
+    map_done(&r->listed);
     unrendered_list_done(&r->unrendered);
     unrendered_list_done(&r->loose);
     arena_free(r->arena);
@@ -856,8 +871,55 @@ static void mirror_endpoints(struct manifest *m)
     load_commit(&l, m);
 }
 
+static bool is_unlisted(const struct repository *r, const struct document *d)
+{
+    CLEANUP(xfreep) char *real = NULL;
+
+    if (d->folder == NO_FOLDER || d->is_patch ||
+        json_object_get(r->folders[d->folder].kustomization.json, "resources") == NULL)
+        return false;
+    real = realpath(d->file, NULL);
+    return real != NULL && map_find_str(&r->listed, real) == NULL;
+}
+
+/*
+ * Kustomize deploys no file of its folder that is not among the resources. It is read all the same,
+ * since another tool may, unless a change has left it out.
+ */
+static void settle_unlisted(struct manifest *m)
+{
+    struct repository *r = m->repository;
+    const char *seen = NULL, *name;
+    bool is_dropped = false;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < r->document_count; i++) {
+        const struct document d = r->documents[i];
+
+        if (d.file != seen && is_unlisted(r, &d)) {
+            name = arena_printf(r->arena, "%s" LEFT_OUT, repository_below_root(r, d.file));
+            is_dropped = m->before != NULL && unrendered_find(m->before, name) == NULL;
+            if (is_dropped)
+                fault_add(&m->warnings, NULL,
+                          "%s was skipped: no kustomization.yaml has it in its resources", d.file);
+            else
+                unrendered_add(&r->unrendered, name)->is_indirect = true;
+        } else if (d.file != seen) {
+            is_dropped = false;
+        }
+        seen = d.file;
+        if (is_dropped)
+            json_decref(d.json);
+        else
+            r->documents[kept++] = d;
+    }
+    r->document_count = kept;
+}
+
 void repository_settle(struct manifest *m)
 {
+    settle_unlisted(m);
+    repository_note_folders(m->repository);
     repository_build(m);
     if (m->repository->finds_namespace)
         find_namespace(m);

@@ -8,8 +8,13 @@
 
 enum { NO_FOLDER = -1 };
 
+#define LEFT_OUT                                                                                   \
+    " (left out by its kustomization.yaml)" /* after the name of a struct unrendered               \
+                                             */
+
 struct repository_folder {
     const char *path; /* from realpath */
+    const char *name; /* below the folder that the user named */
     struct kustomization kustomization;
     int *below; /* the folders that it names; owned */
     size_t below_count, below_cap;
@@ -27,6 +32,7 @@ struct repository {
     size_t folder_count, folder_cap;
     size_t file_count, object_count; /* numbers of those read */
     size_t paths_named;              /* number of folders that the user named so far */
+    struct map listed;               /* the files that a kustomization.yaml names, likewise */
     struct map files;                /* their paths, from realpath */
     struct {
         const char **items; /* owned array */
@@ -61,5 +67,9 @@ void repository_note_values(struct repository *r, const char *path, const json_t
 /* A file that cannot be parsed. */
 void repository_note_bytes(struct repository *r, const char *path, const struct input_bytes *s);
 void repository_note_remote(struct repository *r, const char *url);
+/* The same path in two checkouts. */
+const char *repository_below_root(const struct repository *r, const char *path);
+/* Before repository_build: what a kustomization.yaml does that is not interpreted. */
+void repository_note_folders(struct repository *r);
 /* After repository_choose; completes the list. */
 void repository_note_releases(struct repository *r);

@@ -5,8 +5,7 @@
 
 #include <string.h>
 
-/* The same in two checkouts. */
-static const char *below_root(const struct repository *r, const char *path)
+const char *repository_below_root(const struct repository *r, const char *path)
 {
     size_t len = r->root != NULL ? strlen(r->root) : 0;
 
@@ -63,7 +62,7 @@ void repository_note_other(struct repository *r, const json_t *doc)
 
 void repository_note_values(struct repository *r, const char *path, const json_t *doc)
 {
-    const char *name = manifest_file_name(path), *below = below_root(r, path);
+    const char *name = manifest_file_name(path), *below = repository_below_root(r, path);
     const json_t *charts = json_object_get(doc, "helmCharts");
     struct unrendered_list *list = &r->loose;
 
@@ -81,12 +80,82 @@ void repository_note_values(struct repository *r, const char *path, const json_t
 
 void repository_note_bytes(struct repository *r, const char *path, const struct input_bytes *s)
 {
-    unrendered_read_bytes(unrendered_add(&r->unrendered, below_root(r, path)), s->bytes, s->len);
+    unrendered_read_bytes(unrendered_add(&r->unrendered, repository_below_root(r, path)), s->bytes,
+                          s->len);
 }
 
 void repository_note_remote(struct repository *r, const char *url)
 {
     (void)unrendered_add(&r->unrendered, url); /* another version has another name */
+}
+
+/* The files that a generator or a replacement names, also as KEY=FILE. */
+static void read_named_files(struct unrendered *u, const char *folder, json_t *value)
+{
+    const char *text = json_string_value(value), *key;
+    json_t *member;
+    size_t i;
+
+    if (text != NULL) {
+        CLEANUP(xfreep)
+        char *path =
+            xasprintf("%s/%s", folder, strchr(text, '=') != NULL ? strchr(text, '=') + 1 : text);
+        CLEANUP(input_bytes_done) struct input_bytes s = {0};
+        CLEANUP(err_done) struct err err = {0};
+
+        if (input_bytes_open(&s, path, INPUT_BYTES_FILE_ONLY, &err) == 0 && s.len > 0)
+            unrendered_read_bytes(u, s.bytes, s.len);
+    }
+    json_array_foreach(value, i, member) read_named_files(u, folder, member);
+    json_object_foreach(value, key, member) read_named_files(u, folder, member);
+}
+
+/* Replacements and transformers can change any object, with values from generators. */
+static void note_transformations(struct repository *r, const struct repository_folder *f)
+{
+    static const char *const keys[] = {"replacements", "vars", "transformers", "generators",
+                                       "configMapGenerator"};
+    struct unrendered *u = NULL;
+
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        json_t *value = json_object_get(f->kustomization.json, keys[i]);
+        CLEANUP(xfreep) char *text = json_dumps(value, JSON_SORT_KEYS);
+
+        if (text == NULL || (u == NULL && i == ARRAY_SIZE(keys) - 1))
+            continue;
+        if (u == NULL)
+            u = unrendered_add(&r->unrendered, arena_printf(r->arena, "%s%skustomization.yaml",
+                                                            f->name, *f->name != '\0' ? "/" : ""));
+        u->is_indirect = true;
+        unrendered_read_bytes(u, text, strlen(text));
+        read_named_files(u, f->path, value);
+    }
+}
+
+/* A folder that its parent's kustomization.yaml leaves out may be deployed in another way, or no
+ * longer. */
+static bool is_left_out(const struct repository_folder *f, const struct map *with_resources)
+{
+    const char *slash = strrchr(f->path, '/');
+    CLEANUP(xfreep) char *parent = xstrndup(f->path, slash != NULL ? (size_t)(slash - f->path) : 0);
+
+    return !f->is_below && map_find_str(with_resources, parent) != NULL;
+}
+
+void repository_note_folders(struct repository *r)
+{
+    CLEANUP(map_done) struct map with_resources = {0};
+
+    for (struct repository_folder *f = r->folders; f < r->folders + r->folder_count; f++) {
+        note_transformations(r, f);
+        if (json_object_get(f->kustomization.json, "resources") != NULL)
+            (void)map_put_str(&with_resources, f->path, f);
+    }
+    for (struct repository_folder *f = r->folders; f < r->folders + r->folder_count; f++) {
+        if (is_left_out(f, &with_resources))
+            unrendered_add(&r->unrendered, arena_printf(r->arena, "%s" LEFT_OUT, f->name))
+                ->is_indirect = true;
+    }
 }
 
 /* Kustomize or Flux may still give either a namespace. */

@@ -112,6 +112,7 @@ static void search_text(struct search *s, const char *key, const char *text)
                    key_ends_in(key, "metallb.universe.tf/" ANNOTATION_POOL);
 
     s->names_chart = s->names_chart || (str_eq(key, "chart") && is_balanced_by_default(text));
+    s->u->may_share = s->u->may_share || strstr(key, ANNOTATION_SHARING) != NULL;
     if (s->is_internal)
         return;
     if (is_pool || key_ends_in(key, "loadBalancerIP") || key_ends_in(key, "loadBalancerIPv6") ||
@@ -243,6 +244,8 @@ static void join(struct unrendered *to, const struct unrendered *from)
     for (size_t i = 0; i < from->request_count; i++)
         add_request(to, from->requests[i]);
     to->digest += from->digest;
+    to->is_indirect = to->is_indirect && from->is_indirect;
+    to->may_share = to->may_share || from->may_share;
     to->has_load_balancer = to->has_load_balancer || from->has_load_balancer;
     free(from->requests);
 }

@@ -20,6 +20,8 @@ struct value_request {
 struct unrendered {
     const char *name; /* "HelmRelease network/ingress", or a path below the repository */
     uint64_t digest;
+    bool is_indirect;       /* it has no Services, and matters only if it changes */
+    bool may_share;         /* the values have the annotation allow-shared-ip */
     bool has_load_balancer; /* the values ask for one; the chart may have one all the same */
     struct value_request *requests;
     size_t request_count, request_cap;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "plan/plan_unrendered.h"
 
+#include "base/map.h"
 #include "model/several.h"
 
 #include <string.h>
@@ -64,14 +65,37 @@ static void warn_request(struct plan *p, const struct unrendered *u, const struc
     }
 }
 
+/* `requesters`: address as text -> the first struct unrendered that requests it. */
+static void warn_twice(struct plan *p, struct map *requesters, const struct unrendered *u,
+                       const struct value_request *r)
+{
+    struct requested all = requested_by(r);
+
+    for (size_t i = 0; i < all.count; i++) {
+        const char *address = arena_strdup(p->arena, ip_format(all.ips[i]).s);
+        const struct unrendered *first = map_find_str(requesters, address);
+
+        if (first == NULL)
+            (void)map_put_str(requesters, address, (void *)(uintptr_t)u);
+        else if (first != u && !(first->may_share && u->may_share))
+            fault_add(
+                &p->warnings, NULL,
+                "%s: %s requests %s, and so does %s: in one cluster, one of them gets no address without the annotation " ANNOTATION_SHARING,
+                u->name, r->path, address, first->name);
+    }
+}
+
 void unrendered_warn(struct plan *p)
 {
     const struct unrendered_list *list = p->unrendered;
+    CLEANUP(map_done) struct map requesters = {0};
 
     /* Without any pool, the configuration is in another repository. */
     for (size_t i = 0; list != NULL && p->cfg->pool_count > 0 && i < list->count; i++) {
-        for (size_t k = 0; k < list->items[i].request_count; k++)
+        for (size_t k = 0; k < list->items[i].request_count; k++) {
             warn_request(p, &list->items[i], &list->items[i].requests[k]);
+            warn_twice(p, &requesters, &list->items[i], &list->items[i].requests[k]);
+        }
     }
 }
 
@@ -241,7 +265,8 @@ struct unrendered_diff unrendered_compare(const struct plan *old, const struct p
         struct string_list *list =
             c.before != NULL && c.before->digest == after->digest ? &d.same : &d.changed;
 
-        list->items[list->count++] = after->name;
+        if (list == &d.changed || !after->is_indirect)
+            list->items[list->count++] = after->name;
         /* Which Services of a cluster come from it is not known. */
         if (!old->is_cluster && old->cfg != NULL && new->cfg != NULL)
             compare_requests(&c);

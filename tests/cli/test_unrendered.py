@@ -191,3 +191,54 @@ def test_pools_of_two_clusters(steellb, write, tmp_path):
         (tmp_path / name).mkdir()
         write(f"{name}/pool.yaml", pool(name, "192.0.2.240/29"))
     assert "if these are for different clusters, name the folder of one" in steellb("check", "-f", tmp_path).out
+
+
+def test_two_releases_request_one_address(steellb, write):
+    def warnings(**more):
+        first, second = (release({"annotations": {IPS: "192.0.2.240", **more}}) for _ in range(2))
+        second["metadata"]["name"] = "other"
+        return steellb("check", "-f", write("all.yaml", HOME, l2(), first, second)).out
+    assert "requests 192.0.2.240, and so does HelmRelease network/ingress" in warnings()
+    assert "so does" not in warnings(**{"metallb.io/allow-shared-ip": "key"})
+
+
+def against(steellb, tmp_path, files, edits):
+    """Both are {path: text}."""
+    for folder, texts in (("old", files), ("new", files | edits)):
+        for name, text in texts.items():
+            (tmp_path / folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (tmp_path / folder / name).write_text(text)
+    return steellb("plan", "-R", "--against", tmp_path / "old", "-f", tmp_path / "new").out
+
+
+BASE = {"base/pool.yaml": json.dumps(HOME), "base/lan.yaml": json.dumps(l2()),
+        "base/kustomization.yaml": "resources: [pool.yaml, lan.yaml]"}
+
+
+def overlay(addresses):
+    return json.dumps({"resources": ["../base"], "patches": [{"patch": json.dumps(pool("home", addresses))}]})
+
+
+def test_a_file_that_kustomize_leaves_out(steellb, tmp_path):
+    out = against(steellb, tmp_path, BASE, {"base/kustomization.yaml": "resources: [lan.yaml]"})
+    assert "removed  IPAddressPool home" in out and "pool.yaml was skipped: no kustomization.yaml has it" in out
+
+
+def test_a_folder_that_kustomize_leaves_out(steellb, tmp_path):
+    out = against(steellb, tmp_path, BASE | {"kustomization.yaml": "resources: [base]"}, {"kustomization.yaml": "resources: []"})
+    assert "not seen: the effect of the change in base (left out by its kustomization.yaml)" in out and "nothing changes" not in out
+
+
+def test_replacements(steellb, tmp_path):
+    files = BASE | {"range.env": "RANGE=192.0.2.0/29", "kustomization.yaml": json.dumps({
+        "resources": ["base"], "configMapGenerator": [{"name": "lb", "envs": ["range.env"]}],
+        "replacements": [{"source": {"name": "lb"}}]})}
+    assert against(steellb, tmp_path, files, {}).endswith("nothing changes\n")
+    assert "not seen: the effect of the change in kustomization.yaml" in against(steellb, tmp_path, files, {"range.env": "RANGE=::/64"})
+
+
+def test_a_change_in_the_second_overlay(steellb, tmp_path):
+    files = BASE | {"a/kustomization.yaml": overlay("192.0.2.0/28"), "b/kustomization.yaml": overlay("198.51.100.0/28")}
+    edits = {"b/kustomization.yaml": overlay("198.51.100.0/29")}
+    assert "[198.51.100.0/28] -> [198.51.100.0/29]" in against(steellb, tmp_path, files, edits)
+    assert "concerns 2 overlays" in against(steellb, tmp_path, files, edits | {"a/kustomization.yaml": overlay("192.0.2.0/29")})
