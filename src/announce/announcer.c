@@ -158,7 +158,8 @@ static void on_claim(void *arg, const void *holder, struct ip ip, enum claim_sta
         return;
     if (state == CLAIM_TAKEN) {
         add_taken_text(&t, a, ip, mac);
-        on_answer(a, holder, &(struct answer_change){ip, ANSWER_IN_USE, text_str(&t)});
+        on_answer(a, holder,
+                  &(struct answer_change){.ip = ip, .kind = ANSWER_IN_USE, .text = text_str(&t)});
     }
     a->feed->again_one(a->feed->arg, (struct announced *)(uintptr_t)holder);
 }
@@ -331,7 +332,8 @@ static void on_rival(void *arg, const void *holder, struct ip ip, const uint8_t 
     if (s.kind != STATION_STRANGER && s.kind != STATION_LOST_NODE)
         return;
     add_rival_text(&t, &s, mac, "announces", ip, "this node announces");
-    on_answer(a, holder, &(struct answer_change){ip, ANSWER_CONTESTED, text_str(&t)});
+    on_answer(a, holder,
+              &(struct answer_change){.ip = ip, .kind = ANSWER_CONTESTED, .text = text_str(&t)});
 }
 
 static void on_peer(void *arg, enum bgp_event event, const char *peer, const char *text)

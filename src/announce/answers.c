@@ -108,7 +108,8 @@ static void stop_asking(struct answers *a, const struct watched *w)
 static struct answer_change change_of(const struct watched *w, enum cause before, const char *text)
 {
     enum cause now = w->scheduled.cause;
-    struct answer_change c = {.ip = w->ip, .kind = ANSWER_DIFFERS, .text = text};
+    struct answer_change c = {
+        .ip = w->ip, .kind = ANSWER_DIFFERS, .announcer = w->announcer, .text = text};
     bool failed = cause_outcome(before) == OUTCOME_FAILS;
 
     if (cause_outcome(now) == OUTCOME_FAILS &&

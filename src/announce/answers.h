@@ -25,7 +25,8 @@ struct answer_change {
         ANSWER_DIFFERS, /* any other change of what is known, which is worth no Event */
         ANSWER_IN_USE,  /* another host had it before it was announced here */
     } kind;
-    const char *text; /* what a client sees; "" for ANSWER_DIFFERS */
+    uint32_t announcer; /* of the answers_wish; 0: not known */
+    const char *text;   /* what a client sees; "" for ANSWER_DIFFERS */
 };
 
 /* The name for the Event and the log line, such as "addressSilent"; NULL: none. */

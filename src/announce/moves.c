@@ -325,8 +325,12 @@ void moves_note(struct moves *m, const struct move *move, enum announce_protocol
 void moves_asked(struct moves *m, const char *service, uint32_t holder,
                  const struct answer_change *change)
 {
-    const struct move v = {
-        .service = service, .ips = &change->ip, .ip_count = 1, .edited = "", .holder = holder};
+    const struct move v = {.service = service,
+                           .ips = &change->ip,
+                           .ip_count = 1,
+                           .edited = "",
+                           .holder = change->announcer != 0 ? change->announcer ^ fold(change->ip)
+                                                            : holder};
     struct history_change c = {.kind = HISTORY_ASKED, .silent_ms = -1};
 
     switch (change->kind) {

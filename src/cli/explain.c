@@ -23,7 +23,7 @@ static const char explain_help[] =
     "files, or in a cluster to which the files are applied.\n"
     "SERVICE is [NAMESPACE/]NAME, svc/NAME, gateway/NAME, or an address.\n"
     "\n" HELP_FILES HELP_CLUSTER HELP_EVALUATION
-    "      --control-socket=PATH ask the speaker on this machine what it sends to its BGP peers\n"
+    "      --control-socket=PATH ask the speaker on this machine for its BGP routes and its probes\n"
     "      --history             also show when its addresses moved, from where to where, and why\n"
     "  -v, --verbose             show every step, also those that are in order\n"
     "  -h, --help\n"
@@ -90,6 +90,22 @@ static bool has_in_status(const struct object *service, struct ip ip)
     return false;
 }
 
+static void unknown_address(const struct plan *plan, struct ip ip)
+{
+    const struct pool *pool = plan->cfg != NULL ? snapshot_pool_of(plan->cfg, &ip, 1) : NULL;
+    const char *kept = pool != NULL ? ipam_kept_for_deleted(plan->ipam, ip) : NULL;
+
+    fprintf(stderr, "steellb explain: no Service has the address %s", ip_format(ip).s);
+    if (plan->cfg != NULL)
+        fprintf(stderr, "; it is in %s%s", pool != NULL ? "pool " : "no pool",
+                pool != NULL ? pool->name : "");
+    for (size_t i = 0; pool != NULL && i < pool->reserved_count; i++) {
+        if (ip_eq(pool->reserved[i].ip, ip))
+            fprintf(stderr, ", reserved for %s", pool->reserved[i].service);
+    }
+    fprintf(stderr, "%s%s\n", kept != NULL ? ", kept for " : "", kept != NULL ? kept : "");
+}
+
 /* A Service of another class is found by its status. */
 static const struct object *find_by_address(const struct plan *plan, struct ip ip)
 {
@@ -99,7 +115,7 @@ static const struct object *find_by_address(const struct plan *plan, struct ip i
     for (size_t i = 0; found == NULL && i < all.count; i++)
         found = has_in_status(all.items[i], ip) ? all.items[i] : NULL;
     if (found == NULL)
-        fprintf(stderr, "steellb explain: no Service has the address %s\n", ip_format(ip).s);
+        unknown_address(plan, ip);
     return found;
 }
 
@@ -154,7 +170,9 @@ static void add_sent(struct plan_steps *h, const struct plan *plan, const char *
 
     if (control_socket == NULL || h->service < 0)
         return;
-    if (explain_sent(h, &plan->services[h->service], control_socket, &err) < 0)
+    if ((view_of(plan, (size_t)h->service, h->arena).route_count > 0 &&
+         explain_sent(h, &plan->services[h->service], control_socket, &err) < 0) ||
+        (!plan->is_cluster && explain_asked_here(h, plan, control_socket, &err) < 0))
         fprintf(stderr, "steellb explain: %s\n", err_text(&err));
 }
 

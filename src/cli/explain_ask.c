@@ -63,6 +63,39 @@ int explain_sent(struct plan_steps *h, const struct decide_service *s, const cha
     return 0;
 }
 
+/* --- probes of the speaker on this machine --- */
+
+int explain_asked_here(struct plan_steps *h, const struct plan *plan, const char *control_socket,
+                       struct err *err)
+{
+    CLEANUP(xfreep) struct witnessed *results = NULL;
+    struct answer_sources sources = {
+        .not_probed =
+            "the speaker on this machine has no result; another node probes what it announces"};
+    const char *key = plan_service_key(plan, (size_t)h->service, h->arena);
+    json_t *status, *entry;
+    size_t i;
+    int r = status_ask(&status, control_socket, "", err);
+
+    if (r < 0)
+        return r;
+    results = xcalloc(json_array_size(json_object_get(status, "asking")) + 1, sizeof(*results));
+    json_array_foreach(json_object_get(status, "asking"), i, entry)
+    {
+        struct witnessed *w = &results[sources.probed_count];
+
+        w->node = arena_strdup(h->arena, json_member_text(status, "node"));
+        w->finding.text = arena_strdup(h->arena, json_member_text(entry, "text"));
+        sources.probed_count += several_is_of(json_member_text(entry, "service"), key) &&
+                                ip_parse(&w->finding.ip, json_member_text(entry, "address")) &&
+                                cause_parse(&w->finding.cause, json_member_text(entry, "cause"));
+    }
+    json_decref(status);
+    sources.probed = results;
+    plan_explain_answers(h, plan, &sources);
+    return 0;
+}
+
 /* --- nodes that wait for their proxy --- */
 
 enum { NODES_ASKED = 16 };
@@ -167,6 +200,11 @@ static struct probe_fsm probe_of(const json_t *answer, struct ip ip)
         if (str_eq(probe_result_name((enum probe_result)i), json_member_text(answer, "result")))
             f.result = (enum probe_result)i;
     }
+    for (i = 0; i < REJECTIONS; i++) {
+        if (str_eq(probe_rejection_name((enum probe_rejection)i),
+                   json_member_text(answer, "rejection")))
+            f.rejection = (enum probe_rejection)i;
+    }
     json_array_foreach(json_object_get(answer, "stations"), i, station)
     {
         uint8_t *m = f.stations[f.station_count % PROBE_STATIONS_MAX];
@@ -198,7 +236,8 @@ static struct observation observation_of(const struct probe_fsm *f, const struct
 }
 
 /* A host that is no node is a stranger if it answers beside a node, and the speaker, which has
- * probed the address before, has found no proxy ARP there. Alone it may be a port of a bond. */
+ * probed the address before, has found no proxy ARP there; or if it has refused the SYN. Alone it
+ * may be a port of a bond. */
 static void identify(struct observation *o, const struct probing *p, const struct finding *known)
 {
     const char *answering = NULL;
@@ -210,7 +249,7 @@ static void identify(struct observation *o, const struct probing *p, const struc
         s->node = reported_node_with(p->plan->store, mac.s);
         if (s->node != NULL)
             s->kind = STATION_NODE;
-        else if (node_reports_know_proxy(p->sources.reports, mac.s))
+        else if (node_reports_know_proxy(&p->plan->reports, mac.s))
             s->kind = STATION_PROXY;
         if (s->node != NULL && (answering == NULL || str_eq(s->node, o->announcer)))
             answering = s->node;
@@ -220,14 +259,15 @@ static void identify(struct observation *o, const struct probing *p, const struc
     o->announcer = answering; /* the reports may be late */
     for (unsigned i = 0; i < o->probe->station_count; i++) {
         if (o->stations[i].kind == STATION_UNKNOWN &&
-            cause_outcome(known->cause) == OUTCOME_ANSWERS)
+            (cause_outcome(known->cause) == OUTCOME_ANSWERS ||
+             (i == 0 && o->probe->result == PROBE_RESET)))
             o->stations[i].kind = STATION_STRANGER;
     }
 }
 
 static struct finding known_of(const struct probing *p, size_t service, struct ip ip)
 {
-    return node_reports_find(p->sources.reports, plan_service_key(p->plan, service, p->arena), ip)
+    return node_reports_find(&p->plan->reports, plan_service_key(p->plan, service, p->arena), ip)
         .finding;
 }
 
@@ -267,14 +307,21 @@ static struct witnessed finding_of(const struct probing *p, size_t service, stru
         worst.text = arena_printf(p->arena, "%s, as do all %zu TCP ports", worst.text,
                                   json_array_size(answers));
     if (hosts > 1 && asker->has_two_owners &&
-        (cause_outcome(worst.cause) != OUTCOME_FAILS || worst.cause == CAUSE_SECOND_NODE)) {
-        worst.cause = CAUSE_GOSSIP;
-        worst.text = arena_printf(
-            p->arena,
-            "several nodes announce %s and answer for it; see whether the port of gossip is open between them",
-            ip_format(ip).s);
-    }
+        (cause_outcome(worst.cause) != OUTCOME_FAILS || worst.cause == CAUSE_SECOND_NODE))
+        worst = plan_two_owners(ip, p->arena);
     return (struct witnessed){.finding = worst, .node = asker->node, .hosts = hosts};
+}
+
+/* `steellb probe` follows the node's routes, which need not lead to a router that has ours. */
+static bool has_route(const struct probing *p, size_t service, struct ip router)
+{
+    const struct view v = view_of(p->plan, service, p->arena);
+
+    for (size_t i = 0; i < v.route_count; i++) {
+        if (ip_eq(v.routes[i].peer->address, router))
+            return true;
+    }
+    return false;
 }
 
 /* Puts the result after the last one. Returns 0, or -errno if the probe could not run. */
@@ -298,10 +345,13 @@ static int probe_from(struct probing *p, const struct asker *asker, size_t servi
     if (r < 0)
         return r;
     answers = json_loadb(output.chars, output.len, 0, NULL);
-    if (json_array_size(answers) > 0)
-        p->results[p->sources.probed_count] = finding_of(p, service, ip, asker, answers);
-    else
+    if (json_array_size(answers) == 0)
         r = err_set(err, -EBADMSG, "unexpected output");
+    else if (asker->announcer == NULL &&
+             !has_route(p, service, probe_of(json_array_get(answers, 0), ip).question.via))
+        r = err_set(err, -ENETUNREACH, "its own route does not lead to a BGP peer");
+    else
+        p->results[p->sources.probed_count] = finding_of(p, service, ip, asker, answers);
     json_decref(answers);
     return r;
 }
@@ -329,8 +379,7 @@ static void probe_part(struct probing *p, size_t service)
     const struct decide_service *s = &p->plan->services[service];
 
     for (size_t i = 0; i < s->addr_count && i < ADDRESSES_OF_PART; i++) {
-        const struct asker asker =
-            plan_asker(p->plan, p->sources.reports, service, s->addrs[i], p->arena);
+        const struct asker asker = plan_asker(p->plan, service, s->addrs[i], p->arena);
         CLEANUP(err_done) struct err err = {0};
 
         if (asker.node != NULL && probe_address(p, &asker, service, s->addrs[i], &err) < 0)
@@ -343,12 +392,11 @@ void explain_asked(struct plan_steps *h, const struct plan *plan,
                    const struct cluster_access *access)
 {
     struct witnessed results[SERVICE_PARTS_MAX * ADDRESSES_OF_PART];
-    const struct node_reports reports = node_reports_read(plan->store, h->arena);
     struct probing p = {
         .plan = plan,
         .access = access,
         .arena = h->arena,
-        .sources = {.reports = &reports, .probed = results, .now_s = time(NULL)},
+        .sources = {.probed = results, .now_s = time(NULL)},
         .results = results,
     };
 

@@ -17,3 +17,8 @@ NODISCARD int explain_sent(struct plan_steps *h, const struct decide_service *s,
  */
 void explain_asked(struct plan_steps *h, const struct plan *plan,
                    const struct cluster_access *access);
+
+/* Without a cluster: adds what the speaker on this machine knows of whether the addresses answer.
+ */
+NODISCARD int explain_asked_here(struct plan_steps *h, const struct plan *plan,
+                                 const char *control_socket, struct err *err);

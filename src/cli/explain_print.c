@@ -21,7 +21,7 @@ static const char *basis_of(const struct plan_step *step)
     static const char *const bases[][2] = {
         {"service", "read"},  {"configuration", "read"}, {"endpoint", "read"},
         {"cluster", "read"},  {"now", "observed"},       {"proxy", "observed"},
-        {"wire", "observed"}, {"answer", "observed"},
+        {"wire", "observed"}, {"answer", "observed"},    {"session", "observed"},
     };
 
     if (step->mark == MARK_UNKNOWN)
@@ -44,6 +44,14 @@ static void print_verdict(const struct term *t, const struct plan_steps *h)
                "%s\n", h->verdict);
 }
 
+static void print_step(const struct term *t, const struct plan_step *step)
+{
+    term_print(t, marks[step->mark].style, t->unicode ? "  %s" : "  %-9s",
+               t->unicode ? marks[step->mark].sign : marks[step->mark].word);
+    term_print(t, TERM_DIM, " %-9s %-13s", basis_of(step), step->link);
+    term_print(t, TERM_PLAIN, " %s\n", step->text);
+}
+
 void explain_print_text(const struct plan_steps *h, bool is_verbose, const json_t *history)
 {
     struct term t = term_for(stdout);
@@ -52,11 +60,12 @@ void explain_print_text(const struct plan_steps *h, bool is_verbose, const json_
     for (const struct plan_step *step = h->items; step < h->items + h->count; step++) {
         if (step->shown == STEP_IMPLIED || step->shown == (is_verbose ? STEP_SUMMARY : STEP_DETAIL))
             continue;
-        term_print(&t, marks[step->mark].style, t.unicode ? "  %s" : "  %-9s",
-                   t.unicode ? marks[step->mark].sign : marks[step->mark].word);
-        term_print(&t, TERM_DIM, " %-9s %-13s", basis_of(step), step->link);
-        term_print(&t, TERM_PLAIN, " %s\n", step->text);
+        print_step(&t, step);
     }
+    if (h->announced && !h->was_asked)
+        print_step(&t, &(struct plan_step){
+                           "answer", MARK_UNKNOWN,
+                           "not asked: files do not show whether an address answers", STEP_ALWAYS});
     if (*h->releases != '\0')
         term_print(&t, TERM_NOTICE, "%s\n", h->releases);
     if (history != NULL) {
@@ -88,7 +97,7 @@ static json_t *hops_of(const struct plan_steps *h)
 
 void explain_print_json(const struct plan_steps *h, const struct meta *service, json_t *history)
 {
-    bool answers = cause_outcome(h->cause) == OUTCOME_ANSWERS;
+    bool answers = h->cause == CAUSE_ACCEPTED;
     json_t *o = json_object();
 
     report_json_put(o, "kind", "Explanation");

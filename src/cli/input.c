@@ -132,6 +132,7 @@ static struct plan_options options_of_cluster(const struct input *in,
 
     how.namespace = in->namespace;
     how.is_listed = in->is_listed;
+    how.is_refused = in->is_refused;
     how.unrendered = in->manifest.unrendered;
     for (size_t i = 0; i < pods.count; i++) {
         const struct string_list *args = &pods.items[i]->pod.args;
@@ -288,7 +289,7 @@ struct cluster_reading {
     struct event_base *base;
     struct kube_access access;
     struct manifest *manifest;
-    bool *is_listed; /* of the input */
+    bool *is_listed, *is_refused; /* of the input */
     struct part parts[PARTS_MAX];
     size_t part_count, open; /* open: unfinished lists */
     struct err *err;         /* set: stop */
@@ -409,6 +410,7 @@ static void on_end(void *arg, const struct kube_list_end *end)
         (void)err_set(r->err, end->code, "%s: %s", r->access.config->source,
                       end->text); /* checked later */
     r->is_listed[p->kind] = end->code == 0;
+    r->is_refused[p->kind] = end->status == FORBIDDEN;
     r->open--;
     if (r->open == 0 || r->err->code < 0)
         event_base_loopbreak(r->base);
@@ -509,8 +511,11 @@ NODISCARD static int reading_open(struct cluster_reading *r, struct input *in,
     const char *namespace;
     int code;
 
-    *r = (struct cluster_reading){
-        .base = loop_new(), .manifest = &in->manifest, .is_listed = in->is_listed, .err = err};
+    *r = (struct cluster_reading){.base = loop_new(),
+                                  .manifest = &in->manifest,
+                                  .is_listed = in->is_listed,
+                                  .is_refused = in->is_refused,
+                                  .err = err};
     if (r->base == NULL)
         return err_set(err, -ENOMEM, "no event loop");
     log_set_level(LOG_ERROR); /* the command reports failures, not the connection */

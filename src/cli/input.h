@@ -13,6 +13,7 @@ struct input {
     char *namespace;              /* MetalLB's; owned; NULL with files alone */
     char *default_namespace;      /* the context's; owned; NULL with files alone */
     bool is_listed[OBJECT_KINDS]; /* all objects of the kind were read from a cluster */
+    bool is_refused[OBJECT_KINDS];
 };
 
 /*

@@ -193,6 +193,9 @@ static json_t *document(const struct target *t)
     json_object_set_new(object, "via", json_string(ip_format(t->path.via).s));
     if (t->port != 0)
         json_object_set_new(object, "port", json_integer(t->port));
+    if (t->result.result == PROBE_REJECTED)
+        json_object_set_new(object, "rejection",
+                            json_string(probe_rejection_name(t->result.rejection)));
     if (is_good(t))
         json_object_set_new(object, "milliseconds",
                             json_real((double)t->result.took_ns / (double)NS_PER_MS));

@@ -287,7 +287,9 @@ static int print_history(struct store *pods, struct store *states,
     json_t *changes = status_history_ask(pods, states, access, service);
 
     if (changes == NULL) {
-        fputs("steellb status: no speaker returned its history\n", stderr);
+        fputs(
+            "steellb status: no speaker returned its history; it takes the right to list Pods, and either pods/exec or ConfigurationStates\n",
+            stderr);
         return CLI_UNREADABLE;
     }
     if (o->json) {
@@ -332,6 +334,19 @@ static int64_t wall_clock_ns(void)
     return (int64_t)time(NULL) * NS_PER_SEC;
 }
 
+static bool has_no_installation(const struct input *in)
+{
+    struct object_list pods = store_list(in->manifest.store, OBJ_POD);
+
+    for (size_t i = 0; i < pods.count; i++) {
+        if (decide_pod_runs(pods.items[i], in->namespace, "speaker") ||
+            decide_pod_runs(pods.items[i], in->namespace, "controller"))
+            return false;
+    }
+    return in->is_listed[OBJ_POD] && in->is_listed[OBJ_IP_ADDRESS_POOL] &&
+           store_list(in->manifest.store, OBJ_IP_ADDRESS_POOL).count == 0;
+}
+
 static int status(const struct cli_options *o)
 {
     CLEANUP(err_done) struct err err = {0};
@@ -343,6 +358,11 @@ static int status(const struct cli_options *o)
         fprintf(stderr, "steellb status: %s\n", err_text(&err));
         return CLI_UNREADABLE;
     }
+    if (!str_empty(o->access.namespace) && has_no_installation(&in))
+        return cli_usage_error(
+            "status",
+            "neither MetalLB nor SteelLB is installed in namespace %s; without -n, theirs is found",
+            o->access.namespace);
     cluster_status_fill(&s, in.plan);
     if (o->json)
         cluster_status_print_json(stdout, &s);

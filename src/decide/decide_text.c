@@ -124,8 +124,9 @@ static const struct {
     const char *counted, *one, *advice;
 } step_words[LINKS] = {
     [STEP_OK] = {"able to announce", "may announce", ""},
-    [STEP_NO_SPEAKER] = {"without a live speaker", "has no live speaker",
-                         "start a speaker on the node"},
+    [STEP_NO_SPEAKER] =
+        {"without a live speaker", "has no live speaker",
+         "start a speaker on the node; if one runs, see the node's network and the port of gossip"},
     [STEP_NETWORK_UNAVAILABLE] = {"with the condition NetworkUnavailable",
                                   "has the condition NetworkUnavailable",
                                   "see the node's network plugin"},

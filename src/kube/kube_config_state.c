@@ -4,8 +4,8 @@
  * order: create the object; labels, owner and annotation; our conditions; result and summary. The
  * change that a write causes arrives by the watch and leads to the next write.
  *
- * The store does not keep owner references. So metadata is checked in the response to a write of
- * ours, or else by reading the object once per resource version.
+ * The store keeps only the UIDs of owner references. So metadata is checked in the response to a
+ * write of ours, or else by reading the object once per resource version.
  */
 #include "kube/kube_config_state.h"
 

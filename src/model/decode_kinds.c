@@ -696,7 +696,20 @@ static const struct field l2_status_doc[] = {
 static const struct field bgp_status_doc[] = {
     {"status", FIELD_MAPPING, .table = &bgp_status_table},
 };
+static const struct field owner_fields[] = {
+    {"uid", FIELD_STRING, AT(owner_reference, uid)},
+};
+static const struct table owner_table = ITEM_TABLE(owner_fields, owner_reference);
+
+static const struct field state_metadata_fields[] = {
+    {"ownerReferences", FIELD_LIST,
+     LIST_AT(object, configuration_state.owners, configuration_state.owner_count),
+     .table = &owner_table},
+};
+static const struct table state_metadata_table = TABLE(state_metadata_fields);
+
 static const struct field state_doc[] = {
+    {"metadata", FIELD_MAPPING, .table = &state_metadata_table},
     {"status", FIELD_MAPPING, .table = &state_table},
 };
 

@@ -268,7 +268,13 @@ struct condition {
     int64_t changed_ns; /* lastTransitionTime, since 1970 UTC; 0 when absent */
 };
 
+struct owner_reference {
+    const char *uid;
+};
+
 struct configuration_state {
+    struct owner_reference *owners; /* the Pods that have written it */
+    size_t owner_count;
     const char *result, *error_summary;
     struct condition *conditions;
     size_t condition_count;

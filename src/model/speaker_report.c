@@ -9,7 +9,7 @@
 #include <string.h>
 
 /* Bytes of SPEAKER_REPORT_MAX for each value, beside the history; the rest is for the keys. */
-enum { TEXT_ROOM = 300, STRINGS_ROOM = 800, FINDINGS_ROOM = 17500 };
+enum { TEXT_ROOM = 300, STRINGS_ROOM = 800, SESSIONS_ROOM = 1500, FINDINGS_ROOM = 16000 };
 
 /* --- encoding: item by item, since a tree of all would take ten times the memory --- */
 
@@ -49,6 +49,20 @@ static void add_findings(struct text *t, const struct speaker_report *r)
     text_add(t, "]");
 }
 
+static void add_sessions(struct text *t, const struct speaker_report *r)
+{
+    size_t end = t->len + SESSIONS_ROOM, i = 0;
+
+    text_add(t, ",\"sessionsDown\":[");
+    while (i < r->session_down_count &&
+           add_take(t, i > 0 ? "," : "",
+                    json_pack("{s:o, s:o}", "peer", json_text(r->sessions_down[i].peer), "why",
+                              json_text(r->sessions_down[i].why)),
+                    end))
+        i++;
+    text_add(t, "]");
+}
+
 static void add_strings(struct text *t, const char *key, const struct string_list *list)
 {
     size_t end = t->len + STRINGS_ROOM, i = 0;
@@ -77,6 +91,8 @@ char *speaker_report_encode(const struct speaker_report *r)
         add_strings(&t, "proxyArp", &r->proxies);
     if (r->lacks.count > 0)
         add_strings(&t, "lacks", &r->lacks);
+    if (r->session_down_count > 0)
+        add_sessions(&t, r);
     add_findings(&t, r);
     if (r->history != NULL && strlen(r->history) <= SPEAKER_HISTORY_MAX)
         text_printf(&t, ",\"history\":%s", r->history);
@@ -118,6 +134,21 @@ static struct string_list strings_of(const json_t *o, const char *key, struct ar
     return list;
 }
 
+static void decode_sessions(struct speaker_report *r, const json_t *list, struct arena *a)
+{
+    struct session_down *all = arena_calloc(a, json_array_size(list), sizeof(*all));
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach(list, i, item)
+    {
+        all[i].peer = copy_of(json_object_get(item, "peer"), "", a);
+        all[i].why = copy_of(json_object_get(item, "why"), "", a);
+    }
+    r->sessions_down = all;
+    r->session_down_count = json_array_size(list);
+}
+
 static void decode_lists(struct speaker_report *r, const json_t *o, struct arena *a)
 {
     const json_t *list = json_object_get(o, "findings"), *item;
@@ -152,6 +183,7 @@ bool speaker_report_decode(struct speaker_report *ret, const char *text, struct 
         .fast_obstacle = copy_of(json_object_get(o, "fastDetection"), NULL, a),
     };
     decode_lists(ret, o, a);
+    decode_sessions(ret, json_object_get(o, "sessionsDown"), a);
     json_decref(o);
     return is_report;
 }

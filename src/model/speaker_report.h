@@ -5,7 +5,7 @@
  *
  *     {"pod": UID, "version": "0.1.0 (69b23d92c1a4)", "probeIntervalMs": 30000,
  *      "unreached": ["192.0.2.12"], "fastDetection": "", "noCarrier": ["192.0.2.0/24", "eth1"],
- *      "proxyArp": ["02:00:00:00:00:01"],
+ *      "proxyArp": ["02:00:00:00:00:01"], "sessionsDown": [{"peer": "tor", "why": "..."}],
  *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
  *                    "cause": "refused", "text": "...", "since": 1797861727}],
  *      "history": [as `status history -o json`]}
@@ -28,6 +28,12 @@ enum {
     SPEAKER_HISTORY_MAX = 11000, /* of those bytes */
 };
 
+/* A BGP session that is not established. */
+struct session_down {
+    const char *peer; /* the BGPPeer */
+    const char *why;  /* the last error; may be "" */
+};
+
 struct speaker_report {
     const char *pod_uid;       /* "": not known */
     const char *version;       /* "" or NULL: not known */
@@ -39,6 +45,8 @@ struct speaker_report {
     struct string_list no_carrier;
     struct string_list proxies; /* hardware addresses of routers with proxy ARP */
     struct string_list lacks;   /* a sentence for each feature that a missing permission prevents */
+    const struct session_down *sessions_down;
+    size_t session_down_count;
     const struct finding *findings;
     size_t finding_count;
     const char *history; /* a JSON array, oldest first; NULL: none */

@@ -7,7 +7,6 @@
 #include "model/slip.h"
 #include "plan/plan_external.h"
 #include "plan/plan_place.h"
-#include "plan/plan_reports.h"
 #include "plan/plan_unrendered.h"
 
 #include <inttypes.h>
@@ -352,15 +351,20 @@ static void add_known(struct plan *e, const struct plan_options *options)
 
 static void add_reported(struct plan *e)
 {
-    const struct node_reports reports = node_reports_read(e->store, e->arena);
     struct decide_node *nodes =
         arena_memdup(e->arena, e->world.nodes, e->cfg->nodes.count * sizeof(*e->world.nodes));
 
-    for (size_t i = 0; i < reports.whole_count; i++) {
-        int node = snapshot_node_index(e->cfg, reports.items[i].node);
+    for (size_t i = 0; i < e->reports.whole_count; i++) {
+        const struct node_report *r = &e->reports.items[i];
+        int node = snapshot_node_index(e->cfg, r->node);
 
-        if (node >= 0)
-            reported_add_links(&nodes[node], &reports.items[i].report, e->arena);
+        if (node < 0)
+            continue;
+        reported_add_links(&nodes[node], &r->report, e->arena);
+        if (!r->is_lost)
+            continue;
+        nodes[node].liveness = NODE_NO_SPEAKER;
+        nodes[node].liveness_detail = "the other speakers have lost it";
     }
     e->world.nodes = nodes;
 }
@@ -508,12 +512,16 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
     e->is_cluster = options->is_listed != NULL;
     if (e->is_cluster)
         memcpy(e->is_listed, options->is_listed, sizeof(e->is_listed));
+    if (options->is_refused != NULL)
+        memcpy(e->is_refused, options->is_refused, sizeof(e->is_refused));
     e->lb_class = options->lb_class;
     e->unrendered = options->unrendered;
     fault_move_all(&e->faults, faults);
     fault_move_all(&e->warnings, warnings);
     e->read_warnings = e->warnings.count;
     collect_services(e, options);
+    if (e->is_cluster)
+        e->reports = node_reports_read(store, e->arena);
 
     warn_about_annotations(e, store);
     in.unrendered = options->unrendered;

@@ -10,6 +10,7 @@
 #include "model/store.h"
 #include "model/unrendered.h"
 #include "plan/holdings_wire.h"
+#include "plan/plan_reports.h"
 
 /* --- view: one Service of a plan with all its verdicts --- */
 
@@ -75,6 +76,7 @@ struct plan_options {
     /* Not NULL: the objects come from a cluster. True for each kind of which all objects were
      * read. */
     const bool *is_listed;
+    const bool *is_refused; /* with it, or NULL: the kinds that may not be read */
 
     const struct unrendered_list *unrendered; /* or NULL; must outlive the plan */
 };
@@ -82,15 +84,17 @@ struct plan_options {
 /* Without a snapshot, allocations show the addresses in each status, which Services keep. */
 struct plan {
     struct arena *arena;
-    struct store *store;                      /* borrowed: the objects */
-    const char *namespace;                    /* of the options */
-    bool is_cluster;                          /* the objects come from a cluster */
-    bool is_listed[OBJECT_KINDS];             /* in a cluster: all objects of the kind were read */
+    struct store *store;          /* borrowed: the objects */
+    const char *namespace;        /* of the options */
+    bool is_cluster;              /* the objects come from a cluster */
+    bool is_listed[OBJECT_KINDS]; /* in a cluster: all objects of the kind were read */
+    bool is_refused[OBJECT_KINDS];
     const char *lb_class;                     /* of the options */
     const struct unrendered_list *unrendered; /* likewise */
     struct snapshot *cfg; /* NULL when there are faults, and nothing was decided */
     struct ipam *ipam;    /* NULL without a snapshot */
     struct decide_world world;
+    struct node_reports reports; /* of a cluster's speakers */
 
     /* The load balancers of our class, by namespace and name, in parallel arrays. One with several
      * addresses is there as its parts (model/several.h). */

@@ -31,20 +31,23 @@ const char *plan_service_key(const struct plan *e, size_t service, struct arena 
     return arena_printf(a, "%s/%s", o->meta.namespace, several_service(o));
 }
 
-struct asker plan_asker(const struct plan *e, const struct node_reports *reports, size_t service,
-                        struct ip ip, struct arena *a)
+struct asker plan_asker(const struct plan *e, size_t service, struct ip ip, struct arena *a)
 {
     const struct object *o = e->allocations[service].service;
     const struct meta whole = {.namespace = o->meta.namespace, .name = several_service(o)};
     const struct string_list owners = reported_nodes(e->store, OBJ_SERVICE_L2_STATUS, &whole, a);
-    const struct witnessed known = node_reports_find(reports, plan_service_key(e, service, a), ip);
+    const struct witnessed known =
+        node_reports_find(&e->reports, plan_service_key(e, service, a), ip);
     bool is_whole = o->service.several == NULL; /* else `owners` are those of all its addresses */
     struct asker found = {.has_two_owners = is_whole && owners.count > 1};
 
     found.node = planned_asker(e, service, &found.why_not);
     if (found.node == NULL)
         return found;
-    found.announcer = is_whole && owners.count == 1 ? owners.items[0] : plan_owner(e, service);
+    found.announcer =
+        is_whole && owners.count == 1 && !node_reports_is_lost(&e->reports, owners.items[0])
+            ? owners.items[0]
+            : plan_owner(e, service);
     if (known.node != NULL && known.finding.cause != CAUSE_HELD)
         found.node = known.node;
     if (is_whole ? string_list_has(&owners, found.node)
@@ -58,10 +61,10 @@ struct asker plan_asker(const struct plan *e, const struct node_reports *reports
 
 /* Prefers the command's own probe to the speaker's report, except for conflicts: only the speaker
  * knows which hardware addresses belong to nodes. */
-static struct witnessed best_of(const struct answer_sources *from, const char *service,
-                                struct ip ip)
+static struct witnessed best_of(const struct plan *e, const struct answer_sources *from,
+                                const char *service, struct ip ip)
 {
-    struct witnessed reported = node_reports_find(from->reports, service, ip);
+    struct witnessed reported = node_reports_find(&e->reports, service, ip);
     enum cause known = reported.finding.cause;
 
     for (size_t i = 0; i < from->probed_count && known != CAUSE_STRANGER && known != CAUSE_HELD;
@@ -81,8 +84,23 @@ static struct witnessed best_of(const struct answer_sources *from, const char *s
     return reported;
 }
 
+struct finding plan_two_owners(struct ip ip, struct arena *a)
+{
+    return (struct finding){
+        .ip = ip,
+        .cause = CAUSE_GOSSIP,
+        .text = arena_printf(
+            a,
+            "several nodes announce %s; see whether the port of gossip (7946 by default, TCP and UDP) is open between them",
+            ip_format(ip).s)};
+}
+
 static void add_source(struct text *t, const struct witnessed *w, int64_t now_s)
 {
+    if (w->node == NULL) {
+        text_add(t, "as the speakers report");
+        return;
+    }
     if (w->finding.cause == CAUSE_HELD) {
         text_printf(t, "seen by %s", w->node);
         return;
@@ -109,19 +127,28 @@ static void add_step(struct plan_steps *h, const struct witnessed *w, int64_t no
         text_add(&t, f->text);
     else
         text_printf(&t, "%s answers%s", ip_format(f->ip).s,
-                    f->cause == CAUSE_RESOLVED ? "; there is no port to ask" : "");
+                    f->cause != CAUSE_RESOLVED ? ""
+                    : f->ip.family == IP_V4    ? " by ARP"
+                                               : " by Neighbor Discovery");
     text_add(&t, cause_outcome(f->cause) == OUTCOME_ANSWERS ? ", " : "; ");
     add_source(&t, w, now_s);
     plan_step_add(h, "answer", marks[cause_outcome(f->cause)], "%s", text_str(&t));
+    if (f->cause == CAUSE_RESOLVED)
+        plan_step_add(
+            h, "answer", MARK_UNKNOWN,
+            "no port of %s was asked: the Service has none for TCP, or loadBalancerSourceRanges",
+            ip_format(f->ip).s);
 }
 
 static const char *why_not_asked(const struct plan *e, size_t service, struct ip ip,
                                  const struct answer_sources *from, struct arena *a)
 {
-    const struct asker asker = plan_asker(e, from->reports, service, ip, a);
-    const struct speaker_report *report = node_reports_of(from->reports, asker.node);
+    const struct asker asker = plan_asker(e, service, ip, a);
+    const struct speaker_report *report = node_reports_of(&e->reports, asker.node);
     const char *node = asker.node, *state = "has no report";
 
+    if (!e->is_cluster)
+        return from->not_probed;
     if (node == NULL)
         return asker.why_not;
     if (report != NULL)
@@ -146,6 +173,9 @@ static void conclude(struct plan_steps *h, const struct witnessed *worst)
         h->verdict = arena_printf(
             h->arena, "%s is announced, but does not answer %s, which need not affect clients: %s",
             f->service, worst->node, f->text);
+    else if (f->cause == CAUSE_RESOLVED)
+        h->verdict = arena_printf(h->arena, "%s, and answers on the link; its ports were not asked",
+                                  h->verdict);
     else if (cause_outcome(f->cause) == OUTCOME_ANSWERS)
         h->verdict = arena_printf(h->arena, "%s, and answers", h->verdict);
     else if (h->announced)
@@ -167,6 +197,7 @@ void plan_explain_answers(struct plan_steps *h, const struct plan *e,
     struct witnessed worst = {0};
     const char *key;
 
+    h->was_asked = true;
     if (h->service < 0)
         return;
     key = plan_service_key(e, (size_t)h->service, h->arena);
@@ -174,10 +205,13 @@ void plan_explain_answers(struct plan_steps *h, const struct plan *e,
         const struct ipam_verdict *v = &e->allocations[i].verdict;
 
         for (size_t k = 0; k < v->addr_count; k++) {
-            struct witnessed w = best_of(from, key, v->addrs[k]);
+            struct witnessed w = best_of(e, from, key, v->addrs[k]);
 
             if (!h->announced && w.finding.cause != CAUSE_HELD)
                 continue;
+            if (w.finding.cause == CAUSE_NOT_PROBED && e->is_cluster &&
+                plan_asker(e, i, v->addrs[k], h->arena).has_two_owners)
+                w.finding = plan_two_owners(v->addrs[k], h->arena);
             if (w.finding.cause != CAUSE_NOT_PROBED)
                 add_step(h, &w, from->now_s);
             else

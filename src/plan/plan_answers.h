@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The last step of an explanation, in a cluster: whether the addresses answer. */
+/* The last step of an explanation, in a cluster or beside `run`: whether the addresses answer. */
 #pragma once
 
 #include "plan/plan_explain.h"
 #include "plan/plan_reports.h"
 
 struct answer_sources {
-    const struct node_reports *reports;
     const struct witnessed *probed; /* just now, by the command */
     size_t probed_count;
     const char *not_probed; /* why an address is not among them; NULL: it was not tried */
@@ -25,7 +24,7 @@ struct asker {
 };
 
 /* Speakers know of failures before the objects do, so their reports come before the plan. */
-struct asker plan_asker(const struct plan *e, const struct node_reports *reports, size_t service,
-                        struct ip ip, struct arena *a);
+struct asker plan_asker(const struct plan *e, size_t service, struct ip ip, struct arena *a);
+struct finding plan_two_owners(struct ip ip, struct arena *a); /* for has_two_owners */
 /* "namespace/name", also for a part. */
 const char *plan_service_key(const struct plan *e, size_t service, struct arena *a);

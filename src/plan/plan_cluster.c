@@ -75,10 +75,10 @@ static void check_speakers(struct cluster_status *s)
                  "have speakers that are not ready");
 }
 
-static void check_links(struct cluster_status *s)
+static void check_links(struct cluster_status *s, const struct plan *e)
 {
-    for (size_t i = 0; i < s->reports.whole_count; i++) {
-        const struct string_list *links = &s->reports.items[i].report.no_carrier;
+    for (size_t i = 0; i < e->reports.whole_count; i++) {
+        const struct string_list *links = &e->reports.items[i].report.no_carrier;
         CLEANUP(text_done) struct text names = {0};
 
         text_add_names(&names, links->items, links->count);
@@ -86,7 +86,30 @@ static void check_links(struct cluster_status *s)
             problem_add(s,
                         "%s has no carrier towards %s, and announces nothing there: see its cable, "
                         "switch port or bond",
-                        s->reports.items[i].node, text_str(&names));
+                        e->reports.items[i].node, text_str(&names));
+    }
+}
+
+static void check_sessions(struct cluster_status *s, const struct plan *e)
+{
+    for (size_t i = 0; e->cfg != NULL && i < e->cfg->peer_count; i++) {
+        struct names nodes = names_new(s->arena, e->reports.count);
+        const struct session_down *first = NULL;
+        CLEANUP(text_done) struct text t = {0};
+
+        for (size_t k = 0; k < e->reports.whole_count; k++) {
+            const char *node = e->reports.items[k].node;
+            const struct session_down *down =
+                node_reports_session_down(&e->reports, node, e->cfg->peers[i].name);
+
+            if (down != NULL)
+                nodes.list.items[nodes.list.count++] = node;
+            first = first != NULL ? first : down;
+        }
+        if (first == NULL)
+            continue;
+        session_down_add_text(&t, first, nodes.list);
+        problem_add(s, "%s", text_str(&t));
     }
 }
 
@@ -183,6 +206,7 @@ static struct map reporters(struct cluster_status *s, const struct plan *e, enum
             arena_printf(s->arena, "%s/%s", status->service_namespace, status->service);
 
         if (*status->node != '\0' && map_find_str(&m, key) == NULL &&
+            !node_reports_is_lost(&e->reports, status->node) &&
             reported_now(e->store, all.items[i], status->node))
             (void)map_put_str(&m, key, arena_strdup(s->arena, status->node));
     }
@@ -224,7 +248,7 @@ static bool add_verdict(struct cluster_status *s, const struct plan *e, size_t s
     if (e->cfg == NULL || s->problem_count >= EXPLAINED_MAX)
         return false;
     plan_explain(&h, e, e->allocations[service].service);
-    plan_explain_answers(&h, e, &(struct answer_sources){.reports = &s->reports});
+    plan_explain_answers(&h, e, &(struct answer_sources){0});
     if (plan_steps_fail(&h))
         problem_add(s, "%s", h.verdict);
     return plan_steps_fail(&h);
@@ -278,7 +302,7 @@ static void check_finding(struct cluster_status *s, const struct plan *e, const 
     const char *what = arena_printf(s->arena, "%s %s", f->service, ip_format(f->ip).s);
 
     if ((!fails && f->cause != CAUSE_NEVER_ANSWERED) || !has_address(e, f) ||
-        node_reports_find(&s->reports, f->service, f->ip).node != node)
+        node_reports_find(&e->reports, f->service, f->ip).node != node)
         return;
     if (fails)
         problem_add(s, "%s does not answer %s%s: %s", what, node,
@@ -291,8 +315,8 @@ static void check_finding(struct cluster_status *s, const struct plan *e, const 
 
 static void check_findings(struct cluster_status *s, const struct plan *e)
 {
-    for (size_t i = 0; i < s->reports.count; i++) {
-        const struct node_report *r = &s->reports.items[i];
+    for (size_t i = 0; i < e->reports.count; i++) {
+        const struct node_report *r = &e->reports.items[i];
 
         for (size_t k = 0; k < r->report.finding_count; k++)
             check_finding(s, e, r->node, &r->report.findings[k]);
@@ -332,7 +356,8 @@ static void find_problems(struct cluster_status *s, const struct plan *e)
         check_speakers(s);
     if (e->is_listed[OBJ_CONFIGURATION_STATE])
         check_reports(s);
-    check_links(s);
+    check_links(s, e);
+    check_sessions(s, e);
     check_rights(s, e);
     check_configuration(s, e);
     check_services(s, e);
@@ -410,8 +435,7 @@ static void add_state(struct node_status *s, const struct configuration_state *s
     }
 }
 
-/* A new speaker takes over the object of its predecessor, if that has not been collected yet. */
-static void add_states(struct drafts *d, const struct plan *e, const struct node_reports *reports)
+static void add_states(struct drafts *d, const struct plan *e)
 {
     struct object_list states = store_list(e->store, OBJ_CONFIGURATION_STATE);
 
@@ -420,7 +444,7 @@ static void add_states(struct drafts *d, const struct plan *e, const struct node
         const char *node = label_find(&o->meta.labels, "metallb.io/node-name");
 
         if (node != NULL && str_eq(o->meta.namespace, e->namespace) &&
-            (node_reports_of(reports, node) != NULL || reported_now(e->store, o, node)))
+            reported_now(e->store, o, node))
             add_state(draft_of(d, node)->status, &o->configuration_state);
     }
 }
@@ -523,15 +547,14 @@ void cluster_status_fill(struct cluster_status *ret, const struct plan *e)
 
     for (size_t i = 0; i < nodes.count; i++)
         (void)draft_of(&d, nodes.items[i]->meta.name); /* list nodes without a speaker, too */
-    s.reports = node_reports_read(e->store, s.arena);
     add_pods(&d, e);
-    add_states(&d, e, &s.reports);
+    add_states(&d, e);
     add_l2(&d, e);
     add_bgp(&d, e);
     take_drafts(&s, &d);
     s.has_bgp = store_list(e->store, OBJ_BGP_PEER).count > 0 ||
                 store_list(e->store, OBJ_SERVICE_BGP_STATUS).count > 0;
-    s.overview = overview_of(e, &s.reports, s.arena);
+    s.overview = overview_of(e, &e->reports, s.arena);
     find_problems(&s, e);
     *ret = s;
 }

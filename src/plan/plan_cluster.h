@@ -26,7 +26,6 @@ struct cluster_status {
     struct node_status *nodes; /* by name */
     size_t node_count;
     bool has_bgp; /* there is a BGPPeer, or a node announces by BGP */
-    struct node_reports reports;
     struct overview overview;
     const char **problems; /* one sentence each; the array is owned */
     size_t problem_count, problem_cap;

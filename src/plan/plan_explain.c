@@ -137,6 +137,8 @@ static void explain_bgp_nodes(struct plan_steps *h, const struct view *v)
             /* The same for all nodes, and reported for the endpoints. */
             if (v->bgp->nodes[i].reason == BGP_NO_ENDPOINTS)
                 h->items[h->count - 1].shown = STEP_IMPLIED;
+            else if (v->bgp->nodes[i].reason == BGP_NO_LOCAL_ENDPOINTS && v->is_announced)
+                h->items[h->count - 1].shown = STEP_DETAIL;
             continue;
         }
         for (size_t k = 0; k < v->route_count; k++)
@@ -223,7 +225,7 @@ static void explain_routes(struct plan_steps *h, const struct view *v)
     }
     if (v->route_count > 1)
         plan_steps_summarize(h, "route",
-                             arena_printf(h->arena, "%zu routes are sent", v->route_count));
+                             arena_printf(h->arena, "%zu routes are to be sent", v->route_count));
 }
 
 /* Explains which nodes announce by BGP, and what each of their peers is sent or why not. */
@@ -244,6 +246,25 @@ static void add_unread(struct plan_steps *h, const struct plan *e)
 
         if (str_empty(f->kind))
             plan_step_add(h, "cluster", MARK_ATTENTION, "%s", f->message);
+    }
+}
+
+/* Without these kinds, a healthy Service looks broken. */
+static void doubt_verdict(struct plan_steps *h, const struct plan *e, const struct meta *service)
+{
+    static const enum object_kind needed[] = {
+        OBJ_IP_ADDRESS_POOL, OBJ_L2_ADVERTISEMENT, OBJ_BGP_ADVERTISEMENT, OBJ_BGP_PEER,
+        OBJ_BFD_PROFILE,     OBJ_COMMUNITY,        OBJ_ENDPOINT_SLICE,    OBJ_NODE,
+        OBJ_NAMESPACE};
+
+    for (size_t i = 0; !h->announced && h->service >= 0 && i < ARRAY_SIZE(needed); i++) {
+        if (!e->is_refused[needed[i]])
+            continue;
+        h->verdict = arena_printf(
+            h->arena,
+            "whether %s/%s is announced cannot be told: this account may not list %s objects, as the ClusterRole steellb-viewer may",
+            service->namespace, service->name, object_kind_name(needed[i]));
+        return;
     }
 }
 
@@ -711,6 +732,7 @@ void plan_explain(struct plan_steps *ret, const struct plan *e, const struct obj
         add_unread(&h, e);
     if (v.plan != NULL)
         plan_explain_now(&h, &v);
+    doubt_verdict(&h, e, &service->meta);
     (void)plan_steps_fold(&h, "service");
     (void)plan_steps_fold(&h, "advertisement");
     (void)plan_steps_fold(&h, "election");

@@ -10,6 +10,7 @@ struct comparison {
     bool is_known;  /* the reports were read */
     bool is_as_expected;
     struct string_list expected, reported;
+    struct string_list lost; /* these report it, too, but may be down */
 };
 
 static bool have_all(const struct string_list *of, const struct string_list *in)
@@ -27,10 +28,19 @@ static struct comparison compare(const struct plan *e, enum object_kind kind, co
                                  struct arena *a)
 {
     struct comparison c = {.by = by, .is_known = e->is_listed[kind], .expected = expected};
+    struct string_list all;
 
     if (!c.is_known)
         return c;
-    c.reported = reported_nodes(e->store, kind, service, a);
+    all = reported_nodes(e->store, kind, service, a);
+    c.reported.items = arena_calloc(a, all.count, sizeof(*all.items));
+    c.lost.items = arena_calloc(a, all.count, sizeof(*all.items));
+    for (size_t i = 0; i < all.count; i++) {
+        struct string_list *to =
+            node_reports_is_lost(&e->reports, all.items[i]) ? &c.lost : &c.reported;
+
+        to->items[to->count++] = all.items[i];
+    }
     if (e->cfg == NULL)
         c.expected = c.reported;
     c.is_as_expected = have_all(&c.expected, &c.reported) && have_all(&c.reported, &c.expected);
@@ -48,6 +58,10 @@ static void add_report_steps(struct plan_steps *h, const struct comparison *c)
             plan_step_add(h, "now", MARK_ATTENTION,
                           "%s reports that it announces %s, but should not", node, c->by);
     }
+    for (size_t i = 0; i < c->lost.count; i++)
+        plan_step_add(h, "now", MARK_ATTENTION,
+                      "%s has reported that it announces %s, but the other speakers have lost it",
+                      c->lost.items[i], c->by);
     for (size_t i = 0; c->is_known && i < c->expected.count; i++) {
         if (!string_list_has(&c->reported, c->expected.items[i]))
             plan_step_add(h, "now", MARK_ATTENTION, "%s should announce %s, but does not report it",
@@ -118,6 +132,61 @@ static struct string_list routers_of(const struct view *v, struct arena *a)
     return list;
 }
 
+/* Lists the nodes that have a route for the peer and no session, and returns the first session. */
+static const struct session_down *down_with(struct string_list *ret, const struct view *v,
+                                            const struct peer *peer)
+{
+    const struct session_down *first = NULL;
+
+    for (const struct bgp_route *r = v->routes; r < v->routes + v->route_count; r++) {
+        const struct session_down *down =
+            r->peer == peer
+                ? node_reports_session_down(&v->plan->reports, v->nodes[r->node], peer->name)
+                : NULL;
+
+        if (down != NULL && !string_list_has(ret, v->nodes[r->node]))
+            ret->items[ret->count++] = v->nodes[r->node];
+        first = first != NULL ? first : down;
+    }
+    return first;
+}
+
+static bool is_any_sent(const struct view *v)
+{
+    for (const struct bgp_route *r = v->routes; r < v->routes + v->route_count; r++) {
+        if (node_reports_session_down(&v->plan->reports, v->nodes[r->node], r->peer->name) == NULL)
+            return true;
+    }
+    return false;
+}
+
+/* A ServiceBGPStatus lists the peers that should get the route, whether or not they have a session.
+ */
+static void explain_sessions(struct plan_steps *h, const struct view *v, const struct meta *service)
+{
+    bool is_sent = is_any_sent(v), is_dead = !is_sent && v->owner == NULL;
+    const char *cause = NULL;
+
+    for (size_t i = 0; v->route_count > 0 && i < v->plan->cfg->peer_count; i++) {
+        struct string_list nodes = {.items =
+                                        arena_calloc(h->arena, v->route_count, sizeof(char *))};
+        const struct session_down *down = down_with(&nodes, v, &v->plan->cfg->peers[i]);
+        CLEANUP(text_done) struct text t = {0};
+
+        if (down == NULL)
+            continue;
+        session_down_add_text(&t, down, nodes);
+        plan_step_add(h, "session", is_dead ? MARK_BROKEN : MARK_ATTENTION, "%s", text_str(&t));
+        cause = cause != NULL ? cause : h->items[h->count - 1].text;
+    }
+    if (cause == NULL || is_sent || !h->announced)
+        return;
+    h->announced = !is_dead;
+    h->verdict = is_dead ? arena_printf(h->arena, "%s/%s is not announced: %s", service->namespace,
+                                        service->name, cause)
+                         : arena_printf(h->arena, "%s (no BGP session is established)", h->verdict);
+}
+
 /* The controller has not yet assigned the planned address. */
 static void explain_unassigned(struct plan_steps *h, const struct object *service)
 {
@@ -153,4 +222,5 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
                                           bgp.reported.count));
     if (l2.is_known && bgp.is_known && !(l2.is_as_expected && bgp.is_as_expected))
         correct_verdict(h, m, &l2, &bgp);
+    explain_sessions(h, v, m);
 }

@@ -9,6 +9,18 @@
 
 /* --- the objects of MetalLB --- */
 
+/* A new speaker takes over the ConfigurationState of its predecessor, if that is still there. */
+static bool was_taken_over(const struct object *report, const struct object *pod)
+{
+    const struct configuration_state *s = &report->configuration_state;
+
+    for (size_t i = 0; report->kind == OBJ_CONFIGURATION_STATE && i < s->owner_count; i++) {
+        if (str_eq(s->owners[i].uid, pod->meta.uid))
+            return true;
+    }
+    return false;
+}
+
 bool reported_now(struct store *s, const struct object *report, const char *node)
 {
     struct object_list pods = store_list(s, OBJ_POD);
@@ -20,7 +32,8 @@ bool reported_now(struct store *s, const struct object *report, const char *node
         if (!decide_pod_runs(o, report->meta.namespace, "speaker") || decide_pod_has_ended(&o->pod))
             continue;
         has_speakers = true;
-        if (str_eq(o->pod.node, node) && o->meta.created_ns <= report->meta.created_ns)
+        if (str_eq(o->pod.node, node) &&
+            (o->meta.created_ns <= report->meta.created_ns || was_taken_over(report, o)))
             return true;
     }
     return !has_speakers;
@@ -72,6 +85,33 @@ static bool runs(struct store *s, const char *node, const char *uid)
     return pods.count == 0;
 }
 
+static const char *address_of(struct store *s, const char *node)
+{
+    struct object_list pods = store_list(s, OBJ_POD);
+
+    for (size_t i = 0; i < pods.count; i++) {
+        const struct object *o = pods.items[i];
+
+        if (str_eq(o->pod.node, node) && decide_pod_runs(o, o->meta.namespace, "speaker") &&
+            !decide_pod_has_ended(&o->pod))
+            return o->pod.ip;
+    }
+    return "";
+}
+
+/* A speaker that reports a loss itself is running, on one side of a split. */
+static void mark_lost(struct node_reports *all, struct store *s)
+{
+    for (struct node_report *r = all->items; r < all->items + all->whole_count; r++) {
+        const char *address = address_of(s, r->node);
+        size_t votes = 0;
+
+        for (size_t i = 0; i < all->whole_count; i++)
+            votes += string_list_has(&all->items[i].report.unreached, address);
+        r->is_lost = 2 * votes > all->whole_count - 1 && r->report.unreached.count == 0;
+    }
+}
+
 static void add_earlier(struct node_reports *all, struct store *s, const struct meta *state,
                         struct arena *a)
 {
@@ -79,7 +119,8 @@ static void add_earlier(struct node_reports *all, struct store *s, const struct 
     const char *silent = label_find(&state->annotations, DECIDE_SILENT_ANNOTATION);
 
     if (node != NULL && node_reports_of(all, node) == NULL && silent != NULL && runs(s, node, ""))
-        all->items[all->count++] = (struct node_report){node, speaker_report_of_silent(silent, a)};
+        all->items[all->count++] =
+            (struct node_report){.node = node, .report = speaker_report_of_silent(silent, a)};
 }
 
 static bool decode_report(struct speaker_report *ret, const struct object *state, struct arena *a)
@@ -115,6 +156,39 @@ const struct speaker_report *node_reports_of(const struct node_reports *r, const
             return &r->items[i].report;
     }
     return NULL;
+}
+
+bool node_reports_is_lost(const struct node_reports *r, const char *node)
+{
+    for (size_t i = 0; i < r->whole_count; i++) {
+        if (r->items[i].is_lost && str_eq(r->items[i].node, node))
+            return true;
+    }
+    return false;
+}
+
+const struct session_down *node_reports_session_down(const struct node_reports *r, const char *node,
+                                                     const char *peer)
+{
+    const struct speaker_report *report = node_reports_of(r, node);
+
+    for (size_t i = 0; report != NULL && i < report->session_down_count; i++) {
+        if (str_eq(report->sessions_down[i].peer, peer))
+            return &report->sessions_down[i];
+    }
+    return NULL;
+}
+
+void session_down_add_text(struct text *t, const struct session_down *s, struct string_list nodes)
+{
+    text_printf(t, "the BGP session with peer %s is not established on ", s->peer);
+    text_add_names(t, nodes.items, nodes.count);
+    if (*s->why != '\0') {
+        text_add(t, " (");
+        text_add_one_line(t, s->why);
+        text_add(t, ")");
+    }
+    text_add(t, "; see that BGPPeer and the router");
 }
 
 const char *reported_node_with(struct store *s, const char *mac)
@@ -170,6 +244,7 @@ struct node_reports node_reports_read(struct store *s, struct arena *a)
                      runs(s, r->node, r->report.pod_uid);
     }
     all.whole_count = all.count;
+    mark_lost(&all, s);
     for (size_t i = 0; i < states.count; i++)
         add_earlier(&all, s, &states.items[i]->meta, a);
     return all;
@@ -188,7 +263,7 @@ struct witnessed node_reports_find(const struct node_reports *r, const char *ser
     struct witnessed found = {.finding = {.service = service, .ip = ip, .text = ""}};
 
     for (const struct node_report *n = r->items; n < r->items + r->count; n++) {
-        for (size_t i = 0; i < n->report.finding_count; i++) {
+        for (size_t i = 0; i < n->report.finding_count && !n->is_lost; i++) {
             const struct finding *f = &n->report.findings[i];
 
             if (ip_eq(f->ip, ip) && str_eq(f->service, service) &&

@@ -26,6 +26,7 @@ bool reported_has_state(const char *image);
 struct node_report {
     const char *node;
     struct speaker_report report;
+    bool is_lost; /* most other speakers do not reach it by gossip, so the report may be old */
 };
 
 struct node_reports {
@@ -39,6 +40,14 @@ struct node_reports node_reports_read(struct store *s, struct arena *a);
 
 /* NULL if the node has no whole report. */
 const struct speaker_report *node_reports_of(const struct node_reports *r, const char *node);
+
+bool node_reports_is_lost(const struct node_reports *r, const char *node);
+
+/* NULL if the session is established, or the node does not report its sessions. */
+const struct session_down *node_reports_session_down(const struct node_reports *r, const char *node,
+                                                     const char *peer);
+/* The sentence, with the remedy, for a session that is down on these nodes. */
+void session_down_add_text(struct text *t, const struct session_down *s, struct string_list nodes);
 
 /* Sets the links that are down. Borrows from `r`. */
 void reported_add_links(struct decide_node *n, const struct speaker_report *r, struct arena *a);

@@ -114,14 +114,19 @@ bool diagnosis_is_optional(const uint16_t *ports, size_t count, uint16_t port)
 }
 
 /* The node's gateway need not lead to the network of the clients. kube-router, which k3s has,
- * enforces network policies by ICMP errors. */
+ * enforces network policies by ICMP errors. A router may refuse to send packets back to the nodes'
+ * network. */
 static enum cause rejection_cause(const struct observation *o)
 {
     if (o->has_answered)
         return CAUSE_REJECTED;
     if (!is_on_link(o) && !o->is_routed)
         return CAUSE_ONLY_ROUTER;
-    return o->keeps_source ? CAUSE_NEVER_ANSWERED : CAUSE_REJECTED;
+    if (o->probe->rejection == REJECTION_NO_ROUTE)
+        return CAUSE_REJECTED;
+    return o->keeps_source || (o->is_routed && o->probe->rejection == REJECTION_PROHIBITED)
+               ? CAUSE_NEVER_ANSWERED
+               : CAUSE_REJECTED;
 }
 
 enum cause diagnose(const struct observation *o)
@@ -206,8 +211,23 @@ static void add_silent_port(struct text *t, const struct observation *o)
                 : ", and never has. A policy or tunnel that concerns only nodes looks the same: "
                   "try it from a client, and if that fails");
     text_add(t, o->has_answered ? ": " : ", ");
-    text_printf(t, "see kube-proxy, the network plugin and firewalls on %s",
+    text_printf(t, "see %skube-proxy, the network plugin and firewalls on %s",
+                is_on_link(o) ? "" : "whether the router has the route, and ",
                 is_on_link(o) ? "that node" : "the nodes");
+}
+
+static void add_rejected(struct text *t, const struct observation *o)
+{
+    const struct probe_question *q = &o->probe->question;
+
+    text_printf(t, "%s port %u is rejected by an ICMP error: ", ip_format(q->ip).s, q->port);
+    if (!is_on_link(o) && o->probe->rejection == REJECTION_NO_ROUTE)
+        text_printf(t, "the router %s has no route to it%s", ip_format(q->via).s,
+                    o->is_routed ? "; see its import policy" : "");
+    else if (o->probe->rejection == REJECTION_PROHIBITED)
+        text_printf(t, "a firewall %srejects it", is_on_link(o) ? "" : "of the router or a node ");
+    else
+        text_add(t, "kube-proxy has no endpoint for it, or a firewall rejects it");
 }
 
 /* The announcer may answer, too: then a client reaches the one whose answer came last. */
@@ -269,10 +289,7 @@ static void add_cause(struct text *t, const struct observation *o, enum cause ca
                     q->port);
         break;
     case CAUSE_REJECTED:
-        text_printf(t,
-                    "%s port %u is rejected by an ICMP error: kube-proxy has no endpoint for "
-                    "it, or a firewall rejects it",
-                    ip.s, q->port);
+        add_rejected(t, o);
         break;
     case CAUSE_SECOND_NODE:
     case CAUSE_GOSSIP:

@@ -38,6 +38,15 @@ const char *probe_result_name(enum probe_result result)
     return names[result];
 }
 
+const char *probe_rejection_name(enum probe_rejection rejection)
+{
+    static const char *const names[REJECTIONS] = {[REJECTION_OTHER] = "other",
+                                                  [REJECTION_NO_ROUTE] = "no-route",
+                                                  [REJECTION_PROHIBITED] = "prohibited"};
+
+    return names[rejection];
+}
+
 void probe_fsm_start(struct probe_fsm *f, const struct probe_question *q, struct mono now)
 {
     f->question = *q;
@@ -148,7 +157,9 @@ enum probe_act probe_fsm_hear(struct probe_fsm *f, const struct probe_heard *h, 
         h->to_port != f->question.port || h->from_port != f->from_port ||
         h->sequence != f->sequence)
         return PROBE_SEND_NOTHING;
-    if (f->step == PROBE_KNOCKING)
+    if (f->step == PROBE_KNOCKING) {
+        f->rejection = h->rejection;
         decide(f, result_of(h->kind), now);
+    }
     return h->kind == PROBE_HEARD_ACCEPT ? PROBE_SEND_RST : PROBE_SEND_NOTHING;
 }

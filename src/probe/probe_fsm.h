@@ -40,6 +40,8 @@ enum { PROBE_RESULTS = PROBE_RETURNED + 1 };
 
 const char *probe_result_name(enum probe_result result); /* "no-station" */
 
+const char *probe_rejection_name(enum probe_rejection rejection); /* "no-route" */
+
 enum { PROBE_STATIONS_MAX = 4 }; /* that claim one address; others are not remembered */
 
 struct probe_fsm {
@@ -59,6 +61,7 @@ struct probe_fsm {
     uint8_t stations[PROBE_STATIONS_MAX][ETH_ALEN]; /* in the order of their answers */
     unsigned station_count;
     enum probe_result result;
+    enum probe_rejection rejection; /* PROBE_REJECTED */
     int64_t took_ns; /* from the last SYN, or request, to its answer; valid with an answer */
 };
 

@@ -263,12 +263,30 @@ static int read_advertisement(struct rd r, const struct packet *p, struct probe_
     return p->hop_limit == NDP_HOP_LIMIT ? 0 : -ENOMSG; /* else it passed a router */
 }
 
+static enum probe_rejection rejection_of(enum ip_family family, uint8_t code)
+{
+    enum {
+        NO_ROUTE = 0,
+        NET_PROHIBITED4 = 9,
+        HOST_PROHIBITED4 = 10,
+        FILTERED4 = 13,
+        FILTERED6 = 1
+    };
+
+    if (code == NO_ROUTE)
+        return REJECTION_NO_ROUTE;
+    if (family == IP_V6 ? code == FILTERED6
+                        : code == NET_PROHIBITED4 || code == HOST_PROHIBITED4 || code == FILTERED4)
+        return REJECTION_PROHIBITED;
+    return REJECTION_OTHER;
+}
+
 static int read_icmp(struct packet *p, uint16_t mark, struct probe_heard *h)
 {
     enum ip_family family = p->from.family;
-    uint8_t type = rd_u8(&p->body);
+    uint8_t type = rd_u8(&p->body), code = rd_u8(&p->body);
 
-    rd_skip(&p->body, 3); /* code, checksum */
+    rd_skip(&p->body, 2); /* checksum */
     if (p->body.bad)
         return -EBADMSG;
     if (family == IP_V6 && type == NDP_ADVERT)
@@ -276,6 +294,7 @@ static int read_icmp(struct packet *p, uint16_t mark, struct probe_heard *h)
     if (type != (family == IP_V4 ? ICMP4_UNREACHABLE : ICMP6_UNREACHABLE))
         return -ENOMSG;
     rd_skip(&p->body, 4);
+    h->rejection = rejection_of(family, code);
     return read_quoted(p->body, family, mark, h);
 }
 

@@ -51,6 +51,10 @@ enum probe_heard_kind {
     PROBE_HEARD_OWN_PROBE /* a SYN of ours came back: the router sends the address here */
 };
 
+/* What the code of an ICMP error says (RFC 792, RFC 1812 section 5.2.7.1, RFC 4443 section 3.1). */
+enum probe_rejection { REJECTION_OTHER, REJECTION_NO_ROUTE, REJECTION_PROHIBITED };
+enum { REJECTIONS = REJECTION_PROHIBITED + 1 };
+
 struct probe_heard {
     enum probe_heard_kind kind;
     uint8_t mac[ETH_ALEN]; /* of the sender */
@@ -58,6 +62,7 @@ struct probe_heard {
     /* Ports and sequence number of our SYN; 0 for PROBE_HEARD_STATION. */
     uint16_t from_port, to_port;
     uint32_t sequence;
+    enum probe_rejection rejection; /* PROBE_HEARD_REJECT */
 };
 
 /*

@@ -43,11 +43,13 @@ static bool is_first_alive(const struct speaker *sp)
 static void tell(struct speaker *sp, enum object_kind kind, const char *name, const char *text)
 {
     const struct object *o = store_find(sp->cluster.store, kind, sp->cluster.namespace, name);
+    bool is_note = str_eq(text, DECIDE_OUTSIDE_TEXT); /* a router may lead there */
 
-    log_warn("the configuration does not fit the nodes", F_S("kind", object_kind_name(kind)),
-             F_S("name", name), F_S("reason", text));
+    LOG_AT(is_note ? LOG_INFO : LOG_WARN, "the configuration does not fit the nodes",
+           F_S("kind", object_kind_name(kind)), F_S("name", name), F_S("reason", text));
     if (o != NULL && is_first_alive(sp))
-        kube_event(sp->cluster.events, o, KUBE_EVENT_WARNING, "doesNotFitNodes", "%s", text);
+        kube_event(sp->cluster.events, o, is_note ? KUBE_EVENT_NORMAL : KUBE_EVENT_WARNING,
+                   "doesNotFitNodes", "%s", text);
 }
 
 static void on_advice(void *arg, enum object_kind kind, const char *name, const char *text)
@@ -135,6 +137,7 @@ void peer_event(void *arg, enum bgp_event event, const char *peer, const char *t
     const char *reason = reason_of(event);
     const struct object *o;
 
+    findings_changed(arg, event == BGP_PEER_UP || event == BGP_PEER_DOWN);
     if (reason == NULL || !sp->cluster_open)
         return;
     o = store_find(sp->cluster.store, OBJ_BGP_PEER, sp->cluster.namespace, peer);

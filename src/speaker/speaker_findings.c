@@ -26,6 +26,8 @@ struct collected {
     struct finding *findings; /* owned */
     size_t count, cap;
     struct string_list unreached;
+    struct session_down *sessions; /* owned */
+    size_t session_count, session_cap;
 };
 
 static void add_finding(void *arg, const struct finding *f)
@@ -56,6 +58,20 @@ static void add_unreached(void *arg, struct gossip_addr addr, bool has_left)
 
     if (!has_left)
         c->unreached.items[c->unreached.count++] = arena_strdup(c->arena, ip_format(addr.ip).s);
+}
+
+static void add_session(void *arg, const struct peering_peer_view *v)
+{
+    struct collected *c = arg;
+
+    if (v->bgp.state == BGP_STATE_ESTABLISHED)
+        return;
+    c->sessions =
+        array_grow(c->sessions, &c->session_cap, c->session_count + 1, sizeof(*c->sessions));
+    c->sessions[c->session_count++] = (struct session_down){
+        .peer = arena_strdup(c->arena, v->bgp.name),
+        .why = arena_strdup(c->arena, v->hint != NULL ? v->hint : v->bgp.last_error),
+    };
 }
 
 /* The worst first, since the last ones may not fit. */
@@ -122,6 +138,9 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
         qsort(c->findings, c->count, sizeof(*c->findings), by_severity);
     r->findings = c->findings;
     r->finding_count = c->count;
+    peering_each_peer(announcer_peering(sp->announcer), add_session, c);
+    r->sessions_down = c->sessions;
+    r->session_down_count = c->session_count;
     r->proxies = announcer_proxies(sp->announcer, c->arena);
     if (m == NULL)
         return;
@@ -160,6 +179,7 @@ static void publish(evutil_socket_t fd, short what, void *arg)
     config_state_publish(sp->config_state, text);
     sp->findings.published = mono_now();
     free(c.findings);
+    free(c.sessions);
 }
 
 void findings_changed(struct speaker *sp, bool is_urgent)

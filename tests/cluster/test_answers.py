@@ -115,3 +115,32 @@ def test_no_rules(cluster):
 
 def status(net, plane):
     return net.run("plane", binary(), "status", "--cluster", "--kubeconfig", plane.kubeconfig("admin"), check=False)
+
+
+def explain(net, plane, name):
+    return net.run("plane", binary(), "explain", name, "--kubeconfig", plane.kubeconfig("admin"), check=False).partition("\n")[0]
+
+
+def test_sessions_that_are_down(cluster):
+    """The speakers report the routes all the same. Uses the Service that the preceding tests created."""
+    net, plane, _ = cluster
+    down = "the BGP session with peer router is not established on elm, fir, oak ("
+    plane.admin.patch("BGPPeer", "router", {"spec": {"peerASN": ROUTER_AS + 7}}, NAMESPACE)
+    try:
+        until(lambda: explain(net, plane, "bgp").startswith("default/bgp is not announced: " + down), PATIENCE, "explain names the session")
+        assert down in status(net, plane)
+    finally:
+        plane.admin.patch("BGPPeer", "router", {"spec": {"peerASN": ROUTER_AS}}, NAMESPACE)
+    until(lambda: explain(net, plane, "bgp").endswith(", and answers"), PATIENCE, "it is back")
+
+
+def test_a_router_without_the_route(cluster):
+    net, plane, _ = cluster
+    address = ADDRESSES["bgp"][0]
+    net.run("router", "sysctl", "-qw", "net.ipv4.icmp_ratelimit=0")  # its redirects have used up the allowance
+    net.run("router", "nft", f"table ip t {{ chain c {{ type filter hook forward priority 0; ip daddr {address} "
+                             "reject with icmp net-unreachable;};}")
+    try:
+        until(lambda: f"the router {ROUTER} has no route to it; see its import policy" in explain(net, plane, "bgp"), PATIENCE, "the cause")
+    finally:
+        net.run("router", "nft", "delete", "table", "ip", "t")

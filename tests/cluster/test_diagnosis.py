@@ -5,8 +5,10 @@ import contextlib
 import dataclasses
 import ipaddress
 import json
+import os
 import shlex
 import shutil
+import signal
 import socket
 import subprocess
 import time
@@ -51,14 +53,15 @@ class SetUp:
     conditions: dict = dataclasses.field(default_factory=dict)
 
 
+ON_THE_LINK = "and answers on the link; its ports were not asked"
 ANSWERS, UNTOLD, NOT_ASKED = ", and answers", "which need not affect clients", "whether it answers was not asked"
 HEALTHY = {
     "plain": SetUp(ANSWERS),
     "two-ports": SetUp(ANSWERS, spec=TWO_PORTS),
-    "udp": SetUp(ANSWERS, spec=UDP),
+    "udp": SetUp(ON_THE_LINK, spec=UDP),
     "local": SetUp(ANSWERS, spec=LOCAL),
     "publish-not-ready": SetUp(ANSWERS, spec={"publishNotReadyAddresses": True}, conditions={"ready": True, "serving": False}),
-    "source-ranges": SetUp(ANSWERS, DROP, spec={"loadBalancerSourceRanges": ["203.0.113.0/24"]}),
+    "source-ranges": SetUp(ON_THE_LINK, DROP, spec={"loadBalancerSourceRanges": ["203.0.113.0/24"]}),
     "policy-for-clients": SetUp(UNTOLD, DROP),
     "policy-on-one-port": SetUp(UNTOLD, "filter {ip} daddr {address} tcp dport 81 drop", spec=TWO_PORTS),
     "policy-that-rejects": SetUp(UNTOLD, "filter {ip} daddr {address} tcp dport 80 reject", spec=LOCAL),
@@ -96,8 +99,8 @@ def address_of(name):
 
 
 class Lab:
-    def __init__(self, net, plane, folder):
-        self.net, self.plane = net, plane
+    def __init__(self, net, plane, speakers, folder):
+        self.net, self.plane, self.speakers = net, plane, speakers
         self.paths = {"admin": folder / "admin", "viewer": folder / "viewer"}
         for path in self.paths.values():
             path.mkdir()
@@ -197,7 +200,7 @@ def lab(tmp_path_factory):
         plane = stack.enter_context(ControlPlane(net=net, ns="plane", address=PLANE))
         speakers = stack.enter_context(Speakers(net, plane, NODES))
         plane.install()
-        made = Lab(net, plane, tmp_path_factory.mktemp("diagnosis"))
+        made = Lab(net, plane, speakers, tmp_path_factory.mktemp("diagnosis"))
         made.configure()
         for name in NODES:
             listener = stack.enter_context(net.socket(name, "eth0", socket.AF_INET6, socket.SOCK_STREAM))
@@ -234,8 +237,8 @@ def test_healthy(lab, name):
     for who in ("viewer", "admin"):
         answer = lab.until_verdict(who, name, CASES[name][0].verdict)
         assert answer.returncode == 0, answer.stdout
-    assert [e["message"] for e in lab.plane.admin.list("Event", "default")
-            if e["type"] == "Warning" and e["involvedObject"]["name"] == name] == []
+    assert [e["message"] for e in lab.plane.admin.list("Event") if e["type"] == "Warning" and
+            (e["involvedObject"]["name"] == name or e["reason"] == "doesNotFitNodes")] == []
 
 
 def test_a_healthy_service_is_short(lab):
@@ -286,7 +289,7 @@ def test_a_router_with_proxy_arp(lab):
     try:
         until(lambda: any(lab.net.mac("router", "eth0") in r.get("proxyArp", ()) for r in lab.reports().values()), PATIENCE, "it is known")
         for who in ("viewer", "admin"):
-            assert lab.ask(who, "explain", "default/udp-v4").stdout.partition("\n")[0].endswith(ANSWERS)
+            assert lab.ask(who, "explain", "default/udp-v4").stdout.partition("\n")[0].endswith(ON_THE_LINK)
     finally:
         lab.net.run("lan", "ip", "link", "set", "router", "nomaster")
 
@@ -306,12 +309,28 @@ def test_after_a_failover(lab):
     lab.until_verdict("viewer", "plain-v4", f"by {owner} on Layer 2, and answers")
 
 
+def test_a_node_that_has_stopped(lab):
+    """Its Pod is still ready, and its reports are still there."""
+    made = lab.plane.admin.create(service("only-on-fir", **LOCAL))
+    lab.plane.admin.create(endpoints("only-on-fir", ["fir"]))
+    lab.plane.admin.set_status(made, {"loadBalancer": {"ingress": [{"ip": "198.18.1.251"}]}})
+    lab.until_verdict("viewer", "only-on-fir", ANSWERS)
+    os.kill(lab.speakers.programs["fir"].process.pid, signal.SIGSTOP)
+    try:
+        answer = lab.until_verdict("viewer", "only-on-fir", "no node announces it")
+        assert answer.returncode == 1 and "but the other speakers have lost it" in answer.stdout
+        assert answer.stdout.partition("\n")[0] in lab.ask("viewer", "status").stdout
+    finally:
+        os.kill(lab.speakers.programs["fir"].process.pid, signal.SIGCONT)
+    lab.until_verdict("viewer", "only-on-fir", ANSWERS)
+
+
 def test_a_closed_gossip_port(lab):
     lab.net.run("oak", "nft", "table inet closed { chain i { type filter hook input priority 0; "
                               "meta l4proto { tcp, udp } th dport 7946 drop; meta l4proto { tcp, udp } th sport 7946 drop; }; }")
     until(lambda: "gossip fails from" in lab.ask("viewer", "status").stdout, PATIENCE, "status names the gossip", step=1)
     name = next(n for n in ("plain-v4", "two-ports-v4", "udp-v4", "local-v4") if natural_owner(address_of(n), NODES) != "oak")
-    lab.until_verdict("viewer", name, "open port 7946")
+    lab.until_verdict("viewer", name, "7946")
     assert lab.ask("admin", "explain", f"default/{name}").returncode == 1
 
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`kubectl steellb` on a cluster with our controller and speakers: its output matches their behaviour, it works with read permissions, and
 it changes nothing."""
+import contextlib
 import json
 import re
 import shutil
@@ -11,6 +12,7 @@ import pytest
 import yaml
 
 from lab import netns
+from lab.client import ApiError
 from lab.cluster import NAMESPACE, ControlPlane
 from lab.folder import NODES, binary
 from lab.netns import ENV, until
@@ -65,6 +67,15 @@ class Lab:
 
     def start_speaker(self, name):
         self.speakers[name] = STEELLB.speaker(self.plane, self.net, name, MANAGEMENT[name], gossip=True, key_folder=self.folder / "key")
+
+    def replace_speaker(self, name):
+        """The garbage collector removes the statuses of the old Pod, but comes too late for its ConfigurationState."""
+        self.speakers[name].kill()
+        for status in self.admin.list("ServiceL2Status", NAMESPACE):
+            if name in status["metadata"]["labels"].values():
+                with contextlib.suppress(ApiError):  # by the successor
+                    self.admin.delete("ServiceL2Status", status["metadata"]["name"], NAMESPACE)
+        self.start_speaker(name)
 
     def serve(self, name, **spec):
         """A Service with endpoints everywhere, once it is announced. Returns its address."""
@@ -309,6 +320,11 @@ def test_status_of_this_machine_is_another(running):
     assert answer.returncode == 1 and "/nonexistent" in answer.stderr
 
 
+def test_status_of_another_namespace(running):
+    answer = running.ask("status", "-n", "default")
+    assert answer.status == 2 and "is installed in namespace default" in answer.err, answer
+
+
 def test_status_of_one_node(running, tmp_path):
     """There is no kubelet that could run a command in a Pod: a stand-in for kubectl tells what it was asked to do."""
     kubectl = tmp_path / "kubectl"
@@ -329,11 +345,10 @@ def test_status_of_one_node(running, tmp_path):
 
 
 def test_status_of_a_speaker_that_was_replaced(running):
-    """The new one takes over reports that are older than its Pod."""
+    """The new one takes over a report that is older than its Pod."""
     owner = natural_owner(running.address("web"), NODES)
     time.sleep(1.1)  # the API server counts whole seconds
-    running.speakers[owner].kill()
-    running.start_speaker(owner)
+    running.replace_speaker(owner)
     until(lambda: running.ask("status").status == 0, PATIENCE, "all is well")
     assert running.ask("explain", "web").status == 0
 
@@ -355,8 +370,7 @@ def test_status_of_a_speaker_that_is_gone(running):
         assert (found["configuration"], found["configurationSince"], found["layer2Addresses"]) == ("", 0, [])
         assert f"{owner} should announce by Layer 2, but does not report it\n" in running.ask("explain", "web").out
     finally:
-        running.speakers[owner].kill()
-        running.start_speaker(owner)
+        running.replace_speaker(owner)
         until(lambda: running.ask("status").status == 0, PATIENCE, "all is well")
 
 
@@ -371,6 +385,9 @@ def test_without_some_rights(running):
     assert answer.status == 0 and "default/web is announced: " in answer.out, answer
     assert "pods cannot be read, so every node is assumed to have a speaker: pods is forbidden" in answer.out
     assert "bgppeers cannot be read" in answer.out and "reports that it announces" not in answer.out
+    rules[-1]["resources"] = ["ipaddresspools"]
+    assert running.ask("explain", "web", config=running.reader("less", rules)).out.startswith(
+        "whether default/web is announced cannot be told: this account may not list L2Advertisement objects")
 
 
 def test_a_viewer_plans_as_an_administrator(running, viewer):

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from lab import bgp, lan, netns
-from lab.folder import NODES, PATIENCE, endpoints, l2_advertisement, pool, service
+from lab.folder import NODES, PATIENCE, endpoints, l2_advertisement, pool, service, steellb
 from lab.netns import until
 from lab.peers import Frr, Neighbor
 
@@ -100,6 +100,18 @@ def test_packets_are_dropped(cluster):
     owner, asker = start(cluster)
     cluster.net.run(owner, "nft", "table ip t { chain c { type filter hook output priority 0; tcp sport 8080 drop;};}")
     asker.until_log("address does not answer", "port 80 does not: see kube-proxy")
+
+
+def test_explain_has_the_result_of_this_node(cluster):
+    owner, asker = start(cluster)
+    cluster.net.run(owner, "nft", "table ip t { chain c { type filter hook input priority 0; tcp dport 8080 reject with tcp reset;};}")
+    asker.until_log("address does not answer", "refuses connections")
+
+    def explain(process):
+        return steellb("explain", "web", "--control-socket", process.socket_path, "-f", cluster.folder.path)
+    answer = explain(asker)
+    assert answer.returncode == 1 and answer.stdout.startswith(f"default/web does not answer: {VIP} port 80 refuses connections")
+    assert f"{VIP} was not asked: the speaker on this machine has no result" in explain(cluster.processes[owner]).stdout
 
 
 def test_follows_the_owner(cluster):
