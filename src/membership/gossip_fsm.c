@@ -309,9 +309,9 @@ static void relays_tick(struct gossip *g)
     }
 }
 
-/* Begins the next probe. If that is due during another one, it follows at its end. */
 enum { META_PROBES = 10 }; /* a change of our metadata is gossiped again with that many probes */
 
+/* Begins the next probe. If that is due during another one, it follows at its end. */
 static void probe_start(struct gossip *g)
 {
     int64_t interval_ns = g->options.profile.probe_interval_ns;

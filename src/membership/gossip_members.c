@@ -764,7 +764,6 @@ size_t gossip_choose(struct gossip *g, struct member **ret, size_t max, gossip_c
 
 /* --- our metadata --- */
 
-/* Like memberlist's UpdateNode: an alive message with a higher incarnation. */
 void gossip_repeat_alive(struct gossip *g)
 {
     struct gossip_record a = gossip_record_of(g->me);
@@ -772,6 +771,7 @@ void gossip_repeat_alive(struct gossip *g)
     broadcast_alive(g, g->me->name, &a);
 }
 
+/* Like memberlist's UpdateNode: an alive message with a higher incarnation. */
 void gossip_set_meta(struct gossip *g, struct mono now, struct gossip_part meta)
 {
     struct gossip_meta next = {.len = (uint16_t)meta.len};
