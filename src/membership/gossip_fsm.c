@@ -538,6 +538,8 @@ static void on_note(const struct arrival *a, struct rd body)
 
         if (lost != NULL && !a->g->leaving) /* it is back, and refutes that */
             gossip_accuse(a->g, lost->addr, lost->name, lost->incarnation);
+        else if (!a->g->leaving) /* a member at a new address; such a ping gets its alive message */
+            gossip_send_bare_ping(a->g, a->from, ++a->g->seq, "");
         return;
     }
     copy = (struct gossip_blob){xmalloc(body.left + 1), body.left};

@@ -667,6 +667,9 @@ static void tolerates_what_it_does_not_use(void **state)
     (void)state;
     gossip_on_packet(f->g, f->now, addr(1), (struct gossip_part){user, sizeof(user)});
     assert_int_equal(gossip_dropped(f->g, GOSSIP_DROP_TYPE), 0);
+    act(f);
+    assert_int_equal(f->told[GOSSIP_DO_SEND], 1); /* the sender is asked for its name */
+    f->told[GOSSIP_DO_SEND] = 0;
     gossip_on_packet(f->g, f->now, addr(1), (struct gossip_part){unknown, sizeof(unknown)});
     gossip_on_packet(f->g, f->now, addr(1), (struct gossip_part){error, sizeof(error)});
     assert_int_equal(gossip_dropped(f->g, GOSSIP_DROP_TYPE), 2);
