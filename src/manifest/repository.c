@@ -212,14 +212,25 @@ static int find_folder(const struct repository *r, const char *real)
     return NO_FOLDER;
 }
 
+/* The same in two checkouts, by whichever kustomization.yaml it was found. */
+static const char *name_of_path(const struct repository *r, const char *path)
+{
+    CLEANUP(xfreep) char *real = realpath(path, NULL);
+    CLEANUP(xfreep) char *root = r->root != NULL ? realpath(r->root, NULL) : NULL;
+    size_t len = root != NULL ? strlen(root) : 0;
+
+    if (real == NULL || root == NULL || strncmp(real, root, len) != 0 ||
+        (real[len] != '/' && real[len] != '\0'))
+        return arena_strdup(r->arena, repository_below_root(r, path));
+    return arena_strdup(r->arena, real + len + (real[len] == '/'));
+}
+
 static int add_folder(struct repository *r, const char *folder, const char *real,
                       struct kustomization *k_take)
 {
-    const char *name = str_eq(folder, r->root) ? "" : repository_below_root(r, folder);
-
     r->folders = array_grow(r->folders, &r->folder_cap, r->folder_count + 1, sizeof(*r->folders));
     r->folders[r->folder_count] = (struct repository_folder){.path = arena_strdup(r->arena, real),
-                                                             .name = arena_strdup(r->arena, name),
+                                                             .name = name_of_path(r, folder),
                                                              .kustomization = *k_take,
                                                              .path_named = r->paths_named};
     return (int)r->folder_count++;
@@ -897,13 +908,13 @@ static void settle_unlisted(struct manifest *m)
         const struct document d = r->documents[i];
 
         if (d.file != seen && is_unlisted(r, &d)) {
-            name = arena_printf(r->arena, "%s" LEFT_OUT, repository_below_root(r, d.file));
+            name = arena_printf(r->arena, "%s" LEFT_OUT, name_of_path(r, d.file));
             is_dropped = m->before != NULL && unrendered_find(m->before, name) == NULL;
             if (is_dropped)
                 fault_add(&m->warnings, NULL,
                           "%s was skipped: no kustomization.yaml has it in its resources", d.file);
-            else
-                unrendered_add(&r->unrendered, name)->is_indirect = true;
+            unrendered_add(&r->unrendered, name)->is_indirect =
+                true; /* an overlay may have a copy */
         } else if (d.file != seen) {
             is_dropped = false;
         }

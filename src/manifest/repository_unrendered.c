@@ -110,25 +110,44 @@ static void read_named_files(struct unrendered *u, const char *folder, json_t *v
     json_object_foreach(value, key, member) read_named_files(u, folder, member);
 }
 
-/* Replacements and transformers can change any object, with values from generators. */
+static void note_indirect(struct repository *r, const struct repository_folder *f, json_t *value)
+{
+    CLEANUP(xfreep) char *text = json_dumps(value, JSON_SORT_KEYS);
+    struct unrendered *u;
+
+    if (text == NULL)
+        return;
+    u = unrendered_add(&r->unrendered, arena_printf(r->arena, "%s%skustomization.yaml", f->name,
+                                                    *f->name != '\0' ? "/" : ""));
+    u->is_indirect = true;
+    unrendered_read_bytes(u, text, strlen(text));
+    read_named_files(u, f->path, value);
+}
+
+/* Replacements, transformers and components can change any object, also with values from
+ * generators. */
 static void note_transformations(struct repository *r, const struct repository_folder *f)
 {
     static const char *const keys[] = {"replacements", "vars", "transformers", "generators",
-                                       "configMapGenerator"};
-    struct unrendered *u = NULL;
+                                       "components"};
+    json_t *k = f->kustomization.json;
+    size_t before = r->unrendered.count;
 
-    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-        json_t *value = json_object_get(f->kustomization.json, keys[i]);
-        CLEANUP(xfreep) char *text = json_dumps(value, JSON_SORT_KEYS);
+    if (str_eq(manifest_text_at(k, "kind"), "Component"))
+        note_indirect(r, f, k);
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+        note_indirect(r, f, json_object_get(k, keys[i]));
+    if (r->unrendered.count > before)
+        note_indirect(r, f, json_object_get(k, "configMapGenerator"));
+}
 
-        if (text == NULL || (u == NULL && i == ARRAY_SIZE(keys) - 1))
-            continue;
-        if (u == NULL)
-            u = unrendered_add(&r->unrendered, arena_printf(r->arena, "%s%skustomization.yaml",
-                                                            f->name, *f->name != '\0' ? "/" : ""));
-        u->is_indirect = true;
-        unrendered_read_bytes(u, text, strlen(text));
-        read_named_files(u, f->path, value);
+/* An object that one overlay deletes is still there for the others. */
+static void note_deletions(struct repository *r)
+{
+    for (const struct document *d = r->documents; d < r->documents + r->document_count; d++) {
+        if (d->is_patch && d->folder != NO_FOLDER && json_object_get(d->json, "$patch") != NULL &&
+            (manifest_is_config(d->json) || manifest_is_core(d->json, OBJ_SERVICE)))
+            note_indirect(r, &r->folders[d->folder], d->json);
     }
 }
 
@@ -146,6 +165,7 @@ void repository_note_folders(struct repository *r)
 {
     CLEANUP(map_done) struct map with_resources = {0};
 
+    note_deletions(r);
     for (struct repository_folder *f = r->folders; f < r->folders + r->folder_count; f++) {
         note_transformations(r, f);
         if (json_object_get(f->kustomization.json, "resources") != NULL)

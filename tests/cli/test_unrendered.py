@@ -242,3 +242,10 @@ def test_a_change_in_the_second_overlay(steellb, tmp_path):
     edits = {"b/kustomization.yaml": overlay("198.51.100.0/29")}
     assert "[198.51.100.0/28] -> [198.51.100.0/29]" in against(steellb, tmp_path, files, edits)
     assert "concerns 2 overlays" in against(steellb, tmp_path, files, edits | {"a/kustomization.yaml": overlay("192.0.2.0/29")})
+
+
+@pytest.mark.parametrize("more", [{"patches": [{"patch": json.dumps({**l2(), "$patch": "delete"})}]}, {"components": ["../c"]}])
+def test_what_only_one_overlay_does(steellb, tmp_path, more):
+    files = BASE | {f"{name}/kustomization.yaml": "resources: [../base]" for name in "ab"} | {"c/kustomization.yaml": "kind: Component"}
+    out = against(steellb, tmp_path, files, {"a/kustomization.yaml": json.dumps({"resources": ["../base"], **more})})
+    assert "not seen: the effect of the change in a/kustomization.yaml" in out and "nothing changes" not in out
