@@ -133,8 +133,6 @@ static void print_yaml(const json_t *pool)
 
 /* --- the pools of a cluster --- */
 
-#define LAST_APPLIED "kubectl.kubernetes.io/last-applied-configuration"
-
 static char *path_of(const json_t *pool)
 {
     const json_t *meta = json_object_get(pool, "metadata");
@@ -155,8 +153,7 @@ static void copy_managed(json_t *meta, const json_t *live, const json_t *fields,
     {
         CLEANUP(xfreep) char *field = xasprintf("f:%s", key);
 
-        if (str_eq(key, ANNOTATION_RESERVE) || str_eq(key, LAST_APPLIED) ||
-            json_object_get(managed, field) == NULL)
+        if (str_eq(key, ANNOTATION_RESERVE) || json_object_get(managed, field) == NULL)
             continue;
         if (json_object_get(meta, kind) == NULL)
             json_object_set_new(meta, kind, json_object());

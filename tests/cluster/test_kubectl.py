@@ -440,6 +440,7 @@ def test_reserve_through_kubectl(running):
             assert f"{address}=default/{name}" in after["metadata"]["annotations"]["steellb.io/reserve"]
             assert (after["spec"]["addresses"], after["metadata"]["labels"]) == (["198.18.2.0/29"], {"zone": "a"})
             assert after["metadata"]["annotations"]["steellb.io/keep"] == "1h"
+            assert "kubectl.kubernetes.io/last-applied-configuration" in after["metadata"]["annotations"]
     finally:
         for name in ("one", "two"):
             if running.admin.find("Service", name):
