@@ -130,7 +130,8 @@ static void end_round(struct answers *a, struct asking *asking)
     enum cause before = w->scheduled.cause, cause = asking->worst.cause;
     struct mono now = mono_now();
     bool counts = schedule_end(&a->schedule, &w->scheduled, cause, now);
-    bool differs = counts && (cause != before || w->port != asking->worst.port);
+    bool differs = counts && (cause != before || w->port != asking->worst.port ||
+                              (cause == CAUSE_REJECTED && !str_eq(text, w->text)));
     struct answer_change change;
 
     if (counts) {

@@ -150,6 +150,12 @@ static const struct object *find(const struct input *in, const char *context, co
     bool is_kind = str_eq(first, "svc") || str_eq(first, "service") || str_eq(first, "services");
     struct ip ip;
 
+    if (found == NULL && in->plan->is_refused[OBJ_SERVICE]) {
+        fputs("steellb explain: this account may not list the Services of all namespaces; bind the "
+              "ClusterRole steellb-viewer to it with a ClusterRoleBinding\n",
+              stderr);
+        return NULL;
+    }
     if (found == NULL && ip_parse(&ip, word))
         return find_by_address(in->plan, ip);
     if (found == NULL && (str_eq(first, "gateway") || str_eq(first, "gtw")))

@@ -358,10 +358,13 @@ static void add_reported(struct plan *e)
         const struct node_report *r = &e->reports.items[i];
         int node = snapshot_node_index(e->cfg, r->node);
 
+        if (node >= 0)
+            reported_add_links(&nodes[node], &r->report, e->arena);
+    }
+    for (size_t i = 0; i < e->reports.lost.count; i++) {
+        int node = snapshot_node_index(e->cfg, e->reports.lost.items[i]);
+
         if (node < 0)
-            continue;
-        reported_add_links(&nodes[node], &r->report, e->arena);
-        if (!r->is_lost)
             continue;
         nodes[node].liveness = NODE_NO_SPEAKER;
         nodes[node].liveness_detail = "the other speakers have lost it";

@@ -15,7 +15,7 @@ static const char *planned_asker(const struct plan *e, size_t service, const cha
     *ret_why_not = "the annotation " ANNOTATION_MONITOR " is \"off\"";
     if (!decide_is_monitored(&e->services[service].service->meta, e->services[service].pool))
         return NULL;
-    *ret_why_not = "no other node has a speaker";
+    *ret_why_not = "no other node has a speaker, or none should announce it";
     askers = decide_askers(&e->world, &e->services[service], &e->l2[service],
                            bgp_own_of(&e->bgp[service], e->cfg->nodes.count, -1).others.any);
     if (askers.nodes[0] < 0)
@@ -207,6 +207,11 @@ void plan_explain_answers(struct plan_steps *h, const struct plan *e,
         for (size_t k = 0; k < v->addr_count; k++) {
             struct witnessed w = best_of(e, from, key, v->addrs[k]);
 
+            if (h->is_unreported && !h->announced && w.finding.cause == CAUSE_ACCEPTED) {
+                h->announced = true; /* its speaker may not reach the API server */
+                h->verdict =
+                    arena_printf(h->arena, "%s is announced without a report of its node", key);
+            }
             if (!h->announced && w.finding.cause != CAUSE_HELD)
                 continue;
             if (w.finding.cause == CAUSE_NOT_PROBED && e->is_cluster &&

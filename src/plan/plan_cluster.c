@@ -251,7 +251,9 @@ static bool add_verdict(struct cluster_status *s, const struct plan *e, size_t s
     plan_explain_answers(&h, e, &(struct answer_sources){0});
     if (plan_steps_fail(&h))
         problem_add(s, "%s", h.verdict);
-    return plan_steps_fail(&h);
+    else if (h.is_unreported)
+        note_add(s, arena_strdup(s->arena, h.verdict));
+    return plan_steps_fail(&h) || h.is_unreported;
 }
 
 static void check_services(struct cluster_status *s, const struct plan *e)

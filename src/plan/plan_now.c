@@ -93,6 +93,7 @@ static void correct_verdict(struct plan_steps *h, const struct meta *service,
     add_to_verdict(&how, l2);
     add_to_verdict(&how, bgp);
     h->announced = how.len > 0;
+    h->is_unreported = how.len == 0;
     h->verdict =
         how.len > 0
             ? arena_printf(h->arena, "%s/%s is announced%s", service->namespace, service->name,
@@ -187,6 +188,20 @@ static void explain_sessions(struct plan_steps *h, const struct view *v, const s
                          : arena_printf(h->arena, "%s (no BGP session is established)", h->verdict);
 }
 
+/* From here, a node that is down looks like one whose port of gossip is closed. */
+static void blame_lost(struct plan_steps *h, const struct meta *service, const struct comparison *c)
+{
+    CLEANUP(text_done) struct text nodes = {0};
+
+    if (h->announced || h->is_unreported || c->lost.count == 0)
+        return;
+    text_add_names(&nodes, c->lost.items, c->lost.count);
+    h->verdict = arena_printf(
+        h->arena,
+        "%s/%s is announced by no node, unless by %s, which the other speakers have lost: see whether it runs, its network, and the port of gossip (7946 by default)",
+        service->namespace, service->name, text_str(&nodes));
+}
+
 /* The controller has not yet assigned the planned address. */
 static void explain_unassigned(struct plan_steps *h, const struct object *service)
 {
@@ -222,5 +237,6 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
                                           bgp.reported.count));
     if (l2.is_known && bgp.is_known && !(l2.is_as_expected && bgp.is_as_expected))
         correct_verdict(h, m, &l2, &bgp);
+    blame_lost(h, m, l2.lost.count > 0 ? &l2 : &bgp);
     explain_sessions(h, v, m);
 }

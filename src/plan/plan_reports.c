@@ -85,30 +85,29 @@ static bool runs(struct store *s, const char *node, const char *uid)
     return pods.count == 0;
 }
 
-static const char *address_of(struct store *s, const char *node)
+/* A speaker that reports a loss itself is running, on one side of a split. */
+static bool is_lost(const struct node_reports *all, const struct pod *pod)
+{
+    const struct speaker_report *own = node_reports_of(all, pod->node);
+    size_t votes = 0;
+
+    for (size_t i = 0; i < all->whole_count; i++)
+        votes += string_list_has(&all->items[i].report.unreached, pod->ip);
+    return 2 * votes > all->whole_count - (own != NULL) &&
+           (own == NULL || own->unreached.count == 0);
+}
+
+static void find_lost(struct node_reports *all, struct store *s, struct arena *a)
 {
     struct object_list pods = store_list(s, OBJ_POD);
 
+    all->lost.items = arena_calloc(a, pods.count, sizeof(*all->lost.items));
     for (size_t i = 0; i < pods.count; i++) {
         const struct object *o = pods.items[i];
 
-        if (str_eq(o->pod.node, node) && decide_pod_runs(o, o->meta.namespace, "speaker") &&
-            !decide_pod_has_ended(&o->pod))
-            return o->pod.ip;
-    }
-    return "";
-}
-
-/* A speaker that reports a loss itself is running, on one side of a split. */
-static void mark_lost(struct node_reports *all, struct store *s)
-{
-    for (struct node_report *r = all->items; r < all->items + all->whole_count; r++) {
-        const char *address = address_of(s, r->node);
-        size_t votes = 0;
-
-        for (size_t i = 0; i < all->whole_count; i++)
-            votes += string_list_has(&all->items[i].report.unreached, address);
-        r->is_lost = 2 * votes > all->whole_count - 1 && r->report.unreached.count == 0;
+        if (decide_pod_runs(o, o->meta.namespace, "speaker") && !decide_pod_has_ended(&o->pod) &&
+            is_lost(all, &o->pod))
+            all->lost.items[all->lost.count++] = o->pod.node;
     }
 }
 
@@ -160,11 +159,7 @@ const struct speaker_report *node_reports_of(const struct node_reports *r, const
 
 bool node_reports_is_lost(const struct node_reports *r, const char *node)
 {
-    for (size_t i = 0; i < r->whole_count; i++) {
-        if (r->items[i].is_lost && str_eq(r->items[i].node, node))
-            return true;
-    }
-    return false;
+    return string_list_has(&r->lost, node);
 }
 
 const struct session_down *node_reports_session_down(const struct node_reports *r, const char *node,
@@ -244,7 +239,7 @@ struct node_reports node_reports_read(struct store *s, struct arena *a)
                      runs(s, r->node, r->report.pod_uid);
     }
     all.whole_count = all.count;
-    mark_lost(&all, s);
+    find_lost(&all, s, a);
     for (size_t i = 0; i < states.count; i++)
         add_earlier(&all, s, &states.items[i]->meta, a);
     return all;
@@ -263,7 +258,9 @@ struct witnessed node_reports_find(const struct node_reports *r, const char *ser
     struct witnessed found = {.finding = {.service = service, .ip = ip, .text = ""}};
 
     for (const struct node_report *n = r->items; n < r->items + r->count; n++) {
-        for (size_t i = 0; i < n->report.finding_count && !n->is_lost; i++) {
+        if (node_reports_is_lost(r, n->node))
+            continue;
+        for (size_t i = 0; i < n->report.finding_count; i++) {
             const struct finding *f = &n->report.findings[i];
 
             if (ip_eq(f->ip, ip) && str_eq(f->service, service) &&

@@ -26,13 +26,13 @@ bool reported_has_state(const char *image);
 struct node_report {
     const char *node;
     struct speaker_report report;
-    bool is_lost; /* most other speakers do not reach it by gossip, so the report may be old */
 };
 
 struct node_reports {
     struct node_report *items;
     size_t whole_count; /* the others are of earlier releases, and only list failures */
     size_t count;
+    struct string_list lost; /* the nodes that most other speakers do not reach by gossip */
 };
 
 /* Speakers of MetalLB have none. Borrows from the store. */

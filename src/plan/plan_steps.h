@@ -34,6 +34,7 @@ struct plan_steps {
     struct plan_step *items;
     size_t count, cap;
     bool announced;
+    bool is_unreported;   /* it should be announced, and no speaker reports that */
     bool was_asked;       /* plan_explain_answers was called */
     enum cause cause;     /* of the worst address, after plan_explain_answers */
     const char *verdict;  /* one sentence */

@@ -124,9 +124,7 @@ static enum cause rejection_cause(const struct observation *o)
         return CAUSE_ONLY_ROUTER;
     if (o->probe->rejection == REJECTION_NO_ROUTE)
         return CAUSE_REJECTED;
-    return o->keeps_source || (o->is_routed && o->probe->rejection == REJECTION_PROHIBITED)
-               ? CAUSE_NEVER_ANSWERED
-               : CAUSE_REJECTED;
+    return o->keeps_source || o->is_routed ? CAUSE_NEVER_ANSWERED : CAUSE_REJECTED;
 }
 
 enum cause diagnose(const struct observation *o)

@@ -888,7 +888,7 @@ static void on_again(void *arg)
     note_view(sp);
     if (sp->discovery != NULL)
         discovery_on_members(sp->discovery);
-    findings_changed(sp, false);
+    findings_changed(sp, true);
     speaker_schedule(sp, TODO_NODES);
 }
 

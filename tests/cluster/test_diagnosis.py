@@ -310,17 +310,23 @@ def test_after_a_failover(lab):
 
 
 def test_a_node_that_has_stopped(lab):
-    """Its Pod is still ready, and its reports are still there."""
+    """Its reports are still there, and at first its Pod is still ready."""
+    def set_ready(status):
+        pod = lab.plane.admin.get("Pod", "speaker-fir", NAMESPACE)
+        lab.plane.admin.set_status(pod, {**pod["status"], "conditions": [{"type": "Ready", "status": status}]})
     made = lab.plane.admin.create(service("only-on-fir", **LOCAL))
     lab.plane.admin.create(endpoints("only-on-fir", ["fir"]))
     lab.plane.admin.set_status(made, {"loadBalancer": {"ingress": [{"ip": "198.18.1.251"}]}})
     lab.until_verdict("viewer", "only-on-fir", ANSWERS)
     os.kill(lab.speakers.programs["fir"].process.pid, signal.SIGSTOP)
     try:
-        answer = lab.until_verdict("viewer", "only-on-fir", "no node announces it")
+        answer = lab.until_verdict("viewer", "only-on-fir", "by no node, unless by fir, which the other speakers have lost")
         assert answer.returncode == 1 and "but the other speakers have lost it" in answer.stdout
         assert answer.stdout.partition("\n")[0] in lab.ask("viewer", "status").stdout
+        set_ready("False")
+        assert lab.ask("viewer", "explain", "default/only-on-fir").returncode == 1
     finally:
+        set_ready("True")
         os.kill(lab.speakers.programs["fir"].process.pid, signal.SIGCONT)
     lab.until_verdict("viewer", "only-on-fir", ANSWERS)
 

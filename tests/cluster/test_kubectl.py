@@ -388,6 +388,8 @@ def test_without_some_rights(running):
     rules[-1]["resources"] = ["ipaddresspools"]
     assert running.ask("explain", "web", config=running.reader("less", rules)).out.startswith(
         "whether default/web is announced cannot be told: this account may not list L2Advertisement objects")
+    running.plane.create_account("none", "default")
+    assert "may not list the Services" in running.ask("explain", "web", config=running.plane.kubeconfig("none", "default")).err
 
 
 def test_a_viewer_plans_as_an_administrator(running, viewer):
