@@ -279,7 +279,7 @@ static bool assign_for_gateway(struct run *r, struct ipam_reason *why)
 static void compare_with_gateway(struct run *r)
 {
     struct ipam_reason why = {.code = IPAM_HAS_ANOTHER}, refusal;
-    const struct claim asks = gateway_claim(r);
+    struct claim asks = gateway_claim(r);
     const struct holder *h = holder_find(r->m, r->claim.key);
 
     for (size_t i = 0; i < asks.ip_count; i++) {
@@ -287,6 +287,7 @@ static void compare_with_gateway(struct run *r)
             continue;
         why.addrs = arena_memdup(r->a, h->ips, h->ip_count * sizeof(*h->ips));
         why.addr_count = h->ip_count;
+        claim_resolve(r->m, &asks); /* the assignment may have replaced its group and ports */
         /* To create the Service again helps only if it may have the addresses. */
         if (is_its_gateway(r, &why) &&
             claim_may_have(r->m, &asks, asks.ips, asks.ip_count, r->a, &refusal) != IPAM_OK)
