@@ -537,7 +537,11 @@ static void add_counts(struct text *t, const struct step_counts *n)
                     decide_step_counted(l));
         comma = ", ";
     }
-    text_printf(t, "; %s", decide_step_advice(furthest(n)));
+    text_add(t, "; ");
+    if (n->of[STEP_NO_SPEAKER] > 0 && furthest(n) == STEP_NO_LOCAL_ENDPOINT)
+        text_add(t, "if the Pods are on a node without a live speaker, see whether it runs, and "
+                    "whether the port of gossip is open; else ");
+    text_add(t, decide_step_advice(furthest(n)));
 }
 
 static void add_uncovered(struct text *t, const struct pool *p)

@@ -22,7 +22,7 @@ from lab.netns import ENV, until
 from lab.objects import endpoints, l2_advertisement, node, pool, service
 from lab.plane import PLANE, build_lab
 from lab.programs import PATIENCE
-from lab.speakers import Speakers, natural_owner
+from lab.speakers import Speakers, natural_owner, until_event
 
 RBAC = "rbac.authorization.k8s.io"
 TWO_PORTS = {"ports": [{"name": "a", "port": 80}, {"name": "b", "port": 81}]}
@@ -323,6 +323,7 @@ def test_a_node_that_has_stopped(lab):
         answer = lab.until_verdict("viewer", "only-on-fir", "by no node, unless by fir, which the other speakers have lost")
         assert answer.returncode == 1 and "but the other speakers have lost it" in answer.stdout
         assert answer.stdout.partition("\n")[0] in lab.ask("viewer", "status").stdout
+        until_event(lab.plane, "notAnnounced", "whether the port of gossip is open", "only-on-fir")
         set_ready("False")
         assert lab.ask("viewer", "explain", "default/only-on-fir").returncode == 1
     finally:
