@@ -144,7 +144,9 @@ static void note_transformations(struct repository *r, const struct repository_f
 /* An object that one overlay deletes is still there for the others. */
 static void note_deletions(struct repository *r)
 {
-    for (const struct document *d = r->documents; d < r->documents + r->document_count; d++) {
+    for (size_t i = 0; i < r->document_count; i++) {
+        const struct document *d = &r->documents[i];
+
         if (d->is_patch && d->folder != NO_FOLDER && json_object_get(d->json, "$patch") != NULL &&
             (manifest_is_config(d->json) || manifest_is_core(d->json, OBJ_SERVICE)))
             note_indirect(r, &r->folders[d->folder], d->json);
@@ -166,12 +168,16 @@ void repository_note_folders(struct repository *r)
     CLEANUP(map_done) struct map with_resources = {0};
 
     note_deletions(r);
-    for (struct repository_folder *f = r->folders; f < r->folders + r->folder_count; f++) {
+    for (size_t i = 0; i < r->folder_count; i++) {
+        struct repository_folder *f = &r->folders[i];
+
         note_transformations(r, f);
         if (json_object_get(f->kustomization.json, "resources") != NULL)
             (void)map_put_str(&with_resources, f->path, f);
     }
-    for (struct repository_folder *f = r->folders; f < r->folders + r->folder_count; f++) {
+    for (size_t i = 0; i < r->folder_count; i++) {
+        struct repository_folder *f = &r->folders[i];
+
         if (is_left_out(f, &with_resources))
             unrendered_add(&r->unrendered, arena_printf(r->arena, "%s" LEFT_OUT, f->name))
                 ->is_indirect = true;

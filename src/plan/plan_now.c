@@ -139,7 +139,8 @@ static const struct session_down *down_with(struct string_list *ret, const struc
 {
     const struct session_down *first = NULL;
 
-    for (const struct bgp_route *r = v->routes; r < v->routes + v->route_count; r++) {
+    for (size_t i = 0; i < v->route_count; i++) {
+        const struct bgp_route *r = &v->routes[i];
         const struct session_down *down =
             r->peer == peer
                 ? node_reports_session_down(&v->plan->reports, v->nodes[r->node], peer->name)
@@ -154,7 +155,9 @@ static const struct session_down *down_with(struct string_list *ret, const struc
 
 static bool is_any_sent(const struct view *v)
 {
-    for (const struct bgp_route *r = v->routes; r < v->routes + v->route_count; r++) {
+    for (size_t i = 0; i < v->route_count; i++) {
+        const struct bgp_route *r = &v->routes[i];
+
         if (node_reports_session_down(&v->plan->reports, v->nodes[r->node], r->peer->name) == NULL)
             return true;
     }

@@ -257,7 +257,9 @@ struct witnessed node_reports_find(const struct node_reports *r, const char *ser
 {
     struct witnessed found = {.finding = {.service = service, .ip = ip, .text = ""}};
 
-    for (const struct node_report *n = r->items; n < r->items + r->count; n++) {
+    for (size_t k = 0; k < r->count; k++) {
+        const struct node_report *n = &r->items[k];
+
         if (node_reports_is_lost(r, n->node))
             continue;
         for (size_t i = 0; i < n->report.finding_count; i++) {
