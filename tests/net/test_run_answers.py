@@ -199,16 +199,15 @@ def test_healthy_networks(cluster, set_up):
 
 
 def test_replies_that_only_some_probes_see(cluster):
-    """With direct server return, the endpoint on the probing node answers unseen. Here that is so for most source ports."""
+    """With direct server return, the endpoint on the probing node answers unseen. Here that is so for each new source port."""
     owner, asker = start(cluster)
-    cluster.net.run(owner, "nft", "table ip t { chain c { type filter hook input priority 0; tcp dport 8080 tcp sport & 3 != 0 drop;};}")
-    seen = "table ip seen { chain c { type filter hook input priority 10; tcp dport 8080 tcp flags syn counter;};}"
-    cluster.net.run(owner, "nft", seen)
-    until(lambda: "packets 0 " not in cluster.net.run(owner, "nft", "list", "table", "ip", "seen"), PATIENCE, "a probe gets through")
-    until(lambda: answers(asker).get(VIP) == ("answers", True), PATIENCE, "it answers")
-    before = asker.log().count("address does not answer")
+    cluster.net.run(owner, "nft", "table ip t { set seen { type inet_service; flags dynamic;}; "
+                                  "chain c { type filter hook input priority 0; tcp dport 8080 add @seen { tcp sport };};}")
+    until(lambda: "elements" in cluster.net.run(owner, "nft", "list set ip t seen"), PATIENCE, "a probe has come")
+    cluster.net.run(owner, "nft", "insert rule ip t c tcp dport 8080 tcp sport != @seen counter drop")
     time.sleep(12)
-    assert asker.log().count("address does not answer") == before
+    assert "packets 0 " not in cluster.net.run(owner, "nft", "list chain ip t c")
+    assert "address does not answer" not in asker.log()
 
 
 def test_no_false_alarm_in_rolling_updates(cluster):
