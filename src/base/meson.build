@@ -14,6 +14,7 @@ lib_base = static_library('base',
     'mono.c',
     'similar.c',
     'text.c',
+    'thread.c',
     'wire.c',
   ),
   include_directories: src_inc)

@@ -2,14 +2,13 @@
 #include "manifest/manifest_reader.h"
 
 #include "base/mem.h"
+#include "base/thread.h"
 #include "manifest/manifest.h"
 
 #include <errno.h>
 #include <event2/event_struct.h>
 #include <malloc.h>
 #include <poll.h>
-#include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -21,6 +20,7 @@ struct manifest_reader {
     void *arg;
     int done_fd; /* an eventfd, readable when the thread has finished */
     struct event done;
+    struct thread thread;
 
     bool reading, again;
 
@@ -47,27 +47,11 @@ static void *read_all(void *arg)
     return NULL;
 }
 
-/*
- * Starts the thread with all signals blocked, since the loop handles them. If that fails, reads in
- * the loop itself. The thread is not joined: that would block the loop until the thread is
- * scheduled and exits.
- */
 static void start(struct manifest_reader *r)
 {
-    pthread_t thread;
-    sigset_t all, before;
-    int error;
-
     r->reading = true;
     r->again = false;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    error = pthread_create(&thread, NULL, read_all, r);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (error == 0)
-        pthread_detach(thread);
-    else
-        (void)read_all(r);
+    thread_start(&r->thread, read_all, r);
 }
 
 /* Waits until the thread has finished reading; the loop then owns its data. */
@@ -78,6 +62,7 @@ static void await_end(struct manifest_reader *r)
 
     while (eventfd_read(r->done_fd, &count) < 0)
         (void)poll(&done, 1, -1);
+    thread_done(&r->thread);
 }
 
 static void on_done(evutil_socket_t fd, short what, void *arg)

@@ -2,12 +2,11 @@
 #include "net/worker.h"
 
 #include "base/mem.h"
+#include "base/thread.h"
 
 #include <errno.h>
 #include <event2/event_struct.h>
 #include <poll.h>
-#include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -22,6 +21,7 @@ struct job {
 struct worker {
     int done_fd; /* an eventfd: readable when the job is done */
     struct event done;
+    struct thread thread;
     struct job *first, *last; /* the first one is running */
 };
 
@@ -35,27 +35,6 @@ static void *run(void *arg)
     return NULL;
 }
 
-/*
- * Blocks all signals in the thread: the loop handles them. If no thread can be created, runs the
- * job here. The thread is not joined: on a busy machine it may have to wait for a processor before
- * it can exit, and the loop would wait with it.
- */
-static void start(struct worker *w)
-{
-    pthread_t thread;
-    sigset_t all, before;
-    int r;
-
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    r = pthread_create(&thread, NULL, run, w);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (r == 0)
-        pthread_detach(thread);
-    else
-        (void)run(w);
-}
-
 /* Waits for the end of the first job. */
 static void finish_job(struct worker *w)
 {
@@ -65,9 +44,10 @@ static void finish_job(struct worker *w)
 
     while (eventfd_read(w->done_fd, &count) < 0)
         (void)poll(&done, 1, -1);
+    thread_done(&w->thread);
     w->first = j->next;
     if (w->first != NULL)
-        start(w);
+        thread_start(&w->thread, run, w);
     j->ended(j->arg);
     free(j);
 }
@@ -91,7 +71,7 @@ void worker_do(struct worker *w, worker_fn work, worker_fn ended, void *arg)
         w->last->next = j;
     w->last = j;
     if (is_idle)
-        start(w);
+        thread_start(&w->thread, run, w);
 }
 
 bool worker_is_busy(const struct worker *w)

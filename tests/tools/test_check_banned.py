@@ -8,7 +8,8 @@ from tree import check, write
     ("strcpy(a, b);", "strcpy"), ("strcat(a, b);", "strcat"), ("sprintf(a, b);", "sprintf"), ("strtok(a, b);", "strtok"),
     ("atoi(a);", "atoi"), ("alloca(1);", "alloca"), ("gets(a);", "gets"), ("rand();", "rand"), ("sleep (1);", "sleep"),
     ("getaddrinfo(a, b, c, d);", "getaddrinfo"), ("gethostbyname(a);", "gethostbyname"),
-    ("pthread_create(a, b, c, d);", "thread"), ("htons(1);", "htons"), ("ntohl(1);", "ntohl"),
+    ("pthread_create(a, b, c, d);", "thread"), ("thread_start(t, f, a);", "thread"),
+    ("htons(1);", "htons"), ("ntohl(1);", "ntohl"),
     ("const char *a = ip_format(b).s;", "temporary"), ("return ip_format(b).s;", "temporary"),
 ])
 def test_found(tmp_path, call, word):

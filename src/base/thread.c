@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "base/thread.h"
+
+#include <signal.h>
+
+#if defined(__SANITIZE_ADDRESS__)
+#    define HAS_ADDRESS_SANITIZER
+#elif defined(__has_feature)
+#    if __has_feature(address_sanitizer)
+#        define HAS_ADDRESS_SANITIZER
+#    endif
+#endif
+
+void thread_start(struct thread *t, void *(*job)(void *arg), void *arg)
+{
+    sigset_t all, before;
+
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    t->exists = pthread_create(&t->id, NULL, job, arg) == 0;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (!t->exists)
+        (void)job(arg);
+}
+
+/*
+ * The thread is not joined: on a busy machine it may have to wait for a processor before it can
+ * exit, and the loop would wait with it.
+ *
+ * AddressSanitizer is the exception. An exiting thread holds locks of its allocator, which, unlike
+ * glibc's, are not taken around fork(). A child that is forked at that moment blocks for good.
+ */
+void thread_done(struct thread *t)
+{
+    if (!t->exists)
+        return;
+    t->exists = false;
+#ifdef HAS_ADDRESS_SANITIZER
+    pthread_join(t->id, NULL);
+#else
+    pthread_detach(t->id);
+#endif
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A thread that does one job for the event loop, and reports the end of the job by its own means.
+ */
+#pragma once
+
+#include <pthread.h>
+#include <stdbool.h>
+
+struct thread {
+    pthread_t id;
+    bool exists;
+};
+
+/*
+ * Runs `job` in a thread with all signals blocked, since the loop handles them. If no thread can be
+ * created, runs it before returning.
+ */
+void thread_start(struct thread *t, void *(*job)(void *arg), void *arg);
+/* Call once the job has reported its end. */
+void thread_done(struct thread *t);
