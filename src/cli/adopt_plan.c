@@ -713,20 +713,6 @@ static struct string_list nodes_of_l2(const struct view *v, struct arena *a)
     return nodes;
 }
 
-/* The routes are sorted by node. */
-static struct string_list nodes_of_bgp(const struct view *v, struct arena *a)
-{
-    struct string_list nodes = {.items = arena_calloc(a, v->route_count, sizeof(*nodes.items))};
-
-    for (size_t i = 0; i < v->route_count; i++) {
-        const char *node = v->nodes[v->routes[i].node];
-
-        if (nodes.count == 0 || !str_eq(nodes.items[nodes.count - 1], node))
-            nodes.items[nodes.count++] = node;
-    }
-    return nodes;
-}
-
 bool adopt_nodes_change(const struct adopt_nodes *n)
 {
     if (n->now.count == 0 || n->now.count != n->then.count)
@@ -803,7 +789,7 @@ static struct adopt_service compare(const struct view *v, struct statuses *l2, s
 
     s.now = addresses_now(&v->service->service, a, &s.now_count);
     s.layer2.then = nodes_of_l2(v, a);
-    s.bgp.then = nodes_of_bgp(v, a);
+    s.bgp.then = view_bgp_nodes(v, a);
     if (adopt_nodes_change(&s.layer2))
         s.layer2.why = why_not_l2(v, &s.layer2, a);
     return s;

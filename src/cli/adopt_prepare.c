@@ -7,19 +7,13 @@
 #include "cli/adopt_objects.h"
 #include "cli/print.h"
 #include "kube/kube_api.h"
+#include "model/json_text.h"
 #include "model/yaml_json.h"
 
 #include <errno.h>
 #include <string.h>
 
 enum { LINES = 1000 }; /* number of lines at the end of the log */
-
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *s = json_string_value(json_object_get(object, name));
-
-    return s != NULL ? s : "";
-}
 
 /* --- why a speaker fails: its log --- */
 
@@ -31,7 +25,7 @@ static char *sentence_of(const json_t *entry)
     CLEANUP(text_done) struct text t = {0};
 
     for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
-        const char *text = text_of(entry, parts[i].name);
+        const char *text = json_member_text(entry, parts[i].name);
 
         if (*text == '\0')
             continue;
@@ -49,7 +43,7 @@ char *adopt_reason_in_log(const char *log)
     for (const char *line = log; *line != '\0';) {
         size_t len = strcspn(line, "\n");
         json_t *entry = json_loadb(line, len, 0, NULL);
-        const char *level = text_of(entry, "level");
+        const char *level = json_member_text(entry, "level");
         char **last = str_eq(level, "error") ? &error : str_eq(level, "warn") ? &warning : NULL;
 
         if (last != NULL) {
@@ -93,9 +87,10 @@ static void take_state(void *arg, json_t *state)
     const json_t *labels = json_object_get(json_object_get(state, "metadata"), "labels");
     const json_t *status = json_object_get(state, "status");
 
-    if (s->reason == NULL && str_eq(text_of(labels, "metallb.io/node-name"), s->node) &&
-        str_eq(text_of(status, "result"), "Invalid"))
-        s->reason = xasprintf("it refuses the configuration: %s", text_of(status, "errorSummary"));
+    if (s->reason == NULL && str_eq(json_member_text(labels, "metallb.io/node-name"), s->node) &&
+        str_eq(json_member_text(status, "result"), "Invalid"))
+        s->reason =
+            xasprintf("it refuses the configuration: %s", json_member_text(status, "errorSummary"));
 }
 
 char *adopt_reason(const struct adopt_change *c, const struct adopt_pod *p)
@@ -179,19 +174,19 @@ static const struct place {
 
 static bool is_type(const json_t *object)
 {
-    return str_eq(text_of(object, "kind"), places[0].kind);
+    return str_eq(json_member_text(object, "kind"), places[0].kind);
 }
 
 /* The path of an object, which the caller frees. NULL for kinds that are not created here. */
 static char *path_of(const json_t *object, const char *namespace)
 {
-    const char *name = text_of(json_object_get(object, "metadata"), "name");
+    const char *name = json_member_text(json_object_get(object, "metadata"), "name");
 
     for (size_t i = 0; i < ARRAY_SIZE(places); i++) {
         const char *gap = strstr(places[i].collection, "%s");
         const char *whole = places[i].collection;
 
-        if (!str_eq(places[i].kind, text_of(object, "kind")))
+        if (!str_eq(places[i].kind, json_member_text(object, "kind")))
             continue;
         if (gap == NULL)
             return xasprintf("%s/%s", whole, name);
@@ -215,7 +210,7 @@ static json_t *own_name(const char *name, const char *namespace)
 static const char *account_of(const json_t *workload)
 {
     const json_t *spec = json_object_get(json_object_get(workload, "spec"), "template");
-    const char *name = text_of(json_object_get(spec, "spec"), "serviceAccountName");
+    const char *name = json_member_text(json_object_get(spec, "spec"), "serviceAccountName");
 
     return *name != '\0' ? name : "default";
 }
@@ -230,15 +225,17 @@ static void fill_rights(const struct wanted *w, json_t *object)
     json_t *metadata = json_object_get(object, "metadata"), *role, *subject;
     size_t i;
 
-    json_object_set_new(metadata, "name", own_name(text_of(metadata, "name"), w->c->namespace));
+    json_object_set_new(metadata, "name",
+                        own_name(json_member_text(metadata, "name"), w->c->namespace));
     if (json_object_get(metadata, "namespace") != NULL)
         json_object_set_new(metadata, "namespace", json_string(w->c->namespace));
     role = json_object_get(object, "roleRef");
     if (role != NULL)
-        json_object_set_new(role, "name", own_name(text_of(role, "name"), w->c->namespace));
+        json_object_set_new(role, "name",
+                            own_name(json_member_text(role, "name"), w->c->namespace));
     json_array_foreach(json_object_get(object, "subjects"), i, subject)
     {
-        bool is_speaker = str_eq(text_of(subject, "name"), adopt_role_name(ADOPT_SPEAKER));
+        bool is_speaker = str_eq(json_member_text(subject, "name"), adopt_role_name(ADOPT_SPEAKER));
 
         json_object_set_new(subject, "name",
                             json_string(account_of(is_speaker ? w->speaker : w->controller)));
@@ -328,7 +325,7 @@ NODISCARD static int create_type(const struct wanted *w, const json_t *object, c
                                  struct err *err)
 {
     const json_t *names = json_object_get(json_object_get(object, "spec"), "names");
-    const char *plural = text_of(names, "plural");
+    const char *plural = json_member_text(names, "plural");
     CLEANUP(xfreep)
     char *list =
         xasprintf("/apis/metallb.io/v1beta1/namespaces/%s/%s?limit=1", w->c->namespace, plural);
@@ -367,8 +364,9 @@ NODISCARD static int create(const struct wanted *w, const json_t *object, const 
     r = sync_api_apply(w->c->api, path, object, err);
     if (r != -EACCES)
         return r;
-    adopt_say("%s %s: cannot be given, and SteelLB does without: %s", text_of(object, "kind"),
-              text_of(json_object_get(object, "metadata"), "name"), err_text(err));
+    adopt_say("%s %s: cannot be given, and SteelLB does without: %s",
+              json_member_text(object, "kind"),
+              json_member_text(json_object_get(object, "metadata"), "name"), err_text(err));
     err_done(err);
     return 0;
 }
@@ -394,8 +392,8 @@ static bool is_ours(const json_t *object)
         return false;
     json_array_foreach(json_object_get(metadata, "managedFields"), i, entry)
     {
-        if (*text_of(entry, "subresource") == '\0' &&
-            !str_eq(text_of(entry, "manager"), ADOPT_FIELD_MANAGER))
+        if (*json_member_text(entry, "subresource") == '\0' &&
+            !str_eq(json_member_text(entry, "manager"), ADOPT_FIELD_MANAGER))
             return false;
     }
     return true;
@@ -409,8 +407,8 @@ NODISCARD static int remove_object(const struct wanted *w, const json_t *object,
 
     (void)object;
     if (r == 0 && is_ours(found))
-        r = sync_api_delete(w->c->api, path, text_of(json_object_get(found, "metadata"), "uid"),
-                            err);
+        r = sync_api_delete(w->c->api, path,
+                            json_member_text(json_object_get(found, "metadata"), "uid"), err);
     json_decref(found);
     if (r != -ENOENT && r != -EACCES) /* without the right to read it, it was not created */
         return r;

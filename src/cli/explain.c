@@ -79,17 +79,6 @@ static const struct object *next_by_address(const struct plan *plan, struct ip i
     return NULL;
 }
 
-static bool has_in_status(const struct object *service, struct ip ip)
-{
-    struct ip own;
-
-    for (size_t i = 0; i < service->service.ingress_count; i++) {
-        if (ip_parse(&own, service->service.ingress[i].ip) && ip_eq(own, ip))
-            return true;
-    }
-    return false;
-}
-
 static void unknown_address(const struct plan *plan, struct ip ip)
 {
     const struct pool *pool = plan->cfg != NULL ? snapshot_pool_of(plan->cfg, &ip, 1) : NULL;
@@ -113,7 +102,7 @@ static const struct object *find_by_address(const struct plan *plan, struct ip i
     const struct object *found = next_by_address(plan, ip, &(size_t){0});
 
     for (size_t i = 0; found == NULL && i < all.count; i++)
-        found = has_in_status(all.items[i], ip) ? all.items[i] : NULL;
+        found = service_status_has(&all.items[i]->service, ip) ? all.items[i] : NULL;
     if (found == NULL)
         unknown_address(plan, ip);
     return found;

@@ -123,18 +123,6 @@ static bool is_kept_back(const struct ipam *m, struct ip ip)
     return k != NULL && (k->gone > 0 || ip_use_find(m, ip) == NULL);
 }
 
-static bool status_has(const struct claim *c, struct ip ip)
-{
-    const struct service *s = &c->service->service;
-    struct ip other;
-
-    for (size_t i = 0; i < s->ingress_count; i++) {
-        if (ip_parse(&other, s->ingress[i].ip) && ip_eq(other, ip))
-            return true;
-    }
-    return false;
-}
-
 /* With IPAM_RESERVED, *ret_other is a Service for which the address is listed. */
 static enum ipam_code check_set_aside(const struct ipam *m, const struct claim *c, struct ip ip,
                                       const struct pool *p, const char **ret_other)
@@ -148,7 +136,7 @@ static enum ipam_code check_set_aside(const struct ipam *m, const struct claim *
         return c->had.is_lost && reserve_listed(m, ip, c->owner, ret_other) == LISTED_FOR_OTHERS
                    ? IPAM_RESERVED
                    : IPAM_OK;
-    if (ip_set_has(&m->withheld, ip) && !status_has(c, ip))
+    if (ip_set_has(&m->withheld, ip) && !service_status_has(&c->service->service, ip))
         return IPAM_WITHHELD;
     listed = reserve_listed(m, ip, c->owner, ret_other);
     if (listed == LISTED_FOR_OTHERS)

@@ -74,7 +74,7 @@ static json_t *common_of(const json_t *doc)
     json_t *common = json_object(), *labels = json_object(), *item;
     size_t i;
 
-    if (*manifest_text_at(doc, "namespace") != '\0')
+    if (*json_member_text(doc, "namespace") != '\0')
         (void)json_object_set(common, "namespace", json_object_get(doc, "namespace"));
     if (json_is_object(json_object_get(doc, "commonAnnotations")))
         (void)json_object_set(common, "annotations", json_object_get(doc, "commonAnnotations"));
@@ -93,8 +93,8 @@ struct kustomization kustomization_from(json_t *doc)
 {
     struct kustomization k = {.json = json_incref(doc), .common = common_of(doc)};
 
-    k.name_prefix = manifest_text_at(doc, "namePrefix");
-    k.name_suffix = manifest_text_at(doc, "nameSuffix");
+    k.name_prefix = json_member_text(doc, "namePrefix");
+    k.name_suffix = json_member_text(doc, "nameSuffix");
     add_resources(&k, json_object_get(doc, "resources"));
     add_resources(&k, json_object_get(doc, "bases"));
     add_resources(&k, json_object_get(doc, "components"));
@@ -138,7 +138,7 @@ json_t *kustomize_complete(const struct kustomization *k, const json_t *object)
     json_t *metadata = kustomize_merge(json_object_get(object, "metadata"), k->common);
     CLEANUP(xfreep)
     char *name =
-        xasprintf("%s%s%s", k->name_prefix, manifest_text_at(metadata, "name"), k->name_suffix);
+        xasprintf("%s%s%s", k->name_prefix, json_member_text(metadata, "name"), k->name_suffix);
 
     (void)json_object_set_new(metadata, "name", json_string(name)); /* it was UTF-8 */
     (void)json_object_set_new(changed, "metadata", metadata);
@@ -276,17 +276,17 @@ static void replace_json(struct document *d, json_t *json_take)
 
 static const char *name_of(const json_t *doc)
 {
-    return manifest_text_at(json_object_get(doc, "metadata"), "name");
+    return json_member_text(json_object_get(doc, "metadata"), "name");
 }
 
 /* Neither a patch nor an object that gets its namespace from kustomization.yaml needs to have
  * one. */
 static bool is_same_object(const json_t *a, const json_t *b)
 {
-    const char *x = manifest_text_at(json_object_get(a, "metadata"), "namespace");
-    const char *y = manifest_text_at(json_object_get(b, "metadata"), "namespace");
+    const char *x = json_member_text(json_object_get(a, "metadata"), "namespace");
+    const char *y = json_member_text(json_object_get(b, "metadata"), "namespace");
 
-    return str_eq(manifest_text_at(a, "kind"), manifest_text_at(b, "kind")) &&
+    return str_eq(json_member_text(a, "kind"), json_member_text(b, "kind")) &&
            str_eq(name_of(a), name_of(b)) && (*x == '\0' || *y == '\0' || str_eq(x, y));
 }
 
@@ -309,7 +309,7 @@ static void patch_one(struct built *b, struct document *d, const struct document
                                                  : kustomize_merge(d->json, patch->json);
 
     if (changed == NULL) {
-        fault_add_named(b->warnings, manifest_text_at(d->json, "kind"), "", name_of(d->json),
+        fault_add_named(b->warnings, json_member_text(d->json, "kind"), "", name_of(d->json),
                         "the patch of %s:%u does not apply to it, and was ignored", patch->file,
                         patch->line);
         return;
@@ -322,7 +322,7 @@ static void patch_one(struct built *b, struct document *d, const struct document
 /* A patch without an object here is ignored: its object is of another kind, or remote. */
 static void patch_all(struct built *b, size_t from, const struct document *patch)
 {
-    bool deletes = str_eq(manifest_text_at(patch->json, "$patch"), "delete");
+    bool deletes = str_eq(json_member_text(patch->json, "$patch"), "delete");
 
     for (size_t i = from; i < b->count;) {
         if (!is_patched_by(patch, b->items[i].json))
@@ -340,7 +340,7 @@ static void complete_all(struct built *b, size_t from, const struct kustomizatio
     for (size_t i = from; i < b->count && k->json != NULL; i++) {
         struct document *d = &b->items[i];
 
-        if (!str_eq(manifest_text_at(d->json, "kind"), object_kind_name(OBJ_NODE)))
+        if (!str_eq(json_member_text(d->json, "kind"), object_kind_name(OBJ_NODE)))
             replace_json(d, kustomize_complete(k, d->json));
     }
 }
@@ -409,7 +409,7 @@ void repository_build(struct manifest *m)
 /* The namespace of an object, also if the document has none. */
 static const char *namespace_for(const struct manifest *m, const json_t *doc)
 {
-    const char *given = manifest_text_at(json_object_get(doc, "metadata"), "namespace");
+    const char *given = json_member_text(json_object_get(doc, "metadata"), "namespace");
 
     if (*given != '\0')
         return given;
@@ -431,8 +431,8 @@ static bool is_about_addresses(const json_t *doc)
 {
     if (manifest_is_endpoints(doc))
         return false;
-    return !str_eq(manifest_text_at(doc, "kind"), object_kind_name(OBJ_SERVICE)) ||
-           str_eq(manifest_text_at(json_object_get(doc, "spec"), "type"), "LoadBalancer");
+    return !str_eq(json_member_text(doc, "kind"), object_kind_name(OBJ_SERVICE)) ||
+           str_eq(json_member_text(json_object_get(doc, "spec"), "type"), "LoadBalancer");
 }
 
 /* The definitions of one object. */
@@ -485,7 +485,7 @@ static void warn_choice(struct manifest *m, const struct choice *c)
     if (c->count > m->definitions)
         m->definitions = c->count;
     if (other != NULL)
-        fault_add_named(&m->warnings, manifest_text_at(d->json, "kind"), namespace_for(m, d->json),
+        fault_add_named(&m->warnings, json_member_text(d->json, "kind"), namespace_for(m, d->json),
                         name_of(d->json),
                         "%s:%u is used, and %s:%u defines it differently; if that is for another "
                         "cluster, name the folder of one",
@@ -499,7 +499,7 @@ void repository_choose(struct manifest *m)
 
     for (size_t i = 0; i < r->document_count; i++) {
         struct document *d = &r->documents[i];
-        const char *key = arena_printf(r->arena, "%s %s/%s%s", manifest_text_at(d->json, "kind"),
+        const char *key = arena_printf(r->arena, "%s %s/%s%s", json_member_text(d->json, "kind"),
                                        namespace_for(m, d->json), name_of(d->json),
                                        is_pinned(d->json) ? " pinned" : "");
         struct choice *c = map_find_str(&choices, key);

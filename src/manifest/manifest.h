@@ -54,8 +54,8 @@ struct manifest {
     const struct unrendered_list
         *unrendered; /* of the repository, after manifest_finish; or NULL */
 
-    const struct unrendered_list
-        *before; /* borrowed: the same of the files before a change, or NULL */
+    /* Borrowed: `unrendered` of the files before a change, or NULL. */
+    const struct unrendered_list *before;
 
     /* Private. */
     char *ignored_kinds[MANIFEST_KINDS_SHOWN + 1]; /* distinct, in order of appearance; owned */

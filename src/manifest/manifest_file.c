@@ -150,9 +150,9 @@ void load_done(struct load *l)
 
 bool manifest_is_config(const json_t *doc)
 {
-    const char *kind = manifest_text_at(doc, "kind");
+    const char *kind = json_member_text(doc, "kind");
 
-    if (strncmp(manifest_text_at(doc, "apiVersion"), "metallb.io/", strlen("metallb.io/")) != 0)
+    if (strncmp(json_member_text(doc, "apiVersion"), "metallb.io/", strlen("metallb.io/")) != 0)
         return false;
     for (enum object_kind k = 0; object_kind_is_config(k); k++) {
         if (str_eq(kind, object_kind_name(k)))
@@ -163,9 +163,9 @@ bool manifest_is_config(const json_t *doc)
 
 bool manifest_is_settled(const json_t *doc)
 {
-    const char *kind = manifest_text_at(doc, "kind");
+    const char *kind = json_member_text(doc, "kind");
 
-    return str_eq(manifest_text_at(doc, "apiVersion"), "v1") &&
+    return str_eq(json_member_text(doc, "apiVersion"), "v1") &&
            (str_eq(kind, object_kind_name(OBJ_SECRET)) ||
             str_eq(kind, object_kind_name(OBJ_CONFIG_MAP)));
 }
@@ -183,8 +183,8 @@ static json_t *with_namespace(json_t *doc, const char *namespace)
 static void warn_missing_namespace(struct load *l, const json_t *doc)
 {
     if (l->m->apply_namespace != NULL && !str_eq(l->m->apply_namespace, l->m->namespace))
-        fault_add_named(&l->warnings, manifest_text_at(doc, "kind"), "",
-                        manifest_text_at(json_object_get(doc, "metadata"), "name"),
+        fault_add_named(&l->warnings, json_member_text(doc, "kind"), "",
+                        json_member_text(json_object_get(doc, "metadata"), "name"),
                         "it names no namespace: apply it with -n %s, or it has no effect",
                         l->m->namespace);
 }
@@ -206,7 +206,7 @@ static json_t *place(struct load *l, json_t *doc)
     bool is_config = manifest_is_config(doc);
     const json_t *metadata = json_object_get(doc, "metadata");
     const json_t *given = json_object_get(metadata, "namespace");
-    const char *namespace = manifest_text_at(metadata, "namespace");
+    const char *namespace = json_member_text(metadata, "namespace");
     bool is_given = given != NULL && !json_is_null(given) && !str_eq(json_string_value(given), "");
 
     if (!json_is_object(metadata) || str_eq(namespace, l->m->namespace))
@@ -221,8 +221,8 @@ static json_t *place(struct load *l, json_t *doc)
     if (!json_is_string(given))
         return json_incref(doc); /* the decoder reports that */
     if (is_config)
-        fault_add_named(&l->warnings, manifest_text_at(doc, "kind"), namespace,
-                        manifest_text_at(metadata, "name"),
+        fault_add_named(&l->warnings, json_member_text(doc, "kind"), namespace,
+                        json_member_text(metadata, "name"),
                         "ignored: MetalLB objects are read from namespace \"%s\" only%s",
                         l->m->namespace,
                         l->m->repository != NULL ? "; --metallb-namespace names another" : "");
@@ -232,7 +232,7 @@ static json_t *place(struct load *l, json_t *doc)
 static void load_ignore(struct load *l, const json_t *doc)
 {
     l->ignored = array_grow(l->ignored, &l->ignored_cap, l->ignored_count + 1, sizeof(*l->ignored));
-    l->ignored[l->ignored_count++] = xstrdup(manifest_text_at(doc, "kind"));
+    l->ignored[l->ignored_count++] = xstrdup(json_member_text(doc, "kind"));
 }
 
 static void load_add_take(struct load *l, struct object *o)
@@ -249,7 +249,7 @@ static struct fault_list *faults_for(struct load *l, const json_t *doc, struct f
 {
     if (!manifest_is_settled(doc))
         return &l->faults;
-    return str_eq(manifest_text_at(doc, "kind"), object_kind_name(OBJ_SECRET)) ? &l->secret_faults
+    return str_eq(json_member_text(doc, "kind"), object_kind_name(OBJ_SECRET)) ? &l->secret_faults
                                                                                : unread;
 }
 
@@ -461,7 +461,7 @@ static bool load_is_for_us(const struct load *l)
 
     for (size_t i = 0; i < l->document_count && !is; i++)
         is = manifest_is_config(l->documents[i].json) ||
-             str_eq(manifest_text_at(l->documents[i].json, "kind"), object_kind_name(OBJ_SERVICE));
+             str_eq(json_member_text(l->documents[i].json, "kind"), object_kind_name(OBJ_SERVICE));
     for (size_t i = 0; i < l->object_count && !is; i++)
         is = l->objects[i]->kind == OBJ_SERVICE || object_kind_is_config(l->objects[i]->kind);
     return is;
@@ -620,12 +620,12 @@ int manifest_load_entry(struct manifest *m, const char *path, struct err *err)
 
 bool manifest_is_core(const json_t *doc, enum object_kind kind)
 {
-    return str_eq(manifest_text_at(doc, "apiVersion"), "v1") &&
-           str_eq(manifest_text_at(doc, "kind"), object_kind_name(kind));
+    return str_eq(json_member_text(doc, "apiVersion"), "v1") &&
+           str_eq(json_member_text(doc, "kind"), object_kind_name(kind));
 }
 
 bool manifest_is_endpoints(const json_t *doc)
 {
-    return str_eq(manifest_text_at(doc, "apiVersion"), "v1") &&
-           str_eq(manifest_text_at(doc, "kind"), "Endpoints");
+    return str_eq(json_member_text(doc, "apiVersion"), "v1") &&
+           str_eq(json_member_text(doc, "kind"), "Endpoints");
 }

@@ -7,6 +7,7 @@
 
 #include "manifest/manifest.h"
 #include "manifest/manifest_documents.h"
+#include "model/json_text.h"
 
 /* A document that is decoded after all files were read, see manifest/repository.h. */
 struct document {
@@ -57,14 +58,6 @@ void load_commit(struct load *l, struct manifest *m);
 /* Loads an entry of a folder. Returns 1 for a file, 0 when it is something else (a folder, a pipe)
  * or was just removed. */
 NODISCARD int manifest_load_entry(struct manifest *m, const char *path, struct err *err);
-
-/* "" when the mapping has no such text. */
-static inline const char *manifest_text_at(const json_t *mapping, const char *key)
-{
-    const char *text = json_string_value(json_object_get(mapping, key));
-
-    return text != NULL ? text : "";
-}
 
 static inline const char *manifest_file_name(const char *path)
 {

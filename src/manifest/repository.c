@@ -510,19 +510,19 @@ static bool is_of_a_tool(const char *path)
 /* A document that lacks apiVersion or kind, and has the other one of an object that is read. */
 static bool is_ours_by_half(const json_t *doc)
 {
-    const char *api_version = manifest_text_at(doc, "apiVersion");
+    const char *api_version = json_member_text(doc, "apiVersion");
     const json_t *spec = json_object_get(doc, "spec");
 
     return strncmp(api_version, "metallb.", strlen("metallb.")) == 0 ||
-           object_kind_is_read(manifest_text_at(doc, "kind")) ||
+           object_kind_is_read(json_member_text(doc, "kind")) ||
            (str_eq(api_version, "v1") && json_object_get(spec, "ports") != NULL);
 }
 
 /* False for an object of ours with a mistake, which must not look like a deleted one. */
 static bool is_no_object(const json_t *doc, const char *path)
 {
-    bool has_version = *manifest_text_at(doc, "apiVersion") != '\0',
-         has_kind = *manifest_text_at(doc, "kind") != '\0';
+    bool has_version = *json_member_text(doc, "apiVersion") != '\0',
+         has_kind = *json_member_text(doc, "kind") != '\0';
 
     if (has_version && has_kind)
         return kustomize_is_file_name(manifest_file_name(path));
@@ -593,7 +593,7 @@ static bool is_layered(const json_t *doc)
 {
     return manifest_is_config(doc) || manifest_is_core(doc, OBJ_SERVICE) ||
            manifest_is_core(doc, OBJ_NODE) ||
-           str_eq(manifest_text_at(doc, "kind"), object_kind_name(OBJ_ENDPOINT_SLICE));
+           str_eq(json_member_text(doc, "kind"), object_kind_name(OBJ_ENDPOINT_SLICE));
 }
 
 static void add_waiting(struct load *l, json_t *doc, unsigned line)
@@ -625,8 +625,8 @@ static void warn_placeholder(struct load *l, const json_t *doc)
     enum skip_reason as = mark_of(doc);
 
     if (as != SKIP_NONE)
-        fault_add_named(&l->warnings, manifest_text_at(doc, "kind"),
-                        manifest_text_at(metadata, "namespace"), manifest_text_at(metadata, "name"),
+        fault_add_named(&l->warnings, json_member_text(doc, "kind"),
+                        json_member_text(metadata, "namespace"), json_member_text(metadata, "name"),
                         "%s", texts[as]);
 }
 
@@ -795,7 +795,7 @@ static void warn_all_skipped(struct manifest *m)
 
 static const char *namespace_of(const struct document *d)
 {
-    return manifest_text_at(json_object_get(d->json, "metadata"), "namespace");
+    return json_member_text(json_object_get(d->json, "metadata"), "namespace");
 }
 
 static size_t count_in(const struct repository *r, const char *namespace)
@@ -844,7 +844,7 @@ const char *manifest_secret_elsewhere(const struct manifest *m, const char *name
         const struct document *d = &m->repository->documents[i];
 
         if (!manifest_is_core(d->json, OBJ_SECRET) ||
-            !str_eq(manifest_text_at(json_object_get(d->json, "metadata"), "name"), name))
+            !str_eq(json_member_text(json_object_get(d->json, "metadata"), "name"), name))
             continue;
         found = namespace_of(d);
         if (*found == '\0' || str_eq(found, m->namespace))

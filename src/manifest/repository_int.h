@@ -8,9 +8,8 @@
 
 enum { NO_FOLDER = -1 };
 
-#define LEFT_OUT                                                                                   \
-    " (left out by its kustomization.yaml)" /* after the name of a struct unrendered               \
-                                             */
+/* Follows the name of a struct unrendered. */
+#define LEFT_OUT " (left out by its kustomization.yaml)"
 
 struct repository_folder {
     const char *path; /* from realpath */

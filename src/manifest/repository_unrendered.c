@@ -16,14 +16,14 @@ const char *repository_below_root(const struct repository *r, const char *path)
 
 static const char *meta_text(const json_t *doc, const char *key)
 {
-    return manifest_text_at(json_object_get(doc, "metadata"), key);
+    return json_member_text(json_object_get(doc, "metadata"), key);
 }
 
 static struct unrendered *add_object(struct repository *r, const json_t *doc)
 {
     const char *namespace = meta_text(doc, "namespace");
     CLEANUP(xfreep)
-    char *name = xasprintf("%s %s%s%s", manifest_text_at(doc, "kind"), namespace,
+    char *name = xasprintf("%s %s%s%s", json_member_text(doc, "kind"), namespace,
                            *namespace != '\0' ? "/" : "", meta_text(doc, "name"));
 
     return unrendered_add(&r->unrendered, name);
@@ -32,11 +32,11 @@ static struct unrendered *add_object(struct repository *r, const json_t *doc)
 /* Other objects with placeholders, such as Nodes and other Services, get no address. */
 static bool may_concern_addresses(const json_t *doc)
 {
-    const char *type = manifest_text_at(json_object_get(doc, "spec"), "type");
+    const char *type = json_member_text(json_object_get(doc, "spec"), "type");
 
     if (manifest_is_core(doc, OBJ_SERVICE))
         return *type != '\0' && !str_eq(type, "ClusterIP") && !str_eq(type, "NodePort");
-    return manifest_is_config(doc) || strpbrk(manifest_text_at(doc, "kind"), "${[") != NULL;
+    return manifest_is_config(doc) || strpbrk(json_member_text(doc, "kind"), "${[") != NULL;
 }
 
 void repository_note_object(struct repository *r, const json_t *doc)
@@ -48,10 +48,10 @@ void repository_note_object(struct repository *r, const json_t *doc)
 /* Operators make Services from their custom resources, and so do implementations of Gateways. */
 void repository_note_other(struct repository *r, const json_t *doc)
 {
-    const char *version = manifest_text_at(doc, "apiVersion");
+    const char *version = json_member_text(doc, "apiVersion");
     const json_t *spec = json_object_get(doc, "spec");
     bool is_gateway = strstr(version, "gateway.networking.k8s.io/") == version &&
-                      str_eq(manifest_text_at(doc, "kind"), "Gateway");
+                      str_eq(json_member_text(doc, "kind"), "Gateway");
     bool is_custom = strchr(version, '.') != NULL && strstr(version, ".k8s.io/") == NULL;
     bool has_addresses = is_gateway && json_array_size(json_object_get(spec, "addresses")) > 0;
 
@@ -133,7 +133,7 @@ static void note_transformations(struct repository *r, const struct repository_f
     json_t *k = f->kustomization.json;
     size_t before = r->unrendered.count;
 
-    if (str_eq(manifest_text_at(k, "kind"), "Component"))
+    if (str_eq(json_member_text(k, "kind"), "Component"))
         note_indirect(r, f, k);
     for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
         note_indirect(r, f, json_object_get(k, keys[i]));
@@ -190,8 +190,8 @@ static bool is_named(const json_t *doc, const json_t *release, const json_t *ref
     const char *own = meta_text(doc, "namespace"), *wanted = meta_text(release, "namespace");
 
     return manifest_is_settled(doc) &&
-           str_eq(meta_text(doc, "name"), manifest_text_at(reference, "name")) &&
-           str_eq(manifest_text_at(doc, "kind"), manifest_text_at(reference, "kind")) &&
+           str_eq(meta_text(doc, "name"), json_member_text(reference, "name")) &&
+           str_eq(json_member_text(doc, "kind"), json_member_text(reference, "kind")) &&
            (*own == '\0' || *wanted == '\0' || str_eq(own, wanted));
 }
 
@@ -199,10 +199,10 @@ static bool is_named(const json_t *doc, const json_t *release, const json_t *ref
 static void read_referenced(struct repository *r, struct unrendered *u, const json_t *reference,
                             const json_t *doc)
 {
-    const char *target = manifest_text_at(reference, "targetPath");
-    const char *key = manifest_text_at(reference, "valuesKey");
+    const char *target = json_member_text(reference, "targetPath");
+    const char *key = json_member_text(reference, "valuesKey");
     const char *path =
-        arena_printf(r->arena, "%s %s", manifest_text_at(doc, "kind"), meta_text(doc, "name"));
+        arena_printf(r->arena, "%s %s", json_member_text(doc, "kind"), meta_text(doc, "name"));
     const json_t *data =
         json_object_get(doc, manifest_is_core(doc, OBJ_SECRET) ? "stringData" : "data");
     json_t *value = json_object_get(data, *key != '\0' ? key : "values.yaml");

@@ -169,3 +169,14 @@ bool string_list_has(const struct string_list *list, const char *s)
     }
     return false;
 }
+
+bool service_status_has(const struct service *s, struct ip ip)
+{
+    struct ip own;
+
+    for (size_t i = 0; i < s->ingress_count; i++) {
+        if (ip_parse(&own, s->ingress[i].ip) && ip_eq(own, ip))
+            return true;
+    }
+    return false;
+}

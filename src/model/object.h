@@ -371,3 +371,5 @@ bool label_set_eq(const struct label_set *a, const struct label_set *b);
 const char *annotation_find(const struct meta *meta, const char *key);
 
 bool string_list_has(const struct string_list *list, const char *s);
+
+bool service_status_has(const struct service *s, struct ip ip); /* in status.loadBalancer */

@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "base/text.h"
+#include "model/json_text.h"
 #include "model/yaml_json.h"
 
 #include <stdlib.h>
@@ -12,17 +13,10 @@
 
 enum { EMBEDDED_MAX = 3 }; /* YAML in a string of YAML in a string … */
 
-static const char *text_at(const json_t *mapping, const char *key)
-{
-    const char *text = json_string_value(json_object_get(mapping, key));
-
-    return text != NULL ? text : "";
-}
-
 static bool is_kind(const json_t *doc, const char *group, const char *kind)
 {
-    return strncmp(text_at(doc, "apiVersion"), group, strlen(group)) == 0 &&
-           str_eq(text_at(doc, "kind"), kind);
+    return strncmp(json_member_text(doc, "apiVersion"), group, strlen(group)) == 0 &&
+           str_eq(json_member_text(doc, "kind"), kind);
 }
 
 bool unrendered_is_release(const json_t *doc)
@@ -133,7 +127,7 @@ static void search_text(struct search *s, const char *key, const char *text)
 /* The values of a Service that is switched off, or is not for MetalLB, request nothing. */
 static bool is_out_of_use(const struct search *s, const json_t *mapping)
 {
-    const char *class = text_at(mapping, "loadBalancerClass");
+    const char *class = json_member_text(mapping, "loadBalancerClass");
 
     return json_is_false(json_object_get(mapping, "enabled")) ||
            (*class != '\0' && !str_eq(class, s->lb_class));
@@ -151,7 +145,7 @@ static void search_member(struct search *s, const char *key, const json_t *value
 /* The values of one Service may contain those of another, with a type of its own. */
 static void search_mapping(struct search *s, const char *key, const json_t *mapping)
 {
-    const char *type = text_at(mapping, "type"), *member_key;
+    const char *type = json_member_text(mapping, "type"), *member_key;
     bool was_internal = s->is_internal;
     json_t *member;
 
@@ -180,7 +174,7 @@ static void search_value(struct search *s, const char *key, const json_t *value)
         search_text(s, key, json_string_value(value));
     json_array_foreach(value, i, member)
     {
-        const char *name = text_at(member, "name");
+        const char *name = json_member_text(member, "name");
         const json_t *parameter = json_object_get(member, "value"); /* of Argo CD */
         CLEANUP(xfreep) char *index = xasprintf("%zu", i);
 

@@ -77,6 +77,18 @@ struct view view_of(const struct plan *e, size_t i, struct arena *a)
     return v;
 }
 
+/* The routes are sorted by node. */
+struct string_list view_bgp_nodes(const struct view *v, struct arena *a)
+{
+    struct string_list nodes = {.items = arena_calloc(a, v->route_count, sizeof(*nodes.items))};
+
+    for (size_t i = 0; i < v->route_count; i++) {
+        if (i == 0 || v->routes[i].node != v->routes[i - 1].node)
+            nodes.items[nodes.count++] = v->nodes[v->routes[i].node];
+    }
+    return nodes;
+}
+
 static struct string_list all_l2_names(const struct l2_verdict *l2, struct arena *a)
 {
     struct string_list names = {0};

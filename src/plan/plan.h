@@ -35,6 +35,7 @@ struct view {
 };
 
 struct view view_of(const struct plan *e, size_t i, struct arena *a);
+struct string_list view_bgp_nodes(const struct view *v, struct arena *a); /* that have a route */
 
 /* The names of the L2Advertisements that select the announcing node or, without such a node, of all
  * that cover the Service. */

@@ -288,13 +288,8 @@ static bool has_address(const struct plan *e, const struct finding *f)
     CLEANUP(xfreep) char *namespace = xstrndup(f->service, strcspn(f->service, "/"));
     const struct object *o =
         slash != NULL ? store_find(e->store, OBJ_SERVICE, namespace, slash + 1) : NULL;
-    struct ip ip;
 
-    for (size_t i = 0; o != NULL && i < o->service.ingress_count; i++) {
-        if (ip_parse(&ip, o->service.ingress[i].ip) && ip_eq(ip, f->ip))
-            return true;
-    }
-    return false;
+    return o != NULL && service_status_has(&o->service, f->ip);
 }
 
 static void check_finding(struct cluster_status *s, const struct plan *e, const char *node,
@@ -556,7 +551,7 @@ void cluster_status_fill(struct cluster_status *ret, const struct plan *e)
     take_drafts(&s, &d);
     s.has_bgp = store_list(e->store, OBJ_BGP_PEER).count > 0 ||
                 store_list(e->store, OBJ_SERVICE_BGP_STATUS).count > 0;
-    s.overview = overview_of(e, &e->reports, s.arena);
+    s.overview = overview_of(e, s.arena);
     find_problems(&s, e);
     *ret = s;
 }

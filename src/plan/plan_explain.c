@@ -561,8 +561,7 @@ static void explain_candidates(struct plan_steps *h, const struct view *v)
                       l2_reason_name(c->reason), text_str(&sentence));
         if (c->reason == L2_NO_LOCAL_ENDPOINT && v->is_announced)
             h->items[h->count - 1].shown = STEP_DETAIL;
-        else if (c->reason ==
-                 L2_NO_ENDPOINT) /* the same for all nodes, and reported for the endpoints */
+        else if (c->reason == L2_NO_ENDPOINT) /* the steps of the endpoints say so */
             h->items[h->count - 1].shown = STEP_IMPLIED;
     }
     explain_other_nodes(h, v->l2);

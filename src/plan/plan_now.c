@@ -120,19 +120,6 @@ static struct string_list owners_of(const struct view *v, size_t service, struct
     return list;
 }
 
-static struct string_list routers_of(const struct view *v, struct arena *a)
-{
-    struct string_list list = {.items = arena_calloc(a, v->route_count, sizeof(*list.items))};
-
-    for (size_t i = 0; i < v->route_count; i++) {
-        const char *node = v->nodes[v->routes[i].node];
-
-        if (!string_list_has(&list, node))
-            list.items[list.count++] = node;
-    }
-    return list;
-}
-
 /* Lists the nodes that have a route for the peer and no session, and returns the first session. */
 static const struct session_down *down_with(struct string_list *ret, const struct view *v,
                                             const struct peer *peer)
@@ -231,7 +218,7 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
     }
     l2 = compare(e, OBJ_SERVICE_L2_STATUS, "by Layer 2", m,
                  owners_of(v, (size_t)h->service - v->service->service.part, h->arena), h->arena);
-    bgp = compare(e, OBJ_SERVICE_BGP_STATUS, "by BGP", m, routers_of(v, h->arena), h->arena);
+    bgp = compare(e, OBJ_SERVICE_BGP_STATUS, "by BGP", m, view_bgp_nodes(v, h->arena), h->arena);
     add_report_steps(h, &l2);
     add_report_steps(h, &bgp);
     if (l2.reported.count == 0 && bgp.reported.count > 1 && bgp.is_as_expected)

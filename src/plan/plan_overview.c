@@ -150,9 +150,9 @@ static const char *pool_text(const struct plan *e, const struct pool *p, struct 
     return arena_strdup(a, text_str(&t));
 }
 
-struct overview overview_of(const struct plan *e, const struct node_reports *reports,
-                            struct arena *a)
+struct overview overview_of(const struct plan *e, struct arena *a)
 {
+    const struct node_reports *reports = &e->reports;
     size_t pools = e->cfg != NULL ? e->cfg->pool_count : 0;
     struct overview o = {.lines = arena_calloc(a, 4 + pools, sizeof(*o.lines))};
 

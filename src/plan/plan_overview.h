@@ -16,5 +16,4 @@ struct overview {
     size_t count;
 };
 
-struct overview overview_of(const struct plan *e, const struct node_reports *reports,
-                            struct arena *a);
+struct overview overview_of(const struct plan *e, struct arena *a);
