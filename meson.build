@@ -1,5 +1,5 @@
 project('steellb', 'c',
-  version: '0.1.0',
+  version: files('VERSION'),
   license: 'Apache-2.0',
   meson_version: '>=1.0.1',
   default_options: [
@@ -41,7 +41,6 @@ endif
 
 add_project_arguments('-D_GNU_SOURCE', language: 'c')
 add_project_arguments(cc.get_supported_arguments(warnings + hardening), language: 'c')
-add_project_arguments('-DSTEELLB_VERSION="@0@"'.format(meson.project_version()), language: 'c')
 add_project_link_arguments(cc.get_supported_link_arguments(link_hardening), language: 'c')
 
 # Packed relocations (DT_RELR) save 45 KiB in each process. The loader supports them since glibc 2.36.
@@ -74,8 +73,10 @@ libm = cc.find_library('m')
 threads = dependency('threads')
 libmnl = dependency('libmnl')
 yaml = dependency('yaml-0.1')
-cmocka = dependency('cmocka')
 
 subdir('src')
-subdir('tests')
-subdir('bench')
+if get_option('tests')
+  cmocka = dependency('cmocka')
+  subdir('tests')
+  subdir('bench')
+endif

@@ -23,7 +23,7 @@ subdir('controller')
 subdir('speaker')
 subdir('cli')
 
-steellb = executable('steellb', 'main.c',
+steellb = executable('steellb', 'main.c', this_build,
   dependencies: [cli, controller, speaker],
   include_directories: src_inc,
   install: true)

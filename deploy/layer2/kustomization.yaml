@@ -11,4 +11,4 @@ resources:
   - excluded-interfaces.yaml
 images:
   - name: steellb
-    newTag: 0.1.0
+    newTag: 0.2.0

@@ -2,6 +2,7 @@
 #include "announce/announce_status.h"
 
 #include "announce/history_answer.h"
+#include "base/build.h"
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
@@ -408,7 +409,7 @@ json_t *announcer_status(const struct announcer *a, struct mono started)
     o->feed->each(o->feed->arg, add_service, &addresses);
     json_object_set_new(bgp, "routes", bgp_report_routes(announcer_peering(a)));
     root = json_pack("{s:s, s:i, s:s, s:o, s:I, s:o, s:o, s:o}", "kind", "Status", "version", 1,
-                     "steellb", STEELLB_VERSION, "node", json_text(o->node), "upSeconds",
+                     "steellb", build_version(), "node", json_text(o->node), "upSeconds",
                      (json_int_t)(mono_sub(mono_now(), started) / NS_PER_SEC), "announcing",
                      address_report_done(&addresses), "interfaces",
                      interface_report(announcer_l2(a)), "bgp", bgp);

@@ -1,4 +1,17 @@
+# The version changes with every edit. So that this does not link all tests again, the library has a constant one; the program links
+# `this_build`, which takes its place.
+version_script = meson.project_source_root() / 'tools/version'
+this_build = [
+  vcs_tag(input: 'build_version.c.in', output: 'this_version.c', command: [version_script]),
+  vcs_tag(input: 'build_commit.c.in', output: 'this_commit.c', command: [version_script, '--commit']),
+]
+any_build = [
+  configure_file(input: 'build_version.c.in', output: 'any_version.c', configuration: {'VCS_TAG': meson.project_version()}),
+  configure_file(input: 'build_commit.c.in', output: 'any_commit.c', configuration: {'VCS_TAG': 'unknown'}),
+]
+
 lib_base = static_library('base',
+  any_build,
   files(
     'bitset.c',
     'duration.c',
@@ -19,8 +32,3 @@ lib_base = static_library('base',
   ),
   include_directories: src_inc)
 base = declare_dependency(link_with: lib_base, include_directories: src_inc)
-
-lib_commit = static_library('commit',
-  vcs_tag(input: 'commit.c.in', output: 'commit.c', fallback: 'unknown',
-    command: ['sh', '-c', 'git describe --always --exclude="*" --abbrev=12 --dirty 2>/dev/null']),
-  include_directories: src_inc)

@@ -2,7 +2,7 @@
 /* The command line that several commands share, and `steellb version`. */
 #include "cli/cli.h"
 
-#include "base/commit.h"
+#include "base/build.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -363,9 +363,8 @@ static const struct {
 
 static void print_text(void)
 {
-    fputs("steellb " STEELLB_VERSION "\nmatches MetalLB " METALLB_VERSION "\n", stdout);
-    if (!str_empty(commit_of_build()))
-        printf("commit %s\n", commit_of_build());
+    printf("steellb %s\nmatches MetalLB " METALLB_VERSION "\ncommit %s\n", build_version(),
+           build_commit());
     fputs("uses", stdout);
     for (size_t i = 0; i < ARRAY_SIZE(libraries); i++)
         printf("%s %s %s", i > 0 ? "," : "", libraries[i].name, libraries[i].version());
@@ -377,7 +376,7 @@ static void print_json(void)
     printf(
         "{\"kind\": \"Version\", \"version\": 1,\n\"steellb\": \"%s\", \"metallb\": \"%s\", \"commit\": \"%s\",\n"
         "\"libraries\": {",
-        STEELLB_VERSION, METALLB_VERSION, commit_of_build());
+        build_version(), METALLB_VERSION, build_commit());
     for (size_t i = 0; i < ARRAY_SIZE(libraries); i++)
         printf("%s\"%s\": \"%s\"", i > 0 ? ", " : "", libraries[i].name, libraries[i].version());
     fputs("}}\n", stdout);

@@ -3,6 +3,7 @@
  * line are reported at once, each with the option, the value and the expected format. */
 #include "cli/control_plane.h"
 
+#include "base/build.h"
 #include "base/mem.h"
 #include "cli/cli.h"
 #include "cli/control_plane_change.h"
@@ -55,7 +56,7 @@ static const char help[] =
     "      --force               replace files that differ; with --from, also accept lost settings\n"
     "      --pods=FOLDER         the kubelet's folder for static Pods (FOLDER/manifests)\n"
     "      --secret-file=FILE    file with the secret of the gossip; by default, a new one is created\n"
-    "      --image=IMAGE         image of the static Pod (" CONTROL_PLANE_IMAGE ")\n"
+    "      --image=IMAGE         image of the static Pod (steellb:VERSION)\n"
     "      --systemd             write the options of the systemd unit steellb-control-plane, not a static Pod\n"
     "      --talos               print a patch for the machine configuration of Talos, with the secret\n"
     "      --from=FILE           take the settings of kube-vip's manifest or of keepalived.conf; print what\n"
@@ -134,7 +135,7 @@ static void check_options(const struct control_plane *c, struct fault_list *faul
         fault_add(faults, NULL, "--bgp-peer needs --local-as, the AS number of the nodes");
     if (c->router_count == 0 && c->local_as != 0)
         fault_add(faults, NULL, "--local-as needs --bgp-peer=ASN@ADDRESS, the router");
-    if (c->is_systemd && (c->pods != NULL || !str_eq(c->image, CONTROL_PLANE_IMAGE)))
+    if (c->is_systemd && (c->pods != NULL || !str_eq(c->image, build_image())))
         fault_add(faults, NULL, "--image and --pods are for a static Pod, not for --systemd");
     if (c->is_talos &&
         (c->is_systemd || c->folder != NULL || c->pods != NULL || (c->force && is_new)))
@@ -377,7 +378,7 @@ int cli_control_plane(int argc, char **argv)
         .words = words,
         .probe_interval = CONTROL_PLANE_PROBE_INTERVAL,
         .fast_detect = CONTROL_PLANE_FAST_DETECT,
-        .image = CONTROL_PLANE_IMAGE,
+        .image = build_image(),
         .gossip_port = CONTROL_PLANE_GOSSIP_PORT,
     };
     const char *hosts = NULL;

@@ -102,7 +102,6 @@ struct control_plane {
     uint32_t refresh_s;           /* between gratuitous packets; 0: only on changes */
 };
 
-#define CONTROL_PLANE_IMAGE "steellb:" STEELLB_VERSION
 #define CONTROL_PLANE_SOCKET "/run/steellb/control-plane.sock"
 #define CONTROL_PLANE_PROBE_INTERVAL "1s"
 #define CONTROL_PLANE_FAST_DETECT "100msx5"

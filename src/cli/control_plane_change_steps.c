@@ -7,6 +7,7 @@
  */
 #include "cli/control_plane_change.h"
 
+#include "base/build.h"
 #include "base/mem.h"
 
 #include <string.h>
@@ -102,7 +103,7 @@ static void get_image(struct steps *s)
     const char *image = s->c->image;
 
     step(s, "Get the image onto every node%s:",
-         str_eq(image, CONTROL_PLANE_IMAGE)
+         str_eq(image, build_image())
              ? ". Its name has no registry: import it there, or push it to yours and add --image"
              : "");
     if (s->c->is_talos)

@@ -3,6 +3,7 @@
  * options of the unit, the command that makes them. The same files serve every node. */
 #include "cli/control_plane.h"
 
+#include "base/build.h"
 #include "base/mem.h"
 #include "cli/configmaptocrs.h"
 #include "model/readiness.h"
@@ -529,7 +530,7 @@ void control_plane_add_command(struct text *t, const struct control_plane *c)
     add_unless(t, "fast-detect", c->fast_detect, CONTROL_PLANE_FAST_DETECT);
     if (c->gossip_port != CONTROL_PLANE_GOSSIP_PORT)
         text_printf(t, " --gossip-port=%d", c->gossip_port);
-    add_unless(t, "image", c->image, CONTROL_PLANE_IMAGE);
+    add_unless(t, "image", c->image, build_image());
     if (c->is_systemd)
         text_add(t, " --systemd");
     if (c->is_talos)

@@ -2,6 +2,7 @@
 /* Parses option values. Each fault names the option, the value and the expected format. */
 #include "cli/control_plane.h"
 
+#include "base/build.h"
 #include "base/mem.h"
 #include "membership/membership.h"
 #include "model/dns_name.h"
@@ -363,9 +364,7 @@ void control_plane_take_gossip_port(struct control_plane *c, const char *text,
 void control_plane_take_image(struct control_plane *c, const char *text, struct fault_list *faults)
 {
     if (!control_plane_is_plain(text))
-        fault_add(
-            faults, NULL,
-            "--image: '%s' is not an image name, such as registry.example/" CONTROL_PLANE_IMAGE,
-            text);
+        fault_add(faults, NULL, "--image: '%s' is not an image name, such as registry.example/%s",
+                  text, build_image());
     c->image = text;
 }

@@ -73,4 +73,4 @@ lib_cli = static_library('cli',
   ),
   dependencies: [plan, manifest, announce, probe, kube],
   include_directories: src_inc)
-cli = declare_dependency(link_with: [lib_cli, lib_commit], dependencies: [plan, manifest, announce, probe, kube], include_directories: src_inc)
+cli = declare_dependency(link_with: lib_cli, dependencies: [plan, manifest, announce, probe, kube], include_directories: src_inc)

@@ -10,6 +10,7 @@
  */
 #include "controller/controller.h"
 
+#include "base/build.h"
 #include "base/flags.h"
 #include "base/log.h"
 #include "base/mono.h"
@@ -158,8 +159,10 @@ int controller_options_parse(struct controller_options *ret, int argc, char **ar
     *ret_exit = 1;
     if (log_flags_apply(o.log_level, o.log_format) < 0)
         return -1;
-    log_info("MetalLB controller starting version " STEELLB_VERSION " (SteelLB)",
-             F_S("version", STEELLB_VERSION));
+    CLEANUP(xfreep)
+    char *starting = xasprintf("MetalLB controller starting version %s (SteelLB)", build_version());
+
+    log_info(starting, F_S("version", build_version()));
     if (check_tls(&o) < 0 || check_webhook_mode(&o) < 0 || check_ports(&o) < 0)
         return -1;
     warn_about_frr();
@@ -431,7 +434,7 @@ static int open_cluster(struct controller *c)
         .pod_name = o->pod_name,
         .component = "metallb-controller",
         .host = "",
-        .user_agent = "steellb-controller/" STEELLB_VERSION,
+        .user_agent = "steellb-controller",
     };
     int r = cluster_open(&c->cluster, c->base, &options);
 

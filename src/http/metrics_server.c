@@ -8,6 +8,7 @@
  */
 #include "http/metrics_server.h"
 
+#include "base/build.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
@@ -372,7 +373,7 @@ static void emit_build(struct exposition *x, unsigned which, const void *owner)
 {
     (void)which;
     (void)owner;
-    exposition_uint(x, 1, {"version", STEELLB_VERSION});
+    exposition_uint(x, 1, {"version", build_version()});
 }
 
 static const struct metric_family build[] = {

@@ -8,6 +8,7 @@
  */
 #include "kube/kube_client.h"
 
+#include "base/build.h"
 #include "base/mono.h"
 #include "base/text.h"
 #include "kube/kube_client_int.h"
@@ -820,7 +821,7 @@ static void set_options(struct kube_client *c, const struct kube_client_options 
     c->options.ping_timeout_ns = or_default(options->ping_timeout_ns, PING_TIMEOUT_NS);
     c->options.connect_timeout_ns = or_default(options->connect_timeout_ns, CONNECT_TIMEOUT_NS);
     c->options.connect_patience_ns = or_default(options->connect_patience_ns, CONNECT_PATIENCE_NS);
-    c->user_agent = xstrdup(options->user_agent);
+    c->user_agent = xasprintf("%s/%s", options->user_agent, build_version());
     c->authority = kube_host_port(config->host, config->port);
 }
 

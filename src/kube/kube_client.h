@@ -25,7 +25,7 @@ struct kube_client;
 struct kube_client_options {
     struct event_base *base;                   /* borrowed */
     const struct kube_config *config;          /* borrowed until kube_client_free */
-    const char *user_agent;                    /* copied */
+    const char *user_agent;                    /* copied; the version is appended */
     int64_t ping_interval_ns, ping_timeout_ns; /* 0: 30 s and 15 s */
     int64_t connect_timeout_ns;                /* 0: 10 s, for TCP, proxy and TLS together */
     int64_t connect_patience_ns;               /* how long a call waits for a connection; 0: 3 s */

@@ -19,7 +19,7 @@ int kube_access_open(struct kube_access *ret, struct event_base *base, const cha
                      const char *context, struct err *err)
 {
     struct kube_environment env = kube_environment_of_command(kubeconfig);
-    struct kube_client_options options = {.base = base, .user_agent = "steellb/" STEELLB_VERSION};
+    struct kube_client_options options = {.base = base, .user_agent = "steellb"};
     struct kube_access a = {0};
     int r;
 

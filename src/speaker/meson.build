@@ -23,4 +23,4 @@ lib_speaker = static_library('speaker',
   ),
   dependencies: [plan, manifest, announce, http],
   include_directories: src_inc)
-speaker = declare_dependency(link_with: [lib_speaker, lib_commit], dependencies: [plan, manifest, announce, http], include_directories: src_inc)
+speaker = declare_dependency(link_with: lib_speaker, dependencies: [plan, manifest, announce, http], include_directories: src_inc)

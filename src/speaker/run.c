@@ -10,6 +10,7 @@
 #include "speaker/run.h"
 #include "announce/announce_metrics.h"
 #include "announce/announce_status.h"
+#include "base/build.h"
 #include "base/log.h"
 #include "base/map.h"
 #include "base/text.h"
@@ -446,7 +447,7 @@ int run_main(int argc, char **argv)
         return exit_status;
     }
     add_signals(&run);
-    log_info("steellb starting", F_S("version", STEELLB_VERSION), F_S("node", options.node_name),
+    log_info("steellb starting", F_S("version", build_version()), F_S("node", options.node_name),
              F_S("folder", options.folder));
     read_folder(&run);
     exit_status = event_base_dispatch(run.base) < 0 ? 1 : 0;

@@ -249,7 +249,7 @@ static int open_cluster(struct speaker *sp)
         .pod_name = sp->options->pod_name,
         .component = "metallb-speaker",
         .host = "",
-        .user_agent = "steellb-speaker/" STEELLB_VERSION,
+        .user_agent = "steellb-speaker",
         .pod_labels = speaker_options_has_membership(sp->options) ? sp->options->ml_labels : NULL,
     };
     int r = cluster_open(&sp->cluster, sp->base, &how);

@@ -8,7 +8,7 @@
 #include "announce/answers.h"
 #include "announce/history_answer.h"
 #include "announce/moves.h"
-#include "base/commit.h"
+#include "base/build.h"
 #include "model/several.h"
 #include "model/speaker_report.h"
 #include "net/loop.h"
@@ -163,9 +163,7 @@ static void publish(evutil_socket_t fd, short what, void *arg)
     struct collected c = {.arena = a};
     struct speaker_report r = {
         .pod_uid = sp->cluster.pod_uid != NULL ? sp->cluster.pod_uid : "",
-        .version = *commit_of_build() != '\0'
-                       ? arena_printf(a, STEELLB_VERSION " (%s)", commit_of_build())
-                       : STEELLB_VERSION,
+        .version = arena_printf(a, "%s (%s)", build_version(), build_commit()),
         .probe_interval_ms = announcer_options(sp->announcer)->probe_interval_ns / NS_PER_MS,
         .history = history,
     };

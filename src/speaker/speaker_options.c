@@ -2,6 +2,7 @@
 #include "speaker/speaker_options.h"
 
 #include "announce/control.h"
+#include "base/build.h"
 #include "base/duration.h"
 #include "base/fd.h"
 #include "base/flags.h"
@@ -426,8 +427,10 @@ int speaker_options_parse(struct speaker_options *ret, int argc, char **argv, in
     *ret_exit = 1;
     if (log_flags_apply(s.log_level, s.log_format) < 0)
         return -1;
-    log_info("MetalLB speaker starting version " STEELLB_VERSION " (SteelLB)",
-             F_S("version", STEELLB_VERSION), F_S("op", "startup"));
+    CLEANUP(xfreep)
+    char *starting = xasprintf("MetalLB speaker starting version %s (SteelLB)", build_version());
+
+    log_info(starting, F_S("version", build_version()), F_S("op", "startup"));
     if (!check(&o, &s))
         return -1;
     *ret = o;

@@ -5,6 +5,8 @@ import re
 
 import pytest
 
+VERSION = r"\d+\.\d+\.\d+(-dev[.\w]*)?"
+
 from manifests import cluster
 
 COMMANDS = ["run", "plan", "check", "explain", "pin", "control-plane", "status", "drain", "completion", "version", "help"]
@@ -61,7 +63,7 @@ def test_version(steellb, word):
     result = steellb(word)
     assert result.status == 0
     first, second, commit, last = result.out.splitlines()
-    assert (first, second) == ("steellb 0.1.0", "matches MetalLB 0.16.2")
+    assert re.fullmatch("steellb " + VERSION, first) and second == "matches MetalLB 0.16.2"
     assert re.fullmatch(r"commit ([0-9a-f]{12,}(-dirty)?|unknown)", commit)
     assert re.fullmatch(r"uses (\w+ \d[^ ,]*, )+zlib [\d.]+", last)
 
@@ -69,7 +71,7 @@ def test_version(steellb, word):
 def test_version_for_programs(steellb):
     document = steellb("version", "--json").json
     assert (document["kind"], document["version"]) == ("Version", 1)
-    assert (document["steellb"], document["metallb"]) == ("0.1.0", "0.16.2")
+    assert re.fullmatch(VERSION, document["steellb"]) and document["metallb"] == "0.16.2"
     assert document["libraries"]["openssl"].startswith("3.")
     assert document["libraries"]["glibc"] == os.confstr("CS_GNU_LIBC_VERSION").split()[1]
 

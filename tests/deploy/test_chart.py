@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from lab.folder import binary
-from lab.helm import OURS, THEIRS, VALUES, Refused, chart, container, kustomize, merged, one, run
+from lab.helm import OURS, THEIRS, VALUES, VERSION, Refused, chart, container, kustomize, merged, one, run
 from lab.netns import ENV
 
 BEFORE = {name: values for name, values in VALUES.items() if name != "ours"}  # what users of MetalLB may have
@@ -232,11 +232,11 @@ def test_ours_refused(message, values):
 def test_values_of_their_chart_whole():
     """A full copy of MetalLB's values.yaml, which is common, is accepted and does not bring back MetalLB's images."""
     made = chart(OURS, yaml.safe_load((THEIRS / "values.yaml").read_text()))
-    assert {container(o)["image"] for o in made if o["kind"] in ROLES} == {"steellb:0.1.0"}
+    assert {container(o)["image"] for o in made if o["kind"] in ROLES} == {"steellb:" + VERSION}
 
 
 @pytest.mark.parametrize("values, image", [
-    ({}, "steellb:0.1.0"), ({"image": {"repository": "a/b"}}, "a/b:0.1.0"), (VALUES["old-images"], "steellb:0.1.0"),
+    ({}, "steellb:" + VERSION), ({"image": {"repository": "a/b"}}, "a/b:" + VERSION), (VALUES["old-images"], "steellb:" + VERSION),
     ({"image": {"tag": "7"}, "controller": {"image": {"repository": "c"}}}, "c:7"),
     ({"controller": {"image": {"repository": "c", "tag": "v0.15.2"}}}, "c:v0.15.2")])
 def test_image(values, image):

@@ -12,13 +12,13 @@ import yaml
 from lab.client import ApiError
 from lab.cluster import ControlPlane, plane_or_skip
 from lab.controllers import Controllers
-from lab.helm import DEPLOY, MANIFESTS, NAMESPACE, OURS, ROOT, THEIRS, VALUES, Refused, chart, helm, kustomize, notes, run
+from lab.helm import DEPLOY, MANIFESTS, NAMESPACE, OURS, ROOT, THEIRS, VALUES, VERSION, Refused, chart, helm, kustomize, notes, run
 from lab.netns import until
 from lab.objects import pool, service
 from lab.programs import PATIENCE, folder_or_skip
 
 UPGRADE = "upgrade-from-metallb.md"
-IMAGE = "registry.example/steellb:0.1.0"
+IMAGE = "registry.example/steellb:" + VERSION
 SETS = {**{f"chart-{name}": lambda name=name: chart(OURS, VALUES[name]) for name in VALUES},
         **{name: lambda name=name: kustomize(name) for name in ("layer2", "full", "monitoring", "network-policies")}}
 

@@ -29,11 +29,11 @@ from machine import Machine
 
 # Patterns and replacements for placeholder names, and for steps that other tests cover.
 STAND_INS = {
-    r"make image\b.*": "make --dry-run image; mkdir -p build/image/amd64; umoci init --layout empty; umoci new --image empty:0.1.0; "
-                       "skopeo copy oci:empty:0.1.0 docker-archive:build/image/amd64/steellb.tar:steellb:0.1.0",  # tests/image
+    r"make image\b.*": "make --dry-run image; mkdir -p build/image/amd64; umoci init --layout empty; umoci new --image empty:0.2.0; "
+                       "skopeo copy oci:empty:0.2.0 docker-archive:build/image/amd64/steellb.tar:steellb:0.2.0",  # tests/image
     r"make deb": "make --dry-run deb; mkdir -p package/DEBIAN build/deb; "
-                 "printf 'Package: steellb\\nVersion: 0.1.0\\nArchitecture: all\\nMaintainer: nobody <>\\nDescription: empty\\n' "
-                 ">package/DEBIAN/control; dpkg-deb --build package build/deb/steellb_0.1.0_all.deb",  # tests/image
+                 "printf 'Package: steellb\\nVersion: 0.2.0\\nArchitecture: all\\nMaintainer: nobody <>\\nDescription: empty\\n' "
+                 ">package/DEBIAN/control; dpkg-deb --build package build/deb/steellb_0.2.0_all.deb",  # tests/image
     r"apt install (.*)": r"apt-get install --simulate \1; install -d /etc/steellb",
     r"systemctl enable --now (steellb[\w-]*)": r"systemctl enable $PWD/deploy/systemd/\1.service",
     r"kubectl apply -f gateway.yaml": "kubectl apply -f gateway.yaml; "

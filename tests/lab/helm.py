@@ -19,6 +19,7 @@ DEPLOY = ROOT / "deploy"
 OURS = DEPLOY / "chart" / "steellb"
 THEIRS = folder_of("metallb-chart") / "chart"
 MANIFESTS = folder_of("metallb-chart") / "manifests"
+VERSION = (ROOT / "VERSION").read_text().strip()  # of the chart and the manifests in the tree
 NAMESPACE = "metallb-system"
 VALUES = {path.stem: yaml.safe_load(path.read_text())  # one file for each group of values
           for path in sorted((ROOT / "tests" / "deploy" / "values").glob("*.yaml"))}

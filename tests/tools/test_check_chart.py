@@ -13,6 +13,7 @@ CRD = "crds/metallb.io_communities.yaml"
 @pytest.fixture
 def tree(tmp_path):
     shutil.copytree(ROOT / "deploy", tmp_path / "deploy", symlinks=True)
+    shutil.copy(ROOT / "VERSION", tmp_path)
     return tmp_path
 
 
@@ -46,3 +47,12 @@ def test_finds_and_mends(tree, harm):
     assert status == 1 and said.count("\n") == 1 and "deploy/chart/steellb/files/crds/" in said
     assert check(tree, "--update")[0] == 0
     assert check(tree)[0] == 0
+
+
+def test_versions_follow_the_file(tree):
+    (tree / "VERSION").write_text("7.8.9\n")
+    status, said = check(tree)
+    assert status == 1 and "Chart.yaml" in said and "kustomization.yaml" in said
+    assert check(tree, "--update")[0] == 0
+    assert "\nversion: 7.8.9\nappVersion: 7.8.9\n" in (tree / "deploy/chart/steellb/Chart.yaml").read_text()
+    assert "newTag: 7.8.9\n" in (tree / "deploy/layer2/kustomization.yaml").read_text()

@@ -3,7 +3,7 @@ apiVersion: v2
 name: steellb
 description: Load balancer for bare-metal Kubernetes, compatible with MetalLB
 type: application
-version: 0.1.0
-appVersion: 0.1.0
+version: 0.2.0
+appVersion: 0.2.0
 kubeVersion: ">= 1.21.0-0"
 keywords: [load-balancer, metallb, bgp, arp, bare-metal]
