@@ -7,35 +7,25 @@
 #include <stdio.h>
 #include <string.h>
 
-/* 128-bit arithmetic stays in this file; struct ip has two 64-bit halves. */
-typedef unsigned __int128 u128;
-
-static u128 ip_num(struct ip a)
-{
-    return (u128)a.hi << 64 | a.lo;
-}
-
-static struct ip ip_from_num(u128 n, enum ip_family family)
-{
-    return (struct ip){.hi = (uint64_t)(n >> 64), .lo = (uint64_t)n, .family = family};
-}
-
 uint8_t ip_bits(enum ip_family family)
 {
     return family == IP_V4 ? 32 : 128;
 }
 
-static u128 family_max(enum ip_family family)
+static uint64_t low_bits(int count)
 {
-    return family == IP_V4 ? UINT32_MAX : ~(u128)0;
+    if (count <= 0)
+        return 0;
+    return count >= 64 ? UINT64_MAX : (UINT64_C(1) << count) - 1;
 }
 
-/* The host bits below a prefix of `len` bits. */
-static u128 host_mask(enum ip_family family, uint8_t len)
+/* The host bits below a prefix of `len` bits. Arithmetic is done on the two halves, because
+ * compilers for 32-bit machines have no 128-bit type. */
+static struct ip host_mask(enum ip_family family, uint8_t len)
 {
-    uint8_t host = (uint8_t)(ip_bits(family) - len);
+    int host = ip_bits(family) - len;
 
-    return host == 128 ? ~(u128)0 : ((u128)1 << host) - 1;
+    return (struct ip){.hi = low_bits(host - 64), .lo = low_bits(host), .family = family};
 }
 
 struct ip ip_v4(uint32_t host_order)
@@ -215,11 +205,11 @@ bool ip_eq(struct ip a, struct ip b)
 
 int ip_cmp(struct ip a, struct ip b)
 {
-    u128 x = ip_num(a), y = ip_num(b);
-
     if (a.family != b.family)
         return a.family < b.family ? -1 : 1;
-    return (x > y) - (x < y);
+    if (a.hi != b.hi)
+        return a.hi < b.hi ? -1 : 1;
+    return (a.lo > b.lo) - (a.lo < b.lo);
 }
 
 bool ip_is_link_local(struct ip a)
@@ -238,17 +228,17 @@ struct mac_text mac_format(const uint8_t mac[MAC_LEN])
 
 bool ip_next(struct ip *ret, struct ip a)
 {
-    if (ip_num(a) == family_max(a.family))
+    if (ip_eq(a, host_mask(a.family, 0)))
         return false;
-    *ret = ip_from_num(ip_num(a) + 1, a.family);
+    *ret = (struct ip){.hi = a.hi + (a.lo == UINT64_MAX), .lo = a.lo + 1, .family = a.family};
     return true;
 }
 
 bool ip_prev(struct ip *ret, struct ip a)
 {
-    if (ip_num(a) == 0)
+    if (a.hi == 0 && a.lo == 0)
         return false;
-    *ret = ip_from_num(ip_num(a) - 1, a.family);
+    *ret = (struct ip){.hi = a.hi - (a.lo == 0), .lo = a.lo - 1, .family = a.family};
     return true;
 }
 
@@ -261,9 +251,10 @@ bool ip_is_buggy(struct ip a)
 
 struct prefix prefix_of(struct ip a, uint8_t len)
 {
-    u128 masked = ip_num(a) & ~host_mask(a.family, len);
+    struct ip host = host_mask(a.family, len);
 
-    return (struct prefix){.addr = ip_from_num(masked, a.family), .len = len};
+    return (struct prefix){
+        .addr = {.hi = a.hi & ~host.hi, .lo = a.lo & ~host.lo, .family = a.family}, .len = len};
 }
 
 /* Decimal without sign or blanks, as Go's dtoi: leading zeros are fine. */
@@ -318,7 +309,9 @@ struct ip prefix_first(struct prefix p)
 
 struct ip prefix_last(struct prefix p)
 {
-    return ip_from_num(ip_num(p.addr) | host_mask(p.addr.family, p.len), p.addr.family);
+    struct ip host = host_mask(p.addr.family, p.len);
+
+    return (struct ip){.hi = p.addr.hi | host.hi, .lo = p.addr.lo | host.lo, .family = host.family};
 }
 
 bool prefix_contains(struct prefix p, struct ip a)
@@ -344,33 +337,31 @@ int prefix_cmp(struct prefix a, struct prefix b)
 }
 
 /* The shortest prefix that starts at `at` and does not pass `last`. */
-static uint8_t widest_prefix(u128 at, u128 last, enum ip_family family)
+static struct prefix widest_prefix(struct ip at, struct ip last)
 {
-    uint8_t len = ip_bits(family);
+    struct prefix p = {.addr = at, .len = ip_bits(at.family)};
 
-    while (len > 0) {
-        u128 mask = host_mask(family, (uint8_t)(len - 1));
+    while (p.len > 0) {
+        struct prefix wider = prefix_of(at, (uint8_t)(p.len - 1));
 
-        if ((at & mask) != 0 || (at | mask) > last)
+        if (!ip_eq(wider.addr, at) || ip_cmp(prefix_last(wider), last) > 0)
             break;
-        len--;
+        p = wider;
     }
-    return len;
+    return p;
 }
 
 size_t prefix_cover(struct prefix ret[PREFIX_RANGE_MAX], struct ip first, struct ip last)
 {
-    u128 at = ip_num(first), end = ip_num(last);
+    struct ip at = first;
     size_t n = 0;
 
     while (n < PREFIX_RANGE_MAX) {
-        uint8_t len = widest_prefix(at, end, first.family);
-        u128 block_end = at | host_mask(first.family, len);
+        struct prefix p = widest_prefix(at, last);
 
-        ret[n++] = (struct prefix){.addr = ip_from_num(at, first.family), .len = len};
-        if (block_end >= end)
+        ret[n++] = p;
+        if (ip_cmp(prefix_last(p), last) >= 0 || !ip_next(&at, prefix_last(p)))
             break;
-        at = block_end + 1;
     }
     return n;
 }
