@@ -49,6 +49,15 @@ def test_finds_and_mends(tree, harm):
     assert check(tree)[0] == 0
 
 
+def test_a_new_default(tree):
+    values = tree / "deploy/chart/steellb/values.yaml"
+    values.write_text(values.read_text().replace("\nrbac:\n", "\nrbac:\n  more: false\n"))
+    status, said = check(tree)
+    assert status == 1 and "charts/defaults/values.yaml" in said
+    assert check(tree, "--update")[0] == 0
+    assert "\n    rbac:\n      more: false\n" in (values.parent / "charts/defaults/values.yaml").read_text()
+
+
 def test_versions_follow_the_file(tree):
     (tree / "VERSION").write_text("7.8.9\n")
     status, said = check(tree)

@@ -267,3 +267,7 @@ networkpolicies:
   enabled: false
   defaultDeny: false
   apiPort: 6443
+
+# [steellb] Not a setting. It repeats the default of image.repository, so that a later chart can tell that default from your choice.
+packaged:
+  repository: steellb

@@ -9,12 +9,22 @@
 {{- if regexMatch "^v0\\.(9|1[0-9])\\.[0-9]+" (. | default "" | toString) }}true{{ end }}
 {{- end }}
 
+{{- /* image.repository. With --reuse-values, its default is that of an earlier chart, and is replaced by that of this one. */}}
+{{- define "steellb.repository" -}}
+{{- $earlier := (.Values.packaged | default dict).repository | default "steellb" }}
+{{- if eq (.Values.image.repository | default $earlier) $earlier }}
+{{- (.Files.Get "files/values.yaml" | fromYaml).packaged.repository }}
+{{- else }}
+{{- .Values.image.repository }}
+{{- end }}
+{{- end }}
+
 {{- define "steellb.image" -}}
 {{- $root := index . 0 }}{{ $own := (index $root.Values (index . 1)).image | default dict }}
-{{- $repository := $own.repository | default $root.Values.image.repository }}
+{{- $repository := $own.repository | default (include "steellb.repository" $root) }}
 {{- $tag := $own.tag | default $root.Values.image.tag }}
 {{- if include "steellb.isMetallbRepository" $own.repository }}
-{{- $repository = $root.Values.image.repository }}{{ $tag = $root.Values.image.tag }}
+{{- $repository = include "steellb.repository" $root }}{{ $tag = $root.Values.image.tag }}
 {{- else if and (not $own.repository) (include "steellb.isMetallbTag" $own.tag) }}
 {{- $tag = $root.Values.image.tag }}
 {{- end -}}

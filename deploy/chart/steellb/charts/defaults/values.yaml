@@ -1,0 +1,219 @@
+# SPDX-License-Identifier: Apache-2.0
+# Made from the values.yaml of the chart steellb by tools/check-chart --update.
+exports:
+  values:
+    image:
+      tag: null # null: the appVersion of the chart
+      pullPolicy: null
+    imagePullSecrets: []
+    nameOverride: ""
+    fullnameOverride: ""
+    loadBalancerClass: ""
+    rbac:
+      create: true
+    tls:
+      cipherSuites: ""
+      curvePreferences: ""
+      minVersion: ""
+      controllerMetricsTLSSecret: ""
+      speakerMetricsTLSSecret: ""
+    prometheus:
+      scrapeAnnotations: false
+      metricsPort: 9120 # 0: disable metrics
+      rbacPrometheus: true
+      serviceAccount: ""
+      namespace: ""
+      podMonitor:
+        enabled: false
+        additionalLabels: {}
+        annotations: {}
+        jobLabel: app.kubernetes.io/name
+        interval: null # seconds
+        metricRelabelings: []
+        relabelings: []
+        tlsConfig:
+          insecureSkipVerify: true
+      serviceMonitor:
+        enabled: false
+        speaker:
+          additionalLabels: {}
+          annotations: {}
+          tlsConfig:
+            insecureSkipVerify: true
+        controller:
+          additionalLabels: {}
+          annotations: {}
+          tlsConfig:
+            insecureSkipVerify: true
+        jobLabel: app.kubernetes.io/name
+        interval: null # seconds
+        metricRelabelings: []
+        relabelings: []
+      prometheusRule:
+        enabled: false
+        additionalLabels: {}
+        annotations: {}
+        staleConfig:
+          enabled: true
+          labels:
+            severity: warning
+        configNotLoaded:
+          enabled: true
+          labels:
+            severity: warning
+        addressPoolExhausted:
+          enabled: true
+          labels:
+            severity: critical
+          excludePools: "" # a regular expression
+        addressPoolUsage:
+          enabled: true
+          thresholds:
+            - percent: 75
+              labels:
+                severity: warning
+            - percent: 85
+              labels:
+                severity: warning
+            - percent: 95
+              labels:
+                severity: critical
+          excludePools: ""
+        bgpSessionDown:
+          enabled: true
+          labels:
+            severity: critical
+        addressSilent:
+          enabled: true
+          labels:
+            severity: critical
+        addressConflict:
+          enabled: true
+          labels:
+            severity: critical
+        extraAlerts: []
+      dashboard:
+        enabled: false
+        labels:
+          grafana_dashboard: "1"
+        annotations: {}
+    controller:
+      enabled: true
+      replicas: 1 # [steellb] one allocates addresses, the others are standbys
+      logLevel: info # all, debug, info, warn, error or none
+      webhookMode: enabled # enabled, disabled or onlywebhook
+      image:
+        repository: null
+        tag: null
+        pullPolicy: null
+      revisionHistoryLimit: 10
+      strategy:
+        type: RollingUpdate
+      serviceAccount:
+        create: true
+        name: ""
+        annotations: {}
+      securityContext: # of the Pod
+        runAsNonRoot: true
+        runAsUser: 65534
+        fsGroup: 65534
+        seccompProfile:
+          type: RuntimeDefault
+      resources: {}
+      nodeSelector: {}
+      tolerations: []
+      priorityClassName: ""
+      runtimeClassName: ""
+      affinity: {}
+      podAnnotations: {}
+      labels: {}
+      livenessProbe:
+        enabled: true
+        port: 17472 # of both probes
+        failureThreshold: 3
+        initialDelaySeconds: 10
+        periodSeconds: 10
+        successThreshold: 1
+        timeoutSeconds: 1
+      readinessProbe:
+        enabled: true
+        failureThreshold: 3
+        initialDelaySeconds: 10
+        periodSeconds: 10
+        successThreshold: 1
+        timeoutSeconds: 1
+      extraContainers: []
+    speaker:
+      enabled: true
+      logLevel: info
+      tolerateMaster: true # also run on control plane nodes
+      fastDetect: ""
+      realtime: false
+      bgpListenPort: 0
+      returnPath: false
+      drainDelay: ""
+      probeInterval: ""
+      waitForProxy: ""
+      sharePathMTU: false
+      memberlist:
+        enabled: true # detects failed nodes; if false, every node with a speaker's Pod counts as alive
+        mlBindPort: 7946
+        mlBindAddrOverride: ""
+        mlSecretKeyPath: /etc/ml_secret_key
+      excludeInterfaces:
+        enabled: true # do not use bridges and interfaces of Pods
+      ignoreExcludeLB: false
+      gratuitousARPInterval: null # repeat gratuitous ARP after this many seconds; null: send it only on changes
+      image:
+        repository: null
+        tag: null
+        pullPolicy: null
+      revisionHistoryLimit: 10
+      updateStrategy:
+        type: RollingUpdate
+      serviceAccount:
+        create: true
+        name: ""
+        annotations: {}
+      securityContext: # of the Pod
+        seccompProfile:
+          type: RuntimeDefault
+      resources: {}
+      nodeSelector: {}
+      tolerations: []
+      priorityClassName: ""
+      runtimeClassName: ""
+      affinity: {}
+      podAnnotations: {}
+      labels: {}
+      livenessProbe:
+        enabled: true
+        port: 17472
+        failureThreshold: 3
+        initialDelaySeconds: 10
+        periodSeconds: 10
+        successThreshold: 1
+        timeoutSeconds: 1
+      readinessProbe:
+        enabled: true
+        failureThreshold: 3
+        initialDelaySeconds: 10
+        periodSeconds: 10
+        successThreshold: 1
+        timeoutSeconds: 1
+      extraContainers: []
+      frr:
+        enabled: false
+    crds:
+      enabled: true
+      validationFailurePolicy: Ignore
+      conversionWebhook: false
+    frrk8s:
+      enabled: true
+      external: false
+      namespace: ""
+      secretPassthrough: false
+    networkpolicies:
+      enabled: false
+      defaultDeny: false
+      apiPort: 6443

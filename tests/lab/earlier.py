@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Earlier releases of SteelLB, made from the history of this repository by their own tools. All of them have the version 0.1.0.
+
+    deploy_of("e0c7c35") / "chart" / "steellb"
+    image_of("e0c7c35")                                an archive, as of `docker save`
+
+Both are kept in the cache directory. A test that needs them is skipped in a tree without that history.
+"""
+import contextlib
+import os
+import pathlib
+import subprocess
+import tempfile
+
+import pytest
+
+from lab.programs import ROOT
+from source import CACHE
+
+COMMITS = ("1023b5d", "e0c7c35", "cdf94ec0")
+THEIR_VERSION = "0.1.0"
+KEPT = CACHE / "releases"
+
+
+@contextlib.contextmanager
+def _checkout(commit):
+    """In the cache directory, so that results can be renamed into their place."""
+    if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit + "^{commit}"], capture_output=True, check=False).returncode != 0:
+        pytest.skip(f"this tree lacks the commit {commit}: clone the repository with its history")
+    (KEPT / commit).mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=KEPT) as tree:
+        subprocess.run(["git", "clone", "--quiet", "--shared", "--no-checkout", ROOT, tree], check=True)
+        subprocess.run(["git", "-C", tree, "checkout", "--quiet", commit], check=True)
+        yield pathlib.Path(tree)
+
+
+def deploy_of(commit):
+    kept = KEPT / commit / "deploy"
+    if not kept.exists():
+        with _checkout(commit) as tree:
+            (tree / "deploy").rename(kept)
+    return kept
+
+
+def image_of(commit):
+    """The first call takes minutes."""
+    kept = KEPT / commit / "steellb.tar"
+    if not kept.exists():
+        with _checkout(commit) as tree:
+            env = {name: value for name, value in os.environ.items() if name != "CI"}  # a newer compiler may have new warnings
+            for command in (["tools/build", "release", "src/steellb"], ["tools/image"]):
+                subprocess.run(command, cwd=tree, env=env, check=True)
+            (tree / "build" / "image" / "amd64" / "steellb.tar").rename(kept)
+    return kept
