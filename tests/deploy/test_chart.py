@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from lab.folder import binary
-from lab.helm import OURS, THEIRS, VALUES, VERSION, Refused, chart, container, kustomize, merged, one, run
+from lab.helm import OURS, THEIRS, VALUES, VERSION, Refused, chart, container, helm, kustomize, merged, objects, one, run
 from lab.netns import ENV
 
 BEFORE = {name: values for name, values in VALUES.items() if name != "ours"}  # what users of MetalLB may have
@@ -173,6 +173,22 @@ def test_no_more_rights(values):
     assert ours.keys() == other.keys()
     for account, allowed in ours.items():
         assert allowed - other[account] == (EXTRA if account == controller else set()), account
+
+
+@pytest.mark.parametrize("value, api, is_openshift", [(None, "security.openshift.io/v1", True), (True, "v1", True),
+                                                      (False, "security.openshift.io/v1", False), (None, "v1", False)])
+def test_openshift(value, api, is_openshift):
+    """What MetalLB's documentation asks for there: no fixed user or group, and the constraints `privileged` for the speakers."""
+    made = objects(helm("template", OURS, {"openshift": value}, "--kube-version=1.36.0", "--api-versions=" + api))
+    context = one(made, "Deployment")["spec"]["template"]["spec"]["securityContext"]
+    assert context.keys() - {"runAsNonRoot", "seccompProfile"} == (set() if is_openshift else {"runAsUser", "fsGroup"})
+    use = ("Role", "security.openshift.io", "securitycontextconstraints", "use", "privileged")
+    assert [account for account, allowed in rights(made).items() if use in allowed] == ["metallb-speaker"] * is_openshift
+
+
+def test_a_chosen_user_on_openshift():
+    made = chart(OURS, {"openshift": True, "controller": {"securityContext": {"runAsUser": 1000650000}}})
+    assert one(made, "Deployment")["spec"]["template"]["spec"]["securityContext"]["runAsUser"] == 1000650000
 
 
 def test_the_role_for_viewers():

@@ -18,6 +18,10 @@ loadBalancerClass: ""
 rbac:
   create: true
 
+# [steellb] Untested. On OpenShift, the controller does not ask for the user and group 65534, since the project assigns them, and with
+# rbac.create the speakers may use the SecurityContextConstraints `privileged`. null: if the cluster has security.openshift.io/v1.
+openshift: null
+
 # TLS settings of the metrics servers and the webhooks. Versions are VersionTLS12 and VersionTLS13, curves are given by number; separate
 # the elements of lists by commas.
 tls:

@@ -69,7 +69,11 @@ runtimeClassName: {{ . }}
 affinity:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- with $own.securityContext }}
+{{- $context := $own.securityContext | default dict }}
+{{- range $key := list "runAsUser" "fsGroup" }}
+{{- if and (include "steellb.isOpenshift" $root) (eq (int (get $context $key)) 65534) }}{{ $context = omit $context $key }}{{ end }}
+{{- end }}
+{{- with $context }}
 securityContext:
   {{- toYaml . | nindent 2 }}
 {{- end }}

@@ -69,6 +69,9 @@ rules:
   - {apiGroups: [""], resources: [pods], verbs: [delete]}
   - {apiGroups: [""], resources: [pods/log], verbs: [get]}
   - {apiGroups: [""], resources: [configmaps], resourceNames: [bgpextras], verbs: [get]}
+  {{- if include "steellb.isOpenshift" $ }}
+  {{ include "steellb.useConstraints" "hostnetwork-v2" }}
+  {{- end }}
   {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

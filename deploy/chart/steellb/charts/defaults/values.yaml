@@ -11,6 +11,7 @@ exports:
     loadBalancerClass: ""
     rbac:
       create: true
+    openshift: null
     tls:
       cipherSuites: ""
       curvePreferences: ""
