@@ -40,6 +40,7 @@ const char *flags_find(const char *const *args, size_t count, const char *name);
  * then exits with 1.
  */
 NODISCARD int log_flags_apply(const char *level, const char *format);
+#define LOG_LEVEL_FLAG_HELP "least severe lines to log: debug, info, warn or error; or all, or none"
 
 /* --pprof-bind-address is accepted because MetalLB has it, but opens no port. */
 #define UNUSED_FLAG_HELP "accepted for compatibility with MetalLB; has no effect"

@@ -151,17 +151,17 @@ static void emit_process(struct exposition *x, unsigned which, const void *owner
 
 static const struct metric_family process_families[] = {
     {"process_cpu_seconds_total", METRIC_COUNTER,
-     "Total user and system CPU time spent in seconds.", emit_process, CPU},
-    {"process_resident_memory_bytes", METRIC_GAUGE, "Resident memory size in bytes.", emit_process,
-     RESIDENT},
-    {"process_virtual_memory_bytes", METRIC_GAUGE, "Virtual memory size in bytes.", emit_process,
-     VIRTUAL},
-    {"process_open_fds", METRIC_GAUGE, "Number of open file descriptors.", emit_process,
+     "Processor time that the process has used, in the kernel and outside it.", emit_process, CPU},
+    {"process_resident_memory_bytes", METRIC_GAUGE, "Memory of the process that is in RAM (RSS).",
+     emit_process, RESIDENT},
+    {"process_virtual_memory_bytes", METRIC_GAUGE, "Address space that the process has mapped.",
+     emit_process, VIRTUAL},
+    {"process_open_fds", METRIC_GAUGE, "Files and sockets that the process has open.", emit_process,
      DESCRIPTORS},
-    {"process_max_fds", METRIC_GAUGE, "Maximum number of open file descriptors.", emit_process,
-     DESCRIPTORS_MAX},
-    {"process_start_time_seconds", METRIC_GAUGE,
-     "Start time of the process since unix epoch in seconds.", emit_process, STARTED},
+    {"process_max_fds", METRIC_GAUGE, "Limit on open files and sockets (RLIMIT_NOFILE).",
+     emit_process, DESCRIPTORS_MAX},
+    {"process_start_time_seconds", METRIC_GAUGE, "When the process began, as Unix time.",
+     emit_process, STARTED},
 };
 
 struct metric_group process_metrics_group(void)
@@ -199,13 +199,14 @@ static void emit_config(struct exposition *x, unsigned which, const void *owner)
 
 static const struct metric_family config_families[] = {
     {"metallb_k8s_client_updates_total", METRIC_COUNTER,
-     "Number of k8s object updates that have been processed.", emit_config, UPDATES},
+     "Changes of objects that came from the API server.", emit_config, UPDATES},
     {"metallb_k8s_client_update_errors_total", METRIC_COUNTER,
-     "Number of k8s object updates that failed for some reason.", emit_config, ERRORS},
+     "Unreadable objects, rejected configurations, and failed writes of a Service's status.",
+     emit_config, ERRORS},
     {"metallb_k8s_client_config_loaded_bool", METRIC_GAUGE,
-     "1 if the MetalLB configuration was successfully loaded at least once.", emit_config, LOADED},
+     "0 until the process has a valid configuration, then 1.", emit_config, LOADED},
     {"metallb_k8s_client_config_stale_bool", METRIC_GAUGE,
-     "1 if running on a stale configuration, because the latest config failed to load.",
+     "1 while the cluster's configuration is rejected and an earlier one stays in effect, else 0.",
      emit_config, STALE},
 };
 

@@ -100,7 +100,7 @@ spec:
                   nodes do.
                 type: array
                 items:
-                  description: A label selector. All of its conditions must match. An empty selector matches every node.
+                  description: A label selector. All of its conditions must match. Without conditions, it selects all nodes.
                   type: object
                   properties:
                     matchLabels:

@@ -171,11 +171,11 @@ spec:
             - availableIPv6
             properties:
               assignedIPv4:
-                description: Number of IPv4 addresses in use.
+                description: How many IPv4 addresses of the pool Services have.
                 type: integer
                 format: int64
               assignedIPv6:
-                description: Number of IPv6 addresses in use.
+                description: How many IPv6 addresses of the pool Services have.
                 type: integer
                 format: int64
               availableIPv4:

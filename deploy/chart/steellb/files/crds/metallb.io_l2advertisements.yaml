@@ -200,7 +200,7 @@ spec:
                       minimum: 1
                       maximum: 100
                     preference:
-                      description: Label selector for the nodes. An empty selector matches every node.
+                      description: Label selector for the nodes. Without conditions, it selects all nodes.
                       type: object
                       x-kubernetes-map-type: atomic
                       properties:
