@@ -51,8 +51,10 @@ struct timeval delay_from_ns(int64_t ns)
 
     if (ns <= 0)
         return tv;
-    tv.tv_sec = ns / NS_PER_SEC;
-    tv.tv_usec = (ns % NS_PER_SEC + NS_PER_US - 1) / NS_PER_US;
+    if (ns / NS_PER_SEC >= DELAY_MAX_S)
+        return (struct timeval){.tv_sec = DELAY_MAX_S};
+    tv.tv_sec = (time_t)(ns / NS_PER_SEC);
+    tv.tv_usec = (suseconds_t)((ns % NS_PER_SEC + NS_PER_US - 1) / NS_PER_US);
     if (tv.tv_usec == NS_PER_SEC / NS_PER_US) {
         tv.tv_sec++;
         tv.tv_usec = 0;

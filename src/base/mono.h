@@ -25,5 +25,7 @@ struct mono mono_earlier(struct mono a, struct mono b); /* ignores "never" */
 
 /* Durations in the form that timers of the event loop take. */
 
-/* Rounded up to the microsecond, so that a timer never fires early; a negative duration gives 0. */
+enum { DELAY_MAX_S = 1 << 30 }; /* 34 years: a time_t of 32 bits can add it to the uptime */
+
+/* Rounded up to the microsecond, so that a timer never fires early; from 0 to DELAY_MAX_S. */
 struct timeval delay_from_ns(int64_t ns);

@@ -173,13 +173,13 @@ struct prefix bgp_table_prefix(const struct bgp_table *t, uint32_t slot)
     return p;
 }
 
-static uint64_t words_hash(const struct bgp_table *t, const uint32_t *words, uint8_t len)
+static size_t words_hash(const struct bgp_table *t, const uint32_t *words, uint8_t len)
 {
     uint64_t h = len;
 
     for (size_t i = 0; i < t->words; i++)
         h = bgp_hash_mix(h, words[i]);
-    return h;
+    return (size_t)h;
 }
 
 static bool slot_is(const struct bgp_table *t, uint32_t slot, const uint32_t *words, uint8_t len)

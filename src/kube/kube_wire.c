@@ -28,6 +28,7 @@
 
 enum { FRAME_LEN_BYTES = 4 };
 enum { VARINT_BITS = 7, VARINT_BYTES = 5, TYPE_BITS = 3, TYPE_LEN = 2 };
+enum { VARINT_LAST_MAX = 0x0f }; /* of the fifth byte: a number has up to 32 bits */
 
 /* A larger buffer is freed after use. */
 #define HELD_KEEP ((size_t)64 << 10)
@@ -300,7 +301,7 @@ static int pass_varint(struct kube_scan *s, struct err *err)
 {
     uint8_t byte = (uint8_t)*s->pos++;
 
-    if (s->frame_digits == VARINT_BYTES)
+    if (s->frame_digits == VARINT_BYTES - 1 && byte > VARINT_LAST_MAX)
         return fail_scan(s, -EBADMSG, "a number is too large", err);
     s->frame_left |= (size_t)(byte & 0x7f) << (s->frame_digits++ * VARINT_BITS);
     return (byte & 0x80) == 0;

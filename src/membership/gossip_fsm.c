@@ -654,7 +654,7 @@ struct mono gossip_deadline(const struct gossip *g)
 
 static struct mono stagger(struct gossip *g, int64_t interval_ns)
 {
-    return mono_add(g->now, (int64_t)gossip_random_below(g, (uint64_t)interval_ns) + 1);
+    return mono_add(g->now, (int64_t)random_below(&g->random_state, (uint64_t)interval_ns) + 1);
 }
 
 static struct gossip_record own_record(const struct gossip_options *o)

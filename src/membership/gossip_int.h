@@ -187,7 +187,7 @@ struct gossip {
 
 /* --- gossip_send.c: actions, keys, datagrams --- */
 
-uint64_t gossip_random_below(struct gossip *g, uint64_t n); /* 0 .. n - 1; n > 0 */
+size_t gossip_random_below(struct gossip *g, size_t n); /* 0 .. n - 1; n > 0 */
 
 /* Adds an action, and returns it to be filled in. */
 struct gossip_action *gossip_add_action(struct gossip *g, enum gossip_action_kind kind);

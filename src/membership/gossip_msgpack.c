@@ -314,7 +314,8 @@ static size_t scalar_len(struct rd *r, uint8_t tag)
     case EXT16:
         return 1 + (size_t)rd_u16(r);
     case EXT32:
-        return 1 + (size_t)rd_u32(r);
+        len = rd_u32(r);
+        return len < SIZE_MAX ? len + 1 : len; /* size_t may have 32 bits */
     case UINT8:
     case INT8:
         return 1;

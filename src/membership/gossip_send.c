@@ -235,9 +235,9 @@ size_t gossip_queue_pick(struct gossip_queue *q, struct gossip_part *ret,
 
 enum { COMPOUND_HEAD = 2, ACTIONS_KEPT = 64 };
 
-uint64_t gossip_random_below(struct gossip *g, uint64_t n)
+size_t gossip_random_below(struct gossip *g, size_t n)
 {
-    return random_below(&g->random_state, n);
+    return (size_t)random_below(&g->random_state, n);
 }
 
 /* --- actions --- */
