@@ -15,6 +15,7 @@
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 BIO *kube_pem_open(const char *text)
 {
@@ -154,6 +155,29 @@ static void set_options(SSL_CTX *ctx, bool verify)
     SSL_CTX_set_alpn_protos(ctx, alpn, sizeof(alpn) - 1);
 }
 
+/* The certificates of the system. The static program has Debian's default paths compiled in, and
+ * also runs on other systems. Without certificates, every server is rejected. */
+static void add_system_ca(SSL_CTX *ctx)
+{
+    static const char *const bundles[] = {
+        "/etc/ssl/certs/ca-certificates.crt", /* Debian, Ubuntu, Alpine, Arch */
+        "/etc/pki/tls/certs/ca-bundle.crt",   /* RHEL, Fedora */
+        "/etc/ssl/ca-bundle.pem",             /* SUSE */
+        "/etc/ssl/cert.pem",                  /* macOS */
+    };
+
+    SSL_CTX_set_default_verify_paths(ctx);
+    if (getenv(X509_get_default_cert_file_env()) != NULL ||
+        getenv(X509_get_default_cert_dir_env()) != NULL ||
+        access(X509_get_default_cert_file(), R_OK) == 0)
+        return;
+    for (size_t i = 0; i < ARRAY_SIZE(bundles); i++) {
+        if (SSL_CTX_load_verify_file(ctx, bundles[i]) == 1)
+            break;
+    }
+    ERR_clear_error();
+}
+
 static int add_material(SSL_CTX *ctx, const struct kube_config *config,
                         const struct kube_tls_pem *pem, struct err *err)
 {
@@ -162,7 +186,7 @@ static int add_material(SSL_CTX *ctx, const struct kube_config *config,
     if (pem->ca != NULL)
         r = add_ca(ctx, pem->ca, err);
     else if (!config->insecure_skip_tls_verify)
-        SSL_CTX_set_default_verify_paths(ctx); /* on failure every server is rejected */
+        add_system_ca(ctx);
     if (r >= 0 && pem->cert != NULL)
         r = add_chain(ctx, pem->cert, err);
     if (r >= 0 && pem->key != NULL)
