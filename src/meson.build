@@ -23,7 +23,11 @@ subdir('controller')
 subdir('speaker')
 subdir('cli')
 
+# The cross files of tools/sysroot link the program statically. The tests stay dynamic, for cmocka.
+static_link_args = meson.get_external_property('static_link_args', [])
 steellb = executable('steellb', 'main.c', this_build,
+  static_link_args == [] ? [] : 'net/host_modules.c',
+  link_args: static_link_args,
   dependencies: [cli, controller, speaker],
   include_directories: src_inc,
   install: true)

@@ -30,6 +30,7 @@ struct term term_for(FILE *out)
     t.colour = str_empty(getenv("NO_COLOR"));
     setlocale(LC_CTYPE, "");
     t.unicode = str_eq(nl_langinfo(CODESET), "UTF-8");
+    setlocale(LC_CTYPE, "C"); /* for other encodings, glibc would load a module of the host */
     return t;
 }
 

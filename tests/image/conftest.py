@@ -30,9 +30,10 @@ def box(layout):
 
 
 @pytest.fixture(scope="session")
-def deb():
-    subprocess.run([ROOT / "tools" / "deb"], check=True)
-    return next((ROOT / "build" / "deb").glob("steellb_*.deb"))
+def deb(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("deb")
+    subprocess.run([ROOT / "tools" / "deb", *containers.STATIC, "--folder", folder], check=True)
+    return next(folder.glob("steellb_*.deb"))
 
 
 @pytest.fixture

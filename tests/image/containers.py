@@ -18,7 +18,9 @@ import tempfile
 from lab.programs import ROOT, Program
 
 PREFIX = "steellb-image-"
-IMAGES = ROOT / "build" / "image"
+FOLDER = ROOT / "build" / "image" / "amd64"
+# tests/release sets it, to run this suite on the image and the package of the static program.
+STATIC = ["amd64"] if os.environ.get("STEELLB_STATIC") else []
 PROFILE = ROOT / "deploy" / "image" / "seccomp.json"
 NOBODY = 65534
 
@@ -30,10 +32,10 @@ def missing():
     return next((f"{tool} is not installed" for tool in ("umoci", "skopeo", "runc") if shutil.which(tool) is None), None)
 
 
-def make_image(arch="amd64"):
+def make_image():
     """Builds the image, and returns "LAYOUT:TAG"."""
-    subprocess.run([ROOT / "tools" / "image", arch], check=True)
-    layout = IMAGES / arch / "oci"
+    subprocess.run([ROOT / "tools" / "image", *STATIC, "--folder", FOLDER], check=True)
+    layout = FOLDER / "oci"
     index = json.loads((layout / "index.json").read_text())
     return f"{layout}:{index['manifests'][0]['annotations']['org.opencontainers.image.ref.name']}"
 

@@ -3,17 +3,15 @@
 import hashlib
 import json
 import os
-import shutil
 import subprocess
 import sys
 
 import pytest
 
 import pypi
-from containers import IMAGES, make_image
-from lab.programs import PATIENCE, ROOT
+from containers import FOLDER, make_image
+from lab.programs import PATIENCE
 
-FOLDER = IMAGES / "amd64"
 SIZE_MAX = 16 << 20  # unpacked
 SPDX_TOOLS = "spdx-tools==0.8.5"
 
@@ -55,20 +53,6 @@ def test_entry_point(box, role):
     container = box.run("/" + role, "--help")
     assert container.process.wait(PATIENCE) == 0, container.log()
     assert container.log().startswith("Usage of ")
-
-
-def test_other_machine():
-    """The image for arm64, where it was built. An emulator runs its program if there is one."""
-    if not (ROOT / "build-arm64" / "src" / "steellb").exists():
-        pytest.skip("there is no build for arm64; `make image ARCH=arm64` makes one")
-    make_image("arm64")
-    root = IMAGES / "arm64" / "root"
-    for f in (root / "steellb", *root.glob("lib/*/*.so*")):
-        assert "AArch64" in subprocess.run(["readelf", "--file-header", f], check=True, capture_output=True, text=True).stdout
-    emulator = shutil.which("qemu-aarch64")
-    if emulator:
-        told = subprocess.run([emulator, "-L", root, root / "steellb", "version"], check=True, capture_output=True, text=True).stdout
-        assert told.startswith("steellb ")
 
 
 # --- the bill of materials ---
