@@ -79,7 +79,8 @@
  *                   addresses, of any node. A split changes     for one address of two.
  *                   its nodes. A cause lasts while X or Y is    X or Y may have seen edits in the
  *                   behind, or a node is unnoticed.             wrong order, or began at once.
- *                                                               Y is split off.
+ *                                                               Y is split off, or has resumed
+ *                                                               within VIEW_NS.
  *                                                               Only X and Y run after a split,
  *                                                               or all but X were split off.
  *                                                               The node of a user's wish began in

@@ -102,6 +102,12 @@ static bool is_surplus(const struct service_facts *s, struct ip ip)
     return wanted <= 0 || !(ip.family == IP_V4 ? s->has_v4 : s->has_v6);
 }
 
+/* Speakers go by the status, which the controller may have yet to shorten. */
+static bool has_two_of_a_family(const struct service_facts *s)
+{
+    return s->ip_count > 2 || (s->ip_count == 2 && s->ips[0].family == s->ips[1].family);
+}
+
 /* The addresses of a Service stay together, so each one's sharers matter to all. */
 static void note_edit(unsigned services)
 {
@@ -131,7 +137,7 @@ static unsigned read_services(struct record *r, struct ip ip)
         serving |= s->is_local || e->serving == 0 ? e->serving : EVERY_NODE;
         ready |= s->is_local ? e->ready : 0;
         r->is_disputed |= (first != NULL && !services_may_share(first, s)) || is_surplus(s, ip);
-        r->is_several |= s->wanted > 1;
+        r->is_several |= s->wanted > 1 || has_two_of_a_family(s);
         r->has_key |= !str_empty(s->sharing_key);
         r->is_local |= s->is_local;
         first = first != NULL ? first : s;
@@ -494,6 +500,8 @@ static void check_move(const struct look *l)
     if (l->present == 0 || is_several_nodes(l->present))
         return;
     owner = __builtin_ctz(l->present);
+    if (l->c->resumed_at > l->now - VIEW_NS && l->c->nodes[owner].changed_at >= l->c->resumed_at)
+        return; /* it has yet to read what it has missed */
     if (r->owner >= 0 && owner != r->owner) {
         verdict_get()->moves++;
         if (!has_cause(l, r->owner, owner))
