@@ -5,10 +5,9 @@ import re
 
 import pytest
 
-VERSION = r"\d+\.\d+\.\d+(-dev[.\w]*)?"
-
 from manifests import cluster
 
+VERSION = r"\d+\.\d+\.\d+(-dev[.\w]*)?"
 COMMANDS = ["run", "plan", "check", "explain", "pin", "control-plane", "status", "drain", "completion", "version", "help"]
 ROLES = ["controller", "speaker"]  # take MetalLB's flags, in Go's syntax
 
