@@ -2,22 +2,27 @@
 #
 # Entry points. The work is done by meson and by the scripts in tools/, which can also be run directly.
 
-.PHONY: help deps build demo image deb check test fuzz soak bench clean
+.PHONY: help deps build demo install image deb release publish check test test-release test-command fuzz soak bench clean
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
 help:
-	@echo 'make deps    install the Debian packages (as root; otherwise says which)'
-	@echo 'make build   build/src/steellb'
-	@echo 'make demo    see it work in network namespaces (root)'
-	@echo 'make image   the container image, in build/image; ARCH=arm64 for the other one'
-	@echo 'make deb     the Debian package, in build/deb'
-	@echo 'make check   quick tests without root: unit tests, plan cases, command line, style'
-	@echo 'make test    everything: both compilers, sanitizers, network namespaces (root), fuzzing'
-	@echo 'make fuzz    each fuzz target for FUZZ_SECONDS (10)'
-	@echo 'make soak    the simulation for SOAK_SECONDS (60) or SOAK_COUNT histories; SOAK_JOBS, SOAK_SEED'
-	@echo 'make bench   measure'
-	@echo 'make clean   remove all build folders'
+	@echo 'make deps          install the Debian packages (as root; otherwise says which)'
+	@echo 'make build         build/src/steellb'
+	@echo 'make demo          see it work in network namespaces (root)'
+	@echo 'make install       into the cluster of kubectl: REGISTRY=HOST/PATH or IMPORT=COMMAND; NAMESPACE, HELM_FLAGS'
+	@echo 'make image         the container image, in build/image; ARCH=amd64, arm64 or armv7'
+	@echo 'make deb           the Debian package, in build/deb; ARCH'
+	@echo 'make release       all files for all systems, in build/release; with REGISTRY=HOST/PATH also pushed; DOWNLOADS'
+	@echo 'make publish       attach build/release to the tag on GitHub'
+	@echo 'make check         quick tests without root: unit tests, plan cases, command line, style'
+	@echo 'make test          both compilers, sanitizers, network namespaces (root), clusters, fuzzing'
+	@echo 'make test-release  makes a release of the last commit, and tests and installs it (root)'
+	@echo 'make test-command  the command-line tests with the program STEELLB=PATH, also on macOS'
+	@echo 'make fuzz          each fuzz target for FUZZ_SECONDS (10)'
+	@echo 'make soak          the simulation for SOAK_SECONDS (60) or SOAK_COUNT histories; SOAK_JOBS, SOAK_SEED'
+	@echo 'make bench         measure'
+	@echo 'make clean         remove all build folders'
 	@echo 'NO_BUILD=1 uses what is built.'
 
 deps:
@@ -33,24 +38,39 @@ demo:
 	@$(MAKE) --no-print-directory build
 	@demo/run
 
-image: ARCH = amd64
-image:
-	@tools/deps build image $(filter arm64,$(ARCH))
-ifndef NO_BUILD
-	@tools/build $(if $(filter arm64,$(ARCH)),arm64,release) src/steellb
-endif
-	@tools/image $(ARCH)
+# Variables of the command line are in the environment, too, where the shell takes them as they are.
+install:
+	@tools/deps build image install
+	@tools/install --registry="$$REGISTRY" --import="$$IMPORT" --namespace="$${NAMESPACE:-metallb-system}" -- $(HELM_FLAGS)
 
-deb:
-	@tools/deps build image
-	@$(MAKE) --no-print-directory build
-	@tools/deb
+release:
+	@tools/deps build image install amd64 arm64 armv7 release
+	@tools/release --registry="$$REGISTRY" --downloads="$$DOWNLOADS"
+
+publish:
+	@tools/deps publish
+	@tools/publish
+
+# With ARCH, of the static program of a release; without, of the ordinary build.
+image deb:
+	@tools/deps build image $(ARCH)
+ifndef NO_BUILD
+	@tools/build $(if $(ARCH),linux-$(ARCH),release) src/steellb
+endif
+	@tools/$@ $(ARCH)
 
 check: build
 	@tools/run-tests check
 
 test: deps build
 	@tools/run-tests test
+
+test-release: deps build
+	@tools/deps amd64 arm64 armv7 release
+	@tools/run-tests release
+
+test-command:
+	@tools/test-command "$$STEELLB"
 
 fuzz:
 ifndef NO_BUILD

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`make install` in a fresh clone, on nodes with real kubelets. The tests follow each other."""
+import contextlib
+import json
+import os
+import shlex
+import shutil
+
+import pytest
+
+from lab import web
+from lab.helm import NAMESPACE
+from lab.kubelets import Lab, first_process
+from lab.netns import until
+from lab.objects import l2_advertisement, pool
+from lab.programs import PATIENCE, ROOT, folder_of
+from lab.registry import Registry
+from lab.releases import clone, git, make, run
+
+
+@pytest.fixture(scope="module")
+def tree(tmp_path_factory):
+    """With a commit of its own, so that the nodes do not have its image."""
+    made = clone(ROOT, tmp_path_factory.mktemp("install") / "steellb")
+    git(made, "commit", "--allow-empty", "-m", "next")
+    yield made
+    shutil.rmtree(made)
+
+
+@pytest.fixture(scope="module")
+def lab():
+    with Lab() as started:
+        yield started
+
+
+@pytest.fixture(scope="module")
+def install(tree, lab):
+    """make runs outside the lab, where it can get packages; kubectl and helm run inside."""
+    wrappers = tree.with_name("bin")
+    wrappers.mkdir()
+    for name in ("kubectl", "helm"):
+        (wrappers / name).write_text(f'#!/bin/sh\nexec {shlex.join(lab.command("plane", str(folder_of("kubectl") / name)))} "$@"\n')
+        (wrappers / name).chmod(0o755)
+
+    def run_make(**variables):
+        usual = {"PATH": f"{wrappers}:{os.environ['PATH']}", "KUBECONFIG": lab.plane.kubeconfig("admin")}
+        return make(tree, "install", **usual | variables)
+    return run_make
+
+
+@pytest.fixture(scope="module")
+def registry(lab, tmp_path_factory):
+    """Each node has it on its own loopback."""
+    with contextlib.ExitStack() as stack:
+        outside = stack.enter_context(Registry(tmp_path_factory.mktemp("storage")))
+        for node in lab.names:
+            stack.enter_context(Registry(outside.storage, outside.port, lab.net, node, read_only=True))
+        yield outside
+
+
+def images(lab):
+    pods = [pod for pod in lab.plane.admin.list("Pod", NAMESPACE) if "deletionTimestamp" not in pod["metadata"]]
+    return [pod["spec"]["containers"][0]["image"] for pod in pods if pod["status"]["phase"] == "Running"]
+
+
+def succeeds(lab, done):
+    assert done.returncode == 0, done.stdout
+    lab.kubectl("rollout", "status", "-n", NAMESPACE, "daemonset/metallb-speaker", "--timeout=180s")
+
+
+def version(tree):
+    return run(tree, "tools/version").stdout.strip()
+
+
+@pytest.mark.parametrize("variables, said", [
+    ({}, "set either REGISTRY"), ({"REGISTRY": "127.0.0.1:1"}, "cannot be reached"),
+    ({"REGISTRY": "127.0.0.1:1", "KUBECONFIG": os.devnull}, "set KUBECONFIG")])
+def test_bad_input(install, tree, variables, said):
+    done = install(**variables)
+    assert done.returncode != 0 and said in done.stdout and not (tree / "build" / "image").exists(), done.stdout
+
+
+def test_stops_for_metallb(install, lab, registry):
+    labels = {"app": "metallb", "component": "speaker"}
+    speakers = lab.plane.admin.create({
+        "apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "speaker", "namespace": "default"},
+        "spec": {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": {
+            "nodeSelector": {"no": "node"}, "containers": [{"name": "speaker", "image": "registry.example/speaker"}]}}}})
+    done = install(REGISTRY=registry.host)
+    lab.kubectl("delete", "daemonset", speakers["metadata"]["name"])
+    assert done.returncode != 0 and "default/speaker" in done.stdout and "upgrade-from-metallb.md" in done.stdout and not registry.blobs()
+
+
+def test_with_a_registry(install, lab, registry, tree):
+    succeeds(lab, install(REGISTRY=registry.host, HELM_FLAGS="--set speaker.logLevel=debug"))
+    assert images(lab) == [f"{registry.host}/steellb:{version(tree)}"] * 4
+    for obj in pool("home", "192.0.2.240/32"), l2_advertisement():
+        lab.plane.admin.create(obj)
+    assert web.start(lab) == "192.0.2.240"
+
+
+def test_upgrade_by_import_keeps_the_values(install, lab, tree):
+    (tree / "README.md").write_text("changed\n")
+    ctr = "; ".join(f"nsenter --target={first_process(node)} --mount {lab.runtime}/usr/bin/ctr -n k8s.io images import $1"
+                    for node in lab.nodes.values())
+    tree.with_name("import").write_text(ctr + "\n")
+    succeeds(lab, install(IMPORT=f"sh -e {tree.with_name('import')}"))
+    assert images(lab) == [f"steellb:{version(tree)}"] * 4
+    assert json.loads(lab.run("plane", "helm", "get", "values", "metallb", "-n", NAMESPACE, "-o", "json"))["speaker"]["logLevel"] == "debug"
+    until(lambda: web.ask(lab, "192.0.2.240"), PATIENCE, "an answer")

@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The files of a release that need no compiler: the chart, the one manifest, the plugin for krew, checksums.
+
+The same input gives the same bytes.
+"""
+import gzip
+import hashlib
+import io
+import json
+import os
+import pathlib
+import re
+import shutil
+import tarfile
+import tempfile
+
+import commands
+from source import ROOT
+
+CHART = ROOT / "deploy" / "chart" / "steellb"
+KREW = ROOT / "deploy" / "krew" / "steellb.yaml.in"
+KREW_PLATFORM = """\
+    - selector:
+        matchLabels: {os: %s, arch: %s}
+      uri: %s
+      sha256: "%s"
+      bin: kubectl-steellb
+"""
+
+
+def sha256(file: pathlib.Path) -> str:
+    return hashlib.sha256(file.read_bytes()).hexdigest()
+
+
+def archive(target: pathlib.Path, files: dict[str, bytes], programs: tuple[str, ...] = ()) -> pathlib.Path:
+    """A .tar.gz of {name: content} with the time of the source, which Helm also takes from the file for the manifest in a registry."""
+    epoch = int(commands.output(ROOT / "tools" / "source-date"))
+    plain = io.BytesIO()
+    with tarfile.open(fileobj=plain, mode="w") as tar:
+        for name, content in sorted(files.items()):
+            info = tarfile.TarInfo(name)
+            info.size, info.mtime, info.mode = len(content), epoch, 0o755 if name in programs else 0o644
+            tar.addfile(info, io.BytesIO(content))
+    target.write_bytes(gzip.compress(plain.getvalue(), mtime=0))
+    os.utime(target, (epoch, epoch))
+    return target
+
+
+def notices() -> dict[str, bytes]:
+    return {name: (ROOT / name).read_bytes() for name in ("LICENSE", "NOTICE")}
+
+
+def chart(folder: pathlib.Path, repository: str, version: str) -> pathlib.Path:
+    """The chart, with `repository` as its default image. `helm package` would write the present time into it."""
+    files = {str(file.relative_to(CHART)): file.read_bytes() for file in CHART.rglob("*") if file.is_file() and file.name[0] != "."}
+    files["Chart.yaml"] = re.sub(rb"(?m)^(version|appVersion): .*", rb"\1: " + version.encode(), files["Chart.yaml"])
+    line = b"\n  repository: %s\n" % json.dumps(repository).encode()
+    files = {name: content.replace(b"\n  repository: steellb\n", line) for name, content in {**files, **notices()}.items()}
+    return archive(folder / ("steellb-%s.tgz" % version), {"steellb/" + name: content for name, content in files.items()})
+
+
+def manifest(folder: pathlib.Path, repository: str, version: str) -> None:
+    with tempfile.TemporaryDirectory() as scratch:
+        shutil.copytree(ROOT / "deploy", pathlib.Path(scratch, "deploy"))
+        overlay = {"resources": ["deploy/full"], "images": [{"name": "steellb", "newName": repository, "newTag": version}]}
+        pathlib.Path(scratch, "kustomization.yaml").write_text(json.dumps(overlay))
+        objects = commands.output(commands.pinned("kubectl"), "kustomize", scratch)
+    head = "# SPDX-License-Identifier: Apache-2.0\n# SteelLB %s, for `kubectl apply -f`.\n" % version
+    (folder / "steellb.yaml").write_text(head + objects + "\n")
+
+
+def krew(folder: pathlib.Path, programs: dict[tuple[str, str], pathlib.Path], version: str, downloads: str) -> None:
+    """An archive for each of {(system, Go's name of the architecture): program}, and the manifest, which must have the plugin's name."""
+    platforms = ""
+    for (system, arch), program in programs.items():
+        files = {"kubectl-steellb": program.read_bytes(), "licenses.txt": (folder / ("licenses-%s.txt" % system)).read_bytes(), **notices()}
+        packed = archive(folder / (program.name.replace("steellb", "kubectl-steellb") + ".tar.gz"), files, ("kubectl-steellb",))
+        platforms += KREW_PLATFORM % (system, arch, json.dumps("%s/%s" % (downloads.rstrip("/"), packed.name)), sha256(packed))
+    (folder / "krew").mkdir()
+    (folder / "krew" / "steellb.yaml").write_text(KREW.read_text().replace("@VERSION@", version).replace("@PLATFORMS@\n", platforms))
+
+
+def checksums(folder: pathlib.Path) -> None:
+    """As sha256sum(1) prints them."""
+    files = sorted(file for file in folder.iterdir() if file.is_file())
+    (folder / "SHA256SUMS").write_text("".join("%s  %s\n" % (sha256(file), file.name) for file in files))
