@@ -22,6 +22,8 @@ PLACES = {
         "Without a cluster": "alone oak",
     },
     "docs/install.md": {
+        "In one command": ELSEWHERE,  # tests/release/test_install.py
+        "From a release": ELSEWHERE,  # tests/release/test_nodes.py
         "The image": "source desk",
         "With helm": "bare desk",
         "With kustomize": "bare desk",
@@ -32,6 +34,7 @@ PLACES = {
         "Metrics": "bare desk",
         "Remove": "bare desk",
     },
+    "docs/release.md": dict.fromkeys(("Releases", "Signatures"), ELSEWHERE),  # tests/release/test_release.py
     "docs/upgrade-from-metallb.md": {
         "What would change": "metallb desk",
         "Node by node": "metallb desk",

@@ -22,13 +22,15 @@ from lab.helm import THEIRS
 from lab.kubelets import Lab
 from lab.metallb_installed import RELEASES, pack_images, until_rolled_out
 from lab.objects import endpoints, ips, l2_advertisement, pool, service
-from lab.pages import PAGES, ROOT, blocks
+from lab.pages import ROOT, blocks
 from lab.plane import PLANE
 from lab.programs import PATIENCE
 from machine import Machine
 
 # Patterns and replacements for placeholder names, and for steps that other tests cover.
+INSTALL = next(c for b in blocks(ROOT / "docs" / "install.md") if b.section == "With helm" for c, _ in b.commands())
 STAND_INS = {
+    r"make install\b.*": r"make --dry-run install; " + INSTALL.replace("\\\n", ""),  # tests/release
     r"make image\b.*": "make --dry-run image; mkdir -p build/image/amd64; umoci init --layout empty; umoci new --image empty:0.2.0; "
                        "skopeo copy oci:empty:0.2.0 docker-archive:build/image/amd64/steellb.tar:steellb:0.2.0",  # tests/image
     r"make deb": "make --dry-run deb; mkdir -p package/DEBIAN build/deb; "
@@ -105,8 +107,7 @@ def installed():
         add_router(lab.net)
         machines = {name: stack.enter_context(Machine(lab.net, ns, lab.plane.kubeconfig("admin")))
                     for name, ns in (("desk", "plane"), ("router", "router"), ("client", "client"))}
-        [install] = [c for b in blocks(PAGES[0]) for c, _ in b.commands() if c.startswith("helm ")]
-        run(machines["desk"], install)
+        run(machines["desk"], INSTALL)
         until_rolled_out(lab, "metallb-")
         stand_ins = {r"^vtysh ": "vtysh --vty_socket $VTYSH --config_dir $VTYSH "}
         yield World(machines, stand_ins, plane=lab.plane, net=lab.net)
