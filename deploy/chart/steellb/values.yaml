@@ -125,7 +125,7 @@ prometheus:
 controller:
   enabled: true
   replicas: 1 # [steellb] one allocates addresses, the others are standbys
-  logLevel: info # all, debug, info, warn, error or none
+  logLevel: info # the least severe lines to log: debug, info, warn or error; or all, or none
   # command: /controller
   webhookMode: enabled # enabled, disabled or onlywebhook
   # Overrides the image above. MetalLB's images are ignored.

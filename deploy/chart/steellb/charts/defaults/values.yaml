@@ -101,7 +101,7 @@ exports:
     controller:
       enabled: true
       replicas: 1 # [steellb] one allocates addresses, the others are standbys
-      logLevel: info # all, debug, info, warn, error or none
+      logLevel: info # the least severe lines to log: debug, info, warn or error; or all, or none
       webhookMode: enabled # enabled, disabled or onlywebhook
       image:
         repository: null
