@@ -10,7 +10,7 @@ from lab.folder import binary
 from lab.netns import ENV
 from lab.pages import LANGUAGES, PAGES, ROOT, anchors, blocks, links, without_blocks
 
-READ = [*PAGES, ROOT / "CONTRIBUTING.md", ROOT / "bench" / "README.md", ROOT / "deploy" / "README.md"]
+READ = [*PAGES, ROOT / "CONTRIBUTING.md", ROOT / "SECURITY.md", ROOT / "bench" / "README.md", ROOT / "deploy" / "README.md"]
 
 
 @pytest.mark.parametrize("page", READ, ids=lambda page: page.relative_to(ROOT).as_posix())
