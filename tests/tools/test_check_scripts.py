@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The checks of Python and shell scripts look at all of them, and at nothing else."""
+"""The checks of Python, shell scripts and workflows look at all of them, and at nothing else."""
 import pytest
 from tree import check, write
 
@@ -38,3 +38,10 @@ def test_types(tmp_path):
 @pytest.mark.parametrize("name", ["shell", "python", "types"])
 def test_nothing_to_look_at(tmp_path, name):
     assert checked(name, tmp_path) == (0, name + ": 0 files, clean\n")
+
+
+def test_workflows(tmp_path):
+    job = "on: push\njobs:\n  a:\n    runs-on: ubuntu-24.04\n    steps: [{run: make}]\n"
+    write(tmp_path, {".github/workflows/a.yml": job, ".github/workflows/b.yaml": job + "    needs: nothing\n"})
+    status, output = checked("workflows", tmp_path)
+    assert status == 1 and output.startswith(".github/workflows/b.yaml:") and output.endswith("workflows: 2 files, 1 findings\n")

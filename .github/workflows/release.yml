@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# A pushed tag is tested, on Linux and then on Macs, and only then published. Started by hand, the workflow publishes nothing.
+# This workflow is checked by actionlint (tools/check-workflows). It has not run on GitHub.
+name: release
+
+on:
+  push:
+    tags: ["v*"]
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency: release-${{ github.ref }}
+
+jobs:
+  test:
+    strategy:
+      matrix:
+        target: [test, test-release]
+    uses: ./.github/workflows/test.yml
+    with:
+      target: ${{ matrix.target }}
+
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container: debian:12
+    steps:
+      - &install
+        name: Install git and make
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends ca-certificates git make
+          git config --system safe.directory '*'
+      - &checkout
+        uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # the version comes from the tags
+          persist-credentials: false
+      - run: make release
+      - uses: actions/upload-artifact@v7
+        with:
+          name: darwin
+          path: build/release/steellb-darwin-*
+          if-no-files-found: error
+          retention-days: 7
+
+  mac:
+    needs: [test, build]
+    strategy:
+      matrix:
+        include:
+          - {runner: macos-15, program: steellb-darwin-arm64}
+          - {runner: macos-15-intel, program: steellb-darwin-amd64}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    steps:
+      - *checkout
+      - uses: actions/download-artifact@v8
+        with:
+          name: darwin
+          path: build/release
+      - run: make test-command STEELLB="build/release/$PROGRAM"
+        env:
+          PROGRAM: ${{ matrix.program }}
+
+  # A release is reproducible, so this job makes the files that were tested once more.
+  publish:
+    needs: mac
+    if: github.event_name == 'push'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container: debian:12
+    permissions:
+      contents: write # the release and its files
+      packages: write # the image and the chart
+      id-token: write # cosign signs as this workflow, unless the secret COSIGN_KEY is set
+    steps:
+      - *install
+      - *checkout
+      - run: >-
+          make release REGISTRY="ghcr.io/$GITHUB_REPOSITORY_OWNER"
+          DOWNLOADS="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
+        env:
+          REGISTRY_USER: ${{ github.actor }}
+          REGISTRY_PASSWORD: ${{ github.token }}
+          COSIGN_KEY: ${{ secrets.COSIGN_KEY }}
+          COSIGN_PASSWORD: ${{ secrets.COSIGN_PASSWORD }}
+      - run: make publish
+        env:
+          GH_TOKEN: ${{ github.token }}

@@ -1,0 +1,49 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# This workflow is checked by actionlint (tools/check-workflows). It has not run on GitHub.
+name: test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+    inputs:
+      target:
+        description: The target of make.
+        type: string
+        required: true
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    # A container, not sudo on the runner: the tests are written for the compilers and routers of Debian, and the image takes its
+    # libraries from there. They need namespaces and mounts (--privileged), cgroups for kubelets (--cgroupns), a /tmp that is no
+    # overlay for containerd, memory for etcd's files, and a first process that reaps orphans.
+    container:
+      image: debian:12
+      options: --privileged --cgroupns=host --volume /tmp --shm-size=4g --init
+    steps:
+      # Without git, actions/checkout downloads an archive. The checkout belongs to the runner's user, not to root.
+      - name: Install git and make
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends ca-certificates git make
+          git config --system safe.directory '*'
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # the tests build earlier commits
+          persist-credentials: false
+      - run: make "$TARGET"
+        env:
+          TARGET: ${{ inputs.target || 'test' }}
+      - uses: actions/upload-artifact@v7
+        if: failure()
+        with:
+          name: logs-${{ inputs.target || 'test' }}
+          path: build/test-logs
+          if-no-files-found: ignore
