@@ -1,82 +1,65 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The pipelines of docs/manifests-in-git.md: each of their commands on a repository, but those that install steellb."""
-import os
-import pathlib
+"""The pipelines of docs/manifests-in-git.md, with a release on loopback in place of OWNER's."""
+import re
 import subprocess
 
 import pytest
 import yaml
 
-from lab.folder import binary
-from lab.netns import ENV
+from lab.forge import GROWN, MOVE, MOVED, NAME, TAG, forge_fixture  # noqa: F401
 from lab.pages import ROOT, blocks
 
 PAGE = ROOT / "docs" / "manifests-in-git.md"
-POOL = "metallb/pool.yaml"
+CHANGES = pytest.mark.parametrize("files, moves", [(GROWN, False), (MOVED, True)], ids=["stays", "moves"])
 
 
-def files():
-    return {name: text for name, text in (b.file() for b in blocks(PAGE) if b.file())}
-
-
-def pipeline(section):
+def text_of(section):
     [block] = [b for b in blocks(PAGE) if b.section == section and b.language == "yaml"]
     assert len(block.text.splitlines()) <= 12, "it is meant to be short"
-    return yaml.safe_load(block.text)
+    return block.text
 
 
-def git(*words, cwd):
-    subprocess.run(["git", "-c", "user.name=a", "-c", "user.email=a@example.com", *words], cwd=cwd, env=ENV, check=True,
-                   stdout=subprocess.DEVNULL)
+def pipeline(section, forge):
+    return yaml.safe_load(text_of(section).replace("https://github.com", forge.url).replace("vX.Y.Z", TAG))
 
 
-@pytest.fixture
-def origin(tmp_path):
-    """A repository with a branch `good`, which adds a note, and `bad`, which moves an address."""
-    where = tmp_path / "origin"
-    where.mkdir()
-    git("init", "--quiet", "--initial-branch=main", cwd=where)
-    for name, text in files().items():
-        if name.startswith("main/"):
-            path = where / name.removeprefix("main/")
-            path.parent.mkdir(exist_ok=True)
-            path.write_text(text)
-    git("add", ".", cwd=where)
-    git("commit", "--quiet", "--message=all", cwd=where)
-    for branch, new in (("good", "192.0.2.240-192.0.2.250"), ("bad", "192.0.2.244-192.0.2.249")):
-        git("checkout", "--quiet", "-b", branch, "main", cwd=where)
-        pool = where / POOL
-        pool.write_text(pool.read_text().replace("192.0.2.240-192.0.2.249", new))
-        git("commit", "--quiet", "--all", "--message=edit", cwd=where)
-    git("checkout", "--quiet", "main", cwd=where)
-    return where
+@CHANGES
+def test_github(forge, files, moves):
+    [job] = pipeline("GitHub Actions", forge)["jobs"].values()
+    checkout, step = job["steps"]
+    assert list(checkout) == ["uses"] and step["uses"] == f"{NAME}@{TAG}"
+    github = forge.pull_request(forge.user.branch("edit", files))
+    forge.checkout(github["sha"])
+    status, _, summary = forge.action(github, step["with"])
+    assert (status, MOVE in summary) == (3 if moves else 0, moves)
 
 
-def run(command, cwd, **env):
-    path = pathlib.Path(cwd).parent / "bin"
-    path.mkdir(exist_ok=True)
-    if not (path / "steellb").exists():
-        (path / "steellb").symlink_to(os.path.abspath(binary()))
-    return subprocess.run(["sh", "-ec", command], cwd=cwd, env=dict(ENV, PATH=f"{path}:{ENV['PATH']}", **env), check=False).returncode
+def test_workflow_and_action_pass_actionlint(forge):
+    """actionlint reads an action only where a workflow uses it as a folder."""
+    forge.project.write({".github/workflows/addresses.yaml": text_of("GitHub Actions").replace(NAME + "@vX.Y.Z", "./")})
+    run = subprocess.run([ROOT / "tools" / "check-workflows", forge.project.path], stdout=subprocess.PIPE, text=True, check=False)
+    if run.returncode == 77:
+        pytest.skip(run.stdout)
+    assert run.stdout == "workflows: 1 files, clean\n"
 
 
-@pytest.mark.parametrize("branch, status", [("good", 0), ("bad", 3)])
-def test_github(origin, tmp_path, branch, status):
-    [job] = pipeline("GitHub Actions")["jobs"].values()
-    work = tmp_path / "work"
-    work.mkdir()
-    for step in job["steps"]:
-        if "uses" in step:
-            of_base = "github.base_ref" in step["with"].get("ref", "")
-            git("clone", "--quiet", "--branch", "main" if of_base else branch, str(origin), step["with"]["path"], cwd=work)
-    assert run(job["steps"][-1]["run"], work) == status
+def test_table_has_the_inputs():
+    table = PAGE.read_text().split("| input |")[1].split("\n\n")[0]
+    assert re.findall(r"^\| `(\S+)`", table, re.MULTILINE) == list(yaml.safe_load((ROOT / "action.yml").read_text())["inputs"])
 
 
-@pytest.mark.parametrize("branch, status", [("good", 0), ("bad", 3)])
-def test_gitlab(origin, tmp_path, branch, status):
-    [job] = pipeline("GitLab CI").values()
-    git("clone", "--quiet", "--branch", branch, "--single-branch", str(origin), "work", cwd=tmp_path)
-    *before, last = job["script"]
-    for command in before:
-        assert run(command, tmp_path / "work", CI_MERGE_REQUEST_TARGET_BRANCH_NAME="main") == 0
-    assert run(last, tmp_path / "work") == status
+@CHANGES
+def test_pre_commit(forge, files, moves):
+    forge.install_hook(pipeline("pre-commit", forge))
+    forge.user.write(files)
+    status, output = forge.user.run("git", "commit", "--all", "--message=edit")
+    assert (status, MOVE in output) == (int(moves), moves)
+
+
+@CHANGES
+def test_gitlab(forge, files, moves):
+    [job] = pipeline("GitLab CI", forge).values()
+    base = forge.user.git("rev-parse", "main")
+    work = forge.checkout(forge.user.branch("edit", files))
+    status, output = work.run("sh", "-ec", "\n".join(job["script"]), CI_MERGE_REQUEST_DIFF_BASE_SHA=base)
+    assert (status, MOVE in output) == (3 if moves else 0, moves)
