@@ -42,7 +42,7 @@ def test_later_changes_of_the_target_are_not_the_pull_request(forge, checked_out
     forge.user.git("checkout", "--quiet", "main")
     forge.user.commit(MOVED)
     github = forge.pull_request(head)
-    forge.user.commit(FIRST)
+    forge.user.commit(GROWN)
     work = forge.checkout(github["sha"] if checked_out == "merge" else head, whole=whole)
     if whole:
         work.git("remote", "set-url", "origin", "/nowhere")  # as without credentials
