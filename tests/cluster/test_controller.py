@@ -3,7 +3,9 @@
 import base64
 import itertools
 import json
+import select
 import signal
+import socket
 import subprocess
 import time
 
@@ -640,6 +642,33 @@ def test_takeover_moves_nothing(lab, how):
     lab.until_some("c")
     assert lab.ips("a") + lab.ips("b") == before
     assert {n: lab.admin.get("Service", n)["metadata"]["resourceVersion"] for n in "ab"} == versions
+
+
+def lease_holder(lab):
+    return lab.admin.get("Lease", "steellb-controller", NAMESPACE)["spec"].get("holderIdentity")
+
+
+def test_the_lease_is_released_only_without_a_pending_write(lab):
+    """An admission webhook that never answers holds the write, which the API server could still commit."""
+    lab.pools(pool("home", "198.18.1.0/28"))
+    first = lab.start()
+    first.until_log("config reloaded")
+    assert first.stop() == 0 and not lease_holder(lab)
+
+    second = lab.start()
+    second.until_log("config reloaded")
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        hook = lab.admin.create({
+            "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration", "metadata": {"name": "silent"},
+            "webhooks": [{"name": "silent.example.com", "clientConfig": {"url": "https://127.0.0.1:%d/" % silent.getsockname()[1]},
+                          "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["services/status"]}],
+                          "admissionReviewVersions": ["v1"], "sideEffects": "None", "failurePolicy": "Ignore", "timeoutSeconds": 30}]})
+        try:
+            names = (f"web-{i}" for i in itertools.count())  # the webhook takes a moment to apply
+            until(lambda: lab.create(next(names)) and select.select([silent], [], [], 1)[0], PATIENCE, "a write is held")
+            assert second.stop() == 0 and lease_holder(lab)
+        finally:
+            lab.admin.request("DELETE", lab.admin.path_of(hook))
 
 
 def test_a_paused_replica_ends(lab):
