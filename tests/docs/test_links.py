@@ -39,7 +39,7 @@ def test_blocks(page):
 def known(program, word):
     """Whether a make target or steellb command that the text mentions exists."""
     if program == "make":
-        return re.search(rf"^{word}:", (ROOT / "Makefile").read_text(), re.MULTILINE)
+        return re.search(rf"^([\w-]+ )*{word}( [\w-]+)*:", (ROOT / "Makefile").read_text(), re.MULTILINE)
     told = subprocess.run([binary(), "help"], env=ENV, check=True, text=True, stdout=subprocess.PIPE).stdout
     return re.search(rf"^  {word} ", told, re.MULTILINE)
 
