@@ -35,6 +35,13 @@ PLACES = {
         "Remove": "bare desk",
     },
     "docs/release.md": dict.fromkeys(("Releases", "Signatures"), ELSEWHERE),  # tests/release/test_release.py
+    "docs/upgrade.md": {
+        # tests/release/test_nodes.py
+        **dict.fromkeys(("From which release", "With the chart", "Roll back the chart", "With the one file"), ELSEWHERE),
+        "With Kustomize": "bare desk",
+        "The Debian package": "source desk",
+        "The static Pod of the API servers": "servers cp1",
+    },
     "docs/upgrade-from-metallb.md": {
         "What would change": "metallb desk",
         "Node by node": "metallb desk",

@@ -66,14 +66,15 @@ class Plane(ControlPlane):
 class Lab:
     _open = set()
 
-    def __init__(self, pack=lambda _: None, nodes=NODES, proxy_mode="nftables", dual_stack=False):
+    def __init__(self, pack=lambda _: None, nodes=NODES, proxy_mode="nftables", dual_stack=False, with_ours=True, server_args=()):
         """`pack` puts archives with more images into a folder, where ours is already. The mode is that of kube-proxy. With
-        `dual_stack`, nodes, Pods and the client also have IPv6 addresses."""
+        `dual_stack`, nodes, Pods and the client also have IPv6 addresses. Without `with_ours`, the nodes lack our image. `server_args`
+        are more flags of the API server."""
         cgroups.remove_leftovers()
         self.runtime, self.kube = runtime.folder(), folder_of("kube") / "kube"
         self.net = netns.Net()
         self.pack, self.proxy_mode, self.plane = pack, proxy_mode, None
-        self.dual_stack = dual_stack
+        self.dual_stack, self.with_ours, self.server_args = dual_stack, with_ours, server_args
         self.names, self.nodes = nodes, {}  # Programs by name
         Lab._open.add(self)
 
@@ -95,7 +96,7 @@ class Lab:
     def start(self):
         """All nodes are ready on return."""
         self._build_network()
-        self.plane = Plane(net=self.net, ns="plane", address=PLANE, manager=["*"])
+        self.plane = Plane(net=self.net, ns="plane", address=PLANE, manager=["*"], args=self.server_args)
         self.folder = pathlib.Path(self.plane.folder)
         self._make_images()
         self.plane.start()
@@ -163,7 +164,8 @@ class Lab:
         folder.mkdir()
         for program in ("pause", "web"):
             images.make(program, folder)
-        images.make_ours(folder)
+        if self.with_ours:
+            images.make_ours(folder)
         self.pack(folder)
 
     def _start_node(self, name):
