@@ -504,18 +504,6 @@ static void listing_free(struct control_answer *a)
 
 /* --- requests --- */
 
-bool bgp_answer_parse_prefix(struct prefix *ret, const char *text)
-{
-    struct ip ip;
-
-    if (prefix_parse(ret, text))
-        return true;
-    if (!ip_parse(&ip, text))
-        return false;
-    *ret = prefix_of(ip, ip_bits(ip.family));
-    return true;
-}
-
 /* Parses the remaining key-value pairs of `words`. Returns NULL or an error message. */
 static const char *read_filters(struct bgp_answer_listing *l, char **words)
 {
@@ -525,7 +513,7 @@ static const char *read_filters(struct bgp_answer_listing *l, char **words)
         if (value == NULL)
             return "a filter needs a value";
         if (str_eq(key, "within")) {
-            if (!bgp_answer_parse_prefix(&l->range.within, value))
+            if (!prefix_parse_or_address(&l->range.within, value))
                 return "not an address or a prefix";
         } else if (str_eq(key, "peer")) {
             free(l->peer);

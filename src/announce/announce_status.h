@@ -36,6 +36,3 @@ struct control_answer *bgp_answer(const struct peering *r, const char *request);
  * the Services that this node will announce as soon as its proxy forwards them.
  */
 struct control_answer *announcer_answer(const struct announcer *a, const char *request);
-
-/* An address, or a prefix. */
-bool bgp_answer_parse_prefix(struct prefix *ret, const char *text);

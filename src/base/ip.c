@@ -294,6 +294,18 @@ bool prefix_parse(struct prefix *ret, const char *text)
     return true;
 }
 
+bool prefix_parse_or_address(struct prefix *ret, const char *text)
+{
+    struct ip ip;
+
+    if (prefix_parse(ret, text))
+        return true;
+    if (!ip_parse(&ip, text))
+        return false;
+    *ret = prefix_of(ip, ip_bits(ip.family));
+    return true;
+}
+
 struct prefix_text prefix_format(struct prefix p)
 {
     struct prefix_text t;

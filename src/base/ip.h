@@ -89,6 +89,8 @@ struct prefix prefix_of(struct ip a, uint8_t len); /* masks the host bits */
 
 /* Like Go's net.ParseCIDR: masks host bits, allows no blanks. An IPv4-mapped prefix is refused. */
 bool prefix_parse(struct prefix *ret, const char *text);
+/* Also accepts an address, as the prefix that has only that address. */
+bool prefix_parse_or_address(struct prefix *ret, const char *text);
 struct prefix_text prefix_format(struct prefix p);
 
 struct ip prefix_first(struct prefix p);

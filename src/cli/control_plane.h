@@ -176,6 +176,7 @@ const char *control_plane_credentials_folder(const struct control_plane *c, size
 
 /* --- control_plane_check.c --- */
 
+bool control_plane_is_here(struct ip ip);               /* is it an address of this host? */
 int control_plane_check(const struct control_plane *c); /* returns the exit status */
 
 /* --- control_plane_files.c --- */

@@ -2,6 +2,7 @@
 /* --check: could this host serve the address? Changes nothing. */
 #include "cli/cli.h"
 #include "cli/control_plane.h"
+#include "membership/membership_options.h"
 #include "net/loop.h"
 #include "probe/host_check.h"
 
@@ -12,6 +13,14 @@
 #include <sys/utsname.h>
 
 /* --- which node this is --- */
+
+bool control_plane_is_here(struct ip ip)
+{
+    struct gossip_addr addr = {.ip = ip};
+    CLEANUP(err_done) struct err err = {0};
+
+    return membership_find_own(&addr, &addr, 1, &err) == 0;
+}
 
 /* As the unit and the kubelet name it: NODE_NAME, or else the host name. */
 static const struct control_plane_node *node_by_name(const struct control_plane *c,

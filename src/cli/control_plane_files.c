@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "cli/cli.h"
 #include "manifest/manifest_documents.h"
-#include "membership/membership_options.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -223,21 +222,13 @@ NODISCARD static int write_file(const struct file *f, struct err *err)
 
 /* --- what to do next --- */
 
-static bool is_ours(struct ip ip)
-{
-    struct gossip_addr addr = {.ip = ip};
-    CLEANUP(err_done) struct err err = {0};
-
-    return membership_find_own(&addr, &addr, 1, &err) == 0;
-}
-
 /* The commands that copy the files to the other nodes. */
 static void print_copies(const struct control_plane *c, const struct files *f)
 {
     for (size_t i = 0; i < c->node_count; i++) {
         struct ip ip = c->nodes[i].ips.items[0];
 
-        if (!is_ours(ip))
+        if (!control_plane_is_here(ip))
             printf("  tar -C / -c %s %s | ssh root@%s tar -C / -x\n", f->folder + 1,
                    f->items[FILE_START].path + 1, ip_format(ip).s);
     }

@@ -16,6 +16,33 @@ struct input {
     bool is_refused[OBJECT_KINDS];
 };
 
+/* What to read from files. Everything that it points to must outlive the input. */
+struct input_files {
+    const struct path_list *paths;
+    const char *namespace; /* MetalLB's */
+    const char *lb_class;
+    bool finds_namespace;                 /* use another one if the objects are there */
+    size_t variant;                       /* see struct manifest */
+    const struct unrendered_list *before; /* likewise */
+};
+
+/* Reads files without making a plan. -errno with `err` when a path cannot be read; *ret is not set
+ * then. */
+NODISCARD int input_read(struct input *ret, const struct input_files *what, struct err *err);
+
+/* Makes the plan of files, after adding what a cluster would have. `old` is the state before a
+ * change, or NULL. It gets a plan, too, whose addresses count as in use. */
+void input_evaluate_files(struct input *in, struct input *old, const struct plan_options *options);
+
+/*
+ * Predicts the cluster after `kubectl apply -f PATHS`: objects of the files replace those of
+ * `below` with the same name. Services keep the fields that the server and the controller wrote.
+ * `below` must outlive *ret.
+ */
+NODISCARD int input_read_over(struct input *ret, const struct input *below,
+                              const struct path_list *paths, const struct plan_options *options,
+                              struct err *err);
+
 /*
  * Lists every relevant kind once and makes a plan; ignores options->namespace. A kind that may not
  * be read or does not exist gives a warning with the consequence. -errno with `err` when the
@@ -27,6 +54,9 @@ NODISCARD int input_read_cluster(struct input *ret, const struct cluster_access 
 /* Reads a single kind, without a plan. `namespace` NULL: that of the context. */
 NODISCARD int input_read_kind(struct input *ret, const struct cluster_access *access,
                               enum object_kind kind, const char *namespace, struct err *err);
+
+/* Makes the plan of the objects that were read from a cluster. */
+void input_evaluate_cluster(struct input *in, const struct plan_options *options);
 
 /* Stands for the Secret of a BGPPeer, which is never read. */
 struct object *input_assumed_secret(const char *namespace, const char *name);

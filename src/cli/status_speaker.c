@@ -2,24 +2,21 @@
 /* In this order: the control socket, BGP peers and routes as text, the command line, the output. */
 #include "cli/status_speaker.h"
 
-#include "announce/announce_status.h"
 #include "announce/control.h"
 #include "base/duration.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/mono.h"
 #include "cli/print.h"
+#include "cli/speaker_socket.h"
 #include "cli/status_history.h"
 #include "model/json_text.h"
-#include "net/local_socket.h"
 
 #include <errno.h>
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/time.h>
 #include <unistd.h>
 
 /* --- members of an answer --- */
@@ -46,58 +43,6 @@ static void value_add_names(struct text *out, const json_t *array, const char *w
 
 /* An answer with 2,000 addresses has about 600 KiB. */
 #define ANSWER_MAX ((size_t)64 << 20)
-
-static int connect_to(int *ret_fd, const char *path, struct err *err)
-{
-    struct control_address address;
-    const struct timeval patience = {.tv_sec = 10};
-    CLEANUP(fd_closep) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-    if (fd < 0)
-        return err_set(err, -errno, "%s", strerror(errno));
-    if (control_address_fill(&address, path, err) < 0)
-        return err->code;
-    (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience,
-                     sizeof(patience)); /* without it, waits longer */
-    if (connect(fd, (const struct sockaddr *)&address.un, address.len) < 0)
-        return err_set(
-            err, -errno,
-            "%s: %s; is `steellb run` running, or `steellb speaker`, with this --control-socket?",
-            path, strerror(errno));
-    if (*path == '@' && !local_socket_trusts(fd))
-        return err_set(err, -EACCES, "%s: a process of another user listens there", path);
-    *ret_fd = fd_hand_over(&fd);
-    return 0;
-}
-
-static int connect_to_any(int *ret_fd, const char *path, struct err *err)
-{
-    CLEANUP(err_done) struct err no_speaker = {0};
-    CLEANUP(xfreep) char *name = NULL;
-
-    if (path != NULL)
-        return connect_to(ret_fd, path, err);
-    if (connect_to(ret_fd, DEFAULT_CONTROL_SOCKET, err) == 0)
-        return 0;
-    name = control_address_of_container();
-    if (connect_to(ret_fd, SPEAKER_CONTROL_SOCKET, &no_speaker) < 0 &&
-        connect_to(ret_fd, name, &no_speaker) < 0)
-        return getenv("KUBERNETES_SERVICE_HOST") == NULL
-                   ? err->code /* the error of the default socket */
-                   : err_set(err, err->code,
-                             "no speaker answers in this Pod; `kubectl steellb status` shows those "
-                             "of all nodes, and with --node=NODE asks one");
-    err_done(err);
-    return 0;
-}
-
-/* The speaker may have answered and closed the connection before it read the request. */
-static void send_request(int fd, const char *request)
-{
-    CLEANUP(xfreep) char *line = xasprintf("%s\n", request);
-
-    (void)send(fd, line, strlen(line), MSG_NOSIGNAL); /* a failure shows when the answer is read */
-}
 
 /* Appends to `t`. Returns 0 at the end. */
 static ssize_t read_some(int fd, struct text *t)
@@ -131,11 +76,10 @@ int status_ask(json_t **ret, const char *path, const char *request, struct err *
     CLEANUP(fd_closep) int fd = -1;
     ssize_t n = 1;
     json_t *document;
-    int r = connect_to_any(&fd, path, err);
+    int r = speaker_socket_request(&fd, path, request, err);
 
     if (r < 0)
         return r;
-    send_request(fd, request);
     while (n > 0 && answer.len < ANSWER_MAX)
         n = read_some(fd, &answer);
     if (n != 0)
@@ -202,11 +146,10 @@ NODISCARD static int status_list(const char *path, const char *request,
 {
     CLEANUP(lines_done) struct lines l = {0};
     char *line;
-    int fd, r = connect_to_any(&fd, path, err);
+    int fd, r = speaker_socket_request(&fd, path, request, err);
 
     if (r < 0)
         return r;
-    send_request(fd, request);
     l.stream = fdopen(fd, "r");
     if (l.stream == NULL) {
         close(fd);
@@ -436,7 +379,7 @@ static const char *take_words(struct status_options *o, char **words, int count)
         return take_service(o, words[1]);
     if (o->part != STATUS_ROUTES || count > 2)
         return "one part at a time";
-    if (!bgp_answer_parse_prefix(&p, words[1]))
+    if (!prefix_parse_or_address(&p, words[1]))
         return "routes are chosen by an address or a prefix";
     o->within = words[1];
     return NULL;

@@ -7,19 +7,11 @@
 #pragma once
 
 #include "base/ip.h"
+#include "membership/fast_detect.h"
 #include "membership/gossip.h"
 #include "membership/member_wire.h"
 
 struct membership;
-
-/* --fast-detect: a heartbeat every `interval_ns`; a node is out after `count` missed in a row. */
-struct fast_detect {
-    int64_t interval_ns; /* 0: off */
-    unsigned count;
-};
-
-/* Parses "50msx3". Returns 0 or -EINVAL. */
-NODISCARD int fast_detect_parse(struct fast_detect *ret, const char *text, struct err *err);
 
 struct membership_options {
     struct event_base *base;

@@ -1,6 +1,7 @@
 lib_membership = static_library('membership',
   files(
     'detector.c',
+    'fast_detect.c',
     'gossip.c',
     'gossip_exchange.c',
     'gossip_fsm.c',
