@@ -15,6 +15,8 @@ project('steellb', 'c',
 cc = meson.get_compiler('c')
 sanitized = get_option('b_sanitize') != 'none'
 fuzzing = get_option('fuzzing')
+is_whole = not get_option('portable')
+has_sockets = host_machine.system() != 'wasi'
 
 warnings = [
   '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wundef', '-Wvla', '-Walloca',
@@ -62,20 +64,24 @@ if fuzzing
 endif
 
 jansson = dependency('jansson')
-libevent = dependency('libevent_core')
-libevent_extra = dependency('libevent_extra')
-libevent_openssl = dependency('libevent_openssl')
-libcrypto = dependency('libcrypto')
-libssl = dependency('libssl')
-libnghttp2 = dependency('libnghttp2')
-zlib = dependency('zlib')
-libm = cc.find_library('m')
-threads = dependency('threads')
-libmnl = dependency('libmnl')
 yaml = dependency('yaml-0.1')
+libcrypto = dependency('libcrypto')
+libevent = has_sockets ? dependency('libevent_core') : []
+threads = is_whole ? dependency('threads') : []
+if has_sockets
+  libevent_extra = dependency('libevent_extra')
+  libevent_openssl = dependency('libevent_openssl')
+  libssl = dependency('libssl')
+  libnghttp2 = dependency('libnghttp2')
+  zlib = dependency('zlib')
+endif
+if is_whole
+  libm = cc.find_library('m')
+  libmnl = dependency('libmnl')
+endif
 
 subdir('src')
-if get_option('tests')
+if get_option('tests') and is_whole
   cmocka = dependency('cmocka')
   subdir('tests')
   subdir('bench')

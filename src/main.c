@@ -4,8 +4,9 @@
 #include "base/text.h"
 #include "cli/cli.h"
 #include "cli/complete.h"
+#include "cli/edition.h"
 #include "cli/print.h"
-#include "controller/controller.h"
+#include "controller/controller_main.h"
 #include "speaker/run.h"
 #include "speaker/speaker.h"
 
@@ -56,6 +57,7 @@ static int usage(FILE *out)
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
         fprintf(out, "  %-14s  %s\n", commands[i].name, commands[i].summary);
     fputs("\n'steellb COMMAND --help' shows the options of a command.\n", out);
+    fputs(edition_note(), out);
     return out == stdout ? CLI_OK : CLI_UNREADABLE;
 }
 

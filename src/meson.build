@@ -8,20 +8,30 @@ subdir('ipam')
 subdir('decide')
 subdir('plan')
 subdir('manifest')
-subdir('kube')
-subdir('net')
-subdir('l2')
-subdir('probe')
-subdir('bgp')
-subdir('bfd')
-subdir('peering')
-subdir('membership')
-subdir('announce')
-subdir('http')
-subdir('webhook')
-subdir('controller')
-subdir('speaker')
+if has_sockets
+  subdir('kube')
+endif
+if is_whole
+  subdir('net')
+  subdir('l2')
+  subdir('probe')
+  subdir('bgp')
+  subdir('bfd')
+  subdir('peering')
+  subdir('membership')
+  subdir('announce')
+  subdir('http')
+  subdir('webhook')
+  subdir('controller')
+  subdir('speaker')
+endif
 subdir('cli')
+subdir('portable')
+
+if not is_whole
+  executable('steellb', this_build, dependencies: portable, name_suffix: has_sockets ? [] : 'wasm')
+  subdir_done()
+endif
 
 # The cross files of tools/sysroot link the program statically. The tests stay dynamic, for cmocka.
 static_link_args = meson.get_external_property('static_link_args', [])

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/ip.h"
 
+#include "base/system.h"
 #include "base/wire.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 
 uint8_t ip_bits(enum ip_family family)
 {
@@ -66,13 +67,13 @@ static bool parse_literal(struct ip *ret, const char *text)
 {
     uint8_t bytes[16];
 
-    if (inet_pton(AF_INET, text, bytes) == 1) {
+    if (system_parse_address(bytes, AF_INET, text)) {
         struct rd r = rd_from(bytes, 4);
 
         *ret = ip_v4(rd_u32(&r));
         return true;
     }
-    if (inet_pton(AF_INET6, text, bytes) != 1)
+    if (!system_parse_address(bytes, AF_INET6, text))
         return false;
     *ret = ip_v6(bytes);
     return true;

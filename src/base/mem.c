@@ -54,7 +54,11 @@ void *xcalloc(size_t count, size_t size)
 
 void *xreallocarray(void *items, size_t count, size_t size)
 {
-    return checked(reallocarray(items, count > 0 ? count : 1, size > 0 ? size : 1));
+    size_t len;
+
+    if (__builtin_mul_overflow(count, size, &len))
+        return checked(NULL);
+    return checked(realloc(items, len > 0 ? len : 1));
 }
 
 char *xstrdup(const char *text)

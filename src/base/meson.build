@@ -27,8 +27,9 @@ lib_base = static_library('base',
     'mono.c',
     'similar.c',
     'text.c',
-    'thread.c',
     'wire.c',
   ),
+  is_whole ? files('system_linux.c', 'thread.c') : [],
+  host_machine.system() == 'linux' ? files('system_glibc.c') : [],
   include_directories: src_inc)
 base = declare_dependency(link_with: lib_base, include_directories: src_inc)

@@ -193,6 +193,15 @@ bool str_empty(const char *s)
     return s == NULL || *s == '\0';
 }
 
+const char *str_find_last(const char *s, char c, size_t len)
+{
+    while (len > 0) {
+        if (s[--len] == c)
+            return s + len;
+    }
+    return NULL;
+}
+
 int str_cmp_ptr(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);

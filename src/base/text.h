@@ -52,7 +52,9 @@ void str_replace_controls(char *s);
 /* Writes the decimal digits of `n` so that they end before `end`; returns the first. Faster than
  * printf. */
 char *digits_before(char *end, uint64_t n);
-int hex_digit(char c);                         /* its value, or -1 */
-bool str_eq(const char *a, const char *b);     /* NULL equals only NULL */
-bool str_empty(const char *s);                 /* NULL or "" */
+int hex_digit(char c);                     /* its value, or -1 */
+bool str_eq(const char *a, const char *b); /* NULL equals only NULL */
+bool str_empty(const char *s);             /* NULL or "" */
+/* The last `c` in the first `len` bytes, or NULL: memrchr, which macOS lacks. */
+const char *str_find_last(const char *s, char c, size_t len);
 int str_cmp_ptr(const void *a, const void *b); /* for qsort over const char * */

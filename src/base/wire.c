@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/wire.h"
 
-#include <endian.h>
+#include "base/byte_order.h"
+
 #include <string.h>
 
 /* Replaces a NULL that a library returned for "no bytes": `pos` is NULL only in a cursor that is
@@ -39,7 +40,7 @@ static inline uint64_t rd_uint(struct rd *r, size_t n)
 
     if (p != NULL)
         memcpy(&v, p, n);
-    return be64toh(v) >> (64 - 8 * n);
+    return big_endian64(v) >> (64 - 8 * n);
 }
 
 uint8_t rd_u8(struct rd *r)
@@ -122,7 +123,7 @@ static inline void wr_uint(struct wr *w, uint64_t v, size_t n)
 {
     uint8_t *p = wr_take(w, n);
 
-    v = htobe64(v << (64 - 8 * n));
+    v = big_endian64(v << (64 - 8 * n));
     if (p != NULL)
         memcpy(p, &v, n);
 }

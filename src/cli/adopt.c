@@ -28,7 +28,7 @@ static void print_beside(const struct term *t, enum term_style style, const char
         size_t len = strlen(text), next;
 
         while (len > room) {
-            const char *blank = memrchr(text, ' ', len - 1);
+            const char *blank = str_find_last(text, ' ', len - 1);
 
             if (blank == NULL)
                 break;

@@ -312,7 +312,7 @@ static void print_wrapped(FILE *out, const char *margin, const char *first, cons
 
     do {
         size_t len = strlen(text);
-        const char *blank = len > room ? memrchr(text, ' ', room) : NULL;
+        const char *blank = len > room ? str_find_last(text, ' ', room) : NULL;
 
         if (blank != NULL)
             len = (size_t)(blank - text);

@@ -9,6 +9,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define REQUIRED "requiredDuringSchedulingIgnoredDuringExecution"
@@ -43,13 +44,19 @@ json_t *frr_k8s_find(const json_t *list, const char *namespace)
     return found;
 }
 
+/* `version` is such as "0.0.18-rc1". */
+static bool is_before_0_0_19(const char *version)
+{
+    return strncmp(version, "0.0.", 4) == 0 && strtoul(version + 4, NULL, 10) < 19;
+}
+
 bool frr_k8s_reads(const json_t *daemon_set, const char *namespace)
 {
     /* Its container has the name of MetalLB's controller. */
     const char *tag = strstr(workload_image(daemon_set, ADOPT_CONTROLLER), ":v");
 
     return str_eq(meta_of(daemon_set, "namespace"), namespace) || tag == NULL ||
-           !isdigit((unsigned char)tag[2]) || strverscmp(tag, ":v0.0.19") < 0;
+           !isdigit((unsigned char)tag[2]) || is_before_0_0_19(tag + 2);
 }
 
 static json_t *pod_field(const json_t *daemon_set, const char *name)

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/edition.h"
 
 #include <getopt.h>
 #include <stdarg.h>
@@ -204,7 +205,7 @@ static enum options_result take_option(struct cli_options *o, const struct comma
         return OPTIONS_GO;
     case OPT_CONTROL_SOCKET:
         o->control_socket = optarg;
-        return OPTIONS_GO;
+        return edition_check_speaker(c->name) == 0 ? OPTIONS_GO : OPTIONS_BAD;
     case OPT_HISTORY:
         o->history = true;
         return OPTIONS_GO;

@@ -344,14 +344,14 @@ static const char completion_help[] =
     "For `kubectl steellb`, kubectl's own completion asks the program kubectl_complete-steellb, a link\n"
     "to steellb.\n";
 
-/* Uses COMP_LINE, since COMP_WORDS is split at each '='. */
+/* Uses COMP_LINE, since COMP_WORDS is split at each '='. macOS has bash 3.2. */
 static const char bash[] = "_steellb()\n"
                            "{\n"
                            "    local line=${COMP_LINE:0:COMP_POINT} cur out word\n"
                            "    local -a words\n"
                            "    read -ra words <<<\"$line\"\n"
                            "    [[ $line == *[[:space:]] ]] && words+=('')\n"
-                           "    cur=${words[-1]}\n"
+                           "    cur=${words[${#words[@]}-1]}\n"
                            "    out=$(\"${words[0]}\" __complete \"${words[@]:1}\" 2>/dev/null)\n"
                            "    COMPREPLY=()\n"
                            "    while IFS=$'\\t' read -r word _; do\n"

@@ -34,7 +34,7 @@ const char *control_plane_credentials(const struct control_plane *c)
 
 static const char *folder_of(const struct control_plane *c, const char *paths)
 {
-    const char *slash = memrchr(paths, '/', strcspn(paths, ","));
+    const char *slash = str_find_last(paths, '/', strcspn(paths, ","));
 
     return arena_strndup(c->words, paths, (size_t)(slash - paths));
 }

@@ -112,7 +112,7 @@ NODISCARD static int make_secret(struct text *ret, struct err *err)
 {
     uint8_t bytes[SECRET_LEN];
 
-    if (getrandom(bytes, sizeof(bytes), 0) != (ssize_t)sizeof(bytes))
+    if (getentropy(bytes, sizeof(bytes)) < 0)
         return err_set(err, -EIO, "no random bytes for the secret");
     for (size_t i = 0; i < sizeof(bytes); i++)
         text_printf(ret, "%02x", bytes[i]);

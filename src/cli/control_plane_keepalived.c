@@ -379,7 +379,7 @@ static uint32_t port_at(const char *text)
     uint32_t port;
 
     if (strncmp(text, "://", 3) == 0)
-        before = memrchr(text + 3, ':', strcspn(text + 3, ends));
+        before = str_find_last(text + 3, ':', strcspn(text + 3, ends));
     for (size_t i = 0; i < ARRAY_SIZE(hosts); i++) {
         if (strncmp(text, hosts[i], strlen(hosts[i])) == 0)
             before = text + strlen(hosts[i]) - 1;

@@ -211,7 +211,7 @@ static struct probe_fsm probe_of(const json_t *answer, struct ip ip)
 
         if (i < PROBE_STATIONS_MAX && json_is_string(station))
             f.station_count += sscanf(json_string_value(station), "%hhx:%hhx:%hhx:%hhx:%hhx:%hhx",
-                                      m, m + 1, m + 2, m + 3, m + 4, m + 5) == ETH_ALEN;
+                                      m, m + 1, m + 2, m + 3, m + 4, m + 5) == MAC_LEN;
     }
     return f;
 }

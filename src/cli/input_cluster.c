@@ -7,9 +7,9 @@
 #include "kube/kube_api.h"
 #include "kube/kube_read.h"
 #include "model/gateway.h"
-#include "net/loop.h"
 
 #include <errno.h>
+#include <event2/event.h>
 #include <signal.h>
 
 /*
@@ -258,7 +258,7 @@ NODISCARD static int reading_open(struct cluster_reading *r, struct input *in,
     const char *namespace;
     int code;
 
-    *r = (struct cluster_reading){.base = loop_new(),
+    *r = (struct cluster_reading){.base = event_base_new(),
                                   .manifest = &in->manifest,
                                   .is_listed = in->is_listed,
                                   .is_refused = in->is_refused,

@@ -1,3 +1,23 @@
+# Three libraries, by what they need: files, a cluster, or a node with Linux.
+cli_files = declare_dependency(dependencies: [plan, manifest],
+  link_with: static_library('cli_files',
+    files(
+      'cli.c',
+      'cluster_access.c',
+      'explain.c',
+      'explain_print.c',
+      'input.c',
+      'plan_change.c',
+      'plan_print.c',
+      'print.c',
+      'question.c',
+      'version.c',
+    ),
+    dependencies: [plan, manifest]))
+if not has_sockets
+  subdir_done()
+endif
+
 # Resource definitions and roles that `steellb adopt` creates if the installed MetalLB lacks them.
 adopt_objects = custom_target('adopt_objects',
   input: ['../../deploy/crds/metallb.io_configurationstates.yaml',
@@ -7,7 +27,7 @@ adopt_objects = custom_target('adopt_objects',
   output: 'adopt_objects.c',
   command: [find_program('../../tools/embed'), 'adopt_objects', '@OUTPUT@', '@INPUT@'])
 
-lib_cli = static_library('cli',
+lib_cli_cluster = static_library('cli_cluster',
   adopt_objects,
   files(
     'adopt.c',
@@ -33,8 +53,6 @@ lib_cli = static_library('cli',
     'adopt_settings.c',
     'adopt_undo.c',
     'adopt_workload.c',
-    'cli.c',
-    'cluster_access.c',
     'complete.c',
     'configmaptocrs.c',
     'configmaptocrs_read.c',
@@ -42,7 +60,6 @@ lib_cli = static_library('cli',
     'control_plane_change.c',
     'control_plane_change_notes.c',
     'control_plane_change_steps.c',
-    'control_plane_check.c',
     'control_plane_credentials.c',
     'control_plane_files.c',
     'control_plane_keepalived.c',
@@ -54,27 +71,24 @@ lib_cli = static_library('cli',
     'control_plane_objects.c',
     'control_plane_values.c',
     'drain.c',
-    'explain.c',
     'explain_ask.c',
-    'explain_print.c',
-    'input.c',
     'input_cluster.c',
     'kube_vip_wire.c',
-    'plan_change.c',
-    'plan_print.c',
+    'libraries.c',
     'pod_exec.c',
-    'print.c',
-    'probe.c',
-    'question.c',
     'rebalance.c',
     'reserve.c',
-    'speaker_socket.c',
     'status.c',
     'status_history.c',
     'status_speaker.c',
     'sync_api.c',
-    'version.c',
   ),
-  dependencies: [plan, manifest, announce, probe, kube],
-  include_directories: src_inc)
-cli = declare_dependency(link_with: lib_cli, dependencies: [plan, manifest, announce, probe, kube], include_directories: src_inc)
+  dependencies: [cli_files, kube])
+cli_cluster = declare_dependency(link_with: lib_cli_cluster, dependencies: [cli_files, kube])
+if not is_whole
+  subdir_done()
+endif
+
+lib_cli = static_library('cli', files('control_plane_check.c', 'edition.c', 'probe.c', 'speaker_socket.c'),
+  dependencies: [cli_cluster, announce, probe])
+cli = declare_dependency(link_with: lib_cli, dependencies: [cli_cluster, announce, probe])

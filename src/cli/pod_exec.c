@@ -4,6 +4,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/system.h"
 #include "decide/decide.h"
 
 #include <errno.h>
@@ -73,7 +74,7 @@ static int start(pid_t *ret, char **argv, const int out[2], const int errors[2])
     posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
     posix_spawn_file_actions_adddup2(&files, out[1], STDOUT_FILENO);
     posix_spawn_file_actions_adddup2(&files, errors[1], STDERR_FILENO);
-    r = posix_spawnp(ret, argv[0], &files, NULL, argv, environ);
+    r = posix_spawnp(ret, argv[0], &files, NULL, argv, system_environment());
     posix_spawn_file_actions_destroy(&files);
     return -r;
 }
@@ -107,11 +108,12 @@ static bool read_both(const int fds[2], struct text *const texts[2])
 
 static int open_pipes(struct pod_exec *x, int out[2], int errors[2])
 {
-    if (pipe2(out, O_CLOEXEC) < 0)
-        return -errno;
-    if (pipe2(errors, O_CLOEXEC) < 0) {
-        int r = -errno;
+    int r = system_pipe(out);
 
+    if (r < 0)
+        return r;
+    r = system_pipe(errors);
+    if (r < 0) {
         close(out[0]);
         close(out[1]);
         return r;

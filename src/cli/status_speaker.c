@@ -7,6 +7,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "cli/edition.h"
 #include "cli/print.h"
 #include "cli/speaker_socket.h"
 #include "cli/status_history.h"
@@ -762,6 +763,9 @@ int status_here(int argc, char **argv)
     int exit_status = 0;
 
     if (status_options_parse(&options, argc, argv, &exit_status) < 0)
+        return exit_status;
+    exit_status = edition_check_speaker("status");
+    if (exit_status != 0)
         return exit_status;
     if (show_both(&options, &err) < 0) {
         fprintf(stderr, "steellb status: %s\n", err_text(&err));

@@ -6,9 +6,9 @@
 #include "base/text.h"
 #include "kube/kube_api.h"
 #include "kube/kube_read.h"
-#include "net/loop.h"
 
 #include <errno.h>
+#include <event2/event.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,7 +28,7 @@ int sync_api_open(struct sync_api **ret, const struct cluster_access *access, st
 
     log_set_level(LOG_ERROR); /* the command reports failures, not the connection */
     signal(SIGPIPE, SIG_IGN); /* the server may close the connection at any time */
-    a->base = loop_new();
+    a->base = event_base_new();
     if (a->base == NULL)
         return err_set(err, -ENOMEM, "no event loop");
     r = kube_access_open(&a->access, a->base, access->kubeconfig != NULL ? access->kubeconfig : "",

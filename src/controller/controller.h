@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `steellb controller`: assigns addresses to Services, in place of MetalLB's controller. */
+/* The options of `steellb controller`. */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "controller/controller_main.h"
 #include "http/tls_identity.h"
-
-int controller_main(int argc, char **argv);
 
 /* The flags and environment variables of MetalLB's controller, and some of ours. */
 struct controller_options {

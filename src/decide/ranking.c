@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "decide/ranking.h"
 
+#include "base/byte_order.h"
 #include "base/map.h"
 #include "decide/decide_int.h"
 
@@ -9,7 +10,6 @@
  * EVP (docs/dependencies.md). OpenSSL 3 deprecates them, but all of its releases have them.
  */
 #define OPENSSL_SUPPRESS_DEPRECATED
-#include <endian.h>
 #include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +23,7 @@ static bool hash_block(SHA256_CTX *ret, const char *node, const char *address)
     enum { ROOM = SHA256_CBLOCK - 9 }; /* padding: 0x80 and the message length in bits */
     uint8_t block[SHA256_CBLOCK] = {0};
     size_t node_len = strlen(node), address_len = strlen(address), len = node_len + 1 + address_len;
-    uint32_t bits = htobe32((uint32_t)(len * 8));
+    uint32_t bits = big_endian32((uint32_t)(len * 8));
 
     if (len > ROOM)
         return false;
@@ -44,7 +44,7 @@ void decide_rank_text(uint8_t ret[32], const char *node, const char *address)
 
     if (hash_block(&ctx, node, address)) {
         for (size_t i = 0; i < ARRAY_SIZE(words); i++)
-            words[i] = htobe32(ctx.h[i]);
+            words[i] = big_endian32(ctx.h[i]);
         memcpy(ret, words, sizeof(words));
         return;
     }

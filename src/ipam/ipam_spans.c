@@ -93,17 +93,26 @@ static int64_t pool_rank(const struct pool *p)
     return p->priority > 0 ? p->priority : INT64_MAX;
 }
 
-static int pool_rank_cmp(const void *a, const void *b, void *arg)
+static int pool_rank_cmp(const void *a, const void *b)
 {
-    const struct snapshot *cfg = arg;
-    size_t i = *(const size_t *)a, j = *(const size_t *)b;
-    const struct pool *x = &cfg->pools[i], *y = &cfg->pools[j];
+    const struct pool *x = *(const struct pool *const *)a, *y = *(const struct pool *const *)b;
 
     if (x->is_scoped != y->is_scoped)
         return x->is_scoped ? -1 : 1;
     if (x->is_scoped && pool_rank(x) != pool_rank(y))
         return pool_rank(x) < pool_rank(y) ? -1 : 1;
-    return (i > j) - (i < j); /* the snapshot's order is by name */
+    return (x > y) - (x < y); /* the snapshot's order is by name */
+}
+
+static void rank_pools(size_t *ret, const struct snapshot *cfg)
+{
+    CLEANUP(xfreep) const struct pool **pools = xcalloc(cfg->pool_count, sizeof(struct pool *));
+
+    for (size_t i = 0; i < cfg->pool_count; i++)
+        pools[i] = &cfg->pools[i];
+    qsort(pools, cfg->pool_count, sizeof(struct pool *), pool_rank_cmp);
+    for (size_t i = 0; i < cfg->pool_count; i++)
+        ret[i] = (size_t)(pools[i] - cfg->pools);
 }
 
 static void add_usable(struct ipam *m, struct span *s)
@@ -148,10 +157,8 @@ void spans_init(struct ipam *m, struct snapshot *cfg)
     m->arena = arena_new();
     m->pools = arena_calloc(m->arena, cfg->pool_count, sizeof(*m->pools));
     m->ranking = arena_calloc(m->arena, cfg->pool_count, sizeof(*m->ranking));
-    for (size_t i = 0; i < cfg->pool_count; i++) {
-        m->ranking[i] = i;
+    for (size_t i = 0; i < cfg->pool_count; i++)
         n += cfg->pools[i].prefix_count;
-    }
     m->spans = arena_calloc(m->arena, n, sizeof(*m->spans));
     m->by_address = arena_calloc(m->arena, n, sizeof(*m->by_address));
     for (size_t f = 0; f < FAMILIES; f++) {
@@ -160,8 +167,7 @@ void spans_init(struct ipam *m, struct snapshot *cfg)
         m->with_free[f] = bitset_new(m->arena, n);
         m->with_kept[f] = bitset_new(m->arena, n);
     }
-    if (cfg->pool_count > 1)
-        qsort_r(m->ranking, cfg->pool_count, sizeof(*m->ranking), pool_rank_cmp, cfg);
+    rank_pools(m->ranking, cfg);
     for (size_t i = 0; i < cfg->pool_count; i++)
         add_pool(m, i);
     if (n > 1)

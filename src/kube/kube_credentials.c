@@ -8,6 +8,7 @@
 #include "base/duration.h"
 #include "base/fd.h"
 #include "base/log.h"
+#include "base/system.h"
 #include "base/text.h"
 #include "kube/kube_api.h"
 #include "kube/kube_url.h"
@@ -20,8 +21,6 @@
 #include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
-#include <sys/pidfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -132,7 +131,7 @@ int kube_exec_parse(struct kube_exec_credentials *ret, const char *api_version, 
 /* The child process of an exec plugin. */
 struct child {
     pid_t pid;      /* 0: none */
-    int pidfd;      /* readable once it has ended; -1 before Linux 5.3, where waitpid is polled */
+    int pidfd;      /* readable once it has ended; -1: waitpid is polled */
     int output;     /* read end of its stdout, non-blocking */
     bool is_reaped; /* waitpid has returned its status */
 };
@@ -141,7 +140,6 @@ DEFINE_CLEANUP(struct kube_reload, kube_reload_free);
 
 /* --- certificate files --- */
 
-#define FOLDER_MASK (IN_CLOSE_WRITE | IN_MOVED_TO | IN_CREATE | IN_ATTRIB)
 #define LOG_INTERVAL_NS (60 * NS_PER_SEC)
 
 enum {
@@ -154,7 +152,7 @@ struct kube_reload {
     struct kube_reload_options options;
     char *texts[PARTS]; /* owned: the contents of the files */
     struct kube_tls_pem pem;
-    int fd; /* inotify; -1: none */
+    int fd; /* system_folder_watch; -1: none */
     struct event readable, settle, poll;
     struct log_limit limit;
 };
@@ -239,7 +237,7 @@ static void on_settled(evutil_socket_t fd, short what, void *arg)
     reload(arg);
 }
 
-static void on_inotify(evutil_socket_t fd, short what, void *arg)
+static void on_folder(evutil_socket_t fd, short what, void *arg)
 {
     struct kube_reload *r = arg;
     struct timeval settle = {0, SETTLE_US};
@@ -259,8 +257,7 @@ static void watch_folder_of(const struct kube_reload *r, const char *file)
 
     if (slash != NULL)
         slash[slash == folder ? 1 : 0] = '\0';
-    /* On failure, polling still detects changes. */
-    (void)inotify_add_watch(r->fd, slash != NULL ? folder : ".", FOLDER_MASK);
+    system_folder_watch_add(r->fd, slash != NULL ? folder : ".");
 }
 
 static bool has_files(const struct kube_config *c)
@@ -281,14 +278,14 @@ static void watch_start(struct kube_reload *r)
     event_assign(&r->settle, base, -1, 0, on_settled, r);
     event_assign(&r->poll, base, -1, EV_PERSIST, on_settled, r);
     event_add(&r->poll, &period);
-    r->fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+    r->fd = system_folder_watch();
     if (r->fd < 0)
         return;
     for (int i = 0; i < PARTS; i++) {
         if (part(c, i)->file != NULL)
             watch_folder_of(r, part(c, i)->file);
     }
-    event_assign(&r->readable, base, r->fd, EV_READ | EV_PERSIST, on_inotify, r);
+    event_assign(&r->readable, base, r->fd, EV_READ | EV_PERSIST, on_folder, r);
     event_add(&r->readable, NULL);
 }
 
@@ -373,7 +370,7 @@ static struct string_array environment(const struct kube_exec *exec, const char 
 {
     struct string_array w = {0};
 
-    for (char **entry = environ; *entry != NULL; entry++) {
+    for (char **entry = system_environment(); *entry != NULL; entry++) {
         if (!is_replaced(*entry, exec))
             string_array_add(&w, xstrdup(*entry));
     }
@@ -428,19 +425,20 @@ NODISCARD static int child_start(struct child *ret, const struct kube_exec *exec
     CLEANUP(string_array_done) struct string_array argv = arguments(exec);
     CLEANUP(string_array_done) struct string_array envp = environment(exec, info);
     struct child s = {.output = -1, .pidfd = -1};
-    int ends[2], r;
+    int ends[2], r = system_pipe(ends);
 
-    if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0)
-        return err_set(err, -errno, "%s", strerror(errno));
-    r = fcntl(ends[1], F_SETFL, 0) < 0 ? errno
-                                       : spawn(&s.pid, &argv, &envp, ends[1], exec->is_interactive);
+    if (r < 0)
+        return err_set(err, r, "%s", strerror(-r));
+    r = fcntl(ends[0], F_SETFL, O_NONBLOCK) < 0
+            ? errno
+            : spawn(&s.pid, &argv, &envp, ends[1], exec->is_interactive);
     close(ends[1]);
     if (r != 0) {
         close(ends[0]);
         return err_set(err, -r, "%s", strerror(r));
     }
     s.output = ends[0];
-    s.pidfd = pidfd_open(s.pid, 0);
+    s.pidfd = system_process_watch(s.pid);
     *ret = s;
     return 0;
 }

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/system.h"
 #include "base/text.h"
 #include "kube/kube_tls.h"
 #include "kube/kube_url.h"
@@ -146,6 +147,16 @@ static bool resolve_numeric(const char *name, const char *port, const struct evu
     return true;
 }
 
+/* Blocks, which only a command can afford. */
+static void resolve_by_system(const char *name, const char *port,
+                              const struct evutil_addrinfo *hints, kube_dns_fn done, void *arg)
+{
+    struct evutil_addrinfo *addresses = NULL;
+    int error = evutil_getaddrinfo(name, port, hints, &addresses);
+
+    done(arg, error == 0 ? addresses : NULL, evutil_gai_strerror(error));
+}
+
 static struct kube_lookup *kube_dns_lookup(struct kube_dns *d, const char *name, const char *port,
                                            kube_dns_fn done, void *arg)
 {
@@ -156,6 +167,10 @@ static struct kube_lookup *kube_dns_lookup(struct kube_dns *d, const char *name,
 
     if (resolve_numeric(name, port, &hints, done, arg))
         return NULL;
+    if (system_resolves_names()) {
+        resolve_by_system(name, port, &hints, done, arg);
+        return NULL;
+    }
 
     if (!resolver_ready(d)) {
         done(arg, NULL, "cannot use /etc/resolv.conf");
@@ -492,7 +507,7 @@ static struct tunnel *tunnel_new(struct bufferevent *stream_take,
 /* --- the dial --- */
 
 enum {
-    USER_TIMEOUT_MS = 45000, /* in case the PING timer of HTTP/2 fails to notice a dead
+    USER_TIMEOUT_S = 45, /* in case the PING timer of HTTP/2 fails to notice a dead
                                 connection */
     KEEPALIVE_IDLE_S = 30,
 };
@@ -678,13 +693,12 @@ static void tunnel_start(struct kube_dial *d, int fd)
 
 static void set_socket_options(int fd)
 {
-    int yes = 1, idle = KEEPALIVE_IDLE_S, timeout = USER_TIMEOUT_MS;
+    int yes = 1;
 
     /* Errors are ignored: the connection works without these options. */
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes));
     (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &yes, sizeof(yes));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof(idle));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout, sizeof(timeout));
+    system_tcp_timeouts(fd, KEEPALIVE_IDLE_S, USER_TIMEOUT_S);
 }
 
 static void address_failed(struct kube_dial *d, int code)
@@ -749,12 +763,13 @@ static char *address_text(const struct evutil_addrinfo *a, const char *port)
 static int address_try(struct kube_dial *d)
 {
     struct timeval time = address_time(d);
+    int fd = system_tcp_socket(d->at->ai_family);
 
     free(d->address);
     d->address = address_text(d->at, d->port);
-    d->fd = socket(d->at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (d->fd < 0)
-        return -errno;
+    if (fd < 0)
+        return fd;
+    d->fd = fd;
     set_socket_options(d->fd);
     if (connect(d->fd, d->at->ai_addr, (socklen_t)d->at->ai_addrlen) < 0 && errno != EINPROGRESS)
         return -errno;

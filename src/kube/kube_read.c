@@ -121,7 +121,7 @@ static void list_on_data(void *arg, const char *bytes, size_t len)
     }
 }
 
-static void wait(struct kube_list *l)
+static void wait_for_retry(struct kube_list *l)
 {
     struct timeval pause = delay_from_ns(l->retry_after_ns);
 
@@ -143,7 +143,7 @@ static void list_on_end(void *arg, const struct kube_end *end)
         r = kube_scan_finish(l->scan, &err);
         finish(l, r, r < 0 ? err_text(&err) : "");
     } else if (kube_is_to_wait(l->status, l->retry_after_ns, l->tries)) {
-        wait(l);
+        wait_for_retry(l);
     } else {
         refusal = kube_refusal_read(l->status, text_str(&l->error), l->error.len);
         finish(l, -EACCES, refusal.text);

@@ -13,12 +13,12 @@
  */
 #include "kube/kube_wire.h"
 
+#include "base/byte_order.h"
 #include "base/mem.h"
 #include "kube/kube_api.h"
 #include "kube/kube_proto.h"
 #include "model/foreign.h"
 
-#include <endian.h>
 #include <errno.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -139,8 +139,8 @@ static inline const char *skip_plain(const char *pos, const char *end)
         uint64_t quotes, slashes, found;
 
         memcpy(&word, pos, sizeof(word));
-        quotes = le64toh(word) ^ ones * '"';
-        slashes = le64toh(word) ^ ones * '\\';
+        quotes = little_endian64(word) ^ ones * '"';
+        slashes = little_endian64(word) ^ ones * '\\';
         /* The lowest bit that remains is in the first byte that is zero. */
         found = (((quotes - ones) & ~quotes) | ((slashes - ones) & ~slashes)) & ones * 0x80;
         if (found != 0)

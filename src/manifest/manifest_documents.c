@@ -3,6 +3,7 @@
 #include "manifest/manifest_documents.h"
 
 #include "base/mem.h"
+#include "base/system.h"
 #include "base/text.h"
 #include "manifest/manifest_json.h"
 #include "model/decode.h"
@@ -13,7 +14,6 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -28,7 +28,7 @@ static void release_bytes(struct input_bytes *s)
 {
     free(s->heap);
     if (s->pages != NULL)
-        munmap(s->pages, s->page_len);
+        system_pages_free(s->pages, s->page_len);
     s->heap = NULL;
     s->pages = NULL;
 }
@@ -123,10 +123,10 @@ void input_bytes_done(struct input_bytes *s)
 
 static int more_room(struct input_bytes *s)
 {
-    void *pages = mremap(s->pages, s->page_len, s->page_len * 2, MREMAP_MAYMOVE);
+    void *pages = system_pages_grow(s->pages, s->page_len, s->page_len * 2);
 
-    if (pages == MAP_FAILED)
-        return -errno;
+    if (pages == NULL)
+        return -ENOMEM;
     s->pages = pages;
     s->page_len *= 2;
     return 0;
@@ -160,10 +160,10 @@ static int read_small(struct input_bytes *s, int fd, size_t size)
 /* Reads to the end into s->pages, which initially has `room` bytes. */
 static int read_all(struct input_bytes *s, int fd, size_t room)
 {
-    void *pages = mmap(NULL, room, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    void *pages = system_pages_new(room);
 
-    if (pages == MAP_FAILED)
-        return -errno;
+    if (pages == NULL)
+        return -ENOMEM;
     s->pages = pages;
     s->page_len = room;
     for (;;) {
@@ -217,7 +217,7 @@ static int open_path(const char *path, enum input_bytes_kind kind)
 {
     /* Opening a pipe in a folder must not block. */
     int flags = O_RDONLY | O_CLOEXEC | O_NOCTTY | (kind == INPUT_BYTES_FILE_ONLY ? O_NONBLOCK : 0);
-    int fd = str_eq(path, "-") ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0) : open(path, flags);
+    int fd = open(path, flags);
 
     return fd < 0 ? -errno : fd;
 }
@@ -227,13 +227,11 @@ int input_bytes_open(struct input_bytes *ret, const char *path, enum input_bytes
 {
     bool is_stdin = str_eq(path, "-");
     struct input_bytes s = {.name = is_stdin ? "stdin" : path, .path = is_stdin ? NULL : path};
-    int fd = open_path(path, kind);
-    int r = fd;
+    int fd = is_stdin ? STDIN_FILENO : open_path(path, kind);
+    int r = fd >= 0 ? read_open(&s, fd, kind) : fd;
 
-    if (fd >= 0) {
-        r = read_open(&s, fd, kind);
+    if (fd >= 0 && !is_stdin)
         close(fd);
-    }
     if (r == -EFBIG)
         r = err_set(err, r, "%s: larger than 1 GiB", s.name);
     else if (r < 0)
@@ -257,8 +255,7 @@ static void input_bytes_release(struct input_bytes *s, const char *upto)
     done = (size_t)(upto - s->pages) / RELEASE_STEP * RELEASE_STEP;
     if (done <= s->released)
         return;
-    (void)madvise(s->pages + s->released, done - s->released,
-                  MADV_DONTNEED); /* only saves memory */
+    system_pages_discard(s->pages + s->released, done - s->released);
     s->released = done;
 }
 

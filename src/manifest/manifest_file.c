@@ -9,6 +9,7 @@
 #include "manifest/manifest.h"
 
 #include "base/mem.h"
+#include "base/system.h"
 #include "base/text.h"
 #include "manifest/manifest_documents.h"
 #include "manifest/manifest_hint.h"
@@ -78,7 +79,8 @@ static bool same_time(struct timespec a, struct timespec b)
 static bool same_file(const struct stat *a, const struct stat *b)
 {
     return a->st_dev == b->st_dev && a->st_ino == b->st_ino && a->st_size == b->st_size &&
-           same_time(a->st_mtim, b->st_mtim) && same_time(a->st_ctim, b->st_ctim);
+           same_time(system_modified(a), system_modified(b)) &&
+           same_time(system_changed(a), system_changed(b));
 }
 
 /* Finds the objects of an unchanged file, borrowed until the next call. False: it must be read. */
@@ -97,7 +99,7 @@ static bool manifest_cache_find(struct manifest_cache *c, const char *path,
         *ret_count = f->count;
         return true;
     }
-    if (c->as.st_ctim.tv_sec + RECENT_S < time(NULL))
+    if (system_changed(&c->as).tv_sec + RECENT_S < time(NULL))
         c->path = xstrdup(path);
     return false;
 }

@@ -5,12 +5,11 @@ lib_manifest = static_library('manifest',
     'manifest_documents.c',
     'manifest_hint.c',
     'manifest_json.c',
-    'manifest_reader.c',
     'manifest_file.c',
-    'manifest_watch.c',
     'repository.c',
     'repository_unrendered.c',
   ),
+  is_whole ? files('manifest_reader.c', 'manifest_watch.c') : [],
   dependencies: [model, libevent, threads],
   include_directories: src_inc)
 manifest = declare_dependency(link_with: lib_manifest, dependencies: [model, libevent, threads], include_directories: src_inc)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Options of the membership: profiles, --fast-detect, MetalLB's files, addresses. */
+/* Options of the membership: profiles, MetalLB's files, addresses. */
 #include "membership/membership_options.h"
 
 #include "base/duration.h"

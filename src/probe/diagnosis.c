@@ -27,7 +27,7 @@ static const char *name_of(const struct station *s)
     return NULL;
 }
 
-void station_add_name(struct text *t, const struct station *s, const uint8_t mac[ETH_ALEN])
+void station_add_name(struct text *t, const struct station *s, const uint8_t mac[MAC_LEN])
 {
     const char *comma = s->vendor[0] != '\0' ? ", " : "";
 

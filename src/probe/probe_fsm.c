@@ -59,7 +59,7 @@ void probe_fsm_start(struct probe_fsm *f, const struct probe_question *q, struct
     f->took_ns = 0;
     if (!q->has_station)
         return;
-    memcpy(f->stations[f->station_count++], q->station, ETH_ALEN);
+    memcpy(f->stations[f->station_count++], q->station, MAC_LEN);
     f->step = PROBE_KNOCKING;
 }
 
@@ -108,14 +108,14 @@ enum probe_act probe_fsm_tick(struct probe_fsm *f, struct mono now)
     return PROBE_SEND_NOTHING;
 }
 
-static void hear_station(struct probe_fsm *f, const uint8_t mac[ETH_ALEN], struct mono now)
+static void hear_station(struct probe_fsm *f, const uint8_t mac[MAC_LEN], struct mono now)
 {
     for (unsigned i = 0; i < f->station_count; i++) {
-        if (memcmp(f->stations[i], mac, ETH_ALEN) == 0)
+        if (memcmp(f->stations[i], mac, MAC_LEN) == 0)
             return;
     }
     if (f->station_count < PROBE_STATIONS_MAX)
-        memcpy(f->stations[f->station_count++], mac, ETH_ALEN);
+        memcpy(f->stations[f->station_count++], mac, MAC_LEN);
     if (f->step != PROBE_ASKING)
         return;
     if (f->question.port == 0) {

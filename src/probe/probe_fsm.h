@@ -2,7 +2,6 @@
 /* The state machine of one probe, which tests an address as a client would. Pure. */
 #pragma once
 
-#include <linux/if_ether.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -22,7 +21,7 @@ struct probe_question {
     bool awaits_all;    /* stations for a second, since Linux delays replies by proxy */
     uint16_t from_port; /* of the SYN; 0: a new one */
     bool has_station;   /* `via` was resolved a moment ago, to `station` */
-    uint8_t station[ETH_ALEN];
+    uint8_t station[MAC_LEN];
 };
 
 /* What a client would see. */
@@ -54,11 +53,11 @@ struct probe_fsm {
         PROBE_WAITING,  /* for other stations that claim the address */
         PROBE_DONE,
     } step;
-    unsigned tries;                                 /* in this step */
-    struct mono due;                                /* of the next action */
-    struct mono first_sent;                         /* the first request */
-    struct mono sent;                               /* the last request or SYN */
-    uint8_t stations[PROBE_STATIONS_MAX][ETH_ALEN]; /* in the order of their answers */
+    unsigned tries;                                /* in this step */
+    struct mono due;                               /* of the next action */
+    struct mono first_sent;                        /* the first request */
+    struct mono sent;                              /* the last request or SYN */
+    uint8_t stations[PROBE_STATIONS_MAX][MAC_LEN]; /* in the order of their answers */
     unsigned station_count;
     enum probe_result result;
     enum probe_rejection rejection; /* PROBE_REJECTED */

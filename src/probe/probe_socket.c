@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <event2/event_struct.h>
 #include <linux/filter.h>
+#include <linux/if_ether.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <unistd.h>

@@ -8,7 +8,6 @@
  */
 #pragma once
 
-#include <linux/if_ether.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -19,7 +18,7 @@ enum { PROBE_FRAME_MAX = 86 }; /* a Neighbor Solicitation */
 
 /* Where a probe is sent from. */
 struct probe_source {
-    uint8_t mac[ETH_ALEN];
+    uint8_t mac[MAC_LEN];
     struct ip ip; /* of the family of the target; IP_NONE: a request without a source address */
 };
 
@@ -34,7 +33,7 @@ enum probe_segment_kind { PROBE_SYN, PROBE_RST };
 
 struct probe_segment {
     enum probe_segment_kind kind;
-    uint8_t to_mac[ETH_ALEN];
+    uint8_t to_mac[MAC_LEN];
     struct ip to;
     uint16_t from_port, to_port;
     uint32_t sequence;
@@ -57,8 +56,8 @@ enum { REJECTIONS = REJECTION_PROHIBITED + 1 };
 
 struct probe_heard {
     enum probe_heard_kind kind;
-    uint8_t mac[ETH_ALEN]; /* of the sender */
-    struct ip ip;          /* the address that was probed */
+    uint8_t mac[MAC_LEN]; /* of the sender */
+    struct ip ip;         /* the address that was probed */
     /* Ports and sequence number of our SYN; 0 for PROBE_HEARD_STATION. */
     uint16_t from_port, to_port;
     uint32_t sequence;

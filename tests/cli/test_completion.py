@@ -104,7 +104,7 @@ def run(env, *argv):
 @pytest.mark.parametrize("line, replies", [("steellb ex", ["explain"]), ("steellb plan --output=j", ["json"]),
                                            ("steellb plan -o ", ["text", "json"])])
 def test_bash(path, line, replies):
-    script = f"""source <(steellb completion bash)
+    script = f"""eval "$(steellb completion bash)"
         COMP_LINE='{line}' COMP_POINT={len(line)}
         _steellb; printf '%s\\n' "${{COMPREPLY[@]}}"; complete -p steellb"""
     assert run(path, "bash", "-c", script).splitlines() == [*replies, "complete -o default -F _steellb steellb"]

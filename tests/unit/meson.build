@@ -233,6 +233,7 @@ foreach name, deps : {
   'plan/holdings_wire': [plan],
   'plan/releases': [plan],
   'plan/reported': [plan],
+  'portable/stable_sort': [declare_dependency(sources: stable_sort), base],
   'probe/mac_vendor': [probe],
   'probe/probe_fsm': [probe],
   'probe/probe_wire': [probe],

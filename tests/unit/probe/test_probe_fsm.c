@@ -13,7 +13,7 @@
 
 #define MS NS_PER_MS
 
-static const uint8_t owner[ETH_ALEN] = {2, 0, 0, 0, 0, 1}, other[ETH_ALEN] = {2, 0, 0, 0, 0, 2};
+static const uint8_t owner[MAC_LEN] = {2, 0, 0, 0, 0, 1}, other[MAC_LEN] = {2, 0, 0, 0, 0, 2};
 
 /* One probe of 192.0.2.240 port 443, with a clock that the test advances. */
 struct bench {
@@ -59,7 +59,7 @@ static struct probe_heard heard(const struct bench *b, enum probe_heard_kind kin
 {
     struct probe_heard h = {.kind = kind, .ip = b->f.question.ip};
 
-    memcpy(h.mac, owner, ETH_ALEN);
+    memcpy(h.mac, owner, MAC_LEN);
     if (kind != PROBE_HEARD_STATION) {
         h.from_port = b->f.from_port;
         h.to_port = b->f.question.port;
@@ -138,12 +138,12 @@ static void test_two_owners(void **state)
     hear(&b, PROBE_HEARD_ACCEPT);
     run_until(&b, 20 * MS);
     h = heard(&b, PROBE_HEARD_STATION);
-    memcpy(h.mac, other, ETH_ALEN);
+    memcpy(h.mac, other, MAC_LEN);
     take(&b, probe_fsm_hear(&b.f, &h, b.now));
     run_until(&b, 100 * MS);
     assert_int_equal(b.f.station_count, 2);
-    assert_memory_equal(b.f.stations[0], owner, ETH_ALEN);
-    assert_memory_equal(b.f.stations[1], other, ETH_ALEN);
+    assert_memory_equal(b.f.stations[0], owner, MAC_LEN);
+    assert_memory_equal(b.f.stations[1], other, MAC_LEN);
     assert_int_equal(b.f.result, PROBE_ANSWERS);
 }
 

@@ -44,7 +44,7 @@ static enum ndp_result claim_ndp(void *arg, struct ip target)
 
 static void test_station(void **state)
 {
-    const uint8_t owner[ETH_ALEN] = {2, 0, 0, 0, 0, 9};
+    const uint8_t owner[MAC_LEN] = {2, 0, 0, 0, 0, 9};
 
     (void)state;
     for (size_t i = 0; i < 4; i++) {
@@ -61,7 +61,7 @@ static void test_station(void **state)
             struct arp_responder a = {.claim = claim_arp};
             struct arp_packet request, reply;
 
-            memcpy(a.mac, owner, ETH_ALEN);
+            memcpy(a.mac, owner, MAC_LEN);
             assert_int_equal(arp_respond(&a, frame, len, &request, &reply), ARP_ANSWER);
             arp_write(answer, &reply);
             answer_len = ARP_FRAME_LEN;
@@ -69,7 +69,7 @@ static void test_station(void **state)
             struct ndp_responder n = {.claim = claim_ndp};
             struct ndp_advert advert;
 
-            memcpy(n.mac, owner, ETH_ALEN);
+            memcpy(n.mac, owner, MAC_LEN);
             assert_int_equal(ndp_respond(&n, frame, len, &advert), NDP_ANSWER);
             ndp_write(answer, &advert);
             answer_len = NDP_ADVERT_LEN;
@@ -77,7 +77,7 @@ static void test_station(void **state)
         assert_int_equal(probe_read(&h, MARK, answer, answer_len), 0);
         assert_int_equal(h.kind, PROBE_HEARD_STATION);
         assert_true(ip_eq(h.ip, target));
-        assert_memory_equal(h.mac, owner, ETH_ALEN);
+        assert_memory_equal(h.mac, owner, MAC_LEN);
         assert_int_equal(probe_read(&h, MARK, frame, len), -ENOMSG); /* the request */
     }
 }

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* base/system.h with the calls that only Linux has. */
+#include "base/system.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/inotify.h>
+#include <sys/mman.h>
+#include <sys/pidfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+bool system_parse_address(void *ret, int family, const char *text)
+{
+    return inet_pton(family, text, ret) == 1;
+}
+
+void *system_pages_new(size_t len)
+{
+    void *pages = mmap(NULL, len, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+    return pages != MAP_FAILED ? pages : NULL;
+}
+
+void *system_pages_grow(void *pages, size_t len, size_t new_len)
+{
+    void *moved = mremap(pages, len, new_len, MREMAP_MAYMOVE);
+
+    return moved != MAP_FAILED ? moved : NULL;
+}
+
+void system_pages_discard(void *pages, size_t len)
+{
+    (void)madvise(pages, len, MADV_DONTNEED); /* only saves memory */
+}
+
+void system_pages_free(void *pages, size_t len)
+{
+    munmap(pages, len);
+}
+
+int system_pipe(int ends[2])
+{
+    return pipe2(ends, O_CLOEXEC) < 0 ? -errno : 0;
+}
+
+int system_process_watch(pid_t pid)
+{
+    return pidfd_open(pid, 0); /* fails before Linux 5.3 */
+}
+
+int system_folder_watch(void)
+{
+    return inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+}
+
+void system_folder_watch_add(int fd, const char *folder)
+{
+    /* On failure, polling still detects changes. */
+    (void)inotify_add_watch(fd, folder, IN_CLOSE_WRITE | IN_MOVED_TO | IN_CREATE | IN_ATTRIB);
+}
+
+int system_tcp_socket(int family)
+{
+    int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+    return fd < 0 ? -errno : fd;
+}
+
+bool system_resolves_names(void)
+{
+    return false;
+}

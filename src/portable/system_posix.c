@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * base/system_linux.c with the calls that macOS has. The command has one thread, so no child can
+ * start between the creation of a descriptor and its FD_CLOEXEC. It ignores SIGPIPE before it
+ * connects, so sockets need no SO_NOSIGPIPE.
+ */
+#include "base/system.h"
+
+#include "base/fd.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* Apple's inet_pton accepts "010.0.0.1" and "fe80::1%en0", which MetalLB refuses. */
+static bool is_plain_address(const char *text)
+{
+    for (const char *at = text;; at++) {
+        size_t len = strcspn(at, ".:");
+        bool is_decimal = at[len] == '.' || (at > text && at[-1] == '.');
+
+        if (len > 4 || (is_decimal && len > 1 && *at == '0'))
+            return false;
+        at += len;
+        if (*at == '\0')
+            return strchr(text, '%') == NULL;
+    }
+}
+
+bool system_parse_address(void *ret, int family, const char *text)
+{
+    return is_plain_address(text) && inet_pton(family, text, ret) == 1;
+}
+
+static void *map(void *at, size_t len, int flags)
+{
+    void *pages = mmap(at, len, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANON | flags, -1, 0);
+
+    return pages != MAP_FAILED ? pages : NULL;
+}
+
+void *system_pages_new(size_t len)
+{
+    return map(NULL, len, 0);
+}
+
+void *system_pages_grow(void *pages, size_t len, size_t new_len)
+{
+    void *larger = system_pages_new(new_len);
+
+    if (larger == NULL)
+        return NULL;
+    memcpy(larger, pages, len);
+    system_pages_free(pages, len);
+    return larger;
+}
+
+/* On macOS, MADV_DONTNEED frees nothing. */
+void system_pages_discard(void *pages, size_t len)
+{
+    (void)map(pages, len, MAP_FIXED); /* only saves memory */
+}
+
+void system_pages_free(void *pages, size_t len)
+{
+    munmap(pages, len);
+}
+
+int system_pipe(int ends[2])
+{
+    if (pipe(ends) < 0)
+        return -errno;
+    for (int i = 0; i < 2; i++)
+        (void)fcntl(ends[i], F_SETFD, FD_CLOEXEC); /* cannot fail */
+    return 0;
+}
+
+int system_process_watch(pid_t pid)
+{
+    (void)pid;
+    return -1;
+}
+
+int system_folder_watch(void)
+{
+    return -1;
+}
+
+void system_folder_watch_add(int fd, const char *folder)
+{
+    (void)fd;
+    (void)folder;
+}
+
+int system_tcp_socket(int family)
+{
+    CLEANUP(fd_closep) int fd = socket(family, SOCK_STREAM, 0);
+
+    if (fd < 0 || fcntl(fd, F_SETFD, FD_CLOEXEC) < 0 || fcntl(fd, F_SETFL, O_NONBLOCK) < 0)
+        return -errno;
+    return fd_hand_over(&fd);
+}
+
+/* On macOS, /etc/resolv.conf lacks the name servers of VPNs and of single domains, and .local. */
+bool system_resolves_names(void)
+{
+    return true;
+}

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* WebAssembly has check, plan and explain on files. Everything else only says so. */
+#include "cli/cli.h"
+#include "cli/complete.h"
+#include "cli/edition.h"
+#include "cli/explain_ask.h"
+#include "cli/input.h"
+#include "cli/status_history.h"
+#include "cli/status_speaker.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <yaml.h>
+
+const char *edition_note(void)
+{
+    return "WebAssembly has only plan, check and explain, on files.\n";
+}
+
+size_t edition_libraries(struct edition_library ret[EDITION_LIBRARIES_MAX])
+{
+    ret[0] = (struct edition_library){"jansson", jansson_version_str()};
+    ret[1] = (struct edition_library){"libyaml", yaml_get_version_string()};
+    return 2;
+}
+
+/* --- commands --- */
+
+static int needs_native(const char *command, int argc, char **argv)
+{
+    (void)argc;
+    (void)argv;
+    fprintf(stderr,
+            "steellb %s: WebAssembly lacks this command; use the program for Linux or macOS\n",
+            command);
+    return CLI_UNREADABLE;
+}
+
+int cli_reserve(int argc, char **argv)
+{
+    return needs_native("reserve", argc, argv);
+}
+
+int cli_rebalance(int argc, char **argv)
+{
+    return needs_native("rebalance", argc, argv);
+}
+
+int cli_control_plane(int argc, char **argv)
+{
+    return needs_native("control-plane", argc, argv);
+}
+
+int cli_status(int argc, char **argv)
+{
+    return needs_native("status", argc, argv);
+}
+
+int cli_drain(int argc, char **argv)
+{
+    return needs_native("drain", argc, argv);
+}
+
+int cli_adopt(int argc, char **argv)
+{
+    return needs_native("adopt", argc, argv);
+}
+
+int cli_configmaptocrs(int argc, char **argv)
+{
+    return needs_native("configmaptocrs", argc, argv);
+}
+
+int cli_completion(int argc, char **argv)
+{
+    return needs_native("completion", argc, argv);
+}
+
+int cli_complete(command_fn run, int argc, char **argv)
+{
+    (void)run;
+    return needs_native("completion", argc, argv);
+}
+
+/* --- a cluster --- */
+
+NODISCARD static int only_files(struct err *err)
+{
+    return err_set(
+        err, -ENOTSUP,
+        "WebAssembly reads only files (-f); for a cluster, use the program for Linux or macOS");
+}
+
+int input_read_cluster(struct input *ret, const struct cluster_access *access,
+                       const struct plan_options *options, struct err *err)
+{
+    (void)ret;
+    (void)access;
+    (void)options;
+    return only_files(err);
+}
+
+/* --- speakers: not reached without a cluster or a control socket --- */
+
+int explain_sent(struct plan_steps *h, const struct decide_service *s, const char *control_socket,
+                 struct err *err)
+{
+    (void)h;
+    (void)s;
+    (void)control_socket;
+    return only_files(err);
+}
+
+int explain_asked_here(struct plan_steps *h, const struct plan *plan, const char *control_socket,
+                       struct err *err)
+{
+    (void)h;
+    (void)plan;
+    (void)control_socket;
+    return only_files(err);
+}
+
+void explain_asked(struct plan_steps *h, const struct plan *plan,
+                   const struct cluster_access *access)
+{
+    (void)h;
+    (void)plan;
+    (void)access;
+}
+
+json_t *status_history_here(const char *control_socket, const char *service, struct err *err)
+{
+    (void)control_socket;
+    (void)service;
+    (void)only_files(err); /* the code is in `err` */
+    return NULL;
+}
+
+json_t *status_history_ask(struct store *pods, struct store *states,
+                           const struct cluster_access *access, const char *service)
+{
+    (void)pods;
+    (void)states;
+    (void)access;
+    (void)service;
+    return NULL;
+}
+
+void status_history_print(const json_t *changes, bool of_one)
+{
+    (void)changes;
+    (void)of_one;
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the commands for clusters would ask of this machine if it were a node. For macOS. */
+#include "cli/cli.h"
+#include "cli/control_plane.h"
+#include "cli/edition.h"
+#include "cli/speaker_socket.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+const char *edition_note(void)
+{
+    return "run, controller, speaker, pin and probe need the program for Linux.\n";
+}
+
+bool control_plane_is_here(struct ip ip)
+{
+    (void)ip;
+    return false;
+}
+
+int control_plane_check(const struct control_plane *c)
+{
+    (void)c;
+    fputs(
+        "steellb control-plane: --check needs Linux; run it on each node, with the program for Linux\n",
+        stderr);
+    return CLI_UNREADABLE;
+}
+
+/* Not reached, since edition_check_speaker refuses first. */
+int speaker_socket_request(int *ret_fd, const char *path, const char *request, struct err *err)
+{
+    (void)ret_fd;
+    (void)path;
+    (void)request;
+    return err_set(err, -ENOTSUP, "a speaker needs Linux");
+}
