@@ -83,6 +83,7 @@ PLACES = {
                          "An object is refused, or has no effect", "Will this edit move an address?"), "installed desk"),
         "A client gets no answer": "installed client",
     },
+    "docs/command.md": {"WebAssembly": ELSEWHERE},  # tests/release/test_portable.py
     "docs/security.md": {"Rights in the cluster": "installed desk"},
 }
 LASTING = re.compile(r"\S*steellb (run|controller|speaker) ")
