@@ -2,7 +2,9 @@
 """Black-box tests of the commands that only read. STEELLB names the binary."""
 import json
 import os
+import re
 import subprocess
+import sys
 
 import pytest
 
@@ -23,6 +25,19 @@ def binary():
     path = os.environ.get("STEELLB")
     assert path, "set STEELLB to the binary"
     return os.path.abspath(path)
+
+
+@pytest.fixture(scope="session")
+def absent(binary):
+    """The commands that `steellb help` lists as not being in this program."""
+    note = re.search(r"^(.*) need the program for Linux", subprocess.check_output([binary, "help"], text=True), re.MULTILINE)
+    return re.split(r", | and ", note[1]) if note else []
+
+
+@pytest.fixture(autouse=True)
+def skip_without_linux(request, absent):
+    if request.node.get_closest_marker("linux") and (absent or sys.platform != "linux"):
+        pytest.skip("needs Linux, and the program for it")
 
 
 @pytest.fixture

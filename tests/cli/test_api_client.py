@@ -93,6 +93,12 @@ def test_no_credentials_without_tls(steellb, kubeconfig):
         assert server.authorizations == {None}
 
 
+def test_server_by_name(steellb, kubeconfig):
+    with Server() as server:
+        assert steellb("check", "--cluster", "--kubeconfig", kubeconfig(f"http://localhost:{server.server_port}", {})).status == 0
+        assert server.asked
+
+
 def test_acts_as_another_user(steellb, kubeconfig):
     user = {"as": "jane", "as-groups": ["dev", "ops"], "as-user-extra": {"Scopes": ["view", "edit"]}}
     with Server() as server:
@@ -105,7 +111,7 @@ def test_acts_as_another_user(steellb, kubeconfig):
 def test_plugin_that_asks_a_person(binary, kubeconfig, tmp_path):
     """An exec plugin can read from the terminal, as with kubectl."""
     key, cert = tmp_path / "key.pem", tmp_path / "cert.pem"
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", "/CN=test",
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=test",
                     "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert], check=True, capture_output=True)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(cert, key)

@@ -41,6 +41,7 @@ def test_reads_standard_input(steellb):
     assert steellb("configmaptocrs", "-input", "-", stdin=text).out == (CASES / "names.want").read_text()
 
 
+@pytest.mark.linux
 def test_has_the_flags_and_the_folder_of_the_container(binary, tmp_path):
     """MetalLB's converter uses /var/input. A mount namespace keeps the test from writing to the real one."""
     if os.geteuid() != 0:

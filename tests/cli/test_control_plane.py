@@ -194,6 +194,7 @@ def test_folder_of_static_pods(steellb, tmp_path):
     assert not (tmp_path / "manifests").exists()
 
 
+@pytest.mark.linux
 @pytest.mark.skipif(os.geteuid() == 0 and not os.path.exists("/proc/sys"), reason="needs /proc")
 def test_a_folder_that_cannot_be_written(steellb):
     result = steellb("control-plane", "192.0.2.10", NODES, "--write=/proc/sys")
@@ -238,6 +239,7 @@ def test_talos(steellb, tmp_path):
         assert (refused.status, refused.out) == (1, "") and "is not text, which --talos requires" in refused.err
 
 
+@pytest.mark.linux
 def test_talosctl_takes_the_patch(steellb, tmp_path):
     """Talos itself checks its configuration with the same program."""
     talosctl = shutil.which("talosctl") or folder_or_skip("talosctl") / "bin" / "talosctl"
@@ -252,6 +254,7 @@ def test_talosctl_takes_the_patch(steellb, tmp_path):
     assert configured["machine"]["pods"] == yaml.safe_load(patch)["machine"]["pods"]
 
 
+@pytest.mark.linux
 def test_talos_changes_one_node_at_a_time(steellb):
     """talosctl reads the options of each command before --help."""
     patch = steellb("control-plane", "192.0.2.10", NODES, "--talos").out

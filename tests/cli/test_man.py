@@ -32,8 +32,8 @@ def options_of_page(command):
     return found
 
 
-def test_options(steellb):
-    for command in commands_of(steellb):
+def test_options(steellb, absent):
+    for command in sorted(set(commands_of(steellb)) - set(absent)):
         said = options_of_help(steellb, command)
         if command == "status":
             said |= options_of_help(steellb, command, "--cluster")
@@ -48,6 +48,7 @@ def test_the_list_of_commands(steellb):
         assert f"\n.Xr steellb-{command} 1" in text, command
 
 
+@pytest.mark.linux
 @pytest.mark.parametrize("page", sorted(MAN.glob("*.1")), ids=lambda p: p.stem)
 def test_page_is_right(page):
     if shutil.which("mandoc") is None:

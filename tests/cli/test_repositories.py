@@ -494,6 +494,7 @@ def test_two_versions_of_an_installation(steellb, tmp_path, write):
     assert "duplicate definition of Service" in steellb("check", "-f", tmp_path).out
 
 
+@pytest.mark.linux
 def test_run_assumes_cluster_ips_alone(steellb, tmp_path, write):
     """`pin` evaluates a folder as `run` does. A cluster IP only determines the family; a file without an object is an error."""
     write("all.yaml", pool("home", "192.0.2.0/29"), l2(), written("web"))

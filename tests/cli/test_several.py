@@ -81,6 +81,7 @@ def test_all_addresses_are_of_one_pool(planned):
     assert rows(plan) == {"first": ["198.51.100.0"], "web": ["198.51.100.1"], "web#2": []}
 
 
+@pytest.mark.linux
 def test_a_pinned_service_keeps_the_first(steellb, write, tmp_path):
     (tmp_path / "folder").mkdir()
     write("folder/all.yaml", *around(), several("2", **{IPS: "192.0.2.9,192.0.2.8"}))
@@ -113,6 +114,7 @@ def test_explain(steellb, write):
     assert part.status == 0 and "default/web#2 is announced: 192.0.2.1 by " in part.out
 
 
+@pytest.mark.linux
 def test_reserve_and_pin(steellb, write, tmp_path):
     result = steellb("reserve", "-f", write("all.yaml", *around(), several("2", ["192.0.2.7", "192.0.2.5"])))
     home = pool("home", "192.0.2.0/28")

@@ -3,6 +3,7 @@
 import os
 import pty
 import subprocess
+import sys
 
 import pytest
 
@@ -22,7 +23,7 @@ def on_terminal(binary, write):
             [binary, *command, "-f", path],
             stdin=subprocess.DEVNULL,
             stdout=theirs,
-            env={**base, "TERM": "xterm", "LC_ALL": "C.UTF-8", **env},
+            env={**base, "TERM": "xterm", "LC_ALL": "en_US.UTF-8" if sys.platform == "darwin" else "C.UTF-8", **env},
         )
         os.close(theirs)
         out = b""

@@ -12,7 +12,7 @@ COMMANDS = ["run", "plan", "check", "explain", "pin", "control-plane", "status",
 ROLES = ["controller", "speaker"]  # take MetalLB's flags, in Go's syntax
 
 
-@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize("command", [pytest.param(c, marks=pytest.mark.linux) if c in ("run", "pin") else c for c in COMMANDS])
 def test_help_on_each(steellb, command):
     result = steellb(command, "--help")
     assert (result.status, result.err) == (0, "")
@@ -28,6 +28,7 @@ def test_help(steellb, word):
         assert "\n  %s " % command in result.out
 
 
+@pytest.mark.linux
 @pytest.mark.parametrize("role", ROLES)
 def test_help_on_a_role(steellb, role):
     """As Go's package flag prints it."""
@@ -37,6 +38,7 @@ def test_help_on_a_role(steellb, role):
         assert result.err.startswith("Usage of ") and "\n  -lb-class string\n" in result.err
 
 
+@pytest.mark.linux
 @pytest.mark.parametrize("role", ROLES)
 def test_options_of_a_role(steellb, role):
     """Each value has a one-word name, and a default is printed once, in Go's format."""
@@ -48,6 +50,7 @@ def test_options_of_a_role(steellb, role):
         assert meaning.count("default") <= 1
 
 
+@pytest.mark.linux
 @pytest.mark.parametrize("variable, role", [("METALLB_DEPLOYMENT", "controller"), ("METALLB_NODE_NAME", "speaker")])
 def test_role_of_a_pod_without_a_command(steellb, variable, role):
     """MetalLB's manifests have options only: each role has an image of its own there."""
@@ -72,7 +75,11 @@ def test_version_for_programs(steellb):
     assert (document["kind"], document["version"]) == ("Version", 1)
     assert re.fullmatch(VERSION, document["steellb"]) and document["metallb"] == "0.16.2"
     assert document["libraries"]["openssl"].startswith("3.")
-    assert document["libraries"]["glibc"] == os.confstr("CS_GNU_LIBC_VERSION").split()[1]
+
+
+@pytest.mark.linux
+def test_version_of_the_c_library(steellb):
+    assert steellb("version", "--json").json["libraries"]["glibc"] == os.confstr("CS_GNU_LIBC_VERSION").split()[1]
 
 
 @pytest.mark.parametrize(
@@ -147,6 +154,7 @@ class TestUnreadable:
         self.run(steellb, command, "-", stdin=b"kind: [\n")
 
 
+@pytest.mark.linux
 @pytest.mark.parametrize(
     "args",
     [("plan", "-f", "in.yaml"), ("pin", "-f", "."), ("version",), ("help",)] + [(c, "--help") for c in COMMANDS],
