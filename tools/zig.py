@@ -38,7 +38,8 @@ def write_tools(target: Target, folder: pathlib.Path) -> None:
     """Writes zig-cc, zig-ar and zig-ranlib, since build systems want each as one word."""
     folder.mkdir(parents=True, exist_ok=True)
     caches = ["ZIG_GLOBAL_CACHE_DIR=%s" % (CACHE / "zig"), "ZIG_LOCAL_CACHE_DIR=%s" % (folder / "cache")]
-    for tool, options in {"cc": ["-target", target.triple, *FLAGS], "ar": [], "ranlib": []}.items():
+    for tool in ("cc", "ar", "ranlib"):
+        options = ["-target", target.triple, *FLAGS] if tool == "cc" else []
         script = folder / ("zig-" + tool)
         script.write_text('#!/bin/sh\nexec %s "$@"\n' % shlex.join(["env", *caches, str(home() / "zig"), tool, *options]))
         script.chmod(0o755)
