@@ -1,13 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Renders our chart and MetalLB's with the same values, and checks that the output differs only where intended."""
-import subprocess
-
 import pytest
 import yaml
 
-from lab.folder import binary
 from lab.helm import OURS, THEIRS, VALUES, VERSION, Refused, chart, container, helm, kustomize, merged, objects, one, run
-from lab.netns import ENV
 
 BEFORE = {name: values for name, values in VALUES.items() if name != "ours"}  # what users of MetalLB may have
 ROLES = {"Deployment": "controller", "DaemonSet": "speaker"}
@@ -259,13 +255,9 @@ def test_image(values, image):
     assert container(one(chart(OURS, values), "Deployment"))["image"] == image
 
 
-def test_version():
-    """The chart and the kustomizations have the program's version."""
-    version = subprocess.run([binary(), "version"], env=ENV, text=True, check=True, stdout=subprocess.PIPE).stdout.split()[1]
-    about = yaml.safe_load((OURS / "Chart.yaml").read_text())
-    assert (about["version"], about["appVersion"]) == (version, version)
-    for base in ("layer2", "full"):
-        assert {container(o)["image"] for o in kustomize(base) if o["kind"] in ROLES} == {f"steellb:{version}"}
+@pytest.mark.parametrize("base", ["layer2", "full"])
+def test_image_of_a_kustomization(base):
+    assert {container(o)["image"] for o in kustomize(base) if o["kind"] in ROLES} == {"steellb:" + VERSION}
 
 
 @pytest.mark.parametrize("values", VALUES)

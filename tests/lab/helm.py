@@ -12,6 +12,7 @@ import tempfile
 
 import yaml
 
+from lab import images
 from lab.netns import ENV
 from lab.programs import PATIENCE, ROOT, folder_of
 
@@ -19,7 +20,7 @@ DEPLOY = ROOT / "deploy"
 OURS = DEPLOY / "chart" / "steellb"
 THEIRS = folder_of("metallb-chart") / "chart"
 MANIFESTS = folder_of("metallb-chart") / "manifests"
-VERSION = (ROOT / "VERSION").read_text().strip()  # of the chart and the manifests in the tree
+VERSION = images.VERSION
 NAMESPACE = "metallb-system"
 VALUES = {path.stem: yaml.safe_load(path.read_text())  # one file for each group of values
           for path in sorted((ROOT / "tests" / "deploy" / "values").glob("*.yaml"))}

@@ -11,7 +11,6 @@ import hashlib
 import io
 import json
 import pathlib
-import shutil
 import subprocess
 import tarfile
 import tempfile
@@ -21,13 +20,16 @@ from lab.programs import ROOT
 HERE = pathlib.Path(__file__).resolve().parent
 REGISTRY = "registry.example"
 OURS = "steellb.tar"
+VERSION = (ROOT / "VERSION").read_text().strip()  # of the chart and the manifests in the tree
 
 
 def make_ours(folder):
-    """Builds our image from the release build. Avoids build/image, which another run may be writing."""
+    """Builds our image from the release build, with the tag that the chart and the manifests of the tree expect. Avoids build/image, which
+    another run may be writing."""
     with tempfile.TemporaryDirectory(dir=folder) as scratch:
         subprocess.run([ROOT / "tools" / "image", "--folder", scratch], check=True, stdout=subprocess.DEVNULL)
-        shutil.move(pathlib.Path(scratch, OURS), folder)
+        subprocess.run(["skopeo", "--insecure-policy", "copy", "--quiet", f"docker-archive:{scratch}/{OURS}",
+                        f"docker-archive:{folder}/{OURS}:steellb:{VERSION}"], check=True)
 
 
 def name_of(program):

@@ -20,7 +20,7 @@ from lab.prober import HttpProber, Prober
 from lab.programs import PATIENCE
 from lab.speakers import natural_owner
 
-OURS = "registry.example/steellb:0.2.0"
+OURS = "registry.example/steellb:" + images.VERSION
 SILENT = "registry.example/steellb:silent"  # its speakers are ready, and announce nothing
 BROKEN = "192.0.2.9/steellb:none"  # no registry answers there: it is the client
 SERVICES = 12

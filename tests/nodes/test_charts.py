@@ -6,12 +6,12 @@ import pytest
 
 from installation import Installation
 from lab.folder import NODES
-from lab.helm import OURS, THEIRS, VALUES, chart, kustomize, merged
+from lab.helm import OURS, THEIRS, VALUES, VERSION, chart, kustomize, merged
 from lab.objects import NAMESPACE
 from lab.programs import PATIENCE, folder_or_skip
 
 ADDRESS = "192.0.2.240"
-WITH_OURS = {role: {"command": "/" + role, "image": {"repository": "registry.example/steellb", "tag": "0.2.0"}}
+WITH_OURS = {role: {"command": "/" + role, "image": {"repository": "registry.example/steellb", "tag": VERSION}}
              for role in ("controller", "speaker")}
 # Before 0.16 the chart's probes do not speak TLS, and FRR runs beside the speaker: docs/upgrade-from-metallb.md says what to set.
 OLDER = ("0.13.12", "0.14.9", "0.15.2")
