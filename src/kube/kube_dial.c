@@ -126,8 +126,10 @@ static bool resolver_ready(struct kube_dns *d)
         d->resolver = NULL;
     }
     if (d->resolver == NULL) {
-        d->resolver = evdns_base_new(d->base, EVDNS_BASE_INITIALIZE_NAMESERVERS |
-                                                  EVDNS_BASE_DISABLE_WHEN_INACTIVE);
+        d->resolver = evdns_base_new(d->base, EVDNS_BASE_DISABLE_WHEN_INACTIVE);
+        /* If the file is missing or has no server, /etc/hosts and a local server remain. */
+        if (d->resolver != NULL)
+            (void)evdns_base_resolv_conf_parse(d->resolver, DNS_OPTIONS_ALL, "/etc/resolv.conf");
         d->stale = false;
     }
     return d->resolver != NULL;
@@ -173,7 +175,7 @@ static struct kube_lookup *kube_dns_lookup(struct kube_dns *d, const char *name,
     }
 
     if (!resolver_ready(d)) {
-        done(arg, NULL, "cannot use /etc/resolv.conf");
+        done(arg, NULL, "cannot create a resolver");
         return NULL;
     }
     l = xcalloc(1, sizeof(*l));
