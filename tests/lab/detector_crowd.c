@@ -221,7 +221,7 @@ struct sim_net *crowd_net(struct crowd *c)
 
 size_t crowd_any(struct crowd *c)
 {
-    size_t i = sim_net_random(c->net, c->options.nodes);
+    size_t i = (size_t)sim_net_random(c->net, c->options.nodes);
 
     while (c->nodes[i].d == NULL)
         i = (i + 1) % c->options.nodes;

@@ -500,7 +500,7 @@ static size_t any_running(struct crowd *c)
     size_t i;
 
     do {
-        i = sim_net_random(c->net, c->count);
+        i = (size_t)sim_net_random(c->net, c->count);
     } while (c->nodes[i].state != NODE_RUNS);
     return i;
 }

@@ -35,7 +35,9 @@ peering_bench = [whole['peering/bench'], whole['bfd/fake_bfd_socket'], fake_ra_s
 bgp_stage = [whole['peering/bgp_stage'], peering_bench, decide_fixture, config_world]
 announce_node = [whole['announce/node'], whole['l2/fake_responders'], whole['net/fake_addr_filter'], peering_bench, decide_fixture]
 speaker_bench = [whole['speaker/bench'], whole['kube/fake_server'], whole['l2/fake_responders'], whole['net/fake_addr_filter'],
-  whole['net/fake_privileges'], fake_link]
+  whole['net/fake_privileges'], fake_link,
+  # Its event_base_dispatch takes precedence over that of a static libevent, too.
+  declare_dependency(link_args: '-Wl,--allow-multiple-definition')]
 speaker_router = [whole['speaker/router'], fake_routers, rib_message]
 
 wrapped_threads = declare_dependency(link_args: '-Wl,--wrap=pthread_create')

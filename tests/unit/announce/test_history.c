@@ -134,7 +134,7 @@ static void limits_hold(void **state)
     (void)state;
     memset(name, 'x', sizeof(name));
     for (int64_t i = 0; i < 20000; i++) {
-        size_t len = i % 3000 < 1500 ? random_below(&random, sizeof(name)) : 40;
+        size_t len = i % 3000 < 1500 ? (size_t)random_below(&random, sizeof(name)) : 40;
         const struct history_change old =
             change(START_MS + (int64_t)random_below(&random, (uint64_t)i + 1), "heard");
 

@@ -22,6 +22,7 @@ static const struct {
     {"rounded up", 1500 * NS_PER_MS + 1, 1, 500001},
     {"just below a second", NS_PER_SEC - 1, 1, 0},
     {"long", INT64_C(86400) * NS_PER_SEC, 86400, 0},
+    {"too long", INT64_MAX, DELAY_MAX_S, 0},
 };
 
 static void test_delays(void **state)

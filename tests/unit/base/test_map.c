@@ -84,13 +84,13 @@ static void run_script(unsigned deletes, uint64_t seed)
     for (size_t k = 0; k < KEYS; k++)
         snprintf(model.keys[k], sizeof(model.keys[k]), "k%zu", k);
     for (int step = 0; step < STEPS; step++) {
-        size_t k = next_random(&seed) % KEYS;
+        size_t k = (size_t)(next_random(&seed) % KEYS);
 
         if (next_random(&seed) % 10 < deletes)
             step_del(&m, &model, k);
         else
             step_put(&m, &model, k, &values[next_random(&seed) % ARRAY_SIZE(values)]);
-        k = next_random(&seed) % KEYS;
+        k = (size_t)(next_random(&seed) % KEYS);
         assert_ptr_equal(map_find_str(&m, model.keys[k]), model.values[k]);
         if (step % 100 == 0)
             check_walk(&m, &model);

@@ -137,7 +137,7 @@ static inline void server_answer(struct server *s, uint64_t n)
         {503, "", ""},
         {302, "", ""},
     };
-    size_t i = n % (sizeof(answers) / sizeof(answers[0]));
+    size_t i = (size_t)(n % (sizeof(answers) / sizeof(answers[0])));
     int64_t after = n % 3 == 0 ? (int64_t)(n % 5000) * NS_PER_SEC : -1;
 
     if (s->has_head) {

@@ -96,6 +96,7 @@ static const struct scan_case {
     {"protobuf, a number as a field", KUBE_SCAN_LIST, "k8s~\20\1", "", -EBADMSG, ""},
     {"protobuf, a length without end", KUBE_SCAN_LIST, "k8s~\22\377\377\377\377\377\1", "",
      -EBADMSG, ""},
+    {"protobuf, a length of 2^32", KUBE_SCAN_LIST, "k8s~\22\200\200\200\200\20", "", -EBADMSG, ""},
     {"protobuf, a large item", KUBE_SCAN_LIST, "k8s~\22\177\22\101", "", -EMSGSIZE, ""},
 };
 

@@ -21,7 +21,7 @@ enum { SEEDS = 2, NODES = 150 };
 /* A number of nodes above the limit of the mesh. */
 static size_t many(void)
 {
-    return sim_net_setting("CROWD_NODES", 1000);
+    return (size_t)sim_net_setting("CROWD_NODES", 1000);
 }
 
 /* A LAN. */

@@ -118,7 +118,7 @@ static void declares_a_silent_node_dead(void **state)
         for (uint64_t seed = 1; seed <= SEEDS; seed++) {
             struct mono since;
             struct sim *s;
-            size_t dead = seed % n;
+            size_t dead = (size_t)(seed % n);
             int64_t took_ns;
 
             s = set_up(seed, n);
@@ -443,7 +443,7 @@ static void survives_churn(void **state)
         s->loss_percent = 10;
         s->delay_ns = 50 * MS;
         for (unsigned step = 0; step < 40; step++) {
-            size_t i = sim_random(s, s->count);
+            size_t i = (size_t)sim_random(s, s->count);
 
             if (s->nodes[i].state == SIM_SILENT && sim_random(s, 2) == 0)
                 s->nodes[i].state = SIM_RUNNING; /* the same process, with its old state */

@@ -59,7 +59,7 @@ static void check(const char *what, int64_t ns, int64_t min_ns, int64_t max_ns)
 static void knows_what_happens(void **state)
 {
     const struct gossip_profile p = gossip_profile_lan();
-    const struct crowd_options o = {.nodes = sim_net_setting("CROWD_NODES", 1000),
+    const struct crowd_options o = {.nodes = (unsigned)sim_net_setting("CROWD_NODES", 1000),
                                     .seed = sim_net_setting("CROWD_SEED", 1),
                                     .delay_ns = 200 * NS_PER_US,
                                     .jitter_ns = 300 * NS_PER_US,

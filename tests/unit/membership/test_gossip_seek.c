@@ -63,9 +63,9 @@ static void heals_within_a_second(void **state)
             struct sim *s = set_up(seed, n);
             int64_t ns = apart_ns[seed % 4];
 
-            set_cut(s, 1 + seed % (n - 1), true);
+            set_cut(s, 1 + (size_t)(seed % (n - 1)), true);
             sim_run(s, ns + (int64_t)sim_random(s, SEC));
-            set_cut(s, 1 + seed % (n - 1), false);
+            set_cut(s, 1 + (size_t)(seed % (n - 1)), false);
             if (sim_run_until_agreed(s, 1 * SEC) < 0)
                 fail_msg("seed %u, %zu nodes, apart for %d s: still apart", (unsigned)seed, n,
                          (int)(ns / SEC));

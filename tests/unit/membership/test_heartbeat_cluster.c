@@ -112,7 +112,7 @@ static void check_silence(struct sim *s, uint64_t seed, size_t dead)
 
 static void case_silent(struct sim *s, uint64_t seed)
 {
-    check_silence(s, seed, seed % s->node_count);
+    check_silence(s, seed, (size_t)(seed % s->node_count));
 }
 
 static void detects_a_silent_node(void **state)
@@ -141,7 +141,7 @@ static void case_own_stall(struct sim *s, uint64_t seed)
 {
     (void)seed;
     for (unsigned k = 0; k < 40; k++) {
-        size_t who = sim_random(s, s->node_count);
+        size_t who = (size_t)sim_random(s, s->node_count);
 
         sim_stall(s, who, (int64_t)sim_random(s, 95 * (uint64_t)MS));
         sim_run(s, 400 * MS);
@@ -244,7 +244,7 @@ static void those_out_have_no_vote(void **state)
 /* Of three or more nodes, one that is cut off is out, and regards no other as out. */
 static void case_isolated(struct sim *s, uint64_t seed)
 {
-    size_t lone = seed % s->node_count;
+    size_t lone = (size_t)(seed % s->node_count);
 
     if (s->node_count < 3)
         return;
@@ -370,7 +370,7 @@ static void probation_begins_anew(void **state)
 /* A killed process is out, and the new one knows that, until it has been heard for long enough. */
 static void case_restart(struct sim *s, uint64_t seed)
 {
-    size_t who = seed % s->node_count;
+    size_t who = (size_t)(seed % s->node_count);
 
     sim_stop(s, who);
     sim_run(s, 500 * MS);
@@ -460,7 +460,7 @@ static void case_chaos(struct sim *s, uint64_t seed)
     int64_t took_ns;
 
     for (unsigned step = 0; step < 80; step++) {
-        size_t i = sim_random(s, s->node_count), k = sim_random(s, s->node_count);
+        size_t i = (size_t)sim_random(s, s->node_count), k = (size_t)sim_random(s, s->node_count);
 
         switch (sim_random(s, 7)) {
         case 0:

@@ -141,7 +141,7 @@ static void run_until(struct fixture *f, condition_fn condition, const char *wha
 
 static void run_for(struct fixture *f, int64_t ns)
 {
-    const struct timeval tv = {.tv_usec = ns / NS_PER_US};
+    const struct timeval tv = {.tv_usec = (suseconds_t)(ns / NS_PER_US)};
 
     event_base_loopexit(f->base, &tv);
     event_base_dispatch(f->base);

@@ -11,10 +11,11 @@ struct fake_clock fake_clock = {.ns = 1000 * NS, .up_s = 1000};
 __attribute__((visibility("default"))) int clock_gettime(clockid_t id, struct timespec *ret)
 {
     if (id == CLOCK_BOOTTIME) {
-        *ret = (struct timespec){.tv_sec = fake_clock.up_s};
+        *ret = (struct timespec){.tv_sec = (time_t)fake_clock.up_s};
         return fake_clock.no_boots ? -1 : 0;
     }
     fake_clock.ns += fake_clock.look;
-    *ret = (struct timespec){.tv_sec = fake_clock.ns / NS, .tv_nsec = fake_clock.ns % NS};
+    *ret = (struct timespec){.tv_sec = (time_t)(fake_clock.ns / NS),
+                             .tv_nsec = (long)(fake_clock.ns % NS)};
     return 0;
 }

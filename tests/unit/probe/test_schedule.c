@@ -121,7 +121,7 @@ static void test_random(void **state)
     (void)state;
     schedule_init(&s, INTERVAL_NS);
     for (int step = 0; step < 200000; step++) {
-        size_t i = random_below(&random, COUNT), count = 0;
+        size_t i = (size_t)random_below(&random, COUNT), count = 0;
         struct scheduled *a;
 
         now = mono_add(now, (int64_t)random_below(&random, 100) * NS_PER_MS);

@@ -23,7 +23,7 @@ enum { SEQUENCES = 300, LENGTH_MAX = 4 };
 
 static void disturb(struct sim *s)
 {
-    size_t node = sim_random(s, s->count);
+    size_t node = (size_t)sim_random(s, s->count);
 
     /* No edits if TCP is blocked: the nodes need it to agree on them. */
     switch (sim_random(s, s->tcp_blocked ? 6 : 9)) {
@@ -49,7 +49,7 @@ static void disturb(struct sim *s)
         return;
     case 6:
     case 7:
-        sim_toggle_service(s, sim_random(s, SIM_SERVICES));
+        sim_toggle_service(s, (size_t)sim_random(s, SIM_SERVICES));
         return;
     default:
         sim_set_pool(s, (int)sim_random(s, 5));
@@ -79,7 +79,7 @@ static int64_t pause_ns(struct sim *s)
 
 static void run_sequence(uint64_t seed, bool fast, int64_t *two_ns, int64_t *none_ns)
 {
-    struct sim *s = sim_new(seed, 2 + seed % 3, fast);
+    struct sim *s = sim_new(seed, 2 + (size_t)(seed % 3), fast);
 
     s->tcp_blocked = seed % 8 == 0;
     for (size_t i = 0; i < s->count; i++)
