@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Root file systems of other distributions, in which the static program runs, and a DNS server for them."""
+import pathlib
+import shutil
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+
+import conda
+from lab.programs import ROOT, SHARED_MEMORY
+from source import CACHE
+
+ENTER = 'mount -t overlay overlay -o "lowerdir=$1,upperdir=$0/upper,workdir=$0/work" "$0/root" && shift && exec chroot "$0/root" "$@"'
+OLD_KERNEL = [sys.executable, ROOT / "tests" / "lab" / "old_kernel.py"]
+
+
+def centos_7():
+    """Its C library, glibc 2.17, with the modules and locales."""
+    return conda.install("sysroot_linux-64 ==2.17") / "x86_64-conda-linux-gnu" / "sysroot"
+
+
+def debian(release):
+    """The essential packages, unpacked."""
+    folder = CACHE / f"debian-{release}-unpacked"
+    if not folder.exists():
+        with tempfile.TemporaryDirectory(dir=CACHE) as scratch:
+            subprocess.run(["debootstrap", "--foreign", "--variant=minbase", release, f"{scratch}/root"], check=True)
+            shutil.rmtree(f"{scratch}/root/var/cache/apt")
+            pathlib.Path(scratch, "root").rename(folder)
+    return folder
+
+
+class Root:
+    """A folder, or nothing, with the program as /steellb. Changes are kept in memory. Nothing is mounted in it, not even /proc."""
+
+    def __init__(self, base, program, outside=(), inside=()):
+        """`outside` and `inside` are commands that start the rest, before and after the change of the root."""
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="steellb-root-", dir=SHARED_MEMORY))
+        for name in ("empty", "upper", "work", "root"):
+            (self.folder / name).mkdir()
+        self.put("steellb", program.read_bytes()).chmod(0o755)
+        self.command = [*outside, "env", "-i", "PATH=/usr/sbin:/usr/bin", "unshare", "--mount", "sh", "-c", ENTER, self.folder,
+                        base or self.folder / "empty", *inside, "/steellb"]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        shutil.rmtree(self.folder)
+
+    def put(self, path, content):
+        file = self.folder / "upper" / path
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_bytes(content if isinstance(content, bytes) else content.encode())
+        return file
+
+
+class NameServer:
+    """Knows one name and its IPv4 address. Listens in the namespace in which it is made."""
+
+    def __init__(self, listen, name, address):
+        self.socket = socket.socket(type=socket.SOCK_DGRAM)
+        self.socket.bind((listen, 53))
+        self.question = b"".join(bytes([len(label)]) + label.encode() for label in name.split(".")) + b"\0"
+        self.record = struct.pack("!HHHIH", 0xc00c, 1, 1, 60, 4) + socket.inet_aton(address)
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def serve(self):
+        while True:
+            query, client = self.socket.recvfrom(512)
+            end = query.index(b"\0", 12) + 1
+            is_known = query[12:end].lower() == self.question
+            answer = self.record if is_known and query[end:end + 2] == b"\0\1" else b""
+            head = query[:2] + struct.pack("!5H", 0x8180 if is_known else 0x8183, 1, bool(answer), 0, 0)
+            self.socket.sendto(head + query[12:end + 4] + answer, client)
