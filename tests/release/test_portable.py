@@ -76,6 +76,16 @@ def test_repository(same, repository, tmp_path):
         same(tmp_path / "main", "plan", "-f", folder.relative_to(tmp_path / "main"))
 
 
+def test_links(same, tmp_path):
+    """A file that two names lead to is read once, and a circle of links ends."""
+    (tmp_path / "base").mkdir()
+    (tmp_path / "base/all.yaml").write_text(yaml.safe_dump_all([pool("home", "192.0.2.0/28"), service("web")]))
+    (tmp_path / "top").mkdir()
+    for name, target in (("one.yaml", "../base/all.yaml"), ("two.yaml", "one.yaml"), ("base", "../base"), ("circle", ".")):
+        (tmp_path / "top" / name).symlink_to(target)
+    assert "192.0.2.0" in same(tmp_path, "plan", "-R", "-f", "top")[1]
+
+
 def test_large_input(same, tmp_path):
     objects = [pool("home", "198.18.0.0/15"), l2_advertisement(), *(node(f"n{i}") for i in range(50))]
     objects += [make(f"s{i}") for i in range(5000) for make in (service, endpoints)]
