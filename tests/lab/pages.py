@@ -13,7 +13,7 @@ import re
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
-LANGUAGES = {"sh", "console", "yaml", "text"}
+LANGUAGES = {"sh", "console", "yaml", "text", "js"}
 
 
 @dataclasses.dataclass(frozen=True)
