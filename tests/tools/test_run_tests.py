@@ -195,7 +195,7 @@ def test_the_lab_tells_of_crashes(capsys, script, is_crash):
 
 def test_a_repeat_is_shown_and_counted(fails_once, monkeypatch, capsys):
     suites = [fails_once("net", "no answer from oak")]
-    monkeypatch.setattr(run_tests, "check_suites", lambda: suites)
+    monkeypatch.setitem(run_tests.LISTS, "check", lambda: suites)
     monkeypatch.setattr(sys, "argv", ["run-tests", "check"])
     monkeypatch.delenv("SUMMARY_FILE", raising=False)
     assert run_tests.main() == 0
