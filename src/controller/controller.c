@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "controller/memberlist_secret.h"
 #include "controller/node_lists.h"
+#include "controller/pod_security.h"
 #include "controller/reconciler.h"
 #include "http/health.h"
 #include "http/metrics_server.h"
@@ -184,9 +185,10 @@ struct controller {
     struct config_metrics config_metrics;
     struct metrics_server *metrics;
     struct kube_lease *lease;
-    struct reconciler *reconciler; /* NULL: the cluster is not open yet */
-    struct node_lists *nodes;      /* NULL: not active yet */
-    bool is_running;               /* startup is complete */
+    struct pod_security *pod_security; /* NULL: not asked for */
+    struct reconciler *reconciler;     /* NULL: the cluster is not open yet */
+    struct node_lists *nodes;          /* NULL: not active yet */
+    bool is_running;                   /* startup is complete */
     bool is_active;
     struct event on_term, on_int, leaving;
     struct mono leave_until; /* set during shutdown */
@@ -517,6 +519,9 @@ static int controller_open(struct controller *c)
     r = make_secret(c);
     if (r < 0)
         return r;
+    /* Not a flag, which the image of an earlier release would reject. */
+    if (str_eq(getenv("STEELLB_LABEL_NAMESPACE"), "true"))
+        c->pod_security = pod_security_new(c->base, c->cluster.writer, c->cluster.namespace);
     if (c->options.only_webhook)
         become_active(c);
     else
@@ -532,6 +537,7 @@ static void controller_close(struct controller *c)
     event_del(&c->on_int);
     event_del(&c->leaving);
     kube_lease_free(c->lease);
+    pod_security_free(c->pod_security);
     metrics_server_free(c->metrics);
     health_free(c->health);
     webhooks_free(c->webhooks);

@@ -53,6 +53,7 @@ def process(workload):
     """How it is started: (flags, variables)."""
     main = container(workload)
     env = {e["name"]: e for e in main["env"] if e["name"] not in ENV_OF_FRR}
+    env.pop("STEELLB_LABEL_NAMESPACE", None)
     env.setdefault("METALLB_BGP_TYPE", {"name": "METALLB_BGP_TYPE", "value": "native"})
     return {f for f in main["args"] if not f.startswith(FLAGS_OF_FRR)}, env
 
@@ -139,6 +140,7 @@ EXTRA = {(place, group, resource, verb, name) for place, group, resource, verbs,
     ("ClusterRole", "discovery.k8s.io", "endpointslices", READ, ANY),
     ("ClusterRole", "gateway.networking.k8s.io", "gateways", READ, ANY),  # the addresses that they ask for
     ("Role", "metallb.io", "ipaddresspools", ("patch",), ANY),  # steellb.io/prefix-from
+    ("Role", "", "namespaces", ("update",), "metallb-system"),  # labelNamespace
 ) for verb in verbs}
 
 
@@ -166,9 +168,10 @@ def test_no_more_rights(values):
     made = chart(OURS, BEFORE[values])
     ours, other = rights(made), rights(theirs(BEFORE[values]))
     controller = one(made, "Deployment", "controller")["spec"]["template"]["spec"]["serviceAccountName"]
+    extra = {right for right in EXTRA if right[2] != "namespaces" or any(o["kind"] == "DaemonSet" for o in made)}
     assert ours.keys() == other.keys()
     for account, allowed in ours.items():
-        assert allowed - other[account] == (EXTRA if account == controller else set()), account
+        assert allowed - other[account] == (extra if account == controller else set()), account
 
 
 @pytest.mark.parametrize("value, api, is_openshift", [(None, "security.openshift.io/v1", True), (True, "v1", True),

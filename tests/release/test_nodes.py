@@ -153,6 +153,13 @@ def site(release, registry, version, tmp_path):
             print(lab.kubectl("get", "pods,events", "-n", NAMESPACE))
 
 
+def test_install_by_the_chart(site):
+    site.follow("From a release", "install.md", "helm")
+    site.until_running(site.version, "metallb-")
+    assert site.nodes_that_pulled() == set(NODES)
+    site.announce()
+
+
 def test_install_by_the_one_file(site):
     site.follow("From a release", "install.md", "kubectl")
     site.until_running(site.version, "")

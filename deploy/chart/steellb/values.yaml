@@ -18,6 +18,11 @@ loadBalancerClass: ""
 rbac:
   create: true
 
+# [steellb] The speakers need the Pod Security level `privileged`. Let the controller add those labels to the namespace, unless that has a
+# label pod-security.kubernetes.io/enforce. They apply to all Pods in it, and stay after an uninstall. You need the permission to update
+# the namespace, to grant it to the controller. null: if rbac.create is set, and the name of the namespace contains metallb or steellb.
+labelNamespace: null
+
 # [steellb] Untested. On OpenShift, the controller does not ask for the user and group 65534, since the project assigns them, and with
 # rbac.create the speakers may use the SecurityContextConstraints `privileged`. null: if the cluster has security.openshift.io/v1.
 openshift: null

@@ -3,6 +3,13 @@
 {{- if and .Values.speaker.enabled .Values.speaker.memberlist.enabled }}true{{ end }}
 {{- end }}
 
+{{- /* Whether the controller gives the namespace its Pod Security labels. By default, not to one that others may use, such as kube-system. */}}
+{{- define "steellb.labelsNamespace" -}}
+{{- $isOurs := and .Values.rbac.create (regexMatch "metallb|steellb" .Release.Namespace) }}
+{{- $isWanted := kindIs "bool" .Values.labelNamespace | ternary .Values.labelNamespace $isOurs }}
+{{- if and $isWanted .Values.controller.enabled .Values.speaker.enabled }}true{{ end }}
+{{- end }}
+
 {{- /*
 Rights are those of deploy/rbac: the rules of the one object of a kind in a file. (list $ "controller.yaml" "Role")
 The controller reads its own Deployment, which owns the Secret of the membership.

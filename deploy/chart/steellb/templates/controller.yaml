@@ -57,6 +57,10 @@ spec:
             {{- end }}
             - name: METALLB_BGP_TYPE
               value: {{ include "steellb.bgpType" . }}
+            {{- if include "steellb.labelsNamespace" . }}
+            - name: STEELLB_LABEL_NAMESPACE
+              value: "true"
+            {{- end }}
           ports:
             {{- with int .Values.prometheus.metricsPort }}
             - name: metricshttps

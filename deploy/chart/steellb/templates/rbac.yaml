@@ -60,6 +60,9 @@ metadata:
   labels:
     {{- include "steellb.labels" . | nindent 4 }}
 {{- include "steellb.rules" (list . "controller.yaml" "Role") }}
+  {{- if include "steellb.labelsNamespace" . }}
+  - {apiGroups: [""], resources: [namespaces], resourceNames: [{{ .Release.Namespace | quote }}], verbs: [update]}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -11,6 +11,7 @@ exports:
     loadBalancerClass: ""
     rbac:
       create: true
+    labelNamespace: null
     openshift: null
     tls:
       cipherSuites: ""
