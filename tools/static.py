@@ -150,4 +150,4 @@ def section(title: str, file: pathlib.Path) -> str:
 def licence_texts(arch: Arch) -> str:
     """What must accompany the program where it is passed on alone."""
     common = [section(str(file), file) for file in (pathlib.Path("/usr/share/common-licenses", name) for name in COMMON_LICENCES)]
-    return section("SteelLB", ROOT / "LICENSE") + notices(arch) + "".join(common)
+    return section("SteelLB", ROOT / "LICENSE") + section("NOTICE", ROOT / "NOTICE") + notices(arch) + "".join(common)

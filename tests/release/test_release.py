@@ -53,6 +53,7 @@ def test_image_has_the_published_program(release, registry, version, arch, tmp_p
     assert (config["architecture"], config.get("variant")) == (architecture, variant)
     with tarfile.open(tmp_path / manifest["layers"][0]["digest"].split(":")[1]) as layer:
         assert layer.extractfile("steellb").read() == (release / f"steellb-linux-{arch}").read_bytes()
+        assert layer.extractfile("usr/share/doc/steellb/NOTICE").read() == (release / "NOTICE").read_bytes()
 
 
 def test_signature(release, registry, version, tmp_path):
