@@ -12,10 +12,12 @@ import time
 import pytest
 import yaml
 
+from lab import api_server
+
 TOKEN = "made-up-token"
 
 
-class Server(http.server.ThreadingHTTPServer):
+class Server(api_server.Server):
     """Answers the first `busy` requests for each path with 429. If `token` is set, requests must carry it."""
 
     def __init__(self, tls=None, busy=0, token=None):

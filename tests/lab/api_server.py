@@ -10,6 +10,7 @@ plain HTTP. Writes are echoed and not stored. All token and access reviews (for 
 import http.server
 import json
 import re
+import socketserver
 import threading
 import urllib.parse
 
@@ -70,7 +71,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
     do_PUT = do_PATCH = do_POST
 
 
-class ApiServer(http.server.ThreadingHTTPServer):
+class Server(http.server.ThreadingHTTPServer):
+    def server_bind(self):
+        """Without the look-up of its own name, which takes half a minute on GitHub's Macs."""
+        socketserver.TCPServer.server_bind(self)
+        self.server_name, self.server_port = self.server_address[:2]
+
+
+class ApiServer(Server):
     """Listens in the namespace in which it is made."""
     daemon_threads = True
 
