@@ -335,7 +335,7 @@ static const char completion_help[] =
     "Usage: steellb completion SHELL\n"
     "Print the script that completes commands and options of steellb in a shell.\n"
     "\n"
-    "  bash                      source <(steellb completion bash), in ~/.bashrc\n"
+    "  bash                      eval \"$(steellb completion bash)\", in ~/.bashrc\n"
     "  zsh                       source <(steellb completion zsh), in ~/.zshrc after compinit\n"
     "  fish                      steellb completion fish | source, in ~/.config/fish/config.fish\n"
     "\n"
