@@ -4,6 +4,7 @@
 A list of pins has a line `SHA256 PATH` for each file, with the path below the root of a mirror, and comments after `#`.
 """
 import dataclasses
+import datetime
 import hashlib
 import pathlib
 import subprocess
@@ -14,6 +15,7 @@ from source import CACHE, Cannot
 
 # Mirrors drop a file when a newer version replaces it. Debian's snapshots keep every file.
 SNAPSHOTS = "https://snapshot.debian.org/archive/%s/%s/"
+DATE = "%Y%m%dT%H%M%SZ"
 APT_HELPER = "/usr/lib/apt/apt-helper"  # downloads with apt's proxy settings
 
 
@@ -49,7 +51,9 @@ def fetch(pin: Pin) -> pathlib.Path:
         return file
     file.parent.mkdir(parents=True, exist_ok=True)
     archive = "debian-security" if pin.path.startswith("pool/updates/") else "debian"
-    for root in [*mirrors(), SNAPSHOTS % (archive, pin.date)]:
+    # A file that was new on the day of the list is only in a later snapshot.
+    later = (datetime.datetime.strptime(pin.date, DATE) + datetime.timedelta(days=2)).strftime(DATE)
+    for root in [*mirrors(), SNAPSHOTS % (archive, pin.date), SNAPSHOTS % (archive, later)]:
         with tempfile.TemporaryDirectory(dir=file.parent) as scratch:
             part = pathlib.Path(scratch, pin.name)
             got = subprocess.run([APT_HELPER, "-oAPT::Sandbox::User=", "download-file", root + urllib.parse.quote(pin.path), part,
