@@ -67,14 +67,14 @@ jobs:
           PROGRAM: ${{ matrix.program }}
 
   # A release is reproducible, so this job makes the files that were tested once more.
-  publish:
+  push:
     needs: mac
     if: github.event_name == 'push'
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container: debian:12
     permissions:
-      contents: write # the release and its files
+      contents: read
       packages: write # the image and the chart
       id-token: write # cosign signs as this workflow, unless the secret COSIGN_KEY is set
     steps:
@@ -88,6 +88,26 @@ jobs:
           REGISTRY_PASSWORD: ${{ github.token }}
           COSIGN_KEY: ${{ secrets.COSIGN_KEY }}
           COSIGN_PASSWORD: ${{ secrets.COSIGN_PASSWORD }}
+      - uses: actions/upload-artifact@v7
+        with:
+          name: release
+          path: build/release
+          if-no-files-found: error
+          retention-days: 30
+
+  # A job of its own can be repeated; `make release` refuses a version that it has pushed.
+  publish:
+    needs: push
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: write # the release and its files
+    steps:
+      - *checkout
+      - uses: actions/download-artifact@v8
+        with:
+          name: release
+          path: build/release
       - run: make publish
         env:
           GH_TOKEN: ${{ github.token }}
