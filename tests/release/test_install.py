@@ -80,14 +80,18 @@ def test_bad_input(install, tree, variables, said):
     assert done.returncode != 0 and said in done.stdout and not (tree / "build" / "image").exists(), done.stdout
 
 
-def test_stops_for_metallb(install, lab, registry):
-    labels = {"app": "metallb", "component": "speaker"}
-    speakers = lab.plane.admin.create({
-        "apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "speaker", "namespace": "default"},
-        "spec": {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": {
-            "nodeSelector": {"no": "node"}, "containers": [{"name": "speaker", "image": "registry.example/speaker"}]}}}})
+def daemon_set(name, labels):
+    return {"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": name, "namespace": "default", "labels": labels},
+            "spec": {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": {
+                "nodeSelector": {"no": "node"}, "containers": [{"name": "other", "image": "registry.example/other"}]}}}}
+
+
+def test_other_load_balancers(install, lab, registry):
+    lab.plane.admin.create(daemon_set("k3s", {"svccontroller.k3s.cattle.io/svcname": "traefik"}))
+    lab.plane.admin.create(daemon_set("speaker", {"app": "metallb", "component": "speaker"}))
     done = install(REGISTRY=registry.host)
-    lab.kubectl("delete", "daemonset", speakers["metadata"]["name"])
+    lab.kubectl("delete", "daemonset", "k3s", "speaker")
+    assert "--disable=servicelb" in done.stdout
     assert done.returncode != 0 and "default/speaker" in done.stdout and "upgrade-from-metallb.md" in done.stdout and not registry.blobs()
 
 
