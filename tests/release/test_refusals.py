@@ -173,6 +173,21 @@ def test_publish_needs_the_tag_and_its_files(tree):
     assert "run make release first" in make(tree, "publish").stdout
 
 
+def test_publish_hands_all_files_to_gh(tree, tmp_path):
+    """GitHub cannot be asked here; this gh prints its arguments."""
+    number = (tree / "VERSION").read_text().strip()
+    git(tree, "tag", "--force", "v" + number)
+    (tmp_path / "gh").write_text('#!/bin/sh\necho "$@"\n')
+    (tmp_path / "gh").chmod(0o755)
+    chart = f"steellb-{number}.tgz"
+    run(tree, "sh", "-ec", f"mkdir -p build/release/krew; cd build/release; touch {chart} krew/steellb.yaml; sha256sum {chart} >SHA256SUMS")
+    told = make(tree, "publish", PATH=f"{tmp_path}:{os.environ['PATH']}").stdout
+    assert told.startswith(f"release create v{number} --verify-tag ")
+    assert set(told.split()[-3:]) == {"build/release/SHA256SUMS", "build/release/" + chart, "build/steellb-krew.yaml"}
+    (tree / "build" / "release" / chart).write_text("changed")
+    assert "build/release was changed" in make(tree, "publish", PATH=f"{tmp_path}:{os.environ['PATH']}").stdout
+
+
 def test_archive_without_history(tree, empty):
     shutil.rmtree(tree / ".git")
     refused(tree, empty, "git clone")
