@@ -13,6 +13,7 @@ import urllib.parse
 
 from source import CACHE, Cannot
 
+MIRRORS = ("http://deb.debian.org/debian/", "http://deb.debian.org/debian-security/")
 # Mirrors drop a file when a newer version replaces it. Debian's snapshots keep every file.
 SNAPSHOTS = "https://snapshot.debian.org/archive/%s/%s/"
 DATE = "%Y%m%dT%H%M%SZ"
@@ -38,10 +39,10 @@ def read(file: pathlib.Path) -> list[Pin]:
 
 
 def mirrors() -> list[str]:
-    """Those that apt uses on this machine."""
+    """Those that apt uses on this machine, and then Debian's own, since a machine need not have one for security updates."""
     listed = subprocess.run(["apt-get", "indextargets", "--no-release-info", "--format", "$(REPO_URI)"], check=True, capture_output=True,
                             text=True)
-    return list(dict.fromkeys(listed.stdout.split()))
+    return list(dict.fromkeys([*listed.stdout.split(), *MIRRORS]))
 
 
 def fetch(pin: Pin) -> pathlib.Path:
