@@ -8,6 +8,7 @@ an L2Advertisement for all. Both programs read the same file, one after the othe
 """
 import argparse
 import json
+import multiprocessing
 import os
 import statistics
 import subprocess
@@ -67,6 +68,11 @@ def cluster(services, nodes, pools):
         yield endpoint_slice(i, nodes)
 
 
+def write_cluster(path: str, services: int, nodes: int, pools: int) -> None:
+    with open(path, "w", encoding="utf-8") as f:
+        json.dump({"apiVersion": "v1", "items": list(cluster(services, nodes, pools)), "kind": "List"}, f)
+
+
 def measure(command):
     """Seconds and MiB of one run; its output is discarded."""
     start = time.monotonic()
@@ -88,8 +94,9 @@ def main():
     a = ap.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "cluster.json")
-        with open(path, "w", encoding="utf-8") as f:
-            json.dump({"apiVersion": "v1", "items": list(cluster(a.services, a.nodes, a.pools)), "kind": "List"}, f)
+        # A child's peak memory begins at that of its parent, so this process must stay small.
+        with multiprocessing.Pool(1) as other:
+            other.apply(write_cluster, (path, a.services, a.nodes, a.pools))
         print("input: %d Services, %d slices of 10 endpoints, %d nodes, %d pools, %.0f MiB of JSON"
               % (a.services, a.services, a.nodes, a.pools, os.path.getsize(path) / 2**20))
         ours, peer = [], []
