@@ -50,12 +50,14 @@ def notices() -> dict[str, bytes]:
     return {name: (ROOT / name).read_bytes() for name in ("LICENSE", "NOTICE")}
 
 
-def chart(folder: pathlib.Path, repository: str, version: str) -> pathlib.Path:
-    """The chart, with `repository` as its default image. `helm package` would write the present time into it."""
-    files = {str(file.relative_to(CHART)): file.read_bytes() for file in CHART.rglob("*") if file.is_file() and file.name[0] != "."}
+def chart(folder: pathlib.Path, repository: str, version: str, tag: str = "", source: pathlib.Path = CHART) -> pathlib.Path:
+    """The chart, with `repository` and `tag` (or the version) as its default image. `helm package` would write the present time into it."""
+    files = {str(file.relative_to(source)): file.read_bytes() for file in source.rglob("*") if file.is_file() and file.name[0] != "."}
     files["Chart.yaml"] = re.sub(rb"(?m)^(version|appVersion): .*", rb"\1: " + version.encode(), files["Chart.yaml"])
-    line = b"\n  repository: %s\n" % json.dumps(repository).encode()
-    files = {name: content.replace(b"\n  repository: steellb\n", line) for name, content in {**files, **notices()}.items()}
+    for name in ("values.yaml", "files/values.yaml"):
+        text = files[name].decode().replace('steellb\n  tag: ""\n', "steellb\n  tag: %s\n" % json.dumps(tag or version))
+        files[name] = text.replace("\n  repository: steellb\n", "\n  repository: %s\n" % json.dumps(repository)).encode()
+    files |= notices()
     return archive(folder / ("steellb-%s.tgz" % version), {"steellb/" + name: content for name, content in files.items()})
 
 

@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """`helm upgrade --reuse-values` from earlier charts gives the objects of a new installation, on a real API server."""
 import pathlib
-import re
 import shutil
 import subprocess
 
 import pytest
 
+import bundles
 from lab.cluster import ControlPlane
 from lab.earlier import COMMITS, deploy_of
-from lab.helm import NAMESPACE, OURS, ROOT, VALUES, container, helm, merged, objects, one, run
+from lab.helm import NAMESPACE, OURS, ROOT, VALUES, Refused, container, helm, merged, objects, one, run
 from lab.programs import folder_or_skip
 
 HELMS = {"helm-3": "kubectl", "helm-4": "helm-4"}  # modules
@@ -47,10 +47,7 @@ def packaged(folder, repository, more=""):
         shutil.copy(ROOT / "VERSION", folder)
         (chart / "values.yaml").write_text((chart / "values.yaml").read_text().replace("\nspeaker:\n", f"\nspeaker:\n  {more}\n"))
         subprocess.run([ROOT / "tools" / "check-chart", "--update", folder], check=True)
-    for path in chart.rglob("values.yaml"):
-        path.write_text(re.sub(r"(?m)^  repository: steellb$", "  repository: " + repository, path.read_text()))
-    run("helm", "package", chart, "--version", VERSION, "--app-version", VERSION, "--destination", folder)
-    return folder / f"steellb-{VERSION}.tgz"
+    return bundles.chart(folder, repository, VERSION, source=chart)
 
 
 @pytest.fixture(scope="module")
@@ -93,6 +90,16 @@ def test_a_chosen_image_stays(where, new):
     values = merged(CHOSEN, {"image": {"repository": "registry.example/mine"}})
     helm("install", deploy_of(COMMITS[-1]) / "chart" / "steellb", values, **where)
     assert speaker(check_upgrade(where, new, values, {}))["image"] == "registry.example/mine:" + VERSION
+
+
+@pytest.mark.parametrize("where", HELMS, indirect=True)
+def test_the_chart_of_a_checkout_does_not_replace_a_packaged_image(where, new):
+    helm("install", new, CHOSEN, **where)
+    with pytest.raises(Refused, match="make install"):
+        helm("upgrade", OURS, {}, "--reuse-values", **where)
+    helm("upgrade", OURS, {"image": {"tag": "7"}}, "--reuse-values", **where)
+    made = objects(run("helm", "get", "manifest", "metallb", "--namespace", NAMESPACE, **where))
+    assert speaker(made)["image"] == "registry.example/steellb:7"
 
 
 def test_an_imported_image_with_a_packaged_chart(new):

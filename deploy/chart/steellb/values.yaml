@@ -5,7 +5,7 @@
 # [steellb] The container image. Build it with `make image`, and push it to a registry that the nodes can reach.
 image:
   repository: steellb
-  tag: null # null: the appVersion of the chart
+  tag: null # null: that of the packaged chart; in a checkout, the appVersion
   pullPolicy: null
 
 imagePullSecrets: []
@@ -277,6 +277,7 @@ networkpolicies:
   defaultDeny: false
   apiPort: 6443
 
-# [steellb] Not a setting. It repeats the default of image.repository, so that a later chart can tell that default from your choice.
+# [steellb] Not a setting: the image that this chart was packaged with. By it, a later chart tells a default from your choice.
 packaged:
   repository: steellb
+  tag: ""

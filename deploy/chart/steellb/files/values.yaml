@@ -2,3 +2,4 @@
 # Made from the values.yaml of the chart steellb by tools/check-chart --update.
 packaged:
   repository: steellb
+  tag: ""

@@ -9,14 +9,24 @@
 {{- if regexMatch "^v0\\.(9|1[0-9])\\.[0-9]+" (. | default "" | toString) }}true{{ end }}
 {{- end }}
 
-{{- /* image.repository. With --reuse-values, its default is that of an earlier chart, and is replaced by that of this one. */}}
+{{- /* image.repository. With --reuse-values, its default is that of an earlier chart, and is replaced by that of a packaged one. */}}
 {{- define "steellb.repository" -}}
+{{- $own := (.Files.Get "files/values.yaml" | fromYaml).packaged }}
 {{- $earlier := (.Values.packaged | default dict).repository | default "steellb" }}
 {{- if eq (.Values.image.repository | default $earlier) $earlier }}
-{{- (.Files.Get "files/values.yaml" | fromYaml).packaged.repository }}
+{{- $own.tag | empty | ternary $earlier $own.repository }}
 {{- else }}
 {{- .Values.image.repository }}
 {{- end }}
+{{- end }}
+
+{{- /* The default of image.tag. The chart of a checkout must not replace a packaged image by one that nobody has pushed. */}}
+{{- define "steellb.tag" -}}
+{{- $own := (.Files.Get "files/values.yaml" | fromYaml).packaged }}
+{{- if and (not $own.tag) (.Values.packaged | default dict).tag }}
+{{- fail "image.tag: the release runs the image of a packaged chart, which the chart of a checkout does not know; upgrade with `make install` or with a packaged chart, or set image.tag" }}
+{{- end }}
+{{- $own.tag | default .Chart.AppVersion }}
 {{- end }}
 
 {{- define "steellb.image" -}}
@@ -28,7 +38,8 @@
 {{- else if and (not $own.repository) (include "steellb.isMetallbTag" $own.tag) }}
 {{- $tag = $root.Values.image.tag }}
 {{- end -}}
-image: {{ printf "%s:%s" $repository (toString ($tag | default $root.Chart.AppVersion)) | quote }}
+{{- if not $tag }}{{ $tag = include "steellb.tag" $root }}{{ end -}}
+image: {{ printf "%s:%s" $repository (toString $tag) | quote }}
 {{- with $own.pullPolicy | default $root.Values.image.pullPolicy }}
 imagePullPolicy: {{ . }}
 {{- end }}

@@ -3,7 +3,7 @@
 exports:
   values:
     image:
-      tag: null # null: the appVersion of the chart
+      tag: null # null: that of the packaged chart; in a checkout, the appVersion
       pullPolicy: null
     imagePullSecrets: []
     nameOverride: ""
