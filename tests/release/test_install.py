@@ -3,12 +3,14 @@
 import contextlib
 import json
 import os
+import re
 import shlex
 import shutil
 
 import pytest
 
 from lab import web
+from lab.admission import enforcing
 from lab.helm import NAMESPACE
 from lab.kubelets import Lab, first_process
 from lab.netns import until
@@ -28,8 +30,8 @@ def tree(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def lab():
-    with Lab() as started:
+def lab(tmp_path_factory):
+    with Lab(server_args=enforcing("restricted", tmp_path_factory.mktemp("admission"))) as started:
         yield started
 
 
@@ -58,14 +60,13 @@ def registry(lab, tmp_path_factory):
         yield outside
 
 
-def images(lab):
-    pods = [pod for pod in lab.plane.admin.list("Pod", NAMESPACE) if "deletionTimestamp" not in pod["metadata"]]
-    return [pod["spec"]["containers"][0]["image"] for pod in pods if pod["status"]["phase"] == "Running"]
-
-
-def succeeds(lab, done):
+def image_of_all(lab, done):
+    """When make has ended, the controller and all speakers are ready."""
     assert done.returncode == 0, done.stdout
-    lab.kubectl("rollout", "status", "-n", NAMESPACE, "daemonset/metallb-speaker", "--timeout=180s")
+    pods = [pod for pod in lab.plane.admin.list("Pod", NAMESPACE) if "deletionTimestamp" not in pod["metadata"]]
+    assert [pod["status"]["containerStatuses"][0]["ready"] for pod in pods] == [True] * 4
+    [image] = {pod["spec"]["containers"][0]["image"] for pod in pods}
+    return image
 
 
 def version(tree):
@@ -74,7 +75,8 @@ def version(tree):
 
 @pytest.mark.parametrize("variables, said", [
     ({}, "set either REGISTRY"), ({"REGISTRY": "127.0.0.1:1"}, "cannot be reached"),
-    ({"REGISTRY": "127.0.0.1:1", "KUBECONFIG": os.devnull}, "set KUBECONFIG")])
+    ({"REGISTRY": "127.0.0.1:1", "KUBECONFIG": os.devnull}, "set KUBECONFIG"),
+    ({"REGISTRY": "127.0.0.1:1", "HELM_FLAGS": "--kube-context=other"}, "kubectl config use-context")])
 def test_bad_input(install, tree, variables, said):
     done = install(**variables)
     assert done.returncode != 0 and said in done.stdout and not (tree / "build" / "image").exists(), done.stdout
@@ -95,9 +97,21 @@ def test_other_load_balancers(install, lab, registry):
     assert done.returncode != 0 and "default/speaker" in done.stdout and "upgrade-from-metallb.md" in done.stdout and not registry.blobs()
 
 
+def test_registry_that_the_nodes_cannot_reach(install, tmp_path):
+    """Pod Security refuses the speakers meanwhile, since no controller labels the namespace."""
+    with Registry(tmp_path) as other:
+        done = install(REGISTRY=other.host)
+    assert done.returncode != 0 and "deployment/metallb-controller has made no progress" in done.stdout, done.stdout
+    assert "Failed to pull image" in done.stdout
+
+
 def test_with_a_registry(install, lab, registry, tree):
-    succeeds(lab, install(REGISTRY=registry.host, HELM_FLAGS="--set speaker.logLevel=debug"))
-    assert images(lab) == [f"{registry.host}/steellb:{version(tree)}"] * 4
+    image = image_of_all(lab, install(REGISTRY=registry.host, HELM_FLAGS="--set speaker.logLevel=debug"))
+    assert re.fullmatch(f"{registry.host}/steellb:{version(tree)}-[0-9a-f]{{7}}", image)
+    pods = lab.kubectl("get", "pods", "-n", NAMESPACE, "-o", "name")
+    assert image_of_all(lab, install(REGISTRY=registry.host)) == image and lab.kubectl("get", "pods", "-n", NAMESPACE, "-o", "name") == pods
+    assert run(tree, "tools/release", "--check", "--registry", registry.host).returncode == 0
+    lab.kubectl("label", "namespace", "default", "pod-security.kubernetes.io/enforce=baseline")
     for obj in pool("home", "192.0.2.240/32"), l2_advertisement():
         lab.plane.admin.create(obj)
     assert web.start(lab) == "192.0.2.240"
@@ -108,7 +122,6 @@ def test_upgrade_by_import_keeps_the_values(install, lab, tree):
     ctr = "; ".join(f"nsenter --target={first_process(node)} --mount {lab.runtime}/usr/bin/ctr -n k8s.io images import $1"
                     for node in lab.nodes.values())
     tree.with_name("import").write_text(ctr + "\n")
-    succeeds(lab, install(IMPORT=f"sh -e {tree.with_name('import')}"))
-    assert images(lab) == [f"steellb:{version(tree)}"] * 4
+    assert image_of_all(lab, install(IMPORT=f"sh -e {tree.with_name('import')}")) == f"steellb:{version(tree)}"
     assert json.loads(lab.run("plane", "helm", "get", "values", "metallb", "-n", NAMESPACE, "-o", "json"))["speaker"]["logLevel"] == "debug"
     until(lambda: web.ask(lab, "192.0.2.240"), PATIENCE, "an answer")

@@ -130,7 +130,7 @@ class TestAgain:
         shutil.rmtree(tree)
 
     def test_image_of_that_version_is_not_replaced(self, release, version, tmp_path):
-        """As `make install` leaves it: with one architecture."""
+        """One that was pushed by hand."""
         with Registry(tmp_path / "storage") as other:
             output("skopeo", "--insecure-policy", "copy", "--dest-tls-verify=false", f"docker-archive:{release}/steellb-image-amd64.tar",
                    f"docker://{other.host}/steellb:{version}")
