@@ -128,9 +128,12 @@ static struct handover_wish l2_wish(const struct handover_question *q)
 
     w.linger_ns = l2_linger_ns(q, w.role);
     w.is_unwatched = w.role == ROLE_RUNNER_UP && (!s->is_runner_up || w.predecessor != w.elected);
-    if (w.role != ROLE_ELECTED || announced_by(s, ANNOUNCE_LAYER2))
+    if (w.role != ROLE_ELECTED)
         return w;
+    /* A node that has just given way to `peer` still counts as announcing. */
     peer = handover_peer_of(q->handover, s);
+    if (peer == NULL && announced_by(s, ANNOUNCE_LAYER2))
+        return w;
     w.unfit = unfit(q, peer != NULL ? decide_announcer_hash(peer) : w.predecessor);
     w.others = l2_others(q, w.predecessor);
     w.is_unopposed =
