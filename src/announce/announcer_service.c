@@ -159,6 +159,7 @@ static void put_addresses(struct announcer *a, const struct handover_service *se
                           const struct announce_answer *answer)
 {
     struct announced *s = service->announced;
+    bool is_new = s->is_given && s->rule == NULL;
     bool changes = set_rule(a, s, answer);
 
     for (size_t i = 0; i < service->count; i++) {
@@ -166,6 +167,9 @@ static void put_addresses(struct announcer *a, const struct handover_service *se
 
         if (!service->addresses[i].is_announced)
             continue;
+        /* Another node may have announced it for a third Service while this one was cut off. */
+        if (is_new)
+            l2_repeat(a->l2, ip);
         keep(a, s, ip);
         if (!l2_put(a->l2, s, ip, s->rule) && changes)
             a->feed->no_interface(a->feed->arg, s, ip);
