@@ -2,7 +2,6 @@
 """A real API server accepts all our manifests, on an empty cluster and over MetalLB, using the commands in docs/."""
 import base64
 import contextlib
-import pathlib
 import re
 import shutil
 
@@ -10,7 +9,7 @@ import pytest
 import yaml
 
 from lab.client import ApiError
-from lab.cluster import ControlPlane, plane_or_skip
+from lab.cluster import plane_or_skip
 from lab.controllers import Controllers
 from lab.helm import DEPLOY, MANIFESTS, NAMESPACE, OURS, ROOT, THEIRS, VALUES, VERSION, Refused, chart, helm, kustomize, notes, run
 from lab.netns import until
@@ -21,14 +20,6 @@ UPGRADE = "upgrade-from-metallb.md"
 IMAGE = "registry.example/steellb:" + VERSION
 SETS = {**{f"chart-{name}": lambda name=name: chart(OURS, VALUES[name]) for name in VALUES},
         **{name: lambda name=name: kustomize(name) for name in ("layer2", "full", "monitoring", "network-policies")}}
-
-
-@pytest.fixture(scope="module")
-def shared_plane():
-    with ControlPlane() as p:
-        p.create_namespace(NAMESPACE)
-        p.apply(pathlib.Path(__file__).parent / "operator.yaml")
-        yield p
 
 
 @pytest.fixture

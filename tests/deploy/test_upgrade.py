@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """`helm upgrade --reuse-values` from earlier charts gives the objects of a new installation, on a real API server."""
-import pathlib
 import shutil
 import subprocess
 
 import pytest
 
 import bundles
-from lab.cluster import ControlPlane
 from lab.earlier import COMMITS, deploy_of
 from lab.helm import NAMESPACE, OURS, ROOT, VALUES, Refused, container, helm, merged, objects, one, run
 from lab.programs import folder_or_skip
@@ -22,19 +20,11 @@ CHOSEN = merged(VALUES["rules"], {
 LATER = {"controller": {"securityContext": {"fsGroup": None}}, "prometheus": {"prometheusRule": {"addressSilent": {"enabled": False}}}}
 
 
-@pytest.fixture(scope="module")
-def plane():
-    with ControlPlane() as started:
-        started.create_namespace(NAMESPACE)
-        started.apply(pathlib.Path(__file__).parent / "operator.yaml")
-        yield started
-
-
 @pytest.fixture
-def where(plane, request):
+def where(shared_plane, request):
     """The arguments of helm() for the Helm that the test names. The release is removed afterwards."""
     folder_or_skip(HELMS[request.param])
-    found = {"config": plane.kubeconfig("admin"), "module": HELMS[request.param]}
+    found = {"config": shared_plane.kubeconfig("admin"), "module": HELMS[request.param]}
     yield found
     run("helm", "uninstall", "metallb", "--namespace", NAMESPACE, "--ignore-not-found", **found)
 
