@@ -242,6 +242,8 @@ struct kube_lease *kube_lease_new(const struct kube_lease_options *o)
     l->machine = lease_fsm_new(&m, mono_now());
     (void)event_assign(&l->timer, o->base, -1, 0, on_timer, l);       /* cannot fail */
     (void)event_assign(&l->leave_timer, o->base, -1, 0, on_leave, l); /* cannot fail */
+    /* After a stall, the owner must learn of the expiry before a response makes it write. */
+    (void)event_priority_set(&l->timer, 0);
     arm(&l->timer, 0);
     return l;
 }
