@@ -54,6 +54,7 @@ void kept_on_edit(int service, const struct service_facts *was);
 /* `requesters`: the Services with several addresses that request one of the pool. */
 void kept_on_pool(int pool, unsigned requesters);
 void kept_on_gateway(int service);
+void kept_on_config_map(void);
 void kept_on_write_fault(void);
 void kept_at_rest(void);
 

@@ -62,12 +62,18 @@ static void forget(int service, int pool)
     }
 }
 
+static const char *stored_lines(void)
+{
+    const struct api_object *o = api_find(OBJ_CONFIG_MAP, HOME_NAMESPACE, KEPT_CONFIG_MAP);
+
+    return o != NULL ? json_text_at(o->json, "data." KEPT_KEY) : "";
+}
+
 /* The Services that have the address in their line of the ConfigMap. */
 static unsigned stored_for(struct ip ip)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    const struct api_object *o = api_find(OBJ_CONFIG_MAP, HOME_NAMESPACE, KEPT_CONFIG_MAP);
-    const char *text = o != NULL ? json_text_at(o->json, "data." KEPT_KEY) : "";
+    const char *text = stored_lines();
     struct kept_line line;
     unsigned services = 0;
 
@@ -139,6 +145,25 @@ static bool was_used(const struct pool_facts *p, struct ip ip)
     return false;
 }
 
+static void note_used(struct ip ip)
+{
+    if (!was_used(&(struct pool_facts){0}, ip) && state.used_count < ADDRESSES_MAX)
+        state.used[state.used_count++] = ip;
+}
+
+/* A Service can be deleted between the decision and the write of its status. */
+void kept_on_config_map(void)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const char *text = stored_lines();
+    struct kept_line line;
+
+    while (kept_wire_next(&line, &text, a)) {
+        for (size_t i = 0; i < line.count; i++)
+            note_used(line.ips[i]);
+    }
+}
+
 static int count_unused(const struct pool_facts *p, enum ip_family family)
 {
     int count = 0;
@@ -206,8 +231,7 @@ void kept_on_given(int service, struct ip ip)
             k->is_taken = true;
         give_up(k);
     }
-    if (!was_used(&(struct pool_facts){0}, ip) && state.used_count < ADDRESSES_MAX)
-        state.used[state.used_count++] = ip;
+    note_used(ip);
 }
 
 static bool is_open(int pool)
