@@ -2,7 +2,7 @@
 #
 # Entry points. The work is done by meson and by the scripts in tools/, which can also be run directly.
 
-.PHONY: help deps build demo install image deb release publish check test test-release test-command fuzz soak bench clean
+.PHONY: help deps build demo install image deb release publish check test test-release test-command coverage fuzz soak bench clean
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
@@ -19,6 +19,7 @@ help:
 	@echo 'make test          both compilers, sanitizers, network namespaces (root), clusters, fuzzing'
 	@echo 'make test-release  makes a release of the last commit, and tests and installs it (root)'
 	@echo 'make test-command  the command-line tests with the program STEELLB=PATH, also on macOS'
+	@echo 'make coverage      the lines that no test reaches; SUITES="net bgp gossip cluster" counts those, too (root)'
 	@echo 'make fuzz          each fuzz target for FUZZ_SECONDS (10)'
 	@echo 'make soak          the simulation for SOAK_SECONDS (60) or SOAK_COUNT histories; SOAK_JOBS, SOAK_SEED'
 	@echo 'make bench         measure'
@@ -71,6 +72,10 @@ test-release: deps build
 
 test-command:
 	@tools/test-command "$$STEELLB"
+
+coverage:
+	@tools/deps build suites coverage
+	@tools/coverage $(SUITES)
 
 fuzz:
 ifndef NO_BUILD

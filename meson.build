@@ -63,6 +63,10 @@ if fuzzing
   add_project_link_arguments('-fsanitize=fuzzer-no-link', language: 'c')
 endif
 
+if get_option('b_coverage')
+  add_project_arguments('-include', meson.project_source_root() / 'tests/lab/gcov_exit.h', language: 'c')
+endif
+
 jansson = dependency('jansson')
 yaml = dependency('yaml-0.1')
 libcrypto = dependency('libcrypto')
