@@ -7,7 +7,7 @@
 #include "cli/edition.h"
 #include "cli/print.h"
 #include "controller/controller_main.h"
-#include "speaker/run.h"
+#include "run/run.h"
 #include "speaker/speaker.h"
 
 #include <stdlib.h>

@@ -24,6 +24,7 @@ if is_whole
   subdir('webhook')
   subdir('controller')
   subdir('speaker')
+  subdir('run')
 endif
 subdir('cli')
 subdir('portable')
@@ -38,7 +39,7 @@ static_link_args = meson.get_external_property('static_link_args', [])
 steellb = executable('steellb', 'main.c', this_build,
   static_link_args == [] ? [] : 'net/host_modules.c',
   link_args: static_link_args,
-  dependencies: [cli, controller, speaker],
+  dependencies: [cli, controller, speaker, run],
   include_directories: src_inc,
   install: true)
 

@@ -3,7 +3,7 @@
 #include "cli/cli.h"
 #include "cli/edition.h"
 #include "controller/controller_main.h"
-#include "speaker/run.h"
+#include "run/run.h"
 #include "speaker/speaker.h"
 
 #include <stdio.h>

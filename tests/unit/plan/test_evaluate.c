@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "manifest/manifest.h"
 #include "plan/plan.h"
-#include "speaker/pin.h"
+#include "run/pin.h"
 
 #include <string.h>
 

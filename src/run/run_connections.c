@@ -9,7 +9,7 @@
 #include "net/forward_rules.h"
 #include "net/loop.h"
 #include "plan/plan.h"
-#include "speaker/run_int.h"
+#include "run/run_int.h"
 
 #include <netinet/in.h>
 #include <stdlib.h>

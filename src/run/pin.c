@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `steellb pin`: evaluate a folder once and write the addresses back into it. */
-#include "speaker/pin.h"
+#include "run/pin.h"
 
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "plan/assume.h"
-#include "speaker/run.h"
-#include "speaker/run_options.h"
+#include "run/run.h"
+#include "run/run_options.h"
 
 #include <errno.h>
 #include <fcntl.h>

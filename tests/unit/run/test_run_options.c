@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/status_speaker.h"
-#include "speaker/run_options.h"
+#include "run/run_options.h"
 
 #include "base/mem.h"
 #include "base/text.h"

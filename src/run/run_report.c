@@ -3,8 +3,8 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/text.h"
-#include "speaker/pin.h"
-#include "speaker/run_int.h"
+#include "run/pin.h"
+#include "run/run_int.h"
 
 static void add_key(struct text *t, const struct object *o)
 {

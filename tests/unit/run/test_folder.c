@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/text.h"
-#include "speaker/pin.h"
+#include "run/pin.h"
 
 #include <string.h>
 

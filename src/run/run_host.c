@@ -11,7 +11,7 @@
 #include "model/json_text.h"
 #include "net/forwarding.h"
 #include "probe/host_check.h"
-#include "speaker/run_int.h"
+#include "run/run_int.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "speaker/run_options.h"
+#include "run/run_options.h"
 
 #include "announce/control.h"
 #include "base/duration.h"

@@ -7,15 +7,15 @@
  *    difference, in turns of 2 ms.
  * 3. The addresses that the plan gives are shared with the other nodes.
  */
-#include "speaker/run_feed.h"
+#include "run/run_feed.h"
 
 #include "announce/moves.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "model/several.h"
 #include "net/loop.h"
-#include "speaker/pin.h"
-#include "speaker/run_int.h"
+#include "run/pin.h"
+#include "run/run_int.h"
 
 #include <stdlib.h>
 #include <string.h>

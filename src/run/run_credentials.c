@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "speaker/run_credentials.h"
+#include "run/run_credentials.h"
 
 #include "base/log.h"
 #include "base/text.h"

@@ -7,7 +7,7 @@
  * force. A good one replaces it as a whole. Services keep the addresses that they have in the
  * reading before, so that an edit elsewhere moves none.
  */
-#include "speaker/run.h"
+#include "run/run.h"
 #include "announce/announce_metrics.h"
 #include "announce/announce_status.h"
 #include "base/build.h"
@@ -19,9 +19,9 @@
 #include "model/json_text.h"
 #include "net/loop.h"
 #include "net/privileges.h"
-#include "speaker/pin.h"
-#include "speaker/respawn.h"
-#include "speaker/run_int.h"
+#include "run/pin.h"
+#include "run/respawn.h"
+#include "run/run_int.h"
 
 #include <errno.h>
 #include <linux/capability.h>

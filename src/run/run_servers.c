@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "speaker/run_servers.h"
+#include "run/run_servers.h"
 
 #include "base/log.h"
 #include "base/map.h"
@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "model/readiness.h"
 #include "probe/endpoint_probe.h"
-#include "speaker/run_credentials.h"
+#include "run/run_credentials.h"
 
 #include <stdlib.h>
 

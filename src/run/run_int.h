@@ -26,11 +26,11 @@
 #include "net/held_addresses.h"
 #include "net/log_output.h"
 #include "net/worker.h"
-#include "speaker/pin.h"
-#include "speaker/run_endpoints.h"
-#include "speaker/run_feed.h"
-#include "speaker/run_options.h"
-#include "speaker/run_servers.h"
+#include "run/pin.h"
+#include "run/run_endpoints.h"
+#include "run/run_feed.h"
+#include "run/run_options.h"
+#include "run/run_servers.h"
 
 /* Address assignments of other nodes, which this node may adopt. */
 struct offer {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "speaker/respawn.h"
+#include "run/respawn.h"
 
 #include "base/log.h"
 #include "base/macro.h"
