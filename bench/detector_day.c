@@ -14,7 +14,7 @@
  * does not change.
  */
 #include "base/random.h"
-#include "membership/ring_fsm.h"
+#include "heartbeat/ring_fsm.h"
 #include "sim_net.h"
 
 #include <inttypes.h>

@@ -8,7 +8,7 @@
  * report. It is "busy" while broadcasts are pending, and "quiet" after that.
  */
 #include "base/mem.h"
-#include "membership/gossip_fsm.h"
+#include "gossip/gossip_fsm.h"
 #include "membership/member_wire.h"
 
 #include <malloc.h>

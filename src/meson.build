@@ -18,6 +18,8 @@ if is_whole
   subdir('bgp')
   subdir('bfd')
   subdir('peering')
+  subdir('gossip')
+  subdir('heartbeat')
   subdir('membership')
   subdir('announce')
   subdir('http')

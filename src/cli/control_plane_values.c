@@ -4,7 +4,7 @@
 
 #include "base/build.h"
 #include "base/mem.h"
-#include "membership/fast_detect.h"
+#include "heartbeat/fast_detect.h"
 #include "model/dns_name.h"
 #include "model/object.h"
 #include "model/readiness.h"

@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
-#include "membership/heartbeat.h"
+#include "heartbeat/heartbeat.h"
 #include "membership/roster.h"
 #include "net/tcp.h"
 

@@ -7,8 +7,8 @@
 #pragma once
 
 #include "base/ip.h"
-#include "membership/fast_detect.h"
-#include "membership/gossip.h"
+#include "gossip/gossip.h"
+#include "heartbeat/fast_detect.h"
 #include "membership/member_wire.h"
 
 struct membership;

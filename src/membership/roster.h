@@ -14,8 +14,8 @@
 #pragma once
 
 #include "base/mono.h"
-#include "membership/detector.h"
-#include "membership/gossip_fsm.h"
+#include "gossip/gossip_fsm.h"
+#include "heartbeat/detector.h"
 #include "membership/member_wire.h"
 
 struct roster;

@@ -4,7 +4,7 @@ portable_sources = files('../main.c', 'without_linux.c') + stable_sort
 if has_sockets
   portable_sources += files('system_posix.c', 'without_host.c')
   # Of the modules for Linux, it calls only these pure files.
-  portable_sources += files('../membership/fast_detect.c', '../probe/diagnosis.c', '../probe/probe_fsm.c')
+  portable_sources += files('../heartbeat/fast_detect.c', '../probe/diagnosis.c', '../probe/probe_fsm.c')
 else
   portable_sources += files('system_wasi.c', 'without_cluster.c')
 endif

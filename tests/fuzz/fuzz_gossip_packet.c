@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Input: an unencrypted datagram. Writing and reading a decoded message must give the same message,
  * and so must wrapping and unwrapping the datagram. */
-#include "membership/gossip_packet.h"
+#include "gossip/gossip_packet.h"
 
 #include "fuzz.h"
 

@@ -4,8 +4,8 @@
  * depend on the split. A node then gets the stream as a request and as a reply. Compressing and
  * expanding must give the same bytes, and the input may be a compressed stream itself.
  */
-#include "membership/gossip_fsm.h"
-#include "membership/gossip_lzw.h"
+#include "gossip/gossip_fsm.h"
+#include "gossip/gossip_lzw.h"
 
 #include "base/mem.h"
 #include "fuzz.h"

@@ -7,7 +7,7 @@
 #include "fuzz.h"
 
 #include "base/mem.h"
-#include "membership/heartbeat_fsm.h"
+#include "heartbeat/heartbeat_fsm.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -6,7 +6,7 @@
  */
 #include "fuzz.h"
 
-#include "membership/ring_fsm.h"
+#include "heartbeat/ring_fsm.h"
 
 #include <stdlib.h>
 #include <string.h>

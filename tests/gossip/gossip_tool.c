@@ -16,7 +16,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "membership/gossip.h"
+#include "gossip/gossip.h"
 #include "tool.h"
 
 #include <inttypes.h>

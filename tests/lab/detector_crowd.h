@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "membership/detector.h"
+#include "heartbeat/detector.h"
 #include "sim_net.h"
 
 struct crowd;

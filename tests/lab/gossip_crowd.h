@@ -9,7 +9,7 @@
  */
 #pragma once
 
-#include "membership/gossip_fsm.h"
+#include "gossip/gossip_fsm.h"
 #include "sim_net.h"
 
 struct crowd;

@@ -9,7 +9,7 @@ headers = [controller.partial_dependency(includes: true, compile_args: true),
 whole = {}
 foreach file : ['announce/node', 'bfd/fake_bfd_socket', 'bgp/bgp_fsm_script', 'bgp/bgp_loopback', 'bgp/fake_routers', 'config/world',
     'controller/world', 'decide/fixture', 'ipam/builder', 'kube/fake_client', 'kube/fake_server', 'kube/fake_writes',
-    'l2/fake_responders', 'membership/gossip_sim', 'membership/heartbeat_sim', 'net/fake_addr_filter', 'net/fake_clock',
+    'l2/fake_responders', 'gossip/gossip_sim', 'heartbeat/heartbeat_sim', 'net/fake_addr_filter', 'net/fake_clock',
     'net/fake_interfaces', 'net/fake_packet', 'net/fake_privileges', 'net/fake_return_path', 'net/fake_tcp', 'peering/bench',
     'peering/bgp_stage', 'peering/fake_ra_socket', 'probe/fake_hosts', 'speaker/bench', 'speaker/owner_sim', 'speaker/router']
   whole += {file: declare_dependency(link_whole: static_library(file.underscorify(), file + '.c', dependencies: headers))}
@@ -21,8 +21,8 @@ config_world = [whole['config/world'], config]
 decide_fixture = [whole['decide/fixture'], decide]
 ipam_builder = [whole['ipam/builder'], ipam]
 fake_client = [whole['kube/fake_client'], kube]
-gossip_sim = [whole['membership/gossip_sim'], membership]
-heartbeat_sim = [whole['membership/heartbeat_sim'], membership]
+gossip_sim = [whole['gossip/gossip_sim'], membership]
+heartbeat_sim = [whole['heartbeat/heartbeat_sim'], heartbeat]
 fake_clock = whole['net/fake_clock']
 fake_ra_socket = whole['peering/fake_ra_socket']
 fake_return_path = whole['net/fake_return_path']
@@ -179,23 +179,23 @@ foreach name, deps : {
   'manifest/manifest': [manifest],
   'manifest/manifest_cache': [wrapped_time, manifest],
   'manifest/manifest_reader': [wrapped_threads, manifest],
-  'membership/detector': [detector_crowd],
-  'membership/gossip_cluster': [gossip_sim],
-  'membership/gossip_crowd': [gossip_crowd],
-  'membership/gossip_fsm': [membership],
-  'membership/gossip_packet': [membership],
-  'membership/gossip_parts': [membership],
-  'membership/gossip_seek': [gossip_sim],
-  'membership/gossip_session': [membership],
-  'membership/gossip_wire': [membership],
+  'heartbeat/detector': [detector_crowd],
+  'gossip/gossip_cluster': [gossip_sim],
+  'gossip/gossip_crowd': [gossip_crowd],
+  'gossip/gossip_fsm': [gossip],
+  'gossip/gossip_packet': [gossip],
+  'gossip/gossip_parts': [gossip],
+  'gossip/gossip_seek': [gossip_sim],
+  'gossip/gossip_session': [gossip],
+  'gossip/gossip_wire': [gossip],
   'membership/member_wire': [membership],
   'membership/membership': [membership],
   'membership/membership_options': [membership],
-  'membership/heartbeat_cluster': [heartbeat_sim],
-  'membership/heartbeat_replay': [heartbeat_sim],
-  'membership/heartbeat': [membership],
-  'membership/heartbeat_wire': [membership],
-  'membership/ring_wire': [membership],
+  'heartbeat/heartbeat_cluster': [heartbeat_sim],
+  'heartbeat/heartbeat_replay': [heartbeat_sim],
+  'heartbeat/heartbeat': [heartbeat],
+  'heartbeat/heartbeat_wire': [heartbeat],
+  'heartbeat/ring_wire': [heartbeat],
   'model/readiness': [model],
   'model/community': [model],
   'model/decode': [model],

@@ -12,8 +12,8 @@
  */
 #pragma once
 
-#include "membership/detector.h"
-#include "membership/gossip_fsm.h"
+#include "gossip/gossip_fsm.h"
+#include "heartbeat/detector.h"
 #include "membership/roster.h"
 #include "plan/holdings_wire.h"
 

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Heartbeats on their own UDP socket, with the state machine of detector.h. */
+#pragma once
+
+#include <event2/event.h>
+
+#include "base/err.h"
+#include "heartbeat/detector.h"
+
+struct heartbeat_session;
+
+struct heartbeat_session_options {
+    struct event_base *base;
+    const char *name; /* of this node; copied */
+    struct heartbeat_addr bind;
+    const uint8_t *secret; /* bytes of the file; none: no authentication */
+    size_t secret_len;
+    int64_t interval_ns;
+    unsigned count;
+    void (*changed)(void *arg); /* detector_version has changed; must not free the session */
+    void *arg;
+};
+
+NODISCARD int heartbeat_session_new(struct heartbeat_session **ret,
+                                    const struct heartbeat_session_options *options,
+                                    struct err *err);
+struct heartbeat_session *heartbeat_session_free(struct heartbeat_session *s);
+DEFINE_CLEANUP(struct heartbeat_session, heartbeat_session_free);
+
+/* The result of detector_set_peers. */
+const char *heartbeat_session_set_peers(struct heartbeat_session *s,
+                                        const struct heartbeat_peer *peers, size_t count);
+
+const struct detector *heartbeat_session_state(const struct heartbeat_session *s);

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Heartbeat state for one peer: replay protection and timeout detection. Pure.
+ *
+ *   state    event                                      next
+ *   not met  heartbeat that answers one of ours         heard
+ *   heard    none for `count` intervals and a half      missed
+ *   missed   heartbeat                                  heard
+ *   heard,   heartbeat of a new process that answers    heard
+ *   missed   one of ours
+ *
+ * Against replay, a heartbeat is accepted only if it is addressed to this process (to_boot is our
+ * boot) and newer than the last one of its sender (seq). A new process of a peer is accepted when
+ * it answers (echo) a heartbeat that we sent after the old process was accepted: that cannot have
+ * been recorded before. Until two processes have met, each uses what the other sends only to
+ * address it.
+ */
+#pragma once
+
+#include "base/ip.h"
+#include "base/mono.h"
+#include "heartbeat/heartbeat_wire.h"
+
+struct heartbeat_addr {
+    struct ip ip;
+    uint16_t port;
+};
+
+struct heartbeat_contact {
+    uint64_t id;
+    struct heartbeat_addr addr;
+    bool met;            /* exchanges heartbeats with us from its process `boot` */
+    bool missed;         /* no heartbeat for too long */
+    bool due;            /* a heartbeat is to be sent to it */
+    uint64_t boot, seq;  /* of the last heartbeat; not trustworthy before `met` */
+    uint64_t echo_floor; /* a new process must answer a heartbeat with a higher seq */
+    uint64_t sent_seq;
+    int64_t interval_ns; /* the peer's heartbeat interval */
+    struct mono heard;   /* the last heartbeat */
+    struct mono steady;  /* start of the current run of heartbeats without a gap */
+};
+
+enum contact_news {
+    CONTACT_OLD,    /* replayed, or out of order */
+    CONTACT_EARLY,  /* from a process that has not heard us yet */
+    CONTACT_BEATS,  /* as expected */
+    CONTACT_BACK,   /* the peer was missed until now */
+    CONTACT_IS_MET, /* first accepted heartbeat of that process */
+};
+
+/* Processes a heartbeat addressed to this node. `boot` is our own boot id. */
+enum contact_news contact_hear(struct heartbeat_contact *c, struct mono now,
+                               const struct heartbeat_head *h, uint64_t boot);
+
+/* Builds the header of the next heartbeat. `own` supplies from, boot, seq and interval_us. */
+struct heartbeat_head contact_address(struct heartbeat_contact *c,
+                                      const struct heartbeat_head *own);
+
+/* When the peer times out unless a heartbeat arrives; unset: none is expected. */
+struct mono contact_missed_at(const struct heartbeat_contact *c, unsigned count);
+
+/* Extends the timeout by `stall_ns`, during which our process could not read heartbeats. */
+void contact_excuse(struct heartbeat_contact *c, struct mono now, int64_t stall_ns);
+
+/* How long a node that was out must be heard without a gap before it is back, by the number of its
+ * recent outages. */
+int64_t heartbeat_hold_ns(uint8_t level);
+
+/* An outage within this time after the previous one counts as flapping. */
+#define HEARTBEAT_FLAP_NS (300 * NS_PER_SEC)
+
+/* --- inputs and outputs of the state machines --- */
+
+struct heartbeat_options {
+    const char *name;    /* copied */
+    int64_t interval_ns; /* within HEARTBEAT_INTERVAL_MIN_US and _MAX_US */
+    unsigned count;      /* at least 1 */
+    uint64_t boot;       /* random, not 0 */
+    uint64_t clock_us;   /* wall clock at the start, for the verdict stamps of ring_fsm.h */
+    struct heartbeat_key key;
+};
+
+struct heartbeat_peer {
+    const char *name;
+    uint64_t id;      /* heartbeat_id(name) */
+    bool knows_rings; /* its release has ring_fsm.h */
+    struct heartbeat_addr addr;
+};
+
+struct heartbeat_datagram {
+    struct heartbeat_addr to;
+    uint8_t bytes[HEARTBEAT_PACKET_MAX];
+    size_t len;
+};
+
+struct heartbeat_view {
+    bool met;    /* we exchange heartbeats with its present process */
+    bool missed; /* by us */
+    bool out;
+    struct mono heard; /* last heartbeat, or start of silence as peers report it; unset: unknown */
+    uint8_t level;
+};
+
+enum heartbeat_drop {
+    HEARTBEAT_DROP_FORM,
+    HEARTBEAT_DROP_TAG,
+    HEARTBEAT_DROP_REFLECTED, /* our own, or for another node */
+    HEARTBEAT_DROP_STRANGER,  /* from an unknown node */
+    HEARTBEAT_DROP_OLD,       /* replayed, or out of order */
+};
+enum { HEARTBEAT_DROPS = HEARTBEAT_DROP_OLD + 1 };
+
+const char *heartbeat_drop_name(enum heartbeat_drop why);

@@ -1,0 +1,606 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The state machine of fast failure detection. Whether we hear a node is in heartbeat_contact.h;
+ * when that changes, heartbeats are sent at once. The verdict about it, which all nodes agree on:
+ *
+ *   state    event                                      next     done
+ *   in       missed by more than half of its judges     out      raise its counter, send at once
+ *   out      heard without a gap for 3 s, or longer     in       raise its counter, send at once
+ *            after repeated outages
+ *   out      all nodes are out                          in       the same for all; once a second
+ *   in       out, says a node that was cut off from     in       raise its counter beyond that
+ *            both of us
+ *   any      heartbeat with a higher counter            as told  take over the counter
+ */
+#include "heartbeat/heartbeat_fsm.h"
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "heartbeat/heartbeat_pace.h"
+
+#include <assert.h>
+#include <openssl/crypto.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* --- data --- */
+
+enum vote { VOTE_NONE, VOTE_HEARS, VOTE_MISSES };
+
+struct node {
+    struct heartbeat_contact c;
+    char *name;       /* owned; NULL: the slot is free */
+    bool present;     /* takes part; of other nodes only the verdict is kept */
+    struct mono gone; /* when it stopped taking part */
+
+    /* The verdict. */
+    uint32_t epoch;   /* odd: out */
+    uint8_t level;    /* recent outages */
+    struct mono back; /* when it last came back; unset: it was never out */
+
+    enum vote votes[HEARTBEAT_NODES_MAX]; /* its votes, by index in heartbeat.nodes */
+};
+
+struct heartbeat {
+    struct heartbeat_options options;
+    struct node nodes[HEARTBEAT_NODES_MAX]; /* the first is our own */
+    size_t used;                            /* entries of `nodes` that have been used */
+    uint64_t seq;                           /* of the last heartbeat, to any node */
+    struct heartbeat_pace pace;
+    struct mono restored; /* when all nodes were last brought back */
+    uint64_t version;
+    uint64_t dropped[HEARTBEAT_DROPS];
+};
+
+/* --- sending: when --- */
+
+static void send_to_all(struct heartbeat *h)
+{
+    for (size_t i = 1; i < h->used; i++)
+        h->nodes[i].c.due = h->nodes[i].present;
+}
+
+static void send_soon(struct heartbeat *h, struct mono now)
+{
+    if (pace_hurry(&h->pace, now))
+        send_to_all(h);
+}
+
+/* --- verdicts --- */
+
+#define APART_NS (1 * NS_PER_SEC)   /* shortest separation after which verdicts are outdated */
+#define RESTORE_NS (1 * NS_PER_SEC) /* least time between bringing back all nodes */
+
+static bool node_is_out(const struct node *n)
+{
+    return (n->epoch & 1) != 0;
+}
+
+static void verdict_changed(struct heartbeat *h, struct node *n, struct mono now)
+{
+    if (node_is_out(n))
+        n->c.steady = now;
+    else
+        n->back = now;
+    h->version++;
+}
+
+static void verdict_merge(struct heartbeat *h, struct node *n, const struct heartbeat_entry *e,
+                          struct mono now)
+{
+    if (e->epoch < n->epoch)
+        return;
+    if (e->epoch == n->epoch) {
+        n->level = e->level > n->level ? e->level : n->level;
+        return;
+    }
+    n->epoch = e->epoch;
+    n->level = e->level;
+    verdict_changed(h, n, now);
+}
+
+static bool is_flapping(const struct node *n, struct mono now)
+{
+    return mono_is_set(n->back) && mono_sub(now, n->back) < HEARTBEAT_FLAP_NS;
+}
+
+/* Changes the verdict. At its maximum the counter stays, which does not happen in practice. */
+static void verdict_turn(struct heartbeat *h, struct node *n, struct mono now)
+{
+    if (n->epoch == UINT32_MAX)
+        return;
+    if (!node_is_out(n))
+        n->level = !is_flapping(n, now)             ? 0
+                   : n->level < HEARTBEAT_LEVEL_MAX ? (uint8_t)(n->level + 1)
+                                                    : n->level;
+    n->epoch++;
+    verdict_changed(h, n, now);
+    send_soon(h, now);
+}
+
+struct count {
+    size_t judges, missing;
+};
+
+static enum vote vote_of(const struct heartbeat *h, const struct node *judge, size_t subject)
+{
+    const struct node *s = &h->nodes[subject];
+
+    if (judge == s || !judge->present)
+        return VOTE_NONE;
+    if (judge == &h->nodes[0])
+        return !s->c.met ? VOTE_NONE : s->c.missed ? VOTE_MISSES : VOTE_HEARS;
+    if (!judge->c.met)
+        return VOTE_NONE;
+    /* The vote of a judge that is itself silent does not count against other nodes. */
+    return judge->votes[subject] == VOTE_MISSES && judge->c.missed ? VOTE_HEARS
+                                                                   : judge->votes[subject];
+}
+
+static struct count count_votes(const struct heartbeat *h, size_t subject, bool of_all)
+{
+    struct count c = {0};
+
+    for (size_t i = 0; i < h->used; i++) {
+        enum vote v = vote_of(h, &h->nodes[i], subject);
+
+        if (v == VOTE_NONE || (node_is_out(&h->nodes[i]) && !of_all))
+            continue;
+        c.judges++;
+        c.missing += v == VOTE_MISSES ? 1 : 0;
+    }
+    return c;
+}
+
+/* Whether most judges miss the node. Judges that are out themselves count only if there are no
+ * others. */
+static bool is_missed(const struct heartbeat *h, size_t subject)
+{
+    struct count c = count_votes(h, subject, false);
+
+    if (c.judges == 0)
+        c = count_votes(h, subject, true);
+    return 2 * c.missing > c.judges;
+}
+
+static void put_out(struct heartbeat *h, struct mono now)
+{
+    for (size_t i = 0; i < h->used; i++) {
+        struct node *n = &h->nodes[i];
+
+        if (!n->present || !is_missed(h, i))
+            continue;
+        n->c.steady = now;
+        if (!node_is_out(n))
+            verdict_turn(h, n, now);
+    }
+}
+
+static bool hears(const struct heartbeat *h, const struct node *n)
+{
+    return n != &h->nodes[0] && n->present && n->c.met && !n->c.missed;
+}
+
+static void bring_back(struct heartbeat *h, struct mono now)
+{
+    for (size_t i = 1; i < h->used; i++) {
+        struct node *n = &h->nodes[i];
+
+        if (node_is_out(n) && hears(h, n) &&
+            mono_sub(now, n->c.steady) >= heartbeat_hold_ns(n->level))
+            verdict_turn(h, n, now);
+    }
+}
+
+static bool all_are_out(const struct heartbeat *h)
+{
+    for (size_t i = 0; i < h->used; i++) {
+        if (h->nodes[i].present && !node_is_out(&h->nodes[i]))
+            return false;
+    }
+    return true;
+}
+
+/* All nodes are out. Limited in rate, since the votes may put all out again. */
+static bool must_restore_all(const struct heartbeat *h, struct mono now)
+{
+    return all_are_out(h) &&
+           (!mono_is_set(h->restored) || mono_sub(now, h->restored) >= RESTORE_NS);
+}
+
+static void verdicts_update(struct heartbeat *h, struct mono now)
+{
+    put_out(h, now);
+    bring_back(h, now);
+    if (!must_restore_all(h, now))
+        return;
+    h->restored = now;
+    for (size_t i = 0; i < h->used; i++) {
+        if (h->nodes[i].present)
+            verdict_turn(h, &h->nodes[i], now);
+    }
+    put_out(h, now);
+}
+
+static struct mono verdicts_deadline(const struct heartbeat *h)
+{
+    struct mono deadline = {0};
+
+    for (size_t i = 1; i < h->used; i++) {
+        const struct node *n = &h->nodes[i];
+
+        if (node_is_out(n) && hears(h, n) && n->epoch < UINT32_MAX)
+            deadline = mono_earlier(deadline, mono_add(n->c.steady, heartbeat_hold_ns(n->level)));
+    }
+    if (all_are_out(h))
+        deadline = mono_earlier(deadline, mono_add(h->restored, RESTORE_NS));
+    return deadline;
+}
+
+/* --- creation --- */
+
+static void node_init(struct node *n, const char *name, uint64_t id, uint64_t seq)
+{
+    *n = (struct node){.c = {.id = id, .echo_floor = seq}, .name = xstrdup(name)};
+}
+
+struct heartbeat *heartbeat_new(const struct heartbeat_options *options, struct mono now)
+{
+    struct heartbeat *h = xcalloc(1, sizeof(*h));
+
+    assert(options->boot != 0 && options->count > 0);
+    assert(options->interval_ns >= HEARTBEAT_INTERVAL_MIN_US * NS_PER_US &&
+           options->interval_ns <= HEARTBEAT_INTERVAL_MAX_US * NS_PER_US);
+    h->options = *options;
+    node_init(&h->nodes[0], options->name, heartbeat_id(options->name), 0);
+    h->options.name = h->nodes[0].name;
+    h->nodes[0].present = true;
+    h->used = 1;
+    h->pace = (struct heartbeat_pace){.interval_ns = options->interval_ns, .next = now};
+    return h;
+}
+
+struct heartbeat *heartbeat_free(struct heartbeat *h)
+{
+    if (h == NULL)
+        return NULL;
+    for (size_t i = 0; i < h->used; i++)
+        free(h->nodes[i].name);
+    OPENSSL_cleanse(&h->options.key, sizeof(h->options.key));
+    free(h);
+    return NULL;
+}
+
+/* --- peers --- */
+
+static struct node *node_find(struct heartbeat *h, uint64_t id)
+{
+    for (size_t i = 0; i < h->used; i++) {
+        if (h->nodes[i].c.id == id)
+            return &h->nodes[i];
+    }
+    return NULL;
+}
+
+static size_t slot_of(const struct heartbeat *h, const struct node *n)
+{
+    return (size_t)(n - h->nodes);
+}
+
+/* Clears the votes of the node and about it: another node may get its entry. */
+static void forget_votes(struct heartbeat *h, struct node *n)
+{
+    memset(n->votes, 0, sizeof(n->votes));
+    for (size_t i = 0; i < h->used; i++)
+        h->nodes[i].votes[slot_of(h, n)] = VOTE_NONE;
+}
+
+static void node_leave(struct heartbeat *h, struct node *n, struct mono now)
+{
+    n->present = n->c.met = n->c.missed = n->c.due = false;
+    n->gone = now;
+    forget_votes(h, n);
+    h->version++;
+}
+
+static bool is_listed(const struct node *n, const struct heartbeat_peer *peers, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (str_eq(n->name, peers[i].name))
+            return true;
+    }
+    return false;
+}
+
+/* A free entry, or that of the node that has been gone for longest. The caller has checked that all
+ * nodes fit. */
+static struct node *slot_take(struct heartbeat *h)
+{
+    struct node *oldest = NULL;
+
+    if (h->used < HEARTBEAT_NODES_MAX)
+        return &h->nodes[h->used++];
+    for (size_t i = 1; i < h->used; i++) {
+        struct node *n = &h->nodes[i];
+
+        if (!n->present && (oldest == NULL || mono_before(n->gone, oldest->gone)))
+            oldest = n;
+    }
+    assert(oldest != NULL);
+    free(oldest->name);
+    return oldest;
+}
+
+static void node_enter(struct heartbeat *h, const struct heartbeat_peer *peer)
+{
+    struct node *n = node_find(h, peer->id);
+
+    if (n == NULL) {
+        n = slot_take(h);
+        node_init(n, peer->name, peer->id, h->seq);
+    }
+    n->c.addr = peer->addr;
+    if (n->present)
+        return;
+    n->present = true;
+    h->version++;
+}
+
+bool heartbeat_set_peers(struct heartbeat *h, struct mono now, const struct heartbeat_peer *peers,
+                         size_t count)
+{
+    bool fits = count < HEARTBEAT_NODES_MAX;
+
+    if (!fits)
+        count = 0;
+    for (size_t i = 1; i < h->used; i++) {
+        if (h->nodes[i].present && !is_listed(&h->nodes[i], peers, count))
+            node_leave(h, &h->nodes[i], now);
+    }
+    for (size_t i = 0; i < count; i++)
+        node_enter(h, &peers[i]);
+    verdicts_update(h, now);
+    return fits;
+}
+
+/* --- received heartbeats --- */
+
+static void drop(struct heartbeat *h, enum heartbeat_drop why)
+{
+    h->dropped[why]++;
+}
+
+/* Whether the node was on our side while `regained` was not. */
+static bool was_with_us(const struct heartbeat *h, const struct node *n,
+                        const struct node *regained)
+{
+    return !node_is_out(n) &&
+           (n == &h->nodes[0] ||
+            (hears(h, n) && mono_sub(regained->c.steady, n->c.steady) >= APART_NS));
+}
+
+/*
+ * A node that was cut off has put out those that it missed, and brings these verdicts along. They
+ * say nothing about nodes that have heard each other all the time, if these are at least half.
+ */
+static bool is_outdated(const struct heartbeat *h, const struct node *from, const struct node *n,
+                        const struct heartbeat_entry *e, struct mono now)
+{
+    size_t side = 0, present = 0;
+
+    if ((e->epoch & 1) == 0 || e->epoch <= n->epoch || e->epoch == UINT32_MAX ||
+        mono_sub(now, from->c.steady) >= heartbeat_hold_ns(0) || !was_with_us(h, n, from))
+        return false;
+    for (size_t i = 0; i < h->used; i++) {
+        present += h->nodes[i].present ? 1 : 0;
+        side += was_with_us(h, &h->nodes[i], from) ? 1 : 0;
+    }
+    return side >= 2 && 2 * side >= present;
+}
+
+static void take_entries(struct heartbeat *h, struct node *from, const struct heartbeat_packet *k,
+                         struct mono now)
+{
+    memset(from->votes, 0, sizeof(from->votes));
+    for (size_t i = 0; i < k->count; i++) {
+        const struct heartbeat_entry *e = &k->entries[i];
+        struct node *n = node_find(h, e->id);
+
+        if (n == NULL || !n->present)
+            continue;
+        if (e->judges)
+            from->votes[slot_of(h, n)] = e->missed ? VOTE_MISSES : VOTE_HEARS;
+        if (is_outdated(h, from, n, e, now)) {
+            n->epoch = e->epoch + 1;
+            send_soon(h, now);
+        } else {
+            verdict_merge(h, n, e, now);
+        }
+    }
+}
+
+static void take_heartbeat(struct heartbeat *h, struct node *n, const struct heartbeat_packet *k,
+                           struct mono now)
+{
+    bool was_missed = n->c.missed;
+    enum contact_news news = contact_hear(&n->c, now, &k->head, h->options.boot);
+
+    if (news == CONTACT_OLD)
+        drop(h, HEARTBEAT_DROP_OLD);
+    if (news == CONTACT_OLD || news == CONTACT_EARLY)
+        return;
+    if (news == CONTACT_IS_MET)
+        forget_votes(h, n);
+    if (news != CONTACT_BEATS)
+        h->version++;
+    if (was_missed)
+        send_soon(h, now);
+    take_entries(h, n, k, now);
+    for (size_t i = 0; was_missed && i < h->used; i++) {
+        if (n->votes[i] == VOTE_MISSES) /* it has sent this before it could hear the others again */
+            n->votes[i] = VOTE_HEARS;
+    }
+    verdicts_update(h, now);
+}
+
+void heartbeat_on_packet(struct heartbeat *h, struct mono now, const uint8_t *bytes, size_t len)
+{
+    struct heartbeat_packet k;
+    enum heartbeat_reading r = heartbeat_read(&k, bytes, len, &h->options.key);
+    struct node *n;
+
+    if (r != HEARTBEAT_READ) {
+        drop(h, r == HEARTBEAT_BAD_TAG ? HEARTBEAT_DROP_TAG : HEARTBEAT_DROP_FORM);
+        return;
+    }
+    if (k.head.to != h->nodes[0].c.id || k.head.from == h->nodes[0].c.id) {
+        drop(h, HEARTBEAT_DROP_REFLECTED);
+        return;
+    }
+    n = node_find(h, k.head.from);
+    if (n == NULL || !n->present)
+        drop(h, HEARTBEAT_DROP_STRANGER);
+    else
+        take_heartbeat(h, n, &k, now);
+}
+
+/* --- the clock --- */
+
+struct mono heartbeat_deadline(const struct heartbeat *h)
+{
+    struct mono deadline = pace_deadline(&h->pace);
+
+    for (size_t i = 1; i < h->used; i++)
+        deadline = mono_earlier(deadline, contact_missed_at(&h->nodes[i].c, h->options.count));
+    return mono_earlier(deadline, verdicts_deadline(h));
+}
+
+/* If the call is late, our process was stalled: adds the delay for all nodes. */
+static void extend_after_stall(struct heartbeat *h, struct mono now)
+{
+    int64_t stall_ns = pace_stall_ns(&h->pace, heartbeat_deadline(h), now);
+
+    for (size_t i = 1; i < h->used && stall_ns > 0; i++)
+        contact_excuse(&h->nodes[i].c, now, stall_ns);
+}
+
+static void notice_silence(struct heartbeat *h, struct mono now)
+{
+    for (size_t i = 1; i < h->used; i++) {
+        struct node *n = &h->nodes[i];
+
+        if (!mono_is_due(contact_missed_at(&n->c, h->options.count), now))
+            continue;
+        n->c.missed = true;
+        h->version++;
+        send_soon(h, now);
+    }
+}
+
+void heartbeat_beat(struct heartbeat *h, struct mono now)
+{
+    if (pace_take(&h->pace, now) != PACE_WAIT)
+        send_to_all(h);
+}
+
+void heartbeat_tick(struct heartbeat *h, struct mono now)
+{
+    extend_after_stall(h, now);
+    notice_silence(h, now);
+    verdicts_update(h, now);
+    heartbeat_beat(h, now);
+}
+
+/* --- sending --- */
+
+static struct heartbeat_entry entry_of(const struct heartbeat *h, const struct node *n)
+{
+    return (struct heartbeat_entry){.id = n->c.id,
+                                    .epoch = n->epoch,
+                                    .level = n->level,
+                                    .judges = n != &h->nodes[0] && n->c.met,
+                                    .missed = n->c.missed};
+}
+
+static void heartbeat_to(struct heartbeat *h, struct node *n, struct heartbeat_datagram *ret)
+{
+    const struct heartbeat_head own = {
+        .from = h->nodes[0].c.id,
+        .boot = h->options.boot,
+        .seq = ++h->seq,
+        .interval_us = (uint32_t)(h->options.interval_ns / NS_PER_US),
+    };
+    struct heartbeat_packet k = {.head = contact_address(&n->c, &own)};
+
+    for (size_t i = 0; i < h->used; i++) {
+        if (h->nodes[i].present)
+            k.entries[k.count++] = entry_of(h, &h->nodes[i]);
+    }
+    ret->to = n->c.addr;
+    ret->len = heartbeat_write(ret->bytes, &k, &h->options.key);
+}
+
+bool heartbeat_next(struct heartbeat *h, struct heartbeat_datagram *ret)
+{
+    for (size_t i = 1; i < h->used; i++) {
+        struct node *n = &h->nodes[i];
+
+        if (!n->c.due)
+            continue;
+        heartbeat_to(h, n, ret);
+        return true;
+    }
+    return false;
+}
+
+/* --- queries --- */
+
+uint64_t heartbeat_version(const struct heartbeat *h)
+{
+    return h->version;
+}
+
+static const struct node *present_node(const struct heartbeat *h, uint64_t id)
+{
+    for (size_t i = 0; i < h->used; i++) {
+        if (h->nodes[i].present && h->nodes[i].c.id == id)
+            return &h->nodes[i];
+    }
+    return NULL;
+}
+
+bool heartbeat_is_out(const struct heartbeat *h, uint64_t id)
+{
+    const struct node *n = present_node(h, id);
+
+    return n != NULL && node_is_out(n);
+}
+
+bool heartbeat_view(const struct heartbeat *h, uint64_t id, struct heartbeat_view *ret)
+{
+    const struct node *n = present_node(h, id);
+
+    if (n == NULL)
+        return false;
+    *ret = (struct heartbeat_view){
+        .met = n->c.met, .missed = n->c.missed, .out = node_is_out(n), .level = n->level};
+    if (n->c.met)
+        ret->heard = n->c.heard;
+    return true;
+}
+
+struct mono heartbeat_heard(const struct heartbeat *h)
+{
+    struct mono last = {0};
+
+    for (size_t i = 1; i < h->used; i++) {
+        if (h->nodes[i].c.met && mono_before(last, h->nodes[i].c.heard))
+            last = h->nodes[i].c.heard;
+    }
+    return last;
+}
+
+uint64_t heartbeat_dropped(const struct heartbeat *h, enum heartbeat_drop why)
+{
+    return h->dropped[why];
+}

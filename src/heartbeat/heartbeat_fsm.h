@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The state machine of fast failure detection in clusters of up to HEARTBEAT_NODES_MAX nodes;
+ * ring_fsm.h is that for larger ones. Pure: takes datagrams and the time, returns
+ * heartbeats and verdicts.
+ *
+ * Every node sends a heartbeat to every other at each interval. A node that receives none from
+ * another for `count` intervals misses it, and tells all others at once. A node is out if more than
+ * half of its judges miss it. Its judges are the nodes that exchange heartbeats with it and are not
+ * out themselves; a judge that is silent, too, cannot vote against it. So of two nodes the other
+ * one decides; of three or more, a node that has lost its own network decides nothing.
+ *
+ * A verdict is a counter that only grows (odd: out), and is part of every heartbeat. The highest
+ * counter wins, so nodes that hear each other agree. The verdict also reaches the node concerned,
+ * which then must not consider itself alive. A node is back when another has heard it without a gap
+ * for 3 s; that time doubles with each recent outage, up to 60 s. If all nodes are out, the network
+ * was the cause, and all are back at once, since no node would serve otherwise.
+ *
+ * The verdicts that a node has reached while it was cut off do not count when it is back.
+ *
+ * A stall of our own process must not look like silence of the others. So the caller reads all
+ * datagrams that have arrived before heartbeat_tick, and if that is called late, the time is added
+ * for all nodes.
+ */
+#pragma once
+
+#include "heartbeat/heartbeat_contact.h"
+
+struct heartbeat;
+
+struct heartbeat *heartbeat_new(const struct heartbeat_options *options, struct mono now);
+struct heartbeat *heartbeat_free(struct heartbeat *h);
+
+/*
+ * Sets the other nodes that take part; copies them. Verdicts about removed nodes are kept in case
+ * they come back. False if there are more than HEARTBEAT_NODES_MAX, with our own: then there is no
+ * peer.
+ */
+bool heartbeat_set_peers(struct heartbeat *h, struct mono now, const struct heartbeat_peer *peers,
+                         size_t count);
+
+void heartbeat_on_packet(struct heartbeat *h, struct mono now, const uint8_t *bytes, size_t len);
+
+/* Call it at heartbeat_deadline, which is always set, after heartbeat_on_packet for all datagrams
+ * that have arrived. */
+void heartbeat_tick(struct heartbeat *h, struct mono now);
+/* Only sends heartbeats that are due. Call it instead if there may be more datagrams to read: a
+ * flood must not keep us from sending. */
+void heartbeat_beat(struct heartbeat *h, struct mono now);
+struct mono heartbeat_deadline(const struct heartbeat *h);
+
+/* The next heartbeat to send; false: none. Call it after every function above. */
+bool heartbeat_next(struct heartbeat *h, struct heartbeat_datagram *ret);
+
+/* Grows with each change of a verdict, and of whether we hear a node. */
+uint64_t heartbeat_version(const struct heartbeat *h);
+
+/* By heartbeat_id. False for unknown nodes. It may be our own. */
+bool heartbeat_is_out(const struct heartbeat *h, uint64_t id);
+
+/* False for unknown nodes. */
+bool heartbeat_view(const struct heartbeat *h, uint64_t id, struct heartbeat_view *ret);
+
+/* Time of the last heartbeat from any node; unset: none. */
+struct mono heartbeat_heard(const struct heartbeat *h);
+
+uint64_t heartbeat_dropped(const struct heartbeat *h, enum heartbeat_drop why);

@@ -1,0 +1,15 @@
+lib_heartbeat = static_library('heartbeat',
+  files(
+    'detector.c',
+    'fast_detect.c',
+    'heartbeat.c',
+    'heartbeat_contact.c',
+    'heartbeat_fsm.c',
+    'heartbeat_pace.c',
+    'heartbeat_wire.c',
+    'ring_fsm.c',
+    'ring_wire.c',
+  ),
+  dependencies: [net, libcrypto, libm],
+  include_directories: src_inc)
+heartbeat = declare_dependency(link_with: lib_heartbeat, dependencies: [net, libcrypto, libm], include_directories: src_inc)
