@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "announce/announced.h"
 
-#include "announce/answers.h"
 #include "base/mem.h"
+#include "monitor/answers.h"
 
 #include <stdlib.h>
 #include <string.h>

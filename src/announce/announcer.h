@@ -11,7 +11,6 @@
 #pragma once
 
 #include "announce/announced.h"
-#include "announce/answers.h"
 #include "announce/handover_wire.h"
 #include "announce/history.h"
 #include "base/err.h"
@@ -19,6 +18,7 @@
 #include "l2/l2.h"
 #include "l2/l2_rule.h"
 #include "membership/membership.h"
+#include "monitor/answers.h"
 #include "peering/peering.h"
 
 struct announcer; /* one per process */

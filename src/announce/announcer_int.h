@@ -3,7 +3,6 @@
 #pragma once
 
 #include "announce/announcer.h"
-#include "announce/claims.h"
 #include "announce/drain_clock.h"
 #include "announce/handover.h"
 #include "announce/moves.h"
@@ -11,6 +10,7 @@
 #include "announce/proxy_health.h"
 #include "announce/shutdown.h"
 #include "base/log.h"
+#include "monitor/claims.h"
 #include "net/held_addresses.h"
 
 /* An address that a Service no longer has, and that is still answered for. */

@@ -16,12 +16,12 @@
  */
 #pragma once
 
-#include "announce/answers.h"
 #include "announce/history.h"
 #include "base/map.h"
 #include "base/mono.h"
 #include "decide/decide_node.h"
 #include "membership/membership.h"
+#include "monitor/answers.h"
 
 enum { MOVES_GONE = 8 };
 

@@ -90,5 +90,5 @@ if not is_whole
 endif
 
 lib_cli = static_library('cli', files('control_plane_check.c', 'edition.c', 'probe.c', 'speaker_socket.c'),
-  dependencies: [cli_cluster, announce, probe])
-cli = declare_dependency(link_with: lib_cli, dependencies: [cli_cluster, announce, probe])
+  dependencies: [cli_cluster, status, probe])
+cli = declare_dependency(link_with: lib_cli, dependencies: [cli_cluster, status, probe])

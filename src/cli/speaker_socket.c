@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/speaker_socket.h"
 
-#include "announce/control.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "net/local_socket.h"
+#include "status/control.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -2,7 +2,6 @@
 /* In this order: the control socket, BGP peers and routes as text, the command line, the output. */
 #include "cli/status_speaker.h"
 
-#include "announce/control.h"
 #include "base/duration.h"
 #include "base/fd.h"
 #include "base/mem.h"
@@ -12,6 +11,7 @@
 #include "cli/speaker_socket.h"
 #include "cli/status_history.h"
 #include "model/json_text.h"
+#include "status/control.h"
 
 #include <errno.h>
 #include <getopt.h>

@@ -13,11 +13,11 @@
 /*
  * Sends a request to the speaker and waits for the answer, a new reference. `path` is its control
  * socket; NULL: that of `steellb run`, else that of `steellb speaker`. `request` is described in
- * announce/announce_status.h; "" asks for everything. A refusal by the speaker is an error.
+ * status/announce_status.h; "" asks for everything. A refusal by the speaker is an error.
  */
 NODISCARD int status_ask(json_t **ret, const char *path, const char *request, struct err *err);
 
-/* Formats a route of the BGP status (announce/announce_status.h). */
+/* Formats a route of the BGP status (status/announce_status.h). */
 void status_bgp_route(struct text *out, const json_t *route); /* without a line break */
 
 /* --- the command line --- */

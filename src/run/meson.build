@@ -12,6 +12,6 @@ lib_run = static_library('run',
     'run_report.c',
     'run_servers.c',
   ),
-  dependencies: [plan, manifest, announce, http],
+  dependencies: [plan, manifest, status, http],
   include_directories: src_inc)
-run = declare_dependency(link_with: lib_run, dependencies: [plan, manifest, announce, http], include_directories: src_inc)
+run = declare_dependency(link_with: lib_run, dependencies: [plan, manifest, status, http], include_directories: src_inc)

@@ -8,8 +8,6 @@
  * reading before, so that an edit elsewhere moves none.
  */
 #include "run/run.h"
-#include "announce/announce_metrics.h"
-#include "announce/announce_status.h"
 #include "base/build.h"
 #include "base/log.h"
 #include "base/map.h"
@@ -22,6 +20,8 @@
 #include "run/pin.h"
 #include "run/respawn.h"
 #include "run/run_int.h"
+#include "status/announce_metrics.h"
+#include "status/announce_status.h"
 
 #include <errno.h>
 #include <linux/capability.h>

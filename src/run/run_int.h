@@ -16,7 +16,6 @@
 #include <time.h>
 
 #include "announce/announcer.h"
-#include "announce/control.h"
 #include "base/map.h"
 #include "base/mono.h"
 #include "http/metrics_server.h"
@@ -31,6 +30,7 @@
 #include "run/run_feed.h"
 #include "run/run_options.h"
 #include "run/run_servers.h"
+#include "status/control.h"
 
 /* Address assignments of other nodes, which this node may adopt. */
 struct offer {

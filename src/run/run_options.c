@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "run/run_options.h"
 
-#include "announce/control.h"
 #include "base/duration.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
 #include "membership/membership_options.h"
+#include "status/control.h"
 
 #include <errno.h>
 #include <getopt.h>

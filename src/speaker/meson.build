@@ -10,6 +10,6 @@ lib_speaker = static_library('speaker',
     'speaker_options.c',
     'speaker_statuses.c',
   ),
-  dependencies: [plan, announce, http],
+  dependencies: [plan, status, http],
   include_directories: src_inc)
-speaker = declare_dependency(link_with: lib_speaker, dependencies: [plan, announce, http], include_directories: src_inc)
+speaker = declare_dependency(link_with: lib_speaker, dependencies: [plan, status, http], include_directories: src_inc)

@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "speaker/speaker.h"
 
-#include "announce/announce_metrics.h"
-#include "announce/announce_status.h"
-#include "announce/control.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "http/http_server.h"
@@ -14,6 +11,9 @@
 #include "net/loop.h"
 #include "net/privileges.h"
 #include "speaker/speaker_int.h"
+#include "status/announce_metrics.h"
+#include "status/announce_status.h"
+#include "status/control.h"
 
 #include <errno.h>
 #include <malloc.h>

@@ -5,13 +5,13 @@
  */
 #include "speaker/speaker_int.h"
 
-#include "announce/answers.h"
-#include "announce/history_answer.h"
 #include "announce/moves.h"
 #include "base/build.h"
 #include "model/several.h"
 #include "model/speaker_report.h"
+#include "monitor/answers.h"
 #include "net/loop.h"
+#include "status/history_answer.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -12,7 +12,6 @@
 #include <event2/event_struct.h>
 
 #include "announce/announcer.h"
-#include "announce/control.h"
 #include "base/map.h"
 #include "base/mono.h"
 #include "decide/decide.h"
@@ -23,6 +22,7 @@
 #include "kube/kube_config_state.h"
 #include "speaker/service_table.h"
 #include "speaker/speaker_options.h"
+#include "status/control.h"
 
 /* --- Services: service_table.c --- */
 

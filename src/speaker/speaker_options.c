@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "speaker/speaker_options.h"
 
-#include "announce/control.h"
 #include "base/build.h"
 #include "base/duration.h"
 #include "base/fd.h"
@@ -12,6 +11,7 @@
 #include "l2/l2_interfaces.h"
 #include "membership/membership_options.h"
 #include "model/yaml_json.h"
+#include "status/control.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -52,17 +52,17 @@ endif
 # --- programs ---
 
 foreach name, deps : {
-  'announce/announcer': [announce_node, announce],
-  'announce/answers': [fake_hosts, announce],
-  'announce/bgp_answer': [peering_bench, decide_fixture, announce],
-  'announce/claims': [fake_hosts, announce],
-  'announce/control': [announce],
+  'announce/announcer': [announce_node, status],
+  'monitor/answers': [fake_hosts, monitor],
+  'status/bgp_answer': [peering_bench, decide_fixture, status],
+  'monitor/claims': [fake_hosts, monitor],
+  'status/control': [status],
   'announce/drain_clock': [announce],
   'announce/shutdown': [announce_node, announce],
   'announce/proxy_health': [fake_clock, announce],
   'announce/handover_fsm': [announce],
   'announce/handover_wire': [announce],
-  'announce/history': [announce],
+  'announce/history': [status],
   'announce/moves': [fake_hosts, decide_fixture, announce],
   'announce/path_mtu_wire': [announce],
   'base/bitset': [base],

@@ -3,11 +3,11 @@
  * Services are created, changed and deleted. Announcements must depend only on the current state,
  * never on the order of the changes.
  */
-#include "announce/control.h"
 #include "base/mem.h"
 #include "base/mono.h"
 #include "bench.h"
 #include "router.h"
+#include "status/control.h"
 
 #include <jansson.h>
 #include <malloc.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The control socket: client requests, and replies that are sent in portions. */
-#include "announce/control.h"
+#include "status/control.h"
 
 #include "base/fd.h"
 #include "base/log.h"

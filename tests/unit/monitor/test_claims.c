@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Conflict detection for new addresses, with the real probes. The test simulates the other
  * hosts. */
-#include "announce/claims.h"
+#include "monitor/claims.h"
 
 #include "../net/fake_clock.h"
 #include "../net/fake_interfaces.h"

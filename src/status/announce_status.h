@@ -5,8 +5,8 @@
 #include <jansson.h>
 
 #include "announce/announcer.h"
-#include "announce/control.h"
 #include "base/mono.h"
+#include "status/control.h"
 
 /* Returns the full status as a new reference; the caller adds the fields of its role. */
 json_t *announcer_status(const struct announcer *a, struct mono started);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The BGP data for `steellb status`. The test simulates the routers. */
-#include "announce/announce_status.h"
+#include "status/announce_status.h"
 
 #include "../decide/fixture.h"
 #include "../peering/bench.h"

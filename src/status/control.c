@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "announce/control.h"
+#include "status/control.h"
 
 #include "base/log.h"
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reachability checks of addresses, with the real probes. The test simulates the other hosts. */
-#include "announce/answers.h"
+#include "monitor/answers.h"
 
 #include "../net/fake_clock.h"
 #include "../net/fake_interfaces.h"

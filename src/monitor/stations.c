@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "announce/stations.h"
+#include "monitor/stations.h"
 
 #include "base/mem.h"
 #include "base/mono.h"

@@ -7,7 +7,7 @@
  *   TAKEN  after 10 s                         TAKEN  probe again
  *   TAKEN  0.3 s without a stranger's answer  FREE   call `changed`
  */
-#include "announce/claims.h"
+#include "monitor/claims.h"
 
 #include "base/mem.h"
 #include "base/mono.h"

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "announce/announce_status.h"
+#include "status/announce_status.h"
 
-#include "announce/history_answer.h"
 #include "base/build.h"
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
 #include "model/json_text.h"
+#include "status/history_answer.h"
 
 #include <stdlib.h>
 #include <string.h>

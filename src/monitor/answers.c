@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Kept small, since there may be thousands: the state of a running probe is in struct asking. */
-#include "announce/answers.h"
+#include "monitor/answers.h"
 
 #include "base/log.h"
 #include "base/mem.h"

@@ -8,10 +8,10 @@
 
 #include <event2/event.h>
 
-#include "announce/stations.h"
 #include "base/err.h"
 #include "base/metrics.h"
 #include "base/text.h"
+#include "monitor/stations.h"
 
 struct answers;
 struct watched; /* an address that this node probes */

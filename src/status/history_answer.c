@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "announce/history_answer.h"
+#include "status/history_answer.h"
 
 #include "base/mem.h"
 #include "base/text.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "announce/announce_metrics.h"
+#include "status/announce_metrics.h"
 
 #include "announce/moves.h"
 #include "announce/path_mtu.h"

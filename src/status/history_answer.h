@@ -6,8 +6,8 @@
  */
 #pragma once
 
-#include "announce/control.h"
 #include "announce/history.h"
+#include "status/control.h"
 
 /* `service`: "namespace/name", or NULL for all. The reply owns a copy of the entries. */
 struct control_answer *history_answer(const struct history *h, const char *service);

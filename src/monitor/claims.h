@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "announce/stations.h"
+#include "monitor/stations.h"
 
 struct claims;
 

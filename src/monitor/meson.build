@@ -1,0 +1,9 @@
+lib_monitor = static_library('monitor',
+  files(
+    'answers.c',
+    'claims.c',
+    'stations.c',
+  ),
+  dependencies: [probe, membership],
+  include_directories: src_inc)
+monitor = declare_dependency(link_with: lib_monitor, dependencies: [probe, membership], include_directories: src_inc)

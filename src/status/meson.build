@@ -1,0 +1,10 @@
+lib_status = static_library('status',
+  files(
+    'announce_metrics.c',
+    'announce_status.c',
+    'control.c',
+    'history_answer.c',
+  ),
+  dependencies: [announce],
+  include_directories: src_inc)
+status = declare_dependency(link_with: lib_status, dependencies: [announce], include_directories: src_inc)
