@@ -12,6 +12,7 @@
 #include "config/config.h"
 #include "manifest/manifest.h"
 #include "manifest/manifest_documents.h"
+#include "model/yaml_print.h"
 
 #include <ctype.h>
 #include <errno.h>

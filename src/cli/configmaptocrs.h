@@ -60,7 +60,3 @@ struct new_resources {
 void new_resources_make(struct new_resources *ret, const struct old_config *c,
                         struct fault_list *faults, struct fault_list *warnings);
 void new_resources_done(struct new_resources *r);
-
-/* Prints a YAML document with exactly the bytes that Kubernetes' Go programs write: sorted keys,
- * numbers in them ordered by value, and quotes only where a string would have another meaning. */
-void yaml_print(struct text *t, json_t *doc);

@@ -5,8 +5,8 @@
 
 #include "base/build.h"
 #include "base/mem.h"
-#include "cli/configmaptocrs.h"
 #include "model/readiness.h"
+#include "model/yaml_print.h"
 #include "plan/plan.h"
 
 #include <string.h>

@@ -25,6 +25,7 @@ lib_model = static_library('model',
     'unrendered.c',
     'value.c',
     'yaml_json.c',
+    'yaml_print.c',
   ),
   dependencies: [base, jansson, yaml],
   include_directories: src_inc)

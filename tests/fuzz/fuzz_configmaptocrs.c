@@ -7,6 +7,7 @@
 
 #include "cli/configmaptocrs.h"
 #include "model/yaml_json.h"
+#include "model/yaml_print.h"
 
 #include <assert.h>
 
