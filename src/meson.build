@@ -31,6 +31,10 @@ if is_whole
   subdir('run')
 endif
 subdir('cli')
+if has_sockets
+  subdir('adopt')
+  subdir('control_plane')
+endif
 subdir('portable')
 
 if not is_whole
@@ -43,7 +47,7 @@ static_link_args = meson.get_external_property('static_link_args', [])
 steellb = executable('steellb', 'main.c', this_build,
   static_link_args == [] ? [] : 'net/host_modules.c',
   link_args: static_link_args,
-  dependencies: [cli, controller, speaker, run],
+  dependencies: [cli, adopt, control_plane, controller, speaker, run],
   include_directories: src_inc,
   install: true)
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the commands for clusters would ask of this machine if it were a node. For macOS. */
 #include "cli/cli.h"
-#include "cli/control_plane.h"
 #include "cli/edition.h"
 #include "cli/speaker_socket.h"
+#include "control_plane/control_plane.h"
 
 #include <errno.h>
 #include <stdio.h>

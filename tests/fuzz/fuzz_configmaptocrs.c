@@ -5,7 +5,7 @@
  */
 #include "fuzz.h"
 
-#include "cli/configmaptocrs.h"
+#include "adopt/configmaptocrs.h"
 #include "model/yaml_json.h"
 #include "model/yaml_print.h"
 

@@ -3,8 +3,8 @@
  * number or null. */
 #include "fuzz.h"
 
+#include "adopt/adopt_sessions.h"
 #include "base/mem.h"
-#include "cli/adopt_sessions.h"
 
 #include <assert.h>
 

@@ -3,7 +3,7 @@
 #include "fuzz.h"
 
 #include "base/mem.h"
-#include "cli/control_plane_change.h"
+#include "control_plane/control_plane_change.h"
 
 #include <assert.h>
 

@@ -1,0 +1,407 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* In this order: option values, checks across options, the command line. All faults of a command
+ * line are reported at once, each with the option, the value and the expected format. */
+#include "control_plane/control_plane.h"
+
+#include "base/build.h"
+#include "base/mem.h"
+#include "cli/cli.h"
+#include "control_plane/control_plane_change.h"
+
+#include <getopt.h>
+#include <stdio.h>
+#include <string.h>
+
+static const char help[] =
+    "Usage: steellb control-plane ADDRESS --nodes=NAME=ADDRESS,... [OPTION]...\n"
+    "       steellb control-plane [ADDRESS] --from=FILE [--nodes=NAME=ADDRESS,...] [OPTION]...\n"
+    "Give the API servers of a cluster one address, before anything else runs in the cluster.\n"
+    "\n"
+    "Prints a static Pod, which runs `steellb run`, and its manifests; --write puts them in place. Every\n"
+    "control-plane node needs the same files. For IPv4 and IPv6, name two addresses: 192.0.2.10,2001:db8::10.\n"
+    "\n"
+    "      --nodes=NAME=ADDRESS,...\n"
+    "                            the control-plane nodes, with their names in the cluster; with two\n"
+    "                            addresses for each node: cp1=192.0.2.1,cp1=2001:db8::1\n"
+    "      --hosts=NAME=ADDRESS,...\n"
+    "                            run on these hosts in front of the nodes; implies --all and --systemd\n"
+    "      --port=PORT,...       port of the API servers, and more ports of the same machines (6443).\n"
+    "                            With 443:6443, clients connect to port 443 of the address\n"
+    "      --all                 distribute connections over all API servers, by the client's address; by\n"
+    "                            default, the node that has the address serves all of them\n"
+    "      --firewall-accepts    the firewall accepts the connections that --all forwards, whatever its policy\n"
+    "      --probe=CHECK          request that tests the API server of each node (https:6443/readyz); also\n"
+    "                            http:PORT/PATH and tcp:PORT\n"
+    "      --probe-interval=TIME interval of these requests (" CONTROL_PLANE_PROBE_INTERVAL ")\n"
+    "      --probe-credentials=FILE[,KEY]\n"
+    "                            kubeconfig or client certificate of each node for these requests; by\n"
+    "                            default the kubelet's with k3s, RKE2, k0s and Talos, else none\n"
+    "      --fast-detect=INTERVALxCOUNT\n"
+    "                            a node has failed after COUNT missed heartbeats (" CONTROL_PLANE_FAST_DETECT
+    ")\n"
+    "      --gossip-port=PORT    port for gossip between the nodes; heartbeats use the next one (7956)\n"
+    "\n"
+    "How the address is announced (by default, by ARP and Neighbor Discovery on all interfaces):\n"
+    "\n"
+    "      --interface=NAME      announce it only on this interface; may be repeated\n"
+    "      --bgp-peer=ASN@ADDRESS\n"
+    "                            announce it by BGP to this router, and only with --interface also by\n"
+    "                            ARP and Neighbor Discovery; may be repeated\n"
+    "      --local-as=ASN        the AS number of the nodes\n"
+    "\n"
+    "Output:\n"
+    "\n"
+    "      --check               write nothing; say what would keep this host from serving, with status 1\n"
+    "      --write=FOLDER        write the files below FOLDER: /etc/kubernetes, or /etc with --systemd\n"
+    "      --force               replace files that differ; with --from, also accept lost settings\n"
+    "      --pods=FOLDER         the kubelet's folder for static Pods (FOLDER/manifests)\n"
+    "      --secret-file=FILE    file with the secret of the gossip; by default, a new one is created\n"
+    "      --image=IMAGE         image of the static Pod (steellb:VERSION)\n"
+    "      --systemd             write the options of the systemd unit steellb-control-plane, not a static Pod\n"
+    "      --talos               print a patch for the machine configuration of Talos, with the secret\n"
+    "      --from=FILE           take the settings of kube-vip's manifest or of keepalived.conf; print what\n"
+    "                            becomes of each, and the steps of the change\n"
+    "  -h, --help\n"
+    "\n"
+    "Exit status: 0; 1 when the files cannot be written; 2 when the command line is wrong; 3 when\n"
+    "a setting of --from would be lost.\n";
+
+/* --- checks across options --- */
+
+static void check_nodes(const struct control_plane *c, const char *option,
+                        const struct control_plane_node *nodes, size_t count,
+                        struct fault_list *faults)
+{
+    for (size_t i = 0; i < c->ips.count; i++) {
+        struct ip ip = c->ips.items[i];
+
+        for (size_t k = 0; k < count; k++) {
+            if (control_plane_has_ip(&nodes[k].ips, ip))
+                fault_add(faults, NULL, "ADDRESS %s is that of the node %s; %s", ip_format(ip).s,
+                          nodes[k].name,
+                          c->from != NULL ? "name the node by an address of its own"
+                                          : "choose an unused address in the same network");
+            if (control_plane_find_family(&nodes[k].ips, ip.family) == nodes[k].ips.count)
+                fault_add(faults, NULL, "%s: %s needs an %s address too, as ADDRESS %s is one",
+                          option, nodes[k].name, control_plane_family_name(ip.family),
+                          ip_format(ip).s);
+        }
+    }
+    for (size_t k = 0; k < count && c->ips.count == 1; k++) {
+        if (nodes[k].ips.count > 1)
+            fault_add(faults, NULL, "%s: %s has two addresses, but ADDRESS is one, %s", option,
+                      nodes[k].name, ip_format(c->ips.items[0]).s);
+    }
+}
+
+static void check_hosts(const struct control_plane *c, struct fault_list *faults)
+{
+    for (size_t i = 0; i < c->server_count; i++) {
+        const struct control_plane_node *host =
+            control_plane_node_with(c, c->servers[i].ips.items[0]);
+
+        if (host != NULL)
+            fault_add(
+                faults, NULL,
+                "--hosts: %s has the address of the node %s; omit --hosts to run on the nodes",
+                host->name, c->servers[i].name);
+    }
+    check_nodes(c, "--nodes", c->servers, c->server_count, faults);
+}
+
+static void check_ports(const struct control_plane *c, struct fault_list *faults)
+{
+    for (size_t i = 0; i < c->port_count; i++) {
+        uint16_t port = c->ports[i].target;
+
+        if (port == c->gossip_port || port == c->gossip_port + 1)
+            fault_add(faults, NULL,
+                      "--gossip-port: %d and %d are for the gossip, but --port has %d",
+                      c->gossip_port, c->gossip_port + 1, port);
+    }
+    /* The cluster's speaker uses ports 7946 and 7947. */
+    if (c->gossip_port >= 7945 && c->gossip_port <= 7947)
+        fault_add(faults, NULL,
+                  "--gossip-port: %d and %d are not free: the speakers of the cluster use 7946 and "
+                  "7947",
+                  c->gossip_port, c->gossip_port + 1);
+}
+
+static void check_options(const struct control_plane *c, struct fault_list *faults)
+{
+    bool is_new = c->from == NULL; /* --from passes options on to the command that it prints */
+
+    if (c->router_count > 0 && c->local_as == 0)
+        fault_add(faults, NULL, "--bgp-peer needs --local-as, the AS number of the nodes");
+    if (c->router_count == 0 && c->local_as != 0)
+        fault_add(faults, NULL, "--local-as needs --bgp-peer=ASN@ADDRESS, the router");
+    if (c->is_systemd && (c->pods != NULL || !str_eq(c->image, build_image())))
+        fault_add(faults, NULL, "--image and --pods are for a static Pod, not for --systemd");
+    if (c->is_talos &&
+        (c->is_systemd || c->folder != NULL || c->pods != NULL || (c->force && is_new)))
+        fault_add(
+            faults, NULL,
+            "--talos prints a patch with all files in it; it cannot be combined with --systemd, --write, "
+            "--pods and --force");
+    else if (c->folder == NULL && is_new && (c->force || c->pods != NULL))
+        fault_add(faults, NULL, "--force and --pods need --write=FOLDER");
+    if (c->folder == NULL && is_new && !c->is_talos && c->secret_file != NULL)
+        fault_add(faults, NULL, "--secret-file needs --write=FOLDER or --talos");
+    if ((c->folder != NULL && c->folder[0] != '/') || (c->pods != NULL && c->pods[0] != '/'))
+        fault_add(faults, NULL,
+                  "--write and --pods need the absolute path of a folder, such as "
+                  "/etc/kubernetes");
+}
+
+static void check(struct control_plane *c, struct fault_list *faults)
+{
+    if (c->port_count == 0)
+        c->ports[c->port_count++] =
+            (struct control_plane_port){CONTROL_PLANE_PORT, CONTROL_PLANE_PORT};
+    if (c->ips.count == 0 && faults->count == 0)
+        fault_add(faults, NULL,
+                  "ADDRESS is missing; choose an unused address in the network of the nodes");
+    if (c->node_count == 0 && (c->from == NULL || c->folder != NULL) && faults->count == 0)
+        fault_add(faults, NULL,
+                  "--nodes=NAME=ADDRESS,... is missing; list the nodes that run an API server");
+    check_nodes(c, c->server_count > 0 ? "--hosts" : "--nodes", c->nodes, c->node_count, faults);
+    check_hosts(c, faults);
+    check_ports(c, faults);
+    check_options(c, faults);
+    control_plane_check_credentials(c, faults);
+}
+
+/* --- the command line --- */
+
+enum {
+    OPT_HELP = 'h',
+    OPT_NODES = 256,
+    OPT_HOSTS,
+    OPT_PORT,
+    OPT_ALL,
+    OPT_FIREWALL_ACCEPTS,
+    OPT_PROBE,
+    OPT_PROBE_INTERVAL,
+    OPT_PROBE_CREDENTIALS,
+    OPT_FAST_DETECT,
+    OPT_GOSSIP_PORT,
+    OPT_INTERFACE,
+    OPT_BGP_PEER,
+    OPT_LOCAL_AS,
+    OPT_CHECK,
+    OPT_WRITE,
+    OPT_FORCE,
+    OPT_PODS,
+    OPT_SECRET_FILE,
+    OPT_IMAGE,
+    OPT_SYSTEMD,
+    OPT_TALOS,
+    OPT_FROM,
+};
+
+static const struct option longopts[] = {
+    {"nodes", required_argument, NULL, OPT_NODES},
+    {"hosts", required_argument, NULL, OPT_HOSTS},
+    {"port", required_argument, NULL, OPT_PORT},
+    {"all", no_argument, NULL, OPT_ALL},
+    {"firewall-accepts", no_argument, NULL, OPT_FIREWALL_ACCEPTS},
+    {"probe", required_argument, NULL, OPT_PROBE},
+    {"probe-interval", required_argument, NULL, OPT_PROBE_INTERVAL},
+    {"probe-credentials", required_argument, NULL, OPT_PROBE_CREDENTIALS},
+    {"fast-detect", required_argument, NULL, OPT_FAST_DETECT},
+    {"gossip-port", required_argument, NULL, OPT_GOSSIP_PORT},
+    {"interface", required_argument, NULL, OPT_INTERFACE},
+    {"bgp-peer", required_argument, NULL, OPT_BGP_PEER},
+    {"local-as", required_argument, NULL, OPT_LOCAL_AS},
+    {"check", no_argument, NULL, OPT_CHECK},
+    {"write", required_argument, NULL, OPT_WRITE},
+    {"force", no_argument, NULL, OPT_FORCE},
+    {"pods", required_argument, NULL, OPT_PODS},
+    {"secret-file", required_argument, NULL, OPT_SECRET_FILE},
+    {"image", required_argument, NULL, OPT_IMAGE},
+    {"systemd", no_argument, NULL, OPT_SYSTEMD},
+    {"talos", no_argument, NULL, OPT_TALOS},
+    {"from", required_argument, NULL, OPT_FROM},
+    {"help", no_argument, NULL, OPT_HELP},
+    {0},
+};
+
+/* Handles the options whose value is validated. Returns false for any other option. */
+static bool take_value(struct control_plane *c, int opt, struct fault_list *faults)
+{
+    static const struct {
+        int opt;
+        void (*take)(struct control_plane *c, const char *text, struct fault_list *faults);
+    } values[] = {
+        {OPT_PORT, control_plane_take_ports},
+        {OPT_PROBE, control_plane_take_probe},
+        {OPT_PROBE_INTERVAL, control_plane_take_interval},
+        {OPT_FAST_DETECT, control_plane_take_fast_detect},
+        {OPT_GOSSIP_PORT, control_plane_take_gossip_port},
+        {OPT_INTERFACE, control_plane_take_interface},
+        {OPT_BGP_PEER, control_plane_take_router},
+        {OPT_LOCAL_AS, control_plane_take_local_as},
+        {OPT_IMAGE, control_plane_take_image},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
+        if (values[i].opt == opt) {
+            values[i].take(c, optarg, faults);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Strips trailing slashes, which shell completion appends to folder names. */
+static const char *without_slash(struct control_plane *c, const char *folder)
+{
+    size_t len = strlen(folder);
+
+    while (len > 1 && folder[len - 1] == '/')
+        len--;
+    return arena_strndup(c->words, folder, len);
+}
+
+static bool take(struct control_plane *c, int opt, struct fault_list *faults)
+{
+    switch (opt) {
+    case OPT_NODES:
+        control_plane_take_nodes(c, optarg, faults);
+        return true;
+    case OPT_ALL:
+        c->shares = true;
+        return true;
+    case OPT_FIREWALL_ACCEPTS:
+        c->firewall_accepts = true;
+        return true;
+    case OPT_PROBE_CREDENTIALS:
+        c->credentials = optarg;
+        return true;
+    case OPT_CHECK:
+        c->checks = true;
+        return true;
+    case OPT_WRITE:
+        c->folder = without_slash(c, optarg);
+        return true;
+    case OPT_FORCE:
+        c->force = true;
+        return true;
+    case OPT_PODS:
+        c->pods = without_slash(c, optarg);
+        return true;
+    case OPT_SECRET_FILE:
+        c->secret_file = optarg;
+        return true;
+    case OPT_SYSTEMD:
+        c->is_systemd = true;
+        return true;
+    case OPT_TALOS:
+        c->is_talos = true;
+        return true;
+    case OPT_FROM:
+        c->from = optarg;
+        return true;
+    default:
+        return take_value(c, opt, faults);
+    }
+}
+
+static int report(const struct fault_list *faults)
+{
+    for (size_t i = 0; i < faults->count; i++)
+        fprintf(stderr, "steellb control-plane: %s\n", faults->items[i].message);
+    fputs("Try 'steellb control-plane --help'.\n", stderr);
+    return CLI_UNREADABLE;
+}
+
+static int make_files(const struct control_plane *c)
+{
+    if (c->is_talos)
+        return control_plane_print_talos(c);
+    return c->folder != NULL ? control_plane_write(c) : control_plane_print(c);
+}
+
+/* The patch for Talos has the standard output to itself. */
+static int print_change(const struct control_plane *c, const struct change *change)
+{
+    bool makes_files = c->folder != NULL || (c->is_talos && c->node_count > 0);
+    FILE *out = makes_files && c->is_talos ? stderr : stdout;
+    size_t lost = change->notes[CHANGE_LOST].count;
+    int status = CLI_OK;
+
+    change_print_report(out, change, c);
+    if (lost > 0 && !c->force) {
+        (void)fflush(out); /* for the order of the lines; main reports errors */
+        fprintf(stderr,
+                "steellb control-plane: %zu %s would be lost, so there are no files and no steps; "
+                "--force accepts that\n",
+                lost, lost == 1 ? "setting" : "settings");
+        return CLI_DISTURBS;
+    }
+    if (makes_files) {
+        fputc('\n', out);
+        status = make_files(c);
+    }
+    if (status == CLI_OK)
+        change_print_steps(out, change, c);
+    return status;
+}
+
+static int run(struct control_plane *c, struct fault_list *faults)
+{
+    CLEANUP(input_bytes_done) struct input_bytes file = {0};
+    CLEANUP(change_done) struct change change = {0};
+    CLEANUP(err_done) struct err err = {0};
+
+    if (c->from != NULL && faults->count == 0 &&
+        (input_bytes_open(&file, c->from, INPUT_BYTES_ANY, &err) < 0 ||
+         change_read(&change, c, &file, &err) < 0)) {
+        fprintf(stderr, "steellb control-plane: %s\n", err_text(&err));
+        return CLI_UNREADABLE;
+    }
+    check(c, faults);
+    if (faults->count > 0)
+        return report(faults);
+    if (c->checks)
+        return control_plane_check(c);
+    if (c->from != NULL)
+        return print_change(c, &change);
+    return make_files(c);
+}
+
+int cli_control_plane(int argc, char **argv)
+{
+    CLEANUP(arena_freep) struct arena *words = arena_new();
+    CLEANUP(fault_list_done) struct fault_list faults = {0};
+    struct control_plane c = {
+        .words = words,
+        .probe_interval = CONTROL_PLANE_PROBE_INTERVAL,
+        .fast_detect = CONTROL_PLANE_FAST_DETECT,
+        .image = build_image(),
+        .gossip_port = CONTROL_PLANE_GOSSIP_PORT,
+    };
+    const char *hosts = NULL;
+    int opt;
+
+    optind = 0; /* GNU extension: restart, since getopt may have parsed argv before */
+    while ((opt = getopt_long(argc, argv, "h", longopts, NULL)) != -1) {
+        if (opt == OPT_HELP) {
+            fputs(help, stdout);
+            return CLI_OK;
+        }
+        if (opt == OPT_HOSTS)
+            hosts = hosts != NULL ? arena_printf(words, "%s,%s", hosts, optarg) : optarg;
+        else if (!take(&c, opt, &faults))
+            return cli_usage_error("control-plane", "the command line is wrong");
+    }
+    if (argc - optind > 1)
+        return cli_usage_error("control-plane",
+                               "unexpected argument '%s'; two addresses are joined by a comma",
+                               argv[optind + 1]);
+    if (optind < argc)
+        control_plane_take_ips(&c, argv[optind], &faults);
+    if (hosts != NULL)
+        control_plane_take_hosts(&c, hosts, &faults);
+    return run(&c, &faults);
+}
