@@ -229,7 +229,7 @@ void announcer_know(const struct announcer *a, const char *node, struct decide_n
 
 static void tell_members(struct announcer *a, bool interfaces_changed)
 {
-    if (a->options.yields_to_host)
+    if (a->options.skips_host_addresses)
         a->held_count = held_addresses_list(a->held);
     if (a->membership != NULL && !a->shutdown.is_leaving)
         reach_tell(
@@ -286,7 +286,7 @@ static void on_members(void *arg)
     decide_again(a);
 }
 
-static void on_yielded(void *arg)
+static void on_drain_delay_over(void *arg)
 {
     decide_again(arg);
 }
@@ -492,7 +492,7 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
     a->options = *options;
     a->feed = options->feed;
     moves_init(&a->moves, options->node);
-    drain_clock_init(&a->drain, options->base, options->drain_delay_ns, on_yielded, a);
+    drain_clock_init(&a->drain, options->base, options->drain_delay_ns, on_drain_delay_over, a);
     if (options->proxy_wait_ns > 0)
         a->proxies = proxy_health_new(
             &(struct proxy_health_options){.base = options->base, .changed = on_proxy, .arg = a});
@@ -583,9 +583,9 @@ bool announcer_is_leaving(const struct announcer *a)
     return a != NULL && a->shutdown.is_leaving;
 }
 
-bool announcer_has_yielded(const struct announcer *a)
+bool announcer_drain_delay_over(const struct announcer *a)
 {
-    return a->drain.has_yielded;
+    return a->drain.delay_over;
 }
 
 bool announcer_is_draining(const struct announcer *a)

@@ -82,12 +82,12 @@ struct announcer_options {
     bool return_path;         /* peering_options */
     enum peering_role bgp_role;
     int64_t probe_interval_ns; /* between probes of an address; 0: no probes */
-    int64_t drain_delay_ns;    /* how long a drained node yields before it withdraws */
+    int64_t drain_delay_ns;    /* from the start of a drain to the withdrawal */
     int64_t proxy_wait_ns; /* how long a Service with policy Local waits for the node's proxy, where
                               no other node serves it (handover_fsm.h); 0: not at all */
     bool shares_path_mtu;  /* path_mtu.h */
-    bool yields_to_host;   /* skips addresses that other processes of this host serve:
-                              net/held_addresses.h */
+    bool skips_host_addresses;        /* skips addresses that other processes of this host serve:
+                                   net/held_addresses.h */
     const struct announce_feed *feed; /* outlives the core */
 };
 
@@ -112,7 +112,7 @@ void announcer_know(const struct announcer *a, const char *node, struct decide_n
  * carrier is lost. At most MEMBER_CUT_OFF_MAX. */
 void announcer_set_unserved(struct announcer *a, const struct ip *ips, size_t count);
 /* True once the drain delay has passed: routes may be withdrawn (struct announce_question). */
-bool announcer_has_yielded(const struct announcer *a);
+bool announcer_drain_delay_over(const struct announcer *a);
 
 /*
  * Begins and ends to announce the Service as `answer` says, when the handover allows it

@@ -13,16 +13,16 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    c->has_yielded = true;
+    c->delay_over = true;
     log_info("this node is being drained: routes are withdrawn now", F_S("event", "drain"));
-    c->yielded(c->arg);
+    c->on_delay_over(c->arg);
 }
 
 void drain_clock_init(struct drain_clock *c, struct event_base *base, int64_t delay_ns,
-                      void (*yielded)(void *arg), void *arg)
+                      void (*on_delay_over)(void *arg), void *arg)
 {
     c->delay_ns = delay_ns;
-    c->yielded = yielded;
+    c->on_delay_over = on_delay_over;
     c->arg = arg;
     (void)event_assign(&c->timer, base, -1, 0, on_timer, c);
 }
@@ -50,7 +50,7 @@ void drain_clock_set(struct drain_clock *c, enum node_drain drain, bool is_start
         return;
     event_del(&c->timer);
     c->is_draining = draining;
-    c->has_yielded = draining && is_start;
+    c->delay_over = draining && is_start;
     if (draining && !is_start)
         begin(c);
     else

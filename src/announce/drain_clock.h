@@ -12,14 +12,14 @@
 struct drain_clock {
     struct event timer;
     int64_t delay_ns;
-    bool is_draining, has_yielded;
-    void (*yielded)(void *arg);
+    bool is_draining, delay_over;
+    void (*on_delay_over)(void *arg);
     void *arg;
 };
 
-/* `yielded` is called when has_yielded has become true: evaluate all Services again. */
+/* `on_delay_over` is called when delay_over has become true: evaluate all Services again. */
 void drain_clock_init(struct drain_clock *c, struct event_base *base, int64_t delay_ns,
-                      void (*yielded)(void *arg), void *arg);
+                      void (*on_delay_over)(void *arg), void *arg);
 void drain_clock_done(struct drain_clock *c); /* accepts a zeroed struct */
 
 /* The annotation of our Node; may be repeated. `is_start`: nothing is announced yet, so that the

@@ -50,11 +50,11 @@ static enum drain_step drain_decide(const struct drain_question *q, struct arena
 
     if (drain == NODE_DRAIN_NO)
         return DRAIN_NOT;
-    if (!q->has_yielded)
-        return DRAIN_YIELD;
+    if (!q->drain_delay_over)
+        return DRAIN_DELAY;
     if (drain == NODE_DRAIN_FORCE)
         return DRAIN_WITHDRAW;
-    return !q->others_unknown && is_covered(q, a) ? DRAIN_WITHDRAW : DRAIN_YIELD;
+    return !q->others_unknown && is_covered(q, a) ? DRAIN_WITHDRAW : DRAIN_DELAY;
 }
 
 /* --- conditions --- */
@@ -154,7 +154,7 @@ static const char *refuse_bgp(struct inquiry *in, const struct decide_world *w,
         .world = w,
         .service = &in->service,
         .verdict = v,
-        .has_yielded = in->q->has_yielded,
+        .drain_delay_over = in->q->drain_delay_over,
         .others_unknown = in->q->others_unknown,
     };
     struct bgp_node_verdict allowed;

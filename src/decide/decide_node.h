@@ -15,7 +15,7 @@
 
 enum drain_step {
     DRAIN_NOT,      /* announce normally */
-    DRAIN_YIELD,    /* announce with the lowest preference */
+    DRAIN_DELAY,    /* announce with the lowest preference */
     DRAIN_WITHDRAW, /* withdraw */
 };
 
@@ -24,7 +24,7 @@ struct drain_question {
     const struct decide_service *service;
     const struct bgp_verdict *verdict; /* about that Service; NULL: not known yet */
     size_t node;                       /* ours */
-    bool has_yielded;                  /* DRAIN_YIELD has lasted long enough for routers */
+    bool drain_delay_over;             /* DRAIN_DELAY has lasted long enough for routers */
     bool others_unknown;               /* advertisements for other nodes may be missing */
 };
 
@@ -42,8 +42,8 @@ struct announce_question {
     const char *lb_class;             /* --lb-class */
     const struct object *service;     /* NULL: deleted */
     struct object_list slices;
-    bool has_yielded, others_unknown; /* see struct drain_question */
-    bool are_asked;                   /* addresses are probed: --probe-interval is not 0 */
+    bool drain_delay_over, others_unknown; /* see struct drain_question */
+    bool are_asked;                        /* addresses are probed: --probe-interval is not 0 */
 };
 
 enum announce_action {

@@ -80,7 +80,7 @@ void lender_place(struct peering *r)
         share_fsm_step(&p->share, &facts, now);
         log_change(p, &before);
         share_note_differs(p, facts.carrier == SHARE_DIFFERS || facts.carrier == SHARE_OCCUPIES);
-        p->deferred = !share_fsm_yields(&p->share)           ? NULL
+        p->deferred = !share_fsm_defers(&p->share)           ? NULL
                       : p->share.state == SHARE_STATE_LENT   ? lent
                       : p->share.state == SHARE_STATE_BARRED ? barred
                                                              : on_trial;
@@ -129,7 +129,7 @@ static void send_state(struct peering *r)
         sessions[m.count] = (struct share_session){
             .id = share_id(p),
             .settings = share_settings(p),
-            .stance = share_fsm_yields(&p->share) ? SHARE_YIELDS : share_stance_of(r, p),
+            .stance = share_fsm_defers(&p->share) ? SHARE_DEFERS : share_stance_of(r, p),
             .bfd = peering_peer_bfd(p),
         };
         list_routes(&sessions[m.count++], r, p, a);

@@ -59,7 +59,7 @@ void share_fsm_step(struct share_fsm *f, const struct share_facts *facts, struct
 {
     switch (facts->carrier) {
     case SHARE_ABSENT:
-    case SHARE_YIELDS:
+    case SHARE_DEFERS:
     case SHARE_DIFFERS:
         if (f->state == SHARE_STATE_LENT)
             f->restart_until = mono_add(now, SHARE_RESTART_NS);
@@ -78,7 +78,7 @@ void share_fsm_step(struct share_fsm *f, const struct share_facts *facts, struct
     }
 }
 
-bool share_fsm_yields(const struct share_fsm *f)
+bool share_fsm_defers(const struct share_fsm *f)
 {
     return f->state == SHARE_STATE_TRIAL || f->state == SHARE_STATE_LENT ||
            f->state == SHARE_STATE_BARRED;

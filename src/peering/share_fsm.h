@@ -44,4 +44,4 @@ struct share_facts {
 
 /* To be called when the facts change, and several times a second. */
 void share_fsm_step(struct share_fsm *f, const struct share_facts *facts, struct mono now);
-bool share_fsm_yields(const struct share_fsm *f); /* the lender must have no connection */
+bool share_fsm_defers(const struct share_fsm *f); /* the lender must have no connection */

@@ -154,7 +154,7 @@ bool holdings_same(const struct holdings *x, const struct holdings *y)
     return holdings_cmp(x, y) == 0;
 }
 
-bool holdings_yield(const struct holdings *own, const struct holdings *theirs)
+bool holdings_are_newer(const struct holdings *own, const struct holdings *theirs)
 {
     int64_t older_ns = theirs->age_ns - own->age_ns;
     int c = holdings_cmp(theirs, own);

@@ -44,4 +44,4 @@ bool holdings_same(const struct holdings *x, const struct holdings *y); /* ignor
  * Should a node replace its own holdings by `theirs`? True if they differ and theirs are older. At
  * about the same age one of them is chosen, the same on both sides.
  */
-bool holdings_yield(const struct holdings *own, const struct holdings *theirs);
+bool holdings_are_newer(const struct holdings *own, const struct holdings *theirs);

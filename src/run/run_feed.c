@@ -101,7 +101,7 @@ static void keep_first(struct run *run, struct offer offer_take)
 {
     struct offer *first = &run->agreed.first;
 
-    if (first->arena != NULL && !holdings_yield(&first->theirs, &offer_take.theirs)) {
+    if (first->arena != NULL && !holdings_are_newer(&first->theirs, &offer_take.theirs)) {
         arena_free(offer_take.arena);
         return;
     }
@@ -130,7 +130,7 @@ void holdings_heard(void *arg, const uint8_t *bytes, size_t len, int64_t age_ns)
     }
     own = run->agreed.own;
     own.age_ns = mono_sub(mono_now(), run->agreed.since);
-    if (holdings_yield(&own, &offer.theirs)) {
+    if (holdings_are_newer(&own, &offer.theirs)) {
         (void)TAKE(a);
         run_decide_with(run, offer);
     }
@@ -849,7 +849,7 @@ static void begin_announcing(struct applying *a)
     a->question = (struct announce_question){
         .world = &e->world,
         .node = node,
-        .has_yielded = announcer_has_yielded(a->run->announcer),
+        .drain_delay_over = announcer_drain_delay_over(a->run->announcer),
         .are_asked = a->run->options->probe_interval_ns > 0,
     };
 }

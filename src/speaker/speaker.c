@@ -207,7 +207,7 @@ static int open_announcer(struct speaker *sp, struct err *err)
         .drain_delay_ns = o->drain_delay_ns,
         .probe_interval_ns = o->probe_interval_ns,
         .shares_path_mtu = o->shares_path_mtu,
-        .yields_to_host = true,
+        .skips_host_addresses = true,
         .proxy_wait_ns = o->proxy_wait_ns,
         .feed = &sp->feed,
     };

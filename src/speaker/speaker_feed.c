@@ -296,7 +296,7 @@ static void refresh_nodes(struct speaker *sp)
     decide_remember(&c->world, c->heard);
     announcer_configure(sp->announcer, c->cfg,
                         store_find(sp->cluster.store, OBJ_NODE, "", sp->options->node));
-    c->has_yielded = announcer_has_yielded(sp->announcer);
+    c->drain_delay_over = announcer_drain_delay_over(sp->announcer);
     advice_schedule(sp);
 }
 
@@ -487,7 +487,7 @@ static void service_ask(const struct speaker *sp, const struct speaker_service *
         .world = sp->config.cfg != NULL ? &sp->config.world : NULL,
         .node = sp->options->node,
         .lb_class = sp->options->lb_class,
-        .has_yielded = sp->config.has_yielded,
+        .drain_delay_over = sp->config.drain_delay_over,
         .others_unknown = sp->config.is_partial,
         .are_asked = sp->options->probe_interval_ns > 0,
     };

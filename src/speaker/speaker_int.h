@@ -137,7 +137,7 @@ struct speaker_config {
 
     struct decide_node *nodes; /* of cfg->nodes, as they are now */
     struct arena *heard;       /* memory that `nodes` point to */
-    bool has_yielded;          /* announcer_has_yielded */
+    bool drain_delay_over;     /* announcer_drain_delay_over */
     struct decide_world world;
     struct ranking *ranking; /* of `world` */
 };

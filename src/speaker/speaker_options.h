@@ -33,7 +33,7 @@ struct speaker_options {
     uint16_t bgp_listen_port;    /* 0: does not listen */
     int64_t proxy_wait_ns;       /* --wait-for-proxy; 0: off */
     int64_t probe_interval_ns;   /* between probes of each address; 0: off */
-    int64_t drain_delay_ns;      /* how long a drained node yields before it withdraws */
+    int64_t drain_delay_ns;      /* from the start of a drain to the withdrawal */
 };
 
 /* Reads the command line and sets up the log. 0, or -1 when the process should end with *ret_exit;

@@ -27,7 +27,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
         r = rd_from(w.start, w.len);
         require(holdings_read(&again, &r, a) == 0);
         require(holdings_same(&h, &again) && h.age_ns == again.age_ns);
-        require(!holdings_yield(&h, &again));
+        require(!holdings_are_newer(&h, &again));
         for (size_t i = 0; i < h.count; i++)
             require(holdings_find(&h, h.items[i].service) == &h.items[i]);
     }

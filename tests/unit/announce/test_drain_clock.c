@@ -21,21 +21,21 @@
 struct fixture {
     struct event_base *base;
     struct drain_clock clock;
-    unsigned yielded;
+    unsigned on_delay_over;
 };
 
-static void on_yielded(void *arg)
+static void on_drain_delay_over(void *arg)
 {
     struct fixture *f = arg;
 
-    f->yielded++;
-    assert_true(f->clock.has_yielded); /* must be set before the callback */
+    f->on_delay_over++;
+    assert_true(f->clock.delay_over); /* must be set before the callback */
 }
 
 static void begin(struct fixture *f, int64_t delay_ns)
 {
     *f = (struct fixture){.base = loop_new()};
-    drain_clock_init(&f->clock, f->base, delay_ns, on_yielded, f);
+    drain_clock_init(&f->clock, f->base, delay_ns, on_drain_delay_over, f);
 }
 
 static void end(struct fixture *f)
@@ -60,10 +60,10 @@ static void yields_after_its_delay(void **state)
     drain_clock_set(&f.clock, NODE_DRAIN_NO, false);
     assert_false(f.clock.is_draining);
     drain_clock_set(&f.clock, NODE_DRAIN, false);
-    assert_true(f.clock.is_draining && !f.clock.has_yielded);
+    assert_true(f.clock.is_draining && !f.clock.delay_over);
     run(&f);
-    assert_int_equal(f.yielded, 1);
-    assert_true(f.clock.is_draining && f.clock.has_yielded);
+    assert_int_equal(f.on_delay_over, 1);
+    assert_true(f.clock.is_draining && f.clock.delay_over);
     assert_true(mono_sub(mono_now(), before) >= SHORT_NS);
     end(&f);
 }
@@ -78,12 +78,12 @@ static void runs_once(void **state)
     drain_clock_set(&f.clock, NODE_DRAIN, false);
     drain_clock_set(&f.clock, NODE_DRAIN, true);
     drain_clock_set(&f.clock, NODE_DRAIN_FORCE, false);
-    assert_false(f.clock.has_yielded);
+    assert_false(f.clock.delay_over);
     run(&f);
     drain_clock_set(&f.clock, NODE_DRAIN, false);
-    assert_true(f.clock.has_yielded);
+    assert_true(f.clock.delay_over);
     run(&f);
-    assert_int_equal(f.yielded, 1);
+    assert_int_equal(f.on_delay_over, 1);
     end(&f);
 }
 
@@ -95,15 +95,15 @@ static void stops_when_the_node_stays(void **state)
     begin(&f, SHORT_NS);
     drain_clock_set(&f.clock, NODE_DRAIN, false);
     drain_clock_set(&f.clock, NODE_DRAIN_NO, false);
-    assert_false(f.clock.is_draining || f.clock.has_yielded);
+    assert_false(f.clock.is_draining || f.clock.delay_over);
     run(&f);
-    assert_int_equal(f.yielded, 0);
+    assert_int_equal(f.on_delay_over, 0);
     drain_clock_set(&f.clock, NODE_DRAIN, false); /* restarts the delay */
-    assert_true(f.clock.is_draining && !f.clock.has_yielded);
+    assert_true(f.clock.is_draining && !f.clock.delay_over);
     run(&f);
-    assert_int_equal(f.yielded, 1);
+    assert_int_equal(f.on_delay_over, 1);
     drain_clock_set(&f.clock, NODE_DRAIN_NO, false);
-    assert_false(f.clock.is_draining || f.clock.has_yielded);
+    assert_false(f.clock.is_draining || f.clock.delay_over);
     end(&f);
 }
 
@@ -115,9 +115,9 @@ static void a_start_waits_for_nothing(void **state)
     (void)state;
     begin(&f, LONG_NS);
     drain_clock_set(&f.clock, NODE_DRAIN, true);
-    assert_true(f.clock.is_draining && f.clock.has_yielded);
+    assert_true(f.clock.is_draining && f.clock.delay_over);
     run(&f);
-    assert_int_equal(f.yielded, 0); /* no callback: nothing must be evaluated again */
+    assert_int_equal(f.on_delay_over, 0); /* no callback: nothing must be evaluated again */
     end(&f);
 }
 
@@ -128,9 +128,9 @@ static void without_delay(void **state)
     (void)state;
     begin(&f, 0);
     drain_clock_set(&f.clock, NODE_DRAIN, false);
-    assert_int_equal(f.yielded, 0); /* not from inside the call */
+    assert_int_equal(f.on_delay_over, 0); /* not from inside the call */
     run(&f);
-    assert_int_equal(f.yielded, 1);
+    assert_int_equal(f.on_delay_over, 1);
     end(&f);
 }
 
@@ -145,7 +145,7 @@ static void ends_while_it_runs(void **state)
     drain_clock_set(&f.clock, NODE_DRAIN, false);
     drain_clock_done(&f.clock);
     run(&f);
-    assert_int_equal(f.yielded, 0);
+    assert_int_equal(f.on_delay_over, 0);
     end(&f);
 }
 

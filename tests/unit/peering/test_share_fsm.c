@@ -21,8 +21,8 @@ struct node {
 static void step(struct node *n, struct mono now)
 {
     share_fsm_step(&n->f, &n->facts, now);
-    n->yielded_ns = share_fsm_yields(&n->f) ? n->yielded_ns + STEP_NS : 0;
-    n->facts.has_session = !share_fsm_yields(&n->f);
+    n->yielded_ns = share_fsm_defers(&n->f) ? n->yielded_ns + STEP_NS : 0;
+    n->facts.has_session = !share_fsm_defers(&n->f);
     if (n->yielded_ns >= n->carrier_needs_ns)
         n->facts.carrier = SHARE_ESTABLISHED;
 }
@@ -82,7 +82,7 @@ static void a_restart_waits_for_no_turn(void **state)
         share_fsm_step(&f, &(struct share_facts){SHARE_ABSENT, false, 2}, (struct mono){2});
         share_fsm_step(&f, &(struct share_facts){SHARE_DIALS, true, 2}, back);
         share_fsm_step(&f, &(struct share_facts){SHARE_DIALS, true, 2}, mono_add(back, STEP_NS));
-        assert_int_equal(share_fsm_yields(&f), away_s == 5);
+        assert_int_equal(share_fsm_defers(&f), away_s == 5);
     }
 }
 
@@ -102,14 +102,14 @@ static void yields_only_for_a_reason(void **state)
             facts.carrier = (enum share_stance)((random >> 32) % (SHARE_OCCUPIES + 1));
         if ((random >> 40) % 64 == 0)
             facts.has_session = !facts.has_session;
-        facts.has_session = facts.has_session && !share_fsm_yields(&f);
+        facts.has_session = facts.has_session && !share_fsm_defers(&f);
         share_fsm_step(&f, &facts, (struct mono){k * STEP_NS});
         if (facts.carrier == SHARE_OCCUPIES)
-            assert_int_equal(share_fsm_yields(&f), !facts.has_session);
+            assert_int_equal(share_fsm_defers(&f), !facts.has_session);
         else if (facts.carrier != SHARE_DIALS)
-            assert_int_equal(share_fsm_yields(&f), facts.carrier == SHARE_ESTABLISHED);
+            assert_int_equal(share_fsm_defers(&f), facts.carrier == SHARE_ESTABLISHED);
         in_vain_ns =
-            share_fsm_yields(&f) && facts.carrier == SHARE_DIALS ? in_vain_ns + STEP_NS : 0;
+            share_fsm_defers(&f) && facts.carrier == SHARE_DIALS ? in_vain_ns + STEP_NS : 0;
         assert_true(in_vain_ns <= SHARE_TRIAL_NS << SHARE_DOUBLINGS);
     }
 }

@@ -76,10 +76,10 @@ static void one_side_yields(void **state)
             struct holdings a = {ages_ns[i], &x, 1}, b = {ages_ns[k], &y, 1},
                             c = {ages_ns[k], &x, 1};
 
-            assert_true(holdings_yield(&a, &b) != holdings_yield(&b, &a));
-            assert_false(holdings_yield(&a, &c)); /* they are equal */
+            assert_true(holdings_are_newer(&a, &b) != holdings_are_newer(&b, &a));
+            assert_false(holdings_are_newer(&a, &c)); /* they are equal */
             if (ages_ns[k] - ages_ns[i] > 2 * SEC)
-                assert_true(holdings_yield(&a, &b));
+                assert_true(holdings_are_newer(&a, &b));
         }
     }
 }

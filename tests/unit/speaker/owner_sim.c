@@ -246,7 +246,7 @@ static void on_shared(struct sim *s, struct sim_node *n, const struct gossip_act
         return;
     assert(holdings_read(&theirs, &r, arena) == 0);
     theirs.age_ns += a->age_ns;
-    if (!holdings_yield(&own, &theirs))
+    if (!holdings_are_newer(&own, &theirs))
         return;
     for (size_t i = 0; i < SIM_SERVICES; i++) {
         const struct holding *h = holdings_find(&theirs, services[i]);
