@@ -2,7 +2,7 @@
 #include "announce/announced.h"
 
 #include "base/mem.h"
-#include "monitor/answers.h"
+#include "monitor/monitor.h"
 
 #include <stdlib.h>
 #include <string.h>

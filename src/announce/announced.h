@@ -18,7 +18,7 @@ struct announced {
         struct ip *many; /* when ip_count > 1; owned */
     } ips;
     struct rule *rule;       /* the interfaces of Layer 2; NULL while it is not announced there */
-    struct watched *watched; /* its addresses that this node probes (monitor/answers.h) */
+    struct watched *watched; /* its addresses that this node probes (monitor/monitor.h) */
     struct party *parties;   /* its addresses that are not at rest (announce/handover.h) */
     uint32_t ip_count;
     uint32_t replaced;        /* number of former addresses that are still answered for */

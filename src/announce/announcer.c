@@ -16,7 +16,7 @@
 
 /* --- address probes --- */
 
-static void on_answer(void *arg, const void *holder, const struct answer_change *change)
+static void on_monitor_change(void *arg, const void *holder, const struct monitor_change *change)
 {
     struct announced *s = (struct announced *)(uintptr_t)holder;
     struct announcer *a = arg;
@@ -24,7 +24,7 @@ static void on_answer(void *arg, const void *holder, const struct answer_change 
     if (a->shutdown.is_leaving)
         return;
     moves_asked(&a->moves, a->feed->name(s), s->holder, change);
-    a->feed->answers(a->feed->arg, s, change);
+    a->feed->monitor(a->feed->arg, s, change);
 }
 
 static const char *node_of_hash(const struct snapshot *cfg, uint32_t hash)
@@ -158,8 +158,9 @@ static void on_claim(void *arg, const void *holder, struct ip ip, enum claim_sta
         return;
     if (state == CLAIM_TAKEN) {
         add_taken_text(&t, a, ip, mac);
-        on_answer(a, holder,
-                  &(struct answer_change){.ip = ip, .kind = ANSWER_IN_USE, .text = text_str(&t)});
+        on_monitor_change(
+            a, holder,
+            &(struct monitor_change){.ip = ip, .kind = MONITOR_IN_USE, .text = text_str(&t)});
     }
     a->feed->again_one(a->feed->arg, (struct announced *)(uintptr_t)holder);
 }
@@ -348,8 +349,9 @@ static void on_rival(void *arg, const void *holder, struct ip ip, const uint8_t 
     if (s.kind != STATION_STRANGER && s.kind != STATION_LOST_NODE)
         return;
     add_rival_text(&t, &s, mac, "announces", ip, "this node announces");
-    on_answer(a, holder,
-              &(struct answer_change){.ip = ip, .kind = ANSWER_CONTESTED, .text = text_str(&t)});
+    on_monitor_change(
+        a, holder,
+        &(struct monitor_change){.ip = ip, .kind = MONITOR_CONTESTED, .text = text_str(&t)});
 }
 
 static void on_peer(void *arg, enum bgp_event event, const char *peer, const char *text)
@@ -419,15 +421,15 @@ NODISCARD static int open_peering(struct announcer *a, struct err *err)
     return peering_new(&a->peering, &how, err);
 }
 
-NODISCARD static int open_answers(struct announcer *a, struct err *err)
+NODISCARD static int open_monitor(struct announcer *a, struct err *err)
 {
-    const struct answers_options how = {
+    const struct monitor_options how = {
         .base = a->options.base,
         .interfaces = l2_interfaces(a->l2),
         .interval_ns = a->options.probe_interval_ns,
         .router = router_of,
         .identify = identify,
-        .changed = on_answer,
+        .changed = on_monitor_change,
         .arg = a,
     };
     struct stations_options stations = {
@@ -443,10 +445,10 @@ NODISCARD static int open_answers(struct announcer *a, struct err *err)
 
     if (how.interval_ns == 0)
         return 0;
-    r = answers_new(&a->answers, &how, err);
+    r = monitor_new(&a->monitor, &how, err);
     if (r < 0)
         return r;
-    stations.tools = claims.tools = answers_tools(a->answers);
+    stations.tools = claims.tools = monitor_tools(a->monitor);
     claims.stations = a->stations = stations_new(&stations);
     a->claims = claims_new(&claims);
     return 0;
@@ -502,7 +504,7 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
     if (r == 0)
         r = open_peering(a, err);
     if (r == 0)
-        r = open_answers(a, err);
+        r = open_monitor(a, err);
     if (r == 0)
         r = open_path_mtu(a, err);
     a->options.membership = NULL; /* owned by the caller */
@@ -525,7 +527,7 @@ void announcer_stop(struct announcer *a)
     a->proxies = proxy_health_free(a->proxies);
     a->claims = claims_free(a->claims);
     a->stations = stations_free(a->stations);
-    a->answers = answers_free(a->answers);
+    a->monitor = monitor_free(a->monitor);
     a->peering = peering_free(a->peering);
     a->l2 = l2_free(a->l2);
     while (a->replaced != NULL) {
@@ -608,9 +610,9 @@ struct membership *announcer_membership(const struct announcer *a)
     return a->membership;
 }
 
-const struct answers *announcer_answers(const struct announcer *a)
+const struct monitor *announcer_monitor(const struct announcer *a)
 {
-    return a->answers;
+    return a->monitor;
 }
 
 const struct path_mtu *announcer_path_mtu(const struct announcer *a)

@@ -18,7 +18,7 @@
 #include "l2/l2.h"
 #include "l2/l2_rule.h"
 #include "membership/membership.h"
-#include "monitor/answers.h"
+#include "monitor/monitor.h"
 #include "peering/peering.h"
 
 struct announcer; /* one per process */
@@ -55,7 +55,7 @@ struct announce_feed {
     /* membership_options.shared; may be NULL. */
     void (*shared)(void *arg, const uint8_t *bytes, size_t len, int64_t age_ns);
     /* An address does not answer any more, or answers again. */
-    void (*answers)(void *arg, struct announced *s, const struct answer_change *change);
+    void (*monitor)(void *arg, struct announced *s, const struct monitor_change *change);
     /* How far the objects are known; `arg` is that of the feed. May be NULL. */
     void (*view)(const void *arg, struct handover_view *ret);
     /* Evaluate that Service again: its handover has advanced, or an obstacle has changed. */
@@ -115,11 +115,11 @@ void announcer_set_unserved(struct announcer *a, const struct ip *ips, size_t co
 bool announcer_drain_delay_over(const struct announcer *a);
 
 /*
- * Begins and ends to announce the Service as `answer` says, when the handover allows it
+ * Begins and ends to announce the Service as `verdict` says, when the handover allows it
  * (handover_fsm.h); until then `again_one` is called as needed. The first frames are sent by
  * announcer_flush, UPDATEs after the current callback has returned.
  */
-void announcer_put(struct announcer *a, struct announced *s, const struct announce_answer *answer);
+void announcer_put(struct announcer *a, struct announced *s, const struct node_verdict *verdict);
 void announcer_drop(struct announcer *a, struct announced *s, const char *reason);
 /*
  * Call after the puts and drops of a loop iteration. An address that a Service no longer has is
@@ -147,7 +147,7 @@ bool announcer_is_leaving(const struct announcer *a); /* accepts NULL: false */
 const struct l2 *announcer_l2(const struct announcer *a);
 const struct peering *announcer_peering(const struct announcer *a);
 struct membership *announcer_membership(const struct announcer *a); /* NULL: off */
-const struct answers *announcer_answers(const struct announcer *a); /* NULL: off */
+const struct monitor *announcer_monitor(const struct announcer *a); /* NULL: off */
 const struct history *announcer_history(const struct announcer *a);
 const struct moves *announcer_moves(const struct announcer *a);
 /* Each Service (struct announced) that is announced once the proxy of this node forwards it. */

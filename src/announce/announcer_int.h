@@ -26,7 +26,7 @@ struct announcer {
     struct l2 *l2;
     struct peering *peering;
     struct membership *membership; /* NULL: off */
-    struct answers *answers;       /* NULL: off; the same for the next two */
+    struct monitor *monitor;       /* NULL: off; the same for the next two */
     struct stations *stations;
     struct claims *claims; /* conflict checks of new addresses */
     struct log_limit rivals_told;

@@ -69,26 +69,26 @@ static void drop_replaced_of(struct announcer *a, const struct announced *s)
 /* --- BGP --- */
 
 static void log_conflict(const struct announcer *a, struct announced *s,
-                         const struct announce_answer *answer)
+                         const struct node_verdict *verdict)
 {
-    bool conflicts = answer->bgp.reason == BGP_CONFLICTING_ADVERTISEMENTS;
+    bool conflicts = verdict->bgp.reason == BGP_CONFLICTING_ADVERTISEMENTS;
     bool told = s->conflict_logged;
 
     s->conflict_logged = conflicts;
     if (!conflicts || told)
         return;
     log_error("advertisements have conflicting values", F_S("event", "conflictingAdvertisements"),
-              F_S("service", a->feed->name(s)), F_S("advertisement", answer->bgp.conflict_a->name),
-              F_S("other", answer->bgp.conflict_b->name),
-              F_S("field",
-                  answer->bgp.conflict == ADV_CONFLICT_LOCAL_PREF ? "localPref" : "asPathPrepend"));
+              F_S("service", a->feed->name(s)), F_S("advertisement", verdict->bgp.conflict_a->name),
+              F_S("other", verdict->bgp.conflict_b->name),
+              F_S("field", verdict->bgp.conflict == ADV_CONFLICT_LOCAL_PREF ? "localPref"
+                                                                            : "asPathPrepend"));
 }
 
 /* The peering detects unchanged routes itself. */
 static void put_routes(struct announcer *a, const struct handover_service *s,
-                       const struct announce_answer *answer)
+                       const struct node_verdict *verdict)
 {
-    peering_put(a->peering, s->announced, answer->ads, answer->ad_count, answer->draining);
+    peering_put(a->peering, s->announced, verdict->ads, verdict->ad_count, verdict->draining);
 }
 
 static void drop_routes(struct announcer *a, struct announced *s)
@@ -120,16 +120,16 @@ void announcer_forget_rerouted(struct announcer *a)
 
 /* Whether peers have a route of ours to an address of the Service, perhaps for another part. */
 static bool is_routed(const struct announcer *a, const struct announced *s,
-                      const struct announce_answer *answer)
+                      const struct node_verdict *verdict)
 {
     if (announced_by(s, ANNOUNCE_BGP))
         return true;
-    for (size_t i = 0; i < answer->ip_count && answer->ad_count > 0; i++) {
-        const struct ip ip = answer->ips[i];
+    for (size_t i = 0; i < verdict->ip_count && verdict->ad_count > 0; i++) {
+        const struct ip ip = verdict->ips[i];
         const struct ip_key key = ip_key(ip);
 
         if (map_find(&a->rerouted, &key, sizeof(key)) != NULL ||
-            (!answer->is_shared && answer->health_port != 0 &&
+            (!verdict->is_shared && verdict->health_port != 0 &&
              handover_has_sent(a->handover, prefix_of(ip, ip_bits(ip.family)))))
             return true;
     }
@@ -139,15 +139,15 @@ static bool is_routed(const struct announcer *a, const struct announced *s,
 /* --- Layer 2 --- */
 
 /* Returns whether the interfaces changed. */
-static bool set_rule(struct announcer *a, struct announced *s, const struct announce_answer *answer)
+static bool set_rule(struct announcer *a, struct announced *s, const struct node_verdict *verdict)
 {
-    CLEANUP(arena_freep) struct arena *scratch = answer->is_elsewhere ? arena_new() : NULL;
-    struct string_list interfaces = answer->interfaces;
-    bool all = answer->all_interfaces, changes;
+    CLEANUP(arena_freep) struct arena *scratch = verdict->is_elsewhere ? arena_new() : NULL;
+    struct string_list interfaces = verdict->interfaces;
+    bool all = verdict->all_interfaces, changes;
     struct rule *rule;
 
-    if (answer->is_elsewhere)
-        interfaces = decide_l2_interfaces(&answer->l2, (size_t)answer->node, scratch, &all);
+    if (verdict->is_elsewhere)
+        interfaces = decide_l2_interfaces(&verdict->l2, (size_t)verdict->node, scratch, &all);
     rule = rule_ref(&a->rules, all, &interfaces);
     changes = rule != s->rule;
     rule_unref(s->rule); /* not freed if it is the same rule */
@@ -156,11 +156,11 @@ static bool set_rule(struct announcer *a, struct announced *s, const struct anno
 }
 
 static void put_addresses(struct announcer *a, const struct handover_service *service,
-                          const struct announce_answer *answer)
+                          const struct node_verdict *verdict)
 {
     struct announced *s = service->announced;
     bool is_new = s->is_given && s->rule == NULL;
-    bool changes = set_rule(a, s, answer);
+    bool changes = set_rule(a, s, verdict);
 
     for (size_t i = 0; i < service->count; i++) {
         struct ip ip = service->addresses[i].ip;
@@ -222,7 +222,7 @@ static void defer_note(struct announcer *a, const struct announced *s, bool is_p
 
 static const struct {
     void (*put)(struct announcer *a, const struct handover_service *s,
-                const struct announce_answer *answer);
+                const struct node_verdict *verdict);
     void (*drop)(struct announcer *a, struct announced *s);
 } protocols[ANNOUNCE_PROTOCOLS] = {
     [ANNOUNCE_BGP] = {put_routes, drop_routes},
@@ -250,7 +250,7 @@ static void withdraw(struct announcer *a, struct announced *s, enum announce_pro
 
 /* Reordered addresses cause a new election, but do not change the announcement. */
 static void announce(struct announcer *a, const struct handover_service *service,
-                     const struct announce_answer *answer)
+                     const struct node_verdict *verdict)
 {
     CLEANUP(text_done) struct text ips = {0};
     enum announce_protocol protocol = service->protocol;
@@ -258,9 +258,9 @@ static void announce(struct announcer *a, const struct handover_service *service
     bool begins = !announced_by(s, protocol);
 
     if (s->protocols == 0)
-        announced_set_ips(s, answer->ips, answer->ip_count);
+        announced_set_ips(s, verdict->ips, verdict->ip_count);
     s->protocols |= (uint8_t)(1u << protocol);
-    protocols[protocol].put(a, service, answer);
+    protocols[protocol].put(a, service, verdict);
     if (!begins) {
         log_debug("service already announced from this node", F_S("event", "serviceAnnounced"),
                   F_S("service", a->feed->name(s)),
@@ -270,11 +270,11 @@ static void announce(struct announcer *a, const struct handover_service *service
     if (service->is_overdue)
         log_warn("the node's proxy does not forward the service yet, announcing it all the same",
                  F_S("event", "proxyOverdue"), F_S("service", a->feed->name(s)));
-    text_add_ip_field(&ips, answer->ips, answer->ip_count);
+    text_add_ip_field(&ips, verdict->ips, verdict->ip_count);
     log_info("service has IP, announcing", F_S("event", "serviceAnnounced"),
              F_S("service", a->feed->name(s)), F_S("protocol", announce_protocol_name(protocol)),
              F_S("ip", text_str(&ips)), F_S("ips", text_str(&ips)),
-             F_S("pool", answer->pool->name));
+             F_S("pool", verdict->pool->name));
     note(a, s, protocol, NULL);
     announcer_tell_feed(a, s, protocol, ANNOUNCE_BEGINS);
 }
@@ -292,25 +292,25 @@ static void log_skip(const struct announcer *a, const struct announced *s,
 
 /* --- probes and obstacles --- */
 
-static void watch(struct announcer *a, struct announced *s, const struct announce_answer *answer)
+static void watch(struct announcer *a, struct announced *s, const struct node_verdict *verdict)
 {
-    struct answers_wish wish = {0};
+    struct monitor_wish wish = {0};
     uint16_t ports[DECIDE_PORTS_MAX];
 
     /* A node gets no answer for an address that it announces itself. */
-    if (answer != NULL && answer->asks && !announced_by(s, ANNOUNCE_LAYER2))
-        wish = (struct answers_wish){
-            .ips = answer->ips,
-            .ip_count = answer->ip_count,
+    if (verdict != NULL && verdict->asks && !announced_by(s, ANNOUNCE_LAYER2))
+        wish = (struct monitor_wish){
+            .ips = verdict->ips,
+            .ip_count = verdict->ip_count,
             .ports = ports,
-            .port_count = decide_asked_ports(ports, &answer->service.service->service),
-            .is_routed = answer->askers.is_routed,
+            .port_count = decide_asked_ports(ports, &verdict->service.service->service),
+            .is_routed = verdict->askers.is_routed,
             .keeps_source =
-                str_eq(answer->service.service->service.external_traffic_policy, "Local"),
-            .announcer = answer->askers.announcer,
+                str_eq(verdict->service.service->service.external_traffic_policy, "Local"),
+            .announcer = verdict->askers.announcer,
         };
-    if (a->answers != NULL)
-        answers_put(a->answers, &s->watched, s, &wish);
+    if (a->monitor != NULL)
+        monitor_put(a->monitor, &s->watched, s, &wish);
 }
 
 /*
@@ -339,11 +339,11 @@ static void end_claims(struct announcer *a, struct announced *s)
 
 /* Another process of this host serves the address, such as that of the control plane. */
 static bool is_held(const struct announcer *a, const struct announced *s,
-                    const struct announce_answer *answer)
+                    const struct node_verdict *verdict)
 {
-    for (size_t i = 0; i < answer->ip_count; i++) {
+    for (size_t i = 0; i < verdict->ip_count; i++) {
         for (size_t k = 0; k < a->held_count; k++) {
-            if (!ip_eq(answer->ips[i], a->held[k]))
+            if (!ip_eq(verdict->ips[i], a->held[k]))
                 continue;
             log_warn("another process of this host serves the address: take it out of the pool",
                      F_S("event", "addressHeld"), F_S("service", a->feed->name(s)),
@@ -359,7 +359,7 @@ static bool is_held(const struct announcer *a, const struct announced *s,
  * terminating endpoints, to which kube-proxy forwards while it reports "not ready".
  */
 static enum handover_obstacle proxy_obstacle(const struct announcer *a, const struct announced *s,
-                                             const struct announce_answer *answer)
+                                             const struct node_verdict *verdict)
 {
     static const enum handover_obstacle obstacles[] = {
         [PROXY_ASKED] = OBSTACLE_PROXY_ASKED,
@@ -369,11 +369,11 @@ static enum handover_obstacle proxy_obstacle(const struct announcer *a, const st
     };
     struct ip node;
 
-    if (a->proxies == NULL || answer->health_port == 0 || !answer->is_ready_here ||
+    if (a->proxies == NULL || verdict->health_port == 0 || !verdict->is_ready_here ||
         s->protocols != 0 || !a->is_complete)
         return OBSTACLE_NONE;
-    node = proxy_health_address(&a->node, answer->ips, answer->ip_count);
-    return obstacles[proxy_health_look(a->proxies, s, node, answer->health_port)];
+    node = proxy_health_address(&a->node, verdict->ips, verdict->ip_count);
+    return obstacles[proxy_health_look(a->proxies, s, node, verdict->health_port)];
 }
 
 /* --- a Service --- */
@@ -386,20 +386,20 @@ static void withdraw_all(struct announcer *a, struct announced *s, const char *r
 
 /* Adds what differs between the addresses of a Service to its wish. */
 static void describe_address(struct announcer *a, const struct handover_service *s,
-                             const struct announce_answer *answer, struct handover_address *ret)
+                             const struct node_verdict *verdict, struct handover_address *ret)
 {
     struct handover_wish *wish = &ret->wish;
 
     if (s->protocol == ANNOUNCE_BGP) {
-        ret->route_len = handover_route_len(answer, ret->ip);
+        ret->route_len = handover_route_len(verdict, ret->ip);
         /* A route that no router has is not worth keeping. */
         if (wish->role == ROLE_ABLE && announced_by(s->announced, ANNOUNCE_BGP) &&
             !handover_has_sent(a->handover, prefix_of(ret->ip, ret->route_len)))
             wish->role = ROLE_BARRED;
-    } else if (handover_is_left_to_others(answer, ret->ip)) {
+    } else if (handover_is_left_to_others(verdict, ret->ip)) {
         *wish = (struct handover_wish){.role = ROLE_BARRED};
-    } else if ((wish->role == ROLE_ELECTED || handover_holds_any(a->handover, answer)) &&
-               is_in_use(a, s->announced, answer->pool, ret->ip)) {
+    } else if ((wish->role == ROLE_ELECTED || handover_holds_any(a->handover, verdict)) &&
+               is_in_use(a, s->announced, verdict->pool, ret->ip)) {
         wish->obstacle = OBSTACLE_IN_USE;
     }
 }
@@ -417,28 +417,28 @@ static bool is_start(const struct announcer *a)
 
 /* Returns whether the announcement is as decided, and complete. */
 static bool put_protocol(struct announcer *a, struct announced *s, enum announce_protocol protocol,
-                         const struct announce_answer *answer)
+                         const struct node_verdict *verdict)
 {
     const struct handover_question question = {
         .handover = a->handover,
         .announced = s,
-        .answer = answer,
+        .verdict = verdict,
         .proxy_wait_ns = a->options.proxy_wait_ns,
         .is_start = is_start(a),
-        .is_routed = protocol == ANNOUNCE_BGP && is_routed(a, s, answer),
+        .is_routed = protocol == ANNOUNCE_BGP && is_routed(a, s, verdict),
         .is_first_pass = !a->is_complete,
         .is_unsure = is_unsure(a),
         .has_controller = a->feed->view != NULL,
     };
     struct handover_service service = {.announced = s,
                                        .protocol = protocol,
-                                       .is_shared = answer->is_shared,
-                                       .endpoints_hash = answer->endpoints_hash,
+                                       .is_shared = verdict->is_shared,
+                                       .endpoints_hash = verdict->endpoints_hash,
                                        .is_routed = question.is_routed,
-                                       .count = answer->ip_count};
+                                       .count = verdict->ip_count};
     CLEANUP(xfreep) struct handover_address *addresses = NULL;
     struct handover_wish wish = handover_wish_of(&question, protocol);
-    const char *refusal = answer->refusals[protocol];
+    const char *refusal = verdict->refusals[protocol];
     bool is_settled = true;
 
     if (protocol == ANNOUNCE_LAYER2) {
@@ -448,14 +448,14 @@ static bool put_protocol(struct announcer *a, struct announced *s, enum announce
     if (wish.role == ROLE_BARRED && s->parties == NULL && !announced_by(s, protocol))
         return true;
     if (wish.role == ROLE_ELECTED)
-        wish.obstacle = is_held(a, s, answer) ? OBSTACLE_IN_USE : proxy_obstacle(a, s, answer);
+        wish.obstacle = is_held(a, s, verdict) ? OBSTACLE_IN_USE : proxy_obstacle(a, s, verdict);
     service.addresses = addresses = xcalloc(service.count, sizeof(*addresses));
     for (size_t i = 0; i < service.count; i++) {
-        addresses[i] = (struct handover_address){.ip = answer->ips[i], .wish = wish};
-        describe_address(a, &service, answer, &addresses[i]);
+        addresses[i] = (struct handover_address){.ip = verdict->ips[i], .wish = wish};
+        describe_address(a, &service, verdict, &addresses[i]);
     }
     if (handover_put(a->handover, &service)) {
-        announce(a, &service, answer);
+        announce(a, &service, verdict);
     } else {
         log_skip(a, s, protocol, refusal != NULL ? refusal : "notOwner");
         withdraw(a, s, protocol, refusal != NULL ? refusal : "notOwner");
@@ -474,40 +474,40 @@ static bool answers_for_all(const struct announcer *a, const struct announced *s
     return true;
 }
 
-void announcer_put(struct announcer *a, struct announced *s, const struct announce_answer *answer)
+void announcer_put(struct announcer *a, struct announced *s, const struct node_verdict *verdict)
 {
-    bool is_elected = answer->refusals[ANNOUNCE_LAYER2] == NULL, is_settled, was_announced;
+    bool is_elected = verdict->refusals[ANNOUNCE_LAYER2] == NULL, is_settled, was_announced;
     const char *peer = handover_peer_of(a->handover, s);
     uint32_t instead_of = handover_instead_of(s);
 
-    a->moves.answer = answer;
+    a->moves.verdict = verdict;
     if (s->protocols != 0 &&
-        !announce_same_ips(announced_ips(s), s->ip_count, answer->ips, answer->ip_count)) {
+        !announce_same_ips(announced_ips(s), s->ip_count, verdict->ips, verdict->ip_count)) {
         note_rerouted(a, s);
         withdraw_all(a, s, "loadBalancerIPChanged");
     }
     if (peer != NULL) {
-        s->holder = moves_holder(peer, answer->ips[0]);
+        s->holder = moves_holder(peer, verdict->ips[0]);
         end_claims(a, s);
     }
-    log_conflict(a, s, answer);
+    log_conflict(a, s, verdict);
     was_announced = s->protocols != 0;
-    is_settled = put_protocol(a, s, ANNOUNCE_BGP, answer);
-    is_settled = put_protocol(a, s, ANNOUNCE_LAYER2, answer) && is_settled;
+    is_settled = put_protocol(a, s, ANNOUNCE_BGP, verdict);
+    is_settled = put_protocol(a, s, ANNOUNCE_LAYER2, verdict) && is_settled;
     if (announced_by(s, ANNOUNCE_LAYER2) && handover_instead_of(s) != instead_of)
         announcer_tell_feed(a, s, ANNOUNCE_LAYER2, ANNOUNCE_DIFFERS);
     if (a->proxies != NULL && ((s->protocols != 0 && (is_settled || was_announced)) ||
-                               (!is_elected && answer->refusals[ANNOUNCE_BGP] != NULL)))
+                               (!is_elected && verdict->refusals[ANNOUNCE_BGP] != NULL)))
         proxy_health_forget(a->proxies, s);
-    if (announced_by(s, ANNOUNCE_LAYER2) ? answers_for_all(a, s) : answer->is_elsewhere)
+    if (announced_by(s, ANNOUNCE_LAYER2) ? answers_for_all(a, s) : verdict->is_elsewhere)
         end_claims(a, s);
-    watch(a, s, answer);
+    watch(a, s, verdict);
     defer_note(a, s, !is_settled);
     if (!is_elected || announced_by(s, ANNOUNCE_LAYER2))
         s->holder = moves_next_holder(&a->moves);
-    s->was_served = s->was_served || s->protocols != 0 || answer->is_elsewhere ||
-                    answer->bgp_others.any || answer->bgp_others.returning;
-    a->moves.answer = NULL;
+    s->was_served = s->was_served || s->protocols != 0 || verdict->is_elsewhere ||
+                    verdict->bgp_others.any || verdict->bgp_others.returning;
+    a->moves.verdict = NULL;
 }
 
 /* Cancels all probes and waits of the Service. */

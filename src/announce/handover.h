@@ -42,7 +42,7 @@ struct handover_service {
     struct announced *announced;
     enum announce_protocol protocol;
     bool is_shared;
-    uint64_t endpoints_hash; /* struct announce_answer */
+    uint64_t endpoints_hash; /* struct node_verdict */
     bool is_routed;          /* struct handover_question */
     struct handover_address *addresses;
     size_t count;

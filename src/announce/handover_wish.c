@@ -7,35 +7,35 @@
 /* The others may not hear a node that they keep out, and then have replaced it long ago. */
 #define RETURNING_LINGER_NS (500 * NS_PER_MS)
 
-static const char *node_name(const struct announce_answer *answer, size_t node)
+static const char *node_name(const struct node_verdict *verdict, size_t node)
 {
-    return answer->world->cfg->nodes.items[node];
+    return verdict->world->cfg->nodes.items[node];
 }
 
 static bool waits_for_proxy(const struct handover_question *q)
 {
-    return q->proxy_wait_ns > 0 && q->answer->health_port != 0;
+    return q->proxy_wait_ns > 0 && q->verdict->health_port != 0;
 }
 
 /* --- Layer 2 --- */
 
-bool handover_holds_any(const struct handover *h, const struct announce_answer *answer)
+bool handover_holds_any(const struct handover *h, const struct node_verdict *verdict)
 {
-    for (size_t i = 0; i < answer->ip_count; i++) {
-        if (handover_answers_for(h, answer->ips[i]))
+    for (size_t i = 0; i < verdict->ip_count; i++) {
+        if (handover_answers_for(h, verdict->ips[i]))
             return true;
     }
     return false;
 }
 
-bool handover_is_left_to_others(const struct announce_answer *answer, struct ip ip)
+bool handover_is_left_to_others(const struct node_verdict *verdict, struct ip ip)
 {
-    const struct l2_verdict *v = &answer->l2;
+    const struct l2_verdict *v = &verdict->l2;
     const struct decide_node *n;
 
-    if (!answer->is_shared || v->rules != L2_RULES_REACH || v->eligible_count == 0)
+    if (!verdict->is_shared || v->rules != L2_RULES_REACH || v->eligible_count == 0)
         return false;
-    n = &answer->world->nodes[v->candidates[0].node];
+    n = &verdict->world->nodes[v->candidates[0].node];
     return !(ip.family == IP_V4 ? n->answers_v4 : n->answers_v6);
 }
 
@@ -59,7 +59,7 @@ static enum handover_role role_of_fitness(enum l2_fitness fitness)
 /* The roles below the second matter only to a node that has the address, or may get it. */
 static enum handover_role l2_role(const struct handover_question *q)
 {
-    const struct announce_answer *a = q->answer;
+    const struct node_verdict *a = q->verdict;
     const struct l2_verdict *v = &a->l2;
 
     if (q->is_unsure && a->l2.has_returning && !handover_holds_any(q->handover, a))
@@ -79,7 +79,7 @@ static enum handover_role l2_role(const struct handover_question *q)
 /* `node`, if it is alive and should not keep the address; else 0. */
 static uint32_t unfit(const struct handover_question *q, uint32_t node)
 {
-    const struct announce_answer *a = q->answer;
+    const struct node_verdict *a = q->verdict;
     const char *name = handover_name_of(q->handover, node);
     int index;
 
@@ -96,7 +96,7 @@ static uint32_t unfit(const struct handover_question *q, uint32_t node)
 /* A speaker of MetalLB does not go on answering for a node that waits. */
 static enum handover_others l2_others(const struct handover_question *q, uint32_t predecessor)
 {
-    const struct l2_verdict *v = &q->answer->l2;
+    const struct l2_verdict *v = &q->verdict->l2;
 
     if (predecessor == 0 || !handover_is_alive(q->handover, predecessor) ||
         v->rules == L2_RULES_METALLB)
@@ -113,7 +113,7 @@ static int64_t l2_linger_ns(const struct handover_question *q, enum handover_rol
 
 static struct handover_wish l2_wish(const struct handover_question *q)
 {
-    const struct announce_answer *a = q->answer;
+    const struct node_verdict *a = q->verdict;
     const struct announced *s = q->announced;
     struct handover_wish w = {
         .role = l2_role(q),
@@ -143,20 +143,20 @@ static struct handover_wish l2_wish(const struct handover_question *q)
 
 /* --- BGP --- */
 
-uint8_t handover_route_len(const struct announce_answer *answer, struct ip ip)
+uint8_t handover_route_len(const struct node_verdict *verdict, struct ip ip)
 {
     uint8_t len = 0;
 
-    for (size_t i = 0; i < answer->ad_count; i++) {
-        if (prefix_contains(answer->ads[i].prefix, ip) && answer->ads[i].prefix.len > len)
-            len = answer->ads[i].prefix.len;
+    for (size_t i = 0; i < verdict->ad_count; i++) {
+        if (prefix_contains(verdict->ads[i].prefix, ip) && verdict->ads[i].prefix.len > len)
+            len = verdict->ads[i].prefix.len;
     }
     return len;
 }
 
 static struct handover_wish bgp_wish(const struct handover_question *q)
 {
-    const struct announce_answer *a = q->answer;
+    const struct node_verdict *a = q->verdict;
     struct handover_wish w = {
         .role = a->refusals[ANNOUNCE_BGP] == NULL ? ROLE_ELECTED : ROLE_BARRED,
         .others = a->bgp_others.any        ? OTHERS_SERVE

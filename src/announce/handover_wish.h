@@ -8,7 +8,7 @@
 struct handover_question {
     const struct handover *handover;
     const struct announced *announced;
-    const struct announce_answer *answer;
+    const struct node_verdict *verdict;
     int64_t proxy_wait_ns; /* 0: no node waits for its proxy */
     bool is_start;         /* this process has just started */
     bool is_routed;        /* by BGP, this node announces it, or did a moment ago */
@@ -22,11 +22,11 @@ struct handover_wish handover_wish_of(const struct handover_question *q,
                                       enum announce_protocol protocol);
 
 /* The length of the most specific of our routes to the address. */
-uint8_t handover_route_len(const struct announce_answer *answer, struct ip ip);
+uint8_t handover_route_len(const struct node_verdict *verdict, struct ip ip);
 
 /* Does this node announce an address of the Service by Layer 2, perhaps for another Service? */
-bool handover_holds_any(const struct handover *h, const struct announce_answer *answer);
+bool handover_holds_any(const struct handover *h, const struct node_verdict *verdict);
 
 /* With a sharing key the election ignores the second family, which the elected node may lack. The
  * address then goes by the elections of the other Services on it. */
-bool handover_is_left_to_others(const struct announce_answer *answer, struct ip ip);
+bool handover_is_left_to_others(const struct node_verdict *verdict, struct ip ip);

@@ -23,7 +23,7 @@ enum {
 enum history_kind {
     HISTORY_BEGAN, /* the node announces the addresses from then on */
     HISTORY_ENDED, /* it no longer does */
-    HISTORY_ASKED, /* the probe result for another node's address changed: answers.h */
+    HISTORY_ASKED, /* the probe result for another node's address changed: monitor.h */
 };
 enum { HISTORY_KINDS = HISTORY_ASKED + 1 };
 

@@ -72,7 +72,7 @@ uint32_t moves_holder_node(uint32_t holder, struct ip first)
 /* The node that the decision elects, or NULL. */
 static const char *elected(const struct moves *m)
 {
-    const struct l2_verdict *v = m->answer != NULL ? &m->answer->l2 : NULL;
+    const struct l2_verdict *v = m->verdict != NULL ? &m->verdict->l2 : NULL;
 
     if (v == NULL || m->cfg == NULL || (v->eligible_count == 0 && !v->awaits_interface))
         return NULL;
@@ -83,7 +83,7 @@ uint32_t moves_next_holder(const struct moves *m)
 {
     const char *node = elected(m);
 
-    return node != NULL ? moves_holder(node, m->answer->ips[0]) : 0;
+    return node != NULL ? moves_holder(node, m->verdict->ips[0]) : 0;
 }
 
 /* "" when it is not known, as after a change of the address. */
@@ -130,7 +130,7 @@ void moves_configure(struct moves *m, const struct snapshot *cfg)
 /* L2_OK for a node without an object, which no advertisement selects. */
 static enum l2_reason reason_of(const struct moves *m, const char *node)
 {
-    const struct announce_answer *a = m->answer;
+    const struct node_verdict *a = m->verdict;
     int index = snapshot_node_index(m->cfg, node);
 
     return index >= 0 ? decide_l2_reason(a->world, &a->service, &a->l2, (size_t)index) : L2_OK;
@@ -236,8 +236,8 @@ static const char *note_begin(struct moves *m, const struct move *v, struct hist
 /* True if the decision is about the same addresses. Otherwise the Service itself lost them. */
 static bool is_election(const struct moves *m, const struct move *v)
 {
-    return m->answer != NULL &&
-           announce_same_ips(v->ips, v->ip_count, m->answer->ips, m->answer->ip_count);
+    return m->verdict != NULL &&
+           announce_same_ips(v->ips, v->ip_count, m->verdict->ips, m->verdict->ip_count);
 }
 
 /* The node that had the address all the time is then not known here: this node meets the others
@@ -323,7 +323,7 @@ void moves_note(struct moves *m, const struct move *move, enum announce_protocol
 }
 
 void moves_asked(struct moves *m, const char *service, uint32_t holder,
-                 const struct answer_change *change)
+                 const struct monitor_change *change)
 {
     const struct move v = {.service = service,
                            .ips = &change->ip,
@@ -334,19 +334,19 @@ void moves_asked(struct moves *m, const char *service, uint32_t holder,
     struct history_change c = {.kind = HISTORY_ASKED, .silent_ms = -1};
 
     switch (change->kind) {
-    case ANSWER_LOST:
+    case MONITOR_LOST:
         c.reason = "addressSilent";
         break;
-    case ANSWER_CONTESTED:
+    case MONITOR_CONTESTED:
         c.reason = "addressConflict";
         break;
-    case ANSWER_IN_USE:
+    case MONITOR_IN_USE:
         c.reason = "addressInUse";
         break;
-    case ANSWER_BACK:
+    case MONITOR_BACK:
         c.reason = "addressAnswers";
         break;
-    case ANSWER_DIFFERS:
+    case MONITOR_DIFFERS:
         return;
     }
     c.other = name_of_holder(m, &v);

@@ -21,7 +21,7 @@
 #include "base/mono.h"
 #include "decide/decide_node.h"
 #include "membership/membership.h"
-#include "monitor/answers.h"
+#include "monitor/monitor.h"
 
 enum { MOVES_GONE = 8 };
 
@@ -34,11 +34,11 @@ struct move_count {
 };
 
 struct moves {
-    const char *node;                     /* ours; borrowed */
-    const struct membership *membership;  /* borrowed; NULL: off */
-    struct history *history;              /* owned */
-    const struct announce_answer *answer; /* the decision under way; NULL: none */
-    const struct snapshot *cfg;           /* in force; borrowed */
+    const char *node;                    /* ours; borrowed */
+    const struct membership *membership; /* borrowed; NULL: off */
+    struct history *history;             /* owned */
+    const struct node_verdict *verdict;  /* the decision under way; NULL: none */
+    const struct snapshot *cfg;          /* in force; borrowed */
     struct mono joined;        /* when this node became a live member; unset: not a member */
     bool was_cut_off;          /* the history may have that reason */
     char *gone[MOVES_GONE];    /* the last nodes that were deleted; owned */
@@ -79,6 +79,6 @@ void moves_note(struct moves *m, const struct move *move, enum announce_protocol
                 const char *ended);
 /* Records that an address of another node stopped or resumed answering. */
 void moves_asked(struct moves *m, const char *service, uint32_t holder,
-                 const struct answer_change *change);
+                 const struct monitor_change *change);
 /* Merges the history that another member sent at shutdown (history_wire.h). */
 void moves_heard(struct moves *m, const uint8_t *bytes, size_t len);

@@ -13,7 +13,7 @@ NODISCARD int explain_sent(struct plan_steps *h, const struct decide_service *s,
 /*
  * With externalTrafficPolicy Local, asks the nodes whether they wait for their proxy
  * (announce/proxy_health.h). Then probes each TCP port of each address from the speaker that does
- * so periodically (monitor/answers.h). Where that is not allowed, its last results stand in.
+ * so periodically (monitor/monitor.h). Where that is not allowed, its last results stand in.
  */
 void explain_asked(struct plan_steps *h, const struct plan *plan,
                    const struct cluster_access *access);

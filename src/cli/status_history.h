@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Address history (status/history_answer.h): merges the changes that several speakers recorded
+/* Address history (status/history_reply.h): merges the changes that several speakers recorded
  * into one list, and prints one line per change. */
 #pragma once
 

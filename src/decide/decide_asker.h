@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Selects the nodes that probe the addresses of a Service (monitor/answers.h). All speakers
+ * Selects the nodes that probe the addresses of a Service (monitor/monitor.h). All speakers
  * compute this from the inputs of the election, so they agree on the result. Pure.
  */
 #pragma once

@@ -64,7 +64,7 @@ const char *announce_protocol_name(enum announce_protocol p)
     return p == ANNOUNCE_BGP ? "bgp" : "layer2";
 }
 
-static void withdraw(struct announce_answer *ret, const char *reason)
+static void withdraw(struct node_verdict *ret, const char *reason)
 {
     ret->action = ANNOUNCE_WITHDRAW;
     ret->reason = reason;
@@ -77,7 +77,7 @@ static bool is_our_class(const struct service *s, const char *lb_class)
 }
 
 /* False with the first text that is not an address, such as "" of an entry with only a hostname. */
-static bool parse_ips(struct announce_answer *ret, const struct service *s, struct arena *a)
+static bool parse_ips(struct node_verdict *ret, const struct service *s, struct arena *a)
 {
     struct ip *ips = arena_calloc(a, s->ingress_count, sizeof(*ips));
 
@@ -93,7 +93,7 @@ static bool parse_ips(struct announce_answer *ret, const struct service *s, stru
 }
 
 /* If the pool's prefix has changed, adds the Service's addresses under the former prefix. */
-static void add_former(struct announce_answer *ret, struct arena *a)
+static void add_former(struct node_verdict *ret, struct arena *a)
 {
     const struct followed_prefix *f = &ret->pool->follows;
     size_t count = ret->ip_count;
@@ -148,7 +148,7 @@ struct inquiry {
 
 /* `v`: the verdict about all nodes, or NULL if not computed. */
 static const char *refuse_bgp(struct inquiry *in, const struct decide_world *w,
-                              const struct bgp_verdict *v, struct announce_answer *ret)
+                              const struct bgp_verdict *v, struct node_verdict *ret)
 {
     struct drain_question drain = {
         .world = w,
@@ -194,7 +194,7 @@ static uint64_t hash_endpoints(const struct inquiry *in)
 
 /* `own`: what ret->l2 says about our node. */
 static const char *refuse_l2(const struct inquiry *in, const struct l2_own *own,
-                             struct announce_answer *ret)
+                             struct node_verdict *ret)
 {
     const struct meta *m = &in->service.service->meta;
 
@@ -214,7 +214,7 @@ static const char *refuse_l2(const struct inquiry *in, const struct l2_own *own,
 /* --- the answer --- */
 
 /* Does our node announce a route to a peer? Then the other nodes need not be checked. */
-static bool reaches_a_peer(const struct inquiry *in, const struct announce_answer *ret)
+static bool reaches_a_peer(const struct inquiry *in, const struct node_verdict *ret)
 {
     const struct snapshot *cfg = in->q->world->cfg;
 
@@ -234,7 +234,7 @@ static bool reaches_a_peer(const struct inquiry *in, const struct announce_answe
 
 /* `w`: the world with our node marked alive. */
 static void find_missing_step(const struct inquiry *in, const struct decide_world *w,
-                              struct announce_answer *ret)
+                              struct node_verdict *ret)
 {
     const struct l2_verdict *l2 = &ret->l2;
     struct route_table *routes;
@@ -251,7 +251,7 @@ static void find_missing_step(const struct inquiry *in, const struct decide_worl
         ret->missing != NULL && is_reporter(in->q->world, in->q->node, in->service.addrs[0]);
 }
 
-static void find_health_port(const struct inquiry *in, struct announce_answer *ret)
+static void find_health_port(const struct inquiry *in, struct node_verdict *ret)
 {
     struct endpoint_sum endpoints;
 
@@ -264,7 +264,7 @@ static void find_health_port(const struct inquiry *in, struct announce_answer *r
     ret->is_ready_here = bitset_has(&endpoints.ready, (size_t)in->me);
 }
 
-static void choose_askers(const struct inquiry *in, struct announce_answer *ret)
+static void choose_askers(const struct inquiry *in, struct node_verdict *ret)
 {
     if (!in->q->are_asked || in->me < 0)
         return;
@@ -274,7 +274,7 @@ static void choose_askers(const struct inquiry *in, struct announce_answer *ret)
 }
 
 static void decide_protocols(const struct announce_question *q, struct arena *a,
-                             struct announce_answer *ret)
+                             struct node_verdict *ret)
 {
     struct inquiry in = {
         .q = q,
@@ -304,10 +304,9 @@ static void decide_protocols(const struct announce_question *q, struct arena *a,
     find_missing_step(&in, &w, ret);
 }
 
-void announce_decide(const struct announce_question *q, struct arena *a,
-                     struct announce_answer *ret)
+void announce_decide(const struct announce_question *q, struct arena *a, struct node_verdict *ret)
 {
-    *ret = (struct announce_answer){.action = ANNOUNCE_LATER};
+    *ret = (struct node_verdict){.action = ANNOUNCE_LATER};
     if (q->service == NULL) {
         withdraw(ret, "serviceDeleted");
         return;
@@ -344,7 +343,7 @@ void announce_decide(const struct announce_question *q, struct arena *a,
 }
 
 void announce_decided(const struct announce_question *q, const struct announce_verdicts *v,
-                      struct arena *a, struct announce_answer *ret)
+                      struct arena *a, struct node_verdict *ret)
 {
     struct inquiry in = {
         .q = q,
@@ -355,7 +354,7 @@ void announce_decided(const struct announce_question *q, const struct announce_v
     struct bgp_verdict bgp = *v->bgp;
     struct l2_own l2;
 
-    *ret = (struct announce_answer){
+    *ret = (struct node_verdict){
         .action = ANNOUNCE,
         .ips = v->service->addrs,
         .ip_count = v->service->addr_count,

@@ -52,7 +52,7 @@ enum announce_action {
     ANNOUNCE,          /* announce by each protocol without a refusal */
 };
 
-struct announce_answer {
+struct node_verdict {
     enum announce_action action;
     const char *reason;      /* ANNOUNCE_WITHDRAW: MetalLB's reason, "notLoadBalancer" */
     const char *bad_address; /* with the reason "invalidIP" */
@@ -100,8 +100,7 @@ struct announce_answer {
     bool is_reporter; /* this node reports `missing` for all */
 };
 
-void announce_decide(const struct announce_question *q, struct arena *a,
-                     struct announce_answer *ret);
+void announce_decide(const struct announce_question *q, struct arena *a, struct node_verdict *ret);
 
 /* Verdicts about one Service from a plan of all Services. */
 struct announce_verdicts {
@@ -114,7 +113,7 @@ struct announce_verdicts {
 /* Like announce_decide, but with existing verdicts, and without `missing`. Ignores the Service, its
  * slices and the class in `q`. */
 void announce_decided(const struct announce_question *q, const struct announce_verdicts *v,
-                      struct arena *a, struct announce_answer *ret);
+                      struct arena *a, struct node_verdict *ret);
 
 /* The same addresses, in any order. */
 bool announce_same_ips(const struct ip *a, size_t a_count, const struct ip *b, size_t b_count);

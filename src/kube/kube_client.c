@@ -101,9 +101,9 @@ static void call_resend(struct kube_call *call)
 static void on_head(void *arg, const struct kube_head *head)
 {
     struct kube_call *call = arg;
-    struct kube_answer answer = {.status = head->status,
-                                 .retry_after_ns = head->retry_after_ns,
-                                 .warning = text_str(&head->warning)};
+    struct kube_response response = {.status = head->status,
+                                     .retry_after_ns = head->retry_after_ns,
+                                     .warning = text_str(&head->warning)};
 
     call->last_rx = mono_now();
     call->is_answered = true;
@@ -121,7 +121,7 @@ static void on_head(void *arg, const struct kube_head *head)
     if (head->gzip)
         call->inflate = kube_inflate_new();
     if (call->handlers.head != NULL)
-        call->handlers.head(call->arg, &answer);
+        call->handlers.head(call->arg, &response);
 }
 
 static void give_data(struct kube_call *call, const char *bytes, size_t len)

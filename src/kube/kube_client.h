@@ -60,7 +60,7 @@ struct kube_request {
     int64_t stall_ns;  /* a response that pauses for this long ends the call with -ETIMEDOUT */
 };
 
-struct kube_answer {
+struct kube_response {
     unsigned status;        /* HTTP status */
     int64_t retry_after_ns; /* from the Retry-After header; -1: none */
     const char *warning;    /* text of the first Warning header with code 299; "": none */
@@ -77,7 +77,7 @@ struct kube_end {
 /* `head` is called at most once, before `data`; `end` is called once, last. Handlers may start and
  * cancel calls, including their own. */
 struct kube_handlers {
-    void (*head)(void *arg, const struct kube_answer *answer);
+    void (*head)(void *arg, const struct kube_response *response);
     void (*data)(void *arg, const char *bytes, size_t len); /* decompressed */
     void (*end)(void *arg, const struct kube_end *end);
 };

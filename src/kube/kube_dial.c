@@ -321,19 +321,19 @@ static enum kube_socks_verdict on_reply(struct rd *in, const char **ret_why)
 enum kube_socks_verdict kube_socks_read(struct kube_socks *s, struct rd *in, struct wr *out,
                                         const char **ret_why)
 {
-    uint8_t version, answer;
+    uint8_t version, response;
 
     if (s->step == KUBE_SOCKS_ASKED)
         return on_reply(in, ret_why);
     if (in->left < 2)
         return KUBE_SOCKS_MORE;
     version = rd_u8(in);
-    answer = rd_u8(in);
+    response = rd_u8(in);
     if (version != (s->step == KUBE_SOCKS_GREETED ? VERSION : LOGIN_VERSION))
         return refuse(ret_why, "it does not speak SOCKS 5");
     if (s->step == KUBE_SOCKS_GREETED)
-        return on_method(s, answer, out, ret_why);
-    return answer == 0 ? request(s, out) : refuse(ret_why, "user name or password rejected");
+        return on_method(s, response, out, ret_why);
+    return response == 0 ? request(s, out) : refuse(ret_why, "user name or password rejected");
 }
 
 /* --- the tunnel through a proxy --- */

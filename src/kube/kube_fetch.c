@@ -59,15 +59,15 @@ static void fetch_finish(struct kube_fetch *f, int code, const char *text)
     fetch_free(f);
 }
 
-static void on_head(void *arg, const struct kube_answer *answer)
+static void on_head(void *arg, const struct kube_response *response)
 {
     struct kube_fetch *f = arg;
 
-    f->status = answer->status;
-    f->retry_after_ns = answer->retry_after_ns;
-    if (*answer->warning != '\0')
+    f->status = response->status;
+    f->retry_after_ns = response->retry_after_ns;
+    if (*response->warning != '\0')
         log_debug("warning of the API server", F_S("path", f->request.path),
-                  F_S("text", answer->warning));
+                  F_S("text", response->warning));
 }
 
 static void on_data(void *arg, const char *bytes, size_t len)

@@ -76,12 +76,12 @@ static void finish(struct kube_list *l, int code, const char *text)
     l->handlers->end(l->arg, &end);
 }
 
-static void list_on_head(void *arg, const struct kube_answer *answer)
+static void list_on_head(void *arg, const struct kube_response *response)
 {
     struct kube_list *l = arg;
 
-    l->status = answer->status;
-    l->retry_after_ns = answer->retry_after_ns;
+    l->status = response->status;
+    l->retry_after_ns = response->retry_after_ns;
 }
 
 static void take_item(struct kube_list *l, const char *bytes, size_t len)
@@ -246,11 +246,11 @@ static void stop(struct kube_object_watch *l)
 /* --- one object: the watch --- */
 
 /* Without permission to watch, the object is read every minute. */
-static void watch_on_head(void *arg, const struct kube_answer *answer)
+static void watch_on_head(void *arg, const struct kube_response *response)
 {
     struct kube_object_watch *l = arg;
 
-    if (answer->status == 200)
+    if (response->status == 200)
         return;
     kube_call_cancel(TAKE(l->watching));
     kube_object_watch_schedule(l, LONGEST_PAUSE_NS);

@@ -542,8 +542,8 @@ static bool has_request(const struct kube_reflector *r)
     return r->phase == PHASE_LIST || r->phase == PHASE_WATCH_LIST || r->phase == PHASE_WATCH;
 }
 
-void kube_reflector_on_answer(struct kube_reflector *r, struct mono now, unsigned status,
-                              const char *reason, const char *text, int64_t retry_after_ns)
+void kube_reflector_on_response(struct kube_reflector *r, struct mono now, unsigned status,
+                                const char *reason, const char *text, int64_t retry_after_ns)
 {
     struct failure f = {status, reason, text, retry_after_ns};
 

@@ -65,8 +65,8 @@ void kube_reflector_restart(struct kube_reflector *r, struct mono now);
 
 /* The response headers. When the status is not 2xx, the caller first collects the body, passes
  * `reason` and `text` of the Status object, and does not call kube_reflector_on_end. */
-void kube_reflector_on_answer(struct kube_reflector *r, struct mono now, unsigned status,
-                              const char *reason, const char *text, int64_t retry_after_ns);
+void kube_reflector_on_response(struct kube_reflector *r, struct mono now, unsigned status,
+                                const char *reason, const char *text, int64_t retry_after_ns);
 
 /* What to do with an object that was passed in. */
 enum reflect_use {

@@ -403,7 +403,7 @@ static void cancel(struct subscription *s)
     stream_end(&s->stream);
 }
 
-static void on_head(void *arg, const struct kube_answer *answer);
+static void on_head(void *arg, const struct kube_response *response);
 static void on_data(void *arg, const char *bytes, size_t len);
 static void on_end(void *arg, const struct kube_end *end);
 
@@ -592,16 +592,16 @@ static bool is_success(unsigned status)
     return status / 100 == 2;
 }
 
-static void on_head(void *arg, const struct kube_answer *answer)
+static void on_head(void *arg, const struct kube_response *response)
 {
     struct subscription *s = arg;
     struct mono now = mono_now();
 
-    s->stream.status = answer->status;
-    s->stream.retry_after_ns = answer->retry_after_ns;
-    if (!is_success(answer->status))
+    s->stream.status = response->status;
+    s->stream.retry_after_ns = response->retry_after_ns;
+    if (!is_success(response->status))
         return; /* wait for the body, which has the reason */
-    kube_reflector_on_answer(s->reflector, now, answer->status, "", "", -1);
+    kube_reflector_on_response(s->reflector, now, response->status, "", "", -1);
     act_all(s);
     arm_timer(s, now);
 }
@@ -644,7 +644,7 @@ static void refuse(struct subscription *s, struct mono now)
     const char *text = *status.message != '\0' ? status.message : plain;
     int64_t after = stream->retry_after_ns >= 0 ? stream->retry_after_ns : status.retry_after_ns;
 
-    kube_reflector_on_answer(s->reflector, now, stream->status, status.reason, text, after);
+    kube_reflector_on_response(s->reflector, now, stream->status, status.reason, text, after);
     arena_reset(scratch);
 }
 

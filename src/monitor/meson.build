@@ -1,6 +1,6 @@
 lib_monitor = static_library('monitor',
   files(
-    'answers.c',
+    'monitor.c',
     'claims.c',
     'stations.c',
   ),

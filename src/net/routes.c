@@ -50,7 +50,7 @@ static void put_ip(struct nlmsghdr *nlh, uint16_t type, struct ip a)
 
 static int read_attr(const struct nlattr *attr, void *arg)
 {
-    struct route_answer *a = arg;
+    struct route_reply *a = arg;
 
     switch (mnl_attr_get_type(attr)) {
     case RTA_OIF:
@@ -73,10 +73,10 @@ static int read_attr(const struct nlattr *attr, void *arg)
     return MNL_CB_OK;
 }
 
-static bool read_answer(struct route_answer *ret, const struct nlmsghdr *nlh)
+static bool read_answer(struct route_reply *ret, const struct nlmsghdr *nlh)
 {
     const struct rtmsg *route = mnl_nlmsg_get_payload(nlh);
-    struct route_answer a = {.on_link = true};
+    struct route_reply a = {.on_link = true};
 
     if (nlh->nlmsg_type != RTM_NEWROUTE || mnl_nlmsg_get_payload_len(nlh) < sizeof(*route))
         return false;
@@ -113,7 +113,7 @@ static struct nlmsghdr *write_question(void *buffer, const struct route_question
 }
 
 /* Does not block: the kernel queues the response before `send` returns. */
-bool routes_ask(struct routes *r, const struct route_question *q, struct route_answer *ret)
+bool routes_ask(struct routes *r, const struct route_question *q, struct route_reply *ret)
 {
     _Alignas(struct nlmsghdr) uint8_t bytes[4096] = {0};
     const struct nlmsghdr *nlh = write_question(bytes, q, ++r->sequence);

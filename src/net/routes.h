@@ -29,7 +29,7 @@ struct route_question {
     uint32_t device; /* ifindex of a VRF or an interface; 0: any */
 };
 
-struct route_answer {
+struct route_reply {
     uint32_t ifindex;  /* outgoing interface */
     struct ip source;  /* IP_NONE: not reported */
     struct ip gateway; /* IP_NONE: none, or of another family than the destination */
@@ -38,4 +38,4 @@ struct route_answer {
 };
 
 /* False when there is no route. */
-bool routes_ask(struct routes *r, const struct route_question *q, struct route_answer *ret);
+bool routes_ask(struct routes *r, const struct route_question *q, struct route_reply *ret);

@@ -584,7 +584,7 @@ static uint32_t ask_interface(struct peering *r, struct peering_peer *p)
 {
     struct route_question q = {
         .to = p->address, .from = p->cfg->source_address, .device = p->vrf_ifindex};
-    struct route_answer a;
+    struct route_reply a;
 
     if (!routes_ask(r->routes, &q, &a)) {
         q.from = (struct ip){0}; /* the source address may not exist yet */
@@ -604,7 +604,7 @@ static uint32_t ask_interface(struct peering *r, struct peering_peer *p)
 static bool has_lost_source(struct peering *r, const struct peering_peer *p)
 {
     struct route_question q = {.device = p->vrf_ifindex};
-    struct route_answer a;
+    struct route_reply a;
     struct bgp_peer_view v;
 
     if (p->id < 0 || !bgp_peer_view(r->bgp, p->cfg->name, &v) || v.local.family == IP_NONE ||

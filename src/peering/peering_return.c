@@ -31,7 +31,7 @@ struct route_list {
 static bool find_router(struct peering *r, const struct peering_peer *p, struct return_route *ret)
 {
     const struct route_question q = {.to = p->address, .from = p->cfg->source_address};
-    struct route_answer a;
+    struct route_reply a;
 
     if (!p->cfg->returns_same_way || p->blocked != NULL)
         return false;

@@ -54,7 +54,7 @@ bool probe_path_find(struct probe_path *ret, const struct interfaces *interfaces
                      struct routes *routes, struct ip to)
 {
     struct search near = {.to = to}, far = {.to = to};
-    struct route_answer route;
+    struct route_reply route;
 
     interfaces_each_host_address(interfaces, on_address, &near);
     if (near.best.ip.family != IP_NONE)

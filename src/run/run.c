@@ -248,11 +248,11 @@ static json_t *on_question(void *arg)
     return status_build(arg);
 }
 
-static struct control_answer *on_request(void *arg, const char *request)
+static struct control_reply *on_request(void *arg, const char *request)
 {
     const struct run *run = arg;
 
-    return announcer_answer(run->announcer, request);
+    return announcer_reply(run->announcer, request);
 }
 
 static int open_control(struct run *run, struct err *err)
@@ -261,7 +261,7 @@ static int open_control(struct run *run, struct err *err)
         .base = run->base,
         .path = run->options->control_socket,
         .ask = on_request,
-        .answer = on_question,
+        .reply = on_question,
         .arg = run,
     };
     int r = str_empty(how.path) ? 0 : control_open(&run->control, &how, err);
@@ -321,7 +321,7 @@ static int open_announcer(struct run *run, struct err *err)
         .edited = run_on_edited,
         .no_interface = run_on_no_interface,
         .interfaces = on_interfaces,
-        .answers = run_on_answer,
+        .monitor = run_on_monitor_change,
         .shared = holdings_heard,
         .each_bgp_node = run_each_bgp_node,
         .each = run_each_announced,

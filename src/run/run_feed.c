@@ -484,10 +484,11 @@ void run_on_no_interface(void *arg, struct announced *announced, struct ip ip)
         F_S("service", name), F_S("namespace", text_str(&namespace)), F_S("ip", ip_format(ip).s));
 }
 
-void run_on_answer(void *arg, struct announced *announced, const struct answer_change *change)
+void run_on_monitor_change(void *arg, struct announced *announced,
+                           const struct monitor_change *change)
 {
     (void)arg;
-    answer_log(run_service_name(announced), change);
+    monitor_log(run_service_name(announced), change);
 }
 
 void run_each_address(const void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg)
@@ -602,18 +603,18 @@ static void put_service(struct applying *a, size_t i)
         .alive = &a->alive,
     };
     struct run_service *s = service_get(a->run, key_of(v.service->service, a->scratch));
-    struct announce_answer answer;
+    struct node_verdict verdict;
 
     if (s->round == 0)
         s->announced.holder = holder_before(a, v.service->service);
     s->round = a->run->round;
     if (has_new_address(a, v.service))
         s->announced.is_given = true;
-    announce_decided(&a->question, &v, a->scratch, &answer);
-    if (answer.action == ANNOUNCE)
-        announcer_put(a->run->announcer, &s->announced, &answer);
+    announce_decided(&a->question, &v, a->scratch, &verdict);
+    if (verdict.action == ANNOUNCE)
+        announcer_put(a->run->announcer, &s->announced, &verdict);
     else
-        announcer_drop(a->run->announcer, &s->announced, answer.reason);
+        announcer_drop(a->run->announcer, &s->announced, verdict.reason);
     if (is_idle(&s->announced) && s->announced.replaced == 0)
         service_end(a->run, s);
 }

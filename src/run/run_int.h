@@ -143,7 +143,8 @@ void run_services_done(struct run *run);
 const char *run_service_name(const struct announced *announced);
 void run_on_no_interface(void *arg, struct announced *announced, struct ip ip);
 void run_each_address(const void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg);
-void run_on_answer(void *arg, struct announced *announced, const struct answer_change *change);
+void run_on_monitor_change(void *arg, struct announced *announced,
+                           const struct monitor_change *change);
 void run_on_edited(void *arg, const struct announced *announced, struct text *to);
 void run_each_announced(const void *arg, announced_fn fn, void *fn_arg);
 void run_each_bgp_node(const void *arg, const struct announced *s,

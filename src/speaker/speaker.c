@@ -66,11 +66,11 @@ static json_t *on_question(void *arg)
     return announcer_status(sp->announcer, sp->started);
 }
 
-static struct control_answer *on_request(void *arg, const char *request)
+static struct control_reply *on_request(void *arg, const char *request)
 {
     const struct speaker *sp = arg;
 
-    return announcer_answer(sp->announcer, request);
+    return announcer_reply(sp->announcer, request);
 }
 
 /* The folder of the default path may not exist yet. */
@@ -98,7 +98,7 @@ NODISCARD static int speaker_control_open(struct speaker *sp, struct err *err)
         .base = sp->base,
         .path = sp->options->control_socket,
         .ask = on_request,
-        .answer = on_question,
+        .reply = on_question,
         .arg = sp,
     };
 

@@ -209,7 +209,7 @@ void service_event_no_interface(void *arg, struct announced *announced, struct i
 
 /* Also records the Event on the pool, whose administrator may not own the Service. */
 static void tell_pool(const struct speaker *sp, const struct speaker_service *s,
-                      const struct answer_change *change)
+                      const struct monitor_change *change)
 {
     const struct pool *p =
         sp->config.cfg != NULL ? snapshot_pool_of(sp->config.cfg, &change->ip, 1) : NULL;
@@ -218,25 +218,25 @@ static void tell_pool(const struct speaker *sp, const struct speaker_service *s,
                                        : NULL;
 
     if (o != NULL)
-        kube_event(sp->cluster.events, o, KUBE_EVENT_WARNING, answer_event(change),
+        kube_event(sp->cluster.events, o, KUBE_EVENT_WARNING, monitor_event(change),
                    "Service %s, asked from node \"%s\": %s", s->key, sp->options->node,
                    change->text);
 }
 
-void service_event_answers(void *arg, struct announced *announced,
-                           const struct answer_change *change)
+void service_event_monitor(void *arg, struct announced *announced,
+                           const struct monitor_change *change)
 {
     const struct speaker *sp = arg;
     const struct speaker_service *s = service_of_announced(announced);
 
-    answer_log(s->key, change);
-    if (answer_event(change) != NULL)
-        tell_service(sp, s, change->kind == ANSWER_BACK ? KUBE_EVENT_NORMAL : KUBE_EVENT_WARNING,
-                     answer_event(change),
+    monitor_log(s->key, change);
+    if (monitor_event(change) != NULL)
+        tell_service(sp, s, change->kind == MONITOR_BACK ? KUBE_EVENT_NORMAL : KUBE_EVENT_WARNING,
+                     monitor_event(change),
                      xasprintf("asked from node \"%s\": %s", sp->options->node, change->text));
-    if (change->kind == ANSWER_IN_USE || change->kind == ANSWER_CONTESTED)
+    if (change->kind == MONITOR_IN_USE || change->kind == MONITOR_CONTESTED)
         tell_pool(sp, s, change);
-    findings_changed(arg, change->kind != ANSWER_DIFFERS);
+    findings_changed(arg, change->kind != MONITOR_DIFFERS);
 }
 
 /* --- notAnnounced Events --- */

@@ -465,7 +465,7 @@ enum { BATCH = 16 }; /* items between clock checks */
 /* Half of a turn of the loop; the first frames of what is announced are sent in the other half. */
 #define EVALUATION_NS (LOOP_SLICE_NS / 2)
 
-static void log_refusal(const struct speaker_service *s, const struct announce_answer *a)
+static void log_refusal(const struct speaker_service *s, const struct node_verdict *a)
 {
     CLEANUP(text_done) struct text ips = {0};
 
@@ -481,7 +481,7 @@ static void log_refusal(const struct speaker_service *s, const struct announce_a
 
 /* The answer borrows from the Service and the arena. */
 static void service_ask(const struct speaker *sp, const struct speaker_service *s, struct arena *a,
-                        struct announce_answer *ret)
+                        struct node_verdict *ret)
 {
     struct announce_question q = {
         .world = sp->config.cfg != NULL ? &sp->config.world : NULL,
@@ -499,43 +499,44 @@ static void service_ask(const struct speaker *sp, const struct speaker_service *
 static char *missing_step(const struct speaker *sp, const struct speaker_service *s)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct announce_answer answer;
+    struct node_verdict verdict;
 
-    service_ask(sp, s, a, &answer);
-    return answer.is_reporter ? xstrdup(answer.missing) : NULL;
+    service_ask(sp, s, a, &verdict);
+    return verdict.is_reporter ? xstrdup(verdict.missing) : NULL;
 }
 
 static char *lost_home(const struct speaker *sp, const struct speaker_service *s)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct announce_answer answer;
+    struct node_verdict verdict;
     uint32_t home = handover_instead_of(&s->announced);
 
     if (home == 0)
         return NULL;
-    service_ask(sp, s, a, &answer);
-    return answer.home != NULL && decide_announcer_hash(answer.home) == home ? xstrdup(answer.home)
-                                                                             : NULL;
+    service_ask(sp, s, a, &verdict);
+    return verdict.home != NULL && decide_announcer_hash(verdict.home) == home
+               ? xstrdup(verdict.home)
+               : NULL;
 }
 
 static void service_evaluate(struct speaker *sp, struct speaker_service *s)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct announce_answer answer;
+    struct node_verdict verdict;
 
-    service_ask(sp, s, a, &answer);
-    switch (answer.action) {
+    service_ask(sp, s, a, &verdict);
+    switch (verdict.action) {
     case ANNOUNCE_LATER:
         return;
     case ANNOUNCE_WITHDRAW:
-        log_refusal(s, &answer);
-        announcer_drop(sp->announcer, &s->announced, answer.reason);
+        log_refusal(s, &verdict);
+        announcer_drop(sp->announcer, &s->announced, verdict.reason);
         break;
     case ANNOUNCE:
-        announcer_put(sp->announcer, &s->announced, &answer);
+        announcer_put(sp->announcer, &s->announced, &verdict);
         break;
     }
-    service_note_missing(sp, s, answer.is_reporter ? answer.missing : NULL);
+    service_note_missing(sp, s, verdict.is_reporter ? verdict.missing : NULL);
 }
 
 static void evaluate_batch(struct speaker *sp)
@@ -807,12 +808,12 @@ static void each_bgp_node(const void *arg, const struct announced *s,
 {
     const struct speaker *sp = arg;
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct announce_answer answer;
+    struct node_verdict verdict;
     struct bgp_verdict v = {0};
 
-    service_ask(sp, (const void *)s, a, &answer); /* its first member */
-    if (answer.action == ANNOUNCE)
-        decide_bgp(&sp->config.world, &answer.service, a, &v);
+    service_ask(sp, (const void *)s, a, &verdict); /* its first member */
+    if (verdict.action == ANNOUNCE)
+        decide_bgp(&sp->config.world, &verdict.service, a, &v);
     for (size_t i = 0; v.nodes != NULL && i < sp->config.cfg->nodes.count; i++) {
         if (v.nodes[i].reason == BGP_OK)
             fn(fn_arg, sp->config.cfg->nodes.items[i]);
@@ -912,7 +913,7 @@ void speaker_feed_init(struct speaker *sp)
         .changed = on_announced,
         .edited = on_edited,
         .no_interface = service_event_no_interface,
-        .answers = service_event_answers,
+        .monitor = service_event_monitor,
         .interfaces = on_interfaces,
         .peer = peer_event,
         .each_bgp_node = each_bgp_node,

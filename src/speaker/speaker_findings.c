@@ -9,9 +9,9 @@
 #include "base/build.h"
 #include "model/several.h"
 #include "model/speaker_report.h"
-#include "monitor/answers.h"
+#include "monitor/monitor.h"
 #include "net/loop.h"
-#include "status/history_answer.h"
+#include "status/history_reply.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -43,7 +43,7 @@ static void add_finding(void *arg, const struct finding *f)
     c->findings[c->count++] = copy;
 }
 
-static void add_view(void *arg, const struct answer_view *v)
+static void add_view(void *arg, const struct monitor_view *v)
 {
     const struct speaker_service *s = v->holder; /* `announced` is its first member */
     struct finding f = v->finding;
@@ -131,8 +131,8 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
 {
     const struct membership *m = announcer_membership(sp->announcer);
 
-    if (announcer_answers(sp->announcer) != NULL)
-        answers_each(announcer_answers(sp->announcer), add_view, c);
+    if (announcer_monitor(sp->announcer) != NULL)
+        monitor_each(announcer_monitor(sp->announcer), add_view, c);
     announcer_each_held(sp->announcer, add_finding, c);
     if (c->count > 1)
         qsort(c->findings, c->count, sizeof(*c->findings), by_severity);

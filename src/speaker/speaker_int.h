@@ -246,8 +246,8 @@ void findings_done(struct speaker *sp);
 void service_event_assigned(struct speaker *sp, const struct speaker_service *s,
                             enum announce_protocol protocol);
 void service_event_no_interface(void *arg, struct announced *announced, struct ip ip);
-void service_event_answers(void *arg, struct announced *announced,
-                           const struct answer_change *change);
+void service_event_monitor(void *arg, struct announced *announced,
+                           const struct monitor_change *change);
 /* `missing` NULL: a node announces it, or another speaker reports it. */
 void service_note_missing(struct speaker *sp, struct speaker_service *s, const char *missing);
 

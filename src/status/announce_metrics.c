@@ -597,7 +597,7 @@ struct answers_walk {
     enum answer_fact which;
 };
 
-static void emit_answer(void *arg, const struct answer_view *v)
+static void emit_answer(void *arg, const struct monitor_view *v)
 {
     const struct answers_walk *w = arg;
     enum outcome outcome = cause_outcome(v->finding.cause);
@@ -616,12 +616,12 @@ static void emit_answers(struct exposition *x, unsigned which, const void *owner
 {
     struct answers_walk w = {x, announcer_options(owner)->feed, (enum answer_fact)which};
 
-    answers_each(announcer_answers(owner), emit_answer, &w);
+    monitor_each(announcer_monitor(owner), emit_answer, &w);
 }
 
 static void emit_answer_times(struct exposition *x, unsigned which, const void *owner)
 {
-    answers_emit_times(x, which, announcer_answers(owner));
+    monitor_emit_times(x, which, announcer_monitor(owner));
 }
 
 static const struct metric_family answers_families[] = {
@@ -666,7 +666,7 @@ size_t announcer_metrics(const struct announcer *a, struct metric_group ret[ANNO
     ret[n++] = bgp_metrics_group(announcer_peering(a));
     if (m != NULL)
         ret[n++] = member_metrics_group(m);
-    if (announcer_answers(a) != NULL)
+    if (announcer_monitor(a) != NULL)
         ret[n++] = (struct metric_group){answers_families, ARRAY_SIZE(answers_families), a};
     if (announcer_path_mtu(a) != NULL)
         ret[n++] = (struct metric_group){path_mtu_families, ARRAY_SIZE(path_mtu_families),

@@ -6,7 +6,7 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "model/json_text.h"
-#include "status/history_answer.h"
+#include "status/history_reply.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -127,7 +127,7 @@ struct service_report {
     const struct announce_feed *feed;
 };
 
-static void add_asked(void *arg, const struct answer_view *v)
+static void add_asked(void *arg, const struct monitor_view *v)
 {
     const struct service_report *r = arg;
     const struct finding *f = &v->finding;
@@ -153,7 +153,7 @@ static json_t *asked_report(const struct announcer *a)
 {
     struct service_report r = {json_array(), announcer_options(a)->feed};
 
-    answers_each(announcer_answers(a), add_asked, &r);
+    monitor_each(announcer_monitor(a), add_asked, &r);
     return r.array;
 }
 
@@ -417,7 +417,7 @@ json_t *announcer_status(const struct announcer *a, struct mono started)
         json_object_set_new(root, "draining", json_true());
     if (announcer_membership(a) != NULL)
         member_report(root, announcer_membership(a));
-    if (announcer_answers(a) != NULL)
+    if (announcer_monitor(a) != NULL)
         json_object_set_new(root, "asking", asked_report(a));
     json_object_set_new(root, "waiting", waiting_report(a));
     return root;
@@ -430,8 +430,8 @@ enum {
 
 /* --- route listing --- */
 
-struct bgp_answer_listing {
-    struct control_answer answer;
+struct bgp_reply_listing {
+    struct control_reply reply;
     const struct peering *peering;
     struct peering_range range; /* `after`: the last prefix fetched */
     char *peer;                 /* owned; NULL: all */
@@ -443,9 +443,9 @@ struct bgp_answer_listing {
     size_t looked_at;
 };
 
-static void bgp_answer_add_route(void *arg, const struct peering_route_view *v)
+static void bgp_reply_add_route(void *arg, const struct peering_route_view *v)
 {
-    struct bgp_answer_listing *l = arg;
+    struct bgp_reply_listing *l = arg;
     json_t *route;
     char *line;
 
@@ -463,7 +463,7 @@ static void bgp_answer_add_route(void *arg, const struct peering_route_view *v)
     free(line);
 }
 
-static void turn_page(struct bgp_answer_listing *l)
+static void turn_page(struct bgp_reply_listing *l)
 {
     l->at = 0;
     l->count = peering_prefixes(l->peering, &l->range, l->page, PAGE);
@@ -471,9 +471,9 @@ static void turn_page(struct bgp_answer_listing *l)
         l->range.after = l->page[l->count - 1];
 }
 
-static bool listing_next(struct control_answer *a, struct text *out)
+static bool listing_next(struct control_reply *a, struct text *out)
 {
-    struct bgp_answer_listing *l = container_of(a, struct bgp_answer_listing, answer);
+    struct bgp_reply_listing *l = container_of(a, struct bgp_reply_listing, reply);
 
     l->out = out;
     l->looked_at = 0;
@@ -489,14 +489,14 @@ static bool listing_next(struct control_answer *a, struct text *out)
     }
     while (l->at < l->count && l->looked_at < TURN_ROUTES && out->len < CONTROL_PORTION) {
         l->looked_at++; /* a prefix without routes counts, too */
-        peering_each_route(l->peering, l->page[l->at++], bgp_answer_add_route, l);
+        peering_each_route(l->peering, l->page[l->at++], bgp_reply_add_route, l);
     }
     return true;
 }
 
-static void listing_free(struct control_answer *a)
+static void listing_free(struct control_reply *a)
 {
-    struct bgp_answer_listing *l = container_of(a, struct bgp_answer_listing, answer);
+    struct bgp_reply_listing *l = container_of(a, struct bgp_reply_listing, reply);
 
     free(l->peer);
     free(l);
@@ -505,7 +505,7 @@ static void listing_free(struct control_answer *a)
 /* --- requests --- */
 
 /* Parses the remaining key-value pairs of `words`. Returns NULL or an error message. */
-static const char *read_filters(struct bgp_answer_listing *l, char **words)
+static const char *read_filters(struct bgp_reply_listing *l, char **words)
 {
     for (char *key = strtok_r(NULL, " ", words); key != NULL; key = strtok_r(NULL, " ", words)) {
         const char *value = strtok_r(NULL, " ", words);
@@ -525,21 +525,21 @@ static const char *read_filters(struct bgp_answer_listing *l, char **words)
     return NULL;
 }
 
-static struct control_answer *list_routes(const struct peering *r, char **words)
+static struct control_reply *list_routes(const struct peering *r, char **words)
 {
-    struct bgp_answer_listing *l = xcalloc(1, sizeof(*l));
+    struct bgp_reply_listing *l = xcalloc(1, sizeof(*l));
     const char *problem;
 
-    l->answer = (struct control_answer){.next = listing_next, .free = listing_free};
+    l->reply = (struct control_reply){.next = listing_next, .free = listing_free};
     l->peering = r;
     problem = read_filters(l, words);
     if (problem == NULL)
-        return &l->answer;
-    listing_free(&l->answer);
+        return &l->reply;
+    listing_free(&l->reply);
     return control_refusal(problem);
 }
 
-struct control_answer *bgp_answer(const struct peering *r, const char *request)
+struct control_reply *bgp_reply(const struct peering *r, const char *request)
 {
     CLEANUP(xfreep) char *copy = xstrdup(request);
     char *words = NULL;
@@ -554,7 +554,7 @@ struct control_answer *bgp_answer(const struct peering *r, const char *request)
     return control_refusal("no such question");
 }
 
-struct control_answer *announcer_answer(const struct announcer *a, const char *request)
+struct control_reply *announcer_reply(const struct announcer *a, const char *request)
 {
     static const char history[] = "history";
     size_t len = strlen(history);
@@ -562,6 +562,6 @@ struct control_answer *announcer_answer(const struct announcer *a, const char *r
     if (str_eq(request, "waiting"))
         return control_document_take(waiting_report(a));
     if (strncmp(request, history, len) != 0 || (request[len] != '\0' && request[len] != ' '))
-        return bgp_answer(announcer_peering(a), request);
-    return history_answer(announcer_history(a), request[len] == ' ' ? &request[len + 1] : NULL);
+        return bgp_reply(announcer_peering(a), request);
+    return history_reply(announcer_history(a), request[len] == ' ' ? &request[len + 1] : NULL);
 }

@@ -29,10 +29,10 @@ json_t *bgp_report_routes(const struct peering *r);
  * Returns NULL for an empty request, an error reply for an unknown one. The peering must outlive
  * the reply.
  */
-struct control_answer *bgp_answer(const struct peering *r, const char *request);
+struct control_reply *bgp_reply(const struct peering *r, const char *request);
 
 /*
- * Like bgp_answer, but also handles the request of history_answer.h, and "waiting": [SERVICE, ...],
+ * Like bgp_reply, but also handles the request of history_reply.h, and "waiting": [SERVICE, ...],
  * the Services that this node will announce as soon as its proxy forwards them.
  */
-struct control_answer *announcer_answer(const struct announcer *a, const char *request);
+struct control_reply *announcer_reply(const struct announcer *a, const char *request);

@@ -89,13 +89,13 @@ static void write_all(int fd, const char *bytes, size_t len)
 
 /* Closes all inherited descriptors: a connection that the speaker closes meanwhile must not stay
  * open because a client reads slowly. */
-_Noreturn static void child_run(int client, json_t *(*answer)(void *arg), void *arg)
+_Noreturn static void child_run(int client, json_t *(*reply)(void *arg), void *arg)
 {
     char *body;
 
     reset_signals();
     (void)alarm(CHILD_S);
-    body = json_dumps(answer(arg), JSON_INDENT(2));
+    body = json_dumps(reply(arg), JSON_INDENT(2));
     if (body == NULL || dup2(client, STDIN_FILENO) < 0 || fcntl(STDIN_FILENO, F_SETFL, 0) < 0)
         _exit(1);
     (void)close_range(STDERR_FILENO + 1, UINT_MAX, 0); /* before Linux 5.9: they stay open */
@@ -137,11 +137,11 @@ static void control_children_done(struct control_children *c)
 }
 
 /*
- * Forks a child that sends the result of `answer` to the client as one document. The caller closes
+ * Forks a child that sends the result of `reply` to the client as one document. The caller closes
  * its own copy of `client`. 0; -EBUSY: too many children, or control_hold is active; else -errno.
  */
-NODISCARD static int control_children_answer(struct control_children *c, int client,
-                                             json_t *(*answer)(void *arg), void *arg)
+NODISCARD static int control_children_reply(struct control_children *c, int client,
+                                            json_t *(*reply)(void *arg), void *arg)
 {
     pid_t child;
 
@@ -151,7 +151,7 @@ NODISCARD static int control_children_answer(struct control_children *c, int cli
     if (child < 0)
         return -errno;
     if (child == 0)
-        child_run(client, answer, arg);
+        child_run(client, reply, arg);
     c->pids[c->count++] = child;
     return 0;
 }
@@ -167,8 +167,8 @@ static const struct timeval accept_pause = {.tv_sec = 1};
 
 struct control {
     struct event_base *base;
-    struct control_answer *(*ask)(void *arg, const char *request);
-    json_t *(*answer)(void *arg);
+    struct control_reply *(*ask)(void *arg, const char *request);
+    json_t *(*reply)(void *arg);
     void *arg;
     struct evconnlistener *listener;
     struct event resume;                 /* the listener */
@@ -182,20 +182,20 @@ struct client {
     struct control *control;
     struct bufferevent *stream;
     bool has_asked, waits;
-    struct control_answer *answer; /* owned; NULL: no request yet, or the reply is complete */
-    struct event turn;             /* continues a reply that produced no portion */
+    struct control_reply *reply; /* owned; NULL: no request yet, or the reply is complete */
+    struct event turn;           /* continues a reply that produced no portion */
 };
 
 /* --- answers of one portion --- */
 
 struct document {
-    struct control_answer answer;
+    struct control_reply reply;
     json_t *json; /* a reference */
 };
 
-static bool document_next(struct control_answer *a, struct text *out)
+static bool document_next(struct control_reply *a, struct text *out)
 {
-    struct document *d = container_of(a, struct document, answer);
+    struct document *d = container_of(a, struct document, reply);
     char *body = json_dumps(d->json, JSON_INDENT(2));
 
     if (body != NULL) /* else the client sees the connection end */
@@ -204,24 +204,24 @@ static bool document_next(struct control_answer *a, struct text *out)
     return false;
 }
 
-static void document_free(struct control_answer *a)
+static void document_free(struct control_reply *a)
 {
-    struct document *d = container_of(a, struct document, answer);
+    struct document *d = container_of(a, struct document, reply);
 
     json_decref(d->json);
     free(d);
 }
 
-struct control_answer *control_document_take(json_t *document_take)
+struct control_reply *control_document_take(json_t *document_take)
 {
     struct document *d = xcalloc(1, sizeof(*d));
 
-    d->answer = (struct control_answer){.next = document_next, .free = document_free};
+    d->reply = (struct control_reply){.next = document_next, .free = document_free};
     d->json = document_take;
-    return &d->answer;
+    return &d->reply;
 }
 
-struct control_answer *control_refusal(const char *why)
+struct control_reply *control_refusal(const char *why)
 {
     return control_document_take(json_pack("{s:s}", "error", why));
 }
@@ -237,8 +237,8 @@ static void client_free(struct client *k)
         i++;
     memmove(&c->clients[i], &c->clients[i + 1], (c->client_count - i - 1) * sizeof(*c->clients));
     c->client_count--;
-    if (k->answer != NULL)
-        k->answer->free(k->answer);
+    if (k->reply != NULL)
+        k->reply->free(k->reply);
     event_del(&k->turn);
     bufferevent_free(k->stream);
     free(k);
@@ -248,11 +248,11 @@ static void client_free(struct client *k)
 static void client_go_on(struct client *k)
 {
     CLEANUP(text_done) struct text portion = {0};
-    bool more = k->answer->next(k->answer, &portion);
+    bool more = k->reply->next(k->reply, &portion);
 
     if (!more) {
-        k->answer->free(k->answer);
-        k->answer = NULL;
+        k->reply->free(k->reply);
+        k->reply = NULL;
     }
     if (portion.len > 0 && bufferevent_write(k->stream, portion.chars, portion.len) < 0) {
         client_free(k);
@@ -277,7 +277,7 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
 static void client_hand_over(struct client *k)
 {
     struct control *c = k->control;
-    int r = control_children_answer(&c->children, bufferevent_getfd(k->stream), c->answer, c->arg);
+    int r = control_children_reply(&c->children, bufferevent_getfd(k->stream), c->reply, c->arg);
 
     k->waits = r == -EBUSY;
     if (k->waits)
@@ -286,7 +286,7 @@ static void client_hand_over(struct client *k)
         client_free(k);
         return;
     }
-    k->answer = control_refusal("no process can be started for the answer");
+    k->reply = control_refusal("no process can be started for the answer");
     client_go_on(k);
 }
 
@@ -312,8 +312,8 @@ static void client_ask(struct client *k, const char *request)
     bufferevent_disable(k->stream, EV_READ);
     bufferevent_set_timeouts(k->stream, NULL, &read_timeout);
     k->has_asked = true;
-    k->answer = c->ask(c->arg, request);
-    if (k->answer != NULL)
+    k->reply = c->ask(c->arg, request);
+    if (k->reply != NULL)
         client_go_on(k);
     else
         client_hand_over(k);
@@ -337,7 +337,7 @@ static void on_client_taken(struct bufferevent *stream, void *arg)
     struct client *k = arg;
 
     (void)stream;
-    if (k->answer != NULL)
+    if (k->reply != NULL)
         client_go_on(k);
     else if (k->has_asked)
         client_free(k);
@@ -491,7 +491,7 @@ int control_open(struct control **ret, const struct control_options *options, st
     c = xcalloc(1, sizeof(*c));
     c->base = options->base;
     c->ask = options->ask;
-    c->answer = options->answer;
+    c->reply = options->reply;
     c->arg = options->arg;
     c->path = xstrdup(path);
     event_assign(&c->resume, c->base, -1, 0, on_resume, c);

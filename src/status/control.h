@@ -30,26 +30,26 @@ enum {
 };
 
 /* The first member of each struct that makes an answer. */
-struct control_answer {
+struct control_reply {
     /*
      * Appends a portion, or nothing if the search used up its time slice. Returns false after the
      * last one.
      */
-    bool (*next)(struct control_answer *a, struct text *out);
-    void (*free)(struct control_answer *a);
+    bool (*next)(struct control_reply *a, struct text *out);
+    void (*free)(struct control_reply *a);
 };
 
 /* One document in one portion. */
-struct control_answer *control_document_take(json_t *document_take);
+struct control_reply *control_document_take(json_t *document_take);
 /* {"error": "..."}, in the same way. */
-struct control_answer *control_refusal(const char *why);
+struct control_reply *control_refusal(const char *why);
 
 struct control_options {
     struct event_base *base;
     const char *path; /* see control.h */
     /* Returns the reply, which the caller frees; NULL if the request is for the whole status. */
-    struct control_answer *(*ask)(void *arg, const char *request);
-    json_t *(*answer)(void *arg); /* the whole status; a new reference. Runs in a child process: it
+    struct control_reply *(*ask)(void *arg, const char *request);
+    json_t *(*reply)(void *arg); /* the whole status; a new reference. Runs in a child process: it
                                      sees a copy of the state */
     void *arg;
 };

@@ -3,7 +3,7 @@ lib_status = static_library('status',
     'announce_metrics.c',
     'announce_status.c',
     'control.c',
-    'history_answer.c',
+    'history_reply.c',
   ),
   dependencies: [announce],
   include_directories: src_inc)

@@ -117,7 +117,7 @@ NODISCARD static int convert_all(json_t **ret, const json_t *request, struct err
     return 0;
 }
 
-int conversion_answer(char **ret, const char *bytes, size_t len, struct err *err)
+int conversion_response(char **ret, const char *bytes, size_t len, struct err *err)
 {
     CLEANUP(webhook_review_done) struct webhook_review review = {0};
     CLEANUP(err_done) struct err why = {0};
@@ -251,7 +251,7 @@ void admission_verdict_done(struct admission_verdict *v)
     *v = (struct admission_verdict){0};
 }
 
-char *admission_answer(const struct admission_question *q, const struct admission_verdict *v)
+char *admission_response(const struct admission_question *q, const struct admission_verdict *v)
 {
     json_t *response = q->review.response, *warnings = json_array();
     json_t *status = json_pack("{s:i}", "code", (int)v->code);

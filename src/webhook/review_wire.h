@@ -26,7 +26,7 @@ struct webhook_review {
  * Converts the objects of a review. The caller frees *ret. If one object cannot be converted, the
  * answer has the error and no objects. -EBADMSG: not a review, or without a request.
  */
-NODISCARD int conversion_answer(char **ret, const char *bytes, size_t len, struct err *err);
+NODISCARD int conversion_response(char **ret, const char *bytes, size_t len, struct err *err);
 
 /* --- AdmissionReview of admission.k8s.io --- */
 enum admission_operation {
@@ -71,4 +71,4 @@ struct admission_verdict {
 void admission_verdict_done(struct admission_verdict *v);
 
 /* The caller frees it. */
-char *admission_answer(const struct admission_question *q, const struct admission_verdict *v);
+char *admission_response(const struct admission_question *q, const struct admission_verdict *v);

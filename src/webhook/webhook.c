@@ -97,7 +97,7 @@ static void convert(struct evhttp_request *request)
     size_t len;
     const char *body = body_of(request, &len);
 
-    if (conversion_answer(&answer, body, len, &err) < 0)
+    if (conversion_response(&answer, body, len, &err) < 0)
         http_refuse(request, HTTP_BADREQUEST, err_text(&err));
     else
         reply(request, answer);
@@ -139,7 +139,7 @@ static void log_refusal(struct inquiry *i, const struct admission_verdict *v)
 
 static void answer(struct inquiry *i, struct admission_verdict *v)
 {
-    CLEANUP(xfreep) char *json = admission_answer(&i->question, v);
+    CLEANUP(xfreep) char *json = admission_response(&i->question, v);
     struct evhttp_request *request = i->request;
 
     if (v->code != 200)

@@ -101,7 +101,7 @@ static void fetch(struct probe *p, const struct kube_request *request, bool show
     (void)kube_fetch_start(p->client, request, on_reply, f);
 }
 
-static void on_head(void *arg, const struct kube_answer *answer)
+static void on_head(void *arg, const struct kube_response *answer)
 {
     const struct watch *w = arg;
 
@@ -199,7 +199,7 @@ static void chaos_end(struct chaos *c)
         printf("chaos\n");
 }
 
-static void on_chaos_head(void *arg, const struct kube_answer *answer)
+static void on_chaos_head(void *arg, const struct kube_response *answer)
 {
     struct chaos *c = arg;
 

@@ -24,7 +24,7 @@ static void ask(enum object_kind kind, const char *bytes, size_t len)
         admission_refuse(&verdict, 400, err_text(&err));
     else
         admission_judge(&verdict, &is_advised, &q, &world);
-    answer = admission_answer(&q, &verdict);
+    answer = admission_response(&q, &verdict);
     review = json_loadb(answer, strlen(answer), JSON_ALLOW_NUL, NULL);
     assert(json_is_boolean(json_object_get(json_object_get(review, "response"), "allowed")));
     json_decref(review);

@@ -34,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     CLEANUP(xfreep) char *answer = NULL;
     json_t *review, *objects;
 
-    if (conversion_answer(&answer, (const char *)bytes, len, &err) < 0)
+    if (conversion_response(&answer, (const char *)bytes, len, &err) < 0)
         return 0;
     review = json_loadb(answer, strlen(answer), JSON_ALLOW_NUL, NULL);
     assert(json_is_object(json_object_get(review, "response")));

@@ -147,7 +147,7 @@ static void fail(struct call *c, int code, int64_t delay)
 static void hand_over(struct call *c, const struct chunk *k)
 {
     if (k->status != 0)
-        c->handlers.head(c->arg, &(struct kube_answer){k->status, -1, ""});
+        c->handlers.head(c->arg, &(struct kube_response){k->status, -1, ""});
     if (k->body.len > 0 && !c->is_cancelled)
         c->handlers.data(c->arg, k->body.chars, k->body.len);
     if (k->is_last && !c->is_cancelled)

@@ -188,7 +188,7 @@ struct routes *routes_free(struct routes *r)
     return NULL;
 }
 
-bool routes_ask(struct routes *r, const struct route_question *q, struct route_answer *ret)
+bool routes_ask(struct routes *r, const struct route_question *q, struct route_reply *ret)
 {
     struct host_address all[ADDRESSES];
 
@@ -196,10 +196,10 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_a
     for (size_t i = 0; i < ADDRESSES; i++) {
         if (!prefix_contains(prefix_of(all[i].ip, all[i].prefix_len), q->to))
             continue;
-        *ret = (struct route_answer){.ifindex = all[i].ifindex,
-                                     .source = all[i].ip,
-                                     .on_link = true,
-                                     .local = ip_eq(q->to, all[i].ip)};
+        *ret = (struct route_reply){.ifindex = all[i].ifindex,
+                                    .source = all[i].ip,
+                                    .on_link = true,
+                                    .local = ip_eq(q->to, all[i].ip)};
         return true;
     }
     return false;

@@ -53,8 +53,8 @@ endif
 
 foreach name, deps : {
   'announce/announcer': [announce_node, status],
-  'monitor/answers': [fake_hosts, monitor],
-  'status/bgp_answer': [peering_bench, decide_fixture, status],
+  'monitor/monitor': [fake_hosts, monitor],
+  'status/bgp_reply': [peering_bench, decide_fixture, status],
   'monitor/claims': [fake_hosts, monitor],
   'status/control': [status],
   'announce/drain_clock': [announce],

@@ -158,7 +158,7 @@ void node_configure(struct node_under_test *n, const struct object *me)
 void node_put(struct node_under_test *n, struct announced *s, const char *address)
 {
     const struct ip at = fixture_ip(address);
-    const struct announce_answer answer = {
+    const struct node_verdict verdict = {
         .action = ANNOUNCE,
         .ips = &at,
         .ip_count = 1,
@@ -167,7 +167,7 @@ void node_put(struct node_under_test *n, struct announced *s, const char *addres
         .all_interfaces = true,
     };
 
-    announcer_put(n->a, s, &answer);
+    announcer_put(n->a, s, &verdict);
 }
 
 bool node_answers(const char *address)

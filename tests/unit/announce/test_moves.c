@@ -23,7 +23,7 @@ struct world {
     struct moves moves;
     struct decide_service service;
     const char *edited;
-    struct announce_answer answer;
+    struct node_verdict verdict;
     struct ip ip;
     uint32_t holder;
     const char *first, *second; /* in the election; the second is our node */
@@ -31,10 +31,10 @@ struct world {
 
 static void decide(struct world *w)
 {
-    w->answer = (struct announce_answer){
+    w->verdict = (struct node_verdict){
         .ips = &w->ip, .ip_count = 1, .world = &w->f.world, .service = w->service};
-    decide_l2(&w->f.world, &w->service, w->f.arena, &w->answer.l2);
-    w->moves.answer = &w->answer;
+    decide_l2(&w->f.world, &w->service, w->f.arena, &w->verdict.l2);
+    w->moves.verdict = &w->verdict;
 }
 
 static struct decide_node *node(const struct world *w, const char *name)
@@ -53,9 +53,9 @@ static int set_up(void **state)
     w->service = fixture_service(&w->f, &spec);
     w->ip = fixture_ip(ADDRESS);
     decide(w);
-    assert(w->answer.l2.candidates != NULL); /* the analyzer does not know cmocka's asserts */
-    w->first = w->f.cfg.nodes.items[w->answer.l2.candidates[0].node];
-    w->second = w->f.cfg.nodes.items[w->answer.l2.candidates[1].node];
+    assert(w->verdict.l2.candidates != NULL); /* the analyzer does not know cmocka's asserts */
+    w->first = w->f.cfg.nodes.items[w->verdict.l2.candidates[0].node];
+    w->second = w->f.cfg.nodes.items[w->verdict.l2.candidates[1].node];
     moves_init(&w->moves, w->second);
     moves_configure(&w->moves, fixture_snapshot(&w->f));
     decide(w);
@@ -152,7 +152,7 @@ static void a_deleted_node_is_the_reason(void **state)
 
     without->nodes = (struct string_list){.items = others, .count = 1};
     moves_configure(&w->moves, without);
-    w->answer.l2 = (struct l2_verdict){0};
+    w->verdict.l2 = (struct l2_verdict){0};
     moves_note(&w->moves,
                &(struct move){.service = "default/web",
                               .ips = &w->ip,
@@ -193,7 +193,7 @@ static void an_end_names_the_next_node(void **state)
     moves_note(&w->moves, &v, ANNOUNCE_BGP, "draining");
     assert_string_equal(newest(w).other, "");
     assert_int_equal(w->moves.counts[w->moves.count_count - 1].protocol, ANNOUNCE_BGP);
-    w->moves.answer = NULL;
+    w->moves.verdict = NULL;
     moves_note(&w->moves, &v, ANNOUNCE_LAYER2, "serviceDeleted");
     moves_note(&w->moves, &v, ANNOUNCE_LAYER2, "serviceDeleted");
     assert_string_equal(w->moves.counts[w->moves.count_count - 1].reason, "serviceDeleted");
@@ -206,19 +206,19 @@ static void an_end_names_the_next_node(void **state)
 static void probes_give_no_duration(void **state)
 {
     struct world *w = *state;
-    struct answer_change change = {.ip = w->ip, .kind = ANSWER_LOST, .text = ""};
+    struct monitor_change change = {.ip = w->ip, .kind = MONITOR_LOST, .text = ""};
     struct move v = the_service(w);
 
     moves_asked(&w->moves, v.service, w->holder, &change);
     assert_string_equal(newest(w).other, w->first);
     assert_true(newest(w).silent_ms == -1);
     fake_clock.ns += 2 * NS_PER_SEC;
-    change.kind = ANSWER_BACK;
+    change.kind = MONITOR_BACK;
     moves_asked(&w->moves, v.service, w->holder, &change);
     assert_string_equal(newest(w).reason, "addressAnswers");
     assert_true(newest(w).silent_ms == -1);
     begin(w);
-    change.kind = ANSWER_DIFFERS;
+    change.kind = MONITOR_DIFFERS;
     moves_asked(&w->moves, v.service, w->holder, &change);
     assert_int_equal(newest(w).kind, HISTORY_BEGAN);
 }

@@ -92,7 +92,7 @@ int bfd_socket_dial(const struct bfd_key *key, bool multihop, uint16_t *port, ui
 {
     struct route_question q = {.to = key->peer};
     struct fake_bfd_session *s = fake_bfd.sessions;
-    struct route_answer a = {0};
+    struct route_reply a = {0};
 
     (void)random;
     (void)err;

@@ -18,7 +18,7 @@
 #define LATER "later"
 
 /* What the speaker of a node does by layer 2, as one word; a reason means withdrawal. */
-static const char *verdict(const struct announce_answer *a)
+static const char *verdict(const struct node_verdict *a)
 {
     switch (a->action) {
     case ANNOUNCE_LATER:
@@ -31,7 +31,7 @@ static const char *verdict(const struct announce_answer *a)
     return "";
 }
 
-static void check(const char *row, const char *want, const struct announce_answer *got)
+static void check(const char *row, const char *want, const struct node_verdict *got)
 {
     if (strcmp(want, verdict(got)) != 0)
         fail_msg("%s: %s, not %s", row, verdict(got), want);
@@ -93,7 +93,7 @@ static void follows_the_list(void **state)
         CLEANUP(fixture_done) struct fixture f;
         struct service_spec spec = {.endpoints = "iris1/r"};
         struct announce_question q = {.node = "iris1", .lb_class = list[i].flag};
-        struct announce_answer a;
+        struct node_verdict a;
         struct decide_service s;
         struct object o;
 
@@ -203,7 +203,7 @@ static void elects_as_metallb(void **state)
                                                 .lb_class = "",
                                                 .service = &o,
                                                 .slices = s.slices};
-            struct announce_answer a;
+            struct node_verdict a;
 
             announce_decide(&q, f.arena, &a);
             check(pairs[i].name, pairs[i].want[k], &a);
@@ -244,7 +244,7 @@ static void world_done(struct world *w)
 static void merges_interfaces(void **state)
 {
     CLEANUP(world_done) struct world w;
-    struct announce_answer a;
+    struct node_verdict a;
 
     (void)state;
     world_init(&w, "iris1", "iris1/r");
@@ -268,7 +268,7 @@ static void one_node_reports(void **state)
     (void)state;
     world_init(&w, "iris1 iris2 iris3", "iris1/r");
     for (size_t i = 0; i < w.f.cfg.nodes.count; i++) {
-        struct announce_answer a;
+        struct node_verdict a;
 
         w.q.node = w.f.cfg.nodes.items[i];
         announce_decide(&w.q, w.f.arena, &a);
@@ -284,7 +284,7 @@ static void one_node_reports(void **state)
 static void only_a_live_node_reports(void **state)
 {
     CLEANUP(world_done) struct world w;
-    struct announce_answer a;
+    struct node_verdict a;
 
     (void)state;
     world_init(&w, "iris1 iris2", "iris1/r");
@@ -301,7 +301,7 @@ static void only_a_live_node_reports(void **state)
 static void routes_need_no_membership(void **state)
 {
     CLEANUP(world_done) struct world w;
-    struct announce_answer a;
+    struct node_verdict a;
 
     (void)state;
     world_init(&w, "iris1 iris2", "iris1/r");
@@ -318,7 +318,7 @@ static void routes_need_no_membership(void **state)
 static void an_owner_elsewhere_is_nothing_to_report(void **state)
 {
     CLEANUP(world_done) struct world w;
-    struct announce_answer a;
+    struct node_verdict a;
 
     (void)state;
     world_init(&w, "iris1 iris2", "iris1/r");
@@ -334,7 +334,7 @@ static void a_cut_off_node_loses(void **state)
 {
     CLEANUP(world_done) struct world w;
     struct prefix behind = {0};
-    struct announce_answer a;
+    struct node_verdict a;
 
     (void)state;
     world_init(&w, "iris1 iris2", "iris1/r");
@@ -352,7 +352,7 @@ static void a_cut_off_node_loses(void **state)
 static void a_node_without_its_object_stays_silent(void **state)
 {
     CLEANUP(world_done) struct world w;
-    struct announce_answer a;
+    struct node_verdict a;
 
     (void)state;
     world_init(&w, "iris1", "iris1/r");

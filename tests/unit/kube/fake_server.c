@@ -217,7 +217,7 @@ static void refuse(struct kube_call *c)
 {
     static const char status[] =
         "{\"kind\":\"Status\",\"code\":403,\"reason\":\"Forbidden\",\"message\":\"no\"}";
-    const struct kube_answer answer = {.status = 403, .retry_after_ns = -1, .warning = ""};
+    const struct kube_response answer = {.status = 403, .retry_after_ns = -1, .warning = ""};
     const struct kube_end end = {.text = ""};
 
     c->handlers->head(c->arg, &answer);
@@ -228,7 +228,7 @@ static void refuse(struct kube_call *c)
 
 static void begin(struct kube_call *c)
 {
-    const struct kube_answer answer = {.status = 200, .retry_after_ns = -1, .warning = ""};
+    const struct kube_response answer = {.status = 200, .retry_after_ns = -1, .warning = ""};
     const char *path;
     json_t *object;
 

@@ -145,8 +145,8 @@ static inline void server_answer(struct server *s, uint64_t n)
                                       answers[i].text, after);
     } else {
         s->is_busy = false;
-        kube_reflector_on_answer(s->r, s->now, answers[i].status, answers[i].reason,
-                                 answers[i].text, after);
+        kube_reflector_on_response(s->r, s->now, answers[i].status, answers[i].reason,
+                                   answers[i].text, after);
     }
     server_check_end(s);
 }
@@ -154,7 +154,7 @@ static inline void server_answer(struct server *s, uint64_t n)
 static inline void server_accept(struct server *s)
 {
     s->has_head = true;
-    kube_reflector_on_answer(s->r, s->now, 200, "", "", -1);
+    kube_reflector_on_response(s->r, s->now, 200, "", "", -1);
     server_check(s);
 }
 
@@ -211,7 +211,7 @@ static inline void server_stray(struct server *s)
     assert(kube_reflector_on_item(s->r, s->now) == REFLECT_IGNORE);
     kube_reflector_on_garbage(s->r, s->now, "garbage");
     kube_reflector_on_end(s->r, s->now, 0, "", "1", "");
-    kube_reflector_on_answer(s->r, s->now, 500, "", "", -1);
+    kube_reflector_on_response(s->r, s->now, 500, "", "", -1);
     assert(!kube_reflector_next(s->r, &a));
 }
 

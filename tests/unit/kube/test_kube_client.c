@@ -249,7 +249,7 @@ static void done(struct world *w)
         event_base_loopbreak(w->base);
 }
 
-static void on_head(void *arg, const struct kube_answer *a)
+static void on_head(void *arg, const struct kube_response *a)
 {
     struct world *w = arg;
 
@@ -485,7 +485,7 @@ static void test_many(void **state)
 
 /* --- what handlers may do --- */
 
-static void cancel_in_head(void *arg, const struct kube_answer *a)
+static void cancel_in_head(void *arg, const struct kube_response *a)
 {
     struct world *w = arg;
 

@@ -372,7 +372,8 @@ static void play_failure(struct play *p, const char *first, const char *rest)
         return;
     }
     take_word(reason, sizeof(reason), &rest);
-    kube_reflector_on_answer(p->r, p->now, (unsigned)strtoul(first, NULL, 10), reason, rest, after);
+    kube_reflector_on_response(p->r, p->now, (unsigned)strtoul(first, NULL, 10), reason, rest,
+                               after);
 }
 
 static void play_list_end(struct play *p, const char *rest)
@@ -425,7 +426,7 @@ static void play_input(struct play *p, const char *input)
     } else if (strcmp(word, "start") == 0) {
         kube_reflector_start(p->r, p->now);
     } else if (strcmp(word, "head") == 0) {
-        kube_reflector_on_answer(p->r, p->now, 200, "", "", -1);
+        kube_reflector_on_response(p->r, p->now, 200, "", "", -1);
     } else if (strcmp(word, "item") == 0) {
         p->use = kube_reflector_on_item(p->r, p->now);
     } else if (strcmp(word, "list") == 0) {

@@ -173,7 +173,7 @@ static void assert_told(struct world *w, const char *want)
 
 static void say_head(struct world *w, unsigned status)
 {
-    struct kube_answer answer = {.status = status, .retry_after_ns = -1, .warning = ""};
+    struct kube_response answer = {.status = status, .retry_after_ns = -1, .warning = ""};
 
     w->client.call->handlers->head(w->client.call->arg, &answer);
 }

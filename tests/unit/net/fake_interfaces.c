@@ -179,7 +179,7 @@ static bool is_in_device(const struct interface *l, uint32_t device)
     return device == 0 ? !in_vrf && !l->vrf : l->master == device || l->ifindex == device;
 }
 
-bool routes_ask(struct routes *r, const struct route_question *q, struct route_answer *ret)
+bool routes_ask(struct routes *r, const struct route_question *q, struct route_reply *ret)
 {
     uint8_t best = 0;
 
@@ -196,7 +196,7 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_a
             if (a->prefix_len <= best || !prefix_contains(prefix_of(a->ip, a->prefix_len), q->to))
                 continue;
             best = a->prefix_len;
-            *ret = (struct route_answer){.ifindex = a->ifindex, .source = a->ip, .on_link = true};
+            *ret = (struct route_reply){.ifindex = a->ifindex, .source = a->ip, .on_link = true};
         }
     }
     return best > 0;

@@ -77,7 +77,7 @@ static struct ip source_of(struct ip to, const struct tcp_how *how)
 {
     struct device device = {.name = how->device};
     struct route_question q = {.to = to};
-    struct route_answer a;
+    struct route_reply a;
 
     if (how->source.family != IP_NONE)
         return how->source;

@@ -58,7 +58,7 @@ static void local_addresses_are_on_link(void **state)
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-        struct route_answer a = {0};
+        struct route_reply a = {0};
 
         assert_true(routes_ask(b->routes, &rows[i], &a));
         assert_int_equal(a.ifindex, if_nametoindex("lo"));
@@ -80,7 +80,7 @@ static void no_way(void **state)
 
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         const struct route_question good = {.to = ip("127.0.0.1")};
-        struct route_answer a = {0};
+        struct route_reply a = {0};
 
         if (routes_ask(b->routes, &rows[i], &a))
             fail_msg("row %zu: interface %u", i, a.ifindex);

@@ -77,7 +77,7 @@ void stage_evaluate(struct stage *s, size_t at, const struct stage_service *row)
                                   .node = STAGE_NODE,
                                   .lb_class = "",
                                   .slices = service.slices};
-    struct announce_answer a;
+    struct node_verdict a;
     struct ingress ingress = {.ip = row->ip, .hostname = ""};
 
     o.service.type = row->type;

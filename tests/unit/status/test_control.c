@@ -35,7 +35,7 @@ enum { MANY = 200, EMPTY = 30, QUEUE = 30 };
 
 /* A reply of `left` portions, filled with one letter; the request selects the kind of reply. */
 struct counted {
-    struct control_answer answer;
+    struct control_reply reply;
     struct server *server;
     unsigned left, empty; /* empty: number of empty portions before each full one */
     unsigned told_empty;
@@ -50,9 +50,9 @@ struct server {
     atomic_bool *may_go; /* shared with the child, which answers once this is set; NULL: at once */
 };
 
-static bool counted_next(struct control_answer *a, struct text *out)
+static bool counted_next(struct control_reply *a, struct text *out)
 {
-    struct counted *c = container_of(a, struct counted, answer);
+    struct counted *c = container_of(a, struct counted, reply);
     char portion[1024];
 
     c->server->portions++;
@@ -67,15 +67,15 @@ static bool counted_next(struct control_answer *a, struct text *out)
     return --c->left > 0;
 }
 
-static void counted_free(struct control_answer *a)
+static void counted_free(struct control_reply *a)
 {
-    struct counted *c = container_of(a, struct counted, answer);
+    struct counted *c = container_of(a, struct counted, reply);
 
     c->server->ended++;
     free(c);
 }
 
-static struct control_answer *on_ask(void *arg, const char *request)
+static struct control_reply *on_ask(void *arg, const char *request)
 {
     struct server *s = arg;
     struct counted *c;
@@ -88,11 +88,11 @@ static struct control_answer *on_ask(void *arg, const char *request)
     if (strncmp(request, "many", 4) != 0)
         return control_document_take(json_pack("{s:s}", "asked", request));
     c = xcalloc(1, sizeof(*c));
-    c->answer = (struct control_answer){.next = counted_next, .free = counted_free};
+    c->reply = (struct control_reply){.next = counted_next, .free = counted_free};
     c->server = s;
     c->left = MANY;
     c->empty = strcmp(request, "many empty") == 0 ? EMPTY : 0;
-    return &c->answer;
+    return &c->reply;
 }
 
 static json_t *on_whole(void *arg)
@@ -108,7 +108,7 @@ static json_t *on_whole(void *arg)
 static int set_up(void **state)
 {
     struct server *s = xcalloc(1, sizeof(*s));
-    struct control_options how = {.ask = on_ask, .answer = on_whole, .arg = s};
+    struct control_options how = {.ask = on_ask, .reply = on_whole, .arg = s};
     struct err err = {0};
 
     snprintf(s->folder, sizeof(s->folder), "/tmp/control-XXXXXX");
@@ -235,7 +235,7 @@ static void answers_at_an_abstract_address(void **state)
     const struct server *s = *state;
     CLEANUP(xfreep) char *name = xasprintf("@%s", s->path);
     struct control_options how = {
-        .base = s->base, .path = name, .ask = on_ask, .answer = on_whole, .arg = *state};
+        .base = s->base, .path = name, .ask = on_ask, .reply = on_whole, .arg = *state};
     CLEANUP(control_closep) struct control *control = NULL;
     CLEANUP(text_done) struct text got = {0};
     CLEANUP(fd_closep) int fd = socket(AF_UNIX, SOCK_STREAM, 0);
@@ -343,7 +343,7 @@ static void drops_endless_lines(void **state)
 
 static void refuses(void **state)
 {
-    struct control_answer *a = control_refusal("no such thing");
+    struct control_reply *a = control_refusal("no such thing");
     CLEANUP(text_done) struct text t = {0};
 
     (void)state;

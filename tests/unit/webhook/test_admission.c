@@ -117,7 +117,7 @@ static bool judge(struct text *ret, const char *exists, const struct admission_q
     bool is_advised;
 
     admission_judge(&verdict, &is_advised, q, &world);
-    answer = admission_answer(q, &verdict);
+    answer = admission_response(q, &verdict);
     read_answer(ret, answer);
     return admission_doubt(q, store, &verdict) == 0 && !is_advised;
 }

@@ -153,7 +153,7 @@ static void prints_answers(void **state)
         verdict.message = answers[i].message != NULL ? xstrdup(answers[i].message) : NULL;
         for (size_t k = 0; k < 2 && answers[i].warnings[k] != NULL; k++)
             verdict.warnings[verdict.warning_count++] = xstrdup(answers[i].warnings[k]);
-        got = admission_answer(&q, &verdict);
+        got = admission_response(&q, &verdict);
         if ((r < 0) != (answers[i].code == 400) || !str_eq(got, answers[i].want))
             fail_msg("%s: %s", answers[i].name, got);
     }

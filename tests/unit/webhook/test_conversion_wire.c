@@ -38,7 +38,7 @@ static char *convert(const char *to, const char *objects)
     CLEANUP(err_done) struct err err = {0};
     char *answer;
 
-    if (conversion_answer(&answer, review, strlen(review), &err) < 0)
+    if (conversion_response(&answer, review, strlen(review), &err) < 0)
         fail_msg("%s: %s", err_text(&err), review);
     return answer;
 }
@@ -195,7 +195,7 @@ static void answers_reviews_only(void **state)
         CLEANUP(err_done) struct err err = {0};
         char *answer;
 
-        assert_int_equal(conversion_answer(&answer, texts[i], strlen(texts[i]), &err), -EBADMSG);
+        assert_int_equal(conversion_response(&answer, texts[i], strlen(texts[i]), &err), -EBADMSG);
     }
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Kept small, since there may be thousands: the state of a running probe is in struct asking. */
-#include "monitor/answers.h"
+#include "monitor/monitor.h"
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -32,7 +32,7 @@ struct watched {
 /* One round over the ports of an address. Its result is the worst one. */
 struct asking {
     struct asking *next;
-    struct answers *answers;
+    struct monitor *monitor;
     struct watched *watched;
     struct probe_path path;
     size_t port; /* index of the one that is being asked */
@@ -51,8 +51,8 @@ static const int64_t bounds_ns[] = {
     10 * NS_PER_MS,  50 * NS_PER_MS,  250 * NS_PER_MS, 1 * NS_PER_SEC,
 };
 
-struct answers {
-    struct answers_options options;
+struct monitor {
+    struct monitor_options options;
     struct schedule schedule;
     struct event timer;
     struct asking_tools tools;
@@ -62,35 +62,35 @@ struct answers {
     int64_t sum_ns;
 };
 
-static void arm(struct answers *a, struct mono now)
+static void arm(struct monitor *m, struct mono now)
 {
-    struct mono due = schedule_due(&a->schedule);
+    struct mono due = schedule_due(&m->schedule);
     struct timeval delay;
 
-    if (!mono_is_set(due) || a->asking_count >= ASKING_MAX) {
-        (void)event_del(&a->timer);
+    if (!mono_is_set(due) || m->asking_count >= ASKING_MAX) {
+        (void)event_del(&m->timer);
         return;
     }
     delay = delay_from_ns(mono_sub(due, now));
-    (void)event_add(&a->timer, &delay); /* fails only without memory */
+    (void)event_add(&m->timer, &delay); /* fails only without memory */
 }
 
 /* --- probing --- */
 
-static void count_time(struct answers *a, int64_t took_ns)
+static void count_time(struct monitor *m, int64_t took_ns)
 {
     size_t i = 0;
 
     while (i < ARRAY_SIZE(bounds_ns) && took_ns > bounds_ns[i])
         i++;
-    a->counts[i]++;
-    a->sum_ns += took_ns;
+    m->counts[i]++;
+    m->sum_ns += took_ns;
 }
 
 /* Cancels the running probe of the address, if any. */
-static void stop_asking(struct answers *a, const struct watched *w)
+static void stop_asking(struct monitor *m, const struct watched *w)
 {
-    struct asking **at = &a->asking;
+    struct asking **at = &m->asking;
     struct asking *found;
 
     while (*at != NULL && (*at)->watched != w)
@@ -99,40 +99,40 @@ static void stop_asking(struct answers *a, const struct watched *w)
     if (found == NULL)
         return;
     *at = found->next;
-    a->asking_count--;
-    prober_cancel(a->tools.prober, found);
+    m->asking_count--;
+    prober_cancel(m->tools.prober, found);
     text_done(&found->worst.text);
     free(found);
 }
 
-static struct answer_change change_of(const struct watched *w, enum cause before, const char *text)
+static struct monitor_change change_of(const struct watched *w, enum cause before, const char *text)
 {
     enum cause now = w->scheduled.cause;
-    struct answer_change c = {
-        .ip = w->ip, .kind = ANSWER_DIFFERS, .announcer = w->announcer, .text = text};
+    struct monitor_change c = {
+        .ip = w->ip, .kind = MONITOR_DIFFERS, .announcer = w->announcer, .text = text};
     bool failed = cause_outcome(before) == OUTCOME_FAILS;
 
     if (cause_outcome(now) == OUTCOME_FAILS &&
         (!failed || cause_is_conflict(now) != cause_is_conflict(before)))
-        c.kind = cause_is_conflict(now) ? ANSWER_CONTESTED : ANSWER_LOST;
+        c.kind = cause_is_conflict(now) ? MONITOR_CONTESTED : MONITOR_LOST;
     else if (failed && cause_outcome(now) == OUTCOME_ANSWERS)
-        c.kind = ANSWER_BACK;
+        c.kind = MONITOR_BACK;
     else
         c.text = "";
     return c;
 }
 
 /* Frees `asking`. */
-static void end_round(struct answers *a, struct asking *asking)
+static void end_round(struct monitor *m, struct asking *asking)
 {
     CLEANUP(xfreep) char *text = text_take(&asking->worst.text);
     struct watched *w = asking->watched;
     enum cause before = w->scheduled.cause, cause = asking->worst.cause;
     struct mono now = mono_now();
-    bool counts = schedule_end(&a->schedule, &w->scheduled, cause, now);
+    bool counts = schedule_end(&m->schedule, &w->scheduled, cause, now);
     bool differs = counts && (cause != before || w->port != asking->worst.port ||
                               (cause == CAUSE_REJECTED && !str_eq(text, w->text)));
-    struct answer_change change;
+    struct monitor_change change;
 
     if (counts) {
         w->result = (uint8_t)asking->worst.result;
@@ -140,15 +140,15 @@ static void end_round(struct answers *a, struct asking *asking)
         w->owners = (uint8_t)asking->owners;
         w->took_us = (uint32_t)(asking->worst.took_ns / NS_PER_US);
     }
-    stop_asking(a, w);
-    arm(a, now);
+    stop_asking(m, w);
+    arm(m, now);
     if (!differs)
         return;
     free(w->text);
     w->text = cause_outcome(cause) != OUTCOME_ANSWERS ? xstrdup(text) : NULL;
     w->since_s = (uint32_t)time(NULL);
     change = change_of(w, before, text);
-    a->options.changed(a->options.arg, w->holder, &change);
+    m->options.changed(m->options.arg, w->holder, &change);
 }
 
 static enum cause note_result(struct asking *asking, struct observation *o)
@@ -166,7 +166,7 @@ static enum cause note_result(struct asking *asking, struct observation *o)
         w->answered |= UINT64_C(1) << asking->port;
     if (f->result == PROBE_ANSWERS) {
         w->ports[w->port_count + asking->port] = f->from_port;
-        count_time(asking->answers, f->took_ns);
+        count_time(asking->monitor, f->took_ns);
     }
     if (cause_severity(cause) <= cause_severity(asking->worst.cause))
         return cause;
@@ -194,20 +194,20 @@ static bool ask_port(struct asking *asking, struct probe_question q)
     q.from_port = w->port_count > 0 && w->scheduled.failures == 1
                       ? w->ports[w->port_count + asking->port]
                       : 0;
-    return prober_ask(asking->answers->tools.prober, &asking->path, &q, on_end, asking) >= 0;
+    return prober_ask(asking->monitor->tools.prober, &asking->path, &q, on_end, asking) >= 0;
 }
 
 static void on_end(void *arg, const struct probe_fsm *f)
 {
     struct asking *asking = arg;
-    struct answers *a = asking->answers;
+    struct monitor *m = asking->monitor;
     const struct watched *w = asking->watched;
     struct observation o = {.probe = f};
     struct probe_question next = f->question;
     enum cause cause;
 
     if (ip_eq(f->question.via, w->ip))
-        a->options.identify(a->options.arg, w->announcer, &o);
+        m->options.identify(m->options.arg, w->announcer, &o);
     if (asking->port == 0)
         asking->owners = diagnosis_owners(&o);
     cause = note_result(asking, &o);
@@ -215,89 +215,89 @@ static void on_end(void *arg, const struct probe_fsm *f)
     memcpy(next.station, f->stations[0], ETH_ALEN);
     if (cause_outcome(cause) == OUTCOME_FAILS || f->station_count == 0 ||
         ++asking->port >= w->port_count || !ask_port(asking, next))
-        end_round(a, asking);
+        end_round(m, asking);
 }
 
-static void ask(struct answers *a, struct watched *w)
+static void ask(struct monitor *m, struct watched *w)
 {
     struct asking *asking = xcalloc(1, sizeof(*asking));
-    struct ip to = w->is_routed ? a->options.router(a->options.arg, w->ip) : w->ip;
+    struct ip to = w->is_routed ? m->options.router(m->options.arg, w->ip) : w->ip;
     const struct probe_fsm none = {.question = {.ip = w->ip}};
 
-    *asking = (struct asking){.next = a->asking, .answers = a, .watched = w};
-    a->asking = asking;
-    a->asking_count++;
+    *asking = (struct asking){.next = m->asking, .monitor = m, .watched = w};
+    m->asking = asking;
+    m->asking_count++;
     if (to.family != IP_NONE &&
-        probe_path_find(&asking->path, a->tools.interfaces, a->tools.routes, to) &&
+        probe_path_find(&asking->path, m->tools.interfaces, m->tools.routes, to) &&
         ask_port(asking, (struct probe_question){.ip = w->ip, .via = asking->path.via}))
         return;
     (void)note_result(asking, &(struct observation){.probe = &none});
-    end_round(a, asking);
+    end_round(m, asking);
 }
 
 static void on_timer(evutil_socket_t fd, short what, void *arg)
 {
-    struct answers *a = arg;
+    struct monitor *m = arg;
     struct mono now = mono_now();
-    struct scheduled *next = schedule_next(&a->schedule, now);
+    struct scheduled *next = schedule_next(&m->schedule, now);
 
     (void)fd;
     (void)what;
     if (next != NULL)
-        ask(a, (struct watched *)next);
-    arm(a, now);
+        ask(m, (struct watched *)next);
+    arm(m, now);
 }
 
 /* --- reporting --- */
 
-const char *answer_event(const struct answer_change *c)
+const char *monitor_event(const struct monitor_change *c)
 {
     switch (c->kind) {
-    case ANSWER_LOST:
+    case MONITOR_LOST:
         return "addressSilent";
-    case ANSWER_CONTESTED:
+    case MONITOR_CONTESTED:
         return "addressConflict";
-    case ANSWER_BACK:
+    case MONITOR_BACK:
         return "addressAnswers";
-    case ANSWER_IN_USE:
+    case MONITOR_IN_USE:
         return "addressInUse";
-    case ANSWER_DIFFERS:
+    case MONITOR_DIFFERS:
         return NULL;
     }
     return NULL;
 }
 
-void answer_log(const char *service, const struct answer_change *c)
+void monitor_log(const char *service, const struct monitor_change *c)
 {
     const struct ip_text address = ip_format(c->ip);
 
-    if (answer_event(c) == NULL)
+    if (monitor_event(c) == NULL)
         return;
-    if (c->kind == ANSWER_BACK)
-        log_info("address answers again", F_S("event", answer_event(c)), F_S("service", service),
+    if (c->kind == MONITOR_BACK)
+        log_info("address answers again", F_S("event", monitor_event(c)), F_S("service", service),
                  F_S("ip", address.s));
     else
-        log_warn(c->kind == ANSWER_LOST ? "address does not answer"
-                                        : "another host has the address",
-                 F_S("event", answer_event(c)), F_S("service", service), F_S("ip", address.s),
+        log_warn(c->kind == MONITOR_LOST ? "address does not answer"
+                                         : "another host has the address",
+                 F_S("event", monitor_event(c)), F_S("service", service), F_S("ip", address.s),
                  F_S("reason", c->text));
 }
 
 /* --- watched addresses --- */
 
-static void forget(struct answers *a, struct watched *w)
+static void forget(struct monitor *m, struct watched *w)
 {
-    const struct answer_change change = {.ip = w->ip, .kind = ANSWER_DIFFERS, .text = ""};
+    const struct monitor_change change = {.ip = w->ip, .kind = MONITOR_DIFFERS, .text = ""};
 
-    schedule_remove(&a->schedule, &w->scheduled);
-    stop_asking(a, w);
+    schedule_remove(&m->schedule, &w->scheduled);
+    stop_asking(m, w);
     if (w->scheduled.cause != CAUSE_NOT_PROBED)
-        a->options.changed(a->options.arg, w->holder, &change);
+        m->options.changed(m->options.arg, w->holder, &change);
     free(w->text);
     free(w);
 }
 
-static bool has_ports(const struct watched *w, const struct answers_wish *wish)
+static bool has_ports(const struct watched *w, const struct monitor_wish *wish)
 {
     return w->port_count == wish->port_count &&
            (w->port_count == 0 ||
@@ -305,14 +305,14 @@ static bool has_ports(const struct watched *w, const struct answers_wish *wish)
 }
 
 /* What was found out about other ports does not count. */
-static struct watched *find(struct watched *first, struct ip ip, const struct answers_wish *wish)
+static struct watched *find(struct watched *first, struct ip ip, const struct monitor_wish *wish)
 {
     while (first != NULL && !(ip_eq(first->ip, ip) && has_ports(first, wish)))
         first = first->next;
     return first;
 }
 
-static void update(struct answers *a, struct watched *w, const struct answers_wish *wish,
+static void update(struct monitor *m, struct watched *w, const struct monitor_wish *wish,
                    struct mono now)
 {
     w->is_kept = true;
@@ -323,12 +323,12 @@ static void update(struct answers *a, struct watched *w, const struct answers_wi
     w->answered = w->is_routed == wish->is_routed ? w->answered : 0; /* else it takes another way */
     w->announcer = wish->announcer;
     w->is_routed = wish->is_routed;
-    stop_asking(a, w);
-    schedule_add(&a->schedule, &w->scheduled, now);
+    stop_asking(m, w);
+    schedule_add(&m->schedule, &w->scheduled, now);
 }
 
 static struct watched *watched_new(const void *holder, struct ip ip,
-                                   const struct answers_wish *wish)
+                                   const struct monitor_wish *wish)
 {
     struct watched *w = xcalloc(1, sizeof(*w) + 2 * wish->port_count * sizeof(*w->ports));
 
@@ -339,8 +339,8 @@ static struct watched *watched_new(const void *holder, struct ip ip,
     return w;
 }
 
-void answers_put(struct answers *a, struct watched **of, const void *holder,
-                 const struct answers_wish *wish)
+void monitor_put(struct monitor *m, struct watched **of, const void *holder,
+                 const struct monitor_wish *wish)
 {
     struct mono now;
 
@@ -355,7 +355,7 @@ void answers_put(struct answers *a, struct watched **of, const void *holder,
             w->next = *of;
             *of = w;
         }
-        update(a, w, wish, now);
+        update(m, w, wish, now);
     }
     while (*of != NULL) {
         struct watched *w = *of;
@@ -366,9 +366,9 @@ void answers_put(struct answers *a, struct watched **of, const void *holder,
             continue;
         }
         *of = w->next;
-        forget(a, w);
+        forget(m, w);
     }
-    arm(a, now);
+    arm(m, now);
 }
 
 struct watched *watched_free(struct watched *first)
@@ -385,15 +385,15 @@ struct watched *watched_free(struct watched *first)
 
 /* --- queries --- */
 
-const struct asking_tools *answers_tools(const struct answers *a)
+const struct asking_tools *monitor_tools(const struct monitor *m)
 {
-    return &a->tools;
+    return &m->tools;
 }
 
-static void view(const struct scheduled *scheduled, answer_view_fn fn, void *arg)
+static void view(const struct scheduled *scheduled, monitor_view_fn fn, void *arg)
 {
     const struct watched *w = (const struct watched *)scheduled;
-    const struct answer_view v = {
+    const struct monitor_view v = {
         .holder = w->holder,
         .finding = {.ip = w->ip,
                     .port = w->port_count > 0 ? w->ports[w->port] : 0,
@@ -409,64 +409,64 @@ static void view(const struct scheduled *scheduled, answer_view_fn fn, void *arg
     fn(arg, &v);
 }
 
-void answers_each(const struct answers *a, answer_view_fn fn, void *arg)
+void monitor_each(const struct monitor *m, monitor_view_fn fn, void *arg)
 {
-    const struct scheduled *const queues[] = {a->schedule.fresh.first, a->schedule.failed.first,
-                                              a->schedule.regular.first};
+    const struct scheduled *const queues[] = {m->schedule.fresh.first, m->schedule.failed.first,
+                                              m->schedule.regular.first};
 
     for (size_t i = 0; i < ARRAY_SIZE(queues); i++) {
         for (const struct scheduled *s = queues[i]; s != NULL; s = s->next)
             view(s, fn, arg);
     }
-    for (const struct asking *at = a->asking; at != NULL; at = at->next)
+    for (const struct asking *at = m->asking; at != NULL; at = at->next)
         view(&at->watched->scheduled, fn, arg);
 }
 
-void answers_emit_times(struct exposition *x, unsigned which, const void *answers)
+void monitor_emit_times(struct exposition *x, unsigned which, const void *monitor)
 {
-    const struct answers *a = answers;
+    const struct monitor *m = monitor;
 
     (void)which;
-    exposition_durations(x, bounds_ns, a->counts, ARRAY_SIZE(bounds_ns), a->sum_ns);
+    exposition_durations(x, bounds_ns, m->counts, ARRAY_SIZE(bounds_ns), m->sum_ns);
 }
 
 /* --- lifecycle --- */
 
-int answers_new(struct answers **ret, const struct answers_options *options, struct err *err)
+int monitor_new(struct monitor **ret, const struct monitor_options *options, struct err *err)
 {
-    struct answers *a = xcalloc(1, sizeof(*a));
-    int r = routes_new(&a->tools.routes, options->base, NULL, NULL, err);
+    struct monitor *m = xcalloc(1, sizeof(*m));
+    int r = routes_new(&m->tools.routes, options->base, NULL, NULL, err);
 
     if (r < 0) {
-        free(a);
+        free(m);
         return r;
     }
-    a->options = *options;
-    a->tools.base = options->base;
-    a->tools.interfaces = options->interfaces;
-    a->tools.prober = prober_new(options->base);
-    prober_set_gap(a->tools.prober, SCHEDULE_GAP_NS);
-    schedule_init(&a->schedule, options->interval_ns);
-    (void)evtimer_assign(&a->timer, options->base, on_timer, a); /* fails only for bad arguments */
-    (void)event_priority_set(&a->timer, LOOP_PRIORITY_WORK);
-    *ret = a;
+    m->options = *options;
+    m->tools.base = options->base;
+    m->tools.interfaces = options->interfaces;
+    m->tools.prober = prober_new(options->base);
+    prober_set_gap(m->tools.prober, SCHEDULE_GAP_NS);
+    schedule_init(&m->schedule, options->interval_ns);
+    (void)evtimer_assign(&m->timer, options->base, on_timer, m); /* fails only for bad arguments */
+    (void)event_priority_set(&m->timer, LOOP_PRIORITY_WORK);
+    *ret = m;
     return 0;
 }
 
-struct answers *answers_free(struct answers *a)
+struct monitor *monitor_free(struct monitor *m)
 {
-    if (a == NULL)
+    if (m == NULL)
         return NULL;
-    (void)event_del(&a->timer);
-    prober_free(a->tools.prober);
-    routes_free(a->tools.routes);
-    while (a->asking != NULL) {
-        struct asking *at = a->asking;
+    (void)event_del(&m->timer);
+    prober_free(m->tools.prober);
+    routes_free(m->tools.routes);
+    while (m->asking != NULL) {
+        struct asking *at = m->asking;
 
-        a->asking = at->next;
+        m->asking = at->next;
         text_done(&at->worst.text);
         free(at);
     }
-    free(a);
+    free(m);
     return NULL;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "status/history_answer.h"
+#include "status/history_reply.h"
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -62,7 +62,7 @@ static json_t *change_report(const struct history_change *c)
 /* --- in portions --- */
 
 struct telling {
-    struct control_answer answer;
+    struct control_reply reply;
     struct history *history; /* owned */
     size_t at;
 };
@@ -80,9 +80,9 @@ static void tell_one(struct telling *t, struct text *out)
     t->at++;
 }
 
-static bool telling_next(struct control_answer *a, struct text *out)
+static bool telling_next(struct control_reply *a, struct text *out)
 {
-    struct telling *t = container_of(a, struct telling, answer);
+    struct telling *t = container_of(a, struct telling, reply);
 
     if (t->at == 0)
         text_add(out, "[");
@@ -94,21 +94,21 @@ static bool telling_next(struct control_answer *a, struct text *out)
     return false;
 }
 
-static void telling_free(struct control_answer *a)
+static void telling_free(struct control_reply *a)
 {
-    struct telling *t = container_of(a, struct telling, answer);
+    struct telling *t = container_of(a, struct telling, reply);
 
     history_free(t->history);
     free(t);
 }
 
-struct control_answer *history_answer(const struct history *h, const char *service)
+struct control_reply *history_reply(const struct history *h, const char *service)
 {
     struct telling *t = xcalloc(1, sizeof(*t));
 
-    t->answer = (struct control_answer){.next = telling_next, .free = telling_free};
+    t->reply = (struct control_reply){.next = telling_next, .free = telling_free};
     t->history = history_copy(h, service);
-    return &t->answer;
+    return &t->reply;
 }
 
 static char *change_text(const struct history *h, size_t i)

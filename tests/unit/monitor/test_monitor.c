@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reachability checks of addresses, with the real probes. The test simulates the other hosts. */
-#include "monitor/answers.h"
+#include "monitor/monitor.h"
 
 #include "../net/fake_clock.h"
 #include "../net/fake_interfaces.h"
@@ -25,7 +25,7 @@ enum { QUIET_TURNS = 3, STEP_MS = 50, PORT = 80, OAK = 0, ELM = 1, HOSTS = 2, OA
 
 struct fixture {
     struct event_base *base;
-    struct answers *answers;
+    struct monitor *monitor;
     struct watched *watched; /* of the only holder, which is this object */
     struct fake_host hosts[HOSTS];
     struct ip router;
@@ -66,15 +66,15 @@ static void identify(void *arg, uint32_t announcer, struct observation *o)
     }
 }
 
-static void on_changed(void *arg, const void *holder, const struct answer_change *change)
+static void on_changed(void *arg, const void *holder, const struct monitor_change *change)
 {
     static const char *const kinds[] = {
-        [ANSWER_LOST] = "lost", [ANSWER_CONTESTED] = "contested", [ANSWER_BACK] = "back"};
+        [MONITOR_LOST] = "lost", [MONITOR_CONTESTED] = "contested", [MONITOR_BACK] = "back"};
     struct fixture *f = arg;
 
     assert_ptr_equal(holder, f);
     f->changes++;
-    if (change->kind != ANSWER_DIFFERS)
+    if (change->kind != MONITOR_DIFFERS)
         text_printf(&f->told, "%s %s: %s\n", ip_format(change->ip).s, kinds[change->kind],
                     change->text);
 }
@@ -84,7 +84,7 @@ static void on_changed(void *arg, const void *holder, const struct answer_change
 static int set_up(void **state)
 {
     static struct fixture f;
-    struct answers_options options = {
+    struct monitor_options options = {
         .interval_ns = 30 * NS_PER_SEC,
         .router = router_of,
         .identify = identify,
@@ -96,7 +96,7 @@ static int set_up(void **state)
     f = (struct fixture){.base = loop_new(), .hosts = {{.mac = 0x0a}, {.mac = 0x0e}}};
     fake_interface_put("eth0", 2, "192.0.2.1/24 2001:db8::1/64");
     options.base = f.base;
-    assert_int_equal(answers_new(&f.answers, &options, &err), 0);
+    assert_int_equal(monitor_new(&f.monitor, &options, &err), 0);
     *state = &f;
     return 0;
 }
@@ -105,7 +105,7 @@ static int tear_down(void **state)
 {
     struct fixture *f = *state;
 
-    answers_free(f->answers);
+    monitor_free(f->monitor);
     watched_free(f->watched);
     assert_int_equal(event_base_get_num_events(f->base, EVENT_BASE_COUNT_ADDED), 0);
     event_base_free(f->base);
@@ -139,7 +139,7 @@ static void put(struct fixture *f, const char *first, const char *second, bool i
 {
     const uint16_t ports[] = {PORT, f->second_port};
     struct ip ips[2];
-    struct answers_wish wish = {.ips = ips,
+    struct monitor_wish wish = {.ips = ips,
                                 .ports = ports,
                                 .port_count = f->second_port != 0 ? 2 : 1,
                                 .is_routed = is_routed,
@@ -149,7 +149,7 @@ static void put(struct fixture *f, const char *first, const char *second, bool i
         ips[wish.ip_count++] = ip(first);
     if (second != NULL)
         ips[wish.ip_count++] = ip(second);
-    answers_put(f->answers, &f->watched, f, &wish);
+    monitor_put(f->monitor, &f->watched, f, &wish);
 }
 
 /* What was reported since the last call. */
@@ -161,7 +161,7 @@ static const char *told(struct fixture *f)
     return text_str(&f->shown);
 }
 
-static void add_view(void *arg, const struct answer_view *v)
+static void add_view(void *arg, const struct monitor_view *v)
 {
     struct text *t = arg;
 
@@ -173,7 +173,7 @@ static void add_view(void *arg, const struct answer_view *v)
 static const char *views(struct fixture *f)
 {
     text_done(&f->shown);
-    answers_each(f->answers, add_view, &f->shown);
+    monitor_each(f->monitor, add_view, &f->shown);
     return text_str(&f->shown);
 }
 
@@ -188,7 +188,7 @@ static void let_oak_answer(struct fixture *f)
 
 static void an_address_answers(void **state)
 {
-    static const struct metric_family times = {"seconds", METRIC_HISTOGRAM, "", answers_emit_times,
+    static const struct metric_family times = {"seconds", METRIC_HISTOGRAM, "", monitor_emit_times,
                                                0};
     struct fixture *f = *state;
     CLEANUP(text_done) struct text metrics = {0};
@@ -202,7 +202,7 @@ static void an_address_answers(void **state)
     assert_int_equal(f->hosts[OAK].resets, 2); /* the application sees no connection */
     pass(f, 32000);
     assert_int_equal(f->hosts[OAK].syns, 4); /* once in each interval */
-    exposition_family(&metrics, &times, f->answers);
+    exposition_family(&metrics, &times, f->monitor);
     assert_non_null(strstr(text_str(&metrics), "seconds_count 4\n"));
     assert_string_equal(told(f), "");
 }

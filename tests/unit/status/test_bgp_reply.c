@@ -104,7 +104,7 @@ static void announce_to_two(struct world *w, uint32_t prefix_count)
 /* --- answers --- */
 
 /* All portions; *ret_longest: bytes of the longest one. */
-static struct text take_all(struct control_answer *a, size_t *ret_longest)
+static struct text take_all(struct control_reply *a, size_t *ret_longest)
 {
     struct text t = {0};
     bool more = true;
@@ -158,13 +158,13 @@ static void answers(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(requests); i++) {
         size_t longest;
         CLEANUP(text_done)
-        struct text t = take_all(bgp_answer(w->b.peering, requests[i].request), &longest);
+        struct text t = take_all(bgp_reply(w->b.peering, requests[i].request), &longest);
 
         if (strcmp(text_str(&t), requests[i].answer) != 0)
             fail_msg("%s: %s", requests[i].name, text_str(&t));
     }
-    assert_null(bgp_answer(w->b.peering, ""));
-    assert_null(bgp_answer(w->b.peering, "  "));
+    assert_null(bgp_reply(w->b.peering, ""));
+    assert_null(bgp_reply(w->b.peering, "  "));
 }
 
 /* Nothing is lost between portions and pages, and no portion is large. */
@@ -177,7 +177,7 @@ static void lists_many(void **state)
     size_t longest;
 
     announce_to_two(w, PREFIXES);
-    t = take_all(bgp_answer(w->b.peering, "routes peer tor"), &longest);
+    t = take_all(bgp_reply(w->b.peering, "routes peer tor"), &longest);
     assert_true(longest < (size_t)CONTROL_PORTION + 1024);
     routes = json_loadb(t.chars, t.len, 0, NULL);
     assert_int_equal(json_array_size(routes), PREFIXES + 1);
@@ -208,7 +208,7 @@ static json_t *peer_report(const struct world *w)
     size_t longest;
     json_t *report, *peer;
 
-    t = take_all(bgp_answer(w->b.peering, "bgp"), &longest);
+    t = take_all(bgp_reply(w->b.peering, "bgp"), &longest);
     report = json_loadb(t.chars, t.len, 0, NULL);
     assert_int_equal(json_integer_value(json_object_get(report, "prefixes")),
                      peering_prefix_count(w->b.peering));
