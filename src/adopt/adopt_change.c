@@ -187,7 +187,7 @@ struct gap {
 };
 
 static void find_gap(struct gap *g, const struct adopt_serving *s, const struct adopt_pod *p,
-                     const struct adopt_pods *pods, const struct adopt_claims *claims,
+                     const struct adopt_pods *pods, const struct adopt_progress *progress,
                      const json_t *unreported)
 {
     json_t *keys = json_object_get(s->elected, p->node), *none;
@@ -198,7 +198,8 @@ static void find_gap(struct gap *g, const struct adopt_serving *s, const struct 
         if (json_object_get(unreported, key) != NULL)
             continue;
         g->count++;
-        if (adopt_claims_has(claims, key, p) && adopt_claims_rival(claims, key, p, pods) == NULL)
+        if (adopt_progress_has(progress, key, p) &&
+            adopt_progress_rival(progress, key, p, pods) == NULL)
             continue;
         if (g->missing++ == 0) {
             g->pod = p;
@@ -240,7 +241,7 @@ NODISCARD static int check_reports(const struct adopt_change *c, struct adopt_se
 /* --- MetalLB's speakers: no other node may announce their Services --- */
 
 static int is_left_alone(struct adopt_serving *s, const struct adopt_pod *p,
-                         const struct adopt_pods *pods, const struct adopt_claims *claims,
+                         const struct adopt_pods *pods, const struct adopt_progress *progress,
                          struct err *err)
 {
     json_t *keys = json_object_get(s->elected, p->node), *none;
@@ -249,7 +250,7 @@ static int is_left_alone(struct adopt_serving *s, const struct adopt_pod *p,
     s->count = json_object_size(keys);
     json_object_foreach(keys, key, none)
     {
-        const char *rival = adopt_claims_rival(claims, key, p, pods);
+        const char *rival = adopt_progress_rival(progress, key, p, pods);
 
         if (rival != NULL) {
             (void)err_set(err, -EAGAIN, "%s still announces what it should (%s)", rival, key);
@@ -271,7 +272,7 @@ static int adopt_serving_check(const struct adopt_change *c, struct adopt_servin
                                const json_t *daemon_set, const struct adopt_pods *pods,
                                struct err *err)
 {
-    struct adopt_claims claims = {0};
+    struct adopt_progress progress = {0};
     struct gap gap = {0};
     json_t *unreported;
     int r;
@@ -284,7 +285,7 @@ static int adopt_serving_check(const struct adopt_change *c, struct adopt_servin
                     "the configuration has faults, and new speakers do not accept it; "
                     "`steellb adopt` names them");
     if (r == 0)
-        r = adopt_claims_read(&claims, c, err);
+        r = adopt_progress_read(&progress, c, err);
     if (r < 0)
         return r;
     r = 1;
@@ -295,25 +296,26 @@ static int adopt_serving_check(const struct adopt_change *c, struct adopt_servin
         if (!p->is_current || (s->node != NULL && !str_eq(p->node, s->node)))
             continue;
         if (c->image != NULL)
-            find_gap(&gap, s, p, pods, &claims, unreported);
+            find_gap(&gap, s, p, pods, &progress, unreported);
         else if (s->node != NULL)
-            r = is_left_alone(s, p, pods, &claims, err);
+            r = is_left_alone(s, p, pods, &progress, err);
     }
     if (c->image != NULL)
         r = check_reports(c, s, &gap, err);
     json_decref(unreported);
-    adopt_claims_done(&claims);
+    adopt_progress_done(&progress);
     return r;
 }
 
-static bool is_silent(const struct adopt_pod *p, json_t *keys, const struct adopt_claims *claims)
+static bool is_silent(const struct adopt_pod *p, json_t *keys,
+                      const struct adopt_progress *progress)
 {
     json_t *none;
     const char *key;
 
     json_object_foreach(keys, key, none)
     {
-        if (adopt_claims_has(claims, key, p))
+        if (adopt_progress_has(progress, key, p))
             return false;
     }
     return json_object_size(keys) > 0;
@@ -324,21 +326,21 @@ static bool is_silent(const struct adopt_pod *p, json_t *keys, const struct adop
 static int adopt_serving_find_silent(const struct adopt_pod **ret, const struct adopt_change *c,
                                      const struct adopt_pods *pods, struct err *err)
 {
-    struct adopt_claims claims = {0};
+    struct adopt_progress progress = {0};
     json_t *elected;
     int r = adopt_elected_read(&elected, c, err);
 
     *ret = NULL;
     if (r < 0)
         return r;
-    r = adopt_claims_read(&claims, c, err);
+    r = adopt_progress_read(&progress, c, err);
     for (size_t i = 0; r == 0 && *ret == NULL && i < pods->count; i++) {
         const struct adopt_pod *p = &pods->items[i];
 
-        if (!p->is_current && is_silent(p, json_object_get(elected, p->node), &claims))
+        if (!p->is_current && is_silent(p, json_object_get(elected, p->node), &progress))
             *ret = p;
     }
-    adopt_claims_done(&claims);
+    adopt_progress_done(&progress);
     json_decref(elected);
     return r;
 }
@@ -654,7 +656,7 @@ NODISCARD static int change_controller(const struct adopt_change *c, struct err 
 NODISCARD static int prepare(struct adopt_change *c, struct err *err)
 {
     CLEANUP(adopt_pods_done) struct adopt_pods pods = {0};
-    struct adopt_claims claims = {0};
+    struct adopt_progress progress = {0};
     json_t *speaker = NULL, *controller = NULL, *elected = NULL;
     int r = adopt_read_workload(&speaker, c->api, c->namespace, ADOPT_SPEAKER, err);
 
@@ -663,9 +665,9 @@ NODISCARD static int prepare(struct adopt_change *c, struct err *err)
     if (r == 0 && !workload_is_adopted(speaker))
         r = adopt_elected_read(&elected, c, err);
     if (r == 0 && elected != NULL)
-        r = adopt_claims_read(&claims, c, err);
+        r = adopt_progress_read(&progress, c, err);
     if (r == 0 && elected != NULL)
-        c->unreported = adopt_find_unreported(elected, &claims);
+        c->unreported = adopt_find_unreported(elected, &progress);
     if (r == 0 && elected != NULL && c->has_frr)
         r = adopt_pods_read(&pods, c, speaker, err);
     if (r == 0 && pods.count > 0)
@@ -674,7 +676,7 @@ NODISCARD static int prepare(struct adopt_change *c, struct err *err)
         r = adopt_webhook_service(&c->webhook_service, c->api, err);
     if (r == 0)
         r = adopt_prepare(c, speaker, controller, err);
-    adopt_claims_done(&claims);
+    adopt_progress_done(&progress);
     json_decref(elected);
     json_decref(controller);
     json_decref(speaker);

@@ -76,19 +76,19 @@ struct adopt_pods {
  * What the speakers report to announce. While an address moves, two nodes report it. Empty where
  * MetalLB writes no statuses. Keys are "layer 2, default/web" and "BGP, default/web".
  */
-struct adopt_claims {
+struct adopt_progress {
     json_t *by_key; /* {key: {node: uid of the Pod that reports it}} */
 };
 
-NODISCARD int adopt_claims_read(struct adopt_claims *ret, const struct adopt_change *c,
-                                struct err *err);
-void adopt_claims_done(struct adopt_claims *s); /* accepts a zeroed one */
+NODISCARD int adopt_progress_read(struct adopt_progress *ret, const struct adopt_change *c,
+                                  struct err *err);
+void adopt_progress_done(struct adopt_progress *s); /* accepts a zeroed one */
 
 /* Is it reported by this Pod, not by an earlier one on the same node? */
-bool adopt_claims_has(const struct adopt_claims *s, const char *key, const struct adopt_pod *p);
+bool adopt_progress_has(const struct adopt_progress *s, const char *key, const struct adopt_pod *p);
 /* For layer 2, another node with a speaker that reports it, too; otherwise NULL. */
-const char *adopt_claims_rival(const struct adopt_claims *s, const char *key,
-                               const struct adopt_pod *p, const struct adopt_pods *pods);
+const char *adopt_progress_rival(const struct adopt_progress *s, const char *key,
+                                 const struct adopt_pod *p, const struct adopt_pods *pods);
 
 /*
  * Returns {node: {key: null}}: what each node should announce according to the objects of the
@@ -97,7 +97,7 @@ const char *adopt_claims_rival(const struct adopt_claims *s, const char *key,
  */
 NODISCARD int adopt_elected_read(json_t **ret, const struct adopt_change *c, struct err *err);
 
-/* --- adopt_claims.c --- */
+/* --- adopt_progress.c --- */
 
 /* accepts a zeroed one */
 void adopt_pods_done(struct adopt_pods *p);
@@ -114,4 +114,4 @@ NODISCARD int adopt_input_read(struct input *ret, const struct adopt_change *c, 
  * protocol of which nothing at all is reported, since MetalLB before 0.14 writes no statuses. A new
  * reference.
  */
-json_t *adopt_find_unreported(json_t *elected, const struct adopt_claims *claims);
+json_t *adopt_find_unreported(json_t *elected, const struct adopt_progress *progress);

@@ -12,7 +12,7 @@ lib_adopt = static_library('adopt',
   files(
     'adopt.c',
     'adopt_change.c',
-    'adopt_claims.c',
+    'adopt_progress.c',
     'adopt_from.c',
     'adopt_from_cilium.c',
     'adopt_from_cilium_bgp.c',

@@ -116,7 +116,7 @@ static void on_found_out(void *arg)
 {
     const struct announcer *a = arg;
 
-    claims_found_out(a->claims);
+    conflict_probes_found_out(a->conflicts);
     if (a->feed->interfaces != NULL)
         a->feed->interfaces(a->feed->arg);
 }
@@ -140,7 +140,7 @@ static bool holds_back(struct announcer *a, struct ip ip)
 static void add_taken_text(struct text *t, struct announcer *a, struct ip ip,
                            const uint8_t mac[ETH_ALEN])
 {
-    const struct station s = stations_look(a->stations, mac, ip, SEEN_BY_CLAIM);
+    const struct station s = stations_look(a->stations, mac, ip, SEEN_BY_CONFLICT_PROBE);
 
     add_rival_text(t, &s, mac, "has", ip,
                    holds_back(a, ip) ? "is therefore not announced (annotation " ANNOTATION_IN_USE
@@ -148,15 +148,15 @@ static void add_taken_text(struct text *t, struct announcer *a, struct ip ip,
                                      : "is new here");
 }
 
-static void on_claim(void *arg, const void *holder, struct ip ip, enum claim_state state,
-                     const uint8_t mac[ETH_ALEN])
+static void on_conflict_probe(void *arg, const void *holder, struct ip ip,
+                              enum conflict_state state, const uint8_t mac[ETH_ALEN])
 {
     CLEANUP(text_done) struct text t = {0};
     struct announcer *a = arg;
 
     if (a->shutdown.is_leaving)
         return;
-    if (state == CLAIM_TAKEN) {
+    if (state == CONFLICT_FOUND) {
         add_taken_text(&t, a, ip, mac);
         on_monitor_change(
             a, holder,
@@ -187,8 +187,8 @@ static void tell_held(void *arg, const void *holder, struct ip ip, const uint8_t
 
 void announcer_each_held(struct announcer *a, finding_fn fn, void *arg)
 {
-    if (a->claims != NULL)
-        claims_each_taken(a->claims, tell_held, &(struct held_walk){a, fn, arg});
+    if (a->conflicts != NULL)
+        conflict_probes_each_taken(a->conflicts, tell_held, &(struct held_walk){a, fn, arg});
 }
 
 struct string_list announcer_proxies(const struct announcer *a, struct arena *to)
@@ -440,7 +440,7 @@ NODISCARD static int open_monitor(struct announcer *a, struct err *err)
         .found_out = on_found_out,
         .arg = a,
     };
-    struct claims_options claims = {.changed = on_claim, .arg = a};
+    struct conflict_probes_options conflicts = {.changed = on_conflict_probe, .arg = a};
     int r;
 
     if (how.interval_ns == 0)
@@ -448,9 +448,9 @@ NODISCARD static int open_monitor(struct announcer *a, struct err *err)
     r = monitor_new(&a->monitor, &how, err);
     if (r < 0)
         return r;
-    stations.tools = claims.tools = monitor_tools(a->monitor);
-    claims.stations = a->stations = stations_new(&stations);
-    a->claims = claims_new(&claims);
+    stations.tools = conflicts.tools = monitor_tools(a->monitor);
+    conflicts.stations = a->stations = stations_new(&stations);
+    a->conflicts = conflict_probes_new(&conflicts);
     return 0;
 }
 
@@ -525,7 +525,7 @@ void announcer_stop(struct announcer *a)
     a->path_mtu = path_mtu_free(a->path_mtu);
     a->handover = handover_free(a->handover);
     a->proxies = proxy_health_free(a->proxies);
-    a->claims = claims_free(a->claims);
+    a->conflicts = conflict_probes_free(a->conflicts);
     a->stations = stations_free(a->stations);
     a->monitor = monitor_free(a->monitor);
     a->peering = peering_free(a->peering);

@@ -10,7 +10,7 @@
 #include "announce/proxy_health.h"
 #include "announce/shutdown.h"
 #include "base/log.h"
-#include "monitor/claims.h"
+#include "monitor/conflict_probes.h"
 #include "net/held_addresses.h"
 
 /* An address that a Service no longer has, and that is still answered for. */
@@ -28,7 +28,7 @@ struct announcer {
     struct membership *membership; /* NULL: off */
     struct monitor *monitor;       /* NULL: off; the same for the next two */
     struct stations *stations;
-    struct claims *claims; /* conflict checks of new addresses */
+    struct conflict_probes *conflicts; /* conflict checks of new addresses */
     struct log_limit rivals_told;
     struct proxy_health *proxies; /* NULL: does not wait for them */
     struct handover *handover;

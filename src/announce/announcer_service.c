@@ -321,19 +321,19 @@ static void watch(struct announcer *a, struct announced *s, const struct node_ve
 static bool is_in_use(struct announcer *a, struct announced *s, const struct pool *pool,
                       struct ip ip)
 {
-    enum claim_state state;
+    enum conflict_state state;
 
-    if (!s->is_given || a->claims == NULL || pool->in_use == IN_USE_IGNORE || l2_has(a->l2, ip))
+    if (!s->is_given || a->conflicts == NULL || pool->in_use == IN_USE_IGNORE || l2_has(a->l2, ip))
         return false;
-    state = claims_look(a->claims, s, ip);
-    return state == CLAIM_ASKED || (state == CLAIM_TAKEN && pool->in_use == IN_USE_HOLD);
+    state = conflict_probes_look(a->conflicts, s, ip);
+    return state == CONFLICT_PROBING || (state == CONFLICT_FOUND && pool->in_use == IN_USE_HOLD);
 }
 
 /* Ends conflict detection: the addresses no longer count as new. */
-static void end_claims(struct announcer *a, struct announced *s)
+static void end_conflict_probes(struct announcer *a, struct announced *s)
 {
-    if (s->is_given && a->claims != NULL)
-        claims_forget(a->claims, s);
+    if (s->is_given && a->conflicts != NULL)
+        conflict_probes_forget(a->conflicts, s);
     s->is_given = false;
 }
 
@@ -488,7 +488,7 @@ void announcer_put(struct announcer *a, struct announced *s, const struct node_v
     }
     if (peer != NULL) {
         s->holder = moves_holder(peer, verdict->ips[0]);
-        end_claims(a, s);
+        end_conflict_probes(a, s);
     }
     log_conflict(a, s, verdict);
     was_announced = s->protocols != 0;
@@ -500,7 +500,7 @@ void announcer_put(struct announcer *a, struct announced *s, const struct node_v
                                (!is_elected && verdict->refusals[ANNOUNCE_BGP] != NULL)))
         proxy_health_forget(a->proxies, s);
     if (announced_by(s, ANNOUNCE_LAYER2) ? answers_for_all(a, s) : verdict->is_elsewhere)
-        end_claims(a, s);
+        end_conflict_probes(a, s);
     watch(a, s, verdict);
     defer_note(a, s, !is_settled);
     if (!is_elected || announced_by(s, ANNOUNCE_LAYER2))
@@ -514,7 +514,7 @@ void announcer_put(struct announcer *a, struct announced *s, const struct node_v
 static void end_waiting(struct announcer *a, struct announced *s)
 {
     watch(a, s, NULL);
-    end_claims(a, s);
+    end_conflict_probes(a, s);
     handover_forget(a->handover, s);
     defer_note(a, s, false);
     if (a->proxies != NULL)

@@ -190,28 +190,28 @@ static void add_entries(struct subject *s, struct pool *p)
 /* --- overlap --- */
 
 /* The range of addresses of one entry of a pool. */
-struct claim {
+struct range {
     const struct object *o;
     const struct pool_entry *entry;
     struct ip first, last;
-    const struct claim *overlap; /* another claim that overlaps with this one, or NULL */
+    const struct range *overlap; /* another range that overlaps with this one, or NULL */
 };
 
 /* The ranges of all pools, in the order of the pools. */
-struct claims {
-    struct claim *items;
+struct ranges {
+    struct range *items;
     size_t count, cap;
 };
 
-static void claims_done(struct claims *c)
+static void ranges_done(struct ranges *c)
 {
     free(c->items);
 }
 
-static void claims_add(struct claims *c, const struct object *o, const struct pool_entry *e)
+static void ranges_add(struct ranges *c, const struct object *o, const struct pool_entry *e)
 {
     c->items = array_grow(c->items, &c->cap, c->count + 1, sizeof(*c->items));
-    c->items[c->count++] = (struct claim){
+    c->items[c->count++] = (struct range){
         .o = o,
         .entry = e,
         .first = prefix_first(e->prefixes[0]),
@@ -219,27 +219,27 @@ static void claims_add(struct claims *c, const struct object *o, const struct po
     };
 }
 
-/* Claims with the same first address keep the order of the pools, which is that of their addresses
+/* Ranges with the same first address keep the order of the pools, which is that of their addresses
  * in memory. */
 static int by_first(const void *a, const void *b)
 {
-    const struct claim *const *x = a, *const *y = b;
+    const struct range *const *x = a, *const *y = b;
     int cmp = ip_cmp((*x)->first, (*y)->first);
 
     return cmp != 0 ? cmp : (*x > *y) - (*x < *y);
 }
 
-/* Walks the claims in the order of their first address. One that begins before the end of an
- * earlier claim overlaps with the earlier claim that reaches furthest. Every overlapping claim thus
+/* Walks the ranges in the order of their first address. One that begins before the end of an
+ * earlier range overlaps with the earlier range that reaches furthest. Every overlapping range thus
  * becomes part of at least one pair. */
-static void find_overlaps(struct claims *c)
+static void find_overlaps(struct ranges *c)
 {
-    CLEANUP(xfreep) struct claim **sorted = xcalloc(c->count + 1, sizeof(struct claim *));
-    const struct claim *furthest = NULL;
+    CLEANUP(xfreep) struct range **sorted = xcalloc(c->count + 1, sizeof(struct range *));
+    const struct range *furthest = NULL;
 
     for (size_t i = 0; i < c->count; i++)
         sorted[i] = &c->items[i];
-    qsort(sorted, c->count, sizeof(struct claim *), by_first);
+    qsort(sorted, c->count, sizeof(struct range *), by_first);
     for (size_t i = 0; i < c->count; i++) {
         if (furthest != NULL && ip_cmp(sorted[i]->first, furthest->last) <= 0)
             sorted[i]->overlap = furthest;
@@ -267,7 +267,7 @@ static bool are_in_different_folders(struct origin a, struct origin b)
            (x - a.file != y - b.file || strncmp(a.file, b.file, (size_t)(x - a.file)) != 0);
 }
 
-static void report_overlap(struct builder *b, const struct claim *new, const struct claim *old)
+static void report_overlap(struct builder *b, const struct range *new, const struct range *old)
 {
     struct subject s = {.b = b, .o = new->o, .wrapper = ""};
     struct prefix p = prefix_within(new->entry, old->first, old->last);
@@ -283,14 +283,14 @@ static void report_overlap(struct builder *b, const struct claim *new, const str
 }
 
 /* Reports each pair of pools once, however many of their entries overlap. */
-static void check_overlaps(struct builder *b, struct claims *c)
+static void check_overlaps(struct builder *b, struct ranges *c)
 {
     CLEANUP(map_done) struct map reported = {0};
 
     find_overlaps(c);
     for (size_t i = 0; i < c->count; i++) {
-        const struct claim *one = &c->items[i], *other = one->overlap;
-        const struct claim *new = one > other ? one : other, *old = one > other ? other : one;
+        const struct range *one = &c->items[i], *other = one->overlap;
+        const struct range *new = one > other ? one : other, *old = one > other ? other : one;
         const struct object **pools;
 
         if (other == NULL)
@@ -557,7 +557,7 @@ static enum in_use in_use_of(struct subject *s)
     return IN_USE_WARN;
 }
 
-static void add_pool(struct builder *b, size_t i, struct claims *claims)
+static void add_pool(struct builder *b, size_t i, struct ranges *ranges)
 {
     struct pool_draft *d = &b->pools[i];
     struct pool *p = d->pool;
@@ -588,14 +588,14 @@ static void add_pool(struct builder *b, size_t i, struct claims *claims)
         return;
     }
     for (size_t k = 0; k < p->entry_count; k++)
-        claims_add(claims, d->o, &p->entries[k]);
+        ranges_add(ranges, d->o, &p->entries[k]);
 }
 
 void config_add_pools(struct builder *b)
 {
     const struct object_list *all = &b->in.pools;
     struct pool *pools = arena_calloc(b->arena, all->count, sizeof(*pools));
-    CLEANUP(claims_done) struct claims claims = {0};
+    CLEANUP(ranges_done) struct ranges ranges = {0};
 
     b->pools = arena_calloc(b->scratch, all->count, sizeof(*b->pools));
     b->pool_count = all->count;
@@ -606,10 +606,10 @@ void config_add_pools(struct builder *b)
             .l2 = bitset_new(b->scratch, b->in.l2_advs.count),
             .bgp = bitset_new(b->scratch, b->in.bgp_advs.count),
         };
-        add_pool(b, i, &claims);
+        add_pool(b, i, &ranges);
         b->snap->follows_prefixes |= pools[i].follows.now.len > 0;
     }
-    check_overlaps(b, &claims);
+    check_overlaps(b, &ranges);
     b->snap->pools = pools;
     b->snap->pool_count = all->count;
 }

@@ -275,7 +275,7 @@ enum lease_state lease_fsm_state(const struct lease_fsm *f, struct mono now)
 
 /* --- the election: requests --- */
 
-static struct lease_record claim(const struct lease_fsm *f)
+static struct lease_record own_record(const struct lease_fsm *f)
 {
     struct lease_record r = {.duration_s = (f->duration_ns + NS_PER_SEC - 1) / NS_PER_SEC};
 
@@ -303,7 +303,7 @@ static void send_request(struct lease_fsm *f, struct mono now, struct lease_requ
         ret->record = release(f);
         f->is_release_sent = true;
     } else if (f->want != LEASE_READ) {
-        ret->record = claim(f);
+        ret->record = own_record(f);
     }
 }
 

@@ -93,7 +93,7 @@ int arp_session_new(struct arp_session **ret, const struct arp_session_options *
 
     s->options = *options;
     s->name = xstrdup(options->name);
-    s->responder.claim = options->claim;
+    s->responder.lookup = options->lookup;
     s->responder.arg = options->arg;
     memcpy(s->responder.mac, options->mac, ETH_ALEN);
     s->fd = packet_open(options->ifindex, ETH_P_ARP, options->filter);

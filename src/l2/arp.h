@@ -16,7 +16,7 @@ struct arp_session_options {
     const char *name;           /* name of the interface, for the log; copied */
     uint32_t ifindex;
     uint8_t mac[ETH_ALEN];
-    arp_claim_fn claim;
+    arp_lookup_fn lookup;
     /* A request for `ip` was accepted; `sent`: the reply could be sent. May be NULL. */
     void (*answered)(void *arg, struct ip ip, bool sent);
     /* Another station, `mac`, announced `ip` by a gratuitous request. Called before the request is

@@ -114,7 +114,7 @@ enum arp_result arp_respond(const struct arp_responder *a, const uint8_t *frame,
         return ARP_DROP_ETH_DESTINATION;
     if (!is_station(request.sender_mac, a->mac))
         return ARP_DROP_SENDER;
-    result = a->claim(a->arg, request.target_ip);
+    result = a->lookup(a->arg, request.target_ip);
     if (result != ARP_ANSWER)
         return result;
 

@@ -43,11 +43,11 @@ const char *arp_result_name(enum arp_result result); /* "announce IP", as in Met
 
 /* Returns ARP_ANSWER when the address is announced on this interface, else ARP_DROP_ANNOUNCE_IP or
  * ARP_DROP_INTERFACE. */
-typedef enum arp_result (*arp_claim_fn)(void *arg, struct ip target);
+typedef enum arp_result (*arp_lookup_fn)(void *arg, struct ip target);
 
 struct arp_responder {
     uint8_t mac[ETH_ALEN];
-    arp_claim_fn claim;
+    arp_lookup_fn lookup;
     void *arg;
 };
 

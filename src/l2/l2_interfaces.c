@@ -233,7 +233,7 @@ void l2_each_interface(const struct l2 *l2, l2_interface_view_fn fn, void *arg)
 
 /* --- callbacks of sessions --- */
 
-static enum arp_result claim_arp(void *arg, struct ip target)
+static enum arp_result lookup_arp(void *arg, struct ip target)
 {
     const struct l2_interface *i = arg;
     const struct address *address = address_find(i->l2, target);
@@ -243,7 +243,7 @@ static enum arp_result claim_arp(void *arg, struct ip target)
     return rule_allows(address->rule, i->iface.name) ? ARP_ANSWER : ARP_DROP_INTERFACE;
 }
 
-static enum ndp_result claim_ndp(void *arg, struct ip target)
+static enum ndp_result lookup_ndp(void *arg, struct ip target)
 {
     const struct l2_interface *i = arg;
     const struct address *address = address_find(i->l2, target);
@@ -327,7 +327,7 @@ static bool arp_open(struct l2_interface *i, struct mono now)
         .filter = i->l2->arp_filter,
         .name = i->iface.name,
         .ifindex = i->iface.ifindex,
-        .claim = claim_arp,
+        .lookup = lookup_arp,
         .answered = on_answered,
         .rival = on_rival,
         .arg = i,
@@ -350,7 +350,7 @@ static bool ndp_open(struct l2_interface *i, struct mono now)
         .filter = i->l2->nd_filter,
         .name = i->iface.name,
         .ifindex = i->iface.ifindex,
-        .claim = claim_ndp,
+        .lookup = lookup_ndp,
         .answered = on_answered,
         .rival = on_rival,
         .arg = i,

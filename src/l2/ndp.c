@@ -51,14 +51,14 @@ static void ndp_session_answer(struct ndp_session *s, const struct ndp_advert *a
 }
 
 /* Reports advertisements with which another station claims one of our addresses. */
-static void ndp_session_check_claim(struct ndp_session *s, const uint8_t *frame, size_t len)
+static void ndp_session_check_rival(struct ndp_session *s, const uint8_t *frame, size_t len)
 {
-    struct ndp_claim c;
+    struct ndp_unsolicited c;
 
-    if (s->options.rival == NULL || ndp_read_claim(&c, frame, len) < 0 ||
+    if (s->options.rival == NULL || ndp_read_unsolicited(&c, frame, len) < 0 ||
         memcmp(c.eth_from, s->responder.mac, ETH_ALEN) == 0)
         return;
-    if (s->responder.claim(s->responder.arg, c.target) == NDP_ANSWER)
+    if (s->responder.lookup(s->responder.arg, c.target) == NDP_ANSWER)
         s->options.rival(s->options.arg, c.target, c.eth_from);
 }
 
@@ -69,7 +69,7 @@ static void ndp_session_handle(struct ndp_session *s, const uint8_t *frame, size
 
     s->counts[result]++;
     if (result == NDP_DROP_OTHER)
-        ndp_session_check_claim(s, frame, len);
+        ndp_session_check_rival(s, frame, len);
     if (result == NDP_ANSWER) {
         ndp_session_answer(s, &advert);
         return;
@@ -106,7 +106,7 @@ int ndp_session_new(struct ndp_session **ret, const struct ndp_session_options *
 
     s->options = *options;
     s->name = xstrdup(options->name);
-    s->responder.claim = options->claim;
+    s->responder.lookup = options->lookup;
     s->responder.arg = options->arg;
     memcpy(s->responder.mac, options->mac, ETH_ALEN);
     s->groups = ndp_groups_new(options->ifindex);

@@ -20,7 +20,7 @@ struct ndp_session_options {
     const char *name;           /* name of the interface, for the log; copied */
     uint32_t ifindex;
     uint8_t mac[ETH_ALEN];
-    ndp_claim_fn claim;
+    ndp_lookup_fn lookup;
     /* A solicitation for `ip` was accepted; `sent`: the advertisement could be sent. May be
      * NULL. */
     void (*answered)(void *arg, struct ip ip, bool sent);

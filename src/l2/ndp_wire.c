@@ -126,7 +126,7 @@ int ndp_read(struct ndp_solicit *ret, const uint8_t *frame, size_t len)
     return 0;
 }
 
-int ndp_read_claim(struct ndp_claim *ret, const uint8_t *frame, size_t len)
+int ndp_read_unsolicited(struct ndp_unsolicited *ret, const uint8_t *frame, size_t len)
 {
     struct ndp_solicit s = {0};
     struct rd icmp;
@@ -306,7 +306,7 @@ enum ndp_result ndp_respond(const struct ndp_responder *n, const uint8_t *frame,
     if (is_multicast(s.from) || !is_station(s.eth_from, n->mac) ||
         (s.has_source_mac && !is_station(s.source_mac, n->mac)))
         return NDP_DROP_SENDER;
-    result = n->claim(n->arg, s.target);
+    result = n->lookup(n->arg, s.target);
     if (result == NDP_ANSWER)
         *ret = ndp_answer(n, &s);
     return result;

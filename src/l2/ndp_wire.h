@@ -31,13 +31,13 @@ NODISCARD int ndp_read(struct ndp_solicit *ret, const uint8_t *frame, size_t len
 
 /* An unsolicited advertisement that is valid by RFC 4861 section 7.1.2: the sender claims the
  * target. */
-struct ndp_claim {
+struct ndp_unsolicited {
     uint8_t eth_from[ETH_ALEN];
     struct ip target;
 };
 
 /* 0; -ENOMSG for any other valid frame; -EBADMSG as above. */
-NODISCARD int ndp_read_claim(struct ndp_claim *ret, const uint8_t *frame, size_t len);
+NODISCARD int ndp_read_unsolicited(struct ndp_unsolicited *ret, const uint8_t *frame, size_t len);
 
 struct ndp_advert {
     uint8_t eth_to[ETH_ALEN];
@@ -73,11 +73,11 @@ const char *ndp_result_name(enum ndp_result result);
 
 /* Returns NDP_ANSWER when the address is announced on this interface, else NDP_DROP_ANNOUNCE_IP or
  * NDP_DROP_INTERFACE. */
-typedef enum ndp_result (*ndp_claim_fn)(void *arg, struct ip target);
+typedef enum ndp_result (*ndp_lookup_fn)(void *arg, struct ip target);
 
 struct ndp_responder {
     uint8_t mac[ETH_ALEN];
-    ndp_claim_fn claim;
+    ndp_lookup_fn lookup;
     void *arg;
 };
 

@@ -1,7 +1,7 @@
 lib_monitor = static_library('monitor',
   files(
     'monitor.c',
-    'claims.c',
+    'conflict_probes.c',
     'stations.c',
   ),
   dependencies: [probe, membership],

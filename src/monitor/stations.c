@@ -174,7 +174,7 @@ static void on_end(void *arg, const struct probe_fsm *f)
         if (has_answered(f, p->mac))
             p->kind = STATION_PROXY;
         else if ((is_same_segment(s, p->ip, f->question.ip) &&
-                  f->question.is_claim == (p->sighting == SEEN_BY_CLAIM)) ||
+                  f->question.is_conflict_probe == (p->sighting == SEEN_BY_CONFLICT_PROBE)) ||
                  !ask(s, p))
             p->kind = STATION_STRANGER;
     }
@@ -185,7 +185,8 @@ static void on_end(void *arg, const struct probe_fsm *f)
 static bool ask(struct stations *s, const struct suspect *p)
 {
     const struct asking_tools *t = s->options.tools;
-    struct probe_question q = {.is_claim = p->sighting == SEEN_BY_CLAIM, .awaits_all = true};
+    struct probe_question q = {.is_conflict_probe = p->sighting == SEEN_BY_CONFLICT_PROBE,
+                               .awaits_all = true};
     struct probe_path path;
 
     if (s->is_asking)

@@ -53,7 +53,7 @@ struct string_list stations_proxies(const struct stations *s, struct arena *a);
 
 /* How a host has shown that it has an address of ours. Some routers answer only requests with a
  * source address by proxy, and some only the others. */
-enum sighting { SEEN_BY_PROBE, SEEN_BY_CLAIM };
+enum sighting { SEEN_BY_PROBE, SEEN_BY_CONFLICT_PROBE };
 
 /* `ip`: the address that it has. The name of a node is valid during the current callback. */
 struct station stations_look(struct stations *s, const uint8_t mac[ETH_ALEN], struct ip ip,

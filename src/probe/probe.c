@@ -84,7 +84,7 @@ static void act(const struct run *r, enum probe_act what)
     case PROBE_SEND_NOTHING:
         break;
     case PROBE_SEND_REQUEST:
-        if (r->fsm.question.is_claim)
+        if (r->fsm.question.is_conflict_probe)
             source.ip = (struct ip){0};
         send_frame(r, frame, probe_write_request(frame, &source, r->fsm.question.via));
         break;
@@ -100,7 +100,7 @@ static void act(const struct run *r, enum probe_act what)
 /* A request that would follow the last one too soon is put off. */
 static void tick(struct prober *p, struct run *r, struct mono now)
 {
-    if (!r->fsm.question.is_claim && probe_fsm_requests(&r->fsm, now)) {
+    if (!r->fsm.question.is_conflict_probe && probe_fsm_requests(&r->fsm, now)) {
         if (mono_is_set(p->next_request) && mono_before(now, p->next_request)) {
             r->fsm.due = p->next_request;
             return;

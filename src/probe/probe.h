@@ -20,7 +20,7 @@ struct prober *prober_free(struct prober *p); /* runs no callbacks; accepts NULL
 DEFINE_CLEANUP(struct prober, prober_free);
 
 /* From now on, ARP requests and Neighbor Solicitations leave at least that far apart, except those
- * of is_claim, which an announcement waits for. */
+ * of is_conflict_probe, which an announcement waits for. */
 void prober_set_gap(struct prober *p, int64_t ns);
 
 /* The probe has ended; `f` is valid during the call. The callback may start another probe. */

@@ -13,8 +13,8 @@
  *   waiting   0.1 s after the first request done
  *   any       another station answers       the same  remember it
  *
- * With is_claim, the request is repeated after 0.1 and 0.2 s, and the probe ends after 0.3 s. With
- * has_station, it begins with the SYN.
+ * With is_conflict_probe, the request is repeated after 0.1 and 0.2 s, and the probe ends after 0.3
+ * s. With has_station, it begins with the SYN.
  */
 #include "probe/probe_fsm.h"
 
@@ -22,7 +22,7 @@
 
 static const int64_t retry_ns[] = {250 * NS_PER_MS, 750 * NS_PER_MS, 1000 * NS_PER_MS};
 enum { TRIES = sizeof(retry_ns) / sizeof(retry_ns[0]) };
-#define CLAIM_RETRY_NS (100 * NS_PER_MS)
+#define CONFLICT_RETRY_NS (100 * NS_PER_MS)
 #define STATIONS_NS (100 * NS_PER_MS) /* wait for replies of further hosts */
 #define PROXY_DELAY_NS NS_PER_SEC     /* Linux's proxy_delay is up to 0.8 s */
 
@@ -67,7 +67,7 @@ static int64_t stations_ns(const struct probe_question *q)
 {
     if (q->has_station)
         return 0;
-    return q->awaits_all && !q->is_claim ? PROXY_DELAY_NS : STATIONS_NS;
+    return q->awaits_all && !q->is_conflict_probe ? PROXY_DELAY_NS : STATIONS_NS;
 }
 
 static void decide(struct probe_fsm *f, enum probe_result result, struct mono now)
@@ -83,7 +83,7 @@ static enum probe_act send_again(struct probe_fsm *f, enum probe_act act, struct
     if (!mono_is_set(f->sent))
         f->first_sent = now;
     f->sent = now;
-    f->due = mono_add(now, f->question.is_claim ? CLAIM_RETRY_NS : retry_ns[f->tries]);
+    f->due = mono_add(now, f->question.is_conflict_probe ? CONFLICT_RETRY_NS : retry_ns[f->tries]);
     f->tries++;
     return act;
 }

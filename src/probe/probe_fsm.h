@@ -17,7 +17,7 @@ struct probe_question {
      * Address conflict detection: requests without a source address, three times in 0.3 s (RFC 5227
      * section 2.1.1; for IPv6 duplicate address detection, RFC 4862 section 5.4).
      */
-    bool is_claim;
+    bool is_conflict_probe;
     bool awaits_all;    /* stations for a second, since Linux delays replies by proxy */
     uint16_t from_port; /* of the SYN; 0: a new one */
     bool has_station;   /* `via` was resolved a moment ago, to `station` */

@@ -8,7 +8,7 @@
 #include <string.h>
 
 /* One target in four is announced, so that every verdict is possible. */
-static enum arp_result claim(void *arg, struct ip target)
+static enum arp_result lookup(void *arg, struct ip target)
 {
     (void)arg;
     switch (target.lo & 3) {
@@ -38,7 +38,7 @@ static bool same(const struct arp_packet *a, const struct arp_packet *b)
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
-    const struct arp_responder a = {.mac = {2, 0, 0, 0, 0, 1}, .claim = claim};
+    const struct arp_responder a = {.mac = {2, 0, 0, 0, 0, 1}, .lookup = lookup};
     struct arp_packet request, reply, again;
     uint8_t frame[ARP_FRAME_LEN];
 

@@ -12,7 +12,7 @@
 
 enum { FRAME_MAX = 2048, AT_FROM = 22, AT_TO = 38, AT_ICMP = 54, AT_CHECKSUM = 56 };
 
-static enum ndp_result claim(void *arg, struct ip target)
+static enum ndp_result lookup(void *arg, struct ip target)
 {
     (void)arg;
     switch (target.lo & 3) {
@@ -58,9 +58,9 @@ static void check_advert(const struct ndp_advert *a)
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
-    struct ndp_responder n = {.mac = {2, 0, 0, 0, 0, 1}, .claim = claim};
+    struct ndp_responder n = {.mac = {2, 0, 0, 0, 0, 1}, .lookup = lookup};
     struct ndp_advert a;
-    struct ndp_claim c;
+    struct ndp_unsolicited c;
     uint8_t frame[FRAME_MAX];
 
     if (len < 1 || len - 1 > sizeof(frame))
@@ -68,7 +68,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     memcpy(frame, bytes + 1, len - 1);
     if ((bytes[0] & 1) != 0)
         set_checksum(frame, len - 1);
-    if (ndp_read_claim(&c, frame, len - 1) == 0)
+    if (ndp_read_unsolicited(&c, frame, len - 1) == 0)
         require(ndp_respond(&n, frame, len - 1, &a) == NDP_DROP_OTHER);
     if (ndp_respond(&n, frame, len - 1, &a) == NDP_ANSWER)
         check_advert(&a);

@@ -67,11 +67,11 @@ static struct ip target_of(const uint8_t *frame, size_t len)
 static struct ip claim_of(const uint8_t *frame, size_t len)
 {
     struct arp_packet arp;
-    struct ndp_claim claim;
+    struct ndp_unsolicited claim;
 
     if (arp_read(&arp, frame, len) == 0 && arp_is_gratuitous(&arp))
         return arp.sender_ip;
-    return ndp_read_claim(&claim, frame, len) == 0 ? claim.target : (struct ip){0};
+    return ndp_read_unsolicited(&claim, frame, len) == 0 ? claim.target : (struct ip){0};
 }
 
 /* --- filters --- */

@@ -55,7 +55,7 @@ foreach name, deps : {
   'announce/announcer': [announce_node, status],
   'monitor/monitor': [fake_hosts, monitor],
   'status/bgp_reply': [peering_bench, decide_fixture, status],
-  'monitor/claims': [fake_hosts, monitor],
+  'monitor/conflict_probes': [fake_hosts, monitor],
   'status/control': [status],
   'announce/drain_clock': [announce],
   'announce/shutdown': [announce_node, announce],

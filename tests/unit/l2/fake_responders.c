@@ -35,9 +35,9 @@ bool fake_is_answered(struct ip ip, uint32_t ifindex)
 
         if (ifindex != 0 && ifindex != i)
             continue;
-        if (ip.family == IP_V4 && arp != NULL && arp->o.claim(arp->o.arg, ip) == ARP_ANSWER)
+        if (ip.family == IP_V4 && arp != NULL && arp->o.lookup(arp->o.arg, ip) == ARP_ANSWER)
             return true;
-        if (ip.family == IP_V6 && ndp != NULL && ndp->o.claim(ndp->o.arg, ip) == NDP_ANSWER)
+        if (ip.family == IP_V6 && ndp != NULL && ndp->o.lookup(ndp->o.arg, ip) == NDP_ANSWER)
             return true;
     }
     return false;

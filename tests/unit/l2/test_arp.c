@@ -69,7 +69,7 @@ struct seen {
     bool gives_up; /* withdraw the address when another station announces it */
 };
 
-static enum arp_result claim(void *arg, struct ip target)
+static enum arp_result lookup(void *arg, struct ip target)
 {
     const struct seen *seen = arg;
 
@@ -105,7 +105,7 @@ struct fixture {
 
 static void set_up(struct fixture *f)
 {
-    struct arp_session_options o = {.name = "eth0", .ifindex = 7, .claim = claim};
+    struct arp_session_options o = {.name = "eth0", .ifindex = 7, .lookup = lookup};
     struct err err = {0};
 
     wire = (struct wire){0};
@@ -250,7 +250,7 @@ static void says_why_it_cannot_open(void **state)
 {
     struct arp_session *s = NULL;
     struct event_base *base = event_base_new();
-    struct arp_session_options o = {.base = base, .name = "eth0", .ifindex = 7, .claim = claim};
+    struct arp_session_options o = {.base = base, .name = "eth0", .ifindex = 7, .lookup = lookup};
     struct err err = {0};
 
     (void)state;

@@ -21,7 +21,7 @@ static const uint8_t group[ETH_ALEN] = {1, 0, 0x5e, 0, 0, 1};
 static const uint8_t all[ETH_ALEN] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 static const uint8_t zeros[ETH_ALEN] = {0};
 
-static enum arp_result claim(void *arg, struct ip target)
+static enum arp_result lookup(void *arg, struct ip target)
 {
     (*(unsigned *)arg)++;
     switch (ip_to_v4(target)) {
@@ -64,7 +64,7 @@ static void judges(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         unsigned asked = 0;
-        struct arp_responder a = {.claim = claim, .arg = &asked};
+        struct arp_responder a = {.lookup = lookup, .arg = &asked};
         struct arp_packet in = {.op = cases[i].op}, request, reply = {.op = 99};
         uint8_t frame[ARP_FRAME_LEN];
         enum arp_result got;
@@ -96,7 +96,7 @@ static void judges(void **state)
 
 static void drops_the_malformed(void **state)
 {
-    struct arp_responder a = {.claim = claim};
+    struct arp_responder a = {.lookup = lookup};
     struct arp_packet request, reply;
     uint8_t frame[ARP_FRAME_LEN] = {0};
 

@@ -448,12 +448,12 @@ static void claims_by_rule(void **state)
     struct arp_session_options *o = &arps[1]->o;
     struct l2_address_status s = {0};
 
-    assert_int_equal(o->claim(o->arg, ip("198.18.0.1")), ARP_DROP_ANNOUNCE_IP);
+    assert_int_equal(o->lookup(o->arg, ip("198.18.0.1")), ARP_DROP_ANNOUNCE_IP);
     declare_on(f, "198.18.0.1", "eth9");
     assert_int_equal(arps[1]->rounds, 0);
-    assert_int_equal(o->claim(o->arg, ip("198.18.0.1")), ARP_DROP_INTERFACE);
+    assert_int_equal(o->lookup(o->arg, ip("198.18.0.1")), ARP_DROP_INTERFACE);
     declare_on(f, "198.18.0.1", "eth1"); /* a changed rule starts a burst */
-    assert_int_equal(o->claim(o->arg, ip("198.18.0.1")), ARP_ANSWER);
+    assert_int_equal(o->lookup(o->arg, ip("198.18.0.1")), ARP_ANSWER);
     o->answered(o->arg, ip("198.18.0.1"), true);
     o->answered(o->arg, ip("198.18.0.1"), false);
     o->answered(o->arg, ip("198.18.0.2"), true); /* withdrawn */
@@ -468,7 +468,7 @@ static void claims_by_rule(void **state)
     assert_int_equal(ndps[1]->groups, 1);
     declare_on(f, "2001:db8::1", "eth2");
     assert_int_equal(ndps[1]->groups, 0);
-    assert_int_equal(ndps[1]->o.claim(ndps[1]->o.arg, ip("2001:db8::1")), NDP_DROP_INTERFACE);
+    assert_int_equal(ndps[1]->o.lookup(ndps[1]->o.arg, ip("2001:db8::1")), NDP_DROP_INTERFACE);
 }
 
 static void chooses_interfaces(void **state)
@@ -735,8 +735,8 @@ static void gives_an_address_away(void **state)
     world.gives_up = f->a;
     arps[1]->o.rival(arps[1]->o.arg, ip("192.0.2.80"), rival_mac);
     assert_int_equal(l2_count(f->a), 1);
-    assert_int_equal(arps[1]->o.claim(arps[1]->o.arg, ip("192.0.2.80")), ARP_DROP_ANNOUNCE_IP);
-    assert_int_equal(arps[1]->o.claim(arps[1]->o.arg, ip("192.0.2.81")), ARP_ANSWER);
+    assert_int_equal(arps[1]->o.lookup(arps[1]->o.arg, ip("192.0.2.80")), ARP_DROP_ANNOUNCE_IP);
+    assert_int_equal(arps[1]->o.lookup(arps[1]->o.arg, ip("192.0.2.81")), ARP_ANSWER);
     l2_withdraw(f->a, ip("192.0.2.99"));
     assert_int_equal(l2_count(f->a), 1);
 }
@@ -765,7 +765,7 @@ static bool answers(uint32_t ifindex, const char *address)
 {
     const struct arp_session_options *o = &arps[ifindex]->o;
 
-    return o->claim(o->arg, ip(address)) == ARP_ANSWER;
+    return o->lookup(o->arg, ip(address)) == ARP_ANSWER;
 }
 
 static void counts_holders(void **state)

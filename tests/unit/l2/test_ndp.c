@@ -93,7 +93,7 @@ void ndp_groups_leave(struct ndp_groups *g, struct ip ip)
     wire.joined--;
 }
 
-static enum ndp_result claim(void *arg, struct ip target)
+static enum ndp_result lookup(void *arg, struct ip target)
 {
     struct ip ours = {0};
 
@@ -114,7 +114,7 @@ static void rival(void *arg, struct ip ip, const uint8_t mac[ETH_ALEN])
 {
     unsigned *rivals = arg;
 
-    assert_int_equal(claim(NULL, ip), NDP_ANSWER);
+    assert_int_equal(lookup(NULL, ip), NDP_ANSWER);
     assert_memory_equal(mac, unsolicited_advert_frame + ETH_ALEN, ETH_ALEN);
     (*rivals)++;
 }
@@ -127,7 +127,7 @@ static void tells_of_rivals(void **state)
                                     .name = "eth0",
                                     .ifindex = 7,
                                     .mac = {2, 0, 0, 0, 0, 9},
-                                    .claim = claim,
+                                    .lookup = lookup,
                                     .rival = rival,
                                     .arg = &rivals};
     struct ndp_session *s = NULL;
@@ -155,7 +155,7 @@ static void serves(void **state)
         .name = "eth0",
         .ifindex = 7,
         .mac = {2, 0, 0, 0, 0, 1},
-        .claim = claim,
+        .lookup = lookup,
         .answered = answered,
         .arg = counts,
     };

@@ -33,7 +33,7 @@ static struct ip ip(const char *text)
     return ip;
 }
 
-static enum ndp_result claim(void *arg, struct ip target)
+static enum ndp_result lookup(void *arg, struct ip target)
 {
     (void)arg;
     if (ip_eq(target, ip(OURS)))
@@ -124,7 +124,7 @@ static size_t build(uint8_t frame[128], const struct ask *a)
 
 static void judges(void **state)
 {
-    struct ndp_responder n = {.claim = claim};
+    struct ndp_responder n = {.lookup = lookup};
 
     (void)state;
     memcpy(n.mac, own, ETH_ALEN);
@@ -152,7 +152,7 @@ static void judges(void **state)
 
 static void drops_the_malformed(void **state)
 {
-    struct ndp_responder n = {.claim = claim};
+    struct ndp_responder n = {.lookup = lookup};
     struct ndp_advert a;
 
     (void)state;
@@ -162,7 +162,7 @@ static void drops_the_malformed(void **state)
 
 static void answers_the_real_frame(void **state)
 {
-    struct ndp_responder n = {.claim = claim};
+    struct ndp_responder n = {.lookup = lookup};
     struct ndp_advert a;
     uint8_t out[NDP_ADVERT_LEN];
 

@@ -198,33 +198,33 @@ static void reads_a_claim(void **state)
 {
     static const uint8_t mac[ETH_ALEN] = {2, 0, 0, 0, 0, 7};
     uint8_t frame[NDP_ADVERT_LEN];
-    struct ndp_claim c;
+    struct ndp_unsolicited c;
 
     (void)state;
     write_claim(frame, false);
-    assert_int_equal(ndp_read_claim(&c, frame, sizeof(frame)), 0);
+    assert_int_equal(ndp_read_unsolicited(&c, frame, sizeof(frame)), 0);
     assert_memory_equal(c.eth_from, mac, ETH_ALEN);
     assert_true(ip_eq(c.target, ip("2001:db8::80")));
     for (size_t len = 0; len < sizeof(frame); len++)
-        assert_int_equal(ndp_read_claim(&c, frame, len), -EBADMSG);
+        assert_int_equal(ndp_read_unsolicited(&c, frame, len), -EBADMSG);
     for (size_t at = AT_ICMP; at < sizeof(frame); at++) { /* detected by the checksum */
         frame[at] ^= 1;
-        assert_int_equal(ndp_read_claim(&c, frame, sizeof(frame)), -ENOMSG);
+        assert_int_equal(ndp_read_unsolicited(&c, frame, sizeof(frame)), -ENOMSG);
         frame[at] ^= 1;
     }
     frame[21] = 254; /* hop limit */
-    assert_int_equal(ndp_read_claim(&c, frame, sizeof(frame)), -ENOMSG);
+    assert_int_equal(ndp_read_unsolicited(&c, frame, sizeof(frame)), -ENOMSG);
 }
 
 static void what_is_no_claim(void **state)
 {
     uint8_t frame[NDP_ADVERT_LEN];
-    struct ndp_claim c;
+    struct ndp_unsolicited c;
 
     (void)state;
     write_claim(frame, true); /* a solicited answer */
-    assert_int_equal(ndp_read_claim(&c, frame, sizeof(frame)), -ENOMSG);
-    assert_int_equal(ndp_read_claim(&c, solicit_frame, sizeof(solicit_frame)), -ENOMSG);
+    assert_int_equal(ndp_read_unsolicited(&c, frame, sizeof(frame)), -ENOMSG);
+    assert_int_equal(ndp_read_unsolicited(&c, solicit_frame, sizeof(solicit_frame)), -ENOMSG);
 }
 
 int main(void)

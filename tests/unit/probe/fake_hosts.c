@@ -24,19 +24,19 @@ static bool has(const struct fake_host *h, struct ip ip)
     return h->is_proxy || (h->proxied.len > 0 && prefix_contains(h->proxied, ip));
 }
 
-static enum arp_result claim_arp(void *arg, struct ip target)
+static enum arp_result lookup_arp(void *arg, struct ip target)
 {
     return has(arg, target) ? ARP_ANSWER : ARP_DROP_ANNOUNCE_IP;
 }
 
-static enum ndp_result claim_ndp(void *arg, struct ip target)
+static enum ndp_result lookup_ndp(void *arg, struct ip target)
 {
     return has(arg, target) ? NDP_ANSWER : NDP_DROP_ANNOUNCE_IP;
 }
 
 static void answer_arp(struct fake_host *h, const struct fake_frame *f)
 {
-    const struct arp_responder a = {.mac = {2, 0, 0, 0, 0, h->mac}, .claim = claim_arp, .arg = h};
+    const struct arp_responder a = {.mac = {2, 0, 0, 0, 0, h->mac}, .lookup = lookup_arp, .arg = h};
     struct fake_frame answer = {.ifindex = f->ifindex, .len = ARP_FRAME_LEN};
     struct arp_packet request, reply;
 
@@ -48,7 +48,7 @@ static void answer_arp(struct fake_host *h, const struct fake_frame *f)
 
 static void answer_ndp(struct fake_host *h, const struct fake_frame *f)
 {
-    struct ndp_responder n = {.mac = {2, 0, 0, 0, 0, h->mac}, .claim = claim_ndp, .arg = h};
+    struct ndp_responder n = {.mac = {2, 0, 0, 0, 0, h->mac}, .lookup = lookup_ndp, .arg = h};
     struct fake_frame answer = {.ifindex = f->ifindex, .len = NDP_ADVERT_LEN};
     struct ndp_advert advert;
 

@@ -28,14 +28,14 @@ static const struct {
 } families[] = {{"192.0.2.1", "192.0.2.240"}, {"2001:db8::1", "2001:db8::f0"}};
 
 /* The probe decodes a reply of our own responder as PROBE_HEARD_STATION. */
-static enum arp_result claim_arp(void *arg, struct ip target)
+static enum arp_result lookup_arp(void *arg, struct ip target)
 {
     (void)arg;
     (void)target;
     return ARP_ANSWER;
 }
 
-static enum ndp_result claim_ndp(void *arg, struct ip target)
+static enum ndp_result lookup_ndp(void *arg, struct ip target)
 {
     (void)arg;
     (void)target;
@@ -58,7 +58,7 @@ static void test_station(void **state)
         struct probe_heard h;
 
         if (target.family == IP_V4) {
-            struct arp_responder a = {.claim = claim_arp};
+            struct arp_responder a = {.lookup = lookup_arp};
             struct arp_packet request, reply;
 
             memcpy(a.mac, owner, MAC_LEN);
@@ -66,7 +66,7 @@ static void test_station(void **state)
             arp_write(answer, &reply);
             answer_len = ARP_FRAME_LEN;
         } else {
-            struct ndp_responder n = {.claim = claim_ndp};
+            struct ndp_responder n = {.lookup = lookup_ndp};
             struct ndp_advert advert;
 
             memcpy(n.mac, owner, MAC_LEN);

@@ -7,7 +7,7 @@
  *   TAKEN  after 10 s                         TAKEN  probe again
  *   TAKEN  0.3 s without a stranger's answer  FREE   call `changed`
  */
-#include "monitor/claims.h"
+#include "monitor/conflict_probes.h"
 
 #include "base/mem.h"
 #include "base/mono.h"
@@ -19,30 +19,30 @@
 
 #define AGAIN_NS (10 * NS_PER_SEC) /* RFC 5227 section 2.1.1, RATE_LIMIT_INTERVAL is 60 s */
 
-struct claim {
-    struct claim *next;
-    struct claims *claims;
+struct conflict_probe {
+    struct conflict_probe *next;
+    struct conflict_probes *conflicts;
     const void *holder;
     struct ip ip;
-    enum claim_state state;
+    enum conflict_state state;
     bool is_asking;
     bool awaits_station; /* the last answer came from a suspect */
     uint8_t mac[ETH_ALEN];
     struct mono again_at; /* next probe; unset while one is running */
 };
 
-struct claims {
-    struct claims_options options;
-    struct claim *first;
+struct conflict_probes {
+    struct conflict_probes_options options;
+    struct conflict_probe *first;
     struct event timer;
 };
 
-static void arm(struct claims *c)
+static void arm(struct conflict_probes *c)
 {
     struct mono next = {0};
     struct timeval delay;
 
-    for (const struct claim *i = c->first; i != NULL; i = i->next)
+    for (const struct conflict_probe *i = c->first; i != NULL; i = i->next)
         next = mono_earlier(next, i->again_at);
     if (!mono_is_set(next)) {
         (void)event_del(&c->timer);
@@ -52,24 +52,24 @@ static void arm(struct claims *c)
     (void)event_add(&c->timer, &delay); /* fails only without memory */
 }
 
-static void settle(struct claim *i, enum claim_state state)
+static void settle(struct conflict_probe *i, enum conflict_state state)
 {
-    struct claims *c = i->claims;
+    struct conflict_probes *c = i->conflicts;
     bool changes = state != i->state;
 
     i->state = state;
     i->awaits_station = false;
-    i->again_at = state == CLAIM_TAKEN ? mono_add(mono_now(), AGAIN_NS) : (struct mono){0};
+    i->again_at = state == CONFLICT_FOUND ? mono_add(mono_now(), AGAIN_NS) : (struct mono){0};
     arm(c);
     if (changes)
         c->options.changed(c->options.arg, i->holder, i->ip, state, i->mac);
 }
 
 /* Classifies the host with the address `mac`. Returns false if it is to be ignored. */
-static bool is_taken(struct claim *i)
+static bool is_taken(struct conflict_probe *i)
 {
     enum station_kind kind =
-        stations_look(i->claims->options.stations, i->mac, i->ip, SEEN_BY_CLAIM).kind;
+        stations_look(i->conflicts->options.stations, i->mac, i->ip, SEEN_BY_CONFLICT_PROBE).kind;
 
     i->awaits_station = kind == STATION_SUSPECT;
     return kind == STATION_STRANGER || kind == STATION_SUSPECT;
@@ -77,7 +77,7 @@ static bool is_taken(struct claim *i)
 
 static void on_end(void *arg, const struct probe_fsm *f)
 {
-    struct claim *i = arg;
+    struct conflict_probe *i = arg;
 
     i->is_asking = false;
     for (unsigned k = 0; k < f->station_count; k++) {
@@ -85,16 +85,16 @@ static void on_end(void *arg, const struct probe_fsm *f)
         if (!is_taken(i))
             continue;
         if (!i->awaits_station)
-            settle(i, CLAIM_TAKEN);
+            settle(i, CONFLICT_FOUND);
         return;
     }
-    settle(i, CLAIM_FREE);
+    settle(i, CONFLICT_NONE);
 }
 
-static bool ask(struct claim *i)
+static bool ask(struct conflict_probe *i)
 {
-    const struct asking_tools *t = i->claims->options.tools;
-    const struct probe_question q = {.ip = i->ip, .via = i->ip, .is_claim = true};
+    const struct asking_tools *t = i->conflicts->options.tools;
+    const struct probe_question q = {.ip = i->ip, .via = i->ip, .is_conflict_probe = true};
     struct probe_path path;
 
     i->again_at = (struct mono){0};
@@ -105,79 +105,81 @@ static bool ask(struct claim *i)
 
 static void on_timer(evutil_socket_t fd, short what, void *arg)
 {
-    struct claims *c = arg;
+    struct conflict_probes *c = arg;
     struct mono now = mono_now();
 
     (void)fd;
     (void)what;
-    for (struct claim *i = c->first; i != NULL; i = i->next) {
+    for (struct conflict_probe *i = c->first; i != NULL; i = i->next) {
         if (mono_is_due(i->again_at, now) && !ask(i))
             i->again_at = mono_add(now, AGAIN_NS);
     }
     arm(c);
 }
 
-enum claim_state claims_look(struct claims *c, const void *holder, struct ip ip)
+enum conflict_state conflict_probes_look(struct conflict_probes *c, const void *holder,
+                                         struct ip ip)
 {
-    struct claim *i = c->first;
+    struct conflict_probe *i = c->first;
 
     while (i != NULL && (i->holder != holder || !ip_eq(i->ip, ip)))
         i = i->next;
     if (i != NULL)
         return i->state;
     i = xcalloc(1, sizeof(*i));
-    *i = (struct claim){.next = c->first, .claims = c, .holder = holder, .ip = ip};
+    *i = (struct conflict_probe){.next = c->first, .conflicts = c, .holder = holder, .ip = ip};
     c->first = i;
-    i->state = stations_tell_apart(c->options.stations) && ask(i) ? CLAIM_ASKED : CLAIM_FREE;
+    i->state =
+        stations_tell_apart(c->options.stations) && ask(i) ? CONFLICT_PROBING : CONFLICT_NONE;
     return i->state;
 }
 
-static void claim_free(struct claim *i)
+static void conflict_probe_free(struct conflict_probe *i)
 {
     if (i->is_asking)
-        prober_cancel(i->claims->options.tools->prober, i);
+        prober_cancel(i->conflicts->options.tools->prober, i);
     free(i);
 }
 
-void claims_forget(struct claims *c, const void *holder)
+void conflict_probes_forget(struct conflict_probes *c, const void *holder)
 {
-    struct claim **at = &c->first;
+    struct conflict_probe **at = &c->first;
 
     while (*at != NULL) {
-        struct claim *i = *at;
+        struct conflict_probe *i = *at;
 
         if (i->holder != holder) {
             at = &i->next;
             continue;
         }
         *at = i->next;
-        claim_free(i);
+        conflict_probe_free(i);
     }
 }
 
-void claims_each_taken(const struct claims *c, claim_fn fn, void *arg)
+void conflict_probes_each_taken(const struct conflict_probes *c, conflict_fn fn, void *arg)
 {
-    for (const struct claim *i = c->first; i != NULL; i = i->next) {
-        if (i->state == CLAIM_TAKEN)
+    for (const struct conflict_probe *i = c->first; i != NULL; i = i->next) {
+        if (i->state == CONFLICT_FOUND)
             fn(arg, i->holder, i->ip, i->mac);
     }
 }
 
-void claims_found_out(struct claims *c)
+void conflict_probes_found_out(struct conflict_probes *c)
 {
-    for (struct claim *i = c->first; i != NULL; i = i->next) {
+    for (struct conflict_probe *i = c->first; i != NULL; i = i->next) {
         if (!i->awaits_station)
             continue;
         if (!is_taken(i))
-            settle(i, CLAIM_FREE);
+            settle(i, CONFLICT_NONE);
         else if (!i->awaits_station) /* is_taken sets it again while the probe is pending */
-            settle(i, CLAIM_TAKEN);
+            settle(i, CONFLICT_FOUND);
     }
 }
 
-struct claims *claims_new(const struct claims_options *options)
+struct conflict_probes *conflict_probes_new(const struct conflict_probes_options *options)
 {
-    struct claims *c = xcalloc(1, sizeof(*c));
+    struct conflict_probes *c = xcalloc(1, sizeof(*c));
 
     c->options = *options;
     (void)evtimer_assign(&c->timer, options->tools->base, on_timer,
@@ -186,16 +188,16 @@ struct claims *claims_new(const struct claims_options *options)
     return c;
 }
 
-struct claims *claims_free(struct claims *c)
+struct conflict_probes *conflict_probes_free(struct conflict_probes *c)
 {
     if (c == NULL)
         return NULL;
     (void)event_del(&c->timer);
     while (c->first != NULL) {
-        struct claim *i = c->first;
+        struct conflict_probe *i = c->first;
 
         c->first = i->next;
-        claim_free(i);
+        conflict_probe_free(i);
     }
     free(c);
     return NULL;

@@ -60,7 +60,7 @@ int adopt_wait_until(const struct adopt_change *c, adopt_wait_fn fn, void *arg, 
 /* --- what each node should announce --- */
 
 /* "layer 2, default/web" or "BGP, default/web", by the kind of the status; the caller frees it. */
-static char *claim_key(enum object_kind status, const char *namespace, const char *service)
+static char *progress_key(enum object_kind status, const char *namespace, const char *service)
 {
     return xasprintf("%s, %s/%s", status == OBJ_SERVICE_L2_STATUS ? "layer 2" : "BGP", namespace,
                      service);
@@ -68,7 +68,7 @@ static char *claim_key(enum object_kind status, const char *namespace, const cha
 
 static void add(json_t *elected, const char *node, enum object_kind kind, const struct object *o)
 {
-    CLEANUP(xfreep) char *key = claim_key(kind, o->meta.namespace, several_service(o));
+    CLEANUP(xfreep) char *key = progress_key(kind, o->meta.namespace, several_service(o));
     json_t *keys = json_object_get(elected, node);
 
     if (keys == NULL) {
@@ -127,12 +127,12 @@ static bool is_of_protocol(const char *key, const char *other)
     return strncmp(key, other, len + 1) == 0;
 }
 
-static bool reports_protocol(const struct adopt_claims *claims, const char *key)
+static bool reports_protocol(const struct adopt_progress *progress, const char *key)
 {
     const json_t *nodes;
     const char *reported;
 
-    json_object_foreach(claims->by_key, reported, nodes)
+    json_object_foreach(progress->by_key, reported, nodes)
     {
         if (is_of_protocol(reported, key))
             return true;
@@ -145,7 +145,7 @@ static bool reports_protocol(const struct adopt_claims *claims, const char *key)
  * protocol of which nothing at all is reported, since MetalLB before 0.14 writes no statuses. A new
  * reference.
  */
-json_t *adopt_find_unreported(json_t *elected, const struct adopt_claims *claims)
+json_t *adopt_find_unreported(json_t *elected, const struct adopt_progress *progress)
 {
     json_t *unreported = json_object(), *keys, *none;
     const char *node, *key;
@@ -154,7 +154,7 @@ json_t *adopt_find_unreported(json_t *elected, const struct adopt_claims *claims
     {
         json_object_foreach(keys, key, none)
         {
-            if (json_object_get(claims->by_key, key) == NULL && reports_protocol(claims, key))
+            if (json_object_get(progress->by_key, key) == NULL && reports_protocol(progress, key))
                 json_object_set_new(unreported, key, json_null());
         }
     }
@@ -354,8 +354,8 @@ static void take_status(void *arg, json_t *status)
     const json_t *owners = json_object_get(json_object_get(status, "metadata"), "ownerReferences");
     const char *uid = json_string_value(json_object_get(json_array_get(owners, 0), "uid"));
     CLEANUP(xfreep)
-    char *key = claim_key(s->kind, label_at(status, "metallb.io/service-namespace"),
-                          label_at(status, "metallb.io/service-name"));
+    char *key = progress_key(s->kind, label_at(status, "metallb.io/service-namespace"),
+                             label_at(status, "metallb.io/service-name"));
     json_t *nodes = json_object_get(s->by_key, key);
 
     if (nodes == NULL) {
@@ -380,7 +380,7 @@ NODISCARD static int read_statuses(struct status_search *s, const struct adopt_c
     return 0;
 }
 
-int adopt_claims_read(struct adopt_claims *ret, const struct adopt_change *c, struct err *err)
+int adopt_progress_read(struct adopt_progress *ret, const struct adopt_change *c, struct err *err)
 {
     struct status_search s = {.by_key = json_object()};
     int r = read_statuses(&s, c, OBJ_SERVICE_L2_STATUS, err);
@@ -394,21 +394,21 @@ int adopt_claims_read(struct adopt_claims *ret, const struct adopt_change *c, st
     return r;
 }
 
-void adopt_claims_done(struct adopt_claims *s)
+void adopt_progress_done(struct adopt_progress *s)
 {
     json_decref(s->by_key);
-    *s = (struct adopt_claims){0};
+    *s = (struct adopt_progress){0};
 }
 
-bool adopt_claims_has(const struct adopt_claims *s, const char *key, const struct adopt_pod *p)
+bool adopt_progress_has(const struct adopt_progress *s, const char *key, const struct adopt_pod *p)
 {
     const json_t *nodes = json_object_get(s->by_key, key);
 
     return str_eq(json_string_value(json_object_get(nodes, p->node)), p->uid);
 }
 
-const char *adopt_claims_rival(const struct adopt_claims *s, const char *key,
-                               const struct adopt_pod *p, const struct adopt_pods *pods)
+const char *adopt_progress_rival(const struct adopt_progress *s, const char *key,
+                                 const struct adopt_pod *p, const struct adopt_pods *pods)
 {
     const json_t *nodes = json_object_get(s->by_key, key);
 

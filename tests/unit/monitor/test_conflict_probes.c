@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Conflict detection for new addresses, with the real probes. The test simulates the other
  * hosts. */
-#include "monitor/claims.h"
+#include "monitor/conflict_probes.h"
 
 #include "../net/fake_clock.h"
 #include "../net/fake_interfaces.h"
@@ -30,7 +30,7 @@ struct fixture {
     struct interfaces *interfaces;
     struct routes *routes;
     struct stations *stations;
-    struct claims *claims;
+    struct conflict_probes *conflicts;
     struct fake_host hosts[HOSTS];
     struct prefix prefixes[2];
     struct pool pool;
@@ -72,17 +72,17 @@ static void on_found_out(void *arg)
 {
     const struct fixture *f = arg;
 
-    claims_found_out(f->claims);
+    conflict_probes_found_out(f->conflicts);
 }
 
-static void on_changed(void *arg, const void *holder, struct ip address, enum claim_state state,
+static void on_changed(void *arg, const void *holder, struct ip address, enum conflict_state state,
                        const uint8_t mac[ETH_ALEN])
 {
     struct fixture *f = arg;
 
     assert_ptr_equal(holder, f);
-    text_printf(&f->told, "%s %s", ip_format(address).s, state == CLAIM_FREE ? "free" : "taken");
-    if (state == CLAIM_TAKEN)
+    text_printf(&f->told, "%s %s", ip_format(address).s, state == CONFLICT_NONE ? "free" : "taken");
+    if (state == CONFLICT_FOUND)
         text_printf(&f->told, " by %s", mac_format(mac).s);
     text_add(&f->told, "\n");
 }
@@ -97,7 +97,7 @@ static int set_up(void **state)
                                         .each_address = each_address,
                                         .found_out = on_found_out,
                                         .arg = &f};
-    struct claims_options claims = {.changed = on_changed, .arg = &f};
+    struct conflict_probes_options conflicts = {.changed = on_changed, .arg = &f};
     struct err err = {0};
 
     f = (struct fixture){.base = loop_new(), .hosts = {{.mac = 0x0e}, {.mac = 0xfe}}};
@@ -108,10 +108,10 @@ static int set_up(void **state)
     assert_int_equal(interfaces_new(&f.interfaces, f.base, NULL, NULL, &err), 0);
     assert_int_equal(routes_new(&f.routes, f.base, NULL, NULL, &err), 0);
     f.tools = (struct asking_tools){f.base, f.interfaces, f.routes, prober_new(f.base)};
-    stations.tools = claims.tools = &f.tools;
-    claims.stations = f.stations = stations_new(&stations);
+    stations.tools = conflicts.tools = &f.tools;
+    conflicts.stations = f.stations = stations_new(&stations);
     stations_set_alone(f.stations, true);
-    f.claims = claims_new(&claims);
+    f.conflicts = conflict_probes_new(&conflicts);
     *state = &f;
     return 0;
 }
@@ -120,7 +120,7 @@ static int tear_down(void **state)
 {
     struct fixture *f = *state;
 
-    claims_free(f->claims);
+    conflict_probes_free(f->conflicts);
     stations_free(f->stations);
     prober_free(f->tools.prober);
     routes_free(f->routes);
@@ -167,20 +167,20 @@ static void a_free_address_is_known_after_300_ms(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(claims_look(f->claims, f, ip(V4)), CLAIM_ASKED);
-    assert_int_equal(claims_look(f->claims, f, ip(V6)), CLAIM_ASKED);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V4)), CONFLICT_PROBING);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V6)), CONFLICT_PROBING);
     pass(f, 250);
     assert_string_equal(told(f), "");
     pass(f, 50);
     assert_string_equal(told(f), V6 " free\n" V4 " free\n");
-    assert_int_equal(claims_look(f->claims, f, ip(V4)), CLAIM_FREE);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V4)), CONFLICT_NONE);
 }
 
 static void an_address_of_another_network_is_not_asked(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(claims_look(f->claims, f, ip(FAR)), CLAIM_FREE);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(FAR)), CONFLICT_NONE);
     pass(f, 1000);
     assert_string_equal(told(f), "");
 }
@@ -191,14 +191,14 @@ static void another_host_has_it_for_a_while(void **state)
 
     f->hosts[ELM].ips[0] = ip(V4);
     f->hosts[ELM].ips[1] = ip(V6);
-    assert_int_equal(claims_look(f->claims, f, ip(V4)), CLAIM_ASKED);
-    assert_int_equal(claims_look(f->claims, f, ip(V6)), CLAIM_ASKED);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V4)), CONFLICT_PROBING);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V6)), CONFLICT_PROBING);
     pass(f, 600); /* second probe: does the host answer for a free address, too? */
     assert_string_equal(told(f),
                         V6 " taken by 02:00:00:00:00:0e\n" V4 " taken by 02:00:00:00:00:0e\n");
     pass(f, 60000);
     assert_string_equal(told(f), ""); /* once */
-    assert_int_equal(claims_look(f->claims, f, ip(V4)), CLAIM_TAKEN);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V4)), CONFLICT_FOUND);
     f->hosts[ELM].ips[0] = f->hosts[ELM].ips[1] = (struct ip){0};
     pass(f, 11000);
     assert_string_equal(told(f), V4 " free\n" V6 " free\n");
@@ -209,11 +209,11 @@ static void a_router_with_proxy_arp_is_disregarded(void **state)
     struct fixture *f = *state;
 
     f->hosts[ROUTER].is_proxy = true;
-    assert_int_equal(claims_look(f->claims, f, ip(V4)), CLAIM_ASKED);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V4)), CONFLICT_PROBING);
     pass(f, 600);
     assert_string_equal(told(f), V4 " free\n");
     f->hosts[ELM].ips[0] = ip(V6); /* beside the router, which is known now */
-    assert_int_equal(claims_look(f->claims, f, ip(V6)), CLAIM_ASKED);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V6)), CONFLICT_PROBING);
     pass(f, 600);
     assert_string_equal(told(f), V6 " taken by 02:00:00:00:00:0e\n");
 }
@@ -225,9 +225,9 @@ static void a_router_is_tested_in_its_own_family(void **state)
 
     f->hosts[ELM].ips[0] = ip(V6);
     f->hosts[ROUTER].proxied = prefix_of(ip(V4), 24);
-    assert_int_equal(claims_look(f->claims, f, ip(V6)), CLAIM_ASKED);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V6)), CONFLICT_PROBING);
     pass(f, 100);
-    assert_int_equal(claims_look(f->claims, f, ip(V4)), CLAIM_ASKED);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V4)), CONFLICT_PROBING);
     pass(f, 1000);
     assert_string_equal(told(f), V6 " taken by 02:00:00:00:00:0e\n" V4 " free\n");
 }
@@ -239,7 +239,7 @@ static void a_router_is_tested_on_its_own_interface(void **state)
 
     fake_interface_put("eth1", 3, "203.0.113.1/24");
     f->prefixes[1] = f->hosts[ROUTER].proxied = prefix_of(ip("203.0.113.241"), 29);
-    assert_int_equal(claims_look(f->claims, f, ip("203.0.113.241")), CLAIM_ASKED);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip("203.0.113.241")), CONFLICT_PROBING);
     pass(f, 600);
     assert_string_equal(told(f), "203.0.113.241 free\n");
 }
@@ -249,10 +249,10 @@ static void the_holder_goes_meanwhile(void **state)
     struct fixture *f = *state;
 
     f->hosts[ELM].ips[0] = ip(V4);
-    assert_int_equal(claims_look(f->claims, f, ip(V4)), CLAIM_ASKED);
-    assert_int_equal(claims_look(f->claims, f, ip(V6)), CLAIM_ASKED);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V4)), CONFLICT_PROBING);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V6)), CONFLICT_PROBING);
     pass(f, 100);
-    claims_forget(f->claims, f);
+    conflict_probes_forget(f->conflicts, f);
     pass(f, 20000);
     assert_string_equal(told(f), "");
 }
@@ -266,7 +266,7 @@ static void forged_stations_are_bounded(void **state)
     for (uint32_t i = 0; i < FORGED; i++) {
         const uint8_t mac[ETH_ALEN] = {2, 1, 0, 0, (uint8_t)(i >> 8), (uint8_t)i};
 
-        assert_int_equal(stations_look(f->stations, mac, ip(V4), SEEN_BY_CLAIM).kind,
+        assert_int_equal(stations_look(f->stations, mac, ip(V4), SEEN_BY_CONFLICT_PROBE).kind,
                          STATION_SUSPECT);
     }
     pass(f, 1000); /* one probe for all of them */

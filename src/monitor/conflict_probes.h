@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Address conflict detection: before a newly assigned address is announced, probes for 0.3 s
+ * whether another host uses it (probe_question.is_conflict_probe). The caller decides how to act on
+ * the result.
+ */
+#pragma once
+
+#include "monitor/stations.h"
+
+struct conflict_probes;
+
+enum conflict_state {
+    CONFLICT_PROBING,
+    CONFLICT_NONE,
+    CONFLICT_FOUND, /* by a host that is not one of our nodes; probed again periodically */
+};
+
+struct conflict_probes_options {
+    const struct asking_tools *tools;
+    struct stations *stations;
+    /*
+     * The state has changed. `mac`: of the other host, with CONFLICT_FOUND. Must not free the
+     * object, or call conflict_probes_look or conflict_probes_forget.
+     */
+    void (*changed)(void *arg, const void *holder, struct ip ip, enum conflict_state state,
+                    const uint8_t mac[ETH_ALEN]);
+    void *arg;
+};
+
+struct conflict_probes *conflict_probes_new(const struct conflict_probes_options *options);
+struct conflict_probes *
+conflict_probes_free(struct conflict_probes *c); /* before the prober; accepts and returns NULL */
+
+/*
+ * The first call for an address starts the probe. Returns CONFLICT_NONE if probing is pointless:
+ * the address is in no network of this node, or nodes cannot be distinguished from other hosts.
+ */
+enum conflict_state conflict_probes_look(struct conflict_probes *c, const void *holder,
+                                         struct ip ip);
+void conflict_probes_forget(struct conflict_probes *c,
+                            const void *holder);           /* once announced, or no longer wanted */
+void conflict_probes_found_out(struct conflict_probes *c); /* stations_options.found_out */
+
+typedef void (*conflict_fn)(void *arg, const void *holder, struct ip ip,
+                            const uint8_t mac[ETH_ALEN]);
+void conflict_probes_each_taken(const struct conflict_probes *c, conflict_fn fn, void *arg);
