@@ -30,7 +30,7 @@ struct announced {
     bool is_runner_up : 1; /* at the last decision it was the second candidate for Layer 2 */
     bool has_first : 1;    /* by Layer 2, its first address is among those that are announced */
     bool had_home : 1;     /* at the last decision it had steady placement and a home */
-    uint32_t holder;       /* node last elected for its first address: moves_holder */
+    uint32_t last_node;    /* node last elected for its first address: moves_node_id */
 };
 
 const struct ip *announced_ips(const struct announced *s); /* ip_count of them */

@@ -23,7 +23,7 @@ static void on_monitor_change(void *arg, const void *holder, const struct monito
 
     if (a->shutdown.is_leaving)
         return;
-    moves_asked(&a->moves, a->feed->name(s), s->holder, change);
+    moves_asked(&a->moves, a->feed->name(s), s->last_node, change);
     a->feed->monitor(a->feed->arg, s, change);
 }
 

@@ -198,7 +198,7 @@ static void note(struct announcer *a, const struct announced *s, enum announce_p
         .service = a->feed->name(s),
         .ips = announced_ips(s),
         .ip_count = s->ip_count,
-        .holder = s->holder,
+        .last_node = s->last_node,
     };
 
     if (a->feed->edited != NULL)
@@ -487,7 +487,7 @@ void announcer_put(struct announcer *a, struct announced *s, const struct node_v
         withdraw_all(a, s, "loadBalancerIPChanged");
     }
     if (peer != NULL) {
-        s->holder = moves_holder(peer, verdict->ips[0]);
+        s->last_node = moves_node_id(peer, verdict->ips[0]);
         end_conflict_probes(a, s);
     }
     log_conflict(a, s, verdict);
@@ -504,7 +504,7 @@ void announcer_put(struct announcer *a, struct announced *s, const struct node_v
     watch(a, s, verdict);
     defer_note(a, s, !is_settled);
     if (!is_elected || announced_by(s, ANNOUNCE_LAYER2))
-        s->holder = moves_next_holder(&a->moves);
+        s->last_node = moves_next_node_id(&a->moves);
     s->was_served = s->was_served || s->protocols != 0 || verdict->is_elsewhere ||
                     verdict->bgp_others.any || verdict->bgp_others.returning;
     a->moves.verdict = NULL;
@@ -525,7 +525,7 @@ void announcer_drop(struct announcer *a, struct announced *s, const char *reason
 {
     withdraw_all(a, s, reason);
     end_waiting(a, s);
-    s->holder = 0;
+    s->last_node = 0;
     s->was_served = s->is_runner_up = s->had_home = false;
 }
 

@@ -119,7 +119,7 @@ static struct handover_wish l2_wish(const struct handover_question *q)
         .role = l2_role(q),
         .elected =
             a->is_elsewhere ? decide_announcer_hash(node_name(a, a->l2.candidates[0].node)) : 0,
-        .predecessor = s->is_given ? 0 : moves_holder_node(s->holder, a->ips[0]),
+        .predecessor = s->is_given ? 0 : moves_node_hash(s->last_node, a->ips[0]),
         .home = a->home != NULL ? decide_announcer_hash(a->home) : 0,
         .is_steady = a->is_steady,
         .is_home_first = q->has_controller && !s->had_home && a->home != NULL,

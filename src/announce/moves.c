@@ -59,14 +59,14 @@ static uint32_t fold(struct ip ip)
     return (uint32_t)(address ^ address >> 32);
 }
 
-uint32_t moves_holder(const char *node, struct ip first)
+uint32_t moves_node_id(const char *node, struct ip first)
 {
     return node != NULL ? decide_announcer_hash(node) ^ fold(first) : 0;
 }
 
-uint32_t moves_holder_node(uint32_t holder, struct ip first)
+uint32_t moves_node_hash(uint32_t last_node, struct ip first)
 {
-    return holder != 0 ? holder ^ fold(first) : 0;
+    return last_node != 0 ? last_node ^ fold(first) : 0;
 }
 
 /* The node that the decision elects, or NULL. */
@@ -79,24 +79,24 @@ static const char *elected(const struct moves *m)
     return m->cfg->nodes.items[v->candidates[0].node];
 }
 
-uint32_t moves_next_holder(const struct moves *m)
+uint32_t moves_next_node_id(const struct moves *m)
 {
     const char *node = elected(m);
 
-    return node != NULL ? moves_holder(node, m->verdict->ips[0]) : 0;
+    return node != NULL ? moves_node_id(node, m->verdict->ips[0]) : 0;
 }
 
 /* "" when it is not known, as after a change of the address. */
-static const char *name_of_holder(const struct moves *m, const struct move *v)
+static const char *name_of_last_node(const struct moves *m, const struct move *v)
 {
-    if (v->holder == 0 || v->ip_count == 0)
+    if (v->last_node == 0 || v->ip_count == 0)
         return "";
     for (size_t i = 0; m->cfg != NULL && i < m->cfg->nodes.count; i++) {
-        if (moves_holder(m->cfg->nodes.items[i], v->ips[0]) == v->holder)
+        if (moves_node_id(m->cfg->nodes.items[i], v->ips[0]) == v->last_node)
             return m->cfg->nodes.items[i];
     }
     for (size_t i = 0; i < MOVES_GONE; i++) {
-        if (moves_holder(m->gone[i], v->ips[0]) == v->holder)
+        if (moves_node_id(m->gone[i], v->ips[0]) == v->last_node)
             return m->gone[i];
     }
     return "";
@@ -221,7 +221,7 @@ static void add(struct moves *m, const struct move *v, struct history_change c)
 static const char *note_begin(struct moves *m, const struct move *v, struct history_change c)
 {
     if (c.protocol == HISTORY_LAYER2)
-        c.other = name_of_holder(m, v);
+        c.other = name_of_last_node(m, v);
     if (str_eq(c.other, m->node))
         c.other = "";
     if (*c.other != '\0')
@@ -322,15 +322,15 @@ void moves_note(struct moves *m, const struct move *move, enum announce_protocol
                ended != NULL ? note_end(m, &v, c) : note_begin(m, &v, c));
 }
 
-void moves_asked(struct moves *m, const char *service, uint32_t holder,
+void moves_asked(struct moves *m, const char *service, uint32_t last_node,
                  const struct monitor_change *change)
 {
-    const struct move v = {.service = service,
-                           .ips = &change->ip,
-                           .ip_count = 1,
-                           .edited = "",
-                           .holder = change->announcer != 0 ? change->announcer ^ fold(change->ip)
-                                                            : holder};
+    const struct move v = {
+        .service = service,
+        .ips = &change->ip,
+        .ip_count = 1,
+        .edited = "",
+        .last_node = change->announcer != 0 ? change->announcer ^ fold(change->ip) : last_node};
     struct history_change c = {.kind = HISTORY_ASKED, .silent_ms = -1};
 
     switch (change->kind) {
@@ -349,7 +349,7 @@ void moves_asked(struct moves *m, const char *service, uint32_t holder,
     case MONITOR_DIFFERS:
         return;
     }
-    c.other = name_of_holder(m, &v);
+    c.other = name_of_last_node(m, &v);
     add(m, &v, c);
 }
 

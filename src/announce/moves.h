@@ -60,15 +60,15 @@ struct move {
     const struct ip *ips;
     size_t ip_count;
     const char *edited; /* the object whose edit led to the decision; "": none, or unknown */
-    uint32_t holder;    /* moves_holder of the previous decision; 0: no node */
+    uint32_t last_node; /* moves_node_id of the previous decision; 0: no node */
 };
 
 /* Hashes the node that announces the address by Layer 2; 0 if `node` is NULL. */
-uint32_t moves_holder(const char *node, struct ip first);
+uint32_t moves_node_id(const char *node, struct ip first);
 /* The reverse: decide_announcer_hash of that node, or 0. */
-uint32_t moves_holder_node(uint32_t holder, struct ip first);
-/* moves_holder of the current decision. */
-uint32_t moves_next_holder(const struct moves *m);
+uint32_t moves_node_hash(uint32_t last_node, struct ip first);
+/* moves_node_id of the current decision. */
+uint32_t moves_next_node_id(const struct moves *m);
 
 /* The current decision about a Service takes effect after a handover: `edited` is remembered for
  * moves_note. NULL: no decision is pending. */
@@ -78,7 +78,7 @@ void moves_defer(struct moves *m, const char *service, const char *edited);
 void moves_note(struct moves *m, const struct move *move, enum announce_protocol protocol,
                 const char *ended);
 /* Records that an address of another node stopped or resumed answering. */
-void moves_asked(struct moves *m, const char *service, uint32_t holder,
+void moves_asked(struct moves *m, const char *service, uint32_t last_node,
                  const struct monitor_change *change);
 /* Merges the history that another member sent at shutdown (history_wire.h). */
 void moves_heard(struct moves *m, const uint8_t *bytes, size_t len);

@@ -5,9 +5,9 @@
 
 #include <stdlib.h>
 
-static int holder_cmp(const void *x, const void *y)
+static int owner_cmp(const void *x, const void *y)
 {
-    const struct node_holder *a = x, *b = y;
+    const struct address_owner *a = x, *b = y;
     int c = ip_cmp(a->address, b->address);
 
     return c != 0 ? c : (a->node > b->node) - (a->node < b->node);
@@ -26,10 +26,10 @@ static int place_cmp(const void *x, const void *y)
                           : (a->node > b->node) - (a->node < b->node);
 }
 
-static void add_holder(struct node_facts *f, struct ip address, size_t node)
+static void add_owner(struct node_facts *f, struct ip address, size_t node)
 {
     if (address.family != IP_NONE)
-        f->holders[f->holder_count++] = (struct node_holder){address, (uint32_t)node};
+        f->owners[f->owner_count++] = (struct address_owner){address, (uint32_t)node};
 }
 
 /* Nodes share a few networks, so checking the last entries catches most duplicates. */
@@ -50,21 +50,21 @@ static void remember_addresses(struct node_facts *f, const struct decide_world *
 
     for (size_t i = 0; i < w->cfg->nodes.count; i++)
         room += w->nodes[i].address_count;
-    f->holders = arena_calloc(a, room + 2 * w->cfg->nodes.count, sizeof(*f->holders));
+    f->owners = arena_calloc(a, room + 2 * w->cfg->nodes.count, sizeof(*f->owners));
     f->networks = arena_calloc(a, room, sizeof(*f->networks));
     for (size_t i = 0; i < w->cfg->nodes.count; i++) {
         const struct decide_node *n = &w->nodes[i];
 
         for (size_t k = 0; k < n->address_count; k++) {
-            add_holder(f, n->addresses[k].ip, i);
+            add_owner(f, n->addresses[k].ip, i);
             add_network(f, prefix_of(n->addresses[k].ip, n->addresses[k].len));
         }
-        add_holder(f, n->internal_v4, i);
-        add_holder(f, n->internal_v6, i);
+        add_owner(f, n->internal_v4, i);
+        add_owner(f, n->internal_v6, i);
         f->has_more = f->has_more || n->has_more;
     }
-    if (f->holder_count > 1)
-        qsort(f->holders, f->holder_count, sizeof(*f->holders), holder_cmp);
+    if (f->owner_count > 1)
+        qsort(f->owners, f->owner_count, sizeof(*f->owners), owner_cmp);
     if (f->network_count > 1)
         qsort(f->networks, f->network_count, sizeof(*f->networks), network_cmp);
     for (size_t i = 0; i < f->network_count; i++) {

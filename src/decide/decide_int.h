@@ -49,7 +49,7 @@ bool decide_is_excluded(const struct decide_world *w, size_t node);
 /* --- data derived from all nodes --- */
 
 /* A node's address. */
-struct node_holder {
+struct address_owner {
     struct ip address;
     uint32_t node;
 };
@@ -64,9 +64,9 @@ struct node_place {
 struct node_facts {
     enum l2_rules rules;
     bool all_yield, all_know_homes, any_weight;
-    bool has_more;               /* the list of addresses of a node is incomplete */
-    struct node_holder *holders; /* by address, then node */
-    size_t holder_count;
+    bool has_more;                /* the list of addresses of a node is incomplete */
+    struct address_owner *owners; /* by address, then node */
+    size_t owner_count;
     struct prefix *networks; /* of interfaces; sorted, unique */
     size_t network_count;
     struct node_place *ring; /* live nodes, sorted */
@@ -78,7 +78,7 @@ bool decide_all_yield(const struct decide_world *w); /* every live speaker suppo
 bool decide_all_know_homes(const struct decide_world *w);
 bool decide_any_weight(const struct decide_world *w); /* a Node has a weight */
 /* The first node to which the address belongs, or -1. */
-int decide_address_holder(const struct decide_world *w, struct ip address);
+int decide_address_owner(const struct decide_world *w, struct ip address);
 
 uint64_t decide_place(const struct decide_world *w, size_t node); /* position on the ring */
 

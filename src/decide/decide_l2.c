@@ -302,15 +302,15 @@ static bool node_has(const struct decide_node *n, struct ip address)
     return ip_eq(n->internal_v4, address) || ip_eq(n->internal_v6, address);
 }
 
-/* Returns the index of the first holder of the address, or its insertion point. */
-static size_t find_holder(const struct node_facts *f, struct ip address)
+/* Returns the index of the first owner of the address, or its insertion point. */
+static size_t find_owner(const struct node_facts *f, struct ip address)
 {
-    size_t low = 0, high = f->holder_count;
+    size_t low = 0, high = f->owner_count;
 
     while (low < high) {
         size_t mid = low + (high - low) / 2;
 
-        if (ip_cmp(f->holders[mid].address, address) < 0)
+        if (ip_cmp(f->owners[mid].address, address) < 0)
             low = mid + 1;
         else
             high = mid;
@@ -318,15 +318,15 @@ static size_t find_holder(const struct node_facts *f, struct ip address)
     return low;
 }
 
-int decide_address_holder(const struct decide_world *w, struct ip address)
+int decide_address_owner(const struct decide_world *w, struct ip address)
 {
     const struct node_facts *f = w->facts;
 
     if (f != NULL) {
-        size_t at = find_holder(f, address);
+        size_t at = find_owner(f, address);
 
-        return at < f->holder_count && ip_eq(f->holders[at].address, address)
-                   ? (int)f->holders[at].node
+        return at < f->owner_count && ip_eq(f->owners[at].address, address)
+                   ? (int)f->owners[at].node
                    : -1;
     }
     for (size_t i = 0; i < w->cfg->nodes.count; i++) {
@@ -368,7 +368,7 @@ struct ip decide_foreign_address(const struct decide_world *w, const struct deci
                                  size_t node)
 {
     for (size_t i = 0; i < s->addr_count; i++) {
-        if (!node_has(&w->nodes[node], s->addrs[i]) && decide_address_holder(w, s->addrs[i]) >= 0)
+        if (!node_has(&w->nodes[node], s->addrs[i]) && decide_address_owner(w, s->addrs[i]) >= 0)
             return s->addrs[i];
     }
     return (struct ip){0};
@@ -717,7 +717,7 @@ static void elect_waiting(struct l2_verdict *v, struct l2_question *q)
 static bool has_node_address(const struct decide_world *w, const struct decide_service *s)
 {
     for (size_t i = 0; i < s->addr_count; i++) {
-        if (decide_address_holder(w, s->addrs[i]) >= 0)
+        if (decide_address_owner(w, s->addrs[i]) >= 0)
             return true;
     }
     return false;

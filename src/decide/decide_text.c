@@ -386,10 +386,10 @@ static void add_l2_node_address(struct text *t, const struct decide_world *w,
                                 const struct decide_service *s, size_t node)
 {
     struct ip address = decide_foreign_address(w, s, node);
-    int holder = decide_address_holder(w, address);
+    int owner = decide_address_owner(w, address);
 
     text_printf(t, "%s is the address of node %s itself", ip_format(address).s,
-                holder >= 0 ? node_name(w, (size_t)holder) : "?");
+                owner >= 0 ? node_name(w, (size_t)owner) : "?");
     add_advice(t, STEP_NODE_ADDRESS);
 }
 

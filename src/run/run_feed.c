@@ -584,13 +584,13 @@ static bool has_new_address(const struct applying *a, const struct decide_servic
 }
 
 /* Looks up the previous owner in the old plan, since records of idle Services are not kept. */
-static uint32_t holder_before(const struct applying *a, const struct object *service)
+static uint32_t node_id_before(const struct applying *a, const struct object *service)
 {
     const struct plan *old = a->report.old;
     int i = old != NULL ? plan_find(old, service->meta.namespace, service->meta.name) : -1;
     const char *owner = i >= 0 ? plan_owner(old, (size_t)i) : NULL;
 
-    return owner != NULL ? moves_holder(owner, old->services[i].addrs[0]) : 0;
+    return owner != NULL ? moves_node_id(owner, old->services[i].addrs[0]) : 0;
 }
 
 static void put_service(struct applying *a, size_t i)
@@ -606,7 +606,7 @@ static void put_service(struct applying *a, size_t i)
     struct node_verdict verdict;
 
     if (s->round == 0)
-        s->announced.holder = holder_before(a, v.service->service);
+        s->announced.last_node = node_id_before(a, v.service->service);
     s->round = a->run->round;
     if (has_new_address(a, v.service))
         s->announced.is_given = true;

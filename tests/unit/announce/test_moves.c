@@ -25,7 +25,7 @@ struct world {
     const char *edited;
     struct node_verdict verdict;
     struct ip ip;
-    uint32_t holder;
+    uint32_t last_node;
     const char *first, *second; /* in the election; the second is our node */
 };
 
@@ -59,7 +59,7 @@ static int set_up(void **state)
     moves_init(&w->moves, w->second);
     moves_configure(&w->moves, fixture_snapshot(&w->f));
     decide(w);
-    w->holder = moves_next_holder(&w->moves);
+    w->last_node = moves_next_node_id(&w->moves);
     fake_clock.ns += 10 * NS_PER_SEC;
     w->edited = "Node elm";
     *state = w;
@@ -82,7 +82,7 @@ static struct move the_service(const struct world *w)
                          .ips = &w->ip,
                          .ip_count = 1,
                          .edited = w->edited,
-                         .holder = w->holder};
+                         .last_node = w->last_node};
 }
 
 static struct history_change newest(const struct world *w)
@@ -117,7 +117,7 @@ static void the_state_of_the_old_node_is_the_reason(void **state)
     assert_string_equal(begin(w), "first: no-speaker, Node elm"); /* without members */
     *old = well;
     assert_string_equal(begin(w), "first: elected, Node elm");
-    w->holder = 0;
+    w->last_node = 0;
     assert_string_equal(begin(w), ": , Node elm");
 }
 
@@ -139,7 +139,7 @@ static void a_new_member_is_the_reason(void **state)
     assert_string_equal(begin(w), "first: elected, Node elm");
     w->edited = "";
     assert_string_equal(begin(w), "first: joined");
-    w->holder = 0;
+    w->last_node = 0;
     assert_string_equal(begin(w), ": joined");
 }
 
@@ -158,7 +158,7 @@ static void a_deleted_node_is_the_reason(void **state)
                               .ips = &w->ip,
                               .ip_count = 1,
                               .edited = "",
-                              .holder = w->holder},
+                              .last_node = w->last_node},
                ANNOUNCE_LAYER2, NULL);
     assert_string_equal(newest(w).other, w->first);
     assert_string_equal(newest(w).reason, "node-deleted");
@@ -209,17 +209,17 @@ static void probes_give_no_duration(void **state)
     struct monitor_change change = {.ip = w->ip, .kind = MONITOR_LOST, .text = ""};
     struct move v = the_service(w);
 
-    moves_asked(&w->moves, v.service, w->holder, &change);
+    moves_asked(&w->moves, v.service, w->last_node, &change);
     assert_string_equal(newest(w).other, w->first);
     assert_true(newest(w).silent_ms == -1);
     fake_clock.ns += 2 * NS_PER_SEC;
     change.kind = MONITOR_BACK;
-    moves_asked(&w->moves, v.service, w->holder, &change);
+    moves_asked(&w->moves, v.service, w->last_node, &change);
     assert_string_equal(newest(w).reason, "addressAnswers");
     assert_true(newest(w).silent_ms == -1);
     begin(w);
     change.kind = MONITOR_DIFFERS;
-    moves_asked(&w->moves, v.service, w->holder, &change);
+    moves_asked(&w->moves, v.service, w->last_node, &change);
     assert_int_equal(newest(w).kind, HISTORY_BEGAN);
 }
 
