@@ -337,20 +337,20 @@ static void on_completed(void *arg, enum object_kind kind)
 
 static void watch_start(struct homes *h)
 {
-    const char *home = h->options.cluster->namespace;
+    const char *namespace = h->options.cluster->namespace;
     const struct kube_selection selections[] = {
-        {.kind = OBJ_IP_ADDRESS_POOL, .namespace = home},
-        {.kind = OBJ_L2_ADVERTISEMENT, .namespace = home, .need = KUBE_NEEDED_IF_ANY},
+        {.kind = OBJ_IP_ADDRESS_POOL, .namespace = namespace},
+        {.kind = OBJ_L2_ADVERTISEMENT, .namespace = namespace, .need = KUBE_NEEDED_IF_ANY},
         {.kind = OBJ_NAMESPACE, .namespace = "", .only_metadata = true, .need = KUBE_NEEDED_IF_ANY},
         {.kind = OBJ_NODE, .namespace = "", .as_protobuf = true, .need = KUBE_NEEDED_IF_ANY},
-        {.kind = OBJ_POD, .namespace = home, .need = KUBE_NEEDED_IF_ANY},
-        {.kind = OBJ_CONFIGURATION_STATE, .namespace = home, .need = KUBE_NEEDED_IF_ANY},
+        {.kind = OBJ_POD, .namespace = namespace, .need = KUBE_NEEDED_IF_ANY},
+        {.kind = OBJ_CONFIGURATION_STATE, .namespace = namespace, .need = KUBE_NEEDED_IF_ANY},
         {.kind = OBJ_ENDPOINT_SLICE,
          .namespace = "",
          .as_protobuf = true,
          .label_selector = "!service.kubernetes.io/headless",
          .need = KUBE_NEEDED_IF_ANY},
-        {.kind = OBJ_SERVICE_L2_STATUS, .namespace = home, .need = KUBE_NEEDED_IF_ANY},
+        {.kind = OBJ_SERVICE_L2_STATUS, .namespace = namespace, .need = KUBE_NEEDED_IF_ANY},
     };
 
     h->store = store_new();

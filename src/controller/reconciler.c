@@ -835,14 +835,14 @@ struct reconciler *reconciler_free(struct reconciler *r)
 /* Only the labels of Namespaces matter. */
 void reconciler_start(struct reconciler *r)
 {
-    const char *home = r->cluster->namespace;
+    const char *namespace = r->cluster->namespace;
     const struct kube_selection all[] = {
         config_state_selection(r->config_state),
-        {.kind = OBJ_IP_ADDRESS_POOL, .namespace = home},
-        {.kind = OBJ_COMMUNITY, .namespace = home},
-        {.kind = OBJ_L2_ADVERTISEMENT, .namespace = home, .need = KUBE_NEEDED_IF_ANY},
+        {.kind = OBJ_IP_ADDRESS_POOL, .namespace = namespace},
+        {.kind = OBJ_COMMUNITY, .namespace = namespace},
+        {.kind = OBJ_L2_ADVERTISEMENT, .namespace = namespace, .need = KUBE_NEEDED_IF_ANY},
         {.kind = OBJ_CONFIG_MAP,
-         .namespace = home,
+         .namespace = namespace,
          .field_selector = "metadata.name=" KEPT_CONFIG_MAP,
          .need = KUBE_NEEDED_IF_ANY},
         {.kind = OBJ_NAMESPACE, .namespace = "", .only_metadata = true, .need = KUBE_NEEDED_IF_ANY},

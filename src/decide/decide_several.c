@@ -6,11 +6,11 @@
  * To decide about one part, a speaker must know the nodes of the others. So every speaker runs the
  * election for all parts, in the same order:
  *
- * 1. Each part has a home: the best node by score and rank that is not the home of an earlier part.
- *    Liveness and endpoints are ignored here. So when a node fails, only its own address moves, and
- *    it moves back later.
- * 2. A part whose home may not announce it goes to the first node in its election that has no other
- *    part, or else to the first one.
+ * 1. Each part has a first choice: the best node by score and rank that is not that of an earlier
+ * part. Liveness and endpoints are ignored here. So when a node fails, only its own address moves,
+ * and it moves back later.
+ * 2. A part whose first choice may not announce it goes to the first node in its election that has
+ * no other part, or else to the first one.
  *
  * Speakers of MetalLB and of earlier releases announce all addresses of a Service from the node
  * elected for its first address. While such a speaker is alive, all speakers do the same.
@@ -20,10 +20,10 @@
 
 #include <string.h>
 
-/* --- homes --- */
+/* --- first choices --- */
 
 /* With more nodes than this, two parts rarely elect the same node. */
-enum { HOMES_NODES_MAX = L2_NODES_LISTED };
+enum { FIRST_CHOICE_NODES_MAX = L2_NODES_LISTED };
 
 static bool has(const int *nodes, size_t count, int node)
 {
@@ -34,9 +34,9 @@ static bool has(const int *nodes, size_t count, int node)
     return false;
 }
 
-/* `others`: the homes of the earlier parts. */
-static int find_home(const struct decide_world *w, const struct l2_verdict *v, struct ip first,
-                     const int *others, size_t other_count)
+/* `others`: the first choices of the earlier parts. */
+static int find_first_choice(const struct decide_world *w, const struct l2_verdict *v,
+                             struct ip first, const int *others, size_t other_count)
 {
     uint8_t best_rank[32], rank[32];
     int64_t best_score = 0;
@@ -58,17 +58,17 @@ static int find_home(const struct decide_world *w, const struct l2_verdict *v, s
     return best;
 }
 
-static void find_homes(int ret[SERVICE_PARTS_MAX], const struct decide_world *w,
-                       const struct decide_service *s, struct arena *a)
+static void find_first_choices(int ret[SERVICE_PARTS_MAX], const struct decide_world *w,
+                               const struct decide_service *s, struct arena *a)
 {
     const struct several *all = s->service->service.several;
     struct l2_verdict v = {0};
 
     v.advs = decide_l2_covering(s, a, &v.adv_count);
     for (size_t i = 0; i < all->count; i++)
-        ret[i] = w->cfg->nodes.count > HOMES_NODES_MAX || all->of[i].count == 0
+        ret[i] = w->cfg->nodes.count > FIRST_CHOICE_NODES_MAX || all->of[i].count == 0
                      ? -1
-                     : find_home(w, &v, all->of[i].ips[0], ret, i);
+                     : find_first_choice(w, &v, all->of[i].ips[0], ret, i);
 }
 
 /* --- the elections --- */
@@ -107,16 +107,16 @@ static void elect_apart(const struct decide_world *w, const struct decide_servic
 {
     const struct several *all = s->service->service.several;
     struct l2_verdict verdicts[SERVICE_PARTS_MAX];
-    int homes[SERVICE_PARTS_MAX], taken[SERVICE_PARTS_MAX];
+    int first_choices[SERVICE_PARTS_MAX], taken[SERVICE_PARTS_MAX];
 
-    find_homes(homes, w, s, a);
+    find_first_choices(first_choices, w, s, a);
     for (size_t i = 0; i < all->count; i++) {
         struct decide_service part = *s;
 
         part.addrs = all->of[i].ips;
         part.addr_count = all->of[i].count;
-        decide_l2_one(w, &part, homes[i], a, &verdicts[i]);
-        taken[i] = elected(&verdicts[i]) == homes[i] ? homes[i] : -1;
+        decide_l2_one(w, &part, first_choices[i], a, &verdicts[i]);
+        taken[i] = elected(&verdicts[i]) == first_choices[i] ? first_choices[i] : -1;
     }
     for (size_t i = 0; i < all->count; i++) {
         if (taken[i] >= 0 || elected(&verdicts[i]) < 0)
