@@ -474,8 +474,8 @@ static struct party *party_of(const struct event_scope *e, const struct handover
 /* The addresses of a Service, summed up. */
 struct sum {
     bool any_announced, any_active;
-    bool any_waits; /* for replies, for the proxy, or for the probe */
-    bool any_kept;  /* by another node */
+    bool any_waits;   /* for replies, for the proxy, or for the probe */
+    bool any_standby; /* by another node */
 };
 
 static void add_to_sum(struct sum *sum, const struct handover_fsm *f)
@@ -483,7 +483,7 @@ static void add_to_sum(struct sum *sum, const struct handover_fsm *f)
     sum->any_announced = sum->any_announced || handover_fsm_announces(f);
     sum->any_active = sum->any_active || f->state == HANDOVER_ACTIVE;
     sum->any_waits = sum->any_waits || f->state == HANDOVER_ASKING || f->state == HANDOVER_WAITING;
-    sum->any_kept = sum->any_kept || f->state == HANDOVER_STANDBY;
+    sum->any_standby = sum->any_standby || f->state == HANDOVER_STANDBY;
 }
 
 /*
@@ -503,7 +503,7 @@ static bool begins(const struct handover_service *s, const struct party *p, cons
         return !s->is_shared && sum->any_active && handover_fsm_may_follow(f);
     if (sum->any_announced)
         return true;
-    return (s->is_shared || !sum->any_kept) &&
+    return (s->is_shared || !sum->any_standby) &&
            (!sum->any_waits || f->is_overdue || handover_fsm_is_orphan(f));
 }
 

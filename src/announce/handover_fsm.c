@@ -240,10 +240,10 @@ static void start_wanting(struct step *s)
  */
 static unsigned ask_limit(const struct handover_fsm *f)
 {
-    bool may_be_kept = f->wish.is_start || (f->wish.predecessor != 0 && f->wish.unfit == 0);
+    bool may_be_announced = f->wish.is_start || (f->wish.predecessor != 0 && f->wish.unfit == 0);
 
     if (f->wish.is_steady)
-        return may_be_kept && !f->is_failover && !f->wish.is_new ? ASKS_MANY : ASKS_FEW;
+        return may_be_announced && !f->is_failover && !f->wish.is_new ? ASKS_MANY : ASKS_FEW;
     return f->is_failover && f->is_exclusive ? 1 : ASKS_FEW;
 }
 

@@ -3,7 +3,7 @@
 
 #include "base/log.h"
 #include "base/mono.h"
-#include "controller/kept_bytes.h"
+#include "controller/cached_json.h"
 #include "controller/vacating.h"
 #include "kube/kube_wire.h"
 
@@ -266,7 +266,7 @@ struct service_writer {
     struct service_writer_options options;
     struct map by_key;
     struct map unmarked; /* uid -> the same, owned: see note_mark */
-    struct kept_bytes kept;
+    struct cached_json cached;
     struct vacating *vacating;
     struct unwritten *first, *last; /* waiting ones */
     size_t writing;
@@ -323,7 +323,7 @@ struct service_writer *service_writer_free(struct service_writer *w)
     MAP_EACH (&w->unmarked, e)
         free(e->value);
     map_done(&w->unmarked);
-    kept_bytes_done(&w->kept);
+    cached_json_done(&w->cached);
     vacating_free(w->vacating);
     free(w);
     return NULL;
@@ -356,12 +356,12 @@ bool service_writer_is_under_way(const struct service_writer *w, const struct ob
 void service_writer_offer(struct service_writer *w, const struct object *service, const char *json,
                           size_t len)
 {
-    kept_bytes_put(&w->kept, service, json, len);
+    cached_json_put(&w->cached, service, json, len);
 }
 
 void service_writer_forget(struct service_writer *w)
 {
-    kept_bytes_forget(&w->kept);
+    cached_json_forget(&w->cached);
 }
 
 /* --- the list of pending writes --- */
@@ -525,7 +525,7 @@ static void drop(struct service_writer *w, struct unwritten *u)
 {
     if (u->stage == STAGE_WAITING)
         waiting_del(w, u);
-    kept_bytes_drop(&w->kept, u->key);
+    cached_json_drop(&w->cached, u->key);
     map_del_str(&w->by_key, u->key);
     traces_drop(u, true);
     unwritten_free(u);
@@ -752,7 +752,7 @@ static void hand_over(struct service_writer *w, struct unwritten *u)
 {
     /* After an edit, the server may have a later version than the store. */
     const struct object *o = u->version == NULL ? service_of(u) : NULL;
-    struct kept known = o != NULL ? kept_bytes_take(&w->kept, o) : (struct kept){0};
+    struct json_bytes known = o != NULL ? cached_json_take(&w->cached, o) : (struct json_bytes){0};
     struct kube_edit_request request = {
         .kind = OBJ_SERVICE,
         .namespace = u->namespace,
@@ -847,7 +847,7 @@ static void set_want(struct unwritten *u, const struct object *service,
 
 static void begin(struct service_writer *w, struct unwritten *u, const struct object *service)
 {
-    kept_bytes_want(&w->kept, service);
+    cached_json_want(&w->cached, service);
     start_write(u);
 }
 
@@ -885,7 +885,7 @@ bool service_writer_want(struct service_writer *w, const struct object *service,
     set_want(u, service, want);
     switch (u->stage) {
     case STAGE_WAITING:
-        kept_bytes_want(&w->kept, service);
+        cached_json_want(&w->cached, service);
         break;
     case STAGE_WRITING: /* on_written compares with the latest decision */
         break;

@@ -72,8 +72,8 @@ struct ranked {
     struct ip_key key;
     struct ip address;
     uint32_t count;
-    uint32_t nodes[RANKING_KEPT];
-    uint64_t ranks[RANKING_KEPT]; /* the first 8 bytes, which suffice to tell nodes apart */
+    uint32_t nodes[RANKING_TOP];
+    uint64_t ranks[RANKING_TOP]; /* the first 8 bytes, which suffice to tell nodes apart */
     bool is_used;
 };
 
@@ -129,9 +129,9 @@ static void insert(struct ranked *k, uint32_t node, uint64_t rank, bool room)
 
     while (at > 0 && rank < k->ranks[at - 1])
         at--;
-    if (at == k->count && (!room || k->count == RANKING_KEPT))
+    if (at == k->count && (!room || k->count == RANKING_TOP))
         return;
-    k->count += k->count < RANKING_KEPT;
+    k->count += k->count < RANKING_TOP;
     for (size_t i = k->count - 1; i > at; i--) {
         k->nodes[i] = k->nodes[i - 1];
         k->ranks[i] = k->ranks[i - 1];

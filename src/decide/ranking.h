@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "model/snapshot.h"
 
-enum { RANKING_KEPT = 4 };
+enum { RANKING_TOP = 4 };
 
 struct ranking;
 
@@ -27,6 +27,6 @@ DEFINE_CLEANUP(struct ranking, ranking_free);
 void ranking_follow(struct ranking *r, struct snapshot *cfg);
 
 /* Indexes in cfg->nodes, lowest rank first; valid until the next call of any function here. Cached
- * nodes may have left, so there may be fewer than RANKING_KEPT, but at least one if there is a
+ * nodes may have left, so there may be fewer than RANKING_TOP, but at least one if there is a
  * node. */
 const uint32_t *ranking_of(struct ranking *r, struct ip address, size_t *ret_count);

@@ -308,7 +308,7 @@ static void begin_replacing(struct subscription *s)
 
     forget_unseen(s);
     if (s->selection.is_unstored) {
-        o->each_kept(o->arg, s->selection.kind, add_unseen, s);
+        o->each_cached(o->arg, s->selection.kind, add_unseen, s);
         return;
     }
     all = store_list(o->store, s->selection.kind);

@@ -74,7 +74,7 @@ struct kube_watch_options {
      * valid during the call; a deletion has an `old` with only the names, and is also reported for
      * objects that the caller never saw.
      */
-    void (*each_kept)(void *arg, enum object_kind kind, kube_name_fn fn, void *fn_arg);
+    void (*each_cached)(void *arg, enum object_kind kind, kube_name_fn fn, void *fn_arg);
     void *arg;
 };
 

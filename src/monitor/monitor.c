@@ -25,7 +25,7 @@ struct watched {
     uint32_t took_us, since_s;
     uint8_t result, owners;   /* enum probe_result; diagnosis_owners */
     uint8_t port, port_count; /* `port`: the index of that of the cause */
-    bool is_routed, keeps_source, is_kept;
+    bool is_routed, keeps_source, is_seen;
     uint16_t ports[]; /* followed by the source port of the last SYN that each has accepted */
 };
 
@@ -315,7 +315,7 @@ static struct watched *find(struct watched *first, struct ip ip, const struct mo
 static void update(struct monitor *m, struct watched *w, const struct monitor_wish *wish,
                    struct mono now)
 {
-    w->is_kept = true;
+    w->is_seen = true;
     w->answered = w->keeps_source == wish->keeps_source ? w->answered : 0;
     w->keeps_source = wish->keeps_source;
     if (w->scheduled.is_added && w->announcer == wish->announcer && w->is_routed == wish->is_routed)
@@ -360,8 +360,8 @@ void monitor_put(struct monitor *m, struct watched **of, const void *holder,
     while (*of != NULL) {
         struct watched *w = *of;
 
-        if (w->is_kept) {
-            w->is_kept = false;
+        if (w->is_seen) {
+            w->is_seen = false;
             of = &w->next;
             continue;
         }

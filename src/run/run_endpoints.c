@@ -34,7 +34,7 @@ struct probed {
     enum host_effect host;
     bool is_unready; /* follows from the three above, like `order` */
     uint16_t order;  /* failure order if `is_unready`: see struct member_unready */
-    bool is_kept;    /* seen in the current pass of run_endpoints_follow */
+    bool is_seen;    /* seen in the current pass of run_endpoints_follow */
 };
 
 struct run_endpoints {
@@ -256,7 +256,7 @@ static void follow_one(struct run_endpoints *e, const struct object *service, st
     if (readiness_probe_of(&how, service, &err) <= 0)
         return; /* `check` and the log of the folder warn about faults */
     s = probed_get(e, service);
-    s->is_kept = true;
+    s->is_seen = true;
     address = take_slices(e, s, store_slices(store, service->meta.namespace, service->meta.name));
     if (address != NULL)
         target = readiness_probe_key(&how, address);
@@ -274,13 +274,13 @@ void run_endpoints_follow(struct run_endpoints *e, struct store *store)
     struct object_list services = store_list(store, OBJ_SERVICE);
 
     MAP_EACH (&e->services, entry)
-        ((struct probed *)entry->value)->is_kept = false;
+        ((struct probed *)entry->value)->is_seen = false;
     for (size_t i = 0; i < services.count; i++)
         follow_one(e, services.items[i], store);
     MAP_EACH (&e->services, entry) {
         struct probed *s = entry->value;
 
-        if (s->is_kept)
+        if (s->is_seen)
             continue;
         (void)map_del_str(&e->services, s->key); /* it is `s` */
         probed_free(s);

@@ -542,8 +542,8 @@ static void each_key(const struct map *records, kube_name_fn fn, void *fn_arg)
         fn(fn_arg, e->key, record_name(e->key));
 }
 
-void service_table_each_kept(const struct service_table *t, enum object_kind kind, kube_name_fn fn,
-                             void *fn_arg)
+void service_table_each_cached(const struct service_table *t, enum object_kind kind,
+                               kube_name_fn fn, void *fn_arg)
 {
     if (kind == OBJ_SERVICE)
         each_service(t, fn, fn_arg);

@@ -708,11 +708,11 @@ static void on_completed(void *arg, enum object_kind kind)
         config_state_on_change(sp->config_state);
 }
 
-static void each_kept(void *arg, enum object_kind kind, kube_name_fn fn, void *fn_arg)
+static void each_cached(void *arg, enum object_kind kind, kube_name_fn fn, void *fn_arg)
 {
     const struct speaker *sp = arg;
 
-    service_table_each_kept(&sp->services, kind, fn, fn_arg);
+    service_table_each_cached(&sp->services, kind, fn, fn_arg);
 }
 
 /*
@@ -773,7 +773,7 @@ static void watch(struct speaker *sp)
                                     .changed = on_change,
                                     .synced = on_synced,
                                     .completed = on_completed,
-                                    .each_kept = each_kept,
+                                    .each_cached = each_cached,
                                     .arg = sp,
                                 });
 }

@@ -99,8 +99,8 @@ struct speaker_service *service_table_put_status(struct service_table *t,
                                                  struct speaker_service *s);
 
 /* Calls `fn` with the name of each cached object of that kind, for the feed. */
-void service_table_each_kept(const struct service_table *t, enum object_kind kind, kube_name_fn fn,
-                             void *fn_arg);
+void service_table_each_cached(const struct service_table *t, enum object_kind kind,
+                               kube_name_fn fn, void *fn_arg);
 
 /* Builds the Service in the arena (for a part, the whole Service); NULL if it does not exist. */
 const struct object *service_object(const struct speaker_service *s, struct arena *a);

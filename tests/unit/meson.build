@@ -109,7 +109,7 @@ foreach name, deps : {
   'controller/controller_options': [controller],
   'controller/guarantees': [controller_world],
   'controller/invariants': [controller_world, plan],
-  'controller/kept_bytes': [controller],
+  'controller/cached_json': [controller],
   'controller/reconciler': [controller_world],
   'controller/service_rivals': [controller],
   'decide/ads': [decide_fixture],

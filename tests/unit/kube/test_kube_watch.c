@@ -99,7 +99,7 @@ static void on_changed(void *arg, const struct kube_change *change)
 }
 
 /* The caller keeps data of "a" and "b". */
-static void each_kept(void *arg, enum object_kind kind, kube_name_fn fn, void *fn_arg)
+static void each_cached(void *arg, enum object_kind kind, kube_name_fn fn, void *fn_arg)
 {
     struct world *w = arg;
 
@@ -137,7 +137,7 @@ static void world_start(struct world *w, const struct kube_selection *selection,
         .changed = on_changed,
         .synced = on_synced,
         .completed = on_completed,
-        .each_kept = each_kept,
+        .each_cached = each_cached,
         .arg = w,
     };
 

@@ -12,29 +12,30 @@
 #include "base/text.h"
 #include "model/object.h"
 
-enum { KEPT_BYTES_MAX = 4 << 20 };
+enum { CACHED_JSON_MAX = 4 << 20 };
 
-struct kept_bytes {
+struct cached_json {
     struct map by_key;
     struct text all;   /* emptied when all were taken */
     bool has_unwanted; /* some entries may not be wanted */
 };
 
-struct kept {
+struct json_bytes {
     const char *bytes; /* NULL: none */
     size_t len;
 };
 
-void kept_bytes_done(struct kept_bytes *k);
+void cached_json_done(struct cached_json *k);
 
-/* Drops all entries but those marked by kept_bytes_want: objects that will certainly be written. */
-void kept_bytes_forget(struct kept_bytes *k);
-void kept_bytes_want(struct kept_bytes *k, const struct object *o);
+/* Drops all entries but those marked by cached_json_want: objects that will certainly be written.
+ */
+void cached_json_forget(struct cached_json *k);
+void cached_json_want(struct cached_json *k, const struct object *o);
 
 /* Copies the object's JSON. No effect when the cache is full. */
-void kept_bytes_put(struct kept_bytes *k, const struct object *o, const char *json, size_t len);
+void cached_json_put(struct cached_json *k, const struct object *o, const char *json, size_t len);
 /* Removes and returns the object's JSON if it has the same resource version. Valid until the next
  * call. */
-struct kept kept_bytes_take(struct kept_bytes *k, const struct object *o);
+struct json_bytes cached_json_take(struct cached_json *k, const struct object *o);
 
-void kept_bytes_drop(struct kept_bytes *k, const char *key /* "namespace/name" */);
+void cached_json_drop(struct cached_json *k, const char *key /* "namespace/name" */);

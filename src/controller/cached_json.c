@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "controller/kept_bytes.h"
+#include "controller/cached_json.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +11,7 @@ struct entry {
     char key[]; /* followed by the version */
 };
 
-void kept_bytes_done(struct kept_bytes *k)
+void cached_json_done(struct cached_json *k)
 {
     MAP_EACH (&k->by_key, e)
         free(e->value);
@@ -20,7 +20,7 @@ void kept_bytes_done(struct kept_bytes *k)
     k->has_unwanted = false;
 }
 
-void kept_bytes_drop(struct kept_bytes *k, const char *key)
+void cached_json_drop(struct cached_json *k, const char *key)
 {
     free(map_del_str(&k->by_key, key));
 }
@@ -40,15 +40,15 @@ static struct entry *entry_new(const char *key, const char *version)
     return e;
 }
 
-void kept_bytes_put(struct kept_bytes *k, const struct object *o, const char *json, size_t len)
+void cached_json_put(struct cached_json *k, const struct object *o, const char *json, size_t len)
 {
     CLEANUP(xfreep) char *key = key_of(o);
     struct entry *e;
 
-    kept_bytes_drop(k, key);
+    cached_json_drop(k, key);
     if (k->by_key.count == 0)
         k->all.len = 0;
-    if (len > KEPT_BYTES_MAX - k->all.len)
+    if (len > CACHED_JSON_MAX - k->all.len)
         return;
     e = entry_new(key, o->meta.resource_version);
     e->at = k->all.len;
@@ -63,7 +63,7 @@ static bool is_of(const struct entry *e, const struct object *o)
     return e != NULL && str_eq(e->version, o->meta.resource_version);
 }
 
-void kept_bytes_want(struct kept_bytes *k, const struct object *o)
+void cached_json_want(struct cached_json *k, const struct object *o)
 {
     CLEANUP(xfreep) char *key = key_of(o);
     struct entry *e = map_find_str(&k->by_key, key);
@@ -72,31 +72,31 @@ void kept_bytes_want(struct kept_bytes *k, const struct object *o)
         e->is_wanted = true;
 }
 
-static void drop_unwanted(struct kept_bytes *k)
+static void drop_unwanted(struct cached_json *k)
 {
     MAP_EACH (&k->by_key, e) {
         const struct entry *entry = e->value;
 
         if (!entry->is_wanted)
-            kept_bytes_drop(k, entry->key);
+            cached_json_drop(k, entry->key);
     }
     k->has_unwanted = false;
 }
 
-void kept_bytes_forget(struct kept_bytes *k)
+void cached_json_forget(struct cached_json *k)
 {
     if (k->has_unwanted)
         drop_unwanted(k);
     if (k->by_key.count == 0)
-        kept_bytes_done(k);
+        cached_json_done(k);
 }
 
-struct kept kept_bytes_take(struct kept_bytes *k, const struct object *o)
+struct json_bytes cached_json_take(struct cached_json *k, const struct object *o)
 {
     CLEANUP(xfreep) char *key = key_of(o);
     CLEANUP(xfreep) struct entry *e = map_del_str(&k->by_key, key);
 
     if (!is_of(e, o))
-        return (struct kept){0};
-    return (struct kept){.bytes = k->all.chars + e->at, .len = e->len};
+        return (struct json_bytes){0};
+    return (struct json_bytes){.bytes = k->all.chars + e->at, .len = e->len};
 }
