@@ -94,7 +94,7 @@ static bool simplify(char ret[LEN_MAX + 1], const char *s)
     return true;
 }
 
-void nearest_offer(struct nearest *n, const char *name)
+void nearest_consider(struct nearest *n, const char *name)
 {
     char to[LEN_MAX + 1], offered[LEN_MAX + 1];
     unsigned d, limit;

@@ -8,9 +8,9 @@
 bool similar_to(const char *a, const char *b);
 
 /*
- * The most similar of several names, each passed to nearest_offer. Case, hyphens, underscores and
- * blanks (no-break spaces too) are ignored. In names of three or four letters one may differ, in
- * shorter ones none. Start with {.to = NAME}.
+ * The most similar of several names, each passed to nearest_consider. Case, hyphens, underscores
+ * and blanks (no-break spaces too) are ignored. In names of three or four letters one may differ,
+ * in shorter ones none. Start with {.to = NAME}.
  */
 struct nearest {
     const char *to;
@@ -18,4 +18,4 @@ struct nearest {
     unsigned distance;
 };
 
-void nearest_offer(struct nearest *n, const char *name);
+void nearest_consider(struct nearest *n, const char *name);

@@ -23,7 +23,7 @@ static void warn_unknown_pool(struct subject *s, const char *name)
     if (unrendered_has_pool(s->b->in.unrendered, name))
         return; /* it was skipped, with a warning */
     for (size_t i = 0; i < s->b->pool_count; i++)
-        nearest_offer(&near, s->b->pools[i].o->meta.name);
+        nearest_consider(&near, s->b->pools[i].o->meta.name);
     if (near.name != NULL)
         subject_warn(
             s, "ipAddressPools names %s, and there is no such IPAddressPool: did you mean %s?",

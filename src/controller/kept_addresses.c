@@ -446,7 +446,7 @@ static void look(struct kept_addresses *k)
         }
         entry_del(k, e);
         note_change(k);
-        k->options.offered(k->options.arg);
+        k->options.released(k->options.arg);
     }
     if (next != INT64_MAX)
         schedule_look(k, next);
@@ -535,7 +535,7 @@ void kept_addresses_load(struct kept_addresses *k, const struct object *config_m
         kept_addresses_compare(k);
     look(k);
     tell_stored(k);
-    k->options.offered(k->options.arg);
+    k->options.released(k->options.arg);
 }
 
 /* --- start and end --- */

@@ -25,8 +25,8 @@ struct kept_addresses_options {
     struct ipam *ipam; /* receives the addresses to keep */
     /* Called once the address is stored, if kept_addresses_note had returned false. */
     void (*stored)(void *arg, const struct object *service);
-    void (*offered)(void *arg); /* an address is no longer kept */
-    void (*rights)(void *arg);  /* the result of kept_addresses_is_forbidden may have changed */
+    void (*released)(void *arg); /* an address is no longer kept */
+    void (*rights)(void *arg);   /* the result of kept_addresses_is_forbidden may have changed */
     void *arg;
 };
 

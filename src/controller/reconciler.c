@@ -404,7 +404,7 @@ static bool held_under_way(void *arg, const struct object *service, struct arena
     return service_writer_held(r->writer, service, a, ret);
 }
 
-static void on_offered(void *arg)
+static void on_released(void *arg)
 {
     struct reconciler *r = arg;
 
@@ -483,7 +483,7 @@ static void on_service(struct reconciler *r, const struct kube_change *change)
     else if (is_gone)
         log_deletion(r, &old->meta);
     if (new != NULL && !is_own && (r->cfg != NULL || is_pending(&new->service)))
-        service_writer_offer(r->writer, new, change->json, change->json_len);
+        service_writer_cache(r->writer, new, change->json, change->json_len);
     if (is_gone)
         on_gone(r, old);
     if (old == NULL && new != NULL)
@@ -774,7 +774,7 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
         .namespace = cluster->namespace,
         .stored = on_again,
         .rights = report_lacks,
-        .offered = on_offered,
+        .released = on_released,
         .arg = r,
     };
     const struct homes_options homes = {
@@ -790,7 +790,7 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
         .store = cluster->store,
         .overtaken = on_overtaken,
         .again = on_again,
-        .offered = on_offered,
+        .released = on_released,
         .arg = r,
     };
 

@@ -277,11 +277,11 @@ struct service_writer {
 
 static void on_vacancy(void *arg, const char *service);
 
-static void on_offered(void *arg)
+static void on_released(void *arg)
 {
     const struct service_writer *w = arg;
 
-    w->options.offered(w->options.arg);
+    w->options.released(w->options.arg);
 }
 
 struct service_writer *service_writer_new(const struct service_writer_options *options)
@@ -290,7 +290,7 @@ struct service_writer *service_writer_new(const struct service_writer_options *o
 
     w->options = *options;
     w->vacating = vacating_new(&(struct vacating_options){
-        .ipam = options->ipam, .wake = on_vacancy, .offered = on_offered, .arg = w});
+        .ipam = options->ipam, .wake = on_vacancy, .released = on_released, .arg = w});
     return w;
 }
 
@@ -353,7 +353,7 @@ bool service_writer_is_under_way(const struct service_writer *w, const struct ob
     return unwritten_find(w, service) != NULL;
 }
 
-void service_writer_offer(struct service_writer *w, const struct object *service, const char *json,
+void service_writer_cache(struct service_writer *w, const struct object *service, const char *json,
                           size_t len)
 {
     cached_json_put(&w->cached, service, json, len);

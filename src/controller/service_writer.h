@@ -56,7 +56,7 @@ struct service_writer_options {
     void (*overtaken)(void *arg, const struct object *service);
     /* An address of the decision is withheld: the Service must be decided again. */
     void (*again)(void *arg, const struct object *service);
-    void (*offered)(void *arg); /* an address is no longer withheld */
+    void (*released)(void *arg); /* an address is no longer withheld */
     void *arg;
 };
 
@@ -67,7 +67,7 @@ struct service_writer *service_writer_free(struct service_writer *w);
  * Copies the JSON of an object that is about to be decided, if there is room: writing it then needs
  * no read. service_writer_forget drops the copies that are not needed.
  */
-void service_writer_offer(struct service_writer *w, const struct object *service, const char *json,
+void service_writer_cache(struct service_writer *w, const struct object *service, const char *json,
                           size_t len);
 void service_writer_forget(struct service_writer *w);
 

@@ -105,7 +105,7 @@ void vacating_change(struct vacating *v, struct ip ip, enum vacancy from, enum v
     if (before == VACANCY_STUCK || after == VACANCY_STUCK)
         ipam_withhold(v->options.ipam, ip, after == VACANCY_STUCK);
     if (before == VACANCY_STUCK)
-        v->options.offered(v->options.arg);
+        v->options.released(v->options.arg);
     MAP_EACH (&waiters, e)
         v->options.wake(v->options.arg, e->value);
 }

@@ -17,7 +17,7 @@ struct vacating_options {
     /* The state of an address for which the Service waited has changed. Must not call
      * vacating_change. */
     void (*wake)(void *arg, const char *service);
-    void (*offered)(void *arg); /* an address is no longer withheld */
+    void (*released)(void *arg); /* an address is no longer withheld */
     void *arg;
 };
 

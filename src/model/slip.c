@@ -77,7 +77,7 @@ static void add_field_advice(struct text *t, const struct fields *f, const struc
 
     for (size_t i = 0; i < table->count; i++) {
         if (field_is_in_version(&table->fields[i], f->row->schema->version))
-            nearest_offer(&near, table->fields[i].name);
+            nearest_consider(&near, table->fields[i].name);
     }
     if (near.name != NULL) {
         text_printf(t, "; did you mean %s?", near.name);
@@ -199,7 +199,7 @@ static bool means_group_of_metallb(const char *api_version)
     struct nearest near = {.to = group};
 
     for (size_t i = 0; i < ARRAY_SIZE(groups); i++)
-        nearest_offer(&near, groups[i]);
+        nearest_consider(&near, groups[i]);
     return near.name != NULL && !str_eq(group, "metal3.io");
 }
 
@@ -221,7 +221,7 @@ static const char *nearest_kind(const char *kind)
 
     for (const struct kind_row *row = decode_kinds; row->kind != NULL; row++) {
         if (object_kind_is_config(row->object))
-            nearest_offer(&near, row->kind);
+            nearest_consider(&near, row->kind);
     }
     return near.name;
 }
@@ -234,10 +234,10 @@ static const char *nearest_core_kind(const char *api_version, const char *kind)
 
     for (const struct kind_row *row = decode_kinds; row->kind != NULL; row++) {
         if (!is_group_of_metallb(row->api_version) && str_eq(row->api_version, api_version))
-            nearest_offer(&near, row->kind);
+            nearest_consider(&near, row->kind);
     }
     if (str_eq(api_version, "v1"))
-        nearest_offer(&near, "List");
+        nearest_consider(&near, "List");
     return near.distance <= 1 ? near.name : NULL;
 }
 
@@ -365,13 +365,13 @@ static void add_annotation_advice(struct text *t, const struct object *o, const 
         }
     }
     for (size_t i = 0; i < ARRAY_SIZE(metallb_keys) && o->kind == OBJ_SERVICE; i++)
-        nearest_offer(&near, metallb_keys[i]);
+        nearest_consider(&near, metallb_keys[i]);
     if (near.name == NULL) {
         prefix = "";
         near.to = key;
         for (size_t i = 0; i < ARRAY_SIZE(steellb_keys); i++) {
             if (steellb_keys[i].kind == o->kind)
-                nearest_offer(&near, steellb_keys[i].key);
+                nearest_consider(&near, steellb_keys[i].key);
         }
     }
     if (near.name != NULL)

@@ -77,7 +77,7 @@ static void arm_settle(struct peering *r)
 static void place_peers(struct peering *r)
 {
     if (peering_peers_place(r))
-        offers_renew(r);
+        route_groups_renew(r);
     returns_renew(r);
     arm_settle(r);
 }
@@ -149,7 +149,7 @@ int peering_new(struct peering **ret, const struct peering_options *options, str
     /* This file exists if the kernel has l3mdev, which VRF devices need. */
     r->has_vrfs = access("/proc/sys/net/ipv4/tcp_l3mdev_accept", F_OK) == 0;
     r->has_md5 = bgp_has_passwords();
-    offers_init(r);
+    route_groups_init(r);
     evtimer_assign(&r->settle, options->base, on_settled, r);
     peering_unnumbered_init(r);
     returns_init(r);
@@ -173,7 +173,7 @@ struct peering *peering_free(struct peering *r)
         return NULL;
     share_end(r);
     returns_done(r);
-    offers_done(r);
+    route_groups_done(r);
     peering_peers_done(r);
     parting_done(r);
     bfd_engine_free(r->bfd);
@@ -206,7 +206,7 @@ void peering_set_config(struct peering *r, struct snapshot *cfg, int node, struc
     bgp_set_node_v6(r->bgp, node_v6);
     peering_peers_set(r);
     snapshot_unref(old);
-    offers_renew(r);
+    route_groups_renew(r);
     returns_renew(r);
     arm_settle(r);
 }

@@ -119,7 +119,7 @@ struct late_route {
 };
 
 /* The advertisements of holders, and the routes made of them (peering_routes.c). */
-struct offers {
+struct route_groups {
     struct map wishes;                /* wish_key -> struct wish */
     struct map demands[BGP_FAMILIES]; /* parts -> struct demand */
     struct chains routes, holders;
@@ -172,7 +172,7 @@ struct peering {
     struct host host;
     struct vrf_id *ids;
     size_t id_count, id_cap;
-    struct offers offers;
+    struct route_groups groups;
     struct returns returns;
     struct parting parting;
     struct share share;
@@ -276,6 +276,6 @@ struct demand {
     struct demand_part parts[];
 };
 
-void offers_init(struct peering *r);
-void offers_renew(struct peering *r); /* after a change of the peers */
-void offers_done(struct peering *r);
+void route_groups_init(struct peering *r);
+void route_groups_renew(struct peering *r); /* after a change of the peers */
+void route_groups_done(struct peering *r);

@@ -150,7 +150,7 @@ static struct wish *wish_new(const struct bgp_ad *ad, char *key_take)
 }
 
 /* The wish of an advertisement: a new reference; equal ones are one object. */
-static struct wish *wish_get(struct offers *o, const struct bgp_ad *ad)
+static struct wish *wish_get(struct route_groups *o, const struct bgp_ad *ad)
 {
     CLEANUP(text_done) struct text key = {0};
     struct wish *w;
@@ -165,7 +165,7 @@ static struct wish *wish_get(struct offers *o, const struct bgp_ad *ad)
     return w;
 }
 
-static void wish_unref(struct offers *o, struct wish *w)
+static void wish_unref(struct route_groups *o, struct wish *w)
 {
     if (--w->refs > 0)
         return;
@@ -281,7 +281,7 @@ static struct demand *demand_new(struct peering *r, struct prefix p,
 static struct demand *demand_get(struct peering *r, struct prefix p,
                                  const struct demand_part *parts, size_t count)
 {
-    struct map *demands = &r->offers.demands[bgp_family_of(p.addr.family)];
+    struct map *demands = &r->groups.demands[bgp_family_of(p.addr.family)];
     struct demand *d = map_find(demands, parts, count * sizeof(*parts));
 
     if (d == NULL) {
@@ -297,7 +297,7 @@ static void demand_unref(struct peering *r, struct demand *d)
 {
     if (--d->refs > 0)
         return;
-    (void)map_del(&r->offers.demands[d->family], d->parts, d->part_count * sizeof(*d->parts));
+    (void)map_del(&r->groups.demands[d->family], d->parts, d->part_count * sizeof(*d->parts));
     bgp_offer_unref(r->rib, d->offer);
     free(d);
 }
@@ -316,7 +316,7 @@ static void demand_renew(struct peering *r, struct demand *d)
 static void demands_renew(struct peering *r)
 {
     for (size_t f = 0; f < BGP_FAMILIES; f++) {
-        MAP_EACH (&r->offers.demands[f], e)
+        MAP_EACH (&r->groups.demands[f], e)
             demand_renew(r, e->value);
     }
 }
@@ -338,9 +338,9 @@ struct route {
     struct chain chain;
     uint64_t hi, lo;
     struct demand *demand; /* NULL until route_settle */
-    uint32_t changed_in;   /* offers.round when its peers changed last */
+    uint32_t changed_in;   /* groups.round when its peers changed last */
     uint8_t family, len;
-    bool is_late; /* it is in offers.late */
+    bool is_late; /* it is in groups.late */
     struct part first;
 };
 
@@ -396,7 +396,7 @@ static struct prefix route_prefix(const struct route *route)
     return (struct prefix){{route->hi, route->lo, (enum ip_family)route->family}, route->len};
 }
 
-static struct route *route_find(const struct offers *o, struct prefix p)
+static struct route *route_find(const struct route_groups *o, struct prefix p)
 {
     struct chain *c = chains_first(&o->routes, hash_prefix(p.addr.hi, p.addr.lo, p.len));
 
@@ -407,7 +407,7 @@ static struct route *route_find(const struct offers *o, struct prefix p)
     return NULL;
 }
 
-static struct route *route_get(struct offers *o, struct prefix p)
+static struct route *route_get(struct route_groups *o, struct prefix p)
 {
     struct route *route = route_find(o, p);
 
@@ -423,7 +423,7 @@ static struct route *route_get(struct offers *o, struct prefix p)
 }
 
 /* The part with that wish, added if it is missing. Takes the reference. */
-static struct part *part_get(struct offers *o, struct route *route, struct wish *wish_take)
+static struct part *part_get(struct route_groups *o, struct route *route, struct wish *wish_take)
 {
     struct part *p;
 
@@ -445,7 +445,7 @@ static struct part *part_get(struct offers *o, struct route *route, struct wish 
 }
 
 /* Removes a part. The first one is inside struct route, so the second one is moved there. */
-static void part_end(struct offers *o, struct route *route, struct part *p)
+static void part_end(struct route_groups *o, struct route *route, struct part *p)
 {
     struct part **at = &route->first.next, *gone = p;
 
@@ -465,7 +465,8 @@ static void part_end(struct offers *o, struct route *route, struct part *p)
     free(gone);
 }
 
-static void route_leave(struct offers *o, const struct holder *h, const struct holder_route *b)
+static void route_leave(struct route_groups *o, const struct holder *h,
+                        const struct holder_route *b)
 {
     struct part *p = &b->route->first;
 
@@ -485,8 +486,8 @@ static int demand_part_cmp(const void *x, const void *y)
     return ((uintptr_t)a->wish > (uintptr_t)b->wish) - ((uintptr_t)a->wish < (uintptr_t)b->wish);
 }
 
-/* Puts the parts of the route's demand into offers.parts. Returns their number. */
-static size_t list_parts(struct offers *o, const struct route *route)
+/* Puts the parts of the route's demand into groups.parts. Returns their number. */
+static size_t list_parts(struct route_groups *o, const struct route *route)
 {
     const struct part *p = &route->first;
     size_t n = 0;
@@ -511,7 +512,7 @@ enum { LATE_TURN = 256 }; /* routes in one turn of the loop */
 
 #define LATE_NS NS_PER_SEC
 
-static void late_arm(struct offers *o)
+static void late_arm(struct route_groups *o)
 {
     struct timeval tv;
 
@@ -523,7 +524,7 @@ static void late_arm(struct offers *o)
     (void)evtimer_add(&o->late_due, &tv); /* fails only without memory */
 }
 
-static void late_remove(struct offers *o, size_t from, size_t count)
+static void late_remove(struct route_groups *o, size_t from, size_t count)
 {
     o->late_count -= count;
     memmove(&o->late[from], &o->late[from + count], (o->late_count - from) * sizeof(*o->late));
@@ -534,7 +535,7 @@ static void late_remove(struct offers *o, size_t from, size_t count)
     late_arm(o);
 }
 
-static void late_add(struct offers *o, struct route *route)
+static void late_add(struct route_groups *o, struct route *route)
 {
     if (route->is_late)
         return;
@@ -545,7 +546,7 @@ static void late_add(struct offers *o, struct route *route)
         late_arm(o);
 }
 
-static void late_forget(struct offers *o, struct route *route)
+static void late_forget(struct route_groups *o, struct route *route)
 {
     size_t i = 0;
 
@@ -583,29 +584,29 @@ static void rib_changed(struct peering *r)
 
 static void route_end(struct peering *r, struct route *route)
 {
-    late_forget(&r->offers, route);
+    late_forget(&r->groups, route);
     bgp_rib_del(r->rib, route_prefix(route));
     rib_changed(r);
     demand_unref(r, route->demand);
-    chains_del(&r->offers.routes, &route->chain);
+    chains_del(&r->groups.routes, &route->chain);
     free(route);
 }
 
 static void route_peers_changed(struct peering *r, struct route *route)
 {
-    route->changed_in = r->offers.round;
-    event_active(&r->offers.tell, EV_TIMEOUT, 0);
+    route->changed_in = r->groups.round;
+    event_active(&r->groups.tell, EV_TIMEOUT, 0);
 }
 
-/* Updates the route in the RIB to the first `count` of offers.parts. */
+/* Updates the route in the RIB to the first `count` of groups.parts. */
 static void route_offer(struct peering *r, struct route *route, size_t count)
 {
     struct demand *old = route->demand;
-    struct demand *d = demand_get(r, route_prefix(route), r->offers.parts, count);
+    struct demand *d = demand_get(r, route_prefix(route), r->groups.parts, count);
 
     route->demand = d;
     if (d != old) {
-        late_forget(&r->offers, route);
+        late_forget(&r->groups, route);
         bgp_rib_put(r->rib, route_prefix(route), d->offer);
         rib_changed(r);
     }
@@ -619,7 +620,7 @@ static void route_offer(struct peering *r, struct route *route, size_t count)
 /* Updates the route in the RIB, now or deferred; without holders, removes and frees it. */
 static void route_settle(struct peering *r, struct route *route)
 {
-    struct offers *o = &r->offers;
+    struct route_groups *o = &r->groups;
     size_t count;
 
     if (route->first.wish == NULL) {
@@ -636,7 +637,7 @@ static void route_settle(struct peering *r, struct route *route)
 static void on_late(evutil_socket_t fd, short what, void *arg)
 {
     struct peering *r = arg;
-    struct offers *o = &r->offers;
+    struct route_groups *o = &r->groups;
     struct mono now = mono_now();
     size_t n = 0;
 
@@ -653,7 +654,7 @@ static void on_late(evutil_socket_t fd, short what, void *arg)
 
 /* --- holders --- */
 
-static struct holder *holder_find(const struct offers *o, const void *id)
+static struct holder *holder_find(const struct route_groups *o, const void *id)
 {
     struct chain *c = chains_first(&o->holders, hash_id(id));
 
@@ -662,7 +663,8 @@ static struct holder *holder_find(const struct offers *o, const void *id)
     return (struct holder *)(void *)c;
 }
 
-static struct holder *holder_new(struct offers *o, void *id, const struct bgp_ad *ads, size_t count)
+static struct holder *holder_new(struct route_groups *o, void *id, const struct bgp_ad *ads,
+                                 size_t count)
 {
     struct holder *h = xcalloc(1, sizeof(*h) + count * sizeof(h->routes[0]));
 
@@ -678,7 +680,7 @@ static struct holder *holder_new(struct offers *o, void *id, const struct bgp_ad
     return h;
 }
 
-static void holder_join(struct offers *o, struct holder *h, bool draining)
+static void holder_join(struct route_groups *o, struct holder *h, bool draining)
 {
     h->draining = draining;
     for (size_t i = 0; i < h->count; i++) {
@@ -691,7 +693,7 @@ static void holder_join(struct offers *o, struct holder *h, bool draining)
     chains_add(&o->holders, &h->chain);
 }
 
-static void holder_leave(struct offers *o, struct holder *h)
+static void holder_leave(struct route_groups *o, struct holder *h)
 {
     chains_del(&o->holders, &h->chain);
     for (size_t i = 0; i < h->count; i++)
@@ -740,7 +742,7 @@ static void report_difference(struct peering *r, void *id, const struct peer_set
 /* Adds the new prefixes before it removes the old ones, so that unchanged routes stay. */
 void peering_put(struct peering *r, void *id, const struct bgp_ad *ads, size_t count, bool draining)
 {
-    struct offers *o = &r->offers;
+    struct route_groups *o = &r->groups;
     struct holder *old = holder_find(o, id), *h;
     struct peer_set before = holder_peer_set(old), after;
 
@@ -762,12 +764,12 @@ void peering_put(struct peering *r, void *id, const struct bgp_ad *ads, size_t c
 
 void peering_drop(struct peering *r, void *id)
 {
-    struct holder *h = holder_find(&r->offers, id);
+    struct holder *h = holder_find(&r->groups, id);
     struct peer_set before = holder_peer_set(h), none = {0};
 
     if (h == NULL)
         return;
-    holder_leave(&r->offers, h);
+    holder_leave(&r->groups, h);
     holder_settle(r, h);
     free(h);
     report_difference(r, id, &before, &none);
@@ -796,14 +798,14 @@ static int holder_cmp_age(const void *x, const void *y)
 static void on_tell(evutil_socket_t fd, short what, void *arg)
 {
     struct peering *r = arg;
-    uint32_t round = r->offers.round++;
+    uint32_t round = r->groups.round++;
     CLEANUP(xfreep) struct holder **concerned = NULL;
     size_t count = 0, cap = 0;
 
     (void)fd;
     (void)what;
-    for (size_t i = 0; i < r->offers.holders.size; i++) {
-        for (struct chain *c = r->offers.holders.heads[i]; c != NULL; c = c->next) {
+    for (size_t i = 0; i < r->groups.holders.size; i++) {
+        for (struct chain *c = r->groups.holders.heads[i]; c != NULL; c = c->next) {
             struct holder *h = (void *)c;
 
             if (!holder_is_concerned(h, round))
@@ -818,9 +820,9 @@ static void on_tell(evutil_socket_t fd, short what, void *arg)
         holder_report(r, concerned[i]->id);
 }
 
-void offers_renew(struct peering *r)
+void route_groups_renew(struct peering *r)
 {
-    struct chains *routes = &r->offers.routes;
+    struct chains *routes = &r->groups.routes;
 
     demands_renew(r);
     for (size_t i = 0; i < routes->size; i++) {
@@ -840,7 +842,7 @@ void offers_renew(struct peering *r)
 
 struct string_list peering_holder_peers(const struct peering *r, const void *id, struct arena *a)
 {
-    const struct holder *h = holder_find(&r->offers, id);
+    const struct holder *h = holder_find(&r->groups, id);
     struct peer_set s = holder_peer_set(h);
     struct string_list names = {.items = arena_calloc(a, r->peer_count, sizeof(*names.items))};
 
@@ -853,7 +855,7 @@ struct string_list peering_holder_peers(const struct peering *r, const void *id,
 
 void peering_each_weight(const struct peering *r, peering_weight_fn fn, void *arg)
 {
-    const struct chains *routes = &r->offers.routes;
+    const struct chains *routes = &r->groups.routes;
 
     for (size_t i = 0; i < routes->size; i++) {
         for (const struct chain *c = routes->heads[i]; c != NULL; c = c->next) {
@@ -870,7 +872,7 @@ void peering_each_weight(const struct peering *r, peering_weight_fn fn, void *ar
 
 void peering_each_route(const struct peering *r, struct prefix p, peering_route_fn fn, void *arg)
 {
-    const struct route *route = route_find(&r->offers, p);
+    const struct route *route = route_find(&r->groups, p);
 
     for (size_t i = 0; route != NULL && i < r->peer_count; i++) {
         struct peering_route_view v = {.prefix = p, .peer = r->peers[i]->cfg->name};
@@ -884,9 +886,9 @@ void peering_each_route(const struct peering *r, struct prefix p, peering_route_
 
 /* --- creation --- */
 
-void offers_init(struct peering *r)
+void route_groups_init(struct peering *r)
 {
-    struct offers *o = &r->offers;
+    struct route_groups *o = &r->groups;
 
     o->routes.hash = route_hash;
     o->holders.hash = holder_hash;
@@ -897,9 +899,9 @@ void offers_init(struct peering *r)
     event_priority_set(&o->late_due, LOOP_PRIORITY_WORK);
 }
 
-void offers_done(struct peering *r)
+void route_groups_done(struct peering *r)
 {
-    struct offers *o = &r->offers;
+    struct route_groups *o = &r->groups;
 
     for (size_t i = 0; i < o->holders.size; i++) {
         while (o->holders.heads[i] != NULL) {

@@ -94,20 +94,20 @@ static void holdings_share(struct run *run)
     membership_share(members, w.start, w.len);
 }
 
-/* --- receiving offers from peers --- */
+/* --- receiving the holdings of peers --- */
 
-/* An offer that came before the folder was read: the best one is kept until then. */
-static void keep_first(struct run *run, struct offer offer_take)
+/* Holdings that came before the folder was read: the best ones are kept until then. */
+static void keep_first(struct run *run, struct peer_holdings received_take)
 {
-    struct offer *first = &run->agreed.first;
+    struct peer_holdings *first = &run->agreed.first;
 
-    if (first->arena != NULL && !holdings_are_newer(&first->theirs, &offer_take.theirs)) {
-        arena_free(offer_take.arena);
+    if (first->arena != NULL && !holdings_are_newer(&first->theirs, &received_take.theirs)) {
+        arena_free(received_take.arena);
         return;
     }
     arena_free(first->arena);
-    *first = offer_take;
-    run->agreed.since = offer_take.since;
+    *first = received_take;
+    run->agreed.since = received_take.since;
 }
 
 void holdings_heard(void *arg, const uint8_t *bytes, size_t len, int64_t age_ns)
@@ -115,31 +115,31 @@ void holdings_heard(void *arg, const uint8_t *bytes, size_t len, int64_t age_ns)
     CLEANUP(arena_freep) struct arena *a = arena_new();
     struct run *run = arg;
     struct rd r = rd_from(bytes, len);
-    struct offer offer;
+    struct peer_holdings received;
     struct holdings own;
 
-    if (run_is_ending(run) || holdings_read(&offer.theirs, &r, a) < 0)
+    if (run_is_ending(run) || holdings_read(&received.theirs, &r, a) < 0)
         return;
-    offer.theirs.age_ns += age_ns;
-    offer.since = mono_add(mono_now(), -offer.theirs.age_ns);
-    offer.arena = a;
+    received.theirs.age_ns += age_ns;
+    received.since = mono_add(mono_now(), -received.theirs.age_ns);
+    received.arena = a;
     if (run->state == NULL) {
         (void)TAKE(a);
-        keep_first(run, offer);
+        keep_first(run, received);
         return;
     }
     own = run->agreed.own;
     own.age_ns = mono_sub(mono_now(), run->agreed.since);
-    if (holdings_are_newer(&own, &offer.theirs)) {
+    if (holdings_are_newer(&own, &received.theirs)) {
         (void)TAKE(a);
-        run_decide_with(run, offer);
+        run_decide_with(run, received);
     }
 }
 
 void holdings_done(struct run *run)
 {
     arena_free(run->agreed.first.arena);
-    arena_free(run->offer.arena);
+    arena_free(run->received.arena);
     free(run->agreed.shared);
 }
 
@@ -154,12 +154,12 @@ void holdings_done(struct run *run)
 struct decision {
     struct run *run;
     struct plan_options how;
-    bool is_again;            /* evaluate the current objects again */
-    struct manifest manifest; /* otherwise */
-    struct offer offer;       /* of other nodes; there may be none */
-    struct holdings own;      /* addresses of the new plan; only with membership */
-    struct arena *known;      /* owned: the nodes below */
-    struct map nodes;         /* by name: struct decide_node, with the reports of members */
+    bool is_again;                 /* evaluate the current objects again */
+    struct manifest manifest;      /* otherwise */
+    struct peer_holdings received; /* of other nodes; there may be none */
+    struct holdings own;           /* addresses of the new plan; only with membership */
+    struct arena *known;           /* owned: the nodes below */
+    struct map nodes;              /* by name: struct decide_node, with the reports of members */
     struct folder_state *made;
 };
 
@@ -171,11 +171,11 @@ void run_reading_done(struct run_reading *r)
     *r = (struct run_reading){0};
 }
 
-static struct offer offer_take(struct offer *o)
+static struct peer_holdings received_take(struct peer_holdings *o)
 {
-    struct offer taken = *o;
+    struct peer_holdings taken = *o;
 
-    *o = (struct offer){0};
+    *o = (struct peer_holdings){0};
     return taken;
 }
 
@@ -277,39 +277,39 @@ static void adopt_state(struct run *run, struct folder_state *made_take)
 }
 
 /*
- * An offer is taken as a whole or not at all: if our folder, with their addresses, leads to other
- * ones, one of the two nodes has not read the newest folder yet. A node that has not announced
- * anything yet always takes it.
+ * Their holdings are taken as a whole or not at all: if our folder, with their addresses, leads to
+ * other ones, one of the two nodes has not read the newest folder yet. A node that has not
+ * announced anything yet always takes it.
  */
-static void adopt_offer(struct run *run, const struct decision *d)
+static void adopt_received(struct run *run, const struct decision *d)
 {
-    if (!holdings_same(&d->own, &d->offer.theirs) && run->agreed.has_counted) {
+    if (!holdings_same(&d->own, &d->received.theirs) && run->agreed.has_counted) {
         run_free_state(run, d->made);
         return;
     }
     log_info("taking over the addresses that the other nodes hold",
-             F_U("services", d->offer.theirs.count));
-    run->agreed.since = d->offer.since;
+             F_U("services", d->received.theirs.count));
+    run->agreed.since = d->received.since;
     run->agreed.own = d->own;
     adopt_evaluation(run, d->made);
 }
 
-/* The offer was made before there was a state, and stays until there is one. */
+/* They were received before there was a state, and stay until there is one. */
 static void adopt_reading(struct run *run, struct decision *d)
 {
-    struct offer *first = &run->agreed.first;
+    struct peer_holdings *first = &run->agreed.first;
 
     if (d->made->plan->cfg == NULL) {
         refuse_faults(run, d->made->plan);
         run_free_state(run, d->made);
         if (first->arena == NULL)
-            *first = offer_take(&d->offer);
+            *first = received_take(&d->received);
         return;
     }
     run->agreed.own = d->own;
     adopt_state(run, d->made);
     if (first->arena != NULL) /* it arrived meanwhile */
-        run_decide_with(run, offer_take(first));
+        run_decide_with(run, received_take(first));
 }
 
 static void on_decided(void *arg)
@@ -322,15 +322,15 @@ static void on_decided(void *arg)
         folder_state_free(d->made);
     else if (!d->is_again)
         adopt_reading(run, d);
-    else if (d->offer.arena != NULL)
-        adopt_offer(run, d);
+    else if (d->received.arena != NULL)
+        adopt_received(run, d);
     else {
         run->agreed.own = d->own;
         adopt_evaluation(run, d->made);
     }
     if (!d->is_again)
         manifest_done(&d->manifest);
-    arena_free(d->offer.arena);
+    arena_free(d->received.arena);
     map_done(&d->nodes);
     free(d);
     run_go_on(run);
@@ -338,9 +338,10 @@ static void on_decided(void *arg)
 
 /* --- starting the next plan --- */
 
-/* If `m` is NULL, the current objects are reused, and the offer takes precedence over their
+/* If `m` is NULL, the current objects are reused, and `received` takes precedence over their
  * addresses. `store` belongs to `m` or to the current state. */
-static void begin(struct run *run, struct manifest *m, struct store *store, struct offer offer)
+static void begin(struct run *run, struct manifest *m, struct store *store,
+                  struct peer_holdings received)
 {
     struct decision *d = xcalloc(1, sizeof(*d));
 
@@ -349,9 +350,9 @@ static void begin(struct run *run, struct manifest *m, struct store *store, stru
     d->how = run_evaluation_options(run->options);
     if (m != NULL)
         d->manifest = *m;
-    d->offer = offer;
-    if (d->offer.arena != NULL)
-        d->how.agreed = &d->offer.theirs;
+    d->received = received;
+    if (d->received.arena != NULL)
+        d->how.agreed = &d->received.theirs;
     else if (run->state != NULL)
         d->how.held_from = run->state->plan;
     if (announcer_membership(run->announcer) != NULL || run_endpoints_any(run->endpoints)) {
@@ -373,13 +374,13 @@ static void begin_next(struct run *run)
     if (read.failure != NULL)
         refuse(run, read.failure);
     if (read.waits && read.failure == NULL)
-        begin(run, &read.manifest, read.manifest.store, offer_take(&run->agreed.first));
+        begin(run, &read.manifest, read.manifest.store, received_take(&run->agreed.first));
     else if (run->state == NULL)
         return; /* no folder was read yet */
     else if (again)
-        begin(run, NULL, run->state->store, (struct offer){0});
-    else if (run->offer.arena != NULL)
-        begin(run, NULL, run->state->store, offer_take(&run->offer));
+        begin(run, NULL, run->state->store, (struct peer_holdings){0});
+    else if (run->received.arena != NULL)
+        begin(run, NULL, run->state->store, received_take(&run->received));
 }
 
 void run_go_on(struct run *run)
@@ -396,10 +397,10 @@ void run_decide_again(struct run *run)
     run_go_on(run);
 }
 
-void run_decide_with(struct run *run, struct offer offer_take)
+void run_decide_with(struct run *run, struct peer_holdings received_take)
 {
-    arena_free(run->offer.arena);
-    run->offer = offer_take;
+    arena_free(run->received.arena);
+    run->received = received_take;
     run_go_on(run);
 }
 

@@ -33,8 +33,8 @@
 #include "status/control.h"
 
 /* Address assignments of other nodes, which this node may adopt. */
-struct offer {
-    struct arena *arena; /* owned: `theirs`; NULL: there is no offer */
+struct peer_holdings {
+    struct arena *arena; /* owned: `theirs`; NULL: there are none */
     struct holdings theirs;
     struct mono since; /* when they began to hold these addresses */
 };
@@ -46,8 +46,8 @@ struct agreed {
     uint8_t *shared;   /* the bytes last shared; owned */
     size_t shared_len;
     struct mono shared_since;
-    struct offer first;  /* before the first state is in force */
-    struct holdings own; /* of the state in force; only with members */
+    struct peer_holdings first; /* before the first state is in force */
+    struct holdings own;        /* of the state in force; only with members */
 };
 
 struct decision; /* run_feed.c */
@@ -90,12 +90,12 @@ struct run {
     struct manifest_reader *reader;
     bool is_reading;
     struct run_reading read;
-    bool decides_again;        /* something other than the folder has changed: make a plan again */
-    struct offer offer;        /* to be tried */
-    struct worker *decider;    /* its thread */
-    struct decision *decision; /* under way; NULL: none */
-    struct applying *applying; /* under way; NULL: none */
-    struct worker *chores;     /* background work: writing pins, freeing what was replaced */
+    bool decides_again; /* something other than the folder has changed: make a plan again */
+    struct peer_holdings received; /* to be tried */
+    struct worker *decider;        /* its thread */
+    struct decision *decision;     /* under way; NULL: none */
+    struct applying *applying;     /* under way; NULL: none */
+    struct worker *chores;         /* background work: writing pins, freeing what was replaced */
     struct control *control;
     struct agreed agreed;
     struct metrics_server *metrics; /* NULL without --metrics-listen */
@@ -122,8 +122,8 @@ static inline bool run_is_ending(const struct run *run)
 
 /* Something other than the folder has changed: makes a new plan of the same objects. */
 void run_decide_again(struct run *run);
-/* The same with the addresses of an offer; see run_feed.c. */
-void run_decide_with(struct run *run, struct offer offer_take);
+/* The same with the holdings of a peer; see run_feed.c. */
+void run_decide_with(struct run *run, struct peer_holdings received_take);
 /* Queues a manifest for evaluation, replacing a pending one. `m` NULL: `why` is the read error. */
 void run_decide(struct run *run, struct manifest *m, const char *why);
 /* Starts the next plan if one is due and none is under way; until then, requests for the status

@@ -48,7 +48,7 @@ static const char *nearest_of(const char *to)
     struct nearest n = {.to = to};
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++)
-        nearest_offer(&n, names[i]);
+        nearest_consider(&n, names[i]);
     return n.name;
 }
 
