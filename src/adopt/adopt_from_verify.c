@@ -2,7 +2,7 @@
 /* Plans the cluster as it would be after a move, and compares that with today. */
 #include "adopt/adopt_from_move.h"
 
-#include "model/several.h"
+#include "model/service_parts.h"
 
 /* --- the plan --- */
 
@@ -63,7 +63,7 @@ void move_trial_done(struct move_trial *t)
 /* The end of the parts of the Service at `first`. */
 static size_t end_of(const struct plan *e, size_t first)
 {
-    const struct several *all = e->allocations[first].service->service.several;
+    const struct service_parts *all = e->allocations[first].service->service.parts;
 
     return first + (all != NULL ? all->count : 1);
 }
@@ -198,7 +198,7 @@ static void verify_service(struct move *m, const struct plan *e, struct move_ser
 static void verify_bystander(struct move *m, const struct plan *e, size_t i)
 {
     const struct object *o = e->allocations[i].service;
-    const char *name = arena_printf(m->arena, "%s/%s", o->meta.namespace, several_service(o));
+    const char *name = arena_printf(m->arena, "%s/%s", o->meta.namespace, part_service(o));
     struct ipam_held held;
 
     if (o->service.part > 0 || map_find_str(&m->services, name) != NULL)

@@ -68,7 +68,7 @@ static char *progress_key(enum object_kind status, const char *namespace, const 
 
 static void add(json_t *elected, const char *node, enum object_kind kind, const struct object *o)
 {
-    CLEANUP(xfreep) char *key = progress_key(kind, o->meta.namespace, several_service(o));
+    CLEANUP(xfreep) char *key = progress_key(kind, o->meta.namespace, part_service(o));
     json_t *keys = json_object_get(elected, node);
 
     if (keys == NULL) {

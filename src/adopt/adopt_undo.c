@@ -4,7 +4,7 @@
 #include "adopt/adopt_plan.h"
 #include "cli/print.h"
 #include "model/followed_prefix.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 #include "plan/plan_frr.h"
 
 #include <string.h>
@@ -36,7 +36,7 @@ static void find_in_service(const struct object *o, struct fault_list *obstacles
     const size_t families = o->service.cluster_ips.count > 1 ? 2 : 1;
     const bool has_annotation = label_find(&o->meta.annotations, ANNOTATION_ADDRESSES) != NULL;
 
-    if (several_parts_in(held.addrs, held.count) > 1)
+    if (service_parts_in(held.addrs, held.count) > 1)
         fault_add(obstacles, o,
                   "it has several addresses of a family: MetalLB would take them all away, and "
                   "may give it the address of another Service; %s",

@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -194,7 +194,7 @@ struct history *history_copy(const struct history *h, const char *service)
     for (size_t i = 0; i < h->count; i++) {
         const struct history_change c = history_at(h, i);
 
-        if (service == NULL || several_is_of(c.service, service))
+        if (service == NULL || part_is_of(c.service, service))
             history_add(copy, &c);
     }
     return copy;

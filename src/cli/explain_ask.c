@@ -7,7 +7,7 @@
 #include "cli/status_speaker.h"
 #include "decide/decide_asker.h"
 #include "model/json_text.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 #include "plan/plan_answers.h"
 #include "probe/diagnosis.h"
 #include "probe/schedule.h"
@@ -86,7 +86,7 @@ int explain_asked_here(struct plan_steps *h, const struct plan *plan, const char
 
         w->node = arena_strdup(h->arena, json_member_text(status, "node"));
         w->finding.text = arena_strdup(h->arena, json_member_text(entry, "text"));
-        sources.probed_count += several_is_of(json_member_text(entry, "service"), key) &&
+        sources.probed_count += part_is_of(json_member_text(entry, "service"), key) &&
                                 ip_parse(&w->finding.ip, json_member_text(entry, "address")) &&
                                 cause_parse(&w->finding.cause, json_member_text(entry, "cause"));
     }

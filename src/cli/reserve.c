@@ -52,7 +52,7 @@ static void add_in_use(struct lines *l, const struct plan *e, const struct pool 
             const char *ip = arena_strdup(a, ip_format(v->addrs[k]).s);
 
             *line = (struct line){v->addrs[k],
-                                  arena_printf(a, "%s/%s", o->meta.namespace, several_service(o))};
+                                  arena_printf(a, "%s/%s", o->meta.namespace, part_service(o))};
             (void)map_put_str(&l->taken, ip, line);
             (void)map_put_str(&l->taken,
                               arena_printf(a, "%d %s", v->addrs[k].family, line->service), line);

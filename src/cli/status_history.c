@@ -7,7 +7,7 @@
 #include "cli/print.h"
 #include "decide/decide.h"
 #include "model/json_text.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 #include "plan/plan_reports.h"
 
 #include <stdlib.h>
@@ -292,8 +292,7 @@ static bool take_reported(struct gathering *g, const char *node)
         json_array_foreach(changes, k, change)
         {
             if (json_is_object(change) &&
-                (g->service == NULL ||
-                 several_is_of(json_member_text(change, "service"), g->service)))
+                (g->service == NULL || part_is_of(json_member_text(change, "service"), g->service)))
                 json_array_append(g->all, change);
         }
         json_decref(changes);

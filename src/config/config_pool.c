@@ -3,7 +3,7 @@
 #include "base/duration.h"
 #include "config/config_int.h"
 #include "model/selector.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 
 #include <ctype.h>
 #include <inttypes.h>

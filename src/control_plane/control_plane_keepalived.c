@@ -121,7 +121,7 @@ struct reader {
     struct control_plane *c;
     const struct keepalived_statement *first;
     size_t address_count;
-    bool has_several; /* addresses of one family */
+    bool has_parts; /* addresses of one family */
     struct control_plane_ips found;
     const struct keepalived_statement *unread; /* the first include that was not followed */
 };
@@ -193,7 +193,7 @@ static void find_in_block(struct reader *r, const struct keepalived_statement *b
             r->address_count++;
             if (control_plane_find_family(&r->found, ip.family) == r->found.count)
                 r->found.items[r->found.count++] = ip;
-            r->has_several |= !control_plane_has_ip(&r->found, ip);
+            r->has_parts |= !control_plane_has_ip(&r->found, ip);
         }
     }
 }
@@ -226,7 +226,7 @@ NODISCARD static int choose_addresses(struct reader *r, const char *file, struct
                        "%s has no virtual_ipaddress with an IP address; name that of the API "
                        "servers: `steellb control-plane ADDRESS --from=%s`",
                        file, r->c->from);
-    if (r->has_several)
+    if (r->has_parts)
         return err_set(err, -EINVAL,
                        "%s has several addresses of one family; say which is that of the API "
                        "servers: `steellb control-plane ADDRESS --from=%s`",

@@ -243,7 +243,7 @@ const char *homes_of(struct homes *h, const struct object *service, const struct
     key = xasprintf("%s/%s", service->meta.namespace, service->meta.name);
     s.pool = snapshot_pool_of(h->cfg, v->addrs, v->addr_count);
     s.slices = store_slices(h->store, service->meta.namespace, service->meta.name);
-    if (several_count(service) > 0 || !placement_is_wanted(&s, a)) {
+    if (service_parts_count(service) > 0 || !placement_is_wanted(&s, a)) {
         resident_del(h, key);
         return "";
     }

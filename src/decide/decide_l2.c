@@ -12,7 +12,7 @@
 #include "decide/decide_int.h"
 #include "decide/ranking.h"
 #include "model/readiness.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -65,7 +65,7 @@ const char *endpoint_rule_name(enum endpoint_rule rule)
 bool decide_is_unready(const struct decide_node *n, const struct object *service)
 {
     uint32_t id =
-        n->unready_count > 0 ? readiness_id(service->meta.namespace, several_service(service)) : 0;
+        n->unready_count > 0 ? readiness_id(service->meta.namespace, part_service(service)) : 0;
 
     for (size_t i = 0; i < n->unready_count; i++) {
         if (n->unready[i] == id)
@@ -177,7 +177,7 @@ bool decide_wants_home(const struct decide_service *s, const struct l2_verdict *
 
     for (size_t i = 0; i < v->adv_count; i++)
         any = any || v->advs[i]->adv->is_steady;
-    return any && s->service->service.several == NULL &&
+    return any && s->service->service.parts == NULL &&
            annotation_find(&s->service->meta, ANNOTATION_SHARING) == NULL;
 }
 

@@ -248,7 +248,7 @@ static bool holder_is(const struct holder *h, const struct claim *c, const struc
 
 const char *part_key(const char *owner, size_t part, struct arena *a)
 {
-    return part == 0 ? owner : several_name(owner, part, a);
+    return part == 0 ? owner : part_name(owner, part, a);
 }
 
 bool parts_release(struct ipam *m, const char *owner)
@@ -437,7 +437,7 @@ const char *ipam_holder_of(const struct ipam *m, struct ip ip, struct arena *a,
     if (h == NULL)
         return NULL;
     *ret_pool = &m->cfg->pools[h->pool];
-    return arena_strndup(a, holder_key(h), several_len(holder_key(h)));
+    return arena_strndup(a, holder_key(h), part_service_len(holder_key(h)));
 }
 
 size_t ipam_holding(const struct ipam *m, const char *namespace, const char *name,

@@ -11,11 +11,11 @@
 #include "base/ip.h"
 #include "base/text.h"
 #include "model/object.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 #include "model/snapshot.h"
 
 enum { IPAM_MAX_ADDRS = 2 };
-/* The limit for a Service with several parts (model/several.h). */
+/* The limit for a Service with several parts (model/service_parts.h). */
 enum { SERVICE_MAX_ADDRS = IPAM_MAX_ADDRS * SERVICE_PARTS_MAX };
 
 bool ips_have(const struct ip *ips, size_t count, struct ip ip);
@@ -131,7 +131,7 @@ enum ipam_event_kind {
 
 struct ipam_event {
     enum ipam_event_kind kind;
-    uint8_t part;           /* of a Service with several addresses (model/several.h) */
+    uint8_t part;           /* of a Service with several addresses (model/service_parts.h) */
     const char *service;    /* "namespace/name"; for a further part "namespace/name#2" */
     struct ipam_reason why; /* IPAM_OK for an Event that reports success */
     const struct ip

@@ -421,7 +421,7 @@ static size_t count_parts(const struct run *r)
         return c->parts;
     if (!str_eq(r->service->service.type, "LoadBalancer"))
         return 0;
-    if (c->had.pool != NULL && several_parts_in(c->had.addrs, c->had.count) > 1)
+    if (c->had.pool != NULL && service_parts_in(c->had.addrs, c->had.count) > 1)
         return 1;
     return 0;
 }
@@ -621,7 +621,7 @@ static bool has_released(const struct before *b, const struct run *r)
 /* A manifest that is replaced loses our annotation, but the holders show what we have assigned. */
 static struct runs split_known(struct run *r, const struct before *before)
 {
-    if (r->claim.had.pool == NULL && several_parts_in(before->held.addrs, before->held.count) > 1)
+    if (r->claim.had.pool == NULL && service_parts_in(before->held.addrs, before->held.count) > 1)
         r->claim.had.pool = before->held.pool;
     return split(r);
 }

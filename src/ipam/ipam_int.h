@@ -167,7 +167,7 @@ struct claim {
     struct claim_port *ports;  /* unique */
     size_t port_count;
     struct ipam_held had;        /* the addresses that the whole Service came with */
-    size_t parts;                /* several_count */
+    size_t parts;                /* service_parts_count */
     struct part_addresses named; /* in a part: the addresses that the whole Service requests */
 
     /* The request; only for type LoadBalancer. An invalid request is refused when an address is
@@ -199,7 +199,7 @@ const char *stack_name(enum stack s); /* "ipv4", "ipv6", "dual" */
 /* ipam.c */
 void claim_resolve(const struct ipam *m, struct claim *c);
 bool holder_release(struct ipam *m, const char *key); /* false when it held nothing */
-/* The holders of all parts of a Service (model/several.h). */
+/* The holders of all parts of a Service (model/service_parts.h). */
 const char *part_key(const char *owner, size_t part, struct arena *a);
 bool parts_release(struct ipam *m, const char *owner); /* false when it held nothing */
 struct ipam_held parts_held(const struct ipam *m, const char *owner, struct arena *a);

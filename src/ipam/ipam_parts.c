@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Services with several addresses (model/several.h). Each decision divides the addresses that the
- * Service has and requests into parts anew. A request belongs to the part that has its address,
+ * Services with several addresses (model/service_parts.h). Each decision divides the addresses that
+ * the Service has and requests into parts anew. A request belongs to the part that has its address,
  * wherever that stands in the status, so the result depends on the objects alone.
  */
 #include "ipam/ipam_int.h"
@@ -118,7 +118,7 @@ void parts_match(struct part ret[SERVICE_PARTS_MAX], size_t count, const struct 
     struct draft d = {0};
 
     for (size_t at = 0, len; at < c->ip_count; at += len) {
-        len = several_first_len(c->ips + at, c->ip_count - at);
+        len = service_parts_first_len(c->ips + at, c->ip_count - at);
         d.asked[d.asked_count++] = (struct part_addresses){c->ips + at, len};
     }
     add_held(&d, c->had);

@@ -138,7 +138,7 @@ static enum ipam_code read_annotation(struct claim *c, const char *list, struct 
                                                          .text = arena_strdup(a, list)});
         at += len + (at[len] == ',');
     }
-    code = several_parts_in(ips, count) <= c->parts
+    code = service_parts_in(ips, count) <= c->parts
                ? IPAM_OK
                : stack_of_ips(&c->ip_families, ips, count, why);
     if (code != IPAM_OK)
@@ -181,7 +181,7 @@ static void read_request(struct claim *c, const struct snapshot *cfg, struct are
 {
     const char *pool = annotation_find(&c->service->meta, ANNOTATION_POOL);
 
-    c->parts = several_count(c->service);
+    c->parts = service_parts_count(c->service);
     c->policy = policy_of(&c->service->service);
     c->pool = pool != NULL ? pool : "";
     read_families(c, a);

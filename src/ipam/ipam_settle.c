@@ -176,7 +176,7 @@ static bool rank_incomplete(struct turn *turns, size_t count)
         const struct ipam_held *held = &t->service->held;
 
         if (t->rank == 0 ||
-            several_count(t->service->service) <= several_parts_in(held->addrs, held->count))
+            service_parts_count(t->service->service) <= service_parts_in(held->addrs, held->count))
             continue;
         t->rank = 0;
         any = true;

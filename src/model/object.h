@@ -184,9 +184,10 @@ struct service {
     size_t ingress_count;
     uint16_t health_check_node_port; /* 0: none */
     bool publish_not_ready_addresses;
-    bool is_pinned;          /* the ingress comes from a pin, not from the object */
-    uint8_t part;            /* index of this part, if `several` is set */
-    struct several *several; /* not NULL if the object is a part of a Service (model/several.h) */
+    bool is_pinned; /* the ingress comes from a pin, not from the object */
+    uint8_t part;   /* index of this part, if `parts` is set */
+    struct service_parts
+        *parts; /* not NULL if the object is a part of a Service (model/service_parts.h) */
 };
 
 struct endpoint {
@@ -380,7 +381,7 @@ bool label_set_eq(const struct label_set *a, const struct label_set *b);
  * which the controller writes (decide/placement.h). */
 #define ANNOTATION_PLACEMENT "steellb.io/placement"
 #define ANNOTATION_HOME "steellb.io/home"
-/* On a Service: how many addresses it gets, each on a different node (model/several.h). */
+/* On a Service: how many addresses it gets, each on a different node (model/service_parts.h). */
 #define ANNOTATION_ADDRESSES "steellb.io/addresses"
 /* On a ServiceL2Status: names the node that could not serve the address and was replaced. */
 #define ANNOTATION_INSTEAD_OF "steellb.io/instead-of"

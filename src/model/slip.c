@@ -7,7 +7,7 @@
 #include "model/followed_prefix.h"
 #include "model/foreign.h"
 #include "model/readiness.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 
 #include <string.h>
 
@@ -408,7 +408,7 @@ static void check_addresses(const struct object *o, struct fault_list *warnings)
     const char *why;
     size_t count;
 
-    if (o->kind == OBJ_SERVICE && !several_read(&count, o, &why))
+    if (o->kind == OBJ_SERVICE && !service_parts_read(&count, o, &why))
         fault_add(warnings, o,
                   "annotation " ANNOTATION_ADDRESSES " is \"%s\", which has no effect; %s",
                   label_find(&o->meta.annotations, ANNOTATION_ADDRESSES), why);

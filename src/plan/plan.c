@@ -163,9 +163,9 @@ static bool wants_address(const struct object *o, const struct plan_options *opt
            ipam_class_is_ours(&o->service, options->lb_class);
 }
 
-static const char *part_name(const struct object *o, size_t part, struct arena *a)
+static const char *name_of_part(const struct object *o, size_t part, struct arena *a)
 {
-    return part == 0 ? o->meta.name : several_name(o->meta.name, part, a);
+    return part == 0 ? o->meta.name : part_name(o->meta.name, part, a);
 }
 
 static void held_add(struct ipam_held *held, const struct ip *ips, size_t count, struct arena *a)
@@ -182,7 +182,8 @@ static void held_add(struct ipam_held *held, const struct ip *ips, size_t count,
 static struct ipam_held held_in(const struct plan *e, const struct object *o, struct arena *a)
 {
     int first = plan_find(e, o->meta.namespace, o->meta.name);
-    const struct several *all = first >= 0 ? e->allocations[first].service->service.several : NULL;
+    const struct service_parts *all =
+        first >= 0 ? e->allocations[first].service->service.parts : NULL;
     struct ipam_held held = {0};
 
     for (size_t i = 0; first >= 0 && i < (all != NULL ? all->count : 1); i++) {
@@ -203,7 +204,7 @@ static struct ipam_held held_by_others(const struct holdings *agreed, const stru
 
     for (size_t i = 0; i < SERVICE_PARTS_MAX; i++) {
         const struct holding *h = holdings_find(
-            agreed, arena_printf(scratch, "%s/%s", o->meta.namespace, part_name(o, i, scratch)));
+            agreed, arena_printf(scratch, "%s/%s", o->meta.namespace, name_of_part(o, i, scratch)));
 
         if (h != NULL)
             held_add(&held, h->addrs, h->count, a);
@@ -276,12 +277,12 @@ static void take_events(struct ipam_verdict *v, const struct ipam_verdict *whole
 static void split_service(struct ipam_service *ret, const struct ipam_service *whole, size_t count,
                           struct arena *a)
 {
-    struct object **parts = several_parts(whole->service, count, a);
+    struct object **parts = service_parts_split(whole->service, count, a);
     const struct ipam_verdict *all = &whole->verdict;
     size_t at = 0;
 
     for (size_t i = 0; i < count; i++) {
-        size_t len = several_first_len(all->addrs + at, all->addr_count - at);
+        size_t len = service_parts_first_len(all->addrs + at, all->addr_count - at);
         struct ipam_verdict *v = &ret[i].verdict;
 
         ret[i] = (struct ipam_service){.service = parts[i], .goes_first = whole->goes_first};
@@ -302,13 +303,13 @@ static void split_services(struct plan *e)
     size_t whole_count = e->count, more = 0;
 
     for (size_t i = 0; i < whole_count; i++)
-        more += several_count(wholes[i].service);
+        more += service_parts_count(wholes[i].service);
     if (more == 0)
         return;
     e->allocations = arena_calloc(e->arena, whole_count + more, sizeof(*e->allocations));
     e->count = 0;
     for (size_t i = 0; i < whole_count; i++) {
-        size_t count = several_count(wholes[i].service);
+        size_t count = service_parts_count(wholes[i].service);
 
         if (count == 0)
             e->allocations[e->count++] = wholes[i];
@@ -329,7 +330,7 @@ static void add_rows(struct plan *e)
         const struct object *o = e->allocations[i].service;
 
         e->services[i] = (struct decide_service){
-            .service = o, .slices = store_slices(e->store, o->meta.namespace, several_service(o))};
+            .service = o, .slices = store_slices(e->store, o->meta.namespace, part_service(o))};
     }
 }
 
@@ -338,7 +339,7 @@ static void keep_held_addresses(struct plan *e)
 {
     for (size_t i = 0; i < e->count; i++) {
         struct ipam_service *s = &e->allocations[i];
-        size_t max = several_count(s->service) > 0 ? SERVICE_MAX_ADDRS : IPAM_MAX_ADDRS;
+        size_t max = service_parts_count(s->service) > 0 ? SERVICE_MAX_ADDRS : IPAM_MAX_ADDRS;
 
         s->verdict.state = IPAM_PENDING;
         for (size_t k = 0; k < s->held.count && s->verdict.addr_count < max; k++) {
@@ -394,8 +395,8 @@ static void take_addresses(struct plan *e)
         s->pool = v->pool;
         s->addrs = v->addrs;
         s->addr_count = v->addr_count;
-        if (s->service->service.several != NULL)
-            s->service->service.several->of[s->service->service.part] =
+        if (s->service->service.parts != NULL)
+            s->service->service.parts->of[s->service->service.part] =
                 (struct part_addresses){v->addrs, v->addr_count};
     }
 }

@@ -98,7 +98,7 @@ struct plan {
     struct node_reports reports; /* of a cluster's speakers */
 
     /* The load balancers of our class, by namespace and name, in parallel arrays. One with several
-     * addresses is there as its parts (model/several.h). */
+     * addresses is there as its parts (model/service_parts.h). */
     size_t count;
     struct ipam_service *allocations;
     struct decide_service

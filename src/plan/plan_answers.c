@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "decide/decide_asker.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 
 static const char *planned_asker(const struct plan *e, size_t service, const char **ret_why_not)
 {
@@ -28,17 +28,17 @@ const char *plan_service_key(const struct plan *e, size_t service, struct arena 
 {
     const struct object *o = e->allocations[service].service;
 
-    return arena_printf(a, "%s/%s", o->meta.namespace, several_service(o));
+    return arena_printf(a, "%s/%s", o->meta.namespace, part_service(o));
 }
 
 struct asker plan_asker(const struct plan *e, size_t service, struct ip ip, struct arena *a)
 {
     const struct object *o = e->allocations[service].service;
-    const struct meta whole = {.namespace = o->meta.namespace, .name = several_service(o)};
+    const struct meta whole = {.namespace = o->meta.namespace, .name = part_service(o)};
     const struct string_list owners = reported_nodes(e->store, OBJ_SERVICE_L2_STATUS, &whole, a);
     const struct witnessed known =
         node_reports_find(&e->reports, plan_service_key(e, service, a), ip);
-    bool is_whole = o->service.several == NULL; /* else `owners` are those of all its addresses */
+    bool is_whole = o->service.parts == NULL; /* else `owners` are those of all its addresses */
     struct asker found = {.has_two_owners = is_whole && owners.count > 1};
 
     found.node = planned_asker(e, service, &found.why_not);

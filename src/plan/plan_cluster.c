@@ -218,7 +218,7 @@ static bool is_apart(const struct plan *e, const struct service_status *s)
 {
     int i = plan_find(e, s->service_namespace, s->service);
 
-    return i >= 0 && e->allocations[i].service->service.several != NULL;
+    return i >= 0 && e->allocations[i].service->service.parts != NULL;
 }
 
 static void check_owners(struct cluster_status *s, const struct plan *e, const struct map *l2)
@@ -455,7 +455,7 @@ static void add_part_addresses(struct draft *draft, const struct plan *e,
     for (size_t i = (size_t)first; i < e->count; i++) {
         const struct object *o = e->allocations[i].service;
 
-        if (!str_eq(several_service(o), s->service) ||
+        if (!str_eq(part_service(o), s->service) ||
             !str_eq(o->meta.namespace, s->service_namespace))
             return;
         for (size_t k = 0; str_eq(plan_owner(e, i), s->node) && k < o->service.ingress_count; k++)

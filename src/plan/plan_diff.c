@@ -34,7 +34,7 @@ static bool holds_all(const struct ipam_verdict *v, const struct ipam_verdict *o
 static bool is_still_load_balancer(const struct diff *d, const struct object *service)
 {
     const struct object *o =
-        store_find(d->new->store, OBJ_SERVICE, service->meta.namespace, several_service(service));
+        store_find(d->new->store, OBJ_SERVICE, service->meta.namespace, part_service(service));
 
     return o != NULL && str_eq(o->service.type, "LoadBalancer");
 }

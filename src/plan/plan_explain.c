@@ -9,7 +9,7 @@
 #include "decide/decide.h"
 #include "model/gateway.h"
 #include "model/selector.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 #include "plan/plan_external.h"
 #include "plan/plan_now.h"
 #include "plan/releases.h"

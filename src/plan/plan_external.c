@@ -3,7 +3,7 @@
 
 #include "base/map.h"
 #include "ipam/ipam_outsiders.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 
 struct search {
     const struct plan *plan;
@@ -15,7 +15,7 @@ struct search {
 
 static const char *pair_key(const struct object *service, struct ip ip, struct arena *a)
 {
-    return arena_printf(a, "%s/%s %s", service->meta.namespace, several_service(service),
+    return arena_printf(a, "%s/%s %s", service->meta.namespace, part_service(service),
                         ip_format(ip).s);
 }
 
@@ -49,7 +49,7 @@ static void on_outsider(void *arg, const struct outsider *o)
     outsider_add_text(&t, o, pool->name,
                       holder != NULL
                           ? arena_printf(s->arena, "%s/%s", holder->service->meta.namespace,
-                                         several_service(holder->service))
+                                         part_service(holder->service))
                           : NULL);
     s->found(s->arg, &(struct external){o->service, o->ip, text_str(&t)});
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "plan/plan_now.h"
 
-#include "model/several.h"
+#include "model/service_parts.h"
 #include "plan/plan_reports.h"
 
 /* The nodes that should announce by one protocol, and those that report to do so; sorted. */
@@ -207,7 +207,7 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
 {
     const struct plan *e = v->plan;
     const struct meta whole = {.namespace = v->service->meta.namespace,
-                               .name = several_service(v->service)};
+                               .name = part_service(v->service)};
     const struct meta *m = &whole; /* speakers report the Service, not its parts */
     struct comparison l2, bgp;
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "plan/plan_steps.h"
 
-#include "model/several.h"
+#include "model/service_parts.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -45,9 +45,9 @@ void plan_steps_summarize(struct plan_steps *h, const char *link, const char *te
 
 size_t plan_next_part(const struct plan *e, size_t i)
 {
-    const struct several *all = e->allocations[i].service->service.several;
+    const struct service_parts *all = e->allocations[i].service->service.parts;
 
-    return all != NULL && i + 1 < e->count && e->allocations[i + 1].service->service.several == all
+    return all != NULL && i + 1 < e->count && e->allocations[i + 1].service->service.parts == all
                ? i + 1
                : e->count;
 }

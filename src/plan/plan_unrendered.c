@@ -2,7 +2,7 @@
 #include "plan/plan_unrendered.h"
 
 #include "base/map.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 
 #include <string.h>
 

@@ -75,13 +75,13 @@ static void add_service(struct text *t, const struct object *o)
                 "status:\n"
                 "  loadBalancer:\n"
                 "    ingress:\n",
-                several_service(o), o->meta.namespace);
+                part_service(o), o->meta.namespace);
 }
 
 /* True if both are parts of the same Service; false if `a` is NULL. */
 static bool is_same_service(const struct object *a, const struct object *b)
 {
-    return a != NULL && a->service.several != NULL && a->service.several == b->service.several;
+    return a != NULL && a->service.parts != NULL && a->service.parts == b->service.parts;
 }
 
 static int build(struct text *t, const struct plan *e)

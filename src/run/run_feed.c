@@ -12,7 +12,7 @@
 #include "announce/moves.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 #include "net/loop.h"
 #include "run/pin.h"
 #include "run/run_int.h"
@@ -539,7 +539,7 @@ void run_each_announced(const void *arg, announced_fn fn, void *fn_arg)
         s = map_find_str(&run->services, name.chars);
         if (s == NULL || s->announced.protocols == 0)
             continue;
-        text_end_at(&name, name.chars + several_len(name.chars));
+        text_end_at(&name, name.chars + part_service_len(name.chars));
         fn(fn_arg, &s->announced, name.chars);
     }
 }

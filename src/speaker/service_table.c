@@ -3,7 +3,7 @@
 
 #include "base/hash.h"
 #include "base/text.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 #include "speaker/speaker_int.h"
 
 #include <stddef.h>
@@ -80,7 +80,7 @@ struct service_record *service_record_new(const struct object *o)
     r->is_unmonitored = !decide_is_monitored(&o->meta, NULL);
     r->health_port = s->health_check_node_port;
     r->yield = yield_of(o);
-    r->parts = (uint8_t)several_count_announced(o);
+    r->parts = (uint8_t)service_parts_announced(o);
     r->may_share = annotation_find(&o->meta, ANNOTATION_SHARING) != NULL;
     return r;
 }
@@ -265,7 +265,8 @@ bool service_record_gains_address(const struct service_record *r,
         return c.lacks;
     }
     a = arena_new();
-    own = &several_parts(service_record_read(r, a), r->parts, a)[part]->service.several->of[part];
+    own =
+        &service_parts_split(service_record_read(r, a), r->parts, a)[part]->service.parts->of[part];
     for (size_t i = 0; i < own->count; i++)
         look_before(&c, own->ips[i]);
     return c.lacks;
@@ -529,7 +530,7 @@ static void each_service(const struct service_table *t, kube_name_fn fn, void *f
         const struct speaker_service *s = e->value;
         CLEANUP(xfreep) char *namespace = NULL;
 
-        if (s->record == NULL || several_part(s->key) > 0)
+        if (s->record == NULL || part_index(s->key) > 0)
             continue;
         namespace = xstrndup(s->key, service_namespace_len(s));
         fn(fn_arg, namespace, service_name(s));
@@ -566,7 +567,7 @@ const struct object *service_object(const struct speaker_service *s, struct aren
         return NULL;
     o = service_record_read(s->record, a);
     o->meta.namespace = arena_strndup(a, s->key, service_namespace_len(s));
-    o->meta.name = arena_strndup(a, name, several_len(name));
+    o->meta.name = arena_strndup(a, name, part_service_len(name));
     return o;
 }
 
@@ -576,9 +577,9 @@ static const struct record_link *slices_of(const struct service_table *t,
 {
     const struct speaker_service *whole;
 
-    if (several_part(s->key) == 0)
+    if (part_index(s->key) == 0)
         return s->slices;
-    whole = map_find(&t->by_key, s->key, several_len(s->key));
+    whole = map_find(&t->by_key, s->key, part_service_len(s->key));
     return whole != NULL ? whole->slices : NULL;
 }
 
@@ -587,10 +588,11 @@ const struct object *service_with_slices(const struct service_table *t,
                                          struct object_list *ret_slices)
 {
     const struct object *o = service_object(s, a);
-    size_t part = several_part(s->key);
+    size_t part = part_index(s->key);
 
     *ret_slices = slice_records_read(slices_of(t, s), a);
-    return o != NULL && part < s->record->parts ? several_parts(o, s->record->parts, a)[part] : o;
+    return o != NULL && part < s->record->parts ? service_parts_split(o, s->record->parts, a)[part]
+                                                : o;
 }
 
 const char *service_name(const struct speaker_service *s)
@@ -610,11 +612,11 @@ struct speaker_service *service_table_whole(struct service_table *t, struct spea
     CLEANUP(arena_freep) struct arena *a = NULL;
     const char *name = service_name(s);
 
-    if (several_part(name) == 0)
+    if (part_index(name) == 0)
         return s;
     a = arena_new();
     return service_table_get(t, arena_strndup(a, s->key, service_namespace_len(s)),
-                             arena_strndup(a, name, several_len(name)));
+                             arena_strndup(a, name, part_service_len(name)));
 }
 
 struct speaker_service *service_part(const struct service_table *t, const struct speaker_service *s,
@@ -622,7 +624,7 @@ struct speaker_service *service_part(const struct service_table *t, const struct
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
 
-    return map_find_str(&t->by_key, several_name(s->key, part, a));
+    return map_find_str(&t->by_key, part_name(s->key, part, a));
 }
 
 const struct announced *service_announced_by(const struct service_table *t,

@@ -16,7 +16,7 @@ struct service_record {
     uint16_t health_port;
     uint8_t port_count; /* decide_asked_ports */
     uint8_t yield;      /* the annotation: an index of yields in service_table.c */
-    uint8_t parts;      /* several_count_announced */
+    uint8_t parts;      /* service_parts_announced */
     bool is_load_balancer, is_local, has_class, may_share, is_unmonitored;
     /* uid, resource version, class, home, labels with their values, addresses; then the ports */
     char strings[];

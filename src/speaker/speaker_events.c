@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "base/mono.h"
 #include "base/text.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 #include "speaker/speaker_int.h"
 
 #include <stdlib.h>

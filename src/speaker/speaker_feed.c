@@ -13,7 +13,7 @@
 #include "decide/decide_node.h"
 #include "decide/ranking.h"
 #include "model/selector.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 #include "net/loop.h"
 #include "speaker/speaker_int.h"
 
@@ -409,7 +409,7 @@ static void set_record(struct speaker *sp, struct speaker_service *s, const stru
     CLEANUP(xfreep) struct service_record *before = s->record;
 
     s->record = new != NULL ? service_record_new(new) : NULL;
-    if (sp->passed && service_record_gains_address(s->record, before, several_part(s->key)))
+    if (sp->passed && service_record_gains_address(s->record, before, part_index(s->key)))
         s->announced.is_given = true;
     s->is_edited = true;
     mark(sp, s);
@@ -430,7 +430,7 @@ static void on_service(struct speaker *sp, const struct kube_change *c)
         return;
     a = arena_new();
     for (size_t i = 1; i < before || i < now; i++)
-        set_record(sp, service_table_get(&sp->services, m->namespace, several_name(m->name, i, a)),
+        set_record(sp, service_table_get(&sp->services, m->namespace, part_name(m->name, i, a)),
                    i < now ? c->new : NULL);
 }
 
@@ -797,8 +797,8 @@ static void each_announced(const void *arg, announced_fn fn, void *fn_arg)
 
         if (s->announced.protocols == 0)
             continue;
-        if (several_part(s->key) > 0)
-            whole = xstrndup(s->key, several_len(s->key));
+        if (part_index(s->key) > 0)
+            whole = xstrndup(s->key, part_service_len(s->key));
         fn(fn_arg, &s->announced, whole != NULL ? whole : s->key);
     }
 }
@@ -870,7 +870,7 @@ static void each_address(const void *arg, void (*fn)(void *fn_arg, struct ip ip)
     MAP_EACH (&sp->services.by_key, e) {
         const struct speaker_service *s = e->value;
 
-        if (several_part(s->key) == 0)
+        if (part_index(s->key) == 0)
             service_record_each_address(s->record, fn, fn_arg);
     }
 }

@@ -7,7 +7,7 @@
 
 #include "announce/moves.h"
 #include "base/build.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 #include "model/speaker_report.h"
 #include "monitor/monitor.h"
 #include "net/loop.h"
@@ -37,7 +37,7 @@ static void add_finding(void *arg, const struct finding *f)
 
     if (f->cause == CAUSE_NOT_PROBED)
         return;
-    copy.service = arena_strndup(c->arena, f->service, several_len(f->service));
+    copy.service = arena_strndup(c->arena, f->service, part_service_len(f->service));
     copy.text = arena_strdup(c->arena, f->text);
     c->findings = array_grow(c->findings, &c->cap, c->count + 1, sizeof(*c->findings));
     c->findings[c->count++] = copy;

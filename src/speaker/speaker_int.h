@@ -112,8 +112,8 @@ const char *service_name(const struct speaker_service *s);
 size_t service_namespace_len(const struct speaker_service *s);
 
 /*
- * A Service with several addresses (model/several.h) has an entry for each part, with a copy of the
- * record. Slices and statuses belong to the first one, which has the name of the Service.
+ * A Service with several addresses (model/service_parts.h) has an entry for each part, with a copy
+ * of the record. Slices and statuses belong to the first one, which has the name of the Service.
  */
 struct speaker_service *service_table_whole(struct service_table *t,
                                             struct speaker_service *s); /* the first entry */

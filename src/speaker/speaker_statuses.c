@@ -15,7 +15,7 @@
 #include "base/text.h"
 #include "kube/kube_api.h"
 #include "kube/kube_wire.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 #include "speaker/speaker_int.h"
 
 #include <errno.h>
@@ -700,9 +700,8 @@ void statuses_on_complete(struct speaker *sp, enum announce_protocol protocol)
     MAP_EACH (&sp->services.by_key, e) {
         struct speaker_service *s = e->value;
 
-        if (several_part(s->key) == 0 &&
-            (service_announced_by(&sp->services, s, protocol) != NULL ||
-             task_of(w, s)->objects != NULL))
+        if (part_index(s->key) == 0 && (service_announced_by(&sp->services, s, protocol) != NULL ||
+                                        task_of(w, s)->objects != NULL))
             queue_add(w, s);
     }
     speaker_schedule(sp, 0);

@@ -6,7 +6,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 
 #include <stdio.h>
 
@@ -608,7 +608,7 @@ static void emit_answer(void *arg, const struct monitor_view *v)
     if (w->which == ANSWERS ? outcome == OUTCOME_UNTOLD
                             : v->is_routed || (outcome == OUTCOME_UNTOLD && v->owners == 0))
         return;
-    service = xstrndup(name, several_len(name));
+    service = xstrndup(name, part_service_len(name));
     exposition_uint(w->x, value, {"service", service}, {"ip", ip_format(v->finding.ip).s});
 }
 

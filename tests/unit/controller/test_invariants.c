@@ -302,7 +302,7 @@ static void check_plan(struct life *l)
         CLEANUP(text_done) struct text t = {0};
 
         for (const struct ipam_service *s = e->allocations; s < e->allocations + e->count; s++) {
-            if (str_eq(several_service(s->service), names[i]))
+            if (str_eq(part_service(s->service), names[i]))
                 add_ips(&t, s->verdict.addrs, s->verdict.addr_count);
         }
         if (!str_eq(text_str(&t), l->ips[i]))

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/random.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 
 #include "fixture.h"
 
@@ -20,9 +20,9 @@ enum { ADDRESSES = 3, NODES_MAX = 5 };
 static void parts_of(struct decide_service ret[ADDRESSES], struct fixture *f, size_t i,
                      const char *policy)
 {
-    struct several *all = arena_alloc(f->arena, sizeof(*all));
+    struct service_parts *all = arena_alloc(f->arena, sizeof(*all));
 
-    *all = (struct several){.service = "web", .count = ADDRESSES};
+    *all = (struct service_parts){.service = "web", .count = ADDRESSES};
     for (size_t k = 0; k < ADDRESSES; k++) {
         char address[32];
         struct object *o;
@@ -33,7 +33,7 @@ static void parts_of(struct decide_service ret[ADDRESSES], struct fixture *f, si
                    .addrs = address, .policy = policy, .endpoints = "n0/r n1/r n2/r n3/r n4/r"});
         all->of[k] = (struct part_addresses){ret[k].addrs, 1};
         o = arena_memdup(f->arena, ret[k].service, sizeof(*o));
-        o->service.several = all;
+        o->service.parts = all;
         o->service.part = (uint8_t)k;
         ret[k].service = o;
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "model/several.h"
+#include "model/service_parts.h"
 
 #include "base/text.h"
 
@@ -7,31 +7,31 @@
 
 /* --- names --- */
 
-size_t several_len(const char *name)
+size_t part_service_len(const char *name)
 {
     return strcspn(name, "#");
 }
 
-size_t several_part(const char *name)
+size_t part_index(const char *name)
 {
-    const char *number = name + several_len(name);
+    const char *number = name + part_service_len(name);
 
     return *number == '#' ? (size_t)(number[1] - '1') : 0;
 }
 
-const char *several_name(const char *service, size_t part, struct arena *a)
+const char *part_name(const char *service, size_t part, struct arena *a)
 {
     return arena_printf(a, "%s#%zu", service, part + 1);
 }
 
-const char *several_service(const struct object *o)
+const char *part_service(const struct object *o)
 {
-    return o->service.several != NULL ? o->service.several->service : o->meta.name;
+    return o->service.parts != NULL ? o->service.parts->service : o->meta.name;
 }
 
 /* --- number of parts --- */
 
-bool several_read(size_t *ret, const struct object *o, const char **ret_why)
+bool service_parts_read(size_t *ret, const struct object *o, const char **ret_why)
 {
     const char *value = label_find(&o->meta.annotations, ANNOTATION_ADDRESSES);
 
@@ -64,7 +64,7 @@ static size_t part_of_next(struct sorter *s, enum ip_family family)
     return s->part;
 }
 
-size_t several_first_len(const struct ip *ips, size_t count)
+size_t service_parts_first_len(const struct ip *ips, size_t count)
 {
     struct sorter sorter = {0};
     size_t len = 0;
@@ -74,7 +74,7 @@ size_t several_first_len(const struct ip *ips, size_t count)
     return len;
 }
 
-size_t several_parts_in(const struct ip *ips, size_t count)
+size_t service_parts_in(const struct ip *ips, size_t count)
 {
     struct sorter sorter = {0};
 
@@ -96,27 +96,27 @@ static size_t parts_in_status(const struct object *o)
 }
 
 /* True if SteelLB assigned it several addresses of one family, which MetalLB never does. */
-static bool has_several(const struct object *o)
+static bool has_parts(const struct object *o)
 {
     return o->service.ingress_count > 1 &&
            (o->service.is_pinned || annotation_find(&o->meta, ANNOTATION_FROM_POOL) != NULL) &&
            parts_in_status(o) > 1;
 }
 
-size_t several_count(const struct object *o)
+size_t service_parts_count(const struct object *o)
 {
     const char *why;
     size_t count;
 
     if (!str_eq(o->service.type, "LoadBalancer"))
         return 0;
-    (void)several_read(&count, o, &why);
-    return count > 1 || has_several(o) ? count : 0;
+    (void)service_parts_read(&count, o, &why);
+    return count > 1 || has_parts(o) ? count : 0;
 }
 
-size_t several_count_announced(const struct object *o)
+size_t service_parts_announced(const struct object *o)
 {
-    size_t wanted = several_count(o), present = wanted > 0 ? parts_in_status(o) : 0;
+    size_t wanted = service_parts_count(o), present = wanted > 0 ? parts_in_status(o) : 0;
 
     return present > wanted && present <= SERVICE_PARTS_MAX ? present : wanted;
 }
@@ -156,18 +156,18 @@ static struct part_addresses addresses_of(const struct service *s, struct arena 
     return (struct part_addresses){ips, n};
 }
 
-struct object **several_parts(const struct object *o, size_t count, struct arena *a)
+struct object **service_parts_split(const struct object *o, size_t count, struct arena *a)
 {
     struct object **parts = arena_calloc(a, count, sizeof(*parts));
-    struct several *shared = arena_alloc(a, sizeof(*shared));
+    struct service_parts *shared = arena_alloc(a, sizeof(*shared));
 
-    *shared = (struct several){.service = o->meta.name, .count = count};
+    *shared = (struct service_parts){.service = o->meta.name, .count = count};
     for (size_t i = 0; i < count; i++) {
         parts[i] = arena_memdup(a, o, object_size(OBJ_SERVICE));
-        parts[i]->service.several = shared;
+        parts[i]->service.parts = shared;
         parts[i]->service.part = (uint8_t)i;
         if (i > 0)
-            parts[i]->meta.name = several_name(o->meta.name, i, a);
+            parts[i]->meta.name = part_name(o->meta.name, i, a);
     }
     share_ingress(parts, count, &o->service, a);
     for (size_t i = 0; i < count; i++)
@@ -175,9 +175,9 @@ struct object **several_parts(const struct object *o, size_t count, struct arena
     return parts;
 }
 
-bool several_is_of(const char *name, const char *service)
+bool part_is_of(const char *name, const char *service)
 {
     size_t len = strlen(service);
 
-    return strncmp(name, service, len) == 0 && (name[len] == '\0' || several_len(name) == len);
+    return strncmp(name, service, len) == 0 && (name[len] == '\0' || part_service_len(name) == len);
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The election for a Service, and for each part of a Service with several addresses
- * (model/several.h). Parts are announced by different nodes as long as there are enough nodes.
+ * (model/service_parts.h). Parts are announced by different nodes as long as there are enough
+ * nodes.
  *
  * To decide about one part, a speaker must know the nodes of the others. So every speaker runs the
  * election for all parts, in the same order:
@@ -16,7 +17,7 @@
  * elected for its first address. While such a speaker is alive, all speakers do the same.
  */
 #include "decide/decide_int.h"
-#include "model/several.h"
+#include "model/service_parts.h"
 
 #include <string.h>
 
@@ -61,7 +62,7 @@ static int find_first_choice(const struct decide_world *w, const struct l2_verdi
 static void find_first_choices(int ret[SERVICE_PARTS_MAX], const struct decide_world *w,
                                const struct decide_service *s, struct arena *a)
 {
-    const struct several *all = s->service->service.several;
+    const struct service_parts *all = s->service->service.parts;
     struct l2_verdict v = {0};
 
     v.advs = decide_l2_covering(s, a, &v.adv_count);
@@ -105,7 +106,7 @@ static void forget_home(struct l2_verdict *v)
 static void elect_apart(const struct decide_world *w, const struct decide_service *s,
                         struct arena *a, struct l2_verdict *ret)
 {
-    const struct several *all = s->service->service.several;
+    const struct service_parts *all = s->service->service.parts;
     struct l2_verdict verdicts[SERVICE_PARTS_MAX];
     int first_choices[SERVICE_PARTS_MAX], taken[SERVICE_PARTS_MAX];
 
@@ -131,7 +132,7 @@ static void elect_apart(const struct decide_world *w, const struct decide_servic
 static void elect_together(const struct decide_world *w, const struct decide_service *s,
                            struct arena *a, struct l2_verdict *ret)
 {
-    const struct several *all = s->service->service.several;
+    const struct service_parts *all = s->service->service.parts;
     struct decide_service first = *s;
 
     for (size_t i = 0; i < all->count; i++) {
@@ -149,7 +150,7 @@ static void elect_together(const struct decide_world *w, const struct decide_ser
 void decide_l2(const struct decide_world *w, const struct decide_service *s, struct arena *a,
                struct l2_verdict *ret)
 {
-    if (s->service->service.several == NULL || !decide_has_address(s))
+    if (s->service->service.parts == NULL || !decide_has_address(s))
         decide_l2_one(w, s, -1, a, ret);
     else if (decide_all_are_ours(w, decide_l2_rules(w)))
         elect_apart(w, s, a, ret);

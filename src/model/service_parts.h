@@ -18,7 +18,7 @@
 enum { SERVICE_PARTS_MAX = 3 };
 
 /* Data shared by the parts of a Service. */
-struct several {
+struct service_parts {
     const char *service; /* its name */
     struct part_addresses {
         const struct ip *ips;
@@ -31,25 +31,26 @@ struct several {
  * Returns the number of parts; 0 if the Service is not split. Returns 1 after the annotation was
  * removed: the Service then keeps its first address.
  */
-size_t several_count(const struct object *service);
+size_t service_parts_count(const struct object *service);
 /* The same for a speaker, with parts that the controller has yet to remove: any of their addresses
  * may be among those that stay. */
-size_t several_count_announced(const struct object *service);
+size_t service_parts_announced(const struct object *service);
 /* Parses the annotation. Returns false, with *ret_why, if it is invalid or does not apply. */
-bool several_read(size_t *ret, const struct object *service, const char **ret_why);
+bool service_parts_read(size_t *ret, const struct object *service, const char **ret_why);
 
 /* How many addresses of the list belong to its first part; and the number of its parts. */
-size_t several_first_len(const struct ip *ips, size_t count);
-size_t several_parts_in(const struct ip *ips, size_t count);
+size_t service_parts_first_len(const struct ip *ips, size_t count);
+size_t service_parts_in(const struct ip *ips, size_t count);
 
-/* Splits the Service and the addresses in its status into parts. `count`: from several_count. */
-struct object **several_parts(const struct object *service, size_t count, struct arena *a);
+/* Splits the Service and the addresses in its status into parts. `count`: from service_parts_count.
+ */
+struct object **service_parts_split(const struct object *service, size_t count, struct arena *a);
 
 /* The name of the Service of which the object is a part; else its own. */
-const char *several_service(const struct object *o);
+const char *part_service(const struct object *o);
 /* The name of a part other than the first: "web#2". */
-const char *several_name(const char *service, size_t part, struct arena *a);
-bool several_is_of(const char *name, const char *service); /* the same, or that of a part of it */
+const char *part_name(const char *service, size_t part, struct arena *a);
+bool part_is_of(const char *name, const char *service); /* the same, or that of a part of it */
 /* Parse a part's name or "namespace/name": the length without "#2", and the index of the part. */
-size_t several_len(const char *name);
-size_t several_part(const char *name);
+size_t part_service_len(const char *name);
+size_t part_index(const char *name);
