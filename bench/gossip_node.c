@@ -61,7 +61,7 @@ static struct gossip_addr addr_of(size_t node)
 static void write_meta(struct gossip_meta *ret, size_t node)
 {
     struct member_meta m = {.fast_port = 7947};
-    struct member_reach *r = &m.interfaces.reach;
+    struct member_report *r = &m.interfaces.report;
     struct wr w = wr_to(ret->bytes, sizeof(ret->bytes));
     const uint8_t v6[16] = {0x20, 0x01, 0x0d, 0xb8, [14] = (uint8_t)(node >> 8), (uint8_t)node};
 

@@ -3,7 +3,7 @@
 #include "announce/announcer.h"
 
 #include "announce/announcer_int.h"
-#include "announce/reach.h"
+#include "announce/node_report.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -225,7 +225,7 @@ void announcer_know(const struct announcer *a, const char *node, struct decide_n
         ret->liveness_detail = "no live speaker there";
         ret->is_returning = membership_is_returning(a->membership, node);
     }
-    reach_heard(ret, a->membership, node, to);
+    node_report_received(ret, a->membership, node, to);
 }
 
 static void tell_members(struct announcer *a, bool interfaces_changed)
@@ -233,9 +233,9 @@ static void tell_members(struct announcer *a, bool interfaces_changed)
     if (a->options.skips_host_addresses)
         a->held_count = held_addresses_list(a->held);
     if (a->membership != NULL && !a->shutdown.is_leaving)
-        reach_tell(
+        node_report_send(
             a->membership, a->l2, a->cfg,
-            &(struct reach_addresses){a->held, a->held_count, a->unserved, a->unserved_count},
+            &(struct node_report_addresses){a->held, a->held_count, a->unserved, a->unserved_count},
             interfaces_changed);
 }
 

@@ -112,7 +112,7 @@ static void add_member(const struct membership_peer *member, void *arg)
         (!member->alive && !membership_is_returning(o->membership, member->node)))
         return;
     told = membership_interfaces(o->membership, member->node);
-    u->has_messages = u->has_messages && told != NULL && told->reach.knows_handover;
+    u->has_messages = u->has_messages && told != NULL && told->report.knows_handover;
     u->entries = array_grow(u->entries, &u->cap, u->count + 1, sizeof(*u->entries));
     e = &u->entries[u->count++];
     id = decide_announcer_hash(member->node);

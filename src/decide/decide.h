@@ -39,7 +39,7 @@ enum node_liveness { NODE_ALIVE, NODE_NO_SPEAKER };
 
 /* Has the node's speaker reported its interfaces? MetalLB's speakers and old versions of SteelLB do
  * not. */
-enum node_reach { REACH_UNKNOWN, REACH_TOLD, REACH_NOT_TOLD };
+enum report_state { REPORT_UNKNOWN, REPORT_RECEIVED, REPORT_MISSING };
 
 struct decide_node {
     enum node_liveness liveness;
@@ -53,7 +53,7 @@ struct decide_node {
     size_t cut_off_count;
     /* Interfaces that L2Advertisements name and the node has without carrier, or does not have. */
     struct string_list dark, absent;
-    enum node_reach reach;           /* REACH_TOLD: the following is valid, and `absent` complete */
+    enum report_state report; /* REPORT_RECEIVED: the following is valid, and `absent` complete */
     bool answers_v4, answers_v6;     /* on any interface that an advertisement allows */
     bool has_more;                   /* the list of addresses is incomplete */
     const struct host_ip *addresses; /* of its interfaces, without /32 and /128 */

@@ -131,10 +131,10 @@ enum l2_rules decide_l2_rules(const struct decide_world *w)
 
         if (n->liveness != NODE_ALIVE)
             continue;
-        if (n->reach == REACH_NOT_TOLD)
+        if (n->report == REPORT_MISSING)
             return L2_RULES_METALLB;
-        any = any || n->reach == REACH_TOLD;
-        all = all && n->reach == REACH_TOLD;
+        any = any || n->report == REPORT_RECEIVED;
+        all = all && n->report == REPORT_RECEIVED;
     }
     return any && all ? L2_RULES_REACH : L2_RULES_PLAIN;
 }

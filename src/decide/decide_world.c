@@ -159,14 +159,14 @@ static void decide_read_reports(struct decide_node *nodes, const struct snapshot
             !is_current(store, namespace, text, node))
             continue;
         read_lines(&nodes[at], &r, text, a);
-        nodes[at].reach = REACH_TOLD;
+        nodes[at].report = REPORT_RECEIVED;
         nodes[at].interfaces = r.present;
         nodes[at].absent = absent_of(&r, cfg, a);
         any = true;
     }
     for (size_t i = 0; any && i < cfg->nodes.count; i++) {
-        if (nodes[i].reach == REACH_UNKNOWN)
-            nodes[i].reach = REACH_NOT_TOLD;
+        if (nodes[i].report == REPORT_UNKNOWN)
+            nodes[i].report = REPORT_MISSING;
     }
 }
 

@@ -8,14 +8,14 @@
 #define MAGIC UINT32_C(0x534c4231) /* "SLB1" */
 
 enum {
-    REACH_V4 = 1,
-    REACH_V6 = 2,
-    REACH_HAS_MORE = 4,
+    REPORT_V4 = 1,
+    REPORT_V6 = 2,
+    REPORT_HAS_MORE = 4,
     KNOWS_RINGS = 8,
     KNOWS_HOMES = 16,
     KNOWS_HANDOVER = 32
 };
-enum { REACH_LEN = 2 };                      /* without the addresses */
+enum { REPORT_LEN = 2 };                     /* without the addresses */
 enum { UNREADY_LEN = 6, UNREADY_FIRST = 4 }; /* the first 4 entries take priority over MACs */
 
 static void write_address(struct wr *w, struct ip ip, uint8_t len)
@@ -51,7 +51,7 @@ bool member_names_has(const struct member_names *n, const char *name)
     return false;
 }
 
-bool member_reach_eq(const struct member_reach *a, const struct member_reach *b)
+bool member_report_eq(const struct member_report *a, const struct member_report *b)
 {
     if (a->is_told != b->is_told || a->knows_homes != b->knows_homes ||
         a->knows_handover != b->knows_handover || a->v4 != b->v4 || a->v6 != b->v6 ||
@@ -81,7 +81,7 @@ static void write_names(struct wr *w, const struct member_names *n, size_t reser
 }
 
 /* The length of the first `count` addresses. */
-static size_t addresses_len(const struct member_reach *r, size_t count)
+static size_t addresses_len(const struct member_report *r, size_t count)
 {
     size_t len = 0;
 
@@ -103,17 +103,17 @@ static size_t names_len(const struct member_names *n)
  * it. */
 static size_t count_addresses(const struct wr *w, const struct member_interfaces *l)
 {
-    size_t room = MEMBER_META_MAX - w->len - REACH_LEN, count = l->reach.count;
+    size_t room = MEMBER_META_MAX - w->len - REPORT_LEN, count = l->report.count;
     size_t names = names_len(&l->dark) + names_len(&l->absent);
 
     room = names < room / 2 ? room - names : room / 2;
-    while (addresses_len(&l->reach, count) > room)
+    while (addresses_len(&l->report, count) > room)
         count--;
     return count;
 }
 
 /* If unready Services follow, the count is written even when it is 0. */
-static void write_macs(struct wr *w, const struct member_reach *r, const struct member_unready *u)
+static void write_macs(struct wr *w, const struct member_report *r, const struct member_unready *u)
 {
     size_t first = u->count < UNREADY_FIRST ? u->count : UNREADY_FIRST;
     size_t reserve = first > 0 ? 1 + first * UNREADY_LEN : 0, count = r->mac_count;
@@ -139,14 +139,14 @@ static void write_unready(struct wr *w, const struct member_unready *u)
     }
 }
 
-static void write_reach(struct wr *w, const struct member_meta *m, size_t count)
+static void write_report(struct wr *w, const struct member_meta *m, size_t count)
 {
-    const struct member_reach *r = &m->interfaces.reach;
+    const struct member_report *r = &m->interfaces.report;
     bool has_more = r->has_more || count < r->count;
 
     wr_u8(w,
-          (uint8_t)((r->v4 ? REACH_V4 : 0) | (r->v6 ? REACH_V6 : 0) |
-                    (has_more ? REACH_HAS_MORE : 0) | (m->knows_rings ? KNOWS_RINGS : 0) |
+          (uint8_t)((r->v4 ? REPORT_V4 : 0) | (r->v6 ? REPORT_V6 : 0) |
+                    (has_more ? REPORT_HAS_MORE : 0) | (m->knows_rings ? KNOWS_RINGS : 0) |
                     (r->knows_homes ? KNOWS_HOMES : 0) | (r->knows_handover ? KNOWS_HANDOVER : 0)));
     wr_u8(w, (uint8_t)count);
     for (size_t i = 0; i < count; i++)
@@ -166,15 +166,15 @@ void member_meta_write(struct wr *w, const struct member_meta *m)
     wr_u8(w, (uint8_t)l->cut_off_count);
     for (size_t i = 0; i < l->cut_off_count; i++)
         write_address(w, l->cut_off[i].addr, l->cut_off[i].len);
-    if (l->dark.count == 0 && !l->reach.is_told)
+    if (l->dark.count == 0 && !l->report.is_told)
         return;
     addresses = count_addresses(w, l);
-    if (l->reach.is_told)
-        reserve = REACH_LEN + addresses_len(&l->reach, addresses);
+    if (l->report.is_told)
+        reserve = REPORT_LEN + addresses_len(&l->report, addresses);
     write_names(w, &l->dark, 1 + reserve);
     write_names(w, &l->absent, reserve);
-    if (l->reach.is_told)
-        write_reach(w, m, addresses);
+    if (l->report.is_told)
+        write_report(w, m, addresses);
 }
 
 static bool read_address(struct host_ip *ret, struct rd *r)
@@ -217,7 +217,7 @@ static bool read_names(struct member_names *ret, struct rd *r)
 }
 
 /* Earlier releases do not send MAC addresses. */
-static void read_macs(struct member_reach *ret, struct rd *r)
+static void read_macs(struct member_report *ret, struct rd *r)
 {
     size_t count = rd_u8(r);
 
@@ -244,28 +244,28 @@ static void read_unready(struct member_unready *ret, struct rd *r)
 }
 
 /* False also if it is missing, as from earlier releases. */
-static bool read_reach(struct member_meta *ret, struct rd *r)
+static bool read_report(struct member_meta *ret, struct rd *r)
 {
     uint8_t flags = rd_u8(r);
-    struct member_reach reach = {
+    struct member_report report = {
         .is_told = true,
         .knows_homes = (flags & KNOWS_HOMES) != 0,
         .knows_handover = (flags & KNOWS_HANDOVER) != 0,
-        .v4 = (flags & REACH_V4) != 0,
-        .v6 = (flags & REACH_V6) != 0,
-        .has_more = (flags & REACH_HAS_MORE) != 0,
+        .v4 = (flags & REPORT_V4) != 0,
+        .v6 = (flags & REPORT_V6) != 0,
+        .has_more = (flags & REPORT_HAS_MORE) != 0,
         .count = rd_u8(r),
     };
 
-    if (r->bad || reach.count > MEMBER_ADDRESSES_MAX)
+    if (r->bad || report.count > MEMBER_ADDRESSES_MAX)
         return false;
-    for (size_t i = 0; i < reach.count; i++) {
-        if (!read_address(&reach.addresses[i], r))
+    for (size_t i = 0; i < report.count; i++) {
+        if (!read_address(&report.addresses[i], r))
             return false;
     }
-    read_macs(&reach, r);
+    read_macs(&report, r);
     read_unready(&ret->unready, r);
-    ret->interfaces.reach = reach;
+    ret->interfaces.report = report;
     ret->knows_rings = (flags & KNOWS_RINGS) != 0;
     return true;
 }
@@ -290,7 +290,7 @@ int member_meta_read(struct member_meta *ret, struct rd *r)
     }
     if (!read_names(&l->dark, r) || !read_names(&l->absent, r))
         l->dark.count = l->absent.count = 0;
-    else if (!read_reach(&m, r) && l->dark.count == 0)
+    else if (!read_report(&m, r) && l->dark.count == 0)
         l->absent.count = 0;
     *ret = m;
     return 0;

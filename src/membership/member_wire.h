@@ -50,7 +50,7 @@ struct member_names {
 };
 
 /* The address families and networks for which a node can answer. */
-struct member_reach {
+struct member_report {
     bool is_told;        /* the node reports it */
     bool knows_homes;    /* its release follows ANNOTATION_HOME */
     bool knows_handover; /* its release tells which addresses it announces */
@@ -67,9 +67,9 @@ struct member_interfaces {
     size_t cut_off_count;
     struct prefix cut_off[MEMBER_CUT_OFF_MAX]; /* networks of interfaces without carrier */
     /* Interfaces that L2Advertisements name: without carrier; missing or not used on the node.
-     * Speakers that do not report `reach` send `absent` only if `dark` is not empty. */
+     * Speakers that do not report `report` send `absent` only if `dark` is not empty. */
     struct member_names dark, absent;
-    struct member_reach reach;
+    struct member_report report;
 };
 
 /* Services whose endpoint on the node is not ready (model/readiness.h). */
@@ -83,12 +83,12 @@ struct member_unready {
 
 struct member_meta {
     uint16_t fast_port;
-    bool knows_rings; /* its release has ring_fsm.h; sent with `reach` */
+    bool knows_rings; /* its release has ring_fsm.h; sent with `report` */
     struct member_interfaces interfaces;
-    struct member_unready unready; /* sent with `reach` */
+    struct member_unready unready; /* sent with `report` */
 };
 
-bool member_reach_eq(const struct member_reach *a, const struct member_reach *b);
+bool member_report_eq(const struct member_report *a, const struct member_report *b);
 
 /* False if the list is full, or the name is invalid. */
 bool member_names_add(struct member_names *n, const char *name);

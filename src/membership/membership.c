@@ -522,7 +522,7 @@ static void tell_meta(struct membership *m)
     uint8_t bytes[MEMBER_META_MAX];
     struct wr w = wr_to(bytes, sizeof(bytes));
 
-    if (m->own.fast_port != 0 || m->own.interfaces.reach.is_told ||
+    if (m->own.fast_port != 0 || m->own.interfaces.report.is_told ||
         m->own.interfaces.cut_off_count > 0 || m->own.interfaces.dark.count > 0)
         member_meta_write(&w, &m->own);
     gossip_session_set_meta(m->gossip, (struct gossip_part){bytes, w.len});
@@ -579,7 +579,7 @@ void membership_set_interfaces(struct membership *m, const struct member_interfa
     bool heard_again = cuts_gossip(m, &m->own.interfaces) && !cuts_gossip(m, interfaces);
 
     if (!less && has_all(&m->own.interfaces, interfaces) &&
-        member_reach_eq(&interfaces->reach, &m->own.interfaces.reach))
+        member_report_eq(&interfaces->report, &m->own.interfaces.report))
         return;
     m->own.interfaces = *interfaces;
     tell_meta(m);

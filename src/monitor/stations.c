@@ -255,10 +255,11 @@ static void find_node(const struct membership_peer *p, void *arg)
     if (str_eq(p->node, o->node) || (!p->alive && !has_said_farewell(o->membership, p->node)))
         return;
     /* A full list may be truncated. */
-    if (p->alive && (l == NULL || l->reach.mac_count == 0 || l->reach.mac_count >= MEMBER_MACS_MAX))
+    if (p->alive &&
+        (l == NULL || l->report.mac_count == 0 || l->report.mac_count >= MEMBER_MACS_MAX))
         s->all_tell = false;
-    for (size_t i = 0; l != NULL && i < l->reach.mac_count; i++) {
-        if (memcmp(l->reach.macs[i], s->mac, ETH_ALEN) == 0)
+    for (size_t i = 0; l != NULL && i < l->report.mac_count; i++) {
+        if (memcmp(l->report.macs[i], s->mac, ETH_ALEN) == 0)
             s->found = p->node;
     }
 }
@@ -312,8 +313,8 @@ static void note_lost(const struct membership_peer *p, void *arg)
         l->node = xstrdup(p->node);
     }
     l->addr = p->addr;
-    l->mac_count = told->reach.mac_count;
-    memcpy(l->macs, told->reach.macs, sizeof(l->macs));
+    l->mac_count = told->report.mac_count;
+    memcpy(l->macs, told->report.macs, sizeof(l->macs));
 }
 
 void stations_on_members(struct stations *s)

@@ -583,7 +583,7 @@ static void explain_rules(struct plan_steps *h, const struct view *v)
         return;
     case L2_RULES_METALLB:
         for (size_t i = 0; i < w->cfg->nodes.count; i++) {
-            if (w->nodes[i].liveness != NODE_ALIVE || w->nodes[i].reach != REACH_NOT_TOLD)
+            if (w->nodes[i].liveness != NODE_ALIVE || w->nodes[i].report != REPORT_MISSING)
                 continue;
             plan_step_add(
                 h, "election", MARK_ATTENTION,

@@ -122,7 +122,7 @@ static const char *why_unusable(const struct interface *i)
     return i->up && i->carrier ? NULL : "is down";
 }
 
-/* The election knows of missing interfaces by itself: announce/reach.h. */
+/* The election knows of missing interfaces by itself: announce/node_report.h. */
 static enum host_effect check_interfaces(struct text *t, const struct facts *f)
 {
     const struct string_list *names = &f->needs->interfaces;

@@ -5,7 +5,7 @@
  * and on_work does the pending work.
  */
 #include "announce/handover.h"
-#include "announce/reach.h"
+#include "announce/node_report.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -268,7 +268,7 @@ static void report_interfaces(const struct speaker *sp)
 
     if (sp->config_state == NULL)
         return; /* not yet */
-    text = reach_report(announcer_l2(sp->announcer), sp->config.cfg, sp->cluster.pod_name);
+    text = node_report_text(announcer_l2(sp->announcer), sp->config.cfg, sp->cluster.pod_name);
     config_state_annotate(sp->config_state, DECIDE_REPORT_ANNOTATION, text);
 }
 

@@ -43,7 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     store_put_take(s, state_of(bytes, len, "one"));
     store_put_take(s, state_of(bytes, len / 2, "two")); /* for the same node */
     w = decide_world_from(s, &cfg, NAMESPACE, a);
-    require(w.nodes[0].reach == REACH_TOLD);
+    require(w.nodes[0].report == REPORT_RECEIVED);
     for (size_t i = 0; i < w.nodes[0].address_count; i++) {
         struct host_ip h = w.nodes[0].addresses[i];
 

@@ -39,13 +39,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     for (size_t i = 0; i < m.interfaces.cut_off_count; i++)
         require(prefix_eq(again.interfaces.cut_off[i], m.interfaces.cut_off[i]));
     require(again.knows_rings == m.knows_rings);
-    require(again.interfaces.reach.knows_homes == m.interfaces.reach.knows_homes);
+    require(again.interfaces.report.knows_homes == m.interfaces.report.knows_homes);
     require(again.unready.count == m.unready.count);
     for (size_t i = 0; i < m.unready.count; i++)
         require(again.unready.items[i].service == m.unready.items[i].service &&
                 again.unready.items[i].order == m.unready.items[i].order);
     require_same(&again.interfaces.dark, &m.interfaces.dark);
     require_same(&again.interfaces.absent, &m.interfaces.absent);
-    require(member_reach_eq(&again.interfaces.reach, &m.interfaces.reach));
+    require(member_report_eq(&again.interfaces.report, &m.interfaces.report));
     return 0;
 }

@@ -80,7 +80,7 @@ static void on_message(void *arg, const uint8_t *bytes, size_t len)
 void node_start_elm(struct node_under_test *n, bool knows)
 {
     const struct gossip_addr oak = addr_of("198.18.0.1");
-    const struct member_interfaces told = {.reach.is_told = true}; /* like a SteelLB speaker */
+    const struct member_interfaces told = {.report.is_told = true}; /* like a SteelLB speaker */
     struct membership_options o = member("198.18.0.9");
     struct err err = {0};
 

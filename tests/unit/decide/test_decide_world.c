@@ -167,7 +167,7 @@ static void test_reports(void **state)
     put_state(s, "a", "p\neth0 192.0.2.3/24 2001:db8::3/64 x/y 192.0.2.4/33\neth2 no-ipv6");
     put_state(s, "b", "q\nens3 no-ipv6\n!eth2\n...");
     w = decide_world_from(s, &f.cfg, NS, f.arena);
-    assert_int_equal(w.nodes[0].reach, REACH_TOLD);
+    assert_int_equal(w.nodes[0].report, REPORT_RECEIVED);
     assert_string_equal(fixture_join(&f, &w.nodes[0].interfaces), "eth0,eth2");
     assert_string_equal(fixture_join(&f, &w.nodes[0].absent), "eth1");
     assert_int_equal(w.nodes[0].address_count, 2);
@@ -176,7 +176,7 @@ static void test_reports(void **state)
     assert_true(w.nodes[0].answers_v6);
     assert_string_equal(fixture_join(&f, &w.nodes[1].absent), "eth2"); /* it has the others */
     assert_true(w.nodes[1].answers_v4 && !w.nodes[1].answers_v6);
-    assert_int_equal(w.nodes[2].reach, REACH_NOT_TOLD);
+    assert_int_equal(w.nodes[2].report, REPORT_MISSING);
     assert_int_equal(decide_l2_rules(&w), L2_RULES_METALLB);
 }
 
@@ -196,8 +196,8 @@ static void test_reports_of_former_pods(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(pods); i++)
         store_put_take(s, pod_of(&pods[i]));
     w = decide_world_from(s, &f.cfg, NS, f.arena);
-    assert_int_equal(w.nodes[0].reach, REACH_NOT_TOLD);
-    assert_int_equal(w.nodes[1].reach, REACH_TOLD);
+    assert_int_equal(w.nodes[0].report, REPORT_MISSING);
+    assert_int_equal(w.nodes[1].report, REPORT_RECEIVED);
 }
 
 int main(void)

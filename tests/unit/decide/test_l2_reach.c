@@ -22,14 +22,14 @@ static void tell(struct fixture *f, struct decide_node *n, const char *text)
     struct string_list words = fixture_words(f, text);
     struct host_ip *addresses = arena_calloc(f->arena, words.count + 1, sizeof(*addresses));
 
-    *n = (struct decide_node){.reach = REACH_TOLD, .answers_v4 = true, .answers_v6 = true};
+    *n = (struct decide_node){.report = REPORT_RECEIVED, .answers_v4 = true, .answers_v6 = true};
     n->absent.items = arena_calloc(f->arena, words.count + 1, sizeof(char *));
     n->addresses = addresses;
     for (size_t i = 0; i < words.count; i++) {
         const char *w = words.items[i], *slash = strchr(w, '/');
 
         if (str_eq(w, "?")) {
-            n->reach = REACH_NOT_TOLD;
+            n->report = REPORT_MISSING;
         } else if (str_eq(w, "off")) {
             n->liveness = NODE_NO_SPEAKER;
         } else if (str_eq(w, "!v6")) {

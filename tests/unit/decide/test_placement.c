@@ -159,7 +159,7 @@ static void other_speakers(void **state)
     s = service(&f, 1, (by_hash + 1) % NODE_COUNT, "");
     assert_int_equal(owner_of(&f, &s), (by_hash + 1) % NODE_COUNT);
     for (size_t i = 0; i < NODE_COUNT; i++) {
-        f.nodes[i].reach = REACH_TOLD;
+        f.nodes[i].report = REPORT_RECEIVED;
         f.nodes[i].answers_v4 = f.nodes[i].knows_homes = true;
     }
     assert_int_equal(owner_of(&f, &s), (by_hash + 1) % NODE_COUNT);
@@ -167,7 +167,7 @@ static void other_speakers(void **state)
     assert_int_equal(owner_of(&f, &s), by_hash);
     p = placement_new(&f.world, f.arena);
     assert_false(placement_applies(&p, &s, f.arena));
-    f.nodes[0].reach = REACH_NOT_TOLD; /* MetalLB */
+    f.nodes[0].report = REPORT_MISSING; /* MetalLB */
     assert_int_equal(owner_of(&f, &s), by_hash);
     fixture_done(&f);
 }

@@ -85,7 +85,7 @@ static void random_nodes(struct world *w, struct fixture *f)
         f->nodes[i] = (struct decide_node){
             .liveness = roll(w, 5) == 0 ? NODE_NO_SPEAKER : NODE_ALIVE,
             .exclude_from_lb = roll(w, 5) == 0,
-            .reach = is_told ? REACH_TOLD : REACH_UNKNOWN,
+            .report = is_told ? REPORT_RECEIVED : REPORT_UNKNOWN,
             .answers_v4 = true,
             .addresses = address,
             .address_count = is_told && roll(w, 3) > 0,

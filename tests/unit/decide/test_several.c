@@ -139,12 +139,12 @@ static void beside_metallb(void **state)
     fixture_init(&f, NODES);
     fixture_l2(&f, "lan", NULL);
     for (size_t i = 0; i < NODES_MAX; i++) {
-        f.nodes[i].reach = REACH_TOLD;
+        f.nodes[i].report = REPORT_RECEIVED;
         f.nodes[i].answers_v4 = f.nodes[i].knows_homes = true;
     }
     find_owners(owners, &f, 0, "Cluster");
     assert_int_equal(count_different(owners), ADDRESSES);
-    f.nodes[4].reach = REACH_NOT_TOLD;
+    f.nodes[4].report = REPORT_MISSING;
     find_owners(owners, &f, 0, "Cluster");
     first = fixture_service(&f, &(struct service_spec){.addrs = "10.20.30.1", .endpoints = "n0/r"});
     decide_l2(&f.world, &first, f.arena, &v);

@@ -40,7 +40,7 @@ static void set_speakers(struct fixture *f, const struct row *row)
     for (size_t i = 0; i < f->cfg.nodes.count; i++) {
         f->nodes[i].yields = bitset_has(&new, i);
         f->nodes[i].liveness = bitset_has(&down, i) ? NODE_NO_SPEAKER : NODE_ALIVE;
-        f->nodes[i].reach = REACH_TOLD;
+        f->nodes[i].report = REPORT_RECEIVED;
         f->nodes[i].answers_v4 = true;
     }
 }

@@ -121,7 +121,7 @@ static void known_bytes_of_reach(void **state)
     static const uint8_t nothing[] = {'S', 'L', 'B', '1', 0, 0, 0, 0, 0, 0, 0};
     static const uint8_t want[] = {'S', 'L', 'B', '1', 0, 0, 0,  0,   1, 4, 'e',
                                    't', 'h', '7', 3,   1, 4, 24, 192, 0, 2, 3};
-    struct member_meta m = {.interfaces.reach.is_told = true}, out;
+    struct member_meta m = {.interfaces.report.is_told = true}, out;
     uint8_t bytes[MEMBER_META_MAX];
     struct wr w = wr_to(bytes, sizeof(bytes));
     struct rd r;
@@ -130,8 +130,8 @@ static void known_bytes_of_reach(void **state)
     member_meta_write(&w, &m);
     assert_int_equal(w.len, sizeof(nothing));
     assert_memory_equal(bytes, nothing, sizeof(nothing));
-    m.interfaces.reach.v4 = m.interfaces.reach.v6 = true;
-    m.interfaces.reach.addresses[m.interfaces.reach.count++] =
+    m.interfaces.report.v4 = m.interfaces.report.v6 = true;
+    m.interfaces.report.addresses[m.interfaces.report.count++] =
         (struct host_ip){ip_v4(0xc0000203), 24};
     assert_true(member_names_add(&m.interfaces.absent, "eth7"));
     w = wr_to(bytes, sizeof(bytes));
@@ -140,7 +140,7 @@ static void known_bytes_of_reach(void **state)
     assert_memory_equal(bytes, want, sizeof(want));
     r = rd_from(bytes, w.len);
     assert_int_equal(member_meta_read(&out, &r), 0);
-    assert_true(member_reach_eq(&out.interfaces.reach, &m.interfaces.reach));
+    assert_true(member_report_eq(&out.interfaces.report, &m.interfaces.report));
     assert_true(member_names_has(&out.interfaces.absent, "eth7"));
     assert_false(out.knows_rings);
     m.knows_rings = true;
@@ -149,7 +149,7 @@ static void known_bytes_of_reach(void **state)
     assert_int_equal(bytes[14], 3 | 8); /* a flag that earlier releases ignore */
     r = rd_from(bytes, w.len);
     assert_int_equal(member_meta_read(&out, &r), 0);
-    assert_true(out.knows_rings && out.interfaces.reach.v6);
+    assert_true(out.knows_rings && out.interfaces.report.v6);
     m.unready.count = 1; /* after the number of hardware addresses, even without one */
     m.unready.items[0].service = 7;
     m.unready.items[0].order = 3;
@@ -163,15 +163,15 @@ static void known_bytes_of_reach(void **state)
     assert_int_equal(out.unready.items[0].order, 3);
     r = rd_from(bytes, sizeof(want) - 1); /* incomplete: as if not reported */
     assert_int_equal(member_meta_read(&out, &r), 0);
-    assert_false(out.interfaces.reach.is_told);
+    assert_false(out.interfaces.report.is_told);
     assert_int_equal(out.interfaces.absent.count, 0);
 }
 
 /* The metadata always fit; omitted addresses are marked by has_more. */
 static void reach_in_a_full_record(void **state)
 {
-    struct member_meta m = {.interfaces.reach = {.is_told = true, .v6 = true}}, out;
-    struct member_reach *reach = &m.interfaces.reach;
+    struct member_meta m = {.interfaces.report = {.is_told = true, .v6 = true}}, out;
+    struct member_report *reach = &m.interfaces.report;
     uint8_t bytes[MEMBER_META_MAX], v6[16] = {0x20, 1};
     struct wr w = wr_to(bytes, sizeof(bytes));
     struct rd r;
@@ -188,9 +188,9 @@ static void reach_in_a_full_record(void **state)
     assert_false(w.bad);
     r = rd_from(bytes, w.len);
     assert_int_equal(member_meta_read(&out, &r), 0);
-    assert_true(out.interfaces.reach.is_told && out.interfaces.reach.v6 &&
-                out.interfaces.reach.has_more);
-    assert_int_equal(out.interfaces.reach.count, 1);
+    assert_true(out.interfaces.report.is_told && out.interfaces.report.v6 &&
+                out.interfaces.report.has_more);
+    assert_int_equal(out.interfaces.report.count, 1);
     assert_int_equal(out.interfaces.dark.count, 3);
 }
 

@@ -10,15 +10,15 @@
 #include "membership/membership.h"
 
 /* Copies the data that the node has sent into `ret` and the arena. */
-void reach_heard(struct decide_node *ret, const struct membership *m, const char *node,
-                 struct arena *a);
+void node_report_received(struct decide_node *ret, const struct membership *m, const char *node,
+                          struct arena *a);
 
 /* The same as text for the ConfigurationState, where commands read it (decide/decide_world.c); the
  * caller frees it. */
-char *reach_report(const struct l2 *a, const struct snapshot *cfg, const char *pod_name);
+char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const char *pod_name);
 
 /* Addresses of which the interfaces tell nothing. */
-struct reach_addresses {
+struct node_report_addresses {
     const struct ip *held; /* net/held_addresses.h */
     size_t held_count;
     const struct ip *unserved; /* announcer_set_unserved */
@@ -27,5 +27,5 @@ struct reach_addresses {
 
 /* Call it when interfaces have changed, or the configuration, which names some; `cfg` is NULL
  * before the first one. */
-void reach_tell(struct membership *m, const struct l2 *a, const struct snapshot *cfg,
-                const struct reach_addresses *more, bool interfaces_changed);
+void node_report_send(struct membership *m, const struct l2 *a, const struct snapshot *cfg,
+                      const struct node_report_addresses *more, bool interfaces_changed);

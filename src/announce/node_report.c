@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "announce/reach.h"
+#include "announce/node_report.h"
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -16,20 +16,20 @@ static struct string_list copy_names(const struct member_names *n, struct arena 
     return (struct string_list){.items = items, .count = n->count};
 }
 
-void reach_heard(struct decide_node *ret, const struct membership *m, const char *node,
-                 struct arena *a)
+void node_report_received(struct decide_node *ret, const struct membership *m, const char *node,
+                          struct arena *a)
 {
     const struct member_interfaces *l = membership_interfaces(m, node);
-    const struct member_reach *r;
+    const struct member_report *r;
 
     if (l == NULL)
         return;
-    r = &l->reach;
+    r = &l->report;
     ret->cut_off = arena_memdup(a, l->cut_off, l->cut_off_count * sizeof(*l->cut_off));
     ret->cut_off_count = l->cut_off_count;
     ret->dark = copy_names(&l->dark, a);
     ret->absent = copy_names(&l->absent, a);
-    ret->reach = r->is_told ? REACH_TOLD : REACH_NOT_TOLD;
+    ret->report = r->is_told ? REPORT_RECEIVED : REPORT_MISSING;
     ret->yields = r->mac_count > 0; /* releases that send MACs implement decide_yields */
     ret->knows_homes = r->knows_homes;
     ret->answers_v4 = r->v4;
@@ -59,14 +59,14 @@ static bool is_used(const struct snapshot *cfg, const char *name)
 }
 
 struct telling {
-    struct member_reach *reach;
+    struct member_report *report;
     const struct snapshot *cfg;
 };
 
 static void add_interface(void *arg, const struct l2_interface_view *i)
 {
     const struct telling *t = arg;
-    struct member_reach *r = t->reach;
+    struct member_report *r = t->report;
     bool used = is_used(t->cfg, i->name);
 
     r->v4 = r->v4 || (used && i->v4);
@@ -85,14 +85,14 @@ static void add_interface(void *arg, const struct l2_interface_view *i)
 
 struct port_search {
     const struct interfaces *interfaces;
-    struct member_reach *reach;
+    struct member_report *report;
     uint32_t bond;
 };
 
 static void add_port(const struct interface *i, void *arg)
 {
     const struct port_search *s = arg;
-    struct member_reach *r = s->reach;
+    struct member_report *r = s->report;
     bool is_new = i->master == s->bond && i->ethernet;
 
     for (size_t k = 0; k < r->mac_count; k++)
@@ -183,7 +183,7 @@ static void report_absent(struct reporting *r, const struct l2 *a, const struct 
     }
 }
 
-char *reach_report(const struct l2 *a, const struct snapshot *cfg, const char *pod_name)
+char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const char *pod_name)
 {
     struct reporting r = {.cfg = cfg};
     char *text;
@@ -230,28 +230,28 @@ static void add_named(struct member_interfaces *l, const struct l2 *a, const str
  * Held addresses belong to this node, though no interface has them: no other node may announce
  * them.
  */
-static void add_held(struct member_reach *r, const struct ip *held, size_t count)
+static void add_held(struct member_report *r, const struct ip *held, size_t count)
 {
     for (size_t i = 0; i < count && r->count < MEMBER_ADDRESSES_MAX; i++)
         r->addresses[r->count++] = (struct host_ip){held[i], (uint8_t)ip_bits(held[i].family)};
 }
 
-void reach_tell(struct membership *m, const struct l2 *a, const struct snapshot *cfg,
-                const struct reach_addresses *more, bool interfaces_changed)
+void node_report_send(struct membership *m, const struct l2 *a, const struct snapshot *cfg,
+                      const struct node_report_addresses *more, bool interfaces_changed)
 {
     struct member_interfaces l = {
-        .reach = {.is_told = true, .knows_homes = true, .knows_handover = true}};
-    struct telling telling = {.reach = &l.reach, .cfg = cfg};
+        .report = {.is_told = true, .knows_homes = true, .knows_handover = true}};
+    struct telling telling = {.report = &l.report, .cfg = cfg};
 
     l.cut_off_count = l2_cut_off(a, l.cut_off, MEMBER_CUT_OFF_MAX);
     for (size_t i = 0; i < more->unserved_count && l.cut_off_count < MEMBER_CUT_OFF_MAX; i++)
         l.cut_off[l.cut_off_count++] =
             prefix_of(more->unserved[i], ip_bits(more->unserved[i].family));
-    add_held(&l.reach, more->held, more->held_count);
+    add_held(&l.report, more->held, more->held_count);
     l2_each_interface(a, add_interface, &telling);
-    if (l.reach.mac_count > 0)
+    if (l.report.mac_count > 0)
         interfaces_each(l2_interfaces(a), add_ports_of_bond,
-                        &(struct port_search){.interfaces = l2_interfaces(a), .reach = &l.reach});
+                        &(struct port_search){.interfaces = l2_interfaces(a), .report = &l.report});
     for (size_t i = 0; cfg != NULL && i < cfg->pool_count; i++)
         add_named(&l, a, &cfg->pools[i]);
     membership_set_interfaces(m, &l, interfaces_changed);
