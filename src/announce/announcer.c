@@ -46,7 +46,8 @@ static void identify(void *arg, uint32_t announcer, struct observation *o)
     for (unsigned i = 0; i < f->station_count; i++) {
         const struct station *s = &o->stations[i];
 
-        o->stations[i] = stations_look(a->stations, f->stations[i], f->question.ip, SEEN_BY_PROBE);
+        o->stations[i] =
+            mac_owners_look(a->mac_owners, f->stations[i], f->question.ip, SEEN_BY_PROBE);
         if (s->kind == STATION_NODE && (answering == NULL || str_eq(s->node, o->announcer)))
             answering = s->node;
     }
@@ -140,7 +141,7 @@ static bool holds_back(struct announcer *a, struct ip ip)
 static void add_taken_text(struct text *t, struct announcer *a, struct ip ip,
                            const uint8_t mac[ETH_ALEN])
 {
-    const struct station s = stations_look(a->stations, mac, ip, SEEN_BY_CONFLICT_PROBE);
+    const struct station s = mac_owners_look(a->mac_owners, mac, ip, SEEN_BY_CONFLICT_PROBE);
 
     add_rival_text(t, &s, mac, "has", ip,
                    holds_back(a, ip) ? "is therefore not announced (annotation " ANNOTATION_IN_USE
@@ -193,7 +194,7 @@ void announcer_each_held(struct announcer *a, finding_fn fn, void *arg)
 
 struct string_list announcer_proxies(const struct announcer *a, struct arena *to)
 {
-    return a->stations != NULL ? stations_proxies(a->stations, to) : (struct string_list){0};
+    return a->mac_owners != NULL ? mac_owners_proxies(a->mac_owners, to) : (struct string_list){0};
 }
 
 /* --- handovers --- */
@@ -263,8 +264,8 @@ void announcer_configure(struct announcer *a, struct snapshot *cfg, const struct
     moves_configure(&a->moves, cfg);
     peering_set_config(a->peering, cfg, index, node->internal_v4, node->internal_v6);
     drain_clock_set(&a->drain, index >= 0 ? node->drain : NODE_DRAIN_NO, !a->is_complete);
-    if (a->stations != NULL)
-        stations_set_alone(a->stations, cfg->nodes.count < 2);
+    if (a->mac_owners != NULL)
+        mac_owners_set_alone(a->mac_owners, cfg->nodes.count < 2);
     if (old != cfg)
         tell_members(a, false);
     snapshot_unref(old);
@@ -281,8 +282,8 @@ static void on_members(void *arg)
     struct announcer *a = arg;
 
     announcer_note_start(a);
-    if (a->stations != NULL)
-        stations_on_members(a->stations);
+    if (a->mac_owners != NULL)
+        mac_owners_on_members(a->mac_owners);
     handover_on_members(a->handover, a->is_complete);
     decide_again(a);
 }
@@ -343,9 +344,9 @@ static void on_rival(void *arg, const void *holder, struct ip ip, const uint8_t 
         return;
     if (a->membership != NULL)
         membership_seek(a->membership);
-    if (a->stations == NULL || !log_limit_pass(&a->rivals_told, mono_now().ns, RIVAL_NS))
+    if (a->mac_owners == NULL || !log_limit_pass(&a->rivals_told, mono_now().ns, RIVAL_NS))
         return;
-    s = stations_look(a->stations, mac, ip, SEEN_BY_PROBE);
+    s = mac_owners_look(a->mac_owners, mac, ip, SEEN_BY_PROBE);
     if (s.kind != STATION_STRANGER && s.kind != STATION_LOST_NODE)
         return;
     add_rival_text(&t, &s, mac, "announces", ip, "this node announces");
@@ -432,7 +433,7 @@ NODISCARD static int open_monitor(struct announcer *a, struct err *err)
         .changed = on_monitor_change,
         .arg = a,
     };
-    struct stations_options stations = {
+    struct mac_owners_options mac_owners = {
         .node = a->options.node,
         .membership = a->membership,
         .pool_of = pool_of,
@@ -448,8 +449,8 @@ NODISCARD static int open_monitor(struct announcer *a, struct err *err)
     r = monitor_new(&a->monitor, &how, err);
     if (r < 0)
         return r;
-    stations.tools = conflicts.tools = monitor_tools(a->monitor);
-    conflicts.stations = a->stations = stations_new(&stations);
+    mac_owners.tools = conflicts.tools = monitor_tools(a->monitor);
+    conflicts.mac_owners = a->mac_owners = mac_owners_new(&mac_owners);
     a->conflicts = conflict_probes_new(&conflicts);
     return 0;
 }
@@ -526,7 +527,7 @@ void announcer_stop(struct announcer *a)
     a->handover = handover_free(a->handover);
     a->proxies = proxy_health_free(a->proxies);
     a->conflicts = conflict_probes_free(a->conflicts);
-    a->stations = stations_free(a->stations);
+    a->mac_owners = mac_owners_free(a->mac_owners);
     a->monitor = monitor_free(a->monitor);
     a->peering = peering_free(a->peering);
     a->l2 = l2_free(a->l2);

@@ -27,7 +27,7 @@ struct announcer {
     struct peering *peering;
     struct membership *membership; /* NULL: off */
     struct monitor *monitor;       /* NULL: off; the same for the next two */
-    struct stations *stations;
+    struct mac_owners *mac_owners;
     struct conflict_probes *conflicts; /* conflict checks of new addresses */
     struct log_limit rivals_told;
     struct proxy_health *proxies; /* NULL: does not wait for them */

@@ -27,7 +27,7 @@ void node_report_received(struct decide_node *ret, const struct membership *m, c
     r = &l->report;
     ret->cut_off = arena_memdup(a, l->cut_off, l->cut_off_count * sizeof(*l->cut_off));
     ret->cut_off_count = l->cut_off_count;
-    ret->dark = copy_names(&l->dark, a);
+    ret->no_carrier = copy_names(&l->no_carrier, a);
     ret->absent = copy_names(&l->absent, a);
     ret->report = r->is_told ? REPORT_RECEIVED : REPORT_MISSING;
     ret->yields = r->mac_count > 0; /* releases that send MACs implement decide_yields */
@@ -212,8 +212,8 @@ static void add_name(struct member_interfaces *l, const struct l2 *a, const char
             (void)member_names_add(&l->absent, name);
         return;
     }
-    if (state == L2_INTERFACE_DARK && !member_names_has(&l->dark, name))
-        (void)member_names_add(&l->dark, name);
+    if (state == L2_INTERFACE_NO_CARRIER && !member_names_has(&l->no_carrier, name))
+        (void)member_names_add(&l->no_carrier, name);
 }
 
 static void add_named(struct member_interfaces *l, const struct l2 *a, const struct pool *p)

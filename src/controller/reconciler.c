@@ -27,7 +27,7 @@
 #include "kube/kube_events.h"
 #include "model/foreign.h"
 #include "model/gateway.h"
-#include "model/slip.h"
+#include "model/lint.h"
 #include "model/speaker_report.h"
 #include "model/store.h"
 #include "net/loop.h"
@@ -49,14 +49,14 @@ struct reconciler {
     struct service_writer *writer;
     struct pool_status *pool_status;
     struct config_state *config_state;
-    struct snapshot *cfg; /* the configuration in use; NULL: none yet */
-    uint64_t told_slips;  /* hash of the invalid annotations that were reported */
-    struct event work;    /* pending work, done once before the loop sleeps */
-    bool is_synced;       /* the store has all objects that decisions need */
-    bool has_namespaces;  /* including Namespaces, which some ClusterRoles of MetalLB 0.13 do not
-                             permit to read */
-    bool config_due;      /* pools, communities or namespaces have changed */
-    bool is_stale;        /* the latest configuration is invalid */
+    struct snapshot *cfg;   /* the configuration in use; NULL: none yet */
+    uint64_t reported_lint; /* hash of the invalid annotations that were reported */
+    struct event work;      /* pending work, done once before the loop sleeps */
+    bool is_synced;         /* the store has all objects that decisions need */
+    bool has_namespaces;    /* including Namespaces, which some ClusterRoles of MetalLB 0.13 do not
+                               permit to read */
+    bool config_due;        /* pools, communities or namespaces have changed */
+    bool is_stale;          /* the latest configuration is invalid */
     bool is_stopped;
     struct event patience; /* ends the wait for a prefix that a pool has lost */
     bool is_impatient;     /* that wait is over */
@@ -272,10 +272,10 @@ static bool has_message(const struct fault_list *list, const char *message)
     return false;
 }
 
-static void find_slips(const struct reconciler *r, const struct object *service,
-                       struct fault_list *warnings)
+static void find_lint(const struct reconciler *r, const struct object *service,
+                      struct fault_list *warnings)
 {
-    slip_in_values(service, warnings);
+    lint_values(service, warnings);
     if (str_eq(service->service.type, "LoadBalancer") &&
         ipam_class_is_ours(&service->service, r->options->lb_class))
         foreign_warn(service, warnings);
@@ -287,9 +287,9 @@ static void check_values(const struct reconciler *r, const struct object *old,
 {
     CLEANUP(fault_list_done) struct fault_list before = {0}, now = {0};
 
-    find_slips(r, service, &now);
+    find_lint(r, service, &now);
     if (old != NULL && now.count > 0)
-        find_slips(r, old, &before);
+        find_lint(r, old, &before);
     for (size_t i = 0; i < now.count; i++) {
         if (!has_message(&before, now.items[i].message))
             kube_event(r->cluster->events, service, KUBE_EVENT_WARNING, "InvalidAnnotation", "%s",
@@ -624,7 +624,7 @@ static bool is_about_annotation(const struct fault *f)
 }
 
 /* Invalid annotations of pools have no effect; reports them in Events whenever the set changes. */
-static void report_slips(struct reconciler *r, const struct fault_list *warnings)
+static void report_lint(struct reconciler *r, const struct fault_list *warnings)
 {
     uint64_t hash = HASH_START;
 
@@ -632,9 +632,9 @@ static void report_slips(struct reconciler *r, const struct fault_list *warnings
         if (is_about_annotation(&warnings->items[i]))
             hash = hash_text(hash_text(hash, warnings->items[i].name), warnings->items[i].message);
     }
-    if (hash == r->told_slips)
+    if (hash == r->reported_lint)
         return;
-    r->told_slips = hash;
+    r->reported_lint = hash;
     for (size_t i = 0; i < warnings->count; i++) {
         const struct fault *f = &warnings->items[i];
         const struct object *pool =
@@ -724,7 +724,7 @@ static void read_config(struct reconciler *r)
         log_error("", F_S("controller", "PoolReconciler"), F_S("error", text_str(&fault)));
         break;
     }
-    report_slips(r, &warnings);
+    report_lint(r, &warnings);
     r->is_stale = fault.len > 0;
     config_state_report(r->config_state, r->is_stale ? text_str(&fault) : NULL);
 }

@@ -52,7 +52,7 @@ struct decide_node {
     const struct prefix *cut_off; /* networks on interfaces without carrier */
     size_t cut_off_count;
     /* Interfaces that L2Advertisements name and the node has without carrier, or does not have. */
-    struct string_list dark, absent;
+    struct string_list no_carrier, absent;
     enum report_state report; /* REPORT_RECEIVED: the following is valid, and `absent` complete */
     bool answers_v4, answers_v6;     /* on any interface that an advertisement allows */
     bool has_more;                   /* the list of addresses is incomplete */

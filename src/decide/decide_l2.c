@@ -224,7 +224,7 @@ static bool lacks_carrier(const struct l2_verdict *v, const struct decide_node *
 {
     bool any = false;
 
-    for (size_t i = 0; i < v->adv_count && n->dark.count > 0; i++) {
+    for (size_t i = 0; i < v->adv_count && n->no_carrier.count > 0; i++) {
         const struct l2_adv *adv = v->advs[i]->adv;
 
         if (!bitset_has(&adv->nodes, node))
@@ -232,7 +232,7 @@ static bool lacks_carrier(const struct l2_verdict *v, const struct decide_node *
         if (adv->interfaces.count == 0)
             return false;
         for (size_t k = 0; k < adv->interfaces.count; k++) {
-            if (string_list_has(&n->dark, adv->interfaces.items[k]))
+            if (string_list_has(&n->no_carrier, adv->interfaces.items[k]))
                 any = true;
             else if (!string_list_has(&n->absent, adv->interfaces.items[k]))
                 return false;

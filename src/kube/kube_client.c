@@ -12,7 +12,7 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "kube/kube_client_int.h"
-#include "kube/kube_crowd.h"
+#include "kube/kube_throttle.h"
 #include "kube/kube_url.h"
 
 #include <errno.h>
@@ -530,9 +530,9 @@ static void h1_start(struct kube_conn *conn, struct bufferevent *stream)
 #define REDIAL_FIRST_NS (200 * NS_PER_MS)
 #define REDIAL_MAX_NS (2 * NS_PER_SEC)
 
-void kube_client_set_crowd(struct kube_client *c, size_t clients)
+void kube_client_throttle(struct kube_client *c, size_t clients)
 {
-    c->crowd = clients;
+    c->clients = clients;
 }
 
 static void redial_after(struct kube_client *c, int64_t ns)
@@ -546,7 +546,7 @@ static void redial_after(struct kube_client *c, int64_t ns)
 static bool begins_pause(struct kube_client *c)
 {
     int64_t pause =
-        c->stats.connects > 0 && !c->has_paused ? kube_crowd_pause(&c->random, c->crowd) : 0;
+        c->stats.connects > 0 && !c->has_paused ? kube_throttle_pause(&c->random, c->clients) : 0;
 
     c->has_paused = true;
     if (pause == 0)
@@ -569,7 +569,7 @@ static void dial_failed(struct kube_client *c, const struct kube_dial_result *re
     c->redial_ns = c->redial_ns == 0 ? REDIAL_FIRST_NS : c->redial_ns * 2;
     if (c->redial_ns > REDIAL_MAX_NS)
         c->redial_ns = REDIAL_MAX_NS;
-    redial_after(c, c->redial_ns + kube_crowd_pause(&c->random, c->crowd));
+    redial_after(c, c->redial_ns + kube_throttle_pause(&c->random, c->clients));
     kube_client_fail_waiting(c, result->code == -EACCES ? 0 : c->options.connect_patience_ns,
                              result->code, text);
 }
@@ -641,7 +641,7 @@ static bool may_read(const struct kube_client *c)
 
     TAILQ_FOREACH(call, &c->sent, link)
     unanswered += is_read(call) && !call->is_answered;
-    return unanswered < kube_crowd_reads(c->crowd);
+    return unanswered < kube_throttle_reads(c->clients);
 }
 
 /* The first call that may be sent now; NULL: none. */

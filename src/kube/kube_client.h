@@ -41,10 +41,10 @@ DEFINE_CLEANUP(struct kube_client, kube_client_free);
 
 /*
  * Sets the number of such clients in the cluster; initially 0. Many of them lose their API server
- * at the same time, so each waits for kube_crowd_pause before it replaces a lost HTTP/2 connection,
- * and has at most kube_crowd_reads GET requests pending.
+ * at the same time, so each waits for kube_throttle_pause before it replaces a lost HTTP/2
+ * connection, and has at most kube_throttle_reads GET requests pending.
  */
-void kube_client_set_crowd(struct kube_client *c, size_t clients);
+void kube_client_throttle(struct kube_client *c, size_t clients);
 
 /* `accept` of a list: only the metadata of its objects. */
 #define KUBE_ACCEPT_METADATA_LIST "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"

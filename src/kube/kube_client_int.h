@@ -88,8 +88,8 @@ struct kube_client {
     bool http1;                /* the last connection negotiated HTTP/1.1 */
     struct event redial;       /* while pending, no new connection is opened */
     int64_t redial_ns;
-    size_t crowd;    /* set by kube_client_set_crowd */
-    bool has_paused; /* kube_crowd_pause was applied since the last connection */
+    size_t clients;  /* set by kube_client_throttle */
+    bool has_paused; /* kube_throttle_pause was applied since the last connection */
     uint64_t random;
     struct log_limit limit_up, limit_lost, limit_failed;
 

@@ -7,7 +7,7 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "kube/kube_api.h"
-#include "kube/kube_crowd.h"
+#include "kube/kube_throttle.h"
 
 #include <errno.h>
 #include <event2/event_struct.h>
@@ -306,7 +306,7 @@ static void turn_on_pods(void *arg, const struct kube_reply *reply)
     t->is_waiting = false;
     c->has_peers = kube_pods_read(&c->peers, reply, &err) == 0;
     evutil_secure_rng_get_bytes(&random, sizeof(random));
-    pause = kube_crowd_pause(&random, c->peers.starting);
+    pause = kube_throttle_pause(&random, c->peers.starting);
     if (pause == 0)
         return;
     log_info("many Pods of this role start together, waiting before reading the cluster",

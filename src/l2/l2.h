@@ -75,7 +75,7 @@ size_t l2_cut_off(const struct l2 *l2, struct prefix *ret, size_t max);
 
 /* The state of an interface: absent, without carrier, or with carrier. Excluded ones and members of
  * bridges, bonds and VRFs count as absent. */
-enum l2_interface_use { L2_INTERFACE_ABSENT, L2_INTERFACE_DARK, L2_INTERFACE_WELL };
+enum l2_interface_use { L2_INTERFACE_ABSENT, L2_INTERFACE_NO_CARRIER, L2_INTERFACE_UP };
 enum l2_interface_use l2_interface_state(const struct l2 *l2, const char *name);
 
 /* An Ethernet interface that is neither excluded nor a member of a bridge, bond or VRF. */

@@ -131,7 +131,7 @@ enum l2_interface_use l2_interface_state(const struct l2 *l2, const char *name)
 
         if (strcmp(i->iface.name, name) != 0 || i->excluded || i->iface.master != 0)
             continue;
-        return i->iface.carrier ? L2_INTERFACE_WELL : L2_INTERFACE_DARK;
+        return i->iface.carrier ? L2_INTERFACE_UP : L2_INTERFACE_NO_CARRIER;
     }
     return L2_INTERFACE_ABSENT;
 }

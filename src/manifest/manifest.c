@@ -7,7 +7,7 @@
 #include "manifest/manifest_int.h"
 #include "manifest/repository.h"
 #include "model/decode.h"
-#include "model/slip.h"
+#include "model/lint.h"
 #include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>

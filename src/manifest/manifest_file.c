@@ -16,7 +16,7 @@
 #include "manifest/manifest_int.h"
 #include "manifest/repository.h"
 #include "model/decode.h"
-#include "model/slip.h"
+#include "model/lint.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -276,7 +276,7 @@ int load_object(struct load *l, json_t *doc, unsigned line, struct err *err)
     if (placed == NULL)
         return 0;
     if (manifest_is_config(placed))
-        slip_in_fields(placed, &l->warnings);
+        lint_fields(placed, &l->warnings);
     result = object_decode(&o, placed, origin, faults_for(l, doc, &unread), err);
     if (unread.count > 0 && is_frr_configuration(doc))
         fault_add_named(&l->warnings, unread.items->kind, unread.items->namespace,
@@ -287,7 +287,7 @@ int load_object(struct load *l, json_t *doc, unsigned line, struct err *err)
         load_add_take(l, o);
         return 0;
     case DECODE_IGNORED:
-        if (!slip_in_kind(doc, origin, &l->warnings))
+        if (!lint_kind(doc, origin, &l->warnings))
             load_ignore(l, doc);
         return 0;
     case DECODE_INVALID:

@@ -104,7 +104,7 @@ static size_t names_len(const struct member_names *n)
 static size_t count_addresses(const struct wr *w, const struct member_interfaces *l)
 {
     size_t room = MEMBER_META_MAX - w->len - REPORT_LEN, count = l->report.count;
-    size_t names = names_len(&l->dark) + names_len(&l->absent);
+    size_t names = names_len(&l->no_carrier) + names_len(&l->absent);
 
     room = names < room / 2 ? room - names : room / 2;
     while (addresses_len(&l->report, count) > room)
@@ -166,12 +166,12 @@ void member_meta_write(struct wr *w, const struct member_meta *m)
     wr_u8(w, (uint8_t)l->cut_off_count);
     for (size_t i = 0; i < l->cut_off_count; i++)
         write_address(w, l->cut_off[i].addr, l->cut_off[i].len);
-    if (l->dark.count == 0 && !l->report.is_told)
+    if (l->no_carrier.count == 0 && !l->report.is_told)
         return;
     addresses = count_addresses(w, l);
     if (l->report.is_told)
         reserve = REPORT_LEN + addresses_len(&l->report, addresses);
-    write_names(w, &l->dark, 1 + reserve);
+    write_names(w, &l->no_carrier, 1 + reserve);
     write_names(w, &l->absent, reserve);
     if (l->report.is_told)
         write_report(w, m, addresses);
@@ -288,9 +288,9 @@ int member_meta_read(struct member_meta *ret, struct rd *r)
             return -EBADMSG;
         l->cut_off[i] = prefix_of(network.ip, network.len);
     }
-    if (!read_names(&l->dark, r) || !read_names(&l->absent, r))
-        l->dark.count = l->absent.count = 0;
-    else if (!read_report(&m, r) && l->dark.count == 0)
+    if (!read_names(&l->no_carrier, r) || !read_names(&l->absent, r))
+        l->no_carrier.count = l->absent.count = 0;
+    else if (!read_report(&m, r) && l->no_carrier.count == 0)
         l->absent.count = 0;
     *ret = m;
     return 0;

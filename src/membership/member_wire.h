@@ -67,8 +67,8 @@ struct member_interfaces {
     size_t cut_off_count;
     struct prefix cut_off[MEMBER_CUT_OFF_MAX]; /* networks of interfaces without carrier */
     /* Interfaces that L2Advertisements name: without carrier; missing or not used on the node.
-     * Speakers that do not report `report` send `absent` only if `dark` is not empty. */
-    struct member_names dark, absent;
+     * Speakers that do not report `report` send `absent` only if `no_carrier` is not empty. */
+    struct member_names no_carrier, absent;
     struct member_report report;
 };
 

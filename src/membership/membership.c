@@ -523,7 +523,7 @@ static void tell_meta(struct membership *m)
     struct wr w = wr_to(bytes, sizeof(bytes));
 
     if (m->own.fast_port != 0 || m->own.interfaces.report.is_told ||
-        m->own.interfaces.cut_off_count > 0 || m->own.interfaces.dark.count > 0)
+        m->own.interfaces.cut_off_count > 0 || m->own.interfaces.no_carrier.count > 0)
         member_meta_write(&w, &m->own);
     gossip_session_set_meta(m->gossip, (struct gossip_part){bytes, w.len});
 }
@@ -559,7 +559,7 @@ static bool has_all(const struct member_interfaces *in, const struct member_inte
         if (!has_prefix(in, of->cut_off[i]))
             return false;
     }
-    return has_names(&in->dark, &of->dark) && has_names(&in->absent, &of->absent);
+    return has_names(&in->no_carrier, &of->no_carrier) && has_names(&in->absent, &of->absent);
 }
 
 /* Whether the network of the gossip has no carrier. */

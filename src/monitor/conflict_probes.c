@@ -3,7 +3,7 @@
  *   state  event                              next   done
  *   ASKED  0.3 s without a stranger's answer  FREE   call `changed`
  *   ASKED  a stranger answers                 TAKEN  call `changed`
- *   ASKED  a suspect answers (stations.h)     ASKED  wait until it is classified
+ *   ASKED  a suspect answers (mac_owners.h)     ASKED  wait until it is classified
  *   TAKEN  after 10 s                         TAKEN  probe again
  *   TAKEN  0.3 s without a stranger's answer  FREE   call `changed`
  */
@@ -69,7 +69,8 @@ static void settle(struct conflict_probe *i, enum conflict_state state)
 static bool is_taken(struct conflict_probe *i)
 {
     enum station_kind kind =
-        stations_look(i->conflicts->options.stations, i->mac, i->ip, SEEN_BY_CONFLICT_PROBE).kind;
+        mac_owners_look(i->conflicts->options.mac_owners, i->mac, i->ip, SEEN_BY_CONFLICT_PROBE)
+            .kind;
 
     i->awaits_station = kind == STATION_SUSPECT;
     return kind == STATION_STRANGER || kind == STATION_SUSPECT;
@@ -130,7 +131,7 @@ enum conflict_state conflict_probes_look(struct conflict_probes *c, const void *
     *i = (struct conflict_probe){.next = c->first, .conflicts = c, .holder = holder, .ip = ip};
     c->first = i;
     i->state =
-        stations_tell_apart(c->options.stations) && ask(i) ? CONFLICT_PROBING : CONFLICT_NONE;
+        mac_owners_tell_apart(c->options.mac_owners) && ask(i) ? CONFLICT_PROBING : CONFLICT_NONE;
     return i->state;
 }
 

@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "monitor/stations.h"
+#include "monitor/mac_owners.h"
 
 struct conflict_probes;
 
@@ -18,7 +18,7 @@ enum conflict_state {
 
 struct conflict_probes_options {
     const struct asking_tools *tools;
-    struct stations *stations;
+    struct mac_owners *mac_owners;
     /*
      * The state has changed. `mac`: of the other host, with CONFLICT_FOUND. Must not free the
      * object, or call conflict_probes_look or conflict_probes_forget.
@@ -40,7 +40,7 @@ enum conflict_state conflict_probes_look(struct conflict_probes *c, const void *
                                          struct ip ip);
 void conflict_probes_forget(struct conflict_probes *c,
                             const void *holder);           /* once announced, or no longer wanted */
-void conflict_probes_found_out(struct conflict_probes *c); /* stations_options.found_out */
+void conflict_probes_found_out(struct conflict_probes *c); /* mac_owners_options.found_out */
 
 typedef void (*conflict_fn)(void *arg, const void *holder, struct ip ip,
                             const uint8_t mac[ETH_ALEN]);

@@ -2,7 +2,7 @@ lib_monitor = static_library('monitor',
   files(
     'monitor.c',
     'conflict_probes.c',
-    'stations.c',
+    'mac_owners.c',
   ),
   dependencies: [probe, membership],
   include_directories: src_inc)

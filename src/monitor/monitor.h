@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "base/metrics.h"
 #include "base/text.h"
-#include "monitor/stations.h"
+#include "monitor/mac_owners.h"
 
 struct monitor;
 struct watched; /* an address that this node probes */

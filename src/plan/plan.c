@@ -4,7 +4,7 @@
 
 #include "config/config.h"
 #include "ipam/kept_wire.h"
-#include "model/slip.h"
+#include "model/lint.h"
 #include "plan/plan_external.h"
 #include "plan/plan_frr.h"
 #include "plan/plan_place.h"
@@ -494,9 +494,9 @@ static void warn_about_annotations(struct plan *e, struct store *store)
     struct object_list nodes = store_list(store, OBJ_NODE);
 
     for (size_t i = 0; i < e->count; i++)
-        slip_in_annotations(e->allocations[i].service, &e->warnings);
+        lint_annotations(e->allocations[i].service, &e->warnings);
     for (size_t i = 0; i < nodes.count; i++)
-        slip_in_annotations(nodes.items[i], &e->warnings);
+        lint_annotations(nodes.items[i], &e->warnings);
 }
 
 struct advice_target {

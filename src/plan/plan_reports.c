@@ -215,12 +215,13 @@ void reported_add_links(struct decide_node *n, const struct speaker_report *r, s
 
     n->cut_off = networks;
     n->cut_off_count = 0;
-    n->dark = (struct string_list){.items = arena_calloc(a, r->no_carrier.count, sizeof(char *))};
+    n->no_carrier =
+        (struct string_list){.items = arena_calloc(a, r->no_carrier.count, sizeof(char *))};
     for (size_t i = 0; i < r->no_carrier.count; i++) {
         const char *name = r->no_carrier.items[i];
 
         if (strchr(name, '/') == NULL) /* no name of an interface has one */
-            n->dark.items[n->dark.count++] = name;
+            n->no_carrier.items[n->no_carrier.count++] = name;
         else
             n->cut_off_count += prefix_parse(&networks[n->cut_off_count], name);
     }

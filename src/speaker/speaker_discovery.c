@@ -135,7 +135,7 @@ static void take_peers(struct discovery *d, const struct kube_pods *pods)
     d->peers = xcalloc(d->peer_count + 1, sizeof(*d->peers));
     for (size_t i = 0; i < d->peer_count; i++)
         d->peers[i] = (struct gossip_addr){.ip = pods->ips[i], .port = d->sp->options->bind.port};
-    kube_client_set_crowd(d->sp->cluster.client, d->peer_count);
+    kube_client_throttle(d->sp->cluster.client, d->peer_count);
     join(d);
     list_after(d, pause_after_success(d));
     discovery_on_members(d);

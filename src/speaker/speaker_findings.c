@@ -117,13 +117,13 @@ static struct string_list without_carrier(const struct speaker *sp, struct arena
     struct string_list list = {0};
 
     announcer_know(sp->announcer, sp->options->node, &me, a);
-    list.items = arena_calloc(a, me.cut_off_count + me.dark.count, sizeof(*list.items));
+    list.items = arena_calloc(a, me.cut_off_count + me.no_carrier.count, sizeof(*list.items));
     for (size_t i = 0; i < me.cut_off_count; i++) {
         if (has_pool_in(sp->config.cfg, me.cut_off[i]))
             list.items[list.count++] = arena_strdup(a, prefix_format(me.cut_off[i]).s);
     }
-    for (size_t i = 0; i < me.dark.count; i++)
-        list.items[list.count++] = me.dark.items[i];
+    for (size_t i = 0; i < me.no_carrier.count; i++)
+        list.items[list.count++] = me.no_carrier.items[i];
     return list;
 }
 

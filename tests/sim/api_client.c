@@ -360,9 +360,9 @@ struct kube_client *kube_client_free(struct kube_client *client)
     return NULL;
 }
 
-void kube_client_set_crowd(struct kube_client *client, size_t clients)
+void kube_client_throttle(struct kube_client *client, size_t clients)
 {
-    client->crowd = clients;
+    client->clients = clients;
 }
 
 struct kube_client_stats kube_client_stats(const struct kube_client *client)

@@ -405,7 +405,7 @@ static void test_steps(void **state)
 /* Interfaces of two advertisements ("all" for one without names), some of which node-a lacks or has
  * without carrier. */
 static const struct {
-    const char *name, *one, *two, *dark, *absent;
+    const char *name, *one, *two, *no_carrier, *absent;
     bool is_down;
 } darks[] = {
     {"all well", "eth1", NULL, "", "", false},
@@ -440,7 +440,7 @@ static void test_dark_interfaces(void **state)
         if (darks[i].two != NULL)
             fixture_l2(&f, "two", NULL)->interfaces = words_of(&f, darks[i].two);
         fixture_l2(&f, "other node", "node-b");
-        f.nodes[0].dark = fixture_words(&f, darks[i].dark);
+        f.nodes[0].no_carrier = fixture_words(&f, darks[i].no_carrier);
         f.nodes[0].absent = fixture_words(&f, darks[i].absent);
         s = fixture_service(&f, &spec);
         v = decide(&f, &s);

@@ -470,7 +470,7 @@ struct kube_client *kube_client_free(struct kube_client *c)
     return NULL;
 }
 
-void kube_client_set_crowd(struct kube_client *c, size_t clients)
+void kube_client_throttle(struct kube_client *c, size_t clients)
 {
     (void)c;
     (void)clients;

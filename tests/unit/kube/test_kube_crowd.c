@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How long a client waits to spread the load of many clients. */
-#include "kube/kube_crowd.h"
+#include "kube/kube_throttle.h"
 
 #include "base/macro.h"
 #include "base/mono.h"
@@ -20,7 +20,7 @@ static void a_few_do_not_wait(void **state)
 
     (void)state;
     for (size_t clients = 0; clients < 100; clients++)
-        assert_int_equal(kube_crowd_pause(&random, clients), 0);
+        assert_int_equal(kube_throttle_pause(&random, clients), 0);
 }
 
 static void many_are_spread(void **state)
@@ -41,7 +41,7 @@ static void many_are_spread(void **state)
         unsigned tenths[10] = {0};
 
         for (int n = 0; n < CLIENTS; n++) {
-            int64_t pause = kube_crowd_pause(&random, rows[i].clients);
+            int64_t pause = kube_throttle_pause(&random, rows[i].clients);
 
             assert_in_range(pause, 0, rows[i].most_ns - 1);
             tenths[pause * 10 / rows[i].most_ns]++;
@@ -54,11 +54,11 @@ static void many_are_spread(void **state)
 static void many_ask_one_after_the_other(void **state)
 {
     (void)state;
-    assert_int_equal(kube_crowd_reads(0), SIZE_MAX);
-    assert_int_equal(kube_crowd_reads(99), SIZE_MAX);
-    assert_int_equal(kube_crowd_reads(100), 3);
-    assert_int_equal(kube_crowd_reads(299), 1);
-    assert_int_equal(kube_crowd_reads(CLIENTS), 1);
+    assert_int_equal(kube_throttle_reads(0), SIZE_MAX);
+    assert_int_equal(kube_throttle_reads(99), SIZE_MAX);
+    assert_int_equal(kube_throttle_reads(100), 3);
+    assert_int_equal(kube_throttle_reads(299), 1);
+    assert_int_equal(kube_throttle_reads(CLIENTS), 1);
 }
 
 int main(void)

@@ -701,7 +701,7 @@ static void cut_networks_of_usable_interfaces_only(void **state)
     world.interfaces[2].master = 9;
     events(f);
     assert_int_equal(l2_cut_off(f->a, cut, LINKS), 1);
-    assert_int_equal(l2_interface_state(f->a, world.interfaces[0].name), L2_INTERFACE_DARK);
+    assert_int_equal(l2_interface_state(f->a, world.interfaces[0].name), L2_INTERFACE_NO_CARRIER);
     assert_int_equal(l2_interface_state(f->a, "docker0"), L2_INTERFACE_ABSENT);
     assert_int_equal(l2_interface_state(f->a, world.interfaces[2].name), L2_INTERFACE_ABSENT);
     assert_int_equal(l2_interface_state(f->a, "nowhere"), L2_INTERFACE_ABSENT);
@@ -709,7 +709,7 @@ static void cut_networks_of_usable_interfaces_only(void **state)
     world.interfaces[1].carrier = world.interfaces[2].carrier = false;
     events(f);
     assert_int_equal(l2_cut_off(f->a, cut, LINKS), 0);
-    assert_int_equal(l2_interface_state(f->a, world.interfaces[0].name), L2_INTERFACE_WELL);
+    assert_int_equal(l2_interface_state(f->a, world.interfaces[0].name), L2_INTERFACE_UP);
 }
 
 /* The announcement that follows is tested in tests/net, since a burst takes time. */

@@ -38,8 +38,8 @@ static void known_bytes_of_names(void **state)
     assert_true(member_names_add(&m.interfaces.absent, "en"));
     member_meta_write(&w, &m); /* missing interfaces alone are not reported */
     assert_int_equal(w.len, 7);
-    assert_true(member_names_add(&m.interfaces.dark, "eth1") &&
-                member_names_add(&m.interfaces.dark, "eth2"));
+    assert_true(member_names_add(&m.interfaces.no_carrier, "eth1") &&
+                member_names_add(&m.interfaces.no_carrier, "eth2"));
     w = wr_to(bytes, sizeof(bytes));
     member_meta_write(&w, &m);
     assert_int_equal(w.len, sizeof(want));
@@ -71,7 +71,7 @@ static void fill_names(struct member_names *n, int name_len, size_t count)
 static const struct {
     const char *name;
     int name_len;
-    size_t prefixes, dark, absent;
+    size_t prefixes, no_carrier, absent;
     size_t want_dark, want_absent, len;
 } trips[] = {
     {"nothing", 1, 0, 0, 0, 0, 0, 7},
@@ -94,7 +94,7 @@ static void round_trips(void **state)
         struct rd r;
 
         fill_prefixes(&m.interfaces, trips[i].prefixes);
-        fill_names(&m.interfaces.dark, trips[i].name_len, trips[i].dark);
+        fill_names(&m.interfaces.no_carrier, trips[i].name_len, trips[i].no_carrier);
         fill_names(&m.interfaces.absent, trips[i].name_len, trips[i].absent);
         member_meta_write(&w, &m);
         r = rd_from(bytes, w.len);
@@ -104,12 +104,13 @@ static void round_trips(void **state)
         assert_int_equal(out.interfaces.cut_off_count, trips[i].prefixes);
         for (size_t k = 0; k < trips[i].prefixes; k++)
             assert_true(prefix_eq(out.interfaces.cut_off[k], m.interfaces.cut_off[k]));
-        if (out.interfaces.dark.count != trips[i].want_dark ||
+        if (out.interfaces.no_carrier.count != trips[i].want_dark ||
             out.interfaces.absent.count != trips[i].want_absent)
-            fail_msg("%s: %zu and %zu names", trips[i].name, out.interfaces.dark.count,
+            fail_msg("%s: %zu and %zu names", trips[i].name, out.interfaces.no_carrier.count,
                      out.interfaces.absent.count);
-        for (size_t k = 0; k < out.interfaces.dark.count; k++)
-            assert_string_equal(out.interfaces.dark.names[k], m.interfaces.dark.names[k]);
+        for (size_t k = 0; k < out.interfaces.no_carrier.count; k++)
+            assert_string_equal(out.interfaces.no_carrier.names[k],
+                                m.interfaces.no_carrier.names[k]);
         for (size_t k = 0; k < out.interfaces.absent.count; k++)
             assert_string_equal(out.interfaces.absent.names[k], m.interfaces.absent.names[k]);
     }
@@ -178,7 +179,7 @@ static void reach_in_a_full_record(void **state)
 
     (void)state;
     fill_prefixes(&m.interfaces, MEMBER_CUT_OFF_MAX);
-    fill_names(&m.interfaces.dark, 15, 20);
+    fill_names(&m.interfaces.no_carrier, 15, 20);
     fill_names(&m.interfaces.absent, 15, 20);
     for (; reach->count < MEMBER_ADDRESSES_MAX; reach->count++) {
         v6[15] = (uint8_t)reach->count;
@@ -191,7 +192,7 @@ static void reach_in_a_full_record(void **state)
     assert_true(out.interfaces.report.is_told && out.interfaces.report.v6 &&
                 out.interfaces.report.has_more);
     assert_int_equal(out.interfaces.report.count, 1);
-    assert_int_equal(out.interfaces.dark.count, 3);
+    assert_int_equal(out.interfaces.no_carrier.count, 3);
 }
 
 /* Before the names every byte is required; incomplete lists of names are ignored. */
@@ -203,14 +204,14 @@ static void cut_short(void **state)
 
     (void)state;
     fill_prefixes(&m.interfaces, 2);
-    fill_names(&m.interfaces.dark, 4, 2);
+    fill_names(&m.interfaces.no_carrier, 4, 2);
     member_meta_write(&w, &m);
     for (size_t cut = 0; cut < w.len; cut++) {
         struct rd r = rd_from(bytes, cut);
 
         assert_int_equal(member_meta_read(&out, &r), cut < 7 + 2 * 18 ? -EBADMSG : 0);
         if (cut >= 7 + 2 * 18)
-            assert_int_equal(out.interfaces.dark.count, 0);
+            assert_int_equal(out.interfaces.no_carrier.count, 0);
     }
 }
 
@@ -219,7 +220,7 @@ static const struct {
     uint8_t bytes[20];
     size_t len;
     int want;
-    size_t dark; /* number of names */
+    size_t no_carrier; /* number of names */
 } cases[] = {
     {"nothing", {0}, 0, -EBADMSG, 0},
     {"not ours", {'h', 'e', 'l', 'l', 'o', 0, 0}, 7, -EBADMSG, 0},
@@ -244,7 +245,8 @@ static void reads_only_ours(void **state)
         struct rd r = rd_from(cases[i].bytes, cases[i].len);
         struct member_meta m = {0};
 
-        if (member_meta_read(&m, &r) != cases[i].want || m.interfaces.dark.count != cases[i].dark)
+        if (member_meta_read(&m, &r) != cases[i].want ||
+            m.interfaces.no_carrier.count != cases[i].no_carrier)
             fail_msg("%s", cases[i].name);
     }
 }

@@ -288,7 +288,7 @@ static void a_cut_link_is_told(void **state)
     run_until(&f, all_alive, "all are alive");
     assert_true(prefix_parse(&cut.cut_off[0], "198.18.10.0/24") &&
                 prefix_parse(&cut.cut_off[1], "2001:db8::/64"));
-    assert_true(member_names_add(&cut.dark, "eth1") && member_names_add(&cut.absent, "ens3"));
+    assert_true(member_names_add(&cut.no_carrier, "eth1") && member_names_add(&cut.absent, "ens3"));
     f.members[1].changes = 0;
     membership_set_interfaces(f.members[0].m, &cut, true);
     assert_false(can_serve(f.members[0].m, names[0], ip_v4(UINT32_C(0xc6120a05))));
@@ -300,7 +300,7 @@ static void a_cut_link_is_told(void **state)
     heard = membership_interfaces(f.members[1].m, names[0]);
     assert_int_equal(heard->cut_off_count, 2);
     assert_true(prefix_eq(heard->cut_off[1], cut.cut_off[1]));
-    assert_true(member_names_has(&heard->dark, "eth1") && heard->dark.count == 1);
+    assert_true(member_names_has(&heard->no_carrier, "eth1") && heard->no_carrier.count == 1);
     assert_true(member_names_has(&heard->absent, "ens3") && heard->absent.count == 1);
     assert_null(membership_interfaces(f.members[1].m, "stranger"));
     assert_true(can_serve(f.members[1].m, "stranger", ip_v4(UINT32_C(0xc6120a05))));
@@ -331,15 +331,15 @@ static void a_link_that_returns_unsettles(void **state)
     run_until(&f, all_alive, "it has heard what the others think");
     membership_set_interfaces(f.members[0].m, &both, true);
     assert_true(membership_is_alive(f.members[0].m, names[0])); /* another network was lost */
-    assert_true(member_names_add(&both.dark, "eth1"));
+    assert_true(member_names_add(&both.no_carrier, "eth1"));
     membership_set_interfaces(f.members[0].m, &both, true);
     assert_true(membership_is_alive(f.members[0].m, names[0]));
-    both.dark.count = 0;
+    both.no_carrier.count = 0;
     membership_set_interfaces(f.members[0].m, &both, false); /* no longer needed */
     assert_true(membership_is_alive(f.members[0].m, names[0]));
-    assert_true(member_names_add(&both.dark, "eth1"));
+    assert_true(member_names_add(&both.no_carrier, "eth1"));
     membership_set_interfaces(f.members[0].m, &both, true);
-    both.dark.count = 0;
+    both.no_carrier.count = 0;
     membership_set_interfaces(f.members[0].m, &both, true);
     assert_false(membership_is_alive(f.members[0].m, names[0]));
     tear_down(&f);

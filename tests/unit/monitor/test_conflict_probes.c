@@ -29,7 +29,7 @@ struct fixture {
     struct asking_tools tools;
     struct interfaces *interfaces;
     struct routes *routes;
-    struct stations *stations;
+    struct mac_owners *mac_owners;
     struct conflict_probes *conflicts;
     struct fake_host hosts[HOSTS];
     struct prefix prefixes[2];
@@ -92,11 +92,11 @@ static void on_changed(void *arg, const void *holder, struct ip address, enum co
 static int set_up(void **state)
 {
     static struct fixture f;
-    struct stations_options stations = {.node = "oak",
-                                        .pool_of = pool_of,
-                                        .each_address = each_address,
-                                        .found_out = on_found_out,
-                                        .arg = &f};
+    struct mac_owners_options mac_owners = {.node = "oak",
+                                            .pool_of = pool_of,
+                                            .each_address = each_address,
+                                            .found_out = on_found_out,
+                                            .arg = &f};
     struct conflict_probes_options conflicts = {.changed = on_changed, .arg = &f};
     struct err err = {0};
 
@@ -108,9 +108,9 @@ static int set_up(void **state)
     assert_int_equal(interfaces_new(&f.interfaces, f.base, NULL, NULL, &err), 0);
     assert_int_equal(routes_new(&f.routes, f.base, NULL, NULL, &err), 0);
     f.tools = (struct asking_tools){f.base, f.interfaces, f.routes, prober_new(f.base)};
-    stations.tools = conflicts.tools = &f.tools;
-    conflicts.stations = f.stations = stations_new(&stations);
-    stations_set_alone(f.stations, true);
+    mac_owners.tools = conflicts.tools = &f.tools;
+    conflicts.mac_owners = f.mac_owners = mac_owners_new(&mac_owners);
+    mac_owners_set_alone(f.mac_owners, true);
     f.conflicts = conflict_probes_new(&conflicts);
     *state = &f;
     return 0;
@@ -121,7 +121,7 @@ static int tear_down(void **state)
     struct fixture *f = *state;
 
     conflict_probes_free(f->conflicts);
-    stations_free(f->stations);
+    mac_owners_free(f->mac_owners);
     prober_free(f->tools.prober);
     routes_free(f->routes);
     interfaces_free(f->interfaces);
@@ -266,7 +266,7 @@ static void forged_stations_are_bounded(void **state)
     for (uint32_t i = 0; i < FORGED; i++) {
         const uint8_t mac[ETH_ALEN] = {2, 1, 0, 0, (uint8_t)(i >> 8), (uint8_t)i};
 
-        assert_int_equal(stations_look(f->stations, mac, ip(V4), SEEN_BY_CONFLICT_PROBE).kind,
+        assert_int_equal(mac_owners_look(f->mac_owners, mac, ip(V4), SEEN_BY_CONFLICT_PROBE).kind,
                          STATION_SUSPECT);
     }
     pass(f, 1000); /* one probe for all of them */

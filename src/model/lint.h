@@ -12,15 +12,15 @@
 #include "model/object.h"
 
 /* Warns about each field that the schema of the document's kind lacks. Only for MetalLB's kinds. */
-void slip_in_fields(const json_t *doc, struct fault_list *warnings);
+void lint_fields(const json_t *doc, struct fault_list *warnings);
 
 /* Warns about a document that object_decode ignored because its kind or version does not exist, if
  * it belongs to MetalLB or resembles a known kind. True when it has warned. */
-bool slip_in_kind(const json_t *doc, struct origin origin, struct fault_list *warnings);
+bool lint_kind(const json_t *doc, struct origin origin, struct fault_list *warnings);
 
 /* Warns about unknown annotations of a Service or Node with a prefix of MetalLB or SteelLB, about
  * an invalid weight of a Node, and about labels that should be annotations. */
-void slip_in_annotations(const struct object *o, struct fault_list *warnings);
+void lint_annotations(const struct object *o, struct fault_list *warnings);
 
 /* The part of those about invalid values of the annotations yield, monitor and addresses. */
-void slip_in_values(const struct object *o, struct fault_list *warnings);
+void lint_values(const struct object *o, struct fault_list *warnings);

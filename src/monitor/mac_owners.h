@@ -25,9 +25,9 @@ struct asking_tools {
     struct prober *prober;
 };
 
-struct stations;
+struct mac_owners;
 
-struct stations_options {
+struct mac_owners_options {
     const struct asking_tools *tools;
     const char *node;                                       /* ours */
     struct membership *membership;                          /* NULL: off */
@@ -38,23 +38,23 @@ struct stations_options {
     void *arg;
 };
 
-struct stations *stations_new(const struct stations_options *options);
+struct mac_owners *mac_owners_new(const struct mac_owners_options *options);
 /* Before the prober; accepts and returns NULL. */
-struct stations *stations_free(struct stations *s);
+struct mac_owners *mac_owners_free(struct mac_owners *s);
 
 /* True if nodes can be distinguished from other hosts: all live nodes report their MACs. */
-bool stations_tell_apart(const struct stations *s);
+bool mac_owners_tell_apart(const struct mac_owners *s);
 /* Sets whether this is the only node. If so, other hosts are strangers even without membership. */
-void stations_set_alone(struct stations *s, bool is_alone);
-void stations_on_members(struct stations *s); /* after each change of the membership */
+void mac_owners_set_alone(struct mac_owners *s, bool is_alone);
+void mac_owners_on_members(struct mac_owners *s); /* after each change of the membership */
 
 /* The routers with proxy ARP that were found. */
-struct string_list stations_proxies(const struct stations *s, struct arena *a);
+struct string_list mac_owners_proxies(const struct mac_owners *s, struct arena *a);
 
 /* How a host has shown that it has an address of ours. Some routers answer only requests with a
  * source address by proxy, and some only the others. */
 enum sighting { SEEN_BY_PROBE, SEEN_BY_CONFLICT_PROBE };
 
 /* `ip`: the address that it has. The name of a node is valid during the current callback. */
-struct station stations_look(struct stations *s, const uint8_t mac[ETH_ALEN], struct ip ip,
-                             enum sighting sighting);
+struct station mac_owners_look(struct mac_owners *s, const uint8_t mac[ETH_ALEN], struct ip ip,
+                               enum sighting sighting);

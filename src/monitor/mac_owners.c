@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "monitor/stations.h"
+#include "monitor/mac_owners.h"
 
 #include "base/mem.h"
 #include "base/mono.h"
@@ -31,8 +31,8 @@ struct lost {
     uint8_t macs[MEMBER_MACS_MAX][ETH_ALEN];
 };
 
-struct stations {
-    struct stations_options options;
+struct mac_owners {
+    struct mac_owners_options options;
     struct suspect suspects[SUSPECTS_MAX];
     size_t next;    /* to be overwritten */
     bool is_asking; /* one probe at a time */
@@ -64,7 +64,7 @@ static int by_address(const void *a, const void *b)
 }
 
 /* The interface in the network of the address; 0: none. */
-static uint32_t ifindex_of(const struct stations *s, struct ip ip)
+static uint32_t ifindex_of(const struct mac_owners *s, struct ip ip)
 {
     const struct asking_tools *t = s->options.tools;
     struct probe_path path;
@@ -75,7 +75,7 @@ static uint32_t ifindex_of(const struct stations *s, struct ip ip)
 }
 
 /* Proxy ARP and proxy NDP are separate settings of each interface of a router. */
-static bool is_same_segment(const struct stations *s, struct ip a, struct ip b)
+static bool is_same_segment(const struct mac_owners *s, struct ip a, struct ip b)
 {
     return a.family == b.family && ifindex_of(s, a) == ifindex_of(s, b);
 }
@@ -86,7 +86,7 @@ static bool is_used(const struct used *u, struct ip ip)
 }
 
 /* For a pool that is full. If another host has that address, it answers beside the router. */
-static struct ip find_neighbour(const struct stations *s, struct ip like, const struct used *u)
+static struct ip find_neighbour(const struct mac_owners *s, struct ip like, const struct used *u)
 {
     struct ip at = like;
 
@@ -98,7 +98,7 @@ static struct ip find_neighbour(const struct stations *s, struct ip like, const 
 }
 
 /* Searches from the end, since Services get the first addresses. */
-static struct ip find_free(const struct stations *s, const struct pool *p, struct ip like,
+static struct ip find_free(const struct mac_owners *s, const struct pool *p, struct ip like,
                            const struct used *u)
 {
     for (size_t i = 0; i < p->prefix_count; i++) {
@@ -118,7 +118,7 @@ static struct ip find_free(const struct stations *s, const struct pool *p, struc
     return find_neighbour(s, like, u);
 }
 
-static struct ip free_address(const struct stations *s, struct ip like)
+static struct ip free_address(const struct mac_owners *s, struct ip like)
 {
     const struct pool *p = s->options.pool_of(s->options.arg, like);
     struct used u = {0};
@@ -137,7 +137,7 @@ static struct ip free_address(const struct stations *s, struct ip like)
 
 /* --- suspects --- */
 
-static struct suspect *find_suspect(struct stations *s, const uint8_t mac[ETH_ALEN])
+static struct suspect *find_suspect(struct mac_owners *s, const uint8_t mac[ETH_ALEN])
 {
     for (size_t i = 0; i < SUSPECTS_MAX; i++) {
         struct suspect *p = &s->suspects[i];
@@ -157,13 +157,13 @@ static bool has_answered(const struct probe_fsm *f, const uint8_t mac[ETH_ALEN])
     return false;
 }
 
-static bool ask(struct stations *s, const struct suspect *p);
+static bool ask(struct mac_owners *s, const struct suspect *p);
 
 /* The probe of the unused address has ended: suspects that replied use proxy ARP. Suspects of
  * another interface, family or sighting need a probe of their own. */
 static void on_end(void *arg, const struct probe_fsm *f)
 {
-    struct stations *s = arg;
+    struct mac_owners *s = arg;
 
     s->is_asking = false;
     for (size_t i = 0; i < SUSPECTS_MAX; i++) {
@@ -182,7 +182,7 @@ static void on_end(void *arg, const struct probe_fsm *f)
 }
 
 /* Probes an unused address of the pool. Returns false if that is not possible. */
-static bool ask(struct stations *s, const struct suspect *p)
+static bool ask(struct mac_owners *s, const struct suspect *p)
 {
     const struct asking_tools *t = s->options.tools;
     struct probe_question q = {.is_conflict_probe = p->sighting == SEEN_BY_CONFLICT_PROBE,
@@ -199,7 +199,7 @@ static bool ask(struct stations *s, const struct suspect *p)
     return s->is_asking;
 }
 
-static enum station_kind suspect(struct stations *s, const uint8_t mac[ETH_ALEN], struct ip ip,
+static enum station_kind suspect(struct mac_owners *s, const uint8_t mac[ETH_ALEN], struct ip ip,
                                  enum sighting sighting)
 {
     struct suspect *p = find_suspect(s, mac);
@@ -217,7 +217,7 @@ static enum station_kind suspect(struct stations *s, const uint8_t mac[ETH_ALEN]
     return p->kind;
 }
 
-struct string_list stations_proxies(const struct stations *s, struct arena *a)
+struct string_list mac_owners_proxies(const struct mac_owners *s, struct arena *a)
 {
     struct string_list macs = {.items = arena_calloc(a, SUSPECTS_MAX, sizeof(*macs.items))};
 
@@ -231,7 +231,7 @@ struct string_list stations_proxies(const struct stations *s, struct arena *a)
 /* --- nodes --- */
 
 struct search {
-    const struct stations *stations;
+    const struct mac_owners *mac_owners;
     const uint8_t *mac;
     const char *found;
     bool all_tell; /* every live node reports its MAC addresses */
@@ -249,7 +249,7 @@ static bool has_said_farewell(const struct membership *m, const char *node)
 static void find_node(const struct membership_peer *p, void *arg)
 {
     struct search *s = arg;
-    const struct stations_options *o = &s->stations->options;
+    const struct mac_owners_options *o = &s->mac_owners->options;
     const struct member_interfaces *l = membership_interfaces(o->membership, p->node);
 
     if (str_eq(p->node, o->node) || (!p->alive && !has_said_farewell(o->membership, p->node)))
@@ -270,12 +270,12 @@ static void find_own(const struct interface *i, void *arg)
     struct search *s = arg;
 
     if (i->ethernet && memcmp(i->mac, s->mac, ETH_ALEN) == 0)
-        s->found = s->stations->options.node;
+        s->found = s->mac_owners->options.node;
 }
 
-static struct search search(const struct stations *s, const uint8_t mac[ETH_ALEN])
+static struct search search(const struct mac_owners *s, const uint8_t mac[ETH_ALEN])
 {
-    struct search search = {.stations = s, .mac = mac, .all_tell = true};
+    struct search search = {.mac_owners = s, .mac = mac, .all_tell = true};
 
     interfaces_each(s->options.tools->interfaces, find_own, &search);
     if (s->options.membership != NULL)
@@ -285,7 +285,7 @@ static struct search search(const struct stations *s, const uint8_t mac[ETH_ALEN
     return search;
 }
 
-bool stations_tell_apart(const struct stations *s)
+bool mac_owners_tell_apart(const struct mac_owners *s)
 {
     static const uint8_t none[ETH_ALEN];
 
@@ -296,7 +296,7 @@ bool stations_tell_apart(const struct stations *s)
 
 static void note_lost(const struct membership_peer *p, void *arg)
 {
-    struct stations *s = arg;
+    struct mac_owners *s = arg;
     const struct member_interfaces *told = membership_interfaces(s->options.membership, p->node);
     struct lost *l = s->lost;
     int64_t silent_ns;
@@ -317,12 +317,12 @@ static void note_lost(const struct membership_peer *p, void *arg)
     memcpy(l->macs, told->report.macs, sizeof(l->macs));
 }
 
-void stations_on_members(struct stations *s)
+void mac_owners_on_members(struct mac_owners *s)
 {
     membership_each(s->options.membership, note_lost, s);
 }
 
-static const struct lost *find_lost(const struct stations *s, const uint8_t mac[ETH_ALEN])
+static const struct lost *find_lost(const struct mac_owners *s, const uint8_t mac[ETH_ALEN])
 {
     for (const struct lost *l = s->lost; l < s->lost + LOST_MAX; l++) {
         for (size_t i = 0; i < l->mac_count; i++) {
@@ -334,7 +334,7 @@ static const struct lost *find_lost(const struct stations *s, const uint8_t mac[
 }
 
 struct unmet {
-    const struct stations *stations;
+    const struct mac_owners *mac_owners;
     struct gossip_addr addr;
 };
 
@@ -342,7 +342,7 @@ static void find_unmet(void *arg, struct gossip_addr addr, bool has_left)
 {
     struct unmet *u = arg;
 
-    for (const struct lost *l = u->stations->lost; l < u->stations->lost + LOST_MAX; l++) {
+    for (const struct lost *l = u->mac_owners->lost; l < u->mac_owners->lost + LOST_MAX; l++) {
         if (l->mac_count > 0 && gossip_addr_eq(l->addr, addr))
             return;
     }
@@ -350,12 +350,12 @@ static void find_unmet(void *arg, struct gossip_addr addr, bool has_left)
         u->addr = addr;
 }
 
-struct station stations_look(struct stations *s, const uint8_t mac[ETH_ALEN], struct ip ip,
-                             enum sighting sighting)
+struct station mac_owners_look(struct mac_owners *s, const uint8_t mac[ETH_ALEN], struct ip ip,
+                               enum sighting sighting)
 {
     const struct search found = search(s, mac);
     const struct lost *lost = find_lost(s, mac);
-    struct unmet unmet = {.stations = s};
+    struct unmet unmet = {.mac_owners = s};
     struct station other = {0};
 
     if (found.found != NULL)
@@ -378,20 +378,20 @@ struct station stations_look(struct stations *s, const uint8_t mac[ETH_ALEN], st
 
 /* --- lifecycle --- */
 
-void stations_set_alone(struct stations *s, bool is_alone)
+void mac_owners_set_alone(struct mac_owners *s, bool is_alone)
 {
     s->is_alone = is_alone;
 }
 
-struct stations *stations_new(const struct stations_options *options)
+struct mac_owners *mac_owners_new(const struct mac_owners_options *options)
 {
-    struct stations *s = xcalloc(1, sizeof(*s));
+    struct mac_owners *s = xcalloc(1, sizeof(*s));
 
     s->options = *options;
     return s;
 }
 
-struct stations *stations_free(struct stations *s)
+struct mac_owners *mac_owners_free(struct mac_owners *s)
 {
     if (s == NULL)
         return NULL;

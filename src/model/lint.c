@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "model/slip.h"
+#include "model/lint.h"
 
 #include "base/similar.h"
 #include "base/text.h"
@@ -150,7 +150,7 @@ static const struct kind_row *row_of(const struct value *doc)
     return NULL;
 }
 
-void slip_in_fields(const json_t *doc, struct fault_list *warnings)
+void lint_fields(const json_t *doc, struct fault_list *warnings)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     struct value *v = value_of_json(a, doc);
@@ -271,7 +271,7 @@ static void add_kind_advice(struct text *t, const json_t *doc, const char *api_v
         text_printf(t, "; did you mean %s?", near);
 }
 
-bool slip_in_kind(const json_t *doc, struct origin origin, struct fault_list *warnings)
+bool lint_kind(const json_t *doc, struct origin origin, struct fault_list *warnings)
 {
     CLEANUP(text_done) struct text advice = {0};
     const json_t *metadata = json_object_get(doc, "metadata");
@@ -440,18 +440,18 @@ static void check_weight(const struct object *o, struct fault_list *warnings)
                   value, NODE_WEIGHT_MAX);
 }
 
-void slip_in_values(const struct object *o, struct fault_list *warnings)
+void lint_values(const struct object *o, struct fault_list *warnings)
 {
     check_yield(o, warnings);
     check_monitor(o, warnings);
     check_addresses(o, warnings);
 }
 
-void slip_in_annotations(const struct object *o, struct fault_list *warnings)
+void lint_annotations(const struct object *o, struct fault_list *warnings)
 {
     if (o->kind == OBJ_SERVICE)
         foreign_warn(o, warnings);
-    slip_in_values(o, warnings);
+    lint_values(o, warnings);
     check_probe(o, warnings);
     check_weight(o, warnings);
     for (size_t i = 0; i < o->meta.annotations.count; i++) {
