@@ -209,7 +209,7 @@ static json_t *settings_json(const struct adopt_plan *p)
 
 static void adopt_plan_print_json(FILE *out, const struct adopt_plan *p)
 {
-    const struct plan *e = p->in->plan;
+    const struct plan *plan = p->in->plan;
     json_t *o = json_pack("{s:s, s:i}", "kind", "Adoption", "version", 1);
     json_t *services = json_array();
 
@@ -222,8 +222,8 @@ static void adopt_plan_print_json(FILE *out, const struct adopt_plan *p)
         json_array_append_new(services, service_json(&p->services[i]));
     json_object_set_new(o, "services", services);
     json_object_set_new(o, "disturbs", json_boolean(p->disturbs));
-    json_object_set_new(o, "faults", report_json_faults(&e->faults));
-    json_object_set_new(o, "warnings", report_json_faults(&e->warnings));
+    json_object_set_new(o, "faults", report_json_faults(&plan->faults));
+    json_object_set_new(o, "warnings", report_json_faults(&plan->warnings));
     report_json_dump_take(out, o);
     fputc('\n', out);
 }
@@ -380,12 +380,12 @@ static int undo_nothing(const struct scene *s)
  * configuration to keep. */
 static bool would_silence(const struct adopt_plan *p)
 {
-    const struct plan *e = p->in->plan;
+    const struct plan *plan = p->in->plan;
     size_t in_use = 0;
 
-    for (size_t i = 0; i < e->count; i++)
-        in_use += e->allocations[i].service->service.ingress_count > 0;
-    return e->cfg == NULL && in_use > 0;
+    for (size_t i = 0; i < plan->count; i++)
+        in_use += plan->allocations[i].service->service.ingress_count > 0;
+    return plan->cfg == NULL && in_use > 0;
 }
 
 static int status_of(const struct adopt_plan *p)

@@ -167,8 +167,8 @@ struct move_trial {
 };
 void move_try(struct move_trial *ret, struct move *m, json_t *objects);
 void move_trial_done(struct move_trial *t);
-void move_verify(struct move *m, const struct plan *e); /* adds losses */
+void move_verify(struct move *m, const struct plan *p); /* adds losses */
 
-void move_add_steps(struct move *m, const struct plan *e, const struct cluster_access *access);
+void move_add_steps(struct move *m, const struct plan *p, const struct cluster_access *access);
 void move_print_findings(const struct move *m, FILE *out, const char *margin);
 void move_print(struct move *m);

@@ -45,10 +45,10 @@ static const char *commonest_class(struct move *m)
 /* Does another load balancer serve the Services without a class? */
 static bool is_default_taken(const struct move *m)
 {
-    const struct plan *e = m->in->plan;
+    const struct plan *p = m->in->plan;
 
-    for (size_t i = 0; i < e->count; i++) {
-        if (e->allocations[i].service->service.ingress_count > 0)
+    for (size_t i = 0; i < p->count; i++) {
+        if (p->allocations[i].service->service.ingress_count > 0)
             return true;
     }
     return false;

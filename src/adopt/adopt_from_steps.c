@@ -167,18 +167,18 @@ static void add_apply(struct move *m)
     move_command(m, PHASE_APPLY, "kubectl apply --server-side -f " MOVE_FILE);
 }
 
-static void add_wait_for_l2(struct move *m, const struct plan *e)
+static void add_wait_for_l2(struct move *m, const struct plan *p)
 {
     size_t count = 0;
 
     MAP_EACH (&m->services, entry) {
         const struct move_service *s = entry->value;
         const struct meta *meta = &s->object->meta;
-        const int i = plan_find(e, meta->namespace, meta->name);
+        const int i = plan_find(p, meta->namespace, meta->name);
         const char *unless = "";
 
         if (m->changes_type || s->count == 0 || s->is_lost || i < 0 ||
-            (plan_owner(e, (size_t)i) == NULL && !(s->by_l2 && s->is_idle)))
+            (plan_owner(p, (size_t)i) == NULL && !(s->by_l2 && s->is_idle)))
             continue;
         if (s->is_idle) /* it may have got an endpoint by then */
             unless = arena_printf(
@@ -281,18 +281,18 @@ static bool has_interim_values(const struct move *m)
     return has_peers(m);
 }
 
-void move_add_steps(struct move *m, const struct plan *e, const struct cluster_access *access)
+void move_add_steps(struct move *m, const struct plan *p, const struct cluster_access *access)
 {
     add_install(m, access);
     add_wait_for_speakers(m);
     add_patches(m);
     add_apply(m);
     add_class_changes(m);
-    add_wait_for_l2(m, e);
+    add_wait_for_l2(m, p);
     if (m->moves_api)
         add_control_plane(m);
     if (has_peers(m) || json_object_size(m->leaves) > 0)
-        add_nodes(m, e->cfg);
+        add_nodes(m, p->cfg);
     if (!has_interim_values(m))
         return;
     move_step(m, PHASE_FINISH, "Set the final values, so that new Services and nodes are served.");

@@ -61,31 +61,31 @@ void move_trial_done(struct move_trial *t)
 /* --- the comparison --- */
 
 /* The end of the parts of the Service at `first`. */
-static size_t end_of(const struct plan *e, size_t first)
+static size_t end_of(const struct plan *p, size_t first)
 {
-    const struct service_parts *all = e->allocations[first].service->service.parts;
+    const struct service_parts *all = p->allocations[first].service->service.parts;
 
     return first + (all != NULL ? all->count : 1);
 }
 
-static bool keeps(const struct plan *e, size_t first, struct ip ip)
+static bool keeps(const struct plan *p, size_t first, struct ip ip)
 {
-    for (size_t i = first; i < end_of(e, first); i++) {
-        if (ips_have(e->allocations[i].verdict.addrs, e->allocations[i].verdict.addr_count, ip))
+    for (size_t i = first; i < end_of(p, first); i++) {
+        if (ips_have(p->allocations[i].verdict.addrs, p->allocations[i].verdict.addr_count, ip))
             return true;
     }
     return false;
 }
 
-static const char *why_not(struct move *m, const struct plan *e, size_t first, struct ip ip)
+static const char *why_not(struct move *m, const struct plan *p, size_t first, struct ip ip)
 {
     CLEANUP(text_done) struct text t = {0};
     struct ipam_reason why = {0};
 
-    if (ipam_may_have(e->ipam, e->allocations[first].service, &ip, 1, m->arena, &why) != IPAM_OK)
+    if (ipam_may_have(p->ipam, p->allocations[first].service, &ip, 1, m->arena, &why) != IPAM_OK)
         ipam_reason_text(&t, &why);
-    for (size_t i = first; t.len == 0 && i < end_of(e, first); i++) {
-        const struct ipam_verdict *v = &e->allocations[i].verdict;
+    for (size_t i = first; t.len == 0 && i < end_of(p, first); i++) {
+        const struct ipam_verdict *v = &p->allocations[i].verdict;
 
         if (v->event_count > 0 && ipam_event_is_warning(v->events[0].kind)) {
             ipam_event_text(&t, &v->events[0]);
@@ -160,26 +160,26 @@ static const char *why_none(struct move *m, const struct move_service *s)
     return NULL;
 }
 
-static void verify_service(struct move *m, const struct plan *e, struct move_service *s)
+static void verify_service(struct move *m, const struct plan *p, struct move_service *s)
 {
-    const int first = plan_find(e, s->object->meta.namespace, s->object->meta.name);
+    const int first = plan_find(p, s->object->meta.namespace, s->object->meta.name);
     const char *cause = why_none(m, s);
 
     for (size_t i = 0; i < s->count; i++) {
-        if (first >= 0 && keeps(e, (size_t)first, s->ips[i]))
+        if (first >= 0 && keeps(p, (size_t)first, s->ips[i]))
             continue;
         if (cause != NULL)
             move_lose(m, "Service %s would not keep its addresses: %s", s->name, cause);
         else
             move_lose(m, "Service %s would not keep %s: %s", s->name, ip_format(s->ips[i]).s,
-                      first >= 0 ? why_not(m, e, (size_t)first, s->ips[i])
+                      first >= 0 ? why_not(m, p, (size_t)first, s->ips[i])
                                  : "it is of another class");
         s->is_lost = m->disturbs = true;
     }
     if (first < 0 || s->is_lost || s->count == 0)
         return;
-    for (size_t i = (size_t)first; i < end_of(e, (size_t)first); i++) {
-        const struct view v = view_of(e, i, m->arena);
+    for (size_t i = (size_t)first; i < end_of(p, (size_t)first); i++) {
+        const struct view v = view_of(p, i, m->arena);
 
         if (v.verdict->addr_count == 0)
             continue;
@@ -195,23 +195,23 @@ static void verify_service(struct move *m, const struct plan *e, struct move_ser
 
 /* SteelLB serves all Services of its class, also those of a third load balancer. It leaves their
  * status alone only as long as it has no address for them. */
-static void verify_bystander(struct move *m, const struct plan *e, size_t i)
+static void verify_bystander(struct move *m, const struct plan *p, size_t i)
 {
-    const struct object *o = e->allocations[i].service;
+    const struct object *o = p->allocations[i].service;
     const char *name = arena_printf(m->arena, "%s/%s", o->meta.namespace, part_service(o));
     struct ipam_held held;
 
     if (o->service.part > 0 || map_find_str(&m->services, name) != NULL)
         return;
     held = ipam_held_from_status(&o->service, m->arena);
-    if (held.count == 0 && e->allocations[i].verdict.addr_count > 0)
+    if (held.count == 0 && p->allocations[i].verdict.addr_count > 0)
         move_note(
             m,
             "Service %s is not part of this move and has no address, but will get one from SteelLB, unless you give it another loadBalancerClass",
             name);
     for (size_t k = 0; k < held.count; k++) {
-        if (keeps(e, i, held.addrs[k]) ||
-            (e->allocations[i].verdict.addr_count == 0 && !ipam_manages(e->ipam, held.addrs[k])))
+        if (keeps(p, i, held.addrs[k]) ||
+            (p->allocations[i].verdict.addr_count == 0 && !ipam_manages(p->ipam, held.addrs[k])))
             continue;
         move_lose(m,
                   "Service %s is not part of this move, but SteelLB would serve it, and take %s "
@@ -221,17 +221,17 @@ static void verify_bystander(struct move *m, const struct plan *e, size_t i)
     }
 }
 
-void move_verify(struct move *m, const struct plan *e)
+void move_verify(struct move *m, const struct plan *p)
 {
-    for (size_t i = 0; i < e->faults.count; i++) {
-        const struct fault *f = &e->faults.items[i];
+    for (size_t i = 0; i < p->faults.count; i++) {
+        const struct fault *f = &p->faults.items[i];
 
         move_lose(m, "%s %s would be invalid: %s", f->kind, f->name, f->message);
     }
-    if (e->cfg == NULL)
+    if (p->cfg == NULL)
         return;
     MAP_EACH (&m->services, entry)
-        verify_service(m, e, entry->value);
-    for (size_t i = 0; i < e->count; i++)
-        verify_bystander(m, e, i);
+        verify_service(m, p, entry->value);
+    for (size_t i = 0; i < p->count; i++)
+        verify_bystander(m, p, i);
 }

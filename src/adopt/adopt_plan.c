@@ -180,7 +180,7 @@ int adopt_plan_make(struct adopt_plan *ret, const struct input *in, const json_t
                            .access = access,
                            .speaker = speaker,
                            .controller = controller};
-    const struct plan *e = in->plan;
+    const struct plan *plan = in->plan;
     struct store *store = in->manifest.store;
     struct statuses l2 = statuses_of(store, OBJ_SERVICE_L2_STATUS, p.arena);
     struct statuses bgp = statuses_of(store, OBJ_SERVICE_BGP_STATUS, p.arena);
@@ -188,12 +188,12 @@ int adopt_plan_make(struct adopt_plan *ret, const struct input *in, const json_t
 
     if (r < 0)
         return r;
-    if (e->cfg != NULL) {
-        p.services = arena_calloc(p.arena, e->count, sizeof(*p.services));
-        p.service_count = e->count;
+    if (plan->cfg != NULL) {
+        p.services = arena_calloc(p.arena, plan->count, sizeof(*p.services));
+        p.service_count = plan->count;
     }
     for (size_t i = 0; i < p.service_count; i++) {
-        struct view v = view_of(e, i, p.arena);
+        struct view v = view_of(plan, i, p.arena);
 
         p.services[i] = compare(&v, &l2, &bgp, p.arena);
         p.disturbs |= loses_address(&p.services[i]);

@@ -81,14 +81,14 @@ static void add(json_t *elected, const char *node, enum object_kind kind, const 
 static json_t *elected_of(const struct input *in)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    const struct plan *e = in->plan;
+    const struct plan *p = in->plan;
     json_t *elected;
 
-    if (e->cfg == NULL)
+    if (p->cfg == NULL)
         return json_null();
     elected = json_object();
-    for (size_t i = 0; i < e->count; i++) {
-        struct view v = view_of(e, i, a);
+    for (size_t i = 0; i < p->count; i++) {
+        struct view v = view_of(p, i, a);
 
         if (v.service->service.ingress_count == 0)
             continue;

@@ -95,13 +95,13 @@ static void forget_if_received(void *arg, const struct frr_loss *loss)
 }
 
 /* Does an FRRConfiguration give the nodes the routes of this peer? */
-static bool is_received_from(const struct plan *e, const struct object *peer)
+static bool is_received_from(const struct plan *p, const struct object *peer)
 {
-    frr_each_loss(e, forget_if_received, &peer);
+    frr_each_loss(p, forget_if_received, &peer);
     return peer == NULL;
 }
 
-static void find_in_peer(const struct plan *e, const struct object *o, enum bgp_type type,
+static void find_in_peer(const struct plan *p, const struct object *o, enum bgp_type type,
                          struct fault_list *obstacles)
 {
     if (type == TYPE_NATIVE && frr_field(&o->peer) != NULL)
@@ -111,7 +111,7 @@ static void find_in_peer(const struct plan *e, const struct object *o, enum bgp_
                   "MetalLB ignores spec.ttlSecurityHops, so that a router that checks the TTL "
                   "would refuse its sessions: remove it, here and on the router");
     if (str_eq(label_find(&o->meta.annotations, ANNOTATION_RETURN), "same-way") &&
-        !(type == TYPE_FRR_K8S && is_received_from(e, o)))
+        !(type == TYPE_FRR_K8S && is_received_from(p, o)))
         fault_add(obstacles, o,
                   "MetalLB ignores " ANNOTATION_RETURN ", so that replies would take the default "
                   "route: give the nodes routes for them, and remove the annotation");
@@ -170,31 +170,31 @@ static bool share_a_node(const struct snapshot *cfg, const struct peer *a, const
     return false;
 }
 
-static void find_frr_conflicts(const struct plan *e, struct fault_list *obstacles)
+static void find_frr_conflicts(const struct plan *p, struct fault_list *obstacles)
 {
-    for (size_t i = 0; e->cfg != NULL && i < e->cfg->peer_count; i++) {
+    for (size_t i = 0; p->cfg != NULL && i < p->cfg->peer_count; i++) {
         for (size_t k = 0; k < i; k++) {
-            const struct peer *a = &e->cfg->peers[i], *b = &e->cfg->peers[k];
+            const struct peer *a = &p->cfg->peers[i], *b = &p->cfg->peers[k];
 
-            if (frr_conflict(a, b) != NULL && share_a_node(e->cfg, a, b))
-                fault_add_named(obstacles, object_kind_name(OBJ_BGP_PEER), e->namespace, a->name,
+            if (frr_conflict(a, b) != NULL && share_a_node(p->cfg, a, b))
+                fault_add_named(obstacles, object_kind_name(OBJ_BGP_PEER), p->namespace, a->name,
                                 "it has %s %s on the same node: " REJECTED "; change one of them",
                                 frr_conflict(a, b), b->name);
         }
     }
 }
 
-static void find_ipv6_by_bgp(const struct plan *e, struct fault_list *obstacles)
+static void find_ipv6_by_bgp(const struct plan *plan, struct fault_list *obstacles)
 {
-    for (size_t i = 0; e->cfg != NULL && i < e->cfg->pool_count; i++) {
-        const struct pool *p = &e->cfg->pools[i];
+    for (size_t i = 0; plan->cfg != NULL && i < plan->cfg->pool_count; i++) {
+        const struct pool *p = &plan->cfg->pools[i];
         bool has_v6 = false;
 
         for (size_t k = 0; k < p->prefix_count; k++)
             has_v6 |= p->prefixes[k].addr.family == IP_V6;
         if (has_v6 && p->bgp_count > 0)
-            fault_add_named(obstacles, object_kind_name(OBJ_IP_ADDRESS_POOL), e->namespace, p->name,
-                            "IPv6 in a pool with a BGPAdvertisement " NOT_NATIVE);
+            fault_add_named(obstacles, object_kind_name(OBJ_IP_ADDRESS_POOL), plan->namespace,
+                            p->name, "IPv6 in a pool with a BGPAdvertisement " NOT_NATIVE);
     }
 }
 
@@ -213,11 +213,11 @@ static const struct {
     {OBJ_NODE, ANNOTATION_DRAIN, "the node announces its routes"},
 };
 
-static void find_missed_nodes(const struct plan *e, struct fault_list *notes)
+static void find_missed_nodes(const struct plan *p, struct fault_list *notes)
 {
-    struct object_list nodes = store_list(e->store, OBJ_NODE);
+    struct object_list nodes = store_list(p->store, OBJ_NODE);
 
-    for (size_t i = 0; e->cfg != NULL && e->cfg->peer_count > 0 && i < nodes.count; i++) {
+    for (size_t i = 0; p->cfg != NULL && p->cfg->peer_count > 0 && i < nodes.count; i++) {
         if (frr_misses_node(nodes.items[i]))
             fault_add(notes, nodes.items[i], FRR_MISSES_NODE);
     }
@@ -235,17 +235,17 @@ static void add_notes(const struct object *o, struct fault_list *notes)
 
 /* --- all objects --- */
 
-static void find_in(const struct plan *e, const struct object *o, enum bgp_type type,
+static void find_in(const struct plan *p, const struct object *o, enum bgp_type type,
                     struct fault_list *obstacles)
 {
     const bool is_native = type == TYPE_NATIVE;
 
-    if (o->kind == OBJ_SERVICE && ipam_class_is_ours(&o->service, e->lb_class))
+    if (o->kind == OBJ_SERVICE && ipam_class_is_ours(&o->service, p->lb_class))
         find_in_service(o, obstacles);
     if (o->kind == OBJ_IP_ADDRESS_POOL)
         find_in_pool(o, obstacles);
     if (o->kind == OBJ_BGP_PEER)
-        find_in_peer(e, o, type, obstacles);
+        find_in_peer(p, o, type, obstacles);
     if (o->kind == OBJ_BGP_ADVERTISEMENT)
         find_in_advertisement(o, type, obstacles);
     if (o->kind == OBJ_BFD_PROFILE && is_native)
@@ -254,27 +254,27 @@ static void find_in(const struct plan *e, const struct object *o, enum bgp_type 
         find_in_community(o, o->community.aliases[i].value, is_native, obstacles);
 }
 
-static void find_all(const struct plan *e, enum bgp_type type, struct fault_list *obstacles,
+static void find_all(const struct plan *p, enum bgp_type type, struct fault_list *obstacles,
                      struct fault_list *notes)
 {
     for (int kind = 0; kind < OBJECT_KINDS; kind++) {
-        const struct object_list all = store_list(e->store, (enum object_kind)kind);
+        const struct object_list all = store_list(p->store, (enum object_kind)kind);
 
         for (size_t i = 0; i < all.count; i++) {
             const struct object *o = all.items[i];
 
-            if (object_kind_is_config(o->kind) && !str_eq(o->meta.namespace, e->namespace))
+            if (object_kind_is_config(o->kind) && !str_eq(o->meta.namespace, p->namespace))
                 continue;
-            find_in(e, o, type, obstacles);
+            find_in(p, o, type, obstacles);
             add_notes(o, notes);
         }
     }
     if (type == TYPE_NATIVE)
-        find_ipv6_by_bgp(e, obstacles);
+        find_ipv6_by_bgp(p, obstacles);
     else
-        find_frr_conflicts(e, obstacles);
-    for (size_t i = 0; e->cfg == NULL && i < e->faults.count; i++) {
-        const struct fault *f = &e->faults.items[i];
+        find_frr_conflicts(p, obstacles);
+    for (size_t i = 0; p->cfg == NULL && i < p->faults.count; i++) {
+        const struct fault *f = &p->faults.items[i];
 
         fault_add_named(obstacles, f->kind, f->namespace, f->name, "%s; " REJECTED, f->message);
     }
@@ -287,15 +287,15 @@ static enum bgp_type restored_type(const json_t *speaker)
     return str_eq(mode, "frr") ? TYPE_FRR : str_eq(mode, "frr-k8s") ? TYPE_FRR_K8S : TYPE_NATIVE;
 }
 
-bool adopt_undo_may_begin(const struct plan *e, const json_t *speaker, bool is_forced)
+bool adopt_undo_may_begin(const struct plan *p, const json_t *speaker, bool is_forced)
 {
     CLEANUP(fault_list_done) struct fault_list obstacles = {0}, notes = {0};
     const struct term t = term_for(stderr);
     enum bgp_type type = restored_type(speaker);
 
-    find_all(e, type, &obstacles, &notes);
+    find_all(p, type, &obstacles, &notes);
     if (type == TYPE_FRR_K8S)
-        find_missed_nodes(e, &notes);
+        find_missed_nodes(p, &notes);
     report_warnings(&t, &notes);
     report_faults(&t, &obstacles);
     if (obstacles.count == 0 || is_forced)

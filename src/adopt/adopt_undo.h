@@ -8,4 +8,4 @@
 
 /* Prints on stderr what would make an address move or stop answering, and what would only lose its
  * effect. False for the former, unless `is_forced`. `speaker`: the DaemonSet. */
-bool adopt_undo_may_begin(const struct plan *e, const json_t *speaker, bool is_forced);
+bool adopt_undo_may_begin(const struct plan *p, const json_t *speaker, bool is_forced);

@@ -15,30 +15,30 @@
 
 /* --- Services that were not rendered --- */
 
-static struct string_list unseen_names(const struct plan *e, struct arena *a)
+static struct string_list unseen_names(const struct plan *p, struct arena *a)
 {
-    size_t count = e->unrendered != NULL ? e->unrendered->count : 0;
+    size_t count = p->unrendered != NULL ? p->unrendered->count : 0;
     struct string_list names = {.items = arena_calloc(a, count, sizeof(*names.items))};
 
     for (size_t i = 0; i < count; i++) {
-        if (!e->unrendered->items[i].is_indirect)
-            names.items[names.count++] = e->unrendered->items[i].name;
+        if (!p->unrendered->items[i].is_indirect)
+            names.items[names.count++] = p->unrendered->items[i].name;
     }
     return names;
 }
 
-static void print_unseen(const struct term *t, const struct plan *e)
+static void print_unseen(const struct term *t, const struct plan *p)
 {
     CLEANUP(arena_freep) struct arena *scratch = arena_new();
-    struct string_list names = unseen_names(e, scratch);
+    struct string_list names = unseen_names(p, scratch);
 
     report_unseen(t, &names, "the Services of", "only the addresses in values were checked");
 }
 
-static void print_unseen_json(FILE *out, const struct plan *e)
+static void print_unseen_json(FILE *out, const struct plan *p)
 {
     CLEANUP(arena_freep) struct arena *scratch = arena_new();
-    struct string_list names = unseen_names(e, scratch);
+    struct string_list names = unseen_names(p, scratch);
 
     report_json_unless_empty(out, "unseen", report_json_strings(&names));
 }
@@ -68,9 +68,9 @@ static void print_row(const struct term *t, enum term_style style, const char *l
 }
 
 /* Reserved and kept addresses are among the free ones, as in the status of the pool. */
-static void print_reserved(const struct term *t, const struct plan *e, const struct pool *p)
+static void print_reserved(const struct term *t, const struct plan *plan, const struct pool *p)
 {
-    struct ipam_reserved held = ipam_pool_reserved(e->ipam, p);
+    struct ipam_reserved held = ipam_pool_reserved(plan->ipam, p);
 
     if (held.listed + held.kept > 0)
         term_print(t, TERM_PLAIN, "    of the free ones, %zu reserved and %zu kept\n", held.listed,
@@ -80,27 +80,27 @@ static void print_reserved(const struct term *t, const struct plan *e, const str
                    p->reserved[i].service);
 }
 
-static void print_pools(const struct term *t, const struct plan *e)
+static void print_pools(const struct term *t, const struct plan *plan)
 {
     int width = 0;
 
-    if (e->cfg == NULL || e->cfg->pool_count == 0)
+    if (plan->cfg == NULL || plan->cfg->pool_count == 0)
         return;
-    for (size_t i = 0; i < e->cfg->pool_count; i++) {
-        int len = (int)strlen(e->cfg->pools[i].name);
+    for (size_t i = 0; i < plan->cfg->pool_count; i++) {
+        int len = (int)strlen(plan->cfg->pools[i].name);
 
         width = len > width ? len : width;
     }
     term_print(t, TERM_BOLD, "pools\n");
-    for (size_t i = 0; i < e->cfg->pool_count; i++) {
-        const struct pool *p = &e->cfg->pools[i];
-        struct ipam_counters c = ipam_pool_counters(e->ipam, p);
+    for (size_t i = 0; i < plan->cfg->pool_count; i++) {
+        const struct pool *p = &plan->cfg->pools[i];
+        struct ipam_counters c = ipam_pool_counters(plan->ipam, p);
 
         term_print(t, TERM_PLAIN,
                    "  %-*s  IPv4 %" PRId64 " assigned, %" PRId64 " free;  IPv6 %" PRId64
                    " assigned, %" PRId64 " free\n",
                    width, p->name, c.assigned_v4, c.available_v4, c.assigned_v6, c.available_v6);
-        print_reserved(t, e, p);
+        print_reserved(t, plan, p);
     }
     term_print(t, TERM_PLAIN, "\n");
 }
@@ -236,24 +236,24 @@ static void print_service_text(const struct term *t, const struct input *in, siz
 
 static void plan_print_text(const struct term *t, const struct input *in)
 {
-    const struct plan *e = in->plan;
+    const struct plan *p = in->plan;
 
-    report_faults(t, &e->faults);
-    if (e->faults.count > 0)
+    report_faults(t, &p->faults);
+    if (p->faults.count > 0)
         term_print(
             t, TERM_PLAIN,
             "A configuration with faults replaces nothing: addresses that are assigned stay as they are.\n");
-    report_warnings(t, &e->warnings);
+    report_warnings(t, &p->warnings);
     report_assumed(t, &in->manifest.assumed);
-    if (e->faults.count + e->warnings.count + in->manifest.assumed.count > 0)
+    if (p->faults.count + p->warnings.count + in->manifest.assumed.count > 0)
         term_print(t, TERM_PLAIN, "\n");
-    print_pools(t, e);
-    if (e->count == 0)
+    print_pools(t, p);
+    if (p->count == 0)
         term_print(t, TERM_PLAIN, "no Service of type LoadBalancer\n");
-    for (size_t i = 0; i < e->count; i++)
+    for (size_t i = 0; i < p->count; i++)
         print_service_text(t, in, i);
-    print_requests(t, e->unrendered);
-    print_unseen(t, e);
+    print_requests(t, p->unrendered);
+    print_unseen(t, p);
 }
 
 /* --- the plan as JSON: one Service a line, so that thousands never exist as one value --- */
@@ -267,15 +267,15 @@ static json_t *family_counts(int64_t v4, int64_t v6)
     return o;
 }
 
-static json_t *pools_json(const struct plan *e)
+static json_t *pools_json(const struct plan *p)
 {
     json_t *array = json_array();
 
-    for (size_t i = 0; e->cfg != NULL && i < e->cfg->pool_count; i++) {
-        struct ipam_counters c = ipam_pool_counters(e->ipam, &e->cfg->pools[i]);
+    for (size_t i = 0; p->cfg != NULL && i < p->cfg->pool_count; i++) {
+        struct ipam_counters c = ipam_pool_counters(p->ipam, &p->cfg->pools[i]);
         json_t *o = json_object();
 
-        report_json_put(o, "name", e->cfg->pools[i].name);
+        report_json_put(o, "name", p->cfg->pools[i].name);
         json_object_set_new_nocheck(o, "assigned", family_counts(c.assigned_v4, c.assigned_v6));
         json_object_set_new_nocheck(o, "available", family_counts(c.available_v4, c.available_v6));
         json_array_append_new(array, o);
@@ -429,18 +429,18 @@ static void print_service_json(FILE *out, const struct input *in, size_t i)
 
 static void plan_print_json(FILE *out, const struct input *in)
 {
-    const struct plan *e = in->plan;
+    const struct plan *p = in->plan;
 
     fputs("{\"kind\": \"Plan\", \"version\": 1,\n\"faults\": ", out);
-    report_json_dump_take(out, report_json_faults(&e->faults));
+    report_json_dump_take(out, report_json_faults(&p->faults));
     fputs(",\n\"warnings\": ", out);
-    report_json_dump_take(out, report_json_faults(&e->warnings));
+    report_json_dump_take(out, report_json_faults(&p->warnings));
     report_json_assumed(out, &in->manifest.assumed);
-    print_unseen_json(out, e);
+    print_unseen_json(out, p);
     fputs(",\n\"pools\": ", out);
-    report_json_dump_take(out, pools_json(e));
+    report_json_dump_take(out, pools_json(p));
     fputs(",\n\"services\": [", out);
-    for (size_t i = 0; i < e->count; i++) {
+    for (size_t i = 0; i < p->count; i++) {
         fputs(i > 0 ? ",\n" : "\n", out);
         print_service_json(out, in, i);
     }
@@ -457,35 +457,35 @@ static const char check_help[] =
     "\n"
     "Exit status: 0 without faults, whatever the warnings; 1 with faults; 2 when the input cannot be read.\n";
 
-static void print_json(const struct plan *e, const struct fault_list *assumed)
+static void print_json(const struct plan *p, const struct fault_list *assumed)
 {
     fputs("{\"kind\": \"Check\", \"version\": 1,\n\"faults\": ", stdout);
-    report_json_dump_take(stdout, report_json_faults(&e->faults));
+    report_json_dump_take(stdout, report_json_faults(&p->faults));
     fputs(",\n\"warnings\": ", stdout);
-    report_json_dump_take(stdout, report_json_faults(&e->warnings));
+    report_json_dump_take(stdout, report_json_faults(&p->warnings));
     report_json_assumed(stdout, assumed);
-    print_unseen_json(stdout, e);
+    print_unseen_json(stdout, p);
     fputs("}\n", stdout);
 }
 
-static void print_text(const struct plan *e, const struct fault_list *assumed)
+static void print_text(const struct plan *p, const struct fault_list *assumed)
 {
     CLEANUP(text_done) struct text summary = {0};
     struct term t = term_for(stdout);
 
-    report_faults(&t, &e->faults);
-    report_warnings(&t, &e->warnings);
+    report_faults(&t, &p->faults);
+    report_warnings(&t, &p->warnings);
     report_assumed(&t, assumed);
-    print_unseen(&t, e);
-    if (e->faults.count == 0)
+    print_unseen(&t, p);
+    if (p->faults.count == 0)
         text_add(&summary, "no faults");
     else
-        text_add_count(&summary, e->faults.count, "fault", "faults");
-    if (e->warnings.count > 0) {
+        text_add_count(&summary, p->faults.count, "fault", "faults");
+    if (p->warnings.count > 0) {
         text_add(&summary, ", ");
-        text_add_count(&summary, e->warnings.count, "warning", "warnings");
+        text_add_count(&summary, p->warnings.count, "warning", "warnings");
     }
-    term_print(&t, e->faults.count == 0 ? TERM_GOOD : TERM_BAD, "%s\n", text_str(&summary));
+    term_print(&t, p->faults.count == 0 ? TERM_GOOD : TERM_BAD, "%s\n", text_str(&summary));
 }
 
 static int check(const struct cli_options *o)

@@ -37,17 +37,18 @@ struct moves {
     json_t *listed; /* for -o json: the moves so far; else NULL */
 };
 
-static void find_moves(struct moves *m, struct plan *e)
+static void find_moves(struct moves *m, struct plan *plan)
 {
-    struct placement p = plan_place(e);
+    struct placement p = plan_place(plan);
 
-    m->plan = e;
-    m->placed = arena_calloc(m->arena, e->count, sizeof(*m->placed));
-    for (size_t i = 0; i < e->count; i++) {
-        const struct decide_service *s = &e->services[i];
+    m->plan = plan;
+    m->placed = arena_calloc(m->arena, plan->count, sizeof(*m->placed));
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct decide_service *s = &plan->services[i];
 
         if (s->home != NULL)
-            m->placed[m->placed_count++] = (struct placed){s, snapshot_node_index(e->cfg, s->home)};
+            m->placed[m->placed_count++] =
+                (struct placed){s, snapshot_node_index(plan->cfg, s->home)};
     }
     m->items = placement_even(&p, m->placed, m->placed_count, m->arena, &m->count);
 }
@@ -106,11 +107,11 @@ static void look(void *arg, json_t *status)
         s->is_found = true;
 }
 
-static int await(struct sync_api *api, const struct plan *e, const struct meta *service,
+static int await(struct sync_api *api, const struct plan *p, const struct meta *service,
                  const char *node, struct err *err)
 {
     CLEANUP(text_done) struct text path = {0};
-    CLEANUP(xfreep) char *base = kube_path(OBJ_SERVICE_L2_STATUS, e->namespace, NULL, NULL);
+    CLEANUP(xfreep) char *base = kube_path(OBJ_SERVICE_L2_STATUS, p->namespace, NULL, NULL);
     CLEANUP(xfreep)
     char *labels = xasprintf("metallb.io/service-name=%s,metallb.io/service-namespace=%s",
                              service->name, service->namespace);
@@ -153,13 +154,13 @@ static int apply(const struct moves *m, const struct cli_options *o, struct err 
 
 /* --- the command --- */
 
-static int rebalance_plan(struct plan *e, const struct cli_options *o)
+static int rebalance_plan(struct plan *p, const struct cli_options *o)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     CLEANUP(err_done) struct err err = {0};
     struct moves m = {.arena = a, .listed = o->json ? json_array() : NULL};
 
-    find_moves(&m, e);
+    find_moves(&m, p);
     if (m.count == 0 && !o->json)
         printf(m.placed_count == 0 ? "no address stays in place\n" : "nothing to move\n");
     if (m.count > 0 && o->apply && apply(&m, o, &err) < 0)

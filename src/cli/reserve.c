@@ -41,11 +41,12 @@ struct lines {
     struct map taken; /* "family namespace/name", and addresses in use */
 };
 
-static void add_in_use(struct lines *l, const struct plan *e, const struct pool *p, struct arena *a)
+static void add_in_use(struct lines *l, const struct plan *plan, const struct pool *p,
+                       struct arena *a)
 {
-    for (size_t i = 0; i < e->count; i++) {
-        const struct ipam_verdict *v = &e->allocations[i].verdict;
-        const struct object *o = e->allocations[i].service;
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct ipam_verdict *v = &plan->allocations[i].verdict;
+        const struct object *o = plan->allocations[i].service;
 
         for (size_t k = 0; v->pool == p && k < v->addr_count; k++) {
             struct line *line = &l->items[l->count++];
@@ -74,7 +75,7 @@ static void add_listed(struct lines *l, const struct pool *p, struct arena *a)
     }
 }
 
-static json_t *pool_json(const struct plan *e, const struct pool *p, const struct lines *l)
+static json_t *pool_json(const struct plan *plan, const struct pool *p, const struct lines *l)
 {
     CLEANUP(text_done) struct text t = {0};
 
@@ -83,22 +84,22 @@ static json_t *pool_json(const struct plan *e, const struct pool *p, const struc
                     l->items[i].service);
     return json_pack("{s:s, s:s, s:{s:s, s:s, s:{s:s}}}", "apiVersion", "metallb.io/v1beta1",
                      "kind", "IPAddressPool", "metadata", "name", p->name, "namespace",
-                     e->namespace, "annotations", ANNOTATION_RESERVE, text_str(&t));
+                     plan->namespace, "annotations", ANNOTATION_RESERVE, text_str(&t));
 }
 
-static void add_pool(json_t *pools, const struct plan *e, const struct pool *p)
+static void add_pool(json_t *pools, const struct plan *plan, const struct pool *p)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct lines l = {
-        .items = arena_calloc(a, IPAM_MAX_ADDRS * e->count + p->reserved_count, sizeof(*l.items))};
+    struct lines l = {.items = arena_calloc(a, IPAM_MAX_ADDRS * plan->count + p->reserved_count,
+                                            sizeof(*l.items))};
 
-    add_in_use(&l, e, p, a);
+    add_in_use(&l, plan, p, a);
     add_listed(&l, p, a);
     map_done(&l.taken);
     if (l.count == 0)
         return;
     qsort(l.items, l.count, sizeof(*l.items), line_cmp);
-    json_array_append_new(pools, pool_json(e, p, &l));
+    json_array_append_new(pools, pool_json(plan, p, &l));
 }
 
 static void print_member(const char *indent, const char *key, const json_t *value)
@@ -221,16 +222,16 @@ static int apply(const json_t *pools, const struct cluster_access *access, struc
     return r;
 }
 
-static int reserve_pools(const struct plan *e, const struct cli_options *o)
+static int reserve_pools(const struct plan *p, const struct cli_options *o)
 {
     CLEANUP(err_done) struct err err = {0};
     json_t *pools = json_array();
 
-    for (size_t i = 0; i < e->cfg->pool_count; i++)
-        add_pool(pools, e, &e->cfg->pools[i]);
+    for (size_t i = 0; i < p->cfg->pool_count; i++)
+        add_pool(pools, p, &p->cfg->pools[i]);
     if (o->apply)
         (void)apply(pools, &o->access, &err); /* `err` has the result */
-    else if (e->is_cluster && o->files.count == 0)
+    else if (p->is_cluster && o->files.count == 0)
         (void)add_applied(pools, &o->access, &err);
     if (err.code < 0)
         fprintf(stderr, "steellb reserve: %s\n", err_text(&err));

@@ -31,55 +31,55 @@ static int name_cmp(const void *key, const void *item)
     return strcmp(key, (*p)->cfg->name);
 }
 
-static struct peering_peer *find_peer(const struct peering *r, const char *name)
+static struct peering_peer *find_peer(const struct peering *peering, const char *name)
 {
     struct peering_peer **p = NULL;
 
-    if (r->peer_count > 0)
-        p = bsearch(name, r->peers, r->peer_count, sizeof(*r->peers), name_cmp);
+    if (peering->peer_count > 0)
+        p = bsearch(name, peering->peers, peering->peer_count, sizeof(*peering->peers), name_cmp);
     return p != NULL ? *p : NULL;
 }
 
 static void on_bgp_event(void *arg, enum bgp_event event, const char *peer, const char *text)
 {
     const struct timeval at_once = {0};
-    struct peering *r = arg;
-    struct peering_peer *p = find_peer(r, peer);
+    struct peering *peering = arg;
+    struct peering_peer *p = find_peer(peering, peer);
 
-    if (r->options.event != NULL)
-        r->options.event(r->options.arg, event, peer, text);
+    if (peering->options.event != NULL)
+        peering->options.event(peering->options.arg, event, peer, text);
     if (p == NULL)
         return;
-    peering_unnumbered_on_event(r, p, event);
-    returns_on_event(r, event);
+    peering_unnumbered_on_event(peering, p, event);
+    returns_on_event(peering, event);
     if (event == BGP_PEER_UP || event == BGP_PEER_DOWN)
-        share_note(r);
+        share_note(peering);
     if (event == BGP_PEER_DOWN && p->bfd != NULL && !peering_peer_has_bfd(p))
-        (void)event_add(&r->settle, &at_once); /* fails only without memory */
+        (void)event_add(&peering->settle, &at_once); /* fails only without memory */
 }
 
 /* Sets the timer for the end of the next grace period of an address or a route. */
-static void arm_settle(struct peering *r)
+static void arm_settle(struct peering *peering)
 {
-    struct mono at = r->host.settles_at;
+    struct mono at = peering->host.settles_at;
     struct timeval tv;
 
-    for (size_t i = 0; i < r->peer_count; i++)
-        at = mono_earlier(at, r->peers[i]->way.until);
+    for (size_t i = 0; i < peering->peer_count; i++)
+        at = mono_earlier(at, peering->peers[i]->way.until);
     if (!mono_is_set(at)) {
-        event_del(&r->settle);
+        event_del(&peering->settle);
         return;
     }
     tv = delay_from_ns(mono_sub(at, mono_now()));
-    (void)event_add(&r->settle, &tv); /* fails only without memory */
+    (void)event_add(&peering->settle, &tv); /* fails only without memory */
 }
 
-static void place_peers(struct peering *r)
+static void place_peers(struct peering *peering)
 {
-    if (peering_peers_place(r))
-        route_groups_renew(r);
-    returns_renew(r);
-    arm_settle(r);
+    if (peering_peers_place(peering))
+        route_groups_renew(peering);
+    returns_renew(peering);
+    arm_settle(peering);
 }
 
 static void on_settled(evutil_socket_t fd, short what, void *arg)
@@ -121,116 +121,117 @@ static uint64_t seed_of(const char *node)
     return hash_text(HASH_START, node) ^ (uint64_t)mono_now().ns;
 }
 
-static void share_init(struct peering *r)
+static void share_init(struct peering *peering)
 {
-    bool lends = r->options.role == PEERING_LENDER;
+    bool lends = peering->options.role == PEERING_LENDER;
 
-    evtimer_assign(&r->share.turn, r->options.base, lends ? lender_turn : carrier_turn, r);
-    r->share.place = lends ? lender_place : carrier_place;
-    r->share.has_ended = r->options.role == PEERING_ALONE;
+    evtimer_assign(&peering->share.turn, peering->options.base, lends ? lender_turn : carrier_turn,
+                   peering);
+    peering->share.place = lends ? lender_place : carrier_place;
+    peering->share.has_ended = peering->options.role == PEERING_ALONE;
 }
 
 int peering_new(struct peering **ret, const struct peering_options *options, struct err *err)
 {
-    CLEANUP(peering_freep) struct peering *r = xcalloc(1, sizeof(*r));
+    CLEANUP(peering_freep) struct peering *peering = xcalloc(1, sizeof(*peering));
     struct bgp_options bgp = {
         .base = options->base,
         .seed = seed_of(options->node),
         .restarted = true, /* the R bit does no harm on the very first start */
         .listen_port = options->listen_port,
         .event = on_bgp_event,
-        .arg = r,
+        .arg = peering,
     };
     int code;
 
-    r->options = *options;
-    r->options.node = r->node = xstrdup(options->node);
-    r->node_index = -1;
+    peering->options = *options;
+    peering->options.node = peering->node = xstrdup(options->node);
+    peering->node_index = -1;
     /* This file exists if the kernel has l3mdev, which VRF devices need. */
-    r->has_vrfs = access("/proc/sys/net/ipv4/tcp_l3mdev_accept", F_OK) == 0;
-    r->has_md5 = bgp_has_passwords();
-    route_groups_init(r);
-    evtimer_assign(&r->settle, options->base, on_settled, r);
-    peering_unnumbered_init(r);
-    returns_init(r);
-    parting_init(r);
-    share_init(r);
-    r->forwarding = !has_just_booted();
-    code = routes_new(&r->routes, options->base, on_routes, r, err);
+    peering->has_vrfs = access("/proc/sys/net/ipv4/tcp_l3mdev_accept", F_OK) == 0;
+    peering->has_md5 = bgp_has_passwords();
+    route_groups_init(peering);
+    evtimer_assign(&peering->settle, options->base, on_settled, peering);
+    peering_unnumbered_init(peering);
+    returns_init(peering);
+    parting_init(peering);
+    share_init(peering);
+    peering->forwarding = !has_just_booted();
+    code = routes_new(&peering->routes, options->base, on_routes, peering, err);
     if (code >= 0)
-        code = bgp_new(&r->bgp, &bgp, err);
+        code = bgp_new(&peering->bgp, &bgp, err);
     if (code < 0)
         return code;
-    r->rib = bgp_routes(r->bgp);
-    peering_on_interfaces(r);
-    *ret = TAKE(r);
+    peering->rib = bgp_routes(peering->bgp);
+    peering_on_interfaces(peering);
+    *ret = TAKE(peering);
     return 0;
 }
 
-struct peering *peering_free(struct peering *r)
+struct peering *peering_free(struct peering *peering)
 {
-    if (r == NULL)
+    if (peering == NULL)
         return NULL;
-    share_end(r);
-    returns_done(r);
-    route_groups_done(r);
-    peering_peers_done(r);
-    parting_done(r);
-    bfd_engine_free(r->bfd);
-    ra_free(r->ra);
-    bgp_free(r->bgp);
-    routes_free(r->routes);
-    peering_unnumbered_done(r);
-    if (event_initialized(&r->settle))
-        event_del(&r->settle);
-    host_done(&r->host);
-    for (size_t i = 0; i < r->id_count; i++)
-        free(r->ids[i].vrf);
-    free(r->ids);
-    snapshot_unref(r->cfg);
-    free(r->node);
-    free(r);
+    share_end(peering);
+    returns_done(peering);
+    route_groups_done(peering);
+    peering_peers_done(peering);
+    parting_done(peering);
+    bfd_engine_free(peering->bfd);
+    ra_free(peering->ra);
+    bgp_free(peering->bgp);
+    routes_free(peering->routes);
+    peering_unnumbered_done(peering);
+    if (event_initialized(&peering->settle))
+        event_del(&peering->settle);
+    host_done(&peering->host);
+    for (size_t i = 0; i < peering->id_count; i++)
+        free(peering->ids[i].vrf);
+    free(peering->ids);
+    snapshot_unref(peering->cfg);
+    free(peering->node);
+    free(peering);
     return NULL;
 }
 
 /* --- configuration, interfaces, shutdown --- */
 
-void peering_set_config(struct peering *r, struct snapshot *cfg, int node, struct ip node_v4,
+void peering_set_config(struct peering *peering, struct snapshot *cfg, int node, struct ip node_v4,
                         struct ip node_v6)
 {
-    struct snapshot *old = r->cfg; /* peers point into it until peering_peers_set */
+    struct snapshot *old = peering->cfg; /* peers point into it until peering_peers_set */
 
-    r->cfg = snapshot_ref(cfg);
-    r->node_index = node;
-    r->node_v4 = node_v4;
-    bgp_set_node_v6(r->bgp, node_v6);
-    peering_peers_set(r);
+    peering->cfg = snapshot_ref(cfg);
+    peering->node_index = node;
+    peering->node_v4 = node_v4;
+    bgp_set_node_v6(peering->bgp, node_v6);
+    peering_peers_set(peering);
     snapshot_unref(old);
-    route_groups_renew(r);
-    returns_renew(r);
-    arm_settle(r);
+    route_groups_renew(peering);
+    returns_renew(peering);
+    arm_settle(peering);
 }
 
-void peering_on_interfaces(struct peering *r)
+void peering_on_interfaces(struct peering *peering)
 {
-    if (host_read(&r->host, r->options.interfaces, mono_now()))
-        bgp_set_addresses(r->bgp, r->host.addresses, r->host.address_count);
-    place_peers(r);
+    if (host_read(&peering->host, peering->options.interfaces, mono_now()))
+        bgp_set_addresses(peering->bgp, peering->host.addresses, peering->host.address_count);
+    place_peers(peering);
 }
 
-void peering_complete(struct peering *r)
+void peering_complete(struct peering *peering)
 {
-    bgp_routes_complete(r->bgp);
+    bgp_routes_complete(peering->bgp);
 }
 
 static void on_bgp_ended(void *arg)
 {
-    struct peering *r = arg;
+    struct peering *peering = arg;
 
-    if (r->bfd != NULL)
-        bfd_admin_down(r->bfd);
-    share_end(r); /* not earlier: peering_parting.c */
-    r->shutdown_done(r->shutdown_arg);
+    if (peering->bfd != NULL)
+        bfd_admin_down(peering->bfd);
+    share_end(peering); /* not earlier: peering_parting.c */
+    peering->shutdown_done(peering->shutdown_arg);
 }
 
 /*
@@ -238,16 +239,16 @@ static void on_bgp_ended(void *arg)
  * keeps. So it ends with AdminDown; but only after the peers have closed their BGP connections,
  * since FRR treats AdminDown as a failure while it has a BGP session.
  */
-void peering_shutdown(struct peering *r, enum bgp_shutdown how, const char *text,
+void peering_shutdown(struct peering *peering, enum bgp_shutdown how, const char *text,
                       void (*done)(void *arg), void *arg)
 {
-    r->shutdown_done = done;
-    r->shutdown_arg = arg;
+    peering->shutdown_done = done;
+    peering->shutdown_arg = arg;
     /* Graceful restart must not keep the routes of a lender, which may be ending too. */
     for (size_t i = 0; i < SHARE_LINKS; i++)
-        peering_drop(r, &r->share.links[i]);
-    bgp_shutdown(r->bgp, how, text, on_bgp_ended, r);
-    share_stop(r);
+        peering_drop(peering, &peering->share.links[i]);
+    bgp_shutdown(peering->bgp, how, text, on_bgp_ended, peering);
+    share_stop(peering);
 }
 
 /* --- queries --- */
@@ -274,15 +275,15 @@ static void view_peer(void *arg, const struct bgp_peer_view *bgp)
     w->fn(w->arg, &v);
 }
 
-void peering_each_peer(const struct peering *r, peering_view_fn fn, void *arg)
+void peering_each_peer(const struct peering *peering, peering_view_fn fn, void *arg)
 {
-    struct peer_walk w = {.peering = r, .fn = fn, .arg = arg};
+    struct peer_walk w = {.peering = peering, .fn = fn, .arg = arg};
 
-    bgp_each_peer(r->bgp, view_peer, &w);
+    bgp_each_peer(peering->bgp, view_peer, &w);
 }
 
-void peering_each_bfd_drop(const struct peering *r, bfd_drop_fn fn, void *arg)
+void peering_each_bfd_drop(const struct peering *peering, bfd_drop_fn fn, void *arg)
 {
-    if (r->bfd != NULL)
-        bfd_engine_each_drop(r->bfd, fn, arg);
+    if (peering->bfd != NULL)
+        bfd_engine_each_drop(peering->bfd, fn, arg);
 }

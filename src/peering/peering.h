@@ -52,7 +52,7 @@ struct peering_options {
 
 NODISCARD int peering_new(struct peering **ret, const struct peering_options *options,
                           struct err *err);
-struct peering *peering_free(struct peering *r);
+struct peering *peering_free(struct peering *peering);
 DEFINE_CLEANUP(struct peering, peering_free);
 
 /*
@@ -60,9 +60,9 @@ DEFINE_CLEANUP(struct peering, peering_free);
  * of this node there, or -1. The addresses are InternalIPs of the Node object, or IP_NONE.
  * Advertisements of holders stay as they are until they are put again.
  */
-void peering_set_config(struct peering *r, struct snapshot *cfg, int node, struct ip node_v4,
+void peering_set_config(struct peering *peering, struct snapshot *cfg, int node, struct ip node_v4,
                         struct ip node_v6);
-void peering_on_interfaces(struct peering *r);
+void peering_on_interfaces(struct peering *peering);
 
 /* The privileges to keep (net/privileges.h): raw sockets for interfaces that appear later,
  * listening on a port below 1024, and routes for replies, if this process may make them. TCP MD5
@@ -72,21 +72,21 @@ uint64_t peering_privileges(uint16_t listen_port, bool return_path);
 /* Sets the advertisements of a holder, as decide_bgp_ads returns them; copies them. `draining`:
  * with the community GRACEFUL_SHUTDOWN (RFC 8326) and local preference 0, so that routers prefer
  * other nodes, unless another holder of the prefix is not draining. */
-void peering_put(struct peering *r, void *holder, const struct bgp_ad *ads, size_t count,
+void peering_put(struct peering *peering, void *holder, const struct bgp_ad *ads, size_t count,
                  bool draining);
-void peering_drop(struct peering *r, void *holder); /* may be unknown */
+void peering_drop(struct peering *peering, void *holder); /* may be unknown */
 /* All Services have been evaluated once: End-of-RIB may be sent. */
-void peering_complete(struct peering *r);
+void peering_complete(struct peering *peering);
 
 /* Calls bgp_shutdown, then sets BFD to AdminDown, then calls `done`. */
-void peering_shutdown(struct peering *r, enum bgp_shutdown how, const char *text,
+void peering_shutdown(struct peering *peering, enum bgp_shutdown how, const char *text,
                       void (*done)(void *arg), void *arg);
 
 /* --- queries --- */
 
 /* The names of the peers of this node that get a route of the holder, even without a session.
  * Sorted, in the arena. */
-struct string_list peering_holder_peers(const struct peering *r, const void *holder,
+struct string_list peering_holder_peers(const struct peering *peering, const void *holder,
                                         struct arena *a);
 
 struct peering_peer_view {
@@ -100,10 +100,10 @@ struct peering_peer_view {
 };
 
 typedef void (*peering_view_fn)(void *arg, const struct peering_peer_view *v);
-void peering_each_peer(const struct peering *r, peering_view_fn fn, void *arg); /* by name */
+void peering_each_peer(const struct peering *peering, peering_view_fn fn, void *arg); /* by name */
 
 /* Discarded BFD packets by reason. */
-void peering_each_bfd_drop(const struct peering *r, bfd_drop_fn fn, void *arg);
+void peering_each_bfd_drop(const struct peering *peering, bfd_drop_fn fn, void *arg);
 
 struct peering_route_view {
     struct prefix prefix;
@@ -114,7 +114,8 @@ struct peering_route_view {
 
 /* The route of a prefix for each peer that gets it, by name. */
 typedef void (*peering_route_fn)(void *arg, const struct peering_route_view *v);
-void peering_each_route(const struct peering *r, struct prefix p, peering_route_fn fn, void *arg);
+void peering_each_route(const struct peering *peering, struct prefix p, peering_route_fn fn,
+                        void *arg);
 
 /* Family IP_NONE: no limit. */
 struct peering_range {
@@ -124,10 +125,10 @@ struct peering_range {
 
 /* Stores the first `max` prefixes with a route in that range, in ascending order; returns their
  * number. Reads all routes: 2 to 3 ms for 100,000. */
-size_t peering_prefixes(const struct peering *r, const struct peering_range *range,
+size_t peering_prefixes(const struct peering *peering, const struct peering_range *range,
                         struct prefix *ret, size_t max);
-size_t peering_prefix_count(const struct peering *r);
+size_t peering_prefix_count(const struct peering *peering);
 
 /* The routes with a weight, in any order, with the highest one that a peer may get. */
 typedef void (*peering_weight_fn)(void *arg, struct prefix p, uint16_t weight);
-void peering_each_weight(const struct peering *r, peering_weight_fn fn, void *arg);
+void peering_each_weight(const struct peering *peering, peering_weight_fn fn, void *arg);

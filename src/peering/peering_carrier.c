@@ -34,29 +34,29 @@ static struct share_link *find_room(struct share *s)
 
 static void on_accept(evutil_socket_t listener, short what, void *arg)
 {
-    struct peering *r = arg;
-    struct share_link *l = find_room(&r->share);
+    struct peering *peering = arg;
+    struct share_link *l = find_room(&peering->share);
     int fd = l != NULL ? accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK) : -1;
 
     (void)what;
     if (fd < 0) {
-        event_del(&r->share.accept); /* the client stays in the queue until the next turn */
-        share_schedule(r);
+        event_del(&peering->share.accept); /* the client stays in the queue until the next turn */
+        share_schedule(peering);
         return;
     }
     share_link_close(l);
-    share_link_open(l, r, fd, carrier_turn);
+    share_link_open(l, peering, fd, carrier_turn);
 }
 
 /* If a process of this host holds addresses, it may be a lender. The first dial then waits until
  * that process has had time to connect. */
-static void start_listening(struct peering *r)
+static void start_listening(struct peering *peering)
 {
-    struct share *s = &r->share;
+    struct share *s = &peering->share;
     struct ip held[HELD_ADDRESSES_MAX];
     int fd;
 
-    if (s->is_listening || r->peer_count == 0)
+    if (s->is_listening || peering->peer_count == 0)
         return;
     fd = local_socket_listen(SHARE_SOCKET);
     if (fd < 0) {
@@ -66,19 +66,19 @@ static void start_listening(struct peering *r)
         s->has_warned = true;
         return;
     }
-    event_assign(&s->accept, r->options.base, fd, EV_READ | EV_PERSIST, on_accept, r);
+    event_assign(&s->accept, peering->options.base, fd, EV_READ | EV_PERSIST, on_accept, peering);
     s->is_listening = true;
     if (!s->has_warned && held_addresses_list(held) > 0) /* else it has dialled already */
         s->expects_until = mono_add(mono_now(), EXPECT_NS);
 }
 
-static void read_links(struct peering *r, struct mono now)
+static void read_links(struct peering *peering, struct mono now)
 {
     for (size_t i = 0; i < SHARE_LINKS; i++) {
-        int code = share_link_read(&r->share.links[i], now);
+        int code = share_link_read(&peering->share.links[i], now);
 
         if ((code == -EACCES || code == -EBADMSG) &&
-            log_limit_pass(&r->share.refusals, now.ns, 60 * NS_PER_SEC))
+            log_limit_pass(&peering->share.refusals, now.ns, 60 * NS_PER_SEC))
             log_warn("the routes of another process on this node are refused",
                      F_S("reason", code == -EACCES ? "it is not root, and has not shown NET_RAW"
                                                    : "its message cannot be read"));
@@ -97,24 +97,24 @@ static bool can_carry(const struct peering_peer *p, const struct share_session *
     return theirs->settings == share_settings(p);
 }
 
-static enum share_stance stance_for(const struct peering *r, const struct peering_peer *p,
+static enum share_stance stance_for(const struct peering *peering, const struct peering_peer *p,
                                     const struct share_session *theirs)
 {
-    enum share_stance own = share_stance_of(r, p);
+    enum share_stance own = share_stance_of(peering, p);
 
     if (can_carry(p, theirs))
         return own;
     return own == SHARE_ESTABLISHED ? SHARE_OCCUPIES : SHARE_DIFFERS;
 }
 
-static void place_peer(struct peering *r, struct peering_peer *p, struct mono now)
+static void place_peer(struct peering *peering, struct peering_peer *p, struct mono now)
 {
-    const char *deferred = mono_before(now, r->share.expects_until) ? expected : NULL;
+    const char *deferred = mono_before(now, peering->share.expects_until) ? expected : NULL;
     bool differs = false;
 
     p->lent_bfd = (struct bfd_params){0};
     for (size_t i = 0; i < SHARE_LINKS; i++) {
-        const struct share_message heard = share_link_heard(&r->share.links[i], now);
+        const struct share_message heard = share_link_heard(&peering->share.links[i], now);
         const struct share_session *s = heard.count > 0 ? share_find(&heard, share_id(p)) : NULL;
 
         if (s == NULL)
@@ -124,18 +124,19 @@ static void place_peer(struct peering *r, struct peering_peer *p, struct mono no
             p->lent_bfd = s->bfd;
         deferred = s->stance != SHARE_ESTABLISHED ? NULL : differs ? kept : taken;
     }
-    p->deferred = share_stance_of(r, p) == SHARE_DIALS ? deferred : NULL; /* a session stays */
+    p->deferred =
+        share_stance_of(peering, p) == SHARE_DIALS ? deferred : NULL; /* a session stays */
     share_note_differs(p, differs);
 }
 
-void carrier_place(struct peering *r)
+void carrier_place(struct peering *peering)
 {
     struct mono now;
 
-    start_listening(r);
+    start_listening(peering);
     now = mono_now();
-    for (size_t i = 0; i < r->peer_count; i++)
-        place_peer(r, r->peers[i], now);
+    for (size_t i = 0; i < peering->peer_count; i++)
+        place_peer(peering, peering->peers[i], now);
 }
 
 /* --- the routes of a lender --- */
@@ -174,50 +175,51 @@ static int by_prefix(const void *x, const void *y)
 }
 
 /* Puts the routes, with the link as their holder, and answers. */
-static void serve(struct peering *r, struct share_link *l, struct mono now)
+static void serve(struct peering *peering, struct share_link *l, struct mono now)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     const struct share_message heard = share_link_heard(l, now);
-    struct share_session *sessions = arena_calloc(a, r->peer_count, sizeof(*sessions));
+    struct share_session *sessions = arena_calloc(a, peering->peer_count, sizeof(*sessions));
     struct share_message answer = {.sessions = sessions};
     struct ads ads = {0};
 
-    for (size_t i = 0; heard.count > 0 && i < r->peer_count; i++) {
-        const struct peering_peer *p = r->peers[i];
+    for (size_t i = 0; heard.count > 0 && i < peering->peer_count; i++) {
+        const struct peering_peer *p = peering->peers[i];
         const struct share_session *s = share_find(&heard, share_id(p));
 
         if (s == NULL || p->id < 0)
             continue;
         sessions[answer.count++] =
-            (struct share_session){.id = s->id, .stance = stance_for(r, p, s)};
+            (struct share_session){.id = s->id, .stance = stance_for(peering, p, s)};
         if (s->settings == share_settings(p))
             add_ads(&ads, p, s, a);
     }
     if (ads.count > 1)
         qsort(ads.items, ads.count, sizeof(*ads.items), by_prefix);
-    peering_put(r, l, ads.items, ads.count, false);
+    peering_put(peering, l, ads.items, ads.count, false);
     free(ads.items);
-    if (l->arena != NULL && r->parting.count == 0)
+    if (l->arena != NULL && peering->parting.count == 0)
         (void)share_link_send(l, &answer, now); /* no longer than the lender's message */
 }
 
 void carrier_turn(evutil_socket_t fd, short what, void *arg)
 {
-    struct peering *r = arg;
-    struct share *s = &r->share;
+    struct peering *peering = arg;
+    struct share *s = &peering->share;
     struct mono now = mono_now();
-    bool is_busy = mono_before(now, s->expects_until) || (!s->is_listening && r->peer_count > 0);
+    bool is_busy =
+        mono_before(now, s->expects_until) || (!s->is_listening && peering->peer_count > 0);
 
     (void)fd;
     (void)what;
-    read_links(r, now);
-    peering_peers_tell(r);
+    read_links(peering, now);
+    peering_peers_tell(peering);
     for (size_t i = 0; i < SHARE_LINKS; i++) {
-        serve(r, &s->links[i], now);
+        serve(peering, &s->links[i], now);
         is_busy = is_busy || s->links[i].is_open;
     }
     if (s->is_listening)
         (void)event_add(&s->accept, NULL); /* fails only without memory */
     if (is_busy)
-        share_schedule(r);
+        share_schedule(peering);
 }

@@ -222,34 +222,35 @@ bool host_find_way(const struct host *h, const struct interfaces *interfaces,
 /* --- peering_peers.c --- */
 
 /* Takes the peers of peering.cfg, and tells the engines for BGP, BFD and router advertisements. */
-void peering_peers_set(struct peering *r);
+void peering_peers_set(struct peering *peering);
 /* The same after a change of interfaces or routes; true if the BGP engine's peer list changed. */
-bool peering_peers_place(struct peering *r);
+bool peering_peers_place(struct peering *peering);
 /* Tells the engines after a change of what another process of this host does. */
-void peering_peers_tell(struct peering *r);
-void peering_peers_done(struct peering *r);
+void peering_peers_tell(struct peering *peering);
+void peering_peers_done(struct peering *peering);
 /* Those of its BFDProfile, or else of a lender; multiplier 0: the peer has no BFD. */
 struct bfd_params peering_peer_bfd(const struct peering_peer *p);
 bool peering_peer_has_bfd(const struct peering_peer *p);
 /* An eBGP peer without ebgpMultiHop that is not directly connected. */
-bool peering_peer_is_far(const struct peering *r, const struct peering_peer *p);
+bool peering_peer_is_far(const struct peering *peering, const struct peering_peer *p);
 
-void peering_unnumbered_init(struct peering *r);
-void peering_unnumbered_done(struct peering *r);
-void peering_unnumbered_on_event(struct peering *r, struct peering_peer *p, enum bgp_event event);
+void peering_unnumbered_init(struct peering *peering);
+void peering_unnumbered_done(struct peering *peering);
+void peering_unnumbered_on_event(struct peering *peering, struct peering_peer *p,
+                                 enum bgp_event event);
 
 /* --- peering_parting.c --- */
 
-void parting_init(struct peering *r);
-void parting_add(struct peering *r, struct bfd_user *user_take); /* in place of bfd_leave */
-void parting_done(struct peering *r);
+void parting_init(struct peering *peering);
+void parting_add(struct peering *peering, struct bfd_user *user_take); /* in place of bfd_leave */
+void parting_done(struct peering *peering);
 
 /* --- peering_return.c --- */
 
-void returns_init(struct peering *r);
-void returns_renew(struct peering *r); /* after a change of peers, interfaces or routes */
-void returns_on_event(struct peering *r, enum bgp_event event);
-void returns_done(struct peering *r);
+void returns_init(struct peering *peering);
+void returns_renew(struct peering *peering); /* after a change of peers, interfaces or routes */
+void returns_on_event(struct peering *peering, enum bgp_event event);
+void returns_done(struct peering *peering);
 
 /* --- peering_routes.c --- */
 
@@ -276,6 +277,6 @@ struct demand {
     struct demand_part parts[];
 };
 
-void route_groups_init(struct peering *r);
-void route_groups_renew(struct peering *r); /* after a change of the peers */
-void route_groups_done(struct peering *r);
+void route_groups_init(struct peering *peering);
+void route_groups_renew(struct peering *peering); /* after a change of the peers */
+void route_groups_done(struct peering *peering);

@@ -22,28 +22,28 @@ static void look_again(struct parting *g)
 
 static void on_due(evutil_socket_t fd, short what, void *arg)
 {
-    struct peering *r = arg;
-    struct parting *g = &r->parting;
+    struct peering *peering = arg;
+    struct parting *g = &peering->parting;
 
     (void)fd;
     (void)what;
-    if (bgp_is_closing(r->bgp) && mono_before(mono_now(), g->until)) {
+    if (bgp_is_closing(peering->bgp) && mono_before(mono_now(), g->until)) {
         look_again(g);
         return;
     }
     while (g->count > 0)
         bfd_leave(g->users[--g->count]);
-    share_note(r);
+    share_note(peering);
 }
 
-void parting_init(struct peering *r)
+void parting_init(struct peering *peering)
 {
-    evtimer_assign(&r->parting.due, r->options.base, on_due, r);
+    evtimer_assign(&peering->parting.due, peering->options.base, on_due, peering);
 }
 
-void parting_add(struct peering *r, struct bfd_user *user_take)
+void parting_add(struct peering *peering, struct bfd_user *user_take)
 {
-    struct parting *g = &r->parting;
+    struct parting *g = &peering->parting;
 
     bfd_mute(user_take);
     g->users = array_grow(g->users, &g->cap, g->count + 1, sizeof(struct bfd_user *));
@@ -52,8 +52,8 @@ void parting_add(struct peering *r, struct bfd_user *user_take)
     look_again(g);
 }
 
-void parting_done(struct peering *r)
+void parting_done(struct peering *peering)
 {
-    event_del(&r->parting.due);
-    free(r->parting.users); /* the engine frees its users */
+    event_del(&peering->parting.due);
+    free(peering->parting.users); /* the engine frees its users */
 }

@@ -38,7 +38,7 @@ static const char *why_blocked(const struct peering_peer *p)
     return p->deferred == NULL && p->held ? stale_bfd : p->deferred;
 }
 
-static void tell_bgp(struct peering *r, struct peering_peer *p)
+static void tell_bgp(struct peering *peering, struct peering_peer *p)
 {
     const char *blocked = why_blocked(p);
 
@@ -46,15 +46,15 @@ static void tell_bgp(struct peering *r, struct peering_peer *p)
         return;
     if (p->lost != NULL) {
         p->told_blocked = TAKE(p->lost);
-        bgp_peer_blocked(r->bgp, p->cfg->name, p->told_blocked);
+        bgp_peer_blocked(peering->bgp, p->cfg->name, p->told_blocked);
     }
     if (blocked != p->told_blocked) {
         p->told_blocked = blocked;
-        bgp_peer_blocked(r->bgp, p->cfg->name, blocked);
+        bgp_peer_blocked(peering->bgp, p->cfg->name, blocked);
     }
     if (is_unnumbered(p) && !ip_eq(p->found, p->told_found)) {
         p->told_found = p->found;
-        bgp_peer_found(r->bgp, p->cfg->name, p->found, p->ifindex);
+        bgp_peer_found(peering->bgp, p->cfg->name, p->found, p->ifindex);
     }
 }
 
@@ -87,18 +87,18 @@ static void on_stale_bfd_end(void *arg)
     tell_bgp(p->peering, p);
 }
 
-static bool start_bfd(struct peering *r)
+static bool start_bfd(struct peering *peering)
 {
     struct err err = {0};
 
-    if (r->bfd != NULL || r->bfd_failed)
-        return r->bfd != NULL;
-    if (bfd_engine_new(&r->bfd, r->options.base, &err) < 0) {
-        r->bfd_failed = true;
+    if (peering->bfd != NULL || peering->bfd_failed)
+        return peering->bfd != NULL;
+    if (bfd_engine_new(&peering->bfd, peering->options.base, &err) < 0) {
+        peering->bfd_failed = true;
         log_error("no BFD sessions", F_S("error", err_text(&err)));
     }
     err_done(&err);
-    return r->bfd != NULL;
+    return peering->bfd != NULL;
 }
 
 /* An iBGP peer that is not directly connected is multihop even without ebgpMultiHop. */
@@ -129,27 +129,27 @@ bool peering_peer_has_bfd(const struct peering_peer *p)
     return p->cfg->bfd != NULL || p->lent_bfd.multiplier != 0;
 }
 
-static bool wants_bfd(const struct peering *r, const struct peering_peer *p)
+static bool wants_bfd(const struct peering *peering, const struct peering_peer *p)
 {
     return peering_peer_has_bfd(p) && p->id >= 0 && p->deferred == NULL && p->vrf_there &&
-           (p->cfg->vrf[0] == '\0' || r->has_vrfs) &&
+           (p->cfg->vrf[0] == '\0' || peering->has_vrfs) &&
            (!is_unnumbered(p) || p->found.family != IP_NONE);
 }
 
 /* Without a BFD session of ours, on_stale_bfd_end is never called: dial the peer now. An unnumbered
  * peer whose address is not known yet goes on waiting. */
-static void stop_holding(struct peering *r, struct peering_peer *p)
+static void stop_holding(struct peering *peering, struct peering_peer *p)
 {
-    if (!p->held || (p->cfg->bfd != NULL && !r->bfd_failed && is_unnumbered(p)))
+    if (!p->held || (p->cfg->bfd != NULL && !peering->bfd_failed && is_unnumbered(p)))
         return;
     p->held = false;
-    tell_bgp(r, p);
+    tell_bgp(peering, p);
 }
 
-static void join_bfd(struct peering *r, struct peering_peer *p, const struct bfd_key *key,
+static void join_bfd(struct peering *peering, struct peering_peer *p, const struct bfd_key *key,
                      const struct bfd_params *params)
 {
-    p->bfd = bfd_join(r->bfd, key, params, on_bfd, p);
+    p->bfd = bfd_join(peering->bfd, key, params, on_bfd, p);
     if (p->held)
         bfd_on_stale_end(p->bfd, on_stale_bfd_end);
 }
@@ -169,25 +169,25 @@ static bool keeps_bfd_session(const struct peering_peer *p, const struct bfd_key
 
 /* The BFDProfile or its lender is gone, but the router may still use BFD, and FRR would end BGP
  * with our BFD session. So that stays as long as the BGP session does; its events are ignored. */
-static bool is_bfd_retained(const struct peering *r, const struct peering_peer *p)
+static bool is_bfd_retained(const struct peering *peering, const struct peering_peer *p)
 {
     struct bgp_peer_view v;
 
     return p->bfd != NULL && !peering_peer_has_bfd(p) && p->id >= 0 &&
-           bgp_peer_view(r->bgp, p->cfg->name, &v) && v.state == BGP_STATE_ESTABLISHED;
+           bgp_peer_view(peering->bgp, p->cfg->name, &v) && v.state == BGP_STATE_ESTABLISHED;
 }
 
-static void tell_bfd(struct peering *r, struct peering_peer *p)
+static void tell_bfd(struct peering *peering, struct peering_peer *p)
 {
     struct bfd_params params;
     struct bfd_key key;
 
-    if (is_bfd_retained(r, p))
+    if (is_bfd_retained(peering, p))
         return;
-    if (!wants_bfd(r, p) || !start_bfd(r)) {
+    if (!wants_bfd(peering, p) || !start_bfd(peering)) {
         if (p->bfd != NULL)
-            parting_add(r, TAKE(p->bfd));
-        stop_holding(r, p);
+            parting_add(peering, TAKE(p->bfd));
+        stop_holding(peering, p);
         return;
     }
     key = bfd_key_of(p);
@@ -197,7 +197,7 @@ static void tell_bfd(struct peering *r, struct peering_peer *p)
     if (p->bfd != NULL && !peering_bfd_key_eq(&key, &p->bfd_key))
         bfd_leave(TAKE(p->bfd));
     if (p->bfd == NULL)
-        join_bfd(r, p, &key, &params);
+        join_bfd(peering, p, &key, &params);
     else if (!peering_bfd_params_eq(&params, &p->bfd_params))
         bfd_change(p->bfd, &params);
     p->bfd_key = key;
@@ -205,10 +205,10 @@ static void tell_bfd(struct peering *r, struct peering_peer *p)
 }
 
 /* Passes changes of the peer's reachability, address and BFD settings to the engines. */
-static void tell_engines(struct peering *r, struct peering_peer *p)
+static void tell_engines(struct peering *peering, struct peering_peer *p)
 {
-    tell_bgp(r, p);
-    tell_bfd(r, p);
+    tell_bgp(peering, p);
+    tell_bfd(peering, p);
 }
 
 /*
@@ -227,43 +227,43 @@ enum {
     RETRY_MAX_S = 64,
 };
 
-static enum bgp_state state_of(const struct peering *r, const struct peering_peer *p)
+static enum bgp_state state_of(const struct peering *peering, const struct peering_peer *p)
 {
     struct bgp_peer_view v;
 
-    return p->id >= 0 && bgp_peer_view(r->bgp, p->cfg->name, &v) ? v.state : BGP_STATE_IDLE;
+    return p->id >= 0 && bgp_peer_view(peering->bgp, p->cfg->name, &v) ? v.state : BGP_STATE_IDLE;
 }
 
 /* Dials another router. IP_NONE has no effect: a router that stops advertising may still be
  * there. */
-static void set_router(struct peering *r, struct peering_peer *p, struct ip router)
+static void set_router(struct peering *peering, struct peering_peer *p, struct ip router)
 {
     if (router.family == IP_NONE || ip_eq(router, p->found) ||
-        state_of(r, p) == BGP_STATE_ESTABLISHED)
+        state_of(peering, p) == BGP_STATE_ESTABLISHED)
         return;
     p->found = router;
-    tell_engines(r, p);
+    tell_engines(peering, p);
 }
 
 static void on_router_found(void *arg, const char *interface, struct ip router)
 {
-    struct peering *r = arg;
+    struct peering *peering = arg;
 
-    for (size_t i = 0; i < r->peer_count; i++) {
-        struct peering_peer *p = r->peers[i];
+    for (size_t i = 0; i < peering->peer_count; i++) {
+        struct peering_peer *p = peering->peers[i];
 
         if (is_unnumbered(p) && str_eq(p->cfg->interface, interface))
-            set_router(r, p, router);
+            set_router(peering, p, router);
     }
 }
 
 /* Dials the next router that has sent advertisements; the same one if there is no other. */
-static void try_next_router(struct peering *r, struct peering_peer *p, struct mono now)
+static void try_next_router(struct peering *peering, struct peering_peer *p, struct mono now)
 {
     p->retry_s = p->retry_s < RETRY_MAX_S ? 2 * p->retry_s : RETRY_MAX_S;
     p->retry_at = mono_add(now, p->retry_s * NS_PER_SEC);
-    if (state_of(r, p) < BGP_STATE_OPEN_SENT) /* else a peer is answering */
-        set_router(r, p, ra_router_after(r->ra, p->cfg->interface, p->found));
+    if (state_of(peering, p) < BGP_STATE_OPEN_SENT) /* else a peer is answering */
+        set_router(peering, p, ra_router_after(peering->ra, p->cfg->interface, p->found));
 }
 
 static void stop_retries(struct peering_peer *p)
@@ -272,78 +272,80 @@ static void stop_retries(struct peering_peer *p)
     p->retry_s = 0;
 }
 
-static void arm(struct peering *r, struct mono now)
+static void arm(struct peering *peering, struct mono now)
 {
     struct mono next = {0};
     struct timeval tv;
 
-    for (size_t i = 0; i < r->peer_count; i++)
-        next = mono_earlier(next, r->peers[i]->retry_at);
+    for (size_t i = 0; i < peering->peer_count; i++)
+        next = mono_earlier(next, peering->peers[i]->retry_at);
     if (!mono_is_set(next))
         return;
     tv = delay_from_ns(mono_sub(next, now));
-    (void)event_add(&r->retry, &tv); /* fails only without memory */
+    (void)event_add(&peering->retry, &tv); /* fails only without memory */
 }
 
 static void on_retry(evutil_socket_t fd, short what, void *arg)
 {
-    struct peering *r = arg;
+    struct peering *peering = arg;
     struct mono now = mono_now();
 
     (void)fd;
     (void)what;
-    for (size_t i = 0; i < r->peer_count; i++) {
-        struct peering_peer *p = r->peers[i];
+    for (size_t i = 0; i < peering->peer_count; i++) {
+        struct peering_peer *p = peering->peers[i];
 
         if (!mono_is_due(p->retry_at, now))
             continue;
-        if (!is_unnumbered(p) || r->ra == NULL || state_of(r, p) == BGP_STATE_ESTABLISHED)
+        if (!is_unnumbered(p) || peering->ra == NULL ||
+            state_of(peering, p) == BGP_STATE_ESTABLISHED)
             stop_retries(p);
         else
-            try_next_router(r, p, now);
+            try_next_router(peering, p, now);
     }
-    arm(r, now);
+    arm(peering, now);
 }
 
 /* Called from inside the BGP engine, so it only sets the timer. */
-void peering_unnumbered_on_event(struct peering *r, struct peering_peer *p, enum bgp_event event)
+void peering_unnumbered_on_event(struct peering *peering, struct peering_peer *p,
+                                 enum bgp_event event)
 {
     struct mono now = mono_now();
 
     if (event == BGP_PEER_UP)
         stop_retries(p);
     if (event != BGP_PEER_STATE || !is_unnumbered(p) || mono_is_set(p->retry_at) ||
-        state_of(r, p) == BGP_STATE_ESTABLISHED)
+        state_of(peering, p) == BGP_STATE_ESTABLISHED)
         return;
     p->retry_s = RETRY_FIRST_S;
     p->retry_at = mono_add(now, RETRY_FIRST_S * NS_PER_SEC);
-    arm(r, now);
+    arm(peering, now);
 }
 
 /* --- unnumbered peers: the engine for router advertisements --- */
 
-static bool start_ra(struct peering *r)
+static bool start_ra(struct peering *peering)
 {
     struct err err = {0};
 
-    if (r->ra != NULL || r->ra_failed)
-        return r->ra != NULL;
-    if (ra_new(&r->ra, r->options.base, on_router_found, r, &err) < 0) {
-        r->ra_failed = true;
+    if (peering->ra != NULL || peering->ra_failed)
+        return peering->ra != NULL;
+    if (ra_new(&peering->ra, peering->options.base, on_router_found, peering, &err) < 0) {
+        peering->ra_failed = true;
         log_error("no unnumbered peers: cannot send router advertisements",
                   F_S("error", err_text(&err)));
     }
     err_done(&err);
-    return r->ra != NULL;
+    return peering->ra != NULL;
 }
 
-static struct ra_interface ra_interface_of(const struct peering *r, const char *name)
+static struct ra_interface ra_interface_of(const struct peering *peering, const char *name)
 {
     struct ra_interface i = {0};
     struct interface iface;
 
     snprintf(i.name, sizeof(i.name), "%s", name);
-    if (!host_interface(r->options.interfaces, name, &iface))
+    if (!host_interface(peering->options.interfaces, name, &iface))
         return i;
     i.ifindex = iface.ifindex;
     i.link_local = iface.link_local;
@@ -361,44 +363,44 @@ static bool is_listed(const struct ra_interface *list, size_t count, const char 
     return false;
 }
 
-static void tell_ra(struct peering *r)
+static void tell_ra(struct peering *peering)
 {
     CLEANUP(xfreep)
-    struct ra_interface *list = xcalloc(r->peer_count + 1, sizeof(*list));
+    struct ra_interface *list = xcalloc(peering->peer_count + 1, sizeof(*list));
     size_t n = 0;
 
-    for (size_t i = 0; i < r->peer_count; i++) {
-        const struct peering_peer *p = r->peers[i];
+    for (size_t i = 0; i < peering->peer_count; i++) {
+        const struct peering_peer *p = peering->peers[i];
 
         if (is_unnumbered(p) && !is_listed(list, n, p->cfg->interface))
-            list[n++] = ra_interface_of(r, p->cfg->interface);
+            list[n++] = ra_interface_of(peering, p->cfg->interface);
     }
-    if (r->ra != NULL || (n > 0 && start_ra(r)))
-        ra_set_interfaces(r->ra, list, n);
+    if (peering->ra != NULL || (n > 0 && start_ra(peering)))
+        ra_set_interfaces(peering->ra, list, n);
 }
 
 /* on_router_found is not called again for a new peer on a known interface, so ask for its
  * router. */
-static void tell_unnumbered(struct peering *r)
+static void tell_unnumbered(struct peering *peering)
 {
-    tell_ra(r); /* first, so that ra_router knows the present interfaces */
-    for (size_t i = 0; r->ra != NULL && i < r->peer_count; i++) {
-        struct peering_peer *p = r->peers[i];
+    tell_ra(peering); /* first, so that ra_router knows the present interfaces */
+    for (size_t i = 0; peering->ra != NULL && i < peering->peer_count; i++) {
+        struct peering_peer *p = peering->peers[i];
 
         if (is_unnumbered(p) && p->found.family == IP_NONE)
-            p->found = ra_router(r->ra, p->cfg->interface);
+            p->found = ra_router(peering->ra, p->cfg->interface);
     }
 }
 
-void peering_unnumbered_init(struct peering *r)
+void peering_unnumbered_init(struct peering *peering)
 {
-    evtimer_assign(&r->retry, r->options.base, on_retry, r);
+    evtimer_assign(&peering->retry, peering->options.base, on_retry, peering);
 }
 
-void peering_unnumbered_done(struct peering *r)
+void peering_unnumbered_done(struct peering *peering)
 {
-    if (event_initialized(&r->retry))
-        event_del(&r->retry);
+    if (event_initialized(&peering->retry))
+        event_del(&peering->retry);
 }
 
 /* --- the list of peers --- */
@@ -442,12 +444,12 @@ static struct peering_peer *take(struct peering_peer **peers, size_t count, cons
     return NULL;
 }
 
-static struct peering_peer *peer_new(struct peering *r, const struct peer *cfg)
+static struct peering_peer *peer_new(struct peering *peering, const struct peer *cfg)
 {
     struct peering_peer *p = xcalloc(1, sizeof(*p));
     struct ip_text room;
 
-    p->peering = r;
+    p->peering = peering;
     p->id = -1;
     p->address = cfg->address;
     p->held = cfg->graceful_restart && cfg->bfd != NULL;
@@ -463,9 +465,9 @@ static void peer_free(struct peering_peer *p)
     free(p);
 }
 
-static void peer_remove(struct peering *r, struct peering_peer *p)
+static void peer_remove(struct peering *peering, struct peering_peer *p)
 {
-    bool kept = snapshot_peer_find(r->cfg, p->cfg->name) != NULL;
+    bool kept = snapshot_peer_find(peering->cfg, p->cfg->name) != NULL;
     struct ip_text room;
 
     log_info("peer deconfigured, closing BGP session", F_S("event", "peerRemoved"),
@@ -475,15 +477,15 @@ static void peer_remove(struct peering *r, struct peering_peer *p)
 }
 
 /* The peers that select this node, at most BGP_PEERS_MAX. */
-static const struct peer **select_peers(const struct peering *r, size_t *ret_count)
+static const struct peer **select_peers(const struct peering *peering, size_t *ret_count)
 {
-    const struct peer **list = xcalloc(r->cfg->peer_count + 1, sizeof(*list));
+    const struct peer **list = xcalloc(peering->cfg->peer_count + 1, sizeof(*list));
     size_t n = 0;
 
-    for (size_t i = 0; r->node_index >= 0 && i < r->cfg->peer_count; i++) {
-        const struct peer *cfg = &r->cfg->peers[i];
+    for (size_t i = 0; peering->node_index >= 0 && i < peering->cfg->peer_count; i++) {
+        const struct peer *cfg = &peering->cfg->peers[i];
 
-        if (!bitset_has(&cfg->nodes, (size_t)r->node_index))
+        if (!bitset_has(&cfg->nodes, (size_t)peering->node_index))
             continue;
         if (n == BGP_PEERS_MAX)
             log_error("too many peers for one node, ignoring one", F_S("name", cfg->name));
@@ -517,29 +519,29 @@ static void set_config(struct peering_peer *p, const struct peer *cfg)
 }
 
 /* Makes the list of the new configuration. Peers that are in both keep their state. */
-static void renew_list(struct peering *r)
+static void renew_list(struct peering *peering)
 {
-    CLEANUP(xfreep) struct peering_peer **old = r->peers;
-    size_t old_count = r->peer_count;
-    CLEANUP(xfreep) const struct peer **list = select_peers(r, &r->peer_count);
+    CLEANUP(xfreep) struct peering_peer **old = peering->peers;
+    size_t old_count = peering->peer_count;
+    CLEANUP(xfreep) const struct peer **list = select_peers(peering, &peering->peer_count);
 
-    r->peers = xcalloc(r->peer_count + 1, sizeof(struct peering_peer *));
-    for (size_t i = 0; i < r->peer_count; i++)
-        r->peers[i] = take(old, old_count, list[i], is_same_peer);
-    for (size_t i = 0; i < r->peer_count; i++) {
-        if (r->peers[i] == NULL)
-            r->peers[i] = take(old, old_count, list[i], is_changed_peer);
+    peering->peers = xcalloc(peering->peer_count + 1, sizeof(struct peering_peer *));
+    for (size_t i = 0; i < peering->peer_count; i++)
+        peering->peers[i] = take(old, old_count, list[i], is_same_peer);
+    for (size_t i = 0; i < peering->peer_count; i++) {
+        if (peering->peers[i] == NULL)
+            peering->peers[i] = take(old, old_count, list[i], is_changed_peer);
     }
     for (size_t i = 0; i < old_count; i++) {
         if (old[i] != NULL)
-            peer_remove(r, old[i]);
+            peer_remove(peering, old[i]);
     }
-    for (size_t i = 0; i < r->peer_count; i++) {
-        if (r->peers[i] == NULL)
-            r->peers[i] = peer_new(r, list[i]);
-        set_config(r->peers[i], list[i]);
+    for (size_t i = 0; i < peering->peer_count; i++) {
+        if (peering->peers[i] == NULL)
+            peering->peers[i] = peer_new(peering, list[i]);
+        set_config(peering->peers[i], list[i]);
     }
-    r->bfd_failed = r->ra_failed = false;
+    peering->bfd_failed = peering->ra_failed = false;
 }
 
 /* --- address, interface and reachability of each peer --- */
@@ -557,12 +559,12 @@ static struct ip other_end_on(const struct host *h, uint32_t ifindex)
 
 /* A peer that is configured by its interface. If the interface has a /30 or /31 network, the peer
  * is the other host there, as in FRR; else it is unnumbered. */
-static void place_interface(struct peering *r, struct peering_peer *p)
+static void place_interface(struct peering *peering, struct peering_peer *p)
 {
     uint32_t before = p->ifindex;
     struct interface iface;
 
-    if (!host_interface(r->options.interfaces, p->cfg->interface, &iface)) {
+    if (!host_interface(peering->options.interfaces, p->cfg->interface, &iface)) {
         p->blocked = no_interface;
         p->address = p->found = p->link_local = (struct ip){0};
         p->ifindex = 0;
@@ -571,7 +573,7 @@ static void place_interface(struct peering *r, struct peering_peer *p)
     p->ifindex = iface.ifindex;
     if (iface.link_local.family != IP_NONE || iface.ifindex != before)
         p->link_local = iface.link_local;
-    p->address = other_end_on(&r->host, iface.ifindex);
+    p->address = other_end_on(&peering->host, iface.ifindex);
     p->on_link = true;
     if (p->address.family != IP_NONE || iface.ifindex != before)
         p->found = (struct ip){0};
@@ -580,15 +582,15 @@ static void place_interface(struct peering *r, struct peering_peer *p)
 }
 
 /* The interface of the kernel's route to the peer, if that is direct; else 0. */
-static uint32_t ask_interface(struct peering *r, struct peering_peer *p)
+static uint32_t ask_interface(struct peering *peering, struct peering_peer *p)
 {
     struct route_question q = {
         .to = p->address, .from = p->cfg->source_address, .device = p->vrf_ifindex};
     struct route_reply a;
 
-    if (!routes_ask(r->routes, &q, &a)) {
+    if (!routes_ask(peering->routes, &q, &a)) {
         q.from = (struct ip){0}; /* the source address may not exist yet */
-        if (!routes_ask(r->routes, &q, &a))
+        if (!routes_ask(peering->routes, &q, &a))
             return 0;
     }
     if (q.from.family == IP_NONE)
@@ -601,21 +603,21 @@ static uint32_t ask_interface(struct peering *r, struct peering_peer *p)
  * answers no longer arrive, so the session would last until the hold timer expires. An address
  * without an interface may still belong to this host by a local route.
  */
-static bool has_lost_source(struct peering *r, const struct peering_peer *p)
+static bool has_lost_source(struct peering *peering, const struct peering_peer *p)
 {
     struct route_question q = {.device = p->vrf_ifindex};
     struct route_reply a;
     struct bgp_peer_view v;
 
-    if (p->id < 0 || !bgp_peer_view(r->bgp, p->cfg->name, &v) || v.local.family == IP_NONE ||
+    if (p->id < 0 || !bgp_peer_view(peering->bgp, p->cfg->name, &v) || v.local.family == IP_NONE ||
         ip_is_link_local(v.local))
         return false;
-    for (size_t i = 0; i < r->host.address_count; i++) {
-        if (ip_eq(r->host.addresses[i].ip, v.local))
+    for (size_t i = 0; i < peering->host.address_count; i++) {
+        if (ip_eq(peering->host.addresses[i].ip, v.local))
             return false;
     }
     q.to = v.local;
-    return !routes_ask(r->routes, &q, &a) || !a.local;
+    return !routes_ask(peering->routes, &q, &a) || !a.local;
 }
 
 /*
@@ -623,15 +625,16 @@ static bool has_lost_source(struct peering *r, const struct peering_peer *p)
  * session ends as soon as the interface is down. If the interface was deleted, the session ends,
  * too, but the peer is dialled again, since another interface may lead to it.
  */
-static void place_address(struct peering *r, struct peering_peer *p)
+static void place_address(struct peering *peering, struct peering_peer *p)
 {
     const struct way_question q = {
-        .to = p->address, .vrf = p->vrf_ifindex, .routed = ask_interface(r, p)};
+        .to = p->address, .vrf = p->vrf_ifindex, .routed = ask_interface(peering, p)};
     bool near = !p->may_be_far && !p->is_multihop;
-    bool has_way = host_find_way(&r->host, r->options.interfaces, &q, mono_now(), &p->way);
+    bool has_way =
+        host_find_way(&peering->host, peering->options.interfaces, &q, mono_now(), &p->way);
 
     p->lost = !has_way && near ? path_gone : NULL;
-    if (p->lost == NULL && has_lost_source(r, p))
+    if (p->lost == NULL && has_lost_source(peering, p))
         p->lost = source_gone;
     p->ifindex = p->way.ifindex;
     p->on_link = p->ifindex != 0;
@@ -639,19 +642,19 @@ static void place_address(struct peering *r, struct peering_peer *p)
         p->blocked = path_down;
 }
 
-static void place(struct peering *r, struct peering_peer *p)
+static void place(struct peering *peering, struct peering_peer *p)
 {
     struct interface vrf = {0};
 
     p->blocked = NULL;
     p->on_link = false;
     p->vrf_there =
-        p->cfg->vrf[0] == '\0' || host_interface(r->options.interfaces, p->cfg->vrf, &vrf);
+        p->cfg->vrf[0] == '\0' || host_interface(peering->options.interfaces, p->cfg->vrf, &vrf);
     p->vrf_ifindex = vrf.ifindex;
     if (p->cfg->address.family == IP_NONE)
-        place_interface(r, p);
+        place_interface(peering, p);
     else
-        place_address(r, p);
+        place_address(peering, p);
     if (!p->vrf_there)
         p->blocked = no_vrf;
     else if (vrf.ifindex != 0 && !vrf.up)
@@ -660,14 +663,14 @@ static void place(struct peering *r, struct peering_peer *p)
 
 /* `config` refuses two peers with the same address; but a peer that is configured by its interface
  * may turn out to have the address of another. */
-static bool is_duplicate(const struct peering *r, size_t at)
+static bool is_duplicate(const struct peering *peering, size_t at)
 {
-    const struct peering_peer *p = r->peers[at];
+    const struct peering_peer *p = peering->peers[at];
 
     if (p->cfg->address.family != IP_NONE || p->address.family == IP_NONE)
         return false;
-    for (size_t i = 0; i < r->peer_count; i++) {
-        const struct peering_peer *q = r->peers[i];
+    for (size_t i = 0; i < peering->peer_count; i++) {
+        const struct peering_peer *q = peering->peers[i];
         bool first = q->cfg->address.family != IP_NONE || i < at;
 
         if (first && i != at && ip_eq(q->address, p->address) && q->cfg->port == p->cfg->port &&
@@ -685,12 +688,12 @@ static void reset_told(struct peering_peer *p)
     p->told_found = (struct ip){0};
 }
 
-static bool place_again(struct peering *r, struct peering_peer *p)
+static bool place_again(struct peering *peering, struct peering_peer *p)
 {
     struct ip address = p->address;
     bool vrf_there = p->vrf_there;
 
-    place(r, p);
+    place(peering, p);
     if (ip_eq(address, p->address))
         return vrf_there != p->vrf_there;
     reset_told(p);
@@ -698,15 +701,15 @@ static bool place_again(struct peering *r, struct peering_peer *p)
 }
 
 /* Finds out where the peers are; true if they must be declared again. */
-static bool place_all(struct peering *r)
+static bool place_all(struct peering *peering)
 {
     bool changed = false;
 
-    for (size_t i = 0; i < r->peer_count; i++)
-        changed |= place_again(r, r->peers[i]);
-    for (size_t i = 0; i < r->peer_count; i++) {
-        struct peering_peer *p = r->peers[i];
-        bool duplicate = is_duplicate(r, i);
+    for (size_t i = 0; i < peering->peer_count; i++)
+        changed |= place_again(peering, peering->peers[i]);
+    for (size_t i = 0; i < peering->peer_count; i++) {
+        struct peering_peer *p = peering->peers[i];
+        bool duplicate = is_duplicate(peering, i);
 
         if (duplicate == p->duplicate)
             continue;
@@ -735,147 +738,148 @@ static bool is_of_a_pool(const struct snapshot *cfg, struct ip a)
 
 /* Leaves out addresses of pools: with direct server return, every node has those of Services on
  * `lo`. */
-static uint32_t choose_router_id(const struct peering *r, uint32_t loopback_ifindex)
+static uint32_t choose_router_id(const struct peering *peering, uint32_t loopback_ifindex)
 {
     CLEANUP(xfreep)
-    struct bgp_local_address *own = xcalloc(r->host.address_count + 1, sizeof(*own));
+    struct bgp_local_address *own = xcalloc(peering->host.address_count + 1, sizeof(*own));
     size_t count = 0;
 
-    for (size_t i = 0; i < r->host.address_count; i++) {
-        if (!is_of_a_pool(r->cfg, r->host.addresses[i].ip))
-            own[count++] = r->host.addresses[i];
+    for (size_t i = 0; i < peering->host.address_count; i++) {
+        if (!is_of_a_pool(peering->cfg, peering->host.addresses[i].ip))
+            own[count++] = peering->host.addresses[i];
     }
-    return bgp_router_id(loopback_ifindex, own, count, r->node_v4, r->node);
+    return bgp_router_id(loopback_ifindex, own, count, peering->node_v4, peering->node);
 }
 
 /* The router ID is kept once chosen, since another one would reset all sessions; but not while the
  * VRF is missing. */
-static uint32_t router_id_in(struct peering *r, const struct peering_peer *p)
+static uint32_t router_id_in(struct peering *peering, const struct peering_peer *p)
 {
     const char *vrf = p->cfg->vrf;
     uint32_t id;
 
-    for (size_t i = 0; i < r->id_count; i++) {
-        if (str_eq(r->ids[i].vrf, vrf))
-            return r->ids[i].id;
+    for (size_t i = 0; i < peering->id_count; i++) {
+        if (str_eq(peering->ids[i].vrf, vrf))
+            return peering->ids[i].id;
     }
-    id = choose_router_id(r, vrf[0] != '\0' ? p->vrf_ifindex : r->host.loopback);
+    id = choose_router_id(peering, vrf[0] != '\0' ? p->vrf_ifindex : peering->host.loopback);
     if (!p->vrf_there)
         return id;
-    r->ids = array_grow(r->ids, &r->id_cap, r->id_count + 1, sizeof(*r->ids));
-    r->ids[r->id_count++] = (struct vrf_id){.vrf = xstrdup(vrf), .id = id};
+    peering->ids =
+        array_grow(peering->ids, &peering->id_cap, peering->id_count + 1, sizeof(*peering->ids));
+    peering->ids[peering->id_count++] = (struct vrf_id){.vrf = xstrdup(vrf), .id = id};
     return id;
 }
 
-static void warn_if_far(struct peering *r, struct peering_peer *p)
+static void warn_if_far(struct peering *peering, struct peering_peer *p)
 {
     struct ip_text room;
 
-    if (p->hinted || !peering_peer_is_far(r, p))
+    if (p->hinted || !peering_peer_is_far(peering, p))
         return;
     p->hinted = true;
     log_warn("peer not directly connected and ebgpMultiHop is false",
              F_S("peer", peer_text(p->cfg, &room)), F_S("name", p->cfg->name));
 }
 
-bool peering_peer_is_far(const struct peering *r, const struct peering_peer *p)
+bool peering_peer_is_far(const struct peering *peering, const struct peering_peer *p)
 {
-    return r->options.defaults.ebgp_ttl == 1 && p->address.family != IP_NONE && !p->on_link &&
+    return peering->options.defaults.ebgp_ttl == 1 && p->address.family != IP_NONE && !p->on_link &&
            !ip_is_link_local(p->address) && p->vrf_there && !p->may_be_far &&
            !p->cfg->ebgp_multi_hop && p->cfg->ttl_security_hops == 0;
 }
 
 /* Why this node cannot use the peer at all; `blocked` is for temporary conditions. */
-static const char *why_refused(const struct peering *r, const struct peering_peer *p)
+static const char *why_refused(const struct peering *peering, const struct peering_peer *p)
 {
-    if (!r->has_md5 && !str_empty(p->cfg->password))
+    if (!peering->has_md5 && !str_empty(p->cfg->password))
         return no_md5_kernel;
     if (p->cfg->vrf[0] == '\0')
         return NULL;
-    if (!r->has_vrfs)
+    if (!peering->has_vrfs)
         return no_vrf_kernel;
     return p->vrf_there ? NULL : no_vrf;
 }
 
 /* Tells the BGP engine which peers there are, and gets their ids. */
-static void declare(struct peering *r)
+static void declare(struct peering *peering)
 {
     CLEANUP(xfreep)
-    struct bgp_peer_options *options = xcalloc(r->peer_count + 1, sizeof(*options));
+    struct bgp_peer_options *options = xcalloc(peering->peer_count + 1, sizeof(*options));
     size_t n = 0;
 
-    for (size_t i = 0; i < r->peer_count; i++) {
-        struct peering_peer *p = r->peers[i];
+    for (size_t i = 0; i < peering->peer_count; i++) {
+        struct peering_peer *p = peering->peers[i];
         struct peering_place where = {
             .address = p->address,
             .is_far = p->may_be_far || p->is_multihop,
-            .id = router_id_in(r, p),
-            .forwarding = r->forwarding,
-            .refused = why_refused(r, p),
+            .id = router_id_in(peering, p),
+            .forwarding = peering->forwarding,
+            .refused = why_refused(peering, p),
             .blocked = why_blocked(p),
-            .node = r->node,
+            .node = peering->node,
         };
 
         if (!p->duplicate)
-            peering_peer_options(&options[n++], p->cfg, &where, &r->options.defaults);
-        warn_if_far(r, p);
+            peering_peer_options(&options[n++], p->cfg, &where, &peering->options.defaults);
+        warn_if_far(peering, p);
     }
-    bgp_set_peers(r->bgp, options, n);
-    for (size_t i = 0; i < r->peer_count; i++) {
-        struct peering_peer *p = r->peers[i];
+    bgp_set_peers(peering->bgp, options, n);
+    for (size_t i = 0; i < peering->peer_count; i++) {
+        struct peering_peer *p = peering->peers[i];
 
-        p->id = p->duplicate ? -1 : bgp_peer_id(r->bgp, p->cfg->name);
+        p->id = p->duplicate ? -1 : bgp_peer_id(peering->bgp, p->cfg->name);
     }
 }
 
-static void tell_all(struct peering *r)
+static void tell_all(struct peering *peering)
 {
-    tell_unnumbered(r);
-    for (size_t i = 0; i < r->peer_count; i++)
-        tell_engines(r, r->peers[i]);
+    tell_unnumbered(peering);
+    for (size_t i = 0; i < peering->peer_count; i++)
+        tell_engines(peering, peering->peers[i]);
 }
 
-static void place_shared(struct peering *r)
+static void place_shared(struct peering *peering)
 {
-    if (r->share.has_ended)
+    if (peering->share.has_ended)
         return;
-    r->share.place(r);
+    peering->share.place(peering);
 }
 
 /* --- entry points --- */
 
-void peering_peers_set(struct peering *r)
+void peering_peers_set(struct peering *peering)
 {
-    renew_list(r);
-    (void)place_all(r); /* declare them in any case */
-    place_shared(r);
-    declare(r);
-    tell_all(r);
-    share_note(r);
+    renew_list(peering);
+    (void)place_all(peering); /* declare them in any case */
+    place_shared(peering);
+    declare(peering);
+    tell_all(peering);
+    share_note(peering);
 }
 
-bool peering_peers_place(struct peering *r)
+bool peering_peers_place(struct peering *peering)
 {
-    bool changed = place_all(r);
+    bool changed = place_all(peering);
 
     if (changed)
-        declare(r);
-    tell_all(r);
+        declare(peering);
+    tell_all(peering);
     return changed;
 }
 
-void peering_peers_tell(struct peering *r)
+void peering_peers_tell(struct peering *peering)
 {
-    place_shared(r);
-    for (size_t i = 0; i < r->peer_count; i++)
-        tell_engines(r, r->peers[i]);
+    place_shared(peering);
+    for (size_t i = 0; i < peering->peer_count; i++)
+        tell_engines(peering, peering->peers[i]);
 }
 
-void peering_peers_done(struct peering *r)
+void peering_peers_done(struct peering *peering)
 {
-    for (size_t i = 0; i < r->peer_count; i++)
-        peer_free(r->peers[i]);
-    free(r->peers);
-    r->peers = NULL;
-    r->peer_count = 0;
+    for (size_t i = 0; i < peering->peer_count; i++)
+        peer_free(peering->peers[i]);
+    free(peering->peers);
+    peering->peers = NULL;
+    peering->peer_count = 0;
 }

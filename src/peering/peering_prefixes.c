@@ -77,18 +77,18 @@ static int by_prefix(const void *a, const void *b)
     return prefix_cmp(*(const struct prefix *)a, *(const struct prefix *)b);
 }
 
-size_t peering_prefixes(const struct peering *r, const struct peering_range *range,
+size_t peering_prefixes(const struct peering *peering, const struct peering_range *range,
                         struct prefix *ret, size_t max)
 {
     struct selection s = {.range = range, .heap = ret, .max = max};
 
-    bgp_rib_each(r->rib, on_prefix, &s);
+    bgp_rib_each(peering->rib, on_prefix, &s);
     if (s.count > 1)
         qsort(ret, s.count, sizeof(*ret), by_prefix);
     return s.count;
 }
 
-size_t peering_prefix_count(const struct peering *r)
+size_t peering_prefix_count(const struct peering *peering)
 {
-    return bgp_rib_count(r->rib);
+    return bgp_rib_count(peering->rib);
 }

@@ -28,7 +28,8 @@ struct route_list {
 };
 
 /* False if the peer is unknown, on this host, or behind an interface that is down. */
-static bool find_router(struct peering *r, const struct peering_peer *p, struct return_route *ret)
+static bool find_router(struct peering *peering, const struct peering_peer *p,
+                        struct return_route *ret)
 {
     const struct route_question q = {.to = p->address, .from = p->cfg->source_address};
     struct route_reply a;
@@ -40,11 +41,11 @@ static bool find_router(struct peering *r, const struct peering_peer *p, struct 
             .ifindex = p->ifindex,
             .router = p->address.family != IP_NONE ? p->address : p->found,
         };
-    else if (p->address.family != IP_NONE && routes_ask(r->routes, &q, &a))
+    else if (p->address.family != IP_NONE && routes_ask(peering->routes, &q, &a))
         *ret = (struct return_route){.ifindex = a.ifindex, .router = a.gateway};
     else
         return false;
-    return ret->router.family != IP_NONE && ret->ifindex != r->host.loopback;
+    return ret->router.family != IP_NONE && ret->ifindex != peering->host.loopback;
 }
 
 /* Whether one of the first `count` routes has that interface, family and (unless NULL) router. */
@@ -59,24 +60,24 @@ static bool has_route(const struct route_list *l, size_t count, const struct ret
     return false;
 }
 
-static bool has_session(const struct peering *r, const struct peering_peer *p)
+static bool has_session(const struct peering *peering, const struct peering_peer *p)
 {
     struct bgp_peer_view v;
 
-    return p->id >= 0 && bgp_peer_view(r->bgp, p->cfg->name, &v) &&
+    return p->id >= 0 && bgp_peer_view(peering->bgp, p->cfg->name, &v) &&
            v.state == BGP_STATE_ESTABLISHED;
 }
 
-static void add_routes(struct peering *r, struct route_list *l, bool with_session)
+static void add_routes(struct peering *peering, struct route_list *l, bool with_session)
 {
     static const enum ip_family families[] = {IP_V4, IP_V6};
     size_t before = l->count;
 
-    for (size_t i = 0; i < r->peer_count; i++) {
-        const struct peering_peer *p = r->peers[i];
+    for (size_t i = 0; i < peering->peer_count; i++) {
+        const struct peering_peer *p = peering->peers[i];
         struct return_route route;
 
-        if (!find_router(r, p, &route) || has_session(r, p) != with_session)
+        if (!find_router(peering, p, &route) || has_session(peering, p) != with_session)
             continue;
         for (size_t f = 0; f < ARRAY_SIZE(families); f++) {
             route.family = families[f];
@@ -111,22 +112,24 @@ static struct prefix *collect_addresses(const struct snapshot *cfg, size_t *ret_
 
 /* --- updates --- */
 
-static const char *find_obstacle(struct peering *r, const struct peering_peer *p)
+static const char *find_obstacle(struct peering *peering, const struct peering_peer *p)
 {
     struct return_route route;
 
     if (!p->cfg->returns_same_way)
         return NULL;
-    if (r->returns.path == NULL)
-        return r->returns.missing;
-    return find_router(r, p, &route) ? return_path_obstacle(r->returns.path, route.ifindex) : NULL;
+    if (peering->returns.path == NULL)
+        return peering->returns.missing;
+    return find_router(peering, p, &route)
+               ? return_path_obstacle(peering->returns.path, route.ifindex)
+               : NULL;
 }
 
-static void tell_obstacles(struct peering *r)
+static void tell_obstacles(struct peering *peering)
 {
-    for (size_t i = 0; i < r->peer_count; i++) {
-        struct peering_peer *p = r->peers[i];
-        const char *obstacle = find_obstacle(r, p);
+    for (size_t i = 0; i < peering->peer_count; i++) {
+        struct peering_peer *p = peering->peers[i];
+        const char *obstacle = find_obstacle(peering, p);
 
         if (obstacle != NULL && obstacle != p->return_obstacle)
             log_warn("replies may not leave the way their requests came", F_S("name", p->cfg->name),
@@ -135,25 +138,25 @@ static void tell_obstacles(struct peering *r)
     }
 }
 
-void returns_renew(struct peering *r)
+void returns_renew(struct peering *peering)
 {
     CLEANUP(xfreep) struct return_route *routes = NULL;
     CLEANUP(xfreep) struct prefix *addresses = NULL;
     struct route_list l = {0};
     size_t address_count = 0;
 
-    if (r->cfg == NULL)
+    if (peering->cfg == NULL)
         return;
-    if (r->returns.path != NULL) {
-        routes = xcalloc(2 * r->peer_count + 1, sizeof(*routes));
+    if (peering->returns.path != NULL) {
+        routes = xcalloc(2 * peering->peer_count + 1, sizeof(*routes));
         l.items = routes;
-        add_routes(r, &l, true);
-        add_routes(r, &l, false);
+        add_routes(peering, &l, true);
+        add_routes(peering, &l, false);
         if (l.count > 0)
-            addresses = collect_addresses(r->cfg, &address_count);
-        return_path_set(r->returns.path, l.items, l.count, addresses, address_count);
+            addresses = collect_addresses(peering->cfg, &address_count);
+        return_path_set(peering->returns.path, l.items, l.count, addresses, address_count);
     }
-    tell_obstacles(r);
+    tell_obstacles(peering);
 }
 
 static void on_due(evutil_socket_t fd, short what, void *arg)
@@ -163,30 +166,30 @@ static void on_due(evutil_socket_t fd, short what, void *arg)
     returns_renew(arg);
 }
 
-void returns_on_event(struct peering *r, enum bgp_event event)
+void returns_on_event(struct peering *peering, enum bgp_event event)
 {
     const struct timeval at_once = {0};
 
-    if (r->returns.path != NULL && (event == BGP_PEER_UP || event == BGP_PEER_DOWN))
-        (void)event_add(&r->returns.due, &at_once); /* fails only without memory */
+    if (peering->returns.path != NULL && (event == BGP_PEER_UP || event == BGP_PEER_DOWN))
+        (void)event_add(&peering->returns.due, &at_once); /* fails only without memory */
 }
 
-void returns_init(struct peering *r)
+void returns_init(struct peering *peering)
 {
     CLEANUP(err_done) struct err err = {0};
 
-    evtimer_assign(&r->returns.due, r->options.base, on_due, r);
-    r->returns.missing = no_flag;
-    if (!r->options.return_path || return_path_new(&r->returns.path, &err) == 0)
+    evtimer_assign(&peering->returns.due, peering->options.base, on_due, peering);
+    peering->returns.missing = no_flag;
+    if (!peering->options.return_path || return_path_new(&peering->returns.path, &err) == 0)
         return;
-    r->returns.missing = err.code == -EPERM ? no_capability : no_netlink;
-    log_warn("--return-path has no effect", F_S("reason", r->returns.missing),
+    peering->returns.missing = err.code == -EPERM ? no_capability : no_netlink;
+    log_warn("--return-path has no effect", F_S("reason", peering->returns.missing),
              F_S("error", err_text(&err)));
 }
 
-void returns_done(struct peering *r)
+void returns_done(struct peering *peering)
 {
-    if (event_initialized(&r->returns.due))
-        event_del(&r->returns.due);
-    r->returns.path = return_path_free(r->returns.path);
+    if (event_initialized(&peering->returns.due))
+        event_del(&peering->returns.due);
+    peering->returns.path = return_path_free(peering->returns.path);
 }

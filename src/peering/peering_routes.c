@@ -241,16 +241,16 @@ static int share_cmp(const void *x, const void *y)
 
 /* --- demands --- */
 
-static struct bgp_offer *demand_offer(struct peering *r, struct demand *d)
+static struct bgp_offer *demand_offer(struct peering *peering, struct demand *d)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct bgp_share *shares = arena_calloc(a, r->peer_count, sizeof(*shares));
+    struct bgp_share *shares = arena_calloc(a, peering->peer_count, sizeof(*shares));
     size_t count = 0;
 
     d->peers = (struct peer_set){0};
     d->peer_names = HASH_START;
-    for (size_t i = 0; i < r->peer_count; i++) {
-        const struct peering_peer *p = r->peers[i];
+    for (size_t i = 0; i < peering->peer_count; i++) {
+        const struct peering_peer *p = peering->peers[i];
 
         if (p->id < 0 || !attrs_for(d, p->cfg, a, &shares[count].attrs))
             continue;
@@ -260,10 +260,10 @@ static struct bgp_offer *demand_offer(struct peering *r, struct demand *d)
     }
     if (count > 1)
         qsort(shares, count, sizeof(*shares), share_cmp);
-    return bgp_offer_get(r->rib, shares, count);
+    return bgp_offer_get(peering->rib, shares, count);
 }
 
-static struct demand *demand_new(struct peering *r, struct prefix p,
+static struct demand *demand_new(struct peering *peering, struct prefix p,
                                  const struct demand_part *parts, size_t count)
 {
     struct demand *d = xcalloc(1, sizeof(*d) + count * sizeof(*parts));
@@ -273,19 +273,19 @@ static struct demand *demand_new(struct peering *r, struct prefix p,
     d->part_count = count;
     for (size_t i = 0; i < count; i++)
         d->parts[i] = parts[i];
-    d->offer = demand_offer(r, d);
+    d->offer = demand_offer(peering, d);
     return d;
 }
 
 /* Returns a new reference. `parts` are sorted by wish, at least one. */
-static struct demand *demand_get(struct peering *r, struct prefix p,
+static struct demand *demand_get(struct peering *peering, struct prefix p,
                                  const struct demand_part *parts, size_t count)
 {
-    struct map *demands = &r->groups.demands[bgp_family_of(p.addr.family)];
+    struct map *demands = &peering->groups.demands[bgp_family_of(p.addr.family)];
     struct demand *d = map_find(demands, parts, count * sizeof(*parts));
 
     if (d == NULL) {
-        d = demand_new(r, p, parts, count);
+        d = demand_new(peering, p, parts, count);
         (void)map_put(demands, d->parts, count * sizeof(*parts), d); /* no old value */
     }
     d->refs++;
@@ -293,31 +293,31 @@ static struct demand *demand_get(struct peering *r, struct prefix p,
 }
 
 /* Demands have no references to wishes: the routes that use the demand have them. */
-static void demand_unref(struct peering *r, struct demand *d)
+static void demand_unref(struct peering *peering, struct demand *d)
 {
     if (--d->refs > 0)
         return;
-    (void)map_del(&r->groups.demands[d->family], d->parts, d->part_count * sizeof(*d->parts));
-    bgp_offer_unref(r->rib, d->offer);
+    (void)map_del(&peering->groups.demands[d->family], d->parts, d->part_count * sizeof(*d->parts));
+    bgp_offer_unref(peering->rib, d->offer);
     free(d);
 }
 
-static void demand_renew(struct peering *r, struct demand *d)
+static void demand_renew(struct peering *peering, struct demand *d)
 {
     uint64_t names = d->peer_names;
     struct bgp_offer *old = d->offer;
 
-    d->offer = demand_offer(r, d);
+    d->offer = demand_offer(peering, d);
     d->offer_changed = d->offer != old;
     d->peers_changed = d->peer_names != names;
-    bgp_offer_unref(r->rib, old);
+    bgp_offer_unref(peering->rib, old);
 }
 
-static void demands_renew(struct peering *r)
+static void demands_renew(struct peering *peering)
 {
     for (size_t f = 0; f < BGP_FAMILIES; f++) {
-        MAP_EACH (&r->groups.demands[f], e)
-            demand_renew(r, e->value);
+        MAP_EACH (&peering->groups.demands[f], e)
+            demand_renew(peering, e->value);
     }
 }
 
@@ -575,69 +575,69 @@ static bool differs_in_weight_alone(const struct demand *d, const struct demand_
 
 /* --- from a route to the RIB --- */
 
-static void rib_changed(struct peering *r)
+static void rib_changed(struct peering *peering)
 {
-    bgp_routes_changed(r->bgp);
-    if (r->options.role == PEERING_LENDER)
-        share_note(r);
+    bgp_routes_changed(peering->bgp);
+    if (peering->options.role == PEERING_LENDER)
+        share_note(peering);
 }
 
-static void route_end(struct peering *r, struct route *route)
+static void route_end(struct peering *peering, struct route *route)
 {
-    late_forget(&r->groups, route);
-    bgp_rib_del(r->rib, route_prefix(route));
-    rib_changed(r);
-    demand_unref(r, route->demand);
-    chains_del(&r->groups.routes, &route->chain);
+    late_forget(&peering->groups, route);
+    bgp_rib_del(peering->rib, route_prefix(route));
+    rib_changed(peering);
+    demand_unref(peering, route->demand);
+    chains_del(&peering->groups.routes, &route->chain);
     free(route);
 }
 
-static void route_peers_changed(struct peering *r, struct route *route)
+static void route_peers_changed(struct peering *peering, struct route *route)
 {
-    route->changed_in = r->groups.round;
-    event_active(&r->groups.tell, EV_TIMEOUT, 0);
+    route->changed_in = peering->groups.round;
+    event_active(&peering->groups.tell, EV_TIMEOUT, 0);
 }
 
 /* Updates the route in the RIB to the first `count` of groups.parts. */
-static void route_offer(struct peering *r, struct route *route, size_t count)
+static void route_offer(struct peering *peering, struct route *route, size_t count)
 {
     struct demand *old = route->demand;
-    struct demand *d = demand_get(r, route_prefix(route), r->groups.parts, count);
+    struct demand *d = demand_get(peering, route_prefix(route), peering->groups.parts, count);
 
     route->demand = d;
     if (d != old) {
-        late_forget(&r->groups, route);
-        bgp_rib_put(r->rib, route_prefix(route), d->offer);
-        rib_changed(r);
+        late_forget(&peering->groups, route);
+        bgp_rib_put(peering->rib, route_prefix(route), d->offer);
+        rib_changed(peering);
     }
     if (old == NULL)
         return;
     if (old->peer_names != d->peer_names)
-        route_peers_changed(r, route);
-    demand_unref(r, old);
+        route_peers_changed(peering, route);
+    demand_unref(peering, old);
 }
 
 /* Updates the route in the RIB, now or deferred; without holders, removes and frees it. */
-static void route_settle(struct peering *r, struct route *route)
+static void route_settle(struct peering *peering, struct route *route)
 {
-    struct route_groups *o = &r->groups;
+    struct route_groups *o = &peering->groups;
     size_t count;
 
     if (route->first.wish == NULL) {
-        route_end(r, route);
+        route_end(peering, route);
         return;
     }
     count = list_parts(o, route);
     if (route->demand != NULL && differs_in_weight_alone(route->demand, o->parts, count))
         late_add(o, route);
     else
-        route_offer(r, route, count);
+        route_offer(peering, route, count);
 }
 
 static void on_late(evutil_socket_t fd, short what, void *arg)
 {
-    struct peering *r = arg;
-    struct route_groups *o = &r->groups;
+    struct peering *peering = arg;
+    struct route_groups *o = &peering->groups;
     struct mono now = mono_now();
     size_t n = 0;
 
@@ -647,7 +647,7 @@ static void on_late(evutil_socket_t fd, short what, void *arg)
         struct route *route = o->late[n].route;
 
         route->is_late = false;
-        route_offer(r, route, list_parts(o, route));
+        route_offer(peering, route, list_parts(o, route));
     }
     late_remove(o, 0, n);
 }
@@ -701,7 +701,7 @@ static void holder_leave(struct route_groups *o, struct holder *h)
 }
 
 /* Settles each route once: route_settle may free it. Equal prefixes are neighbours in the list. */
-static void holder_settle(struct peering *r, struct holder *h)
+static void holder_settle(struct peering *peering, struct holder *h)
 {
     struct route *last = NULL;
 
@@ -711,7 +711,7 @@ static void holder_settle(struct peering *r, struct holder *h)
         if (route == last)
             continue;
         last = route;
-        route_settle(r, route);
+        route_settle(peering, route);
     }
 }
 
@@ -726,53 +726,54 @@ static struct peer_set holder_peer_set(const struct holder *h)
     return s;
 }
 
-static void holder_report(struct peering *r, void *id)
+static void holder_report(struct peering *peering, void *id)
 {
-    if (r->options.holder_changed != NULL && !share_is_holder(r, id))
-        r->options.holder_changed(r->options.arg, id);
+    if (peering->options.holder_changed != NULL && !share_is_holder(peering, id))
+        peering->options.holder_changed(peering->options.arg, id);
 }
 
-static void report_difference(struct peering *r, void *id, const struct peer_set *before,
+static void report_difference(struct peering *peering, void *id, const struct peer_set *before,
                               const struct peer_set *after)
 {
     if (memcmp(before, after, sizeof(*before)) != 0)
-        holder_report(r, id);
+        holder_report(peering, id);
 }
 
 /* Adds the new prefixes before it removes the old ones, so that unchanged routes stay. */
-void peering_put(struct peering *r, void *id, const struct bgp_ad *ads, size_t count, bool draining)
+void peering_put(struct peering *peering, void *id, const struct bgp_ad *ads, size_t count,
+                 bool draining)
 {
-    struct route_groups *o = &r->groups;
+    struct route_groups *o = &peering->groups;
     struct holder *old = holder_find(o, id), *h;
     struct peer_set before = holder_peer_set(old), after;
 
     if (count == 0) {
-        peering_drop(r, id);
+        peering_drop(peering, id);
         return;
     }
     h = holder_new(o, id, ads, count);
     holder_join(o, h, draining);
     if (old != NULL)
         holder_leave(o, old);
-    holder_settle(r, h);
+    holder_settle(peering, h);
     if (old != NULL)
-        holder_settle(r, old);
+        holder_settle(peering, old);
     free(old);
     after = holder_peer_set(h);
-    report_difference(r, id, &before, &after);
+    report_difference(peering, id, &before, &after);
 }
 
-void peering_drop(struct peering *r, void *id)
+void peering_drop(struct peering *peering, void *id)
 {
-    struct holder *h = holder_find(&r->groups, id);
+    struct holder *h = holder_find(&peering->groups, id);
     struct peer_set before = holder_peer_set(h), none = {0};
 
     if (h == NULL)
         return;
-    holder_leave(&r->groups, h);
-    holder_settle(r, h);
+    holder_leave(&peering->groups, h);
+    holder_settle(peering, h);
     free(h);
-    report_difference(r, id, &before, &none);
+    report_difference(peering, id, &before, &none);
 }
 
 /* --- holders whose peers changed because of others --- */
@@ -797,15 +798,15 @@ static int holder_cmp_age(const void *x, const void *y)
  * Reports the oldest first, since the order of the table depends on addresses in memory. */
 static void on_tell(evutil_socket_t fd, short what, void *arg)
 {
-    struct peering *r = arg;
-    uint32_t round = r->groups.round++;
+    struct peering *peering = arg;
+    uint32_t round = peering->groups.round++;
     CLEANUP(xfreep) struct holder **concerned = NULL;
     size_t count = 0, cap = 0;
 
     (void)fd;
     (void)what;
-    for (size_t i = 0; i < r->groups.holders.size; i++) {
-        for (struct chain *c = r->groups.holders.heads[i]; c != NULL; c = c->next) {
+    for (size_t i = 0; i < peering->groups.holders.size; i++) {
+        for (struct chain *c = peering->groups.holders.heads[i]; c != NULL; c = c->next) {
             struct holder *h = (void *)c;
 
             if (!holder_is_concerned(h, round))
@@ -817,45 +818,47 @@ static void on_tell(evutil_socket_t fd, short what, void *arg)
     if (count > 1)
         qsort(concerned, count, sizeof(*concerned), holder_cmp_age);
     for (size_t i = 0; i < count; i++)
-        holder_report(r, concerned[i]->id);
+        holder_report(peering, concerned[i]->id);
 }
 
-void route_groups_renew(struct peering *r)
+void route_groups_renew(struct peering *peering)
 {
-    struct chains *routes = &r->groups.routes;
+    struct chains *routes = &peering->groups.routes;
 
-    demands_renew(r);
+    demands_renew(peering);
     for (size_t i = 0; i < routes->size; i++) {
         for (struct chain *c = routes->heads[i]; c != NULL; c = c->next) {
             struct route *route = (void *)c;
 
             if (route->demand->offer_changed)
-                bgp_rib_put(r->rib, route_prefix(route), route->demand->offer);
+                bgp_rib_put(peering->rib, route_prefix(route), route->demand->offer);
             if (route->demand->peers_changed)
-                route_peers_changed(r, route);
+                route_peers_changed(peering, route);
         }
     }
-    bgp_routes_changed(r->bgp);
+    bgp_routes_changed(peering->bgp);
 }
 
 /* --- queries --- */
 
-struct string_list peering_holder_peers(const struct peering *r, const void *id, struct arena *a)
+struct string_list peering_holder_peers(const struct peering *peering, const void *id,
+                                        struct arena *a)
 {
-    const struct holder *h = holder_find(&r->groups, id);
+    const struct holder *h = holder_find(&peering->groups, id);
     struct peer_set s = holder_peer_set(h);
-    struct string_list names = {.items = arena_calloc(a, r->peer_count, sizeof(*names.items))};
+    struct string_list names = {.items =
+                                    arena_calloc(a, peering->peer_count, sizeof(*names.items))};
 
-    for (size_t i = 0; i < r->peer_count; i++) {
+    for (size_t i = 0; i < peering->peer_count; i++) {
         if (s.words[i / 64] >> i % 64 & 1)
-            names.items[names.count++] = arena_strdup(a, r->peers[i]->cfg->name);
+            names.items[names.count++] = arena_strdup(a, peering->peers[i]->cfg->name);
     }
     return names;
 }
 
-void peering_each_weight(const struct peering *r, peering_weight_fn fn, void *arg)
+void peering_each_weight(const struct peering *peering, peering_weight_fn fn, void *arg)
 {
-    const struct chains *routes = &r->groups.routes;
+    const struct chains *routes = &peering->groups.routes;
 
     for (size_t i = 0; i < routes->size; i++) {
         for (const struct chain *c = routes->heads[i]; c != NULL; c = c->next) {
@@ -870,45 +873,46 @@ void peering_each_weight(const struct peering *r, peering_weight_fn fn, void *ar
     }
 }
 
-void peering_each_route(const struct peering *r, struct prefix p, peering_route_fn fn, void *arg)
+void peering_each_route(const struct peering *peering, struct prefix p, peering_route_fn fn,
+                        void *arg)
 {
-    const struct route *route = route_find(&r->groups, p);
+    const struct route *route = route_find(&peering->groups, p);
 
-    for (size_t i = 0; route != NULL && i < r->peer_count; i++) {
-        struct peering_route_view v = {.prefix = p, .peer = r->peers[i]->cfg->name};
+    for (size_t i = 0; route != NULL && i < peering->peer_count; i++) {
+        struct peering_route_view v = {.prefix = p, .peer = peering->peers[i]->cfg->name};
 
         if (!(route->demand->peers.words[i / 64] >> i % 64 & 1))
             continue;
-        v.state = bgp_rib_peer_route(r->rib, (uint32_t)r->peers[i]->id, p, &v.attrs);
+        v.state = bgp_rib_peer_route(peering->rib, (uint32_t)peering->peers[i]->id, p, &v.attrs);
         fn(arg, &v);
     }
 }
 
 /* --- creation --- */
 
-void route_groups_init(struct peering *r)
+void route_groups_init(struct peering *peering)
 {
-    struct route_groups *o = &r->groups;
+    struct route_groups *o = &peering->groups;
 
     o->routes.hash = route_hash;
     o->holders.hash = holder_hash;
     o->round = 1;
-    event_assign(&o->tell, r->options.base, -1, 0, on_tell, r);
+    event_assign(&o->tell, peering->options.base, -1, 0, on_tell, peering);
     event_priority_set(&o->tell, LOOP_PRIORITY_WORK);
-    event_assign(&o->late_due, r->options.base, -1, 0, on_late, r);
+    event_assign(&o->late_due, peering->options.base, -1, 0, on_late, peering);
     event_priority_set(&o->late_due, LOOP_PRIORITY_WORK);
 }
 
-void route_groups_done(struct peering *r)
+void route_groups_done(struct peering *peering)
 {
-    struct route_groups *o = &r->groups;
+    struct route_groups *o = &peering->groups;
 
     for (size_t i = 0; i < o->holders.size; i++) {
         while (o->holders.heads[i] != NULL) {
             struct holder *h = (void *)o->holders.heads[i];
 
             holder_leave(o, h);
-            holder_settle(r, h);
+            holder_settle(peering, h);
             free(h);
         }
     }

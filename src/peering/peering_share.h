@@ -40,8 +40,9 @@ struct share_link {
     size_t sent_len;
 };
 
-/* `fn` is called, with `r`, when there is something to read. */
-void share_link_open(struct share_link *l, struct peering *r, int fd_take, event_callback_fn fn);
+/* `fn` is called, with `peering`, when there is something to read. */
+void share_link_open(struct share_link *l, struct peering *peering, int fd_take,
+                     event_callback_fn fn);
 void share_link_close(struct share_link *l); /* may be closed */
 /* Reads what has arrived. 0, also if it is closed; or -errno, and it closes the link. -EACCES: the
  * sender is not trusted. */
@@ -54,7 +55,7 @@ bool share_link_send(struct share_link *l, const struct share_message *m, struct
 /* The fields of struct share_session, and the stance if nothing else matters. */
 uint64_t share_id(const struct peering_peer *p);
 uint64_t share_settings(const struct peering_peer *p);
-enum share_stance share_stance_of(const struct peering *r, const struct peering_peer *p);
+enum share_stance share_stance_of(const struct peering *peering, const struct peering_peer *p);
 
 /* Logs once that the two processes have the peer with other settings. */
 void share_note_differs(struct peering_peer *p, bool differs);
@@ -62,10 +63,10 @@ void share_note_differs(struct peering_peer *p, bool differs);
 enum { SHARE_LINKS = 8 };
 
 struct share {
-    struct share_link links[SHARE_LINKS]; /* a lender uses the first */
-    struct event turn;                    /* a timer; activated by changes */
-    void (*place)(struct peering *r);     /* that of the role */
-    struct event accept;                  /* of a carrier */
+    struct share_link links[SHARE_LINKS];   /* a lender uses the first */
+    struct event turn;                      /* a timer; activated by changes */
+    void (*place)(struct peering *peering); /* that of the role */
+    struct event accept;                    /* of a carrier */
     bool is_listening, has_warned, has_ended;
     struct log_limit refusals;
     struct mono connects_at;   /* a lender that has lost its connection */
@@ -74,15 +75,16 @@ struct share {
 
 /* Each role has these. `place` sets peering_peer.deferred, before the engines are told; `turn`
  * reads, calls peering_peers_tell, and sends. */
-void lender_place(struct peering *r);
+void lender_place(struct peering *peering);
 void lender_turn(evutil_socket_t fd, short what, void *arg);
-void carrier_place(struct peering *r);
+void carrier_place(struct peering *peering);
 void carrier_turn(evutil_socket_t fd, short what, void *arg);
 
 /* --- share_link.c --- */
 
-void share_note(struct peering *r);     /* sessions or routes have changed */
-void share_schedule(struct peering *r); /* the next turn, after SHARE_TICK_NS */
-bool share_is_holder(const struct peering *r, const void *holder); /* it stands for a lender */
-void share_stop(struct peering *r); /* no more turns; the other process notices nothing yet */
-void share_end(struct peering *r);  /* closes all sockets for good; may be repeated */
+void share_note(struct peering *peering);     /* sessions or routes have changed */
+void share_schedule(struct peering *peering); /* the next turn, after SHARE_TICK_NS */
+bool share_is_holder(const struct peering *peering,
+                     const void *holder); /* it stands for a lender */
+void share_stop(struct peering *peering); /* no more turns; the other process notices nothing yet */
+void share_end(struct peering *peering);  /* closes all sockets for good; may be repeated */

@@ -17,10 +17,11 @@ enum { READ_BATCH = 16 };
 
 /* --- a connection --- */
 
-void share_link_open(struct share_link *l, struct peering *r, int fd_take, event_callback_fn fn)
+void share_link_open(struct share_link *l, struct peering *peering, int fd_take,
+                     event_callback_fn fn)
 {
     *l = (struct share_link){.is_open = true, .is_trusted = local_socket_trusts(fd_take)};
-    event_assign(&l->readable, r->options.base, fd_take, EV_READ | EV_PERSIST, fn, r);
+    event_assign(&l->readable, peering->options.base, fd_take, EV_READ | EV_PERSIST, fn, peering);
     (void)event_add(&l->readable, NULL); /* fails only without memory */
 }
 
@@ -126,11 +127,12 @@ uint64_t share_settings(const struct peering_peer *p)
                      cfg->password != NULL ? cfg->password : "");
 }
 
-enum share_stance share_stance_of(const struct peering *r, const struct peering_peer *p)
+enum share_stance share_stance_of(const struct peering *peering, const struct peering_peer *p)
 {
     struct bgp_peer_view v;
 
-    return p->id >= 0 && bgp_peer_view(r->bgp, p->cfg->name, &v) && v.state == BGP_STATE_ESTABLISHED
+    return p->id >= 0 && bgp_peer_view(peering->bgp, p->cfg->name, &v) &&
+                   v.state == BGP_STATE_ESTABLISHED
                ? SHARE_ESTABLISHED
                : SHARE_DIALS;
 }
@@ -147,27 +149,27 @@ void share_note_differs(struct peering_peer *p, bool differs)
 
 /* --- turns --- */
 
-void share_note(struct peering *r)
+void share_note(struct peering *peering)
 {
-    if (!r->share.has_ended)
-        event_active(&r->share.turn, EV_TIMEOUT, 0);
+    if (!peering->share.has_ended)
+        event_active(&peering->share.turn, EV_TIMEOUT, 0);
 }
 
-void share_schedule(struct peering *r)
+void share_schedule(struct peering *peering)
 {
     const struct timeval tick = delay_from_ns(SHARE_TICK_NS);
 
-    (void)event_add(&r->share.turn, &tick); /* fails only without memory */
+    (void)event_add(&peering->share.turn, &tick); /* fails only without memory */
 }
 
-bool share_is_holder(const struct peering *r, const void *holder)
+bool share_is_holder(const struct peering *peering, const void *holder)
 {
-    return (uintptr_t)holder - (uintptr_t)r->share.links < sizeof(r->share.links);
+    return (uintptr_t)holder - (uintptr_t)peering->share.links < sizeof(peering->share.links);
 }
 
-void share_stop(struct peering *r)
+void share_stop(struct peering *peering)
 {
-    struct share *s = &r->share;
+    struct share *s = &peering->share;
 
     s->has_ended = true;
     event_del(&s->turn);
@@ -179,11 +181,11 @@ void share_stop(struct peering *r)
         event_del(&s->accept);
 }
 
-void share_end(struct peering *r)
+void share_end(struct peering *peering)
 {
-    struct share *s = &r->share;
+    struct share *s = &peering->share;
 
-    share_stop(r);
+    share_stop(peering);
     for (size_t i = 0; i < SHARE_LINKS; i++)
         share_link_close(&s->links[i]);
     if (s->is_listening)

@@ -136,15 +136,15 @@ static const struct object **load_balancers(struct store *s, struct arena *a, si
 
 /* The family of the addresses that the Service holds, so that an unrelated edit does not take them
  * away; otherwise `family`. */
-static const char *family_in_force(struct store *s, const struct plan *e, const struct meta *m,
+static const char *family_in_force(struct store *s, const struct plan *p, const struct meta *m,
                                    const char *family)
 {
-    int i = e != NULL ? plan_find(e, m->namespace, m->name) : -1;
+    int i = p != NULL ? plan_find(p, m->namespace, m->name) : -1;
     const char *held;
 
-    if (i < 0 || e->allocations[i].verdict.addr_count == 0)
+    if (i < 0 || p->allocations[i].verdict.addr_count == 0)
         return family;
-    held = e->allocations[i].verdict.addrs[0].family == IP_V6 ? "IPv6" : "IPv4";
+    held = p->allocations[i].verdict.addrs[0].family == IP_V6 ? "IPv6" : "IPv4";
     return pools_have(s, held) ? held : family;
 }
 

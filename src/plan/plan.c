@@ -52,28 +52,28 @@ static void add_pending(struct view *v, struct arena *a)
     v->full_pool = full_pool(&last->why);
 }
 
-struct view view_of(const struct plan *e, size_t i, struct arena *a)
+struct view view_of(const struct plan *p, size_t i, struct arena *a)
 {
     struct view v = {
-        .plan = e,
-        .service = e->allocations[i].service,
-        .verdict = &e->allocations[i].verdict,
-        .decided = &e->services[i],
-        .slices = e->services[i].slices,
+        .plan = p,
+        .service = p->allocations[i].service,
+        .verdict = &p->allocations[i].verdict,
+        .decided = &p->services[i],
+        .slices = p->services[i].slices,
     };
 
     v.pool = pool_name(&v);
     if (v.verdict->addr_count == 0)
         add_pending(&v, a);
-    if (e->cfg == NULL || v.verdict->addr_count == 0)
+    if (p->cfg == NULL || v.verdict->addr_count == 0)
         return v;
-    v.nodes = e->cfg->nodes.items;
-    v.bgp = &e->bgp[i];
-    if (e->l2[i].adv_count > 0)
-        v.l2 = &e->l2[i];
+    v.nodes = p->cfg->nodes.items;
+    v.bgp = &p->bgp[i];
+    if (p->l2[i].adv_count > 0)
+        v.l2 = &p->l2[i];
     if (v.l2 != NULL && v.l2->eligible_count > 0)
         v.owner = v.nodes[v.l2->candidates[0].node];
-    v.routes = route_table_of(e->routes, i, a, &v.route_count);
+    v.routes = route_table_of(p->routes, i, a, &v.route_count);
     v.is_announced = v.owner != NULL || v.route_count > 0;
     return v;
 }
@@ -179,15 +179,15 @@ static void held_add(struct ipam_held *held, const struct ip *ips, size_t count,
 }
 
 /* The parts of a Service are adjacent in a plan. */
-static struct ipam_held held_in(const struct plan *e, const struct object *o, struct arena *a)
+static struct ipam_held held_in(const struct plan *p, const struct object *o, struct arena *a)
 {
-    int first = plan_find(e, o->meta.namespace, o->meta.name);
+    int first = plan_find(p, o->meta.namespace, o->meta.name);
     const struct service_parts *all =
-        first >= 0 ? e->allocations[first].service->service.parts : NULL;
+        first >= 0 ? p->allocations[first].service->service.parts : NULL;
     struct ipam_held held = {0};
 
     for (size_t i = 0; first >= 0 && i < (all != NULL ? all->count : 1); i++) {
-        const struct ipam_verdict *v = &e->allocations[(size_t)first + i].verdict;
+        const struct ipam_verdict *v = &p->allocations[(size_t)first + i].verdict;
 
         held_add(&held, v->addrs, v->addr_count, a);
         if (v->pool != NULL)
@@ -245,16 +245,16 @@ static void set_held(struct ipam_service *s, const struct plan_options *options,
 }
 
 /* Each Service has one allocation until split_services. */
-static void collect_services(struct plan *e, const struct plan_options *options)
+static void collect_services(struct plan *p, const struct plan_options *options)
 {
-    struct object_list all = store_list(e->store, OBJ_SERVICE);
+    struct object_list all = store_list(p->store, OBJ_SERVICE);
 
-    e->allocations = arena_calloc(e->arena, all.count, sizeof(*e->allocations));
+    p->allocations = arena_calloc(p->arena, all.count, sizeof(*p->allocations));
     for (size_t i = 0; i < all.count; i++) {
         if (!wants_address(all.items[i], options))
             continue;
-        e->allocations[e->count].service = all.items[i];
-        set_held(&e->allocations[e->count++], options, e->arena);
+        p->allocations[p->count].service = all.items[i];
+        set_held(&p->allocations[p->count++], options, p->arena);
     }
 }
 
@@ -297,48 +297,48 @@ static void split_service(struct ipam_service *ret, const struct ipam_service *w
 }
 
 /* Replaces each Service with several addresses by its parts. */
-static void split_services(struct plan *e)
+static void split_services(struct plan *p)
 {
-    const struct ipam_service *wholes = e->allocations;
-    size_t whole_count = e->count, more = 0;
+    const struct ipam_service *wholes = p->allocations;
+    size_t whole_count = p->count, more = 0;
 
     for (size_t i = 0; i < whole_count; i++)
         more += service_parts_count(wholes[i].service);
     if (more == 0)
         return;
-    e->allocations = arena_calloc(e->arena, whole_count + more, sizeof(*e->allocations));
-    e->count = 0;
+    p->allocations = arena_calloc(p->arena, whole_count + more, sizeof(*p->allocations));
+    p->count = 0;
     for (size_t i = 0; i < whole_count; i++) {
         size_t count = service_parts_count(wholes[i].service);
 
         if (count == 0)
-            e->allocations[e->count++] = wholes[i];
+            p->allocations[p->count++] = wholes[i];
         else
-            split_service(&e->allocations[e->count], &wholes[i], count, e->arena);
-        e->count += count;
+            split_service(&p->allocations[p->count], &wholes[i], count, p->arena);
+        p->count += count;
     }
 }
 
 /* Makes the arrays that are parallel to the allocations. */
-static void add_rows(struct plan *e)
+static void add_rows(struct plan *p)
 {
-    split_services(e);
-    e->services = arena_calloc(e->arena, e->count, sizeof(*e->services));
-    e->l2 = arena_calloc(e->arena, e->count, sizeof(*e->l2));
-    e->bgp = arena_calloc(e->arena, e->count, sizeof(*e->bgp));
-    for (size_t i = 0; i < e->count; i++) {
-        const struct object *o = e->allocations[i].service;
+    split_services(p);
+    p->services = arena_calloc(p->arena, p->count, sizeof(*p->services));
+    p->l2 = arena_calloc(p->arena, p->count, sizeof(*p->l2));
+    p->bgp = arena_calloc(p->arena, p->count, sizeof(*p->bgp));
+    for (size_t i = 0; i < p->count; i++) {
+        const struct object *o = p->allocations[i].service;
 
-        e->services[i] = (struct decide_service){
-            .service = o, .slices = store_slices(e->store, o->meta.namespace, part_service(o))};
+        p->services[i] = (struct decide_service){
+            .service = o, .slices = store_slices(p->store, o->meta.namespace, part_service(o))};
     }
 }
 
 /* With an invalid configuration, Services keep the addresses in their status. */
-static void keep_held_addresses(struct plan *e)
+static void keep_held_addresses(struct plan *p)
 {
-    for (size_t i = 0; i < e->count; i++) {
-        struct ipam_service *s = &e->allocations[i];
+    for (size_t i = 0; i < p->count; i++) {
+        struct ipam_service *s = &p->allocations[i];
         size_t max = service_parts_count(s->service) > 0 ? SERVICE_MAX_ADDRS : IPAM_MAX_ADDRS;
 
         s->verdict.state = IPAM_PENDING;
@@ -353,44 +353,44 @@ static void keep_held_addresses(struct plan *e)
 
 /* --- plan: decisions --- */
 
-static void add_known(struct plan *e, const struct plan_options *options)
+static void add_known(struct plan *p, const struct plan_options *options)
 {
     struct decide_node *nodes =
-        arena_memdup(e->arena, e->world.nodes, e->cfg->nodes.count * sizeof(*e->world.nodes));
+        arena_memdup(p->arena, p->world.nodes, p->cfg->nodes.count * sizeof(*p->world.nodes));
 
-    for (size_t i = 0; i < e->cfg->nodes.count; i++)
-        options->node_known(options->arg, e->cfg->nodes.items[i], &nodes[i], e->arena);
-    e->world.nodes = nodes;
+    for (size_t i = 0; i < p->cfg->nodes.count; i++)
+        options->node_known(options->arg, p->cfg->nodes.items[i], &nodes[i], p->arena);
+    p->world.nodes = nodes;
 }
 
-static void add_reported(struct plan *e)
+static void add_reported(struct plan *p)
 {
     struct decide_node *nodes =
-        arena_memdup(e->arena, e->world.nodes, e->cfg->nodes.count * sizeof(*e->world.nodes));
+        arena_memdup(p->arena, p->world.nodes, p->cfg->nodes.count * sizeof(*p->world.nodes));
 
-    for (size_t i = 0; i < e->reports.whole_count; i++) {
-        const struct node_report *r = &e->reports.items[i];
-        int node = snapshot_node_index(e->cfg, r->node);
+    for (size_t i = 0; i < p->reports.whole_count; i++) {
+        const struct node_report *r = &p->reports.items[i];
+        int node = snapshot_node_index(p->cfg, r->node);
 
         if (node >= 0)
-            reported_add_links(&nodes[node], &r->report, e->arena);
+            reported_add_links(&nodes[node], &r->report, p->arena);
     }
-    for (size_t i = 0; i < e->reports.lost.count; i++) {
-        int node = snapshot_node_index(e->cfg, e->reports.lost.items[i]);
+    for (size_t i = 0; i < p->reports.lost.count; i++) {
+        int node = snapshot_node_index(p->cfg, p->reports.lost.items[i]);
 
         if (node < 0)
             continue;
         nodes[node].liveness = NODE_NO_SPEAKER;
         nodes[node].liveness_detail = "the other speakers have lost it";
     }
-    e->world.nodes = nodes;
+    p->world.nodes = nodes;
 }
 
-static void take_addresses(struct plan *e)
+static void take_addresses(struct plan *p)
 {
-    for (size_t i = 0; i < e->count; i++) {
-        const struct ipam_verdict *v = &e->allocations[i].verdict;
-        struct decide_service *s = &e->services[i];
+    for (size_t i = 0; i < p->count; i++) {
+        const struct ipam_verdict *v = &p->allocations[i].verdict;
+        struct decide_service *s = &p->services[i];
 
         s->pool = v->pool;
         s->addrs = v->addrs;
@@ -401,19 +401,19 @@ static void take_addresses(struct plan *e)
     }
 }
 
-static void decide_all(struct plan *e)
+static void decide_all(struct plan *p)
 {
-    take_addresses(e);
-    (void)plan_place(e);
-    for (size_t i = 0; i < e->count; i++) {
-        const struct decide_service *s = &e->services[i];
+    take_addresses(p);
+    (void)plan_place(p);
+    for (size_t i = 0; i < p->count; i++) {
+        const struct decide_service *s = &p->services[i];
 
         if (s->addr_count == 0)
             continue;
-        decide_l2(&e->world, s, e->arena, &e->l2[i]);
-        decide_bgp(&e->world, s, e->arena, &e->bgp[i]);
+        decide_l2(&p->world, s, p->arena, &p->l2[i]);
+        decide_bgp(&p->world, s, p->arena, &p->bgp[i]);
     }
-    e->routes = route_table_new(&e->world, e->services, e->bgp, e->count, e->arena);
+    p->routes = route_table_new(&p->world, p->services, p->bgp, p->count, p->arena);
 }
 
 /* --- plan: warnings --- */
@@ -439,64 +439,64 @@ static struct attribute_report report_attributes(const struct bgp_route *routes,
     return report;
 }
 
-static void warn_about_attributes(struct plan *e, const struct object *o,
+static void warn_about_attributes(struct plan *p, const struct object *o,
                                   const struct bgp_route *routes, size_t count)
 {
     struct attribute_report report = report_attributes(routes, count);
 
     if (report.peer_local_pref != NULL)
-        fault_add(&e->warnings, o,
+        fault_add(&p->warnings, o,
                   "localPref has no effect on the eBGP session with peer %s: LOCAL_PREF is sent on "
                   "iBGP sessions only",
                   report.peer_local_pref);
     if (report.peer_prepend != NULL)
         fault_add(
-            &e->warnings, o,
+            &p->warnings, o,
             "asPathPrepend has no effect on the iBGP session with peer %s: a router would drop "
             "the route as looped",
             report.peer_prepend);
     if (report.values_differ)
         fault_add(
-            &e->warnings, o,
+            &p->warnings, o,
             "Services that share a prefix request different values: the highest localPref and "
             "the smallest asPathPrepend are sent");
 }
 
-static void warn_about_service(struct plan *e, size_t i)
+static void warn_about_service(struct plan *p, size_t i)
 {
     CLEANUP(arena_freep) struct arena *scratch = arena_new();
-    struct view v = view_of(e, i, scratch);
+    struct view v = view_of(p, i, scratch);
     const char *missing;
 
-    warn_about_attributes(e, v.service, v.routes, v.route_count);
+    warn_about_attributes(p, v.service, v.routes, v.route_count);
     missing =
-        decide_missing_step(&e->world, v.decided, &e->l2[i], &e->bgp[i], v.route_count, scratch);
+        decide_missing_step(&p->world, v.decided, &p->l2[i], &p->bgp[i], v.route_count, scratch);
     if (missing != NULL)
-        fault_add(&e->warnings, v.service, "no node announces it: %s", missing);
+        fault_add(&p->warnings, v.service, "no node announces it: %s", missing);
 }
 
 static void warn_frr(void *arg, const struct frr_loss *loss)
 {
-    struct plan *e = arg;
+    struct plan *p = arg;
 
-    fault_add(&e->warnings, loss->configuration, "%s", loss->text);
+    fault_add(&p->warnings, loss->configuration, "%s", loss->text);
 }
 
 static void warn_external(void *arg, const struct external *x)
 {
-    struct plan *e = arg;
+    struct plan *p = arg;
 
-    fault_add(&e->warnings, x->service, "%s", x->text);
+    fault_add(&p->warnings, x->service, "%s", x->text);
 }
 
-static void warn_about_annotations(struct plan *e, struct store *store)
+static void warn_about_annotations(struct plan *p, struct store *store)
 {
     struct object_list nodes = store_list(store, OBJ_NODE);
 
-    for (size_t i = 0; i < e->count; i++)
-        lint_annotations(e->allocations[i].service, &e->warnings);
+    for (size_t i = 0; i < p->count; i++)
+        lint_annotations(p->allocations[i].service, &p->warnings);
     for (size_t i = 0; i < nodes.count; i++)
-        lint_annotations(nodes.items[i], &e->warnings);
+        lint_annotations(nodes.items[i], &p->warnings);
 }
 
 struct advice_target {
@@ -512,13 +512,13 @@ static void add_advice(void *arg, enum object_kind kind, const char *name, const
 }
 
 /* The addresses that the controller keeps for Services that are gone. */
-static void add_kept(struct plan *e, struct store *store)
+static void add_kept(struct plan *p, struct store *store)
 {
-    const struct object *o = store_find(store, OBJ_CONFIG_MAP, e->namespace, KEPT_CONFIG_MAP);
+    const struct object *o = store_find(store, OBJ_CONFIG_MAP, p->namespace, KEPT_CONFIG_MAP);
     const char *text = o != NULL ? label_find(&o->config_map.data, KEPT_KEY) : NULL;
 
     if (text != NULL)
-        kept_wire_apply(e->ipam, text);
+        kept_wire_apply(p->ipam, text);
 }
 
 /* --- plan: the public functions --- */
@@ -526,58 +526,58 @@ static void add_kept(struct plan *e, struct store *store)
 struct plan *plan_new(struct store *store, const struct plan_options *options,
                       struct fault_list *faults, struct fault_list *warnings)
 {
-    struct plan *e = xcalloc(1, sizeof(*e));
+    struct plan *p = xcalloc(1, sizeof(*p));
     struct config_input in = config_input_from(store, options->namespace);
     int r;
 
-    e->arena = arena_new();
-    e->store = store;
-    e->namespace = options->namespace;
-    e->is_cluster = options->is_listed != NULL;
-    if (e->is_cluster)
-        memcpy(e->is_listed, options->is_listed, sizeof(e->is_listed));
+    p->arena = arena_new();
+    p->store = store;
+    p->namespace = options->namespace;
+    p->is_cluster = options->is_listed != NULL;
+    if (p->is_cluster)
+        memcpy(p->is_listed, options->is_listed, sizeof(p->is_listed));
     if (options->is_refused != NULL)
-        memcpy(e->is_refused, options->is_refused, sizeof(e->is_refused));
-    e->lb_class = options->lb_class;
-    e->unrendered = options->unrendered;
-    fault_move_all(&e->faults, faults);
-    fault_move_all(&e->warnings, warnings);
-    e->read_warnings = e->warnings.count;
-    collect_services(e, options);
-    if (e->is_cluster)
-        e->reports = node_reports_read(store, e->arena);
+        memcpy(p->is_refused, options->is_refused, sizeof(p->is_refused));
+    p->lb_class = options->lb_class;
+    p->unrendered = options->unrendered;
+    fault_move_all(&p->faults, faults);
+    fault_move_all(&p->warnings, warnings);
+    p->read_warnings = p->warnings.count;
+    collect_services(p, options);
+    if (p->is_cluster)
+        p->reports = node_reports_read(store, p->arena);
 
-    warn_about_annotations(e, store);
-    frr_each_loss(e, warn_frr, e);
+    warn_about_annotations(p, store);
+    frr_each_loss(p, warn_frr, p);
     in.unrendered = options->unrendered;
-    r = config_build(&e->cfg, &in, &e->faults, &e->warnings);
-    if (r < 0 || e->faults.count > 0) {
-        e->cfg = snapshot_unref(e->cfg);
-        keep_held_addresses(e);
-        add_rows(e);
-        return e;
+    r = config_build(&p->cfg, &in, &p->faults, &p->warnings);
+    if (r < 0 || p->faults.count > 0) {
+        p->cfg = snapshot_unref(p->cfg);
+        keep_held_addresses(p);
+        add_rows(p);
+        return p;
     }
-    e->ipam = ipam_new();
-    ipam_set_snapshot(e->ipam, e->cfg);
-    add_kept(e, store);
-    ipam_settle(e->ipam, e->allocations, e->count, e->arena);
-    add_rows(e);
-    e->world = decide_world_from(store, e->cfg, options->namespace, e->arena);
-    e->world.ignore_exclude_lb = options->ignore_exclude_lb;
-    e->world.lists_all_nodes = options->lists_all_nodes;
+    p->ipam = ipam_new();
+    ipam_set_snapshot(p->ipam, p->cfg);
+    add_kept(p, store);
+    ipam_settle(p->ipam, p->allocations, p->count, p->arena);
+    add_rows(p);
+    p->world = decide_world_from(store, p->cfg, options->namespace, p->arena);
+    p->world.ignore_exclude_lb = options->ignore_exclude_lb;
+    p->world.lists_all_nodes = options->lists_all_nodes;
     if (options->node_known != NULL)
-        add_known(e, options);
-    else if (e->is_cluster)
-        add_reported(e);
-    decide_advise(&e->world, add_advice, &(struct advice_target){&e->warnings, options->namespace});
-    decide_all(e);
-    external_each(e, warn_external, e);
-    unrendered_warn(e);
-    for (size_t i = 0; i < e->count; i++) {
-        if (e->services[i].addr_count > 0)
-            warn_about_service(e, i);
+        add_known(p, options);
+    else if (p->is_cluster)
+        add_reported(p);
+    decide_advise(&p->world, add_advice, &(struct advice_target){&p->warnings, options->namespace});
+    decide_all(p);
+    external_each(p, warn_external, p);
+    unrendered_warn(p);
+    for (size_t i = 0; i < p->count; i++) {
+        if (p->services[i].addr_count > 0)
+            warn_about_service(p, i);
     }
-    return e;
+    return p;
 }
 
 struct plan *plan_again(const struct plan *old, struct store *store,
@@ -593,26 +593,26 @@ struct plan *plan_again(const struct plan *old, struct store *store,
     return plan_new(store, options, &faults, &warnings);
 }
 
-struct plan *plan_free(struct plan *e)
+struct plan *plan_free(struct plan *p)
 {
-    if (e == NULL)
+    if (p == NULL)
         return NULL;
-    ipam_free(e->ipam);
-    snapshot_unref(e->cfg);
-    fault_list_done(&e->faults);
-    fault_list_done(&e->warnings);
-    arena_free(e->arena);
-    free(e);
+    ipam_free(p->ipam);
+    snapshot_unref(p->cfg);
+    fault_list_done(&p->faults);
+    fault_list_done(&p->warnings);
+    arena_free(p->arena);
+    free(p);
     return NULL;
 }
 
-int plan_find(const struct plan *e, const char *namespace, const char *name)
+int plan_find(const struct plan *p, const char *namespace, const char *name)
 {
-    size_t low = 0, high = e->count;
+    size_t low = 0, high = p->count;
 
     while (low < high) {
         size_t mid = low + (high - low) / 2;
-        const struct meta *m = &e->allocations[mid].service->meta;
+        const struct meta *m = &p->allocations[mid].service->meta;
         int c = strcmp(namespace, m->namespace);
 
         if (c == 0)
@@ -627,9 +627,9 @@ int plan_find(const struct plan *e, const char *namespace, const char *name)
     return -1;
 }
 
-const char *plan_owner(const struct plan *e, size_t i)
+const char *plan_owner(const struct plan *p, size_t i)
 {
-    const struct l2_verdict *v = &e->l2[i];
+    const struct l2_verdict *v = &p->l2[i];
 
-    return v->eligible_count > 0 ? e->cfg->nodes.items[v->candidates[0].node] : NULL;
+    return v->eligible_count > 0 ? p->cfg->nodes.items[v->candidates[0].node] : NULL;
 }

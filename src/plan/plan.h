@@ -34,7 +34,7 @@ struct view {
     struct object_list slices;
 };
 
-struct view view_of(const struct plan *e, size_t i, struct arena *a);
+struct view view_of(const struct plan *p, size_t i, struct arena *a);
 struct string_list view_bgp_nodes(const struct view *v, struct arena *a); /* that have a route */
 
 /* The names of the L2Advertisements that select the announcing node or, without such a node, of all
@@ -117,10 +117,10 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
 /* Evaluates the same objects again, because data about a node has changed. */
 struct plan *plan_again(const struct plan *old, struct store *store,
                         const struct plan_options *options);
-struct plan *plan_free(struct plan *e);
+struct plan *plan_free(struct plan *p);
 
 /* The index of a Service, or -1. */
-int plan_find(const struct plan *e, const char *namespace, const char *name);
+int plan_find(const struct plan *p, const char *namespace, const char *name);
 
 /* The node that announces the Service with this index in Layer 2, or NULL. */
-const char *plan_owner(const struct plan *e, size_t i);
+const char *plan_owner(const struct plan *p, size_t i);

@@ -5,49 +5,49 @@
 #include "decide/decide_asker.h"
 #include "model/service_parts.h"
 
-static const char *planned_asker(const struct plan *e, size_t service, const char **ret_why_not)
+static const char *planned_asker(const struct plan *p, size_t service, const char **ret_why_not)
 {
     struct decide_askers askers;
 
     *ret_why_not = "the configuration has faults";
-    if (e->cfg == NULL || e->services[service].addr_count == 0)
+    if (p->cfg == NULL || p->services[service].addr_count == 0)
         return NULL;
     *ret_why_not = "the annotation " ANNOTATION_MONITOR " is \"off\"";
-    if (!decide_is_monitored(&e->services[service].service->meta, e->services[service].pool))
+    if (!decide_is_monitored(&p->services[service].service->meta, p->services[service].pool))
         return NULL;
     *ret_why_not = "no other node has a speaker, or none should announce it";
-    askers = decide_askers(&e->world, &e->services[service], &e->l2[service],
-                           bgp_own_of(&e->bgp[service], e->cfg->nodes.count, -1).others.any);
+    askers = decide_askers(&p->world, &p->services[service], &p->l2[service],
+                           bgp_own_of(&p->bgp[service], p->cfg->nodes.count, -1).others.any);
     if (askers.nodes[0] < 0)
         return NULL;
     *ret_why_not = NULL;
-    return e->cfg->nodes.items[askers.nodes[0]];
+    return p->cfg->nodes.items[askers.nodes[0]];
 }
 
-const char *plan_service_key(const struct plan *e, size_t service, struct arena *a)
+const char *plan_service_key(const struct plan *p, size_t service, struct arena *a)
 {
-    const struct object *o = e->allocations[service].service;
+    const struct object *o = p->allocations[service].service;
 
     return arena_printf(a, "%s/%s", o->meta.namespace, part_service(o));
 }
 
-struct asker plan_asker(const struct plan *e, size_t service, struct ip ip, struct arena *a)
+struct asker plan_asker(const struct plan *p, size_t service, struct ip ip, struct arena *a)
 {
-    const struct object *o = e->allocations[service].service;
+    const struct object *o = p->allocations[service].service;
     const struct meta whole = {.namespace = o->meta.namespace, .name = part_service(o)};
-    const struct string_list owners = reported_nodes(e->store, OBJ_SERVICE_L2_STATUS, &whole, a);
+    const struct string_list owners = reported_nodes(p->store, OBJ_SERVICE_L2_STATUS, &whole, a);
     const struct witnessed known =
-        node_reports_find(&e->reports, plan_service_key(e, service, a), ip);
+        node_reports_find(&p->reports, plan_service_key(p, service, a), ip);
     bool is_whole = o->service.parts == NULL; /* else `owners` are those of all its addresses */
     struct asker found = {.has_two_owners = is_whole && owners.count > 1};
 
-    found.node = planned_asker(e, service, &found.why_not);
+    found.node = planned_asker(p, service, &found.why_not);
     if (found.node == NULL)
         return found;
     found.announcer =
-        is_whole && owners.count == 1 && !node_reports_is_lost(&e->reports, owners.items[0])
+        is_whole && owners.count == 1 && !node_reports_is_lost(&p->reports, owners.items[0])
             ? owners.items[0]
-            : plan_owner(e, service);
+            : plan_owner(p, service);
     if (known.node != NULL && known.finding.cause != CAUSE_HELD)
         found.node = known.node;
     if (is_whole ? string_list_has(&owners, found.node)
@@ -61,10 +61,10 @@ struct asker plan_asker(const struct plan *e, size_t service, struct ip ip, stru
 
 /* Prefers the command's own probe to the speaker's report, except for conflicts: only the speaker
  * knows which hardware addresses belong to nodes. */
-static struct witnessed best_of(const struct plan *e, const struct answer_sources *from,
+static struct witnessed best_of(const struct plan *p, const struct answer_sources *from,
                                 const char *service, struct ip ip)
 {
-    struct witnessed reported = node_reports_find(&e->reports, service, ip);
+    struct witnessed reported = node_reports_find(&p->reports, service, ip);
     enum cause known = reported.finding.cause;
 
     for (size_t i = 0; i < from->probed_count && known != CAUSE_STRANGER && known != CAUSE_HELD;
@@ -140,14 +140,14 @@ static void add_step(struct plan_steps *h, const struct witnessed *w, int64_t no
             ip_format(f->ip).s);
 }
 
-static const char *why_not_asked(const struct plan *e, size_t service, struct ip ip,
+static const char *why_not_asked(const struct plan *p, size_t service, struct ip ip,
                                  const struct answer_sources *from, struct arena *a)
 {
-    const struct asker asker = plan_asker(e, service, ip, a);
-    const struct speaker_report *report = node_reports_of(&e->reports, asker.node);
+    const struct asker asker = plan_asker(p, service, ip, a);
+    const struct speaker_report *report = node_reports_of(&p->reports, asker.node);
     const char *node = asker.node, *state = "has no report";
 
-    if (!e->is_cluster)
+    if (!p->is_cluster)
         return from->not_probed;
     if (node == NULL)
         return asker.why_not;
@@ -191,7 +191,7 @@ static int doubt_of(enum cause cause)
     return cause == CAUSE_NOT_PROBED ? 3 : 2 * cause_severity(cause);
 }
 
-void plan_explain_answers(struct plan_steps *h, const struct plan *e,
+void plan_explain_answers(struct plan_steps *h, const struct plan *p,
                           const struct answer_sources *from)
 {
     struct witnessed worst = {0};
@@ -200,12 +200,12 @@ void plan_explain_answers(struct plan_steps *h, const struct plan *e,
     h->was_asked = true;
     if (h->service < 0)
         return;
-    key = plan_service_key(e, (size_t)h->service, h->arena);
-    for (size_t i = (size_t)h->service; i < e->count; i = plan_explained_after(h, e, i)) {
-        const struct ipam_verdict *v = &e->allocations[i].verdict;
+    key = plan_service_key(p, (size_t)h->service, h->arena);
+    for (size_t i = (size_t)h->service; i < p->count; i = plan_explained_after(h, p, i)) {
+        const struct ipam_verdict *v = &p->allocations[i].verdict;
 
         for (size_t k = 0; k < v->addr_count; k++) {
-            struct witnessed w = best_of(e, from, key, v->addrs[k]);
+            struct witnessed w = best_of(p, from, key, v->addrs[k]);
 
             if (h->is_unreported && !h->announced && w.finding.cause == CAUSE_ACCEPTED) {
                 h->announced = true; /* its speaker may not reach the API server */
@@ -214,15 +214,15 @@ void plan_explain_answers(struct plan_steps *h, const struct plan *e,
             }
             if (!h->announced && w.finding.cause != CAUSE_HELD)
                 continue;
-            if (w.finding.cause == CAUSE_NOT_PROBED && e->is_cluster &&
-                plan_asker(e, i, v->addrs[k], h->arena).has_two_owners)
+            if (w.finding.cause == CAUSE_NOT_PROBED && p->is_cluster &&
+                plan_asker(p, i, v->addrs[k], h->arena).has_two_owners)
                 w.finding = plan_two_owners(v->addrs[k], h->arena);
             if (w.finding.cause != CAUSE_NOT_PROBED)
                 add_step(h, &w, from->now_s);
             else
                 plan_step_add(h, "answer", MARK_UNKNOWN, "%s was not asked: %s",
                               ip_format(v->addrs[k]).s,
-                              why_not_asked(e, i, v->addrs[k], from, h->arena));
+                              why_not_asked(p, i, v->addrs[k], from, h->arena));
             w.finding.service = key;
             if (worst.finding.service == NULL ||
                 doubt_of(w.finding.cause) > doubt_of(worst.finding.cause))

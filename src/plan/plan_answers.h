@@ -13,7 +13,7 @@ struct answer_sources {
 };
 
 /* Adds a step for each address of the Service of `h`, and completes the verdict. */
-void plan_explain_answers(struct plan_steps *h, const struct plan *e,
+void plan_explain_answers(struct plan_steps *h, const struct plan *p,
                           const struct answer_sources *from);
 
 struct asker {
@@ -24,7 +24,7 @@ struct asker {
 };
 
 /* Speakers know of failures before the objects do, so their reports come before the plan. */
-struct asker plan_asker(const struct plan *e, size_t service, struct ip ip, struct arena *a);
+struct asker plan_asker(const struct plan *p, size_t service, struct ip ip, struct arena *a);
 struct finding plan_two_owners(struct ip ip, struct arena *a); /* for has_two_owners */
 /* "namespace/name", also for a part. */
-const char *plan_service_key(const struct plan *e, size_t service, struct arena *a);
+const char *plan_service_key(const struct plan *p, size_t service, struct arena *a);

@@ -75,10 +75,10 @@ static void check_speakers(struct cluster_status *s)
                  "have speakers that are not ready");
 }
 
-static void check_links(struct cluster_status *s, const struct plan *e)
+static void check_links(struct cluster_status *s, const struct plan *p)
 {
-    for (size_t i = 0; i < e->reports.whole_count; i++) {
-        const struct string_list *links = &e->reports.items[i].report.no_carrier;
+    for (size_t i = 0; i < p->reports.whole_count; i++) {
+        const struct string_list *links = &p->reports.items[i].report.no_carrier;
         CLEANUP(text_done) struct text names = {0};
 
         text_add_names(&names, links->items, links->count);
@@ -86,21 +86,21 @@ static void check_links(struct cluster_status *s, const struct plan *e)
             problem_add(s,
                         "%s has no carrier towards %s, and announces nothing there: see its cable, "
                         "switch port or bond",
-                        e->reports.items[i].node, text_str(&names));
+                        p->reports.items[i].node, text_str(&names));
     }
 }
 
-static void check_sessions(struct cluster_status *s, const struct plan *e)
+static void check_sessions(struct cluster_status *s, const struct plan *p)
 {
-    for (size_t i = 0; e->cfg != NULL && i < e->cfg->peer_count; i++) {
-        struct names nodes = names_new(s->arena, e->reports.count);
+    for (size_t i = 0; p->cfg != NULL && i < p->cfg->peer_count; i++) {
+        struct names nodes = names_new(s->arena, p->reports.count);
         const struct session_down *first = NULL;
         CLEANUP(text_done) struct text t = {0};
 
-        for (size_t k = 0; k < e->reports.whole_count; k++) {
-            const char *node = e->reports.items[k].node;
+        for (size_t k = 0; k < p->reports.whole_count; k++) {
+            const char *node = p->reports.items[k].node;
             const struct session_down *down =
-                node_reports_session_down(&e->reports, node, e->cfg->peers[i].name);
+                node_reports_session_down(&p->reports, node, p->cfg->peers[i].name);
 
             if (down != NULL)
                 nodes.list.items[nodes.list.count++] = node;
@@ -113,9 +113,9 @@ static void check_sessions(struct cluster_status *s, const struct plan *e)
     }
 }
 
-static void check_rights(struct cluster_status *s, const struct plan *e)
+static void check_rights(struct cluster_status *s, const struct plan *p)
 {
-    const struct string_list lacks = reported_lacks(e->store, e->namespace, s->arena);
+    const struct string_list lacks = reported_lacks(p->store, p->namespace, s->arena);
 
     for (size_t i = 0; i < lacks.count; i++)
         problem_add(s, "%s: apply the roles of this release", lacks.items[i]);
@@ -174,10 +174,10 @@ static void add_refusals(struct cluster_status *s, struct object_list states, si
     report_names(s, &who, text_str(&refuses), text_str(&refuse));
 }
 
-static void check_configuration(struct cluster_status *s, const struct plan *e)
+static void check_configuration(struct cluster_status *s, const struct plan *p)
 {
-    struct object_list states = store_list(e->store, OBJ_CONFIGURATION_STATE);
-    const struct fault_list *faults = &e->faults;
+    struct object_list states = store_list(p->store, OBJ_CONFIGURATION_STATE);
+    const struct fault_list *faults = &p->faults;
     size_t before = s->problem_count;
 
     for (size_t i = 0; i < states.count; i++) {
@@ -195,9 +195,9 @@ static void check_configuration(struct cluster_status *s, const struct plan *e)
 /* --- problems: Services --- */
 
 /* Maps "namespace/name" to the first node that reports the Service. */
-static struct map reporters(struct cluster_status *s, const struct plan *e, enum object_kind kind)
+static struct map reporters(struct cluster_status *s, const struct plan *p, enum object_kind kind)
 {
-    struct object_list all = store_list(e->store, kind);
+    struct object_list all = store_list(p->store, kind);
     struct map m = {0};
 
     for (size_t i = 0; i < all.count; i++) {
@@ -206,24 +206,24 @@ static struct map reporters(struct cluster_status *s, const struct plan *e, enum
             arena_printf(s->arena, "%s/%s", status->service_namespace, status->service);
 
         if (*status->node != '\0' && map_find_str(&m, key) == NULL &&
-            !node_reports_is_lost(&e->reports, status->node) &&
-            reported_now(e->store, all.items[i], status->node))
+            !node_reports_is_lost(&p->reports, status->node) &&
+            reported_now(p->store, all.items[i], status->node))
             (void)map_put_str(&m, key, arena_strdup(s->arena, status->node));
     }
     return m;
 }
 
 /* True if the Service is split into parts, which different nodes announce. */
-static bool is_apart(const struct plan *e, const struct service_status *s)
+static bool is_apart(const struct plan *p, const struct service_status *s)
 {
-    int i = plan_find(e, s->service_namespace, s->service);
+    int i = plan_find(p, s->service_namespace, s->service);
 
-    return i >= 0 && e->allocations[i].service->service.parts != NULL;
+    return i >= 0 && p->allocations[i].service->service.parts != NULL;
 }
 
-static void check_owners(struct cluster_status *s, const struct plan *e, const struct map *l2)
+static void check_owners(struct cluster_status *s, const struct plan *p, const struct map *l2)
 {
-    struct object_list all = store_list(e->store, OBJ_SERVICE_L2_STATUS);
+    struct object_list all = store_list(p->store, OBJ_SERVICE_L2_STATUS);
 
     for (size_t i = 0; i < all.count; i++) {
         const struct service_status *status = &all.items[i]->service_status;
@@ -232,7 +232,7 @@ static void check_owners(struct cluster_status *s, const struct plan *e, const s
         const char *first = map_find_str(l2, key);
 
         if (first != NULL && *status->node != '\0' && !str_eq(first, status->node) &&
-            !is_apart(e, status) && reported_now(e->store, all.items[i], status->node))
+            !is_apart(p, status) && reported_now(p->store, all.items[i], status->node))
             problem_add(s, "%s and %s both report that they announce %s by Layer 2", first,
                         status->node, key);
     }
@@ -241,14 +241,14 @@ static void check_owners(struct cluster_status *s, const struct plan *e, const s
 enum { EXPLAINED_MAX = 10 }; /* further Services are only named */
 
 /* Adds the verdict of `explain`, unless that has nothing to add to the problems of the cluster. */
-static bool add_verdict(struct cluster_status *s, const struct plan *e, size_t service)
+static bool add_verdict(struct cluster_status *s, const struct plan *p, size_t service)
 {
     CLEANUP(plan_steps_done) struct plan_steps h = {0};
 
-    if (e->cfg == NULL || s->problem_count >= EXPLAINED_MAX)
+    if (p->cfg == NULL || s->problem_count >= EXPLAINED_MAX)
         return false;
-    plan_explain(&h, e, e->allocations[service].service);
-    plan_explain_answers(&h, e, &(struct answer_sources){0});
+    plan_explain(&h, p, p->allocations[service].service);
+    plan_explain_answers(&h, p, &(struct answer_sources){0});
     if (plan_steps_fail(&h))
         problem_add(s, "%s", h.verdict);
     else if (h.is_unreported)
@@ -256,50 +256,50 @@ static bool add_verdict(struct cluster_status *s, const struct plan *e, size_t s
     return plan_steps_fail(&h) || h.is_unreported;
 }
 
-static void check_services(struct cluster_status *s, const struct plan *e)
+static void check_services(struct cluster_status *s, const struct plan *p)
 {
-    struct map l2 = reporters(s, e, OBJ_SERVICE_L2_STATUS);
-    struct map bgp = reporters(s, e, OBJ_SERVICE_BGP_STATUS);
-    struct names silent = names_new(s->arena, e->count), pending = names_new(s->arena, e->count);
-    bool is_known = e->is_listed[OBJ_SERVICE_L2_STATUS] && e->is_listed[OBJ_SERVICE_BGP_STATUS];
+    struct map l2 = reporters(s, p, OBJ_SERVICE_L2_STATUS);
+    struct map bgp = reporters(s, p, OBJ_SERVICE_BGP_STATUS);
+    struct names silent = names_new(s->arena, p->count), pending = names_new(s->arena, p->count);
+    bool is_known = p->is_listed[OBJ_SERVICE_L2_STATUS] && p->is_listed[OBJ_SERVICE_BGP_STATUS];
 
-    for (size_t i = 0; i < e->count; i++) {
-        const char *key = plan_service_key(e, i, s->arena);
+    for (size_t i = 0; i < p->count; i++) {
+        const char *key = plan_service_key(p, i, s->arena);
         struct names *names =
-            e->allocations[i].service->service.ingress_count == 0 ? &pending : &silent;
+            p->allocations[i].service->service.ingress_count == 0 ? &pending : &silent;
 
         if (names == &silent &&
             (!is_known || map_find_str(&l2, key) != NULL || map_find_str(&bgp, key) != NULL))
             continue;
-        if (!add_verdict(s, e, i))
+        if (!add_verdict(s, p, i))
             names->list.items[names->list.count++] = key;
     }
     report_names(s, &pending, "has no address", "have no address");
     report_names(s, &silent, "is not announced", "are not announced");
-    check_owners(s, e, &l2);
+    check_owners(s, p, &l2);
     map_done(&l2);
     map_done(&bgp);
 }
 
 /* Does the Service still have the address? */
-static bool has_address(const struct plan *e, const struct finding *f)
+static bool has_address(const struct plan *p, const struct finding *f)
 {
     const char *slash = strchr(f->service, '/');
     CLEANUP(xfreep) char *namespace = xstrndup(f->service, strcspn(f->service, "/"));
     const struct object *o =
-        slash != NULL ? store_find(e->store, OBJ_SERVICE, namespace, slash + 1) : NULL;
+        slash != NULL ? store_find(p->store, OBJ_SERVICE, namespace, slash + 1) : NULL;
 
     return o != NULL && service_status_has(&o->service, f->ip);
 }
 
-static void check_finding(struct cluster_status *s, const struct plan *e, const char *node,
+static void check_finding(struct cluster_status *s, const struct plan *p, const char *node,
                           const struct finding *f)
 {
     bool fails = cause_outcome(f->cause) == OUTCOME_FAILS && f->cause != CAUSE_HELD;
     const char *what = arena_printf(s->arena, "%s %s", f->service, ip_format(f->ip).s);
 
-    if ((!fails && f->cause != CAUSE_NEVER_ANSWERED) || !has_address(e, f) ||
-        node_reports_find(&e->reports, f->service, f->ip).node != node)
+    if ((!fails && f->cause != CAUSE_NEVER_ANSWERED) || !has_address(p, f) ||
+        node_reports_find(&p->reports, f->service, f->ip).node != node)
         return;
     if (fails)
         problem_add(s, "%s does not answer %s%s: %s", what, node,
@@ -310,13 +310,13 @@ static void check_finding(struct cluster_status *s, const struct plan *e, const 
                               what, node, f->text));
 }
 
-static void check_findings(struct cluster_status *s, const struct plan *e)
+static void check_findings(struct cluster_status *s, const struct plan *p)
 {
-    for (size_t i = 0; i < e->reports.count; i++) {
-        const struct node_report *r = &e->reports.items[i];
+    for (size_t i = 0; i < p->reports.count; i++) {
+        const struct node_report *r = &p->reports.items[i];
 
         for (size_t k = 0; k < r->report.finding_count; k++)
-            check_finding(s, e, r->node, &r->report.findings[k]);
+            check_finding(s, p, r->node, &r->report.findings[k]);
     }
 }
 
@@ -343,29 +343,29 @@ static void add_external(void *arg, const struct external *x)
 }
 
 /* Lists everything that prevents announcements. The nodes must be filled in. */
-static void find_problems(struct cluster_status *s, const struct plan *e)
+static void find_problems(struct cluster_status *s, const struct plan *p)
 {
     for (size_t i = 0; i < s->overview.count; i++) {
         if (s->overview.lines[i].is_problem)
             problem_add(s, "%s", s->overview.lines[i].text);
     }
-    if (e->is_listed[OBJ_POD])
+    if (p->is_listed[OBJ_POD])
         check_speakers(s);
-    if (e->is_listed[OBJ_CONFIGURATION_STATE])
+    if (p->is_listed[OBJ_CONFIGURATION_STATE])
         check_reports(s);
-    check_links(s, e);
-    check_sessions(s, e);
-    check_rights(s, e);
-    check_configuration(s, e);
-    check_services(s, e);
-    check_findings(s, e);
-    external_each(e, add_external, s);
-    if (e->cfg != NULL)
-        decide_advise(&e->world, add_advice, s);
-    for (size_t i = 0; i < e->read_warnings; i++) {
+    check_links(s, p);
+    check_sessions(s, p);
+    check_rights(s, p);
+    check_configuration(s, p);
+    check_services(s, p);
+    check_findings(s, p);
+    external_each(p, add_external, s);
+    if (p->cfg != NULL)
+        decide_advise(&p->world, add_advice, s);
+    for (size_t i = 0; i < p->read_warnings; i++) {
         CLEANUP(text_done) struct text line = {0};
 
-        fault_add_text(&line, &e->warnings.items[i]);
+        fault_add_text(&line, &p->warnings.items[i]);
         problem_add(s, "%s", text_str(&line));
     }
 }
@@ -410,14 +410,14 @@ static void add_pod(struct drafts *d, const struct pod *pod)
     s->since_ns = pod->ready_changed_ns;
 }
 
-static void add_pods(struct drafts *d, const struct plan *e)
+static void add_pods(struct drafts *d, const struct plan *p)
 {
-    struct object_list pods = store_list(e->store, OBJ_POD);
+    struct object_list pods = store_list(p->store, OBJ_POD);
 
     for (size_t i = 0; i < pods.count; i++) {
         const struct object *o = pods.items[i];
 
-        if (decide_pod_runs(o, e->namespace, "speaker") && !decide_pod_has_ended(&o->pod) &&
+        if (decide_pod_runs(o, p->namespace, "speaker") && !decide_pod_has_ended(&o->pod) &&
             *o->pod.node != '\0')
             add_pod(d, &o->pod);
     }
@@ -432,52 +432,52 @@ static void add_state(struct node_status *s, const struct configuration_state *s
     }
 }
 
-static void add_states(struct drafts *d, const struct plan *e)
+static void add_states(struct drafts *d, const struct plan *p)
 {
-    struct object_list states = store_list(e->store, OBJ_CONFIGURATION_STATE);
+    struct object_list states = store_list(p->store, OBJ_CONFIGURATION_STATE);
 
     for (size_t i = 0; i < states.count; i++) {
         const struct object *o = states.items[i];
         const char *node = label_find(&o->meta.labels, "metallb.io/node-name");
 
-        if (node != NULL && str_eq(o->meta.namespace, e->namespace) &&
-            reported_now(e->store, o, node))
+        if (node != NULL && str_eq(o->meta.namespace, p->namespace) &&
+            reported_now(p->store, o, node))
             add_state(draft_of(d, node)->status, &o->configuration_state);
     }
 }
 
 /* Which node has which address is not reported: it follows from the election. */
-static void add_part_addresses(struct draft *draft, const struct plan *e,
+static void add_part_addresses(struct draft *draft, const struct plan *p,
                                const struct service_status *s)
 {
-    int first = plan_find(e, s->service_namespace, s->service);
+    int first = plan_find(p, s->service_namespace, s->service);
 
-    for (size_t i = (size_t)first; i < e->count; i++) {
-        const struct object *o = e->allocations[i].service;
+    for (size_t i = (size_t)first; i < p->count; i++) {
+        const struct object *o = p->allocations[i].service;
 
         if (!str_eq(part_service(o), s->service) ||
             !str_eq(o->meta.namespace, s->service_namespace))
             return;
-        for (size_t k = 0; str_eq(plan_owner(e, i), s->node) && k < o->service.ingress_count; k++)
+        for (size_t k = 0; str_eq(plan_owner(p, i), s->node) && k < o->service.ingress_count; k++)
             (void)map_put_str(&draft->addresses, o->service.ingress[k].ip, draft);
     }
 }
 
-static void add_l2(struct drafts *d, const struct plan *e)
+static void add_l2(struct drafts *d, const struct plan *p)
 {
-    struct object_list all = store_list(e->store, OBJ_SERVICE_L2_STATUS);
+    struct object_list all = store_list(p->store, OBJ_SERVICE_L2_STATUS);
 
     for (size_t i = 0; i < all.count; i++) {
         const struct service_status *s = &all.items[i]->service_status;
         const struct object *service =
-            store_find(e->store, OBJ_SERVICE, s->service_namespace, s->service);
+            store_find(p->store, OBJ_SERVICE, s->service_namespace, s->service);
         struct draft *draft;
 
-        if (service == NULL || *s->node == '\0' || !reported_now(e->store, all.items[i], s->node))
+        if (service == NULL || *s->node == '\0' || !reported_now(p->store, all.items[i], s->node))
             continue;
         draft = draft_of(d, s->node);
-        if (is_apart(e, s)) {
-            add_part_addresses(draft, e, s);
+        if (is_apart(p, s)) {
+            add_part_addresses(draft, p, s);
             continue;
         }
         for (size_t k = 0; k < service->service.ingress_count; k++)
@@ -485,16 +485,16 @@ static void add_l2(struct drafts *d, const struct plan *e)
     }
 }
 
-static void add_bgp(struct drafts *d, const struct plan *e)
+static void add_bgp(struct drafts *d, const struct plan *p)
 {
-    struct object_list all = store_list(e->store, OBJ_SERVICE_BGP_STATUS);
+    struct object_list all = store_list(p->store, OBJ_SERVICE_BGP_STATUS);
 
     for (size_t i = 0; i < all.count; i++) {
         const struct service_status *s = &all.items[i]->service_status;
         struct draft *draft;
 
         if (s->names.count == 0 || *s->node == '\0' ||
-            !reported_now(e->store, all.items[i], s->node))
+            !reported_now(p->store, all.items[i], s->node))
             continue;
         draft = draft_of(d, s->node);
         draft->status->bgp_services++;
@@ -536,23 +536,23 @@ static void take_drafts(struct cluster_status *s, struct drafts *d)
     qsort(s->nodes, s->node_count, sizeof(*s->nodes), by_name);
 }
 
-void cluster_status_fill(struct cluster_status *ret, const struct plan *e)
+void cluster_status_fill(struct cluster_status *ret, const struct plan *p)
 {
     struct cluster_status s = {.arena = arena_new()};
     struct drafts d = {.arena = s.arena};
-    struct object_list nodes = store_list(e->store, OBJ_NODE);
+    struct object_list nodes = store_list(p->store, OBJ_NODE);
 
     for (size_t i = 0; i < nodes.count; i++)
         (void)draft_of(&d, nodes.items[i]->meta.name); /* list nodes without a speaker, too */
-    add_pods(&d, e);
-    add_states(&d, e);
-    add_l2(&d, e);
-    add_bgp(&d, e);
+    add_pods(&d, p);
+    add_states(&d, p);
+    add_l2(&d, p);
+    add_bgp(&d, p);
     take_drafts(&s, &d);
-    s.has_bgp = store_list(e->store, OBJ_BGP_PEER).count > 0 ||
-                store_list(e->store, OBJ_SERVICE_BGP_STATUS).count > 0;
-    s.overview = overview_of(e, s.arena);
-    find_problems(&s, e);
+    s.has_bgp = store_list(p->store, OBJ_BGP_PEER).count > 0 ||
+                store_list(p->store, OBJ_SERVICE_BGP_STATUS).count > 0;
+    s.overview = overview_of(p, s.arena);
+    find_problems(&s, p);
     *ret = s;
 }
 

@@ -33,6 +33,6 @@ struct cluster_status {
     size_t note_count, note_cap;
 };
 
-/* `e` must be a plan of the cluster's own objects, without manifests laid over them. */
-void cluster_status_fill(struct cluster_status *ret, const struct plan *e);
+/* `p` must be a plan of the cluster's own objects, without manifests laid over them. */
+void cluster_status_fill(struct cluster_status *ret, const struct plan *p);
 void cluster_status_done(struct cluster_status *s); /* accepts a zeroed one */

@@ -103,16 +103,16 @@ static void compare_owners(struct diff *d, size_t i, size_t k)
 }
 
 /* Is the address announced by any node, by layer 2 or BGP? */
-static bool is_announced(const struct diff *d, const struct plan *e, size_t i, struct ip address)
+static bool is_announced(const struct diff *d, const struct plan *p, size_t i, struct ip address)
 {
     const struct bgp_route *routes;
     size_t count;
 
-    if (plan_owner(e, i) != NULL)
+    if (plan_owner(p, i) != NULL)
         return true;
-    if (e->services[i].addr_count == 0)
+    if (p->services[i].addr_count == 0)
         return false;
-    routes = route_table_of(e->routes, i, d->arena, &count);
+    routes = route_table_of(p->routes, i, d->arena, &count);
     for (size_t k = 0; k < count; k++) {
         if (prefix_contains(routes[k].prefix, address))
             return true;
@@ -198,22 +198,22 @@ static int wire_route_cmp(const void *x, const void *y)
 }
 
 /* All routes of a plan without duplicates, which come from Services that share a prefix. */
-static struct wire_routes wire_routes_of(const struct plan *e, struct arena *a)
+static struct wire_routes wire_routes_of(const struct plan *p, struct arena *a)
 {
     struct wire_routes all = {0};
     size_t kept = 0;
 
-    for (size_t i = 0; i < e->count; i++) {
+    for (size_t i = 0; i < p->count; i++) {
         size_t n = 0;
         const struct bgp_route *routes;
 
-        if (e->services[i].addr_count == 0)
+        if (p->services[i].addr_count == 0)
             continue;
-        routes = route_table_of(e->routes, i, a, &n);
+        routes = route_table_of(p->routes, i, a, &n);
         all.items = array_grow(all.items, &all.cap, all.count + n, sizeof(*all.items));
         for (size_t k = 0; k < n; k++)
             all.items[all.count++] =
-                (struct wire_route){e->cfg->nodes.items[routes[k].node], &routes[k]};
+                (struct wire_route){p->cfg->nodes.items[routes[k].node], &routes[k]};
     }
     if (all.count > 0)
         qsort(all.items, all.count, sizeof(*all.items), wire_route_cmp);

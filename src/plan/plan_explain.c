@@ -239,10 +239,10 @@ static void plan_explain_bgp(struct plan_steps *h, const struct view *v)
 /* --- the cluster --- */
 
 /* Reports which objects could not be read, and what is assumed instead. */
-static void add_unread(struct plan_steps *h, const struct plan *e)
+static void add_unread(struct plan_steps *h, const struct plan *p)
 {
-    for (size_t i = 0; i < e->read_warnings; i++) {
-        const struct fault *f = &e->warnings.items[i];
+    for (size_t i = 0; i < p->read_warnings; i++) {
+        const struct fault *f = &p->warnings.items[i];
 
         if (str_empty(f->kind))
             plan_step_add(h, "cluster", MARK_ATTENTION, "%s", f->message);
@@ -250,7 +250,7 @@ static void add_unread(struct plan_steps *h, const struct plan *e)
 }
 
 /* Without these kinds, a healthy Service looks broken. */
-static void doubt_verdict(struct plan_steps *h, const struct plan *e, const struct meta *service)
+static void doubt_verdict(struct plan_steps *h, const struct plan *p, const struct meta *service)
 {
     static const enum object_kind needed[] = {
         OBJ_IP_ADDRESS_POOL, OBJ_L2_ADVERTISEMENT, OBJ_BGP_ADVERTISEMENT, OBJ_BGP_PEER,
@@ -258,7 +258,7 @@ static void doubt_verdict(struct plan_steps *h, const struct plan *e, const stru
         OBJ_NAMESPACE};
 
     for (size_t i = 0; !h->announced && h->service >= 0 && i < ARRAY_SIZE(needed); i++) {
-        if (!e->is_refused[needed[i]])
+        if (!p->is_refused[needed[i]])
             continue;
         h->verdict = arena_printf(
             h->arena,
@@ -636,11 +636,11 @@ static void add_announcers(struct text *t, const struct view *v)
 
 static void verdict_announced(struct plan_steps *h, const struct view *v)
 {
-    const struct plan *e = v->plan;
+    const struct plan *p = v->plan;
     CLEANUP(text_done) struct text how = {0};
 
-    for (size_t i = (size_t)h->service; i < e->count; i = plan_explained_after(h, e, i)) {
-        const struct view part = view_of(e, i, h->arena);
+    for (size_t i = (size_t)h->service; i < p->count; i = plan_explained_after(h, p, i)) {
+        const struct view part = view_of(p, i, h->arena);
 
         if (part.pending != NULL)
             continue;
@@ -655,10 +655,10 @@ static void verdict_announced(struct plan_steps *h, const struct view *v)
 /* Adds one line per further part; `explain web#2` shows the steps of a part. */
 static void explain_other_parts(struct plan_steps *h, const struct view *first)
 {
-    const struct plan *e = first->plan;
+    const struct plan *p = first->plan;
 
-    for (size_t i = plan_next_part(e, (size_t)h->service); i < e->count; i = plan_next_part(e, i)) {
-        struct view v = view_of(e, i, h->arena);
+    for (size_t i = plan_next_part(p, (size_t)h->service); i < p->count; i = plan_next_part(p, i)) {
+        struct view v = view_of(p, i, h->arena);
         CLEANUP(text_done) struct text addresses = {0};
 
         text_add_ips(&addresses, v.verdict->addrs, v.verdict->addr_count);
@@ -713,25 +713,25 @@ static void explain_decided(struct plan_steps *h, const struct view *v)
     h->releases = arena_strdup(h->arena, text_str(&releases));
 }
 
-void plan_explain(struct plan_steps *ret, const struct plan *e, const struct object *service)
+void plan_explain(struct plan_steps *ret, const struct plan *p, const struct object *service)
 {
     struct plan_steps h = {
         .arena = arena_new(),
-        .service = plan_find(e, service->meta.namespace, service->meta.name),
+        .service = plan_find(p, service->meta.namespace, service->meta.name),
         .releases = "",
     };
     struct view v = {0};
 
-    explain_service(&h, service, e->lb_class);
+    explain_service(&h, service, p->lb_class);
     if (h.service >= 0) {
-        v = view_of(e, (size_t)h.service, h.arena);
+        v = view_of(p, (size_t)h.service, h.arena);
         explain_decided(&h, &v);
     }
-    if (e->is_cluster)
-        add_unread(&h, e);
+    if (p->is_cluster)
+        add_unread(&h, p);
     if (v.plan != NULL)
         plan_explain_now(&h, &v);
-    doubt_verdict(&h, e, &service->meta);
+    doubt_verdict(&h, p, &service->meta);
     (void)plan_steps_fold(&h, "service");
     (void)plan_steps_fold(&h, "advertisement");
     (void)plan_steps_fold(&h, "election");

@@ -7,6 +7,6 @@
 
 #include "plan/plan_steps.h"
 
-/* `service` must be in the store of `e`. When that has the objects of a cluster, the reports of
+/* `service` must be in the store of `p`. When that has the objects of a cluster, the reports of
  * speakers count, too. */
-void plan_explain(struct plan_steps *ret, const struct plan *e, const struct object *service);
+void plan_explain(struct plan_steps *ret, const struct plan *p, const struct object *service);

@@ -23,25 +23,25 @@ static bool have_all(const struct string_list *of, const struct string_list *in)
 }
 
 /* With faults there are no decisions, so the reported nodes are taken to be right. */
-static struct comparison compare(const struct plan *e, enum object_kind kind, const char *by,
+static struct comparison compare(const struct plan *p, enum object_kind kind, const char *by,
                                  const struct meta *service, struct string_list expected,
                                  struct arena *a)
 {
-    struct comparison c = {.by = by, .is_known = e->is_listed[kind], .expected = expected};
+    struct comparison c = {.by = by, .is_known = p->is_listed[kind], .expected = expected};
     struct string_list all;
 
     if (!c.is_known)
         return c;
-    all = reported_nodes(e->store, kind, service, a);
+    all = reported_nodes(p->store, kind, service, a);
     c.reported.items = arena_calloc(a, all.count, sizeof(*all.items));
     c.lost.items = arena_calloc(a, all.count, sizeof(*all.items));
     for (size_t i = 0; i < all.count; i++) {
         struct string_list *to =
-            node_reports_is_lost(&e->reports, all.items[i]) ? &c.lost : &c.reported;
+            node_reports_is_lost(&p->reports, all.items[i]) ? &c.lost : &c.reported;
 
         to->items[to->count++] = all.items[i];
     }
-    if (e->cfg == NULL)
+    if (p->cfg == NULL)
         c.expected = c.reported;
     c.is_as_expected = have_all(&c.expected, &c.reported) && have_all(&c.reported, &c.expected);
     return c;
@@ -205,20 +205,20 @@ static void explain_unassigned(struct plan_steps *h, const struct object *servic
 
 void plan_explain_now(struct plan_steps *h, const struct view *v)
 {
-    const struct plan *e = v->plan;
+    const struct plan *p = v->plan;
     const struct meta whole = {.namespace = v->service->meta.namespace,
                                .name = part_service(v->service)};
     const struct meta *m = &whole; /* speakers report the Service, not its parts */
     struct comparison l2, bgp;
 
-    if (e->is_listed[OBJ_SERVICE] && v->service->service.ingress_count == 0) {
+    if (p->is_listed[OBJ_SERVICE] && v->service->service.ingress_count == 0) {
         if (v->verdict->addr_count > 0)
             explain_unassigned(h, v->service);
         return;
     }
-    l2 = compare(e, OBJ_SERVICE_L2_STATUS, "by Layer 2", m,
+    l2 = compare(p, OBJ_SERVICE_L2_STATUS, "by Layer 2", m,
                  owners_of(v, (size_t)h->service - v->service->service.part, h->arena), h->arena);
-    bgp = compare(e, OBJ_SERVICE_BGP_STATUS, "by BGP", m, view_bgp_nodes(v, h->arena), h->arena);
+    bgp = compare(p, OBJ_SERVICE_BGP_STATUS, "by BGP", m, view_bgp_nodes(v, h->arena), h->arena);
     add_report_steps(h, &l2);
     add_report_steps(h, &bgp);
     if (l2.reported.count == 0 && bgp.reported.count > 1 && bgp.is_as_expected)

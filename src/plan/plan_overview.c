@@ -6,19 +6,19 @@
 
 #include <inttypes.h>
 
-static bool is_ready(const struct plan *e, const struct object *pod, const char *component)
+static bool is_ready(const struct plan *p, const struct object *pod, const char *component)
 {
-    return decide_pod_runs(pod, e->namespace, component) && !decide_pod_has_ended(&pod->pod) &&
+    return decide_pod_runs(pod, p->namespace, component) && !decide_pod_has_ended(&pod->pod) &&
            pod->pod.ready != TRI_FALSE;
 }
 
-static size_t count_ready(const struct plan *e, const char *component, const char **ret_image)
+static size_t count_ready(const struct plan *p, const char *component, const char **ret_image)
 {
-    struct object_list pods = store_list(e->store, OBJ_POD);
+    struct object_list pods = store_list(p->store, OBJ_POD);
     size_t count = 0;
 
     for (size_t i = 0; i < pods.count; i++) {
-        if (!is_ready(e, pods.items[i], component))
+        if (!is_ready(p, pods.items[i], component))
             continue;
         *ret_image = pods.items[i]->pod.image;
         count++;
@@ -26,18 +26,18 @@ static size_t count_ready(const struct plan *e, const char *component, const cha
     return count;
 }
 
-static struct overview_line controller_line(const struct plan *e, struct arena *a)
+static struct overview_line controller_line(const struct plan *p, struct arena *a)
 {
     const char *image = "";
-    size_t count = count_ready(e, "controller", &image);
+    size_t count = count_ready(p, "controller", &image);
 
-    if (!e->is_listed[OBJ_POD])
+    if (!p->is_listed[OBJ_POD])
         return (struct overview_line){"controller", "not known: Pods cannot be read", false};
     if (count == 0)
         return (struct overview_line){
             "controller",
             arena_printf(a, "no controller is ready in %s, so that no Service gets an address",
-                         e->namespace),
+                         p->namespace),
             true};
     return (struct overview_line){"controller", arena_printf(a, "%zu ready, %s", count, image),
                                   false};
@@ -45,13 +45,13 @@ static struct overview_line controller_line(const struct plan *e, struct arena *
 
 /* An image's tag need not tell the version. Speakers of MetalLB and of earlier releases report
  * none. */
-static const char *versions_text(const struct plan *e, const struct node_reports *reports,
+static const char *versions_text(const struct plan *p, const struct node_reports *reports,
                                  struct arena *a)
 {
     struct string_list seen = {.items = arena_calloc(a, reports->count, sizeof(*seen.items))};
     CLEANUP(text_done) struct text t = {0};
     const char *image;
-    size_t speakers = count_ready(e, "speaker", &image), told = 0;
+    size_t speakers = count_ready(p, "speaker", &image), told = 0;
 
     for (size_t i = 0; i < reports->whole_count; i++) {
         const char *version = reports->items[i].report.version;
@@ -72,32 +72,32 @@ static const char *versions_text(const struct plan *e, const struct node_reports
 }
 
 /* A speaker that is not ready is a problem of its own. */
-static struct string_list unreached_by(const struct plan *e, const struct node_report *r,
+static struct string_list unreached_by(const struct plan *plan, const struct node_report *r,
                                        struct arena *a)
 {
-    struct object_list pods = store_list(e->store, OBJ_POD);
+    struct object_list pods = store_list(plan->store, OBJ_POD);
     struct string_list nodes = {.items = arena_calloc(a, pods.count, sizeof(*nodes.items))};
 
     for (size_t i = 0; i < pods.count; i++) {
         const struct pod *p = &pods.items[i]->pod;
 
-        if (is_ready(e, pods.items[i], "speaker") && !str_eq(p->node, r->node) &&
+        if (is_ready(plan, pods.items[i], "speaker") && !str_eq(p->node, r->node) &&
             string_list_has(&r->report.unreached, p->ip))
             nodes.items[nodes.count++] = p->node;
     }
     return nodes;
 }
 
-static struct overview_line gossip_line(const struct plan *e, const struct node_reports *reports,
+static struct overview_line gossip_line(const struct plan *p, const struct node_reports *reports,
                                         struct arena *a)
 {
     enum { NAMED = 3 };
     CLEANUP(text_done) struct text t = {0};
     const char *image;
-    size_t speakers = count_ready(e, "speaker", &image), gossips = 0, lacking = 0;
+    size_t speakers = count_ready(p, "speaker", &image), gossips = 0, lacking = 0;
 
     for (size_t i = 0; i < reports->whole_count; i++) {
-        struct string_list nodes = unreached_by(e, &reports->items[i], a);
+        struct string_list nodes = unreached_by(p, &reports->items[i], a);
 
         gossips += reports->items[i].report.has_gossip;
         if (nodes.count == 0 || lacking++ >= NAMED)
@@ -135,10 +135,10 @@ static const char *fast_text(const struct node_reports *reports, struct arena *a
     return text;
 }
 
-static const char *pool_text(const struct plan *e, const struct pool *p, struct arena *a)
+static const char *pool_text(const struct plan *plan, const struct pool *p, struct arena *a)
 {
-    struct ipam_counters c = ipam_pool_counters(e->ipam, p);
-    struct ipam_reserved reserved = ipam_pool_reserved(e->ipam, p);
+    struct ipam_counters c = ipam_pool_counters(plan->ipam, p);
+    struct ipam_reserved reserved = ipam_pool_reserved(plan->ipam, p);
     CLEANUP(text_done) struct text t = {0};
 
     text_printf(&t, "%s: %" PRId64 " of %" PRId64 " addresses in use", p->name,
@@ -150,18 +150,18 @@ static const char *pool_text(const struct plan *e, const struct pool *p, struct 
     return arena_strdup(a, text_str(&t));
 }
 
-struct overview overview_of(const struct plan *e, struct arena *a)
+struct overview overview_of(const struct plan *p, struct arena *a)
 {
-    const struct node_reports *reports = &e->reports;
-    size_t pools = e->cfg != NULL ? e->cfg->pool_count : 0;
+    const struct node_reports *reports = &p->reports;
+    size_t pools = p->cfg != NULL ? p->cfg->pool_count : 0;
     struct overview o = {.lines = arena_calloc(a, 4 + pools, sizeof(*o.lines))};
 
-    o.lines[o.count++] = controller_line(e, a);
-    o.lines[o.count++] = (struct overview_line){"speakers", versions_text(e, reports, a), false};
-    o.lines[o.count++] = gossip_line(e, reports, a);
+    o.lines[o.count++] = controller_line(p, a);
+    o.lines[o.count++] = (struct overview_line){"speakers", versions_text(p, reports, a), false};
+    o.lines[o.count++] = gossip_line(p, reports, a);
     o.lines[o.count++] = (struct overview_line){"fast detection", fast_text(reports, a), false};
     for (size_t i = 0; i < pools; i++)
         o.lines[o.count++] =
-            (struct overview_line){"pool", pool_text(e, &e->cfg->pools[i], a), false};
+            (struct overview_line){"pool", pool_text(p, &p->cfg->pools[i], a), false};
     return o;
 }

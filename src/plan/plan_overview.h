@@ -16,4 +16,4 @@ struct overview {
     size_t count;
 };
 
-struct overview overview_of(const struct plan *e, struct arena *a);
+struct overview overview_of(const struct plan *p, struct arena *a);

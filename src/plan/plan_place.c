@@ -16,23 +16,23 @@ static bool any_is_steady(const struct snapshot *cfg)
 }
 
 /* "namespace/name" of a Service -> the node that announces it by Layer 2. */
-static struct map announcers(const struct plan *e)
+static struct map announcers(const struct plan *p)
 {
-    struct object_list all = store_list(e->store, OBJ_SERVICE_L2_STATUS);
+    struct object_list all = store_list(p->store, OBJ_SERVICE_L2_STATUS);
     struct map m = {0};
 
     for (size_t i = 0; i < all.count; i++) {
         const struct service_status *s = &all.items[i]->service_status;
 
         if (!str_empty(s->node))
-            (void)map_put_str(&m, arena_printf(e->arena, "%s/%s", s->service_namespace, s->service),
-                              arena_strdup(e->arena, s->node));
+            (void)map_put_str(&m, arena_printf(p->arena, "%s/%s", s->service_namespace, s->service),
+                              arena_strdup(p->arena, s->node));
     }
     return m;
 }
 
 /* The current home node of the address, or NULL. */
-static const char *home_now(const struct plan *e, const struct map *announcers,
+static const char *home_now(const struct plan *p, const struct map *announcers,
                             const struct meta *service)
 {
     const char *home = label_find(&service->annotations, ANNOTATION_HOME);
@@ -42,36 +42,36 @@ static const char *home_now(const struct plan *e, const struct map *announcers,
         key = xasprintf("%s/%s", service->namespace, service->name);
         home = map_find_str(announcers, key);
     }
-    return home != NULL && snapshot_node_index(e->cfg, home) >= 0 ? home : NULL;
+    return home != NULL && snapshot_node_index(p->cfg, home) >= 0 ? home : NULL;
 }
 
-struct placement plan_place(struct plan *e)
+struct placement plan_place(struct plan *plan)
 {
-    struct placement p = placement_new(&e->world, e->arena);
+    struct placement p = placement_new(&plan->world, plan->arena);
     CLEANUP(arena_freep) struct arena *scratch = arena_new();
     CLEANUP(map_done) struct map now = {0};
 
-    if (!any_is_steady(e->cfg))
+    if (!any_is_steady(plan->cfg))
         return p;
-    now = announcers(e);
-    for (size_t i = 0; i < e->count; i++) {
-        struct decide_service *s = &e->services[i];
+    now = announcers(plan);
+    for (size_t i = 0; i < plan->count; i++) {
+        struct decide_service *s = &plan->services[i];
 
         if (!placement_applies(&p, s, scratch))
             continue;
-        s->home = home_now(e, &now, &s->service->meta);
+        s->home = home_now(plan, &now, &s->service->meta);
         if (s->home != NULL)
             placement_add(&p, s->home);
     }
-    for (size_t i = 0; i < e->count; i++) {
-        struct decide_service *s = &e->services[i];
+    for (size_t i = 0; i < plan->count; i++) {
+        struct decide_service *s = &plan->services[i];
         int node = s->home == NULL && placement_applies(&p, s, scratch)
                        ? placement_choose(&p, s, scratch)
                        : -1;
 
         if (node < 0)
             continue;
-        s->home = e->cfg->nodes.items[node];
+        s->home = plan->cfg->nodes.items[node];
         placement_add(&p, s->home);
     }
     return p;

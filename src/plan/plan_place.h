@@ -8,4 +8,4 @@
 
 /* Sets the home of each Service that has one, or gets one, before the plan decides which nodes
  * announce. The result has the counts per node, and lives in the plan's arena. */
-struct placement plan_place(struct plan *e);
+struct placement plan_place(struct plan *p);

@@ -43,19 +43,19 @@ void plan_steps_summarize(struct plan_steps *h, const char *link, const char *te
     h->items[h->count - 1].shown = STEP_SUMMARY;
 }
 
-size_t plan_next_part(const struct plan *e, size_t i)
+size_t plan_next_part(const struct plan *p, size_t i)
 {
-    const struct service_parts *all = e->allocations[i].service->service.parts;
+    const struct service_parts *all = p->allocations[i].service->service.parts;
 
-    return all != NULL && i + 1 < e->count && e->allocations[i + 1].service->service.parts == all
+    return all != NULL && i + 1 < p->count && p->allocations[i + 1].service->service.parts == all
                ? i + 1
-               : e->count;
+               : p->count;
 }
 
-size_t plan_explained_after(const struct plan_steps *h, const struct plan *e, size_t part)
+size_t plan_explained_after(const struct plan_steps *h, const struct plan *p, size_t part)
 {
-    return e->allocations[h->service].service->service.part == 0 ? plan_next_part(e, part)
-                                                                 : e->count;
+    return p->allocations[h->service].service->service.part == 0 ? plan_next_part(p, part)
+                                                                 : p->count;
 }
 
 bool plan_steps_fail(const struct plan_steps *h)

@@ -46,9 +46,9 @@ void plan_steps_done(struct plan_steps *h); /* accepts a zeroed one */
 /* Is it known that clients cannot use the Service? */
 bool plan_steps_fail(const struct plan_steps *h);
 /* The index of the first part after `i` that belongs to the same Service, or e->count. */
-size_t plan_next_part(const struct plan *e, size_t i);
+size_t plan_next_part(const struct plan *p, size_t i);
 /* From h->service on, the parts of a Service that `h` is about; e->count after the last. */
-size_t plan_explained_after(const struct plan_steps *h, const struct plan *e, size_t part);
+size_t plan_explained_after(const struct plan_steps *h, const struct plan *p, size_t part);
 
 /* Adds a step. */
 PRINTF_LIKE(4, 5)

@@ -84,14 +84,14 @@ static bool is_same_service(const struct object *a, const struct object *b)
     return a != NULL && a->service.parts != NULL && a->service.parts == b->service.parts;
 }
 
-static int build(struct text *t, const struct plan *e)
+static int build(struct text *t, const struct plan *p)
 {
     const struct object *last = NULL;
     int count = 0;
 
     text_add(t, head);
-    for (size_t i = 0; i < e->count; i++) {
-        const struct ipam_service *s = &e->allocations[i];
+    for (size_t i = 0; i < p->count; i++) {
+        const struct ipam_service *s = &p->allocations[i];
 
         if (s->verdict.state != IPAM_ASSIGNED)
             continue;
@@ -147,7 +147,7 @@ static int replace(int folder, const struct text *t)
     return 0;
 }
 
-int pins_write(const char *folder, const struct plan *e, struct err *err)
+int pins_write(const char *folder, const struct plan *p, struct err *err)
 {
     CLEANUP(fd_closep) int dir = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     CLEANUP(text_done) struct text t = {0};
@@ -155,7 +155,7 @@ int pins_write(const char *folder, const struct plan *e, struct err *err)
 
     if (dir < 0)
         return err_set(err, -errno, "%s: %s", folder, strerror(errno));
-    count = build(&t, e);
+    count = build(&t, p);
     if (count == 0 && faccessat(dir, MANIFEST_PINS_FILE, F_OK, 0) < 0)
         return 0;
     if (file_says(dir, MANIFEST_PINS_FILE, &t))

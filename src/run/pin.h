@@ -25,7 +25,7 @@ struct folder_state *folder_state_new(struct manifest *m, const struct plan_opti
  * it. On failure the old file is untouched. Returns the number of pinned Services, or -errno. An
  * unchanged file is not rewritten, so that watchers of the folder are not triggered.
  */
-NODISCARD int pins_write(const char *folder, const struct plan *e, struct err *err);
+NODISCARD int pins_write(const char *folder, const struct plan *p, struct err *err);
 
 /* Does the folder (a status of its own, or the pins) hold exactly the addresses that the Service
  * was given? */

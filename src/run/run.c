@@ -70,14 +70,14 @@ NODISCARD static int run_metrics_open(struct run *run, struct err *err)
 /* The answer to `steellb status`, as one JSON document. */
 
 /* The nodes that announce it by BGP. */
-static json_t *bgp_nodes(const struct plan *e, size_t i)
+static json_t *bgp_nodes(const struct plan *p, size_t i)
 {
-    const struct bgp_node_verdict *nodes = e->bgp[i].nodes;
+    const struct bgp_node_verdict *nodes = p->bgp[i].nodes;
     json_t *names = json_array();
 
-    for (size_t n = 0; n < e->cfg->nodes.count; n++) {
+    for (size_t n = 0; n < p->cfg->nodes.count; n++) {
         if (nodes[n].reason == BGP_OK)
-            json_array_append_new(names, json_string(e->cfg->nodes.items[n]));
+            json_array_append_new(names, json_string(p->cfg->nodes.items[n]));
     }
     return names;
 }
@@ -85,9 +85,9 @@ static json_t *bgp_nodes(const struct plan *e, size_t i)
 /* A Service that this node does not announce: which node does, or why it is pending. */
 static json_t *service_entry(const struct run *run, size_t i)
 {
-    const struct plan *e = run->state->plan;
-    const struct ipam_verdict *v = &e->allocations[i].verdict;
-    const struct meta *m = &e->allocations[i].service->meta;
+    const struct plan *p = run->state->plan;
+    const struct ipam_verdict *v = &p->allocations[i].verdict;
+    const struct meta *m = &p->allocations[i].service->meta;
     json_t *entry = json_pack("{s:s, s:s}", "namespace", m->namespace, "name", m->name);
     json_t *addresses = json_array();
     enum tri answers = run_endpoints_answers(run->endpoints, m);
@@ -95,10 +95,10 @@ static json_t *service_entry(const struct run *run, size_t i)
     for (size_t k = 0; k < v->addr_count; k++)
         json_array_append_new(addresses, json_string(ip_format(v->addrs[k]).s));
     json_object_set_new(entry, "addresses", addresses);
-    if (plan_owner(e, i) != NULL)
-        json_object_set_new(entry, "node", json_string(plan_owner(e, i)));
-    if (e->bgp[i].nodes != NULL)
-        json_object_set_new(entry, "bgpNodes", bgp_nodes(e, i));
+    if (plan_owner(p, i) != NULL)
+        json_object_set_new(entry, "node", json_string(plan_owner(p, i)));
+    if (p->bgp[i].nodes != NULL)
+        json_object_set_new(entry, "bgpNodes", bgp_nodes(p, i));
     if (answers != TRI_ABSENT)
         json_object_set_new(entry, "endpointHereIsReady", json_boolean(answers == TRI_TRUE));
     if (v->state == IPAM_PENDING && v->event_count > 0) {

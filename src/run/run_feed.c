@@ -33,13 +33,13 @@ static int by_service(const void *x, const void *y)
 }
 
 /* The addresses of the plan that the folder itself does not fix. */
-static struct holdings holdings_of(const struct plan *e, struct arena *a)
+static struct holdings holdings_of(const struct plan *p, struct arena *a)
 {
-    struct holding *items = arena_calloc(a, e->count, sizeof(*items));
+    struct holding *items = arena_calloc(a, p->count, sizeof(*items));
     size_t count = 0;
 
-    for (size_t i = 0; i < e->count; i++) {
-        const struct ipam_service *s = &e->allocations[i];
+    for (size_t i = 0; i < p->count; i++) {
+        const struct ipam_service *s = &p->allocations[i];
         const struct meta *m = &s->service->meta;
         struct holding *h = &items[count];
 
@@ -247,11 +247,11 @@ static void refuse(struct run *run, char *why_take)
     log_error("the folder is not in force, the last good state stays", F_S("error", why_take));
 }
 
-static void refuse_faults(struct run *run, const struct plan *e)
+static void refuse_faults(struct run *run, const struct plan *p)
 {
-    report_refusal(e);
+    report_refusal(p);
     refuse(run,
-           xasprintf("%zu faults, the first: %s", e->faults.count, e->faults.items[0].message));
+           xasprintf("%zu faults, the first: %s", p->faults.count, p->faults.items[0].message));
 }
 
 /* The objects stay. */
@@ -495,11 +495,11 @@ void run_on_monitor_change(void *arg, struct announced *announced,
 void run_each_address(const void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg)
 {
     const struct run *run = arg;
-    const struct plan *e = run->state != NULL ? run->state->plan : NULL;
+    const struct plan *p = run->state != NULL ? run->state->plan : NULL;
 
-    for (size_t i = 0; e != NULL && i < e->count; i++) {
-        for (size_t k = 0; k < e->services[i].addr_count; k++)
-            fn(fn_arg, e->services[i].addrs[k]);
+    for (size_t i = 0; p != NULL && i < p->count; i++) {
+        for (size_t k = 0; k < p->services[i].addr_count; k++)
+            fn(fn_arg, p->services[i].addrs[k]);
     }
 }
 
@@ -525,11 +525,11 @@ void run_on_edited(void *arg, const struct announced *announced, struct text *to
 void run_each_announced(const void *arg, announced_fn fn, void *fn_arg)
 {
     const struct run *run = arg;
-    const struct plan *e = run->state != NULL ? run->state->plan : NULL;
+    const struct plan *p = run->state != NULL ? run->state->plan : NULL;
     CLEANUP(text_done) struct text name = {0};
 
-    for (size_t i = 0; e != NULL && i < e->count; i++) {
-        const struct meta *m = &e->services[i].service->meta;
+    for (size_t i = 0; p != NULL && i < p->count; i++) {
+        const struct meta *m = &p->services[i].service->meta;
         const struct run_service *s;
 
         name.len = 0; /* not printf, as there may be 10,000 */
@@ -548,15 +548,15 @@ void run_each_bgp_node(const void *arg, const struct announced *s,
                        void (*fn)(void *fn_arg, const char *node), void *fn_arg)
 {
     const struct run *run = arg;
-    const struct plan *e = run->state != NULL ? run->state->plan : NULL;
+    const struct plan *p = run->state != NULL ? run->state->plan : NULL;
     const char *key = run_service_name(s), *slash = strchr(key, '/');
     CLEANUP(xfreep) char *namespace = xstrndup(key, (size_t)(slash - key));
-    int service = e != NULL ? plan_find(e, namespace, slash + 1) : -1;
+    int service = p != NULL ? plan_find(p, namespace, slash + 1) : -1;
 
-    for (size_t i = 0; service >= 0 && e->bgp[service].nodes != NULL && i < e->cfg->nodes.count;
+    for (size_t i = 0; service >= 0 && p->bgp[service].nodes != NULL && i < p->cfg->nodes.count;
          i++) {
-        if (e->bgp[service].nodes[i].reason == BGP_OK)
-            fn(fn_arg, e->cfg->nodes.items[i]);
+        if (p->bgp[service].nodes[i].reason == BGP_OK)
+            fn(fn_arg, p->cfg->nodes.items[i]);
     }
 }
 
@@ -596,11 +596,11 @@ static uint32_t node_id_before(const struct applying *a, const struct object *se
 
 static void put_service(struct applying *a, size_t i)
 {
-    const struct plan *e = a->report.new;
+    const struct plan *p = a->report.new;
     const struct announce_verdicts v = {
-        .service = &e->services[i],
-        .l2 = &e->l2[i],
-        .bgp = &e->bgp[i],
+        .service = &p->services[i],
+        .l2 = &p->l2[i],
+        .bgp = &p->bgp[i],
         .alive = &a->alive,
     };
     struct run_service *s = service_get(a->run, key_of(v.service->service, a->scratch));
@@ -840,16 +840,16 @@ static void on_work(evutil_socket_t fd, short what, void *arg)
 
 static void begin_announcing(struct applying *a)
 {
-    const struct plan *e = a->report.new;
+    const struct plan *p = a->report.new;
     const char *node = a->run->options->node_name;
-    int me = snapshot_node_index(e->cfg, node);
+    int me = snapshot_node_index(p->cfg, node);
 
-    announcer_configure(a->run->announcer, e->cfg,
+    announcer_configure(a->run->announcer, p->cfg,
                         store_find(a->run->state->store, OBJ_NODE, "", node));
     a->has_node = me >= 0;
-    a->alive = me >= 0 ? decide_world_alive(&e->world, (size_t)me, a->arena) : e->world;
+    a->alive = me >= 0 ? decide_world_alive(&p->world, (size_t)me, a->arena) : p->world;
     a->question = (struct announce_question){
-        .world = &e->world,
+        .world = &p->world,
         .node = node,
         .drain_delay_over = announcer_drain_delay_over(a->run->announcer),
         .are_asked = a->run->options->probe_interval_ns > 0,

@@ -192,4 +192,4 @@ struct report {
 void report_old_warning(struct report *r, size_t i);
 void report_new_warning(struct report *r, size_t i);
 void report_service(struct report *r, size_t i); /* its address, or why it has none */
-void report_refusal(const struct plan *e);
+void report_refusal(const struct plan *p);

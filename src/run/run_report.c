@@ -114,8 +114,8 @@ void report_service(struct report *r, size_t i)
         report_pending(s);
 }
 
-void report_refusal(const struct plan *e)
+void report_refusal(const struct plan *p)
 {
-    for (size_t i = 0; i < e->faults.count; i++)
-        log_object_line(LOG_ERROR, &e->faults.items[i]);
+    for (size_t i = 0; i < p->faults.count; i++)
+        log_object_line(LOG_ERROR, &p->faults.items[i]);
 }

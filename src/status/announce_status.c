@@ -367,29 +367,29 @@ static void report_add_route(void *arg, const struct peering_route_view *v)
     json_array_append_new(arg, bgp_report_route(v));
 }
 
-json_t *bgp_report_routes(const struct peering *r)
+json_t *bgp_report_routes(const struct peering *peering)
 {
     CLEANUP(xfreep) struct prefix *prefixes = xcalloc(BGP_REPORT_ROUTES, sizeof(*prefixes));
     const struct peering_range all = {0};
-    size_t n = peering_prefixes(r, &all, prefixes, BGP_REPORT_ROUTES);
+    size_t n = peering_prefixes(peering, &all, prefixes, BGP_REPORT_ROUTES);
     json_t *routes = json_array();
 
     for (size_t i = 0; i < n && json_array_size(routes) < BGP_REPORT_ROUTES; i++)
-        peering_each_route(r, prefixes[i], report_add_route, routes);
+        peering_each_route(peering, prefixes[i], report_add_route, routes);
     return routes;
 }
 
 /* --- the full status --- */
 
 /* {"peers": [...], "prefixes": how many have routes}; a new reference. */
-static json_t *bgp_report(const struct peering *r)
+static json_t *bgp_report(const struct peering *peering)
 {
     struct report_listing peers = {.array = json_array(), .now = mono_now()};
     json_t *report = json_object();
 
-    peering_each_peer(r, add_peer, &peers);
+    peering_each_peer(peering, add_peer, &peers);
     put_take(report, "peers", peers.array);
-    put_number(report, "prefixes", peering_prefix_count(r));
+    put_number(report, "prefixes", peering_prefix_count(peering));
     return report;
 }
 
@@ -525,13 +525,13 @@ static const char *read_filters(struct bgp_reply_listing *l, char **words)
     return NULL;
 }
 
-static struct control_reply *list_routes(const struct peering *r, char **words)
+static struct control_reply *list_routes(const struct peering *peering, char **words)
 {
     struct bgp_reply_listing *l = xcalloc(1, sizeof(*l));
     const char *problem;
 
     l->reply = (struct control_reply){.next = listing_next, .free = listing_free};
-    l->peering = r;
+    l->peering = peering;
     problem = read_filters(l, words);
     if (problem == NULL)
         return &l->reply;
@@ -539,7 +539,7 @@ static struct control_reply *list_routes(const struct peering *r, char **words)
     return control_refusal(problem);
 }
 
-struct control_reply *bgp_reply(const struct peering *r, const char *request)
+struct control_reply *bgp_reply(const struct peering *peering, const char *request)
 {
     CLEANUP(xfreep) char *copy = xstrdup(request);
     char *words = NULL;
@@ -548,9 +548,9 @@ struct control_reply *bgp_reply(const struct peering *r, const char *request)
     if (what == NULL)
         return NULL;
     if (str_eq(what, "bgp"))
-        return control_document_take(bgp_report(r));
+        return control_document_take(bgp_report(peering));
     if (str_eq(what, "routes"))
-        return list_routes(r, &words);
+        return list_routes(peering, &words);
     return control_refusal("no such question");
 }
 

@@ -14,7 +14,7 @@ json_t *announcer_status(const struct announcer *a, struct mono started);
 enum { BGP_REPORT_ROUTES = 1000 };
 
 /* Returns a new array with the routes of the first prefixes, up to about BGP_REPORT_ROUTES. */
-json_t *bgp_report_routes(const struct peering *r);
+json_t *bgp_report_routes(const struct peering *peering);
 
 /*
  * BGP requests on the control socket:
@@ -29,7 +29,7 @@ json_t *bgp_report_routes(const struct peering *r);
  * Returns NULL for an empty request, an error reply for an unknown one. The peering must outlive
  * the reply.
  */
-struct control_reply *bgp_reply(const struct peering *r, const char *request);
+struct control_reply *bgp_reply(const struct peering *peering, const char *request);
 
 /*
  * Like bgp_reply, but also handles the request of history_reply.h, and "waiting": [SERVICE, ...],

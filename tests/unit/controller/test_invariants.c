@@ -296,19 +296,19 @@ static void check_plan(struct life *l)
 {
     const struct plan_options options = {.namespace = "metallb-system", .lb_class = ""};
     struct fault_list faults = {0}, warnings = {0};
-    struct plan *e = plan_new(l->w.cluster.store, &options, &faults, &warnings);
+    struct plan *p = plan_new(l->w.cluster.store, &options, &faults, &warnings);
 
-    for (size_t i = 0; i < NAMES && e->cfg != NULL; i++) {
+    for (size_t i = 0; i < NAMES && p->cfg != NULL; i++) {
         CLEANUP(text_done) struct text t = {0};
 
-        for (const struct ipam_service *s = e->allocations; s < e->allocations + e->count; s++) {
+        for (const struct ipam_service *s = p->allocations; s < p->allocations + p->count; s++) {
             if (str_eq(part_service(s->service), names[i]))
                 add_ips(&t, s->verdict.addrs, s->verdict.addr_count);
         }
         if (!str_eq(text_str(&t), l->ips[i]))
             fail_msg("%s has \"%s\", and in a plan \"%s\"", names[i], l->ips[i], text_str(&t));
     }
-    plan_free(e);
+    plan_free(p);
 }
 
 /* Does `now` have all addresses of `before`, in that order? */

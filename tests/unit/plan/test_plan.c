@@ -62,14 +62,14 @@ static struct reading read_text(const char *yaml, const struct plan *held_from)
     return r;
 }
 
-static const char *address_of(const struct plan *e, const char *name, struct ip_text *ret)
+static const char *address_of(const struct plan *p, const char *name, struct ip_text *ret)
 {
-    int i = plan_find(e, "default", name);
+    int i = plan_find(p, "default", name);
 
     assert_true(i >= 0);
-    if (e->allocations[i].verdict.addr_count == 0)
+    if (p->allocations[i].verdict.addr_count == 0)
         return "none";
-    *ret = ip_format(e->allocations[i].verdict.addrs[0]);
+    *ret = ip_format(p->allocations[i].verdict.addrs[0]);
     return ret->s;
 }
 
@@ -126,11 +126,11 @@ static void test_faults_keep_the_status(void **state)
     assert_string_equal(address_of(r.plan, "new", &text), "none");
 }
 
-static bool is_warned(const struct plan *e, const char *name, const char *words)
+static bool is_warned(const struct plan *p, const char *name, const char *words)
 {
-    for (size_t i = 0; i < e->warnings.count; i++) {
-        if (str_eq(e->warnings.items[i].name, name) &&
-            strstr(e->warnings.items[i].message, words) != NULL)
+    for (size_t i = 0; i < p->warnings.count; i++) {
+        if (str_eq(p->warnings.items[i].name, name) &&
+            strstr(p->warnings.items[i].message, words) != NULL)
             return true;
     }
     return false;
