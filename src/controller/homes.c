@@ -259,7 +259,7 @@ const char *homes_of(struct homes *h, const struct object *service, const struct
 
 static void on_slice(struct homes *h, const struct kube_change *c)
 {
-    const struct object *o = c->new != NULL ? c->new : c->old;
+    const struct object *o = c->after != NULL ? c->after : c->before;
     CLEANUP(xfreep) char *key = xasprintf("%s/%s", o->meta.namespace, o->slice.service);
     const struct resident *r = map_find_str(&h->residents, key);
 

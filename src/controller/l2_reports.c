@@ -123,19 +123,19 @@ static void on_settle(evutil_socket_t fd, short what, void *arg)
 /* Ignores updates: the labels and the annotation of a status do not change after its creation. */
 void l2_reports_on_change(struct l2_reports *r, const struct kube_change *c)
 {
-    const struct meta *m = c->new != NULL ? &c->new->meta : &c->old->meta;
+    const struct meta *m = c->after != NULL ? &c->after->meta : &c->before->meta;
     CLEANUP(xfreep) char *key = key_of_status(m);
     const char *node = label_find(&m->labels, "metallb.io/node");
     const char *instead_of = label_find(&m->annotations, ANNOTATION_INSTEAD_OF);
     struct reports *all;
     struct report **at;
 
-    if (key == NULL || node == NULL || (c->new != NULL && c->old != NULL))
+    if (key == NULL || node == NULL || (c->after != NULL && c->before != NULL))
         return;
     all = reports_get(r, key);
     unsettle(all);
     settle_later(r);
-    if (c->new != NULL) {
+    if (c->after != NULL) {
         struct report *one = xcalloc(1, sizeof(*one));
 
         *one = (struct report){all->newest, xstrdup(m->name), xstrdup(node),

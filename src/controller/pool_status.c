@@ -292,11 +292,11 @@ bool pool_status_on_change(struct pool_status *p, const struct kube_change *chan
     json_t *document;
     int64_t generation;
 
-    if (change->new == NULL) {
-        on_gone(p, change->old->meta.name);
+    if (change->after == NULL) {
+        on_gone(p, change->before->meta.name);
         return true;
     }
-    k = known_get(p, change->new);
+    k = known_get(p, change->after);
     document = json_loadb(change->json, change->json_len, 0, NULL);
     generation =
         json_integer_value(json_object_get(json_object_get(document, "metadata"), "generation"));
@@ -304,8 +304,8 @@ bool pool_status_on_change(struct pool_status *p, const struct kube_change *chan
     json_decref(document);
     if (p->is_in_force)
         pool_status_refresh(p);
-    if (change->old != NULL && generation == k->generation &&
-        str_eq(change->old->meta.uid, change->new->meta.uid))
+    if (change->before != NULL && generation == k->generation &&
+        str_eq(change->before->meta.uid, change->after->meta.uid))
         return false;
     k->generation = generation;
     return true;

@@ -474,7 +474,7 @@ static void before_decision(struct reconciler *r, const struct object *service, 
 /* Keeps the JSON if a write is likely. */
 static void on_service(struct reconciler *r, const struct kube_change *change)
 {
-    const struct object *old = change->old, *new = change->new;
+    const struct object *old = change->before, *new = change->after;
     bool is_own = service_writer_on_change(r->writer, old, new);
     bool is_gone = old != NULL && (new == NULL || !str_eq(old->meta.uid, new->meta.uid));
 
@@ -498,8 +498,8 @@ static void on_service(struct reconciler *r, const struct kube_change *change)
 
 static bool has_other_annotations(const struct kube_change *change)
 {
-    return change->old == NULL || change->new == NULL ||
-           !label_set_eq(&change->old->meta.annotations, &change->new->meta.annotations);
+    return change->before == NULL || change->after == NULL ||
+           !label_set_eq(&change->before->meta.annotations, &change->after->meta.annotations);
 }
 
 /* Only the spec and annotations of a pool matter, and only the labels of a Namespace. */
@@ -507,8 +507,8 @@ static bool concerns_config(struct reconciler *r, const struct kube_change *chan
 {
     if (change->kind == OBJ_IP_ADDRESS_POOL)
         return pool_status_on_change(r->pool_status, change) || has_other_annotations(change);
-    if (change->kind == OBJ_NAMESPACE && change->old != NULL && change->new != NULL)
-        return !label_set_eq(&change->old->meta.labels, &change->new->meta.labels);
+    if (change->kind == OBJ_NAMESPACE && change->before != NULL && change->after != NULL)
+        return !label_set_eq(&change->before->meta.labels, &change->after->meta.labels);
     return change->kind == OBJ_COMMUNITY || change->kind == OBJ_GATEWAY ||
            change->kind == OBJ_NAMESPACE;
 }
@@ -526,12 +526,12 @@ static void on_change(void *arg, const struct kube_change *change)
         return;
     }
     if (change->kind == OBJ_L2_ADVERTISEMENT) {
-        check_placement(r, change->old, change->new);
+        check_placement(r, change->before, change->after);
         homes_on_advertisements(r->homes);
         return;
     }
     if (change->kind == OBJ_CONFIG_MAP) {
-        kept_addresses_load(r->kept, change->new);
+        kept_addresses_load(r->kept, change->after);
         return;
     }
     if (change->kind == OBJ_IP_ADDRESS_POOL)

@@ -83,8 +83,8 @@ static void report_change(struct subscription *s, const struct object *old,
 {
     struct kube_change change = {
         .kind = s->selection.kind,
-        .old = old,
-        .new = new,
+        .before = old,
+        .after = new,
         .json = item != NULL ? item->bytes : NULL,
         .json_len = item != NULL ? item->len : 0,
     };

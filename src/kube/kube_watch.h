@@ -44,7 +44,7 @@ typedef void (*kube_name_fn)(void *arg, const char *namespace, const char *name)
 
 struct kube_change {
     enum object_kind kind;
-    const struct object *old, *new; /* `old` NULL: created; `new` NULL: deleted */
+    const struct object *before, *after; /* `before` NULL: created; `after` NULL: deleted */
     const char *json; /* `new` as the server sent it, without managedFields; NULL when deleted or
                          received as protobuf */
     size_t json_len;

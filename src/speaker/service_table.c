@@ -501,11 +501,11 @@ struct speaker_service *service_table_change_slice(struct service_table *t,
                                                    const struct kube_change *c,
                                                    struct speaker_service **ret_before)
 {
-    struct speaker_service *s = c->new != NULL ? service_of_slice(t, c->new) : NULL;
-    struct slice_record *r = s != NULL ? slice_record_new(c->new) : NULL;
+    struct speaker_service *s = c->after != NULL ? service_of_slice(t, c->after) : NULL;
+    struct slice_record *r = s != NULL ? slice_record_new(c->after) : NULL;
 
     *ret_before = record_put(&t->slices, offsetof(struct speaker_service, slices),
-                             c->new != NULL ? &c->new->meta : &c->old->meta,
+                             c->after != NULL ? &c->after->meta : &c->before->meta,
                              r != NULL ? &r->link : NULL, r != NULL ? r->strings : NULL, s);
     return s;
 }

@@ -68,7 +68,7 @@ enum { EDITS_MAX = 200 }; /* characters */
 
 static void note_edit(struct speaker *sp, const struct kube_change *c)
 {
-    const struct meta *m = c->new != NULL ? &c->new->meta : &c->old->meta;
+    const struct meta *m = c->after != NULL ? &c->after->meta : &c->before->meta;
     struct text *t = &sp->edits.noted;
 
     if (!sp->synced || t->len > EDITS_MAX)
@@ -116,13 +116,14 @@ static void on_node(struct speaker *sp, const struct kube_change *c)
 {
     /* A Node that was deleted and created again may lead to the same configuration, but is another
      * one. */
-    bool is_other = c->old == NULL || c->new == NULL;
-    bool relabelled = is_other || !label_set_eq(&c->old->meta.labels, &c->new->meta.labels);
+    bool is_other = c->before == NULL || c->after == NULL;
+    bool relabelled = is_other || !label_set_eq(&c->before->meta.labels, &c->after->meta.labels);
     bool other_availability =
-        is_other || c->old->node.network_unavailable != c->new->node.network_unavailable ||
-        c->old->node.exclude_from_lb != c->new->node.exclude_from_lb ||
-        c->old->node.drain != c->new->node.drain || c->old->node.weight != c->new->node.weight ||
-        !same_addresses(&c->old->node, &c->new->node);
+        is_other || c->before->node.network_unavailable != c->after->node.network_unavailable ||
+        c->before->node.exclude_from_lb != c->after->node.exclude_from_lb ||
+        c->before->node.drain != c->after->node.drain ||
+        c->before->node.weight != c->after->node.weight ||
+        !same_addresses(&c->before->node, &c->after->node);
     struct membership *members = announcer_membership(sp->announcer);
     unsigned todo = (relabelled ? TODO_CONFIG : 0u) | (other_availability ? TODO_NODES : 0u);
 
@@ -130,7 +131,7 @@ static void on_node(struct speaker *sp, const struct kube_change *c)
         return;
     note_edit(sp, c);
     speaker_schedule(sp, todo);
-    if (members != NULL && c->new != NULL &&str_eq(c->new->meta.name, sp->options->node))
+    if (members != NULL && c->after != NULL && str_eq(c->after->meta.name, sp->options->node))
         membership_rejoin(members);
 }
 
@@ -390,8 +391,8 @@ static bool rebuild_config(struct speaker *sp)
 /* bgpextras configures FRR. */
 static void on_config_map(const struct kube_change *c)
 {
-    if (c->new != NULL && str_eq(c->new->meta.name, "bgpextras") &&
-        !str_empty(label_find(&c->new->config_map.data, "extras")))
+    if (c->after != NULL && str_eq(c->after->meta.name, "bgpextras") &&
+        !str_empty(label_find(&c->after->config_map.data, "extras")))
         log_warn("the ConfigMap bgpextras has no effect: there is no FRR to read it",
                  F_S("controller", "ConfigReconciler"));
 }
@@ -417,21 +418,21 @@ static void set_record(struct speaker *sp, struct speaker_service *s, const stru
 
 static void on_service(struct speaker *sp, const struct kube_change *c)
 {
-    const struct meta *m = c->new != NULL ? &c->new->meta : &c->old->meta;
+    const struct meta *m = c->after != NULL ? &c->after->meta : &c->before->meta;
     struct speaker_service *s = service_table_get(&sp->services, m->namespace, m->name);
     size_t before = s->record != NULL ? s->record->parts : 0, now;
     CLEANUP(arena_freep) struct arena *a = NULL;
 
-    if (c->new != NULL && service_record_is_of(s->record, c->new))
+    if (c->after != NULL && service_record_is_of(s->record, c->after))
         return;
-    set_record(sp, s, c->new);
+    set_record(sp, s, c->after);
     now = s->record != NULL ? s->record->parts : 0;
     if (before < 2 && now < 2)
         return;
     a = arena_new();
     for (size_t i = 1; i < before || i < now; i++)
         set_record(sp, service_table_get(&sp->services, m->namespace, part_name(m->name, i, a)),
-                   i < now ? c->new : NULL);
+                   i < now ? c->after : NULL);
 }
 
 static void slices_changed(struct speaker *sp, struct speaker_service *s)
@@ -446,12 +447,12 @@ static void on_slice(struct speaker *sp, const struct kube_change *c)
 {
     struct speaker_service *before, *after;
 
-    if (sp->synced && c->new != NULL &&service_table_has_slice(&sp->services, c->new))
+    if (sp->synced && c->after != NULL && service_table_has_slice(&sp->services, c->after))
         return;
     after = service_table_change_slice(&sp->services, c, &before);
-    if (c->new != NULL && after == NULL)
+    if (c->after != NULL && after == NULL)
         log_error("endpointSlice missing the kubernetes.io/service-name label",
-                  F_S("namespace", c->new->meta.namespace), F_S("name", c->new->meta.name));
+                  F_S("namespace", c->after->meta.namespace), F_S("name", c->after->meta.name));
     if (after != NULL)
         slices_changed(sp, after);
     if (before != NULL && before != after)

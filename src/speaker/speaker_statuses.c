@@ -673,18 +673,18 @@ void status_on_change(struct speaker *sp, enum announce_protocol protocol,
                       const struct kube_change *c)
 {
     struct status_writer *w = sp->statuses[protocol];
-    const struct meta *m = c->new != NULL ? &c->new->meta : &c->old->meta;
-    struct speaker_service *after = c->new != NULL ? service_of(sp, c->new) : NULL;
+    const struct meta *m = c->after != NULL ? &c->after->meta : &c->before->meta;
+    struct speaker_service *after = c->after != NULL ? service_of(sp, c->after) : NULL;
     struct status_record *record =
-        after != NULL ? status_record_new(c->new, sp->options->node) : NULL;
+        after != NULL ? status_record_new(c->after, sp->options->node) : NULL;
     struct speaker_service *before =
         service_table_put_status(&sp->services, protocol, m, record, after);
     uint64_t version;
 
-    if (c->new != NULL && after == NULL)
+    if (c->after != NULL && after == NULL)
         log_error("missing meta", F_S("controller", w->kind->controller),
-                  F_S("name", c->new->meta.name));
-    version = after != NULL ? kube_version_number(c->new->meta.resource_version) : 0;
+                  F_S("name", c->after->meta.name));
+    version = after != NULL ? kube_version_number(c->after->meta.resource_version) : 0;
     if (before != NULL)
         objects_changed(w, before, before == after ? version : 0);
     if (after != NULL && after != before)

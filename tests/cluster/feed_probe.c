@@ -33,14 +33,14 @@ struct probe {
 
 static void on_changed(void *arg, const struct kube_change *change)
 {
-    const struct object *o = change->new != NULL ? change->new : change->old;
+    const struct object *o = change->after != NULL ? change->after : change->before;
     const char *kind = object_kind_name(change->kind);
 
     (void)arg;
-    if (change->new == NULL)
+    if (change->after == NULL)
         printf("gone %s %s/%s\n", kind, o->meta.namespace, o->meta.name);
     else
-        printf("%s %s %s/%s %s %zu bytes\n", change->old != NULL ? "change" : "new", kind,
+        printf("%s %s %s/%s %s %zu bytes\n", change->before != NULL ? "change" : "new", kind,
                o->meta.namespace, o->meta.name, o->meta.resource_version, change->json_len);
 }
 

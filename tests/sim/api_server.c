@@ -166,7 +166,7 @@ static void add_event(struct text *body, const char *type, const struct api_obje
 
 void api_watch_event(struct text *body, const struct api_target *t, const struct api_change *c)
 {
-    bool was_in = matches(t, c->old), is_in = matches(t, c->new);
+    bool was_in = matches(t, c->before), is_in = matches(t, c->after);
 
     if (was_in || is_in)
         add_event(body, !was_in ? "ADDED" : is_in ? "MODIFIED" : "DELETED", c->last);
@@ -179,7 +179,7 @@ bool api_watch_begin(struct text *body, const struct api_target *t, size_t compa
 
     if (t->sends_initial_events) {
         for (size_t i = 0; (o = api_at(t->kind, i)) != NULL; i++)
-            api_watch_event(body, t, &(struct api_change){.new = o, .last = o});
+            api_watch_event(body, t, &(struct api_change){.after = o, .last = o});
         text_printf(body,
                     "{\"type\":\"BOOKMARK\",\"object\":{\"metadata\":{\"resourceVersion\":\"%zu\","
                     "\"annotations\":{\"k8s.io/initial-events-end\":\"true\"}}}}\n",

@@ -22,9 +22,9 @@ struct api_object {
 };
 
 struct api_change {
-    const struct api_object *old, *new; /* NULL: created; deleted */
-    const struct api_object *last;      /* `new`, or `old` with the version of the deletion */
-    const struct process *author;       /* NULL: a user, or Kubernetes */
+    const struct api_object *before, *after; /* NULL: created; deleted */
+    const struct api_object *last;           /* `new`, or `old` with the version of the deletion */
+    const struct process *author;            /* NULL: a user, or Kubernetes */
 };
 
 typedef void (*api_change_fn)(const struct api_change *change);

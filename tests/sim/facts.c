@@ -273,10 +273,10 @@ static void read_advertisements(enum protocol protocol, enum object_kind kind)
 /* The controller writes the status of a pool whenever it gives out an address. */
 static bool is_only_status(const struct api_change *c)
 {
-    return c->old != NULL &&
-           c->new != NULL &&json_at(c->old->json, "spec") == json_at(c->new->json, "spec") &&
-           json_at(c->old->json, "metadata.annotations") ==
-               json_at(c->new->json, "metadata.annotations");
+    return c->before != NULL && c->after != NULL &&
+           json_at(c->before->json, "spec") == json_at(c->after->json, "spec") &&
+           json_at(c->before->json, "metadata.annotations") ==
+               json_at(c->after->json, "metadata.annotations");
 }
 
 void facts_on_change(const struct api_change *c)
@@ -288,13 +288,13 @@ void facts_on_change(const struct api_change *c)
         return;
     state.is_changed[kind] = true;
     if (kind == OBJ_SERVICE) {
-        f->services[index] = read_service(c->new);
+        f->services[index] = read_service(c->after);
     } else if (kind == OBJ_ENDPOINT_SLICE) {
         f->endpoints[index] = read_endpoints(index);
     } else if (kind == OBJ_NODE || object_kind_is_config((enum object_kind)kind)) {
         f->is_valid = is_valid();
         if (kind == OBJ_IP_ADDRESS_POOL)
-            f->pools[index] = read_pool(c->new);
+            f->pools[index] = read_pool(c->after);
         f->is_steady = false;
         f->drained = 0;
         read_advertisements(LAYER2, OBJ_L2_ADVERTISEMENT);

@@ -236,8 +236,8 @@ static void on_service_written(int service, const struct service_facts *was, con
 
 static bool differs_at(const struct api_change *c, const char *annotation)
 {
-    return !str_eq(json_annotation(c->old->json, annotation),
-                   json_annotation(c->new->json, annotation));
+    return !str_eq(json_annotation(c->before->json, annotation),
+                   json_annotation(c->after->json, annotation));
 }
 
 /* The controller may not know yet that its last write has removed all addresses. */
@@ -252,8 +252,8 @@ static void note_addresses(int service)
 
 static void on_pool_changed(const struct api_change *c, int pool)
 {
-    if (c->old == NULL || c->new == NULL ||
-        !json_equal(json_at(c->old->json, "spec"), json_at(c->new->json, "spec")) ||
+    if (c->before == NULL || c->after == NULL ||
+        !json_equal(json_at(c->before->json, "spec"), json_at(c->after->json, "spec")) ||
         (c->author == NULL && differs_at(c, ANNOTATION_PREFIX))) {
         unsigned requesters = 0;
 
@@ -272,7 +272,7 @@ static void on_pool_changed(const struct api_change *c, int pool)
 
 static void on_service_edited(const struct api_change *c, int service, const struct facts *before)
 {
-    if (c->old == NULL || c->new == NULL || !requests_are_same(c->old, c->new)) {
+    if (c->before == NULL || c->after == NULL || !requests_are_same(c->before, c->after)) {
         state.edited_services |= 1U << service;
         note_addresses(service);
         kept_on_edit(service, &before->services[service]);
@@ -280,9 +280,9 @@ static void on_service_edited(const struct api_change *c, int service, const str
     for (int other = 0; other < SERVICES; other++)
         state.earlier[other] &= ~(1U << service);
     state.earlier[service] = state.edited_services & ~(1U << service);
-    if (c->old != NULL && c->new != NULL &&is_marked(c->old) && !is_marked(c->new))
+    if (c->before != NULL && c->after != NULL && is_marked(c->before) && !is_marked(c->after))
         state.witnesses[service] = informed_controller();
-    if (c->new == NULL && state.count > 0 && (state.edited_pools | state.renumbered_pools) == 0)
+    if (c->after == NULL && state.count > 0 && (state.edited_pools | state.renumbered_pools) == 0)
         kept_on_deleted(service, &before->services[service], &state.versions[0].services[service],
                         state.versions[0].pools);
 }

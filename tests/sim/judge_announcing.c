@@ -183,7 +183,7 @@ static void read_objects(const struct address *a, const struct facts *config)
 
 static bool annotation_differs(const struct api_change *c, const char *key)
 {
-    return !str_eq(json_annotation(c->old->json, key), json_annotation(c->new->json, key));
+    return !str_eq(json_annotation(c->before->json, key), json_annotation(c->after->json, key));
 }
 
 static bool has_same_ips(const struct service_facts *a, const struct service_facts *b)
@@ -199,9 +199,9 @@ static void on_service(const struct api_change *c, const struct service_facts *w
 {
     int service = index_of_name(c->last->name, SERVICES);
     const struct service_facts *s = &facts()->services[service];
-    const char *home = c->new != NULL ? json_annotation(c->new->json, ANNOTATION_HOME) : NULL;
-    bool is_new = c->old == NULL || c->new == NULL;
-    bool is_edited = is_new || !has_same_ips(was, s) || !requests_are_same(c->old, c->new) ||
+    const char *home = c->after != NULL ? json_annotation(c->after->json, ANNOTATION_HOME) : NULL;
+    bool is_new = c->before == NULL || c->after == NULL;
+    bool is_edited = is_new || !has_same_ips(was, s) || !requests_are_same(c->before, c->after) ||
                      annotation_differs(c, ANNOTATION_YIELD);
 
     if (is_new || annotation_differs(c, ANNOTATION_HOME)) {

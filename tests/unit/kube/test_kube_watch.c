@@ -84,18 +84,18 @@ struct world {
 static void on_changed(void *arg, const struct kube_change *change)
 {
     struct world *w = arg;
-    const struct object *o = change->new != NULL ? change->new : change->old;
+    const struct object *o = change->after != NULL ? change->after : change->before;
 
     text_printf(&w->told, "%s%s %s", w->told.len > 0 ? ", " : "",
-                change->new == NULL   ? "gone"
-                : change->old == NULL ? "new"
-                                      : "change",
+                change->after == NULL    ? "gone"
+                : change->before == NULL ? "new"
+                                         : "change",
                 o->meta.name);
-    assert_true((change->new == NULL) == (change->json == NULL));
+    assert_true((change->after == NULL) == (change->json == NULL));
     if (change->json != NULL)
         text_printf(&w->told, " %.*s", (int)change->json_len, change->json);
     assert_ptr_equal(store_find(w->store, change->kind, o->meta.namespace, o->meta.name),
-                     w->is_unstored ? NULL : change->new);
+                     w->is_unstored ? NULL : change->after);
 }
 
 /* The caller keeps data of "a" and "b". */
