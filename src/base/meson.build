@@ -29,7 +29,9 @@ lib_base = static_library('base',
     'text.c',
     'wire.c',
   ),
+  has_sockets ? files('timer.c') : [],
   is_whole ? files('system_linux.c', 'thread.c') : [],
   host_machine.system() == 'linux' ? files('system_glibc.c') : [],
+  dependencies: libevent,
   include_directories: src_inc)
-base = declare_dependency(link_with: lib_base, include_directories: src_inc)
+base = declare_dependency(link_with: lib_base, dependencies: libevent, include_directories: src_inc)

@@ -12,12 +12,7 @@
 #include <event2/event.h>
 #include <stdint.h>
 
-enum {
-    LOOP_PRIORITY_URGENT,
-    LOOP_PRIORITY_USUAL, /* the default of an event */
-    LOOP_PRIORITY_WORK,
-    LOOP_PRIORITIES,
-};
+#include "base/timer.h"
 
 #define LOOP_SLICE_NS (2 * INT64_C(1000000)) /* time limit of a slice of work */
 

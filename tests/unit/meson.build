@@ -82,6 +82,7 @@ foreach name, deps : {
   'base/random': [base],
   'base/similar': [base],
   'base/text': [base],
+  'base/timer': [base],
   'base/wire': [base],
   'bfd/bfd_fsm': [bfd],
   'bfd/bfd_sim': [bfd],
