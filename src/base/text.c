@@ -172,6 +172,21 @@ char *digits_before(char *end, uint64_t n)
     return end;
 }
 
+bool parse_uint(uint64_t *ret, const char *s, uint64_t min, uint64_t max)
+{
+    uint64_t n = 0;
+
+    do {
+        if (*s < '0' || *s > '9' || __builtin_mul_overflow(n, 10, &n) ||
+            __builtin_add_overflow(n, *s - '0', &n))
+            return false;
+    } while (*++s != '\0');
+    if (n < min || n > max)
+        return false;
+    *ret = n;
+    return true;
+}
+
 int hex_digit(char c)
 {
     if (c >= '0' && c <= '9')

@@ -52,6 +52,9 @@ void str_replace_controls(char *s);
 /* Writes the decimal digits of `n` so that they end before `end`; returns the first. Faster than
  * printf. */
 char *digits_before(char *end, uint64_t n);
+/* True if `s` is a decimal number from `min` to `max`, and nothing else: no sign, no space. */
+NODISCARD bool parse_uint(uint64_t *ret, const char *s, uint64_t min, uint64_t max);
+
 int hex_digit(char c);                     /* its value, or -1 */
 bool str_eq(const char *a, const char *b); /* NULL equals only NULL */
 bool str_empty(const char *s);             /* NULL or "" */

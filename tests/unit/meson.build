@@ -80,6 +80,7 @@ foreach name, deps : {
   'base/mono': [base],
   'base/prefix': [base],
   'base/random': [base],
+  'base/search': [base],
   'base/similar': [base],
   'base/text': [base],
   'base/timer': [base],

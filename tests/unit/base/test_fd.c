@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -65,13 +66,57 @@ static void test_write_errors(void **state)
     fd_closep(&pair[1]);
 }
 
+/* From a pipe, whose size is not known, and from a file. */
+static void test_read_all(void **state)
+{
+    static const char bytes[10000] = "a\0b";
+
+    (void)state;
+    for (size_t i = 0; i < 4; i++) {
+        CLEANUP(text_done) struct text t = {0};
+        FILE *file = tmpfile();
+        bool fits = i % 2 == 0;
+        int pair[2];
+
+        assert_int_equal(pipe(pair), 0);
+        assert_int_equal(fd_write_all(i < 2 ? pair[1] : fileno(file), bytes, sizeof(bytes)), 0);
+        close(pair[1]);
+        assert_int_equal(lseek(fileno(file), 0, SEEK_SET), 0);
+        assert_int_equal(fd_read_all(&t, i < 2 ? pair[0] : fileno(file), sizeof(bytes) - !fits),
+                         fits ? 0 : -EFBIG);
+        assert_true(!fits || (t.len == sizeof(bytes) && memcmp(t.chars, bytes, t.len) == 0));
+        close(pair[0]);
+        (void)fclose(file);
+    }
+}
+
+static void test_file_read(void **state)
+{
+    static const struct {
+        const char *path, *message;
+        int result;
+    } rows[] = {
+        {"/no/such/file", "open /no/such/file: No such file or directory", -ENOENT},
+        {"/", "read /: Is a directory", -EISDIR},
+        {"/dev/zero", "/dev/zero is larger than 9 bytes", -EFBIG},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        CLEANUP(text_done) struct text t = {0};
+        CLEANUP(err_done) struct err err = {0};
+
+        assert_int_equal(file_read(&t, rows[i].path, 9, &err), rows[i].result);
+        assert_string_equal(err_text(&err), rows[i].message);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_close),
-        cmocka_unit_test(test_hand_over),
-        cmocka_unit_test(test_write_all),
-        cmocka_unit_test(test_write_errors),
+        cmocka_unit_test(test_close),     cmocka_unit_test(test_hand_over),
+        cmocka_unit_test(test_write_all), cmocka_unit_test(test_write_errors),
+        cmocka_unit_test(test_read_all),  cmocka_unit_test(test_file_read),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -149,6 +149,21 @@ static void test_digits(void **state)
         assert_string_equal(digits_before(digits + sizeof(digits) - 1, rows[i].n), rows[i].want);
 }
 
+static void test_parse_uint(void **state)
+{
+    static const char *const bad[] = {
+        "", "+1", "-0", " 1", "1 ", "0x1", "18446744073709551616", "99999999999999999999"};
+    uint64_t n = 5;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(bad); i++)
+        assert_false(parse_uint(&n, bad[i], 0, UINT64_MAX));
+    assert_false(parse_uint(&n, "0", 1, 9) || parse_uint(&n, "10", 1, 9));
+    assert_int_equal(n, 5);
+    assert_true(parse_uint(&n, "010", 10, 10) && n == 10);
+    assert_true(parse_uint(&n, "18446744073709551615", 0, UINT64_MAX) && n == UINT64_MAX);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -156,7 +171,7 @@ int main(void)
         cmocka_unit_test(test_grows),        cmocka_unit_test(test_keeps_nul_bytes_inside),
         cmocka_unit_test(test_take_empties), cmocka_unit_test(test_quote),
         cmocka_unit_test(test_str_eq),       cmocka_unit_test(test_sorts),
-        cmocka_unit_test(test_digits),
+        cmocka_unit_test(test_digits),       cmocka_unit_test(test_parse_uint),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
