@@ -21,7 +21,7 @@ def rows(page, *headings):
         titles, _, *body = map(cells, table.splitlines())
         for row in body:
             assert len(row) == len(titles), f"{page.name}: the row does not fit its table: {row}"
-            found.append(dict(zip(titles, row)))
+            found.append(dict(zip(titles, row, strict=True)))
     return found
 
 
