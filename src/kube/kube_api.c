@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "kube/kube_client.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -249,6 +250,15 @@ void kube_path_add(struct text *path, const char *name, const char *value)
 }
 
 /* --- JSON bodies --- */
+
+struct kube_request kube_patch_request(const char *path, const char *body)
+{
+    return (struct kube_request){.method = "PATCH",
+                                 .path = path,
+                                 .content_type = "application/merge-patch+json",
+                                 .body = body,
+                                 .body_len = body != NULL ? strlen(body) : 0};
+}
 
 enum { INT_DIGITS = 18 }; /* every integer of this many digits fits into int64 */
 

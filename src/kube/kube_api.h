@@ -91,6 +91,10 @@ void kube_path_add(struct text *path, const char *name, const char *value);
 
 /* --- JSON bodies --- */
 
+/* A JSON merge patch (RFC 7386), for kube/kube_client.h. Both texts are borrowed; `body` may be
+ * NULL if the caller sets it later. */
+struct kube_request kube_patch_request(const char *path, const char *body);
+
 /*
  * An object of the API server as a tree that can be edited and written back without changing the
  * rest: the order of keys, NULs in strings, and numbers that neither int64 nor double represents

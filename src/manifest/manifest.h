@@ -60,8 +60,8 @@ struct manifest {
     /* Private. */
     char *ignored_kinds[MANIFEST_KINDS_SHOWN + 1]; /* distinct, in order of appearance; owned */
     size_t ignored_kind_count;
-    struct map services;             /* object_key → Service of the store, to which pins apply */
-    struct map pins;                 /* object_key → pin; values owned */
+    struct map services;             /* object_id → Service of the store, to which pins apply */
+    struct map pins;                 /* object_id → pin; values owned */
     struct fault_list secret_faults; /* of all Secrets, also those that no BGPPeer names */
 };
 

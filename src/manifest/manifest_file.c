@@ -334,7 +334,7 @@ static bool is_pin(const struct object *o)
 static void add_pin_take(struct manifest *m, struct object *o)
 {
     size_t len;
-    const char *key = object_key(o, &len);
+    const char *key = object_id(o, &len);
     const struct object *first = map_find(&m->pins, key, len);
 
     if (first != NULL) {
@@ -438,7 +438,7 @@ static void add_object_take(struct manifest *m, struct object *o)
     }
     if (o->kind == OBJ_SERVICE) {
         size_t len;
-        const char *key = object_key(o, &len);
+        const char *key = object_id(o, &len);
 
         (void)map_put(&m->services, key, len, o); /* returns NULL: the key is new */
     }

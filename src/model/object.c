@@ -102,7 +102,7 @@ struct arena *object_arena(struct object *o)
     return o->arena;
 }
 
-const char *object_key(const struct object *o, size_t *ret_len)
+const char *object_id(const struct object *o, size_t *ret_len)
 {
     const char *key = o->meta.namespace;
     size_t namespace_size = strlen(key) + 1;
@@ -110,6 +110,16 @@ const char *object_key(const struct object *o, size_t *ret_len)
     assert(o->meta.name == key + namespace_size); /* object_new and the decoder place them so */
     *ret_len = namespace_size + strlen(o->meta.name);
     return key;
+}
+
+char *object_key(const struct object *o)
+{
+    return xasprintf("%s/%s", o->meta.namespace, o->meta.name);
+}
+
+const char *object_key_in(struct arena *a, const struct object *o)
+{
+    return arena_printf(a, "%s/%s", o->meta.namespace, o->meta.name);
 }
 
 const char *label_find(const struct label_set *set, const char *key)

@@ -354,7 +354,10 @@ struct arena *object_arena(struct object *o);
 
 /* Returns "namespace\0name", a part of the object; *ret_len excludes the last NUL. Not for objects
  * of object_decode_view. */
-const char *object_key(const struct object *o, size_t *ret_len);
+const char *object_id(const struct object *o, size_t *ret_len);
+
+char *object_key(const struct object *o); /* "namespace/name"; the caller frees it */
+const char *object_key_in(struct arena *a, const struct object *o);
 
 /* Borrowed objects, sorted by namespace and name unless said otherwise. */
 struct object_list {

@@ -31,7 +31,7 @@ struct store {
     const struct store *below; /* owner of the objects that both stores have; may be NULL */
 };
 
-/* Builds a key like object_key's; the caller frees it. */
+/* Builds a key like object_id's; the caller frees it. */
 static char *key_new(const char *namespace, const char *name, size_t *ret_len)
 {
     struct text t = {0};
@@ -159,7 +159,7 @@ struct object *store_swap(struct store *s, struct object *o)
 {
     struct shelf *shelf = &s->shelves[o->kind];
     size_t len;
-    const char *key = object_key(o, &len);
+    const char *key = object_id(o, &len);
     struct object *old = map_put(&shelf->by_key, key, len, o);
 
     shelf->is_sorted = false;

@@ -241,7 +241,7 @@ static void a_snapshot_owns_what_it_needs(void **state)
     snapshot_unref(second);
 }
 
-/* Changes the namespace. It must precede the name in memory, see object_key. */
+/* Changes the namespace. It must precede the name in memory, see object_id. */
 static void move_to(struct object *o, const char *namespace)
 {
     size_t namespace_size = strlen(namespace) + 1, name_size = strlen(o->meta.name) + 1;
