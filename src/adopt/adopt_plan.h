@@ -77,7 +77,6 @@ bool adopt_nodes_change(const struct adopt_nodes *n);
  * machine. The patch that changes the containers also writes the annotation; the last patch of
  * --undo removes it.
  */
-#define ANNOTATION_ADOPTED "steellb.io/adopted"
 #define SAVED_SESSIONS_DOWN "sessionsDown" /* its key for adopt_sessions_read_down */
 
 /* Follows a path of names; NULL where one is missing. */

@@ -44,8 +44,8 @@ struct l2_reports {
 
 static char *key_of_status(const struct meta *m)
 {
-    const char *name = label_find(&m->labels, "metallb.io/service-name");
-    const char *namespace = label_find(&m->labels, "metallb.io/service-namespace");
+    const char *name = label_find(&m->labels, LABEL_STATUS_SERVICE);
+    const char *namespace = label_find(&m->labels, LABEL_STATUS_NAMESPACE);
 
     return name != NULL && namespace != NULL ? xasprintf("%s/%s", namespace, name) : NULL;
 }
@@ -125,7 +125,7 @@ void l2_reports_on_change(struct l2_reports *r, const struct kube_change *c)
 {
     const struct meta *m = c->after != NULL ? &c->after->meta : &c->before->meta;
     CLEANUP(xfreep) char *key = key_of_status(m);
-    const char *node = label_find(&m->labels, "metallb.io/node");
+    const char *node = label_find(&m->labels, LABEL_STATUS_NODE);
     const char *instead_of = label_find(&m->annotations, ANNOTATION_INSTEAD_OF);
     struct reports *all;
     struct report **at;

@@ -91,13 +91,8 @@ struct decide_world {
 /* Caches data derived from all nodes in w->facts. Call it again when a node changes. */
 void decide_remember(struct decide_world *w, struct arena *a);
 
-/* The annotation with a speaker's interfaces, see decide_world.c. */
-#define DECIDE_REPORT_ANNOTATION "steellb.io/interfaces"
 #define DECIDE_KNOWS_HOMES "homes" /* flag on each interface line */
 #define DECIDE_PREFIX "prefix="    /* precedes the interface's prefix, if a pool follows it */
-/* Annotation with the addresses that fail this node's probes, one "NAMESPACE/NAME ADDRESS" per
- * line. */
-#define DECIDE_SILENT_ANNOTATION "steellb.io/silent"
 
 /*
  * Reads the state of the nodes from the store; ignore_exclude_lb stays false. Every node is assumed

@@ -79,7 +79,7 @@ static json_t *wanted_labels(const struct config_state *s)
     json_t *labels = json_pack("{s:s}", "metallb.io/component-type", roles[s->of].component);
 
     if (s->of == CONFIG_STATE_SPEAKER)
-        json_object_set_new(labels, "metallb.io/node-name", json_string(s->node));
+        json_object_set_new(labels, LABEL_STATE_NODE, json_string(s->node));
     return labels;
 }
 

@@ -14,9 +14,6 @@
 #include "base/ip.h"
 #include "model/object.h"
 
-#define ANNOTATION_PREFIX_FROM "steellb.io/prefix-from"
-#define ANNOTATION_PREFIX "steellb.io/prefix"
-
 struct followed_prefix {
     const char *interface;     /* "": the pool follows none */
     struct prefix now, former; /* len 0: `now` is unknown, or there is no `former` */

@@ -4,7 +4,6 @@
 #include "base/similar.h"
 #include "base/text.h"
 #include "model/decode_int.h"
-#include "model/followed_prefix.h"
 #include "model/foreign.h"
 #include "model/readiness.h"
 #include "model/service_parts.h"
@@ -299,25 +298,7 @@ static const char *const metallb_keys[] = {ANNOTATION_IPS, ANNOTATION_POOL, ANNO
 static const struct {
     enum object_kind kind;
     const char *key;
-} steellb_keys[] = {{OBJ_NODE, ANNOTATION_DRAIN},
-                    {OBJ_NODE, ANNOTATION_WEIGHT},
-                    {OBJ_BGP_ADVERTISEMENT, ANNOTATION_WEIGHT},
-                    {OBJ_SERVICE, ANNOTATION_PINNED},
-                    {OBJ_SERVICE, ANNOTATION_HOME},
-                    {OBJ_SERVICE, ANNOTATION_ADDRESSES},
-                    {OBJ_L2_ADVERTISEMENT, ANNOTATION_PLACEMENT},
-                    {OBJ_SERVICE, ANNOTATION_YIELD},
-                    {OBJ_SERVICE, ANNOTATION_PROBE},
-                    {OBJ_SERVICE, ANNOTATION_PROBE_INTERVAL},
-                    {OBJ_SERVICE, ANNOTATION_PROBE_CREDENTIALS},
-                    {OBJ_SERVICE, ANNOTATION_MONITOR},
-                    {OBJ_IP_ADDRESS_POOL, ANNOTATION_MONITOR},
-                    {OBJ_IP_ADDRESS_POOL, ANNOTATION_IN_USE},
-                    {OBJ_IP_ADDRESS_POOL, ANNOTATION_RESERVE},
-                    {OBJ_IP_ADDRESS_POOL, ANNOTATION_KEEP},
-                    {OBJ_IP_ADDRESS_POOL, ANNOTATION_PREFIX_FROM},
-                    {OBJ_IP_ADDRESS_POOL, ANNOTATION_PREFIX},
-                    {OBJ_BGP_PEER, ANNOTATION_RETURN}};
+} steellb_keys[] = ANNOTATIONS_BY_KIND;
 
 /* Length of a prefix, with its slash, that means MetalLB or SteelLB, even if misspelt; 0 for
  * others. */

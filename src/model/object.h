@@ -15,6 +15,7 @@
 #include "base/ip.h"
 #include "base/macro.h"
 #include "base/mem.h"
+#include "model/annotations.h"
 
 enum object_kind {
     OBJ_IP_ADDRESS_POOL,
@@ -205,15 +206,9 @@ struct endpoint_slice {
     bool is_assumed; /* not read from a file: assumed to exist in the cluster */
 };
 
-/* How routers share the traffic of an address among the nodes that announce it by BGP: "endpoints"
- * on a BGPAdvertisement, a number on a Node (decide/decide.h). */
-#define ANNOTATION_WEIGHT "steellb.io/weight"
-#define WEIGHT_BY_ENDPOINTS "endpoints"
 enum { NODE_WEIGHT_MAX = 1000 };
 
-#define ANNOTATION_DRAIN "steellb.io/drain"
-
-/* The value of that annotation on a Node, whose BGP routes then move to other nodes. */
+/* The value of ANNOTATION_DRAIN on a Node, whose BGP routes then move to other nodes. */
 enum node_drain {
     NODE_DRAIN_NO,    /* absent, or "false" */
     NODE_DRAIN,       /* any other value; routes that no other node announces stay */
@@ -368,34 +363,6 @@ struct object_list {
 /* The value of a label or annotation, or NULL when the key is absent. */
 const char *label_find(const struct label_set *set, const char *key);
 bool label_set_eq(const struct label_set *a, const struct label_set *b);
-
-/* Keys of a Service's annotations, with the prefix metallb.io/ or metallb.universe.tf/. */
-#define ANNOTATION_IPS "loadBalancerIPs"
-#define ANNOTATION_POOL "address-pool"
-#define ANNOTATION_SHARING "allow-shared-ip"
-#define ANNOTATION_FROM_POOL "ip-allocated-from-pool" /* the controller writes it */
-/* On an IPAddressPool: what to do when another host already uses a new address (enum in_use). */
-#define ANNOTATION_IN_USE "steellb.io/in-use"
-/* On an IPAddressPool: "192.0.2.1=shop/web, …", and how long addresses are kept for their Services.
- */
-#define ANNOTATION_RESERVE "steellb.io/reserve"
-#define ANNOTATION_KEEP "steellb.io/keep"
-/* On an L2Advertisement: "steady" keeps an address on the node in the annotation of its Service,
- * which the controller writes (decide/placement.h). */
-#define ANNOTATION_PLACEMENT "steellb.io/placement"
-#define ANNOTATION_HOME "steellb.io/home"
-/* On a Service: how many addresses it gets, each on a different node (model/service_parts.h). */
-#define ANNOTATION_ADDRESSES "steellb.io/addresses"
-/* On a ServiceL2Status: names the node that could not serve the address and was replaced. */
-#define ANNOTATION_INSTEAD_OF "steellb.io/instead-of"
-/* On a BGPPeer: "same-way" sends replies through the interface on which the requests arrived. */
-#define ANNOTATION_RETURN "steellb.io/return"
-/* On a Service with policy Local: "early" or "late", see decide_yields. */
-#define ANNOTATION_YIELD "steellb.io/yield"
-/* On a Service or an IPAddressPool: "off" keeps the speakers from probing its addresses. */
-#define ANNOTATION_MONITOR "steellb.io/monitor"
-#define MONITOR_OFF "off"
-#define ANNOTATION_PINNED "steellb.io/pinned" /* the Service is a pin, see manifest/manifest.h */
 
 /*
  * The value of metallb.io/KEY if that annotation is present, even when empty; else of

@@ -11,13 +11,9 @@
 
 #include "base/err.h"
 #include "base/macro.h"
+#include "model/annotations.h"
 
 struct object;
-
-#define ANNOTATION_PROBE "steellb.io/probe"                   /* https:6443/readyz, tcp:5432 */
-#define ANNOTATION_PROBE_INTERVAL "steellb.io/probe-interval" /* default: 1s */
-/* Absolute paths: a kubeconfig, a PEM file with certificate and key, or "CERTIFICATE,KEY". */
-#define ANNOTATION_PROBE_CREDENTIALS "steellb.io/probe-credentials"
 
 enum readiness_kind { READINESS_TCP, READINESS_HTTP, READINESS_HTTPS };
 

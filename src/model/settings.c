@@ -5,7 +5,6 @@
 #include "base/duration.h"
 #include "base/text.h"
 #include "model/decode_int.h"
-#include "model/followed_prefix.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

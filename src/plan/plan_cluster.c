@@ -146,7 +146,7 @@ static bool is_invalid(const struct object *state)
 
 static const char *who_reports(const struct object *state)
 {
-    const char *node = label_find(&state->meta.labels, "metallb.io/node-name");
+    const char *node = label_find(&state->meta.labels, LABEL_STATE_NODE);
 
     return node != NULL ? node : "the controller";
 }
@@ -438,7 +438,7 @@ static void add_states(struct drafts *d, const struct plan *p)
 
     for (size_t i = 0; i < states.count; i++) {
         const struct object *o = states.items[i];
-        const char *node = label_find(&o->meta.labels, "metallb.io/node-name");
+        const char *node = label_find(&o->meta.labels, LABEL_STATE_NODE);
 
         if (node != NULL && str_eq(o->meta.namespace, p->namespace) &&
             reported_now(p->store, o, node))

@@ -114,7 +114,7 @@ static void find_lost(struct node_reports *all, struct store *s, struct arena *a
 static void add_earlier(struct node_reports *all, struct store *s, const struct meta *state,
                         struct arena *a)
 {
-    const char *node = label_find(&state->labels, "metallb.io/node-name");
+    const char *node = label_find(&state->labels, LABEL_STATE_NODE);
     const char *silent = label_find(&state->annotations, DECIDE_SILENT_ANNOTATION);
 
     if (node != NULL && node_reports_of(all, node) == NULL && silent != NULL && runs(s, node, ""))
@@ -195,7 +195,7 @@ const char *reported_node_with(struct store *s, const char *mac)
         const char *interfaces = label_find(&m->annotations, DECIDE_REPORT_ANNOTATION);
 
         if (interfaces != NULL && strstr(interfaces, mac) != NULL)
-            return label_find(&m->labels, "metallb.io/node-name");
+            return label_find(&m->labels, LABEL_STATE_NODE);
     }
     return NULL;
 }
@@ -235,7 +235,7 @@ struct node_reports node_reports_read(struct store *s, struct arena *a)
     for (size_t i = 0; i < states.count; i++) {
         struct node_report *r = &all.items[all.count];
 
-        r->node = label_find(&states.items[i]->meta.labels, "metallb.io/node-name");
+        r->node = label_find(&states.items[i]->meta.labels, LABEL_STATE_NODE);
         all.count += r->node != NULL && decode_report(&r->report, states.items[i], a) &&
                      runs(s, r->node, r->report.pod_uid);
     }

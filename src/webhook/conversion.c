@@ -3,6 +3,7 @@
 #include "webhook/conversion.h"
 
 #include "base/text.h"
+#include "model/annotations.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -168,7 +169,7 @@ static json_t *spec_to_v1beta2(json_t *from, json_t *kept)
 static int read_kept(json_t **ret, const json_t *metadata, struct err *err)
 {
     const json_t *annotations = json_object_get(metadata, "annotations");
-    const json_t *text = json_object_get(annotations, CONVERSION_ANNOTATION);
+    const json_t *text = json_object_get(annotations, ANNOTATION_V1BETA2);
     json_t *kept = text != NULL ? json_loadb(json_string_value(text), json_string_length(text),
                                              JSON_ALLOW_NUL, NULL)
                                 : json_object();
@@ -178,7 +179,7 @@ static int read_kept(json_t **ret, const json_t *metadata, struct err *err)
         return err_set(err, -EINVAL,
                        "annotation %s is not the JSON of fields of a v1beta2 spec: remove it, or "
                        "write the BGPPeer as " V1BETA2,
-                       CONVERSION_ANNOTATION);
+                       ANNOTATION_V1BETA2);
     }
     *ret = kept;
     return 0;
@@ -197,10 +198,10 @@ static json_t *annotate(json_t *metadata, const json_t *kept)
     if (json_object_size(kept) > 0) {
         char *text = json_dumps(kept, JSON_COMPACT);
 
-        json_object_set_new(annotations, CONVERSION_ANNOTATION, json_string(text));
+        json_object_set_new(annotations, ANNOTATION_V1BETA2, json_string(text));
         free(text);
     } else {
-        json_object_del(annotations, CONVERSION_ANNOTATION);
+        json_object_del(annotations, ANNOTATION_V1BETA2);
     }
     if (json_object_size(annotations) > 0)
         json_object_set(copy, "annotations", annotations);

@@ -10,9 +10,6 @@
 
 #include "base/err.h"
 
-/* JSON of fields of a v1beta2 spec; a null timer was absent. */
-#define CONVERSION_ANNOTATION "steellb.io/bgppeer-v1beta2"
-
 /* `to`: "metallb.io/v1beta1" or "metallb.io/v1beta2", other than the object's version. *ret is a
  * new reference that shares values with `object`, which is not changed. -EINVAL. */
 NODISCARD int conversion_of_peer(json_t **ret, json_t *object, const char *to, struct err *err);

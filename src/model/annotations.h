@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The names of all annotations of MetalLB and SteelLB, and of the labels of status objects. */
+#pragma once
+
+/* --- MetalLB's: on a Service, after metallb.io/ or metallb.universe.tf/ (annotation_find) --- */
+
+#define ANNOTATION_IPS "loadBalancerIPs"
+#define ANNOTATION_POOL "address-pool"
+#define ANNOTATION_SHARING "allow-shared-ip"
+#define ANNOTATION_FROM_POOL "ip-allocated-from-pool" /* the controller writes it */
+
+/* --- on a Service --- */
+
+#define ANNOTATION_ADDRESSES "steellb.io/addresses" /* how many, see model/service_parts.h */
+#define ANNOTATION_HOME "steellb.io/home"     /* the controller writes it, see decide/placement.h */
+#define ANNOTATION_PINNED "steellb.io/pinned" /* the Service is a pin, see manifest/manifest.h */
+#define ANNOTATION_YIELD "steellb.io/yield"   /* with policy Local: "early" or "late" */
+#define ANNOTATION_PROBE "steellb.io/probe"   /* https:6443/readyz, tcp:5432 */
+#define ANNOTATION_PROBE_INTERVAL "steellb.io/probe-interval" /* default: 1s */
+/* Absolute paths: a kubeconfig, a PEM file with certificate and key, or "CERTIFICATE,KEY". */
+#define ANNOTATION_PROBE_CREDENTIALS "steellb.io/probe-credentials"
+/* Also on an IPAddressPool: "off" keeps the speakers from probing the addresses. */
+#define ANNOTATION_MONITOR "steellb.io/monitor"
+#define MONITOR_OFF "off"
+
+/* --- on an IPAddressPool --- */
+
+#define ANNOTATION_IN_USE                                                                          \
+    "steellb.io/in-use"                         /* if another host uses a new address: enum in_use \
+                                                 */
+#define ANNOTATION_RESERVE "steellb.io/reserve" /* "192.0.2.1=shop/web, …" */
+#define ANNOTATION_KEEP "steellb.io/keep"       /* how long addresses are kept for their Services */
+#define ANNOTATION_PREFIX_FROM "steellb.io/prefix-from" /* see model/followed_prefix.h */
+#define ANNOTATION_PREFIX "steellb.io/prefix"
+
+/* --- on other kinds --- */
+
+#define ANNOTATION_DRAIN "steellb.io/drain" /* enum node_drain */
+/* "steady" keeps an address on the node in ANNOTATION_HOME. */
+#define ANNOTATION_PLACEMENT "steellb.io/placement"
+/* "same-way" sends replies through the interface on which the requests arrived. */
+#define ANNOTATION_RETURN "steellb.io/return"
+/* How routers share the traffic of an address among the nodes that announce it by BGP: "endpoints"
+ * on a BGPAdvertisement, a number on a Node (decide/decide.h). */
+#define ANNOTATION_WEIGHT "steellb.io/weight"
+#define WEIGHT_BY_ENDPOINTS "endpoints"
+
+/* Initializes a table of SteelLB's annotations above, each with a kind on which it has an effect.
+ */
+/* clang-format off */
+#define ANNOTATIONS_BY_KIND { \
+    {OBJ_NODE, ANNOTATION_DRAIN}, \
+    {OBJ_NODE, ANNOTATION_WEIGHT}, \
+    {OBJ_BGP_ADVERTISEMENT, ANNOTATION_WEIGHT}, \
+    {OBJ_SERVICE, ANNOTATION_PINNED}, \
+    {OBJ_SERVICE, ANNOTATION_HOME}, \
+    {OBJ_SERVICE, ANNOTATION_ADDRESSES}, \
+    {OBJ_L2_ADVERTISEMENT, ANNOTATION_PLACEMENT}, \
+    {OBJ_SERVICE, ANNOTATION_YIELD}, \
+    {OBJ_SERVICE, ANNOTATION_PROBE}, \
+    {OBJ_SERVICE, ANNOTATION_PROBE_INTERVAL}, \
+    {OBJ_SERVICE, ANNOTATION_PROBE_CREDENTIALS}, \
+    {OBJ_SERVICE, ANNOTATION_MONITOR}, \
+    {OBJ_IP_ADDRESS_POOL, ANNOTATION_MONITOR}, \
+    {OBJ_IP_ADDRESS_POOL, ANNOTATION_IN_USE}, \
+    {OBJ_IP_ADDRESS_POOL, ANNOTATION_RESERVE}, \
+    {OBJ_IP_ADDRESS_POOL, ANNOTATION_KEEP}, \
+    {OBJ_IP_ADDRESS_POOL, ANNOTATION_PREFIX_FROM}, \
+    {OBJ_IP_ADDRESS_POOL, ANNOTATION_PREFIX}, \
+    {OBJ_BGP_PEER, ANNOTATION_RETURN}, \
+}
+/* clang-format on */
+
+/* --- only for SteelLB's own use --- */
+
+/* On a speaker's ConfigurationState: its interfaces (decide/decide_world.c), and the addresses that
+ * fail its probes, one "NAMESPACE/NAME ADDRESS" per line. */
+#define DECIDE_REPORT_ANNOTATION "steellb.io/interfaces"
+#define DECIDE_SILENT_ANNOTATION "steellb.io/silent"
+/* On a ServiceL2Status: names the node that could not serve the address and was replaced. */
+#define ANNOTATION_INSTEAD_OF "steellb.io/instead-of"
+/* On a BGPPeer of v1beta1: JSON of fields of a v1beta2 spec; a null timer was absent. */
+#define ANNOTATION_V1BETA2 "steellb.io/bgppeer-v1beta2"
+#define ANNOTATION_ADOPTED                                                                         \
+    "steellb.io/adopted" /* on MetalLB's workloads, see adopt/adopt_plan.h                         \
+                          */
+
+/* --- labels --- */
+
+/* Of a ServiceL2Status or ServiceBGPStatus. */
+#define LABEL_STATUS_NODE "metallb.io/node"
+#define LABEL_STATUS_SERVICE "metallb.io/service-name"
+#define LABEL_STATUS_NAMESPACE "metallb.io/service-namespace"
+#define LABEL_STATE_NODE "metallb.io/node-name" /* of a speaker's ConfigurationState */
