@@ -45,6 +45,17 @@ void subject_warn(struct subject *s, const char *fmt, ...)
     va_end(ap);
 }
 
+void subject_warn_annotation(struct subject *s, const char *fmt, ...)
+{
+    struct fault_list *warnings = s->b->warnings;
+    va_list ap;
+
+    va_start(ap, fmt);
+    report(warnings, s, "annotation ", fmt, ap);
+    va_end(ap);
+    warnings->items[warnings->count - 1].is_about_annotation = true;
+}
+
 const char *config_quote(struct builder *b, const char *s)
 {
     CLEANUP(text_done) struct text t = {0};

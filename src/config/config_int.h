@@ -53,6 +53,9 @@ struct subject {
 PRINTF_LIKE(2, 3) void subject_fault(struct subject *s, const char *fmt, ...);
 PRINTF_LIKE(2, 3) void subject_fault_bare(struct subject *s, const char *fmt, ...);
 PRINTF_LIKE(2, 3) void subject_warn(struct subject *s, const char *fmt, ...);
+/* A warning of which the controller makes an Event. `fmt` begins with the name of the annotation.
+ */
+PRINTF_LIKE(2, 3) void subject_warn_annotation(struct subject *s, const char *fmt, ...);
 
 /* Quotes like Go's %q; the result is in the scratch arena. */
 const char *config_quote(struct builder *b, const char *s);

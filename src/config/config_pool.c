@@ -449,8 +449,8 @@ static bool parse_entry(struct subject *s, struct reservation *ret, const char *
 
     service = arena_trimmed(scratch, service, strlen(service));
     if (!names_service(service) || !ip_parse(&ret->ip, arena_trimmed(scratch, entry, len))) {
-        subject_warn(s, "annotation " ANNOTATION_RESERVE " has %s, which reserves nothing; " FORM,
-                     config_quote(s->b, entry));
+        subject_warn_annotation(s, ANNOTATION_RESERVE " has %s, which reserves nothing; " FORM,
+                                config_quote(s->b, entry));
         return false;
     }
     ret->service = arena_strdup(s->b->arena, service);
@@ -467,17 +467,18 @@ static bool may_reserve(struct subject *s, const struct pool *p, struct map *see
     uintptr_t count;
 
     if (!pool_contains(p, r->ip)) {
-        subject_warn(s, "annotation " ANNOTATION_RESERVE " has %s, which is not in this pool",
-                     ip_format(r->ip).s);
+        subject_warn_annotation(s, ANNOTATION_RESERVE " has %s, which is not in this pool",
+                                ip_format(r->ip).s);
         return false;
     }
     service = arena_printf(s->b->scratch, "%d %s", r->ip.family, r->service);
     count = (uintptr_t)map_find_str(seen, service);
     if (count == SERVICE_PARTS_MAX) {
-        subject_warn(s,
-                     "annotation " ANNOTATION_RESERVE " has %s for %s, which reserves nothing: a "
-                     "Service has at most %d addresses of each family",
-                     ip_format(r->ip).s, r->service, SERVICE_PARTS_MAX);
+        subject_warn_annotation(s,
+                                ANNOTATION_RESERVE
+                                " has %s for %s, which reserves nothing: a "
+                                "Service has at most %d addresses of each family",
+                                ip_format(r->ip).s, r->service, SERVICE_PARTS_MAX);
         return false;
     }
     (void)map_put_str(seen, service, (void *)(count + 1));
@@ -523,10 +524,10 @@ static void add_keep(struct subject *s, struct pool *p)
     if (value == NULL || (duration_parse(&p->keep_ns, value) && p->keep_ns >= 0))
         return;
     p->keep_ns = 0;
-    subject_warn(s,
-                 "annotation " ANNOTATION_KEEP " is %s, so no address is kept; write a duration "
-                 "such as 720h",
-                 config_quote(s->b, value));
+    subject_warn_annotation(s,
+                            ANNOTATION_KEEP " is %s, so no address is kept; write a duration "
+                                            "such as 720h",
+                            config_quote(s->b, value));
 }
 
 /* The pool's prefixes must be set. */
@@ -550,10 +551,10 @@ static enum in_use in_use_of(struct subject *s)
         if (str_eq(value, words[i]))
             return (enum in_use)i;
     }
-    subject_warn(s,
-                 "annotation " ANNOTATION_IN_USE " is \"%s\", which counts as warn; use warn, "
-                 "hold or ignore",
-                 value);
+    subject_warn_annotation(s,
+                            ANNOTATION_IN_USE " is \"%s\", which counts as warn; use warn, "
+                                              "hold or ignore",
+                            value);
     return IN_USE_WARN;
 }
 

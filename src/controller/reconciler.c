@@ -617,19 +617,13 @@ static enum pools_outcome read_pools(struct snapshot **ret, const struct reconci
     return POOLS_FAULTY;
 }
 
-static bool is_about_annotation(const struct fault *f)
-{
-    return str_eq(f->kind, object_kind_name(OBJ_IP_ADDRESS_POOL)) &&
-           strncmp(f->message, "annotation ", strlen("annotation ")) == 0;
-}
-
 /* Invalid annotations of pools have no effect; reports them in Events whenever the set changes. */
 static void report_lint(struct reconciler *r, const struct fault_list *warnings)
 {
     uint64_t hash = HASH_START;
 
     for (size_t i = 0; i < warnings->count; i++) {
-        if (is_about_annotation(&warnings->items[i]))
+        if (warnings->items[i].is_about_annotation)
             hash = hash_text(hash_text(hash, warnings->items[i].name), warnings->items[i].message);
     }
     if (hash == r->reported_lint)
@@ -640,7 +634,7 @@ static void report_lint(struct reconciler *r, const struct fault_list *warnings)
         const struct object *pool =
             store_find(r->cluster->store, OBJ_IP_ADDRESS_POOL, r->cluster->namespace, f->name);
 
-        if (!is_about_annotation(f) || pool == NULL)
+        if (!f->is_about_annotation || pool == NULL)
             continue;
         log_warn(f->message, F_S("controller", "PoolReconciler"), F_S("pool", f->name));
         kube_event(r->cluster->events, pool, KUBE_EVENT_WARNING, "InvalidAnnotation", "%s",
