@@ -877,8 +877,7 @@ struct kube_client *kube_client_free(struct kube_client *c)
     free_calls(&c->waiting);
     free_calls(&c->sent);
     free_calls(&c->dead);
-    if (c->free_fetches != NULL)
-        c->free_fetches(c);
+    kube_fetches_free(c);
     kube_reload_free(c->reload);
     kube_auth_free(c->auth);
     kube_dns_free(c->dns);

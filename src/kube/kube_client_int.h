@@ -80,7 +80,6 @@ struct kube_client {
 
     struct kube_calls waiting, sent, dead;
     struct kube_fetches fetches;
-    void (*free_fetches)(struct kube_client *c); /* NULL while there was none */
     struct event pump;
 
     struct kube_conns conns;
@@ -102,6 +101,8 @@ struct kube_client {
 void kube_client_pump(struct kube_client *c);
 /* Fails the waiting calls that were started at least `age_ns` ago. */
 void kube_client_fail_waiting(struct kube_client *c, int64_t age_ns, int code, const char *text);
+
+void kube_fetches_free(struct kube_client *c); /* without calling their handlers */
 
 /* --- connections (kube_client.c) --- */
 

@@ -123,7 +123,7 @@ static void on_again(evutil_socket_t fd, short what, void *arg)
     fetch_send(arg);
 }
 
-static void free_all(struct kube_client *c)
+void kube_fetches_free(struct kube_client *c)
 {
     while (!TAILQ_EMPTY(&c->fetches))
         fetch_free(TAILQ_FIRST(&c->fetches));
@@ -140,7 +140,6 @@ struct kube_fetch *kube_fetch_start(struct kube_client *c, const struct kube_req
     f->done = done;
     f->arg = arg;
     event_assign(&f->again, c->options.base, -1, 0, on_again, f);
-    c->free_fetches = free_all;
     TAILQ_INSERT_TAIL(&c->fetches, f, link);
     fetch_send(f);
     return f;

@@ -350,8 +350,7 @@ struct kube_client *kube_client_free(struct kube_client *client)
     if (client == NULL)
         return NULL;
     l = container_of(client, struct api_client, real);
-    if (client->free_fetches != NULL)
-        client->free_fetches(client);
+    kube_fetches_free(client);
     for (struct call *c = TAILQ_FIRST(&l->calls); c != NULL; c = TAILQ_NEXT(c, link)) {
         if (!c->is_cancelled)
             (void)event_del(&c->ready);

@@ -4,9 +4,9 @@ import subprocess
 from tree import ROOT
 
 
-def check(build, **files):
+def check(build, module="a", **files):
     """The exit status and output for one module of C files, each compiled by itself."""
-    folder = build / "src" / "a"
+    folder = build / "src" / module
     folder.mkdir(parents=True)
     objects = []
     for name, text in files.items():
@@ -30,6 +30,13 @@ def test_a_circle(tmp_path):
                            z="void x(void); void z(void); void z(void) { x(); }")
     assert status == 1
     assert "a circle: a/x.c, a/y.c, a/z.c\n    a/x.c needs a/y.c\n" in output
+
+
+def test_an_accepted_pair(tmp_path):
+    files = {"kube_client": "void f(void); void c(void); void c(void) { f(); }",
+             "kube_fetch": "void c(void); void f(void); void f(void) { c(); }"}
+    assert check(tmp_path / "listed", "kube", **files) == (0, "circles: 2 files, clean\n")
+    assert check(tmp_path / "other", "http", **files)[0] == 1
 
 
 def test_without_a_build(tmp_path):
