@@ -7,21 +7,10 @@ from lab.cluster import NAMESPACE
 from lab.netns import until
 from lab.objects import endpoints, ips, l2_advertisement, pool, service
 from lab.pages import ROOT, blocks
-from lab.peers import Frr
 from lab.programs import PATIENCE, folder_of
+from routers import PageFrr
 
 HOME = [pool("home", "192.0.2.240-192.0.2.249"), l2_advertisement()]
-
-
-class Router(Frr):
-    """With the configuration that a page shows; zebra has none."""
-
-    def __init__(self, net, text):
-        super().__init__(net, "router", 0, None)
-        self.text = text
-
-    def config(self):
-        return self.text
 
 
 def remove(admin, kind, name, namespace):
@@ -36,7 +25,7 @@ def remove(admin, kind, name, namespace):
 def clear(world):
     """Deletes the objects that other pages created."""
     admin = world.plane.admin
-    for kind in ("Service", "EndpointSlice", "BGPPeer", "BGPAdvertisement", "L2Advertisement", "IPAddressPool"):
+    for kind in ("Service", "EndpointSlice", "BGPPeer", "BFDProfile", "BGPAdvertisement", "L2Advertisement", "IPAddressPool"):
         namespace = "default" if kind in ("Service", "EndpointSlice") else NAMESPACE
         for name in (found["metadata"]["name"] for found in admin.list(kind, namespace)):
             if name != "kubernetes":
@@ -59,17 +48,17 @@ def troubles(world):
 
 def routed(world):
     """The router of the page, and a Service that asks for an address of its pool."""
-    [text] = [b.file()[1] for b in blocks(ROOT / "docs" / "bgp.md") if b.file() and b.file()[0] == "frr.conf"]
-    router = Router(world.net, text)
+    router = PageFrr(world.net)
     world.machines["router"].env["VTYSH"] = router.folder
     router.start()
     world.plane.admin.apply(service("api", annotations={"metallb.io/address-pool": "routed"}))
     world.plane.admin.apply(endpoints("api", ["oak", "elm"]))
 
 
-def rolled(world):
-    """The Service whose Pods are replaced."""
-    for obj in service("web"), endpoints("web", ["oak", "elm"]):
+def home(world):
+    """Only a pool and its advertisement."""
+    clear(world)
+    for obj in HOME:
         world.plane.admin.apply(obj)
 
 
@@ -100,9 +89,7 @@ def replaced(world):
 
 def gateway_api(world):
     """Installs the Gateway CRD and waits until the controller uses it; worlds.STAND_INS simulates an implementation."""
-    clear(world)
-    for obj in HOME:
-        world.plane.admin.apply(obj)
+    home(world)
     world.plane.apply(folder_of("gateway-api") / "crds" / "gateway.networking.k8s.io_gateways.yaml")
     until(lambda: follows_gateways(world.plane.admin), PATIENCE, "a Service gets the address of its Gateway")
 
@@ -128,7 +115,8 @@ SCENES = {
     ("docs/addresses.md", "Reserve an address"): clear,
     ("README.md", "Without a cluster"): folder,
     ("docs/bgp.md", "The nodes"): routed,
-    ("docs/bgp.md", "Rolling updates"): rolled,
+    ("docs/getting-started.md", "Install"): clear,
+    ("docs/layer2.md", "Keep an address on its node"): home,
     ("docs/control-plane-from.md", "From kube-vip or keepalived"): replaced,
     ("docs/troubleshooting.md", "Troubleshooting"): troubles,
     ("docs/troubleshooting.md", "A BGP session is not established"): lonely,

@@ -55,14 +55,23 @@ PLACES = {
     "docs/differences.md": {"Custom resources (`deploy/crds`)": "chart desk"},
     "docs/addresses.md": dict.fromkeys(
         ("Reserve an address", "Reserve all addresses in use", "Keep the addresses of deleted Services",
-         "The address of a Gateway", "Keep an address on its node", "Several addresses for one Service",
-         "Follow a prefix that changes"), "installed desk"),
+         "The address of a Gateway", "Follow a prefix that changes"), "installed desk"),
+    "docs/getting-started.md": {
+        **dict.fromkeys(("Install", "Create a Service", "Add a pool", "Announce the pool", "Move the address"), "installed desk"),
+        "Connect": "installed client",
+    },
+    "docs/services.md": dict.fromkeys(
+        ("Request an address or a pool", "Share an address", "Pools for namespaces and labels", "Dual stack",
+         "Beside another load balancer"), "alone oak"),
+    "docs/layer2.md": {
+        "Choose pools, nodes and interfaces": "alone oak",
+        **dict.fromkeys(("Keep an address on its node", "Several addresses for one Service"), "installed desk"),
+    },
     "docs/bgp.md": {
         "The nodes": "installed desk",
         "Check sessions and routes": "installed desk",
         "On the router": "installed router",
         "Drain a node": "installed desk",
-        "Rolling updates": "installed desk",
     },
     "docs/without-a-cluster.md": {
         **dict.fromkeys(("The folder", "One node", "Where the traffic goes", "Keep addresses where they are", "Several nodes"),
@@ -88,8 +97,9 @@ PLACES = {
 }
 LASTING = re.compile(r"\S*steellb (run|controller|speaker) ")
 # Queries, which are retried because the state may not have converged yet.
-QUESTION = re.compile(r"kubectl (get|steellb|.* exec) |\S*steellb (status|explain)|vtysh |arping ")
+QUESTION = re.compile(r"kubectl (get|steellb|.* exec) |\S*steellb (status|explain)|vtysh |arping |curl ")
 VARIES = re.compile(r"\b(\d+(\.\d+)? ?(ms|msec|usec|s|m|h|d))+\b|\b[0-9a-f]{2}(:[0-9a-f]{2}){2,5}\b|(?<=Pod speaker-)\w+|"
+                    r"(?<=metallb-speaker-)\w+|(?<=metallb-controller-)[\w-]+|\b198\.19\.\d+\.\d+|(?<=:)3\d{4}(?=/TCP)|"
                     r"\b\d+ (?=readings|gratuitous|requests|answers|received)")  # a router sends back other nodes' best routes
 
 
@@ -106,7 +116,7 @@ def world():
 
 
 def as_shown(lines, printed):
-    """`...` matches any lines; times, counts, hardware addresses and column widths are ignored."""
+    """`...` matches any lines; times, counts, column widths, and names, addresses and ports that are chosen at random are ignored."""
     def masked(text):
         return re.sub(r"(?<=\S) +", " ", VARIES.sub("#", text.rstrip()))
     wanted = "".join(r"(?:.*\n)*" if line == "..." else re.escape(masked(line)) + r"\n" for line in lines)

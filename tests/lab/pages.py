@@ -4,6 +4,7 @@
     ```sh           commands, each of which succeeds
     ```console      commands after `$ `, each with its output; `...` stands for any lines
     ```yaml         an object; with a first line `# NAME.yaml`, a file that later commands read
+    ```mermaid      a diagram
     ```text         anything else
 """
 import dataclasses
@@ -13,7 +14,7 @@ import re
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
-LANGUAGES = {"sh", "console", "yaml", "text", "js"}
+LANGUAGES = {"sh", "console", "yaml", "text", "js", "mermaid"}
 
 
 @dataclasses.dataclass(frozen=True)
