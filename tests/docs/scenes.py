@@ -6,7 +6,6 @@ from lab.client import ApiError
 from lab.cluster import NAMESPACE
 from lab.netns import until
 from lab.objects import endpoints, ips, l2_advertisement, pool, service
-from lab.pages import ROOT, blocks
 from lab.programs import PATIENCE, folder_of
 from routers import PageFrr
 
@@ -69,13 +68,6 @@ def lonely(world):
                              "spec": {"myASN": 64512, "peerASN": 64513, "peerAddress": "203.0.113.99"}})
 
 
-def folder(world):
-    """Writes the files of docs/without-a-cluster.md."""
-    for block in blocks(ROOT / "docs" / "without-a-cluster.md"):
-        if block.file():
-            world.on("oak").write(*block.file())
-
-
 def replaced(world):
     """Installs a kube-vip manifest and a keepalived configuration to migrate from."""
     env = {"vip_arp": "true", "vip_interface": "eth0", "cp_enable": "true", "address": "192.0.2.10", "vip_leaseduration": "5"}
@@ -113,7 +105,6 @@ def follows_gateways(admin):
 SCENES = {
     ("docs/addresses.md", "The address of a Gateway"): gateway_api,
     ("docs/addresses.md", "Reserve an address"): clear,
-    ("README.md", "Without a cluster"): folder,
     ("docs/bgp.md", "The nodes"): routed,
     ("docs/getting-started.md", "Install"): clear,
     ("docs/layer2.md", "Keep an address on its node"): home,

@@ -19,7 +19,6 @@ PLACES = {
     "README.md": {
         "Try it": "source desk",
         "In a cluster": "installed desk",
-        "Without a cluster": "alone oak",
     },
     "docs/install.md": {
         "In one command": ELSEWHERE,  # tests/release/test_install.py
