@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The manifests and router configurations of docs/bgp.md work together: `steellb run` on two nodes, and FRR or BIRD."""
+"""The manifests and router configurations of docs/bgp.md work together, and mistakes give the errors of docs/troubleshooting.md."""
 import contextlib
 
 import pytest
@@ -8,9 +8,11 @@ import yaml
 from lab import bgp, lan, netns
 from lab.folder import endpoints, pool, service
 from lab.netns import until
+from lab.pages import ROOT
 from lab.peers import PATIENCE
 from routers import FILES, PageBird, PageFrr
 
+ROUTER, STRANGER = "203.0.113.1", "203.0.113.99"
 NODES = {"oak": "203.0.113.11", "elm": "203.0.113.12"}
 ROUTE = "198.18.0.0/32"
 FOREIGN = "198.51.100.7"  # the routers' filters refuse it
@@ -21,7 +23,7 @@ WITH_BFD_S = 10  # without BFD, the route would stay for the hold time of 180 s
 def net_fixture():
     with netns.Net() as net:
         lan.namespaces(net, "lan", "router", *NODES)
-        for ns, address in {"router": "203.0.113.1", **NODES}.items():
+        for ns, address in {"router": ROUTER, **NODES}.items():
             net.veth(ns, "eth0", "lan", ns)
             lan.address(net, ns, "eth0", address + "/24")
         net.bridge("lan", "br0", "router", *NODES)
@@ -73,3 +75,16 @@ def test_weights(net, daemon):
         return len(weights) == len(NODES) and round(weights[NODES["elm"]] / weights[NODES["oak"]]) == 3
     with speakers(net, router, *objects("bgp.yaml", "weights.yaml"), *web):
         until(one_to_three, PATIENCE, step=0.1)
+
+
+@pytest.mark.parametrize("mistake, error", [
+    ({"my_asn": 65000}, "bad peer AS"),
+    ({"password": "other"}, "no answer to the connection attempt"),
+    ({"sourceAddress": STRANGER}, "connection reset by peer"),
+    ({"peerPort": 180}, "Connection refused"),
+])
+def test_last_error(net, mistake, error):
+    assert f"| `{error}` |" in (ROOT / "docs" / "troubleshooting.md").read_text()
+    lan.address(net, "oak", "eth0", STRANGER + "/24")
+    with speakers(net, PageBird(net), bgp.bgp_peer("router", ROUTER, **mistake)) as (oak, _):
+        oak.until_peer("router", lambda p: error in p.get("lastError", ""))
