@@ -59,7 +59,7 @@ static void call_detach(struct kube_call *call)
 
 static void call_die(struct kube_call *call)
 {
-    event_del(&call->stall);
+    timer_stop(&call->stall);
     call_detach(call);
     call_move(call, KUBE_CALL_DEAD);
     kube_client_pump(call->client); /* which frees it */
@@ -88,7 +88,7 @@ static void call_resend(struct kube_call *call)
     struct kube_client *c = call->client;
 
     call->client->stats.retried++;
-    event_del(&call->stall);
+    timer_stop(&call->stall);
     call_detach(call);
     TAILQ_REMOVE(queue_of(call), call, link);
     call->state = KUBE_CALL_WAITING;
@@ -177,22 +177,13 @@ static void on_end(void *arg, int code, bool is_unseen, const char *text)
 
 /* --- sending a call --- */
 
-static void stall_arm(struct kube_call *call, int64_t ns)
-{
-    struct timeval delay = delay_from_ns(ns);
-
-    event_add(&call->stall, &delay);
-}
-
-static void on_stall(evutil_socket_t fd, short what, void *arg)
+static void on_stall(void *arg)
 {
     struct kube_call *call = arg;
     int64_t left = call->request.stall_ns - mono_sub(mono_now(), call->last_rx);
 
-    (void)fd;
-    (void)what;
     if (left > 0)
-        stall_arm(call, left);
+        timer_in(&call->stall, left);
     else
         call_end(call, -ETIMEDOUT, "no data from the server");
 }
@@ -245,7 +236,7 @@ static void kube_call_send(struct kube_call *call, struct kube_conn *conn)
     call_move(call, KUBE_CALL_SENT);
     call->is_answered = false;
     call->last_rx = mono_now();
-    stall_arm(call, call->request.stall_ns);
+    timer_in(&call->stall, call->request.stall_ns);
     if (conn->h2 != NULL)
         call->stream = kube_h2_open(conn->h2, &call->exchange);
     else
@@ -283,7 +274,7 @@ struct kube_call *kube_call_start(struct kube_client *c, const struct kube_reque
     call->handlers = *handlers;
     call->arg = arg;
     call->started = mono_now();
-    event_assign(&call->stall, c->options.base, -1, 0, on_stall, call);
+    timer_init(&call->stall, c->options.base, LOOP_PRIORITY_USUAL, on_stall, call);
     TAILQ_INSERT_TAIL(&c->waiting, call, link);
     log_debug("API call", F_S("method", call->request.method), F_S("path", call->request.path));
     kube_client_pump(c);
@@ -299,7 +290,7 @@ void kube_call_cancel(struct kube_call *call)
 static void kube_call_free(struct kube_call *call)
 {
     TAILQ_REMOVE(queue_of(call), call, link);
-    event_del(&call->stall);
+    timer_stop(&call->stall);
     kube_inflate_free(call->inflate);
     arena_free(call->arena);
     free(call);
@@ -535,13 +526,6 @@ void kube_client_throttle(struct kube_client *c, size_t clients)
     c->clients = clients;
 }
 
-static void redial_after(struct kube_client *c, int64_t ns)
-{
-    const struct timeval pause = delay_from_ns(ns);
-
-    event_add(&c->redial, &pause);
-}
-
 /* Starts the random delay before a reconnect. Returns false if none is due. */
 static bool begins_pause(struct kube_client *c)
 {
@@ -553,7 +537,7 @@ static bool begins_pause(struct kube_client *c)
         return false;
     log_debug("waiting before the next connection to the API server",
               F_I("milliseconds", pause / NS_PER_MS));
-    redial_after(c, pause);
+    timer_in(&c->redial, pause);
     return true;
 }
 
@@ -569,7 +553,7 @@ static void dial_failed(struct kube_client *c, const struct kube_dial_result *re
     c->redial_ns = c->redial_ns == 0 ? REDIAL_FIRST_NS : c->redial_ns * 2;
     if (c->redial_ns > REDIAL_MAX_NS)
         c->redial_ns = REDIAL_MAX_NS;
-    redial_after(c, c->redial_ns + kube_throttle_pause(&c->random, c->clients));
+    timer_in(&c->redial, c->redial_ns + kube_throttle_pause(&c->random, c->clients));
     kube_client_fail_waiting(c, result->code == -EACCES ? 0 : c->options.connect_patience_ns,
                              result->code, text);
 }
@@ -626,7 +610,7 @@ enum { HTTP1_CONNECTIONS_MAX = 64 };
 
 void kube_client_pump(struct kube_client *c)
 {
-    event_active(&c->pump, EV_TIMEOUT, 0);
+    timer_soon(&c->pump);
 }
 
 static bool is_read(const struct kube_call *call)
@@ -730,18 +714,16 @@ static bool auth_ready(struct kube_client *c)
     return false;
 }
 
-static void on_pump(evutil_socket_t fd, short what, void *arg)
+static void on_pump(void *arg)
 {
     struct kube_client *c = arg;
 
-    (void)fd;
-    (void)what;
     kube_conn_reap(c);
     while (!TAILQ_EMPTY(&c->dead))
         kube_call_free(TAILQ_FIRST(&c->dead));
     if (TAILQ_EMPTY(&c->waiting) || !auth_ready(c) || send_waiting(c))
         return;
-    if (event_pending(&c->redial, EV_TIMEOUT, NULL))
+    if (timer_is_pending(&c->redial))
         return;
     if (c->http1)
         dial_http1(c);
@@ -749,9 +731,9 @@ static void on_pump(evutil_socket_t fd, short what, void *arg)
         kube_conn_dial(c);
 }
 
-static void on_redial(evutil_socket_t fd, short what, void *arg)
+static void on_redial(void *arg)
 {
-    on_pump(fd, what, arg);
+    on_pump(arg);
 }
 
 /* --- TLS --- */
@@ -832,8 +814,8 @@ static void init_lists(struct kube_client *c)
     TAILQ_INIT(&c->dead);
     TAILQ_INIT(&c->fetches);
     LIST_INIT(&c->conns);
-    event_assign(&c->pump, c->options.base, -1, 0, on_pump, c);
-    event_assign(&c->redial, c->options.base, -1, 0, on_redial, c);
+    timer_init(&c->pump, c->options.base, LOOP_PRIORITY_USUAL, on_pump, c);
+    timer_init(&c->redial, c->options.base, LOOP_PRIORITY_USUAL, on_redial, c);
     evutil_secure_rng_get_bytes(&c->random, sizeof(c->random));
 }
 
@@ -871,8 +853,8 @@ struct kube_client *kube_client_free(struct kube_client *c)
 {
     if (c == NULL)
         return NULL;
-    event_del(&c->pump);
-    event_del(&c->redial);
+    timer_stop(&c->pump);
+    timer_stop(&c->redial);
     kube_conn_free_all(c);
     free_calls(&c->waiting);
     free_calls(&c->sent);

@@ -8,13 +8,13 @@
  */
 #pragma once
 
-#include <event2/event_struct.h>
 #include <openssl/ssl.h>
 #include <sys/queue.h>
 
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/timer.h"
 #include "kube/kube_client.h"
 #include "kube/kube_credentials.h"
 #include "kube/kube_dial.h"
@@ -53,7 +53,7 @@ struct kube_call {
     void *arg;
     uint64_t serial; /* from 1 */
     struct mono started, last_rx;
-    struct event stall;
+    struct timer stall;
     bool is_second;   /* sent again after a 401 */
     bool is_answered; /* has received the headers of its response */
 
@@ -80,12 +80,12 @@ struct kube_client {
 
     struct kube_calls waiting, sent, dead;
     struct kube_fetches fetches;
-    struct event pump;
+    struct timer pump;
 
     struct kube_conns conns;
     struct kube_conn *current; /* the HTTP/2 connection for new streams; NULL: none */
     bool http1;                /* the last connection negotiated HTTP/1.1 */
-    struct event redial;       /* while pending, no new connection is opened */
+    struct timer redial;       /* while pending, no new connection is opened */
     int64_t redial_ns;
     size_t clients;  /* set by kube_client_throttle */
     bool has_paused; /* kube_throttle_pause was applied since the last connection */

@@ -6,11 +6,11 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "kube/kube_api.h"
 #include "kube/kube_throttle.h"
 
 #include <errno.h>
-#include <event2/event_struct.h>
 #include <event2/util.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -77,14 +77,14 @@ struct own_pod {
     bool is_missing; /* the refusal is a 404, not a 403 */
     bool is_told;    /* the log says that we have no rights in the namespace */
     struct kube_fetch *fetch;
-    struct event pause;
+    struct timer pause;
     int64_t pause_ns;
     struct mono give_up;
     bool is_done;
     int code; /* -errno, already logged; 0 when the role can start */
 };
 
-static void pod_ask(evutil_socket_t fd, short what, void *arg);
+static void pod_ask(void *arg);
 
 static void pod_fail(struct own_pod *p, int code, const char *text)
 {
@@ -96,9 +96,7 @@ static void pod_fail(struct own_pod *p, int code, const char *text)
 
 static void pod_pause(struct own_pod *p)
 {
-    struct timeval tv = delay_from_ns(p->pause_ns);
-
-    (void)event_add(&p->pause, &tv); /* fails only without memory */
+    timer_in(&p->pause, p->pause_ns);
     p->pause_ns = p->pause_ns * 2 < LONGEST_PAUSE_NS ? p->pause_ns * 2 : LONGEST_PAUSE_NS;
 }
 
@@ -208,21 +206,19 @@ static void pod_on_reply(void *arg, const struct kube_reply *reply)
     } else if (reply->status == 403 || reply->status == 404) {
         p->is_missing = reply->status == 404;
         p->refusal = xstrdup(reply->text);
-        pod_ask(-1, 0, p);
+        pod_ask(p);
     } else {
         pod_wait_or_fail(p, reply);
     }
 }
 
 /* Asks for the Pod, or for the pools once the Pod is refused. */
-static void pod_ask(evutil_socket_t fd, short what, void *arg)
+static void pod_ask(void *arg)
 {
     struct own_pod *p = arg;
     bool is_refused = p->refusal != NULL;
     const struct kube_request get = {.method = "GET", .path = is_refused ? p->pools : p->path};
 
-    (void)fd;
-    (void)what;
     p->fetch =
         kube_fetch_start(p->cluster->client, &get, is_refused ? pools_on_reply : pod_on_reply, p);
 }
@@ -231,7 +227,7 @@ static void pod_done(struct own_pod *p)
 {
     if (p->fetch != NULL)
         kube_fetch_cancel(p->fetch);
-    (void)event_del(&p->pause);
+    timer_stop(&p->pause);
     free(p->path);
     free(p->pools);
     free(p->refusal);
@@ -256,8 +252,8 @@ NODISCARD static int find_own_pod(struct cluster *c)
         .give_up = mono_add(mono_now(), PATIENCE_NS),
     };
 
-    (void)event_assign(&p.pause, c->base, -1, 0, pod_ask, &p); /* cannot fail */
-    pod_ask(-1, 0, &p);
+    timer_init(&p.pause, c->base, LOOP_PRIORITY_USUAL, pod_ask, &p);
+    pod_ask(&p);
     while (!p.is_done) {
         if (is_interrupted(c->base))
             return -ECANCELED;
@@ -272,24 +268,20 @@ NODISCARD static int find_own_pod(struct cluster *c)
 struct turn {
     struct cluster *cluster;
     struct kube_fetch *fetch; /* NULL: no request pending */
-    struct event timer;
+    struct timer timer;
     bool is_waiting; /* for the timer */
 };
 
-static void turn_timer(evutil_socket_t fd, short what, void *arg)
+static void turn_timer(void *arg)
 {
     struct turn *t = arg;
 
-    (void)fd;
-    (void)what;
     t->is_waiting = false;
 }
 
 static void turn_wait(struct turn *t, int64_t ns)
 {
-    const struct timeval pause = delay_from_ns(ns);
-
-    (void)event_add(&t->timer, &pause); /* fails only without memory */
+    timer_in(&t->timer, ns);
     t->is_waiting = true;
 }
 
@@ -319,14 +311,13 @@ static void turn_done(struct turn *t)
 {
     if (t->fetch != NULL)
         kube_fetch_cancel(t->fetch);
-    if (t->cluster != NULL)
-        (void)event_del(&t->timer);
+    timer_stop(&t->timer);
 }
 
 static void turn_begin(struct turn *t, struct cluster *c, const char *pod_labels)
 {
     t->cluster = c;
-    (void)event_assign(&t->timer, c->base, -1, 0, turn_timer, t); /* cannot fail */
+    timer_init(&t->timer, c->base, LOOP_PRIORITY_USUAL, turn_timer, t);
     if (!str_empty(pod_labels))
         t->fetch = kube_pods_list(c->client, c->namespace, pod_labels, turn_on_pods, t);
 }

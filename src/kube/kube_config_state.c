@@ -13,11 +13,11 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "kube/kube_api.h"
 #include "model/speaker_report.h"
 
 #include <assert.h>
-#include <event2/event_struct.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -51,7 +51,7 @@ struct config_state {
     bool is_dirty; /* something changed while a write was under way */
     char *seen;    /* the resource version that the last edit of the metadata read */
     char *checked; /* the resource version whose metadata is known to be right; NULL: none */
-    struct event retry;
+    struct timer retry;
     int64_t pause_ns;
     struct log_limit limit;
     struct kube_lack lack;
@@ -290,8 +290,6 @@ static bool is_missing_resource(const struct config_state *s, const struct kube_
 
 static void write_failed(struct config_state *s, const struct kube_reply *reply)
 {
-    struct timeval tv;
-
     if (is_missing_resource(s, reply)) {
         kube_lack_begin(&s->lack, object_kind_name(OBJ_CONFIGURATION_STATE), reply->status,
                         reply->text);
@@ -300,8 +298,7 @@ static void write_failed(struct config_state *s, const struct kube_reply *reply)
         log_warn("cannot write ConfigurationState", F_S("name", s->name),
                  F_S("error", reply->text));
     }
-    tv = delay_from_ns(s->pause_ns);
-    (void)event_add(&s->retry, &tv); /* fails only without memory */
+    timer_in(&s->retry, s->pause_ns);
     s->pause_ns = s->pause_ns * 2 < LONGEST_PAUSE_NS ? s->pause_ns * 2 : LONGEST_PAUSE_NS;
 }
 
@@ -478,10 +475,8 @@ static void reconcile(struct config_state *s)
         s->is_writing = begin_write(s, stored(s));
 }
 
-static void on_retry(evutil_socket_t fd, short what, void *arg)
+static void on_retry(void *arg)
 {
-    (void)fd;
-    (void)what;
     reconcile(arg);
 }
 
@@ -497,7 +492,7 @@ struct config_state *config_state_new(struct cluster *c, enum config_state_of of
     s->name = of == CONFIG_STATE_CONTROLLER ? xstrdup("controller") : xasprintf("speaker-%s", node);
     s->field_selector = xasprintf("metadata.name=%s", s->name);
     s->pause_ns = FIRST_PAUSE_NS;
-    (void)event_assign(&s->retry, c->base, -1, 0, on_retry, s); /* cannot fail */
+    timer_init(&s->retry, c->base, LOOP_PRIORITY_USUAL, on_retry, s);
     return s;
 }
 
@@ -506,7 +501,7 @@ struct config_state *config_state_free(struct config_state *s)
     if (s == NULL)
         return NULL;
     kube_writer_forget(s->cluster->writer, s);
-    (void)event_del(&s->retry);
+    timer_stop(&s->retry);
     free(s->name);
     free(s->node);
     free(s->field_selector);

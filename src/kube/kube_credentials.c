@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/system.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "kube/kube_api.h"
 #include "kube/kube_url.h"
 
@@ -153,7 +154,8 @@ struct kube_reload {
     char *texts[PARTS]; /* owned: the contents of the files */
     struct kube_tls_pem pem;
     int fd; /* system_folder_watch; -1: none */
-    struct event readable, settle, poll;
+    struct event readable;
+    struct timer settle, poll;
     struct log_limit limit;
 };
 
@@ -230,24 +232,29 @@ static void reload(struct kube_reload *r)
     r->pem = pem;
 }
 
-static void on_settled(evutil_socket_t fd, short what, void *arg)
+static void on_settled(void *arg)
 {
-    (void)fd;
-    (void)what;
     reload(arg);
+}
+
+static void on_poll(void *arg)
+{
+    struct kube_reload *r = arg;
+
+    timer_in(&r->poll, POLL_S * NS_PER_SEC);
+    reload(r);
 }
 
 static void on_folder(evutil_socket_t fd, short what, void *arg)
 {
     struct kube_reload *r = arg;
-    struct timeval settle = {0, SETTLE_US};
     char events[4096]; /* their contents do not matter */
 
     (void)what;
     while (read(fd, events, sizeof(events)) > 0)
         ;
-    if (!event_pending(&r->settle, EV_TIMEOUT, NULL))
-        event_add(&r->settle, &settle);
+    if (!timer_is_pending(&r->settle))
+        timer_in(&r->settle, SETTLE_US * NS_PER_US);
 }
 
 static void watch_folder_of(const struct kube_reload *r, const char *file)
@@ -273,11 +280,10 @@ static void watch_start(struct kube_reload *r)
 {
     struct event_base *base = r->options.base;
     const struct kube_config *c = r->options.config;
-    struct timeval period = {POLL_S, 0};
 
-    event_assign(&r->settle, base, -1, 0, on_settled, r);
-    event_assign(&r->poll, base, -1, EV_PERSIST, on_settled, r);
-    event_add(&r->poll, &period);
+    timer_init(&r->settle, base, LOOP_PRIORITY_USUAL, on_settled, r);
+    timer_init(&r->poll, base, LOOP_PRIORITY_USUAL, on_poll, r);
+    timer_in(&r->poll, POLL_S * NS_PER_SEC);
     r->fd = system_folder_watch();
     if (r->fd < 0)
         return;
@@ -311,10 +317,8 @@ struct kube_reload *kube_reload_free(struct kube_reload *r)
 {
     if (r == NULL)
         return NULL;
-    if (event_initialized(&r->poll)) {
-        event_del(&r->poll);
-        event_del(&r->settle);
-    }
+    timer_stop(&r->poll);
+    timer_stop(&r->settle);
     if (r->fd >= 0) {
         event_del(&r->readable);
         close(r->fd);
@@ -472,7 +476,8 @@ struct kube_exec_plugin {
     struct err failure;
 
     struct child run; /* pid 0: not running */
-    struct event readable, exited, limit;
+    struct event readable, exited;
+    struct timer limit;
     struct text output;
 };
 
@@ -480,7 +485,7 @@ static void run_done(struct kube_exec_plugin *p)
 {
     event_del(&p->readable);
     event_del(&p->exited);
-    event_del(&p->limit);
+    timer_stop(&p->limit);
     child_done(&p->run);
     text_done(&p->output);
 }
@@ -576,12 +581,10 @@ static void on_exited(evutil_socket_t fd, short what, void *arg)
     p->options.changed(p->options.arg, other_cert);
 }
 
-static void on_limit(evutil_socket_t fd, short what, void *arg)
+static void on_limit(void *arg)
 {
     struct kube_exec_plugin *p = arg;
 
-    (void)fd;
-    (void)what;
     kill(p->run.pid, SIGKILL);
 }
 
@@ -600,7 +603,7 @@ static void run_start(struct kube_exec_plugin *p)
     const struct kube_config *config = p->options.config;
     struct event_base *base = p->options.base;
     CLEANUP(xfreep) char *info = exec_info(config);
-    struct timeval limit = {RUN_LIMIT_S, 0}, often = {0, 20000};
+    struct timeval often = {0, 20000};
 
     if (child_start(&p->run, config->exec, info, &p->failure) < 0) {
         run_failed(p);
@@ -608,12 +611,12 @@ static void run_start(struct kube_exec_plugin *p)
     }
     event_assign(&p->readable, base, p->run.output, EV_READ | EV_PERSIST, on_output, p);
     event_assign(&p->exited, base, p->run.pidfd, EV_READ | EV_PERSIST, on_exited, p);
-    event_assign(&p->limit, base, -1, 0, on_limit, p);
+    timer_init(&p->limit, base, LOOP_PRIORITY_USUAL, on_limit, p);
     event_add(&p->readable, NULL);
     event_add(&p->exited, p->run.pidfd < 0 ? &often : NULL); /* without a pidfd, a timer polls
                                                                 waitpid */
     if (!config->is_command)
-        event_add(&p->limit, &limit);
+        timer_in(&p->limit, RUN_LIMIT_S * NS_PER_SEC);
 }
 
 /* --- the credentials of an exec plugin --- */

@@ -13,6 +13,7 @@
 #include "base/mono.h"
 #include "base/system.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "kube/kube_tls.h"
 #include "kube/kube_url.h"
 
@@ -526,11 +527,12 @@ struct kube_dial {
     struct evutil_addrinfo *addresses, *at; /* owned; `at`: the one being tried */
     char *address;                          /* owned; `at` as text */
     int fd;                                 /* while connecting, else -1 */
-    struct event start, connected, timer;   /* `timer` limits the whole dial */
-    struct tunnel *tunnel;                  /* while the proxy opens it */
-    bool is_at_proxy;                       /* the TLS handshake is with the proxy */
-    struct bufferevent *stream;             /* TLS */
-    SSL *ssl;                               /* of the stream */
+    struct event connected;
+    struct timer start, timer;  /* `timer` limits the whole dial */
+    struct tunnel *tunnel;      /* while the proxy opens it */
+    bool is_at_proxy;           /* the TLS handshake is with the proxy */
+    struct bufferevent *stream; /* TLS */
+    SSL *ssl;                   /* of the stream */
     struct kube_tls_refusal refusal;
     struct err last; /* the error of the previous address */
 };
@@ -540,7 +542,7 @@ static void dial_end(struct kube_dial *d, int code, const char *text)
     struct kube_dial_result result = {
         .code = code, .text = text, .address = d->address != NULL ? d->address : ""};
 
-    event_del(&d->timer);
+    timer_stop(&d->timer);
     d->options.done(d->options.arg, d, &result);
 }
 
@@ -549,7 +551,7 @@ static void dial_succeed(struct kube_dial *d, struct bufferevent *stream, bool h
     struct kube_dial_result result = {
         .text = "", .address = d->address, .stream = stream, .h2 = h2};
 
-    event_del(&d->timer);
+    timer_stop(&d->timer);
     bufferevent_setcb(stream, NULL, NULL, NULL, NULL);
     d->options.done(d->options.arg, d, &result);
 }
@@ -807,25 +809,21 @@ static void on_addresses(void *arg, struct evutil_addrinfo *addresses, const cha
     address_next(d);
 }
 
-static void on_start(evutil_socket_t fd, short what, void *arg)
+static void on_start(void *arg)
 {
     struct kube_dial *d = arg;
     struct kube_lookup *lookup;
 
-    (void)fd;
-    (void)what;
     d->lookup = NULL;
     lookup = kube_dns_lookup(d->options.dns, d->host, d->port, on_addresses, d);
     if (lookup != NULL)
         d->lookup = lookup;
 }
 
-static void on_timeout(evutil_socket_t fd, short what, void *arg)
+static void on_timeout(void *arg)
 {
     struct kube_dial *d = arg;
 
-    (void)fd;
-    (void)what;
     if (d->stream != NULL)
         dial_end(d, -ETIMEDOUT, "timeout during the TLS handshake");
     else if (d->tunnel != NULL)
@@ -855,7 +853,6 @@ static void choose_peer(struct kube_dial *d)
 struct kube_dial *kube_dial_new(const struct kube_dial_options *options)
 {
     struct kube_dial *d = xcalloc(1, sizeof(*d));
-    struct timeval limit = delay_from_ns(options->timeout_ns);
 
     d->options = *options;
     d->fd = -1;
@@ -864,11 +861,11 @@ struct kube_dial *kube_dial_new(const struct kube_dial_options *options)
     choose_peer(d);
     if (d->options.tls != NULL)
         SSL_CTX_up_ref(d->options.tls);
-    event_assign(&d->start, options->base, -1, 0, on_start, d);
-    event_assign(&d->timer, options->base, -1, 0, on_timeout, d);
+    timer_init(&d->start, options->base, LOOP_PRIORITY_USUAL, on_start, d);
+    timer_init(&d->timer, options->base, LOOP_PRIORITY_USUAL, on_timeout, d);
     event_assign(&d->connected, options->base, -1, 0, on_connected, d);
-    event_active(&d->start, EV_TIMEOUT, 0);
-    event_add(&d->timer, &limit);
+    timer_soon(&d->start);
+    timer_in(&d->timer, options->timeout_ns);
     return d;
 }
 
@@ -876,8 +873,8 @@ struct kube_dial *kube_dial_free(struct kube_dial *d)
 {
     if (d == NULL)
         return NULL;
-    event_del(&d->start);
-    event_del(&d->timer);
+    timer_stop(&d->start);
+    timer_stop(&d->timer);
     event_del(&d->connected);
     if (d->lookup != NULL)
         kube_lookup_cancel(d->lookup);

@@ -6,10 +6,10 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "kube/kube_api.h"
 #include "kube/kube_events_fsm.h"
 
-#include <event2/event_struct.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -28,7 +28,7 @@ struct kube_events {
     struct events_fsm *machine;
     char *component, *host;
     struct waiting waiting[EVENTS_SLOTS];
-    struct event timer; /* runs the state machine: at once when there is work, else at its
+    struct timer timer; /* runs the state machine: at once when there is work, else at its
                            deadline */
     struct log_limit limit;
     struct kube_lack lack;
@@ -118,13 +118,6 @@ static json_t *patch_body(const struct events_record *r)
 
 /* --- sending --- */
 
-static void schedule(struct kube_events *e, int64_t ns)
-{
-    struct timeval tv = delay_from_ns(ns);
-
-    (void)event_add(&e->timer, &tv); /* fails only without memory */
-}
-
 static enum events_reply judge(const struct kube_reply *reply)
 {
     if (reply->status == 0)
@@ -158,7 +151,7 @@ static void on_written(void *arg, const struct kube_reply *reply)
         log_given_up(e, now, reply);
     else if (reply->status / 100 == 2)
         kube_lack_end(&e->lack, "Event");
-    schedule(e, 0);
+    timer_in(&e->timer, 0);
 }
 
 static void send_request(struct kube_events *e, const struct events_request *r)
@@ -182,19 +175,17 @@ static void send_request(struct kube_events *e, const struct events_request *r)
     kube_writer_send_late(e->writer, one, &request, on_written, &e->waiting[r->slot]);
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
     struct kube_events *e = arg;
     struct mono now = mono_now(), deadline;
     struct events_request r;
 
-    (void)fd;
-    (void)what;
     while (events_fsm_next(e->machine, now, &r))
         send_request(e, &r);
     deadline = events_fsm_deadline(e->machine);
     if (mono_is_set(deadline))
-        schedule(e, mono_before(now, deadline) ? mono_sub(deadline, now) : 0);
+        timer_at(&e->timer, deadline);
 }
 
 /* --- the recorder --- */
@@ -213,7 +204,7 @@ struct kube_events *kube_events_new(struct event_base *base, struct kube_writer 
     e->machine = events_fsm_new(component, host, seed);
     for (size_t i = 0; i < EVENTS_SLOTS; i++)
         e->waiting[i] = (struct waiting){e, i};
-    (void)event_assign(&e->timer, base, -1, 0, on_timer, e); /* cannot fail */
+    timer_init(&e->timer, base, LOOP_PRIORITY_USUAL, on_timer, e);
     return e;
 }
 
@@ -221,7 +212,7 @@ struct kube_events *kube_events_free(struct kube_events *e)
 {
     if (e == NULL)
         return NULL;
-    (void)event_del(&e->timer);
+    timer_stop(&e->timer);
     for (size_t i = 0; i < EVENTS_SLOTS; i++)
         kube_writer_forget(e->writer, &e->waiting[i]);
     events_fsm_free(e->machine);
@@ -272,7 +263,7 @@ void kube_event(struct kube_events *e, const struct object *about, enum kube_eve
         log_limit_pass(&e->limit, mono_now().ns, LOG_INTERVAL_NS))
         log_warn("Event dropped: the queue is full", F_S("reason", reason),
                  F_S("name", about->meta.name));
-    schedule(e, 0);
+    timer_in(&e->timer, 0);
 }
 
 struct kube_events_stats kube_events_stats(const struct kube_events *e)

@@ -4,6 +4,7 @@
 
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "kube/kube_api.h"
 
 #include <errno.h>
@@ -19,7 +20,7 @@ struct kube_fetch {
     kube_reply_fn done;
     void *arg;
     struct kube_call *call; /* NULL between two attempts */
-    struct event again;
+    struct timer again;
     unsigned tries;
     unsigned status;
     int64_t retry_after_ns;
@@ -29,7 +30,7 @@ struct kube_fetch {
 static void fetch_free(struct kube_fetch *f)
 {
     TAILQ_REMOVE(&f->client->fetches, f, link);
-    event_del(&f->again);
+    timer_stop(&f->again);
     text_done(&f->body);
     arena_free(f->arena);
     free(f);
@@ -92,7 +93,6 @@ bool kube_is_to_wait(unsigned status, int64_t retry_after_ns, unsigned tries)
 static void on_end(void *arg, const struct kube_end *end)
 {
     struct kube_fetch *f = arg;
-    struct timeval pause;
 
     f->call = NULL;
     if (end->code != 0 || !kube_is_to_wait(f->status, f->retry_after_ns, f->tries)) {
@@ -101,8 +101,7 @@ static void on_end(void *arg, const struct kube_end *end)
     }
     log_debug("the API server asks to retry later", F_S("path", f->request.path),
               F_U("status", f->status), F_I("seconds", f->retry_after_ns / NS_PER_SEC));
-    pause = delay_from_ns(f->retry_after_ns);
-    event_add(&f->again, &pause);
+    timer_in(&f->again, f->retry_after_ns);
 }
 
 static const struct kube_handlers handlers = {on_head, on_data, on_end};
@@ -116,10 +115,8 @@ static void fetch_send(struct kube_fetch *f)
     f->call = kube_call_start(f->client, &f->request, &handlers, f);
 }
 
-static void on_again(evutil_socket_t fd, short what, void *arg)
+static void on_again(void *arg)
 {
-    (void)fd;
-    (void)what;
     fetch_send(arg);
 }
 
@@ -139,7 +136,7 @@ struct kube_fetch *kube_fetch_start(struct kube_client *c, const struct kube_req
     f->request = kube_request_copy(f->arena, request);
     f->done = done;
     f->arg = arg;
-    event_assign(&f->again, c->options.base, -1, 0, on_again, f);
+    timer_init(&f->again, c->options.base, LOOP_PRIORITY_USUAL, on_again, f);
     TAILQ_INSERT_TAIL(&c->fetches, f, link);
     fetch_send(f);
     return f;

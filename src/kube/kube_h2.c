@@ -4,11 +4,11 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "kube/kube_tls.h"
 
 #include <errno.h>
 #include <event2/buffer.h>
-#include <event2/event_struct.h>
 #include <nghttp2/nghttp2.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,7 +45,7 @@ struct kube_h2 {
     LIST_HEAD(, kube_h2_stream) streams;
     size_t open;                /* streams that count towards the server's limit */
     bool is_retired, is_closed; /* is_closed: `closed` was called */
-    struct event flush, timer;
+    struct timer flush, timer;
     struct mono last_rx, ping_sent; /* ping_sent unset: no PING is outstanding */
     struct kube_h2_counts counts;
 };
@@ -76,8 +76,8 @@ static void h2_close(struct kube_h2 *h, int code, const char *text)
     if (h->is_closed)
         return;
     h->is_closed = h->is_retired = true;
-    event_del(&h->flush);
-    event_del(&h->timer);
+    timer_stop(&h->flush);
+    timer_stop(&h->timer);
     bufferevent_setcb(h->stream, NULL, NULL, NULL, NULL);
     bufferevent_disable(h->stream, EV_READ | EV_WRITE);
     while (!LIST_EMPTY(&h->streams)) {
@@ -248,18 +248,16 @@ static ssize_t on_body(nghttp2_session *session, int32_t id, uint8_t *buf, size_
 static void flush_later(struct kube_h2 *h)
 {
     if (!h->is_closed)
-        event_active(&h->flush, EV_TIMEOUT, 0);
+        timer_soon(&h->flush);
 }
 
-static void on_flush(evutil_socket_t fd, short what, void *arg)
+static void on_flush(void *arg)
 {
     struct kube_h2 *h = arg;
     struct evbuffer *output = bufferevent_get_output(h->stream);
     const uint8_t *bytes;
     ssize_t n;
 
-    (void)fd;
-    (void)what;
     while (evbuffer_get_length(output) < OUTPUT_ENOUGH) {
         n = nghttp2_session_mem_send(h->session, &bytes);
         if (n < 0) {
@@ -277,7 +275,7 @@ static void on_flush(evutil_socket_t fd, short what, void *arg)
 static void on_writable(struct bufferevent *stream, void *arg)
 {
     (void)stream;
-    on_flush(-1, 0, arg);
+    on_flush(arg);
 }
 
 /* Reads at most READ_MAX bytes, then lets the loop handle other events. */
@@ -325,18 +323,15 @@ static void timer_arm(struct kube_h2 *h, struct mono now)
 {
     struct mono at = mono_is_set(h->ping_sent) ? mono_add(h->ping_sent, h->options.ping_timeout_ns)
                                                : mono_add(h->last_rx, h->options.ping_interval_ns);
-    struct timeval wait = delay_from_ns(mono_sub(at, now));
 
-    event_add(&h->timer, &wait);
+    timer_in(&h->timer, mono_sub(at, now));
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
     struct kube_h2 *h = arg;
     struct mono now = mono_now();
 
-    (void)fd;
-    (void)what;
     if (mono_is_set(h->ping_sent)) {
         if (mono_sub(now, h->ping_sent) >= h->options.ping_timeout_ns) {
             h->counts.ping_timed_out = true;
@@ -379,8 +374,8 @@ struct kube_h2 *kube_h2_new(const struct kube_h2_options *options)
     h->stream = options->stream_take;
     LIST_INIT(&h->streams);
     session_start(h);
-    event_assign(&h->flush, options->base, -1, 0, on_flush, h);
-    event_assign(&h->timer, options->base, -1, 0, on_timer, h);
+    timer_init(&h->flush, options->base, LOOP_PRIORITY_USUAL, on_flush, h);
+    timer_init(&h->timer, options->base, LOOP_PRIORITY_USUAL, on_timer, h);
     h->last_rx = mono_now();
     timer_arm(h, h->last_rx);
     bufferevent_setcb(h->stream, on_readable, on_writable, on_event, h);
@@ -393,8 +388,8 @@ struct kube_h2 *kube_h2_free(struct kube_h2 *h)
 {
     if (h == NULL)
         return NULL;
-    event_del(&h->flush);
-    event_del(&h->timer);
+    timer_stop(&h->flush);
+    timer_stop(&h->timer);
     while (!LIST_EMPTY(&h->streams))
         stream_free(LIST_FIRST(&h->streams));
     bufferevent_free(h->stream);

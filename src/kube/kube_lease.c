@@ -6,10 +6,10 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "kube/kube_api.h"
 #include "kube/kube_lease_fsm.h"
 
-#include <event2/event_struct.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -26,10 +26,10 @@ struct kube_lease {
     char *bytes; /* the Lease as last read or written; NULL: none yet */
     size_t len;
     struct kube_fetch *fetch;
-    struct event timer;
+    struct timer timer;
     void (*left)(void *arg); /* set by kube_lease_release; NULL after the call */
     void *left_arg;
-    struct event leave_timer;
+    struct timer leave_timer;
 };
 
 static const char *const state_names[] = {
@@ -174,36 +174,22 @@ static void tell_state(struct kube_lease *l)
         l->changed(l->arg, state);
 }
 
-static void arm(struct event *timer, int64_t ns)
-{
-    struct timeval tv = delay_from_ns(ns);
-
-    (void)event_add(timer, &tv); /* fails only without memory */
-}
-
 static void lease_step(struct kube_lease *l)
 {
     struct lease_request r;
-    struct mono deadline;
 
     while (lease_fsm_next(l->machine, mono_now(), &r))
         send_request(l, &r);
-    deadline = lease_fsm_deadline(l->machine);
-    if (mono_is_set(deadline))
-        arm(&l->timer, mono_sub(deadline, mono_now()));
-    else
-        (void)event_del(&l->timer); /* fails only for an event that was never assigned */
+    timer_at(&l->timer, lease_fsm_deadline(l->machine));
     if (l->left != NULL && lease_fsm_is_done(l->machine))
-        arm(&l->leave_timer, 0);
+        timer_in(&l->leave_timer, 0);
     tell_state(l);
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
     struct kube_lease *l = arg;
 
-    (void)fd;
-    (void)what;
     if (lease_fsm_is_overdue(l->machine, mono_now())) {
         kube_fetch_cancel(TAKE(l->fetch));
         lease_fsm_on_reply(l->machine, mono_now(), LEASE_FAILED, NULL);
@@ -211,12 +197,10 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     lease_step(l);
 }
 
-static void on_leave(evutil_socket_t fd, short what, void *arg)
+static void on_leave(void *arg)
 {
     struct kube_lease *l = arg;
 
-    (void)fd;
-    (void)what;
     TAKE(l->left)(l->left_arg);
 }
 
@@ -240,11 +224,10 @@ struct kube_lease *kube_lease_new(const struct kube_lease_options *o)
     l->changed = o->changed;
     l->arg = o->arg;
     l->machine = lease_fsm_new(&m, mono_now());
-    (void)event_assign(&l->timer, o->base, -1, 0, on_timer, l);       /* cannot fail */
-    (void)event_assign(&l->leave_timer, o->base, -1, 0, on_leave, l); /* cannot fail */
+    timer_init(&l->leave_timer, o->base, LOOP_PRIORITY_USUAL, on_leave, l);
     /* After a stall, the owner must learn of the expiry before a response makes it write. */
-    (void)event_priority_set(&l->timer, 0);
-    arm(&l->timer, 0);
+    timer_init(&l->timer, o->base, LOOP_PRIORITY_URGENT, on_timer, l);
+    timer_in(&l->timer, 0);
     return l;
 }
 
@@ -252,9 +235,9 @@ void kube_lease_release(struct kube_lease *l, void (*left)(void *arg), void *arg
 {
     l->left = left;
     l->left_arg = arg;
-    arm(&l->leave_timer, LEAVE_NS);
+    timer_in(&l->leave_timer, LEAVE_NS);
     lease_fsm_release(l->machine, mono_now());
-    arm(&l->timer, 0);
+    timer_in(&l->timer, 0);
 }
 
 struct kube_lease *kube_lease_free(struct kube_lease *l)
@@ -263,8 +246,8 @@ struct kube_lease *kube_lease_free(struct kube_lease *l)
         return NULL;
     if (l->fetch != NULL)
         kube_fetch_cancel(l->fetch);
-    (void)event_del(&l->timer);
-    (void)event_del(&l->leave_timer);
+    timer_stop(&l->timer);
+    timer_stop(&l->leave_timer);
     lease_fsm_free(l->machine);
     free(l->namespace);
     free(l->name);

@@ -5,12 +5,12 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "kube/kube_api.h"
 #include "kube/kube_client_int.h"
 #include "kube/kube_wire.h"
 
 #include <errno.h>
-#include <event2/event_struct.h>
 #include <stdlib.h>
 
 /* --- the connection of a command --- */
@@ -55,7 +55,7 @@ struct kube_list {
     struct kube_client *client;
     char *path;             /* owned */
     struct kube_call *call; /* NULL once it has ended */
-    struct event again;     /* the pause that the server has requested */
+    struct timer again;     /* the pause that the server has requested */
     unsigned tries;
     int64_t retry_after_ns;
     struct kube_scan *scan;
@@ -123,11 +123,9 @@ static void list_on_data(void *arg, const char *bytes, size_t len)
 
 static void wait_for_retry(struct kube_list *l)
 {
-    struct timeval pause = delay_from_ns(l->retry_after_ns);
-
     l->call = NULL;
     text_done(&l->error);
-    event_add(&l->again, &pause);
+    timer_in(&l->again, l->retry_after_ns);
 }
 
 static void list_on_end(void *arg, const struct kube_end *end)
@@ -163,10 +161,8 @@ static void ask(struct kube_list *l)
     l->call = kube_call_start(l->client, &request, &call_handlers, l);
 }
 
-static void on_again(evutil_socket_t fd, short what, void *arg)
+static void on_again(void *arg)
 {
-    (void)fd;
-    (void)what;
     ask(arg);
 }
 
@@ -191,7 +187,7 @@ struct kube_list *kube_list_new(struct kube_client *client, enum object_kind kin
     l->handlers = handlers;
     l->arg = arg;
     l->scan = kube_scan_new(KUBE_SCAN_LIST, KUBE_OBJECT_MAX);
-    event_assign(&l->again, client->options.base, -1, 0, on_again, l);
+    timer_init(&l->again, client->options.base, LOOP_PRIORITY_USUAL, on_again, l);
     ask(l);
     return l;
 }
@@ -202,7 +198,7 @@ struct kube_list *kube_list_free(struct kube_list *l)
         return NULL;
     if (l->call != NULL)
         kube_call_cancel(l->call);
-    event_del(&l->again);
+    timer_stop(&l->again);
     kube_scan_free(l->scan);
     text_done(&l->error);
     free(l->path);
@@ -224,15 +220,13 @@ struct kube_object_watch {
     char *selector;
     struct kube_fetch *reading; /* either this or `watching` */
     struct kube_call *watching;
-    struct event timer; /* time of the next read */
+    struct timer timer; /* time of the next read */
     int64_t pause_ns;   /* after the next failure */
 };
 
 void kube_object_watch_schedule(struct kube_object_watch *l, int64_t ns)
 {
-    struct timeval tv = delay_from_ns(ns);
-
-    (void)event_add(&l->timer, &tv); /* fails only without memory */
+    timer_in(&l->timer, ns);
 }
 
 static void stop(struct kube_object_watch *l)
@@ -328,13 +322,11 @@ static void on_read(void *arg, const struct kube_reply *reply)
     l->options.seen(l->options.arg, json_array_get(json_object_get(list.value, "items"), 0));
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
     struct kube_object_watch *l = arg;
     CLEANUP(text_done) struct text path = {0};
 
-    (void)fd;
-    (void)what;
     stop(l);
     text_add(&path, l->collection);
     kube_path_add(&path, "fieldSelector", l->selector);
@@ -353,7 +345,7 @@ struct kube_object_watch *kube_object_watch_new(const struct kube_object_watch_o
     l->collection = xstrdup(options->collection);
     l->selector = xasprintf("metadata.name=%s", options->name);
     l->pause_ns = FIRST_PAUSE_NS;
-    (void)event_assign(&l->timer, options->base, -1, 0, on_timer, l); /* cannot fail */
+    timer_init(&l->timer, options->base, LOOP_PRIORITY_USUAL, on_timer, l);
     kube_object_watch_schedule(l, 0);
     return l;
 }
@@ -363,7 +355,7 @@ struct kube_object_watch *kube_object_watch_free(struct kube_object_watch *l)
     if (l == NULL)
         return NULL;
     stop(l);
-    (void)event_del(&l->timer);
+    timer_stop(&l->timer);
     free(l->collection);
     free(l->selector);
     free(l);

@@ -11,13 +11,13 @@
 #include "base/map.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "kube/kube_api.h"
 #include "kube/kube_proto.h"
 #include "kube/kube_reflector.h"
 #include "kube/kube_wire.h"
 
 #include <errno.h>
-#include <event2/event_struct.h>
 #include <event2/util.h>
 #include <stdlib.h>
 #include <string.h>
@@ -48,14 +48,14 @@ struct subscription {
     struct kube_watch *watch;
     struct kube_selection selection;
     struct kube_reflector *reflector;
-    struct event timer;
+    struct timer timer;
     struct stream stream;
     struct map unseen; /* while a complete set arrives: "namespace\0name" of the stored objects
                           that were not in it yet; the values are the keys, owned */
     uint64_t lists, watches, events, undecodable;
     uint64_t changed;         /* the highest resource version of an object or a deletion */
     struct kube_fetch *whole; /* the request for selection.whole; NULL: none */
-    struct event whole_timer; /* delay before its retry */
+    struct timer whole_timer; /* delay before its retry */
     unsigned whole_refusals;  /* consecutive 403 responses */
     bool is_whole_old;        /* it has changed since it was requested, or was not read yet */
     bool is_complete;
@@ -193,7 +193,6 @@ static void whole_take(struct subscription *s, const struct kube_reply *reply)
  * objects are watched in full. A newly started API server also answers 403, but only briefly. */
 static void whole_on_reply(void *arg, const struct kube_reply *reply)
 {
-    const struct timeval pause = delay_from_ns(WHOLE_AGAIN_NS);
     struct subscription *s = arg;
 
     s->whole = NULL;
@@ -211,15 +210,13 @@ static void whole_on_reply(void *arg, const struct kube_reply *reply)
     if (!s->is_whole_old)
         note_synced(s->watch);
     else
-        (void)event_add(&s->whole_timer, &pause); /* fails only without memory */
+        timer_in(&s->whole_timer, WHOLE_AGAIN_NS);
 }
 
-static void whole_on_timer(evutil_socket_t fd, short what, void *arg)
+static void whole_on_timer(void *arg)
 {
     struct subscription *s = arg;
 
-    (void)fd;
-    (void)what;
     if (s->is_whole_old && s->whole == NULL)
         whole_request(s);
 }
@@ -251,7 +248,7 @@ static void whole_stop(struct subscription *s)
         kube_fetch_cancel(s->whole);
     s->whole = NULL;
     s->is_whole_old = false;
-    event_del(&s->whole_timer);
+    timer_stop(&s->whole_timer);
 }
 
 /* --- the store: changes --- */
@@ -476,17 +473,6 @@ static void act(struct subscription *s, const struct reflect_action *a)
     }
 }
 
-static void arm_timer(struct subscription *s, struct mono now)
-{
-    struct mono deadline = kube_reflector_deadline(s->reflector);
-    struct timeval tv = delay_from_ns(mono_sub(deadline, now));
-
-    if (mono_is_set(deadline))
-        event_add(&s->timer, &tv);
-    else
-        event_del(&s->timer);
-}
-
 static void act_all(struct subscription *s)
 {
     struct reflect_action a;
@@ -514,16 +500,14 @@ static void use(struct subscription *s, struct kube_item *item, enum reflect_use
     }
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
     struct subscription *s = arg;
     struct mono now = mono_now();
 
-    (void)fd;
-    (void)what;
     kube_reflector_tick(s->reflector, now);
     act_all(s);
-    arm_timer(s, now);
+    timer_at(&s->timer, kube_reflector_deadline(s->reflector));
 }
 
 /* --- responses of the server --- */
@@ -603,7 +587,7 @@ static void on_head(void *arg, const struct kube_response *response)
         return; /* wait for the body, which has the reason */
     kube_reflector_on_response(s->reflector, now, response->status, "", "", -1);
     act_all(s);
-    arm_timer(s, now);
+    timer_at(&s->timer, kube_reflector_deadline(s->reflector));
 }
 
 /* Each object may end the stream and start another one. */
@@ -621,7 +605,7 @@ static void on_data(void *arg, const char *bytes, size_t len)
     }
     while (rest.left > 0 && stream->serial == serial && stream->call != NULL && pass_next(s, &rest))
         ;
-    arm_timer(s, mono_now());
+    timer_at(&s->timer, kube_reflector_deadline(s->reflector));
 }
 
 /* Parses the Status object of a response; NULL when it has none. */
@@ -691,7 +675,7 @@ static void on_end(void *arg, const struct kube_end *end)
     else
         end_list(s, now);
     act_all(s);
-    arm_timer(s, now);
+    timer_at(&s->timer, kube_reflector_deadline(s->reflector));
 }
 
 /* --- lifecycle --- */
@@ -716,11 +700,11 @@ static void subscription_start(struct subscription *s, struct kube_watch *w,
     s->watch = w;
     s->selection = *what;
     s->reflector = kube_reflector_new(&options);
-    event_assign(&s->timer, w->options.base, -1, 0, on_timer, s);
-    event_assign(&s->whole_timer, w->options.base, -1, 0, whole_on_timer, s);
+    timer_init(&s->timer, w->options.base, LOOP_PRIORITY_USUAL, on_timer, s);
+    timer_init(&s->whole_timer, w->options.base, LOOP_PRIORITY_USUAL, whole_on_timer, s);
     kube_reflector_start(s->reflector, now);
     act_all(s);
-    arm_timer(s, now);
+    timer_at(&s->timer, kube_reflector_deadline(s->reflector));
 }
 
 struct kube_watch *kube_watch_new(const struct kube_watch_options *options)
@@ -745,7 +729,7 @@ struct kube_watch *kube_watch_free(struct kube_watch *w)
 
         cancel(s);
         whole_stop(s);
-        event_del(&s->timer);
+        timer_stop(&s->timer);
         forget_unseen(s);
         kube_reflector_free(s->reflector);
     }
@@ -770,7 +754,7 @@ void kube_watch_want_all(struct kube_watch *w, enum object_kind kind)
         whole_stop(s);
         kube_reflector_restart(s->reflector, now);
         act_all(s);
-        arm_timer(s, now);
+        timer_at(&s->timer, kube_reflector_deadline(s->reflector));
     }
 }
 

@@ -11,11 +11,11 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "kube/kube_api.h"
 #include "kube/kube_wire.h"
 
 #include <errno.h>
-#include <event2/event_struct.h>
 #include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
@@ -57,7 +57,7 @@ struct queue {
     struct write *first, *last;
     bool is_ready, is_under_way;
     struct kube_fetch *fetch;
-    struct event pause;
+    struct timer pause;
     struct queue *next_ready;
 };
 
@@ -68,7 +68,7 @@ struct ready {
 struct kube_writer {
     struct kube_client *client;
     struct event_base *base;
-    struct event wake;
+    struct timer wake;
     struct map queues; /* by key */
     size_t burst;      /* number of queues created since there was none */
     struct ready ready[PRIORITIES];
@@ -169,7 +169,7 @@ static struct kube_reply local_reply(int code, const char *text)
 
 static void wake(struct kube_writer *w)
 {
-    event_active(&w->wake, EV_TIMEOUT, 0);
+    timer_soon(&w->wake);
 }
 
 static void ready_add(struct kube_writer *w, struct queue *q)
@@ -202,7 +202,7 @@ static struct queue *queue_free(struct queue *q)
 {
     if (q->fetch != NULL)
         kube_fetch_cancel(q->fetch);
-    (void)event_del(&q->pause); /* fails only for an event that was never assigned */
+    timer_stop(&q->pause);
     while (q->first != NULL) {
         struct write *x = q->first;
 
@@ -214,7 +214,7 @@ static struct queue *queue_free(struct queue *q)
     return NULL;
 }
 
-static void on_pause_over(evutil_socket_t fd, short what, void *arg);
+static void on_pause_over(void *arg);
 
 static struct queue *queue_of(struct kube_writer *w, const char *key)
 {
@@ -225,7 +225,7 @@ static struct queue *queue_of(struct kube_writer *w, const char *key)
     q = xcalloc(1, sizeof(*q));
     q->writer = w;
     q->key = xstrdup(key);
-    (void)event_assign(&q->pause, w->base, -1, 0, on_pause_over, q); /* cannot fail */
+    timer_init(&q->pause, w->base, LOOP_PRIORITY_USUAL, on_pause_over, q);
     map_put_str(&w->queues, q->key, q);
     w->burst++;
     return q;
@@ -383,18 +383,14 @@ static void queue_read(struct queue *q)
     q->fetch = kube_fetch_start(q->writer->client, &get, on_read, q);
 }
 
-static void on_pause_over(evutil_socket_t fd, short what, void *arg)
+static void on_pause_over(void *arg)
 {
-    (void)fd;
-    (void)what;
     queue_read(arg);
 }
 
 static void queue_pause(struct queue *q)
 {
-    struct timeval tv = delay_from_ns(FIRST_PAUSE_NS << (q->first->tries - 1));
-
-    (void)event_add(&q->pause, &tv); /* fails only without memory */
+    timer_in(&q->pause, FIRST_PAUSE_NS << (q->first->tries - 1));
 }
 
 static void on_written(void *arg, const struct kube_reply *reply)
@@ -451,12 +447,10 @@ static bool report_one_canceled(struct kube_writer *w)
     return true;
 }
 
-static void on_wake(evutil_socket_t fd, short what, void *arg)
+static void on_wake(void *arg)
 {
     struct kube_writer *w = arg;
 
-    (void)fd;
-    (void)what;
     for (int i = 0; i < STARTS_A_ROUND; i++) {
         if (!report_one_canceled(w) && !start_one(w))
             return;
@@ -470,7 +464,7 @@ struct kube_writer *kube_writer_new(struct event_base *base, struct kube_client 
 
     w->base = base;
     w->client = client;
-    (void)event_assign(&w->wake, base, -1, 0, on_wake, w); /* cannot fail */
+    timer_init(&w->wake, base, LOOP_PRIORITY_USUAL, on_wake, w);
     return w;
 }
 
@@ -478,7 +472,7 @@ struct kube_writer *kube_writer_free(struct kube_writer *w)
 {
     if (w == NULL)
         return NULL;
-    (void)event_del(&w->wake);
+    timer_stop(&w->wake);
     MAP_EACH (&w->queues, e)
         queue_free(e->value);
     map_done(&w->queues);
