@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "controller/memberlist_secret.h"
 #include "controller/node_lists.h"
 #include "controller/pod_security.h"
@@ -190,7 +191,8 @@ struct controller {
     struct node_lists *nodes;          /* NULL: not active yet */
     bool is_running;                   /* startup is complete */
     bool is_active;
-    struct event on_term, on_int, leaving;
+    struct event on_term, on_int;
+    struct timer leaving;
     struct mono leave_until; /* set during shutdown */
     int exit_status;
 };
@@ -391,15 +393,12 @@ static void seek_lease(struct controller *c)
 
 /* --- the process: shutdown --- */
 
-static void on_leaving(evutil_socket_t fd, short what, void *arg)
+static void on_leaving(void *arg)
 {
     struct controller *c = arg;
-    const struct timeval look = {.tv_usec = LAST_WRITES_LOOK_US};
 
-    (void)fd;
-    (void)what;
     if (kube_writer_pending(c->cluster.writer) > 0 && mono_before(mono_now(), c->leave_until)) {
-        event_add(&c->leaving, &look);
+        timer_in(&c->leaving, LAST_WRITES_LOOK_US * NS_PER_US);
         return;
     }
     /* A pending write may still be committed, so the successor then waits for the Lease to expire.
@@ -422,7 +421,7 @@ static void on_signal(evutil_socket_t signal, short what, void *arg)
         exit(0); /* startup runs the loop and cannot continue after it has ended */
     c->leave_until = mono_add(mono_now(), LAST_WRITES_NS);
     reconciler_stop(c->reconciler);
-    event_active(&c->leaving, 0, 0);
+    timer_soon(&c->leaving);
 }
 
 /* --- the process: startup --- */
@@ -499,7 +498,7 @@ static int controller_open(struct controller *c)
     c->log = log_output_new(c->base);
     evsignal_assign(&c->on_term, c->base, SIGTERM, on_signal, c);
     evsignal_assign(&c->on_int, c->base, SIGINT, on_signal, c);
-    event_assign(&c->leaving, c->base, -1, 0, on_leaving, c);
+    timer_init(&c->leaving, c->base, LOOP_PRIORITY_USUAL, on_leaving, c);
     event_add(&c->on_term, NULL);
     event_add(&c->on_int, NULL);
     r = open_cluster(c);
@@ -535,7 +534,7 @@ static void controller_close(struct controller *c)
         return;
     event_del(&c->on_term);
     event_del(&c->on_int);
-    event_del(&c->leaving);
+    timer_stop(&c->leaving);
     kube_lease_free(c->lease);
     pod_security_free(c->pod_security);
     metrics_server_free(c->metrics);

@@ -4,13 +4,12 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "config/config.h"
 #include "controller/l2_reports.h"
 #include "decide/placement.h"
 #include "kube/kube_api.h"
-#include "net/loop.h"
 
-#include <event2/event_struct.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,7 +37,7 @@ struct homes {
     struct map residents; /* "namespace/name" -> struct resident, owned */
     struct map due;       /* Services to re-evaluate; owned keys */
     bool all_are_due;
-    struct event work;
+    struct timer work;
 };
 
 /* --- Services to re-evaluate --- */
@@ -51,7 +50,7 @@ static void ask_again(struct homes *h, const char *key)
         return;
     copy = xstrdup(key);
     (void)map_put_str(&h->due, copy, copy);
-    event_active(&h->work, 0, 0);
+    timer_soon(&h->work);
 }
 
 static void ask_all(struct homes *h)
@@ -86,13 +85,11 @@ static const struct object *find_service(const struct homes *h, const char *key)
     return store_find(h->options.cluster->store, OBJ_SERVICE, namespace, slash + 1);
 }
 
-static void on_work(evutil_socket_t fd, short what, void *arg)
+static void on_work(void *arg)
 {
     struct homes *h = arg;
     int asked = 0;
 
-    (void)fd;
-    (void)what;
     if (h->all_are_due) {
         h->all_are_due = false;
         ask_all(h);
@@ -102,7 +99,7 @@ static void on_work(evutil_socket_t fd, short what, void *arg)
         const struct object *o;
 
         if (++asked > ASKED_AT_ONCE) {
-            event_active(&h->work, 0, 0);
+            timer_soon(&h->work);
             return;
         }
         key = e->value;
@@ -290,7 +287,7 @@ static void on_change(void *arg, const struct kube_change *c)
     /* Services may have been evaluated while this watch still had the old object. */
     if (h->is_synced && (c->kind == OBJ_L2_ADVERTISEMENT || c->kind == OBJ_IP_ADDRESS_POOL)) {
         h->all_are_due = true;
-        event_active(&h->work, 0, 0);
+        timer_soon(&h->work);
     }
 }
 
@@ -404,8 +401,7 @@ struct homes *homes_new(const struct homes_options *options)
     struct homes *h = xcalloc(1, sizeof(*h));
 
     h->options = *options;
-    event_assign(&h->work, options->cluster->base, -1, 0, on_work, h);
-    event_priority_set(&h->work, LOOP_PRIORITY_WORK);
+    timer_init(&h->work, options->cluster->base, LOOP_PRIORITY_WORK, on_work, h);
     return h;
 }
 
@@ -413,7 +409,7 @@ struct homes *homes_free(struct homes *h)
 {
     if (h == NULL)
         return NULL;
-    event_del(&h->work);
+    timer_stop(&h->work);
     if (h->watch != NULL)
         watch_stop(h);
     MAP_EACH (&h->due, e)

@@ -5,12 +5,11 @@
 #include "base/map.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "ipam/kept_wire.h"
 #include "kube/kube_api.h"
 #include "kube/kube_wire.h"
-#include "net/loop.h"
 
-#include <event2/event_struct.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,7 +35,7 @@ struct kept_addresses {
     struct kept_addresses_options options;
     struct map by_service; /* of struct entry */
     uint64_t changes, sent, stored;
-    struct event write, tell, look;
+    struct timer write, tell, look;
     struct mono not_before; /* of the next write */
     int64_t pause_ns;       /* after a failure */
     bool has_snapshot, has_services;
@@ -109,14 +108,12 @@ static bool has_addresses(const struct entry *e, const struct ip *ips, size_t co
 static void schedule_write(struct kept_addresses *k, int64_t wait_ns)
 {
     struct mono now = mono_now(), at = mono_add(now, wait_ns);
-    struct timeval wait;
 
     if (k->is_writing || k->is_stopped)
         return;
     at = mono_before(at, k->not_before) ? k->not_before : at;
-    wait = delay_from_ns(mono_sub(at, now));
-    if (!event_pending(&k->write, EV_TIMEOUT, NULL) || wait_ns == 0)
-        event_add(&k->write, &wait);
+    if (!timer_is_pending(&k->write) || wait_ns == 0)
+        timer_in(&k->write, mono_sub(at, now));
 }
 
 /* A change that no Service waits for. */
@@ -128,9 +125,7 @@ static void note_change(struct kept_addresses *k)
 
 static void schedule_look(struct kept_addresses *k, int64_t wait_ns)
 {
-    struct timeval wait = delay_from_ns(wait_ns < LOOK_NS ? LOOK_NS : wait_ns);
-
-    event_add(&k->look, &wait);
+    timer_in(&k->look, wait_ns < LOOK_NS ? LOOK_NS : wait_ns);
 }
 
 static int by_name(const void *a, const void *b)
@@ -189,19 +184,17 @@ static void store_all(struct kept_addresses *k)
     kube_writer_send(k->options.writer, KEPT_CONFIG_MAP, &request, on_written, k);
 }
 
-static void on_write(evutil_socket_t fd, short what, void *arg)
+static void on_write(void *arg)
 {
     struct kept_addresses *k = arg;
 
-    (void)fd;
-    (void)what;
     if (!k->is_stopped && !k->is_writing && k->stored != k->changes)
         store_all(k);
 }
 
 static void tell_stored(struct kept_addresses *k)
 {
-    event_active(&k->tell, 0, 0);
+    timer_soon(&k->tell);
 }
 
 static void on_failure(struct kept_addresses *k, const struct kube_reply *reply)
@@ -265,14 +258,12 @@ static const struct object *find_service(const struct kept_addresses *k, const s
     return store_find(k->options.store, OBJ_SERVICE, namespace, slash + 1);
 }
 
-static void on_tell(evutil_socket_t fd, short what, void *arg)
+static void on_tell(void *arg)
 {
     const struct object *stored[TOLD_AT_ONCE];
     struct kept_addresses *k = arg;
     size_t count = 0;
 
-    (void)fd;
-    (void)what;
     MAP_EACH (&k->by_service, i) {
         struct entry *e = i->value;
         const struct object *o;
@@ -452,10 +443,8 @@ static void look(struct kept_addresses *k)
         schedule_look(k, next);
 }
 
-static void on_look(evutil_socket_t fd, short what, void *arg)
+static void on_look(void *arg)
 {
-    (void)fd;
-    (void)what;
     look(arg);
 }
 
@@ -546,10 +535,9 @@ struct kept_addresses *kept_addresses_new(const struct kept_addresses_options *o
 
     k->options = *options;
     k->is_missing = true;
-    event_assign(&k->write, options->base, -1, 0, on_write, k);
-    event_assign(&k->tell, options->base, -1, 0, on_tell, k);
-    event_assign(&k->look, options->base, -1, 0, on_look, k);
-    event_priority_set(&k->tell, LOOP_PRIORITY_WORK);
+    timer_init(&k->write, options->base, LOOP_PRIORITY_USUAL, on_write, k);
+    timer_init(&k->tell, options->base, LOOP_PRIORITY_WORK, on_tell, k);
+    timer_init(&k->look, options->base, LOOP_PRIORITY_USUAL, on_look, k);
     return k;
 }
 
@@ -557,9 +545,9 @@ struct kept_addresses *kept_addresses_free(struct kept_addresses *k)
 {
     if (k == NULL)
         return NULL;
-    event_del(&k->write);
-    event_del(&k->tell);
-    event_del(&k->look);
+    timer_stop(&k->write);
+    timer_stop(&k->tell);
+    timer_stop(&k->look);
     MAP_EACH (&k->by_service, e)
         free(e->value);
     map_done(&k->by_service);

@@ -4,10 +4,10 @@
 #include "base/map.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "decide/placement.h"
 #include "kube/kube_api.h"
 
-#include <event2/event_struct.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,7 +39,7 @@ struct reports {
 struct l2_reports {
     struct l2_reports_options options;
     struct map services; /* "namespace/name" -> struct reports, owned */
-    struct event settle;
+    struct timer settle;
 };
 
 static char *key_of_status(const struct meta *m)
@@ -94,19 +94,15 @@ static struct reports *reports_get(struct l2_reports *r, const char *key)
 
 static void settle_later(struct l2_reports *r)
 {
-    const struct timeval delay = delay_from_ns(SETTLE_CHECK_NS);
-
-    if (!evtimer_pending(&r->settle, NULL))
-        (void)event_add(&r->settle, &delay); /* fails only without memory */
+    if (!timer_is_pending(&r->settle))
+        timer_in(&r->settle, SETTLE_CHECK_NS);
 }
 
-static void on_settle(evutil_socket_t fd, short what, void *arg)
+static void on_settle(void *arg)
 {
     struct l2_reports *r = arg;
     struct mono now = mono_now();
 
-    (void)fd;
-    (void)what;
     MAP_EACH (&r->services, e) {
         struct reports *all = e->value;
 
@@ -209,7 +205,7 @@ struct l2_reports *l2_reports_new(const struct l2_reports_options *options)
     struct l2_reports *r = xcalloc(1, sizeof(*r));
 
     r->options = *options;
-    (void)evtimer_assign(&r->settle, options->cluster->base, on_settle, r); /* valid arguments */
+    timer_init(&r->settle, options->cluster->base, LOOP_PRIORITY_USUAL, on_settle, r);
     return r;
 }
 
@@ -217,7 +213,7 @@ struct l2_reports *l2_reports_free(struct l2_reports *r)
 {
     if (r == NULL)
         return NULL;
-    (void)event_del(&r->settle);
+    timer_stop(&r->settle);
     MAP_EACH (&r->services, e)
         reports_del(r, e->value);
     map_done(&r->services);

@@ -3,9 +3,9 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "webhook/admission_objects.h"
 
-#include <event2/event_struct.h>
 #include <stdlib.h>
 
 enum { PAUSE_S = 600 };
@@ -18,7 +18,7 @@ struct node_lists {
     void *arg;
     struct store *next;              /* filled by `reading` */
     struct admission_lists *reading; /* NULL: not in progress */
-    struct event timer;
+    struct timer timer;
 };
 
 /* Both lists are sorted. */
@@ -73,7 +73,6 @@ static bool replace_nodes(struct node_lists *l)
 
 static void on_lists(void *arg, const char *error, bool is_complete)
 {
-    const struct timeval pause = {.tv_sec = PAUSE_S};
     struct node_lists *l = arg;
     bool changed;
 
@@ -82,19 +81,17 @@ static void on_lists(void *arg, const char *error, bool is_complete)
     changed = error == NULL && replace_nodes(l); /* without permission to list Nodes, all addresses
                                                 may be assigned */
     l->next = store_free(l->next);
-    (void)evtimer_add(&l->timer, &pause); /* fails only without memory */
+    timer_in(&l->timer, PAUSE_S * NS_PER_SEC);
     if (changed)
         l->changed(l->arg);
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
     struct node_lists *l = arg;
     struct admission_lists_options options = {
         .client = l->client, .namespace = "", .needed = 1u << OBJ_NODE, .whole = 1u << OBJ_NODE};
 
-    (void)fd;
-    (void)what;
     l->next = store_new();
     options.store = l->next;
     l->reading = admission_lists_start(&options, on_lists, l);
@@ -107,8 +104,8 @@ struct node_lists *node_lists_new(struct event_base *base, struct kube_client *c
 
     *l = (struct node_lists){
         .base = base, .client = client, .store = store, .changed = changed, .arg = arg};
-    (void)evtimer_assign(&l->timer, base, on_timer, l);
-    on_timer(-1, 0, l);
+    timer_init(&l->timer, base, LOOP_PRIORITY_USUAL, on_timer, l);
+    on_timer(l);
     return l;
 }
 
@@ -118,7 +115,7 @@ struct node_lists *node_lists_free(struct node_lists *l)
         return NULL;
     if (l->reading != NULL)
         admission_lists_cancel(l->reading);
-    event_del(&l->timer);
+    timer_stop(&l->timer);
     store_free(l->next);
     free(l);
     return NULL;

@@ -4,8 +4,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/timer.h"
 
-#include <event2/event_struct.h>
 #include <stdlib.h>
 
 #define PREFIX "pod-security.kubernetes.io/"
@@ -16,7 +16,7 @@ enum { RETRY_S = 5 };
 struct pod_security {
     struct kube_writer *writer;
     const char *namespace;
-    struct event retry;
+    struct timer retry;
     bool has_failed; /* and has logged it */
 };
 
@@ -59,10 +59,10 @@ static void on_written(void *arg, const struct kube_reply *reply)
                  F_S("op", "labelNamespace"), F_S("namespace", p->namespace),
                  F_S("error", reply->text));
     p->has_failed = true;
-    event_add(&p->retry, &(struct timeval){.tv_sec = RETRY_S});
+    timer_in(&p->retry, RETRY_S * NS_PER_SEC);
 }
 
-static void on_attempt(evutil_socket_t fd, short what, void *arg)
+static void on_attempt(void *arg)
 {
     struct pod_security *p = arg;
     const struct kube_edit_request request = {
@@ -73,8 +73,6 @@ static void on_attempt(evutil_socket_t fd, short what, void *arg)
         .arg = p,
     };
 
-    (void)fd;
-    (void)what;
     kube_writer_edit(p->writer, &request);
 }
 
@@ -85,8 +83,8 @@ struct pod_security *pod_security_new(struct event_base *base, struct kube_write
 
     p->writer = writer;
     p->namespace = namespace;
-    event_assign(&p->retry, base, -1, 0, on_attempt, p);
-    event_active(&p->retry, 0, 0);
+    timer_init(&p->retry, base, LOOP_PRIORITY_USUAL, on_attempt, p);
+    timer_soon(&p->retry);
     return p;
 }
 
@@ -94,7 +92,7 @@ struct pod_security *pod_security_free(struct pod_security *p)
 {
     if (p == NULL)
         return NULL;
-    event_del(&p->retry);
+    timer_stop(&p->retry);
     kube_writer_forget(p->writer, p);
     free(p);
     return NULL;

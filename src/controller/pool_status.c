@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "kube/kube_api.h"
 
 #include <stdlib.h>
@@ -35,15 +36,13 @@ struct pool_status {
     const struct ipam *ipam;
     struct map by_name;
     struct known_pool *gone; /* deleted pools with a write in progress */
-    struct event *timer;
+    struct timer timer;
     bool is_in_force, is_stopped;
     struct kube_lack lack;
 };
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
-    (void)fd;
-    (void)what;
     pool_status_refresh(arg);
 }
 
@@ -54,7 +53,7 @@ struct pool_status *pool_status_new(struct event_base *base, struct kube_writer 
 
     p->writer = writer;
     p->ipam = ipam;
-    p->timer = event_new(base, -1, 0, on_timer, p);
+    timer_init(&p->timer, base, LOOP_PRIORITY_USUAL, on_timer, p);
     return p;
 }
 
@@ -78,7 +77,7 @@ struct pool_status *pool_status_free(struct pool_status *p)
     MAP_EACH (&p->by_name, e)
         known_free(e->value);
     map_done(&p->by_name);
-    event_free(p->timer);
+    timer_stop(&p->timer);
     free(p);
     return NULL;
 }
@@ -248,11 +247,8 @@ void pool_status_refresh(struct pool_status *p)
         else
             start_write(k, now);
     }
-    if (mono_is_set(wake)) {
-        struct timeval tv = delay_from_ns(mono_sub(wake, now));
-
-        event_add(p->timer, &tv);
-    }
+    if (mono_is_set(wake))
+        timer_at(&p->timer, wake);
 }
 
 /* --- changes on the server --- */

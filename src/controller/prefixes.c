@@ -4,12 +4,11 @@
 #include "base/log.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "decide/decide.h"
 #include "kube/kube_api.h"
 #include "model/followed_prefix.h"
-#include "net/loop.h"
 
-#include <event2/event_struct.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,17 +21,10 @@ struct prefixes {
     const struct cluster *cluster;
     struct store *store; /* of the watch */
     struct kube_watch *watch;
-    struct event timer;        /* checks all pools */
+    struct timer timer;        /* checks all pools */
     struct mono failing_since; /* of the writes; unset: the last one succeeded */
     bool is_synced, is_stopped;
 };
-
-static void look_in(struct prefixes *p, int64_t ns)
-{
-    struct timeval wait = delay_from_ns(ns);
-
-    event_add(&p->timer, &wait);
-}
 
 /* --- what speakers report --- */
 
@@ -88,7 +80,7 @@ static void on_written(void *arg, const struct kube_reply *reply)
               F_S("error", reply->text));
     p->failing_since = mono_earlier(p->failing_since, now);
     pause = RETRY_MIN_NS + mono_sub(now, p->failing_since);
-    look_in(p, pause < RETRY_MAX_NS ? pause : RETRY_MAX_NS);
+    timer_in(&p->timer, pause < RETRY_MAX_NS ? pause : RETRY_MAX_NS);
 }
 
 static void write_prefix(struct prefixes *p, const struct object *pool, struct prefix now,
@@ -128,16 +120,14 @@ static void look_at(struct prefixes *p, const struct object *pool)
     else if (f.former.len > 0 && f.until_ns <= time)
         write_prefix(p, pool, now, (struct prefix){0}, 0);
     else if (f.former.len > 0)
-        look_in(p, f.until_ns - time);
+        timer_in(&p->timer, f.until_ns - time);
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
     struct prefixes *p = arg;
     struct object_list pools = store_list(p->cluster->store, OBJ_IP_ADDRESS_POOL);
 
-    (void)fd;
-    (void)what;
     for (size_t i = 0; p->is_synced && !p->is_stopped && i < pools.count; i++)
         look_at(p, pools.items[i]);
 }
@@ -150,7 +140,7 @@ static void on_change(void *arg, const struct kube_change *c)
 
     (void)c;
     if (p->is_synced)
-        look_in(p, 0);
+        timer_in(&p->timer, 0);
 }
 
 static void on_synced(void *arg)
@@ -158,7 +148,7 @@ static void on_synced(void *arg)
     struct prefixes *p = arg;
 
     p->is_synced = true;
-    look_in(p, 0);
+    timer_in(&p->timer, 0);
 }
 
 static void watch_start(struct prefixes *p)
@@ -198,7 +188,7 @@ void prefixes_on_pools(struct prefixes *p)
     else if (!any && p->watch != NULL)
         watch_stop(p);
     if (any)
-        look_in(p, 0);
+        timer_in(&p->timer, 0);
 }
 
 /* --- start and end --- */
@@ -208,7 +198,7 @@ struct prefixes *prefixes_new(const struct cluster *cluster)
     struct prefixes *p = xcalloc(1, sizeof(*p));
 
     p->cluster = cluster;
-    event_assign(&p->timer, cluster->base, -1, 0, on_timer, p);
+    timer_init(&p->timer, cluster->base, LOOP_PRIORITY_USUAL, on_timer, p);
     return p;
 }
 
@@ -216,7 +206,7 @@ struct prefixes *prefixes_free(struct prefixes *p)
 {
     if (p == NULL)
         return NULL;
-    event_del(&p->timer);
+    timer_stop(&p->timer);
     if (p->watch != NULL)
         watch_stop(p);
     free(p);
@@ -231,5 +221,5 @@ void prefixes_stop(struct prefixes *p)
 void prefixes_resume(struct prefixes *p)
 {
     p->is_stopped = false;
-    look_in(p, 0);
+    timer_in(&p->timer, 0);
 }

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "config/config.h"
 #include "controller/allocator.h"
 #include "controller/homes.h"
@@ -30,9 +31,7 @@
 #include "model/lint.h"
 #include "model/speaker_report.h"
 #include "model/store.h"
-#include "net/loop.h"
 
-#include <event2/event_struct.h>
 #include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
@@ -51,14 +50,14 @@ struct reconciler {
     struct config_state *config_state;
     struct snapshot *cfg;   /* the configuration in use; NULL: none yet */
     uint64_t reported_lint; /* hash of the invalid annotations that were reported */
-    struct event work;      /* pending work, done once before the loop sleeps */
+    struct timer work;      /* pending work, done once before the loop sleeps */
     bool is_synced;         /* the store has all objects that decisions need */
     bool has_namespaces;    /* including Namespaces, which some ClusterRoles of MetalLB 0.13 do not
                                permit to read */
     bool config_due;        /* pools, communities or namespaces have changed */
     bool is_stale;          /* the latest configuration is invalid */
     bool is_stopped;
-    struct event patience; /* ends the wait for a prefix that a pool has lost */
+    struct timer patience; /* ends the wait for a prefix that a pool has lost */
     bool is_impatient;     /* that wait is over */
 };
 
@@ -312,7 +311,7 @@ static void check_placement(const struct reconciler *r, const struct object *old
 
 static void schedule_work(struct reconciler *r)
 {
-    event_active(&r->work, 0, 0);
+    timer_soon(&r->work);
 }
 
 static bool keeps_addresses(const struct snapshot *cfg)
@@ -671,12 +670,10 @@ static bool has_lost_prefix(struct store *store, const struct snapshot *cfg)
     return false;
 }
 
-static void on_patience_over(evutil_socket_t fd, short what, void *arg)
+static void on_patience_over(void *arg)
 {
     struct reconciler *r = arg;
 
-    (void)fd;
-    (void)what;
     r->is_impatient = r->config_due = true;
     schedule_work(r);
 }
@@ -685,16 +682,15 @@ static void on_patience_over(evutil_socket_t fd, short what, void *arg)
  * at once. Its Services must not lose their addresses in between. `next` may be NULL. */
 static bool awaits_prefix(struct reconciler *r, const struct snapshot *next)
 {
-    const struct timeval wait = delay_from_ns(PREFIX_PATIENCE_NS);
     bool awaits =
         next != NULL && !r->is_impatient &&
         (r->cfg != NULL ? loses_prefix(r->cfg, next) : has_lost_prefix(r->cluster->store, next));
 
     r->is_impatient = false;
     if (!awaits)
-        event_del(&r->patience);
-    else if (!event_pending(&r->patience, EV_TIMEOUT, NULL))
-        event_add(&r->patience, &wait);
+        timer_stop(&r->patience);
+    else if (!timer_is_pending(&r->patience))
+        timer_in(&r->patience, PREFIX_PATIENCE_NS);
     return awaits;
 }
 
@@ -725,13 +721,11 @@ static void read_config(struct reconciler *r)
 
 /* The cached JSON of Services is kept until a pass has reported all its verdicts. A pass needs much
  * memory and may not recur for a long time, so free heap is returned to the kernel. */
-static void on_work(evutil_socket_t fd, short what, void *arg)
+static void on_work(void *arg)
 {
     struct reconciler *r = arg;
     enum allocator_step step;
 
-    (void)fd;
-    (void)what;
     if (r->is_stopped || !r->is_synced)
         return;
     if (r->config_due)
@@ -800,9 +794,8 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
     r->writer = service_writer_new(&writer);
     r->pool_status = pool_status_new(cluster->base, cluster->writer, allocator_ipam(r->allocator));
     r->config_state = config_state_new(cluster, CONFIG_STATE_CONTROLLER, "");
-    event_assign(&r->work, cluster->base, -1, 0, on_work, r);
-    event_assign(&r->patience, cluster->base, -1, 0, on_patience_over, r);
-    event_priority_set(&r->work, LOOP_PRIORITY_WORK);
+    timer_init(&r->work, cluster->base, LOOP_PRIORITY_WORK, on_work, r);
+    timer_init(&r->patience, cluster->base, LOOP_PRIORITY_USUAL, on_patience_over, r);
     return r;
 }
 
@@ -810,8 +803,8 @@ struct reconciler *reconciler_free(struct reconciler *r)
 {
     if (r == NULL)
         return NULL;
-    event_del(&r->work);
-    event_del(&r->patience);
+    timer_stop(&r->work);
+    timer_stop(&r->patience);
     config_state_free(r->config_state);
     pool_status_free(r->pool_status);
     service_writer_free(r->writer);

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/mono.h"
+#include "base/timer.h"
 #include "controller/cached_json.h"
 #include "controller/vacating.h"
 #include "kube/kube_wire.h"
@@ -10,7 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/time.h>
 
 #define POOL_ANNOTATION "metallb.io/ip-allocated-from-pool"
 #define DEPRECATED_PREFIX "metallb.universe.tf"
@@ -256,7 +256,7 @@ struct unwritten {
                                last edit */
     char *version;          /* the resource version that was edited, then that of our write */
     int64_t pause_ns;
-    struct event *retry;                           /* NULL before the first pause */
+    struct timer *retry;                           /* NULL before the first pause */
     struct unwritten *next_gone, *previous, *next; /* `previous` and `next`: in the list of
                                                       waiting ones */
     char texts[];
@@ -297,7 +297,8 @@ struct service_writer *service_writer_new(const struct service_writer_options *o
 static struct unwritten *unwritten_free(struct unwritten *u)
 {
     if (u->retry != NULL)
-        event_free(u->retry);
+        timer_stop(u->retry);
+    free(u->retry);
     free(u->pool);
     free(u->home);
     free(u->old_home);
@@ -629,13 +630,11 @@ static void take_version(struct unwritten *u, const struct kube_reply *reply)
     u->version = version;
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
     struct unwritten *u = arg;
     const struct service_writer *w = u->owner;
 
-    (void)fd;
-    (void)what;
     if (u->stage == STAGE_PAUSED)
         start_write(u);
     else if (u->stage == STAGE_HELD && service_of(u) != NULL)
@@ -644,11 +643,11 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 
 static void set_timer(struct unwritten *u, int64_t ns)
 {
-    struct timeval pause = delay_from_ns(ns);
-
-    if (u->retry == NULL)
-        u->retry = event_new(u->owner->options.base, -1, 0, on_timer, u);
-    event_add(u->retry, &pause);
+    if (u->retry == NULL) {
+        u->retry = xmalloc(sizeof(*u->retry));
+        timer_init(u->retry, u->owner->options.base, LOOP_PRIORITY_USUAL, on_timer, u);
+    }
+    timer_in(u->retry, ns);
 }
 
 static void pause_for(struct unwritten *u, int64_t ns)
@@ -890,7 +889,7 @@ bool service_writer_want(struct service_writer *w, const struct object *service,
     case STAGE_WRITING: /* on_written compares with the latest decision */
         break;
     case STAGE_PAUSED:
-        event_del(u->retry);
+        timer_stop(u->retry);
         u->pause_ns = 0;
         begin(w, u, service);
         break;
