@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "http/http_server.h"
 #include "webhook/admission_objects.h"
 #include "webhook/review_wire.h"
@@ -16,7 +17,6 @@
 
 #include <errno.h>
 #include <event2/buffer.h>
-#include <event2/event_struct.h>
 #include <event2/http.h>
 #include <stdlib.h>
 #include <string.h>
@@ -331,7 +331,7 @@ struct webhooks {
     struct cluster *cluster;
     struct tls_identity *tls;
     struct webhook_server *server;       /* NULL: not listening yet */
-    struct event listen;                 /* the next attempt */
+    struct timer listen;                 /* the next attempt */
     int64_t pause_ns;                    /* after the next failure */
     struct webhook_certs_session *certs; /* NULL: the certificate comes from a folder */
     struct err fault;                    /* the last error of listening, or of the last check */
@@ -342,17 +342,15 @@ struct webhooks {
 /* The port may still be in use, e.g. by the process that we replace on this host. */
 static void listen_later(struct webhooks *w)
 {
-    struct timeval tv = delay_from_ns(w->pause_ns);
-
     if (w->pause_ns == FIRST_PAUSE_NS)
         log_error("cannot serve webhooks, retrying", F_S("op", "webhooks"),
                   F_S("error", err_text(&w->fault)),
                   F_S("advice", "free the port, or choose --webhook-port"));
-    (void)event_add(&w->listen, &tv); /* fails only without memory */
+    timer_in(&w->listen, w->pause_ns);
     w->pause_ns = w->pause_ns * 2 < LONGEST_PAUSE_NS ? w->pause_ns * 2 : LONGEST_PAUSE_NS;
 }
 
-static void on_listen(evutil_socket_t fd, short what, void *arg)
+static void on_listen(void *arg)
 {
     struct webhooks *w = arg;
     const struct webhook_server_options options = {
@@ -364,8 +362,6 @@ static void on_listen(evutil_socket_t fd, short what, void *arg)
         .namespace = w->cluster->namespace,
     };
 
-    (void)fd;
-    (void)what;
     if (webhook_server_new(&w->server, &options, &w->fault) < 0)
         listen_later(w);
 }
@@ -422,8 +418,8 @@ struct webhooks *webhooks_new(const struct webhooks_options *options, struct clu
     w->cluster = cluster;
     w->tls = tls_identity_new(&tls);
     w->pause_ns = FIRST_PAUSE_NS;
-    (void)event_assign(&w->listen, cluster->base, -1, 0, on_listen, w); /* cannot fail */
-    on_listen(-1, 0, w);
+    timer_init(&w->listen, cluster->base, LOOP_PRIORITY_USUAL, on_listen, w);
+    on_listen(w);
     seek_certificate(w);
     return w;
 }
@@ -432,7 +428,7 @@ struct webhooks *webhooks_free(struct webhooks *w)
 {
     if (w == NULL)
         return NULL;
-    (void)event_del(&w->listen);
+    timer_stop(&w->listen);
     webhook_certs_session_free(w->certs);
     webhook_server_free(w->server);
     tls_identity_free(w->tls);
