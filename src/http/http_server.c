@@ -11,12 +11,12 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "net/tcp.h"
 
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
 #include <event2/bufferevent_ssl.h>
-#include <event2/event_struct.h>
 #include <event2/listener.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -54,7 +54,7 @@ struct http_server {
     struct evconnlistener *listener; /* owned by evhttp; NULL before the start */
     struct connection connections[HTTP_CONNECTIONS_MAX];
     size_t received; /* total of all connections */
-    struct event sweep;
+    struct timer sweep;
     struct log_limit limit, limit_bodies;
 };
 
@@ -190,21 +190,18 @@ static void make_room(struct http_server *s)
 
 static void sweep_again(struct http_server *s, unsigned count)
 {
-    const struct timeval soon = {.tv_sec = SWEEP_S}, at_once = {.tv_usec = ROOM_US};
-
-    if (count > 0) /* event_add fails only without memory */
-        (void)event_add(&s->sweep, count < HTTP_CONNECTIONS_MAX ? &soon : &at_once);
+    if (count > 0)
+        timer_in(&s->sweep,
+                 count < HTTP_CONNECTIONS_MAX ? SWEEP_S * NS_PER_SEC : ROOM_US * NS_PER_US);
     if (count == HTTP_CONNECTIONS_MAX)
         make_room(s);
 }
 
-static void on_sweep(evutil_socket_t fd, short what, void *arg)
+static void on_sweep(void *arg)
 {
     struct http_server *s = arg;
     unsigned count = sweep(s);
 
-    (void)fd;
-    (void)what;
     sweep_again(s, count);
     if (count < HTTP_CONNECTIONS_MAX)
         (void)evconnlistener_enable(s->listener); /* cannot fail: it was enabled before */
@@ -256,7 +253,8 @@ static struct bufferevent *on_accept(struct event_base *base, void *arg)
     if (c->bev == NULL)
         abort(); /* no memory, as in base/mem.c */
     bufferevent_incref(c->bev);
-    (void)evbuffer_add_cb(bufferevent_get_input(c->bev), on_received, c); /* as event_add */
+    (void)evbuffer_add_cb(bufferevent_get_input(c->bev), on_received,
+                          c); /* fails only without memory */
     set_deadline(c, c->has_no_tls ? 0 : REQUEST_S);
     if (others == 0 || others + 1 == HTTP_CONNECTIONS_MAX)
         sweep_again(s, others + 1);
@@ -353,7 +351,7 @@ int http_server_new(struct http_server **ret, const struct http_server_options *
     int r;
 
     s->options = *options;
-    (void)event_assign(&s->sweep, options->base, -1, 0, on_sweep, s); /* cannot fail */
+    timer_init(&s->sweep, options->base, LOOP_PRIORITY_USUAL, on_sweep, s);
     s->http = evhttp_new(options->base);
     if (s->http == NULL)
         return err_set(err, -ENOMEM, "no memory for a server");
@@ -378,7 +376,7 @@ struct http_server *http_server_free(struct http_server *s)
         evhttp_free(s->http);
     for (size_t i = 0; i < HTTP_CONNECTIONS_MAX; i++)
         release(&s->connections[i]);
-    (void)event_del(&s->sweep);
+    timer_stop(&s->sweep);
     free(s);
     return NULL;
 }

@@ -6,9 +6,9 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 
 #include <errno.h>
-#include <event2/event_struct.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
@@ -221,7 +221,7 @@ struct token_question {
     struct token_digest digest;
     json_t *user; /* owned; NULL until it is known */
     struct kube_fetch *fetch;
-    struct event timeout;
+    struct timer timeout;
     token_fn fn;
     void *arg;
 };
@@ -252,7 +252,7 @@ void token_question_cancel(struct token_question *q)
 {
     if (q->fetch != NULL)
         kube_fetch_cancel(q->fetch);
-    (void)event_del(&q->timeout);
+    timer_stop(&q->timeout);
     q->gate->open--;
     json_decref(q->user);
     free(q);
@@ -279,10 +279,8 @@ static void fail(struct token_question *q, const char *why)
     conclude(q, is_user ? TOKEN_REVIEW_FAILED : TOKEN_ACCESS_REVIEW_FAILED);
 }
 
-static void on_timeout(evutil_socket_t fd, short what, void *arg)
+static void on_timeout(void *arg)
 {
-    (void)fd;
-    (void)what;
     fail(arg, "timeout waiting for the API server");
 }
 
@@ -295,7 +293,6 @@ static bool is_good(const struct kube_reply *reply)
 
 static void ask(struct token_question *q, const char *path, char *body_take, kube_reply_fn done)
 {
-    struct timeval tv = delay_from_ns(REVIEW_TIMEOUT_NS);
     const struct kube_request post = {
         .method = "POST",
         .path = path,
@@ -304,7 +301,7 @@ static void ask(struct token_question *q, const char *path, char *body_take, kub
     };
 
     q->fetch = kube_fetch_start(q->gate->client, &post, done, q);
-    (void)event_add(&q->timeout, &tv); /* fails only without memory */
+    timer_in(&q->timeout, REVIEW_TIMEOUT_NS);
     free(body_take);
 }
 
@@ -388,7 +385,7 @@ static struct token_question *new_question(struct token_gate *g, const struct to
 
     q->gate = g;
     q->digest = *digest;
-    (void)event_assign(&q->timeout, g->base, -1, 0, on_timeout, q); /* cannot fail */
+    timer_init(&q->timeout, g->base, LOOP_PRIORITY_USUAL, on_timeout, q);
     g->open++;
     return q;
 }
