@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "base/wire.h"
 #include "manifest/manifest.h"
 
@@ -57,7 +58,8 @@ struct manifest_watch {
     int fd;
     int folder_wd, above_wd; /* -1 without */
     int mounts_fd;           /* the mount table, after an unmount; else -1 */
-    struct event readable, quiet, deliver, mounts;
+    struct event readable, mounts;
+    struct timer quiet, deliver;
 
     struct map writing; /* name → struct writing */
     bool pending;       /* a change since the last call of on_change */
@@ -100,27 +102,23 @@ static void writing_forget(struct manifest_watch *f)
 static void schedule(struct manifest_watch *f)
 {
     struct mono earliest = {0};
-    struct timeval wait;
 
     MAP_EACH (&f->writing, e)
         earliest = mono_earlier(earliest, ((const struct writing *)e->value)->until);
     if (!mono_is_set(earliest)) {
-        event_del(&f->quiet);
+        timer_stop(&f->quiet);
         if (f->pending && f->folder_wd >= 0)
-            event_active(&f->deliver, EV_TIMEOUT, 1);
+            timer_soon(&f->deliver);
         return;
     }
-    wait = delay_from_ns(mono_sub(earliest, mono_now()));
-    event_add(&f->quiet, &wait);
+    timer_at(&f->quiet, earliest);
 }
 
-static void on_quiet(evutil_socket_t fd, short what, void *arg)
+static void on_quiet(void *arg)
 {
     struct manifest_watch *f = arg;
     struct mono now = mono_now();
 
-    (void)fd;
-    (void)what;
     MAP_EACH (&f->writing, e) {
         const struct writing *w = e->value;
 
@@ -132,12 +130,10 @@ static void on_quiet(evutil_socket_t fd, short what, void *arg)
     schedule(f);
 }
 
-static void on_deliver(evutil_socket_t fd, short what, void *arg)
+static void on_deliver(void *arg)
 {
     struct manifest_watch *f = arg;
 
-    (void)fd;
-    (void)what;
     /* The state may have changed since the call was scheduled. */
     if (!f->pending || f->folder_wd < 0 || f->writing.count > 0)
         return;
@@ -392,9 +388,8 @@ static char *absolute(const char *dir)
 static void events_assign(struct manifest_watch *f, struct event_base *base)
 {
     event_assign(&f->readable, base, f->fd, EV_READ | EV_PERSIST, on_readable, f);
-    event_assign(&f->quiet, base, -1, 0, on_quiet, f);
-    event_assign(&f->deliver, base, -1, 0, on_deliver, f);
-    event_priority_set(&f->deliver, event_base_get_npriorities(base) - 1);
+    timer_init(&f->quiet, base, LOOP_PRIORITY_USUAL, on_quiet, f);
+    timer_init(&f->deliver, base, LOOP_PRIORITY_WORK, on_deliver, f);
 }
 
 int manifest_watch_new(struct manifest_watch **ret, struct event_base *base, const char *dir,
@@ -430,8 +425,8 @@ struct manifest_watch *manifest_watch_free(struct manifest_watch *f)
         return NULL;
     mounts_unwatch(f);
     event_del(&f->readable);
-    event_del(&f->quiet);
-    event_del(&f->deliver);
+    timer_stop(&f->quiet);
+    timer_stop(&f->deliver);
     close(f->fd);
     writing_forget(f);
     free(f->dir);
