@@ -51,7 +51,7 @@ PLACES = {
         "The old ConfigMap": "chart desk",
     },
     "docs/move-in.md": dict.fromkeys(("From kube-vip", "From Cilium", "From externalIPs"), ELSEWHERE),  # tests/cluster/test_move_in.py
-    "docs/differences.md": {"Custom resources (`deploy/crds`)": "chart desk"},
+    "docs/differences.md": {"Custom resources": "chart desk"},
     "docs/addresses.md": dict.fromkeys(
         ("Reserve an address", "Reserve all addresses in use", "Keep the addresses of deleted Services",
          "The address of a Gateway", "Follow a prefix that changes"), "installed desk"),
