@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The files, log messages and steps of `explain` that the pages name are those of the source."""
+import re
+
+from lab.pages import ROOT
+from tables import quoted, rows
+
+FILES = sorted((ROOT / "src").rglob("*.c"))
+SOURCE = re.sub(r'"\s+"', "", "\n".join(path.read_text() for path in FILES))  # with adjacent strings joined
+
+
+def test_files_in_dependencies():
+    named = set(re.findall(r"`(\w+\.c)`", (ROOT / "docs" / "dependencies.md").read_text()))
+    assert named and named - {path.name for path in FILES} == set()
+
+
+def test_messages_of_limits():
+    messages = [message for row in rows(ROOT / "docs" / "limits.md", "Numbers") for message in quoted(row["message"])]
+    assert messages and [message for message in messages if message not in SOURCE] == []
+
+
+def test_steps_of_explain():
+    listed = re.search(r"^The steps are\n(.*?)^\.El", (ROOT / "man" / "steellb-explain.1").read_text(), re.MULTILINE | re.DOTALL)[1]
+    assert set(re.findall(r"^\.It Li (\w+)", listed, re.MULTILINE)) == set(re.findall(r'plan_step_add\(\s*[^,]+,\s*"(\w+)"', SOURCE))
