@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: Apache-2.0
+"""docs/architecture.md names the modules, files and functions that src has."""
+import pathlib
+import re
+
+import pytest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SRC = ROOT / "src"
+PAGE = (ROOT / "docs/architecture.md").read_text()
+
+
+def section(title):
+    return PAGE.split("\n## %s\n" % title)[1].split("\n## ")[0]
+
+
+def rows(text):
+    """The names in each cell of each row."""
+    return [[re.findall(r"`([\w/.]+)`", cell) for cell in line.split("|")[1:-1]] for line in text.splitlines() if line.startswith("| `")]
+
+
+def files_of(name):
+    return list(SRC.glob(name if name.endswith((".c", ".h", ".build")) else name + ".[ch]"))
+
+
+def test_every_module_has_a_row():
+    listed = [name for row in rows(section("Find something by its name")) for name in row[0]]
+    assert sorted(listed) == sorted([path.name for path in SRC.iterdir() if path.is_dir()] + ["main.c"])
+
+
+def test_named_files_exist():
+    names = [name for name in re.findall(r"`(\w+/[\w.*]+)`", PAGE) if (SRC / name.split("/")[0]).is_dir()]
+    assert len(names) > 30
+    assert [name for name in names if not files_of(name)] == []
+
+
+@pytest.mark.parametrize("row", rows(section("Three paths through the code")), ids=lambda row: row[0][0])
+def test_functions_of_a_path_are_defined_in_its_files(row):
+    module, text = "", ""
+    for name in row[0]:
+        module = name.split("/")[0] if "/" in name else module
+        text += (SRC / module / (name.split("/")[-1] + ".c")).read_text()
+    for function in (name for name in row[1] if re.fullmatch(r"\w+_\w+", name)):
+        assert re.search(r"^\w[^;(]*\b%s\([^;]*?\)\n\{" % function, text, re.MULTILINE), function
