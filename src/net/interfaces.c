@@ -12,6 +12,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/timer.h"
 #include "base/wire.h"
 
 #include <errno.h>
@@ -59,7 +60,8 @@ struct interface_entry {
 
 struct interfaces {
     struct mnl_socket *nl;
-    struct event event, retry;
+    struct event event;
+    struct timer retry;
     bool events_ready;
     struct map by_index; /* uint32_t -> struct interface_entry */
     uint64_t generations;
@@ -543,10 +545,8 @@ static void interfaces_report(struct interfaces *l)
 
 static void interfaces_retry_later(struct interfaces *l, int cause)
 {
-    const struct timeval retry = {.tv_sec = INTERFACES_RETRY_S};
-
     log_warn("cannot list interfaces, retrying", F_S("cause", strerror(-cause)));
-    (void)event_add(&l->retry, &retry); /* fails only without memory */
+    timer_in(&l->retry, INTERFACES_RETRY_S * NS_PER_SEC);
 }
 
 static void interfaces_recover(struct interfaces *l)
@@ -577,12 +577,10 @@ static void interfaces_on_readable(evutil_socket_t fd, short what, void *arg)
     interfaces_report(l);
 }
 
-static void interfaces_on_retry(evutil_socket_t fd, short what, void *arg)
+static void interfaces_on_retry(void *arg)
 {
     struct interfaces *l = arg;
 
-    (void)fd;
-    (void)what;
     interfaces_recover(l);
     interfaces_report(l);
 }
@@ -606,8 +604,7 @@ static int interfaces_open(struct interfaces *l, struct event_base *base)
     if (mnl_socket_bind(l->nl, RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR,
                         MNL_SOCKET_AUTOPID) < 0)
         return -errno;
-    if (event_assign(&l->retry, base, -1, 0, interfaces_on_retry, l) < 0)
-        return -EINVAL;
+    timer_init(&l->retry, base, LOOP_PRIORITY_USUAL, interfaces_on_retry, l);
     if (event_assign(&l->event, base, mnl_socket_get_fd(l->nl), EV_READ | EV_PERSIST,
                      interfaces_on_readable, l) < 0)
         return -EINVAL;
@@ -642,7 +639,7 @@ struct interfaces *interfaces_free(struct interfaces *l)
         return NULL;
     if (l->events_ready) {
         event_del(&l->event);
-        event_del(&l->retry);
+        timer_stop(&l->retry);
     }
     if (l->nl != NULL)
         mnl_socket_close(l->nl);

@@ -6,6 +6,7 @@
 #include "net/routes.h"
 
 #include "base/mem.h"
+#include "base/timer.h"
 #include "base/wire.h"
 #include "net/interfaces.h"
 
@@ -25,7 +26,8 @@ enum {
 
 struct routes {
     struct mnl_socket *ask, *listen;
-    struct event readable, pause;
+    struct event readable;
+    struct timer pause;
     bool events_ready;
     uint32_t sequence;
     routes_fn fn;
@@ -137,23 +139,20 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
 
 static void on_readable(evutil_socket_t fd, short what, void *arg)
 {
-    const struct timeval pause = {.tv_usec = PAUSE_MS * 1000};
     struct routes *r = arg;
 
     (void)fd;
     (void)what;
     event_del(&r->readable);
-    (void)event_add(&r->pause, &pause); /* fails only without memory */
+    timer_in(&r->pause, PAUSE_MS * NS_PER_MS);
 }
 
 /* Discards all events of the pause and reports them as one change. */
-static void on_pause_over(evutil_socket_t fd, short what, void *arg)
+static void on_pause_over(void *arg)
 {
     struct routes *r = arg;
     uint8_t byte;
 
-    (void)fd;
-    (void)what;
     for (int i = 0; i < DRAIN_MAX; i++) {
         if (recv(mnl_socket_get_fd(r->listen), &byte, sizeof(byte), 0) < 0 && errno != EINTR &&
             errno != ENOBUFS)
@@ -197,8 +196,8 @@ static int open_all(struct routes *r, struct event_base *base)
         return e;
     (void)setsockopt(mnl_socket_get_fd(r->listen), SOL_SOCKET, SO_RCVBUF, &room, sizeof(room));
     join_groups(r->listen);
-    if (evtimer_assign(&r->pause, base, on_pause_over, r) < 0 ||
-        event_assign(&r->readable, base, mnl_socket_get_fd(r->listen), EV_READ | EV_PERSIST,
+    timer_init(&r->pause, base, LOOP_PRIORITY_USUAL, on_pause_over, r);
+    if (event_assign(&r->readable, base, mnl_socket_get_fd(r->listen), EV_READ | EV_PERSIST,
                      on_readable, r) < 0)
         return -EINVAL;
     r->events_ready = true;
@@ -226,7 +225,7 @@ struct routes *routes_free(struct routes *r)
         return NULL;
     if (r->events_ready) {
         event_del(&r->readable);
-        event_del(&r->pause);
+        timer_stop(&r->pause);
     }
     if (r->ask != NULL)
         mnl_socket_close(r->ask);
