@@ -221,10 +221,9 @@ static void defend(struct l2 *l2, struct mono now)
     }
 }
 
-static void arm(struct l2 *l2, struct mono now)
+static void arm(struct l2 *l2)
 {
     struct mono deadline = burst_deadline(l2->burst);
-    struct timeval delay;
 
     deadline = mono_earlier(deadline, l2->send_at);
     deadline = mono_earlier(deadline, l2->reopen_at);
@@ -232,12 +231,7 @@ static void arm(struct l2 *l2, struct mono now)
     if (deadline.ns == l2->armed.ns)
         return;
     l2->armed = deadline;
-    if (!mono_is_set(deadline)) {
-        event_del(&l2->timer);
-        return;
-    }
-    delay = delay_from_ns(mono_sub(deadline, now));
-    (void)event_add(&l2->timer, &delay); /* fails only without memory */
+    timer_at(&l2->timer, deadline);
 }
 
 /* Sends what is due and sets the timer. */
@@ -249,7 +243,7 @@ static void l2_work(struct l2 *l2, struct mono now)
         l2_interfaces_refresh(l2, now);
     rounds_collect(l2, now);
     rounds_send(l2, now);
-    arm(l2, now);
+    arm(l2);
 }
 
 /* --- the set of addresses --- */
@@ -423,7 +417,7 @@ void l2_withdraw(struct l2 *l2, struct ip ip)
         return;
     address_withdraw(l2, address);
     addr_filter_del(ip.family == IP_V4 ? l2->arp_filter : l2->nd_filter, ip);
-    arm(l2, mono_now());
+    arm(l2);
 }
 
 void l2_quiet(struct l2 *l2)
@@ -449,7 +443,7 @@ void l2_repeat(struct l2 *l2, struct ip ip)
         return;
     address->defend_at = (struct mono){0};
     restart_burst(l2, ip, now);
-    arm(l2, now);
+    arm(l2);
 }
 
 bool l2_has(const struct l2 *l2, struct ip ip)
@@ -473,12 +467,10 @@ size_t l2_count(const struct l2 *l2)
 
 /* --- callbacks --- */
 
-static void l2_on_timer(evutil_socket_t fd, short what, void *arg)
+static void l2_on_timer(void *arg)
 {
     struct l2 *l2 = arg;
 
-    (void)fd;
-    (void)what;
     l2->armed = (struct mono){0};
     l2_work(l2, mono_now());
 }
@@ -517,14 +509,12 @@ int l2_new(struct l2 **ret, const struct l2_options *options, struct err *err)
     r = exclude_new(&l2->exclude, &options->exclude, err);
     if (r < 0)
         return r;
-    if (event_assign(&l2->timer, l2->base, -1, 0, l2_on_timer, l2) < 0)
-        return err_set(err, -EINVAL, "event loop");
-    l2->timer_ready = true;
+    timer_init(&l2->timer, l2->base, LOOP_PRIORITY_USUAL, l2_on_timer, l2);
     r = interfaces_new(&l2->monitor, l2->base, l2_on_interfaces, l2, err);
     if (r < 0)
         return r;
     l2_interfaces_refresh(l2, now);
-    arm(l2, now);
+    arm(l2);
     *ret = TAKE(l2);
     return 0;
 }
@@ -540,8 +530,7 @@ struct l2 *l2_free(struct l2 *l2)
     MAP_EACH (&l2->addresses, e)
         address_free(e->value);
     map_done(&l2->addresses);
-    if (l2->timer_ready)
-        event_del(&l2->timer);
+    timer_stop(&l2->timer);
     addr_filter_free(l2->arp_filter);
     addr_filter_free(l2->nd_filter);
     burst_free(l2->burst);

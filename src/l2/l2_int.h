@@ -2,11 +2,10 @@
 /* Shared by l2.c and l2_interfaces.c. */
 #pragma once
 
-#include <event2/event_struct.h>
-
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mono.h"
+#include "base/timer.h"
 #include "l2/arp.h"
 #include "l2/l2.h"
 #include "l2/l2_burst.h"
@@ -53,9 +52,8 @@ struct l2 {
     void (*interfaces_changed)(void *arg);
     void (*rival)(void *arg, const void *holder, struct ip ip, const uint8_t mac[ETH_ALEN]);
     void *arg;          /* of both callbacks */
-    struct event timer; /* the only timer */
-    bool timer_ready;
-    struct mono armed; /* its time; unset when it is off */
+    struct timer timer; /* the only timer */
+    struct mono armed;  /* its time; unset when it is off */
     struct exclude *exclude;
     struct addr_filter *arp_filter, *nd_filter;
     struct interfaces *monitor;

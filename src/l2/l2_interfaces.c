@@ -300,7 +300,7 @@ static void on_rival(void *arg, struct ip ip, const uint8_t mac[ETH_ALEN])
     address->defend_at = mono_add(now, DEFEND_WAIT_NS);
     memcpy(address->rival, mac, ETH_ALEN);
     l2->defend_at = mono_earlier(l2->defend_at, address->defend_at);
-    event_active(&l2->timer, 0, 0); /* its callback rearms the timer */
+    timer_soon(&l2->timer); /* its callback rearms the timer */
 }
 
 /* --- opening and closing sessions --- */
