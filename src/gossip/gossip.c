@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/timer.h"
 #include "net/tcp.h"
 
 #include <errno.h>
@@ -49,7 +50,7 @@ struct gossip_conn {
     struct gossip_conns *all;
     struct gossip_conn *next, *prev;
     struct bufferevent *stream_events;
-    struct event timer; /* for the whole exchange */
+    struct timer timer; /* for the whole exchange */
     struct gossip_reader reader;
     struct gossip_blob request; /* to send when a connection of ours is open */
     struct gossip_addr from;    /* of an accepted connection */
@@ -59,11 +60,11 @@ struct gossip_conn {
 
 struct gossip_conns {
     struct event_base *base;
-    struct timeval timeout;
+    int64_t timeout_ns;
     const struct gossip_conn_ops *ops;
     void *arg;
     struct gossip_conn *open, *closed; /* lists; `closed` is freed after the round of the loop */
-    struct event reap;
+    struct timer reap;
     size_t accepted;
     size_t buffered;
 };
@@ -95,12 +96,10 @@ static void conn_free(struct gossip_conn *c)
     free(c);
 }
 
-static void reap(evutil_socket_t fd, short what, void *arg)
+static void reap(void *arg)
 {
     struct gossip_conns *all = arg;
 
-    (void)fd;
-    (void)what;
     while (all->closed != NULL) {
         struct gossip_conn *c = all->closed;
 
@@ -116,12 +115,12 @@ static void conn_close(struct gossip_conn *c)
 
     bufferevent_setcb(c->stream_events, NULL, NULL, NULL, NULL);
     (void)bufferevent_disable(c->stream_events, EV_READ | EV_WRITE); /* closed anyway */
-    event_del(&c->timer);
+    timer_stop(&c->timer);
     all->accepted -= c->stream == 0 ? 1 : 0;
     all->buffered -= c->reader.len;
     list_del(&all->open, c);
     list_add(&all->closed, c);
-    event_active(&all->reap, EV_TIMEOUT, 0);
+    timer_soon(&all->reap);
 }
 
 static void conn_fail(struct gossip_conn *c)
@@ -220,10 +219,8 @@ static void conn_on_event(struct bufferevent *b, short what, void *arg)
     }
 }
 
-static void conn_on_timeout(evutil_socket_t fd, short what, void *arg)
+static void conn_on_timeout(void *arg)
 {
-    (void)fd;
-    (void)what;
     conn_fail(arg);
 }
 
@@ -244,8 +241,8 @@ static struct gossip_conn *conn_new(struct gossip_conns *all, int fd_take)
     gossip_reader_init(&c->reader, GOSSIP_FRAME_MAX);
     bufferevent_setcb(b, conn_on_readable, conn_on_written, conn_on_event, c);
     bufferevent_setwatermark(b, EV_READ, 0, (size_t)CHUNK * CHUNKS_MAX);
-    evtimer_assign(&c->timer, all->base, conn_on_timeout, c);
-    (void)evtimer_add(&c->timer, &all->timeout); /* fails only without memory */
+    timer_init(&c->timer, all->base, LOOP_PRIORITY_USUAL, conn_on_timeout, c);
+    timer_in(&c->timer, all->timeout_ns);
     list_add(&all->open, c);
     return c;
 }
@@ -256,10 +253,10 @@ static struct gossip_conns *conns_new(struct event_base *base, int64_t timeout_n
     struct gossip_conns *all = xcalloc(1, sizeof(*all));
 
     all->base = base;
-    all->timeout = delay_from_ns(timeout_ns);
+    all->timeout_ns = timeout_ns;
     all->ops = ops;
     all->arg = arg;
-    event_assign(&all->reap, base, -1, 0, reap, all);
+    timer_init(&all->reap, base, LOOP_PRIORITY_USUAL, reap, all);
     return all;
 }
 
@@ -270,8 +267,8 @@ static struct gossip_conns *conns_free(struct gossip_conns *all)
         return NULL;
     while (all->open != NULL)
         conn_close(all->open);
-    event_del(&all->reap);
-    reap(-1, 0, all);
+    timer_stop(&all->reap);
+    reap(all);
     free(all);
     return NULL;
 }
@@ -307,7 +304,7 @@ static void conns_open(struct gossip_conns *all, uint32_t stream, struct gossip_
         return; /* the state machine has its own deadline */
     c->stream = stream;
     if (bufferevent_socket_connect(c->stream_events, (struct sockaddr *)&at, (int)len) < 0) {
-        event_active(&c->timer, EV_TIMEOUT, 0);
+        timer_soon(&c->timer);
         return;
     }
     c->request = gossip_blob_of(bytes);
@@ -344,7 +341,8 @@ struct gossip_session {
     int udp, listener;
     bool events_ready, is_admitted;
     bool is_acting; /* session_act is running */
-    struct event udp_event, listener_event, timer;
+    struct event udp_event, listener_event;
+    struct timer timer;
     uint8_t *packet; /* GOSSIP_PACKET_MAX bytes to receive into */
     struct log_limit limit_send, limit_peer, limit_drop, limit_refused, limit_conflict, limit_full;
     uint64_t dropped, refused; /* as logged last */
@@ -527,9 +525,7 @@ static void log_refused(struct gossip_session *s)
 
 static void session_arm(struct gossip_session *s)
 {
-    struct timeval tv = delay_from_ns(mono_sub(gossip_deadline(s->fsm), mono_now()));
-
-    (void)evtimer_add(&s->timer, &tv); /* fails only without memory */
+    timer_at(&s->timer, gossip_deadline(s->fsm));
 }
 
 /* Call it after every event of the state machine. A callback may cause another event; its actions
@@ -552,12 +548,10 @@ static void session_act(struct gossip_session *s)
 
 /* --- the session: events --- */
 
-static void session_on_timer(evutil_socket_t fd, short what, void *arg)
+static void session_on_timer(void *arg)
 {
     struct gossip_session *s = arg;
 
-    (void)fd;
-    (void)what;
     gossip_tick(s->fsm, mono_now());
     session_act(s);
 }
@@ -689,7 +683,7 @@ static void session_watch(struct gossip_session *s)
     event_assign(&s->udp_event, base, s->udp, EV_READ | EV_PERSIST, session_on_packet, s);
     event_assign(&s->listener_event, base, s->listener, EV_READ | EV_PERSIST, session_on_connection,
                  s);
-    evtimer_assign(&s->timer, base, session_on_timer, s);
+    timer_init(&s->timer, base, LOOP_PRIORITY_USUAL, session_on_timer, s);
     s->events_ready = true;
 }
 
@@ -761,7 +755,7 @@ struct gossip_session *gossip_session_free(struct gossip_session *s)
     if (s->events_ready) {
         event_del(&s->udp_event);
         event_del(&s->listener_event);
-        event_del(&s->timer);
+        timer_stop(&s->timer);
     }
     conns_free(s->conns);
     gossip_free(s->fsm);
