@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/timer.h"
 #include "net/tcp.h"
 
 #include <errno.h>
@@ -29,7 +30,8 @@ struct heartbeat_session {
     struct detector *fsm;
     int fd;
     bool events_ready;
-    struct event readable, timer;
+    struct event readable;
+    struct timer timer;
     struct log_limit limit_send, limit_drop;
     uint64_t version, dropped; /* at the last call of `changed`; at the last log */
 };
@@ -67,13 +69,7 @@ static void log_drops(struct heartbeat_session *s)
 
 static void session_arm(struct heartbeat_session *s)
 {
-    struct mono deadline = detector_deadline(s->fsm);
-    struct timeval tv = delay_from_ns(mono_sub(deadline, mono_now()));
-
-    if (mono_is_set(deadline))
-        (void)evtimer_add(&s->timer, &tv); /* fails only without memory */
-    else
-        (void)evtimer_del(&s->timer);
+    timer_at(&s->timer, detector_deadline(s->fsm));
 }
 
 /* Call it after every event of the state machine. Sends heartbeats before it calls `changed`. */
@@ -118,12 +114,10 @@ static void session_on_readable(evutil_socket_t fd, short what, void *arg)
 }
 
 /* Reads all heartbeats that have arrived before a node can be missed. */
-static void session_on_timer(evutil_socket_t fd, short what, void *arg)
+static void session_on_timer(void *arg)
 {
     struct heartbeat_session *s = arg;
 
-    (void)fd;
-    (void)what;
     if (session_read(s))
         detector_tick(s->fsm, mono_now());
     else
@@ -151,9 +145,8 @@ static int session_watch(struct heartbeat_session *s, struct err *err)
     struct event_base *base = s->options.base;
 
     event_assign(&s->readable, base, s->fd, EV_READ | EV_PERSIST, session_on_readable, s);
-    evtimer_assign(&s->timer, base, session_on_timer, s);
-    event_priority_set(&s->readable, 0);
-    event_priority_set(&s->timer, 0);
+    timer_init(&s->timer, base, LOOP_PRIORITY_URGENT, session_on_timer, s);
+    event_priority_set(&s->readable, LOOP_PRIORITY_URGENT);
     s->events_ready = true;
     if (event_add(&s->readable, NULL) < 0)
         return err_set(err, -EINVAL, "heartbeats: event loop");
@@ -226,7 +219,7 @@ struct heartbeat_session *heartbeat_session_free(struct heartbeat_session *s)
         return NULL;
     if (s->events_ready) {
         event_del(&s->readable);
-        event_del(&s->timer);
+        timer_stop(&s->timer);
     }
     detector_free(s->fsm);
     fd_closep(&s->fd);
