@@ -8,22 +8,21 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/timer.h"
 #include "heartbeat/heartbeat.h"
 #include "membership/roster.h"
 #include "net/tcp.h"
 
 #include <errno.h>
-#include <event2/event_struct.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum {
-    REJOIN_S = 60,
-    LEAVE_S = 1,
-    RETURN_WAIT_US = 500000,
-    SHARE_WAIT_US = 300000,
-    PEERS_FEW = 16
-};
+#define REJOIN_NS (60 * NS_PER_SEC)
+#define LEAVE_NS NS_PER_SEC
+#define RETURN_WAIT_NS (500 * NS_PER_MS)
+#define SHARE_WAIT_NS (300 * NS_PER_MS)
+
+enum { PEERS_FEW = 16 };
 enum { UNHEARD_HEALTH = 3 };      /* a single false suspicion gives 1 */
 #define SEEK_NS (200 * NS_PER_MS) /* least time between two runs of membership_seek */
 
@@ -36,12 +35,11 @@ struct membership {
     struct ip at;              /* our address for the others */
     struct gossip_addr *peers; /* owned */
     size_t peer_count;
-    bool has_new_peers; /* since they were passed to the gossip */
-    bool join_again;    /* requested during a join */
-    struct mono sought; /* last membership_seek */
-    bool events_ready;
-    struct event members; /* runs once for all changes in a packet, which may be thousands */
-    struct event rejoin, report, settle, returned, share, leave_bound;
+    bool has_new_peers;   /* since they were passed to the gossip */
+    bool join_again;      /* requested during a join */
+    struct mono sought;   /* last membership_seek */
+    struct timer members; /* runs once for all changes in a packet, which may be thousands */
+    struct timer rejoin, report, settle, returned, share, leave_bound;
     void (*left)(void *arg); /* NULL: not leaving, or already called */
     void *left_arg;
 };
@@ -50,35 +48,29 @@ struct membership {
 
 static void report(struct membership *m)
 {
-    event_active(&m->report, EV_TIMEOUT, 0);
+    timer_soon(&m->report);
 }
 
 /* Further returns do not put it off: after a partition they go on for a while. */
 static void report_return(struct membership *m)
 {
-    const struct timeval wait = {.tv_usec = RETURN_WAIT_US};
-
-    if (!evtimer_pending(&m->returned, NULL))
-        (void)evtimer_add(&m->returned, &wait); /* fails only without memory */
+    if (!timer_is_pending(&m->returned))
+        timer_in(&m->returned, RETURN_WAIT_NS);
 }
 
-static void on_report(evutil_socket_t fd, short what, void *arg)
+static void on_report(void *arg)
 {
     struct membership *m = arg;
 
-    (void)fd;
-    (void)what;
     if (roster_count(m->roster))
         report_return(m);
     m->options.changed(m->options.arg);
 }
 
-static void on_returned(evutil_socket_t fd, short what, void *arg)
+static void on_returned(void *arg)
 {
     const struct membership *m = arg;
 
-    (void)fd;
-    (void)what;
     if (m->options.returned != NULL)
         m->options.returned(m->options.arg);
 }
@@ -111,24 +103,15 @@ static void update_fast(struct membership *m)
 
 static void settle(struct membership *m)
 {
-    struct mono now = mono_now(), deadline;
-    struct timeval wait;
+    struct mono now = mono_now();
 
     if (roster_settle(m->roster, now))
         report(m);
-    deadline = roster_deadline(m->roster, now);
-    if (!mono_is_set(deadline)) {
-        event_del(&m->settle);
-        return;
-    }
-    wait = delay_from_ns(mono_sub(deadline, now));
-    (void)evtimer_add(&m->settle, &wait); /* fails only without memory */
+    timer_at(&m->settle, roster_deadline(m->roster, now));
 }
 
-static void on_settle(evutil_socket_t fd, short what, void *arg)
+static void on_settle(void *arg)
 {
-    (void)fd;
-    (void)what;
     settle(arg);
 }
 
@@ -152,12 +135,10 @@ static void pass_peers(struct membership *m)
 }
 
 /* Members have come or gone. */
-static void on_members(evutil_socket_t fd, short what, void *arg)
+static void on_members(void *arg)
 {
     struct membership *m = arg;
 
-    (void)fd;
-    (void)what;
     pass_peers(m);
     update_fast(m);
     settle(m);
@@ -220,7 +201,7 @@ static void on_gossip(void *arg, enum gossip_action_kind kind, const char *name,
         return; /* called from gossip_session_new */
     if (kind == GOSSIP_TELL_LEAVE && roster_loss(m->roster, name, &loss) && !loss.has_left)
         add_peer(m, addr);
-    event_active(&m->members, EV_TIMEOUT, 0);
+    timer_soon(&m->members);
     report(m);
 }
 
@@ -259,22 +240,18 @@ static void on_message(void *arg, struct gossip_part bytes)
         m->options.message(m->options.arg, bytes.bytes, bytes.len);
 }
 
-static void on_share(evutil_socket_t fd, short what, void *arg)
+static void on_share(void *arg)
 {
     const struct membership *m = arg;
 
-    (void)fd;
-    (void)what;
     gossip_session_share(m->gossip);
 }
 
 /* Waits a moment before it sends: the others may come to the same result by themselves. */
 void membership_share(struct membership *m, const uint8_t *bytes, size_t len)
 {
-    const struct timeval wait = {.tv_usec = SHARE_WAIT_US};
-
     gossip_session_set_shared(m->gossip, (struct gossip_part){bytes, len});
-    (void)evtimer_add(&m->share, &wait); /* fails only without memory */
+    timer_in(&m->share, SHARE_WAIT_NS);
 }
 
 static void join(struct membership *m)
@@ -291,23 +268,14 @@ static void on_joined(void *arg, size_t count, size_t expected)
     roster_on_join_done(m->roster);
     settle(m);
     if (m->join_again)
-        event_active(&m->rejoin, EV_TIMEOUT, 0);
+        timer_soon(&m->rejoin);
 }
 
-static void arm_rejoin(struct membership *m)
-{
-    const struct timeval minute = {.tv_sec = REJOIN_S};
-
-    (void)evtimer_add(&m->rejoin, &minute); /* fails only without memory */
-}
-
-static void on_rejoin(evutil_socket_t fd, short what, void *arg)
+static void on_rejoin(void *arg)
 {
     struct membership *m = arg;
 
-    (void)fd;
-    (void)what;
-    arm_rejoin(m);
+    timer_in(&m->rejoin, REJOIN_NS);
     join(m);
 }
 
@@ -329,13 +297,13 @@ void membership_set_peers(struct membership *m, const struct gossip_addr *addrs,
     roster_set_peers(m->roster, mono_now(), addrs, count);
     gossip_session_set_seeds(m->gossip, addrs, count);
     settle(m);
-    arm_rejoin(m);
+    timer_in(&m->rejoin, REJOIN_NS);
     join(m);
 }
 
 void membership_rejoin(struct membership *m)
 {
-    arm_rejoin(m);
+    timer_in(&m->rejoin, REJOIN_NS);
     join(m);
 }
 
@@ -607,7 +575,7 @@ static void tell_left(struct membership *m, const char *how)
     if (left == NULL)
         return;
     m->left = NULL;
-    event_del(&m->leave_bound);
+    timer_stop(&m->leave_bound);
     log_info("left memberlist cluster", F_S("how", how));
     left(m->left_arg);
 }
@@ -617,21 +585,17 @@ static void on_gossip_left(void *arg)
     tell_left(arg, "farewell sent");
 }
 
-static void on_leave_bound(evutil_socket_t fd, short what, void *arg)
+static void on_leave_bound(void *arg)
 {
-    (void)fd;
-    (void)what;
     tell_left(arg, "timeout");
 }
 
 void membership_leave(struct membership *m, void (*left)(void *arg), void *arg)
 {
-    const struct timeval bound = {.tv_sec = LEAVE_S};
-
     log_info("leaving memberlist cluster");
     m->left = left;
     m->left_arg = arg;
-    (void)evtimer_add(&m->leave_bound, &bound); /* fails only without memory */
+    timer_in(&m->leave_bound, LEAVE_NS);
     gossip_session_leave(m->gossip);
 }
 
@@ -639,15 +603,13 @@ struct membership *membership_free(struct membership *m)
 {
     if (m == NULL)
         return NULL;
-    if (m->events_ready) {
-        event_del(&m->members);
-        event_del(&m->rejoin);
-        event_del(&m->report);
-        event_del(&m->settle);
-        event_del(&m->returned);
-        event_del(&m->share);
-        event_del(&m->leave_bound);
-    }
+    timer_stop(&m->members);
+    timer_stop(&m->rejoin);
+    timer_stop(&m->report);
+    timer_stop(&m->settle);
+    timer_stop(&m->returned);
+    timer_stop(&m->share);
+    timer_stop(&m->leave_bound);
     heartbeat_session_free(m->heartbeat);
     if (m->gossip != NULL)
         log_info("memberlist shutdown");
@@ -664,17 +626,15 @@ static void watch(struct membership *m)
 {
     struct event_base *base = m->options.base;
 
-    evtimer_assign(&m->members, base, on_members, m);
-    evtimer_assign(&m->rejoin, base, on_rejoin, m);
-    evtimer_assign(&m->report, base, on_report, m);
-    evtimer_assign(&m->settle, base, on_settle, m);
-    evtimer_assign(&m->returned, base, on_returned, m);
-    evtimer_assign(&m->share, base, on_share, m);
-    evtimer_assign(&m->leave_bound, base, on_leave_bound, m);
-    event_priority_set(&m->members, 0); /* before heartbeats time out */
+    /* Urgent, so that it runs before heartbeats time out. */
+    timer_init(&m->members, base, LOOP_PRIORITY_URGENT, on_members, m);
+    timer_init(&m->rejoin, base, LOOP_PRIORITY_USUAL, on_rejoin, m);
+    timer_init(&m->settle, base, LOOP_PRIORITY_USUAL, on_settle, m);
+    timer_init(&m->returned, base, LOOP_PRIORITY_USUAL, on_returned, m);
+    timer_init(&m->share, base, LOOP_PRIORITY_USUAL, on_share, m);
+    timer_init(&m->leave_bound, base, LOOP_PRIORITY_USUAL, on_leave_bound, m);
     /* The lowest priority: one report for all changes of a round. */
-    event_priority_set(&m->report, event_base_get_npriorities(base) - 1);
-    m->events_ready = true;
+    timer_init(&m->report, base, LOOP_PRIORITY_WORK, on_report, m);
 }
 
 static int open_gossip(struct membership *m, struct err *err)
