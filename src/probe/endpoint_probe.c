@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/timer.h"
 #include "net/tcp.h"
 
 #include <errno.h>
@@ -23,7 +24,8 @@ enum { GOOD_AGAIN = 3, BAD_STATUSES = 2, WHY_MAX = 96 };
 struct endpoint_probe {
     struct endpoint_probe_options options;
     char *path; /* owned */
-    struct event tick, limit;
+    struct event tick;
+    struct timer limit;
     SSL_CTX *tls;                   /* NULL: not HTTPS */
     struct evhttp_connection *http; /* NULL unless a probe is running */
     struct bufferevent *tcp;        /* the same */
@@ -75,7 +77,7 @@ static int64_t limit_ns(const struct endpoint_probe *p)
 /* The connection is freed by libevent after its callbacks, and here otherwise. */
 static void stop_asking(struct endpoint_probe *p)
 {
-    event_del(&p->limit);
+    timer_stop(&p->limit);
     if (p->http != NULL)
         evhttp_connection_free(p->http);
     if (p->tcp != NULL)
@@ -84,12 +86,10 @@ static void stop_asking(struct endpoint_probe *p)
     p->tcp = NULL;
 }
 
-static void on_limit(evutil_socket_t fd, short what, void *arg)
+static void on_limit(void *arg)
 {
     struct endpoint_probe *p = arg;
 
-    (void)fd;
-    (void)what;
     stop_asking(p);
     note_bad(p, 1, PROBED_FAILS, "it does not answer in time");
 }
@@ -101,7 +101,7 @@ static void on_answer(struct evhttp_request *request, void *arg)
     char why[WHY_MAX];
 
     p->http = NULL; /* freed by libevent */
-    event_del(&p->limit);
+    timer_stop(&p->limit);
     p->has_succeeded = status / 100 == 2;
     p->unauthorized = status == 401 ? p->unauthorized + 1 : 0;
     if (p->unauthorized == BAD_STATUSES)
@@ -179,14 +179,13 @@ static void renew_credentials(struct endpoint_probe *p)
 static void on_tick(evutil_socket_t fd, short what, void *arg)
 {
     struct endpoint_probe *p = arg;
-    struct timeval limit = delay_from_ns(limit_ns(p));
 
     (void)fd;
     (void)what;
     if (p->http != NULL || p->tcp != NULL)
         return; /* the previous probe is still pending */
     renew_credentials(p);
-    (void)evtimer_add(&p->limit, &limit); /* fails only without memory */
+    timer_in(&p->limit, limit_ns(p));
     if (p->options.probe.kind == READINESS_TCP)
         ask_tcp(p);
     else
@@ -208,7 +207,7 @@ struct endpoint_probe *endpoint_probe_new(const struct endpoint_probe_options *o
         if (p->tls == NULL)
             abort(); /* no memory */
     }
-    evtimer_assign(&p->limit, options->base, on_limit, p);
+    timer_init(&p->limit, options->base, LOOP_PRIORITY_USUAL, on_limit, p);
     event_assign(&p->tick, options->base, -1, EV_PERSIST, on_tick, p);
     (void)event_add(&p->tick, &interval);  /* fails only without memory */
     event_active(&p->tick, EV_TIMEOUT, 0); /* the first one at once */

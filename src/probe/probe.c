@@ -3,10 +3,10 @@
 
 #include "base/mem.h"
 #include "base/random.h"
+#include "base/timer.h"
 #include "probe/probe_socket.h"
 
 #include <errno.h>
-#include <event2/event_struct.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -40,7 +40,7 @@ struct run {
 
 struct prober {
     struct event_base *base;
-    struct event timer;
+    struct timer timer;
     struct listener *listeners;
     struct run *runs;
     size_t run_count;
@@ -115,16 +115,10 @@ static void tick(struct prober *p, struct run *r, struct mono now)
 static void arm(struct prober *p, struct mono now)
 {
     struct mono due = {0};
-    struct timeval delay;
 
     for (const struct run *r = p->runs; r != NULL; r = r->next)
         due = mono_earlier(due, r->fsm.step == PROBE_DONE ? now : r->fsm.due);
-    if (!mono_is_set(due)) {
-        (void)evtimer_del(&p->timer);
-        return;
-    }
-    delay = delay_from_ns(mono_sub(due, now));
-    (void)evtimer_add(&p->timer, &delay); /* fails only without memory */
+    timer_at(&p->timer, due);
 }
 
 static void work(struct prober *p)
@@ -157,10 +151,8 @@ static void work(struct prober *p)
     arm(p, now);
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
-    (void)fd;
-    (void)what;
     work(arg);
 }
 
@@ -296,7 +288,7 @@ struct prober *prober_new(struct event_base *base)
         p->random = (uint64_t)mono_now().ns;
     p->mark = (uint16_t)random_next(&p->random);
     p->port = (uint16_t)random_next(&p->random);
-    (void)evtimer_assign(&p->timer, base, on_timer, p); /* fails only for bad arguments */
+    timer_init(&p->timer, base, LOOP_PRIORITY_USUAL, on_timer, p);
     return p;
 }
 
@@ -309,7 +301,7 @@ struct prober *prober_free(struct prober *p)
 {
     if (p == NULL)
         return NULL;
-    (void)evtimer_del(&p->timer);
+    timer_stop(&p->timer);
     while (p->runs != NULL) {
         struct run *r = p->runs;
 
