@@ -42,7 +42,6 @@ static struct peering_peer *find_peer(const struct peering *peering, const char 
 
 static void on_bgp_event(void *arg, enum bgp_event event, const char *peer, const char *text)
 {
-    const struct timeval at_once = {0};
     struct peering *peering = arg;
     struct peering_peer *p = find_peer(peering, peer);
 
@@ -55,23 +54,17 @@ static void on_bgp_event(void *arg, enum bgp_event event, const char *peer, cons
     if (event == BGP_PEER_UP || event == BGP_PEER_DOWN)
         share_note(peering);
     if (event == BGP_PEER_DOWN && p->bfd != NULL && !peering_peer_has_bfd(p))
-        (void)event_add(&peering->settle, &at_once); /* fails only without memory */
+        timer_in(&peering->settle, 0);
 }
 
 /* Sets the timer for the end of the next grace period of an address or a route. */
 static void arm_settle(struct peering *peering)
 {
     struct mono at = peering->host.settles_at;
-    struct timeval tv;
 
     for (size_t i = 0; i < peering->peer_count; i++)
         at = mono_earlier(at, peering->peers[i]->way.until);
-    if (!mono_is_set(at)) {
-        event_del(&peering->settle);
-        return;
-    }
-    tv = delay_from_ns(mono_sub(at, mono_now()));
-    (void)event_add(&peering->settle, &tv); /* fails only without memory */
+    timer_at(&peering->settle, at);
 }
 
 static void place_peers(struct peering *peering)
@@ -82,10 +75,8 @@ static void place_peers(struct peering *peering)
     arm_settle(peering);
 }
 
-static void on_settled(evutil_socket_t fd, short what, void *arg)
+static void on_settled(void *arg)
 {
-    (void)fd;
-    (void)what;
     peering_on_interfaces(arg);
 }
 
@@ -125,8 +116,8 @@ static void share_init(struct peering *peering)
 {
     bool lends = peering->options.role == PEERING_LENDER;
 
-    evtimer_assign(&peering->share.turn, peering->options.base, lends ? lender_turn : carrier_turn,
-                   peering);
+    timer_init(&peering->share.turn, peering->options.base, LOOP_PRIORITY_USUAL,
+               lends ? lender_turn : carrier_turn, peering);
     peering->share.place = lends ? lender_place : carrier_place;
     peering->share.has_ended = peering->options.role == PEERING_ALONE;
 }
@@ -151,7 +142,7 @@ int peering_new(struct peering **ret, const struct peering_options *options, str
     peering->has_vrfs = access("/proc/sys/net/ipv4/tcp_l3mdev_accept", F_OK) == 0;
     peering->has_md5 = bgp_has_passwords();
     route_groups_init(peering);
-    evtimer_assign(&peering->settle, options->base, on_settled, peering);
+    timer_init(&peering->settle, options->base, LOOP_PRIORITY_USUAL, on_settled, peering);
     peering_unnumbered_init(peering);
     returns_init(peering);
     parting_init(peering);
@@ -182,8 +173,7 @@ struct peering *peering_free(struct peering *peering)
     bgp_free(peering->bgp);
     routes_free(peering->routes);
     peering_unnumbered_done(peering);
-    if (event_initialized(&peering->settle))
-        event_del(&peering->settle);
+    timer_stop(&peering->settle);
     host_done(&peering->host);
     for (size_t i = 0; i < peering->id_count; i++)
         free(peering->ids[i].vrf);

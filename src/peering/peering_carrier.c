@@ -45,7 +45,7 @@ static void on_accept(evutil_socket_t listener, short what, void *arg)
         return;
     }
     share_link_close(l);
-    share_link_open(l, peering, fd, carrier_turn);
+    share_link_open(l, peering, fd);
 }
 
 /* If a process of this host holds addresses, it may be a lender. The first dial then waits until
@@ -202,7 +202,7 @@ static void serve(struct peering *peering, struct share_link *l, struct mono now
         (void)share_link_send(l, &answer, now); /* no longer than the lender's message */
 }
 
-void carrier_turn(evutil_socket_t fd, short what, void *arg)
+void carrier_turn(void *arg)
 {
     struct peering *peering = arg;
     struct share *s = &peering->share;
@@ -210,8 +210,6 @@ void carrier_turn(evutil_socket_t fd, short what, void *arg)
     bool is_busy =
         mono_before(now, s->expects_until) || (!s->is_listening && peering->peer_count > 0);
 
-    (void)fd;
-    (void)what;
     read_links(peering, now);
     peering_peers_tell(peering);
     for (size_t i = 0; i < SHARE_LINKS; i++) {

@@ -16,14 +16,13 @@
 #pragma once
 
 #include "base/map.h"
+#include "base/timer.h"
 #include "net/return_path.h"
 #include "net/routes.h"
 #include "peering/peering.h"
 #include "peering/peering_routes.h"
 #include "peering/peering_share.h"
 #include "peering/ra.h"
-
-#include <event2/event_struct.h>
 
 /* A set of peers, by their index in peering.peers. */
 struct peer_set {
@@ -127,17 +126,17 @@ struct route_groups {
     struct demand_part *parts; /* buffer of route_demand */
     size_t part_cap;
     uint32_t round;          /* counts the runs of on_tell */
-    struct event tell;       /* reports holders whose peers changed because of others */
+    struct timer tell;       /* reports holders whose peers changed because of others */
     struct late_route *late; /* in the order of `at` */
     size_t late_count, late_cap;
-    struct event late_due;
+    struct timer late_due;
 };
 
 /* State of the return path: replies leave by the interface of the request (peering_return.c). */
 struct returns {
     struct return_path *path; /* NULL: not on this node */
     const char *missing;      /* why not */
-    struct event due;
+    struct timer due;
 };
 
 /* BFD sessions that end after BGP (peering_parting.c). */
@@ -145,7 +144,7 @@ struct parting {
     struct bfd_user **users;
     size_t count, cap;
     struct mono until; /* at the latest */
-    struct event due;
+    struct timer due;
 };
 
 struct peering {
@@ -160,7 +159,7 @@ struct peering {
     struct bfd_engine *bfd; /* NULL until a peer needs it */
     struct ra *ra;          /* the same */
     struct routes *routes;
-    struct event settle, retry;
+    struct timer settle, retry;
     bool bfd_failed, ra_failed;
     void (*shutdown_done)(void *arg);
     void *shutdown_arg;

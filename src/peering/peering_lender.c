@@ -35,7 +35,7 @@ static void connect_link(struct peering *peering)
                            ", or a security policy forbids the connection");
     if (fd < 0)
         return;
-    share_link_open(l, peering, fd, lender_turn);
+    share_link_open(l, peering, fd);
     l->proves = true;
 }
 
@@ -141,12 +141,10 @@ static void send_state(struct peering *peering)
                   "this process has more than 64 routes, or too many peers and communities");
 }
 
-void lender_turn(evutil_socket_t fd, short what, void *arg)
+void lender_turn(void *arg)
 {
     struct peering *peering = arg;
 
-    (void)fd;
-    (void)what;
     if (share_link_read(&peering->share.links[0], mono_now()) < 0) {
         /* Not a new connection at once: the carrier may close each of them. */
         peering->share.connects_at = mono_add(mono_now(), SHARE_TICK_NS / 2);

@@ -13,22 +13,13 @@
 #define POLL_NS (10 * NS_PER_MS)
 #define WAIT_MAX_NS NS_PER_SEC
 
-static void look_again(struct parting *g)
-{
-    const struct timeval delay = delay_from_ns(POLL_NS);
-
-    (void)event_add(&g->due, &delay); /* fails only without memory */
-}
-
-static void on_due(evutil_socket_t fd, short what, void *arg)
+static void on_due(void *arg)
 {
     struct peering *peering = arg;
     struct parting *g = &peering->parting;
 
-    (void)fd;
-    (void)what;
     if (bgp_is_closing(peering->bgp) && mono_before(mono_now(), g->until)) {
-        look_again(g);
+        timer_in(&g->due, POLL_NS);
         return;
     }
     while (g->count > 0)
@@ -38,7 +29,7 @@ static void on_due(evutil_socket_t fd, short what, void *arg)
 
 void parting_init(struct peering *peering)
 {
-    evtimer_assign(&peering->parting.due, peering->options.base, on_due, peering);
+    timer_init(&peering->parting.due, peering->options.base, LOOP_PRIORITY_USUAL, on_due, peering);
 }
 
 void parting_add(struct peering *peering, struct bfd_user *user_take)
@@ -49,11 +40,11 @@ void parting_add(struct peering *peering, struct bfd_user *user_take)
     g->users = array_grow(g->users, &g->cap, g->count + 1, sizeof(struct bfd_user *));
     g->users[g->count++] = user_take;
     g->until = mono_add(mono_now(), WAIT_MAX_NS);
-    look_again(g);
+    timer_in(&g->due, POLL_NS);
 }
 
 void parting_done(struct peering *peering)
 {
-    event_del(&peering->parting.due);
+    timer_stop(&peering->parting.due);
     free(peering->parting.users); /* the engine frees its users */
 }

@@ -272,26 +272,21 @@ static void stop_retries(struct peering_peer *p)
     p->retry_s = 0;
 }
 
-static void arm(struct peering *peering, struct mono now)
+static void arm(struct peering *peering)
 {
     struct mono next = {0};
-    struct timeval tv;
 
     for (size_t i = 0; i < peering->peer_count; i++)
         next = mono_earlier(next, peering->peers[i]->retry_at);
-    if (!mono_is_set(next))
-        return;
-    tv = delay_from_ns(mono_sub(next, now));
-    (void)event_add(&peering->retry, &tv); /* fails only without memory */
+    if (mono_is_set(next))
+        timer_at(&peering->retry, next);
 }
 
-static void on_retry(evutil_socket_t fd, short what, void *arg)
+static void on_retry(void *arg)
 {
     struct peering *peering = arg;
     struct mono now = mono_now();
 
-    (void)fd;
-    (void)what;
     for (size_t i = 0; i < peering->peer_count; i++) {
         struct peering_peer *p = peering->peers[i];
 
@@ -303,7 +298,7 @@ static void on_retry(evutil_socket_t fd, short what, void *arg)
         else
             try_next_router(peering, p, now);
     }
-    arm(peering, now);
+    arm(peering);
 }
 
 /* Called from inside the BGP engine, so it only sets the timer. */
@@ -319,7 +314,7 @@ void peering_unnumbered_on_event(struct peering *peering, struct peering_peer *p
         return;
     p->retry_s = RETRY_FIRST_S;
     p->retry_at = mono_add(now, RETRY_FIRST_S * NS_PER_SEC);
-    arm(peering, now);
+    arm(peering);
 }
 
 /* --- unnumbered peers: the engine for router advertisements --- */
@@ -394,13 +389,12 @@ static void tell_unnumbered(struct peering *peering)
 
 void peering_unnumbered_init(struct peering *peering)
 {
-    evtimer_assign(&peering->retry, peering->options.base, on_retry, peering);
+    timer_init(&peering->retry, peering->options.base, LOOP_PRIORITY_USUAL, on_retry, peering);
 }
 
 void peering_unnumbered_done(struct peering *peering)
 {
-    if (event_initialized(&peering->retry))
-        event_del(&peering->retry);
+    timer_stop(&peering->retry);
 }
 
 /* --- the list of peers --- */

@@ -159,26 +159,22 @@ void returns_renew(struct peering *peering)
     tell_obstacles(peering);
 }
 
-static void on_due(evutil_socket_t fd, short what, void *arg)
+static void on_due(void *arg)
 {
-    (void)fd;
-    (void)what;
     returns_renew(arg);
 }
 
 void returns_on_event(struct peering *peering, enum bgp_event event)
 {
-    const struct timeval at_once = {0};
-
     if (peering->returns.path != NULL && (event == BGP_PEER_UP || event == BGP_PEER_DOWN))
-        (void)event_add(&peering->returns.due, &at_once); /* fails only without memory */
+        timer_in(&peering->returns.due, 0);
 }
 
 void returns_init(struct peering *peering)
 {
     CLEANUP(err_done) struct err err = {0};
 
-    evtimer_assign(&peering->returns.due, peering->options.base, on_due, peering);
+    timer_init(&peering->returns.due, peering->options.base, LOOP_PRIORITY_USUAL, on_due, peering);
     peering->returns.missing = no_flag;
     if (!peering->options.return_path || return_path_new(&peering->returns.path, &err) == 0)
         return;
@@ -189,7 +185,6 @@ void returns_init(struct peering *peering)
 
 void returns_done(struct peering *peering)
 {
-    if (event_initialized(&peering->returns.due))
-        event_del(&peering->returns.due);
+    timer_stop(&peering->returns.due);
     peering->returns.path = return_path_free(peering->returns.path);
 }

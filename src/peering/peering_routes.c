@@ -514,14 +514,10 @@ enum { LATE_TURN = 256 }; /* routes in one turn of the loop */
 
 static void late_arm(struct route_groups *o)
 {
-    struct timeval tv;
-
-    if (o->late_count == 0) {
-        event_del(&o->late_due);
-        return;
-    }
-    tv = delay_from_ns(mono_sub(o->late[0].at, mono_now()));
-    (void)evtimer_add(&o->late_due, &tv); /* fails only without memory */
+    if (o->late_count == 0)
+        timer_stop(&o->late_due);
+    else
+        timer_at(&o->late_due, o->late[0].at);
 }
 
 static void late_remove(struct route_groups *o, size_t from, size_t count)
@@ -595,7 +591,7 @@ static void route_end(struct peering *peering, struct route *route)
 static void route_peers_changed(struct peering *peering, struct route *route)
 {
     route->changed_in = peering->groups.round;
-    event_active(&peering->groups.tell, EV_TIMEOUT, 0);
+    timer_soon(&peering->groups.tell);
 }
 
 /* Updates the route in the RIB to the first `count` of groups.parts. */
@@ -634,15 +630,13 @@ static void route_settle(struct peering *peering, struct route *route)
         route_offer(peering, route, count);
 }
 
-static void on_late(evutil_socket_t fd, short what, void *arg)
+static void on_late(void *arg)
 {
     struct peering *peering = arg;
     struct route_groups *o = &peering->groups;
     struct mono now = mono_now();
     size_t n = 0;
 
-    (void)fd;
-    (void)what;
     for (; n < o->late_count && n < LATE_TURN && mono_is_due(o->late[n].at, now); n++) {
         struct route *route = o->late[n].route;
 
@@ -796,15 +790,13 @@ static int holder_cmp_age(const void *x, const void *y)
 
 /* Checks all holders, once for all changes of this turn: so routes need no list of their holders.
  * Reports the oldest first, since the order of the table depends on addresses in memory. */
-static void on_tell(evutil_socket_t fd, short what, void *arg)
+static void on_tell(void *arg)
 {
     struct peering *peering = arg;
     uint32_t round = peering->groups.round++;
     CLEANUP(xfreep) struct holder **concerned = NULL;
     size_t count = 0, cap = 0;
 
-    (void)fd;
-    (void)what;
     for (size_t i = 0; i < peering->groups.holders.size; i++) {
         for (struct chain *c = peering->groups.holders.heads[i]; c != NULL; c = c->next) {
             struct holder *h = (void *)c;
@@ -897,10 +889,8 @@ void route_groups_init(struct peering *peering)
     o->routes.hash = route_hash;
     o->holders.hash = holder_hash;
     o->round = 1;
-    event_assign(&o->tell, peering->options.base, -1, 0, on_tell, peering);
-    event_priority_set(&o->tell, LOOP_PRIORITY_WORK);
-    event_assign(&o->late_due, peering->options.base, -1, 0, on_late, peering);
-    event_priority_set(&o->late_due, LOOP_PRIORITY_WORK);
+    timer_init(&o->tell, peering->options.base, LOOP_PRIORITY_WORK, on_tell, peering);
+    timer_init(&o->late_due, peering->options.base, LOOP_PRIORITY_WORK, on_late, peering);
 }
 
 void route_groups_done(struct peering *peering)
@@ -916,8 +906,8 @@ void route_groups_done(struct peering *peering)
             free(h);
         }
     }
-    event_del(&o->tell); /* holder_settle may have activated it */
-    event_del(&o->late_due);
+    timer_stop(&o->tell); /* holder_settle may have set it */
+    timer_stop(&o->late_due);
     chains_done(&o->holders);
     chains_done(&o->routes);
     free(o->parts);

@@ -20,6 +20,7 @@
 #include <event2/event_struct.h>
 
 #include "base/log.h"
+#include "base/timer.h"
 #include "peering/share_fsm.h"
 
 #define SHARE_SOCKET "steellb/bgp" /* an abstract name */
@@ -40,9 +41,8 @@ struct share_link {
     size_t sent_len;
 };
 
-/* `fn` is called, with `peering`, when there is something to read. */
-void share_link_open(struct share_link *l, struct peering *peering, int fd_take,
-                     event_callback_fn fn);
+/* The role takes a turn whenever there is something to read. */
+void share_link_open(struct share_link *l, struct peering *peering, int fd_take);
 void share_link_close(struct share_link *l); /* may be closed */
 /* Reads what has arrived. 0, also if it is closed; or -errno, and it closes the link. -EACCES: the
  * sender is not trusted. */
@@ -64,7 +64,7 @@ enum { SHARE_LINKS = 8 };
 
 struct share {
     struct share_link links[SHARE_LINKS];   /* a lender uses the first */
-    struct event turn;                      /* a timer; activated by changes */
+    struct timer turn;                      /* at every tick, and after changes */
     void (*place)(struct peering *peering); /* that of the role */
     struct event accept;                    /* of a carrier */
     bool is_listening, has_warned, has_ended;
@@ -76,9 +76,9 @@ struct share {
 /* Each role has these. `place` sets peering_peer.deferred, before the engines are told; `turn`
  * reads, calls peering_peers_tell, and sends. */
 void lender_place(struct peering *peering);
-void lender_turn(evutil_socket_t fd, short what, void *arg);
+void lender_turn(void *arg);
 void carrier_place(struct peering *peering);
-void carrier_turn(evutil_socket_t fd, short what, void *arg);
+void carrier_turn(void *arg);
 
 /* --- share_link.c --- */
 

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/random.h"
+#include "base/timer.h"
 #include "peering/ra_fsm.h"
 #include "peering/ra_socket.h"
 
@@ -32,7 +33,8 @@ struct ra_session {
 struct ra {
     int fd;
     bool events_ready;
-    struct event readable, timer;
+    struct event readable;
+    struct timer timer;
     struct ra_session *sessions;
     size_t count;
     uint64_t random;
@@ -133,24 +135,17 @@ static void replace_session(struct ra *r, struct ra_session *next_take, size_t c
     r->count = count;
 }
 
-static void ra_arm(struct ra *r, struct mono now)
+static void ra_arm(struct ra *r)
 {
     struct mono next = {0};
-    struct timeval delay;
 
     for (size_t i = 0; i < r->count; i++)
         next = mono_earlier(next, ra_fsm_deadline(&r->sessions[i].fsm));
-    if (!mono_is_set(next)) {
-        event_del(&r->timer);
-        return;
-    }
-    delay = delay_from_ns(mono_sub(next, now));
-    (void)event_add(&r->timer, &delay); /* fails only without memory */
+    timer_at(&r->timer, next);
 }
 
 void ra_set_interfaces(struct ra *r, const struct ra_interface *interfaces, size_t count)
 {
-    const struct timeval at_once = {0};
     struct ra_session *sessions = xcalloc(count, sizeof(*sessions));
 
     for (size_t i = 0; i < count; i++) {
@@ -163,7 +158,7 @@ void ra_set_interfaces(struct ra *r, const struct ra_interface *interfaces, size
         session_update(r, &sessions[i], &interfaces[i]);
     }
     replace_session(r, sessions, count);
-    (void)event_add(&r->timer, &at_once); /* fails only without memory */
+    timer_in(&r->timer, 0);
 }
 
 struct ip ra_router(const struct ra *r, const char *interface)
@@ -207,7 +202,7 @@ static void ra_run(struct ra *r)
         session_tick(r, &r->sessions[i], now);
         session_report(r, &r->sessions[i], now);
     }
-    ra_arm(r, now);
+    ra_arm(r);
 }
 
 static void ra_handle(struct ra *r, const struct ra_packet *p)
@@ -251,10 +246,8 @@ static void ra_on_readable(evutil_socket_t fd, short what, void *arg)
     ra_run(r);
 }
 
-static void ra_on_timer(evutil_socket_t fd, short what, void *arg)
+static void ra_on_timer(void *arg)
 {
-    (void)fd;
-    (void)what;
     ra_run(arg);
 }
 
@@ -268,8 +261,8 @@ int ra_new(struct ra **ret, struct event_base *base, ra_fn fn, void *arg, struct
     r->fd = ra_socket_open();
     if (r->fd < 0)
         return err_set(err, r->fd, "socket for router advertisements: %s", strerror(-r->fd));
-    if (event_assign(&r->timer, base, -1, 0, ra_on_timer, r) < 0 ||
-        event_assign(&r->readable, base, r->fd, EV_READ | EV_PERSIST, ra_on_readable, r) < 0)
+    timer_init(&r->timer, base, LOOP_PRIORITY_USUAL, ra_on_timer, r);
+    if (event_assign(&r->readable, base, r->fd, EV_READ | EV_PERSIST, ra_on_readable, r) < 0)
         return err_set(err, -EINVAL, "socket for router advertisements: event loop");
     r->events_ready = true;
     if (event_add(&r->readable, NULL) < 0)
@@ -285,7 +278,7 @@ struct ra *ra_free(struct ra *r)
     replace_session(r, NULL, 0);
     if (r->events_ready) {
         event_del(&r->readable);
-        event_del(&r->timer);
+        timer_stop(&r->timer);
     }
     if (r->fd >= 0)
         close(r->fd);

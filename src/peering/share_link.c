@@ -17,11 +17,20 @@ enum { READ_BATCH = 16 };
 
 /* --- a connection --- */
 
-void share_link_open(struct share_link *l, struct peering *peering, int fd_take,
-                     event_callback_fn fn)
+static void on_readable(evutil_socket_t fd, short what, void *arg)
+{
+    struct peering *peering = arg;
+
+    (void)fd;
+    (void)what;
+    peering->share.turn.fn(peering);
+}
+
+void share_link_open(struct share_link *l, struct peering *peering, int fd_take)
 {
     *l = (struct share_link){.is_open = true, .is_trusted = local_socket_trusts(fd_take)};
-    event_assign(&l->readable, peering->options.base, fd_take, EV_READ | EV_PERSIST, fn, peering);
+    event_assign(&l->readable, peering->options.base, fd_take, EV_READ | EV_PERSIST, on_readable,
+                 peering);
     (void)event_add(&l->readable, NULL); /* fails only without memory */
 }
 
@@ -152,14 +161,12 @@ void share_note_differs(struct peering_peer *p, bool differs)
 void share_note(struct peering *peering)
 {
     if (!peering->share.has_ended)
-        event_active(&peering->share.turn, EV_TIMEOUT, 0);
+        timer_soon(&peering->share.turn);
 }
 
 void share_schedule(struct peering *peering)
 {
-    const struct timeval tick = delay_from_ns(SHARE_TICK_NS);
-
-    (void)event_add(&peering->share.turn, &tick); /* fails only without memory */
+    timer_in(&peering->share.turn, SHARE_TICK_NS);
 }
 
 bool share_is_holder(const struct peering *peering, const void *holder)
@@ -172,7 +179,7 @@ void share_stop(struct peering *peering)
     struct share *s = &peering->share;
 
     s->has_ended = true;
-    event_del(&s->turn);
+    timer_stop(&s->turn);
     for (size_t i = 0; i < SHARE_LINKS; i++) {
         if (s->links[i].is_open)
             event_del(&s->links[i].readable);
