@@ -13,7 +13,6 @@
 #include "base/mono.h"
 #include "net/loop.h"
 
-#include <event2/event_struct.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -34,22 +33,16 @@ struct conflict_probe {
 struct conflict_probes {
     struct conflict_probes_options options;
     struct conflict_probe *first;
-    struct event timer;
+    struct timer timer;
 };
 
 static void arm(struct conflict_probes *c)
 {
     struct mono next = {0};
-    struct timeval delay;
 
     for (const struct conflict_probe *i = c->first; i != NULL; i = i->next)
         next = mono_earlier(next, i->again_at);
-    if (!mono_is_set(next)) {
-        (void)event_del(&c->timer);
-        return;
-    }
-    delay = delay_from_ns(mono_sub(next, mono_now()));
-    (void)event_add(&c->timer, &delay); /* fails only without memory */
+    timer_at(&c->timer, next);
 }
 
 static void settle(struct conflict_probe *i, enum conflict_state state)
@@ -104,13 +97,11 @@ static bool ask(struct conflict_probe *i)
     return i->is_asking;
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
     struct conflict_probes *c = arg;
     struct mono now = mono_now();
 
-    (void)fd;
-    (void)what;
     for (struct conflict_probe *i = c->first; i != NULL; i = i->next) {
         if (mono_is_due(i->again_at, now) && !ask(i))
             i->again_at = mono_add(now, AGAIN_NS);
@@ -183,9 +174,7 @@ struct conflict_probes *conflict_probes_new(const struct conflict_probes_options
     struct conflict_probes *c = xcalloc(1, sizeof(*c));
 
     c->options = *options;
-    (void)evtimer_assign(&c->timer, options->tools->base, on_timer,
-                         c); /* fails only for bad arguments */
-    (void)event_priority_set(&c->timer, LOOP_PRIORITY_WORK);
+    timer_init(&c->timer, options->tools->base, LOOP_PRIORITY_WORK, on_timer, c);
     return c;
 }
 
@@ -193,7 +182,7 @@ struct conflict_probes *conflict_probes_free(struct conflict_probes *c)
 {
     if (c == NULL)
         return NULL;
-    (void)event_del(&c->timer);
+    timer_stop(&c->timer);
     while (c->first != NULL) {
         struct conflict_probe *i = c->first;
 

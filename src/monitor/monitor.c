@@ -7,7 +7,6 @@
 #include "net/loop.h"
 #include "probe/schedule.h"
 
-#include <event2/event_struct.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -54,7 +53,7 @@ static const int64_t bounds_ns[] = {
 struct monitor {
     struct monitor_options options;
     struct schedule schedule;
-    struct event timer;
+    struct timer timer;
     struct asking_tools tools;
     struct asking *asking;
     size_t asking_count;
@@ -62,17 +61,12 @@ struct monitor {
     int64_t sum_ns;
 };
 
-static void arm(struct monitor *m, struct mono now)
+static void arm(struct monitor *m)
 {
-    struct mono due = schedule_due(&m->schedule);
-    struct timeval delay;
-
-    if (!mono_is_set(due) || m->asking_count >= ASKING_MAX) {
-        (void)event_del(&m->timer);
-        return;
-    }
-    delay = delay_from_ns(mono_sub(due, now));
-    (void)event_add(&m->timer, &delay); /* fails only without memory */
+    if (m->asking_count < ASKING_MAX)
+        timer_at(&m->timer, schedule_due(&m->schedule));
+    else
+        timer_stop(&m->timer);
 }
 
 /* --- probing --- */
@@ -141,7 +135,7 @@ static void end_round(struct monitor *m, struct asking *asking)
         w->took_us = (uint32_t)(asking->worst.took_ns / NS_PER_US);
     }
     stop_asking(m, w);
-    arm(m, now);
+    arm(m);
     if (!differs)
         return;
     free(w->text);
@@ -235,17 +229,15 @@ static void ask(struct monitor *m, struct watched *w)
     end_round(m, asking);
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
     struct monitor *m = arg;
     struct mono now = mono_now();
     struct scheduled *next = schedule_next(&m->schedule, now);
 
-    (void)fd;
-    (void)what;
     if (next != NULL)
         ask(m, (struct watched *)next);
-    arm(m, now);
+    arm(m);
 }
 
 /* --- reporting --- */
@@ -368,7 +360,7 @@ void monitor_put(struct monitor *m, struct watched **of, const void *holder,
         *of = w->next;
         forget(m, w);
     }
-    arm(m, now);
+    arm(m);
 }
 
 struct watched *watched_free(struct watched *first)
@@ -447,8 +439,7 @@ int monitor_new(struct monitor **ret, const struct monitor_options *options, str
     m->tools.prober = prober_new(options->base);
     prober_set_gap(m->tools.prober, SCHEDULE_GAP_NS);
     schedule_init(&m->schedule, options->interval_ns);
-    (void)evtimer_assign(&m->timer, options->base, on_timer, m); /* fails only for bad arguments */
-    (void)event_priority_set(&m->timer, LOOP_PRIORITY_WORK);
+    timer_init(&m->timer, options->base, LOOP_PRIORITY_WORK, on_timer, m);
     *ret = m;
     return 0;
 }
@@ -457,7 +448,7 @@ struct monitor *monitor_free(struct monitor *m)
 {
     if (m == NULL)
         return NULL;
-    (void)event_del(&m->timer);
+    timer_stop(&m->timer);
     prober_free(m->tools.prober);
     routes_free(m->tools.routes);
     while (m->asking != NULL) {
