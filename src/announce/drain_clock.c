@@ -5,14 +5,10 @@
 #include "base/log.h"
 #include "base/mono.h"
 
-#include <event2/event.h>
-
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
     struct drain_clock *c = arg;
 
-    (void)fd;
-    (void)what;
     c->delay_over = true;
     log_info("this node is being drained: routes are withdrawn now", F_S("event", "drain"));
     c->on_delay_over(c->arg);
@@ -24,22 +20,19 @@ void drain_clock_init(struct drain_clock *c, struct event_base *base, int64_t de
     c->delay_ns = delay_ns;
     c->on_delay_over = on_delay_over;
     c->arg = arg;
-    (void)event_assign(&c->timer, base, -1, 0, on_timer, c);
+    timer_init(&c->timer, base, LOOP_PRIORITY_USUAL, on_timer, c);
 }
 
 void drain_clock_done(struct drain_clock *c)
 {
-    if (event_initialized(&c->timer))
-        event_del(&c->timer);
+    timer_stop(&c->timer);
 }
 
 static void begin(struct drain_clock *c)
 {
-    const struct timeval delay = delay_from_ns(c->delay_ns);
-
     log_info("this node is being drained: its routes yield to those of others",
              F_S("event", "drain"), F_S("withdrawnIn", duration_format(c->delay_ns).s));
-    (void)event_add(&c->timer, &delay); /* fails only without memory */
+    timer_in(&c->timer, c->delay_ns);
 }
 
 void drain_clock_set(struct drain_clock *c, enum node_drain drain, bool is_start)
@@ -48,7 +41,7 @@ void drain_clock_set(struct drain_clock *c, enum node_drain drain, bool is_start
 
     if (draining == c->is_draining)
         return;
-    event_del(&c->timer);
+    timer_stop(&c->timer);
     c->is_draining = draining;
     c->delay_over = draining && is_start;
     if (draining && !is_start)

@@ -5,12 +5,11 @@
  */
 #pragma once
 
-#include <event2/event_struct.h>
-
+#include "base/timer.h"
 #include "model/object.h"
 
 struct drain_clock {
-    struct event timer;
+    struct timer timer;
     int64_t delay_ns;
     bool is_draining, delay_over;
     void (*on_delay_over)(void *arg);

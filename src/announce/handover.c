@@ -4,10 +4,10 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/timer.h"
 
 #include <assert.h>
 #include <errno.h>
-#include <event2/event_struct.h>
 #include <malloc.h>
 #include <stdlib.h>
 
@@ -52,7 +52,7 @@ struct handover {
     struct handover_options options;
     struct handover_peers *peers;
     struct map records; /* struct record_key -> struct record, owned */
-    struct event timer, regained;
+    struct timer timer, regained;
     struct mono armed; /* time of `timer`; unset: off */
     bool is_frozen;
 };
@@ -173,15 +173,12 @@ static bool is_needed(const struct record *r)
     return r->parties != NULL && !handover_fsm_is_at_rest(&r->fsm);
 }
 
-static void arm(struct handover *h, struct mono deadline, struct mono now)
+static void arm(struct handover *h, struct mono deadline)
 {
-    struct timeval delay;
-
     if (mono_is_set(h->armed) && !mono_before(deadline, h->armed))
         return;
     h->armed = deadline;
-    delay = delay_from_ns(mono_sub(deadline, now));
-    (void)event_add(&h->timer, &delay); /* fails only without memory */
+    timer_at(&h->timer, deadline);
 }
 
 /* After the last event of a callback for the record, which may be freed. */
@@ -192,7 +189,7 @@ static void record_rest(struct handover *h, const struct handover_context *c, st
     if (!is_needed(r))
         record_free(h, r);
     else if (mono_is_set(deadline))
-        arm(h, mono_before(deadline, soonest) ? soonest : deadline, c->now);
+        arm(h, mono_before(deadline, soonest) ? soonest : deadline);
 }
 
 /* --- actions --- */
@@ -687,14 +684,12 @@ void handover_on_rival(struct handover *h, struct ip ip)
     record_rest(h, &e.c, r);
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
     struct handover *h = arg;
     const struct event_scope e = {h, context_of(h), NULL};
     size_t done = 0, before = h->records.cap;
 
-    (void)fd;
-    (void)what;
     h->armed = (struct mono){0};
     MAP_EACH (&h->records, entry) {
         struct record *r = entry->value;
@@ -730,15 +725,13 @@ static void tell_address(const struct l2_address_status *address, void *arg)
 }
 
 /* A peer that was apart from this node may announce the same addresses. */
-static void on_regained(evutil_socket_t fd, short what, void *arg)
+static void on_regained(void *arg)
 {
     struct handover *h = arg;
     const struct handover_context c = context_of(h);
     bool tells = c.has_messages && c.peer_count <= HANDOVER_ASK_ALL_MAX &&
                  l2_count(h->options.l2) <= REGAINED_MAX;
 
-    (void)fd;
-    (void)what;
     for (size_t i = 0; i < c.peer_count; i++) {
         if (handover_peers_take_regained(h->peers, c.peers[i]) && tells)
             l2_each_address(h->options.l2, tell_address, &(struct telling){h, c.peers[i]});
@@ -747,7 +740,6 @@ static void on_regained(evutil_socket_t fd, short what, void *arg)
 
 void handover_on_members(struct handover *h, bool is_running)
 {
-    const struct timeval wait = delay_from_ns(REGAINED_WAIT_NS);
     struct event_scope e = {.h = h};
 
     if (h->is_frozen || !handover_peers_update(h->peers, mono_now(), is_running))
@@ -759,7 +751,7 @@ void handover_on_members(struct handover *h, bool is_running)
         run(&e, r, handover_fsm_on_peers);
         record_rest(h, &e.c, r);
     }
-    (void)event_add(&h->regained, &wait); /* fails only without memory */
+    timer_in(&h->regained, REGAINED_WAIT_NS);
 }
 
 /* --- start and end --- */
@@ -770,16 +762,16 @@ struct handover *handover_new(const struct handover_options *options)
 
     h->options = *options;
     h->peers = handover_peers_new(&options->peers);
-    (void)evtimer_assign(&h->timer, options->peers.base, on_timer, h); /* valid arguments */
-    (void)evtimer_assign(&h->regained, options->peers.base, on_regained, h);
+    timer_init(&h->timer, options->peers.base, LOOP_PRIORITY_USUAL, on_timer, h);
+    timer_init(&h->regained, options->peers.base, LOOP_PRIORITY_USUAL, on_regained, h);
     return h;
 }
 
 void handover_freeze(struct handover *h)
 {
     h->is_frozen = true;
-    (void)event_del(&h->timer);
-    (void)event_del(&h->regained);
+    timer_stop(&h->timer);
+    timer_stop(&h->regained);
 }
 
 struct handover *handover_free(struct handover *h)

@@ -3,9 +3,9 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "decide/decide_asker.h"
 
-#include <event2/event_struct.h>
 #include <stdlib.h>
 
 /* How long after a partition the size of each side decides between two owners. */
@@ -31,7 +31,7 @@ struct handover_peers {
     uint32_t *ids;              /* of the entries */
     size_t count;
     bool has_messages;
-    struct event flush;
+    struct timer flush;
 };
 
 static struct peer_entry *find(const struct handover_peers *p, uint32_t node)
@@ -212,12 +212,10 @@ static void send_outbox(const struct handover_peers *p, struct peer_entry *e)
     e->outbox = (struct wr){0};
 }
 
-static void on_flush(evutil_socket_t fd, short what, void *arg)
+static void on_flush(void *arg)
 {
     struct handover_peers *p = arg;
 
-    (void)fd;
-    (void)what;
     for (size_t i = 0; i < p->count; i++) {
         if (p->entries[i].outbox.start != NULL)
             send_outbox(p, &p->entries[i]);
@@ -239,7 +237,7 @@ void handover_peers_send(struct handover_peers *p, uint32_t node,
 
         e->outbox = wr_to(xmalloc(GOSSIP_NOTE_MAX), GOSSIP_NOTE_MAX);
         handover_write_header(&e->outbox, &header);
-        event_active(&p->flush, 0, 0);
+        timer_soon(&p->flush);
     }
     handover_write_statement(&e->outbox, statement);
 }
@@ -271,7 +269,7 @@ struct handover_peers *handover_peers_new(const struct handover_peers_options *o
     p->options = *options;
     p->self = decide_announcer_hash(options->node);
     p->has_messages = options->membership != NULL;
-    (void)event_assign(&p->flush, options->base, -1, 0, on_flush, p); /* valid arguments */
+    timer_init(&p->flush, options->base, LOOP_PRIORITY_USUAL, on_flush, p);
     return p;
 }
 
@@ -279,7 +277,7 @@ struct handover_peers *handover_peers_free(struct handover_peers *p)
 {
     if (p == NULL)
         return NULL;
-    (void)event_del(&p->flush);
+    timer_stop(&p->flush);
     entries_free(p->entries, p->count);
     free(p->ids);
     free(p);

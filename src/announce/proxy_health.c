@@ -4,8 +4,8 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/timer.h"
 
-#include <event2/event_struct.h>
 #include <event2/http.h>
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -22,7 +22,7 @@ struct question {
     uint16_t port;
     enum proxy_state state;
     unsigned tries;
-    struct event again;
+    struct timer again;
     struct evhttp_connection *connection;
 };
 
@@ -52,9 +52,7 @@ struct ip proxy_health_address(const struct node *node, const struct ip *ips, si
 
 static void ask_later(struct question *q)
 {
-    const struct timeval delay = delay_from_ns(++q->tries < QUICK_TRIES ? AGAIN_NS : SLOW_AGAIN_NS);
-
-    (void)event_add(&q->again, &delay); /* fails only without memory */
+    timer_in(&q->again, ++q->tries < QUICK_TRIES ? AGAIN_NS : SLOW_AGAIN_NS);
 }
 
 static void on_answer(struct evhttp_request *request, void *arg)
@@ -96,7 +94,7 @@ static void ask(struct question *q)
 
 static void question_free(struct question *q)
 {
-    (void)event_del(&q->again);
+    timer_stop(&q->again);
     if (q->connection != NULL)
         evhttp_connection_free(q->connection); /* without a call of on_answer */
     free(q);
@@ -112,12 +110,10 @@ static void free_forgotten(struct proxy_health *p)
     }
 }
 
-static void on_again(evutil_socket_t fd, short what, void *arg)
+static void on_again(void *arg)
 {
     struct question *q = arg;
 
-    (void)fd;
-    (void)what;
     if (q->holder != NULL)
         ask(q);
     else
@@ -135,8 +131,8 @@ enum proxy_state proxy_health_look(struct proxy_health *p, const void *holder, s
     q = xcalloc(1, sizeof(*q));
     *q = (struct question){.health = p, .holder = holder, .node = node, .port = port};
     (void)map_put(&p->questions, &q->holder, sizeof(q->holder), q); /* it is new */
-    (void)evtimer_assign(&q->again, p->options.base, on_again, q);  /* valid arguments */
-    event_active(&q->again, 0, 0); /* deferred: no callback from within this call */
+    timer_init(&q->again, p->options.base, LOOP_PRIORITY_USUAL, on_again, q);
+    timer_soon(&q->again); /* deferred: no callback from within this call */
     return q->state;
 }
 
@@ -149,7 +145,7 @@ void proxy_health_forget(struct proxy_health *p, const void *holder)
     q->holder = NULL;
     q->next_forgotten = p->forgotten;
     p->forgotten = q;
-    event_active(&q->again, 0, 0); /* free later: its connection's callback may be running */
+    timer_soon(&q->again); /* free later: its connection's callback may be running */
 }
 
 void proxy_health_each(const struct proxy_health *p, void (*fn)(void *arg, const void *holder),

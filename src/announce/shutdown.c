@@ -6,10 +6,10 @@
 #include "base/mem.h"
 
 /* Counted from the leave message. The next owner needs milliseconds, unless its machine is busy. */
-static const struct timeval longest = {.tv_sec = 1};
+#define LONGEST_NS NS_PER_SEC
 
 /* Time for the nodes that stand by, being drained or with terminating endpoints, to send routes. */
-static const struct timeval routes_wait = {.tv_usec = 100000};
+#define ROUTES_WAIT_NS (100 * NS_PER_MS)
 
 static void end_when_given(const struct shutdown *s)
 {
@@ -23,10 +23,8 @@ static void end_addresses(struct shutdown *s)
     end_when_given(s);
 }
 
-static void on_bound(evutil_socket_t fd, short what, void *arg)
+static void on_bound(void *arg)
 {
-    (void)fd;
-    (void)what;
     end_addresses(arg);
 }
 
@@ -43,10 +41,8 @@ static void end_routes(struct shutdown *s)
     peering_shutdown(s->parts.peering, s->parts.routes, "the speaker ends", on_routes_given, s);
 }
 
-static void on_routes_due(evutil_socket_t fd, short what, void *arg)
+static void on_routes_due(void *arg)
 {
-    (void)fd;
-    (void)what;
     end_routes(arg);
 }
 
@@ -57,7 +53,7 @@ static void on_left(void *arg)
     if (l2_count(s->parts.l2) == 0)
         end_addresses(s);
     else
-        (void)event_add(&s->bound, &longest); /* fails only without memory */
+        timer_in(&s->bound, LONGEST_NS);
 }
 
 static void find_session(void *arg, const struct peering_peer_view *v)
@@ -73,7 +69,7 @@ void shutdown_on_rival(struct shutdown *s, struct ip ip)
         return;
     log_info("another node has taken over", F_S("op", "shutdown"), F_S("ip", ip_format(ip).s));
     l2_withdraw(s->parts.l2, ip);
-    if (l2_count(s->parts.l2) == 0 && event_pending(&s->bound, EV_TIMEOUT, NULL))
+    if (l2_count(s->parts.l2) == 0 && timer_is_pending(&s->bound))
         end_addresses(s);
 }
 
@@ -91,19 +87,21 @@ void shutdown_begin(struct shutdown *s, struct event_base *base, const struct sh
     bool has_session = false;
 
     if (s->is_leaving) {
-        if (event_pending(&s->routes_due, EV_TIMEOUT, NULL) && event_del(&s->routes_due) == 0)
+        if (timer_is_pending(&s->routes_due)) {
+            timer_stop(&s->routes_due);
             end_routes(s);
+        }
         event_base_loopbreak(base);
         return;
     }
     s->is_leaving = true;
     s->base = base;
     s->parts = *parts;
-    (void)evtimer_assign(&s->bound, base, on_bound, s); /* cannot fail */
-    (void)evtimer_assign(&s->routes_due, base, on_routes_due, s);
+    timer_init(&s->bound, base, LOOP_PRIORITY_USUAL, on_bound, s);
+    timer_init(&s->routes_due, base, LOOP_PRIORITY_USUAL, on_routes_due, s);
     peering_each_peer(parts->peering, find_session, &has_session);
     if (has_session && parts->membership != NULL)
-        (void)event_add(&s->routes_due, &routes_wait); /* fails only without memory */
+        timer_in(&s->routes_due, ROUTES_WAIT_NS);
     else
         end_routes(s);
     if (parts->membership == NULL) {
@@ -119,6 +117,6 @@ void shutdown_done(struct shutdown *s)
 {
     if (!s->is_leaving)
         return;
-    event_del(&s->bound);
-    event_del(&s->routes_due);
+    timer_stop(&s->bound);
+    timer_stop(&s->routes_due);
 }

@@ -7,9 +7,8 @@
  */
 #pragma once
 
-#include <event2/event_struct.h>
-
 #include "announce/history.h"
+#include "base/timer.h"
 #include "l2/l2.h"
 #include "membership/membership.h"
 #include "peering/peering.h"
@@ -27,7 +26,7 @@ struct shutdown {
     struct shutdown_parts parts;
     bool is_leaving; /* the shutdown has begun: no new announcements */
     bool addresses_given, routes_given;
-    struct event bound, routes_due;
+    struct timer bound, routes_due;
 };
 
 /* All parts are borrowed. A second call ends the loop at once. */
