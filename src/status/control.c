@@ -162,8 +162,7 @@ enum { CLIENTS_MAX = 64 };
 static const struct timeval request_timeout = {.tv_usec = 200000};
 /* How long a client may stop reading: a user may be viewing the listing in a pager. */
 static const struct timeval read_timeout = {.tv_sec = 30};
-static const struct timeval at_once = {0};
-static const struct timeval accept_pause = {.tv_sec = 1};
+#define ACCEPT_PAUSE_NS NS_PER_SEC
 
 struct control {
     struct event_base *base;
@@ -171,7 +170,7 @@ struct control {
     json_t *(*reply)(void *arg);
     void *arg;
     struct evconnlistener *listener;
-    struct event resume;                 /* the listener */
+    struct timer resume;                 /* the listener */
     char *path;                          /* owned; the socket file is ours to remove */
     struct client *clients[CLIENTS_MAX]; /* the oldest first */
     size_t client_count;
@@ -183,7 +182,7 @@ struct client {
     struct bufferevent *stream;
     bool has_asked, waits;
     struct control_reply *reply; /* owned; NULL: no request yet, or the reply is complete */
-    struct event turn;           /* continues a reply that produced no portion */
+    struct timer turn;           /* continues a reply that produced no portion */
 };
 
 /* --- answers of one portion --- */
@@ -239,7 +238,7 @@ static void client_free(struct client *k)
     c->client_count--;
     if (k->reply != NULL)
         k->reply->free(k->reply);
-    event_del(&k->turn);
+    timer_stop(&k->turn);
     bufferevent_free(k->stream);
     free(k);
 }
@@ -260,16 +259,14 @@ static void client_go_on(struct client *k)
     }
     if (portion.len > 0)
         return;
-    if (more) /* a timer, since an activated event would run before the loop polls its sockets */
-        (void)event_add(&k->turn, &at_once);
+    if (more) /* not timer_soon, which would run before the loop polls its sockets */
+        timer_in(&k->turn, 0);
     else
         client_free(k);
 }
 
-static void on_turn(evutil_socket_t fd, short what, void *arg)
+static void on_turn(void *arg)
 {
-    (void)fd;
-    (void)what;
     client_go_on(arg);
 }
 
@@ -394,8 +391,7 @@ static void on_client(struct evconnlistener *listener, evutil_socket_t fd, struc
     k->control = c;
     k->stream = stream;
     c->clients[c->client_count++] = k;
-    (void)event_assign(&k->turn, c->base, -1, 0, on_turn, k);
-    event_priority_set(&k->turn, LOOP_PRIORITY_WORK);
+    timer_init(&k->turn, c->base, LOOP_PRIORITY_WORK, on_turn, k);
     bufferevent_priority_set(stream, LOOP_PRIORITY_WORK);
     bufferevent_setwatermark(stream, EV_READ, 0, CONTROL_REQUEST_MAX);
     bufferevent_setcb(stream, on_client_request, on_client_taken, on_client_event, k);
@@ -411,15 +407,13 @@ static void on_accept_error(struct evconnlistener *listener, void *arg)
 
     log_warn("control socket cannot accept, trying again", F_S("cause", strerror(errno)));
     evconnlistener_disable(listener);
-    event_add(&c->resume, &accept_pause);
+    timer_in(&c->resume, ACCEPT_PAUSE_NS);
 }
 
-static void on_resume(evutil_socket_t fd, short what, void *arg)
+static void on_resume(void *arg)
 {
     struct control *c = arg;
 
-    (void)fd;
-    (void)what;
     evconnlistener_enable(c->listener);
 }
 
@@ -494,7 +488,7 @@ int control_open(struct control **ret, const struct control_options *options, st
     c->reply = options->reply;
     c->arg = options->arg;
     c->path = xstrdup(path);
-    event_assign(&c->resume, c->base, -1, 0, on_resume, c);
+    timer_init(&c->resume, c->base, LOOP_PRIORITY_USUAL, on_resume, c);
     control_children_init(&c->children, c->base, on_room, c);
     c->listener = evconnlistener_new(c->base, on_client, c,
                                      LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC, 0, fd);
@@ -520,7 +514,7 @@ struct control *control_close(struct control *c)
 {
     if (c == NULL)
         return NULL;
-    event_del(&c->resume);
+    timer_stop(&c->resume);
     control_children_done(&c->children);
     while (c->client_count > 0)
         client_free(c->clients[0]);
