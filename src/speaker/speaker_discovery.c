@@ -16,6 +16,7 @@
  */
 #include "base/log.h"
 #include "base/random.h"
+#include "base/timer.h"
 #include "kube/kube_pods.h"
 #include "speaker/speaker_int.h"
 
@@ -27,7 +28,7 @@ enum { LIST_SECONDS = 300, MEMBERS_FEW = 100 };
 
 struct discovery {
     struct speaker *sp;
-    struct event list_timer, settle_timer;
+    struct timer list_timer, settle_timer;
     struct kube_fetch *fetch; /* NULL: none under way */
     unsigned retry_s;         /* the pause after the last failure; 0: there was none */
     uint64_t random;
@@ -71,15 +72,13 @@ static void settle(struct discovery *d)
 {
     void (*settled)(struct speaker * sp) = TAKE(d->settled);
 
-    event_del(&d->settle_timer);
+    timer_stop(&d->settle_timer);
     if (settled != NULL)
         settled(d->sp);
 }
 
-static void on_settle_timer(evutil_socket_t fd, short what, void *arg)
+static void on_settle_timer(void *arg)
 {
-    (void)fd;
-    (void)what;
     settle(arg);
 }
 
@@ -114,9 +113,7 @@ static long pause_after_success(struct discovery *d)
 
 static void list_after(struct discovery *d, long seconds)
 {
-    const struct timeval later = {.tv_sec = seconds};
-
-    (void)event_add(&d->list_timer, &later); /* fails only without memory */
+    timer_in(&d->list_timer, seconds * NS_PER_SEC);
 }
 
 static void join(struct discovery *d)
@@ -171,10 +168,8 @@ static void list_start(struct discovery *d)
                               d->sp->options->ml_labels, on_pods, d);
 }
 
-static void on_list_timer(evutil_socket_t fd, short what, void *arg)
+static void on_list_timer(void *arg)
 {
-    (void)fd;
-    (void)what;
     list_start(arg);
 }
 
@@ -185,8 +180,8 @@ struct discovery *discovery_new(struct speaker *sp, void (*settled)(struct speak
     d->sp = sp;
     d->settled = settled;
     evutil_secure_rng_get_bytes(&d->random, sizeof(d->random));
-    (void)event_assign(&d->list_timer, sp->base, -1, 0, on_list_timer, d);
-    (void)event_assign(&d->settle_timer, sp->base, -1, 0, on_settle_timer, d);
+    timer_init(&d->list_timer, sp->base, LOOP_PRIORITY_USUAL, on_list_timer, d);
+    timer_init(&d->settle_timer, sp->base, LOOP_PRIORITY_USUAL, on_settle_timer, d);
     if (sp->cluster.has_peers)
         take_peers(d, &sp->cluster.peers);
     else
@@ -196,12 +191,10 @@ struct discovery *discovery_new(struct speaker *sp, void (*settled)(struct speak
 
 void discovery_on_configured(struct discovery *d)
 {
-    const struct timeval at_last = {.tv_usec = SETTLE_NS / NS_PER_US};
-
     d->may_join = true;
     membership_admit(announcer_membership(d->sp->announcer));
     if (d->settled != NULL)
-        (void)event_add(&d->settle_timer, &at_last); /* fails only without memory */
+        timer_in(&d->settle_timer, SETTLE_NS);
     join(d);
     discovery_on_members(d);
 }
@@ -212,8 +205,8 @@ struct discovery *discovery_free(struct discovery *d)
         return NULL;
     if (d->fetch != NULL)
         kube_fetch_cancel(d->fetch);
-    event_del(&d->list_timer);
-    event_del(&d->settle_timer);
+    timer_stop(&d->list_timer);
+    timer_stop(&d->settle_timer);
     free(d->peers);
     free(d);
     return NULL;

@@ -67,12 +67,10 @@ static void on_advice(void *arg, enum object_kind kind, const char *name, const 
     a->holds = true;
 }
 
-static void advice_on_timer(evutil_socket_t fd, short what, void *arg)
+static void advice_on_timer(void *arg)
 {
     struct speaker *sp = arg;
 
-    (void)fd;
-    (void)what;
     if (sp->config.cfg == NULL || sp->is_leaving)
         return;
     MAP_EACH (&sp->advice, e)
@@ -90,20 +88,17 @@ static void advice_on_timer(evutil_socket_t fd, short what, void *arg)
 
 void advice_init(struct speaker *sp)
 {
-    (void)event_assign(&sp->advice_timer, sp->base, -1, 0, advice_on_timer, sp);
+    timer_init(&sp->advice_timer, sp->base, LOOP_PRIORITY_USUAL, advice_on_timer, sp);
 }
 
 void advice_schedule(struct speaker *sp)
 {
-    const struct timeval delay = delay_from_ns(ADVISE_AFTER_NS);
-
-    (void)event_add(&sp->advice_timer, &delay); /* fails only without memory */
+    timer_in(&sp->advice_timer, ADVISE_AFTER_NS);
 }
 
 void advice_done(struct speaker *sp)
 {
-    if (event_initialized(&sp->advice_timer))
-        event_del(&sp->advice_timer);
+    timer_stop(&sp->advice_timer);
     MAP_EACH (&sp->advice, e)
         advice_free(e->value);
     map_done(&sp->advice);
@@ -241,30 +236,18 @@ void service_event_monitor(void *arg, struct announced *announced,
 
 /* --- notAnnounced Events --- */
 
-static void report_arm(struct speaker *sp, struct mono now)
-{
-    const struct report *first = sp->unreported;
-    struct timeval delay;
-
-    if (first == NULL)
-        return;
-    delay = delay_from_ns(mono_sub(first->at, now));
-    (void)event_add(&sp->report_timer, &delay); /* fails only without memory */
-}
-
 static void report_add(struct speaker *sp, struct speaker_service *s)
 {
     struct report *r = xcalloc(1, sizeof(*r));
     bool was_empty = sp->unreported == NULL;
-    struct mono now = mono_now();
 
     r->service = s;
-    r->at = mono_add(now, REPORT_AFTER_NS);
+    r->at = mono_add(mono_now(), REPORT_AFTER_NS);
     s->is_unreported = true;
     *sp->unreported_tail = r;
     sp->unreported_tail = &r->next;
     if (was_empty)
-        report_arm(sp, now);
+        timer_at(&sp->report_timer, r->at);
 }
 
 static struct speaker_service *report_take(struct speaker *sp)
@@ -319,32 +302,30 @@ static void report(struct speaker *sp, struct speaker_service *s)
                      xasprintf("no node announces the addresses: %s", missing));
 }
 
-static void on_report_timer(evutil_socket_t fd, short what, void *arg)
+static void on_report_timer(void *arg)
 {
     struct speaker *sp = arg;
     struct mono now = mono_now();
 
-    (void)fd;
-    (void)what;
     while (sp->unreported != NULL && !mono_before(now, sp->unreported->at)) {
         struct speaker_service *s = report_take(sp);
 
         report(sp, s);
         service_table_release(&sp->services, s);
     }
-    report_arm(sp, now);
+    if (sp->unreported != NULL)
+        timer_at(&sp->report_timer, sp->unreported->at);
 }
 
 void service_events_init(struct speaker *sp)
 {
     sp->unreported_tail = &sp->unreported;
-    (void)event_assign(&sp->report_timer, sp->base, -1, 0, on_report_timer, sp);
+    timer_init(&sp->report_timer, sp->base, LOOP_PRIORITY_USUAL, on_report_timer, sp);
 }
 
 void service_events_done(struct speaker *sp)
 {
-    if (event_initialized(&sp->report_timer))
-        event_del(&sp->report_timer);
+    timer_stop(&sp->report_timer);
     while (sp->unreported != NULL)
         (void)report_take(sp); /* the table owns it */
 }

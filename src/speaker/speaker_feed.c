@@ -598,13 +598,11 @@ static void first_pass_ended(struct speaker *sp)
     malloc_trim(0);
 }
 
-static void on_work(evutil_socket_t fd, short what, void *arg)
+static void on_work(void *arg)
 {
     struct speaker *sp = arg;
     unsigned todo = sp->todo;
 
-    (void)fd;
-    (void)what;
     if (!sp->synced || sp->is_leaving)
         return;
     sp->todo = 0;
@@ -925,8 +923,7 @@ void speaker_feed_init(struct speaker *sp)
     sp->lost_home = lost_home;
     sp->config.ranking = ranking_new();
     sp->dirty.tail = &sp->dirty.head;
-    (void)event_assign(&sp->work, sp->base, -1, 0, on_work, sp);
-    event_priority_set(&sp->work, LOOP_PRIORITY_WORK);
+    timer_init(&sp->work, sp->base, LOOP_PRIORITY_WORK, on_work, sp);
 }
 
 void speaker_feed_start(struct speaker *sp)
@@ -942,7 +939,7 @@ void speaker_feed_start(struct speaker *sp)
 
 void speaker_feed_done(struct speaker *sp)
 {
-    event_del(&sp->work);
+    timer_stop(&sp->work);
     snapshot_unref(sp->config.cfg);
     ranking_free(sp->config.ranking);
     free(sp->config.nodes);

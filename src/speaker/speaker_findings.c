@@ -153,7 +153,7 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
         r->fast_obstacle = membership_fast_obstacle(m) != NULL ? membership_fast_obstacle(m) : "";
 }
 
-static void publish(evutil_socket_t fd, short what, void *arg)
+static void publish(void *arg)
 {
     struct speaker *sp = arg;
     CLEANUP(arena_freep) struct arena *a = arena_new();
@@ -168,8 +168,6 @@ static void publish(evutil_socket_t fd, short what, void *arg)
         .history = history,
     };
 
-    (void)fd;
-    (void)what;
     collect(&c, &r, sp);
     text = speaker_report_encode(&r);
     sp->findings.had_silent |= c.count > 0 && cause_outcome(c.findings[0].cause) == OUTCOME_FAILS;
@@ -183,8 +181,7 @@ static void publish(evutil_socket_t fd, short what, void *arg)
 void findings_changed(struct speaker *sp, bool is_urgent)
 {
     struct findings *f = &sp->findings;
-    bool is_pending = event_pending(&f->timer, EV_TIMEOUT, NULL) != 0;
-    struct timeval delay;
+    bool is_pending = timer_is_pending(&f->timer);
 
     if (sp->config_state == NULL || (is_pending && (!is_urgent || f->pause_ns == FIRST_PAUSE_NS)))
         return;
@@ -192,18 +189,15 @@ void findings_changed(struct speaker *sp, bool is_urgent)
         f->pause_ns = FIRST_PAUSE_NS;
     else if (f->pause_ns < LONGEST_PAUSE_NS)
         f->pause_ns *= 2;
-    delay = delay_from_ns(f->pause_ns);
-    (void)event_add(&f->timer, &delay); /* fails only without memory */
+    timer_in(&f->timer, f->pause_ns);
 }
 
 void findings_init(struct speaker *sp)
 {
-    (void)evtimer_assign(&sp->findings.timer, sp->base, publish, sp); /* cannot fail */
-    (void)event_priority_set(&sp->findings.timer, LOOP_PRIORITY_WORK);
+    timer_init(&sp->findings.timer, sp->base, LOOP_PRIORITY_WORK, publish, sp);
 }
 
 void findings_done(struct speaker *sp)
 {
-    if (event_initialized(&sp->findings.timer))
-        (void)event_del(&sp->findings.timer);
+    timer_stop(&sp->findings.timer);
 }

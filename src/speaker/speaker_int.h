@@ -8,12 +8,10 @@
  */
 #pragma once
 
-#include <event2/event.h>
-#include <event2/event_struct.h>
-
 #include "announce/announcer.h"
 #include "base/map.h"
 #include "base/mono.h"
+#include "base/timer.h"
 #include "decide/decide.h"
 #include "decide/decide_node.h"
 #include "http/health.h"
@@ -187,7 +185,7 @@ struct speaker {
     struct config_state *config_state;
 
     unsigned todo; /* enum speaker_todo */
-    struct event work;
+    struct timer work;
     struct handover_view evaluated; /* when no Service was left to evaluate */
     bool is_evaluating;
     bool synced;     /* the feed has everything */
@@ -206,9 +204,9 @@ struct speaker {
     char *(*missing_step)(const struct speaker *sp, const struct speaker_service *s);
     /* The address's home node if this node stands in for it, else NULL. The caller frees it. */
     char *(*lost_home)(const struct speaker *sp, const struct speaker_service *s);
-    struct event report_timer;
+    struct timer report_timer;
     struct findings {
-        struct event timer;
+        struct timer timer;
         int64_t pause_ns;      /* of the timer, when it was last set */
         struct mono published; /* unset: never */
         bool had_silent;       /* the object has DECIDE_SILENT_ANNOTATION */
@@ -216,7 +214,7 @@ struct speaker {
     struct report_budget budget;
 
     struct map advice; /* advice that was reported */
-    struct event advice_timer;
+    struct timer advice_timer;
 
     struct status_writer *statuses[ANNOUNCE_PROTOCOLS];
 };
@@ -225,7 +223,7 @@ struct speaker {
 static inline void speaker_schedule(struct speaker *sp, unsigned todo)
 {
     sp->todo |= todo;
-    event_active(&sp->work, 0, 0);
+    timer_soon(&sp->work);
 }
 
 /* --- the feed: speaker_feed.c --- */

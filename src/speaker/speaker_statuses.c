@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "kube/kube_api.h"
 #include "kube/kube_wire.h"
 #include "model/service_parts.h"
@@ -112,7 +113,7 @@ struct status_writer {
     struct speaker *sp;
     enum announce_protocol protocol;
     const struct status_kind *kind;
-    struct event timer;
+    struct timer timer;
     struct service_list queue;
     bool is_complete; /* the feed has delivered all status objects */
     struct kube_lack lack;
@@ -124,7 +125,7 @@ struct status_writer {
     unsigned ticks;
     struct status_call *calls; /* under way; owned */
     struct map evictions;      /* key -> struct eviction, owned */
-    struct event eviction_timer;
+    struct timer eviction_timer;
 };
 
 /* One request. */
@@ -185,13 +186,6 @@ static struct speaker_service *queue_take(struct status_writer *w)
     return s;
 }
 
-static void timer_arm(struct status_writer *w, long seconds)
-{
-    const struct timeval delay = {.tv_sec = seconds};
-
-    (void)event_add(&w->timer, &delay); /* fails only without memory */
-}
-
 /* No write succeeds: all Services wait for one timer instead of failing one by one. `why` NULL:
  * logged already. */
 static void pause_all(struct status_writer *w, const char *why)
@@ -205,7 +199,7 @@ static void pause_all(struct status_writer *w, const char *why)
     if (why != NULL)
         log_warn("cannot write statuses, trying again", F_S("controller", w->kind->controller),
                  F_S("error", why), F_I("seconds", w->pause_s));
-    timer_arm(w, w->pause_s);
+    timer_in(&w->timer, w->pause_s * NS_PER_SEC);
 }
 
 /* If the permission or the CRD is missing, every write is refused, which is logged once. An
@@ -234,7 +228,7 @@ static void put_off(struct status_writer *w, struct speaker_service *s,
     tell_refusal(w, s, reply);
     t->has_failed = true;
     if (map_put_str(&w->failed, s->key, s) == NULL && !w->paused && w->failed.count == 1)
-        timer_arm(w, 1);
+        timer_in(&w->timer, NS_PER_SEC);
 }
 
 static void retry_failed(struct status_writer *w)
@@ -274,10 +268,8 @@ static void queue_work(struct status_writer *w);
 
 static void evictions_arm(struct status_writer *w)
 {
-    const struct timeval tick = {.tv_sec = 1};
-
-    if (!event_pending(&w->eviction_timer, EV_TIMEOUT, NULL))
-        (void)event_add(&w->eviction_timer, &tick); /* fails only without memory */
+    if (!timer_is_pending(&w->eviction_timer))
+        timer_in(&w->eviction_timer, NS_PER_SEC);
 }
 
 /* Returns whether the statuses of other nodes may be deleted now. If not, the Service is compared
@@ -308,13 +300,11 @@ static void eviction_forget(struct status_writer *w, const char *key)
     free(map_del_str(&w->evictions, key));
 }
 
-static void on_eviction_timer(evutil_socket_t fd, short what, void *arg)
+static void on_eviction_timer(void *arg)
 {
     struct status_writer *w = arg;
     struct mono now = mono_now();
 
-    (void)fd;
-    (void)what;
     MAP_EACH (&w->evictions, i) {
         struct eviction *e = i->value;
         int64_t over = mono_sub(now, e->next);
@@ -627,17 +617,15 @@ static void queue_work(struct status_writer *w)
     }
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(void *arg)
 {
     struct status_writer *w = arg;
 
-    (void)fd;
-    (void)what;
     w->paused = false;
     retry_failed(w);
     queue_work(w);
     if (!w->paused && w->failed.count > 0)
-        timer_arm(w, 1);
+        timer_in(&w->timer, NS_PER_SEC);
 }
 
 /* --- events --- */
@@ -721,8 +709,8 @@ static struct status_writer *writer_new(struct speaker *sp, enum announce_protoc
     w->protocol = protocol;
     w->kind = kinds[protocol];
     w->queue.tail = &w->queue.head;
-    (void)event_assign(&w->timer, sp->base, -1, 0, on_timer, w);
-    (void)event_assign(&w->eviction_timer, sp->base, -1, 0, on_eviction_timer, w);
+    timer_init(&w->timer, sp->base, LOOP_PRIORITY_USUAL, on_timer, w);
+    timer_init(&w->eviction_timer, sp->base, LOOP_PRIORITY_USUAL, on_eviction_timer, w);
     return w;
 }
 
@@ -736,8 +724,8 @@ static struct status_writer *writer_free(struct status_writer *w)
 {
     if (w == NULL)
         return NULL;
-    event_del(&w->timer);
-    event_del(&w->eviction_timer);
+    timer_stop(&w->timer);
+    timer_stop(&w->eviction_timer);
     MAP_EACH (&w->evictions, e)
         free(e->value);
     map_done(&w->evictions);
