@@ -174,7 +174,7 @@ static void hold_addresses(const struct run *run)
 /* --- connections established through the previous owner --- */
 
 /* How long packets are relayed to the previous owner. It exits sooner: see let_connections_end. */
-static const struct timeval pass_on_time = {.tv_sec = 5};
+#define PASS_ON_NS (5 * NS_PER_SEC)
 
 /* Fills the families that `to` lacks with the Service's endpoints on the node. */
 static void complete_target(struct relay_target *to, const struct decide_service *s,
@@ -219,12 +219,10 @@ static struct relay_target last_owner(const struct run *run, const struct plan *
     return to;
 }
 
-static void on_passed_on(evutil_socket_t fd, short what, void *arg)
+static void on_passed_on(void *arg)
 {
     const struct run *run = arg;
 
-    (void)fd;
-    (void)what;
     /* On failure, the rules stay until the process exits. */
     (void)forward_rules_pass_on(run->forward, NULL, 0, (struct relay_target){0});
 }
@@ -239,7 +237,7 @@ static void pass_on(struct run *run, const struct plan *old, const struct forwar
     if (forward_rules_pass_on(run->forward, all, count, to) < 0)
         log_info("open connections to the previous owner are lost: the kernel cannot relay them");
     else
-        (void)event_add(&run->passed_on, &pass_on_time); /* fails only without memory */
+        timer_in(&run->passed_on, PASS_ON_NS);
 }
 
 void run_connections_follow(struct run *run, const struct plan *old)
@@ -280,7 +278,7 @@ int run_connections_open(struct run *run, struct err *err)
         return 0;
     run->held = held_addresses_new();
     run->servers = run_servers_new(run->base, on_server_changed, run);
-    evtimer_assign(&run->passed_on, run->base, on_passed_on, run);
+    timer_init(&run->passed_on, run->base, LOOP_PRIORITY_USUAL, on_passed_on, run);
     if (run->forward == NULL)
         return run_connections_keep(run, err);
     /* The previous child process may have been killed while it was relaying packets. */
@@ -306,8 +304,7 @@ void run_connections_close(struct run *run)
 {
     run->servers = run_servers_free(run->servers);
     if (run->forward != NULL) {
-        if (event_initialized(&run->passed_on))
-            event_del(&run->passed_on);
+        timer_stop(&run->passed_on);
         if (announcer_is_leaving(run->announcer) && !run->is_restarting)
             let_connections_end();
     }

@@ -434,7 +434,7 @@ struct applying {
     struct decide_world alive;         /* the same, with our node alive, for BGP */
     bool has_node;                     /* the folder has our Node */
     struct report report;
-    struct event work;
+    struct timer work;
     size_t step, at;
 };
 
@@ -778,13 +778,15 @@ static const struct {
 
 enum { SETTLING_STEP = 1, ANNOUNCING_STEPS = 4 };
 
+static void on_work(void *arg);
+
 /* BGP sends UPDATEs at the priority of work and packs what is there into each. So all routes are
  * put first, at a higher priority. */
 static void plan_turn(struct applying *a)
 {
-    event_priority_set(&a->work,
-                       a->step < ANNOUNCING_STEPS ? LOOP_PRIORITY_USUAL : LOOP_PRIORITY_WORK);
-    event_active(&a->work, 0, 0);
+    timer_init(&a->work, a->run->base,
+               a->step < ANNOUNCING_STEPS ? LOOP_PRIORITY_USUAL : LOOP_PRIORITY_WORK, on_work, a);
+    timer_soon(&a->work);
 }
 
 /* False at the end. */
@@ -815,13 +817,11 @@ static bool take_turn(struct applying *a)
     return more;
 }
 
-static void on_work(evutil_socket_t fd, short what, void *arg)
+static void on_work(void *arg)
 {
     struct applying *a = arg;
     struct run *run = a->run;
 
-    (void)fd;
-    (void)what;
     if (!run_is_ending(run)) { /* else the process is ending */
         if (take_turn(a)) {
             plan_turn(a);
@@ -873,7 +873,6 @@ void run_apply(struct run *run, struct folder_state *old_take)
     run->applying = a;
     run_connections_follow(run, a->report.old);
     begin_announcing(a);
-    event_assign(&a->work, run->base, -1, 0, on_work, a);
     plan_turn(a);
 }
 
@@ -881,7 +880,7 @@ void applying_free(struct applying *a)
 {
     if (a == NULL)
         return;
-    event_del(&a->work);
+    timer_stop(&a->work);
     map_done(&a->report.told);
     arena_free(a->arena);
     if (a->old != NULL)

@@ -8,6 +8,7 @@
  */
 #include "base/log.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "model/json_text.h"
 #include "net/forwarding.h"
 #include "probe/host_check.h"
@@ -31,7 +32,8 @@ struct run_host {
     struct host_kernel next; /* belongs to the thread while `is_reading` */
     bool is_reading, reads_again, tries_rules;
     struct forwarding_watch *watch; /* NULL without --forward=all */
-    struct event poll, changed;
+    struct event poll;
+    struct timer changed;
     struct fault_set faults;
     unsigned *effects; /* owned; for each Service of the plan, a bit for each enum host_effect */
 };
@@ -250,12 +252,10 @@ void run_host_keep_owners(const struct map *nodes, struct arena *a)
 
 /* --- changes of the host --- */
 
-static void on_changed(evutil_socket_t fd, short what, void *arg)
+static void on_changed(void *arg)
 {
     struct run_host *h = arg;
 
-    (void)fd;
-    (void)what;
     if (h->run->state != NULL && !run_is_ending(h->run) && run_host_check(h))
         h->calls.decide_again(h->run); /* the rules follow the plan */
 }
@@ -263,7 +263,7 @@ static void on_changed(evutil_socket_t fd, short what, void *arg)
 void run_host_on_interfaces(struct run_host *h)
 {
     if (h != NULL)
-        event_active(&h->changed, EV_TIMEOUT, 0);
+        timer_soon(&h->changed);
 }
 
 static bool spreads(const struct run_host *h)
@@ -355,7 +355,7 @@ struct run_host *run_host_new(struct run *run, struct run_host_calls calls)
 
     h->run = run;
     h->calls = calls;
-    evtimer_assign(&h->changed, run->base, on_changed, h);
+    timer_init(&h->changed, run->base, LOOP_PRIORITY_USUAL, on_changed, h);
     event_assign(&h->poll, run->base, -1, EV_PERSIST, on_poll, h);
     (void)event_add(&h->poll, &poll_interval); /* fails only without memory */
     host_kernel_try_rules(&h->kernel, spreads(h));
@@ -371,7 +371,7 @@ struct run_host *run_host_free(struct run_host *h)
     if (h == NULL)
         return NULL;
     event_del(&h->poll);
-    event_del(&h->changed);
+    timer_stop(&h->changed);
     forwarding_watch_free(h->watch);
     host_kernel_done(&h->kernel);
     fault_set_done(&h->faults);

@@ -18,6 +18,7 @@
 #include "announce/announcer.h"
 #include "base/map.h"
 #include "base/mono.h"
+#include "base/timer.h"
 #include "http/metrics_server.h"
 #include "manifest/manifest_reader.h"
 #include "manifest/manifest_watch.h"
@@ -83,7 +84,7 @@ struct run {
     struct forward_rules *forward; /* NULL without --forward, like the next two */
     struct run_host *host;
     struct held_addresses *held; /* for the speaker of a cluster on this node */
-    struct event passed_on;      /* timer: stops relaying packets to the previous owner */
+    struct timer passed_on;      /* stops relaying packets to the previous owner */
     struct map services; /* by key: struct run_service, of Services that are announced here */
     uint32_t round;
     struct manifest_watch *watch;
