@@ -5,6 +5,8 @@
  */
 #include "announce/handover_fsm.h"
 
+#include "base/search.h"
+
 #include <string.h>
 
 #define ASK_NS (25 * NS_PER_MS)         /* between questions to all speakers */
@@ -26,19 +28,18 @@ enum {
 
 /* --- queries --- */
 
+static int node_cmp(const void *key, const void *item)
+{
+    uint32_t a = *(const uint32_t *)key, b = *(const uint32_t *)item;
+
+    return (a > b) - (a < b);
+}
+
 int handover_find_peer(const struct handover_context *c, uint32_t node)
 {
-    size_t low = 0, high = c->peer_count;
+    size_t at = lower_bound(&node, c->peers, c->peer_count, sizeof(*c->peers), node_cmp);
 
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-
-        if (c->peers[mid] < node)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return low < c->peer_count && c->peers[low] == node ? (int)low : -1;
+    return at < c->peer_count && c->peers[at] == node ? (int)at : -1;
 }
 
 static bool has_missed(const struct handover_view *v, const struct handover_view *other)

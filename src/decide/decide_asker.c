@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "base/random.h"
+#include "base/search.h"
 #include "base/text.h"
 #include "decide/decide_int.h"
 
@@ -42,19 +43,11 @@ static uint64_t place_of_address(struct ip address)
     return random_next(&hash);
 }
 
-static size_t ring_begin(const struct node_facts *f, uint64_t at)
+static int place_key_cmp(const void *key, const void *item)
 {
-    size_t low = 0, high = f->live_count;
+    uint64_t at = *(const uint64_t *)key, other = ((const struct node_place *)item)->at;
 
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-
-        if (f->ring[mid].at < at)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return low;
+    return (at > other) - (at < other);
 }
 
 /* Picks a live node for the address, other than the two in `but`; -1: none. Uses consistent
@@ -67,7 +60,9 @@ static int next_node(const struct decide_world *w, struct ip address, const int 
     int found = -1;
 
     if (f != NULL) {
-        for (size_t i = 0, at = ring_begin(f, from); i < f->live_count; i++, at++) {
+        size_t at = lower_bound(&from, f->ring, f->live_count, sizeof(*f->ring), place_key_cmp);
+
+        for (size_t i = 0; i < f->live_count; i++, at++) {
             int node = (int)f->ring[at % f->live_count].node;
 
             if (node != but[0] && node != but[1])

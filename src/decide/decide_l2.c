@@ -9,6 +9,7 @@
  * In this order: endpoints, interfaces and addresses of nodes, the election, the announcement of
  * the elected node.
  */
+#include "base/search.h"
 #include "decide/decide_int.h"
 #include "decide/ranking.h"
 #include "model/readiness.h"
@@ -302,20 +303,9 @@ static bool node_has(const struct decide_node *n, struct ip address)
     return ip_eq(n->internal_v4, address) || ip_eq(n->internal_v6, address);
 }
 
-/* Returns the index of the first owner of the address, or its insertion point. */
-static size_t find_owner(const struct node_facts *f, struct ip address)
+static int owner_key_cmp(const void *key, const void *item)
 {
-    size_t low = 0, high = f->owner_count;
-
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-
-        if (ip_cmp(f->owners[mid].address, address) < 0)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return low;
+    return ip_cmp(*(const struct ip *)key, ((const struct address_owner *)item)->address);
 }
 
 int decide_address_owner(const struct decide_world *w, struct ip address)
@@ -323,7 +313,8 @@ int decide_address_owner(const struct decide_world *w, struct ip address)
     const struct node_facts *f = w->facts;
 
     if (f != NULL) {
-        size_t at = find_owner(f, address);
+        size_t at =
+            lower_bound(&address, f->owners, f->owner_count, sizeof(*f->owners), owner_key_cmp);
 
         return at < f->owner_count && ip_eq(f->owners[at].address, address)
                    ? (int)f->owners[at].node

@@ -3,6 +3,7 @@
  * datagrams. */
 #include "base/mem.h"
 #include "base/random.h"
+#include "base/search.h"
 #include "base/text.h"
 #include "gossip/gossip_fsm.h"
 #include "gossip/gossip_int.h"
@@ -80,20 +81,15 @@ static bool goes_before(const struct item *a, const struct item *b)
     return a->ticket > b->ticket;
 }
 
-/* Binary search for the position of an item, which need not be in the queue. */
+static int item_key_cmp(const void *key, const void *item)
+{
+    return goes_before(*(struct item *const *)item, key) ? 1 : -1;
+}
+
+/* The position of an item, which need not be in the queue. */
 static size_t queue_place(const struct gossip_queue *q, const struct item *i)
 {
-    size_t low = 0, high = q->count;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (goes_before(q->order[middle], i))
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return lower_bound(i, q->order, q->count, sizeof(struct item *), item_key_cmp);
 }
 
 static void queue_insert(struct gossip_queue *q, struct item *i)

@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/search.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -606,17 +607,7 @@ void addr_filter_set(struct addr_filter *f, const struct ip *ips, size_t count)
 /* The index of the address, or where to insert it. */
 static size_t ips_lower_bound(const struct addr_filter *f, struct ip ip)
 {
-    size_t low = 0, high = f->count;
-
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-
-        if (ip_cmp(f->ips[mid], ip) < 0)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return low;
+    return lower_bound(&ip, f->ips, f->count, sizeof(*f->ips), ip_cmp_qsort);
 }
 
 /* Returns true when the update failed and the map is closed. */
