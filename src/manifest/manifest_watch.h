@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Watches a folder of manifests with inotify, and reports when it should be read again by a
- * manifest_reader.
+ * Watches a folder of manifests with inotify, and reports when it should be read again.
  *
  * A file that is being written delays the report until it is closed, or until two seconds after the
  * last write: a truncated file must not look as if objects had been deleted. For the same reason a
@@ -11,7 +10,7 @@
  *
  * A write may begin after on_change was called and before reading ends. Therefore:
  *
- *     on_change:         manifest_reader_begin(r);
+ *     on_change:         begin to read
  *     after reading:     if (!manifest_watch_is_settled(f))
  *                            drop the result; on_change is called again
  */

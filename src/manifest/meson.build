@@ -9,7 +9,7 @@ lib_manifest = static_library('manifest',
     'repository.c',
     'repository_unrendered.c',
   ),
-  is_whole ? files('manifest_reader.c', 'manifest_watch.c') : [],
+  is_whole ? files('manifest_watch.c') : [],
   dependencies: [model, libevent, threads],
   include_directories: src_inc)
 manifest = declare_dependency(link_with: lib_manifest, dependencies: [model, libevent, threads], include_directories: src_inc)

@@ -1,5 +1,6 @@
 lib_run = static_library('run',
   files(
+    'folder_reader.c',
     'pin.c',
     'respawn.c',
     'run.c',

@@ -153,7 +153,7 @@ static void read_folder(struct run *run)
 {
     run->is_reading = true;
     control_hold(run->control, true);
-    manifest_reader_begin(run->reader);
+    folder_reader_begin(run->reader);
 }
 
 static void on_folder_change(void *arg)
@@ -374,8 +374,8 @@ static int run_open(struct run *run, struct err *err)
     r = manifest_watch_new(&run->watch, run->base, run->options->folder, on_folder_change, run,
                            err);
     if (r == 0)
-        r = manifest_reader_new(&run->reader, run->base, run->options->folder,
-                                run->options->namespace, on_read, run, err);
+        r = folder_reader_new(&run->reader, run->base, run->options->folder,
+                              run->options->namespace, on_read, run, err);
     if (r == 0)
         r = worker_new(&run->decider, run->base, err);
     if (r == 0)
@@ -401,7 +401,7 @@ static void run_close(struct run *run)
     metrics_server_free(run->metrics);
     run->control = control_close(run->control);
     run->endpoints = run_endpoints_free(run->endpoints);
-    manifest_reader_free(run->reader);
+    folder_reader_free(run->reader);
     run_reading_done(&run->read);
     worker_free(run->decider);
     applying_free(run->applying);

@@ -2,7 +2,7 @@
 /*
  * Internal declarations of `steellb run`.
  *
- *   run.c              startup, shutdown, status; reads the folder (manifest/manifest_reader)
+ *   run.c              startup, shutdown, status; reads the folder (run/folder_reader)
  *   run_feed.c         makes a plan from the objects, and announces it
  *   run_connections.c  forwards connections to the endpoints
  *   run_host.c         checks that this host could serve
@@ -20,12 +20,12 @@
 #include "base/mono.h"
 #include "base/timer.h"
 #include "http/metrics_server.h"
-#include "manifest/manifest_reader.h"
 #include "manifest/manifest_watch.h"
 #include "net/forward_rules.h"
 #include "net/held_addresses.h"
 #include "net/log_output.h"
 #include "net/worker.h"
+#include "run/folder_reader.h"
 #include "run/pin.h"
 #include "run/run_endpoints.h"
 #include "run/run_feed.h"
@@ -88,7 +88,7 @@ struct run {
     struct map services; /* by key: struct run_service, of Services that are announced here */
     uint32_t round;
     struct manifest_watch *watch;
-    struct manifest_reader *reader;
+    struct folder_reader *reader;
     bool is_reading;
     struct run_reading read;
     bool decides_again; /* something other than the folder has changed: make a plan again */

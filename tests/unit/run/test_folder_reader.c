@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/mem.h"
-#include "manifest/manifest_reader.h"
+#include "run/folder_reader.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -23,7 +23,7 @@
 struct stage {
     char folder[64], path[80];
     struct event_base *base;
-    struct manifest_reader *r;
+    struct folder_reader *r;
     unsigned calls;
     char pools[64]; /* names in the last result */
     char error[256];
@@ -70,14 +70,14 @@ static int stage_make(void **state)
     snprintf(s->path, sizeof(s->path), "%s/pipe", s->folder);
     assert_int_equal(mkfifo(s->path, 0600), 0);
     s->base = event_base_new();
-    return manifest_reader_new(&s->r, s->base, s->path, "metallb-system", on_read, s, &err);
+    return folder_reader_new(&s->r, s->base, s->path, "metallb-system", on_read, s, &err);
 }
 
 static int stage_clear(void **state)
 {
     struct stage *s = *state;
 
-    manifest_reader_free(s->r);
+    folder_reader_free(s->r);
     event_base_free(s->base);
     (void)unlink(s->path);
     rmdir(s->folder);
@@ -101,7 +101,7 @@ static void test_a_reading_is_told(void **state)
     struct stage *s = *state;
 
     for (unsigned i = 1; i <= 2; i++) {
-        manifest_reader_begin(s->r);
+        folder_reader_begin(s->r);
         write_pool(s, i == 1 ? "one" : "two");
         event_base_dispatch(s->base);
         assert_int_equal(s->calls, i);
@@ -121,7 +121,7 @@ static void test_the_loop_goes_on_meanwhile(void **state)
     struct stage *s = *state;
     const struct timeval soon = {.tv_usec = 1000};
 
-    manifest_reader_begin(s->r);
+    folder_reader_begin(s->r);
     event_base_once(s->base, -1, EV_TIMEOUT, on_timer, s, &soon);
     event_base_dispatch(s->base);
     assert_string_equal(s->pools, "late");
@@ -141,9 +141,9 @@ static void test_what_began_before_is_not_told(void **state)
 {
     struct stage *s = *state;
 
-    manifest_reader_begin(s->r);
-    manifest_reader_begin(s->r);
-    manifest_reader_begin(s->r);
+    folder_reader_begin(s->r);
+    folder_reader_begin(s->r);
+    folder_reader_begin(s->r);
     write_pool(s, "old");
     event_base_loop(s->base, EVLOOP_ONCE);
     event_base_once(s->base, -1, EV_TIMEOUT, on_second, s, NULL);
@@ -157,7 +157,7 @@ static void test_an_error_is_told(void **state)
     struct stage *s = *state;
 
     (void)unlink(s->path);
-    manifest_reader_begin(s->r);
+    folder_reader_begin(s->r);
     event_base_dispatch(s->base);
     assert_int_equal(s->calls, 1);
     assert_non_null(strstr(s->error, "pipe: No such file or directory"));
@@ -173,7 +173,7 @@ static void test_without_a_thread_the_loop_reads(void **state)
         _exit(0);
     }
     no_threads = true;
-    manifest_reader_begin(s->r);
+    folder_reader_begin(s->r);
     event_base_dispatch(s->base);
     assert_string_equal(s->pools, "one");
     assert_int_equal(waitpid(writer, NULL, 0), writer);
@@ -184,9 +184,9 @@ static void test_an_end_in_between(void **state)
 {
     struct stage *s = *state;
 
-    manifest_reader_begin(s->r);
+    folder_reader_begin(s->r);
     write_pool(s, "one");
-    s->r = manifest_reader_free(s->r);
+    s->r = folder_reader_free(s->r);
     assert_int_equal(s->calls, 0);
 }
 

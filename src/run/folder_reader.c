@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manifest/manifest_reader.h"
+#include "run/folder_reader.h"
 
 #include "base/mem.h"
 #include "base/thread.h"
@@ -14,9 +14,9 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-struct manifest_reader {
+struct folder_reader {
     const char *path, *namespace;
-    manifest_reader_fn fn;
+    folder_reader_fn fn;
     void *arg;
     int done_fd; /* an eventfd, readable when the thread has finished */
     struct event done;
@@ -34,7 +34,7 @@ struct manifest_reader {
 /* The loop may free `r` as soon as done_fd is written. */
 static void *read_all(void *arg)
 {
-    struct manifest_reader *r = arg;
+    struct folder_reader *r = arg;
 
     manifest_init(&r->m, r->namespace);
     r->m.cache = r->cache;
@@ -47,7 +47,7 @@ static void *read_all(void *arg)
     return NULL;
 }
 
-static void start(struct manifest_reader *r)
+static void start(struct folder_reader *r)
 {
     r->reading = true;
     r->again = false;
@@ -55,7 +55,7 @@ static void start(struct manifest_reader *r)
 }
 
 /* Waits until the thread has finished reading; the loop then owns its data. */
-static void await_end(struct manifest_reader *r)
+static void await_end(struct folder_reader *r)
 {
     struct pollfd done = {.fd = r->done_fd, .events = POLLIN};
     eventfd_t count;
@@ -67,7 +67,7 @@ static void await_end(struct manifest_reader *r)
 
 static void on_done(evutil_socket_t fd, short what, void *arg)
 {
-    struct manifest_reader *r = arg;
+    struct folder_reader *r = arg;
 
     (void)fd;
     (void)what;
@@ -81,16 +81,16 @@ static void on_done(evutil_socket_t fd, short what, void *arg)
         start(r);
 }
 
-int manifest_reader_new(struct manifest_reader **ret, struct event_base *base, const char *path,
-                        const char *namespace, manifest_reader_fn fn, void *arg, struct err *err)
+int folder_reader_new(struct folder_reader **ret, struct event_base *base, const char *path,
+                      const char *namespace, folder_reader_fn fn, void *arg, struct err *err)
 {
-    struct manifest_reader *r;
+    struct folder_reader *r;
     int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 
     if (fd < 0)
         return err_set(err, -errno, "eventfd: %s", strerror(errno));
     r = xcalloc(1, sizeof(*r));
-    *r = (struct manifest_reader){
+    *r = (struct folder_reader){
         .path = path, .namespace = namespace, .fn = fn, .arg = arg, .done_fd = fd};
     r->cache = manifest_cache_new();
     event_assign(&r->done, base, fd, EV_READ | EV_PERSIST, on_done, r);
@@ -100,7 +100,7 @@ int manifest_reader_new(struct manifest_reader **ret, struct event_base *base, c
     return 0;
 }
 
-struct manifest_reader *manifest_reader_free(struct manifest_reader *r)
+struct folder_reader *folder_reader_free(struct folder_reader *r)
 {
     if (r == NULL)
         return NULL;
@@ -116,7 +116,7 @@ struct manifest_reader *manifest_reader_free(struct manifest_reader *r)
     return NULL;
 }
 
-void manifest_reader_begin(struct manifest_reader *r)
+void folder_reader_begin(struct folder_reader *r)
 {
     if (r->reading)
         r->again = true;
