@@ -10,6 +10,6 @@ lib_manifest = static_library('manifest',
     'repository_unrendered.c',
   ),
   is_whole ? files('manifest_watch.c') : [],
-  dependencies: [model, libevent, threads],
+  dependencies: [model, libevent],
   include_directories: src_inc)
-manifest = declare_dependency(link_with: lib_manifest, dependencies: [model, libevent, threads], include_directories: src_inc)
+manifest = declare_dependency(link_with: lib_manifest, dependencies: [model, libevent], include_directories: src_inc)

@@ -2,27 +2,17 @@
 #include "run/folder_reader.h"
 
 #include "base/mem.h"
-#include "base/thread.h"
-#include "manifest/manifest.h"
+#include "net/worker.h"
 
-#include <errno.h>
-#include <event2/event_struct.h>
 #include <malloc.h>
-#include <poll.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
 
 struct folder_reader {
     const char *path, *namespace;
     folder_reader_fn fn;
     void *arg;
-    int done_fd; /* an eventfd, readable when the thread has finished */
-    struct event done;
-    struct thread thread;
-
-    bool reading, again;
+    struct worker *worker;
+    bool reading, again, is_closing;
 
     /* Owned by the thread while it reads. */
     struct manifest_cache *cache;
@@ -31,8 +21,7 @@ struct folder_reader {
     struct err err;
 };
 
-/* The loop may free `r` as soon as done_fd is written. */
-static void *read_all(void *arg)
+static void read_all(void *arg)
 {
     struct folder_reader *r = arg;
 
@@ -43,60 +32,42 @@ static void *read_all(void *arg)
         manifest_finish(&r->m);
         manifest_cache_sweep(r->cache);
     }
-    (void)eventfd_write(r->done_fd, 1); /* cannot fail: it is read before the next write */
-    return NULL;
 }
 
-static void start(struct folder_reader *r)
-{
-    r->reading = true;
-    r->again = false;
-    thread_start(&r->thread, read_all, r);
-}
-
-/* Waits until the thread has finished reading; the loop then owns its data. */
-static void await_end(struct folder_reader *r)
-{
-    struct pollfd done = {.fd = r->done_fd, .events = POLLIN};
-    eventfd_t count;
-
-    while (eventfd_read(r->done_fd, &count) < 0)
-        (void)poll(&done, 1, -1);
-    thread_done(&r->thread);
-}
-
-static void on_done(evutil_socket_t fd, short what, void *arg)
+static void on_done(void *arg)
 {
     struct folder_reader *r = arg;
 
-    (void)fd;
-    (void)what;
-    await_end(r);
-    if (!r->again)
+    if (!r->again && !r->is_closing)
         r->fn(r->arg, r->result == 0 ? &r->m : NULL, &r->err);
     manifest_done(&r->m);
     err_done(&r->err);
     r->reading = false;
-    if (r->again)
-        start(r);
+    if (r->again && !r->is_closing)
+        folder_reader_begin(r);
+}
+
+void folder_reader_begin(struct folder_reader *r)
+{
+    r->again = r->reading;
+    r->reading = true;
+    if (!r->again)
+        worker_do(r->worker, read_all, on_done, r);
 }
 
 int folder_reader_new(struct folder_reader **ret, struct event_base *base, const char *path,
                       const char *namespace, folder_reader_fn fn, void *arg, struct err *err)
 {
-    struct folder_reader *r;
-    int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    CLEANUP(folder_reader_freep) struct folder_reader *r = xcalloc(1, sizeof(*r));
+    int code;
 
-    if (fd < 0)
-        return err_set(err, -errno, "eventfd: %s", strerror(errno));
-    r = xcalloc(1, sizeof(*r));
-    *r = (struct folder_reader){
-        .path = path, .namespace = namespace, .fn = fn, .arg = arg, .done_fd = fd};
+    *r = (struct folder_reader){.path = path, .namespace = namespace, .fn = fn, .arg = arg};
     r->cache = manifest_cache_new();
-    event_assign(&r->done, base, fd, EV_READ | EV_PERSIST, on_done, r);
-    event_add(&r->done, NULL);
+    code = worker_new(&r->worker, base, err);
+    if (code < 0)
+        return code;
     (void)mallopt(M_ARENA_MAX, 1); /* the loop frees memory that the thread allocated */
-    *ret = r;
+    *ret = TAKE(r);
     return 0;
 }
 
@@ -104,22 +75,9 @@ struct folder_reader *folder_reader_free(struct folder_reader *r)
 {
     if (r == NULL)
         return NULL;
-    if (r->reading) {
-        await_end(r);
-        manifest_done(&r->m);
-        err_done(&r->err);
-    }
+    r->is_closing = true;
+    worker_free(r->worker);
     manifest_cache_free(r->cache);
-    event_del(&r->done);
-    close(r->done_fd);
     free(r);
     return NULL;
-}
-
-void folder_reader_begin(struct folder_reader *r)
-{
-    if (r->reading)
-        r->again = true;
-    else
-        start(r);
 }
