@@ -3,7 +3,7 @@
  * The announcing core: what this node announces, by Layer 2 and by BGP.
  *
  * It owns the Layer 2 engine, the peering and the membership, and is the only caller of their
- * functions that change something. A feed (speaker/speaker_feed.c for a cluster, run/run_feed.c
+ * functions that change something. A feed (speaker/speaker_feed.c for a cluster, run/run_apply.c
  * for a folder) knows the Services, evaluates each (decide/decide_node.h) and passes the results to
  * the core. Draining, the handover at shutdown and the information that members exchange are the
  * same for both feeds.

@@ -3,7 +3,9 @@
  * Internal declarations of `steellb run`.
  *
  *   run.c              startup, shutdown, status; reads the folder (run/folder_reader)
- *   run_feed.c         makes a plan from the objects, and announces it
+ *   run_plan.c         makes a plan from the objects, in a thread
+ *   run_apply.c        announces the plan, in turns of the loop
+ *   run_holdings.c     agrees with the other nodes on the addresses
  *   run_connections.c  forwards connections to the endpoints
  *   run_host.c         checks that this host could serve
  *   run_report.c       logs the changes
@@ -25,10 +27,10 @@
 #include "net/held_addresses.h"
 #include "net/log_output.h"
 #include "net/worker.h"
+#include "plan/holdings_wire.h"
 #include "run/folder_reader.h"
 #include "run/pin.h"
 #include "run/run_endpoints.h"
-#include "run/run_feed.h"
 #include "run/run_options.h"
 #include "run/run_servers.h"
 #include "status/control.h"
@@ -40,7 +42,7 @@ struct peer_holdings {
     struct mono since; /* when they began to hold these addresses */
 };
 
-/* The address assignments that the nodes agree on; see run_feed.h. */
+/* The address assignments that the nodes agree on; see run_holdings.c. */
 struct agreed {
     struct mono since; /* when the oldest live node began to hold these addresses */
     bool has_counted;  /* this node has been a live member, so it may have announced addresses */
@@ -51,8 +53,8 @@ struct agreed {
     struct holdings own;        /* of the state in force; only with members */
 };
 
-struct decision; /* run_feed.c */
-struct applying; /* run_feed.c */
+struct decision; /* run_plan.c */
+struct applying; /* run_apply.c */
 struct run_host; /* run_host.c */
 
 /* One Service name; stays the same from one plan to the next. */
@@ -119,11 +121,21 @@ static inline bool run_is_ending(const struct run *run)
     return run->is_closing || announcer_is_leaving(run->announcer);
 }
 
-/* --- run_feed.c --- */
+/* --- run_holdings.c --- */
+
+/* The addresses of the plan that the folder itself does not fix. */
+struct holdings holdings_of(const struct plan *p, struct arena *a);
+/* Called when a state has taken effect: shares its addresses if they changed. */
+void holdings_share(struct run *run);
+/* announce_feed.shared; `arg` is the run. */
+void holdings_heard(void *arg, const uint8_t *bytes, size_t len, int64_t age_ns);
+void holdings_done(struct run *run);
+
+/* --- run_plan.c --- */
 
 /* Something other than the folder has changed: makes a new plan of the same objects. */
 void run_decide_again(struct run *run);
-/* The same with the holdings of a peer; see run_feed.c. */
+/* The same with the holdings of a peer. */
 void run_decide_with(struct run *run, struct peer_holdings received_take);
 /* Queues a manifest for evaluation, replacing a pending one. `m` NULL: `why` is the read error. */
 void run_decide(struct run *run, struct manifest *m, const char *why);
@@ -132,7 +144,7 @@ void run_decide(struct run *run, struct manifest *m, const char *why);
 void run_go_on(struct run *run);
 void run_reading_done(struct run_reading *r);
 
-/* --- run_feed.c --- */
+/* --- run_apply.c --- */
 
 /* Applies the current state, then calls run_go_on. `old_take` is the replaced state, or NULL; its
  * store is NULL if the new state reuses it. */

@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Making a plan, in a thread. Plans are made one at a time, each applied before the next begins; of
+ * several readings that wait, the newest is used.
+ *
+ * The thread reads the state in force, which does not change until the thread has ended. What
+ * members report does change, so it is copied first.
+ */
+#include "base/log.h"
+#include "base/text.h"
+#include "run/run_int.h"
+
+#include <stdlib.h>
+
+struct decision {
+    struct run *run;
+    struct plan_options how;
+    bool is_again;                 /* evaluate the current objects again */
+    struct manifest manifest;      /* otherwise */
+    struct peer_holdings received; /* of other nodes; there may be none */
+    struct holdings own;           /* addresses of the new plan; only with membership */
+    struct arena *known;           /* owned: the nodes below */
+    struct map nodes;              /* by name: struct decide_node, with the reports of members */
+    struct folder_state *made;
+};
+
+void run_reading_done(struct run_reading *r)
+{
+    if (r->waits && r->failure == NULL)
+        manifest_done(&r->manifest);
+    free(r->failure);
+    *r = (struct run_reading){0};
+}
+
+static struct peer_holdings received_take(struct peer_holdings *o)
+{
+    struct peer_holdings taken = *o;
+
+    *o = (struct peer_holdings){0};
+    return taken;
+}
+
+/* --- reports of members --- */
+
+static void copy_known(struct decision *d, struct store *store)
+{
+    struct object_list nodes = store_list(store, OBJ_NODE);
+
+    d->known = arena_new();
+    for (size_t i = 0; i < nodes.count; i++) {
+        struct decide_node *n = arena_alloc(d->known, sizeof(*n));
+        const char *name = arena_strdup(d->known, nodes.items[i]->meta.name);
+
+        *n = (struct decide_node){0};
+        decide_node_set_object(n, &nodes.items[i]->node);
+        announcer_know(d->run->announcer, name, n, d->known);
+        run_endpoints_know(d->run->endpoints, name, n, d->known);
+        (void)map_put_str(&d->nodes, name, n); /* names are unique */
+    }
+    run_host_keep_owners(&d->nodes, d->known);
+}
+
+static void on_node(void *arg, const char *name, struct decide_node *node, struct arena *a)
+{
+    const struct decision *d = arg;
+    const struct decide_node *known = map_find_str(&d->nodes, name);
+
+    (void)a;
+    if (known != NULL)
+        *node = *known;
+}
+
+static void free_arena(void *a)
+{
+    arena_free(a);
+}
+
+/* --- in the thread --- */
+
+static struct folder_state *decide_again(const struct decision *d)
+{
+    struct folder_state *f = xcalloc(1, sizeof(*f));
+    const struct folder_state *now = d->run->state;
+
+    f->plan = plan_again(now->plan, now->store, &d->how);
+    return f;
+}
+
+static void work(void *arg)
+{
+    struct decision *d = arg;
+
+    d->made = d->is_again ? decide_again(d) : folder_state_new(&d->manifest, &d->how);
+    if (d->known == NULL)
+        return;
+    d->own = holdings_of(d->made->plan, d->known);
+    /* The plan's world points into it. */
+    arena_defer(d->made->plan->arena, free_arena, TAKE(d->known));
+}
+
+/* --- after the thread has finished --- */
+
+static void refuse(struct run *run, char *why_take)
+{
+    free(run->refused);
+    run->refused = why_take;
+    run->refusals++;
+    log_error("the folder is not in force, the last good state stays", F_S("error", why_take));
+}
+
+static void refuse_faults(struct run *run, const struct plan *p)
+{
+    report_refusal(p);
+    refuse(run,
+           xasprintf("%zu faults, the first: %s", p->faults.count, p->faults.items[0].message));
+}
+
+/* The objects stay. */
+static void adopt_evaluation(struct run *run, struct folder_state *made_take)
+{
+    struct plan *old = run->state->plan;
+
+    run->state->plan = made_take->plan;
+    made_take->plan = old;
+    run_apply(run, made_take);
+}
+
+static void adopt_state(struct run *run, struct folder_state *made_take)
+{
+    struct folder_state *old = run->state;
+
+    run->state = made_take;
+    run->applied_at = time(NULL);
+    run_endpoints_follow(run->endpoints, run->state->store);
+    free(run->refused);
+    run->refused = NULL;
+    run_apply(run, old);
+}
+
+/*
+ * Their holdings are taken as a whole or not at all: if our folder, with their addresses, leads to
+ * other ones, one of the two nodes has not read the newest folder yet. A node that has not
+ * announced anything yet always takes it.
+ */
+static void adopt_received(struct run *run, const struct decision *d)
+{
+    if (!holdings_same(&d->own, &d->received.theirs) && run->agreed.has_counted) {
+        run_free_state(run, d->made);
+        return;
+    }
+    log_info("taking over the addresses that the other nodes hold",
+             F_U("services", d->received.theirs.count));
+    run->agreed.since = d->received.since;
+    run->agreed.own = d->own;
+    adopt_evaluation(run, d->made);
+}
+
+/* They were received before there was a state, and stay until there is one. */
+static void adopt_reading(struct run *run, struct decision *d)
+{
+    struct peer_holdings *first = &run->agreed.first;
+
+    if (d->made->plan->cfg == NULL) {
+        refuse_faults(run, d->made->plan);
+        run_free_state(run, d->made);
+        if (first->arena == NULL)
+            *first = received_take(&d->received);
+        return;
+    }
+    run->agreed.own = d->own;
+    adopt_state(run, d->made);
+    if (first->arena != NULL) /* it arrived meanwhile */
+        run_decide_with(run, received_take(first));
+}
+
+static void on_decided(void *arg)
+{
+    struct decision *d = arg;
+    struct run *run = d->run;
+
+    run->decision = NULL;
+    if (run_is_ending(run)) /* the process is ending */
+        folder_state_free(d->made);
+    else if (!d->is_again)
+        adopt_reading(run, d);
+    else if (d->received.arena != NULL)
+        adopt_received(run, d);
+    else {
+        run->agreed.own = d->own;
+        adopt_evaluation(run, d->made);
+    }
+    if (!d->is_again)
+        manifest_done(&d->manifest);
+    arena_free(d->received.arena);
+    map_done(&d->nodes);
+    free(d);
+    run_go_on(run);
+}
+
+/* --- starting the next plan --- */
+
+/* If `m` is NULL, the current objects are reused, and `received` takes precedence over their
+ * addresses. `store` belongs to `m` or to the current state. */
+static void begin(struct run *run, struct manifest *m, struct store *store,
+                  struct peer_holdings received)
+{
+    struct decision *d = xcalloc(1, sizeof(*d));
+
+    d->run = run;
+    d->is_again = m == NULL;
+    d->how = run_evaluation_options(run->options);
+    if (m != NULL)
+        d->manifest = *m;
+    d->received = received;
+    if (d->received.arena != NULL)
+        d->how.agreed = &d->received.theirs;
+    else if (run->state != NULL)
+        d->how.held_from = run->state->plan;
+    if (announcer_membership(run->announcer) != NULL || run_endpoints_any(run->endpoints)) {
+        copy_known(d, store);
+        d->how.node_known = on_node;
+        d->how.arg = d;
+    }
+    run->decision = d;
+    worker_do(run->decider, work, on_decided, d);
+}
+
+static void begin_next(struct run *run)
+{
+    struct run_reading read = run->read;
+    bool again = run->decides_again;
+
+    run->read = (struct run_reading){0};
+    run->decides_again = false;
+    if (read.failure != NULL)
+        refuse(run, read.failure);
+    if (read.waits && read.failure == NULL)
+        begin(run, &read.manifest, read.manifest.store, received_take(&run->agreed.first));
+    else if (run->state == NULL)
+        return; /* no folder was read yet */
+    else if (again)
+        begin(run, NULL, run->state->store, (struct peer_holdings){0});
+    else if (run->received.arena != NULL)
+        begin(run, NULL, run->state->store, received_take(&run->received));
+}
+
+void run_go_on(struct run *run)
+{
+    if (run->decision == NULL && run->applying == NULL && !run_is_ending(run))
+        begin_next(run);
+    control_hold(run->control, run->is_reading || run->decision != NULL || run->applying != NULL ||
+                                   worker_is_busy(run->chores));
+}
+
+void run_decide_again(struct run *run)
+{
+    run->decides_again = true;
+    run_go_on(run);
+}
+
+void run_decide_with(struct run *run, struct peer_holdings received_take)
+{
+    arena_free(run->received.arena);
+    run->received = received_take;
+    run_go_on(run);
+}
+
+void run_decide(struct run *run, struct manifest *m, const char *why)
+{
+    run_reading_done(&run->read);
+    run->read.waits = true;
+    if (m != NULL) {
+        run->read.manifest = *m;
+        manifest_init(m, run->options->namespace);
+    } else {
+        run->read.failure = xstrdup(why);
+    }
+    run_go_on(run);
+}
