@@ -359,7 +359,7 @@ static int open_endpoints(struct run *run, struct err *err)
 
     run->endpoints = run_endpoints_new(&how);
     if (run->options->forward != FORWARD_NO)
-        run->host = run_host_new(run, (struct run_host_calls){run_decide_again, run_go_on});
+        run->host = run_host_new(run);
     return run_connections_open(run, err);
 }
 

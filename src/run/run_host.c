@@ -27,7 +27,6 @@ struct fault_set {
 
 struct run_host {
     struct run *run;
-    struct run_host_calls calls;
     struct host_kernel kernel;
     struct host_kernel next; /* belongs to the thread while `is_reading` */
     bool is_reading, reads_again, tries_rules;
@@ -257,7 +256,7 @@ static void on_changed(void *arg)
     struct run_host *h = arg;
 
     if (h->run->state != NULL && !run_is_ending(h->run) && run_host_check(h))
-        h->calls.decide_again(h->run); /* the rules follow the plan */
+        run_decide_again(h->run); /* the rules follow the plan */
 }
 
 void run_host_on_interfaces(struct run_host *h)
@@ -303,7 +302,7 @@ static void on_kernel_read(void *arg)
     h->is_reading = false;
     if (h->reads_again)
         event_active(&h->poll, EV_TIMEOUT, 0);
-    h->calls.go_on(h->run);
+    run_go_on(h->run);
 }
 
 /* Rules that the kernel has accepted once are not tried again. */
@@ -323,7 +322,7 @@ static void on_poll(evutil_socket_t fd, short what, void *arg)
     }
     h->is_reading = true;
     worker_do(h->run->chores, read_kernel, on_kernel_read, h);
-    h->calls.go_on(h->run); /* no fork while the thread works */
+    run_go_on(h->run); /* no fork while the thread works */
 }
 
 static void on_forwarding(void *arg)
@@ -349,12 +348,11 @@ json_t *run_host_faults(const struct run_host *h)
 
 /* --- start and end --- */
 
-struct run_host *run_host_new(struct run *run, struct run_host_calls calls)
+struct run_host *run_host_new(struct run *run)
 {
     struct run_host *h = xcalloc(1, sizeof(*h));
 
     h->run = run;
-    h->calls = calls;
     timer_init(&h->changed, run->base, LOOP_PRIORITY_USUAL, on_changed, h);
     event_assign(&h->poll, run->base, -1, EV_PERSIST, on_poll, h);
     (void)event_add(&h->poll, &poll_interval); /* fails only without memory */

@@ -175,12 +175,7 @@ void run_connections_close(struct run *run); /* after the addresses are handed o
 
 /* --- run_host.c --- */
 
-struct run_host_calls {
-    void (*decide_again)(struct run *run);
-    void (*go_on)(struct run *run); /* a job of `chores` has begun or ended */
-};
-
-struct run_host *run_host_new(struct run *run, struct run_host_calls calls);
+struct run_host *run_host_new(struct run *run);
 struct run_host *run_host_free(struct run_host *h); /* after `chores`; accepts NULL */
 /* Checks the plan in force, and logs. True if the faults have changed. */
 bool run_host_check(struct run_host *h);

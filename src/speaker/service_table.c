@@ -641,3 +641,21 @@ const struct announced *service_announced_by(const struct service_table *t,
     }
     return NULL;
 }
+
+/* --- the verdict --- */
+
+void service_decide(const struct speaker *sp, const struct speaker_service *s, struct arena *a,
+                    struct node_verdict *ret)
+{
+    struct announce_question q = {
+        .world = sp->config.cfg != NULL ? &sp->config.world : NULL,
+        .node = sp->options->node,
+        .lb_class = sp->options->lb_class,
+        .drain_delay_over = sp->config.drain_delay_over,
+        .others_unknown = sp->config.is_partial,
+        .are_asked = sp->options->probe_interval_ns > 0,
+    };
+
+    q.service = service_with_slices(&sp->services, s, a, &q.slices);
+    announce_decide(&q, a, ret);
+}

@@ -278,6 +278,17 @@ void service_note_missing(struct speaker *sp, struct speaker_service *s, const c
         report_add(sp, s);
 }
 
+/* Why no node announces the Service, if this node is the one to tell, else NULL. The caller frees
+ * it. */
+static char *missing_step(const struct speaker *sp, const struct speaker_service *s)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    struct node_verdict verdict;
+
+    service_decide(sp, s, a, &verdict);
+    return verdict.is_reporter ? xstrdup(verdict.missing) : NULL;
+}
+
 static void report(struct speaker *sp, struct speaker_service *s)
 {
     const struct membership *m = announcer_membership(sp->announcer);
@@ -285,7 +296,7 @@ static void report(struct speaker *sp, struct speaker_service *s)
 
     if (s->missing_hash == 0 || s->record == NULL)
         return; /* a node announces it now */
-    missing = sp->missing_step(sp, s);
+    missing = missing_step(sp, s);
     if (missing == NULL)
         return;
     s->missing_hash = hash_text(HASH_START, missing); /* an evaluation may be still to come */

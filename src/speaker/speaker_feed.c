@@ -480,52 +480,12 @@ static void log_refusal(const struct speaker_service *s, const struct node_verdi
     }
 }
 
-/* The answer borrows from the Service and the arena. */
-static void service_ask(const struct speaker *sp, const struct speaker_service *s, struct arena *a,
-                        struct node_verdict *ret)
-{
-    struct announce_question q = {
-        .world = sp->config.cfg != NULL ? &sp->config.world : NULL,
-        .node = sp->options->node,
-        .lb_class = sp->options->lb_class,
-        .drain_delay_over = sp->config.drain_delay_over,
-        .others_unknown = sp->config.is_partial,
-        .are_asked = sp->options->probe_interval_ns > 0,
-    };
-
-    q.service = service_with_slices(&sp->services, s, a, &q.slices);
-    announce_decide(&q, a, ret);
-}
-
-static char *missing_step(const struct speaker *sp, const struct speaker_service *s)
-{
-    CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct node_verdict verdict;
-
-    service_ask(sp, s, a, &verdict);
-    return verdict.is_reporter ? xstrdup(verdict.missing) : NULL;
-}
-
-static char *lost_home(const struct speaker *sp, const struct speaker_service *s)
-{
-    CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct node_verdict verdict;
-    uint32_t home = handover_instead_of(&s->announced);
-
-    if (home == 0)
-        return NULL;
-    service_ask(sp, s, a, &verdict);
-    return verdict.home != NULL && decide_announcer_hash(verdict.home) == home
-               ? xstrdup(verdict.home)
-               : NULL;
-}
-
 static void service_evaluate(struct speaker *sp, struct speaker_service *s)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     struct node_verdict verdict;
 
-    service_ask(sp, s, a, &verdict);
+    service_decide(sp, s, a, &verdict);
     switch (verdict.action) {
     case ANNOUNCE_LATER:
         return;
@@ -810,7 +770,7 @@ static void each_bgp_node(const void *arg, const struct announced *s,
     struct node_verdict verdict;
     struct bgp_verdict v = {0};
 
-    service_ask(sp, (const void *)s, a, &verdict); /* its first member */
+    service_decide(sp, (const void *)s, a, &verdict); /* its first member */
     if (verdict.action == ANNOUNCE)
         decide_bgp(&sp->config.world, &verdict.service, a, &v);
     for (size_t i = 0; v.nodes != NULL && i < sp->config.cfg->nodes.count; i++) {
@@ -919,8 +879,6 @@ void speaker_feed_init(struct speaker *sp)
         .each = each_announced,
         .arg = sp,
     };
-    sp->missing_step = missing_step;
-    sp->lost_home = lost_home;
     sp->config.ranking = ranking_new();
     sp->dirty.tail = &sp->dirty.head;
     timer_init(&sp->work, sp->base, LOOP_PRIORITY_WORK, on_work, sp);

@@ -199,11 +199,6 @@ struct speaker {
     struct edits edits;
 
     struct report *unreported, **unreported_tail;
-    /* Why no node announces the Service, if this node is the one to tell; NULL otherwise. The
-     * caller frees it. */
-    char *(*missing_step)(const struct speaker *sp, const struct speaker_service *s);
-    /* The address's home node if this node stands in for it, else NULL. The caller frees it. */
-    char *(*lost_home)(const struct speaker *sp, const struct speaker_service *s);
     struct timer report_timer;
     struct findings {
         struct timer timer;
@@ -225,6 +220,11 @@ static inline void speaker_schedule(struct speaker *sp, unsigned todo)
     sp->todo |= todo;
     timer_soon(&sp->work);
 }
+
+/* service_table.c: what this node does about the Service now. The verdict borrows from the Service
+ * and the arena. */
+void service_decide(const struct speaker *sp, const struct speaker_service *s, struct arena *a,
+                    struct node_verdict *ret);
 
 /* --- the feed: speaker_feed.c --- */
 

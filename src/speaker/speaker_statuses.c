@@ -10,6 +10,7 @@
  * What was written is remembered until the watch shows something newer: the copy of the watch is
  * outdated until then, and comparing with it would write the same again.
  */
+#include "announce/handover.h"
 #include "base/log.h"
 #include "base/mono.h"
 #include "base/text.h"
@@ -470,9 +471,20 @@ static void send_status(struct status_writer *w, struct speaker_service *s,
 
 /* --- creating --- */
 
+/* The address's home node if this node stands in for it, else NULL. The caller frees it. */
 static char *lost_home(const struct status_writer *w, const struct speaker_service *s)
 {
-    return w->protocol == ANNOUNCE_LAYER2 ? w->sp->lost_home(w->sp, s) : NULL;
+    uint32_t home = w->protocol == ANNOUNCE_LAYER2 ? handover_instead_of(&s->announced) : 0;
+    CLEANUP(arena_freep) struct arena *a = NULL;
+    struct node_verdict verdict;
+
+    if (home == 0)
+        return NULL;
+    a = arena_new();
+    service_decide(w->sp, s, a, &verdict);
+    return verdict.home != NULL && decide_announcer_hash(verdict.home) == home
+               ? xstrdup(verdict.home)
+               : NULL;
 }
 
 /* If the node stands in for the address's home node, this annotation lets the controller make it
