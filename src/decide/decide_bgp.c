@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* BGP. In this order: the prefixes that a Service announces, their combined attributes, the routes
- * of all Services, the verdict about each node. */
+/* BGP: which prefixes each node announces, and with which attributes. */
 #include "base/map.h"
 #include "decide/decide_int.h"
 

@@ -5,9 +5,6 @@
  * Every speaker computes the election alone from the same objects. The result must equal that of
  * MetalLB's speakers: the highest score first, then the lowest SHA-256 of NODE#IP with the first
  * address.
- *
- * In this order: endpoints, interfaces and addresses of nodes, the election, the announcement of
- * the elected node.
  */
 #include "base/search.h"
 #include "decide/decide_int.h"
@@ -17,104 +14,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-
-/* --- endpoints --- */
-
-static enum endpoint_rule endpoint_rule(const struct endpoint *e)
-{
-    switch (e->ready) {
-    case TRI_TRUE:
-        return ENDPOINT_READY;
-    case TRI_ABSENT:
-        return ENDPOINT_READY_ABSENT;
-    case TRI_FALSE:
-        /* As in MetalLB, an absent `serving` is false, although the API documents it as true.
-         * `terminating` is ignored. */
-        return e->serving == TRI_TRUE ? ENDPOINT_SERVING : ENDPOINT_NOT_READY;
-    }
-    return ENDPOINT_NOT_READY;
-}
-
-struct endpoint_verdict decide_endpoint(const struct endpoint *e)
-{
-    enum endpoint_rule rule = endpoint_rule(e);
-    bool ready = e->ready != TRI_FALSE;
-
-    return (struct endpoint_verdict){
-        .counts = rule != ENDPOINT_NOT_READY,
-        .rule = rule,
-        .counted_0_13_12 = ready,
-        .counted_0_14_3 = e->serving != TRI_ABSENT ? e->serving == TRI_TRUE : ready,
-    };
-}
-
-const char *endpoint_rule_name(enum endpoint_rule rule)
-{
-    switch (rule) {
-    case ENDPOINT_READY:
-        return "ready";
-    case ENDPOINT_READY_ABSENT:
-        return "ready-absent";
-    case ENDPOINT_SERVING:
-        return "serving";
-    case ENDPOINT_NOT_READY:
-        return "not-ready";
-    }
-    return "";
-}
-
-bool decide_is_unready(const struct decide_node *n, const struct object *service)
-{
-    uint32_t id =
-        n->unready_count > 0 ? readiness_id(service->meta.namespace, part_service(service)) : 0;
-
-    for (size_t i = 0; i < n->unready_count; i++) {
-        if (n->unready[i] == id)
-            return true;
-    }
-    return false;
-}
-
-static void sum_slice(struct endpoint_sum *sum, const struct decide_world *w,
-                      const struct object *service, const struct endpoint_slice *slice,
-                      enum endpoint_need need, bool by_node)
-{
-    for (size_t i = 0; i < slice->endpoint_count; i++) {
-        const struct endpoint *e = &slice->endpoints[i];
-        int node;
-
-        if (need == ENDPOINT_WITH_ADDRESS && e->addresses.count == 0)
-            continue;
-        if (!decide_endpoint(e).counts)
-            continue;
-        sum->any = true;
-        if (!by_node)
-            return;
-        node = snapshot_node_index(w->cfg, e->node);
-        if (node < 0)
-            continue; /* an endpoint without a known node is not local to any */
-        if (decide_is_unready(&w->nodes[node], service))
-            continue;
-        bitset_add(&sum->nodes, (size_t)node);
-        if (e->ready == TRI_FALSE)
-            continue;
-        bitset_add(&sum->ready, (size_t)node);
-        sum->any_ready = true;
-    }
-}
-
-void decide_endpoints(struct endpoint_sum *ret, const struct decide_world *w,
-                      const struct decide_service *s, enum endpoint_need need, struct arena *a)
-{
-    struct endpoint_sum sum = {.nodes = bitset_new(a, w->cfg->nodes.count),
-                               .ready = bitset_new(a, w->cfg->nodes.count)};
-
-    for (size_t i = 0; i < s->slices.count; i++) {
-        sum.total += s->slices.items[i]->slice.endpoint_count;
-        sum_slice(&sum, w, s->service, &s->slices.items[i]->slice, need, decide_is_local(s));
-    }
-    *ret = sum;
-}
 
 /* --- rules --- */
 
@@ -366,11 +265,6 @@ struct ip decide_foreign_address(const struct decide_world *w, const struct deci
 }
 
 /* --- the election --- */
-
-bool decide_is_local(const struct decide_service *s)
-{
-    return str_eq(s->service->service.external_traffic_policy, "Local");
-}
 
 bool decide_has_address(const struct decide_service *s)
 {

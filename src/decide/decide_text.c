@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Texts of the verdicts. In this order: names for other programs, parts of messages, the reason of
- * one node, the reason why no node announces a Service. */
+/* Texts of the verdicts. */
 #include "decide/decide_int.h"
 
 #include <inttypes.h>

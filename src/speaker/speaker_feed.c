@@ -135,258 +135,7 @@ static void on_node(struct speaker *sp, const struct kube_change *c)
         membership_rejoin(members);
 }
 
-/* --- configuration --- */
-
-/*
- * Built of everything in the namespace whenever any of it changes. A set with faults, or one that
- * would leave an announced Service without a pool, is reported and not used.
- *
- * MetalLB leaves out BGPPeers and BGPAdvertisements whose nodeSelectors do not match this node, so
- * that a fault there affects only the nodes that they select. The whole set also tells what other
- * nodes announce, so it is tried first, and the smaller one only if the whole set has faults.
- */
-
-/* --- the objects that concern this node --- */
-
-static bool selects(const struct selector_list *selectors, const struct label_set *labels)
-{
-    CLEANUP(err_done) struct err err = {0};
-
-    for (size_t i = 0; i < selectors->count; i++) {
-        if (selector_check(&selectors->items[i], &err) < 0)
-            return true; /* a selector with a fault concerns every node */
-    }
-    return selectors->count == 0 || selector_list_matches(selectors, labels);
-}
-
-static bool concerns(const struct object *o, const struct label_set *labels)
-{
-    return selects(o->kind == OBJ_BGP_PEER ? &o->peer.node_selectors : &o->bgp_adv.node_selectors,
-                   labels);
-}
-
-static struct object_list keep_ours(const struct object_list *all, const struct label_set *labels,
-                                    struct arena *a)
-{
-    const struct object **kept = arena_calloc(a, all->count, sizeof(*kept));
-    size_t n = 0;
-
-    for (size_t i = 0; i < all->count; i++) {
-        if (concerns(all->items[i], labels))
-            kept[n++] = all->items[i];
-    }
-    return (struct object_list){.items = kept, .count = n};
-}
-
-/* --- building --- */
-
-struct reading {
-    struct snapshot *cfg; /* NULL when there are faults */
-    bool is_partial;
-    struct fault_list faults, warnings;
-};
-
-static void reading_done(struct reading *r)
-{
-    snapshot_unref(r->cfg);
-    fault_list_done(&r->faults);
-    fault_list_done(&r->warnings);
-}
-
-static void read_ours(struct speaker *sp, struct reading *r)
-{
-    CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct config_input in = config_input_from(sp->cluster.store, sp->cluster.namespace);
-    const struct object *node = store_find(sp->cluster.store, OBJ_NODE, "", sp->options->node);
-    const struct label_set none = {0}, *labels = node != NULL ? &node->meta.labels : &none;
-
-    fault_list_done(&r->faults);
-    fault_list_done(&r->warnings);
-    in.peers = keep_ours(&in.peers, labels, a);
-    in.bgp_advs = keep_ours(&in.bgp_advs, labels, a);
-    r->is_partial = true;
-    if (config_build(&r->cfg, &in, &r->faults, &r->warnings) < 0)
-        r->cfg = NULL;
-}
-
-static void read_config(struct speaker *sp, struct reading *r)
-{
-    if (config_build_from_store(&r->cfg, sp->cluster.store, sp->cluster.namespace, &r->faults,
-                                &r->warnings) < 0)
-        read_ours(sp, r);
-}
-
-/* --- detecting an unchanged configuration --- */
-
-/* Hashes the whole configuration and whether it is partial. Its printed form has no passwords. */
-static uint64_t config_hash(const struct reading *r)
-{
-    CLEANUP(text_done) struct text t = {0};
-    const struct snapshot *c = r->cfg;
-    uint64_t hash;
-
-    config_print(&t, c);
-    hash = hash_text(HASH_START, r->is_partial ? "partial" : "whole");
-    hash = hash_text(hash, text_str(&t));
-    for (size_t i = 0; i < c->peer_count; i++)
-        hash = hash_text(hash, c->peers[i].password != NULL ? c->peers[i].password : "");
-    for (size_t i = 0; i < c->nodes.count; i++)
-        hash = hash_text(hash, c->nodes.items[i]);
-    return hash;
-}
-
-/* --- applying the configuration --- */
-
-static void log_faults(const struct fault_list *faults)
-{
-    for (size_t i = 0; i < faults->count; i++)
-        log_error("failed to parse the configuration", F_S("controller", "ConfigReconciler"),
-                  F_S("kind", faults->items[i].kind), F_S("name", faults->items[i].name),
-                  F_S("error", faults->items[i].message));
-}
-
-static void log_warnings(const struct fault_list *warnings)
-{
-    for (size_t i = 0; i < warnings->count; i++)
-        log_warn(warnings->items[i].message, F_S("controller", "ConfigReconciler"),
-                 F_S("kind", warnings->items[i].kind), F_S("name", warnings->items[i].name));
-}
-
-/* MetalLB's text. The Service has to release its addresses first. */
-static void refuse(struct speaker *sp, const struct speaker_service *s)
-{
-    sp->config.is_refused = true;
-    sp->config.is_stale = true;
-    sp->config.refusals++;
-    log_error("new configuration rejected", F_S("op", "setConfig"), F_S("service", s->key),
-              F_S("error", "service has no configuration under new config"));
-    config_state_report(sp->config_state, "general handler sync state error");
-}
-
-static void report_interfaces(const struct speaker *sp)
-{
-    CLEANUP(xfreep) char *text = NULL;
-
-    if (sp->config_state == NULL)
-        return; /* not yet */
-    text = node_report_text(announcer_l2(sp->announcer), sp->config.cfg, sp->cluster.pod_name);
-    config_state_annotate(sp->config_state, DECIDE_REPORT_ANNOTATION, text);
-}
-
-static struct decide_node node_now(const struct speaker *sp, const char *name)
-{
-    const struct object *o = store_find(sp->cluster.store, OBJ_NODE, "", name);
-    struct decide_node n = {0};
-
-    if (o != NULL)
-        decide_node_set_object(&n, &o->node);
-    announcer_know(sp->announcer, name, &n, sp->config.heard);
-    return n;
-}
-
-static void refresh_nodes(struct speaker *sp)
-{
-    struct speaker_config *c = &sp->config;
-
-    if (c->cfg == NULL)
-        return;
-    arena_free(c->heard);
-    c->heard = arena_new();
-    for (size_t i = 0; i < c->cfg->nodes.count; i++)
-        c->nodes[i] = node_now(sp, c->cfg->nodes.items[i]);
-    decide_remember(&c->world, c->heard);
-    announcer_configure(sp->announcer, c->cfg,
-                        store_find(sp->cluster.store, OBJ_NODE, "", sp->options->node));
-    c->drain_delay_over = announcer_drain_delay_over(sp->announcer);
-    advice_schedule(sp);
-}
-
-static void adopt(struct speaker *sp, struct reading *r, uint64_t hash)
-{
-    struct speaker_config *c = &sp->config;
-    bool is_first = c->cfg == NULL;
-
-    snapshot_unref(c->cfg);
-    c->cfg = TAKE(r->cfg);
-    c->hash = hash;
-    c->is_partial = r->is_partial;
-    ranking_follow(c->ranking, c->cfg);
-    free(c->nodes);
-    c->nodes = xcalloc(c->cfg->nodes.count + 1, sizeof(*c->nodes));
-    c->world = (struct decide_world){
-        .cfg = c->cfg,
-        .nodes = c->nodes,
-        .ignore_exclude_lb = sp->options->ignore_exclude_lb,
-        .ranking = c->ranking,
-    };
-    report_interfaces(sp);
-    refresh_nodes(sp);
-    log_warnings(&r->warnings);
-    log_info("config reloaded", F_S("controller", "ConfigReconciler"), F_S("event", "configLoaded"),
-             F_U("pools", c->cfg->pool_count), F_U("nodes", c->cfg->nodes.count));
-    if (is_first && sp->discovery != NULL)
-        discovery_on_configured(sp->discovery);
-}
-
-/* Counts the announced addresses without those under a former prefix, which come last. A
- * configuration that lacks the former prefix is acceptable. */
-static size_t count_assigned(const struct speaker *sp, const struct announced *s)
-{
-    const struct ip *ips = announced_ips(s);
-    const struct pool *pool = snapshot_pool_of(sp->config.cfg, ips, 1);
-    size_t count = s->ip_count;
-
-    while (count > 1 && pool != NULL && pool->follows.former.len > 0 &&
-           prefix_contains(pool->follows.former, ips[count - 1]))
-        count--;
-    return count;
-}
-
-/* An announced Service whose addresses are in no pool of that configuration, or NULL. */
-static const struct speaker_service *service_without_pool(const struct speaker *sp,
-                                                          const struct snapshot *cfg)
-{
-    MAP_EACH (&sp->services.by_key, e) {
-        const struct speaker_service *s = e->value;
-
-        if (s->announced.protocols != 0 &&
-            snapshot_pool_of(cfg, announced_ips(&s->announced),
-                             count_assigned(sp, &s->announced)) == NULL)
-            return s;
-    }
-    return NULL;
-}
-
-/* Returns true if a different configuration was applied, with the current state of the nodes. */
-static bool rebuild_config(struct speaker *sp)
-{
-    CLEANUP(reading_done) struct reading r = {0};
-    const struct speaker_service *orphan;
-    uint64_t hash;
-
-    read_config(sp, &r);
-    if (r.cfg == NULL) {
-        log_faults(&r.faults);
-        sp->config.is_stale = true;
-        config_state_report(sp->config_state, r.faults.items[0].message);
-        return false;
-    }
-    sp->config.is_refused = false;
-    sp->config.is_stale = false;
-    hash = config_hash(&r);
-    if (sp->config.cfg != NULL && hash == sp->config.hash) {
-        config_state_report(sp->config_state, NULL);
-        return false;
-    }
-    orphan = service_without_pool(sp, r.cfg);
-    if (orphan != NULL) {
-        refuse(sp, orphan);
-        return false;
-    }
-    adopt(sp, &r, hash);
-    config_state_report(sp->config_state, NULL);
-    return true;
-}
+/* --- ConfigMaps --- */
 
 /* bgpextras configures FRR. */
 static void on_config_map(const struct kube_change *c)
@@ -566,10 +315,10 @@ static void on_work(void *arg)
     if (!sp->synced || sp->is_leaving)
         return;
     sp->todo = 0;
-    if ((todo & TODO_CONFIG) != 0 && rebuild_config(sp)) {
+    if ((todo & TODO_CONFIG) != 0 && speaker_config_rebuild(sp)) {
         todo |= TODO_EVALUATE;
     } else if ((todo & TODO_NODES) != 0) {
-        refresh_nodes(sp);
+        speaker_config_refresh_nodes(sp);
         todo |= TODO_EVALUATE;
     }
     if (todo != 0)
@@ -855,7 +604,7 @@ static void on_again(void *arg)
 
 static void on_interfaces(void *arg)
 {
-    report_interfaces(arg);
+    speaker_report_interfaces(arg);
     findings_changed(arg, false);
 }
 
@@ -887,7 +636,7 @@ void speaker_feed_init(struct speaker *sp)
 void speaker_feed_start(struct speaker *sp)
 {
     sp->config_state = config_state_new(&sp->cluster, CONFIG_STATE_SPEAKER, sp->options->node);
-    report_interfaces(sp);
+    speaker_report_interfaces(sp);
     if (announcer_membership(sp->announcer) != NULL)
         sp->discovery = discovery_new(sp, on_settled);
     else

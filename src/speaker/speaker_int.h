@@ -123,7 +123,7 @@ const struct announced *service_announced_by(const struct service_table *t,
                                              const struct speaker_service *s,
                                              enum announce_protocol protocol);
 
-/* --- the configuration: speaker_feed.c --- */
+/* --- the configuration: speaker_config.c --- */
 
 struct speaker_config {
     struct snapshot *cfg; /* in force; NULL until one was accepted */
@@ -225,6 +225,13 @@ static inline void speaker_schedule(struct speaker *sp, unsigned todo)
  * and the arena. */
 void service_decide(const struct speaker *sp, const struct speaker_service *s, struct arena *a,
                     struct node_verdict *ret);
+
+/* --- speaker_config.c --- */
+
+/* Returns true if a different configuration was applied, with the current state of the nodes. */
+bool speaker_config_rebuild(struct speaker *sp);
+void speaker_config_refresh_nodes(struct speaker *sp);
+void speaker_report_interfaces(const struct speaker *sp); /* in this node's ConfigurationState */
 
 /* --- the feed: speaker_feed.c --- */
 
