@@ -9,7 +9,6 @@
 #include "base/text.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #define RIVAL_NS                                                                                   \
     (1 * NS_PER_SEC) /* between checks of hosts that claim our addresses; bounds floods */

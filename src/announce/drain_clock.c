@@ -3,7 +3,6 @@
 
 #include "base/duration.h"
 #include "base/log.h"
-#include "base/mono.h"
 
 static void on_timer(void *arg)
 {

@@ -3,7 +3,6 @@
 #include "announce/history.h"
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "model/service_parts.h"
 
 #include <stdlib.h>

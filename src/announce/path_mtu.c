@@ -2,7 +2,6 @@
 #include "announce/path_mtu.h"
 
 #include "announce/path_mtu_wire.h"
-#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"

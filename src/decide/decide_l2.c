@@ -9,8 +9,6 @@
 #include "base/search.h"
 #include "decide/decide_int.h"
 #include "decide/ranking.h"
-#include "model/readiness.h"
-#include "model/service_parts.h"
 
 #include <stdlib.h>
 #include <string.h>

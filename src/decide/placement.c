@@ -3,8 +3,6 @@
 
 #include "decide/decide_int.h"
 
-#include <string.h>
-
 struct placement placement_new(const struct decide_world *w, struct arena *a)
 {
     return (struct placement){.world = w,

@@ -15,7 +15,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define REJOIN_NS (60 * NS_PER_SEC)
 #define LEAVE_NS NS_PER_SEC

@@ -11,7 +11,7 @@
 
 #include "base/mem.h"
 #include "base/mono.h"
-#include "net/loop.h"
+#include "base/timer.h"
 
 #include <stdlib.h>
 #include <string.h>

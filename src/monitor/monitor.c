@@ -4,7 +4,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "net/loop.h"
+#include "base/timer.h"
 #include "probe/schedule.h"
 
 #include <stdlib.h>

@@ -3,7 +3,6 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "net/legacy_filter.h"
 #include "net/nft.h"
 

@@ -6,7 +6,6 @@
 #include "peering/peering.h"
 
 #include "base/hash.h"
-#include "base/log.h"
 #include "base/mono.h"
 #include "base/text.h"
 #include "net/privileges.h"
@@ -14,7 +13,6 @@
 
 #include <linux/capability.h>
 #include <netinet/in.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Where a peer is, as this host sees it: interfaces, addresses, networks. */
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
 #include "peering/peering_int.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* --- interfaces --- */
 

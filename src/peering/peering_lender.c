@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Leaves sessions to the speaker of this host, and tells it our routes: see peering_share.h. */
 #include "base/log.h"
-#include "base/text.h"
 #include "net/local_socket.h"
 #include "peering/peering_int.h"
 

@@ -2,11 +2,9 @@
 /* Converts BGPPeers and BFDProfiles to the options of the BGP and BFD engines. Pure. */
 #include "peering/peering_int.h"
 
-#include "base/mem.h"
 #include "base/text.h"
 
 #include <stdio.h>
-#include <string.h>
 
 enum {
     DEFAULT_PORT = 179,

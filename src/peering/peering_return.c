@@ -13,7 +13,6 @@
 #include "base/mem.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 static const char no_flag[] = "this process runs without --return-path; set speaker.returnPath in "
                               "the values of the Helm chart";

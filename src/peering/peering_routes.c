@@ -19,7 +19,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "net/loop.h"
 #include "peering/peering_int.h"
 
 #include <stdlib.h>

@@ -6,14 +6,12 @@
 #include "base/timer.h"
 #include "net/tcp.h"
 
-#include <errno.h>
 #include <event2/bufferevent_ssl.h>
 #include <event2/event_struct.h>
 #include <event2/http.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum { GOOD_AGAIN = 3, BAD_STATUSES = 2, WHY_MAX = 96 };
 

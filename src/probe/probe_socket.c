@@ -2,7 +2,7 @@
 #include "probe/probe_socket.h"
 
 #include "base/mem.h"
-#include "net/loop.h"
+#include "base/timer.h"
 #include "net/packet.h"
 
 #include <errno.h>

@@ -10,7 +10,6 @@
 #include "run/run.h"
 #include "base/build.h"
 #include "base/log.h"
-#include "base/map.h"
 #include "base/text.h"
 #include "http/metrics_server.h"
 #include "membership/membership_options.h"
@@ -28,7 +27,6 @@
 #include <pwd.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 /* --metrics-listen: the metrics of a speaker over plain HTTP, without authentication. */

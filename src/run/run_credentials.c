@@ -4,7 +4,6 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "kube/kube_tls.h"
-#include "model/readiness.h"
 
 #include <errno.h>
 #include <stdlib.h>

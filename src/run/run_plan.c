@@ -7,7 +7,6 @@
  * members report does change, so it is copied first.
  */
 #include "base/log.h"
-#include "base/text.h"
 #include "run/run_int.h"
 
 #include <stdlib.h>

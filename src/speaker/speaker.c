@@ -6,7 +6,6 @@
 #include "http/http_server.h"
 #include "http/metrics_server.h"
 #include "membership/membership_options.h"
-#include "model/json_text.h"
 #include "net/log_output.h"
 #include "net/loop.h"
 #include "net/privileges.h"
@@ -16,9 +15,7 @@
 #include "status/control.h"
 
 #include <errno.h>
-#include <malloc.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 

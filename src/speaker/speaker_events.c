@@ -4,11 +4,9 @@
 #include "base/log.h"
 #include "base/mono.h"
 #include "base/text.h"
-#include "model/service_parts.h"
 #include "speaker/speaker_int.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 /*
  * Warnings about the configuration that depend on the interfaces and networks of the nodes: every

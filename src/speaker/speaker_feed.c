@@ -4,15 +4,10 @@
  * first, then Services. The entry points are near the end: on_change receives every watch event,
  * and on_work does the pending work.
  */
-#include "announce/handover.h"
-#include "announce/node_report.h"
-#include "base/hash.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "config/config.h"
 #include "decide/decide_node.h"
 #include "decide/ranking.h"
-#include "model/selector.h"
 #include "model/service_parts.h"
 #include "net/loop.h"
 #include "speaker/speaker_int.h"

@@ -3,14 +3,13 @@
  * Publishes the speaker's report (model/speaker_report.h) in its ConfigurationState. Changes are
  * collected for a second, and for longer while they go on; nothing is written at rest.
  */
+#include "announce/moves.h"
 #include "speaker/speaker_int.h"
 
-#include "announce/moves.h"
 #include "base/build.h"
 #include "model/service_parts.h"
 #include "model/speaker_report.h"
 #include "monitor/monitor.h"
-#include "net/loop.h"
 #include "status/history_reply.h"
 
 #include <stdlib.h>

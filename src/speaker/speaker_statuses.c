@@ -20,7 +20,6 @@
 #include "model/service_parts.h"
 #include "speaker/speaker_int.h"
 
-#include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,8 +3,8 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/timer.h"
 #include "net/local_socket.h"
-#include "net/loop.h"
 
 #include <errno.h>
 #include <event2/buffer.h>
