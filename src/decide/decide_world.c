@@ -16,6 +16,7 @@
  *     ...                                the list is incomplete
  */
 #include "decide/decide_int.h"
+#include "model/annotations.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -150,7 +151,7 @@ static void decide_read_reports(struct decide_node *nodes, const struct snapshot
 
     for (size_t i = 0; i < states.count; i++) {
         const struct meta *m = &states.items[i]->meta;
-        const char *node = label_find(&m->labels, "metallb.io/node-name");
+        const char *node = label_find(&m->labels, LABEL_STATE_NODE);
         const char *text = label_find(&m->annotations, DECIDE_REPORT_ANNOTATION);
         int at = node != NULL ? snapshot_node_index(cfg, node) : -1;
         struct report r = {0};

@@ -151,11 +151,6 @@ void run_each_bgp_node(const void *arg, const struct announced *s,
     }
 }
 
-static const char *key_of(const struct object *service, struct arena *a)
-{
-    return arena_printf(a, "%s/%s", service->meta.namespace, service->meta.name);
-}
-
 static bool is_idle(const struct announced *s)
 {
     return s->protocols == 0 && s->watched == NULL && s->parties == NULL && !s->is_given &&
@@ -194,7 +189,7 @@ static void put_service(struct applying *a, size_t i)
         .bgp = &p->bgp[i],
         .alive = &a->alive,
     };
-    struct run_service *s = service_get(a->run, key_of(v.service->service, a->scratch));
+    struct run_service *s = service_get(a->run, object_key_in(a->scratch, v.service->service));
     struct node_verdict verdict;
 
     if (s->round == 0)
@@ -215,7 +210,7 @@ static void put_service(struct applying *a, size_t i)
  * to another is answered for all the time. */
 static void drop_old_service(struct applying *a, size_t i)
 {
-    const char *key = key_of(a->report.old->services[i].service, a->scratch);
+    const char *key = object_key_in(a->scratch, a->report.old->services[i].service);
     struct run_service *s = map_find_str(&a->run->services, key);
 
     if (s == NULL)

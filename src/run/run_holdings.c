@@ -21,12 +21,11 @@ struct holdings holdings_of(const struct plan *p, struct arena *a)
 
     for (size_t i = 0; i < p->count; i++) {
         const struct ipam_service *s = &p->allocations[i];
-        const struct meta *m = &s->service->meta;
         struct holding *h = &items[count];
 
         if (s->verdict.state != IPAM_ASSIGNED || pins_hold(s))
             continue;
-        h->service = arena_printf(a, "%s/%s", m->namespace, m->name);
+        h->service = object_key_in(a, s->service);
         if (strlen(h->service) > HOLDING_NAME_MAX)
             continue; /* longer than the API server allows */
         h->count = s->verdict.addr_count;

@@ -3,14 +3,13 @@
 
 #include "base/hash.h"
 #include "base/text.h"
+#include "model/annotations.h"
 #include "model/service_parts.h"
 #include "speaker/speaker_int.h"
 
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define LABEL_NODE "metallb.io/node"
 
 /* The flags byte of an endpoint: three conditions in two bits each, whether it has an address, and
  * whether its slice is IPv6. */
@@ -122,7 +121,7 @@ struct status_record *status_record_new(const struct object *o, const char *our_
     r = record_new(offsetof(struct status_record, strings), &t);
     r->says = status_hash(&o->service_status);
     r->instead_of = home != NULL ? decide_announcer_hash(home) : 0;
-    r->is_ours = str_eq(label_find(&o->meta.labels, LABEL_NODE), our_node);
+    r->is_ours = str_eq(label_find(&o->meta.labels, LABEL_STATUS_NODE), our_node);
     return r;
 }
 

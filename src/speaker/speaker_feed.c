@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "decide/decide_node.h"
 #include "decide/ranking.h"
+#include "model/annotations.h"
 #include "model/service_parts.h"
 #include "net/loop.h"
 #include "speaker/speaker_int.h"
@@ -429,7 +430,7 @@ enum { NODES_MANY = 100 };
 static void watch(struct speaker *sp)
 {
     const char *ns = sp->cluster.namespace;
-    CLEANUP(xfreep) char *ours = xasprintf("metallb.io/node=%s", sp->options->node);
+    CLEANUP(xfreep) char *ours = xasprintf(LABEL_STATUS_NODE "=%s", sp->options->node);
     const struct kube_selection selections[] = {
         {.kind = OBJ_IP_ADDRESS_POOL, .namespace = ns},
         {.kind = OBJ_L2_ADVERTISEMENT, .namespace = ns},

@@ -17,6 +17,7 @@
 #include "base/timer.h"
 #include "kube/kube_api.h"
 #include "kube/kube_wire.h"
+#include "model/annotations.h"
 #include "model/service_parts.h"
 #include "speaker/speaker_int.h"
 
@@ -99,10 +100,6 @@ enum {
     PAUSE_MAX_S = 30, /* while the API server does not answer at all, or refuses every write */
     REFUSALS_MAX = WINDOW,
 };
-
-static const char label_node[] = "metallb.io/node";
-static const char label_service[] = "metallb.io/service-name";
-static const char label_namespace[] = "metallb.io/service-namespace";
 
 static const struct status_kind *const kinds[ANNOUNCE_PROTOCOLS] = {
     [ANNOUNCE_BGP] = &bgp_status_kind,
@@ -455,13 +452,7 @@ static void send_status(struct status_writer *w, struct speaker_service *s,
     CLEANUP(xfreep) char *key = path_of(w, namespace, name, NULL);
     json_t *patch = status_json(w, status);
     CLEANUP(xfreep) char *body = json_dumps(patch, JSON_COMPACT);
-    const struct kube_request request = {
-        .method = "PATCH",
-        .path = path,
-        .content_type = "application/merge-patch+json",
-        .body = body,
-        .body_len = strlen(body),
-    };
+    const struct kube_request request = kube_patch_request(path, body);
 
     json_decref(patch);
     kube_writer_send(w->sp->cluster.writer, key, &request, on_reply,
@@ -500,8 +491,8 @@ static json_t *object_json(const struct status_writer *w, const struct speaker_s
     return json_pack("{s:s, s:s, s:{s:s, s:s, s:{s:s, s:s, s:s%}, s:o, s:o}, s:{}}", "apiVersion",
                      kube_api_version(w->kind->object), "kind", object_kind_name(w->kind->object),
                      "metadata", "generateName", w->kind->prefix, "namespace",
-                     w->sp->cluster.namespace, "labels", label_node, w->sp->options->node,
-                     label_service, service_name(s), label_namespace, s->key,
+                     w->sp->cluster.namespace, "labels", LABEL_STATUS_NODE, w->sp->options->node,
+                     LABEL_STATUS_SERVICE, service_name(s), LABEL_STATUS_NAMESPACE, s->key,
                      service_namespace_len(s), "annotations", annotations_json(w, s),
                      "ownerReferences", cluster_owner_references(&w->sp->cluster), "spec");
 }
@@ -649,9 +640,9 @@ void status_touch(struct speaker *sp, enum announce_protocol protocol, struct sp
 
 static struct speaker_service *service_of(struct speaker *sp, const struct object *o)
 {
-    const char *node = label_find(&o->meta.labels, label_node);
-    const char *name = label_find(&o->meta.labels, label_service);
-    const char *namespace = label_find(&o->meta.labels, label_namespace);
+    const char *node = label_find(&o->meta.labels, LABEL_STATUS_NODE);
+    const char *name = label_find(&o->meta.labels, LABEL_STATUS_SERVICE);
+    const char *namespace = label_find(&o->meta.labels, LABEL_STATUS_NAMESPACE);
 
     if (node == NULL || name == NULL || namespace == NULL)
         return NULL;
