@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "announce/path_mtu_wire.h"
 
+#include "base/ip_wire.h"
+
 #include <errno.h>
 #include <linux/icmp.h>
 #include <netinet/icmp6.h>
@@ -19,16 +21,6 @@ static const uint8_t magic[4] = {'S', 'L', 'B', 'M'};
 
 /* --- reading --- */
 
-static struct ip read_ip(struct rd *r, enum ip_family family)
-{
-    uint8_t bytes[sizeof(struct in6_addr)];
-
-    if (family == IP_V4)
-        return ip_v4(rd_u32(r));
-    rd_copy(r, bytes, sizeof(bytes));
-    return ip_v6(bytes);
-}
-
 /* The source address of the quoted packet; IP_NONE when it is cut off before the ports. */
 static struct ip source_of(struct rd quoted, enum ip_family family)
 {
@@ -38,7 +30,7 @@ static struct ip source_of(struct rd quoted, enum ip_family family)
     if (first >> 4 != family || header < V4_HEADER || quoted.left + 1 < header + PORTS)
         return (struct ip){0};
     rd_skip(&quoted, family == IP_V4 ? 11 : 7);
-    return read_ip(&quoted, family);
+    return rd_ip(&quoted, family);
 }
 
 static int read_quoted(struct path_mtu_error *ret, struct rd r)
@@ -63,8 +55,8 @@ static int read_v4(struct path_mtu_error *ret, struct rd r)
     hops = rd_u8(&r);
     protocol = rd_u8(&r);
     rd_skip(&r, 2);
-    ret->router = read_ip(&r, IP_V4);
-    ret->address = read_ip(&r, IP_V4);
+    ret->router = rd_ip(&r, IP_V4);
+    ret->address = rd_ip(&r, IP_V4);
     if (r.bad || header < V4_HEADER || len < header)
         return -EBADMSG;
     if (protocol != IPPROTO_ICMP || (fragment & FRAGMENT_MASK) != 0 || hops <= PATH_MTU_HOPS)
@@ -90,8 +82,8 @@ static int read_v6(struct path_mtu_error *ret, struct rd r)
     len = rd_u16(&r);
     next = rd_u8(&r);
     hops = rd_u8(&r);
-    ret->router = read_ip(&r, IP_V6);
-    ret->address = read_ip(&r, IP_V6);
+    ret->router = rd_ip(&r, IP_V6);
+    ret->address = rd_ip(&r, IP_V6);
     if (r.bad)
         return -EBADMSG;
     if (next != IPPROTO_ICMPV6 || hops <= PATH_MTU_HOPS)
@@ -127,18 +119,6 @@ int path_mtu_read_message(struct path_mtu_error *ret, const uint8_t *bytes, size
 
 /* --- writing --- */
 
-static void write_ip(struct wr *w, struct ip ip)
-{
-    uint8_t bytes[sizeof(struct in6_addr)];
-
-    if (ip.family == IP_V4) {
-        wr_u32(w, ip_to_v4(ip));
-        return;
-    }
-    ip_to_v6(ip, bytes);
-    wr_bytes(w, bytes, sizeof(bytes));
-}
-
 static void write_v4_header(struct wr *w, const struct path_mtu_error *e, uint8_t hops)
 {
     size_t start = w->len, checksum;
@@ -150,8 +130,8 @@ static void write_v4_header(struct wr *w, const struct path_mtu_error *e, uint8_
     wr_u8(w, hops);
     wr_u8(w, IPPROTO_ICMP);
     checksum = wr_hole16(w);
-    write_ip(w, e->router);
-    write_ip(w, e->address);
+    wr_ip(w, e->router);
+    wr_ip(w, e->address);
     if (!w->bad)
         wr_fill16(w, checksum, sum_to_checksum(rd_sum(rd_from(w->start + start, V4_HEADER))));
 }
@@ -162,8 +142,8 @@ static void write_v6_header(struct wr *w, const struct path_mtu_error *e, uint8_
     wr_u16(w, (uint16_t)(ICMP_HEADER + e->quoted_len));
     wr_u8(w, IPPROTO_ICMPV6);
     wr_u8(w, hops);
-    write_ip(w, e->router);
-    write_ip(w, e->address);
+    wr_ip(w, e->router);
+    wr_ip(w, e->address);
 }
 
 void path_mtu_write(struct wr *w, const struct path_mtu_error *e, uint8_t hops)

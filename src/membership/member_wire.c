@@ -2,6 +2,8 @@
 /* Lists of names and addresses, then writing and reading the metadata of a node. */
 #include "membership/member_wire.h"
 
+#include "base/ip_wire.h"
+
 #include <errno.h>
 #include <string.h>
 
@@ -20,16 +22,9 @@ enum { UNREADY_LEN = 6, UNREADY_FIRST = 4 }; /* the first 4 entries take priorit
 
 static void write_address(struct wr *w, struct ip ip, uint8_t len)
 {
-    uint8_t v6[16];
-
     wr_u8(w, (uint8_t)ip.family);
     wr_u8(w, len);
-    if (ip.family == IP_V4) {
-        wr_u32(w, ip_to_v4(ip));
-        return;
-    }
-    ip_to_v6(ip, v6);
-    wr_bytes(w, v6, sizeof(v6));
+    wr_ip(w, ip);
 }
 
 bool member_names_add(struct member_names *n, const char *name)
@@ -179,17 +174,12 @@ void member_meta_write(struct wr *w, const struct member_meta *m)
 
 static bool read_address(struct host_ip *ret, struct rd *r)
 {
-    uint8_t family = rd_u8(r), len = rd_u8(r), v6[16];
+    uint8_t family = rd_u8(r), len = rd_u8(r);
     struct ip ip;
 
     if (family != IP_V4 && family != IP_V6)
         return false;
-    if (family == IP_V4) {
-        ip = ip_v4(rd_u32(r));
-    } else {
-        rd_copy(r, v6, sizeof(v6));
-        ip = ip_v6(v6);
-    }
+    ip = rd_ip(r, (enum ip_family)family);
     if (r->bad || len > ip_bits(ip.family))
         return false;
     *ret = (struct host_ip){.ip = ip, .len = len};

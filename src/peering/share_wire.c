@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "peering/share_wire.h"
 
+#include "base/ip_wire.h"
+
 #include <errno.h>
 
 enum { VERSION = 1, SESSION_MIN = 19, ROUTE_MIN = 19, COMMUNITY_LEN = 13 }; /* sizes in bytes */
@@ -19,12 +21,7 @@ static void write_route(struct wr *w, const struct share_route *route)
     const struct ip ip = route->prefix.addr;
 
     wr_u8(w, (uint8_t)ip.family);
-    if (ip.family == IP_V4) {
-        wr_u32(w, ip_to_v4(ip));
-    } else {
-        wr_u64(w, ip.hi);
-        wr_u64(w, ip.lo);
-    }
+    wr_ip(w, ip);
     wr_u8(w, route->prefix.len);
     wr_u32(w, route->local_pref);
     wr_u32(w, route->med);
@@ -79,16 +76,10 @@ static bool read_count(size_t *ret, struct rd *r, size_t item_len)
 
 static bool read_prefix(struct prefix *ret, struct rd *r)
 {
-    uint8_t family = rd_u8(r), bytes[16], len;
-    struct ip ip;
+    uint8_t family = rd_u8(r);
+    struct ip ip = rd_ip(r, family == IP_V4 ? IP_V4 : IP_V6);
+    uint8_t len = rd_u8(r);
 
-    if (family == IP_V4) {
-        ip = ip_v4(rd_u32(r));
-    } else {
-        rd_copy(r, bytes, sizeof(bytes));
-        ip = ip_v6(bytes);
-    }
-    len = rd_u8(r);
     if (ip.family != family || len > ip_bits(ip.family))
         return false;
     *ret = prefix_of(ip, len);

@@ -2,6 +2,7 @@
 /* Encoding of frames, then decoding. */
 #include "probe/probe_wire.h"
 
+#include "base/ip_wire.h"
 #include "base/wire.h"
 #include "l2/arp_wire.h"
 #include "l2/ndp_wire.h"
@@ -28,18 +29,6 @@ enum {
     ICMP6_UNREACHABLE = 1,
 };
 
-static void write_ip(struct wr *w, struct ip ip)
-{
-    uint8_t bytes[16];
-
-    if (ip.family == IP_V4) {
-        wr_u32(w, ip_to_v4(ip));
-        return;
-    }
-    ip_to_v6(ip, bytes);
-    wr_bytes(w, bytes, sizeof(bytes));
-}
-
 static void write_head6(struct wr *w, const struct probe_source *from, struct ip to, uint8_t next,
                         uint16_t len)
 {
@@ -48,8 +37,8 @@ static void write_head6(struct wr *w, const struct probe_source *from, struct ip
     wr_u16(w, len);
     wr_u8(w, next);
     wr_u8(w, next == IPPROTO_ICMPV6 ? NDP_HOP_LIMIT : HOP_LIMIT);
-    write_ip(w, from->ip);
-    write_ip(w, to);
+    wr_ip(w, from->ip);
+    wr_ip(w, to);
 }
 
 /* --- address resolution --- */
@@ -88,7 +77,7 @@ static size_t write_solicitation(uint8_t ret[PROBE_FRAME_MAX], const struct prob
     wr_u8(&w, 0);
     checksum = wr_hole16(&w);
     wr_u32(&w, 0);
-    write_ip(&w, target);
+    wr_ip(&w, target);
     if (has_source) {
         wr_u8(&w, NDP_OPT_SOURCE_MAC);
         wr_u8(&w, 1);
@@ -123,8 +112,8 @@ static void write_head4(struct wr *w, const struct probe_source *from, struct ip
     wr_u8(w, HOP_LIMIT);
     wr_u8(w, IPPROTO_TCP);
     checksum = wr_hole16(w);
-    write_ip(w, from->ip);
-    write_ip(w, to);
+    wr_ip(w, from->ip);
+    wr_ip(w, to);
     wr_fill16(w, checksum, sum_to_checksum(rd_sum(rd_from(w->start + start, IP4_LEN))));
 }
 
@@ -159,16 +148,6 @@ size_t probe_write_segment(uint8_t ret[PROBE_FRAME_MAX], const struct probe_sour
 
 /* --- received frames --- */
 
-static struct ip read_ip(struct rd *r, enum ip_family family)
-{
-    uint8_t bytes[16];
-
-    if (family == IP_V4)
-        return ip_v4(rd_u32(r));
-    rd_copy(r, bytes, sizeof(bytes));
-    return ip_v6(bytes);
-}
-
 struct packet {
     struct ip from, to;
     uint8_t protocol, hop_limit;
@@ -189,8 +168,8 @@ static int read_packet4(struct rd r, struct packet *p)
     p->hop_limit = rd_u8(&r);
     p->protocol = rd_u8(&r);
     rd_skip(&r, 2);
-    p->from = read_ip(&r, IP_V4);
-    p->to = read_ip(&r, IP_V4);
+    p->from = rd_ip(&r, IP_V4);
+    p->to = rd_ip(&r, IP_V4);
     if (r.bad || first >> 4 != 4 || header_len < IP4_LEN || total < header_len)
         return -EBADMSG;
     rd_skip(&r, header_len - IP4_LEN);
@@ -207,8 +186,8 @@ static int read_packet6(struct rd r, struct packet *p)
     rd_skip(&r, 2); /* the length: further bytes are padding */
     p->protocol = rd_u8(&r);
     p->hop_limit = rd_u8(&r);
-    p->from = read_ip(&r, IP_V6);
-    p->to = read_ip(&r, IP_V6);
+    p->from = rd_ip(&r, IP_V6);
+    p->to = rd_ip(&r, IP_V6);
     p->body = r;
     return r.bad || version != 6 ? -EBADMSG : 0;
 }
@@ -255,7 +234,7 @@ static void read_target_mac(struct rd options, uint8_t mac[ETH_ALEN])
 static int read_advertisement(struct rd r, const struct packet *p, struct probe_heard *h)
 {
     rd_skip(&r, 4); /* flags, reserved */
-    h->ip = read_ip(&r, IP_V6);
+    h->ip = rd_ip(&r, IP_V6);
     h->kind = PROBE_HEARD_STATION;
     if (r.bad)
         return -EBADMSG;

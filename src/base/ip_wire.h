@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* An IP address on the wire: 4 or 16 bytes in network order, without its family. */
+#pragma once
+
+#include "base/ip.h"
+#include "base/wire.h"
+
+static inline struct ip rd_ip(struct rd *r, enum ip_family family)
+{
+    uint8_t bytes[16];
+
+    if (family == IP_V4)
+        return ip_v4(rd_u32(r));
+    rd_copy(r, bytes, sizeof(bytes));
+    return ip_v6(bytes);
+}
+
+static inline void wr_ip(struct wr *w, struct ip ip)
+{
+    if (ip.family == IP_V4) {
+        wr_u32(w, ip_to_v4(ip));
+    } else {
+        wr_u64(w, ip.hi);
+        wr_u64(w, ip.lo);
+    }
+}
