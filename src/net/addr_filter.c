@@ -500,50 +500,9 @@ static void addr_filter_apply_all(struct addr_filter *f)
 
 /* --- changing the set --- */
 
-static int ip_cmp_qsort(const void *a, const void *b)
+static int ip_key_cmp(const void *a, const void *b)
 {
     return ip_cmp(*(const struct ip *)a, *(const struct ip *)b);
-}
-
-/* The addresses of the given family, sorted, without duplicates. */
-static struct ip *ips_prepare(enum ip_family family, const struct ip *ips, size_t count,
-                              size_t *ret_count)
-{
-    struct ip *out = xcalloc(count + 1, sizeof(*out));
-    size_t n = 0, unique = 0;
-
-    for (size_t i = 0; i < count; i++) {
-        if (ips[i].family == family)
-            out[n++] = ips[i];
-    }
-    qsort(out, n, sizeof(*out), ip_cmp_qsort);
-    for (size_t i = 0; i < n; i++) {
-        if (i == 0 || !ip_eq(out[i], out[unique - 1]))
-            out[unique++] = out[i];
-    }
-    *ret_count = unique;
-    return out;
-}
-
-/* Writes the differences between both sorted sets to the map. */
-static int map_sync(const struct addr_filter *f, const struct ip *next, size_t count)
-{
-    size_t i = 0, k = 0;
-
-    while (i < f->count || k < count) {
-        int order = i == f->count ? 1 : k == count ? -1 : ip_cmp(f->ips[i], next[k]);
-        int r = 0;
-
-        if (order < 0)
-            r = bpf_map_change(f->map_fd, BPF_MAP_DELETE_ELEM, f->ips[i]);
-        else if (order > 0)
-            r = bpf_map_change(f->map_fd, BPF_MAP_UPDATE_ELEM, next[k]);
-        if (r < 0)
-            return r;
-        i += order <= 0;
-        k += order >= 0;
-    }
-    return 0;
 }
 
 static enum addr_filter_mode choose_mode(struct addr_filter *f, size_t count)
@@ -562,15 +521,6 @@ static enum addr_filter_mode choose_mode(struct addr_filter *f, size_t count)
     return ADDR_FILTER_COVER;
 }
 
-static bool ips_eq(const struct addr_filter *f, const struct ip *next, size_t count)
-{
-    bool eq = f->count == count;
-
-    for (size_t i = 0; eq && i < count; i++)
-        eq = ip_eq(f->ips[i], next[i]);
-    return eq;
-}
-
 /* After a change of the set: chooses the mode and attaches new programs if needed. */
 static void addr_filter_renew(struct addr_filter *f, bool lost_map)
 {
@@ -581,36 +531,14 @@ static void addr_filter_renew(struct addr_filter *f, bool lost_map)
         addr_filter_apply_all(f);
 }
 
-void addr_filter_set(struct addr_filter *f, const struct ip *ips, size_t count)
-{
-    size_t n;
-    struct ip *next = ips_prepare(family_of(f->kind), ips, count, &n);
-    bool lost_map = false;
-
-    if (ips_eq(f, next, n)) {
-        free(next);
-        return;
-    }
-    /* The map is also updated while a classic program is in use. So a change of mode needs no
-     * privileges and never exposes an incomplete set. */
-    if (f->map_fd >= 0 && map_sync(f, next, n) < 0) {
-        lost_map = true;
-        addr_filter_close_map(f);
-    }
-    free(f->ips);
-    f->ips = next;
-    f->count = n;
-    f->cap = count + 1;
-    addr_filter_renew(f, lost_map);
-}
-
 /* The index of the address, or where to insert it. */
 static size_t ips_lower_bound(const struct addr_filter *f, struct ip ip)
 {
-    return lower_bound(&ip, f->ips, f->count, sizeof(*f->ips), ip_cmp_qsort);
+    return lower_bound(&ip, f->ips, f->count, sizeof(*f->ips), ip_key_cmp);
 }
 
-/* Returns true when the update failed and the map is closed. */
+/* Returns true if the map was lost. It is also updated while a classic program is in use, so a
+ * change of mode needs no privileges and never exposes an incomplete set. */
 static bool map_change_one(struct addr_filter *f, int command, struct ip ip)
 {
     if (f->map_fd < 0 || bpf_map_change(f->map_fd, command, ip) >= 0)

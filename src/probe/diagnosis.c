@@ -3,7 +3,7 @@
 
 /* --- stations --- */
 
-enum cause station_cause(const struct station *s)
+static enum cause station_cause(const struct station *s)
 {
     if (s->kind == STATION_NODE)
         return CAUSE_SECOND_NODE;

@@ -56,6 +56,5 @@ void diagnosis_add_text(struct text *t, const struct observation *o);
 unsigned diagnosis_owners(const struct observation *o);
 
 /* For a host that has one of our addresses: the cause; "elm (02:00:00:00:00:01)"; what to do. */
-enum cause station_cause(const struct station *s);
 void station_add_name(struct text *t, const struct station *s, const uint8_t mac[MAC_LEN]);
 void station_add_remedy(struct text *t, const struct station *s);

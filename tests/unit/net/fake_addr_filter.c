@@ -14,13 +14,6 @@ struct addr_filter *addr_filter_free(struct addr_filter *f)
     return NULL;
 }
 
-void addr_filter_set(struct addr_filter *f, const struct ip *ips, size_t count)
-{
-    (void)f;
-    (void)ips;
-    (void)count;
-}
-
 void addr_filter_add(struct addr_filter *f, struct ip ip)
 {
     (void)f;

@@ -72,9 +72,12 @@ static void follows(struct addr_filter *f, const int fds[2], enum filter_kind ki
 {
     struct ip ips[MANY] = {0};
 
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = count; i < MANY; i++)
+        addr_filter_del(f, address(kind, i));
+    for (uint32_t i = 0; i < count; i++) {
         ips[i] = address(kind, count - 1 - i);
-    addr_filter_set(f, ips, count);
+        addr_filter_add(f, ips[i]);
+    }
     for (uint32_t i = 0; i < count; i++) {
         if (!passes(fds, kind, ips[i]))
             fail_msg("kind %d: address %u of %u does not pass", kind, i, count);
@@ -154,13 +157,14 @@ static void serves_several_sockets(void **state)
     assert_int_equal(socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0, a), 0);
     assert_int_equal(socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0, b), 0);
     assert_int_equal(addr_filter_attach(f, a[0]), 0);
-    addr_filter_set(f, set, 3);
+    for (size_t i = 0; i < ARRAY_SIZE(set); i++)
+        addr_filter_add(f, set[i]);
     assert_int_equal(addr_filter_attach(f, b[0]), 0);
     assert_true(passes(a, FILTER_ARP, set[0]));
     assert_true(passes(b, FILTER_ARP, set[0]));
 
     addr_filter_detach(f, a[0]); /* keeps its last filter */
-    addr_filter_set(f, NULL, 0);
+    addr_filter_del(f, set[0]);
     assert_true(passes(a, FILTER_ARP, set[0]));
     assert_false(passes(b, FILTER_ARP, set[0]));
     addr_filter_detach(f, a[0]);
