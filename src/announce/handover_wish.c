@@ -59,38 +59,43 @@ static enum handover_role role_of_fitness(enum l2_fitness fitness)
 /* The roles below the second matter only to a node that has the address, or may get it. */
 static enum handover_role l2_role(const struct handover_question *q)
 {
-    const struct node_verdict *a = q->verdict;
-    const struct l2_verdict *v = &a->l2;
+    const struct node_verdict *verdict = q->verdict;
+    const struct l2_verdict *v = &verdict->l2;
 
-    if (q->is_unsure && a->l2.has_returning && !handover_holds_any(q->handover, a))
+    if (q->is_unsure && verdict->l2.has_returning && !handover_holds_any(q->handover, verdict))
         return ROLE_BARRED;
-    if (a->refusals[ANNOUNCE_LAYER2] == NULL)
+    if (verdict->refusals[ANNOUNCE_LAYER2] == NULL)
         return ROLE_ELECTED;
-    if (!a->is_elsewhere)
+    if (!verdict->is_elsewhere)
         return ROLE_BARRED;
-    if (v->eligible_count > 1 && (int)v->candidates[1].node == a->node &&
+    if (v->eligible_count > 1 && (int)v->candidates[1].node == verdict->node &&
         v->candidates[1].is_near == v->candidates[0].is_near)
         return ROLE_RUNNER_UP;
-    if (!a->is_shared && !handover_holds_any(q->handover, a))
+    if (!verdict->is_shared && !handover_holds_any(q->handover, verdict))
         return ROLE_BARRED;
-    return role_of_fitness(decide_l2_fitness(a->world, &a->service, v, (size_t)a->node));
+    return role_of_fitness(
+        decide_l2_fitness(verdict->world, &verdict->service, v, (size_t)verdict->node));
 }
 
 /* `node`, if it is alive and should not keep the address; else 0. */
 static uint32_t unfit(const struct handover_question *q, uint32_t node)
 {
-    const struct node_verdict *a = q->verdict;
+    const struct node_verdict *verdict = q->verdict;
     const char *name = handover_name_of(q->handover, node);
     int index;
 
-    if (name == NULL || a->world == NULL)
+    if (name == NULL || verdict->world == NULL)
         return 0;
-    index = snapshot_node_index(a->world->cfg, name);
+    index = snapshot_node_index(verdict->world->cfg, name);
     if (index < 0)
         return node;
-    if (a->world->nodes[index].liveness != NODE_ALIVE && !a->world->nodes[index].is_returning)
+    if (verdict->world->nodes[index].liveness != NODE_ALIVE &&
+        !verdict->world->nodes[index].is_returning)
         return 0; /* it has just joined, and the next decision will know that */
-    return decide_l2_fitness(a->world, &a->service, &a->l2, (size_t)index) != L2_FIT ? node : 0;
+    return decide_l2_fitness(verdict->world, &verdict->service, &verdict->l2, (size_t)index) !=
+                   L2_FIT
+               ? node
+               : 0;
 }
 
 /* A speaker of MetalLB does not go on answering for a node that waits. */
@@ -113,16 +118,17 @@ static int64_t l2_linger_ns(const struct handover_question *q, enum handover_rol
 
 static struct handover_wish l2_wish(const struct handover_question *q)
 {
-    const struct node_verdict *a = q->verdict;
+    const struct node_verdict *verdict = q->verdict;
     const struct announced *s = q->announced;
     struct handover_wish w = {
         .role = l2_role(q),
-        .elected =
-            a->is_elsewhere ? decide_announcer_hash(node_name(a, a->l2.candidates[0].node)) : 0,
-        .predecessor = s->is_given ? 0 : moves_node_hash(s->last_node, a->ips[0]),
-        .home = a->home != NULL ? decide_announcer_hash(a->home) : 0,
-        .is_steady = a->is_steady,
-        .is_home_first = q->has_controller && !s->had_home && a->home != NULL,
+        .elected = verdict->is_elsewhere
+                       ? decide_announcer_hash(node_name(verdict, verdict->l2.candidates[0].node))
+                       : 0,
+        .predecessor = s->is_given ? 0 : moves_node_hash(s->last_node, verdict->ips[0]),
+        .home = verdict->home != NULL ? decide_announcer_hash(verdict->home) : 0,
+        .is_steady = verdict->is_steady,
+        .is_home_first = q->has_controller && !s->had_home && verdict->home != NULL,
     };
     const char *peer;
 
@@ -136,8 +142,8 @@ static struct handover_wish l2_wish(const struct handover_question *q)
         return w;
     w.unfit = unfit(q, peer != NULL ? decide_announcer_hash(peer) : w.predecessor);
     w.others = l2_others(q, w.predecessor);
-    w.is_unopposed =
-        q->is_first_pass && !a->is_shared && a->l2.eligible_count == 1 && !a->l2.has_returning;
+    w.is_unopposed = q->is_first_pass && !verdict->is_shared && verdict->l2.eligible_count == 1 &&
+                     !verdict->l2.has_returning;
     return w;
 }
 
@@ -156,20 +162,21 @@ uint8_t handover_route_len(const struct node_verdict *verdict, struct ip ip)
 
 static struct handover_wish bgp_wish(const struct handover_question *q)
 {
-    const struct node_verdict *a = q->verdict;
+    const struct node_verdict *verdict = q->verdict;
     struct handover_wish w = {
-        .role = a->refusals[ANNOUNCE_BGP] == NULL ? ROLE_ELECTED : ROLE_BARRED,
-        .others = a->bgp_others.any        ? OTHERS_SERVE
-                  : a->bgp_others.yielding ? OTHERS_ENDING
-                                           : OTHERS_NONE,
-        .linger_ns =
-            a->bgp.is_yielding && waits_for_proxy(q) ? q->proxy_wait_ns + LINGER_MARGIN_NS : 0,
+        .role = verdict->refusals[ANNOUNCE_BGP] == NULL ? ROLE_ELECTED : ROLE_BARRED,
+        .others = verdict->bgp_others.any        ? OTHERS_SERVE
+                  : verdict->bgp_others.yielding ? OTHERS_ENDING
+                                                 : OTHERS_NONE,
+        .linger_ns = verdict->bgp.is_yielding && waits_for_proxy(q)
+                         ? q->proxy_wait_ns + LINGER_MARGIN_NS
+                         : 0,
     };
 
-    if (a->may_keep_routes && q->is_routed)
+    if (verdict->may_keep_routes && q->is_routed)
         w.role = ROLE_ABLE;
     if (w.others != OTHERS_NONE)
-        w.elected = decide_announcer_hash(node_name(a, a->bgp_others.node));
+        w.elected = decide_announcer_hash(node_name(verdict, verdict->bgp_others.node));
     return w;
 }
 

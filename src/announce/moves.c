@@ -130,10 +130,12 @@ void moves_configure(struct moves *m, const struct snapshot *cfg)
 /* L2_OK for a node without an object, which no advertisement selects. */
 static enum l2_reason reason_of(const struct moves *m, const char *node)
 {
-    const struct node_verdict *a = m->verdict;
+    const struct node_verdict *verdict = m->verdict;
     int index = snapshot_node_index(m->cfg, node);
 
-    return index >= 0 ? decide_l2_reason(a->world, &a->service, &a->l2, (size_t)index) : L2_OK;
+    return index >= 0
+               ? decide_l2_reason(verdict->world, &verdict->service, &verdict->l2, (size_t)index)
+               : L2_OK;
 }
 
 static bool has_just_joined(const struct moves *m, const struct move *v)

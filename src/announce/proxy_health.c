@@ -12,7 +12,7 @@
 
 #define AGAIN_NS (50 * NS_PER_MS)
 #define SLOW_AGAIN_NS (1 * NS_PER_SEC) /* after QUICK_TRIES: the node stands by */
-enum { ANSWER_S = 1, QUICK_TRIES = 200 };
+enum { RESPONSE_S = 1, QUICK_TRIES = 200 };
 
 struct question {
     struct question *next_forgotten;
@@ -55,7 +55,7 @@ static void ask_later(struct question *q)
     timer_in(&q->again, ++q->tries < QUICK_TRIES ? AGAIN_NS : SLOW_AGAIN_NS);
 }
 
-static void on_answer(struct evhttp_request *request, void *arg)
+static void on_response(struct evhttp_request *request, void *arg)
 {
     struct question *q = arg;
     int status = request != NULL ? evhttp_request_get_response_code(request) : 0;
@@ -79,24 +79,24 @@ static void ask(struct question *q)
     if (q->connection == NULL)
         q->connection =
             evhttp_connection_base_new(q->health->options.base, NULL, address.s, q->port);
-    request = q->connection != NULL ? evhttp_request_new(on_answer, q) : NULL;
+    request = q->connection != NULL ? evhttp_request_new(on_response, q) : NULL;
     if (request == NULL) {
         ask_later(q);
         return;
     }
-    evhttp_connection_set_timeout(q->connection, ANSWER_S);
+    evhttp_connection_set_timeout(q->connection, RESPONSE_S);
     (void)evhttp_add_header(evhttp_request_get_output_headers(request), "Host",
                             ip_format_host(q->node).s);
     (void)evhttp_add_header(evhttp_request_get_output_headers(request), "Connection", "close");
     if (evhttp_make_request(q->connection, request, EVHTTP_REQ_GET, "/healthz") < 0)
-        on_answer(NULL, q); /* the request was freed */
+        on_response(NULL, q); /* the request was freed */
 }
 
 static void question_free(struct question *q)
 {
     timer_stop(&q->again);
     if (q->connection != NULL)
-        evhttp_connection_free(q->connection); /* without a call of on_answer */
+        evhttp_connection_free(q->connection); /* without a call of on_response */
     free(q);
 }
 

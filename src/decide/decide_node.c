@@ -211,7 +211,7 @@ static const char *refuse_l2(const struct inquiry *in, const struct l2_own *own,
     return own->refusal;
 }
 
-/* --- the answer --- */
+/* --- the verdict --- */
 
 /* Does our node announce a route to a peer? Then the other nodes need not be checked. */
 static bool reaches_a_peer(const struct inquiry *in, const struct node_verdict *ret)

@@ -40,61 +40,61 @@ static void arm(struct conflict_probes *c)
 {
     struct mono next = {0};
 
-    for (const struct conflict_probe *i = c->first; i != NULL; i = i->next)
-        next = mono_earlier(next, i->again_at);
+    for (const struct conflict_probe *p = c->first; p != NULL; p = p->next)
+        next = mono_earlier(next, p->again_at);
     timer_at(&c->timer, next);
 }
 
-static void settle(struct conflict_probe *i, enum conflict_state state)
+static void settle(struct conflict_probe *p, enum conflict_state state)
 {
-    struct conflict_probes *c = i->conflicts;
-    bool changes = state != i->state;
+    struct conflict_probes *c = p->conflicts;
+    bool changes = state != p->state;
 
-    i->state = state;
-    i->awaits_station = false;
-    i->again_at = state == CONFLICT_FOUND ? mono_add(mono_now(), AGAIN_NS) : (struct mono){0};
+    p->state = state;
+    p->awaits_station = false;
+    p->again_at = state == CONFLICT_FOUND ? mono_add(mono_now(), AGAIN_NS) : (struct mono){0};
     arm(c);
     if (changes)
-        c->options.changed(c->options.arg, i->holder, i->ip, state, i->mac);
+        c->options.changed(c->options.arg, p->holder, p->ip, state, p->mac);
 }
 
 /* Classifies the host with the address `mac`. Returns false if it is to be ignored. */
-static bool is_taken(struct conflict_probe *i)
+static bool is_taken(struct conflict_probe *p)
 {
     enum station_kind kind =
-        mac_owners_look(i->conflicts->options.mac_owners, i->mac, i->ip, SEEN_BY_CONFLICT_PROBE)
+        mac_owners_look(p->conflicts->options.mac_owners, p->mac, p->ip, SEEN_BY_CONFLICT_PROBE)
             .kind;
 
-    i->awaits_station = kind == STATION_SUSPECT;
+    p->awaits_station = kind == STATION_SUSPECT;
     return kind == STATION_STRANGER || kind == STATION_SUSPECT;
 }
 
 static void on_end(void *arg, const struct probe_fsm *f)
 {
-    struct conflict_probe *i = arg;
+    struct conflict_probe *p = arg;
 
-    i->is_asking = false;
+    p->is_asking = false;
     for (unsigned k = 0; k < f->station_count; k++) {
-        memcpy(i->mac, f->stations[k], ETH_ALEN);
-        if (!is_taken(i))
+        memcpy(p->mac, f->stations[k], ETH_ALEN);
+        if (!is_taken(p))
             continue;
-        if (!i->awaits_station)
-            settle(i, CONFLICT_FOUND);
+        if (!p->awaits_station)
+            settle(p, CONFLICT_FOUND);
         return;
     }
-    settle(i, CONFLICT_NONE);
+    settle(p, CONFLICT_NONE);
 }
 
-static bool ask(struct conflict_probe *i)
+static bool ask(struct conflict_probe *p)
 {
-    const struct asking_tools *t = i->conflicts->options.tools;
-    const struct probe_question q = {.ip = i->ip, .via = i->ip, .is_conflict_probe = true};
+    const struct asking_tools *t = p->conflicts->options.tools;
+    const struct probe_question q = {.ip = p->ip, .via = p->ip, .is_conflict_probe = true};
     struct probe_path path;
 
-    i->again_at = (struct mono){0};
-    i->is_asking = probe_path_find(&path, t->interfaces, t->routes, i->ip) &&
-                   ip_eq(path.via, i->ip) && prober_ask(t->prober, &path, &q, on_end, i) >= 0;
-    return i->is_asking;
+    p->again_at = (struct mono){0};
+    p->is_asking = probe_path_find(&path, t->interfaces, t->routes, p->ip) &&
+                   ip_eq(path.via, p->ip) && prober_ask(t->prober, &path, &q, on_end, p) >= 0;
+    return p->is_asking;
 }
 
 static void on_timer(void *arg)
@@ -102,9 +102,9 @@ static void on_timer(void *arg)
     struct conflict_probes *c = arg;
     struct mono now = mono_now();
 
-    for (struct conflict_probe *i = c->first; i != NULL; i = i->next) {
-        if (mono_is_due(i->again_at, now) && !ask(i))
-            i->again_at = mono_add(now, AGAIN_NS);
+    for (struct conflict_probe *p = c->first; p != NULL; p = p->next) {
+        if (mono_is_due(p->again_at, now) && !ask(p))
+            p->again_at = mono_add(now, AGAIN_NS);
     }
     arm(c);
 }
@@ -112,25 +112,25 @@ static void on_timer(void *arg)
 enum conflict_state conflict_probes_look(struct conflict_probes *c, const void *holder,
                                          struct ip ip)
 {
-    struct conflict_probe *i = c->first;
+    struct conflict_probe *p = c->first;
 
-    while (i != NULL && (i->holder != holder || !ip_eq(i->ip, ip)))
-        i = i->next;
-    if (i != NULL)
-        return i->state;
-    i = xcalloc(1, sizeof(*i));
-    *i = (struct conflict_probe){.next = c->first, .conflicts = c, .holder = holder, .ip = ip};
-    c->first = i;
-    i->state =
-        mac_owners_tell_apart(c->options.mac_owners) && ask(i) ? CONFLICT_PROBING : CONFLICT_NONE;
-    return i->state;
+    while (p != NULL && (p->holder != holder || !ip_eq(p->ip, ip)))
+        p = p->next;
+    if (p != NULL)
+        return p->state;
+    p = xcalloc(1, sizeof(*p));
+    *p = (struct conflict_probe){.next = c->first, .conflicts = c, .holder = holder, .ip = ip};
+    c->first = p;
+    p->state =
+        mac_owners_tell_apart(c->options.mac_owners) && ask(p) ? CONFLICT_PROBING : CONFLICT_NONE;
+    return p->state;
 }
 
-static void conflict_probe_free(struct conflict_probe *i)
+static void conflict_probe_free(struct conflict_probe *p)
 {
-    if (i->is_asking)
-        prober_cancel(i->conflicts->options.tools->prober, i);
-    free(i);
+    if (p->is_asking)
+        prober_cancel(p->conflicts->options.tools->prober, p);
+    free(p);
 }
 
 void conflict_probes_forget(struct conflict_probes *c, const void *holder)
@@ -138,34 +138,34 @@ void conflict_probes_forget(struct conflict_probes *c, const void *holder)
     struct conflict_probe **at = &c->first;
 
     while (*at != NULL) {
-        struct conflict_probe *i = *at;
+        struct conflict_probe *p = *at;
 
-        if (i->holder != holder) {
-            at = &i->next;
+        if (p->holder != holder) {
+            at = &p->next;
             continue;
         }
-        *at = i->next;
-        conflict_probe_free(i);
+        *at = p->next;
+        conflict_probe_free(p);
     }
 }
 
 void conflict_probes_each_taken(const struct conflict_probes *c, conflict_fn fn, void *arg)
 {
-    for (const struct conflict_probe *i = c->first; i != NULL; i = i->next) {
-        if (i->state == CONFLICT_FOUND)
-            fn(arg, i->holder, i->ip, i->mac);
+    for (const struct conflict_probe *p = c->first; p != NULL; p = p->next) {
+        if (p->state == CONFLICT_FOUND)
+            fn(arg, p->holder, p->ip, p->mac);
     }
 }
 
 void conflict_probes_found_out(struct conflict_probes *c)
 {
-    for (struct conflict_probe *i = c->first; i != NULL; i = i->next) {
-        if (!i->awaits_station)
+    for (struct conflict_probe *p = c->first; p != NULL; p = p->next) {
+        if (!p->awaits_station)
             continue;
-        if (!is_taken(i))
-            settle(i, CONFLICT_NONE);
-        else if (!i->awaits_station) /* is_taken sets it again while the probe is pending */
-            settle(i, CONFLICT_FOUND);
+        if (!is_taken(p))
+            settle(p, CONFLICT_NONE);
+        else if (!p->awaits_station) /* is_taken sets it again while the probe is pending */
+            settle(p, CONFLICT_FOUND);
     }
 }
 
@@ -184,10 +184,10 @@ struct conflict_probes *conflict_probes_free(struct conflict_probes *c)
         return NULL;
     timer_stop(&c->timer);
     while (c->first != NULL) {
-        struct conflict_probe *i = c->first;
+        struct conflict_probe *p = c->first;
 
-        c->first = i->next;
-        conflict_probe_free(i);
+        c->first = p->next;
+        conflict_probe_free(p);
     }
     free(c);
     return NULL;

@@ -64,9 +64,9 @@ static int by_address(const void *a, const void *b)
 }
 
 /* The interface in the network of the address; 0: none. */
-static uint32_t ifindex_of(const struct mac_owners *s, struct ip ip)
+static uint32_t ifindex_of(const struct mac_owners *m, struct ip ip)
 {
-    const struct asking_tools *t = s->options.tools;
+    const struct asking_tools *t = m->options.tools;
     struct probe_path path;
 
     return probe_path_find(&path, t->interfaces, t->routes, ip) && ip_eq(path.via, ip)
@@ -75,9 +75,9 @@ static uint32_t ifindex_of(const struct mac_owners *s, struct ip ip)
 }
 
 /* Proxy ARP and proxy NDP are separate settings of each interface of a router. */
-static bool is_same_segment(const struct mac_owners *s, struct ip a, struct ip b)
+static bool is_same_segment(const struct mac_owners *m, struct ip a, struct ip b)
 {
-    return a.family == b.family && ifindex_of(s, a) == ifindex_of(s, b);
+    return a.family == b.family && ifindex_of(m, a) == ifindex_of(m, b);
 }
 
 static bool is_used(const struct used *u, struct ip ip)
@@ -86,11 +86,11 @@ static bool is_used(const struct used *u, struct ip ip)
 }
 
 /* For a pool that is full. If another host has that address, it answers beside the router. */
-static struct ip find_neighbour(const struct mac_owners *s, struct ip like, const struct used *u)
+static struct ip find_neighbour(const struct mac_owners *m, struct ip like, const struct used *u)
 {
     struct ip at = like;
 
-    for (int k = 0; k < TRIES && ip_prev(&at, at) && is_same_segment(s, at, like); k++) {
+    for (int k = 0; k < TRIES && ip_prev(&at, at) && is_same_segment(m, at, like); k++) {
         if (!is_used(u, at))
             return at;
     }
@@ -98,7 +98,7 @@ static struct ip find_neighbour(const struct mac_owners *s, struct ip like, cons
 }
 
 /* Searches from the end, since Services get the first addresses. */
-static struct ip find_free(const struct mac_owners *s, const struct pool *p, struct ip like,
+static struct ip find_free(const struct mac_owners *m, const struct pool *p, struct ip like,
                            const struct used *u)
 {
     for (size_t i = 0; i < p->prefix_count; i++) {
@@ -107,7 +107,7 @@ static struct ip find_free(const struct mac_owners *s, const struct pool *p, str
         for (int k = 0;
              k < TRIES && at.family == like.family && prefix_contains(p->prefixes[i], at); k++) {
             if (!is_used(u, at) && !pool_spares(p, at)) {
-                if (is_same_segment(s, at, like))
+                if (is_same_segment(m, at, like))
                     return at;
                 break; /* the prefix is in another network */
             }
@@ -115,32 +115,32 @@ static struct ip find_free(const struct mac_owners *s, const struct pool *p, str
                 break;
         }
     }
-    return find_neighbour(s, like, u);
+    return find_neighbour(m, like, u);
 }
 
-static struct ip free_address(const struct mac_owners *s, struct ip like)
+static struct ip free_address(const struct mac_owners *m, struct ip like)
 {
-    const struct pool *p = s->options.pool_of(s->options.arg, like);
+    const struct pool *p = m->options.pool_of(m->options.arg, like);
     struct used u = {0};
     struct ip found;
 
     if (p == NULL)
         return (struct ip){0};
     add_used(&u, like);
-    s->options.each_address(s->options.arg, add_used, &u);
+    m->options.each_address(m->options.arg, add_used, &u);
     if (u.count > 1)
         qsort(u.items, u.count, sizeof(*u.items), by_address);
-    found = find_free(s, p, like, &u);
+    found = find_free(m, p, like, &u);
     free(u.items);
     return found;
 }
 
 /* --- suspects --- */
 
-static struct suspect *find_suspect(struct mac_owners *s, const uint8_t mac[ETH_ALEN])
+static struct suspect *find_suspect(struct mac_owners *m, const uint8_t mac[ETH_ALEN])
 {
     for (size_t i = 0; i < SUSPECTS_MAX; i++) {
-        struct suspect *p = &s->suspects[i];
+        struct suspect *p = &m->suspects[i];
 
         if (mono_is_set(p->since) && memcmp(p->mac, mac, ETH_ALEN) == 0)
             return p;
@@ -163,65 +163,65 @@ static bool ask(struct mac_owners *s, const struct suspect *p);
  * another interface, family or sighting need a probe of their own. */
 static void on_end(void *arg, const struct probe_fsm *f)
 {
-    struct mac_owners *s = arg;
+    struct mac_owners *m = arg;
 
-    s->is_asking = false;
+    m->is_asking = false;
     for (size_t i = 0; i < SUSPECTS_MAX; i++) {
-        struct suspect *p = &s->suspects[i];
+        struct suspect *p = &m->suspects[i];
 
         if (!mono_is_set(p->since) || p->kind != STATION_SUSPECT)
             continue;
         if (has_answered(f, p->mac))
             p->kind = STATION_PROXY;
-        else if ((is_same_segment(s, p->ip, f->question.ip) &&
+        else if ((is_same_segment(m, p->ip, f->question.ip) &&
                   f->question.is_conflict_probe == (p->sighting == SEEN_BY_CONFLICT_PROBE)) ||
-                 !ask(s, p))
+                 !ask(m, p))
             p->kind = STATION_STRANGER;
     }
-    s->options.found_out(s->options.arg);
+    m->options.found_out(m->options.arg);
 }
 
 /* Probes an unused address of the pool. Returns false if that is not possible. */
-static bool ask(struct mac_owners *s, const struct suspect *p)
+static bool ask(struct mac_owners *m, const struct suspect *p)
 {
-    const struct asking_tools *t = s->options.tools;
+    const struct asking_tools *t = m->options.tools;
     struct probe_question q = {.is_conflict_probe = p->sighting == SEEN_BY_CONFLICT_PROBE,
                                .awaits_all = true};
     struct probe_path path;
 
-    if (s->is_asking)
+    if (m->is_asking)
         return true;
-    q.ip = q.via = free_address(s, p->ip);
+    q.ip = q.via = free_address(m, p->ip);
     if (q.ip.family == IP_NONE || !probe_path_find(&path, t->interfaces, t->routes, q.ip) ||
         !ip_eq(path.via, q.ip))
         return false;
-    s->is_asking = prober_ask(t->prober, &path, &q, on_end, s) >= 0;
-    return s->is_asking;
+    m->is_asking = prober_ask(t->prober, &path, &q, on_end, m) >= 0;
+    return m->is_asking;
 }
 
-static enum station_kind suspect(struct mac_owners *s, const uint8_t mac[ETH_ALEN], struct ip ip,
+static enum station_kind suspect(struct mac_owners *m, const uint8_t mac[ETH_ALEN], struct ip ip,
                                  enum sighting sighting)
 {
-    struct suspect *p = find_suspect(s, mac);
+    struct suspect *p = find_suspect(m, mac);
     struct mono now = mono_now();
 
     if (p != NULL && mono_sub(now, p->since) < REMEMBERED_NS)
         return p->kind;
     if (p == NULL) {
-        p = &s->suspects[s->next];
-        s->next = (s->next + 1) % SUSPECTS_MAX;
+        p = &m->suspects[m->next];
+        m->next = (m->next + 1) % SUSPECTS_MAX;
     }
     *p = (struct suspect){.ip = ip, .sighting = sighting, .since = now};
     memcpy(p->mac, mac, ETH_ALEN);
-    p->kind = ask(s, p) ? STATION_SUSPECT : STATION_STRANGER;
+    p->kind = ask(m, p) ? STATION_SUSPECT : STATION_STRANGER;
     return p->kind;
 }
 
-struct string_list mac_owners_proxies(const struct mac_owners *s, struct arena *a)
+struct string_list mac_owners_proxies(const struct mac_owners *m, struct arena *a)
 {
     struct string_list macs = {.items = arena_calloc(a, SUSPECTS_MAX, sizeof(*macs.items))};
 
-    for (const struct suspect *p = s->suspects; p < s->suspects + SUSPECTS_MAX; p++) {
+    for (const struct suspect *p = m->suspects; p < m->suspects + SUSPECTS_MAX; p++) {
         if (p->kind == STATION_PROXY)
             macs.items[macs.count++] = arena_strdup(a, mac_format(p->mac).s);
     }
@@ -273,42 +273,42 @@ static void find_own(const struct interface *i, void *arg)
         s->found = s->mac_owners->options.node;
 }
 
-static struct search search(const struct mac_owners *s, const uint8_t mac[ETH_ALEN])
+static struct search search(const struct mac_owners *m, const uint8_t mac[ETH_ALEN])
 {
-    struct search search = {.mac_owners = s, .mac = mac, .all_tell = true};
+    struct search search = {.mac_owners = m, .mac = mac, .all_tell = true};
 
-    interfaces_each(s->options.tools->interfaces, find_own, &search);
-    if (s->options.membership != NULL)
-        membership_each(s->options.membership, find_node, &search);
+    interfaces_each(m->options.tools->interfaces, find_own, &search);
+    if (m->options.membership != NULL)
+        membership_each(m->options.membership, find_node, &search);
     else
-        search.all_tell = s->is_alone;
+        search.all_tell = m->is_alone;
     return search;
 }
 
-bool mac_owners_tell_apart(const struct mac_owners *s)
+bool mac_owners_tell_apart(const struct mac_owners *m)
 {
     static const uint8_t none[ETH_ALEN];
 
-    return search(s, none).all_tell;
+    return search(m, none).all_tell;
 }
 
 /* --- nodes that gossip does not reach --- */
 
 static void note_lost(const struct membership_peer *p, void *arg)
 {
-    struct mac_owners *s = arg;
-    const struct member_interfaces *told = membership_interfaces(s->options.membership, p->node);
-    struct lost *l = s->lost;
+    struct mac_owners *m = arg;
+    const struct member_interfaces *told = membership_interfaces(m->options.membership, p->node);
+    struct lost *l = m->lost;
     int64_t silent_ns;
     bool has_left;
 
-    if (p->alive || told == NULL || str_eq(p->node, s->options.node) ||
-        !membership_loss(s->options.membership, p->node, &has_left, &silent_ns) || has_left)
+    if (p->alive || told == NULL || str_eq(p->node, m->options.node) ||
+        !membership_loss(m->options.membership, p->node, &has_left, &silent_ns) || has_left)
         return;
-    while (l < s->lost + LOST_MAX && !str_eq(l->node, p->node))
+    while (l < m->lost + LOST_MAX && !str_eq(l->node, p->node))
         l++;
-    if (l == s->lost + LOST_MAX) {
-        l = &s->lost[s->next_lost++ % LOST_MAX];
+    if (l == m->lost + LOST_MAX) {
+        l = &m->lost[m->next_lost++ % LOST_MAX];
         free(l->node);
         l->node = xstrdup(p->node);
     }
@@ -317,14 +317,14 @@ static void note_lost(const struct membership_peer *p, void *arg)
     memcpy(l->macs, told->report.macs, sizeof(l->macs));
 }
 
-void mac_owners_on_members(struct mac_owners *s)
+void mac_owners_on_members(struct mac_owners *m)
 {
-    membership_each(s->options.membership, note_lost, s);
+    membership_each(m->options.membership, note_lost, m);
 }
 
-static const struct lost *find_lost(const struct mac_owners *s, const uint8_t mac[ETH_ALEN])
+static const struct lost *find_lost(const struct mac_owners *m, const uint8_t mac[ETH_ALEN])
 {
-    for (const struct lost *l = s->lost; l < s->lost + LOST_MAX; l++) {
+    for (const struct lost *l = m->lost; l < m->lost + LOST_MAX; l++) {
         for (size_t i = 0; i < l->mac_count; i++) {
             if (memcmp(l->macs[i], mac, ETH_ALEN) == 0)
                 return l;
@@ -350,12 +350,12 @@ static void find_unmet(void *arg, struct gossip_addr addr, bool has_left)
         u->addr = addr;
 }
 
-struct station mac_owners_look(struct mac_owners *s, const uint8_t mac[ETH_ALEN], struct ip ip,
+struct station mac_owners_look(struct mac_owners *m, const uint8_t mac[ETH_ALEN], struct ip ip,
                                enum sighting sighting)
 {
-    const struct search found = search(s, mac);
-    const struct lost *lost = find_lost(s, mac);
-    struct unmet unmet = {.mac_owners = s};
+    const struct search found = search(m, mac);
+    const struct lost *lost = find_lost(m, mac);
+    struct unmet unmet = {.mac_owners = m};
     struct station other = {0};
 
     if (found.found != NULL)
@@ -365,12 +365,12 @@ struct station mac_owners_look(struct mac_owners *s, const uint8_t mac[ETH_ALEN]
                                 .node = lost->node,
                                 .gossip_ip = lost->addr.ip,
                                 .gossip_port = lost->addr.port};
-    other.kind = found.all_tell ? suspect(s, mac, ip, sighting) : STATION_UNKNOWN;
+    other.kind = found.all_tell ? suspect(m, mac, ip, sighting) : STATION_UNKNOWN;
     if (other.kind != STATION_STRANGER)
         return other;
     (void)mac_vendor(other.vendor, MAC_VENDORS, mac); /* else it stays empty */
-    if (s->options.membership != NULL)
-        membership_each_missing(s->options.membership, find_unmet, &unmet);
+    if (m->options.membership != NULL)
+        membership_each_missing(m->options.membership, find_unmet, &unmet);
     other.gossip_ip = unmet.addr.ip;
     other.gossip_port = unmet.addr.port;
     return other;
@@ -378,26 +378,26 @@ struct station mac_owners_look(struct mac_owners *s, const uint8_t mac[ETH_ALEN]
 
 /* --- lifecycle --- */
 
-void mac_owners_set_alone(struct mac_owners *s, bool is_alone)
+void mac_owners_set_alone(struct mac_owners *m, bool is_alone)
 {
-    s->is_alone = is_alone;
+    m->is_alone = is_alone;
 }
 
 struct mac_owners *mac_owners_new(const struct mac_owners_options *options)
 {
-    struct mac_owners *s = xcalloc(1, sizeof(*s));
+    struct mac_owners *m = xcalloc(1, sizeof(*m));
 
-    s->options = *options;
-    return s;
+    m->options = *options;
+    return m;
 }
 
-struct mac_owners *mac_owners_free(struct mac_owners *s)
+struct mac_owners *mac_owners_free(struct mac_owners *m)
 {
-    if (s == NULL)
+    if (m == NULL)
         return NULL;
-    prober_cancel(s->options.tools->prober, s);
+    prober_cancel(m->options.tools->prober, m);
     for (size_t i = 0; i < LOST_MAX; i++)
-        free(s->lost[i].node);
-    free(s);
+        free(m->lost[i].node);
+    free(m);
     return NULL;
 }

@@ -40,21 +40,21 @@ struct mac_owners_options {
 
 struct mac_owners *mac_owners_new(const struct mac_owners_options *options);
 /* Before the prober; accepts and returns NULL. */
-struct mac_owners *mac_owners_free(struct mac_owners *s);
+struct mac_owners *mac_owners_free(struct mac_owners *m);
 
 /* True if nodes can be distinguished from other hosts: all live nodes report their MACs. */
-bool mac_owners_tell_apart(const struct mac_owners *s);
+bool mac_owners_tell_apart(const struct mac_owners *m);
 /* Sets whether this is the only node. If so, other hosts are strangers even without membership. */
-void mac_owners_set_alone(struct mac_owners *s, bool is_alone);
-void mac_owners_on_members(struct mac_owners *s); /* after each change of the membership */
+void mac_owners_set_alone(struct mac_owners *m, bool is_alone);
+void mac_owners_on_members(struct mac_owners *m); /* after each change of the membership */
 
 /* The routers with proxy ARP that were found. */
-struct string_list mac_owners_proxies(const struct mac_owners *s, struct arena *a);
+struct string_list mac_owners_proxies(const struct mac_owners *m, struct arena *a);
 
 /* How a host has shown that it has an address of ours. Some routers answer only requests with a
  * source address by proxy, and some only the others. */
 enum sighting { SEEN_BY_PROBE, SEEN_BY_CONFLICT_PROBE };
 
 /* `ip`: the address that it has. The name of a node is valid during the current callback. */
-struct station mac_owners_look(struct mac_owners *s, const uint8_t mac[ETH_ALEN], struct ip ip,
+struct station mac_owners_look(struct mac_owners *m, const uint8_t mac[ETH_ALEN], struct ip ip,
                                enum sighting sighting);

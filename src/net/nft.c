@@ -24,14 +24,14 @@ size_t netlink_write_ip(uint8_t ret[16], struct ip a)
 
 int netlink_exchange(struct mnl_socket *nl, const void *bytes, size_t len)
 {
-    _Alignas(struct nlmsghdr) uint8_t answer[4096];
+    _Alignas(struct nlmsghdr) uint8_t reply[4096];
     int result = 0;
 
     if (mnl_socket_sendto(nl, bytes, len) < 0)
         return -errno;
     for (;;) {
-        ssize_t n = mnl_socket_recvfrom(nl, answer, sizeof(answer));
-        const struct nlmsghdr *nlh = (const struct nlmsghdr *)(const void *)answer;
+        ssize_t n = mnl_socket_recvfrom(nl, reply, sizeof(reply));
+        const struct nlmsghdr *nlh = (const struct nlmsghdr *)(const void *)reply;
         const struct nlmsgerr *e = mnl_nlmsg_get_payload(nlh);
 
         if (n < 0 && errno == EINTR)

@@ -75,7 +75,7 @@ static int read_attr(const struct nlattr *attr, void *arg)
     return MNL_CB_OK;
 }
 
-static bool read_answer(struct route_reply *ret, const struct nlmsghdr *nlh)
+static bool read_reply(struct route_reply *ret, const struct nlmsghdr *nlh)
 {
     const struct rtmsg *route = mnl_nlmsg_get_payload(nlh);
     struct route_reply a = {.on_link = true};
@@ -124,14 +124,14 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
         return false;
     for (;;) {
         ssize_t n = mnl_socket_recvfrom(r->ask, bytes, sizeof(bytes));
-        const struct nlmsghdr *answer = (const struct nlmsghdr *)(const void *)bytes;
+        const struct nlmsghdr *reply = (const struct nlmsghdr *)(const void *)bytes;
 
         if (n < 0 && errno == EINTR)
             continue;
-        if (n < 0 || !mnl_nlmsg_ok(answer, (int)n))
+        if (n < 0 || !mnl_nlmsg_ok(reply, (int)n))
             return false;
-        if (answer->nlmsg_seq == r->sequence)
-            return read_answer(ret, answer);
+        if (reply->nlmsg_seq == r->sequence)
+            return read_reply(ret, reply);
     }
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Queries the kernel's routing tables by rtnetlink, and reports when their answers may have
+ * Queries the kernel's routing tables by rtnetlink, and reports when their results may have
  * changed. Queries do not block.
  */
 #pragma once

@@ -149,26 +149,26 @@ static struct wish *wish_new(const struct bgp_ad *ad, char *key_take)
 }
 
 /* The wish of an advertisement: a new reference; equal ones are one object. */
-static struct wish *wish_get(struct route_groups *o, const struct bgp_ad *ad)
+static struct wish *wish_get(struct route_groups *g, const struct bgp_ad *ad)
 {
     CLEANUP(text_done) struct text key = {0};
     struct wish *w;
 
     wish_key(&key, ad);
-    w = map_find_str(&o->wishes, text_str(&key));
+    w = map_find_str(&g->wishes, text_str(&key));
     if (w == NULL) {
         w = wish_new(ad, text_take(&key));
-        (void)map_put_str(&o->wishes, w->key, w); /* new, so there is no old value */
+        (void)map_put_str(&g->wishes, w->key, w); /* new, so there is no old value */
     }
     w->refs++;
     return w;
 }
 
-static void wish_unref(struct route_groups *o, struct wish *w)
+static void wish_unref(struct route_groups *g, struct wish *w)
 {
     if (--w->refs > 0)
         return;
-    (void)map_del_str(&o->wishes, w->key); /* returns `w` */
+    (void)map_del_str(&g->wishes, w->key); /* returns `w` */
     arena_free(w->arena);
     free(w->key);
     free(w);
@@ -395,9 +395,9 @@ static struct prefix route_prefix(const struct route *route)
     return (struct prefix){{route->hi, route->lo, (enum ip_family)route->family}, route->len};
 }
 
-static struct route *route_find(const struct route_groups *o, struct prefix p)
+static struct route *route_find(const struct route_groups *g, struct prefix p)
 {
-    struct chain *c = chains_first(&o->routes, hash_prefix(p.addr.hi, p.addr.lo, p.len));
+    struct chain *c = chains_first(&g->routes, hash_prefix(p.addr.hi, p.addr.lo, p.len));
 
     for (; c != NULL; c = c->next) {
         if (prefix_eq(route_prefix((struct route *)(void *)c), p))
@@ -406,9 +406,9 @@ static struct route *route_find(const struct route_groups *o, struct prefix p)
     return NULL;
 }
 
-static struct route *route_get(struct route_groups *o, struct prefix p)
+static struct route *route_get(struct route_groups *g, struct prefix p)
 {
-    struct route *route = route_find(o, p);
+    struct route *route = route_find(g, p);
 
     if (route != NULL)
         return route;
@@ -417,12 +417,12 @@ static struct route *route_get(struct route_groups *o, struct prefix p)
     route->lo = p.addr.lo;
     route->family = (uint8_t)p.addr.family;
     route->len = p.len;
-    chains_add(&o->routes, &route->chain);
+    chains_add(&g->routes, &route->chain);
     return route;
 }
 
 /* The part with that wish, added if it is missing. Takes the reference. */
-static struct part *part_get(struct route_groups *o, struct route *route, struct wish *wish_take)
+static struct part *part_get(struct route_groups *g, struct route *route, struct wish *wish_take)
 {
     struct part *p;
 
@@ -433,7 +433,7 @@ static struct part *part_get(struct route_groups *o, struct route *route, struct
     for (p = &route->first; p != NULL; p = p->next) {
         if (p->wish != wish_take)
             continue;
-        wish_unref(o, wish_take);
+        wish_unref(g, wish_take);
         return p;
     }
     p = xcalloc(1, sizeof(*p));
@@ -444,11 +444,11 @@ static struct part *part_get(struct route_groups *o, struct route *route, struct
 }
 
 /* Removes a part. The first one is inside struct route, so the second one is moved there. */
-static void part_end(struct route_groups *o, struct route *route, struct part *p)
+static void part_end(struct route_groups *g, struct route *route, struct part *p)
 {
     struct part **at = &route->first.next, *gone = p;
 
-    wish_unref(o, p->wish);
+    wish_unref(g, p->wish);
     if (p == &route->first && p->next == NULL) {
         *p = (struct part){0};
         return;
@@ -464,7 +464,7 @@ static void part_end(struct route_groups *o, struct route *route, struct part *p
     free(gone);
 }
 
-static void route_leave(struct route_groups *o, const struct holder *h,
+static void route_leave(struct route_groups *g, const struct holder *h,
                         const struct holder_route *b)
 {
     struct part *p = &b->route->first;
@@ -475,7 +475,7 @@ static void route_leave(struct route_groups *o, const struct holder *h,
     p->draining -= h->draining;
     p->weight -= b->wish->adds_up ? h->weight : 0;
     if (p->total == 0)
-        part_end(o, b->route, p);
+        part_end(g, b->route, p);
 }
 
 static int demand_part_cmp(const void *x, const void *y)
@@ -486,14 +486,14 @@ static int demand_part_cmp(const void *x, const void *y)
 }
 
 /* Puts the parts of the route's demand into groups.parts. Returns their number. */
-static size_t list_parts(struct route_groups *o, const struct route *route)
+static size_t list_parts(struct route_groups *g, const struct route *route)
 {
     const struct part *p = &route->first;
     size_t n = 0;
 
     do {
-        o->parts = array_grow(o->parts, &o->part_cap, n + 1, sizeof(*o->parts));
-        o->parts[n++] = (struct demand_part){
+        g->parts = array_grow(g->parts, &g->part_cap, n + 1, sizeof(*g->parts));
+        g->parts[n++] = (struct demand_part){
             .wish = p->wish,
             .draining = p->draining == p->total,
             .weight = p->wish->adds_up ? p->weight : p->wish->weight,
@@ -501,7 +501,7 @@ static size_t list_parts(struct route_groups *o, const struct route *route)
         p = p->next;
     } while (p != NULL);
     if (n > 1)
-        qsort(o->parts, n, sizeof(*o->parts), demand_part_cmp);
+        qsort(g->parts, n, sizeof(*g->parts), demand_part_cmp);
     return n;
 }
 
@@ -511,46 +511,46 @@ enum { LATE_TURN = 256 }; /* routes in one turn of the loop */
 
 #define LATE_NS NS_PER_SEC
 
-static void late_arm(struct route_groups *o)
+static void late_arm(struct route_groups *g)
 {
-    if (o->late_count == 0)
-        timer_stop(&o->late_due);
+    if (g->late_count == 0)
+        timer_stop(&g->late_due);
     else
-        timer_at(&o->late_due, o->late[0].at);
+        timer_at(&g->late_due, g->late[0].at);
 }
 
-static void late_remove(struct route_groups *o, size_t from, size_t count)
+static void late_remove(struct route_groups *g, size_t from, size_t count)
 {
-    o->late_count -= count;
-    memmove(&o->late[from], &o->late[from + count], (o->late_count - from) * sizeof(*o->late));
-    if (o->late_count == 0) {
-        free(TAKE(o->late));
-        o->late_cap = 0;
+    g->late_count -= count;
+    memmove(&g->late[from], &g->late[from + count], (g->late_count - from) * sizeof(*g->late));
+    if (g->late_count == 0) {
+        free(TAKE(g->late));
+        g->late_cap = 0;
     }
-    late_arm(o);
+    late_arm(g);
 }
 
-static void late_add(struct route_groups *o, struct route *route)
+static void late_add(struct route_groups *g, struct route *route)
 {
     if (route->is_late)
         return;
     route->is_late = true;
-    o->late = array_grow(o->late, &o->late_cap, o->late_count + 1, sizeof(*o->late));
-    o->late[o->late_count++] = (struct late_route){route, mono_add(mono_now(), LATE_NS)};
-    if (o->late_count == 1)
-        late_arm(o);
+    g->late = array_grow(g->late, &g->late_cap, g->late_count + 1, sizeof(*g->late));
+    g->late[g->late_count++] = (struct late_route){route, mono_add(mono_now(), LATE_NS)};
+    if (g->late_count == 1)
+        late_arm(g);
 }
 
-static void late_forget(struct route_groups *o, struct route *route)
+static void late_forget(struct route_groups *g, struct route *route)
 {
     size_t i = 0;
 
     if (!route->is_late)
         return;
     route->is_late = false;
-    while (o->late[i].route != route)
+    while (g->late[i].route != route)
         i++;
-    late_remove(o, i, 1);
+    late_remove(g, i, 1);
 }
 
 static bool differs_in_weight_alone(const struct demand *d, const struct demand_part *parts,
@@ -615,16 +615,16 @@ static void route_offer(struct peering *peering, struct route *route, size_t cou
 /* Updates the route in the RIB, now or deferred; without holders, removes and frees it. */
 static void route_settle(struct peering *peering, struct route *route)
 {
-    struct route_groups *o = &peering->groups;
+    struct route_groups *g = &peering->groups;
     size_t count;
 
     if (route->first.wish == NULL) {
         route_end(peering, route);
         return;
     }
-    count = list_parts(o, route);
-    if (route->demand != NULL && differs_in_weight_alone(route->demand, o->parts, count))
-        late_add(o, route);
+    count = list_parts(g, route);
+    if (route->demand != NULL && differs_in_weight_alone(route->demand, g->parts, count))
+        late_add(g, route);
     else
         route_offer(peering, route, count);
 }
@@ -632,65 +632,65 @@ static void route_settle(struct peering *peering, struct route *route)
 static void on_late(void *arg)
 {
     struct peering *peering = arg;
-    struct route_groups *o = &peering->groups;
+    struct route_groups *g = &peering->groups;
     struct mono now = mono_now();
     size_t n = 0;
 
-    for (; n < o->late_count && n < LATE_TURN && mono_is_due(o->late[n].at, now); n++) {
-        struct route *route = o->late[n].route;
+    for (; n < g->late_count && n < LATE_TURN && mono_is_due(g->late[n].at, now); n++) {
+        struct route *route = g->late[n].route;
 
         route->is_late = false;
-        route_offer(peering, route, list_parts(o, route));
+        route_offer(peering, route, list_parts(g, route));
     }
-    late_remove(o, 0, n);
+    late_remove(g, 0, n);
 }
 
 /* --- holders --- */
 
-static struct holder *holder_find(const struct route_groups *o, const void *id)
+static struct holder *holder_find(const struct route_groups *g, const void *id)
 {
-    struct chain *c = chains_first(&o->holders, hash_id(id));
+    struct chain *c = chains_first(&g->holders, hash_id(id));
 
     while (c != NULL && ((struct holder *)(void *)c)->id != id)
         c = c->next;
     return (struct holder *)(void *)c;
 }
 
-static struct holder *holder_new(struct route_groups *o, void *id, const struct bgp_ad *ads,
+static struct holder *holder_new(struct route_groups *g, void *id, const struct bgp_ad *ads,
                                  size_t count)
 {
     struct holder *h = xcalloc(1, sizeof(*h) + count * sizeof(h->routes[0]));
 
     h->id = id;
-    h->serial = o->holders_made++;
+    h->serial = g->holders_made++;
     h->count = (uint32_t)count;
     for (size_t i = 0; i < count; i++) {
-        h->routes[i].route = route_get(o, ads[i].prefix);
-        h->routes[i].wish = wish_get(o, &ads[i]);
+        h->routes[i].route = route_get(g, ads[i].prefix);
+        h->routes[i].wish = wish_get(g, &ads[i]);
         if (ads[i].adds_up)
             h->weight = ads[i].weight;
     }
     return h;
 }
 
-static void holder_join(struct route_groups *o, struct holder *h, bool draining)
+static void holder_join(struct route_groups *g, struct holder *h, bool draining)
 {
     h->draining = draining;
     for (size_t i = 0; i < h->count; i++) {
-        struct part *p = part_get(o, h->routes[i].route, h->routes[i].wish);
+        struct part *p = part_get(g, h->routes[i].route, h->routes[i].wish);
 
         p->total++;
         p->draining += draining;
         p->weight += p->wish->adds_up ? h->weight : 0;
     }
-    chains_add(&o->holders, &h->chain);
+    chains_add(&g->holders, &h->chain);
 }
 
-static void holder_leave(struct route_groups *o, struct holder *h)
+static void holder_leave(struct route_groups *g, struct holder *h)
 {
-    chains_del(&o->holders, &h->chain);
+    chains_del(&g->holders, &h->chain);
     for (size_t i = 0; i < h->count; i++)
-        route_leave(o, h, &h->routes[i]);
+        route_leave(g, h, &h->routes[i]);
 }
 
 /* Settles each route once: route_settle may free it. Equal prefixes are neighbours in the list. */
@@ -736,18 +736,18 @@ static void report_difference(struct peering *peering, void *id, const struct pe
 void peering_put(struct peering *peering, void *id, const struct bgp_ad *ads, size_t count,
                  bool draining)
 {
-    struct route_groups *o = &peering->groups;
-    struct holder *old = holder_find(o, id), *h;
+    struct route_groups *g = &peering->groups;
+    struct holder *old = holder_find(g, id), *h;
     struct peer_set before = holder_peer_set(old), after;
 
     if (count == 0) {
         peering_drop(peering, id);
         return;
     }
-    h = holder_new(o, id, ads, count);
-    holder_join(o, h, draining);
+    h = holder_new(g, id, ads, count);
+    holder_join(g, h, draining);
     if (old != NULL)
-        holder_leave(o, old);
+        holder_leave(g, old);
     holder_settle(peering, h);
     if (old != NULL)
         holder_settle(peering, old);
@@ -883,34 +883,34 @@ void peering_each_route(const struct peering *peering, struct prefix p, peering_
 
 void route_groups_init(struct peering *peering)
 {
-    struct route_groups *o = &peering->groups;
+    struct route_groups *g = &peering->groups;
 
-    o->routes.hash = route_hash;
-    o->holders.hash = holder_hash;
-    o->round = 1;
-    timer_init(&o->tell, peering->options.base, LOOP_PRIORITY_WORK, on_tell, peering);
-    timer_init(&o->late_due, peering->options.base, LOOP_PRIORITY_WORK, on_late, peering);
+    g->routes.hash = route_hash;
+    g->holders.hash = holder_hash;
+    g->round = 1;
+    timer_init(&g->tell, peering->options.base, LOOP_PRIORITY_WORK, on_tell, peering);
+    timer_init(&g->late_due, peering->options.base, LOOP_PRIORITY_WORK, on_late, peering);
 }
 
 void route_groups_done(struct peering *peering)
 {
-    struct route_groups *o = &peering->groups;
+    struct route_groups *g = &peering->groups;
 
-    for (size_t i = 0; i < o->holders.size; i++) {
-        while (o->holders.heads[i] != NULL) {
-            struct holder *h = (void *)o->holders.heads[i];
+    for (size_t i = 0; i < g->holders.size; i++) {
+        while (g->holders.heads[i] != NULL) {
+            struct holder *h = (void *)g->holders.heads[i];
 
-            holder_leave(o, h);
+            holder_leave(g, h);
             holder_settle(peering, h);
             free(h);
         }
     }
-    timer_stop(&o->tell); /* holder_settle may have set it */
-    timer_stop(&o->late_due);
-    chains_done(&o->holders);
-    chains_done(&o->routes);
-    free(o->parts);
-    map_done(&o->wishes);
+    timer_stop(&g->tell); /* holder_settle may have set it */
+    timer_stop(&g->late_due);
+    chains_done(&g->holders);
+    chains_done(&g->routes);
+    free(g->parts);
+    map_done(&g->wishes);
     for (size_t f = 0; f < BGP_FAMILIES; f++)
-        map_done(&o->demands[f]);
+        map_done(&g->demands[f]);
 }

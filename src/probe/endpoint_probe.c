@@ -92,7 +92,7 @@ static void on_limit(void *arg)
     note_bad(p, 1, PROBED_FAILS, "it does not answer in time");
 }
 
-static void on_answer(struct evhttp_request *request, void *arg)
+static void on_response(struct evhttp_request *request, void *arg)
 {
     struct endpoint_probe *p = arg;
     int status = request != NULL ? evhttp_request_get_response_code(request) : 0;
@@ -124,7 +124,7 @@ static void ask_http(struct endpoint_probe *p)
                                              BUFFEREVENT_SSL_CONNECTING,
                                              BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS)
             : NULL;
-    struct evhttp_request *request = evhttp_request_new(on_answer, p);
+    struct evhttp_request *request = evhttp_request_new(on_response, p);
     struct evkeyvalq *headers = evhttp_request_get_output_headers(request);
 
     if (bev != NULL) /* most servers close a connection without close_notify */

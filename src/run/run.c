@@ -65,7 +65,7 @@ NODISCARD static int run_metrics_open(struct run *run, struct err *err)
     return metrics_server_new(&run->metrics, &how, err);
 }
 
-/* The answer to `steellb status`, as one JSON document. */
+/* The reply to `steellb status`, as one JSON document. */
 
 /* The nodes that announce it by BGP. */
 static json_t *bgp_nodes(const struct plan *p, size_t i)
@@ -117,7 +117,7 @@ static json_t *service_array(const struct run *run)
     return a;
 }
 
-/* The whole answer to `steellb status`; a new reference. */
+/* The whole reply to `steellb status`; a new reference. */
 static json_t *status_build(const struct run *run)
 {
     json_t *root = announcer_status(run->announcer, run->started);

@@ -31,11 +31,11 @@ void run_reading_done(struct run_reading *r)
     *r = (struct run_reading){0};
 }
 
-static struct peer_holdings received_take(struct peer_holdings *o)
+static struct peer_holdings received_take(struct peer_holdings *h)
 {
-    struct peer_holdings taken = *o;
+    struct peer_holdings taken = *h;
 
-    *o = (struct peer_holdings){0};
+    *h = (struct peer_holdings){0};
     return taken;
 }
 

@@ -54,7 +54,7 @@ NODISCARD static int speaker_metrics_open(struct speaker *sp, struct err *err)
     return metrics_server_new(&sp->metrics, &how, err);
 }
 
-/* The answer to `steellb status` about a speaker of a cluster, and the socket that gives it. */
+/* The reply to `steellb status` about a speaker of a cluster, and the socket that gives it. */
 
 static json_t *on_question(void *arg)
 {

@@ -211,15 +211,15 @@ enum { BATCH = 16 }; /* items between clock checks */
 /* Half of a turn of the loop; the first frames of what is announced are sent in the other half. */
 #define EVALUATION_NS (LOOP_SLICE_NS / 2)
 
-static void log_refusal(const struct speaker_service *s, const struct node_verdict *a)
+static void log_refusal(const struct speaker_service *s, const struct node_verdict *verdict)
 {
     CLEANUP(text_done) struct text ips = {0};
 
-    if (a->bad_address != NULL) {
+    if (verdict->bad_address != NULL) {
         log_error("invalid LoadBalancer IP", F_S("op", "setBalancer"), F_S("service", s->key),
-                  F_S("ip", a->bad_address));
-    } else if (a->ip_count > 0 && a->pool == NULL) {
-        text_add_ip_field(&ips, a->ips, a->ip_count);
+                  F_S("ip", verdict->bad_address));
+    } else if (verdict->ip_count > 0 && verdict->pool == NULL) {
+        text_add_ip_field(&ips, verdict->ips, verdict->ip_count);
         log_error("IP allocated by controller not allowed by config", F_S("op", "setBalancer"),
                   F_S("service", s->key), F_S("ips", text_str(&ips)));
     }

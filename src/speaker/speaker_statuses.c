@@ -497,7 +497,7 @@ static json_t *object_json(const struct status_writer *w, const struct speaker_s
                      "ownerReferences", cluster_owner_references(&w->sp->cluster), "spec");
 }
 
-/* The new object's name, in an allocation of its own; NULL when the answer has none. */
+/* The new object's name, in an allocation of its own; NULL when the response has none. */
 static char *created_name(const struct kube_reply *reply)
 {
     json_t *root = json_loadb(reply->bytes, reply->len, 0, NULL);

@@ -57,7 +57,7 @@ char *control_address_of_container(void)
 }
 
 /*
- * Long answers of the control socket. With 10,000 Services the whole status takes longer to make
+ * Long replies of the control socket. With 10,000 Services the whole status takes longer to make
  * than the detection time of a fast BFD session. So a forked child builds it from the state at the
  * fork and waits for the client, while the loop goes on.
  */
@@ -185,7 +185,7 @@ struct client {
     struct timer turn;           /* continues a reply that produced no portion */
 };
 
-/* --- answers of one portion --- */
+/* --- replies of one portion --- */
 
 struct document {
     struct control_reply reply;

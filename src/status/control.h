@@ -4,8 +4,8 @@
  * connection, for `steellb status`.
  *
  * A client may send one request line. If no line comes soon, or the client has closed its side, the
- * request is empty. The answer is sent in portions, each when the client has read the one before: a
- * long answer needs little memory and does not block the loop. Clients that do not read are
+ * request is empty. The reply is sent in portions, each when the client has read the one before: a
+ * long reply needs little memory and does not block the loop. Clients that do not read are
  * disconnected.
  */
 #pragma once
@@ -29,7 +29,7 @@ enum {
     CONTROL_PORTION = 32 * 1024, /* approximate size of a portion in bytes */
 };
 
-/* The first member of each struct that makes an answer. */
+/* The first member of each struct that makes a reply. */
 struct control_reply {
     /*
      * Appends a portion, or nothing if the search used up its time slice. Returns false after the
