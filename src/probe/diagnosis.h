@@ -55,6 +55,6 @@ void diagnosis_add_text(struct text *t, const struct observation *o);
 /* The hosts that have the address: routers with proxy ARP do not count, and a node counts once. */
 unsigned diagnosis_owners(const struct observation *o);
 
-/* For a host that has one of our addresses: the cause; "elm (02:00:00:00:00:01)"; what to do. */
+/* For a host that has one of our addresses: "elm (02:00:00:00:00:01)"; what to do. */
 void station_add_name(struct text *t, const struct station *s, const uint8_t mac[MAC_LEN]);
 void station_add_remedy(struct text *t, const struct station *s);

@@ -582,9 +582,10 @@ static const struct record_link *slices_of(const struct service_table *t,
     return whole != NULL ? whole->slices : NULL;
 }
 
-const struct object *service_with_slices(const struct service_table *t,
-                                         const struct speaker_service *s, struct arena *a,
-                                         struct object_list *ret_slices)
+/* The Service or the part, with its EndpointSlices, which may exist without it. */
+static const struct object *service_with_slices(const struct service_table *t,
+                                                const struct speaker_service *s, struct arena *a,
+                                                struct object_list *ret_slices)
 {
     const struct object *o = service_object(s, a);
     size_t part = part_index(s->key);

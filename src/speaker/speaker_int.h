@@ -102,10 +102,6 @@ void service_table_each_cached(const struct service_table *t, enum object_kind k
 
 /* Builds the Service in the arena (for a part, the whole Service); NULL if it does not exist. */
 const struct object *service_object(const struct speaker_service *s, struct arena *a);
-/* The Service or the part, with its EndpointSlices, which may exist without it. */
-const struct object *service_with_slices(const struct service_table *t,
-                                         const struct speaker_service *s, struct arena *a,
-                                         struct object_list *ret_slices);
 const char *service_name(const struct speaker_service *s);
 size_t service_namespace_len(const struct speaker_service *s);
 
