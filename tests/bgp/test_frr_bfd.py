@@ -123,7 +123,8 @@ def test_silence_of_bfd_alone_is_told_to_the_peer(net):
             s.until_peer("router", lambda p: p["bfd"]["downs"] == before + 1, "BFD notices")
         finally:
             bfdd.send_signal(signal.SIGCONT)  # vtysh asks it, too
-        until(lambda: router.neighbor(SPEAKER)["connectionsDropped"] == 1, PATIENCE, "the end of the session")
+        # bfdd reports its own failure when it goes on. If the next BGP session is up by then, FRR ends that one, too.
+        until(lambda: router.neighbor(SPEAKER)["connectionsDropped"] >= 1, PATIENCE, "the end of the session")
         until_both(router, s)
         router.until_routes("ipv4", [ROUTE])
     assert notifications(capture)[0] == (6, 9)  # a Hard Reset with that inside, since FRR has the N bit of RFC 8538

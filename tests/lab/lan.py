@@ -157,6 +157,15 @@ class Wire:
     def repliers(self, ip):
         return self.repliers_of([ip])[ip]
 
+    def first_replier(self, ip):
+        """Asks until a reply comes. For a process without a control socket, of which repliers() cannot tell when it has replied."""
+        def replier():
+            self.ear.socket.send(request(self.mac, ip))
+            return next((source for to, source, op, sender, _ in map(arp_fields, self.ear.frames())
+                         if op == 2 and to == self.mac and sender == ip), None)
+        self.ear.frames()
+        return until(replier, PATIENCE, f"a reply for {ip}")
+
     def until_repliers(self, ip, want):
         try:
             until(lambda: self.repliers(ip) == want, PATIENCE, f"{ip} from {want}")

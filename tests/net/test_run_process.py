@@ -218,7 +218,7 @@ def test_socket_that_cannot_be_made(web):
     path = os.path.join(web.net.folder, "missing", "control.sock")
     p = Process(web.net, "oak", web.folder.path, socket_path=path)
     p.until_log(" warn `steellb status` cannot ask this process", path, "No such file or directory")
-    web.until_answered(VIP, "oak")
+    assert web.first_replier(VIP) == web.mac_of("oak")
     p.stop()
 
 
