@@ -85,6 +85,7 @@ if is_whole
 endif
 
 subdir('src')
+install_subdir('man', install_dir: get_option('mandir') / 'man1', strip_directory: true, install_tag: 'man')
 if get_option('tests') and is_whole
   cmocka = dependency('cmocka')
   subdir('tests')
