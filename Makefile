@@ -2,13 +2,14 @@
 #
 # Entry points. The work is done by meson and by the scripts in tools/, which can also be run directly.
 
-.PHONY: help deps build demo install image deb release publish check test test-release test-command coverage fuzz soak bench clean
+.PHONY: help deps build build-all demo install image deb release publish check test test-release test-command coverage fuzz soak bench clean
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
 help:
 	@echo 'make deps          install the Debian packages (as root; otherwise says which)'
-	@echo 'make build         build/src/steellb'
+	@echo 'make build         the program, build/src/steellb'
+	@echo 'make build-all     also the programs of the tests and benchmarks'
 	@echo 'make demo          see it work in network namespaces (root)'
 	@echo 'make install       into the cluster of kubectl: REGISTRY=HOST/PATH or IMPORT=COMMAND; NAMESPACE, HELM_FLAGS'
 	@echo 'make image         the container image, in build/image; ARCH=amd64, arm64 or armv7'
@@ -31,13 +32,21 @@ deps:
 
 build:
 ifndef NO_BUILD
+	@tools/build release src/steellb
+endif
+
+# The program with those of the tests and benchmarks.
+build-all:
+ifndef NO_BUILD
 	@tools/build release
 endif
 
 demo:
 	@tools/deps build demo
-	@$(MAKE) --no-print-directory build
-	@demo/run
+ifndef NO_BUILD
+	@tools/build demo
+endif
+	@STEELLB=build-demo/src/steellb demo/run
 
 # Variables of the command line are in the environment, too, where the shell takes them as they are.
 install:
@@ -60,13 +69,13 @@ ifndef NO_BUILD
 endif
 	@tools/$@ $(ARCH)
 
-check: build
+check: build-all
 	@tools/run-tests check
 
-test: deps build
+test: deps build-all
 	@tools/run-tests test
 
-test-release: deps build
+test-release: deps build-all
 	@tools/deps amd64 arm64 armv7 release
 	@tools/run-tests release
 
@@ -90,7 +99,7 @@ endif
 	@build/tests/sim/sim --seed $(or $(SOAK_SEED),1) --jobs $(or $(SOAK_JOBS),1) \
 		--count $(or $(SOAK_COUNT),0) --seconds $(or $(SOAK_SECONDS),$(if $(SOAK_COUNT),0,60))
 
-bench: build
+bench: build-all
 	@bench/run
 
 clean:
