@@ -2,12 +2,12 @@
 #
 # Entry points. The work is done by meson and by the scripts in tools/, which can also be run directly.
 
-.PHONY: help deps build build-all demo install image deb release publish check test test-release test-command coverage fuzz soak bench clean
+.PHONY: help deps build build-all demo install image deb release publish check test test-all test-rest test-release test-command coverage fuzz soak bench clean
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
 help:
-	@echo 'make deps          install the Debian packages (as root; otherwise says which)'
+	@echo 'make deps          install the Debian packages of test-all (as root; otherwise says which)'
 	@echo 'make build         the program, build/src/steellb'
 	@echo 'make build-all     also the programs of the tests and benchmarks'
 	@echo 'make demo          see it work in network namespaces (root)'
@@ -17,7 +17,9 @@ help:
 	@echo 'make release       all files for all systems, in build/release; with REGISTRY=HOST/PATH also pushed; DOWNLOADS'
 	@echo 'make publish       attach build/release to the tag on GitHub'
 	@echo 'make check         quick tests without root: unit tests, plan cases, command line, style'
-	@echo 'make test          both compilers, sanitizers, network namespaces (root), clusters, fuzzing'
+	@echo 'make test          the main tests, with real routers and a real API server; ten minutes (root)'
+	@echo 'make test-all      every test: also clang, sanitizers, MetalLB, kubelets, fuzzing; up to an hour (root)'
+	@echo 'make test-rest     test-all without the tests of make test'
 	@echo 'make test-release  makes a release of the last commit, and tests and installs it (root)'
 	@echo 'make test-command  the command-line tests with the program STEELLB=PATH, also on macOS'
 	@echo 'make coverage      the lines that no test reaches; SUITES="net bgp gossip cluster" counts those, too (root)'
@@ -72,8 +74,20 @@ endif
 check: build-all
 	@tools/run-tests check
 
-test: deps build-all
+test:
+	@echo 'make test takes about ten minutes on two cores. It will'
+	@echo '  - install the Debian packages that are missing: a compiler, libraries, pytest, FRR, BIRD, tshark'
+	@echo '  - build the program and its unit tests in build/'
+	@echo "  - fetch Kubernetes, etcd and talosctl from conda-forge, 800 MB in $${XDG_CACHE_HOME:-$$HOME/.cache}"
+	@echo '  - run the unit tests, the plan cases, the simulation and the tests of the command line'
+	@echo '  - test Layer 2, BGP and BFD in network namespaces, and controller and speakers on a real API server'
+	@echo 'It needs root. The output of each suite is kept in build/test-logs. make test-all runs every test.'
+	@tools/deps build suites peers
 	@tools/run-tests test
+
+# test-rest is test-all without the tests of `make test`.
+test-all test-rest: deps build-all
+	@tools/run-tests $(@:test-%=%)
 
 test-release: deps build-all
 	@tools/deps amd64 arm64 armv7 release

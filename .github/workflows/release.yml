@@ -18,7 +18,7 @@ jobs:
   test:
     strategy:
       matrix:
-        target: [test, test-release]
+        target: [test-all, test-release]
     uses: ./.github/workflows/test.yml
     with:
       target: ${{ matrix.target }}

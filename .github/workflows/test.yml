@@ -40,10 +40,10 @@ jobs:
           persist-credentials: false
       - run: make "$TARGET"
         env:
-          TARGET: ${{ inputs.target || 'test' }}
+          TARGET: ${{ inputs.target || 'test-all' }}
       - uses: actions/upload-artifact@v7
         if: failure()
         with:
-          name: logs-${{ inputs.target || 'test' }}
+          name: logs-${{ inputs.target || 'test-all' }}
           path: build/test-logs
           if-no-files-found: ignore

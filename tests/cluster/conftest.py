@@ -13,8 +13,10 @@ from lab.speakers import Speakers
 
 def pytest_sessionstart():
     try:
-        for module in ("kube", "gateway-api"):
-            programs.folder_of(module)
+        for name in ("etcd", "kube-apiserver"):
+            programs.kube_command(name)
+        if not programs.PREBUILT_ONLY:
+            programs.folder_of("gateway-api")
     except programs.Cannot as reason:
         print(f"skipped: {reason}")
         pytest.exit(str(reason), returncode=77)

@@ -22,7 +22,7 @@ import yaml
 from lab.certificates import Authority
 from lab.client import ApiError, Client
 from lab.netns import InNamespace, until
-from lab.programs import PATIENCE, ROOT, Program, folder_of, folder_or_skip, remove_leftovers, tmpfs
+from lab.programs import PATIENCE, PREBUILT_ONLY, ROOT, Program, folder_or_skip, kube_command, remove_leftovers, tmpfs
 
 PREFIX = "steellb-plane-"
 NAMESPACE = "metallb-system"
@@ -39,7 +39,8 @@ ORDER = {"Namespace": 0, "CustomResourceDefinition": 1}  # applied before the ob
 
 
 class Port:
-    """Reserves a free port. The server shares it through SO_REUSEPORT; the kernel does not assign it to other programs."""
+    """Reserves a free port. The server shares it through SO_REUSEPORT, or SO_REUSEADDR (etcd 3.4 has no other way); the kernel does
+    not assign it to other programs."""
 
     def __init__(self, address, namespace=None):
         family = socket.AF_INET6 if ":" in address else socket.AF_INET
@@ -50,6 +51,7 @@ class Port:
             self.socket = socket.socket(family)
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
         self.socket.bind((address, 0))
+        self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         self.number = self.socket.getsockname()[1]
 
     def close(self):
@@ -69,8 +71,6 @@ class ControlPlane:
     def __init__(self, net=None, ns=None, address="127.0.0.1", module="kube", manager=False, args=()):
         ControlPlane._serial += 1
         remove_leftovers(PREFIX)
-        binary = folder_of("kube") / "kube"
-        server = binary if module == "kube" else folder_of(module) / "bin" / "kube-apiserver"
         self.net, self.ns, self.address = net, ns, address
         self.folder = tempfile.mkdtemp(prefix=f"{PREFIX}{os.getpid()}-{ControlPlane._serial}-", dir=tmpfs())
         self.namespace = net._name(ns) if net else None
@@ -84,12 +84,12 @@ class ControlPlane:
         self.accounts = {}  # (namespace, name) -> token
         self.clients = []  # programs started by run()
         self.proxies = {}  # run_proxy() by node, if the lab has them
-        self.etcd = self._program("etcd", binary, self._etcd_flags())
-        self.apiserver = self._program("kube-apiserver", server, [*self._apiserver_flags(), *args])
+        self.etcd = self._program("etcd", self._etcd_flags())
+        self.apiserver = self._program("kube-apiserver", [*self._apiserver_flags(), *args], module)
         self.manager = None
         if manager:
             names = CONTROLLERS if manager is True else manager
-            self.manager = self._program("kube-controller-manager", binary, self._manager_flags(names))
+            self.manager = self._program("kube-controller-manager", self._manager_flags(names))
         ControlPlane._open.add(self)
 
     def __enter__(self):
@@ -182,9 +182,8 @@ class ControlPlane:
     def _path(self, *names):
         return os.path.join(self.folder, *names)
 
-    def _program(self, name, binary, flags):
-        words = [name] if binary.name == "kube" else []  # `kube` is several programs, and its first argument selects one
-        return Program(name, [binary, *words, *flags], self._path(name + ".log"), self.net, self.ns)
+    def _program(self, name, flags, module="kube"):
+        return Program(name, [*kube_command(name, module), *flags], self._path(name + ".log"), self.net, self.ns)
 
     def _certificates(self):
         authority = Authority(self._path("pki"))
@@ -197,14 +196,16 @@ class ControlPlane:
 
     def _etcd_flags(self):
         client, peer = (f"http://127.0.0.1:{self.ports[name].number}" for name in ("etcd", "etcd-peer"))
-        return ["--name=etcd", "--data-dir=" + self._path("etcd"), "--unsafe-no-fsync", "--socket-reuse-port",
+        return ["--name=etcd", "--data-dir=" + self._path("etcd"), "--unsafe-no-fsync",
                 "--listen-client-urls=" + client, "--advertise-client-urls=" + client,
                 "--listen-peer-urls=" + peer, "--initial-advertise-peer-urls=" + peer, "--initial-cluster=etcd=" + peer,
                 "--heartbeat-interval=20", "--election-timeout=200", "--log-level=warn"]
 
     def _apiserver_flags(self):
         pki = self.authority.path
-        return [f"--etcd-servers=http://127.0.0.1:{self.ports['etcd'].number}",
+        # With conda-forge's etcd, the API server offers watch-lists and then fails each of them.
+        gates = ["--feature-gates=WatchList=false"] if PREBUILT_ONLY else []
+        return [*gates, f"--etcd-servers=http://127.0.0.1:{self.ports['etcd'].number}",
                 f"--bind-address={self.address}", f"--secure-port={self.port}", "--permit-port-sharing",
                 # There is no kubelet, and loopback may not be an endpoint.
                 "--endpoint-reconciler-type=none",
@@ -348,7 +349,7 @@ class ControlPlane:
                  # Not to be set from inside a namespace.
                  "--conntrack-max-per-core=0", "--conntrack-min=0", "--conntrack-tcp-timeout-established=0s",
                  "--conntrack-tcp-timeout-close-wait=0s"]
-        return self.run("kube-proxy-" + node, [self.apiserver.argv[0], "kube-proxy", *flags], net, ns)
+        return self.run("kube-proxy-" + node, [*kube_command("kube-proxy"), *flags], net, ns)
 
 
 def plane_or_skip(module):

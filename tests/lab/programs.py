@@ -22,6 +22,7 @@ PATIENCE = 180  # seconds; a machine with two cores runs other suites beside thi
 LOG_LINES = 40  # of a process that failed
 SHARED_MEMORY, ROOM = "/dev/shm", 1 << 30
 CANNOT = 77  # exit status of tools/build-cluster
+PREBUILT_ONLY = bool(os.environ.get("PREBUILT_ONLY"))  # see tools/build-cluster
 
 _folders = {}
 
@@ -48,6 +49,14 @@ def folder_or_skip(module):
         return folder_of(module)
     except Cannot as reason:
         pytest.skip(str(reason))
+
+
+def kube_command(name, module="kube"):
+    """The first words of the command line of etcd or a program of Kubernetes, such as kube-apiserver. With PREBUILT_ONLY=1,
+    conda-forge's programs take the place of the module `kube`."""
+    if module == "kube" and PREBUILT_ONLY:
+        module = "etcd" if name == "etcd" else "kube-1.34"
+    return [folder_of(module) / "kube", name] if module == "kube" else [folder_of(module) / "bin" / name]
 
 
 def only_child(pid):

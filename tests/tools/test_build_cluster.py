@@ -85,6 +85,14 @@ def test_no_go(project, capsys):
     assert capsys.readouterr().err == "skipped: no Go is installed\n"
 
 
+def test_prebuilt_only_refuses_also_what_is_in_the_cache(project, monkeypatch, capsys):
+    go(project)
+    assert build_cluster.main() == 0
+    monkeypatch.setenv("PREBUILT_ONLY", "1")
+    assert build_cluster.main() == 2
+    assert "kube needs Go" in capsys.readouterr().err
+
+
 def test_no_modules(project, capsys):
     go(project, list="echo a package; echo cannot reach it >&2; exit 1")
     assert build_cluster.main() == 77

@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from lab.netns import tell_crash, until
-from tree import ROOT
+from tree import ROOT, write
 
 loader = importlib.machinery.SourceFileLoader("run_tests", str(ROOT / "tools" / "run-tests"))
 run_tests = importlib.util.module_from_spec(importlib.util.spec_from_loader("run_tests", loader))
@@ -51,6 +51,10 @@ def test_read_pytest(line, want):
     got = run_tests.read_pytest("..s..\nSKIPPED [1] tests/net/test_a.py:3: needs root\n" + line + "\n", 0)
     assert (got.passed, got.failed, got.skipped) == want
     assert got.reasons == ["SKIPPED [1] tests/net/test_a.py:3: needs root"]
+
+
+def test_a_skipped_build_gives_its_reason():
+    assert run_tests.read_attempt("/cache/kube\nskipped: no Go\n/cache/talosctl\n", 77).reasons == ["skipped: no Go"]
 
 
 def test_read_pytest_that_cannot_run():
@@ -166,7 +170,7 @@ def test_a_failure_stays_a_failure(fails_once, capsys, name, message):
 
 def test_only_suites_with_real_peers_are_repeated():
     assert not any(suite.has_peers for suite in run_tests.check_suites())
-    repeated = {suite.name for suite in run_tests.test_suites() if suite.has_peers}
+    repeated = {suite.name for suite in run_tests.all_suites() if suite.has_peers}
     assert {"net", "bgp-asan", "cluster-1", "gossip"} <= repeated and not {"cli-asan", "cli-cfi", "fuzz"} & repeated
 
 
@@ -259,20 +263,74 @@ def test_a_hanging_suite_ends_with_all_it_started(logs):
     until(lambda: is_dead(pid), 30, "its end")
 
 
-@pytest.mark.parametrize("which", ["check", "test"])
+@pytest.mark.parametrize("which", ["check", "test", "all", "rest"])
 def test_every_suite_has_a_name_of_its_own(which):
     names = subprocess.run([ROOT / "tools" / "run-tests", which, "--list"], capture_output=True, text=True,
                            check=True).stdout.split()
     assert len(names) == len(set(names)) >= 10
 
 
+def run_by(suites):
+    """Each test function that the suites run, with its program; or the command, for a suite that is not pytest's."""
+    found = []
+    for one in suites:
+        if "pytest" not in one.command:
+            found += [] if one.is_build else [" ".join(one.command)]
+            continue
+        left_out = tuple(word.split("=")[1] for word in one.command if word.startswith(("--deselect=", "--ignore=")))
+        for word in (word for word in one.command if word.startswith("tests/")):
+            place = ROOT / word.split("::")[0]
+            tests = ["%s::%s" % (path.relative_to(ROOT), name) for path in (place.glob("test_*.py") if place.is_dir() else [place])
+                     for name in re.findall(r"^def (test_\w+)", path.read_text(), re.MULTILINE)]
+            tests = [test for test in tests if test == word or "::" not in word]
+            assert tests, word
+            found += ["%s %s" % (one.env["STEELLB"], test) for test in tests if not test.startswith(left_out)]
+    return found
+
+
+def test_quick_and_rest_are_all_and_have_no_test_in_common():
+    quick, rest, everything = (run_by(run_tests.LISTS[name]()) for name in ("test", "rest", "all"))
+    assert quick and len(set(everything)) == len(everything)
+    assert sorted(quick + rest) == sorted(everything)
+
+
+def test_every_file_of_tests_is_in_a_suite():
+    """That of tests/sim is run by meson."""
+    files = {str(path.relative_to(ROOT)) for path in ROOT.glob("tests/*/test_*.py") if path.parent.name != "sim"}
+    tests = run_by(run_tests.all_suites() + run_tests.release_suites())
+    assert {test.split()[-1].split("::")[0] for test in tests if "::" in test} == files
+
+
+MAKE = """#!/bin/sh
+case $2 in test) set -- %s ;; test-rest) set -- %s ;; esac
+[ -z "$2" ] || echo "$2" >"$SUMMARY_FILE"
+exit $1
+"""
+
+
+@pytest.mark.parametrize("quick, rest, status, line", [
+    ("0 '3 passed, 0 failed'", "0 '4 passed, 0 failed'", 0, "7 passed, 0 failed"),
+    ("0 '3 passed, 0 failed, 1 skipped'", "0 '4 passed, 0 failed, 2 skipped'", 0, "7 passed, 0 failed, 3 skipped"),
+    ("2 '3 passed, 1 failed'", "0 '4 passed, 0 failed'", 1, "7 passed, 1 failed"),
+    ("0 '3 passed, 0 failed'", "2 '4 passed, 2 failed'", 1, "7 passed, 2 failed"),
+    ("0 '3 passed, 0 failed'", "2", 1, "3 passed, 1 failed"),
+])
+def test_ci_sums_up_both_parts(tmp_path, quick, rest, status, line):
+    write(tmp_path, {".ci/run": (ROOT / ".ci" / "run").read_text(), "tools/deps": "#!/bin/sh\n", "make": MAKE % (quick, rest)})
+    for name in (".ci/run", "tools/deps", "make"):
+        (tmp_path / name).chmod(0o755)
+    done = subprocess.run([tmp_path / ".ci" / "run"], env={"PATH": "%s:/usr/bin:/bin" % tmp_path}, capture_output=True, text=True)
+    assert (done.returncode, done.stdout.splitlines()[-1]) == (status, line)
+    assert re.search(r"^make test took 0 min \d+ s, the whole run 0 min \d+ s$", done.stdout, re.MULTILINE)
+
+
 def test_clang_tidy_is_only_in_the_full_run():
     """With an empty cache it alone takes the two minutes that `make check` may take."""
-    assert "tidy" in {suite.name for suite in run_tests.test_suites()} - {suite.name for suite in run_tests.check_suites()}
+    assert "tidy" in {suite.name for suite in run_tests.all_suites()} - {suite.name for suite in run_tests.check_suites()}
 
 
 def test_what_needs_no_cluster_comes_first():
-    names = [suite.name for suite in run_tests.test_suites()]
+    names = [suite.name for suite in run_tests.all_suites()]
     assert max(names.index(name) for name in ("unit", "cli", "net", "bgp")) < names.index("build-kube")
 
 
@@ -280,7 +338,7 @@ def test_what_needs_no_cluster_comes_first():
 def test_says_how_long_it_takes(monkeypatch, capsys, missing, said):
     monkeypatch.delenv("NO_BUILD", raising=False)
     monkeypatch.setattr(run_tests.subprocess, "run", lambda *_, **__: subprocess.CompletedProcess([], 0, missing))
-    run_tests.announce(run_tests.test_suites())
+    run_tests.announce(run_tests.all_suites())
     out = capsys.readouterr().out
     assert re.match(r"\d+ suites, about \d+ minutes", out) and said in out
     assert ("quarter of an hour" in out) == bool(missing)
