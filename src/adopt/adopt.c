@@ -10,7 +10,6 @@
 #include "cli/cli.h"
 #include "cli/print.h"
 
-#include <getopt.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -251,30 +250,6 @@ static const char adopt_help[] =
     "Exit status: 0; 1 when the configuration has faults, a change has failed, or a setting would be\n"
     "lost; 2 when the cluster cannot be read; 3 when an address that is in use would move or vanish.\n";
 
-enum {
-    OPT_HELP = 'h',
-    OPT_OUTPUT = 'o',
-    OPT_APPLY = 256,
-    OPT_IMAGE,
-    OPT_UNDO,
-    OPT_FROM,
-    OPT_FORCE,
-    OPT_TIMEOUT,
-};
-
-static const struct option longopts[] = {
-    {"output", required_argument, NULL, OPT_OUTPUT},
-    {"apply", no_argument, NULL, OPT_APPLY},
-    {"image", required_argument, NULL, OPT_IMAGE},
-    {"undo", no_argument, NULL, OPT_UNDO},
-    {"from", required_argument, NULL, OPT_FROM},
-    {"force", no_argument, NULL, OPT_FORCE},
-    {"timeout", required_argument, NULL, OPT_TIMEOUT},
-    CLUSTER_LONGOPTS,
-    {"help", no_argument, NULL, OPT_HELP},
-    {0},
-};
-
 struct adopt_options {
     const char *output, *image, *timeout, *from;
     struct cluster_access access;
@@ -439,9 +414,9 @@ static int adopt(const struct adopt_options *o)
 
 /* --- the command line --- */
 
-static const char *problem_of(struct adopt_options *o, int argc)
+static const char *problem_of(struct adopt_options *o, int operands)
 {
-    if (optind < argc)
+    if (operands > 0)
         return "only options are accepted";
     if (!str_eq(o->output, "text") && !str_eq(o->output, "json"))
         return "the output is 'text' or 'json'";
@@ -458,53 +433,28 @@ static const char *problem_of(struct adopt_options *o, int argc)
     return NULL;
 }
 
-/* False for an unknown option. */
-static bool take(struct adopt_options *o, int c)
-{
-    switch (c) {
-    case OPT_OUTPUT:
-        o->output = optarg;
-        return true;
-    case OPT_APPLY:
-        o->apply = true;
-        return true;
-    case OPT_IMAGE:
-        o->image = optarg;
-        return true;
-    case OPT_UNDO:
-        o->undo = true;
-        return true;
-    case OPT_FROM:
-        o->from = optarg;
-        return true;
-    case OPT_FORCE:
-        o->force = true;
-        return true;
-    case OPT_TIMEOUT:
-        o->timeout = optarg;
-        return true;
-    default:
-        return cluster_access_take(&o->access, c, optarg);
-    }
-}
-
 int cli_adopt(int argc, char **argv)
 {
     struct adopt_options o = {.output = "text", .image = "", .timeout = "5m"};
+    const struct flag flags[] = {
+        {"output,o", FLAG_STRING, .value = &o.output},
+        {"apply", FLAG_BOOL, .value = &o.apply},
+        {"image", FLAG_STRING, .value = &o.image},
+        {"undo", FLAG_BOOL, .value = &o.undo},
+        {"from", FLAG_STRING, .value = &o.from},
+        {"force", FLAG_BOOL, .value = &o.force},
+        {"timeout", FLAG_STRING, .value = &o.timeout},
+        CLUSTER_FLAGS(&o.access, &o.access.namespace),
+        {"help,h", FLAG_HELP, .help = adopt_help},
+    };
+    int status = CLI_OK,
+        first = flags_getopt("adopt", flags, ARRAY_SIZE(flags), argc, argv, &status);
     const char *problem;
-    int c;
 
-    optind = 0; /* GNU extension: restart, since getopt may have parsed argv before */
-    while ((c = getopt_long(argc, argv, "ho:" CLUSTER_SHORTOPTS, longopts, NULL)) != -1) {
-        if (c == OPT_HELP) {
-            fputs(adopt_help, stdout);
-            return CLI_OK;
-        }
-        if (!take(&o, c))
-            return cli_usage_error("adopt", "the command line is wrong");
-    }
-    problem = problem_of(&o, argc);
+    if (first < 0)
+        return status;
+    problem = problem_of(&o, argc - first);
     if (problem == NULL && o.from != NULL)
         return adopt_from(o.from, &o.access, o.force);
-    return problem != NULL ? cli_usage_error("adopt", "%s", problem) : adopt(&o);
+    return problem != NULL ? flags_usage_error("adopt", "%s", problem) : adopt(&o);
 }

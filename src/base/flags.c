@@ -54,22 +54,14 @@ static void add_help(struct text *out, const char *help)
 /* Like Go, print no default that is the zero value of its type. */
 static void add_default(struct text *out, const struct flag *f)
 {
-    switch (f->kind) {
-    case FLAG_STRING:
-        if (str_empty(*(const char **)f->value))
-            return;
+    if (f->kind == FLAG_STRING && !str_empty(*(const char **)f->value)) {
         text_add(out, " (default ");
         text_quote(out, *(const char **)f->value);
         text_add(out, ")");
-        return;
-    case FLAG_BOOL:
-        if (*(bool *)f->value)
-            text_add(out, " (default true)");
-        return;
-    case FLAG_INT:
-        if (*(int64_t *)f->value != 0)
-            text_printf(out, " (default %" PRId64 ")", *(int64_t *)f->value);
-        return;
+    } else if (f->kind == FLAG_BOOL && *(bool *)f->value) {
+        text_add(out, " (default true)");
+    } else if (f->kind == FLAG_INT && *(int64_t *)f->value != 0) {
+        text_printf(out, " (default %" PRId64 ")", *(int64_t *)f->value);
     }
 }
 
@@ -202,17 +194,12 @@ static enum outcome set_value(const struct flag *f, const char *value)
 {
     int r = 0;
 
-    switch (f->kind) {
-    case FLAG_STRING:
-        *(const char **)f->value = value;
-        break;
-    case FLAG_BOOL:
+    if (f->kind == FLAG_BOOL)
         r = parse_bool(f->value, value) ? 0 : -EINVAL;
-        break;
-    case FLAG_INT:
+    else if (f->kind == FLAG_INT)
         r = parse_int(f->value, value);
-        break;
-    }
+    else
+        *(const char **)f->value = value;
     if (r < 0)
         return complain_value(f, value, r == -ERANGE ? "value out of range" : "parse error");
     return OUTCOME_GO_ON;

@@ -1,10 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * Command lines in Go's syntax, which MetalLB's programs have: `-f`, `--f`, `-f=v`, `-f v`;
- * booleans only `-f` or `-f=true`. Environment variables set defaults, so a flag takes precedence.
- * An unknown flag or a bad value prints the usage on stderr and exits with 2; -h prints it and
- * exits with 0.
- */
+/* Command lines, read by a table of their options. */
 #pragma once
 
 #include <stdbool.h>
@@ -13,18 +8,65 @@
 
 #include "base/macro.h"
 
-enum flag_kind { FLAG_STRING, FLAG_BOOL, FLAG_INT };
+/* With each, what `value` points to. */
+enum flag_kind {
+    FLAG_STRING,   /* const char * */
+    FLAG_BOOL,     /* bool */
+    FLAG_INT,      /* int64_t; only for flags_parse, which has none of the following */
+    FLAG_PORT,     /* uint16_t, which may be 0 */
+    FLAG_DURATION, /* int64_t: nanoseconds, 0 or more */
+    FLAG_CALL,     /* struct flag_call */
+    FLAG_LIST,     /* the same; it also gets the operands up to the next option */
+    FLAG_OPERAND,  /* the same; no option: it gets the other operands. FLAG_LIST needs this row */
+    FLAG_HELP,     /* nothing: it prints `help` on stdout */
+    FLAG_ABSENT,   /* nothing: an option of related commands; no abbreviation may match it too */
+};
+
+struct flag_call {
+    bool (*take)(void *arg, const char *text); /* false refuses the value */
+    void *arg;
+};
+#define FLAG_TAKE(take_, arg_) (&(struct flag_call){(take_), (arg_)})
 
 struct flag {
-    const char *name; /* without dashes */
+    const char *name; /* without dashes; for flags_getopt, "file,f" also has the letter -f */
     enum flag_kind kind;
-    void *value;     /* const char **, bool * or int64_t *; its value is the default */
-    const char *env; /* of FLAG_STRING: the variable with its default; or NULL */
+    void *value;     /* its value is the default */
+    const char *env; /* of FLAG_STRING in flags_parse: the variable with its default; or NULL */
+    /* flags_parse shows it in the usage; flags_getopt when the value, "%s" in it, is refused. */
     const char *help;
 };
 
-/* Returns 0 to continue, or -1 when the process should exit with *ret_exit. String values point
- * into argv or the environment. */
+/* --- the syntax of getopt_long, which the commands have --- */
+
+/*
+ * Moves the operands to the end of argv, and returns the index of the first. Returns -1 when the
+ * process should exit with *ret_exit: the help was printed, or stderr says what is wrong.
+ */
+int flags_getopt(const char *command, const struct flag *flags, size_t count, int argc, char **argv,
+                 int *ret_exit);
+
+/* Prints an error and a reference to --help on stderr. Returns the exit status for bad usage. */
+PRINTF_LIKE(2, 3) int flags_usage_error(const char *command, const char *fmt, ...);
+
+/* A number from 0 to `max` as strtol reads it: unlike parse_uint, also after blanks or a sign. */
+NODISCARD bool flags_parse_number(int64_t *ret, const char *text, int base, int64_t max);
+
+/*
+ * For a command line whose other words are passed on, so that no name can be abbreviated.
+ * flags_extract removes the options of the table from argv and returns the new argc, or -1 if a
+ * value is missing or empty.
+ */
+int flags_extract(const struct flag *flags, size_t count, int argc, char **argv);
+bool flags_has(int argc, char **argv, const char *name); /* --name or --name=VALUE */
+
+/* --- Go's syntax, which MetalLB's programs have --- */
+
+/*
+ * `-f`, `--f`, `-f=v`, `-f v`; booleans only `-f` or `-f=true`. A flag takes precedence over its
+ * variable. Returns 0 to continue, or -1 after printing the usage on stderr, with *ret_exit 0 for
+ * -h and 2 for an unknown flag or a bad value. Strings point into argv or the environment.
+ */
 int flags_parse(const char *program, const struct flag *flags, size_t count, int argc, char **argv,
                 int *ret_exit);
 

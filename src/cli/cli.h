@@ -2,7 +2,7 @@
 /* The commands other than roles. Each gets its own name in argv[0] and returns the exit status. */
 #pragma once
 
-#include "base/macro.h"
+#include "base/flags.h"
 #include "cli/cluster_access.h"
 #include "plan/plan.h"
 
@@ -84,5 +84,5 @@ struct command {
 /* Parses the command line and runs the command. Returns the exit status. */
 int cli_command_run(const struct command *c, int argc, char **argv);
 
-/* Prints an error and a reference to --help on stderr. Returns the exit status for bad usage. */
-PRINTF_LIKE(2, 3) int cli_usage_error(const char *command, const char *fmt, ...);
+/* The callback of -o: "text" or "json", into a bool. */
+bool cli_take_output(void *ret_json, const char *form);

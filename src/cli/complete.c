@@ -407,5 +407,5 @@ int cli_completion(int argc, char **argv)
             return CLI_OK;
         }
     }
-    return cli_usage_error("completion", "which shell? bash, zsh or fish");
+    return flags_usage_error("completion", "which shell? bash, zsh or fish");
 }

@@ -8,7 +8,6 @@
 #include "model/dns_name.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,14 +32,6 @@ static const char drain_help[] =
     "`steellb run`, write it into the Node's manifest in the folder.\n"
     "\n"
     "Exit status: 0 when the annotation is set, 1 when the API server refused, 2 when it was not reached.\n";
-
-enum { OPT_HELP = 'h', OPT_OUTPUT = 'o', OPT_UNDO = 256, OPT_FORCE };
-
-static const struct option longopts[] = {
-    {"undo", no_argument, NULL, OPT_UNDO},           {"force", no_argument, NULL, OPT_FORCE},
-    {"output", required_argument, NULL, OPT_OUTPUT}, CLUSTER_LONGOPTS,
-    {"help", no_argument, NULL, OPT_HELP},           {0},
-};
 
 struct drain_options {
     const char *node, *output;
@@ -110,9 +101,9 @@ static int drain(const struct drain_options *o)
 
 /* --- the command line --- */
 
-static const char *problem_of(const struct drain_options *o, int argc)
+static const char *problem_of(const struct drain_options *o, int operands)
 {
-    if (optind < argc)
+    if (operands > 1)
         return "one node at a time";
     if (o->node == NULL)
         return "which node?";
@@ -126,31 +117,20 @@ static const char *problem_of(const struct drain_options *o, int argc)
 int cli_drain(int argc, char **argv)
 {
     struct drain_options o = {.output = "text"};
+    const struct flag flags[] = {
+        {"undo", FLAG_BOOL, .value = &o.undo},
+        {"force", FLAG_BOOL, .value = &o.force},
+        {"output,o", FLAG_STRING, .value = &o.output},
+        CLUSTER_FLAGS(&o.access, &o.access.namespace),
+        {"help,h", FLAG_HELP, .help = drain_help},
+    };
+    int status = CLI_OK,
+        first = flags_getopt("drain", flags, ARRAY_SIZE(flags), argc, argv, &status);
     const char *problem;
-    int c;
 
-    optind = 0; /* GNU extension: restart, since getopt may have parsed argv before */
-    while ((c = getopt_long(argc, argv, "ho:" CLUSTER_SHORTOPTS, longopts, NULL)) != -1) {
-        switch (c) {
-        case OPT_UNDO:
-            o.undo = true;
-            break;
-        case OPT_FORCE:
-            o.force = true;
-            break;
-        case OPT_OUTPUT:
-            o.output = optarg;
-            break;
-        case OPT_HELP:
-            fputs(drain_help, stdout);
-            return CLI_OK;
-        default:
-            if (!cluster_access_take(&o.access, c, optarg))
-                return cli_usage_error("drain", "the command line is wrong");
-        }
-    }
-    if (optind < argc)
-        o.node = argv[optind++];
-    problem = problem_of(&o, argc);
-    return problem != NULL ? cli_usage_error("drain", "%s", problem) : drain(&o);
+    if (first < 0)
+        return status;
+    o.node = argv[first];
+    problem = problem_of(&o, argc - first);
+    return problem != NULL ? flags_usage_error("drain", "%s", problem) : drain(&o);
 }

@@ -3,7 +3,6 @@ cli_files = declare_dependency(dependencies: [plan, manifest],
   link_with: static_library('cli_files',
     files(
       'cli.c',
-      'cluster_access.c',
       'explain.c',
       'explain_print.c',
       'input.c',

@@ -9,19 +9,12 @@
 #include "probe/diagnosis.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { OPT_HELP = 'h', OPT_OUTPUT = 'o', TARGETS_MAX = 64 };
-
-static const struct option longopts[] = {
-    {"output", required_argument, NULL, OPT_OUTPUT},
-    {"help", no_argument, NULL, OPT_HELP},
-    {0},
-};
+enum { TARGETS_MAX = 64 };
 
 static const char help[] =
     "Usage: steellb probe ADDRESS[:PORT]... [OPTION]...\n"
@@ -87,25 +80,21 @@ static bool parse_target(struct target *ret, const char *text)
 /* Returns the exit status, or -1 to go on. */
 static int parse(struct probing *p, int argc, char **argv)
 {
-    int c;
+    const struct flag flags[] = {
+        {"output,o", FLAG_CALL, FLAG_TAKE(cli_take_output, &p->json),
+         .help = "-o must be text or json"},
+        {"help,h", FLAG_HELP, .help = help},
+    };
+    int status = CLI_OK,
+        first = flags_getopt("probe", flags, ARRAY_SIZE(flags), argc, argv, &status);
 
-    optind = 1;
-    while ((c = getopt_long(argc, argv, "o:h", longopts, NULL)) != -1) {
-        if (c == OPT_HELP) {
-            fputs(help, stdout);
-            return CLI_OK;
-        }
-        if (c != OPT_OUTPUT)
-            return cli_usage_error("probe", "the command line is wrong");
-        p->json = str_eq(optarg, "json");
-        if (!p->json && !str_eq(optarg, "text"))
-            return cli_usage_error("probe", "-o must be text or json");
-    }
-    if (optind == argc || argc - optind > TARGETS_MAX)
-        return cli_usage_error("probe", "name 1 to %d addresses", TARGETS_MAX);
-    for (; optind < argc; optind++) {
-        if (!parse_target(&p->targets[p->count++], argv[optind]))
-            return cli_usage_error("probe", "'%s' is not an ADDRESS or ADDRESS:PORT", argv[optind]);
+    if (first < 0)
+        return status;
+    if (first == argc || argc - first > TARGETS_MAX)
+        return flags_usage_error("probe", "name 1 to %d addresses", TARGETS_MAX);
+    for (int i = first; i < argc; i++) {
+        if (!parse_target(&p->targets[p->count++], argv[i]))
+            return flags_usage_error("probe", "'%s' is not an ADDRESS or ADDRESS:PORT", argv[i]);
     }
     return -1;
 }

@@ -182,7 +182,7 @@ static int rebalance(const struct cli_options *o)
     const struct input *in;
 
     if (o->apply && o->files.count > 0)
-        return cli_usage_error("rebalance", "--apply moves addresses of a cluster, not of files");
+        return flags_usage_error("rebalance", "--apply moves addresses of a cluster, not of files");
     in = question_read(&q, o, &err);
     if (in == NULL) {
         fprintf(stderr, "steellb rebalance: %s\n", err_text(&err));

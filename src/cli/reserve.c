@@ -253,7 +253,7 @@ static int reserve(const struct cli_options *o)
     const struct input *in = question_read(&q, o, &err);
 
     if (o->apply && o->files.count > 0)
-        return cli_usage_error("reserve", "--apply changes the pools of a cluster, not of files");
+        return flags_usage_error("reserve", "--apply changes the pools of a cluster, not of files");
     if (in == NULL) {
         fprintf(stderr, "steellb reserve: %s\n", err_text(&err));
         return CLI_UNREADABLE;

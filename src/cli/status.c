@@ -165,69 +165,24 @@ static void cluster_status_print_json(FILE *out, const struct cluster_status *s)
 
 /* Options that select the Pod; all others are passed to the program in it. */
 struct target {
-    const char *node, *kubeconfig, *context, *namespace;
+    const char *node, *namespace;
+    struct cluster_access access;
+    bool in_cluster;
 };
 
-static const struct {
-    const char *name;
-    size_t offset; /* offset of a string in struct target */
-} options_of_node[] = {
-    {"--node", offsetof(struct target, node)},
-    {"--kubeconfig", offsetof(struct target, kubeconfig)},
-    {"--context", offsetof(struct target, context)},
-    {"--namespace", offsetof(struct target, namespace)},
-    {"-n", offsetof(struct target, namespace)},
-};
-
-/* If `argv` begins with the option, returns the number of its arguments, else 0. *ret_value is NULL
- * when the value is missing. */
-static int match(char **argv, const char *name, const char **ret_value)
-{
-    size_t len = strlen(name);
-
-    if (str_eq(*argv, name)) {
-        *ret_value = argv[1];
-        return 2;
-    }
-    *ret_value = argv[0] + len + 1;
-    return strncmp(*argv, name, len) == 0 && argv[0][len] == '=';
-}
-
-/* Is --node among the options? */
-static bool has_node_option(int argc, char **argv)
-{
-    const char *value;
-
-    for (int i = 1; i < argc; i++) {
-        if (match(&argv[i], options_of_node[0].name, &value) > 0)
-            return true;
-    }
-    return false;
-}
-
-/* Moves the arguments for the Pod to the front of argv[1...]. Returns their number, or -1 when a
- * value is missing. */
+/* Leaves the arguments for the Pod in argv. Returns the new argc, or -1 after an error message. */
 static int take_options(struct target *t, int argc, char **argv)
 {
-    int rest = 0;
+    const struct flag flags[] = {
+        {"node", FLAG_STRING, .value = &t->node},
+        {"cluster", FLAG_BOOL, .value = &t->in_cluster},
+        CLUSTER_FLAGS(&t->access, &t->namespace),
+    };
+    int left = flags_extract(flags, ARRAY_SIZE(flags), argc, argv);
 
-    for (int i = 1; i < argc;) {
-        int taken = str_eq(argv[i], "--cluster");
-
-        for (size_t k = 0; taken == 0 && k < ARRAY_SIZE(options_of_node); k++) {
-            const char *value;
-
-            taken = match(&argv[i], options_of_node[k].name, &value);
-            if (taken > 0 && str_empty(value))
-                return -1;
-            if (taken > 0)
-                memcpy((char *)t + options_of_node[k].offset, &value, sizeof(value));
-        }
-        if (taken == 0)
-            argv[1 + rest++] = argv[i++];
-        i += taken;
-    }
-    return rest;
+    if (left < 0)
+        flags_usage_error("status", "an option lacks its value");
+    return left;
 }
 
 static int run_in(const struct object *pod, const struct cluster_access *access, char **words,
@@ -254,25 +209,24 @@ static int status_node(int argc, char **argv)
 {
     CLEANUP(err_done) struct err err = {0};
     CLEANUP(input_done) struct input in = {0};
-    struct target t = {0};
+    struct target t = {.namespace = ""};
     int count = take_options(&t, argc, argv);
-    const struct cluster_access access = {.kubeconfig = t.kubeconfig, .context = t.context};
     const struct object *pod;
 
     if (count < 0)
-        return cli_usage_error("status", "an option lacks its value");
-    if (input_read_kind(&in, &access, OBJ_POD, t.namespace != NULL ? t.namespace : "", &err) < 0) {
+        return CLI_UNREADABLE;
+    if (input_read_kind(&in, &t.access, OBJ_POD, t.namespace, &err) < 0) {
         fprintf(stderr, "steellb status: %s\n", err_text(&err));
         return CLI_UNREADABLE;
     }
     pod = pod_exec_find(in.manifest.store, t.node);
     if (pod != NULL)
-        return run_in(pod, &access, &argv[1], (size_t)count);
+        return run_in(pod, &t.access, &argv[1], (size_t)count - 1);
     if (!in.is_listed[OBJ_POD])
         fprintf(stderr,
                 "steellb status: the Pods of %s cannot be listed; --namespace names the one "
                 "of MetalLB\n",
-                t.namespace != NULL ? t.namespace : "all namespaces");
+                *t.namespace != '\0' ? t.namespace : "all namespaces");
     else
         fprintf(stderr, "steellb status: node %s has no speaker Pod\n", t.node);
     return CLI_UNREADABLE;
@@ -307,24 +261,21 @@ static int status_history(int argc, char **argv)
     CLEANUP(err_done) struct err err = {0};
     CLEANUP(input_done) struct input in = {0};
     CLEANUP(input_done) struct input states = {0};
-    struct target t = {0};
+    struct target t = {.namespace = ""};
     int count = take_options(&t, argc, argv), exit_status = CLI_OK;
-    const struct cluster_access access = {.kubeconfig = t.kubeconfig, .context = t.context};
     struct status_options o;
 
     if (count < 0)
-        return cli_usage_error("status", "an option lacks its value");
-    argv[1 + count] = NULL;
-    if (status_options_parse(&o, 1 + count, argv, &exit_status) < 0)
+        return CLI_UNREADABLE;
+    if (status_options_parse(&o, count, argv, &exit_status) < 0)
         return exit_status;
-    if (input_read_kind(&in, &access, OBJ_POD, t.namespace != NULL ? t.namespace : "", &err) < 0) {
+    if (input_read_kind(&in, &t.access, OBJ_POD, t.namespace, &err) < 0) {
         fprintf(stderr, "steellb status: %s\n", err_text(&err));
         return CLI_UNREADABLE;
     }
-    if (input_read_kind(&states, &access, OBJ_CONFIGURATION_STATE,
-                        t.namespace != NULL ? t.namespace : "", &err) < 0)
-        return print_history(in.manifest.store, in.manifest.store, &access, &o);
-    return print_history(in.manifest.store, states.manifest.store, &access, &o);
+    if (input_read_kind(&states, &t.access, OBJ_CONFIGURATION_STATE, t.namespace, &err) < 0)
+        return print_history(in.manifest.store, in.manifest.store, &t.access, &o);
+    return print_history(in.manifest.store, states.manifest.store, &t.access, &o);
 }
 
 /* --- the command --- */
@@ -359,7 +310,7 @@ static int status(const struct cli_options *o)
         return CLI_UNREADABLE;
     }
     if (!str_empty(o->access.namespace) && has_no_installation(&in))
-        return cli_usage_error(
+        return flags_usage_error(
             "status",
             "neither MetalLB nor SteelLB is installed in namespace %s; without -n, theirs is found",
             o->access.namespace);
@@ -393,20 +344,6 @@ static const struct command status_command = {
     .run = status,
 };
 
-/* True for options that mean a cluster. */
-static bool is_about_cluster(const char *word)
-{
-    static const char *const options[] = {"--cluster", "--kubeconfig", "--context"};
-
-    for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
-        size_t len = strlen(options[i]);
-
-        if (strncmp(word, options[i], len) == 0 && (word[len] == '\0' || word[len] == '='))
-            return true;
-    }
-    return false;
-}
-
 /* Returns the word "bgp", "routes", "history" or "waiting", which only speakers can answer, or
  * NULL. */
 static const char *speaker_word(int argc, char **argv)
@@ -423,16 +360,15 @@ int cli_status(int argc, char **argv)
 {
     const char *word = speaker_word(argc, argv);
 
-    if (has_node_option(argc, argv))
+    if (flags_has(argc, argv, "node"))
         return status_node(argc, argv);
-    for (int i = 1; i < argc; i++) {
-        if (is_about_cluster(argv[i]) && str_eq(word, "history"))
-            return status_history(argc, argv);
-        if (is_about_cluster(argv[i]) && word != NULL)
-            return cli_usage_error("status",
-                                   "'%s' asks a single speaker: name its node with --node", word);
-        if (is_about_cluster(argv[i]))
-            return cli_command_run(&status_command, argc, argv);
-    }
-    return status_here(argc, argv);
+    if (!flags_has(argc, argv, "cluster") && !flags_has(argc, argv, "kubeconfig") &&
+        !flags_has(argc, argv, "context"))
+        return status_here(argc, argv);
+    if (str_eq(word, "history"))
+        return status_history(argc, argv);
+    if (word != NULL)
+        return flags_usage_error("status", "'%s' asks a single speaker: name its node with --node",
+                                 word);
+    return cli_command_run(&status_command, argc, argv);
 }

@@ -6,6 +6,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "cli/cli.h"
 #include "cli/edition.h"
 #include "cli/print.h"
 #include "cli/speaker_socket.h"
@@ -14,7 +15,6 @@
 #include "status/control.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -314,17 +314,6 @@ void status_bgp_route(struct text *out, const json_t *r)
 
 /* --- the command line --- */
 
-enum { OPT_HELP = 'h', OPT_OUTPUT = 'o', OPT_CONTROL_SOCKET = 256, OPT_JSON, OPT_PEER };
-
-static const struct option status_longopts[] = {
-    {"control-socket", required_argument, NULL, OPT_CONTROL_SOCKET},
-    {"output", required_argument, NULL, OPT_OUTPUT},
-    {"json", no_argument, NULL, OPT_JSON},
-    {"peer", required_argument, NULL, OPT_PEER},
-    {"help", no_argument, NULL, OPT_HELP},
-    {0},
-};
-
 static const char status_help[] =
     "Usage: steellb status [bgp | routes [PREFIX] [--peer=NAME] | history [SERVICE]] [OPTION]...\n"
     "Show what the speaker on this machine (`steellb run` or `steellb speaker`) announces.\n"
@@ -386,49 +375,34 @@ static const char *take_words(struct status_options *o, char **words, int count)
     return NULL;
 }
 
-static const char *take_status_option(struct status_options *o, int c)
+static bool take_peer(void *ret, const char *name)
 {
-    switch (c) {
-    case OPT_CONTROL_SOCKET:
-        o->control_socket = optarg;
-        return NULL;
-    case OPT_OUTPUT:
-        o->json = str_eq(optarg, "json");
-        return o->json || str_eq(optarg, "text") ? NULL : "-o must be text or json";
-    case OPT_JSON:
-        o->json = true;
-        return NULL;
-    case OPT_PEER:
-        o->peer = optarg;
-        return dns_is_subdomain(optarg, strlen(optarg)) ? NULL
-                                                        : "--peer must be the name of a BGPPeer";
-    default:
-        return "the command line is wrong";
-    }
+    *(const char **)ret = name;
+    return dns_is_subdomain(name, strlen(name));
 }
 
 int status_options_parse(struct status_options *ret, int argc, char **argv, int *ret_exit)
 {
     struct status_options o = {0};
-    const char *problem = NULL;
-    int c;
+    const struct flag flags[] = {
+        {"control-socket", FLAG_STRING, .value = &o.control_socket},
+        {"output,o", FLAG_CALL, FLAG_TAKE(cli_take_output, &o.json),
+         .help = "-o must be text or json"},
+        {"json", FLAG_BOOL, .value = &o.json},
+        {"peer", FLAG_CALL, FLAG_TAKE(take_peer, &o.peer),
+         .help = "--peer must be the name of a BGPPeer"},
+        {"help,h", FLAG_HELP, .help = status_help},
+    };
+    int first = flags_getopt("status", flags, ARRAY_SIZE(flags), argc, argv, ret_exit);
+    const char *problem;
 
-    optind = 1;
-    while (problem == NULL && (c = getopt_long(argc, argv, "o:h", status_longopts, NULL)) != -1) {
-        if (c == OPT_HELP) {
-            fputs(status_help, stdout);
-            *ret_exit = 0;
-            return -1;
-        }
-        problem = take_status_option(&o, c);
-    }
-    if (problem == NULL)
-        problem = take_words(&o, argv + optind, argc - optind);
+    if (first < 0)
+        return -1;
+    problem = take_words(&o, argv + first, argc - first);
     if (problem == NULL && o.peer != NULL && o.part != STATUS_ROUTES)
         problem = "--peer requires routes";
     if (problem != NULL) {
-        fprintf(stderr, "steellb status: %s\nTry 'steellb status --help'.\n", problem);
-        *ret_exit = 2;
+        *ret_exit = flags_usage_error("status", "%s", problem);
         return -1;
     }
     *ret = o;

@@ -53,7 +53,7 @@ int cli_version(int argc, char **argv)
         return CLI_OK;
     }
     if (argc > 2 || (argc == 2 && !str_eq(argv[1], "--json")))
-        return cli_usage_error("version", "unexpected argument '%s'", argv[argc - 1]);
+        return flags_usage_error("version", "unexpected argument '%s'", argv[argc - 1]);
     if (argc == 2)
         print_json();
     else

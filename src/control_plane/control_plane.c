@@ -8,7 +8,6 @@
 #include "cli/cli.h"
 #include "control_plane/control_plane_change.h"
 
-#include <getopt.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -173,138 +172,83 @@ static void check(struct control_plane *c, struct fault_list *faults)
 
 /* --- the command line --- */
 
-enum {
-    OPT_HELP = 'h',
-    OPT_NODES = 256,
-    OPT_HOSTS,
-    OPT_PORT,
-    OPT_ALL,
-    OPT_FIREWALL_ACCEPTS,
-    OPT_PROBE,
-    OPT_PROBE_INTERVAL,
-    OPT_PROBE_CREDENTIALS,
-    OPT_FAST_DETECT,
-    OPT_GOSSIP_PORT,
-    OPT_INTERFACE,
-    OPT_BGP_PEER,
-    OPT_LOCAL_AS,
-    OPT_CHECK,
-    OPT_WRITE,
-    OPT_FORCE,
-    OPT_PODS,
-    OPT_SECRET_FILE,
-    OPT_IMAGE,
-    OPT_SYSTEMD,
-    OPT_TALOS,
-    OPT_FROM,
+/* An option whose faults are collected. */
+struct checked {
+    void (*take)(struct control_plane *c, const char *text, struct fault_list *faults);
+    struct control_plane *c;
+    struct fault_list *faults;
 };
 
-static const struct option longopts[] = {
-    {"nodes", required_argument, NULL, OPT_NODES},
-    {"hosts", required_argument, NULL, OPT_HOSTS},
-    {"port", required_argument, NULL, OPT_PORT},
-    {"all", no_argument, NULL, OPT_ALL},
-    {"firewall-accepts", no_argument, NULL, OPT_FIREWALL_ACCEPTS},
-    {"probe", required_argument, NULL, OPT_PROBE},
-    {"probe-interval", required_argument, NULL, OPT_PROBE_INTERVAL},
-    {"probe-credentials", required_argument, NULL, OPT_PROBE_CREDENTIALS},
-    {"fast-detect", required_argument, NULL, OPT_FAST_DETECT},
-    {"gossip-port", required_argument, NULL, OPT_GOSSIP_PORT},
-    {"interface", required_argument, NULL, OPT_INTERFACE},
-    {"bgp-peer", required_argument, NULL, OPT_BGP_PEER},
-    {"local-as", required_argument, NULL, OPT_LOCAL_AS},
-    {"check", no_argument, NULL, OPT_CHECK},
-    {"write", required_argument, NULL, OPT_WRITE},
-    {"force", no_argument, NULL, OPT_FORCE},
-    {"pods", required_argument, NULL, OPT_PODS},
-    {"secret-file", required_argument, NULL, OPT_SECRET_FILE},
-    {"image", required_argument, NULL, OPT_IMAGE},
-    {"systemd", no_argument, NULL, OPT_SYSTEMD},
-    {"talos", no_argument, NULL, OPT_TALOS},
-    {"from", required_argument, NULL, OPT_FROM},
-    {"help", no_argument, NULL, OPT_HELP},
-    {0},
-};
-
-/* Handles the options whose value is validated. Returns false for any other option. */
-static bool take_value(struct control_plane *c, int opt, struct fault_list *faults)
+static bool take_checked(void *arg, const char *text)
 {
-    static const struct {
-        int opt;
-        void (*take)(struct control_plane *c, const char *text, struct fault_list *faults);
-    } values[] = {
-        {OPT_PORT, control_plane_take_ports},
-        {OPT_PROBE, control_plane_take_probe},
-        {OPT_PROBE_INTERVAL, control_plane_take_interval},
-        {OPT_FAST_DETECT, control_plane_take_fast_detect},
-        {OPT_GOSSIP_PORT, control_plane_take_gossip_port},
-        {OPT_INTERFACE, control_plane_take_interface},
-        {OPT_BGP_PEER, control_plane_take_router},
-        {OPT_LOCAL_AS, control_plane_take_local_as},
-        {OPT_IMAGE, control_plane_take_image},
-    };
+    const struct checked *option = arg;
 
-    for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
-        if (values[i].opt == opt) {
-            values[i].take(c, optarg, faults);
-            return true;
-        }
-    }
-    return false;
+    option->take(option->c, text, option->faults);
+    return true;
+}
+
+static bool take_hosts(void *list, const char *text)
+{
+    text_printf(list, ",%s", text);
+    return true;
 }
 
 /* Strips trailing slashes, which shell completion appends to folder names. */
 static const char *without_slash(struct control_plane *c, const char *folder)
 {
-    size_t len = strlen(folder);
+    size_t len = folder != NULL ? strlen(folder) : 0;
 
     while (len > 1 && folder[len - 1] == '/')
         len--;
-    return arena_strndup(c->words, folder, len);
+    return folder != NULL ? arena_strndup(c->words, folder, len) : NULL;
 }
 
-static bool take(struct control_plane *c, int opt, struct fault_list *faults)
+/* Returns the exit status, or -1 to go on. */
+static int parse(struct control_plane *c, struct fault_list *faults, int argc, char **argv)
 {
-    switch (opt) {
-    case OPT_NODES:
-        control_plane_take_nodes(c, optarg, faults);
-        return true;
-    case OPT_ALL:
-        c->shares = true;
-        return true;
-    case OPT_FIREWALL_ACCEPTS:
-        c->firewall_accepts = true;
-        return true;
-    case OPT_PROBE_CREDENTIALS:
-        c->credentials = optarg;
-        return true;
-    case OPT_CHECK:
-        c->checks = true;
-        return true;
-    case OPT_WRITE:
-        c->folder = without_slash(c, optarg);
-        return true;
-    case OPT_FORCE:
-        c->force = true;
-        return true;
-    case OPT_PODS:
-        c->pods = without_slash(c, optarg);
-        return true;
-    case OPT_SECRET_FILE:
-        c->secret_file = optarg;
-        return true;
-    case OPT_SYSTEMD:
-        c->is_systemd = true;
-        return true;
-    case OPT_TALOS:
-        c->is_talos = true;
-        return true;
-    case OPT_FROM:
-        c->from = optarg;
-        return true;
-    default:
-        return take_value(c, opt, faults);
-    }
+#define CHECKED(take_) FLAG_TAKE(take_checked, (&(struct checked){(take_), c, faults}))
+    CLEANUP(text_done) struct text hosts = {0}; /* each value after a comma */
+    const struct flag flags[] = {
+        {"nodes", FLAG_CALL, .value = CHECKED(control_plane_take_nodes)},
+        {"hosts", FLAG_CALL, .value = FLAG_TAKE(take_hosts, &hosts)},
+        {"port", FLAG_CALL, .value = CHECKED(control_plane_take_ports)},
+        {"all", FLAG_BOOL, .value = &c->shares},
+        {"firewall-accepts", FLAG_BOOL, .value = &c->firewall_accepts},
+        {"probe", FLAG_CALL, .value = CHECKED(control_plane_take_probe)},
+        {"probe-interval", FLAG_CALL, .value = CHECKED(control_plane_take_interval)},
+        {"probe-credentials", FLAG_STRING, .value = &c->credentials},
+        {"fast-detect", FLAG_CALL, .value = CHECKED(control_plane_take_fast_detect)},
+        {"gossip-port", FLAG_CALL, .value = CHECKED(control_plane_take_gossip_port)},
+        {"interface", FLAG_CALL, .value = CHECKED(control_plane_take_interface)},
+        {"bgp-peer", FLAG_CALL, .value = CHECKED(control_plane_take_router)},
+        {"local-as", FLAG_CALL, .value = CHECKED(control_plane_take_local_as)},
+        {"check", FLAG_BOOL, .value = &c->checks},
+        {"write", FLAG_STRING, .value = &c->folder},
+        {"force", FLAG_BOOL, .value = &c->force},
+        {"pods", FLAG_STRING, .value = &c->pods},
+        {"secret-file", FLAG_STRING, .value = &c->secret_file},
+        {"image", FLAG_CALL, .value = CHECKED(control_plane_take_image)},
+        {"systemd", FLAG_BOOL, .value = &c->is_systemd},
+        {"talos", FLAG_BOOL, .value = &c->is_talos},
+        {"from", FLAG_STRING, .value = &c->from},
+        {"help,h", FLAG_HELP, .help = help},
+    };
+    int status = CLI_OK;
+    int first = flags_getopt("control-plane", flags, ARRAY_SIZE(flags), argc, argv, &status);
+
+    if (first < 0)
+        return status;
+    if (argc - first > 1)
+        return flags_usage_error("control-plane",
+                                 "unexpected argument '%s'; two addresses are joined by a comma",
+                                 argv[first + 1]);
+    if (first < argc)
+        control_plane_take_ips(c, argv[first], faults);
+    if (hosts.len > 0)
+        control_plane_take_hosts(c, arena_strdup(c->words, text_str(&hosts) + 1), faults);
+    c->folder = without_slash(c, c->folder);
+    c->pods = without_slash(c, c->pods);
+    return -1;
 }
 
 static int report(const struct fault_list *faults)
@@ -381,27 +325,7 @@ int cli_control_plane(int argc, char **argv)
         .image = build_image(),
         .gossip_port = CONTROL_PLANE_GOSSIP_PORT,
     };
-    const char *hosts = NULL;
-    int opt;
+    int status = parse(&c, &faults, argc, argv);
 
-    optind = 0; /* GNU extension: restart, since getopt may have parsed argv before */
-    while ((opt = getopt_long(argc, argv, "h", longopts, NULL)) != -1) {
-        if (opt == OPT_HELP) {
-            fputs(help, stdout);
-            return CLI_OK;
-        }
-        if (opt == OPT_HOSTS)
-            hosts = hosts != NULL ? arena_printf(words, "%s,%s", hosts, optarg) : optarg;
-        else if (!take(&c, opt, &faults))
-            return cli_usage_error("control-plane", "the command line is wrong");
-    }
-    if (argc - optind > 1)
-        return cli_usage_error("control-plane",
-                               "unexpected argument '%s'; two addresses are joined by a comma",
-                               argv[optind + 1]);
-    if (optind < argc)
-        control_plane_take_ips(&c, argv[optind], &faults);
-    if (hosts != NULL)
-        control_plane_take_hosts(&c, hosts, &faults);
-    return run(&c, &faults);
+    return status >= 0 ? status : run(&c, &faults);
 }

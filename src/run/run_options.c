@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "run/run_options.h"
 
-#include "base/duration.h"
+#include "announce/announce_flags.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
@@ -9,12 +9,8 @@
 #include "membership/membership_options.h"
 #include "status/control.h"
 
-#include <errno.h>
-#include <getopt.h>
 #include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* The same expressions as MetalLB's ConfigMap metallb-excludel2. */
 static const char *const default_exclude[] = {
@@ -22,76 +18,7 @@ static const char *const default_exclude[] = {
     "^cali.*",   "^tunl.*", "^flannel.*", "^kube-ipvs.*", "^cni.*",   "^nodelocaldns.*", "^lxc.*",
 };
 
-enum {
-    OPT_HELP = 'h',
-    OPT_FOLDER = 'f',
-    OPT_NODE_NAME = 256,
-    OPT_NAMESPACE,
-    OPT_LB_CLASS,
-    OPT_IGNORE_EXCLUDE_LB,
-    OPT_EXCLUDE_INTERFACE,
-    OPT_GRATUITOUS_INTERVAL,
-    OPT_PIN,
-    OPT_USER,
-    OPT_CONTROL_SOCKET,
-    OPT_LOG_LEVEL,
-    OPT_PEERS,
-    OPT_BIND,
-    OPT_SECRET_FILE,
-    OPT_FAST_DETECT,
-    OPT_MEMBERLIST_CONFIG,
-    OPT_BGP_LISTEN_PORT,
-    OPT_DRAIN_DELAY,
-    OPT_PROBE_INTERVAL,
-    OPT_REALTIME,
-    OPT_SHARE_PATH_MTU,
-    OPT_RETURN_PATH,
-    OPT_METRICS_LISTEN,
-    OPT_FORWARD,
-    OPT_FIREWALL_ACCEPTS,
-    OPT_RESPAWN,
-};
-
 enum { METRICS_PORT = 9120 };
-
-static const struct option run_longopts[] = {
-    {"file", required_argument, NULL, OPT_FOLDER},
-    {"node-name", required_argument, NULL, OPT_NODE_NAME},
-    {"namespace", required_argument, NULL, OPT_NAMESPACE},
-    {"lb-class", required_argument, NULL, OPT_LB_CLASS},
-    {"ignore-exclude-lb", no_argument, NULL, OPT_IGNORE_EXCLUDE_LB},
-    {"exclude-interface", required_argument, NULL, OPT_EXCLUDE_INTERFACE},
-    {"gratuitous-arp-interval", required_argument, NULL, OPT_GRATUITOUS_INTERVAL},
-    {"pin", no_argument, NULL, OPT_PIN},
-    {"user", required_argument, NULL, OPT_USER},
-    {"control-socket", required_argument, NULL, OPT_CONTROL_SOCKET},
-    {"log-level", required_argument, NULL, OPT_LOG_LEVEL},
-    {"peers", required_argument, NULL, OPT_PEERS},
-    {"bind", required_argument, NULL, OPT_BIND},
-    {"secret-file", required_argument, NULL, OPT_SECRET_FILE},
-    {"fast-detect", required_argument, NULL, OPT_FAST_DETECT},
-    {"memberlist-config", required_argument, NULL, OPT_MEMBERLIST_CONFIG},
-    {"bgp-listen-port", required_argument, NULL, OPT_BGP_LISTEN_PORT},
-    {"drain-delay", required_argument, NULL, OPT_DRAIN_DELAY},
-    {"probe-interval", required_argument, NULL, OPT_PROBE_INTERVAL},
-    {"realtime", no_argument, NULL, OPT_REALTIME},
-    {"share-path-mtu", no_argument, NULL, OPT_SHARE_PATH_MTU},
-    {"return-path", no_argument, NULL, OPT_RETURN_PATH},
-    {"metrics-listen", required_argument, NULL, OPT_METRICS_LISTEN},
-    {"forward", required_argument, NULL, OPT_FORWARD},
-    {"firewall-accepts", no_argument, NULL, OPT_FIREWALL_ACCEPTS},
-    {"respawn", no_argument, NULL, OPT_RESPAWN},
-    {"help", no_argument, NULL, OPT_HELP},
-    {0},
-};
-
-static const struct option pin_longopts[] = {
-    {"file", required_argument, NULL, OPT_FOLDER},
-    {"namespace", required_argument, NULL, OPT_NAMESPACE},
-    {"lb-class", required_argument, NULL, OPT_LB_CLASS},
-    {"help", no_argument, NULL, OPT_HELP},
-    {0},
-};
 
 static const char run_help[] =
     "Usage: steellb run -f FOLDER --node-name NAME [OPTION]...\n"
@@ -164,117 +91,77 @@ void run_options_done(struct run_options *o)
     o->exclude = (struct string_list){0};
 }
 
-static void exclude_add(struct run_options *o, const char *expression)
+static bool take_exclude(void *arg, const char *expression)
 {
-    o->exclude.items = xreallocarray(o->exclude.items, o->exclude.count + 1, sizeof(char *));
-    o->exclude.items[o->exclude.count++] = expression;
-}
+    struct string_list *list = arg;
 
-static bool parse_seconds(int64_t *ret_ns, const char *text)
-{
-    char *end;
-    long v;
-
-    errno = 0;
-    v = strtol(text, &end, 0);
-    if (errno != 0 || end == text || *end != '\0' || v < 0 || v > INT_MAX)
-        return false;
-    *ret_ns = v * NS_PER_SEC;
+    list->items = xreallocarray(list->items, list->count + 1, sizeof(char *));
+    list->items[list->count++] = expression;
     return true;
 }
 
-static bool parse_port(uint16_t *ret, const char *text)
+static bool take_seconds(void *ret_ns, const char *text)
 {
-    char *end;
-    long v;
+    int64_t seconds;
 
-    errno = 0;
-    v = strtol(text, &end, 10);
-    if (errno != 0 || end == text || *end != '\0' || v < 0 || v > UINT16_MAX)
+    if (!flags_parse_number(&seconds, text, 0, INT_MAX))
         return false;
-    *ret = (uint16_t)v;
+    *(int64_t *)ret_ns = seconds * NS_PER_SEC;
     return true;
 }
 
-static int usage_error(const char *command, const char *what, int *ret_exit)
+static bool take_bind(void *ret, const char *text)
 {
-    fprintf(stderr, "steellb %s: %s\nTry 'steellb %s --help'.\n", command, what, command);
-    *ret_exit = 2;
-    return -1;
+    CLEANUP(err_done) struct err err = {0};
+
+    return membership_addr_parse(ret, text, MEMBERSHIP_PORT, &err) >= 0;
 }
 
-static int help(const char *text, int *ret_exit)
+static bool take_metrics_listen(void *ret, const char *text)
 {
-    fputs(text, stdout);
-    *ret_exit = 0;
-    return -1;
+    CLEANUP(err_done) struct err err = {0};
+
+    return membership_addr_parse(ret, text, METRICS_PORT, &err) >= 0;
 }
 
-/* Options that more than one of the commands has; false when `c` is none of them. */
-static bool take_common(struct run_options *o, int c)
+static bool take_fast_detect(void *ret, const char *text)
 {
-    switch (c) {
-    case OPT_FOLDER:
-        o->folder = optarg;
-        return true;
-    case OPT_NAMESPACE:
-        o->namespace = optarg;
-        return true;
-    case OPT_LB_CLASS:
-        o->lb_class = optarg;
-        return true;
-    default:
+    CLEANUP(err_done) struct err err = {0};
+
+    return fast_detect_parse(ret, text, &err) >= 0;
+}
+
+static bool take_forward(void *ret, const char *text)
+{
+    *(enum forward_mode *)ret = str_eq(text, "local") ? FORWARD_LOCAL : FORWARD_ALL;
+    return str_eq(text, "local") || str_eq(text, "all");
+}
+
+static bool take_log_level(void *unused, const char *text)
+{
+    enum log_level level;
+
+    (void)unused;
+    if (!log_parse_level(&level, text))
         return false;
-    }
+    log_set_level(level);
+    return true;
 }
 
-static const char *take_bind(struct run_options *o, const char *text)
+static const char *folder_problem(const struct run_options *o, bool has_operands)
 {
-    CLEANUP(err_done) struct err err = {0};
-
-    return membership_addr_parse(&o->bind, text, MEMBERSHIP_PORT, &err) < 0
-               ? "--bind must be an IP address, or one with :PORT"
-               : NULL;
+    if (has_operands)
+        return "there are arguments that belong to no option";
+    return str_empty(o->folder) ? "-f FOLDER is missing" : NULL;
 }
 
-static const char *take_fast_detect(struct run_options *o, const char *text)
-{
-    CLEANUP(err_done) struct err err = {0};
-
-    return fast_detect_parse(&o->fast, text, &err) < 0
-               ? "--fast-detect must be INTERVALxCOUNT, such as 50msx3, with 1ms to 10s and 1 to 100"
-               : NULL;
-}
-
-/* Returns NULL on success. For any other option, returns NULL and sets *ret_known to false. */
-static const char *take_member_option(struct run_options *o, int c, bool *ret_known)
-{
-    *ret_known = true;
-    switch (c) {
-    case OPT_PEERS:
-        o->peers = optarg;
-        return NULL;
-    case OPT_BIND:
-        return take_bind(o, optarg);
-    case OPT_SECRET_FILE:
-        o->secret_file = optarg;
-        return NULL;
-    case OPT_FAST_DETECT:
-        return take_fast_detect(o, optarg);
-    case OPT_MEMBERLIST_CONFIG:
-        o->memberlist_config = optarg;
-        return NULL;
-    default:
-        *ret_known = false;
-        return NULL;
-    }
-}
-
-static const char *member_problem(const struct run_options *o)
+static const char *node_problem(const struct run_options *o)
 {
     bool any = o->bind.ip.family != IP_NONE || o->secret_file != NULL || o->fast.interval_ns > 0 ||
                o->memberlist_config != NULL;
 
+    if (str_empty(o->node_name))
+        return "--node-name NAME is missing: which Node object does this process speak for?";
     if (o->peers == NULL && any)
         return "--bind, --secret-file, --fast-detect and --memberlist-config need --peers";
     if (o->peers == NULL && o->shares_path_mtu)
@@ -282,97 +169,7 @@ static const char *member_problem(const struct run_options *o)
     return NULL;
 }
 
-static const char *take_metrics_listen(struct run_options *o, const char *text)
-{
-    CLEANUP(err_done) struct err err = {0};
-
-    return membership_addr_parse(&o->metrics_listen, text, METRICS_PORT, &err) < 0
-               ? "--metrics-listen must be an IP address, or one with :PORT"
-               : NULL;
-}
-
-static const char *take_forward(struct run_options *o, const char *text)
-{
-    o->forward = str_eq(text, "local") ? FORWARD_LOCAL
-                 : str_eq(text, "all") ? FORWARD_ALL
-                                       : FORWARD_NO;
-    return o->forward == FORWARD_NO ? "--forward must be local or all" : NULL;
-}
-
-static const char *take_run_option(struct run_options *o, int c)
-{
-    enum log_level level;
-    bool known;
-    const char *problem = take_member_option(o, c, &known);
-
-    if (known)
-        return problem;
-    switch (c) {
-    case OPT_NODE_NAME:
-        o->node_name = optarg;
-        return NULL;
-    case OPT_IGNORE_EXCLUDE_LB:
-        o->ignore_exclude_lb = true;
-        return NULL;
-    case OPT_EXCLUDE_INTERFACE:
-        exclude_add(o, optarg);
-        return NULL;
-    case OPT_GRATUITOUS_INTERVAL:
-        return parse_seconds(&o->gratuitous_interval_ns, optarg)
-                   ? NULL
-                   : "--gratuitous-arp-interval must be a whole number of seconds, 0 or more";
-    case OPT_BGP_LISTEN_PORT:
-        return parse_port(&o->bgp_listen_port, optarg)
-                   ? NULL
-                   : "--bgp-listen-port must be a port number, or 0";
-    case OPT_DRAIN_DELAY:
-        return duration_parse(&o->drain_delay_ns, optarg) && o->drain_delay_ns >= 0
-                   ? NULL
-                   : "--drain-delay must be a duration such as 30s";
-    case OPT_PROBE_INTERVAL:
-        return duration_parse(&o->probe_interval_ns, optarg) && o->probe_interval_ns >= 0
-                   ? NULL
-                   : "--probe-interval must be a duration such as 30s, or 0";
-    case OPT_REALTIME:
-        o->realtime = true;
-        return NULL;
-    case OPT_SHARE_PATH_MTU:
-        o->shares_path_mtu = true;
-        return NULL;
-    case OPT_RETURN_PATH:
-        o->return_path = true;
-        return NULL;
-    case OPT_METRICS_LISTEN:
-        return take_metrics_listen(o, optarg);
-    case OPT_FORWARD:
-        return take_forward(o, optarg);
-    case OPT_FIREWALL_ACCEPTS:
-        o->firewall_accepts = true;
-        return NULL;
-    case OPT_RESPAWN:
-        o->respawn = true;
-        return NULL;
-    case OPT_PIN:
-        o->pin = true;
-        return NULL;
-    case OPT_USER:
-        o->user = optarg;
-        return NULL;
-    case OPT_CONTROL_SOCKET:
-        o->control_socket = optarg;
-        return NULL;
-    case OPT_LOG_LEVEL:
-        if (!log_parse_level(&level, optarg))
-            return "--log-level must be error, warn, info or debug";
-        log_set_level(level);
-        return NULL;
-    default:
-        return "the command line is wrong";
-    }
-}
-
-/* Without the option, the default list applies. '' adds no expression: it would match every name.
- * */
+/* Without the option, the default list applies. '' adds nothing: it would match every name. */
 static void settle_exclude(struct run_options *o)
 {
     size_t given = o->exclude.count, kept = 0;
@@ -383,7 +180,7 @@ static void settle_exclude(struct run_options *o)
     }
     o->exclude.count = kept;
     for (size_t i = 0; given == 0 && i < ARRAY_SIZE(default_exclude); i++)
-        exclude_add(o, default_exclude[i]);
+        take_exclude(&o->exclude, default_exclude[i]);
 }
 
 static const struct run_options run_defaults = {
@@ -404,26 +201,52 @@ struct plan_options run_evaluation_options(const struct run_options *o)
 int run_options_parse(struct run_options *ret, int argc, char **argv, int *ret_exit)
 {
     CLEANUP(run_options_done) struct run_options o = run_defaults;
-    const char *problem = NULL;
-    int c;
+    const struct flag flags[] = {
+        ANNOUNCE_FLAGS(&o),
+        {"file,f", FLAG_STRING, .value = &o.folder},
+        {"node-name", FLAG_STRING, .value = &o.node_name},
+        {"namespace", FLAG_STRING, .value = &o.namespace},
+        {"exclude-interface", FLAG_CALL, .value = FLAG_TAKE(take_exclude, &o.exclude)},
+        {"gratuitous-arp-interval", FLAG_CALL, FLAG_TAKE(take_seconds, &o.gratuitous_interval_ns),
+         .help = "--gratuitous-arp-interval must be a whole number of seconds, 0 or more"},
+        {"pin", FLAG_BOOL, .value = &o.pin},
+        {"user", FLAG_STRING, .value = &o.user},
+        {"control-socket", FLAG_STRING, .value = &o.control_socket},
+        {"bgp-listen-port", FLAG_PORT, &o.bgp_listen_port,
+         .help = "--bgp-listen-port must be a port number, or 0"},
+        {"drain-delay", FLAG_DURATION, &o.drain_delay_ns,
+         .help = "--drain-delay must be a duration such as 30s"},
+        {"probe-interval", FLAG_DURATION, &o.probe_interval_ns,
+         .help = "--probe-interval must be a duration such as 30s, or 0"},
+        {"forward", FLAG_CALL, FLAG_TAKE(take_forward, &o.forward),
+         .help = "--forward must be local or all"},
+        {"firewall-accepts", FLAG_BOOL, .value = &o.firewall_accepts},
+        {"respawn", FLAG_BOOL, .value = &o.respawn},
+        {"metrics-listen", FLAG_CALL, FLAG_TAKE(take_metrics_listen, &o.metrics_listen),
+         .help = "--metrics-listen must be an IP address, or one with :PORT"},
+        {"log-level", FLAG_CALL, FLAG_TAKE(take_log_level, NULL),
+         .help = "--log-level must be error, warn, info or debug"},
+        {"peers", FLAG_STRING, .value = &o.peers},
+        {"bind", FLAG_CALL, FLAG_TAKE(take_bind, &o.bind),
+         .help = "--bind must be an IP address, or one with :PORT"},
+        {"secret-file", FLAG_STRING, .value = &o.secret_file},
+        {"fast-detect", FLAG_CALL, FLAG_TAKE(take_fast_detect, &o.fast),
+         .help =
+             "--fast-detect must be INTERVALxCOUNT, such as 50msx3, with 1ms to 10s and 1 to 100"},
+        {"memberlist-config", FLAG_STRING, .value = &o.memberlist_config},
+        {"help,h", FLAG_HELP, .help = run_help},
+    };
+    int first = flags_getopt("run", flags, ARRAY_SIZE(flags), argc, argv, ret_exit);
+    const char *problem = folder_problem(&o, first < argc);
 
-    optind = 1;
-    while (problem == NULL && (c = getopt_long(argc, argv, "f:h", run_longopts, NULL)) != -1) {
-        if (c == OPT_HELP)
-            return help(run_help, ret_exit);
-        if (!take_common(&o, c))
-            problem = take_run_option(&o, c);
-    }
-    if (problem == NULL && optind < argc)
-        problem = "there are arguments that belong to no option";
-    if (problem == NULL && str_empty(o.folder))
-        problem = "-f FOLDER is missing";
-    if (problem == NULL && str_empty(o.node_name))
-        problem = "--node-name NAME is missing: which Node object does this process speak for?";
+    if (first < 0)
+        return -1;
     if (problem == NULL)
-        problem = member_problem(&o);
-    if (problem != NULL)
-        return usage_error("run", problem, ret_exit);
+        problem = node_problem(&o);
+    if (problem != NULL) {
+        *ret_exit = flags_usage_error("run", "%s", problem);
+        return -1;
+    }
     settle_exclude(&o);
     *ret = o;
     o.exclude.items = NULL; /* handed over */
@@ -433,19 +256,21 @@ int run_options_parse(struct run_options *ret, int argc, char **argv, int *ret_e
 int pin_options_parse(struct run_options *ret, int argc, char **argv, int *ret_exit)
 {
     struct run_options o = run_defaults;
-    int c;
+    const struct flag flags[] = {
+        {"file,f", FLAG_STRING, .value = &o.folder},
+        {"namespace", FLAG_STRING, .value = &o.namespace},
+        {"lb-class", FLAG_STRING, .value = &o.lb_class},
+        {"help,h", FLAG_HELP, .help = pin_help},
+    };
+    int first = flags_getopt("pin", flags, ARRAY_SIZE(flags), argc, argv, ret_exit);
+    const char *problem = folder_problem(&o, first < argc);
 
-    optind = 1;
-    while ((c = getopt_long(argc, argv, "f:h", pin_longopts, NULL)) != -1) {
-        if (c == OPT_HELP)
-            return help(pin_help, ret_exit);
-        if (!take_common(&o, c))
-            return usage_error("pin", "the command line is wrong", ret_exit);
+    if (first < 0)
+        return -1;
+    if (problem != NULL) {
+        *ret_exit = flags_usage_error("pin", "%s", problem);
+        return -1;
     }
-    if (optind < argc)
-        return usage_error("pin", "there are arguments that belong to no option", ret_exit);
-    if (str_empty(o.folder))
-        return usage_error("pin", "-f FOLDER is missing", ret_exit);
     *ret = o;
     return 0;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "speaker/speaker_options.h"
 
+#include "announce/announce_flags.h"
 #include "base/build.h"
 #include "base/duration.h"
 #include "base/fd.h"
@@ -146,6 +147,7 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
                        int *ret_exit)
 {
     const struct flag flags[] = {
+        ANNOUNCE_FLAGS(o),
         {"bgp-debounce-timeout", FLAG_STRING, &s->bgp_debounce, "METALLB_BGP_DEBOUNCE_TIMEOUT",
          UNUSED_FLAG_HELP},
         {"bgp-listen-port", FLAG_STRING, &o->bgp_listen, "STEELLB_BGP_LISTEN_PORT",
@@ -170,14 +172,9 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
         {"health-probe-port", FLAG_INT, &o->health_port, NULL,
          "port of /healthz and /readyz on 127.0.0.1"},
         {"host", FLAG_STRING, &s->host, "METALLB_HOST", UNUSED_FLAG_HELP},
-        {"ignore-exclude-lb", FLAG_BOOL, &o->ignore_exclude_lb, NULL,
-         "also announce from nodes labelled "
-         "node.kubernetes.io/exclude-from-external-load-balancers"},
         {"kubeconfig", FLAG_STRING, &o->kubeconfig, NULL,
          "kubeconfig of the cluster; by default KUBECONFIG, the service account of the Pod, or "
          "~/.kube/config"},
-        {"lb-class", FLAG_STRING, &o->lb_class, NULL,
-         "handle only Services with this spec.loadBalancerClass; by default, those without one"},
         {"log-format", FLAG_STRING, &s->log_format, NULL, "json or text"},
         {"log-level", FLAG_STRING, &s->log_level, NULL, LOG_LEVEL_FLAG_HELP},
         {"metrics-cert-dir", FLAG_STRING, &o->tls.folder, NULL,
@@ -201,14 +198,6 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
         {"pprof-bind-address", FLAG_STRING, &s->pprof, NULL, PPROF_FLAG_HELP},
         {"probe-interval", FLAG_STRING, &o->probe_interval, NULL,
          "interval at which addresses that other nodes announce are tested; 0: never"},
-        {"realtime", FLAG_BOOL, &o->realtime, NULL,
-         "run at a real-time priority, as --fast-detect does: for BFD intervals below 100 ms"},
-        {"share-path-mtu", FLAG_BOOL, &o->shares_path_mtu, NULL,
-         "forward ICMP errors about packets that are too big to the other nodes that announce the "
-         "address by BGP"},
-        {"return-path", FLAG_BOOL, &o->return_path, NULL,
-         "send replies back through the router from which the request came, for BGPPeers with the "
-         "annotation steellb.io/return"},
         {"tls-cipher-suites", FLAG_STRING, &o->tls.flags.cipher_suites, NULL,
          "cipher suites of the metrics server, separated by commas"},
         {"tls-curve-preferences", FLAG_STRING, &o->tls.flags.curves, NULL,
@@ -224,16 +213,6 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
 }
 
 /* --- checks, in MetalLB's order --- */
-
-static bool is_positive_number(const char *text)
-{
-    char *end;
-    long v;
-
-    errno = 0;
-    v = strtol(text, &end, 10);
-    return errno == 0 && end != text && *end == '\0' && v > 0 && v <= INT_MAX;
-}
 
 static bool check_tls(const struct speaker_options *o)
 {
@@ -274,12 +253,9 @@ static bool check_probes(struct speaker_options *o)
 
 static bool check_listen(struct speaker_options *o)
 {
-    char *end;
-    long port;
+    int64_t port;
 
-    errno = 0;
-    port = strtol(o->bgp_listen, &end, 10);
-    if (errno != 0 || end == o->bgp_listen || *end != '\0' || port < 0 || port > UINT16_MAX) {
+    if (!flags_parse_number(&port, o->bgp_listen, 10, UINT16_MAX)) {
         log_error("no such port", F_S("op", "startup"), F_S("flag", "--bgp-listen-port"),
                   F_S("provided", o->bgp_listen));
         return false;
@@ -291,8 +267,10 @@ static bool check_listen(struct speaker_options *o)
 static bool check_bgp(struct speaker_options *o, const struct side_flags *s)
 {
     const char *type = getenv("METALLB_BGP_TYPE");
+    int64_t ms;
 
-    if (!str_empty(s->bgp_debounce) && !is_positive_number(s->bgp_debounce)) {
+    if (!str_empty(s->bgp_debounce) &&
+        (!flags_parse_number(&ms, s->bgp_debounce, 10, INT_MAX) || ms == 0)) {
         log_error("invalid BGP debounce timeout value, must be a positive integer value",
                   F_S("op", "startup"), F_S("provided", s->bgp_debounce));
         return false;
@@ -347,15 +325,13 @@ static bool check_port(const char *flag, int64_t port)
 static bool check_membership(struct speaker_options *o)
 {
     CLEANUP(err_done) struct err err = {0};
-    long port = MEMBERSHIP_PORT;
+    int64_t port = MEMBERSHIP_PORT;
 
-    if (!str_empty(o->ml_bind_port)) {
-        port = is_positive_number(o->ml_bind_port) ? strtol(o->ml_bind_port, NULL, 10) : 0;
-        if (port < 1 || port > UINT16_MAX) {
-            log_error("unable to parse ml-bindport", F_S("op", "startup"),
-                      F_S("provided", o->ml_bind_port));
-            return false;
-        }
+    if (!str_empty(o->ml_bind_port) &&
+        (!flags_parse_number(&port, o->ml_bind_port, 10, UINT16_MAX) || port == 0)) {
+        log_error("unable to parse ml-bindport", F_S("op", "startup"),
+                  F_S("provided", o->ml_bind_port));
+        return false;
     }
     if (!str_empty(o->fast_detect) && fast_detect_parse(&o->fast, o->fast_detect, &err) < 0) {
         log_error("invalid --fast-detect", F_S("op", "startup"), F_S("error", err_text(&err)));
