@@ -2,10 +2,12 @@
 cli_files = declare_dependency(dependencies: [plan, manifest],
   link_with: static_library('cli_files',
     files(
+      'check.c',
       'cli.c',
       'explain.c',
       'explain_print.c',
       'input.c',
+      'plan.c',
       'plan_change.c',
       'plan_print.c',
       'print.c',

@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `steellb plan` and `steellb check`: the plan as text and JSON, then the commands. */
-#include "cli/cli.h"
-#include "cli/input.h"
-#include "cli/plan_change.h"
-#include "cli/print.h"
+#include "cli/plan_print.h"
+
 #include "model/json_text.h"
 #include "plan/plan.h"
-#include "plan/plan_diff.h"
 #include "plan/releases.h"
 
 #include <inttypes.h>
@@ -27,7 +23,7 @@ static struct string_list unseen_names(const struct plan *p, struct arena *a)
     return names;
 }
 
-static void print_unseen(const struct term *t, const struct plan *p)
+void plan_print_unseen(const struct term *t, const struct plan *p)
 {
     CLEANUP(arena_freep) struct arena *scratch = arena_new();
     struct string_list names = unseen_names(p, scratch);
@@ -35,7 +31,7 @@ static void print_unseen(const struct term *t, const struct plan *p)
     report_unseen(t, &names, "the Services of", "only the addresses in values were checked");
 }
 
-static void print_unseen_json(FILE *out, const struct plan *p)
+void plan_print_unseen_json(FILE *out, const struct plan *p)
 {
     CLEANUP(arena_freep) struct arena *scratch = arena_new();
     struct string_list names = unseen_names(p, scratch);
@@ -234,7 +230,7 @@ static void print_service_text(const struct term *t, const struct input *in, siz
         print_row(t, TERM_NOTICE, "releases", text_str(&releases));
 }
 
-static void plan_print_text(const struct term *t, const struct input *in)
+void plan_print_text(const struct term *t, const struct input *in)
 {
     const struct plan *p = in->plan;
 
@@ -253,7 +249,7 @@ static void plan_print_text(const struct term *t, const struct input *in)
     for (size_t i = 0; i < p->count; i++)
         print_service_text(t, in, i);
     print_requests(t, p->unrendered);
-    print_unseen(t, p);
+    plan_print_unseen(t, p);
 }
 
 /* --- the plan as JSON: one Service a line, so that thousands never exist as one value --- */
@@ -427,7 +423,7 @@ static void print_service_json(FILE *out, const struct input *in, size_t i)
     report_json_dump_take(out, service_json(&v, scratch));
 }
 
-static void plan_print_json(FILE *out, const struct input *in)
+void plan_print_json(FILE *out, const struct input *in)
 {
     const struct plan *p = in->plan;
 
@@ -436,7 +432,7 @@ static void plan_print_json(FILE *out, const struct input *in)
     fputs(",\n\"warnings\": ", out);
     report_json_dump_take(out, report_json_faults(&p->warnings));
     report_json_assumed(out, &in->manifest.assumed);
-    print_unseen_json(out, p);
+    plan_print_unseen_json(out, p);
     fputs(",\n\"pools\": ", out);
     report_json_dump_take(out, pools_json(p));
     fputs(",\n\"services\": [", out);
@@ -445,139 +441,4 @@ static void plan_print_json(FILE *out, const struct input *in)
         print_service_json(out, in, i);
     }
     fputs("]}\n", out);
-}
-
-/* --- steellb check --- */
-
-static const char check_help[] =
-    "Usage: steellb check [-f PATH...] [-o text|json] [OPTION]...\n"
-    "Show only the faults and warnings of Kubernetes objects: of files, of a cluster, or of a cluster to\n"
-    "which the files are applied.\n"
-    "\n" HELP_FILES HELP_CLUSTER HELP_EVALUATION "  -h, --help\n"
-    "\n"
-    "Exit status: 0 without faults, whatever the warnings; 1 with faults; 2 when the input cannot be read.\n";
-
-static void print_json(const struct plan *p, const struct fault_list *assumed)
-{
-    fputs("{\"kind\": \"Check\", \"version\": 1,\n\"faults\": ", stdout);
-    report_json_dump_take(stdout, report_json_faults(&p->faults));
-    fputs(",\n\"warnings\": ", stdout);
-    report_json_dump_take(stdout, report_json_faults(&p->warnings));
-    report_json_assumed(stdout, assumed);
-    print_unseen_json(stdout, p);
-    fputs("}\n", stdout);
-}
-
-static void print_text(const struct plan *p, const struct fault_list *assumed)
-{
-    CLEANUP(text_done) struct text summary = {0};
-    struct term t = term_for(stdout);
-
-    report_faults(&t, &p->faults);
-    report_warnings(&t, &p->warnings);
-    report_assumed(&t, assumed);
-    print_unseen(&t, p);
-    if (p->faults.count == 0)
-        text_add(&summary, "no faults");
-    else
-        text_add_count(&summary, p->faults.count, "fault", "faults");
-    if (p->warnings.count > 0) {
-        text_add(&summary, ", ");
-        text_add_count(&summary, p->warnings.count, "warning", "warnings");
-    }
-    term_print(&t, p->faults.count == 0 ? TERM_GOOD : TERM_BAD, "%s\n", text_str(&summary));
-}
-
-static int check(const struct cli_options *o)
-{
-    CLEANUP(err_done) struct err err = {0};
-    CLEANUP(question_done) struct question q = {0};
-    const struct input *in = question_read_worst(&q, o, &err);
-
-    if (in == NULL) {
-        fprintf(stderr, "steellb check: %s\n", err_text(&err));
-        return CLI_UNREADABLE;
-    }
-    if (o->json)
-        print_json(in->plan, &in->manifest.assumed);
-    else
-        print_text(in->plan, &in->manifest.assumed);
-    return in->plan->faults.count > 0 ? CLI_FAULTS : CLI_OK;
-}
-
-static const struct command check_command = {
-    .name = "check", .help = check_help, .run = check, .takes_files = true};
-
-int cli_check(int argc, char **argv)
-{
-    return cli_command_run(&check_command, argc, argv);
-}
-
-/* --- steellb plan --- */
-
-static const char plan_help[] =
-    "Usage: steellb plan [-f PATH...] [--against OLD...] [-o text|json] [OPTION]...\n"
-    "Preview the allocations and announcements of Kubernetes objects, or the effect of a change.\n"
-    "\n"
-    "  steellb plan -f NEW                 the result of these files\n"
-    "  steellb plan -f NEW --against OLD   what changes from OLD to NEW\n"
-    "  kubectl steellb plan                the result of the cluster's objects\n"
-    "  kubectl steellb plan -f NEW         what `kubectl apply -f NEW` would change there\n"
-    "\n" HELP_FILES
-    "      --against=OLD...      show only what changes from OLD to PATH; addresses held in OLD are in use\n" HELP_CLUSTER
-        HELP_EVALUATION "  -h, --help\n"
-    "\n"
-    "Exit status: 0; 1 when the configuration has faults; 2 when the input cannot be read;\n"
-    "3 when a change would move an address that is in use, take it away, or leave it unannounced.\n";
-
-static int print_plan(const struct input *in, bool as_json)
-{
-    struct term t = term_for(stdout);
-
-    if (as_json)
-        plan_print_json(stdout, in);
-    else
-        plan_print_text(&t, in);
-    return in->plan->faults.count > 0 ? CLI_FAULTS : CLI_OK;
-}
-
-static int print_change(const struct question *q, bool as_json)
-{
-    CLEANUP(diff_done) struct diff d = {0};
-    struct term t = term_for(stdout);
-
-    diff_compute(&d, q->below.plan, q->files.plan);
-    if (as_json)
-        diff_print_json(stdout, &d, &q->files.manifest.assumed);
-    else
-        diff_print_text(&t, &d, &q->files.manifest.assumed);
-    if (d.disturbs)
-        return CLI_DISTURBS;
-    return d.comparable ? CLI_OK : CLI_FAULTS;
-}
-
-static int plan(const struct cli_options *o)
-{
-    CLEANUP(err_done) struct err err = {0};
-    CLEANUP(question_done) struct question q = {0};
-    const struct input *in = question_read_worst(&q, o, &err);
-
-    if (in == NULL) {
-        fprintf(stderr, "steellb plan: %s\n", err_text(&err));
-        return CLI_UNREADABLE;
-    }
-    return question_is_change(&q) ? print_change(&q, o->json) : print_plan(in, o->json);
-}
-
-static const struct command plan_command = {
-    .name = "plan",
-    .help = plan_help,
-    .run = plan,
-    .takes_files = true,
-    .takes_against = true,
-};
-
-int cli_plan(int argc, char **argv)
-{
-    return cli_command_run(&plan_command, argc, argv);
 }

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `steellb check`. */
+#include "cli/cli.h"
+#include "cli/input.h"
+#include "cli/plan_print.h"
+
+static const char check_help[] =
+    "Usage: steellb check [-f PATH...] [-o text|json] [OPTION]...\n"
+    "Show only the faults and warnings of Kubernetes objects: of files, of a cluster, or of a cluster to\n"
+    "which the files are applied.\n"
+    "\n" HELP_FILES HELP_CLUSTER HELP_EVALUATION "  -h, --help\n"
+    "\n"
+    "Exit status: 0 without faults, whatever the warnings; 1 with faults; 2 when the input cannot be read.\n";
+
+static void print_json(const struct plan *p, const struct fault_list *assumed)
+{
+    fputs("{\"kind\": \"Check\", \"version\": 1,\n\"faults\": ", stdout);
+    report_json_dump_take(stdout, report_json_faults(&p->faults));
+    fputs(",\n\"warnings\": ", stdout);
+    report_json_dump_take(stdout, report_json_faults(&p->warnings));
+    report_json_assumed(stdout, assumed);
+    plan_print_unseen_json(stdout, p);
+    fputs("}\n", stdout);
+}
+
+static void print_text(const struct plan *p, const struct fault_list *assumed)
+{
+    CLEANUP(text_done) struct text summary = {0};
+    struct term t = term_for(stdout);
+
+    report_faults(&t, &p->faults);
+    report_warnings(&t, &p->warnings);
+    report_assumed(&t, assumed);
+    plan_print_unseen(&t, p);
+    if (p->faults.count == 0)
+        text_add(&summary, "no faults");
+    else
+        text_add_count(&summary, p->faults.count, "fault", "faults");
+    if (p->warnings.count > 0) {
+        text_add(&summary, ", ");
+        text_add_count(&summary, p->warnings.count, "warning", "warnings");
+    }
+    term_print(&t, p->faults.count == 0 ? TERM_GOOD : TERM_BAD, "%s\n", text_str(&summary));
+}
+
+static int check(const struct cli_options *o)
+{
+    CLEANUP(err_done) struct err err = {0};
+    CLEANUP(question_done) struct question q = {0};
+    const struct input *in = question_read_worst(&q, o, &err);
+
+    if (in == NULL) {
+        fprintf(stderr, "steellb check: %s\n", err_text(&err));
+        return CLI_UNREADABLE;
+    }
+    if (o->json)
+        print_json(in->plan, &in->manifest.assumed);
+    else
+        print_text(in->plan, &in->manifest.assumed);
+    return in->plan->faults.count > 0 ? CLI_FAULTS : CLI_OK;
+}
+
+static const struct command check_command = {
+    .name = "check", .help = check_help, .run = check, .takes_files = true};
+
+int cli_check(int argc, char **argv)
+{
+    return cli_command_run(&check_command, argc, argv);
+}

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `steellb plan`. */
+#include "cli/cli.h"
+#include "cli/input.h"
+#include "cli/plan_change.h"
+#include "cli/plan_print.h"
+
+static const char plan_help[] =
+    "Usage: steellb plan [-f PATH...] [--against OLD...] [-o text|json] [OPTION]...\n"
+    "Preview the allocations and announcements of Kubernetes objects, or the effect of a change.\n"
+    "\n"
+    "  steellb plan -f NEW                 the result of these files\n"
+    "  steellb plan -f NEW --against OLD   what changes from OLD to NEW\n"
+    "  kubectl steellb plan                the result of the cluster's objects\n"
+    "  kubectl steellb plan -f NEW         what `kubectl apply -f NEW` would change there\n"
+    "\n" HELP_FILES
+    "      --against=OLD...      show only what changes from OLD to PATH; addresses held in OLD are in use\n" HELP_CLUSTER
+        HELP_EVALUATION "  -h, --help\n"
+    "\n"
+    "Exit status: 0; 1 when the configuration has faults; 2 when the input cannot be read;\n"
+    "3 when a change would move an address that is in use, take it away, or leave it unannounced.\n";
+
+static int print_plan(const struct input *in, bool as_json)
+{
+    struct term t = term_for(stdout);
+
+    if (as_json)
+        plan_print_json(stdout, in);
+    else
+        plan_print_text(&t, in);
+    return in->plan->faults.count > 0 ? CLI_FAULTS : CLI_OK;
+}
+
+static int print_change(const struct question *q, bool as_json)
+{
+    CLEANUP(diff_done) struct diff d = {0};
+    struct term t = term_for(stdout);
+
+    diff_compute(&d, q->below.plan, q->files.plan);
+    if (as_json)
+        diff_print_json(stdout, &d, &q->files.manifest.assumed);
+    else
+        diff_print_text(&t, &d, &q->files.manifest.assumed);
+    if (d.disturbs)
+        return CLI_DISTURBS;
+    return d.comparable ? CLI_OK : CLI_FAULTS;
+}
+
+static int plan(const struct cli_options *o)
+{
+    CLEANUP(err_done) struct err err = {0};
+    CLEANUP(question_done) struct question q = {0};
+    const struct input *in = question_read_worst(&q, o, &err);
+
+    if (in == NULL) {
+        fprintf(stderr, "steellb plan: %s\n", err_text(&err));
+        return CLI_UNREADABLE;
+    }
+    return question_is_change(&q) ? print_change(&q, o->json) : print_plan(in, o->json);
+}
+
+static const struct command plan_command = {
+    .name = "plan",
+    .help = plan_help,
+    .run = plan,
+    .takes_files = true,
+    .takes_against = true,
+};
+
+int cli_plan(int argc, char **argv)
+{
+    return cli_command_run(&plan_command, argc, argv);
+}
