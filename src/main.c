@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "adopt/adopt.h"
 #include "base/mem.h"
 #include "base/similar.h"
 #include "base/text.h"
@@ -6,6 +7,7 @@
 #include "cli/complete.h"
 #include "cli/edition.h"
 #include "cli/print.h"
+#include "control_plane/control_plane.h"
 #include "controller/controller_main.h"
 #include "run/run.h"
 #include "speaker/speaker.h"
@@ -29,12 +31,12 @@ static const struct {
     {"pin", pin_main, "write the allocated addresses into the folder"},
     {"reserve", cli_reserve, "reserve the addresses that Services have"},
     {"rebalance", cli_rebalance, "spread addresses with steady placement over the nodes"},
-    {"control-plane", cli_control_plane, "give the API servers of a cluster one address"},
+    {"control-plane", control_plane_main, "give the API servers of a cluster one address"},
     {"status", cli_status, "show what this node announces, or every node of a cluster"},
     {"probe", cli_probe, "test addresses as a client on the network would"},
     {"drain", cli_drain, "drain a node's BGP routes, or undo it"},
-    {"adopt", cli_adopt, "replace the cluster's MetalLB with SteelLB, or undo it"},
-    {"configmaptocrs", cli_configmaptocrs,
+    {"adopt", adopt_main, "replace the cluster's MetalLB with SteelLB, or undo it"},
+    {"configmaptocrs", configmaptocrs_main,
      "convert the ConfigMap of MetalLB up to 0.12 to custom resources"},
     {"completion", cli_completion,
      "print the script that completes commands and options in a shell"},
@@ -140,7 +142,7 @@ static int run(int argc, char **argv)
     if (argc > 0 && str_eq(base_name(argv[0]), "speaker"))
         return speaker_main(argc, argv);
     if (argc > 0 && str_eq(base_name(argv[0]), "configmaptocrs"))
-        return cli_configmaptocrs(argc, argv);
+        return configmaptocrs_main(argc, argv);
     if (argc > 0 && str_eq(base_name(argv[0]), "kubectl_complete-steellb"))
         return cli_complete(dispatch_plugin, argc - 1, argv + 1);
     if (argc < 2)

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `steellb adopt`: compares a running MetalLB with SteelLB, replaces it, and undoes that. */
+#include "adopt/adopt.h"
+
 #include "adopt/adopt_change.h"
 #include "adopt/adopt_from.h"
 #include "adopt/adopt_plan.h"
@@ -433,7 +435,7 @@ static const char *problem_of(struct adopt_options *o, int operands)
     return NULL;
 }
 
-int cli_adopt(int argc, char **argv)
+int adopt_main(int argc, char **argv)
 {
     struct adopt_options o = {.output = "text", .image = "", .timeout = "5m"};
     const struct flag flags[] = {

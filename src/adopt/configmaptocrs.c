@@ -3,6 +3,7 @@
  * resources, files, the check of the result, the command. */
 #include "adopt/configmaptocrs.h"
 
+#include "adopt/adopt.h"
 #include "base/duration.h"
 #include "base/fd.h"
 #include "base/flags.h"
@@ -480,7 +481,7 @@ static int run(const struct options *o, const char *path)
     return CLI_FAULTS;
 }
 
-int cli_configmaptocrs(int argc, char **argv)
+int configmaptocrs_main(int argc, char **argv)
 {
     struct options o = {.input_bytes = "./config.yaml", .input = "", .output = ""};
     const struct flag flags[] = {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands other than roles. Each gets its own name in argv[0] and returns the exit status. */
+/* The commands of this module. Each gets its own name in argv[0] and returns the exit status. */
 #pragma once
 
 #include "base/flags.h"
@@ -19,13 +19,10 @@ int cli_plan(int argc, char **argv);
 int cli_check(int argc, char **argv);
 int cli_explain(int argc, char **argv);
 int cli_reserve(int argc, char **argv);
-int cli_rebalance(int argc, char **argv);      /* writes to the cluster with --apply */
-int cli_status(int argc, char **argv);         /* asks a cluster, or calls status_here */
-int cli_probe(int argc, char **argv);          /* sends probe packets */
-int cli_drain(int argc, char **argv);          /* it writes to the cluster */
-int cli_adopt(int argc, char **argv);          /* writes to the cluster with --apply and --undo */
-int cli_configmaptocrs(int argc, char **argv); /* writes a file */
-int cli_control_plane(int argc, char **argv);  /* writes files */
+int cli_rebalance(int argc, char **argv); /* writes to the cluster with --apply */
+int cli_status(int argc, char **argv);    /* asks a cluster, or calls status_here */
+int cli_probe(int argc, char **argv);     /* sends probe packets */
+int cli_drain(int argc, char **argv);     /* it writes to the cluster */
 int cli_completion(int argc, char **argv);
 int cli_version(int argc, char **argv);
 

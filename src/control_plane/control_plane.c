@@ -314,7 +314,7 @@ static int run(struct control_plane *c, struct fault_list *faults)
     return make_files(c);
 }
 
-int cli_control_plane(int argc, char **argv)
+int control_plane_main(int argc, char **argv)
 {
     CLEANUP(arena_freep) struct arena *words = arena_new();
     CLEANUP(fault_list_done) struct fault_list faults = {0};

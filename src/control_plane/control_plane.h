@@ -107,6 +107,8 @@ struct control_plane {
 #define CONTROL_PLANE_FAST_DETECT "100msx5"
 enum { CONTROL_PLANE_PORT = 6443, CONTROL_PLANE_GOSSIP_PORT = 7956 };
 
+int control_plane_main(int argc, char **argv); /* returns the exit status */
+
 /* --- control_plane_values.c --- */
 
 /* Each function parses a value in command-line syntax and adds errors to `faults`. Lists are

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* WebAssembly has check, plan and explain on files. Everything else only says so. */
+#include "adopt/adopt.h"
 #include "cli/cli.h"
 #include "cli/complete.h"
 #include "cli/edition.h"
@@ -7,6 +8,7 @@
 #include "cli/input.h"
 #include "cli/status_history.h"
 #include "cli/status_speaker.h"
+#include "control_plane/control_plane.h"
 
 #include <errno.h>
 #include <jansson.h>
@@ -47,7 +49,7 @@ int cli_rebalance(int argc, char **argv)
     return needs_native("rebalance", argc, argv);
 }
 
-int cli_control_plane(int argc, char **argv)
+int control_plane_main(int argc, char **argv)
 {
     return needs_native("control-plane", argc, argv);
 }
@@ -62,12 +64,12 @@ int cli_drain(int argc, char **argv)
     return needs_native("drain", argc, argv);
 }
 
-int cli_adopt(int argc, char **argv)
+int adopt_main(int argc, char **argv)
 {
     return needs_native("adopt", argc, argv);
 }
 
-int cli_configmaptocrs(int argc, char **argv)
+int configmaptocrs_main(int argc, char **argv)
 {
     return needs_native("configmaptocrs", argc, argv);
 }
