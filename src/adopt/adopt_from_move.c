@@ -302,7 +302,7 @@ struct move_service *move_add_service(struct move *m, json_t *service)
     *s = (struct move_service){
         .json = service,
         .object = o,
-        .name = arena_printf(m->arena, "%s/%s", o->meta.namespace, o->meta.name),
+        .name = object_key_in(m->arena, o),
         .patch = move_keep(m, json_object()),
     };
     for (size_t i = 0; i < o->service.ingress_count; i++)

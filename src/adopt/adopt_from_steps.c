@@ -190,11 +190,10 @@ static void add_wait_for_l2(struct move *m, const struct plan *p)
                 m, PHASE_TAKE_OVER,
                 "Wait until SteelLB answers for the addresses, too. If that takes more than a "
                 "minute, `kubectl steellb status` says why.");
-        move_command(
-            m, PHASE_TAKE_OVER,
-            "until kubectl get servicel2statuses -n %s -o name -l "
-            "metallb.io/service-namespace=%s,metallb.io/service-name=%s | grep .%s; do sleep 1; done",
-            m->in->namespace, meta->namespace, meta->name, unless);
+        move_command(m, PHASE_TAKE_OVER,
+                     "until kubectl get servicel2statuses -n %s -o name -l " LABEL_STATUS_NAMESPACE
+                     "=%s," LABEL_STATUS_SERVICE "=%s | grep .%s; do sleep 1; done",
+                     m->in->namespace, meta->namespace, meta->name, unless);
     }
 }
 

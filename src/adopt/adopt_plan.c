@@ -27,19 +27,18 @@ struct statuses {
 
 static int service_cmp(const struct object *status, const char *namespace, const char *name)
 {
-    int c = strcmp(label_of(status, "metallb.io/service-namespace"), namespace);
+    int c = strcmp(label_of(status, LABEL_STATUS_NAMESPACE), namespace);
 
-    return c != 0 ? c : strcmp(label_of(status, "metallb.io/service-name"), name);
+    return c != 0 ? c : strcmp(label_of(status, LABEL_STATUS_SERVICE), name);
 }
 
 static int status_cmp(const void *x, const void *y)
 {
     const struct object *a = *(const struct object *const *)x;
     const struct object *b = *(const struct object *const *)y;
-    int c = service_cmp(a, label_of(b, "metallb.io/service-namespace"),
-                        label_of(b, "metallb.io/service-name"));
+    int c = service_cmp(a, label_of(b, LABEL_STATUS_NAMESPACE), label_of(b, LABEL_STATUS_SERVICE));
 
-    return c != 0 ? c : strcmp(label_of(a, "metallb.io/node"), label_of(b, "metallb.io/node"));
+    return c != 0 ? c : strcmp(label_of(a, LABEL_STATUS_NODE), label_of(b, LABEL_STATUS_NODE));
 }
 
 static struct statuses statuses_of(struct store *store, enum object_kind kind, struct arena *a)
@@ -68,7 +67,7 @@ static struct string_list nodes_now(struct statuses *s, const struct meta *m, st
         s->next++;
     nodes.items = arena_calloc(a, s->next - first, sizeof(*nodes.items));
     for (size_t i = first; i < s->next; i++) {
-        const char *node = label_of(s->items[i], "metallb.io/node");
+        const char *node = label_of(s->items[i], LABEL_STATUS_NODE);
 
         if (!string_list_has(&nodes, node))
             nodes.items[nodes.count++] = node;

@@ -87,7 +87,7 @@ static void take_state(void *arg, json_t *state)
     const json_t *labels = json_object_get(json_object_get(state, "metadata"), "labels");
     const json_t *status = json_object_get(state, "status");
 
-    if (s->reason == NULL && str_eq(json_member_text(labels, "metallb.io/node-name"), s->node) &&
+    if (s->reason == NULL && str_eq(json_member_text(labels, LABEL_STATE_NODE), s->node) &&
         str_eq(json_member_text(status, "result"), "Invalid"))
         s->reason =
             xasprintf("it refuses the configuration: %s", json_member_text(status, "errorSummary"));

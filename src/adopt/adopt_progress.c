@@ -354,15 +354,15 @@ static void take_status(void *arg, json_t *status)
     const json_t *owners = json_object_get(json_object_get(status, "metadata"), "ownerReferences");
     const char *uid = json_string_value(json_object_get(json_array_get(owners, 0), "uid"));
     CLEANUP(xfreep)
-    char *key = progress_key(s->kind, label_at(status, "metallb.io/service-namespace"),
-                             label_at(status, "metallb.io/service-name"));
+    char *key = progress_key(s->kind, label_at(status, LABEL_STATUS_NAMESPACE),
+                             label_at(status, LABEL_STATUS_SERVICE));
     json_t *nodes = json_object_get(s->by_key, key);
 
     if (nodes == NULL) {
         nodes = json_object();
         json_object_set_new(s->by_key, key, nodes);
     }
-    json_object_set_new(nodes, label_at(status, "metallb.io/node"),
+    json_object_set_new(nodes, label_at(status, LABEL_STATUS_NODE),
                         json_string(uid != NULL ? uid : ""));
 }
 

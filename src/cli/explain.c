@@ -177,7 +177,7 @@ static json_t *history_of(const struct input *in, const struct object *service,
                           const struct cli_options *o)
 {
     CLEANUP(err_done) struct err err = {0};
-    CLEANUP(xfreep) char *key = xasprintf("%s/%s", service->meta.namespace, service->meta.name);
+    CLEANUP(xfreep) char *key = object_key(service);
     json_t *changes = NULL;
 
     if (o->control_socket != NULL)

@@ -150,7 +150,7 @@ static void explain_waiting(struct plan_steps *h, const struct plan *plan,
     o = plan->services[h->service].service;
     if (o->service.health_check_node_port == 0)
         return;
-    service = arena_printf(a, "%s/%s", o->meta.namespace, o->meta.name);
+    service = object_key_in(a, o);
     for (size_t i = 0; i < plan->cfg->nodes.count && count < NODES_ASKED; i++) {
         const char *node = plan->cfg->nodes.items[i];
         const struct object *pod =

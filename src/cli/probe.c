@@ -47,34 +47,25 @@ struct probing {
 
 /* --- the command line --- */
 
-static bool parse_port(uint16_t *ret, const char *text)
-{
-    char *end;
-    unsigned long port = strtoul(text, &end, 10);
-
-    if (text[0] < '0' || text[0] > '9' || *end != '\0' || port == 0 || port > UINT16_MAX)
-        return false;
-    *ret = (uint16_t)port;
-    return true;
-}
-
 /* "192.0.2.1", "192.0.2.1:443", "2001:db8::1", "[2001:db8::1]:443" */
 static bool parse_target(struct target *ret, const char *text)
 {
-    const char *colon = strrchr(text, ':'), *port = NULL;
+    const char *colon = strrchr(text, ':');
     bool in_brackets = text[0] == '[';
     CLEANUP(xfreep) char *address = NULL;
+    uint64_t port;
     size_t len;
 
     if (ip_parse(&ret->ip, text))
         return true;
     if (colon == NULL || colon == text || in_brackets != (colon[-1] == ']'))
         return false;
-    port = colon + 1;
     len = (size_t)(colon - text) - (in_brackets ? 2 : 0);
     address = xstrndup(text + (in_brackets ? 1 : 0), len);
-    return ip_parse(&ret->ip, address) && in_brackets == (ret->ip.family == IP_V6) &&
-           parse_port(&ret->port, port);
+    if (!parse_uint(&port, colon + 1, 1, UINT16_MAX))
+        return false;
+    ret->port = (uint16_t)port;
+    return ip_parse(&ret->ip, address) && in_brackets == (ret->ip.family == IP_V6);
 }
 
 /* Returns the exit status, or -1 to go on. */

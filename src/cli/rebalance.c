@@ -103,7 +103,7 @@ static void look(void *arg, json_t *status)
     struct search *s = arg;
     const json_t *labels = json_object_get(json_object_get(status, "metadata"), "labels");
 
-    if (str_eq(json_string_value(json_object_get(labels, "metallb.io/node")), s->node))
+    if (str_eq(json_string_value(json_object_get(labels, LABEL_STATUS_NODE)), s->node))
         s->is_found = true;
 }
 
@@ -113,7 +113,7 @@ static int await(struct sync_api *api, const struct plan *p, const struct meta *
     CLEANUP(text_done) struct text path = {0};
     CLEANUP(xfreep) char *base = kube_path(OBJ_SERVICE_L2_STATUS, p->namespace, NULL, NULL);
     CLEANUP(xfreep)
-    char *labels = xasprintf("metallb.io/service-name=%s,metallb.io/service-namespace=%s",
+    char *labels = xasprintf(LABEL_STATUS_SERVICE "=%s," LABEL_STATUS_NAMESPACE "=%s",
                              service->name, service->namespace);
     struct mono until = mono_add(mono_now(), PATIENCE_NS);
     struct search s = {.node = node};

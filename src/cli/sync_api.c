@@ -166,13 +166,7 @@ int sync_api_each(struct sync_api *a, const char *path, void (*fn)(void *arg, js
 int sync_api_patch(struct sync_api *a, const char *path, const json_t *patch, json_t **ret,
                    struct err *err)
 {
-    const struct kube_request request = {
-        .method = "PATCH",
-        .path = path,
-        .content_type = "application/merge-patch+json",
-    };
-
-    return ask(a, request, patch, ret, err);
+    return ask(a, kube_patch_request(path, NULL), patch, ret, err);
 }
 
 int sync_api_apply(struct sync_api *a, const char *path, const json_t *object, struct err *err)

@@ -93,19 +93,10 @@ int control_plane_print(const struct control_plane *c)
 NODISCARD static int read_file(struct text *ret, const char *path, struct err *err)
 {
     CLEANUP(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n;
+    int r = fd < 0 ? -errno : fd_read_all(ret, fd, INPUT_BYTES_MAX);
 
-    if (fd < 0)
-        return err_set(err, -errno, "%s: %s", path, strerror(errno));
-    do {
-        char *room = text_room(ret, SECRET_MAX);
-
-        n = read(fd, room, SECRET_MAX);
-        if (n < 0)
-            return err_set(err, -errno, "%s: %s", path, strerror(errno));
-        text_end_at(ret, room + n);
-    } while (n > 0 && ret->len <= INPUT_BYTES_MAX);
-    return 0;
+    /* The start of a longer file is enough to see that it differs. */
+    return r < 0 && r != -EFBIG ? err_set(err, r, "%s: %s", path, strerror(-r)) : 0;
 }
 
 NODISCARD static int make_secret(struct text *ret, struct err *err)

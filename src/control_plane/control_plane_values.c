@@ -33,12 +33,9 @@ static void each_part(struct control_plane *c, const char *text, part_fn fn,
 
 bool control_plane_parse_number(uint32_t *ret, const char *text, uint32_t max)
 {
-    char *end;
-    unsigned long long v;
+    uint64_t v;
 
-    errno = 0;
-    v = strtoull(text, &end, 10);
-    if (!isdigit((unsigned char)text[0]) || errno != 0 || *end != '\0' || v == 0 || v > max)
+    if (!parse_uint(&v, text, 1, max))
         return false;
     *ret = (uint32_t)v;
     return true;

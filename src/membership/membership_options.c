@@ -17,7 +17,7 @@
 
 /* --- files --- */
 
-enum { FILE_MAX = 1024 * 1024 };
+enum { FILE_MAX = 1024 * 1024 - 1 };
 
 void membership_secret_done(struct membership_secret *s)
 {
@@ -27,44 +27,24 @@ void membership_secret_done(struct membership_secret *s)
     *s = (struct membership_secret){0};
 }
 
-/* Reads a file of at most FILE_MAX bytes. */
-static int read_whole(uint8_t *ret, size_t *ret_len, const char *file)
+/* Unlike file_read, it leaves the words of the error to the caller. */
+static int read_whole(struct text *ret, const char *file)
 {
     CLEANUP(fd_closep) int fd = open(file, O_RDONLY | O_CLOEXEC);
-    size_t len = 0;
 
-    if (fd < 0)
-        return -errno;
-    while (len < FILE_MAX) {
-        ssize_t n = read(fd, ret + len, FILE_MAX - len);
-
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return -errno;
-        if (n == 0) {
-            *ret_len = len;
-            return 0;
-        }
-        len += (size_t)n;
-    }
-    return -EFBIG;
+    return fd < 0 ? -errno : fd_read_all(ret, fd, FILE_MAX);
 }
 
 static int read_secret_file(struct membership_secret *ret, const char *file, struct err *err)
 {
-    uint8_t *bytes = xmalloc(FILE_MAX);
-    size_t len = 0;
-    int r = read_whole(bytes, &len, file);
+    struct text bytes = {0};
+    int r = read_whole(&bytes, file);
 
-    if (r == 0) {
-        ret->bytes = xmalloc(len + 1);
-        memcpy(ret->bytes, bytes, len);
-        ret->len = len;
-    }
-    OPENSSL_cleanse(bytes, r == 0 ? len : FILE_MAX); /* after an error the length is unknown */
-    free(bytes);
-    return r < 0 ? err_set(err, r, "memberlist secret %s: %s", file, strerror(-r)) : 0;
+    *ret = (struct membership_secret){(uint8_t *)bytes.chars, bytes.len};
+    if (r == 0)
+        return 0;
+    membership_secret_done(ret);
+    return err_set(err, r, "memberlist secret %s: %s", file, strerror(-r));
 }
 
 static int read_secret(struct membership_secret *ret, const struct membership_files *files,
@@ -83,9 +63,8 @@ static int read_secret(struct membership_secret *ret, const struct membership_fi
 static int read_profile(struct gossip_profile *ret, const struct membership_files *files,
                         struct err *err)
 {
-    CLEANUP(xfreep) uint8_t *bytes = xmalloc(FILE_MAX);
-    size_t len = 0;
-    int r = files->profile != NULL ? read_whole(bytes, &len, files->profile) : -ENOENT;
+    CLEANUP(text_done) struct text bytes = {0};
+    int r = files->profile != NULL ? read_whole(&bytes, files->profile) : -ENOENT;
 
     if (r == -ENOENT || r == -ENOTDIR) {
         *ret = files->is_wan ? gossip_profile_wan() : gossip_profile_lan();
@@ -93,7 +72,7 @@ static int read_profile(struct gossip_profile *ret, const struct membership_file
     }
     if (r < 0)
         return err_set(err, r, "memberlist config file %s: %s", files->profile, strerror(-r));
-    return gossip_profile_parse(ret, (const char *)bytes, len, err);
+    return gossip_profile_parse(ret, text_str(&bytes), bytes.len, err);
 }
 
 int membership_files_read(struct membership_options *ret, struct membership_secret *secret,
@@ -122,32 +101,21 @@ static char *port_in(char *text)
     return colon;
 }
 
-static bool port_parse(uint16_t *ret, const char *text)
-{
-    char *end;
-    long v;
-
-    errno = 0;
-    v = strtol(text, &end, 10);
-    if (errno != 0 || text[0] < '0' || text[0] > '9' || *end != '\0' || v < 1 || v > UINT16_MAX)
-        return false;
-    *ret = (uint16_t)v;
-    return true;
-}
-
 int membership_addr_parse(struct gossip_addr *ret, const char *text, uint16_t default_port,
                           struct err *err)
 {
     CLEANUP(xfreep) char *copy = xstrdup(text);
-    struct gossip_addr a = {.port = default_port};
+    struct gossip_addr a = {0};
+    uint64_t number = default_port;
     char *host = copy, *port = port_in(copy);
     size_t len;
 
     if (port != NULL) {
         *port = '\0';
-        if (!port_parse(&a.port, port + 1))
+        if (!parse_uint(&number, port + 1, 1, UINT16_MAX))
             return err_set(err, -EINVAL, "%s: the port must be from 1 to 65535", text);
     }
+    a.port = (uint16_t)number;
     len = strlen(host);
     if (host[0] == '[' && host[len - 1] == ']') {
         host[len - 1] = '\0';

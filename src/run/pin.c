@@ -109,14 +109,10 @@ static int build(struct text *t, const struct plan *p)
 static bool file_says(int folder, const char *name, const struct text *wanted)
 {
     CLEANUP(fd_closep) int fd = openat(folder, name, O_RDONLY | O_CLOEXEC);
-    CLEANUP(xfreep) char *have = NULL;
-    struct stat st;
+    CLEANUP(text_done) struct text have = {0};
 
-    if (fd < 0 || fstat(fd, &st) < 0 || (size_t)st.st_size != wanted->len)
-        return false;
-    have = xmalloc(wanted->len);
-    return read(fd, have, wanted->len) == (ssize_t)wanted->len &&
-           memcmp(have, wanted->chars, wanted->len) == 0;
+    return fd >= 0 && fd_read_all(&have, fd, wanted->len) == 0 && have.len == wanted->len &&
+           memcmp(have.chars, wanted->chars, wanted->len) == 0;
 }
 
 /* Readers of the folder skip names with a leading dot. */

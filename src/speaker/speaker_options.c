@@ -14,46 +14,13 @@
 #include "model/yaml_json.h"
 #include "status/control.h"
 
-#include <ctype.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
 /* Interfaces that Layer 2 never uses: excludel2.yaml of the ConfigMap metallb-excludel2. */
 
-enum { FILE_MAX = 1 << 20 }; /* a ConfigMap is no larger */
-
-/* The bytes of a file, with a NUL behind them that is not counted. -ENOENT when there is none. */
-static int read_file(char **ret, size_t *ret_len, const char *path, struct arena *a,
-                     struct err *err)
-{
-    CLEANUP(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    CLEANUP(xfreep) char *bytes = NULL;
-    size_t len = 0;
-
-    if (fd < 0)
-        return err_set(err, -errno, "open %s: %s", path, strerror(errno));
-    bytes = xmalloc(FILE_MAX);
-    while (len < FILE_MAX) {
-        ssize_t n = read(fd, bytes + len, FILE_MAX - len);
-
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return err_set(err, -errno, "read %s: %s", path, strerror(errno));
-        if (n == 0)
-            break;
-        len += (size_t)n;
-    }
-    if (len == FILE_MAX)
-        return err_set(err, -EFBIG, "%s is larger than 1 MiB", path);
-    *ret = arena_strndup(a, bytes, len);
-    *ret_len = len;
-    return 0;
-}
+enum { FILE_MAX = (1 << 20) - 1 }; /* a ConfigMap is no larger */
 
 static int collect_expressions(struct string_list *ret, const json_t *list, struct arena *a,
                                struct err *err)
@@ -110,17 +77,18 @@ int speaker_read_exclude(struct string_list *ret, const struct speaker_options *
                          struct err *err)
 {
     CLEANUP(xfreep) char *path = xasprintf("%s/excludel2.yaml", o->config_dir);
-    char *bytes = NULL;
-    size_t len = 0;
-    int r = read_file(&bytes, &len, path, a, err);
+    CLEANUP(text_done) struct text bytes = {0};
+    int r = file_read(&bytes, path, FILE_MAX, err);
 
     *ret = (struct string_list){0};
-    if (r == -ENOENT) {
+    if (r == -ENOENT || r == -EFBIG)
         err_done(err);
+    if (r == -ENOENT)
         return 0;
-    }
+    if (r == -EFBIG)
+        return err_set(err, r, "%s is larger than 1 MiB", path);
     if (r == 0)
-        r = parse_exclude(ret, path, bytes, len, a, err);
+        r = parse_exclude(ret, path, text_str(&bytes), bytes.len, a, err);
     return r < 0 ? r : check_expressions(ret, path, err);
 }
 
