@@ -56,37 +56,7 @@ void move_done(struct move *m)
     arena_free(m->arena);
 }
 
-/* --- JSON and lists --- */
-
-json_t *json_at(const json_t *value, const char *path)
-{
-    for (;;) {
-        const size_t len = strcspn(path, ".");
-        CLEANUP(xfreep) char *key = xstrndup(path, len);
-        json_t *member = json_object_get(value, key);
-
-        if (path[len] == '\0')
-            return member;
-        value = member;
-        path += len + 1;
-    }
-}
-
-const char *json_text_at(const json_t *value, const char *path)
-{
-    const char *text = json_string_value(json_at(value, path));
-
-    return text != NULL ? text : "";
-}
-
-bool json_has_text(const json_t *array, const char *text)
-{
-    for (size_t i = 0; i < json_array_size(array); i++) {
-        if (str_eq(json_string_value(json_array_get(array, i)), text))
-            return true;
-    }
-    return false;
-}
+/* --- lists --- */
 
 const char *move_next_item(struct move *m, const char **list)
 {

@@ -10,6 +10,7 @@
 
 #include <jansson.h>
 
+#include "adopt/json_path.h"
 #include "base/map.h"
 #include "cli/input.h"
 #include "cli/sync_api.h"
@@ -137,11 +138,6 @@ json_t *move_add_object(struct move *m, enum object_kind kind, const char *suffi
 /* Lets a peer use a Secret, which a step makes from the output of `command`; "": from the user's
  * input. */
 void move_add_password(struct move *m, json_t *peer, const char *command);
-
-/* The member at a path such as "spec.template.spec", or NULL. */
-json_t *json_at(const json_t *value, const char *path);
-const char *json_text_at(const json_t *value, const char *path); /* "" if it is no string */
-bool json_has_text(const json_t *array, const char *text);
 
 /* The next item of a comma-separated list without blanks around it, or NULL after the last. */
 const char *move_next_item(struct move *m, const char **list);

@@ -61,12 +61,13 @@ bool frr_k8s_reads(const json_t *daemon_set, const char *namespace)
 
 static json_t *pod_field(const json_t *daemon_set, const char *name)
 {
-    return AT_PATH(daemon_set, "spec", "template", "spec", name);
+    return json_object_get(json_at(daemon_set, "spec.template.spec"), name);
 }
 
 static json_t *terms_of(const json_t *affinity)
 {
-    return AT_PATH(affinity, "nodeAffinity", REQUIRED, "nodeSelectorTerms");
+    return json_at(json_object_get(json_at(affinity, "nodeAffinity"), REQUIRED),
+                   "nodeSelectorTerms");
 }
 
 /* The first value of a requirement, or "". */
@@ -112,7 +113,7 @@ static json_t *placement_of(const json_t *daemon_set)
 {
     return json_pack("{s:O*, s:O*, s:O*}", "affinity", pod_field(daemon_set, "affinity"),
                      "nodeSelector", pod_field(daemon_set, "nodeSelector"), "updateStrategy",
-                     AT_PATH(daemon_set, "spec", "updateStrategy"));
+                     json_at(daemon_set, "spec.updateStrategy"));
 }
 
 /* The placement before the first change; a copy. */
@@ -208,7 +209,7 @@ json_t *frr_k8s_stop(const json_t *daemon_set)
 {
     json_t *placement = original(daemon_set);
 
-    if (AT_PATH(placement, "nodeSelector", OS_LABEL) != NULL) {
+    if (json_object_get(json_at(placement, "nodeSelector"), OS_LABEL) != NULL) {
         json_object_set_new(json_object_get(placement, "nodeSelector"), OS_LABEL,
                             json_string(NO_OS));
     } else {
@@ -238,9 +239,9 @@ static char *path_of(const struct adopt_change *c)
 static bool is_rolling(const struct adopt_change *c, const json_t *d)
 {
     return workload_is_adopted(d) && !frr_k8s_is_stopped(d) &&
-           !str_eq(json_string_value(AT_PATH(d, "spec", "updateStrategy", "type")), "OnDelete") &&
-           !json_equal(AT_PATH(d, "metadata", "generation"),
-                       AT_PATH(c->frr_k8s, "metadata", "generation"));
+           !str_eq(json_string_value(json_at(d, "spec.updateStrategy.type")), "OnDelete") &&
+           !json_equal(json_at(d, "metadata.generation"),
+                       json_at(c->frr_k8s, "metadata.generation"));
 }
 
 NODISCARD static int read_daemon_set(json_t **ret, const struct adopt_change *c, struct err *err)

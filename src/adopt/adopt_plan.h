@@ -6,6 +6,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "adopt/json_path.h"
 #include "base/err.h"
 #include "cli/input.h"
 #include "cli/print.h"
@@ -78,12 +79,6 @@ bool adopt_nodes_change(const struct adopt_nodes *n);
  * --undo removes it.
  */
 #define SAVED_SESSIONS_DOWN "sessionsDown" /* its key for adopt_sessions_read_down */
-
-/* Follows a path of names; NULL where one is missing. */
-json_t *workload_at(const json_t *v, const char *const *names, size_t count);
-#define AT_PATH(v_, ...)                                                                           \
-    workload_at((v_), (const char *const[]){__VA_ARGS__},                                          \
-                sizeof((const char *const[]){__VA_ARGS__}) / sizeof(char *))
 
 /* A member of an object, which is created from `empty_take` if it is missing. */
 json_t *workload_member(json_t *object, const char *name, json_t *empty_take);

@@ -206,7 +206,8 @@ static const struct peer *next_peer(const struct expected *e, const char *node, 
         const struct peer *peer = &cfg->peers[(*at)++];
 
         if (is_peer_of(cfg, peer, node) &&
-            AT_PATH(e->saved, SAVED_SESSIONS_DOWN, node, neighbor_of(peer, e->arena)) == NULL)
+            json_object_get(json_object_get(json_object_get(e->saved, SAVED_SESSIONS_DOWN), node),
+                            neighbor_of(peer, e->arena)) == NULL)
             return peer;
     }
     return NULL;
@@ -344,7 +345,7 @@ json_t *adopt_sessions_patch_down(const struct adopt_change *c, const json_t *da
         return NULL;
     for (size_t i = 0; i < speakers.count; i++) {
         const struct adopt_pod *p = &speakers.items[i];
-        json_t *down = AT_PATH(e.saved, SAVED_SESSIONS_DOWN, p->node);
+        json_t *down = json_object_get(json_object_get(e.saved, SAVED_SESSIONS_DOWN), p->node);
 
         if (down == NULL || !adopt_pod_has_reported(p, e.in.plan))
             continue;
@@ -471,10 +472,11 @@ static bool announces(const struct route_search *s, const struct plan *plan, con
         json_object_set_new(s->asked, node,
                             json_pack("{s:o*, s:b}", "sessions", found, "sampled", is_sampled));
     }
-    sessions = AT_PATH(s->asked, node, "sessions");
+    sessions = json_at(json_object_get(s->asked, node), "sessions");
     sent = json_object_get(sessions, neighbor_of(peer, s->arena));
     return sent != NULL ? json_is_integer(sent)
-                        : sessions == NULL || json_is_true(AT_PATH(s->asked, node, "sampled"));
+                        : sessions == NULL ||
+                              json_is_true(json_at(json_object_get(s->asked, node), "sampled"));
 }
 
 /* The node during whose change a router would be without a route to the Service, or NULL. With BFD,

@@ -112,7 +112,7 @@ static void find_operator(struct adopt_plan *p)
     const json_t *owner;
     size_t i;
 
-    json_array_foreach(AT_PATH(p->frr_k8s, "metadata", "ownerReferences"), i, owner)
+    json_array_foreach(json_at(p->frr_k8s, "metadata.ownerReferences"), i, owner)
     {
         if (json_is_true(json_object_get(owner, "controller")))
             add_setting(p, true,
@@ -180,8 +180,8 @@ NODISCARD static int find_frr_k8s(struct adopt_plan *p, struct sync_api *api, bo
     add_setting(p, false,
                 "frr-k8s: DaemonSet %s/%s leaves each node with MetalLB's speaker, for BGP and BFD "
                 "are in the speaker itself",
-                json_string_value(AT_PATH(found, "metadata", "namespace")),
-                json_string_value(AT_PATH(found, "metadata", "name")));
+                json_string_value(json_at(found, "metadata.namespace")),
+                json_string_value(json_at(found, "metadata.name")));
     find_operator(p);
     find_missed_nodes(p);
     if (p->in->is_refused[OBJ_FRR_CONFIGURATION])
@@ -306,8 +306,8 @@ static void find_types(struct adopt_plan *p)
 static void find_unfinished(struct adopt_plan *p)
 {
     json_t *saved = workload_saved(p->speaker);
-    const char *before = json_string_value(AT_PATH(saved, "updateStrategy", "type"));
-    const char *now = json_string_value(AT_PATH(p->speaker, "spec", "updateStrategy", "type"));
+    const char *before = json_string_value(json_at(saved, "updateStrategy.type"));
+    const char *now = json_string_value(json_at(p->speaker, "spec.updateStrategy.type"));
 
     p->is_unfinished = workload_is_adopted(p->speaker) != workload_is_adopted(p->controller) ||
                        (before != NULL && str_eq(now, "OnDelete") && !str_eq(before, now));

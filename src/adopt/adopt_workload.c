@@ -42,18 +42,9 @@ const char *adopt_role_resource(enum adopt_role role)
 
 /* --- reading workloads --- */
 
-json_t *workload_at(const json_t *v, const char *const *names, size_t count)
-{
-    json_t *found = json_object_get(v, names[0]);
-
-    for (size_t i = 1; i < count; i++)
-        found = json_object_get(found, names[i]);
-    return found;
-}
-
 static const json_t *pod_spec(const json_t *workload)
 {
-    return AT_PATH(workload, "spec", "template", "spec");
+    return json_at(workload, "spec.template.spec");
 }
 
 static const json_t *named(const json_t *list, const char *name)
@@ -79,8 +70,8 @@ bool workload_has_container(const json_t *workload, const char *name)
 
 bool workload_is_observed(const json_t *workload)
 {
-    return json_integer_value(AT_PATH(workload, "status", "observedGeneration")) >=
-           json_integer_value(AT_PATH(workload, "metadata", "generation"));
+    return json_integer_value(json_at(workload, "status.observedGeneration")) >=
+           json_integer_value(json_at(workload, "metadata.generation"));
 }
 
 const char *workload_image(const json_t *workload, enum adopt_role role)
@@ -94,7 +85,7 @@ const char *workload_image(const json_t *workload, enum adopt_role role)
 /* MetalLB's manifests and its Helm chart use different labels. */
 static bool runs_role(const json_t *workload, enum adopt_role role)
 {
-    const json_t *labels = AT_PATH(workload, "spec", "template", "metadata", "labels");
+    const json_t *labels = json_at(workload, "spec.template.metadata.labels");
     const char *name = adopt_role_name(role);
     const char *plain = json_string_value(json_object_get(labels, "component"));
     const char *chart = json_string_value(json_object_get(labels, "app.kubernetes.io/component"));
@@ -129,7 +120,8 @@ json_t *workload_find(const json_t *list, enum adopt_role role, const char *name
 
 static const char *adopted(const json_t *workload)
 {
-    return json_string_value(AT_PATH(workload, "metadata", "annotations", ANNOTATION_ADOPTED));
+    return json_string_value(
+        json_object_get(json_at(workload, "metadata.annotations"), ANNOTATION_ADOPTED));
 }
 
 bool workload_is_adopted(const json_t *workload)
@@ -173,7 +165,7 @@ char *workload_bgp_type(const json_t *workload)
 
 static bool asks_metrics(const json_t *probe)
 {
-    return str_eq(json_string_value(AT_PATH(probe, "httpGet", "path")), "/metrics");
+    return str_eq(json_string_value(json_at(probe, "httpGet.path")), "/metrics");
 }
 
 bool workload_is_before_0_16(const json_t *workload, enum adopt_role role)
@@ -241,8 +233,8 @@ static const char *webhook_secret(const json_t *workload)
         if (str_eq(json_string_value(json_object_get(mount, "mountPath")),
                    folder != NULL ? folder : CERT_DIR))
             return json_string_value(
-                AT_PATH(named(json_object_get(pod_spec(workload), "volumes"), volume), "secret",
-                        "secretName"));
+                json_at(named(json_object_get(pod_spec(workload), "volumes"), volume),
+                        "secret.secretName"));
     }
     return NULL;
 }
@@ -360,7 +352,7 @@ static json_t *save(const json_t *workload, const struct workload_wish *wish)
     json_t *saved =
         json_pack("{s:o, s:o, s:o}", "containers", or_null(json_object_get(spec, "containers")),
                   "initContainers", or_null(json_object_get(spec, "initContainers")),
-                  "updateStrategy", or_null(AT_PATH(workload, "spec", "updateStrategy")));
+                  "updateStrategy", or_null(json_at(workload, "spec.updateStrategy")));
 
     if (count > 0 && count <= UNREPORTED_MAX)
         json_object_set_new(saved, "unreported", keys_of(wish->unreported));
@@ -395,7 +387,7 @@ static json_t *patch_take(const json_t *workload, json_t *containers, json_t *in
                           json_t *annotation, json_t *update)
 {
     json_t *metadata =
-        json_pack("{s:O}", "resourceVersion", AT_PATH(workload, "metadata", "resourceVersion"));
+        json_pack("{s:O}", "resourceVersion", json_at(workload, "metadata.resourceVersion"));
     json_t *spec = json_object();
 
     if (annotation != NULL)
@@ -428,7 +420,7 @@ json_t *workload_unreported(const json_t *workload)
 static json_t *with_grace(json_t *patch, json_t *seconds_take)
 {
     if (seconds_take != NULL)
-        json_object_set_new(AT_PATH(patch, "spec", "template", "spec"), GRACE, seconds_take);
+        json_object_set_new(json_at(patch, "spec.template.spec"), GRACE, seconds_take);
     return patch;
 }
 
@@ -485,8 +477,8 @@ int workload_check_undo(const json_t *workload, enum adopt_role role, struct err
                       "%s %s was replaced after `steellb adopt --apply`, as by Helm or kubectl "
                       "apply: MetalLB's volume \"%s\" is gone. First put MetalLB's manifests back "
                       "in the same way, for example with `helm rollback`",
-                      adopt_role_kind(role),
-                      json_string_value(AT_PATH(workload, "metadata", "name")), name);
+                      adopt_role_kind(role), json_string_value(json_at(workload, "metadata.name")),
+                      name);
     json_decref(saved);
     return err->code;
 }
@@ -526,7 +518,7 @@ json_t *workload_settle(const json_t *workload, enum adopt_role role, bool undon
 json_t *workload_disown(const json_t *workload)
 {
     json_t *others = json_array(), *entry;
-    const json_t *all = AT_PATH(workload, "metadata", "managedFields");
+    const json_t *all = json_at(workload, "metadata.managedFields");
     json_t *patch = NULL;
     size_t i;
 
@@ -536,9 +528,8 @@ json_t *workload_disown(const json_t *workload)
             json_array_append(others, entry);
     }
     if (json_array_size(others) < json_array_size(all))
-        patch =
-            json_pack("{s:{s:O, s:O}}", "metadata", "resourceVersion",
-                      AT_PATH(workload, "metadata", "resourceVersion"), "managedFields", others);
+        patch = json_pack("{s:{s:O, s:O}}", "metadata", "resourceVersion",
+                          json_at(workload, "metadata.resourceVersion"), "managedFields", others);
     json_decref(others);
     return patch;
 }

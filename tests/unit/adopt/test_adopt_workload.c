@@ -348,7 +348,7 @@ static void test_return_path(void **state)
     (void)state;
     merge_take(w, workload_adopt(w, ADOPT_SPEAKER, &wish));
     assert_string_equal(workload_flag(w, ADOPT_SPEAKER, "return-path"), "true");
-    assert_json(AT_PATH(workload_container(w, ADOPT_SPEAKER), "securityContext"),
+    assert_json(json_at(workload_container(w, ADOPT_SPEAKER), "securityContext"),
                 "{'capabilities': {'add': ['NET_ADMIN']}}");
     assert_null(workload_adopt(w, ADOPT_SPEAKER, &wish));
     merge_take(w, workload_undo(w, ADOPT_SPEAKER));
@@ -417,7 +417,7 @@ static void test_frr_k8s_there_and_back(void **state)
         json_t *d = frr_k8s_with(cases[i].before), *before = json_deep_copy(d), *avoided;
 
         merge_take(d, frr_k8s_avoid(d, both));
-        assert_json(AT_PATH(d, "spec", "updateStrategy"), "{'type': 'OnDelete'}");
+        assert_json(json_at(d, "spec.updateStrategy"), "{'type': 'OnDelete'}");
         if (cases[i].avoiding != NULL)
             assert_json(pod_of(d), cases[i].avoiding);
         avoided = frr_k8s_avoided(d);
