@@ -1,8 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * In this order: changes of workloads, checks of what speakers announce, the replacement of
- * speakers, the controller, all steps.
- */
 #include "adopt/adopt_change.h"
 
 #include "adopt/adopt_frr_k8s.h"

@@ -2,7 +2,7 @@
 /*
  * Reads Cilium's LB-IPAM and Layer 2 announcements. Cilium stays, for the network and as the proxy.
  * Its operator takes the addresses out of the status when their pool is deleted, so LB-IPAM is
- * switched off first. In this order: Services, pools, Layer 2, steps.
+ * switched off first.
  */
 #include "adopt/adopt_from_cilium.h"
 

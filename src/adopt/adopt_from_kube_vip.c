@@ -2,8 +2,7 @@
 /*
  * Reads kube-vip, which announces the address that a Service names and writes it into the status,
  * and its cloud provider, which names one from the ranges of a ConfigMap. Neither changes the
- * status when it ends. In this order: Services, advertisements, steps, finding kube-vip, the
- * provider.
+ * status when it ends.
  */
 #include "adopt/adopt_from_kube_vip.h"
 

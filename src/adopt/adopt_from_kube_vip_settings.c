@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: reading the settings, those without an equivalent, BGP peers. */
 #include "adopt/adopt_from_kube_vip.h"
 
 #include "adopt/kube_vip_wire.h"

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: reading the DaemonSet, its patches, the steps. */
 #include "adopt/adopt_frr_k8s.h"
 
 #include "base/text.h"

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: why a speaker fails, the Service of the webhooks, types and roles. */
 #include "adopt/adopt_prepare.h"
 
 #include "adopt/adopt_objects.h"

@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: the sessions of FRR, what a node lacks, what is not waited for, the check,
- * Services with one route. */
 #include "adopt/adopt_sessions.h"
 
 #include "adopt/adopt_frr_k8s.h"

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `steellb configmaptocrs`, also MetalLB's converter of that name. In this order: conversion to
- * resources, files, the check of the result, the command. */
+/* `steellb configmaptocrs`, also MetalLB's converter of that name. */
 #include "adopt/configmaptocrs.h"
 
 #include "adopt/adopt.h"

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: the parser of --help texts, completion of a word, `steellb completion`. */
 #include "cli/complete.h"
 
 #include "base/macro.h"

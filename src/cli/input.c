@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: files, plans, files applied to a cluster. */
 #include "cli/input.h"
 
 #include "base/flags.h"

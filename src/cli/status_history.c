@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: merging, lines, the speakers of a cluster. */
 #include "cli/status_history.h"
 
 #include "base/mem.h"

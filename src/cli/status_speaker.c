@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: the control socket, BGP peers and routes as text, the command line, the output. */
 #include "cli/status_speaker.h"
 
 #include "base/duration.h"

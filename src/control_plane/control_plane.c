@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: option values, checks across options, the command line. All faults of a command
- * line are reported at once, each with the option, the value and the expected format. */
+/* All faults of a command line are reported at once, each with the option, the value and the
+ * expected format. */
 #include "control_plane/control_plane.h"
 
 #include "base/build.h"

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: the files of one node, comparison with those that exist, writing, what to do next.
- * Nothing is written when a file that exists differs, unless forced. */
+/* Nothing is written when a file that exists differs, unless forced. */
 #include "control_plane/control_plane.h"
 
 #include "base/fd.h"

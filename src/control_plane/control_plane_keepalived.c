@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The meaning of keepalived.conf(5). In this order: rules for settings whose value does not matter,
- * addresses, VRRP instances, virtual servers, the whole file. */
+/* The meaning of keepalived.conf(5). */
 #include "control_plane/control_plane_change.h"
 
 #include "base/mem.h"

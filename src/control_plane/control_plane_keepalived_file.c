@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: lines, parameters, statements, included files. */
 #include "control_plane/control_plane_keepalived_file.h"
 
 #include "base/map.h"

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The meaning of kube-vip's settings. In this order: rules for those whose value does not matter,
- * those that become options, the remaining ones. */
+/* The meaning of kube-vip's settings. */
 #include "control_plane/control_plane_kube_vip.h"
 
 #include "base/mem.h"

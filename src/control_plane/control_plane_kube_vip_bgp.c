@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The BGP settings of kube-vip. In this order: one peer, the list of peers, settings of all peers.
- */
+/* The BGP settings of kube-vip. */
 #include "control_plane/control_plane_kube_vip.h"
 
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Collects the settings of a container of kube-vip. As there, a variable takes precedence over a
- * flag, and an empty one is not set. In this order: values, the environment, the arguments. */
+ * flag, and an empty one is not set. */
 #include "control_plane/control_plane_kube_vip.h"
 
 #include "base/mem.h"

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: the command line of `steellb run`, the folder of manifests, the static Pod, the
- * options of the unit, the command that makes them. The same files serve every node. */
+/* The same files serve every node. */
 #include "control_plane/control_plane.h"
 
 #include "base/build.h"
