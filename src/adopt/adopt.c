@@ -8,7 +8,6 @@
 #include "adopt/adopt_prepare.h"
 #include "adopt/adopt_undo.h"
 #include "base/duration.h"
-#include "base/mono.h"
 #include "cli/cli.h"
 #include "cli/print.h"
 

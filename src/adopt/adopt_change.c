@@ -4,7 +4,6 @@
 #include "adopt/adopt_frr_k8s.h"
 #include "adopt/adopt_prepare.h"
 #include "adopt/adopt_sessions.h"
-#include "base/duration.h"
 #include "base/mono.h"
 #include "base/text.h"
 #include "cli/input.h"
@@ -12,10 +11,7 @@
 #include "plan/plan.h"
 
 #include <errno.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum { PATCH_TRIES = 5 };
 

@@ -3,7 +3,6 @@
 #include "adopt/adopt_from_move.h"
 
 #include "model/gateway.h"
-#include "model/service_parts.h"
 
 #define PARENT "metadata.annotations" /* for move_patch */
 #define OWN_CLASS "steellb.io/steellb"

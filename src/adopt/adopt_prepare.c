@@ -4,7 +4,6 @@
 #include "adopt/adopt_objects.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/print.h"
 #include "kube/kube_api.h"
 #include "model/json_text.h"
 #include "model/yaml_json.h"

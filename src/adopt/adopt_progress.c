@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "adopt/adopt_change.h"
-#include "adopt/adopt_prepare.h"
 #include "base/duration.h"
 #include "base/mono.h"
 #include "base/text.h"

@@ -3,7 +3,6 @@
 
 #include "adopt/adopt_plan.h"
 #include "cli/print.h"
-#include "model/followed_prefix.h"
 #include "model/service_parts.h"
 #include "plan/plan_frr.h"
 

@@ -6,7 +6,6 @@
 #include "base/text.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define CERT_DIR "/tmp/k8s-webhook-server/serving-certs" /* the controller's default */

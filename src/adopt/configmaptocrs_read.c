@@ -7,10 +7,6 @@
 #include "model/yaml_json.h"
 #include "plan/plan.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-
 enum { HOLD_SECONDS_MIN = 3 }; /* RFC 4271 4.2 */
 
 /* --- input: the old configuration --- */

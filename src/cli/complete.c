@@ -8,7 +8,6 @@
 #include "cli/input.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* --- items in the text of --help --- */

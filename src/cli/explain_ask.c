@@ -15,7 +15,6 @@
 #include <errno.h>
 #include <jansson.h>
 #include <stdio.h>
-#include <string.h>
 #include <time.h>
 
 /* --- routes of the speaker on this machine --- */

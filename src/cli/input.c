@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "plan/assume.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 

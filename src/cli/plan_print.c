@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/plan_print.h"
 
-#include "model/json_text.h"
 #include "plan/plan.h"
 #include "plan/releases.h"
 

@@ -10,8 +10,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 static const char rebalance_help[] =
     "Usage: steellb rebalance [OPTION]...\n"

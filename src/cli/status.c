@@ -13,7 +13,6 @@
 #include "plan/plan_cluster.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>

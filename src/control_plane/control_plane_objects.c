@@ -4,7 +4,6 @@
 
 #include "base/build.h"
 #include "base/mem.h"
-#include "model/readiness.h"
 #include "model/yaml_print.h"
 #include "plan/plan.h"
 

@@ -9,10 +9,7 @@
 #include "model/object.h"
 #include "model/readiness.h"
 
-#include <ctype.h>
-#include <errno.h>
 #include <net/if.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* Calls `fn` for each part of a list separated by commas. An empty part is passed too. */
