@@ -95,6 +95,12 @@ def test_version_of_the_c_library(steellb):
         (("plan", "-f", "x", "-o", "yaml"), "'text' or 'json', not 'yaml'"),
         (("plan", "-f", "x", "--nonsense"), "no such option '--nonsense'"),
         (("plan", "-f", "x", "-z"), "no such option '-z'"),
+        (("plan", "--cluster", "-zR"), "no such option '-z'"),
+        (("plan", "-f", "x", "--c"), "no such option '--c'"),
+        (("drain", "oak", "--nonsense"), "no such option '--nonsense'"),
+        (("adopt", "-z"), "no such option '-z'"),
+        (("control-plane", "--nodes"), "an argument is missing after '--nodes'"),
+        (("status", "--json=yes"), "no such option '--json=yes'"),
         (("plan", "-f", "x", "--namespace"), "an argument is missing after '--namespace'"),
         (("plan", "-f", "-", "-"), "only once"),
         (("plan", "-f", "-", "--against", "-"), "only once"),
@@ -119,6 +125,14 @@ def test_bad_usage(steellb, args, text):
     assert text in result.err
     if args:
         assert "Try 'steellb" in result.err
+
+
+@pytest.mark.parametrize("short, whole", [("--a", "--against"), ("--al", "--all-nodes"), ("--all", "--all-nodes"), ("--h", "--help")])
+def test_abbreviations_that_match_several_options(steellb, write, short, whole):
+    path = write("in.yaml", {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}})
+    value = [path] if whole == "--against" else []
+    result = steellb("plan", "-f", path, short, *value)
+    assert (result.status, result.out) == (0, steellb("plan", "-f", path, whole, *value).out)
 
 
 @pytest.mark.parametrize("args", [("plan",), ("check",), ("explain", "web"), ("status", "--cluster")], ids=" ".join)

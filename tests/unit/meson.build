@@ -72,6 +72,7 @@ foreach name, deps : {
   'base/metrics': [base],
   'base/fd': [base],
   'base/flags': [base],
+  'base/flags_getopt': [base],
   'base/ip': [base],
   'base/lru': [base],
   'base/log': [base],
