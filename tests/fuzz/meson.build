@@ -2,6 +2,7 @@
 # saved corpus, tests/fuzz/corpus/NAME, in every test run and with both compilers.
 fuzz_targets = {
   'admission_review': [webhook],
+  'adopt_from': [adopt, jansson],
   'arp': [l2],
   'bfd': [bfd],
   'bfd_fsm': [bfd],
