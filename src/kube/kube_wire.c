@@ -13,11 +13,11 @@
  */
 #include "kube/kube_wire.h"
 
-#include "base/byte_order.h"
 #include "base/mem.h"
 #include "kube/kube_api.h"
 #include "kube/kube_proto.h"
 #include "model/foreign.h"
+#include "model/json_skip.h"
 
 #include <errno.h>
 #include <stdint.h>
@@ -50,19 +50,13 @@ enum place {
     PLACE_BROKEN,
 };
 
-/* The state of the JSON text at the current position. */
-struct nesting {
-    size_t depth;
-    bool in_string, is_escaped;
-};
-
 struct kube_scan {
     enum kube_scan_kind kind;
     size_t max;
     enum place place;
     const char *start, *pos, *end; /* the current piece */
     uint64_t before;               /* total length of the previous pieces */
-    struct nesting nesting;
+    struct json_nesting nesting;
     size_t frame_left;     /* remaining bytes of the frame, or the value of a partly read number */
     unsigned frame_digits; /* bytes of that number read so far */
     size_t field;          /* protobuf field number */
@@ -130,78 +124,11 @@ static bool scan_skip_blanks(struct kube_scan *s)
     return s->pos < s->end;
 }
 
-/* Returns the next quote or backslash, or `end`. Looks at eight bytes at a time. */
-static inline const char *skip_plain(const char *pos, const char *end)
-{
-    const uint64_t ones = UINT64_MAX / 0xff;
-
-    for (uint64_t word; end - pos >= (ptrdiff_t)sizeof(word); pos += sizeof(word)) {
-        uint64_t quotes, slashes, found;
-
-        memcpy(&word, pos, sizeof(word));
-        quotes = little_endian64(word) ^ ones * '"';
-        slashes = little_endian64(word) ^ ones * '\\';
-        /* The lowest bit that remains is in the first byte that is zero. */
-        found = (((quotes - ones) & ~quotes) | ((slashes - ones) & ~slashes)) & ones * 0x80;
-        if (found != 0)
-            return pos + __builtin_ctzll(found) / 8;
-    }
-    while (pos < end && *pos != '"' && *pos != '\\')
-        pos++;
-    return pos;
-}
-
-static inline const char *scan_skip_string(struct nesting *n, const char *pos, const char *end)
-{
-    while (pos < end) {
-        if (n->is_escaped) {
-            n->is_escaped = false;
-            pos++;
-        }
-        pos = skip_plain(pos, end);
-        if (pos == end)
-            break;
-        if (*pos++ == '"') {
-            n->in_string = false;
-            break;
-        }
-        n->is_escaped = true;
-    }
-    return pos;
-}
-
-/* Skips to the bracket that closes the outermost level. Does not check that brackets match: the
- * parser does. */
-static const char *skip_brackets(struct nesting *n, const char *pos, const char *end)
-{
-    while (pos < end) {
-        if (n->in_string) {
-            pos = scan_skip_string(n, pos, end);
-            continue;
-        }
-        switch (*pos++) {
-        case '"':
-            n->in_string = true;
-            break;
-        case '{':
-        case '[':
-            n->depth++;
-            break;
-        case '}':
-        case ']':
-            if (--n->depth == 0)
-                return pos;
-            break;
-        }
-    }
-    return pos;
-}
-
 static int begin_value(struct kube_scan *s, struct err *err)
 {
     if (*s->pos != '{')
         return fail_scan(s, -EBADMSG, "expected an object", err);
-    s->nesting = (struct nesting){0};
+    s->nesting = (struct json_nesting){0};
     s->place = PLACE_VALUE;
     return 0;
 }
@@ -242,7 +169,7 @@ static int scan_take_value(struct kube_scan *s, const char **ret, size_t *ret_le
 {
     const char *start = s->pos;
 
-    s->pos = skip_brackets(&s->nesting, s->pos, s->end);
+    s->pos = json_skip_brackets(&s->nesting, s->pos, s->end);
     if ((size_t)(s->pos - start) > s->max - s->held.len)
         return fail_scan(s, -EMSGSIZE, "an object is too large", err);
     if (s->nesting.depth > 0) {
@@ -404,7 +331,7 @@ static void pass_member_string(struct kube_scan *s)
 {
     const char *start = s->pos;
 
-    s->pos = scan_skip_string(&s->nesting, s->pos, s->end);
+    s->pos = json_skip_string(&s->nesting, s->pos, s->end);
     text_add_n(&s->rest, start, (size_t)(s->pos - start));
     if (s->nesting.in_string || !s->in_key)
         return;
@@ -448,7 +375,7 @@ static int begin_list(struct kube_scan *s, struct err *err)
     }
     if (*s->pos != '{')
         return fail_scan(s, -EBADMSG, "an object is expected", err);
-    s->nesting = (struct nesting){0};
+    s->nesting = (struct json_nesting){0};
     s->wants_key = true;
     s->place = PLACE_MEMBERS;
     return 0;
@@ -461,7 +388,7 @@ static int pass_between_items(struct kube_scan *s, struct err *err)
 
     if (c == ']' && s->place != PLACE_ITEM_WANTED) {
         s->pos++;
-        s->nesting = (struct nesting){.depth = 1};
+        s->nesting = (struct json_nesting){.depth = 1};
         s->place = PLACE_MEMBERS;
         return 0;
     }
@@ -589,7 +516,8 @@ size_t kube_cut_managed_fields(char *json, size_t len)
     if (found == NULL)
         return len;
     start = (size_t)(found - json);
-    end = (size_t)(skip_brackets(&(struct nesting){0}, found + name_len - 1, json + len) - json);
+    end = (size_t)(json_skip_brackets(&(struct json_nesting){0}, found + name_len - 1, json + len) -
+                   json);
     if (end < len && json[end] == ',')
         end++;
     else if (start > 0 && json[start - 1] == ',')
@@ -675,9 +603,9 @@ static struct span cursor_take_value(struct cursor *c)
     cursor_skip_blanks(c);
     start = c->pos;
     if (start < c->end && *start == '"') {
-        c->pos = scan_skip_string(&(struct nesting){0}, start + 1, c->end);
+        c->pos = json_skip_string(&(struct json_nesting){0}, start + 1, c->end);
     } else if (start < c->end && (*start == '{' || *start == '[')) {
-        c->pos = skip_brackets(&(struct nesting){0}, start, c->end);
+        c->pos = json_skip_brackets(&(struct json_nesting){0}, start, c->end);
     } else {
         while (c->pos < c->end && memchr(",:]} \t\r\n", *c->pos, 8) == NULL)
             c->pos++;

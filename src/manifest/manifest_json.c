@@ -1,17 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manifest/manifest_json.h"
 
+#include "model/json_skip.h"
+
 #include <errno.h>
 #include <stdbool.h>
 #include <string.h>
-
-/* Bytes with a meaning outside strings. All others are skipped. */
-enum byte_class { BYTE_OTHER, BYTE_LINE_END, BYTE_OPEN, BYTE_CLOSE, BYTE_QUOTE };
-
-static const unsigned char byte_classes[256] = {
-    ['\n'] = BYTE_LINE_END, ['{'] = BYTE_OPEN,  ['['] = BYTE_OPEN,
-    ['}'] = BYTE_CLOSE,     [']'] = BYTE_CLOSE, ['"'] = BYTE_QUOTE,
-};
 
 struct json_cursor json_cursor_at(const char *name, struct json_span text)
 {
@@ -51,57 +45,34 @@ static bool take(struct json_cursor *c, char wanted)
     return true;
 }
 
-/* Moves from after the opening quote to after the closing one. */
-static int skip_string(struct json_cursor *c, struct err *err)
+static void move_to(struct json_cursor *c, const char *to)
 {
-    unsigned line = c->line;
-
-    for (; c->pos < c->end; c->pos++) {
-        if (*c->pos == '"') {
-            c->pos++;
-            return 0;
-        }
-        if (*c->pos == '\n')
-            c->line++; /* invalid JSON, which jansson reports */
-        if (*c->pos == '\\' && c->end - c->pos > 1)
-            c->pos++;
+    while ((c->pos = memchr(c->pos, '\n', (size_t)(to - c->pos))) != NULL) {
+        c->pos++;
+        c->line++;
     }
-    return err_set(err, -EBADMSG, "%s:%u: a string without its closing quote", c->name, line);
+    c->pos = to;
 }
 
-/* Moves from an opening bracket to after the closing one. jansson checks that both are of the same
- * type. */
-static int skip_brackets(struct json_cursor *c, struct err *err)
+/* Moves from an opening quote or bracket to after the closing one. */
+static int skip_enclosed(struct json_cursor *c, struct err *err)
 {
-    unsigned depth = 0, line = c->line;
+    struct json_nesting n = {
+        .depth_max = JSON_DEPTH_MAX, .in_string = *c->pos == '"', .string_at = c->pos};
+    const char *end = n.in_string ? json_skip_string(&n, c->pos + 1, c->end)
+                                  : json_skip_brackets(&n, c->pos, c->end);
+    unsigned first_line = c->line;
 
-    while (c->pos < c->end) {
-        enum byte_class class = byte_classes[(unsigned char)*c->pos++];
-        int r;
-
-        switch (class) {
-        case BYTE_OTHER:
-            break;
-        case BYTE_LINE_END:
-            c->line++;
-            break;
-        case BYTE_OPEN:
-            if (++depth > JSON_DEPTH_MAX)
-                return err_set(err, -EBADMSG, "%s:%u: nested more than %d deep", c->name, c->line,
-                               JSON_DEPTH_MAX);
-            break;
-        case BYTE_CLOSE:
-            if (--depth == 0)
-                return 0;
-            break;
-        case BYTE_QUOTE:
-            r = skip_string(c, err);
-            if (r < 0)
-                return r;
-            break;
-        }
-    }
-    return err_set(err, -EBADMSG, "%s:%u: a bracket is not closed", c->name, line);
+    move_to(c, n.in_string ? n.string_at : end);
+    if (n.in_string)
+        return err_set(err, -EBADMSG, "%s:%u: a string without its closing quote", c->name,
+                       c->line);
+    if (n.depth > JSON_DEPTH_MAX)
+        return err_set(err, -EBADMSG, "%s:%u: nested more than %d deep", c->name, c->line,
+                       JSON_DEPTH_MAX);
+    if (n.depth > 0)
+        return err_set(err, -EBADMSG, "%s:%u: a bracket is not closed", c->name, first_line);
+    return 0;
 }
 
 /* Skips a number, true, false, null, or anything invalid. */
@@ -117,10 +88,8 @@ static int span_value(struct json_cursor *c, struct json_span *ret, struct err *
     struct json_span span = {.text = c->pos, .line = c->line};
     int r = 0;
 
-    if (c->pos < c->end && (*c->pos == '{' || *c->pos == '['))
-        r = skip_brackets(c, err);
-    else if (take(c, '"'))
-        r = skip_string(c, err);
+    if (c->pos < c->end && (*c->pos == '{' || *c->pos == '[' || *c->pos == '"'))
+        r = skip_enclosed(c, err);
     else
         skip_word(c);
     if (r < 0)
