@@ -8,7 +8,7 @@
 #include "base/timer.h"
 #include "kube/kube_api.h"
 #include "kube/kube_client_int.h"
-#include "kube/kube_wire.h"
+#include "kube/kube_scan.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -15,7 +15,7 @@
 #include "kube/kube_api.h"
 #include "kube/kube_proto.h"
 #include "kube/kube_reflector.h"
-#include "kube/kube_wire.h"
+#include "kube/kube_scan.h"
 
 #include <errno.h>
 #include <event2/util.h>

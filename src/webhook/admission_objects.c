@@ -5,8 +5,8 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "kube/kube_api.h"
+#include "kube/kube_scan.h"
 #include "kube/kube_watch.h"
-#include "kube/kube_wire.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
  * The first byte selects the format, the second one the size of the pieces. The values and the
  * result must not depend on the split; for a list that jansson reads, the values are its items.
  */
-#include "kube/kube_wire.h"
+#include "kube/kube_scan.h"
 
 #include "base/mem.h"
 #include "fuzz.h"

@@ -12,7 +12,7 @@
 #include "base/text.h"
 #include "kube/kube_api.h"
 #include "kube/kube_proto.h"
-#include "kube/kube_wire.h"
+#include "kube/kube_scan.h"
 
 #include "proto_events.h"
 #include "proto_lists.h"

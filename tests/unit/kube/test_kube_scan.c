@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "kube/kube_wire.h"
+#include "kube/kube_scan.h"
 
 #define SMALL 64
 
