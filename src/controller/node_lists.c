@@ -4,20 +4,19 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "webhook/admission_objects.h"
+#include "kube/kube_read.h"
 
 #include <stdlib.h>
 
 enum { PAUSE_S = 600 };
 
 struct node_lists {
-    struct event_base *base;
     struct kube_client *client;
     struct store *store; /* receives the Nodes */
     node_lists_fn changed;
     void *arg;
-    struct store *next;              /* filled by `reading` */
-    struct admission_lists *reading; /* NULL: not in progress */
+    struct store *next;        /* filled by `reading` */
+    struct kube_list *reading; /* NULL: not in progress */
     struct timer timer;
 };
 
@@ -71,15 +70,14 @@ static bool replace_nodes(struct node_lists *l)
     return true;
 }
 
-static void on_lists(void *arg, const char *error, bool is_complete)
+static void on_end(void *arg, const struct kube_list_end *end)
 {
     struct node_lists *l = arg;
     bool changed;
 
-    (void)is_complete; /* only about optional kinds */
-    l->reading = NULL;
-    changed = error == NULL && replace_nodes(l); /* without permission to list Nodes, all addresses
-                                                may be assigned */
+    l->reading = kube_list_free(l->reading);
+    /* Without permission to list Nodes, all addresses may be assigned. */
+    changed = end->code == 0 && replace_nodes(l);
     l->next = store_free(l->next);
     timer_in(&l->timer, PAUSE_S * NS_PER_SEC);
     if (changed)
@@ -89,12 +87,11 @@ static void on_lists(void *arg, const char *error, bool is_complete)
 static void on_timer(void *arg)
 {
     struct node_lists *l = arg;
-    struct admission_lists_options options = {
-        .client = l->client, .namespace = "", .needed = 1u << OBJ_NODE, .whole = 1u << OBJ_NODE};
+    struct kube_list_options options = {.client = l->client, .kind = OBJ_NODE, .namespace = ""};
 
     l->next = store_new();
     options.store = l->next;
-    l->reading = admission_lists_start(&options, on_lists, l);
+    l->reading = kube_list_into(&options, on_end, l);
 }
 
 struct node_lists *node_lists_new(struct event_base *base, struct kube_client *client,
@@ -102,8 +99,7 @@ struct node_lists *node_lists_new(struct event_base *base, struct kube_client *c
 {
     struct node_lists *l = xcalloc(1, sizeof(*l));
 
-    *l = (struct node_lists){
-        .base = base, .client = client, .store = store, .changed = changed, .arg = arg};
+    *l = (struct node_lists){.client = client, .store = store, .changed = changed, .arg = arg};
     timer_init(&l->timer, base, LOOP_PRIORITY_USUAL, on_timer, l);
     on_timer(l);
     return l;
@@ -113,8 +109,7 @@ struct node_lists *node_lists_free(struct node_lists *l)
 {
     if (l == NULL)
         return NULL;
-    if (l->reading != NULL)
-        admission_lists_cancel(l->reading);
+    kube_list_free(l->reading);
     timer_stop(&l->timer);
     store_free(l->next);
     free(l);

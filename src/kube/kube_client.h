@@ -116,6 +116,11 @@ struct kube_fetch *kube_fetch_start(struct kube_client *c, const struct kube_req
                                     kube_reply_fn done, void *arg);
 void kube_fetch_cancel(struct kube_fetch *f); /* not after `done` was called */
 
+/* To be called right after kube_fetch_start: passes a 2xx body to `take` piece by piece, and not to
+ * `done`. An error of `take` ends the fetch with that code and text. */
+typedef int (*kube_body_fn)(void *arg, const char *bytes, size_t len, struct err *err);
+void kube_fetch_stream(struct kube_fetch *f, kube_body_fn take);
+
 /* --- statistics --- */
 
 struct kube_client_stats {

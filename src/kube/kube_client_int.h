@@ -66,10 +66,6 @@ struct kube_call {
 TAILQ_HEAD(kube_calls, kube_call);
 TAILQ_HEAD(kube_fetches, kube_fetch);
 
-/* Whether to retry after `retry_after_ns`. As client-go: at most ten times, and only a 429 or 5xx
- * status with Retry-After. */
-bool kube_is_to_wait(unsigned status, int64_t retry_after_ns, unsigned tries);
-
 struct kube_client {
     struct kube_client_options options;
     char *user_agent, *authority;

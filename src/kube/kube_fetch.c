@@ -17,6 +17,7 @@ struct kube_fetch {
     struct kube_client *client;
     struct arena *arena; /* of the request */
     struct kube_request request;
+    kube_body_fn take; /* NULL: `body` collects a 2xx body, too */
     kube_reply_fn done;
     void *arg;
     struct kube_call *call; /* NULL between two attempts */
@@ -75,6 +76,16 @@ static void on_data(void *arg, const char *bytes, size_t len)
 {
     struct kube_fetch *f = arg;
 
+    if (f->take != NULL && f->status / 100 == 2) {
+        CLEANUP(err_done) struct err err = {0};
+        int r = f->take(f->arg, bytes, len, &err);
+
+        if (r < 0) {
+            kube_call_cancel(f->call);
+            fetch_finish(f, r, err_text(&err));
+        }
+        return;
+    }
     if (len <= KUBE_BODY_MAX - f->body.len) {
         text_add_n(&f->body, bytes, len);
         return;
@@ -84,7 +95,7 @@ static void on_data(void *arg, const char *bytes, size_t len)
     fetch_finish(f, -EMSGSIZE, "response too large");
 }
 
-bool kube_is_to_wait(unsigned status, int64_t retry_after_ns, unsigned tries)
+static bool is_to_wait(unsigned status, int64_t retry_after_ns, unsigned tries)
 {
     return retry_after_ns >= 0 && tries < TRIES_MAX &&
            (status == TOO_MANY_REQUESTS || status / 100 == 5);
@@ -95,7 +106,7 @@ static void on_end(void *arg, const struct kube_end *end)
     struct kube_fetch *f = arg;
 
     f->call = NULL;
-    if (end->code != 0 || !kube_is_to_wait(f->status, f->retry_after_ns, f->tries)) {
+    if (end->code != 0 || !is_to_wait(f->status, f->retry_after_ns, f->tries)) {
         fetch_finish(f, end->code, end->text);
         return;
     }
@@ -140,6 +151,11 @@ struct kube_fetch *kube_fetch_start(struct kube_client *c, const struct kube_req
     TAILQ_INSERT_TAIL(&c->fetches, f, link);
     fetch_send(f);
     return f;
+}
+
+void kube_fetch_stream(struct kube_fetch *f, kube_body_fn take)
+{
+    f->take = take;
 }
 
 void kube_fetch_cancel(struct kube_fetch *f)

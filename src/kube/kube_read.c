@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The connection of a command, lists, then single objects. */
 #include "kube/kube_read.h"
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
 #include "base/timer.h"
 #include "kube/kube_api.h"
-#include "kube/kube_client_int.h"
 #include "kube/kube_scan.h"
 
 #include <errno.h>
@@ -46,149 +45,143 @@ void kube_access_close(struct kube_access *a)
 
 /* --- lists --- */
 
-enum { STATUS_BODY_MAX = 64 << 10 };
+#define PAGE "500"
 
 struct kube_list {
-    enum object_kind kind;
-    const struct kube_list_handlers *handlers;
-    void *arg;
     struct kube_client *client;
-    char *path;             /* owned */
-    struct kube_call *call; /* NULL once it has ended */
-    struct timer again;     /* the pause that the server has requested */
-    unsigned tries;
-    int64_t retry_after_ns;
-    struct kube_scan *scan;
-    unsigned status;   /* 0 before the head */
-    struct text error; /* body of a non-2xx response */
+    enum object_kind kind;
+    struct text path; /* of the first page */
+    const char *accept;
+    struct kube_list_handlers handlers;
+    struct store *store; /* of kube_list_into, whose only handler is `end` */
+    void *arg;
+    struct kube_fetch *fetch; /* NULL once the list has ended */
+    struct kube_scan *scan;   /* of the current page */
 };
 
-static bool is_success(const struct kube_list *l)
-{
-    return l->status / 100 == 2;
-}
-
-static void finish(struct kube_list *l, int code, const char *text)
-{
-    const struct kube_list_end end = {.code = code, .status = l->status, .text = text};
-
-    l->call = NULL;
-    l->handlers->end(l->arg, &end);
-}
-
-static void list_on_head(void *arg, const struct kube_response *response)
-{
-    struct kube_list *l = arg;
-
-    l->status = response->status;
-    l->retry_after_ns = response->retry_after_ns;
-}
-
-static void take_item(struct kube_list *l, const char *bytes, size_t len)
+NODISCARD static int take_item(struct kube_list *l, const char *bytes, size_t len, struct err *err)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    CLEANUP(err_done) struct err err = {0};
-    struct kube_item item;
+    struct kube_item item = {.namespace = "", .name = ""};
     struct object *o = NULL;
+    int r = kube_item_read(&item, a, bytes, len, err);
 
-    if (kube_item_read(&item, a, bytes, len, &err) < 0)
-        l->handlers->undecodable(l->arg, "", "", err_text(&err));
-    else if (kube_item_decode(&o, a, &item, l->kind, &err) < 0)
-        l->handlers->undecodable(l->arg, item.namespace, item.name, err_text(&err));
+    if (r < 0 && l->store != NULL)
+        return r;
+    if (r == 0)
+        r = kube_item_decode(&o, a, &item, l->kind, err);
+    if (l->store == NULL && r == 0)
+        l->handlers.object(l->arg, o);
+    else if (l->store == NULL)
+        l->handlers.undecodable(l->arg, item.namespace, item.name, err_text(err));
+    else if (r == 0)
+        store_put_take(l->store, o);
     else
-        l->handlers->object(l->arg, o);
+        log_warn("cannot decode object", F_S("kind", object_kind_name(l->kind)),
+                 F_S("name", item.name), F_S("error", err_text(err)));
+    return 0;
 }
 
-static void list_on_data(void *arg, const char *bytes, size_t len)
+static int list_on_body(void *arg, const char *bytes, size_t len, struct err *err)
 {
     struct kube_list *l = arg;
-    CLEANUP(err_done) struct err err = {0};
-    const char *item;
-    size_t item_len;
     int r;
 
-    if (!is_success(l)) {
-        if (l->error.len + len <= STATUS_BODY_MAX)
-            text_add_n(&l->error, bytes, len);
-        return;
-    }
     kube_scan_feed(l->scan, bytes, len);
-    while ((r = kube_scan_next(l->scan, &item, &item_len, &err)) > 0)
-        take_item(l, item, item_len);
-    if (r < 0) {
-        kube_call_cancel(l->call);
-        finish(l, r, err_text(&err));
+    while ((r = kube_scan_next(l->scan, &bytes, &len, err)) > 0) {
+        r = take_item(l, bytes, len, err);
+        if (r < 0)
+            break;
     }
+    return r;
 }
 
-static void wait_for_retry(struct kube_list *l)
+static void ask(struct kube_list *l, const char *continue_token);
+
+/* Returns 1 if it has asked for another page. */
+NODISCARD static int finish_page(struct kube_list *l, struct err *err)
 {
-    l->call = NULL;
-    text_done(&l->error);
-    timer_in(&l->again, l->retry_after_ns);
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    struct kube_list_meta meta;
+    size_t len;
+    const char *rest = kube_scan_rest(l->scan, &len);
+    int r = kube_scan_finish(l->scan, err);
+
+    if (r < 0 || l->store == NULL)
+        return r;
+    r = kube_list_meta_read(&meta, a, rest, len, err);
+    if (r < 0 || *meta.continue_token == '\0')
+        return r;
+    ask(l, meta.continue_token);
+    return 1;
 }
 
-static void list_on_end(void *arg, const struct kube_end *end)
+static void list_on_reply(void *arg, const struct kube_reply *reply)
 {
-    struct kube_list *l = arg;
     CLEANUP(err_done) struct err err = {0};
-    struct kube_refusal refusal;
-    int r;
+    struct kube_list *l = arg;
+    struct kube_list_end end = {.code = reply->code, .status = reply->status, .text = reply->text};
 
-    if (end->code != 0) {
-        finish(l, end->code, end->text);
-    } else if (is_success(l)) {
-        r = kube_scan_finish(l->scan, &err);
-        finish(l, r, r < 0 ? err_text(&err) : "");
-    } else if (kube_is_to_wait(l->status, l->retry_after_ns, l->tries)) {
-        wait_for_retry(l);
-    } else {
-        refusal = kube_refusal_read(l->status, text_str(&l->error), l->error.len);
-        finish(l, -EACCES, refusal.text);
-        kube_refusal_done(&refusal);
+    l->fetch = NULL;
+    if (end.code == 0 && end.status / 100 != 2) {
+        end.code = -EACCES;
+    } else if (end.code == 0) {
+        end.code = finish_page(l, &err);
+        end.text = end.code < 0 ? err_text(&err) : "";
     }
+    if (end.code <= 0)
+        l->handlers.end(l->arg, &end);
 }
 
-static const struct kube_handlers call_handlers = {list_on_head, list_on_data, list_on_end};
-
-static void ask(struct kube_list *l)
+static void ask(struct kube_list *l, const char *continue_token)
 {
-    const struct kube_request request = {.method = "GET", .path = l->path};
+    CLEANUP(text_done) struct text path = {0};
+    struct kube_request request = {.method = "GET", .accept = l->accept};
 
-    l->tries++;
-    l->status = 0;
-    l->retry_after_ns = -1;
-    l->call = kube_call_start(l->client, &request, &call_handlers, l);
+    text_add(&path, text_str(&l->path));
+    if (*continue_token != '\0')
+        kube_path_add(&path, "continue", continue_token);
+    request.path = text_str(&path);
+    kube_scan_free(l->scan);
+    l->scan = kube_scan_new(KUBE_SCAN_LIST, KUBE_OBJECT_MAX);
+    l->fetch = kube_fetch_start(l->client, &request, list_on_reply, l);
+    kube_fetch_stream(l->fetch, list_on_body);
 }
 
-static void on_again(void *arg)
+static struct kube_list *list_new(struct kube_client *client, enum object_kind kind,
+                                  const char *namespace, void *arg)
 {
-    ask(arg);
+    CLEANUP(xfreep) char *path = kube_path(kind, namespace, NULL, NULL);
+    struct kube_list *l = xmalloc(sizeof(*l));
+
+    *l = (struct kube_list){.client = client, .kind = kind, .arg = arg};
+    text_add(&l->path, path);
+    return l;
 }
 
 struct kube_list *kube_list_new(struct kube_client *client, enum object_kind kind,
                                 const char *namespace, const char *name,
                                 const struct kube_list_handlers *handlers, void *arg)
 {
-    struct kube_list *l = xcalloc(1, sizeof(*l));
+    struct kube_list *l = list_new(client, kind, namespace, arg);
+    CLEANUP(xfreep) char *selector = name != NULL ? xasprintf("metadata.name=%s", name) : NULL;
 
-    l->client = client;
-    l->path = kube_path(kind, namespace, NULL, NULL);
-    if (name != NULL) {
-        CLEANUP(xfreep) char *selector = xasprintf("metadata.name=%s", name);
-        struct text path = {0};
+    l->handlers = *handlers;
+    if (selector != NULL)
+        kube_path_add(&l->path, "fieldSelector", selector);
+    ask(l, "");
+    return l;
+}
 
-        text_add(&path, l->path);
-        kube_path_add(&path, "fieldSelector", selector);
-        free(l->path);
-        l->path = text_take(&path);
-    }
-    l->kind = kind;
-    l->handlers = handlers;
-    l->arg = arg;
-    l->scan = kube_scan_new(KUBE_SCAN_LIST, KUBE_OBJECT_MAX);
-    timer_init(&l->again, client->options.base, LOOP_PRIORITY_USUAL, on_again, l);
-    ask(l);
+struct kube_list *kube_list_into(const struct kube_list_options *o, kube_list_end_fn end, void *arg)
+{
+    struct kube_list *l = list_new(o->client, o->kind, o->namespace, arg);
+
+    l->handlers.end = end;
+    l->store = o->store;
+    l->accept = o->only_metadata ? KUBE_ACCEPT_METADATA_LIST : NULL;
+    kube_path_add(&l->path, "limit", PAGE);
+    ask(l, "");
     return l;
 }
 
@@ -196,12 +189,10 @@ struct kube_list *kube_list_free(struct kube_list *l)
 {
     if (l == NULL)
         return NULL;
-    if (l->call != NULL)
-        kube_call_cancel(l->call);
-    timer_stop(&l->again);
+    if (l->fetch != NULL)
+        kube_fetch_cancel(l->fetch);
     kube_scan_free(l->scan);
-    text_done(&l->error);
-    free(l->path);
+    text_done(&l->path);
     free(l);
     return NULL;
 }

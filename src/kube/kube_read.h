@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reading without a store: the connection of a command, the list of all objects of a kind, and a
- * single object with its changes. The speaker and the controller use kube_watch.
+ * Reading without a watch of the kind: the connection of a command, the list of all objects of a
+ * kind, and a single object with its changes. The speaker and the controller use kube_watch.
  */
 #pragma once
 
@@ -10,7 +10,7 @@
 
 #include "kube/kube_client.h"
 #include "kube/kube_config.h"
-#include "model/object.h"
+#include "model/store.h"
 
 /* --- the connection of a command --- */
 
@@ -33,21 +33,37 @@ struct kube_list_end {
     const char *text; /* one line for logs; "" when complete */
 };
 
+typedef void (*kube_list_end_fn)(void *arg, const struct kube_list_end *end);
+
 struct kube_list_handlers {
     void (*object)(void *arg, struct object *o_take);
     /* An object that cannot be decoded; the list continues. */
     void (*undecodable)(void *arg, const char *namespace, const char *name, const char *text);
-    void (*end)(void *arg, const struct kube_list_end *end); /* called once, last */
+    kube_list_end_fn end; /* called once, last */
 };
 
 struct kube_list;
 
 /* `namespace` "": all namespaces; `name` NULL: all names. The response is decoded object by object,
- * so the whole list is never in memory. Handlers are called from the loop and must not free the
- * list. */
+ * so the whole list is never in memory. Handlers are called from the loop; only `end` may free
+ * the list. */
 struct kube_list *kube_list_new(struct kube_client *client, enum object_kind kind,
                                 const char *namespace, const char *name,
                                 const struct kube_list_handlers *handlers, void *arg);
+
+struct kube_list_options {
+    struct kube_client *client;
+    struct store *store; /* receives the objects */
+    enum object_kind kind;
+    const char *namespace;
+    bool only_metadata;
+};
+
+/* The same in pages, and into a store. An object that cannot be decoded is logged and skipped, as
+ * in a watch; one that is not JSON ends the list. */
+struct kube_list *kube_list_into(const struct kube_list_options *o, kube_list_end_fn end,
+                                 void *arg);
+
 /* To be called before its client is freed. Cancels the list without calling `end`. */
 struct kube_list *kube_list_free(struct kube_list *l);
 

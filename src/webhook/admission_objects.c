@@ -1,27 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists, then the watch. */
 #include "webhook/admission_objects.h"
 
 #include "base/log.h"
 #include "base/text.h"
-#include "kube/kube_api.h"
-#include "kube/kube_scan.h"
+#include "kube/kube_read.h"
 #include "kube/kube_watch.h"
 
 #include <stdlib.h>
 
 /* --- lists --- */
 
-#define PAGE "500"
-
 struct list {
     struct admission_lists *owner;
     enum object_kind kind;
-    struct kube_fetch *fetch; /* NULL: not in progress */
+    struct kube_list *reading; /* NULL: not in progress */
 };
 
 struct admission_lists {
-    struct admission_lists_options options;
+    unsigned needed;
     admission_lists_fn fn;
     void *arg;
     struct list lists[OBJECT_KINDS];
@@ -30,10 +26,8 @@ struct admission_lists {
 
 void admission_lists_cancel(struct admission_lists *l)
 {
-    for (size_t i = 0; i < OBJECT_KINDS; i++) {
-        if (l->lists[i].fetch != NULL)
-            kube_fetch_cancel(l->lists[i].fetch);
-    }
+    for (size_t i = 0; i < OBJECT_KINDS; i++)
+        kube_list_free(l->lists[i].reading);
     free(l);
 }
 
@@ -51,132 +45,49 @@ static void end(struct admission_lists *l, const char *error)
 static bool is_ended(const struct admission_lists *l)
 {
     for (size_t i = 0; i < OBJECT_KINDS; i++) {
-        if (l->lists[i].fetch != NULL)
+        if (l->lists[i].reading != NULL)
             return false;
     }
     return true;
 }
 
-/* --- lists: responses --- */
-
-/* Skips an object that cannot be decoded, as speaker and controller do. */
-NODISCARD static int put(struct list *list, const char *text, size_t len, struct err *err)
+static void on_end(void *arg, const struct kube_list_end *result)
 {
-    CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct kube_item item;
-    struct object *o;
-    int r = kube_item_read(&item, a, text, len, err);
-
-    if (r < 0)
-        return r;
-    if (kube_item_decode(&o, a, &item, list->kind, err) == 0)
-        store_put_take(list->owner->options.store, o);
-    else
-        log_warn("cannot decode object", F_S("kind", object_kind_name(list->kind)),
-                 F_S("name", item.name), F_S("error", err_text(err)));
-    return 0;
-}
-
-/* *ret_next: the token of the next page, "" after the last one; the caller frees it. */
-NODISCARD static int put_page(struct list *list, const struct kube_reply *reply, char **ret_next,
-                              struct err *err)
-{
-    CLEANUP(kube_scan_freep)
-    struct kube_scan *scan = kube_scan_new(KUBE_SCAN_LIST, KUBE_OBJECT_MAX);
-    CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct kube_list_meta meta;
-    const char *text;
-    size_t len;
-    int r;
-
-    kube_scan_feed(scan, reply->bytes, reply->len);
-    while ((r = kube_scan_next(scan, &text, &len, err)) > 0) {
-        r = put(list, text, len, err);
-        if (r < 0)
-            return r;
-    }
-    if (r == 0)
-        r = kube_scan_finish(scan, err);
-    if (r < 0)
-        return r;
-    text = kube_scan_rest(scan, &len);
-    r = kube_list_meta_read(&meta, a, text, len, err);
-    if (r < 0)
-        return r;
-    *ret_next = xstrdup(meta.continue_token);
-    return 0;
-}
-
-/* --- lists: requests --- */
-
-static void ask(struct list *list, const char *next);
-
-static void fail(struct list *list, const char *error)
-{
+    struct list *list = arg;
     struct admission_lists *l = list->owner;
-    CLEANUP(xfreep) char *text = NULL;
+    const char *kind = object_kind_name(list->kind);
 
-    if ((l->options.needed & 1u << list->kind) == 0) {
-        l->is_incomplete = true;
-        log_warn("cannot read objects: admission warnings may be missing",
-                 F_S("kind", object_kind_name(list->kind)), F_S("error", error));
-        if (is_ended(l))
-            end(l, NULL);
+    list->reading = kube_list_free(list->reading);
+    if (result->code < 0 && (l->needed & 1u << list->kind) != 0) {
+        CLEANUP(xfreep)
+        char *text = xasprintf("%s\nfailed to get existing %s objects", result->text, kind);
+
+        end(l, text);
         return;
     }
-    text = xasprintf("%s\nfailed to get existing %s objects", error, object_kind_name(list->kind));
-    end(l, text);
+    if (result->code < 0) {
+        l->is_incomplete = true;
+        log_warn("cannot read objects: admission warnings may be missing", F_S("kind", kind),
+                 F_S("error", result->text));
+    }
+    if (is_ended(l))
+        end(l, NULL);
 }
 
-static void on_reply(void *arg, const struct kube_reply *reply)
-{
-    CLEANUP(err_done) struct err err = {0};
-    CLEANUP(xfreep) char *next = NULL;
-    struct list *list = arg;
-
-    list->fetch = NULL;
-    if (reply->code != 0 || reply->status != 200)
-        fail(list, reply->text);
-    else if (put_page(list, reply, &next, &err) < 0)
-        fail(list, err_text(&err));
-    else if (*next != '\0')
-        ask(list, next);
-    else if (is_ended(list->owner))
-        end(list->owner, NULL);
-}
-
-static void ask(struct list *list, const char *next)
-{
-    struct admission_lists *l = list->owner;
-    bool is_whole = object_kind_is_config(list->kind) || (l->options.whole & 1u << list->kind) != 0;
-    CLEANUP(text_done) struct text path = {0};
-    CLEANUP(xfreep) char *base = kube_path(list->kind, l->options.namespace, NULL, NULL);
-    struct kube_request request = {
-        .method = "GET",
-        .accept = is_whole ? NULL : KUBE_ACCEPT_METADATA_LIST,
-    };
-
-    text_add(&path, base);
-    kube_path_add(&path, "limit", PAGE);
-    if (*next != '\0')
-        kube_path_add(&path, "continue", next);
-    request.path = text_str(&path);
-    list->fetch = kube_fetch_start(l->options.client, &request, on_reply, list);
-}
-
-struct admission_lists *admission_lists_start(const struct admission_lists_options *options,
+struct admission_lists *admission_lists_start(const struct admission_lists_options *o,
                                               admission_lists_fn fn, void *arg)
 {
-    struct admission_lists *l = xcalloc(1, sizeof(*l));
-    unsigned kinds = options->needed | options->wanted;
+    struct admission_lists *l = xmalloc(sizeof(*l));
+    struct kube_list_options what = {
+        .client = o->client, .store = o->store, .namespace = o->namespace};
 
-    l->options = *options;
-    l->fn = fn;
-    l->arg = arg;
+    *l = (struct admission_lists){.needed = o->needed, .fn = fn, .arg = arg};
     for (unsigned i = 0; i < OBJECT_KINDS; i++) {
-        l->lists[i] = (struct list){.owner = l, .kind = (enum object_kind)i};
-        if ((kinds & 1u << i) != 0)
-            ask(&l->lists[i], "");
+        what.kind = (enum object_kind)i;
+        what.only_metadata = !object_kind_is_config(what.kind) && (o->whole & 1u << i) == 0;
+        l->lists[i] = (struct list){.owner = l, .kind = what.kind};
+        if (((o->needed | o->wanted) & 1u << i) != 0)
+            l->lists[i].reading = kube_list_into(&what, on_end, &l->lists[i]);
     }
     return l;
 }
