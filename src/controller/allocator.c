@@ -122,7 +122,7 @@ static bool could_gain(const struct object *o, const struct ipam_verdict *v)
 /* Records whether the Service is waiting. Returns whether its events differ from the last ones. */
 static bool update_waiter(struct allocator *a, const struct object *o, const struct ipam_verdict *v)
 {
-    CLEANUP(xfreep) char *key = xasprintf("%s/%s", o->meta.namespace, o->meta.name);
+    CLEANUP(xfreep) char *key = object_key(o);
     size_t failures = count_failures(v);
     struct waiter *w;
     uint64_t reported;
@@ -242,7 +242,7 @@ void allocator_wake(struct allocator *a)
 
 static void on_gone(struct allocator *a, const struct object *o)
 {
-    CLEANUP(xfreep) char *key = xasprintf("%s/%s", o->meta.namespace, o->meta.name);
+    CLEANUP(xfreep) char *key = object_key(o);
 
     waiter_del(a, key);
     if (ipam_release(a->ipam, o->meta.namespace, o->meta.name))

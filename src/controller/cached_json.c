@@ -25,11 +25,6 @@ void cached_json_drop(struct cached_json *k, const char *key)
     free(map_del_str(&k->by_key, key));
 }
 
-static char *key_of(const struct object *o)
-{
-    return xasprintf("%s/%s", o->meta.namespace, o->meta.name);
-}
-
 static struct entry *entry_new(const char *key, const char *version)
 {
     size_t key_size = strlen(key) + 1, version_size = strlen(version) + 1;
@@ -42,7 +37,7 @@ static struct entry *entry_new(const char *key, const char *version)
 
 void cached_json_put(struct cached_json *k, const struct object *o, const char *json, size_t len)
 {
-    CLEANUP(xfreep) char *key = key_of(o);
+    CLEANUP(xfreep) char *key = object_key(o);
     struct entry *e;
 
     cached_json_drop(k, key);
@@ -65,7 +60,7 @@ static bool is_of(const struct entry *e, const struct object *o)
 
 void cached_json_want(struct cached_json *k, const struct object *o)
 {
-    CLEANUP(xfreep) char *key = key_of(o);
+    CLEANUP(xfreep) char *key = object_key(o);
     struct entry *e = map_find_str(&k->by_key, key);
 
     if (is_of(e, o))
@@ -93,7 +88,7 @@ void cached_json_forget(struct cached_json *k)
 
 struct json_bytes cached_json_take(struct cached_json *k, const struct object *o)
 {
-    CLEANUP(xfreep) char *key = key_of(o);
+    CLEANUP(xfreep) char *key = object_key(o);
     CLEANUP(xfreep) struct entry *e = map_del_str(&k->by_key, key);
 
     if (!is_of(e, o))

@@ -62,7 +62,7 @@ static void ask_all(struct homes *h)
 
         if (!str_eq(all.items[i]->service.type, "LoadBalancer"))
             continue;
-        key = xasprintf("%s/%s", all.items[i]->meta.namespace, all.items[i]->meta.name);
+        key = object_key(all.items[i]);
         ask_again(h, key);
     }
 }
@@ -152,7 +152,7 @@ void homes_on_gone(struct homes *h, const struct object *service)
 
     if (h->residents.count == 0)
         return;
-    key = xasprintf("%s/%s", service->meta.namespace, service->meta.name);
+    key = object_key(service);
     resident_del(h, key);
 }
 
@@ -237,7 +237,7 @@ const char *homes_of(struct homes *h, const struct object *service, const struct
     if (!h->is_synced || v->state != IPAM_ASSIGNED || !world_read(h))
         return NULL;
     a = arena_new();
-    key = xasprintf("%s/%s", service->meta.namespace, service->meta.name);
+    key = object_key(service);
     s.pool = snapshot_pool_of(h->cfg, v->addrs, v->addr_count);
     s.slices = store_slices(h->store, service->meta.namespace, service->meta.name);
     if (service_parts_count(service) > 0 || !placement_is_wanted(&s, a)) {

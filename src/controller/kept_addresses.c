@@ -167,15 +167,15 @@ static void store_all(struct kept_addresses *k)
     char *path = kube_path(OBJ_CONFIG_MAP, k->options.namespace,
                            k->is_missing ? NULL : KEPT_CONFIG_MAP, NULL);
     json_t *document = json_pack("{s:{s:s}}", "data", KEPT_KEY, text);
-    struct kube_request request = {.method = k->is_missing ? "POST" : "PATCH", .path = path};
+    struct kube_request request = k->is_missing
+                                      ? (struct kube_request){.method = "POST", .path = path}
+                                      : kube_patch_request(path, NULL);
 
     if (k->is_missing)
         (void)json_object_update_new(document,
                                      json_pack("{s:s, s:s, s:{s:s, s:s}}", "apiVersion", "v1",
                                                "kind", "ConfigMap", "metadata", "name",
                                                KEPT_CONFIG_MAP, "namespace", k->options.namespace));
-    else
-        request.content_type = "application/merge-patch+json";
     request.body = body = json_dumps(document, JSON_COMPACT);
     request.body_len = strlen(body);
     json_decref(document);
@@ -364,7 +364,7 @@ bool kept_addresses_note(struct kept_addresses *k, const struct object *service,
 
     if (k->by_service.count == 0 && !is_kept)
         return true;
-    key = xasprintf("%s/%s", service->meta.namespace, service->meta.name);
+    key = object_key(service);
     e = map_find_str(&k->by_service, key);
     if (!is_kept) {
         set_gone(k, e, true);
@@ -387,7 +387,7 @@ void kept_addresses_on_gone(struct kept_addresses *k, const struct object *servi
 
     if (k->by_service.count == 0)
         return;
-    key = xasprintf("%s/%s", service->meta.namespace, service->meta.name);
+    key = object_key(service);
     set_gone(k, map_find_str(&k->by_service, key), true);
 }
 

@@ -33,11 +33,6 @@ struct outsiders {
     uint64_t change;       /* counts the calls of outsiders_on_service */
 };
 
-static char *key_of(const struct object *service)
-{
-    return xasprintf("%s/%s", service->meta.namespace, service->meta.name);
-}
-
 static const struct object *service_of(const struct outsiders *o, const char *key)
 {
     size_t len = strcspn(key, "/");
@@ -87,7 +82,7 @@ static struct uses *uses_get(struct outsiders *o, struct ip ip)
 /* The place of the Service in the list, or its end. */
 static struct use **use_find(struct uses *all, const struct object *service)
 {
-    CLEANUP(xfreep) char *key = key_of(service);
+    CLEANUP(xfreep) char *key = object_key(service);
     struct use **at = &all->first;
 
     while (*at != NULL && !str_eq((*at)->service, key))
@@ -112,7 +107,7 @@ static void on_present(void *arg, const struct outsider *x)
 
     if (*at == NULL) {
         *at = xcalloc(1, sizeof(**at));
-        (*at)->service = key_of(x->service);
+        (*at)->service = object_key(x->service);
     }
     (*at)->is_in_status = x->is_in_status;
     (*at)->change = o->change;

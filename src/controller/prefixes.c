@@ -90,8 +90,7 @@ static void write_prefix(struct prefixes *p, const struct object *pool, struct p
     char *path = kube_path(OBJ_IP_ADDRESS_POOL, pool->meta.namespace, pool->meta.name, NULL);
     CLEANUP(text_done) struct text value = {0};
     CLEANUP(xfreep) char *body = NULL;
-    struct kube_request request = {
-        .method = "PATCH", .path = path, .content_type = "application/merge-patch+json"};
+    struct kube_request request;
     json_t *patch;
 
     text_add(&value, prefix_format(now).s);
@@ -99,8 +98,8 @@ static void write_prefix(struct prefixes *p, const struct object *pool, struct p
         text_printf(&value, " %s@%s", prefix_format(former).s, kube_time_format(until_ns).s);
     patch =
         json_pack("{s:{s:{s:s}}}", "metadata", "annotations", ANNOTATION_PREFIX, text_str(&value));
-    request.body = body = json_dumps(patch, JSON_COMPACT);
-    request.body_len = strlen(body);
+    body = json_dumps(patch, JSON_COMPACT);
+    request = kube_patch_request(path, body);
     json_decref(patch);
     log_info("a pool follows its prefix", F_S("op", "followPrefix"), F_S("pool", pool->meta.name),
              F_S("prefix", text_str(&value)));

@@ -82,7 +82,7 @@ static bool is_quiet(const struct rival *v, struct mono now)
 
 static struct rival *rival_find(const struct service_rivals *r, const struct object *service)
 {
-    CLEANUP(xfreep) char *key = xasprintf("%s/%s", service->meta.namespace, service->meta.name);
+    CLEANUP(xfreep) char *key = object_key(service);
 
     return map_find_str(&r->by_key, key);
 }

@@ -337,7 +337,7 @@ void service_writer_stop(struct service_writer *w)
 
 static struct unwritten *unwritten_find(const struct service_writer *w, const struct object *o)
 {
-    CLEANUP(xfreep) char *key = xasprintf("%s/%s", o->meta.namespace, o->meta.name);
+    CLEANUP(xfreep) char *key = object_key(o);
 
     return map_find_str(&w->by_key, key);
 }

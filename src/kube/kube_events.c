@@ -160,17 +160,13 @@ static void send_request(struct kube_events *e, const struct events_request *r)
     CLEANUP(xfreep)
     char *all = xasprintf("/api/v1/namespaces/%s/events", event_namespace(r->record));
     CLEANUP(xfreep) char *one = xasprintf("%s/%s", all, r->record->name);
-    CLEANUP(xfreep) char *body = NULL;
+    CLEANUP(json_decrefp)
     json_t *value = is_patch ? patch_body(r->record) : create_body(e, r->record);
-    struct kube_request request = {.method = is_patch ? "PATCH" : "POST",
-                                   .path = is_patch ? one : all,
-                                   .content_type =
-                                       is_patch ? "application/merge-patch+json" : NULL};
+    CLEANUP(xfreep) char *body = json_dumps(value, JSON_COMPACT);
+    const struct kube_request post = {
+        .method = "POST", .path = all, .body = body, .body_len = strlen(body)};
+    const struct kube_request request = is_patch ? kube_patch_request(one, body) : post;
 
-    body = json_dumps(value, JSON_COMPACT);
-    json_decref(value);
-    request.body = body;
-    request.body_len = strlen(body);
     /* At low priority: the statuses of objects are more urgent. */
     kube_writer_send_late(e->writer, one, &request, on_written, &e->waiting[r->slot]);
 }
