@@ -4,6 +4,7 @@
  * those that are kept for a Service that had them (steellb.io/keep). The search for a free address
  * skips both.
  */
+#include "base/search.h"
 #include "base/text.h"
 #include "ipam/ipam_int.h"
 
@@ -47,21 +48,11 @@ static void index_listed(struct reserves *r, const struct snapshot *cfg)
     qsort(r->by_service, n, sizeof(*r->by_service), by_service);
 }
 
-/* Binary search: the index of the first entry not less than `key`, or the number of entries. */
+/* The index of the first entry not less than `key`, or the number of entries. */
 static size_t first_from(const struct reserves *r, const struct reservation **sorted,
                          const struct reservation *key, int (*order)(const void *, const void *))
 {
-    size_t low = 0, high = r->listed_count;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (order(&sorted[middle], &key) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return lower_bound(&key, sorted, r->listed_count, sizeof(*sorted), order);
 }
 
 /* The index of the first reservation of the address, or its insertion point. */

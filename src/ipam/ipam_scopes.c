@@ -7,6 +7,8 @@
  */
 #include "ipam/ipam_int.h"
 
+#include "base/search.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -108,22 +110,15 @@ void scopes_init(struct ipam *m)
 /* The first rank under the key and value of `from`, from its rank on; at most `limit`. */
 static size_t next_under(const struct ipam *m, struct scope from, size_t limit)
 {
-    size_t low = 0, high = m->scope_count;
     const struct scope *s;
+    size_t i;
 
     if (limit == from.rank)
         return limit;
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-
-        if (scope_cmp(&m->scopes[mid], &from) < 0)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    if (low == m->scope_count)
+    i = lower_bound(&from, m->scopes, m->scope_count, sizeof(from), scope_cmp);
+    if (i == m->scope_count)
         return limit;
-    s = &m->scopes[low];
+    s = &m->scopes[i];
     return s->rank < limit && str_eq(s->key, from.key) && str_eq(s->value, from.value) ? s->rank
                                                                                        : limit;
 }

@@ -2,6 +2,7 @@
 #include "ipam/ipam_set.h"
 
 #include "base/mem.h"
+#include "base/search.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,20 +13,15 @@ void ip_set_done(struct ip_set *s)
     *s = (struct ip_set){0};
 }
 
+static int by_last(const void *key, const void *run)
+{
+    return ip_cmp(*(const struct ip *)key, ((const struct ip_run *)run)->last);
+}
+
 /* The index of the first run that ends at or after `a`. */
 static size_t run_from(const struct ip_set *s, struct ip a)
 {
-    size_t low = 0, high = s->count;
-
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-
-        if (ip_cmp(s->runs[mid].last, a) < 0)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return low;
+    return lower_bound(&a, s->runs, s->count, sizeof(*s->runs), by_last);
 }
 
 static bool run_holds(const struct ip_set *s, size_t i, struct ip a)

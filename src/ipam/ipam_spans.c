@@ -3,6 +3,8 @@
  * capacity of pools. */
 #include "ipam/ipam_int.h"
 
+#include "base/search.h"
+
 #include <stdlib.h>
 
 /* --- the index of the snapshot: prefixes by address, pools by priority --- */
@@ -187,22 +189,25 @@ void spans_done(struct ipam *m)
     m->cfg = snapshot_unref(m->cfg);
 }
 
+/* Never 0, so that lower_bound finds the first span that starts after the key. */
+static int against_start(const void *key, const void *span)
+{
+    return ip_cmp(*(const struct ip *)key, (*(struct span *const *)span)->prefix.addr) < 0 ? -1 : 1;
+}
+
+static int against_serial(const void *key, const void *span)
+{
+    return ip_cmp(*(const struct ip *)key, (*(struct span *const *)span)->serial) < 0 ? -1 : 1;
+}
+
 struct span *span_find(const struct ipam *m, struct ip a)
 {
-    size_t low = 0, high = m->span_count;
+    size_t i = lower_bound(&a, m->by_address, m->span_count, sizeof(*m->by_address), against_start);
     struct span *s;
 
-    while (low < high) { /* the first span that starts after `a` */
-        size_t mid = low + (high - low) / 2;
-
-        if (ip_cmp(m->by_address[mid]->prefix.addr, a) <= 0)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    if (low == 0)
+    if (i == 0)
         return NULL;
-    s = m->by_address[low - 1]; /* prefixes do not overlap: no other can have it */
+    s = m->by_address[i - 1]; /* prefixes do not overlap: no other can have it */
     if (!prefix_contains(s->prefix, a) || (s->avoid_buggy && ip_is_buggy(a)))
         return NULL;
     return s;
@@ -211,17 +216,10 @@ struct span *span_find(const struct ipam *m, struct ip a)
 const struct span *span_with_serial(const struct ipam *m, struct ip serial)
 {
     struct span *const *spans = m->by_serial[family_index(serial.family)];
-    size_t low = 0, high = m->serial_count[family_index(serial.family)];
+    size_t i = lower_bound(&serial, spans, m->serial_count[family_index(serial.family)],
+                           sizeof(*spans), against_serial);
 
-    while (high - low > 1) {
-        size_t mid = low + (high - low) / 2;
-
-        if (ip_cmp(spans[mid]->serial, serial) <= 0)
-            low = mid;
-        else
-            high = mid;
-    }
-    return spans[low];
+    return spans[i > 0 ? i - 1 : 0];
 }
 
 struct ip ipam_serial_of(const struct ipam *m, struct ip a)

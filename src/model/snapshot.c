@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "model/snapshot.h"
 
+#include "base/search.h"
 #include "base/text.h"
 #include "model/gateway.h"
 #include "model/selector.h"
@@ -45,20 +46,9 @@ const struct peer *snapshot_peer_find(const struct snapshot *c, const char *name
 
 int snapshot_node_index(const struct snapshot *c, const char *name)
 {
-    size_t low = 0, high = c->nodes.count;
+    size_t i = lower_bound(&name, c->nodes.items, c->nodes.count, sizeof(name), str_cmp_ptr);
 
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        int cmp = strcmp(name, c->nodes.items[mid]);
-
-        if (cmp == 0)
-            return (int)mid;
-        if (cmp < 0)
-            high = mid;
-        else
-            low = mid + 1;
-    }
-    return -1;
+    return i < c->nodes.count && str_eq(c->nodes.items[i], name) ? (int)i : -1;
 }
 
 bool pool_contains(const struct pool *p, struct ip ip)
@@ -70,22 +60,16 @@ bool pool_contains(const struct pool *p, struct ip ip)
     return false;
 }
 
+static int by_address(const void *key, const void *item)
+{
+    return ip_cmp(*(const struct ip *)key, *(const struct ip *)item);
+}
+
 bool pool_spares(const struct pool *p, struct ip ip)
 {
-    size_t low = 0, high = p->node_address_count;
+    size_t i = lower_bound(&ip, p->node_addresses, p->node_address_count, sizeof(ip), by_address);
 
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        int c = ip_cmp(p->node_addresses[mid], ip);
-
-        if (c == 0)
-            return true;
-        if (c < 0)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return false;
+    return i < p->node_address_count && ip_eq(p->node_addresses[i], ip);
 }
 
 static bool pool_has(const struct pool *p, struct ip a)

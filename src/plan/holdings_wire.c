@@ -2,6 +2,7 @@
 #include "plan/holdings_wire.h"
 
 #include "base/mono.h"
+#include "base/search.h"
 
 #include <errno.h>
 #include <string.h>
@@ -109,22 +110,16 @@ int holdings_read(struct holdings *ret, struct rd *r, struct arena *a)
     return 0;
 }
 
+static int against_service(const void *key, const void *item)
+{
+    return strcmp(key, ((const struct holding *)item)->service);
+}
+
 const struct holding *holdings_find(const struct holdings *h, const char *service)
 {
-    size_t low = 0, high = h->count;
+    size_t i = lower_bound(service, h->items, h->count, sizeof(*h->items), against_service);
 
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        int c = strcmp(service, h->items[mid].service);
-
-        if (c == 0)
-            return &h->items[mid];
-        if (c < 0)
-            high = mid;
-        else
-            low = mid + 1;
-    }
-    return NULL;
+    return i < h->count && strcmp(service, h->items[i].service) == 0 ? &h->items[i] : NULL;
 }
 
 static int holding_cmp(const struct holding *x, const struct holding *y)

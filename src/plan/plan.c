@@ -2,6 +2,7 @@
 /* First the view of one Service, then the plan: allocation, decisions, warnings. */
 #include "plan/plan.h"
 
+#include "base/search.h"
 #include "config/config.h"
 #include "ipam/kept_wire.h"
 #include "model/lint.h"
@@ -606,25 +607,21 @@ struct plan *plan_free(struct plan *p)
     return NULL;
 }
 
+static int against_allocation(const void *key, const void *item)
+{
+    const struct meta *a = key, *b = &((const struct ipam_service *)item)->service->meta;
+    int c = strcmp(a->namespace, b->namespace);
+
+    return c != 0 ? c : strcmp(a->name, b->name);
+}
+
 int plan_find(const struct plan *p, const char *namespace, const char *name)
 {
-    size_t low = 0, high = p->count;
+    const struct meta key = {.namespace = namespace, .name = name};
+    size_t i =
+        lower_bound(&key, p->allocations, p->count, sizeof(*p->allocations), against_allocation);
 
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        const struct meta *m = &p->allocations[mid].service->meta;
-        int c = strcmp(namespace, m->namespace);
-
-        if (c == 0)
-            c = strcmp(name, m->name);
-        if (c == 0)
-            return (int)mid;
-        if (c < 0)
-            high = mid;
-        else
-            low = mid + 1;
-    }
-    return -1;
+    return i < p->count && against_allocation(&key, &p->allocations[i]) == 0 ? (int)i : -1;
 }
 
 const char *plan_owner(const struct plan *p, size_t i)
