@@ -118,22 +118,6 @@ static int check_suites(const char *list, struct err *err)
     return 0;
 }
 
-/* As strconv.ParseUint(s, 10, 16) in Go: digits only. */
-static bool parse_curve(long *ret, const char *text)
-{
-    char *end;
-    long v;
-
-    if (!isdigit((unsigned char)*text))
-        return false;
-    errno = 0;
-    v = strtol(text, &end, 10);
-    if (errno != 0 || *end != '\0' || v > CURVE_MAX)
-        return false;
-    *ret = v;
-    return true;
-}
-
 /* -1 for a curve that Go does not support. */
 static int curve_index(long curve)
 {
@@ -146,10 +130,10 @@ static int curve_index(long curve)
 
 static int check_curve(const char *text, unsigned *seen, struct err *err)
 {
-    long curve;
+    uint64_t curve;
     int index;
 
-    if (!parse_curve(&curve, text))
+    if (!parse_uint(&curve, text, 0, CURVE_MAX)) /* as strconv.ParseUint in Go */
         return err_set(err, -EINVAL,
                        "parsing tls-curve-preferences: invalid curve preference \"%s\": must be a "
                        "numeric CurveID (0-65535)",
@@ -158,15 +142,15 @@ static int check_curve(const char *text, unsigned *seen, struct err *err)
         return err_set(err, -EINVAL,
                        "parsing tls-curve-preferences: curve preference 0 is out of range (must be "
                        "1-65535)");
-    index = curve_index(curve);
+    index = curve_index((long)curve);
     if (index < 0)
         return err_set(err, -EINVAL,
-                       "parsing tls-curve-preferences: curve preference %ld is not supported by "
+                       "parsing tls-curve-preferences: curve preference %u is not supported by "
                        "the current Go version",
-                       curve);
+                       (unsigned)curve);
     if ((*seen & 1u << index) != 0)
-        return err_set(err, -EINVAL,
-                       "parsing tls-curve-preferences: duplicate curve preference %ld", curve);
+        return err_set(err, -EINVAL, "parsing tls-curve-preferences: duplicate curve preference %u",
+                       (unsigned)curve);
     *seen |= 1u << index;
     return 0;
 }

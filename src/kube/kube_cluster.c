@@ -2,6 +2,7 @@
 /* Opens the connection of a role to its cluster: the namespace, the client, then our own Pod. */
 #include "kube/kube_cluster.h"
 
+#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
@@ -30,18 +31,14 @@ enum { NAMESPACE_MAX = 256 };
 NODISCARD static int read_namespace(const char **ret, const char *dir, struct err *err)
 {
     CLEANUP(xfreep) char *path = xasprintf("%s/namespace", dir);
-    char text[NAMESPACE_MAX];
-    FILE *file = fopen(path, "re");
-    size_t len;
+    CLEANUP(text_done) struct text text = {0};
+    int r = file_read(&text, path, NAMESPACE_MAX - 1, err);
 
-    if (file == NULL)
-        return err_set(err, -errno, "open %s: %s", path, strerror(errno));
-    len = fread(text, 1, sizeof(text), file);
-    (void)fclose(file); /* it was only read */
-    if (len == 0 || len == sizeof(text))
+    if (r == -EFBIG || r == -EISDIR || (r == 0 && text.len == 0))
         return err_set(err, -EINVAL, "%s: not a namespace", path);
-    *ret = xstrndup(text, len);
-    return 0;
+    if (r == 0)
+        *ret = text_take(&text);
+    return r;
 }
 
 NODISCARD static int set_namespace(struct cluster *c, const char *flag, const char *dir)

@@ -41,50 +41,21 @@ struct kubeconfig_docs {
 
 /* --- files --- */
 
-enum { FIRST_ROOM = 4096 };
-
-/* Returns the length, or -errno. */
-static int read_all(char **ret, int fd)
-{
-    CLEANUP(xfreep) char *bytes = NULL;
-    size_t len = 0, cap = 0;
-
-    for (;;) {
-        ssize_t n;
-
-        if (cap - len < 2)
-            bytes = array_grow(bytes, &cap, len + FIRST_ROOM, 1);
-        n = read(fd, bytes + len, cap - len - 1);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return -errno;
-        if (n == 0)
-            break;
-        len += (size_t)n;
-        if (len > KUBE_FILE_MAX)
-            return -EFBIG;
-    }
-    bytes[len] = '\0';
-    *ret = TAKE(bytes);
-    return (int)len;
-}
-
 int kube_file_read(char **ret, const char *path, struct err *err)
 {
     /* O_NONBLOCK: a named pipe must not block the loop. */
     CLEANUP(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    CLEANUP(xfreep) char *bytes = NULL;
+    CLEANUP(text_done) struct text text = {0};
     int r;
 
     if (fd < 0)
         return err_set(err, -errno, "%s: %s", path, strerror(errno));
-    r = read_all(&bytes, fd);
+    r = fd_read_all(&text, fd, KUBE_FILE_MAX);
     if (r < 0)
         return err_set(err, r, "%s: %s", path, strerror(-r));
-    if (strlen(bytes) != (size_t)r)
+    if (strlen(text_str(&text)) != text.len)
         return err_set(err, -EINVAL, "%s: contains a NUL byte", path);
-    *ret = TAKE(bytes);
+    *ret = text_take(&text);
     return 0;
 }
 

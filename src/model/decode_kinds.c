@@ -217,13 +217,9 @@ static enum node_drain drain_of(const struct meta *m)
 static uint16_t weight_of(const struct meta *m)
 {
     const char *value = label_find(&m->annotations, ANNOTATION_WEIGHT);
-    unsigned long weight;
-    char *end;
+    uint64_t weight;
 
-    if (value == NULL || *value < '0' || *value > '9')
-        return 0;
-    weight = strtoul(value, &end, 10);
-    return *end == '\0' && weight <= NODE_WEIGHT_MAX ? (uint16_t)weight : 0;
+    return value != NULL && parse_uint(&weight, value, 1, NODE_WEIGHT_MAX) ? (uint16_t)weight : 0;
 }
 
 static void finish_node(struct reader *r, const struct value *doc, struct object *o)
