@@ -12,202 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define POOL_ANNOTATION "metallb.io/ip-allocated-from-pool"
-#define DEPRECATED_PREFIX "metallb.universe.tf"
-#define DEPRECATED_POOL_ANNOTATION DEPRECATED_PREFIX "/ip-allocated-from-pool"
-
-struct service_want service_want_of(const struct ipam_verdict *v)
-{
-    struct service_want want = {.count = v->addr_count};
-
-    memcpy(want.ips, v->addrs, v->addr_count * sizeof(*want.ips));
-    want.pool = v->addr_count > 0 ? v->pool->name : NULL;
-    return want;
-}
-
-static bool service_want_eq(const struct service_want *a, const struct service_want *b)
-{
-    if (a->count != b->count || !str_eq(a->pool, b->pool) || !str_eq(a->home, b->home))
-        return false;
-    for (size_t i = 0; i < a->count; i++) {
-        if (!ip_eq(a->ips[i], b->ips[i]))
-            return false;
-    }
-    return true;
-}
-
-bool service_annotation_is_deprecated(const char *key)
-{
-    return strncmp(key, DEPRECATED_PREFIX, strlen(DEPRECATED_PREFIX)) == 0;
-}
-
-/* True when we assigned an address to it. */
-static bool is_marked(const struct object *service)
-{
-    const struct label_set *annotations = &service->meta.annotations;
-
-    return label_find(annotations, POOL_ANNOTATION) != NULL ||
-           label_find(annotations, DEPRECATED_POOL_ANNOTATION) != NULL;
-}
-
-static bool same_ingress(const struct service *a, const struct service *b)
-{
-    for (size_t i = 0; i < a->ingress_count && i < b->ingress_count; i++) {
-        if (!str_eq(a->ingress[i].ip, b->ingress[i].ip))
-            return false;
-    }
-    return a->ingress_count == b->ingress_count;
-}
-
-/* True when another client has changed the addresses that we had written. `old` and `new` may be
- * NULL; no write of ours may be in progress. */
-static bool service_is_overwritten(const struct object *old, const struct object *new)
-{
-    const struct service *before, *after;
-
-    if (old == NULL || new == NULL || !str_eq(old->meta.uid, new->meta.uid) || !is_marked(old))
-        return false;
-    before = &old->service;
-    after = &new->service;
-    if (before->ingress_count == 0 || !str_eq(after->type, "LoadBalancer"))
-        return false; /* the server clears the status when the type changes */
-    return !same_ingress(before, after);
-}
-
-/* `home` may be NULL. */
-static bool is_wanted_home(const char *home, const struct service_want *want)
-{
-    return want->home == NULL || str_eq(home, str_empty(want->home) ? NULL : want->home);
-}
-
-/* True when the object has these addresses. For "none", addresses that are neither marked nor in
- * our pools belong to another load balancer and are left alone. */
-static bool service_says(const struct object *service, const struct service_want *want)
-{
-    const struct service *s = &service->service;
-    const struct label_set *annotations = &service->meta.annotations;
-
-    if (want->count == 0)
-        return !is_marked(service) && !(want->clears && s->ingress_count > 0);
-    if (s->ingress_count != want->count ||
-        !str_eq(label_find(annotations, POOL_ANNOTATION), want->pool) ||
-        label_find(annotations, DEPRECATED_POOL_ANNOTATION) != NULL ||
-        !is_wanted_home(label_find(annotations, ANNOTATION_HOME), want))
-        return false;
-    for (size_t i = 0; i < want->count; i++) {
-        if (!str_eq(s->ingress[i].ip, ip_format(want->ips[i]).s))
-            return false;
-    }
-    return true;
-}
-
-/* --- the JSON document --- */
-
-static json_t *ingress_of(const json_t *document)
-{
-    const json_t *balancer = json_object_get(json_object_get(document, "status"), "loadBalancer");
-
-    return json_object_get(balancer, "ingress");
-}
-
-static const char *document_annotation(const json_t *document, const char *key)
-{
-    const json_t *metadata = json_object_get(document, "metadata");
-
-    return json_string_value(json_object_get(json_object_get(metadata, "annotations"), key));
-}
-
-static bool document_says(const json_t *document, const struct service_want *want)
-{
-    const char *pool = document_annotation(document, POOL_ANNOTATION);
-    const json_t *ingress = ingress_of(document);
-
-    if (want->count == 0)
-        return pool == NULL && document_annotation(document, DEPRECATED_POOL_ANNOTATION) == NULL &&
-               !(want->clears && json_array_size(ingress) > 0);
-    if (json_array_size(ingress) != want->count || !str_eq(pool, want->pool) ||
-        document_annotation(document, DEPRECATED_POOL_ANNOTATION) != NULL ||
-        !is_wanted_home(document_annotation(document, ANNOTATION_HOME), want))
-        return false;
-    for (size_t i = 0; i < want->count; i++) {
-        const json_t *ip = json_object_get(json_array_get(ingress, i), "ip");
-
-        if (!str_eq(json_string_value(ip), ip_format(want->ips[i]).s))
-            return false;
-    }
-    return true;
-}
-
-static json_t *object_in(json_t *parent, const char *name)
-{
-    json_t *child = json_object_get(parent, name);
-
-    if (!json_is_object(child)) {
-        child = json_object();
-        json_object_set_new(parent, name, child);
-    }
-    return child;
-}
-
-static void set_annotations(json_t *metadata, const char *pool, const char *home)
-{
-    if (pool != NULL)
-        json_object_set_new(object_in(metadata, "annotations"), POOL_ANNOTATION, json_string(pool));
-    else
-        json_object_del(json_object_get(metadata, "annotations"), POOL_ANNOTATION);
-    json_object_del(json_object_get(metadata, "annotations"), DEPRECATED_POOL_ANNOTATION);
-    if (!str_empty(home))
-        json_object_set_new(object_in(metadata, "annotations"), ANNOTATION_HOME, json_string(home));
-    else if (home != NULL || pool == NULL)
-        json_object_del(json_object_get(metadata, "annotations"), ANNOTATION_HOME);
-}
-
-/* Keeps the ports that another load balancer has written for the address: kube-vip, which may still
- * serve it, gives it up when they are gone. */
-static json_t *ingress_entry(struct ip ip, const json_t *before)
-{
-    const struct ip_text text = ip_format(ip);
-    json_t *ports = NULL;
-
-    for (size_t i = 0; i < json_array_size(before); i++) {
-        const json_t *entry = json_array_get(before, i);
-
-        if (str_eq(json_string_value(json_object_get(entry, "ip")), text.s))
-            ports = json_object_get(entry, "ports");
-    }
-    return json_pack("{s:s, s:O*}", "ip", text.s, "ports", ports);
-}
-
-static void set_ingress(json_t *status, const struct service_want *want)
-{
-    CLEANUP(json_decrefp)
-    json_t *before =
-        json_incref(json_object_get(json_object_get(status, "loadBalancer"), "ingress"));
-    json_t *balancer = json_object(), *ingress;
-
-    json_object_set_new(status, "loadBalancer", balancer);
-    if (want->count == 0)
-        return;
-    ingress = json_array();
-    json_object_set_new(balancer, "ingress", ingress);
-    for (size_t i = 0; i < want->count; i++)
-        json_array_append_new(ingress, ingress_entry(want->ips[i], before));
-}
-
-/* Changes the JSON document accordingly; see kube_edit_fn. */
-static enum kube_edit service_status_edit(json_t *document, const struct service_want *want)
-{
-    json_t *metadata = json_object_get(document, "metadata");
-
-    if (document_says(document, want))
-        return KUBE_EDIT_NOTHING;
-    set_annotations(metadata, want->pool, want->home);
-    set_ingress(object_in(document, "status"), want);
-    /* They are half of the size, and the server keeps its own when a subresource is written. */
-    json_object_del(metadata, "managedFields");
-    return KUBE_EDIT_WRITE;
-}
-
 /*
  * Writes passed to the kube_writer, which sends 64 at a time. The others wait here, where they need
  * less memory: waiting there, they would be allocated between objects that stay, and leave gaps
@@ -408,7 +212,7 @@ static void trace_add(struct unwritten *u, struct ip ip, bool is_certain)
 
 static void trace_document(struct unwritten *u, const json_t *document)
 {
-    const json_t *ingress = ingress_of(document);
+    const json_t *ingress = document_ingress(document);
     struct ip ip;
 
     for (size_t i = 0; i < json_array_size(ingress) && i < STATUS_READ_MAX; i++) {
@@ -575,7 +379,8 @@ static bool has_newer_home(const struct unwritten *u, const json_t *document)
  * another one. It is decided again when the store has this version. */
 static bool has_lost_status(const struct unwritten *u, const json_t *document)
 {
-    for (size_t i = 0; i < u->trace_count && json_array_size(ingress_of(document)) == 0; i++) {
+    for (size_t i = 0; i < u->trace_count && json_array_size(document_ingress(document)) == 0;
+         i++) {
         if (u->traces[i].is_certain && ips_have(u->want.ips, u->want.count, u->traces[i].ip))
             return true;
     }
@@ -856,7 +661,7 @@ static void begin_first(struct service_writer *w, const struct object *service,
     struct unwritten *u = unwritten_new(w, service);
     int64_t pause;
 
-    if (want->clears && !is_marked(service))
+    if (want->clears && !service_is_marked(service))
         service_rivals_note(w->options.rivals, service, mono_now());
     pause = service_rivals_pause(w->options.rivals, service);
     set_want(u, service, want);
@@ -933,10 +738,11 @@ static void note_mark(struct service_writer *w, const struct object *old, const 
 {
     CLEANUP(xfreep) char *uid = old != NULL ? map_del_str(&w->unmarked, old->meta.uid) : NULL;
 
-    if (old == NULL || new == NULL || !str_eq(old->meta.uid, new->meta.uid) || is_marked(new) ||
-        new->service.ingress_count == 0 || !same_ingress(&old->service, &new->service))
+    if (old == NULL || new == NULL || !str_eq(old->meta.uid, new->meta.uid) ||
+        service_is_marked(new) || new->service.ingress_count == 0 ||
+        !service_ingress_eq(&old->service, &new->service))
         return;
-    if (uid != NULL || is_marked(old)) {
+    if (uid != NULL || service_is_marked(old)) {
         char *copy = xstrdup(new->meta.uid);
 
         (void)map_put_str(&w->unmarked, copy, copy);

@@ -15,33 +15,11 @@
 #pragma once
 
 #include "controller/service_rivals.h"
+#include "controller/service_want.h"
 #include "ipam/ipam.h"
 #include "kube/kube_writer.h"
 #include "model/object.h"
 #include "model/store.h"
-
-/*
- * Compares and edits the part of a Service that contains its addresses: status.loadBalancer and two
- * annotations. Everything else is left unchanged.
- *
- * Only the addresses in the status are compared: the server adds `ipMode: VIP`, and other
- * components may add ports.
- */
-
-/* The addresses that a Service should have. Zeroed: none. */
-struct service_want {
-    struct ip ips[SERVICE_MAX_ADDRS];
-    size_t count;
-    const char *pool; /* NULL: no addresses */
-    const char *home; /* ANNOTATION_HOME; NULL: leave unchanged; "": remove */
-    bool clears;      /* without addresses: the status has one of ours, even if it is not marked */
-    bool is_early;    /* new addresses must not be written yet */
-};
-
-struct service_want service_want_of(const struct ipam_verdict *v); /* `pool` is borrowed */
-
-/* True for annotations with MetalLB's old prefix. */
-bool service_annotation_is_deprecated(const char *key);
 
 struct service_writer;
 
