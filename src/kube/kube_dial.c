@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Opens a connection. From top to bottom: the resolver, SOCKS 5, the tunnel through a proxy, and
- * the dial itself, which runs these steps:
+ * The steps of a dial:
  *
  *   name -> address -> TCP -> [TLS to the proxy] -> [tunnel] -> TLS
  */
@@ -14,6 +13,7 @@
 #include "base/system.h"
 #include "base/text.h"
 #include "base/timer.h"
+#include "kube/kube_socks.h"
 #include "kube/kube_tls.h"
 #include "kube/kube_url.h"
 
@@ -21,23 +21,17 @@
 #include <errno.h>
 #include <event2/buffer.h>
 #include <event2/bufferevent_ssl.h>
-#include <event2/dns.h>
 #include <event2/event_struct.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/queue.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* --- the resolver --- */
+/* --- the tunnel through a proxy --- */
 
-/* The receiver frees `addresses` with evutil_freeaddrinfo; NULL: `text` has the error. If it is
- * called before kube_dns_lookup returns, that returns NULL. */
-typedef void (*kube_dns_fn)(void *arg, struct evutil_addrinfo *addresses, const char *text);
-
-struct kube_lookup;
+enum { HEAD_MAX = 16384 };
 
 /* The server at the other end of a tunnel. */
 struct tunnel_target {
@@ -52,294 +46,6 @@ struct tunnel;
 /* Called once, not from within tunnel_new. `stream` is disabled, without callbacks, and owned by
  * the receiver; NULL: `text` has the error. The tunnel has been freed. */
 typedef void (*tunnel_fn)(void *arg, struct bufferevent *stream, const char *text);
-
-struct kube_dns {
-    struct event_base *base;
-    struct evdns_base *resolver; /* NULL before the first lookup */
-    bool stale;                  /* a lookup has failed: read resolv.conf again, it may have
-                                    changed */
-    LIST_HEAD(, kube_lookup) lookups;
-};
-
-/* Lives until libevent has called back, even if cancelled. */
-struct kube_lookup {
-    LIST_ENTRY(kube_lookup) link;
-    struct kube_dns *dns; /* NULL: freed */
-    struct evdns_getaddrinfo_request *request;
-    kube_dns_fn done; /* NULL: cancelled */
-    void *arg;
-};
-
-/* Messages about nameservers that fail and recover. Without this function libevent writes them to
- * stderr. */
-static void on_log(int is_warning, const char *text)
-{
-    (void)is_warning;
-    log_debug("resolver", F_S("text", text));
-}
-
-struct kube_dns *kube_dns_new(struct event_base *base)
-{
-    struct kube_dns *d = xcalloc(1, sizeof(*d));
-
-    d->base = base;
-    LIST_INIT(&d->lookups);
-    evdns_set_log_fn(on_log);
-    return d;
-}
-
-struct kube_dns *kube_dns_free(struct kube_dns *d)
-{
-    struct kube_lookup *l;
-
-    if (d == NULL)
-        return NULL;
-    LIST_FOREACH(l, &d->lookups, link)
-    l->dns = NULL;
-    if (d->resolver != NULL)
-        evdns_base_free(d->resolver, 1);
-    free(d);
-    return NULL;
-}
-
-static void on_resolved(int error, struct evutil_addrinfo *addresses, void *arg)
-{
-    struct kube_lookup *l = arg;
-    struct kube_lookup was = *l;
-
-    if (was.dns != NULL) {
-        LIST_REMOVE(l, link);
-        was.dns->stale = was.dns->stale || error != 0;
-    }
-    free(l);
-    if (was.dns != NULL && was.done != NULL)
-        was.done(was.arg, error == 0 ? addresses : NULL, evutil_gai_strerror(error));
-    else if (addresses != NULL)
-        evutil_freeaddrinfo(addresses);
-}
-
-/* Creates the resolver, or a new one after a failed lookup, unless lookups are still in
- * progress. */
-static bool resolver_ready(struct kube_dns *d)
-{
-    if (d->stale && LIST_EMPTY(&d->lookups) && d->resolver != NULL) {
-        evdns_base_free(d->resolver, 0);
-        d->resolver = NULL;
-    }
-    if (d->resolver == NULL) {
-        d->resolver = evdns_base_new(d->base, EVDNS_BASE_DISABLE_WHEN_INACTIVE);
-        /* If the file is missing or has no server, /etc/hosts and a local server remain. */
-        if (d->resolver != NULL)
-            (void)evdns_base_resolv_conf_parse(d->resolver, DNS_OPTIONS_ALL, "/etc/resolv.conf");
-        d->stale = false;
-    }
-    return d->resolver != NULL;
-}
-
-/* Handles a numeric address without creating a resolver. */
-static bool resolve_numeric(const char *name, const char *port, const struct evutil_addrinfo *hints,
-                            kube_dns_fn done, void *arg)
-{
-    struct evutil_addrinfo with_flag = *hints;
-    struct evutil_addrinfo *addresses = NULL;
-
-    with_flag.ai_flags |= EVUTIL_AI_NUMERICHOST | EVUTIL_AI_NUMERICSERV;
-    if (evutil_getaddrinfo(name, port, &with_flag, &addresses) != 0)
-        return false;
-    done(arg, addresses, "");
-    return true;
-}
-
-/* Blocks, which only a command can afford. */
-static void resolve_by_system(const char *name, const char *port,
-                              const struct evutil_addrinfo *hints, kube_dns_fn done, void *arg)
-{
-    struct evutil_addrinfo *addresses = NULL;
-    int error = evutil_getaddrinfo(name, port, hints, &addresses);
-
-    done(arg, error == 0 ? addresses : NULL, evutil_gai_strerror(error));
-}
-
-static struct kube_lookup *kube_dns_lookup(struct kube_dns *d, const char *name, const char *port,
-                                           kube_dns_fn done, void *arg)
-{
-    struct evutil_addrinfo hints = {
-        .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_protocol = IPPROTO_TCP};
-    struct evdns_getaddrinfo_request *request;
-    struct kube_lookup *l;
-
-    if (resolve_numeric(name, port, &hints, done, arg))
-        return NULL;
-    if (system_resolves_names()) {
-        resolve_by_system(name, port, &hints, done, arg);
-        return NULL;
-    }
-
-    if (!resolver_ready(d)) {
-        done(arg, NULL, "cannot create a resolver");
-        return NULL;
-    }
-    l = xcalloc(1, sizeof(*l));
-    *l = (struct kube_lookup){.dns = d, .done = done, .arg = arg};
-    LIST_INSERT_HEAD(&d->lookups, l, link);
-    request = evdns_getaddrinfo(d->resolver, name, port, &hints, on_resolved, l);
-    if (request == NULL)
-        return NULL; /* on_resolved has freed `l` */
-    l->request = request;
-    return l;
-}
-
-/* not after `done` was called */
-static void kube_lookup_cancel(struct kube_lookup *l)
-{
-    l->done = NULL;
-    evdns_getaddrinfo_cancel(l->request);
-}
-
-/* --- SOCKS 5 --- */
-
-enum { VERSION = 5, LOGIN_VERSION = 1, CONNECT = 1 };
-enum { METHOD_NONE = 0, METHOD_LOGIN = 2 };
-enum { TYPE_V4 = 1, TYPE_NAME = 3, TYPE_V6 = 4 };
-enum { FIELD_MAX = 255 };
-
-/* Reply codes of RFC 1928 section 6; 0 is success. */
-static const char *const replies[] = {
-    [1] = "general failure",          [2] = "not allowed by the proxy's rules",
-    [3] = "network unreachable",      [4] = "host unreachable",
-    [5] = "connection refused",       [6] = "TTL expired",
-    [7] = "CONNECT is not supported", [8] = "address type is not supported",
-};
-
-static bool write_login(struct kube_socks *s, const char *userinfo)
-{
-    const char *colon = strchr(userinfo, ':');
-    size_t name_len = colon != NULL ? (size_t)(colon - userinfo) : strlen(userinfo);
-    const char *password = colon != NULL ? colon + 1 : "";
-    struct wr w = wr_to(s->login, sizeof(s->login));
-
-    if (*userinfo == '\0')
-        return true;
-    if (name_len > FIELD_MAX || strlen(password) > FIELD_MAX)
-        return false;
-    wr_u8(&w, LOGIN_VERSION);
-    wr_u8(&w, (uint8_t)name_len);
-    wr_bytes(&w, userinfo, name_len);
-    wr_u8(&w, (uint8_t)strlen(password));
-    wr_bytes(&w, password, strlen(password));
-    s->login_len = w.len;
-    return true;
-}
-
-static bool write_request(struct kube_socks *s, const char *host, uint16_t port)
-{
-    struct wr w = wr_to(s->request, sizeof(s->request));
-    uint8_t v6[16];
-    struct ip ip;
-
-    if (strlen(host) > FIELD_MAX)
-        return false;
-    wr_u8(&w, VERSION);
-    wr_u8(&w, CONNECT);
-    wr_u8(&w, 0);
-    if (!ip_parse(&ip, host)) {
-        wr_u8(&w, TYPE_NAME);
-        wr_u8(&w, (uint8_t)strlen(host));
-        wr_bytes(&w, host, strlen(host));
-    } else if (ip.family == IP_V4) {
-        wr_u8(&w, TYPE_V4);
-        wr_u32(&w, ip_to_v4(ip));
-    } else {
-        ip_to_v6(ip, v6);
-        wr_u8(&w, TYPE_V6);
-        wr_bytes(&w, v6, sizeof(v6));
-    }
-    wr_u16(&w, port);
-    s->request_len = w.len;
-    return true;
-}
-
-bool kube_socks_begin(struct kube_socks *s, struct wr *out, const char *host, uint16_t port,
-                      const char *userinfo)
-{
-    *s = (struct kube_socks){.step = KUBE_SOCKS_GREETED};
-    if (!write_login(s, userinfo) || !write_request(s, host, port))
-        return false;
-    wr_u8(out, VERSION);
-    wr_u8(out, s->login_len > 0 ? 2 : 1); /* methods */
-    wr_u8(out, METHOD_NONE);
-    if (s->login_len > 0)
-        wr_u8(out, METHOD_LOGIN);
-    return true;
-}
-
-static enum kube_socks_verdict refuse(const char **ret_why, const char *why)
-{
-    *ret_why = why;
-    return KUBE_SOCKS_REFUSED;
-}
-
-static enum kube_socks_verdict request(struct kube_socks *s, struct wr *out)
-{
-    wr_bytes(out, s->request, s->request_len);
-    s->step = KUBE_SOCKS_ASKED;
-    return KUBE_SOCKS_SEND;
-}
-
-static enum kube_socks_verdict on_method(struct kube_socks *s, uint8_t method, struct wr *out,
-                                         const char **ret_why)
-{
-    if (method == METHOD_NONE)
-        return request(s, out);
-    if (method != METHOD_LOGIN || s->login_len == 0)
-        return refuse(ret_why, "login required: add user:password@ to the proxy's URL");
-    wr_bytes(out, s->login, s->login_len);
-    s->step = KUBE_SOCKS_LOGGED_IN;
-    return KUBE_SOCKS_SEND;
-}
-
-/* The reply ends with the address that the proxy uses, which is ignored. */
-static enum kube_socks_verdict on_reply(struct rd *in, const char **ret_why)
-{
-    struct rd r = *in;
-    uint8_t version = rd_u8(&r), reply = rd_u8(&r), type;
-    size_t rest;
-
-    rd_skip(&r, 1);
-    type = rd_u8(&r);
-    rest = type == TYPE_V4 ? 4 : type == TYPE_V6 ? 16 : rd_u8(&r);
-    rd_skip(&r, rest + sizeof(uint16_t));
-    if (r.bad)
-        return KUBE_SOCKS_MORE;
-    *in = r;
-    if (version != VERSION || (type != TYPE_V4 && type != TYPE_V6 && type != TYPE_NAME))
-        return refuse(ret_why, "it does not speak SOCKS 5");
-    if (reply == 0)
-        return KUBE_SOCKS_OPEN;
-    return refuse(ret_why, reply < ARRAY_SIZE(replies) ? replies[reply] : "unknown failure");
-}
-
-enum kube_socks_verdict kube_socks_read(struct kube_socks *s, struct rd *in, struct wr *out,
-                                        const char **ret_why)
-{
-    uint8_t version, response;
-
-    if (s->step == KUBE_SOCKS_ASKED)
-        return on_reply(in, ret_why);
-    if (in->left < 2)
-        return KUBE_SOCKS_MORE;
-    version = rd_u8(in);
-    response = rd_u8(in);
-    if (version != (s->step == KUBE_SOCKS_GREETED ? VERSION : LOGIN_VERSION))
-        return refuse(ret_why, "it does not speak SOCKS 5");
-    if (s->step == KUBE_SOCKS_GREETED)
-        return on_method(s, response, out, ret_why);
-    return response == 0 ? request(s, out) : refuse(ret_why, "user name or password rejected");
-}
-
-/* --- the tunnel through a proxy --- */
-
-enum { HEAD_MAX = 16384 };
 
 struct tunnel {
     struct bufferevent *stream;

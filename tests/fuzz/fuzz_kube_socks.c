@@ -2,7 +2,7 @@
 /* Input: the data that a SOCKS proxy sends. The client must not read beyond it, and must finish. */
 #include "fuzz.h"
 
-#include "kube/kube_dial.h"
+#include "kube/kube_socks.h"
 
 #include <assert.h>
 

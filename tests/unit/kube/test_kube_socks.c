@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "kube/kube_dial.h"
+#include "kube/kube_socks.h"
 
 #include "base/macro.h"
 #include "base/text.h"
