@@ -6,7 +6,6 @@
 #include "model/selector.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 /* --- pools that an advertisement reaches --- */
 

@@ -3,8 +3,6 @@
 #include "config/config_int.h"
 #include "model/gateway.h"
 
-#include <string.h>
-
 /* The first address of each family; the others are reported. */
 static void add_address(struct subject *s, struct gateway_request *g,
                         const struct gateway_address *a)

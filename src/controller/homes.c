@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controller/homes.h"
 
-#include "base/log.h"
 #include "base/map.h"
 #include "base/text.h"
 #include "base/timer.h"

@@ -5,7 +5,6 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "decide/placement.h"
 #include "kube/kube_api.h"
 
 #include <stdlib.h>

@@ -9,7 +9,6 @@
 #include "kube/kube_api.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #define BETWEEN_WRITES_NS NS_PER_SEC
 

@@ -11,7 +11,6 @@
 
 #include <jansson.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define FORMER_NS (3600 * NS_PER_SEC)
 #define RETRY_MIN_NS (100 * NS_PER_MS)

@@ -34,7 +34,6 @@
 
 #include <malloc.h>
 #include <stdlib.h>
-#include <string.h>
 
 struct reconciler {
     struct cluster *cluster;

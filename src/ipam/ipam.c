@@ -6,7 +6,6 @@
 
 #include "ipam/ipam_int.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -6,7 +6,6 @@
  */
 #include "ipam/ipam_int.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 /* Parts in the order of the status. It may have more than the Service wants. */

@@ -4,7 +4,6 @@
 
 #include "base/text.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum ipam_code ipam_refuse(struct ipam_reason *why, struct ipam_reason reason)

@@ -17,7 +17,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define STALL_NS (60 * NS_PER_SEC)
 

@@ -6,8 +6,6 @@
  */
 #include "kube/kube_dial.h"
 
-#include "base/ip.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/system.h"

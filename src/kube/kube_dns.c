@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "kube/kube_dns.h"
 
-#include "base/ip.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/system.h"
@@ -9,7 +8,6 @@
 #include <event2/dns.h>
 #include <netinet/in.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/queue.h>
 #include <sys/socket.h>
 

@@ -4,7 +4,6 @@
 #include "base/mem.h"
 #include "base/mono.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

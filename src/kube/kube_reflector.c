@@ -28,7 +28,6 @@
 #include "kube/kube_api.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdlib.h>

@@ -17,7 +17,6 @@
 #include "kube/kube_reflector.h"
 #include "kube/kube_scan.h"
 
-#include <errno.h>
 #include <event2/util.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,11 +3,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "manifest/manifest_documents.h"
-#include "manifest/manifest_hint.h"
 #include "manifest/manifest_int.h"
 #include "manifest/repository.h"
 #include "model/decode.h"
-#include "model/lint.h"
 #include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>

@@ -5,18 +5,14 @@
  */
 #include "model/decode.h"
 
-#include "base/duration.h"
 #include "base/text.h"
 #include "model/decode_int.h"
 #include "model/dns_name.h"
 
 #include <assert.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <stdalign.h>
-#include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* --- documents --- */

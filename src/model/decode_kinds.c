@@ -5,7 +5,6 @@
 #include "model/base64.h"
 #include "model/decode_int.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 /* --- Kubernetes, with those checks of its API server on which SteelLB relies --- */

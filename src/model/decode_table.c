@@ -3,10 +3,8 @@
 #include "base/text.h"
 #include "model/decode.h"
 #include "model/decode_int.h"
-#include "model/dns_name.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <stdalign.h>
 #include <stdarg.h>

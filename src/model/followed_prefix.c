@@ -4,7 +4,6 @@
 #include "base/duration.h"
 #include "base/text.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum { HOST_BITS = 64 };

@@ -6,7 +6,6 @@
 #include "model/gateway.h"
 #include "model/selector.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

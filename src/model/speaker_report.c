@@ -5,7 +5,6 @@
 #include "model/json_text.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* Bytes of SPEAKER_REPORT_MAX for each value, beside the history; the rest is for the keys. */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "plan/assume.h"
 
-#include "base/map.h"
 #include "base/text.h"
 #include "model/selector.h"
 

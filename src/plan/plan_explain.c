@@ -9,14 +9,11 @@
 #include "decide/decide.h"
 #include "model/gateway.h"
 #include "model/selector.h"
-#include "model/service_parts.h"
 #include "plan/plan_external.h"
 #include "plan/plan_now.h"
 #include "plan/releases.h"
 
-#include <assert.h>
 #include <inttypes.h>
-#include <stdio.h>
 
 /* --- shared addresses --- */
 

@@ -2,7 +2,6 @@
 #include "plan/plan_unrendered.h"
 
 #include "base/map.h"
-#include "model/service_parts.h"
 
 #include <string.h>
 

@@ -7,7 +7,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
 struct webhook_review_form {
     const char *api_version, *kind; /* used in the answer when the review lacks them */
