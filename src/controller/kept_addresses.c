@@ -568,15 +568,6 @@ void kept_addresses_resume(struct kept_addresses *k)
         schedule_write(k, 0);
 }
 
-size_t kept_addresses_count(const struct kept_addresses *k)
-{
-    size_t n = 0;
-
-    MAP_EACH (&k->by_service, e)
-        n += is_gone(e->value) ? 1 : 0;
-    return n;
-}
-
 bool kept_addresses_is_forbidden(const struct kept_addresses *k)
 {
     return k->lack.status != 0;

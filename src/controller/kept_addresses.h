@@ -51,7 +51,4 @@ void kept_addresses_on_snapshot(struct kept_addresses *k, const struct snapshot 
 
 void kept_addresses_stop(struct kept_addresses *k); /* starts no more writes */
 void kept_addresses_resume(struct kept_addresses *k);
-
-/* The number of deleted Services for which an address is kept. */
-size_t kept_addresses_count(const struct kept_addresses *k);
 bool kept_addresses_is_forbidden(const struct kept_addresses *k); /* to write the ConfigMap */

@@ -250,7 +250,8 @@ const char *part_key(const char *owner, size_t part, struct arena *a)
     return part == 0 ? owner : part_name(owner, part, a);
 }
 
-bool parts_release(struct ipam *m, const char *owner)
+/* False when it held nothing. */
+static bool parts_release(struct ipam *m, const char *owner)
 {
     CLEANUP(arena_freep) struct arena *a = m->part_holders > 0 ? arena_new() : NULL;
     bool any = holder_release(m, owner);

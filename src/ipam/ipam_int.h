@@ -201,7 +201,6 @@ void claim_resolve(const struct ipam *m, struct claim *c);
 bool holder_release(struct ipam *m, const char *key); /* false when it held nothing */
 /* The holders of all parts of a Service (model/service_parts.h). */
 const char *part_key(const char *owner, size_t part, struct arena *a);
-bool parts_release(struct ipam *m, const char *owner); /* false when it held nothing */
 struct ipam_held parts_held(const struct ipam *m, const char *owner, struct arena *a);
 /* Gives the addresses to the Service if claim_may_have agrees. Nothing else gives any. */
 NODISCARD enum ipam_code claim_assign(struct ipam *m, struct claim *c, const struct ip *ips,

@@ -22,6 +22,13 @@
 
 enum { UNAUTHORIZED = 401 };
 
+/* Schedules a round in which waiting calls are sent and ended ones freed, before the loop
+ * sleeps. */
+static void pump_soon(struct kube_client *c);
+/* Fails the waiting calls that were started at least `age_ns` ago. */
+static void fail_waiting(struct kube_client *c, int64_t age_ns, int code, const char *text);
+static struct kube_h1 *conn_open_h1(struct kube_conn *conn, const struct kube_exchange *exchange);
+
 /* --- the queues of calls --- */
 
 static struct kube_calls *queue_of(struct kube_call *call)
@@ -61,7 +68,7 @@ static void call_die(struct kube_call *call)
     timer_stop(&call->stall);
     call_detach(call);
     call_move(call, KUBE_CALL_DEAD);
-    kube_client_pump(call->client); /* which frees it */
+    pump_soon(call->client); /* which frees it */
 }
 
 static void call_end(struct kube_call *call, int code, const char *text)
@@ -92,7 +99,7 @@ static void call_resend(struct kube_call *call)
     TAILQ_REMOVE(queue_of(call), call, link);
     call->state = KUBE_CALL_WAITING;
     TAILQ_INSERT_HEAD(&c->waiting, call, link);
-    kube_client_pump(c);
+    pump_soon(c);
 }
 
 /* --- the response --- */
@@ -106,7 +113,7 @@ static void on_head(void *arg, const struct kube_head *head)
 
     call->last_rx = mono_now();
     call->is_answered = true;
-    kube_client_pump(call->client); /* another call may be sent now */
+    pump_soon(call->client); /* another call may be sent now */
     if (head->status == UNAUTHORIZED && !call->is_second &&
         kube_auth_refresh(call->client->auth, call->last_rx)) {
         call->is_second = true;
@@ -239,7 +246,7 @@ static void kube_call_send(struct kube_call *call, struct kube_conn *conn)
     if (conn->h2 != NULL)
         call->stream = kube_h2_open(conn->h2, &call->exchange);
     else
-        call->h1 = kube_conn_open_h1(conn, &call->exchange);
+        call->h1 = conn_open_h1(conn, &call->exchange);
     call->head_arena = arena_free(call->head_arena);
 }
 
@@ -276,7 +283,7 @@ struct kube_call *kube_call_start(struct kube_client *c, const struct kube_reque
     timer_init(&call->stall, c->options.base, LOOP_PRIORITY_USUAL, on_stall, call);
     TAILQ_INSERT_TAIL(&c->waiting, call, link);
     log_debug("API call", F_S("method", call->request.method), F_S("path", call->request.path));
-    kube_client_pump(c);
+    pump_soon(c);
     return call;
 }
 
@@ -352,7 +359,7 @@ static void conn_die(struct kube_conn *conn)
     conn->is_dead = true;
     if (c->current == conn)
         c->current = NULL;
-    kube_client_pump(c);
+    pump_soon(c);
 }
 
 static void conn_free(struct kube_conn *conn)
@@ -384,6 +391,10 @@ static void kube_conn_free_all(struct kube_client *c)
     while (!LIST_EMPTY(&c->conns))
         conn_free(LIST_FIRST(&c->conns));
 }
+
+struct kube_conn_counts {
+    size_t dialling, http1; /* alive */
+};
 
 static struct kube_conn_counts kube_conn_counts(const struct kube_client *c)
 {
@@ -437,7 +448,7 @@ static void on_h2_goaway(void *arg, struct kube_h2 *h)
     log_debug("GOAWAY from the API server", F_S("address", conn->address));
     if (c->current == conn)
         c->current = NULL;
-    kube_client_pump(c);
+    pump_soon(c);
 }
 
 static void on_h2_room(void *arg, struct kube_h2 *h)
@@ -445,7 +456,7 @@ static void on_h2_room(void *arg, struct kube_h2 *h)
     struct kube_conn *conn = arg;
 
     (void)h;
-    kube_client_pump(conn->client);
+    pump_soon(conn->client);
 }
 
 static void on_h2_closed(void *arg, struct kube_h2 *h, int code, const char *text)
@@ -488,7 +499,7 @@ static void on_h1_closed(void *arg, struct kube_h1 *h)
     conn_die(arg);
 }
 
-struct kube_h1 *kube_conn_open_h1(struct kube_conn *conn, const struct kube_exchange *exchange)
+static struct kube_h1 *conn_open_h1(struct kube_conn *conn, const struct kube_exchange *exchange)
 {
     conn->h1 = kube_h1_new(&(struct kube_h1_options){
         .base = conn->client->options.base,
@@ -553,8 +564,8 @@ static void dial_failed(struct kube_client *c, const struct kube_dial_result *re
     if (c->redial_ns > REDIAL_MAX_NS)
         c->redial_ns = REDIAL_MAX_NS;
     timer_in(&c->redial, c->redial_ns + kube_throttle_pause(&c->random, c->clients));
-    kube_client_fail_waiting(c, result->code == -EACCES ? 0 : c->options.connect_patience_ns,
-                             result->code, text);
+    fail_waiting(c, result->code == -EACCES ? 0 : c->options.connect_patience_ns, result->code,
+                 text);
 }
 
 static void on_dialled(void *arg, struct kube_dial *d, const struct kube_dial_result *result)
@@ -578,7 +589,7 @@ static void on_dialled(void *arg, struct kube_dial *d, const struct kube_dial_re
         h1_start(conn, result->stream);
     log_up(conn);
     conn->dial = kube_dial_free(d);
-    kube_client_pump(c);
+    pump_soon(c);
 }
 
 static void kube_conn_dial(struct kube_client *c)
@@ -607,7 +618,7 @@ static void kube_conn_dial(struct kube_client *c)
 
 enum { HTTP1_CONNECTIONS_MAX = 64 };
 
-void kube_client_pump(struct kube_client *c)
+static void pump_soon(struct kube_client *c)
 {
     timer_soon(&c->pump);
 }
@@ -688,7 +699,7 @@ static struct kube_call *waiting_before(struct kube_client *c, uint64_t upto, in
     return NULL;
 }
 
-void kube_client_fail_waiting(struct kube_client *c, int64_t age_ns, int code, const char *text)
+static void fail_waiting(struct kube_client *c, int64_t age_ns, int code, const char *text)
 {
     CLEANUP(xfreep) char *copy = xstrdup(text);
     uint64_t upto = c->stats.calls; /* spares calls that the handlers start */
@@ -707,7 +718,7 @@ static bool auth_ready(struct kube_client *c)
     case KUBE_AUTH_BUSY:
         return false;
     case KUBE_AUTH_FAILED:
-        kube_client_fail_waiting(c, 0, -EACCES, kube_auth_text(c->auth));
+        fail_waiting(c, 0, -EACCES, kube_auth_text(c->auth));
         return false;
     }
     return false;
@@ -768,7 +779,7 @@ static bool tls_change(struct kube_client *c, const struct kube_tls_pem *pem)
     }
     log_info("certificates for the API server have changed");
     kube_conn_retire_all(c);
-    kube_client_pump(c);
+    pump_soon(c);
     return true;
 }
 
@@ -783,7 +794,7 @@ static void on_auth(void *arg, bool has_other_cert)
 
     if (has_other_cert)
         (void)tls_change(c, kube_reload_pem(c->reload)); /* it has logged the error */
-    kube_client_pump(c);
+    pump_soon(c);
 }
 
 /* --- the client --- */

@@ -92,21 +92,6 @@ struct kube_client {
                                        ones */
 };
 
-/* Schedules a round in which waiting calls are sent and ended ones freed, before the loop
- * sleeps. */
-void kube_client_pump(struct kube_client *c);
-/* Fails the waiting calls that were started at least `age_ns` ago. */
-void kube_client_fail_waiting(struct kube_client *c, int64_t age_ns, int code, const char *text);
-
 void kube_fetches_free(struct kube_client *c); /* without calling their handlers */
-
-/* --- connections (kube_client.c) --- */
-
-struct kube_h1 *kube_conn_open_h1(struct kube_conn *conn, const struct kube_exchange *exchange);
-struct kube_conn_counts {
-    size_t dialling, http1; /* alive */
-};
-
-/* --- calls (kube_client.c) --- */
 
 struct kube_request kube_request_copy(struct arena *a, const struct kube_request *q);
