@@ -16,7 +16,7 @@ enum { KEY_LEN = 16, KEY_TEXT_LEN = 22 }; /* base64 without its padding */
 /* A request for which the loop runs until the response arrives. */
 struct call {
     struct event_base *base;
-    json_t *answer; /* NULL on failure */
+    json_t *response; /* NULL on failure */
     unsigned status;
     struct err *err;
 };
@@ -27,7 +27,7 @@ static void on_reply(void *arg, const struct kube_reply *reply)
 
     call->status = reply->status;
     if (reply->code == 0 && reply->status < 300)
-        call->answer = json_loadb(reply->bytes, reply->len, 0, NULL);
+        call->response = json_loadb(reply->bytes, reply->len, 0, NULL);
     else
         err_set(call->err, reply->code != 0 ? reply->code : -EPROTO, "%s", reply->text);
     event_base_loopbreak(call->base);
@@ -51,10 +51,10 @@ static int exists(bool *ret, const struct memberlist_secret_options *o, struct e
     text_add(&path, base);
     kube_path_add(&path, "fieldSelector", selector);
     call_run(&call, o, &(struct kube_request){.method = "GET", .path = text_str(&path)});
-    if (call.answer == NULL)
+    if (call.response == NULL)
         return err->code != 0 ? err->code : err_set(err, -EPROTO, "the response is not JSON");
-    *ret = json_array_size(json_object_get(call.answer, "items")) > 0;
-    json_decref(call.answer);
+    *ret = json_array_size(json_object_get(call.response, "items")) > 0;
+    json_decref(call.response);
     return 0;
 }
 
@@ -67,11 +67,11 @@ static int find_owner(json_t **ret, const struct memberlist_secret_options *o, s
     const char *uid;
 
     call_run(&call, o, &(struct kube_request){.method = "GET", .path = path});
-    uid = json_string_value(json_object_get(json_object_get(call.answer, "metadata"), "uid"));
+    uid = json_string_value(json_object_get(json_object_get(call.response, "metadata"), "uid"));
     if (uid != NULL)
         *ret = json_pack("{s:s, s:s, s:s, s:s}", "apiVersion", "apps/v1", "kind", "Deployment",
                          "name", o->deployment, "uid", uid);
-    json_decref(call.answer);
+    json_decref(call.response);
     if (uid == NULL)
         return err->code != 0 ? err->code : err_set(err, -EPROTO, "the Deployment has no uid");
     return 0;
@@ -109,8 +109,8 @@ static int create(const struct memberlist_secret_options *o, json_t *owner_take,
     call_run(&call, o,
              &(struct kube_request){
                  .method = "POST", .path = path, .body = body, .body_len = strlen(body)});
-    json_decref(call.answer);
-    return call.answer != NULL || call.status == 409 ? 0 : err->code;
+    json_decref(call.response);
+    return call.response != NULL || call.status == 409 ? 0 : err->code;
 }
 
 int memberlist_secret_ensure(const struct memberlist_secret_options *options, struct err *err)

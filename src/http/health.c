@@ -24,7 +24,7 @@ struct health {
 
 /* --- responses --- */
 
-static void answer(struct evhttp_request *request, int code, const char *body)
+static void respond(struct evhttp_request *request, int code, const char *body)
 {
     struct evkeyvalq *headers = evhttp_request_get_output_headers(request);
     struct evbuffer *buffer = evbuffer_new();
@@ -65,35 +65,35 @@ static const char *fault_of(const struct health_check *check)
 
 /* The result of all checks of /healthz or /readyz: one that is named like the path and never fails,
  * and the required one. */
-static void answer_all(struct evhttp_request *request, const char *name,
-                       const struct health_check *required)
+static void respond_all(struct evhttp_request *request, const char *name,
+                        const struct health_check *required)
 {
     const char *query = evhttp_uri_get_query(evhttp_request_get_evhttp_uri(request));
     const char *fault = fault_of(required);
     CLEANUP(text_done) struct text list = {0};
 
     if (fault == NULL && !is_verbose(query)) {
-        answer(request, HTTP_OK, "ok");
+        respond(request, HTTP_OK, "ok");
         return;
     }
     add_check(&list, name, NULL);
     if (required->name != NULL)
         add_check(&list, required->name, fault);
     text_printf(&list, "healthz check %s\n", fault == NULL ? "passed" : "failed");
-    answer(request, fault == NULL ? HTTP_OK : HTTP_INTERNAL, text_str(&list));
+    respond(request, fault == NULL ? HTTP_OK : HTTP_INTERNAL, text_str(&list));
 }
 
-static void answer_one(struct evhttp_request *request, const struct health_check *check)
+static void respond_one(struct evhttp_request *request, const struct health_check *check)
 {
     const char *fault = fault_of(check);
     CLEANUP(text_done) struct text line = {0};
 
     if (fault == NULL) {
-        answer(request, HTTP_OK, "ok");
+        respond(request, HTTP_OK, "ok");
         return;
     }
     text_printf(&line, "internal server error: %s\n", fault);
-    answer(request, HTTP_INTERNAL, text_str(&line));
+    respond(request, HTTP_INTERNAL, text_str(&line));
 }
 
 /* Handles "/readyz" and "/readyz/", and below it each check by its name. */
@@ -114,16 +114,16 @@ static void on_request(struct evhttp_request *request, void *arg)
             continue;
         rest = path + 1 + strlen(name);
         if (str_eq(rest, "") || str_eq(rest, "/"))
-            answer_all(request, name, kinds[i].required);
+            respond_all(request, name, kinds[i].required);
         else if (rest[0] == '/' && str_eq(rest + 1, name))
-            answer_one(request, &none);
+            respond_one(request, &none);
         else if (rest[0] == '/' && str_eq(rest + 1, kinds[i].required->name))
-            answer_one(request, kinds[i].required);
+            respond_one(request, kinds[i].required);
         else
             continue;
         return;
     }
-    answer(request, HTTP_NOTFOUND, "404 page not found\n");
+    respond(request, HTTP_NOTFOUND, "404 page not found\n");
 }
 
 void health_require(struct health *h, const struct health_check *check)

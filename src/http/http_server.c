@@ -30,7 +30,7 @@
 enum {
     HEAD_MAX = 16384, /* a token has one or two thousand characters */
     REQUEST_S = 10,   /* from accepting to the end of the first request's headers */
-    ANSWER_S = 60,    /* until the client has received the response */
+    RESPONSE_S = 60,  /* until the client has received the response */
     IDLE_S = 150,     /* until the end of the next request's headers */
     SWEEP_S = 1,
     ROOM_US = 2000, /* until a replaced connection has closed */
@@ -42,10 +42,10 @@ struct connection {
     struct bufferevent *bev; /* a reference; NULL: this entry is free */
     struct mono since;       /* last change of its state */
     struct mono deadline;
-    size_t received;   /* bytes of the unanswered request */
-    bool is_answering; /* its request is being answered */
-    bool is_leaving;   /* being closed; further input is discarded */
-    bool has_no_tls;   /* TLS is required but failed to start: requests are rejected */
+    size_t received;    /* bytes of the unanswered request */
+    bool is_responding; /* its request is being answered */
+    bool is_leaving;    /* being closed; further input is discarded */
+    bool has_no_tls;    /* TLS is required but failed to start: requests are rejected */
 };
 
 struct http_server {
@@ -149,9 +149,9 @@ static void check_connection(struct connection *c, struct mono now)
 
     if (has_ended(c))
         release(c);
-    else if (!c->is_answering && is_late)
+    else if (!c->is_responding && is_late)
         shut_down(c);
-    else if (c->is_answering && (is_late || has_client_left(c)))
+    else if (c->is_responding && (is_late || has_client_left(c)))
         bufferevent_trigger_event(c->bev, BEV_EVENT_EOF | BEV_EVENT_READING, 0);
 }
 
@@ -181,7 +181,7 @@ static void make_room(struct http_server *s)
 
         if (c->is_leaving)
             return;
-        if (!c->is_answering && (idle == NULL || mono_before(c->since, idle->since)))
+        if (!c->is_responding && (idle == NULL || mono_before(c->since, idle->since)))
             idle = c;
     }
     if (idle != NULL)
@@ -276,11 +276,11 @@ static struct connection *connection_of(struct http_server *s, struct evhttp_req
     return c;
 }
 
-static void on_answered(struct evhttp_request *request, void *arg)
+static void on_responded(struct evhttp_request *request, void *arg)
 {
     struct connection *c = connection_of(arg, request);
 
-    c->is_answering = false;
+    c->is_responding = false;
     forget_received(c);
     set_deadline(c, IDLE_S);
 }
@@ -294,9 +294,9 @@ static void on_request(struct evhttp_request *request, void *arg)
         http_refuse(request, HTTP_SERVUNAVAIL, "no TLS");
         return;
     }
-    c->is_answering = true;
-    set_deadline(c, ANSWER_S);
-    evhttp_request_set_on_complete_cb(request, on_answered, s);
+    c->is_responding = true;
+    set_deadline(c, RESPONSE_S);
+    evhttp_request_set_on_complete_cb(request, on_responded, s);
     s->options.request(s->options.arg, request);
 }
 

@@ -414,7 +414,7 @@ struct scrape {
     struct metrics_server *server;
     struct evhttp_request *request;
     struct token_question *question; /* NULL: not asked yet, or answered */
-    bool is_answering;               /* counted in server->scrapes */
+    bool is_responding;              /* counted in server->scrapes */
     size_t source, family;           /* the next family to write */
 };
 
@@ -424,7 +424,7 @@ static void drop(struct scrape *s)
 {
     if (s->question != NULL)
         token_question_cancel(s->question);
-    if (s->is_answering)
+    if (s->is_responding)
         s->server->scrapes--;
     free(s);
 }
@@ -506,7 +506,7 @@ static void send_next(struct evhttp_connection *connection, void *arg)
 
 #define LOG_INTERVAL_NS (60 * NS_PER_SEC)
 
-static void answer(struct scrape *s)
+static void respond(struct scrape *s)
 {
     struct evkeyvalq *headers = evhttp_request_get_output_headers(s->request);
 
@@ -518,7 +518,7 @@ static void answer(struct scrape *s)
         return;
     }
     s->server->scrapes++;
-    s->is_answering = true;
+    s->is_responding = true;
     (void)evhttp_add_header(headers, "Content-Type",
                             EXPOSITION_CONTENT_TYPE); /* fails only without memory */
     evhttp_send_reply_start(s->request, HTTP_OK, "OK");
@@ -535,7 +535,7 @@ static void on_verdict(void *arg, enum token_verdict verdict, const char *user)
     s->question = NULL;
     switch (verdict) {
     case TOKEN_ALLOWED:
-        answer(s);
+        respond(s);
         return;
     case TOKEN_INVALID:
         refuse(s, 401, "Unauthorized");
@@ -574,7 +574,7 @@ static void begin_scrape(struct metrics_server *server, struct evhttp_request *r
     *s = (struct scrape){.server = server, .request = request};
     evhttp_connection_set_closecb(evhttp_request_get_connection(request), on_closed, s);
     if (server->gate == NULL) {
-        answer(s);
+        respond(s);
         return;
     }
     question = token_gate_ask(server->gate, bearer_token(request), on_verdict, s);

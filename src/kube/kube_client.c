@@ -112,7 +112,7 @@ static void on_head(void *arg, const struct kube_head *head)
                                      .warning = text_str(&head->warning)};
 
     call->last_rx = mono_now();
-    call->is_answered = true;
+    call->has_response = true;
     pump_soon(call->client); /* another call may be sent now */
     if (head->status == UNAUTHORIZED && !call->is_second &&
         kube_auth_refresh(call->client->auth, call->last_rx)) {
@@ -240,7 +240,7 @@ static void kube_call_send(struct kube_call *call, struct kube_conn *conn)
 {
     build_exchange(call);
     call_move(call, KUBE_CALL_SENT);
-    call->is_answered = false;
+    call->has_response = false;
     call->last_rx = mono_now();
     timer_in(&call->stall, call->request.stall_ns);
     if (conn->h2 != NULL)
@@ -634,7 +634,7 @@ static bool may_read(const struct kube_client *c)
     const struct kube_call *call;
 
     TAILQ_FOREACH(call, &c->sent, link)
-    unanswered += is_read(call) && !call->is_answered;
+    unanswered += is_read(call) && !call->has_response;
     return unanswered < kube_throttle_reads(c->clients);
 }
 

@@ -54,8 +54,8 @@ struct kube_call {
     uint64_t serial; /* from 1 */
     struct mono started, last_rx;
     struct timer stall;
-    bool is_second;   /* sent again after a 401 */
-    bool is_answered; /* has received the headers of its response */
+    bool is_second;    /* sent again after a 401 */
+    bool has_response; /* has received the headers of its response */
 
     struct kube_exchange exchange;
     struct kube_h2_stream *stream; /* while sent: either this or `h1` */

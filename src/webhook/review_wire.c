@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 struct webhook_review_form {
-    const char *api_version, *kind; /* used in the answer when the review lacks them */
+    const char *api_version, *kind; /* used in the response when the review lacks them */
     size_t values_max;              /* limit of JSON values: small ones need far more memory than
                                        their text */
 };
@@ -66,9 +66,9 @@ NODISCARD static int webhook_review_read(struct webhook_review *ret,
         r = err_set(err, -EBADMSG, "no request");
     *ret = (struct webhook_review){
         .request = r == 0 ? json_incref(request) : NULL,
-        .answer = json_pack("{s:o, s:o, s:o}", "apiVersion",
-                            copy_of_string(doc, "apiVersion", form->api_version), "kind",
-                            copy_of_string(doc, "kind", form->kind), "response", response),
+        .document = json_pack("{s:o, s:o, s:o}", "apiVersion",
+                              copy_of_string(doc, "apiVersion", form->api_version), "kind",
+                              copy_of_string(doc, "kind", form->kind), "response", response),
         .response = response,
     };
     json_decref(doc);
@@ -78,14 +78,14 @@ NODISCARD static int webhook_review_read(struct webhook_review *ret,
 static void webhook_review_done(struct webhook_review *r)
 {
     json_decref(r->request);
-    json_decref(r->answer);
+    json_decref(r->document);
     *r = (struct webhook_review){0};
 }
 
-/* Returns the answer, which the caller frees. */
+/* Returns the response, which the caller frees. */
 static char *webhook_review_print(const struct webhook_review *r)
 {
-    return json_dumps(r->answer, JSON_COMPACT);
+    return json_dumps(r->document, JSON_COMPACT);
 }
 
 /* --- ConversionReview --- */

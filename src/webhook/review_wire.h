@@ -16,15 +16,15 @@
 /* Common to both kinds of review. */
 struct webhook_review {
     json_t *request;  /* owned: an object; NULL: none */
-    json_t *answer;   /* owned: the document to return */
-    json_t *response; /* borrowed from `answer`; has the uid */
+    json_t *document; /* owned: the document to return */
+    json_t *response; /* borrowed from `document`; has the uid */
 };
 
 /* --- ConversionReview of apiextensions.k8s.io --- */
 
 /*
  * Converts the objects of a review. The caller frees *ret. If one object cannot be converted, the
- * answer has the error and no objects. -EBADMSG: not a review, or without a request.
+ * response has the error and no objects. -EBADMSG: not a review, or without a request.
  */
 NODISCARD int conversion_response(char **ret, const char *bytes, size_t len, struct err *err);
 
@@ -39,7 +39,7 @@ enum admission_operation {
 const char *admission_operation_name(enum admission_operation operation); /* "create" */
 
 struct admission_question {
-    struct webhook_review review; /* for the answer; `request` is NULL */
+    struct webhook_review review; /* for the response; `request` is NULL */
     enum admission_operation operation;
     struct object *object;                /* owned: the new version; NULL for a deletion */
     struct object *old;                   /* owned: the existing version; NULL for a new object */

@@ -93,14 +93,14 @@ static const char *body_of(struct evhttp_request *request, size_t *ret_len)
 static void convert(struct evhttp_request *request)
 {
     CLEANUP(err_done) struct err err = {0};
-    CLEANUP(xfreep) char *answer = NULL;
+    CLEANUP(xfreep) char *response = NULL;
     size_t len;
     const char *body = body_of(request, &len);
 
-    if (conversion_response(&answer, body, len, &err) < 0)
+    if (conversion_response(&response, body, len, &err) < 0)
         http_refuse(request, HTTP_BADREQUEST, err_text(&err));
     else
-        reply(request, answer);
+        reply(request, response);
 }
 
 /* --- the server: admission --- */
@@ -137,7 +137,7 @@ static void log_refusal(struct inquiry *i, const struct admission_verdict *v)
                   F_U("unlogged", i->server->refusals.suppressed));
 }
 
-static void answer(struct inquiry *i, struct admission_verdict *v)
+static void respond(struct inquiry *i, struct admission_verdict *v)
 {
     CLEANUP(xfreep) char *json = admission_response(&i->question, v);
     struct evhttp_request *request = i->request;
@@ -192,7 +192,7 @@ static void judge(struct inquiry *i)
     doubt = admission_doubt(&i->question, i->store, &verdict);
     if (i->has_all || needs.rule == 0 ||
         (doubt == 0 && (verdict.code != 200 || (knows_watched && !is_advised)))) {
-        answer(i, &verdict);
+        respond(i, &verdict);
         return;
     }
     admission_verdict_done(&verdict);
@@ -213,7 +213,7 @@ static void on_lists(void *arg, const char *error, bool is_complete)
         return;
     }
     admission_refuse(&verdict, 403, error);
-    answer(i, &verdict);
+    respond(i, &verdict);
 }
 
 static void refuse(struct inquiry *i, const char *why)
@@ -221,7 +221,7 @@ static void refuse(struct inquiry *i, const char *why)
     struct admission_verdict verdict;
 
     admission_refuse(&verdict, 400, why);
-    answer(i, &verdict);
+    respond(i, &verdict);
 }
 
 /* Ignores bodies that are not JSON. */

@@ -22,7 +22,7 @@ struct webhook_certs_child {
     pid_t pid; /* 0: not running */
     int output;
     struct event readable;
-    struct text answer;
+    struct text received;
     void (*made)(void *arg, json_t *data);
     void *arg;
 };
@@ -81,7 +81,7 @@ static void webhook_certs_child_done(struct webhook_certs_child *c)
     (void)kill(c->pid, SIGKILL);
     (void)waitpid(c->pid, NULL, 0); /* returns at once after SIGKILL */
     fd_closep(&c->output);
-    text_done(&c->answer);
+    text_done(&c->received);
     c->pid = 0;
 }
 
@@ -94,10 +94,10 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
 
     (void)what;
     if (n > 0)
-        text_add_n(&c->answer, bytes, (size_t)n);
+        text_add_n(&c->received, bytes, (size_t)n);
     if (n > 0 || (n < 0 && errno == EINTR))
         return;
-    data = json_loads(text_str(&c->answer), 0, NULL);
+    data = json_loads(text_str(&c->received), 0, NULL);
     webhook_certs_child_done(c); /* it has closed its output, so it is exiting */
     c->made(c->arg, data);
     json_decref(data);

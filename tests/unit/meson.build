@@ -148,7 +148,7 @@ foreach name, deps : {
   'kube/kube_body': [kube],
   'kube/kube_client': [kube],
   'kube/kube_config': [kube],
-  'kube/kube_crowd': [kube],
+  'kube/kube_throttle': [kube],
   'kube/kube_events': [fake_client],
   'kube/kube_events_fsm': [kube],
   'kube/kube_exec': [kube],
