@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Advertisements. In this order: the pools that one reaches, L2Advertisements,
- * BGPAdvertisements. */
+/* L2Advertisements and BGPAdvertisements, and the pools that they select. */
 #include "base/similar.h"
 #include "config/config_int.h"
 #include "model/selector.h"

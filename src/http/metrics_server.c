@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Groups of metrics, then the server.
- *
  * A scrape first checks the client's token, then writes the metric families piece by piece: the
  * next piece when the client has received the last one. So a response is never in memory as a
  * whole, and no callback takes long.

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cache, the JSON of the reviews, then the questions. */
 #include "http/token_gate.h"
 
 #include "base/log.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The state of the allocator, and claim_assign, the only function that gives addresses to a
- * Service. In this order: groups and ports, addresses in use, holders, assignment, the functions of
- * ipam.h. */
+ * Service. */
 #include "ipam/ipam.h"
 
 #include "ipam/ipam_int.h"

@@ -1,9 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * Loads the configuration of the client. From top to bottom: small files, the entries of kubeconfig
- * documents and their typed fields, clusters, users, contexts, and at the end the search for the
- * file to read.
- */
 #include "kube/kube_config.h"
 
 #include "base/fd.h"

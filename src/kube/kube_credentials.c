@@ -1,8 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * Certificate files, exec plugins (the child process, then the plugin's state), and the headers of
- * a request, in this order.
- */
 #include "kube/kube_credentials.h"
 
 #include "base/duration.h"

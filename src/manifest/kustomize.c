@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: kustomization.yaml, patches, the result of all folders, duplicate definitions. */
 #include "manifest/kustomize.h"
 
 #include "base/mem.h"

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* First the bytes of an input, then its documents. */
 #include "manifest/manifest_documents.h"
 
 #include "base/mem.h"

@@ -2,9 +2,6 @@
 /*
  * A file is loaded completely or not at all: its objects are kept in a `struct load` until the last
  * document was read. For the same reason a text can be tried as JSON first, and then read as YAML.
- *
- * In this order: the cache, from documents to objects, adding objects to the manifest, files and
- * folders, pins and warnings.
  */
 #include "manifest/manifest.h"
 

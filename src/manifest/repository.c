@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: Endpoints, folders, documents, files, warnings, MetalLB's namespace, decoding. */
 #include "manifest/repository.h"
 
 #include "base/mem.h"

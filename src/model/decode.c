@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * In this order: the pack, faults, memory, one reader for each type of field, tables, documents.
- * decode_kinds.c has the tables of all kinds.
- */
+/* decode_kinds.c has the tables of all kinds. */
 #include "model/decode.h"
 
 #include "base/text.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Builds JSON values directly from libyaml's events. In this order: scalars, limits and errors,
- * nodes, mappings with merge keys, documents.
+ * Builds JSON values directly from libyaml's events.
  *
  * Each node has a weight and a height that include expanded aliases. A few lines of nested aliases
  * can stand for billions of nodes ("billion laughs") or for a tree too deep for recursion. Sharing

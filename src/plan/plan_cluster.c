@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In this order: problems of the cluster, the state of each node. */
 #include "plan/plan_cluster.h"
 
 #include "base/map.h"

@@ -1,8 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * Explains one Service step by step. In this order: shared addresses, BGP,
- * then the other steps and plan_explain.
- */
 #include "plan/plan_explain.h"
 
 #include "base/mem.h"

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The patches, then the certificates. */
 #include "webhook/webhook_certs.h"
 
 #include "base/mem.h"
