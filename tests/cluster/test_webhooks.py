@@ -24,6 +24,7 @@ KINDS = {"IPAddressPool": "ipaddresspools", "L2Advertisement": "l2advertisements
          "BGPPeer": "bgppeers", "BFDProfile": "bfdprofiles", "Community": "communities"}
 CLIENTS = 48  # more than the connection limit
 MANY = 60
+PAGE = 500  # objects in one response to a list
 
 
 def made(kind, name, namespace=NAMESPACE, api=None, **spec):
@@ -230,6 +231,20 @@ def test_many_at_once(plane, webhooks):
     with concurrent.futures.ThreadPoolExecutor(16) as pool_of_threads:
         list(pool_of_threads.map(create, range(1, MANY)))
     assert len(plane.admin.list("IPAddressPool")) == MANY
+
+
+def test_a_node_on_the_second_page(plane, webhooks):
+    """Advertisements conflict only on a node that exists, so the refusal shows that it was read."""
+    earlier = [f"a{i}" for i in range(PAGE)]
+    try:
+        for name in earlier:
+            plane.admin.create(node(name))
+        plane.admin.create(pool("a", "198.18.1.0/24"))
+        plane.admin.create(made("BGPAdvertisement", "a", localPref=1, **on("oak")))
+        assert "local preference" in (refusal(plane, made("BGPAdvertisement", "b", localPref=2, **on("oak"))) or "")
+    finally:
+        for name in earlier:
+            plane.admin.delete("Node", name)
 
 
 # --- other clients ---
