@@ -62,8 +62,6 @@ NODISCARD int addr_filter_attach(struct addr_filter *f, int fd);
 void addr_filter_detach(struct addr_filter *f, int fd); /* to be called before fd is closed;
                                                            accepts unknown ones */
 
-void addr_filter_set(struct addr_filter *f, const struct ip *ips, size_t count);
-
 /* Adds or removes one address. No effect for an address of the other family, or when nothing
  * changes. If a socket cannot be given the new program, its filter is removed, so that it misses no
  * frame. */

@@ -119,13 +119,6 @@ void addr_filter_del(struct addr_filter *f, struct ip ip)
         f->addresses[i] = f->addresses[--f->count];
 }
 
-void addr_filter_set(struct addr_filter *f, const struct ip *ips, size_t count)
-{
-    f->count = 0;
-    for (size_t i = 0; i < count; i++)
-        addr_filter_add(f, ips[i]);
-}
-
 enum addr_filter_mode addr_filter_mode(const struct addr_filter *f)
 {
     (void)f;
