@@ -41,8 +41,7 @@ static struct prefix elect(const struct prefixes *p, const struct followed_prefi
 
     votes[0].prefix = f->now;
     for (size_t i = 0; i < states.count; i++) {
-        const char *report =
-            label_find(&states.items[i]->meta.annotations, DECIDE_REPORT_ANNOTATION);
+        const char *report = label_find(&states.items[i]->meta.annotations, ANNOTATION_INTERFACES);
         struct prefix reported =
             report != NULL ? decide_reported_prefix(report, f->interface) : (struct prefix){0};
         size_t k = 0;

@@ -152,7 +152,7 @@ static void decide_read_reports(struct decide_node *nodes, const struct snapshot
     for (size_t i = 0; i < states.count; i++) {
         const struct meta *m = &states.items[i]->meta;
         const char *node = label_find(&m->labels, LABEL_STATE_NODE);
-        const char *text = label_find(&m->annotations, DECIDE_REPORT_ANNOTATION);
+        const char *text = label_find(&m->annotations, ANNOTATION_INTERFACES);
         int at = node != NULL ? snapshot_node_index(cfg, node) : -1;
         struct report r = {0};
 

@@ -25,9 +25,7 @@
 
 /* --- on an IPAddressPool --- */
 
-#define ANNOTATION_IN_USE                                                                          \
-    "steellb.io/in-use"                         /* if another host uses a new address: enum in_use \
-                                                 */
+#define ANNOTATION_IN_USE "steellb.io/in-use"   /* enum in_use */
 #define ANNOTATION_RESERVE "steellb.io/reserve" /* "192.0.2.1=shop/web, …" */
 #define ANNOTATION_KEEP "steellb.io/keep"       /* how long addresses are kept for their Services */
 #define ANNOTATION_PREFIX_FROM "steellb.io/prefix-from" /* see model/followed_prefix.h */
@@ -45,8 +43,7 @@
 #define ANNOTATION_WEIGHT "steellb.io/weight"
 #define WEIGHT_BY_ENDPOINTS "endpoints"
 
-/* Initializes a table of SteelLB's annotations above, each with a kind on which it has an effect.
- */
+/* The rows of a table: SteelLB's annotations, each with a kind on which it has an effect. */
 /* clang-format off */
 #define ANNOTATIONS_BY_KIND { \
     {OBJ_NODE, ANNOTATION_DRAIN}, \
@@ -75,15 +72,14 @@
 
 /* On a speaker's ConfigurationState: its interfaces (decide/decide_world.c), and the addresses that
  * fail its probes, one "NAMESPACE/NAME ADDRESS" per line. */
-#define DECIDE_REPORT_ANNOTATION "steellb.io/interfaces"
-#define DECIDE_SILENT_ANNOTATION "steellb.io/silent"
+#define ANNOTATION_INTERFACES "steellb.io/interfaces"
+#define ANNOTATION_SILENT "steellb.io/silent"
 /* On a ServiceL2Status: names the node that could not serve the address and was replaced. */
 #define ANNOTATION_INSTEAD_OF "steellb.io/instead-of"
 /* On a BGPPeer of v1beta1: JSON of fields of a v1beta2 spec; a null timer was absent. */
 #define ANNOTATION_V1BETA2 "steellb.io/bgppeer-v1beta2"
-#define ANNOTATION_ADOPTED                                                                         \
-    "steellb.io/adopted" /* on MetalLB's workloads, see adopt/adopt_plan.h                         \
-                          */
+/* On the workloads of MetalLB, see adopt/adopt_plan.h. */
+#define ANNOTATION_ADOPTED "steellb.io/adopted"
 
 /* --- labels --- */
 

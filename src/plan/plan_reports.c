@@ -115,7 +115,7 @@ static void add_earlier(struct node_reports *all, struct store *s, const struct 
                         struct arena *a)
 {
     const char *node = label_find(&state->labels, LABEL_STATE_NODE);
-    const char *silent = label_find(&state->annotations, DECIDE_SILENT_ANNOTATION);
+    const char *silent = label_find(&state->annotations, ANNOTATION_SILENT);
 
     if (node != NULL && node_reports_of(all, node) == NULL && silent != NULL && runs(s, node, ""))
         all->items[all->count++] =
@@ -192,7 +192,7 @@ const char *reported_node_with(struct store *s, const char *mac)
 
     for (size_t i = 0; i < states.count; i++) {
         const struct meta *m = &states.items[i]->meta;
-        const char *interfaces = label_find(&m->annotations, DECIDE_REPORT_ANNOTATION);
+        const char *interfaces = label_find(&m->annotations, ANNOTATION_INTERFACES);
 
         if (interfaces != NULL && strstr(interfaces, mac) != NULL)
             return label_find(&m->labels, LABEL_STATE_NODE);

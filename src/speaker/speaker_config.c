@@ -143,7 +143,7 @@ void speaker_report_interfaces(const struct speaker *sp)
     if (sp->config_state == NULL)
         return; /* not yet */
     text = node_report_text(announcer_l2(sp->announcer), sp->config.cfg, sp->cluster.pod_name);
-    config_state_annotate(sp->config_state, DECIDE_REPORT_ANNOTATION, text);
+    config_state_annotate(sp->config_state, ANNOTATION_INTERFACES, text);
 }
 
 static struct decide_node node_now(const struct speaker *sp, const char *name)

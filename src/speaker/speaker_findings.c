@@ -95,7 +95,7 @@ static void annotate_silent(const struct speaker *sp, const struct collected *c)
             text_printf(&t, "%s%s %s", t.len > 0 ? "\n" : "", f->service, ip_format(f->ip).s);
     }
     if (sp->findings.had_silent)
-        config_state_annotate(sp->config_state, DECIDE_SILENT_ANNOTATION, text_str(&t));
+        config_state_annotate(sp->config_state, ANNOTATION_SILENT, text_str(&t));
 }
 
 static bool has_pool_in(const struct snapshot *cfg, struct prefix network)

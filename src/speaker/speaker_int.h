@@ -200,7 +200,7 @@ struct speaker {
         struct timer timer;
         int64_t pause_ns;      /* of the timer, when it was last set */
         struct mono published; /* unset: never */
-        bool had_silent;       /* the object has DECIDE_SILENT_ANNOTATION */
+        bool had_silent;       /* the object has ANNOTATION_SILENT */
     } findings;
     struct report_budget budget;
 

@@ -23,7 +23,7 @@ static struct object *state_of(const uint8_t *bytes, size_t len, const char *nam
     struct label *label = arena_alloc(a, sizeof(*label)), *note = arena_alloc(a, sizeof(*note));
 
     *label = (struct label){"metallb.io/node-name", "oak"};
-    *note = (struct label){DECIDE_REPORT_ANNOTATION, arena_strndup(a, (const char *)bytes, len)};
+    *note = (struct label){ANNOTATION_INTERFACES, arena_strndup(a, (const char *)bytes, len)};
     o->meta.labels = (struct label_set){label, 1};
     o->meta.annotations = (struct label_set){note, 1};
     return o;

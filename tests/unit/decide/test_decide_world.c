@@ -148,7 +148,7 @@ static void put_state(struct store *s, const char *node, const char *text)
     struct label *note = arena_alloc(o->arena, sizeof(*note));
 
     *label = (struct label){"metallb.io/node-name", arena_strdup(o->arena, node)};
-    *note = (struct label){DECIDE_REPORT_ANNOTATION, arena_strdup(o->arena, text)};
+    *note = (struct label){ANNOTATION_INTERFACES, arena_strdup(o->arena, text)};
     o->meta.labels = (struct label_set){label, 1};
     o->meta.annotations = (struct label_set){note, 1};
     store_put_take(s, o);

@@ -91,7 +91,7 @@ def test_an_unknown_kind_or_version(warnings, version, kind, spec, advice):
 @pytest.mark.parametrize("version, kind", [("frrk8s.metallb.io/v1beta1", "FRRConfiguration"), ("metallb.io/v1beta1", "MetalLB"),
                                            ("crd.projectcalico.org/v1", "BGPPeer"), ("apps/v1", "Deployment"),
                                            ("v1", "ServiceAccount"), ("v1", "Endpoints")])
-def test_kinds_of_others_are_no_slips(warnings, version, kind):
+def test_kinds_of_others_cause_no_warning(warnings, version, kind):
     assert not [w for w in warnings({"apiVersion": version, "kind": kind, "metadata": {"name": "a"}}) if "no such kind" in w]
 
 
@@ -117,7 +117,7 @@ def test_a_misspelt_annotation(warnings, key, near):
     assert told in warnings(annotated(**{key: "x"}))
 
 
-def test_known_annotations_are_no_slips(warnings):
+def test_known_annotations_cause_no_warning(warnings):
     known = ["metallb.io/address-pool", "metallb.universe.tf/allow-shared-ip", "metallb.io/ip-allocated-from-pool", "meta.helm.sh/x"]
     assert not [w for w in warnings(annotated(**{k: "x" for k in known})) if "annotation" in w]
 
