@@ -18,7 +18,7 @@ void lint_fields(const json_t *doc, struct fault_list *warnings);
  * it belongs to MetalLB or resembles a known kind. True when it has warned. */
 bool lint_kind(const json_t *doc, struct origin origin, struct fault_list *warnings);
 
-/* Warns about unknown annotations of a Service or Node with a prefix of MetalLB or SteelLB, about
+/* Warns about unknown annotations with a prefix of MetalLB or SteelLB, about
  * an invalid weight of a Node, and about labels that should be annotations. */
 void lint_annotations(const struct object *o, struct fault_list *warnings);
 

@@ -349,12 +349,17 @@ static void warn_external(void *arg, const struct external *x)
 
 static void warn_about_annotations(struct plan *p, struct store *store)
 {
-    struct object_list nodes = store_list(store, OBJ_NODE);
+    static const enum object_kind kinds[] = {OBJ_NODE, OBJ_IP_ADDRESS_POOL, OBJ_L2_ADVERTISEMENT,
+                                             OBJ_BGP_ADVERTISEMENT, OBJ_BGP_PEER};
 
     for (size_t i = 0; i < p->count; i++)
         lint_annotations(p->allocations[i].service, &p->warnings);
-    for (size_t i = 0; i < nodes.count; i++)
-        lint_annotations(nodes.items[i], &p->warnings);
+    for (size_t k = 0; k < ARRAY_SIZE(kinds); k++) {
+        struct object_list objects = store_list(store, kinds[k]);
+
+        for (size_t i = 0; i < objects.count; i++)
+            lint_annotations(objects.items[i], &p->warnings);
+    }
 }
 
 struct advice_target {

@@ -117,6 +117,21 @@ def test_a_misspelt_annotation(warnings, key, near):
     assert told in warnings(annotated(**{key: "x"}))
 
 
+@pytest.mark.parametrize(
+    "o, key, told",
+    [
+        (pool("home", "192.0.2.0/28"), "steellb.io/kep", "is unknown, and has no effect; did you mean steellb.io/keep?"),
+        (pool("home", "192.0.2.0/28"), "steellb.io/monitor", 'is "x", which has no effect; use "off" or "on", in quotes'),
+        (l2("lan"), "steellb.io/keep", "is unknown, and has no effect; it belongs on the IPAddressPool"),
+        (bgp("routed"), "steellb.io/weights", "is unknown, and has no effect; did you mean steellb.io/weight?"),
+        (peer("router", "192.0.2.99"), "steelb.io/return", "is unknown, and has no effect; did you mean steellb.io/return?"),
+    ],
+)
+def test_annotations_of_the_configuration(warnings, o, key, told):
+    o["metadata"]["annotations"] = {key: "x", "steellb.io/bgppeer-v1beta2": "{}"} if o["kind"] == "BGPPeer" else {key: "x"}
+    assert [w for w in warnings(o) if "annotation" in w] == [f"{o['kind']} {o['metadata']['name']}: annotation {key} {told}"]
+
+
 def test_known_annotations_cause_no_warning(warnings):
     known = ["metallb.io/address-pool", "metallb.universe.tf/allow-shared-ip", "metallb.io/ip-allocated-from-pool", "meta.helm.sh/x"]
     assert not [w for w in warnings(annotated(**{k: "x" for k in known})) if "annotation" in w]
