@@ -56,8 +56,9 @@ struct cli_options {
     "  -R, --recursive           also read the sub-folders of a folder (at the root of a repository, always)\n"
 #define HELP_CLUSTER                                                                                      \
     "      --cluster             use the cluster of the kubeconfig, as if the files were applied to it\n" \
-    "                            (always with `kubectl steellb`, and without -f)\n"                       \
-    "      --kubeconfig=FILE     kubeconfig of the cluster; by default KUBECONFIG or ~/.kube/config\n"    \
+    "                            (always with `kubectl steellb`, and without -f)\n" HELP_KUBECONFIG
+#define HELP_KUBECONFIG                                                                                \
+    "      --kubeconfig=FILE     kubeconfig of the cluster; by default KUBECONFIG or ~/.kube/config\n" \
     "      --context=NAME        context of the kubeconfig; both options imply --cluster\n"
 #define HELP_METALLB                                                                                         \
     "      --metallb-namespace=NS\n"                                                                         \

@@ -329,7 +329,9 @@ static const char status_help[] =
     "Show the speakers of a cluster by node: state, configuration and announcements; then what is wrong.\n"
     "With 'history': when addresses moved, from where to where, and why, as all speakers know it.\n"
     "Without --cluster: 'steellb status --help'.\n"
-    "\n" HELP_CLUSTER "  -n, --namespace=NS        namespace of the MetalLB objects (detected)\n"
+    "\n"
+    "      --cluster             use the cluster of the kubeconfig (always with `kubectl steellb`)\n" HELP_KUBECONFIG
+    "  -n, --namespace=NS        namespace of the MetalLB objects (detected)\n"
     "  -o, --output=FORM         text or json (text)\n"
     "      --node=NODE           ask the speaker of that node by `kubectl exec`, with the words and\n"
     "                            options of 'steellb status --help'\n"
