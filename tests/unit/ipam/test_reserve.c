@@ -283,6 +283,49 @@ static void services_that_come_back(void **state)
     }
 }
 
+/* Several Services have shared it. */
+static void an_address_is_kept_for_the_service_that_is_gone(void **state)
+{
+    (void)state;
+    for (int is_first = 0; is_first < 2; is_first++) {
+        CLEANUP(ipam_freep) struct ipam *m = ipam_new();
+
+        use_snapshot(m, POOLS(POOL("p", "1.2.3.0/30")));
+        keep(m, "default/a", "1.2.3.0", is_first ? 1 : INT64_MAX);
+        keep(m, "default/b", "1.2.3.0", is_first ? INT64_MAX : 1);
+        assert_string_equal(ipam_kept_for_deleted(m, ip_of("1.2.3.0")),
+                            is_first ? "default/a" : "default/b");
+    }
+}
+
+static void a_repeated_or_invalid_entry_of_the_status_is_no_address(void **state)
+{
+    static const char *const statuses[] = {"1.2.3.2,1.2.3.2,1.2.3.3", "junk,1.2.3.2,1.2.3.3"};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(statuses); i++) {
+        CLEANUP(ipam_freep) struct ipam *m = ipam_new();
+
+        use_snapshot(m, POOLS(POOL("p", "1.2.3.0/30")));
+        EXPECT(m, "1.2.3.2 1.2.3.3", .annotations = "steellb.io/addresses=2",
+               .status = statuses[i]);
+    }
+}
+
+static void withheld_addresses_stay_so_with_another_configuration(void **state)
+{
+    CLEANUP(ipam_freep) struct ipam *m = ipam_new();
+
+    (void)state;
+    use_snapshot(m, POOLS(POOL("p", "1.2.3.0/30")));
+    ipam_withhold(m, ip_of("1.2.3.0"), true);
+    ipam_withhold(m, ip_of("1.2.3.1"), true);
+    use_snapshot(m, POOLS(POOL("p", "1.2.3.0/29")));
+    EXPECT(m, "1.2.3.2", .name = "first");
+    ipam_withhold(m, ip_of("1.2.3.1"), false);
+    EXPECT(m, "1.2.3.1", .name = "second");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -301,6 +344,9 @@ int main(void)
         cmocka_unit_test(kept_addresses_wait_for_their_service),
         cmocka_unit_test(kept_addresses_stay_with_another_configuration),
         cmocka_unit_test(services_that_come_back),
+        cmocka_unit_test(an_address_is_kept_for_the_service_that_is_gone),
+        cmocka_unit_test(a_repeated_or_invalid_entry_of_the_status_is_no_address),
+        cmocka_unit_test(withheld_addresses_stay_so_with_another_configuration),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
