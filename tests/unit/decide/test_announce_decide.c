@@ -4,6 +4,7 @@
 
 #include "../decide/fixture.h"
 #include "base/text.h"
+#include "model/readiness.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -377,6 +378,114 @@ static void compares_sets_of_addresses(void **state)
     assert_true(announce_same_ips(NULL, 0, NULL, 0));
 }
 
+/* With `steellb run`, a node's own probe overrides the slices. */
+static void a_node_whose_endpoint_is_not_ready_loses(void **state)
+{
+    uint32_t unready[] = {readiness_id("default", "db"), readiness_id("default", "web")};
+    CLEANUP(world_done) struct world w;
+    struct node_verdict a;
+
+    (void)state;
+    world_init(&w, "iris1 iris2", "iris1/r iris2/r");
+    w.o.service.external_traffic_policy = "Local";
+    fixture_l2(&w.f, "a", NULL);
+    w.f.nodes[1].unready = unready; /* of the node that would be elected */
+    w.f.nodes[1].unready_count = 1;
+    announce_decide(&w.q, w.f.arena, &a);
+    check("another Service", NOT_OWNER, &a);
+    w.f.nodes[1].unready_count = 2;
+    announce_decide(&w.q, w.f.arena, &a);
+    check("this Service", OK, &a);
+}
+
+static void an_unmonitored_pool_is_not_probed(void **state)
+{
+    CLEANUP(world_done) struct world w;
+    struct node_verdict a;
+
+    (void)state;
+    world_init(&w, "iris1 iris2", "iris1/r");
+    fixture_l2(&w.f, "a", NULL);
+    w.q.are_asked = true;
+    announce_decide(&w.q, w.f.arena, &a);
+    assert_true(a.asks);
+    w.f.pool.is_unmonitored = true;
+    announce_decide(&w.q, w.f.arena, &a);
+    assert_false(a.asks);
+    assert_int_equal(a.askers.nodes[0], -1);
+}
+
+static void a_peer_of_other_nodes_is_no_way_out(void **state)
+{
+    CLEANUP(world_done) struct world w;
+    struct node_verdict a;
+
+    (void)state;
+    world_init(&w, "iris1 iris2", "iris1/r");
+    fixture_bgp(&w.f, "a", "iris1");
+    fixture_peer(&w.f, "tor", "192.0.2.1", "iris2");
+    announce_decide(&w.q, w.f.arena, &a);
+    assert_non_null(a.missing);
+    assert_non_null(strstr(a.missing, "no BGPPeer selects a node that may announce"));
+}
+
+/* Sets the state of a node from the lowest three bits. */
+static void vary(struct decide_node *n, unsigned bits)
+{
+    n->liveness = bits & 1 ? NODE_NO_SPEAKER : NODE_ALIVE;
+    n->exclude_from_lb = (bits & 2) != 0;
+    n->drain = bits & 4 ? NODE_DRAIN : NODE_DRAIN_NO;
+}
+
+static void check_same(const struct node_verdict *got, const struct node_verdict *want)
+{
+    assert_int_equal(got->action, want->action);
+    for (int p = 0; p < ANNOUNCE_PROTOCOLS; p++)
+        assert_true(got->refusals[p] == want->refusals[p] ||
+                    str_eq(got->refusals[p], want->refusals[p]));
+    assert_int_equal(got->ad_count, want->ad_count);
+    assert_int_equal(got->draining, want->draining);
+    assert_int_equal(got->bgp_others.any, want->bgp_others.any);
+    assert_int_equal(got->is_elsewhere, want->is_elsewhere);
+    assert_int_equal(got->asks, want->asks);
+}
+
+static void compare_with_a_plan(const struct world *w, const struct decide_service *s)
+{
+    struct arena *a = w->f.arena;
+    const struct decide_world alive = decide_world_alive(&w->f.world, 0, a);
+    struct node_verdict *got = arena_alloc(a, sizeof(*got)), *want = arena_alloc(a, sizeof(*want));
+    struct bgp_verdict bgp;
+    struct l2_verdict l2;
+
+    announce_decide(&w->q, a, want);
+    decide_l2(&w->f.world, s, a, &l2);
+    decide_bgp(&w->f.world, s, a, &bgp);
+    announce_decided(&w->q, &(struct announce_verdicts){s, &l2, &bgp, &alive}, a, got);
+    check_same(got, want);
+}
+
+/* `steellb run` takes the verdicts of a plan, and must announce what a speaker would. */
+static void a_plan_gives_the_same_verdict(void **state)
+{
+    CLEANUP(world_done) struct world w;
+    struct decide_service s;
+
+    (void)state;
+    world_init(&w, "iris1 iris2", "iris1/r");
+    fixture_l2(&w.f, "a", NULL);
+    fixture_bgp(&w.f, "b", NULL);
+    fixture_peer(&w.f, "tor", "192.0.2.1", NULL);
+    s = fixture_service(&w.f, &(struct service_spec){.endpoints = "iris1/r"});
+    w.q.are_asked = true;
+    for (unsigned bits = 0; bits < 128; bits++) {
+        vary(&w.f.nodes[0], bits);
+        vary(&w.f.nodes[1], bits >> 3);
+        w.q.drain_delay_over = bits >= 64;
+        compare_with_a_plan(&w, &s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -390,6 +499,10 @@ int main(void)
         cmocka_unit_test(a_cut_off_node_loses),
         cmocka_unit_test(a_node_without_its_object_stays_silent),
         cmocka_unit_test(compares_sets_of_addresses),
+        cmocka_unit_test(a_node_whose_endpoint_is_not_ready_loses),
+        cmocka_unit_test(an_unmonitored_pool_is_not_probed),
+        cmocka_unit_test(a_peer_of_other_nodes_is_no_way_out),
+        cmocka_unit_test(a_plan_gives_the_same_verdict),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -178,12 +178,87 @@ static void test_address_of_a_node_object(void **state)
     fixture_done(&f);
 }
 
+/* No node waits for an interface unless that is all it lacks. */
+static void test_no_wait_without_an_endpoint(void **state)
+{
+    CLEANUP(fixture_done) struct fixture f;
+    struct decide_service s;
+    struct l2_verdict v;
+
+    (void)state;
+    fixture_init(&f, "a b");
+    fixture_l2(&f, "adv", NULL)->interfaces = fixture_words(&f, "eno1");
+    tell(&f, &f.nodes[0], "-eno1");
+    tell(&f, &f.nodes[1], "");
+    s = fixture_service(&f, &(struct service_spec){.endpoints = "a/n"});
+    decide_l2(&f.world, &s, f.arena, &v);
+    assert_false(v.awaits_interface);
+    assert_int_equal(v.eligible_count, 0);
+    assert_int_equal(v.candidates[0].reason, L2_NO_INTERFACE);
+    assert_int_equal(v.candidates[1].reason, L2_NO_ENDPOINT);
+}
+
+static void test_name_of_a_missing_family(void **state)
+{
+    CLEANUP(fixture_done) struct fixture f;
+    struct decide_service s;
+    struct l2_verdict v;
+
+    (void)state;
+    fixture_init(&f, "a");
+    fixture_l2(&f, "adv", NULL);
+    tell(&f, &f.nodes[0], "!v6");
+    s = fixture_service(&f, &(struct service_spec){.addrs = "2001:db8::1", .endpoints = "a/r"});
+    decide_l2(&f.world, &s, f.arena, &v);
+    assert_string_equal(l2_reason_name(v.candidates[0].reason), "no-source-address");
+}
+
+static void add_advice(void *arg, enum object_kind kind, const char *name, const char *text)
+{
+    if (kind == OBJ_L2_ADVERTISEMENT)
+        text_printf(arg, "%s: %s", name, text);
+}
+
+/* The advertisement names eno1. */
+static void test_advice_on_an_interface(void **state)
+{
+    static const struct {
+        const char *a, *b, *selected, *present, *want;
+    } cases[] = {
+        {"-eno1", "", "a b", "ens3", ""},
+        {"-eno1", "", "", "ens3", ""},
+        {"-eno1", "", "a", "ens3",
+         "adv: no node that it selects has the interface eno1; they have ens3; correct "
+         "spec.interfaces"},
+        {"-eno1", "off", "a b", "",
+         "adv: no node that it selects has the interface eno1; correct spec.interfaces"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        CLEANUP(fixture_done) struct fixture f;
+        CLEANUP(text_done) struct text t = {0};
+
+        fixture_init(&f, "a b");
+        fixture_l2(&f, "adv", cases[i].selected)->interfaces = fixture_words(&f, "eno1");
+        tell(&f, &f.nodes[0], cases[i].a);
+        tell(&f, &f.nodes[1], cases[i].b);
+        f.nodes[0].interfaces = fixture_words(&f, cases[i].present);
+        f.nodes[1].interfaces = fixture_words(&f, "eno1");
+        decide_advise(&f.world, add_advice, &t);
+        assert_string_equal(text_str(&t), cases[i].want);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_who_is_elected),
         cmocka_unit_test(test_waits_for_an_interface),
         cmocka_unit_test(test_address_of_a_node_object),
+        cmocka_unit_test(test_no_wait_without_an_endpoint),
+        cmocka_unit_test(test_name_of_a_missing_family),
+        cmocka_unit_test(test_advice_on_an_interface),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

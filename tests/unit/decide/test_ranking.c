@@ -66,11 +66,13 @@ static void change_nodes(struct world *w)
     }
 }
 
+/* With the address, every third name takes more than one block of SHA-256. */
 static void add_names(struct text *t, const struct world *w)
 {
     for (size_t i = 0; i < NAMES; i++) {
         if (w->has[i])
-            text_printf(t, "n%03zu ", i);
+            text_printf(t, "n%03zu%s ", i,
+                        i % 3 == 2 ? ".workers.first-floor.south.cluster.example.org" : "");
     }
 }
 
@@ -93,6 +95,15 @@ static void random_nodes(struct world *w, struct fixture *f)
             .yields = true,
         };
     }
+}
+
+static void prefer_some(struct world *w, struct fixture *f, struct l2_adv *adv)
+{
+    int64_t *scores = arena_calloc(f->arena, f->cfg.nodes.count, sizeof(*scores));
+
+    for (int i = 0; i < 3; i++)
+        scores[roll(w, f->cfg.nodes.count)] = 10;
+    adv->scores = scores;
 }
 
 static void compare(const struct fixture *f, const struct decide_service *s,
@@ -126,6 +137,8 @@ static void next_cluster(struct world *w)
     add_names(&names, w);
     fixture_init(f, text_str(&names));
     fixture_l2(f, "lan", NULL);
+    if (roll(w, 10) == 0)
+        prefer_some(w, f, &f->l2[0]);
     random_nodes(w, f);
     ranking_follow(w->ranking, fixture_snapshot(f));
     f->world.ranking = w->ranking;

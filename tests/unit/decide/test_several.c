@@ -170,6 +170,35 @@ static void scores(void **state)
     fixture_done(&f);
 }
 
+/* The status, which MetalLB reads, then begins with the second one. */
+static void beside_metallb_without_the_first_address(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 10; i++) {
+        CLEANUP(fixture_done) struct fixture f;
+        struct decide_service parts[ADDRESSES], plain;
+        struct service_parts all;
+        struct l2_verdict got, want;
+        struct object o;
+
+        fixture_init(&f, NODES);
+        fixture_l2(&f, "lan", NULL);
+        f.nodes[4].report = REPORT_MISSING;
+        parts_of(parts, &f, i, "Cluster");
+        o = *parts[2].service;
+        all = *o.service.parts;
+        all.of[0] = (struct part_addresses){0};
+        o.service.parts = &all;
+        parts[2].service = &o;
+        decide_l2(&f.world, &parts[2], f.arena, &got);
+        plain = fixture_service(&f, &(struct service_spec){.endpoints = "n0/r"});
+        plain.addrs = parts[1].addrs;
+        decide_l2(&f.world, &plain, f.arena, &want);
+        assert_int_equal(got.eligible_count, NODES_MAX);
+        assert_int_equal(got.candidates[0].node, want.candidates[0].node);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -177,6 +206,7 @@ int main(void)
         cmocka_unit_test(nodes_fail_and_return),
         cmocka_unit_test(beside_metallb),
         cmocka_unit_test(scores),
+        cmocka_unit_test(beside_metallb_without_the_first_address),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

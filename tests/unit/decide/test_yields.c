@@ -91,9 +91,30 @@ static void test_who_may_announce(void **state)
     }
 }
 
+static void test_the_reason_names_the_annotation(void **state)
+{
+    CLEANUP(fixture_done) struct fixture f;
+    CLEANUP(text_done) struct text t = {0};
+    struct decide_service s;
+    struct l2_verdict v;
+
+    (void)state;
+    fixture_init(&f, "a b c");
+    fixture_l2(&f, "lan", NULL);
+    set_speakers(&f, &rows[0]);
+    s = fixture_service(&f, &(struct service_spec){.policy = "Local", .endpoints = "a/s b/r"});
+    decide_l2(&f.world, &s, f.arena, &v);
+    l2_candidate_text(&t, &f.world, &s, &v.candidates[1]);
+    assert_string_equal(text_str(&t), "node a yields, because its endpoints terminate, and other "
+                                      "nodes have ready ones (annotation steellb.io/yield)");
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_who_may_announce)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_who_may_announce),
+        cmocka_unit_test(test_the_reason_names_the_annotation),
+    };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
