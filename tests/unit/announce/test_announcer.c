@@ -169,6 +169,62 @@ static void a_record_can_be_freed(void **state)
     assert_int_equal(count(n), 0);
 }
 
+/* The records of other Services stand before its own among the addresses to release. */
+static void a_record_is_freed_among_others(void **state)
+{
+    struct node_under_test *n = *state;
+
+    node_put(n, &n->services[0], "192.0.2.1");
+    node_put(n, &n->services[1], "192.0.2.2");
+    announcer_drop(n->a, &n->services[0], "serviceDeleted");
+    announcer_drop(n->a, &n->services[1], "serviceDeleted");
+    announcer_forget(n->a, &n->services[0]);
+    assert_false(node_answers("192.0.2.1"));
+    assert_true(node_answers("192.0.2.2")); /* until the next flush */
+    assert_false(announcer_is_settled(n->a));
+}
+
+static void discard(void *arg, enum log_level level, const char *line, size_t len)
+{
+    (void)arg;
+    (void)level;
+    (void)line;
+    (void)len;
+}
+
+static void count_conflicts(void *arg, enum log_level level, const char *line, size_t len)
+{
+    CLEANUP(xfreep) char *text = xstrndup(line, len);
+
+    if (level == LOG_ERROR && strstr(text, "event=conflictingAdvertisements service=default/web "
+                                           "advertisement=one other=two field=localPref") != NULL)
+        ++*(unsigned *)arg;
+}
+
+static void a_conflict_is_logged_once(void **state)
+{
+    struct node_under_test *n = *state;
+    const struct ip ip = fixture_ip("192.0.2.1");
+    const struct node_verdict verdict = {
+        .action = ANNOUNCE,
+        .ips = &ip,
+        .ip_count = 1,
+        .pool = &n->f.pool,
+        .refusals = {"conflictingAdvertisements", "notOwner"},
+        .bgp = {.reason = BGP_CONFLICTING_ADVERTISEMENTS,
+                .conflict = ADV_CONFLICT_LOCAL_PREF,
+                .conflict_a = fixture_bgp(&n->f, "one", NULL),
+                .conflict_b = fixture_bgp(&n->f, "two", NULL)},
+    };
+    unsigned lines = 0;
+
+    log_set_output(count_conflicts, &lines);
+    announcer_put(n->a, &n->services[0], &verdict);
+    announcer_put(n->a, &n->services[0], &verdict);
+    log_set_output(discard, NULL);
+    assert_int_equal(lines, 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -180,8 +236,10 @@ int main(void)
         TEST(an_address_that_returns_is_kept),
         TEST(addresses_end_one_by_one),
         TEST(a_record_can_be_freed),
+        TEST(a_record_is_freed_among_others),
+        TEST(a_conflict_is_logged_once),
     };
 
-    log_set_silent();
+    log_set_output(discard, NULL);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -497,6 +497,48 @@ static void chaos_ends_with_one_owner(void **state)
     }
 }
 
+/* --- large clusters --- */
+
+static void among_many_only_the_previous_node_is_asked(void **state)
+{
+    enum { PREVIOUS = 77 };
+    uint32_t peers[HANDOVER_ASK_ALL_MAX + 1];
+    struct handover_context c = {.now = {1},
+                                 .self = 1000,
+                                 .peers = peers,
+                                 .peer_count = ARRAY_SIZE(peers),
+                                 .has_messages = true};
+    const struct handover_wish wish = {
+        .role = ROLE_ELECTED, .predecessor = PREVIOUS, .was_announced = true};
+    const struct handover_heard offer = {PREVIOUS, STANCE_OFFERS, VIEW_SAME, 0, 0};
+    struct handover_fsm f = handover_fsm_new(true, false);
+    struct handover_actions a;
+
+    (void)state;
+    for (uint32_t i = 0; i < ARRAY_SIZE(peers); i++)
+        peers[i] = i + 1;
+    a = handover_fsm_on_wish(&f, &c, &wish);
+    assert_int_equal(f.state, HANDOVER_ASKING);
+    assert_true(a.ask[0] == PREVIOUS || a.ask[1] == PREVIOUS);
+    for (size_t i = 0; i < HANDOVER_ASK_ALL_MAX; i++)
+        assert_false(handover_fsm_is_pending(&f, i));
+    (void)handover_fsm_on_heard(&f, &c, &offer);
+    assert_int_equal(f.state, HANDOVER_READY);
+}
+
+/* A new address of a Service whose others are announced waits for nothing, by BGP. */
+static void a_route_follows_only_on_an_elected_node(void **state)
+{
+    struct net n;
+
+    (void)state;
+    begin(&n, false, false);
+    assert_false(handover_fsm_may_follow(&n.nodes[ELM].fsm));
+    n.nodes[ELM].wish.obstacle = OBSTACLE_PROXY_REFUSES;
+    elect(&n, ELM, ROLE_ABLE);
+    assert_true(handover_fsm_may_follow(&n.nodes[ELM].fsm));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -514,6 +556,8 @@ int main(void)
         cmocka_unit_test(speakers_that_start_together_respect_the_home),
         cmocka_unit_test(without_statements_the_elected_node_remains),
         cmocka_unit_test(chaos_ends_with_one_owner),
+        cmocka_unit_test(among_many_only_the_previous_node_is_asked),
+        cmocka_unit_test(a_route_follows_only_on_an_elected_node),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -102,12 +102,27 @@ static void test_others(void **state)
     assert_int_equal(read_changed(&samples[0], 7, 1), -ENOMSG); /* a later fragment */
 }
 
+static void test_padding_is_not_quoted(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        const struct sample *s = &samples[i];
+        uint8_t frame[PATH_MTU_PACKET_MAX] = {0};
+        struct path_mtu_error e;
+
+        memcpy(frame, s->packet, s->len);
+        assert_int_equal(path_mtu_read(&e, frame, s->len + 6), 0);
+        assert_int_equal(e.quoted_len, s->len - s->ip_header - 8);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_read_and_write),
         cmocka_unit_test(test_hops),
         cmocka_unit_test(test_others),
+        cmocka_unit_test(test_padding_is_not_quoted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
