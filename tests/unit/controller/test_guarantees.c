@@ -497,6 +497,244 @@ static void a_new_controller_waits_for_the_prefix(void **state)
     check_ips("a", "");
 }
 
+/* --- requests for a host part that two pools have --- */
+
+static void host_parts_in_two_pools(struct world *w, const char *reserved)
+{
+    CLEANUP(xfreep)
+    char *second = xasprintf(FOLLOWS("2001:db8:2::/64") ",\"steellb.io/reserve\":\"%s\"", reserved);
+
+    world_pool_with(w, "first", HOST_PARTS, FOLLOWS("2001:db8:1::/64"));
+    world_pool_with(w, "second", HOST_PARTS, second);
+    world_settle(w);
+}
+
+static void a_host_part_is_taken_from_the_pool_that_reserves_it(void **state)
+{
+    struct world *w = *state;
+
+    host_parts_in_two_pools(w, "::f000:10=default/a");
+    put(w, "a", WITH(REQUEST("::f000:10")), IPV6);
+    put(w, "b", WITH(REQUEST("::f000:11")), IPV6);
+    check_ips("a", "2001:db8:2::f000:10");
+    check_ips("b", "2001:db8:1::f000:11");
+}
+
+static void a_host_part_is_taken_from_the_pool_of_another_request(void **state)
+{
+    struct world *w = *state;
+
+    host_parts_in_two_pools(w, "");
+    put(w, "a", WITH(TWO_ADDRESSES "," REQUEST("::f000:10,2001:db8:2::f000:11")), IPV6);
+    check_ips("a", "2001:db8:2::f000:10 2001:db8:2::f000:11");
+}
+
+/* --- the ConfigMap of kept addresses --- */
+
+#define KEPT_NAME "steellb-kept-addresses"
+#define DELETED " 1970-01-01T00:16:00Z" /* shortly before the simulated clock begins */
+
+static const char *kept_lines(void)
+{
+    const json_t *data = json_object_get(world_document(OBJ_CONFIG_MAP, KEPT_NAME), "data");
+    const char *lines = json_string_value(json_object_get(data, "addresses"));
+
+    return lines != NULL ? lines : "";
+}
+
+static void a_removed_line_frees_the_address(void **state)
+{
+    struct world *w = *state;
+
+    world_pool_with(w, "home", FOUR, KEEP);
+    put(w, "a", "{}", "{}");
+    put(w, "c", "{}", "{}");
+    delete_service(w, "a");
+    store_kept(w);
+    edit_kept(w, "default/c 192.0.2.1\\n");
+    world_settle(w);
+    put(w, "b", "{}", "{}");
+    check_ips("b", "192.0.2.0");
+    assert_false(was_told("KeptAddressTaken"));
+}
+
+static void the_line_of_an_existing_service_is_written_again(void **state)
+{
+    static const char *const edits[] = {"", "default/a 192.0.2.3\\n"};
+    struct world *w = *state;
+
+    world_pool_with(w, "home", FOUR, KEEP);
+    put(w, "a", "{}", "{}");
+    store_kept(w);
+    for (size_t i = 0; i < ARRAY_SIZE(edits); i++) {
+        edit_kept(w, edits[i]);
+        world_settle(w);
+        store_kept(w);
+        assert_string_equal(kept_lines(), "default/a 192.0.2.0\n");
+        check_ips("a", "192.0.2.0");
+    }
+}
+
+static void the_first_line_of_a_service_counts(void **state)
+{
+    struct world *w = *state;
+
+    world_pool_with(w, "home", FOUR, KEEP);
+    edit_kept(w, "default/a 192.0.2.2" DELETED "\\ndefault/a 192.0.2.3" DELETED "\\n");
+    world_settle(w);
+    put(w, "a", "{}", "{}");
+    check_ips("a", "192.0.2.2");
+}
+
+/* As when the ConfigMap is restored from a backup. */
+static void a_line_with_an_old_prefix_gets_the_new_one(void **state)
+{
+    struct world *w = *state;
+
+    world_pool_with(w, "home", HOST_PARTS, KEEP "," FOLLOWS("2001:db8:2::/64"));
+    world_settle(w);
+    edit_kept(w, "default/a 2001:db8:1::f000:7" DELETED "\\n");
+    world_settle(w);
+    store_kept(w);
+    assert_string_equal(kept_lines(), "default/a 2001:db8:2::f000:7" DELETED "\n");
+}
+
+/* The watch has not told of its deletion, or of its creation. No failure is logged or waited for.
+ */
+static void a_missing_list_is_created_and_an_existing_one_changed(void **state)
+{
+    struct world *w = *state;
+
+    world_pool_with(w, "home", FOUR, KEEP);
+    world_settle(w);
+    edit_kept(w, "");
+    server_lose_last();
+    put(w, "a", "{}", "{}");
+    assert_string_equal(kept_lines(), "default/a 192.0.2.0\n");
+    store_kept(w);
+    world_delete(OBJ_CONFIG_MAP, "metallb-system", KEPT_NAME);
+    server_lose_last();
+    put(w, "b", "{}", "{}");
+    assert_string_equal(kept_lines(), "default/a 192.0.2.0\ndefault/b 192.0.2.1\n");
+}
+
+static void a_deletion_is_stored_when_the_lease_is_back(void **state)
+{
+    struct world *w = *state;
+
+    world_pool_with(w, "home", FOUR, KEEP);
+    put(w, "a", "{}", "{}");
+    store_kept(w);
+    world_delete(OBJ_SERVICE, "default", "a");
+    tell_all(w);
+    reconciler_stop(w->reconciler);
+    store_kept(w);
+    assert_string_equal(kept_lines(), "default/a 192.0.2.0\n");
+    reconciler_resume(w->reconciler);
+    store_kept(w);
+    assert_non_null(strstr(kept_lines(), "default/a 192.0.2.0 1970-"));
+}
+
+/* More of them wait for one write than are handled in a turn of the loop. */
+static void many_services_wait_for_the_list(void **state)
+{
+    enum { SERVICES = 250 };
+    struct world *w = *state;
+
+    world_pool_with(w, "home", "\"192.0.2.0/24\"", KEEP);
+    world_settle(w);
+    for (int i = 0; i < SERVICES; i++) {
+        CLEANUP(xfreep) char *name = xasprintf("s%d", i);
+
+        world_service(w, name, "{}");
+    }
+    world_settle(w);
+    store_kept(w);
+    assert_int_equal(w->service_puts, SERVICES);
+}
+
+/* The API server refuses a ConfigMap of more than 1 MiB. */
+static void the_list_is_cut_at_its_limit(void **state)
+{
+    CLEANUP(text_done) struct text lines = {0};
+    struct world *w = *state;
+
+    world_pool_with(w, "home", "\"198.19.0.0/16\"", KEEP);
+    for (int i = 0; i < 7000; i++)
+        text_printf(&lines, "n%062d/s%062d 198.19.%d.%d" DELETED "\\n", 0, i, i / 256, i % 256);
+    assert_true(lines.len > 1 << 20);
+    edit_kept(w, text_str(&lines));
+    world_settle(w);
+    put(w, "a", "{}", "{}");
+    store_kept(w);
+    check_ips("a", "198.19.27.88");
+    assert_memory_equal(kept_lines(), "default/a 198.19.27.88\n", 23);
+    assert_in_range(strlen(kept_lines()), 900000, 1 << 20);
+}
+
+/* --- long failures --- */
+
+/* Fails the requests about that collection, and answers all others. Returns how many failed. */
+static size_t refuse_all(struct world *w, const char *collection)
+{
+    size_t failed = 0;
+
+    for (tell_all(w); world_request(w, 0) != NULL; tell_all(w)) {
+        bool fails = strstr(world_request(w, 0), collection) != NULL;
+
+        world_answer(w, 0, fails);
+        failed += fails;
+    }
+    return failed;
+}
+
+/* Pauses double, up to 1,000 s as in MetalLB. */
+static void writes_are_retried_however_long_they_fail(void **state)
+{
+    static const char *const collections[] = {"/configmaps", "/services/"};
+    struct world *w = *state;
+
+    world_pool_with(w, "home", FOUR, KEEP);
+    world_settle(w);
+    for (size_t i = 0; i < ARRAY_SIZE(collections); i++) {
+        world_service(w, i == 0 ? "a" : "b", "{}");
+        for (int tries = 0; tries < 25; tries++) {
+            (void)refuse_all(w, collections[i]);
+            fake_clock.ns += 1001 * NS_PER_SEC;
+            assert_true(refuse_all(w, collections[i]) > 0);
+        }
+        fake_clock.ns += 1001 * NS_PER_SEC;
+        store_kept(w);
+    }
+    check_ips("b", "192.0.2.1");
+    assert_string_equal(kept_lines(), "default/a 192.0.2.0\ndefault/b 192.0.2.1\n");
+}
+
+/* --- more work than fits into a turn of the loop --- */
+
+static void many_homes_go_with_steady_placement(void **state)
+{
+    enum { SERVICES = 120 };
+    struct world *w = *state;
+
+    world_pool(w, "home", "\"192.0.2.0/24\"");
+    advertise(w, "\"steellb.io/placement\":\"steady\"");
+    for (int i = 0; i < SERVICES; i++) {
+        CLEANUP(xfreep) char *name = xasprintf("s%d", i);
+
+        world_service_meta(w, name, WITH(HOME), "{}");
+    }
+    world_settle(w);
+    assert_string_equal(world_annotation("s0", "steellb.io/home"), "oak");
+    advertise(w, "");
+    world_settle(w);
+    for (int i = 0; i < SERVICES; i++) {
+        CLEANUP(xfreep) char *name = xasprintf("s%d", i);
+
+        assert_null(world_annotation(name, "steellb.io/home"));
+    }
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -524,6 +762,18 @@ int main(void)
         TEST(a_reservation_counts_for_an_edit),
         TEST(a_replaced_pool_gets_its_prefix_again),
         TEST(a_new_controller_waits_for_the_prefix),
+        TEST(a_host_part_is_taken_from_the_pool_that_reserves_it),
+        TEST(a_host_part_is_taken_from_the_pool_of_another_request),
+        TEST(a_removed_line_frees_the_address),
+        TEST(the_line_of_an_existing_service_is_written_again),
+        TEST(the_first_line_of_a_service_counts),
+        TEST(a_line_with_an_old_prefix_gets_the_new_one),
+        TEST(a_missing_list_is_created_and_an_existing_one_changed),
+        TEST(a_deletion_is_stored_when_the_lease_is_back),
+        TEST(many_services_wait_for_the_list),
+        TEST(the_list_is_cut_at_its_limit),
+        TEST(writes_are_retried_however_long_they_fail),
+        TEST(many_homes_go_with_steady_placement),
     };
 
     log_set_silent();

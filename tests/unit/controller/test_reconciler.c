@@ -729,6 +729,157 @@ static void test_without_namespaces(void **state)
     world_done(&w);
 }
 
+/* The Events are MetalLB's, but for the last one, where it has none. */
+static void test_unusable_cluster_ips(void **state)
+{
+    static const struct {
+        const char *spec, *event, *ips;
+    } rows[] = {
+        {"{\"ipFamilyPolicy\":\"RequireDualStack\"}", "web Warning not enough clusterips: ", ""},
+        {"{\"clusterIP\":\"None\",\"clusterIPs\":[\"None\"]}",
+         "web Warning noclusterIPsIPFamily: ", "192.0.2.1"},
+        {"{\"clusterIP\":\"\",\"clusterIPs\":[]}", "web Warning NoClusterIP: ", ""},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        struct world w;
+
+        begin_with(&w, ONE, "web");
+        world_service(&w, "web", rows[i].spec);
+        world_settle(&w);
+        assert_int_equal(count_told(rows[i].event), 1);
+        check_ips("web", rows[i].ips);
+        world_done(&w);
+    }
+}
+
+static void test_many_faults_are_counted(void **state)
+{
+    struct world w;
+
+    (void)state;
+    begin(&w, TWO);
+    for (int i = 0; i < 23; i++) {
+        CLEANUP(xfreep) char *name = xasprintf("p%d", i);
+
+        world_pool(&w, name, "\"nonsense\"");
+    }
+    world_settle(&w);
+    assert_string_equal(strrchr(world_fault(), '\n'), "\nand 3 more");
+    world_done(&w);
+}
+
+static void put_service_in(struct world *w, const char *namespace, const char *name,
+                           const char *type, const char *labels)
+{
+    CLEANUP(xfreep)
+    char *json = xasprintf("{\"apiVersion\":\"v1\",\"kind\":\"Service\",\"metadata\":{"
+                           "\"namespace\":\"%s\",\"name\":\"%s\",\"labels\":{%s}},\"spec\":{"
+                           "\"type\":\"%s\",\"clusterIPs\":[\"198.18.0.1\"]}}",
+                           namespace, name, labels, type);
+
+    world_put(w, json);
+}
+
+/* Only a Service in a namespace of Envoy Gateway gets the address of a Gateway elsewhere. */
+static void test_envoy_gateway_moves(void **state)
+{
+    struct world w;
+
+    (void)state;
+    begin(&w, TWO);
+    world_put(&w, "{\"apiVersion\":\"gateway.networking.k8s.io/v1\",\"kind\":\"Gateway\","
+                  "\"metadata\":{\"namespace\":\"shop\",\"name\":\"edge\"},"
+                  "\"spec\":{\"addresses\":[{\"value\":\"192.0.2.1\"}]}}");
+    put_service_in(&w, "earlier", "envoy-gateway", "ClusterIP", "");
+    world_settle(&w);
+    put_service_in(&w, "default", "proxy", "LoadBalancer",
+                   "\"gateway.envoyproxy.io/owning-gateway-name\":\"edge\","
+                   "\"gateway.envoyproxy.io/owning-gateway-namespace\":\"shop\"");
+    world_settle(&w);
+    check_ips("proxy", "192.0.2.0");
+    assert_true(count_told("proxy Warning GatewayAddressNotAssigned: Gateway shop/edge asks for "
+                           "192.0.2.1, which Service default/proxy does not get: it is neither in "
+                           "the namespace of the Gateway nor in one of Envoy Gateway") > 0);
+    assert_int_equal(count_told("edge Warning"), 0);
+    world_delete(OBJ_SERVICE, "earlier", "envoy-gateway");
+    put_service_in(&w, "default", "envoy-gateway", "ClusterIP", "");
+    world_delete(OBJ_SERVICE, "default", "proxy");
+    world_settle(&w);
+    put_service_in(&w, "default", "proxy", "LoadBalancer",
+                   "\"gateway.envoyproxy.io/owning-gateway-name\":\"edge\","
+                   "\"gateway.envoyproxy.io/owning-gateway-namespace\":\"shop\"");
+    world_settle(&w);
+    check_ips("proxy", "192.0.2.1");
+    world_done(&w);
+}
+
+/* Two Services and two pools are deleted while they are written. The responses come in the order of
+ * the requests, or the process ends first. */
+static void test_deleted_during_writes(void **state)
+{
+    (void)state;
+    for (int ends = 0; ends < 2; ends++) {
+        struct world w;
+
+        begin(&w, TWO);
+        world_settle_pools(&w);
+        world_pool(&w, "p", "\"198.51.100.0/32\"");
+        world_pool(&w, "q", "\"198.51.100.1/32\"");
+        world_service(&w, "a", "{}");
+        world_service(&w, "b", "{}");
+        while (server_tell())
+            world_loop(&w);
+        assert_true(world_request_count(&w) >= 4);
+        world_delete(OBJ_SERVICE, "default", "a");
+        world_delete(OBJ_SERVICE, "default", "b");
+        world_delete(OBJ_IP_ADDRESS_POOL, "metallb-system", "p");
+        world_delete(OBJ_IP_ADDRESS_POOL, "metallb-system", "q");
+        while (server_tell())
+            world_loop(&w);
+        if (ends) {
+            world_restart(&w);
+            world_synced(&w);
+        }
+        world_service(&w, "c", "{}");
+        world_settle(&w);
+        check_ips("c", "192.0.2.0");
+        world_done(&w);
+    }
+}
+
+/* The verdicts that wait for their turn refer to the old pool. */
+static void test_pool_renamed_between_turns(void **state)
+{
+    enum { COUNT = 500 };
+    char name[16];
+    struct world w;
+
+    (void)state;
+    world_init(&w, "");
+    for (unsigned i = 0; i < COUNT; i++) {
+        snprintf(name, sizeof(name), "s%03u", i);
+        world_service(&w, name, "{}");
+    }
+    world_synced(&w);
+    world_settle(&w);
+    world_pool(&w, "home", "\"198.19.0.0/23\"");
+    server_tell();
+    one_turn(&w);
+    assert_true(is_writing(&w, "s000"));
+    assert_false(is_writing(&w, "s499"));
+    world_delete(OBJ_IP_ADDRESS_POOL, "metallb-system", "home");
+    world_pool(&w, "renamed", "\"198.19.0.0/23\"");
+    while (server_tell())
+        ;
+    world_settle(&w);
+    check_ips("s499", "198.19.1.243");
+    assert_string_equal(world_annotation("s499", POOL_KEY), "renamed");
+    assert_int_equal(count_told(" Normal IPAllocated: "), COUNT);
+    world_done(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -757,6 +908,11 @@ int main(void)
         cmocka_unit_test(test_unchanged_configuration),
         cmocka_unit_test(test_without_namespaces),
         cmocka_unit_test(test_stops_and_resumes),
+        cmocka_unit_test(test_unusable_cluster_ips),
+        cmocka_unit_test(test_many_faults_are_counted),
+        cmocka_unit_test(test_envoy_gateway_moves),
+        cmocka_unit_test(test_deleted_during_writes),
+        cmocka_unit_test(test_pool_renamed_between_turns),
     };
 
     log_set_silent();
