@@ -85,7 +85,7 @@ struct decide_world {
      * `ranking`, every verdict is short and may count only the eligible nodes that were evaluated:
      * at least two, if that many exist. */
     const struct node_facts *facts; /* set by decide_remember */
-    struct ranking *ranking;
+    struct ranking *ranking;        /* needs `facts` */
 };
 
 /* Caches data derived from all nodes in w->facts. Call it again when a node changes. */

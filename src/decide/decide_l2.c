@@ -238,13 +238,6 @@ static bool any_is_near(const struct decide_world *w, struct ip address)
 {
     const struct node_facts *f = w->facts;
 
-    if (f == NULL) {
-        for (size_t i = 0; i < w->cfg->nodes.count; i++) {
-            if (is_near(&w->nodes[i], address))
-                return true;
-        }
-        return false;
-    }
     for (size_t i = 0; i < f->network_count; i++) {
         if (prefix_contains(f->networks[i], address))
             return true;

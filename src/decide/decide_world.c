@@ -293,5 +293,6 @@ struct decide_world decide_world_alive(const struct decide_world *w, size_t node
     nodes[node].is_returning = false;
     alive.nodes = nodes;
     alive.facts = NULL;
+    alive.ranking = NULL;
     return alive;
 }
