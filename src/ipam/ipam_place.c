@@ -210,11 +210,10 @@ static enum ipam_code held_from_pool(struct ipam *m, struct claim *c, struct are
                                      struct ipam_reason *why)
 {
     const struct holder *h = holder_find(m, c->key);
-    enum stack held;
-    enum ipam_code code = stack_of_ips(&held, h->ips, h->ip_count, why);
+    enum stack held = STACK_NONE;
 
-    if (code != IPAM_OK)
-        return code;
+    for (size_t i = 0; i < h->ip_count; i++)
+        held |= stack_of_family(h->ips[i].family);
     if (held != c->families && c->policy != POLICY_PREFER)
         return ipam_refuse(why, (struct ipam_reason){.code = IPAM_HELD_FAMILY_DIFFERS,
                                                      .family = stack_name(c->families),
