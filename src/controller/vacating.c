@@ -84,8 +84,6 @@ void vacating_change(struct vacating *v, struct ip ip, enum vacancy from, enum v
     struct address *a = address_find(v, ip);
     enum vacancy before = state_of(a), after;
 
-    if (from == to)
-        return;
     if (a == NULL) {
         a = xcalloc(1, sizeof(*a));
         a->key = ip_key(ip);

@@ -30,7 +30,8 @@ enum vacancy {
     VACANCY_STUCK, /* that write keeps failing, or is delayed */
 };
 
-/* Records that the state of the address in the status of one Service has changed. */
+/* Records that the state of the address in the status of one Service has changed: `to` is not
+ * `from`. */
 void vacating_change(struct vacating *v, struct ip ip, enum vacancy from, enum vacancy to);
 
 /* The state of the address over all Services. */
