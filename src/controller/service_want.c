@@ -5,9 +5,9 @@
 
 #include <string.h>
 
-#define POOL_ANNOTATION "metallb.io/" ANNOTATION_FROM_POOL
+#define POOL_KEY "metallb.io/" ANNOTATION_FROM_POOL
 #define DEPRECATED_PREFIX "metallb.universe.tf"
-#define DEPRECATED_POOL_ANNOTATION DEPRECATED_PREFIX "/" ANNOTATION_FROM_POOL
+#define DEPRECATED_POOL_KEY DEPRECATED_PREFIX "/" ANNOTATION_FROM_POOL
 
 struct service_want service_want_of(const struct ipam_verdict *v)
 {
@@ -38,8 +38,8 @@ bool service_is_marked(const struct object *service)
 {
     const struct label_set *annotations = &service->meta.annotations;
 
-    return label_find(annotations, POOL_ANNOTATION) != NULL ||
-           label_find(annotations, DEPRECATED_POOL_ANNOTATION) != NULL;
+    return label_find(annotations, POOL_KEY) != NULL ||
+           label_find(annotations, DEPRECATED_POOL_KEY) != NULL;
 }
 
 bool service_ingress_eq(const struct service *a, const struct service *b)
@@ -78,9 +78,8 @@ bool service_says(const struct object *service, const struct service_want *want)
 
     if (want->count == 0)
         return !service_is_marked(service) && !(want->clears && s->ingress_count > 0);
-    if (s->ingress_count != want->count ||
-        !str_eq(label_find(annotations, POOL_ANNOTATION), want->pool) ||
-        label_find(annotations, DEPRECATED_POOL_ANNOTATION) != NULL ||
+    if (s->ingress_count != want->count || !str_eq(label_find(annotations, POOL_KEY), want->pool) ||
+        label_find(annotations, DEPRECATED_POOL_KEY) != NULL ||
         !is_wanted_home(label_find(annotations, ANNOTATION_HOME), want))
         return false;
     for (size_t i = 0; i < want->count; i++) {
@@ -108,14 +107,14 @@ const char *document_annotation(const json_t *document, const char *key)
 
 static bool document_says(const json_t *document, const struct service_want *want)
 {
-    const char *pool = document_annotation(document, POOL_ANNOTATION);
+    const char *pool = document_annotation(document, POOL_KEY);
     const json_t *ingress = document_ingress(document);
 
     if (want->count == 0)
-        return pool == NULL && document_annotation(document, DEPRECATED_POOL_ANNOTATION) == NULL &&
+        return pool == NULL && document_annotation(document, DEPRECATED_POOL_KEY) == NULL &&
                !(want->clears && json_array_size(ingress) > 0);
     if (json_array_size(ingress) != want->count || !str_eq(pool, want->pool) ||
-        document_annotation(document, DEPRECATED_POOL_ANNOTATION) != NULL ||
+        document_annotation(document, DEPRECATED_POOL_KEY) != NULL ||
         !is_wanted_home(document_annotation(document, ANNOTATION_HOME), want))
         return false;
     for (size_t i = 0; i < want->count; i++) {
@@ -141,10 +140,10 @@ static json_t *object_in(json_t *parent, const char *name)
 static void set_annotations(json_t *metadata, const char *pool, const char *home)
 {
     if (pool != NULL)
-        json_object_set_new(object_in(metadata, "annotations"), POOL_ANNOTATION, json_string(pool));
+        json_object_set_new(object_in(metadata, "annotations"), POOL_KEY, json_string(pool));
     else
-        json_object_del(json_object_get(metadata, "annotations"), POOL_ANNOTATION);
-    json_object_del(json_object_get(metadata, "annotations"), DEPRECATED_POOL_ANNOTATION);
+        json_object_del(json_object_get(metadata, "annotations"), POOL_KEY);
+    json_object_del(json_object_get(metadata, "annotations"), DEPRECATED_POOL_KEY);
     if (!str_empty(home))
         json_object_set_new(object_in(metadata, "annotations"), ANNOTATION_HOME, json_string(home));
     else if (home != NULL || pool == NULL)
