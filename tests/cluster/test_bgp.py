@@ -58,6 +58,7 @@ class Site:
 
     def advertise(self, *peers, advertisement=None):
         """A pool, its advertisement, peers."""
+        routed.expect_bfd(self.router, any("bfdProfile" in peer["spec"] for peer in peers))
         self.admin.apply(pool("home", "198.18.0.10-198.18.0.99", VIP6 + "/128"))
         for obj in (advertisement or bgp_advertisement(), *(peers or [bgp_peer()])):
             self.admin.apply(obj)
@@ -174,6 +175,7 @@ class Site:
             self.admin.patch("Node", node, {"metadata": {"labels": None, "annotations": None}})
             self.available(node, True)
         until(lambda: not any(p["status"] == "up" for p in self.router.bfd_peers()), PATIENCE, "BFD is down")
+        routed.expect_bfd(self.router, False)
         self.router.clear()
         for family in ("ipv4", "ipv6"):
             self.router.until_routes(family, [])
@@ -644,6 +646,7 @@ def test_one_session_for_the_speaker_and_the_control_plane(site, tmp_path):
     assert made.returncode == 0, made.stderr
     site.admin.apply(bfd_profile())
     site.advertise(bgp_peer(enableGracefulRestart=True, bfdProfile="fast"))
+    routed.expect_bfd(site.router, False)
     site.publish(on=["oak"])
     plane = Process(site.net, "oak", tmp_path / "steellb", "--forward=local")
     try:

@@ -146,8 +146,14 @@ class Asking:
 
 
 def neighbors():
-    """One neighbor for each node. BFD is enabled, but a node need not use it."""
+    """One neighbor for each node. BFD is enabled, but a node need not use it; see expect_bfd()."""
     return [Neighbor(address, asn=MY_AS, passive=True, graceful=True, bfd=True, families=("ipv4", "ipv6")) for address in AT.values()]
+
+
+def expect_bfd(router, is_expected):
+    """FRR 10 has no BGP session while BFD is down, so it gets BFD only for nodes that use it."""
+    if Frr.release() >= (10, 0):
+        router.configure(f"router bgp {ROUTER_AS}", *(f"{'' if is_expected else 'no '}neighbor {at} bfd" for at in AT.values()))
 
 
 @contextlib.contextmanager
@@ -158,6 +164,7 @@ def built(proxy_mode="nftables"):
         for name in NODES:
             closing.enter_context(serve(net, name))
         router = Frr(net, "router", ROUTER_AS, ROUTER, neighbors()).start()
+        expect_bfd(router, False)
         plane = closing.enter_context(ControlPlane(net=net, ns="plane", address=PLANE))
         plane.install()
         for name in NODES:
