@@ -2,23 +2,24 @@
 # SPDX-License-Identifier: Apache-2.0
 """`steellb controller` and `steellb speaker` compared with MetalLB 0.16.2, against the real API server.
 
-    bench/cluster.py [--steellb build/src/steellb] [--services 100,1000] [--rounds 1] [--only controller,speaker,latency,idle]
-                     [--patience 300] [--created 50] [--seconds 60] [--against PROGRAM]
+    bench/cluster.py [--steellb build/src/steellb] [--services 100,1000] [--rounds 1] [--patience 300] [--created 50]
+                     [--only controller,speaker,latency,failover,idle] [--seconds 60] [--against PROGRAM]
 
 Both get the same flags and environment and find the same cluster: every measurement starts etcd and the API server on a copy
 of one that was written before (worlds.py). A controller runs beside the API server; a speaker on a node, with gossip on, and
 the kernel at the other end of the node's cable times its frames. They take turns.
 
-    memory   in a cluster where nothing is left to do: when nothing was written for 5 s, or after a minute
-    start    until a watch has shown the last result; CPU and writes until nothing more is written. A second speaker is running
-    latency  Services created one by one in a cluster of at most 1,000, with their endpoints there before
-    idle     a minute in the largest cluster, with a controller and speakers on two nodes
+    memory    in a cluster where nothing is left to do: when nothing was written for 5 s, or after a minute
+    start     until a watch has shown the last result; CPU and writes until nothing more is written. A second speaker is running
+    latency   Services created one by one in a cluster of at most 1,000, with their endpoints there before
+    failover  in the smallest cluster, with speakers on two nodes: one gets SIGSTOP, until the other announces its addresses
+    idle      a minute in the largest cluster, with a controller and speakers on two nodes
 
-MetalLB sends 20 requests a second at most, Events among them, and rewrites the status of every Service when it starts. That is
-most of its time. A measurement is stopped after --patience seconds, and its figures are printed as lower bounds.
+A measurement is stopped after --patience seconds, and its figures are printed as lower bounds.
 
 With --against, another build of SteelLB takes the place of MetalLB, and no goals are shown.
 """
+import argparse
 import os
 import statistics
 import subprocess
@@ -170,6 +171,14 @@ def flat_latency(rounds):
     return found
 
 
+def failover(setting: Setting, args: argparse.Namespace) -> None:
+    count = min(args.services)
+    runs = {name: [{"median": middle(times := [r["time"] for r in run]), "best": min(times), "worst": max(times)}]
+            for name, run in setting.compare(measures.failover, count).items()}
+    show("failover, %s" % services(count), runs, [
+        Row(key, "silent node -> frame, " + key, "s") for key in ("median", "best", "worst")])
+
+
 def idle(setting, args):
     count = max(args.services)
     show("idle, %s, a minute" % services(count), setting.compare(measures.idle, count, args.seconds), [
@@ -178,7 +187,7 @@ def idle(setting, args):
         Row("speaker wake-ups", "context switches of the speaker", "")])
 
 
-SECTIONS = {"controller": controller, "speaker": speaker, "latency": latency, "idle": idle}
+SECTIONS = {"controller": controller, "speaker": speaker, "latency": latency, "failover": failover, "idle": idle}
 
 
 def services(count):
@@ -196,14 +205,14 @@ def latency_count(args):
 
 def minutes(args, found):
     """Estimates the total run time: writing and restoring clusters, and waiting until contestants are idle."""
-    enter, write = 12, 3 / 50
+    enter, write = 15, 1 / 50
     total = sum(enter + write * count for count in args.services)
     for c in found:
-        pace = 1 / 10 if c.name == PEER else 1 / 200  # seconds for a Service
+        pace = 1 / 100 if c.name == PEER else 1 / 400  # seconds for a Service
         busy = {n: enter + min(args.patience, pace * n) for n in [*args.services, latency_count(args)]}
         per_role = sum(min(busy[n], 60) for n in args.services) + sum(busy[n] for n in started(args.services))
         parts = {"controller": per_role, "speaker": per_role, "latency": busy[latency_count(args)] + 0.4 * args.created,
-                 "idle": busy[max(args.services)] + args.seconds}
+                 "failover": busy[min(args.services)] + 15, "idle": busy[max(args.services)] + args.seconds}
         total += args.rounds * sum(parts[section] for section in args.only)
     return total / 60
 

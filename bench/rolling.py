@@ -3,7 +3,7 @@
 """How many connections are lost while Pods move, with externalTrafficPolicy Local, in a cluster with real kubelets.
 
     bench/rolling.py [--steellb build/src/steellb] [--only OPERATION,...] [--rate 50] [--services 0] [--ipv6]
-                     [--proxy-mode nftables|iptables] [--metallb] [--yields late] [--speaker FLAG ...]
+                     [--proxy-mode nftables|iptables] [--image ARCHIVE | --metallb] [--yields late] [--speaker FLAG ...]
 
 Two Services with the same Pods, one announced by Layer 2, the other by BGP to FRR, both receive new connections at a
 steady rate. An operation is:
@@ -18,8 +18,12 @@ steady rate. An operation is:
 recommends. Goal: 0 everywhere. `--services` adds Services for which kube-proxy has rules to write. `--metallb` measures MetalLB 0.16.2
 in our place, as its own chart installs it with METALLB_BGP_TYPE=native. `--yields` is the annotation steellb.io/yield of both Services.
 With `--ipv6`, the nodes have both families, IPv4 first, and the Services have only IPv6.
+
+The nodes run an image that is made of `make build`, or `--image`, such as build/image/amd64/steellb.tar of `make image ARCH=amd64`. The
+client, `connect`, is in the folder bench of the build that --steellb is from.
 """
 import dataclasses
+import functools
 import json
 import os
 import pathlib
@@ -69,6 +73,12 @@ ROLES = "controller", "speaker"
 def pack_metallb(folder: pathlib.Path) -> None:
     for role in ROLES:
         images.pack(folder / f"metallb-{role}.tar", images.name_of("metallb-" + role), {role: folder_of("metallb") / role})
+
+
+def pack_image(archive: pathlib.Path, folder: pathlib.Path) -> None:
+    """With the tag that the chart expects."""
+    subprocess.run(["skopeo", "--insecure-policy", "copy", "--quiet", f"docker-archive:{archive}",
+                    f"docker-archive:{folder / images.OURS}:steellb:{images.VERSION}"], check=True)
 
 
 def metallb() -> list[dict]:
@@ -214,7 +224,9 @@ def main() -> None:
     ap.add_argument("--services", type=int, default=0)
     ap.add_argument("--proxy-mode", default="nftables", choices=("nftables", "iptables"))
     ap.add_argument("--ipv6", action="store_true")
-    ap.add_argument("--metallb", action="store_true")
+    instead = ap.add_mutually_exclusive_group()
+    instead.add_argument("--image", type=pathlib.Path)
+    instead.add_argument("--metallb", action="store_true")
     ap.add_argument("--yields", default="early", choices=("early", "late"))
     ap.add_argument("--speaker", nargs="*", default=[], help="more flags for the speakers, without their dashes")
     a = ap.parse_args()
@@ -225,7 +237,8 @@ def main() -> None:
     os.environ["STEELLB"] = str(a.steellb)
     program = pathlib.Path(a.steellb).resolve().parent.parent / "bench" / "connect"
     made = metallb() if a.metallb else chart(OURS, {"controller": {"webhookMode": "disabled"}})
-    with Lab(pack_metallb if a.metallb else lambda _: None, proxy_mode=a.proxy_mode, dual_stack=a.ipv6) as lab:
+    pack = pack_metallb if a.metallb else functools.partial(pack_image, a.image) if a.image else lambda _: None
+    with Lab(pack, proxy_mode=a.proxy_mode, dual_stack=a.ipv6, with_ours=not (a.metallb or a.image)) as lab:
         cluster = Cluster(lab, IPV6 if a.ipv6 else IPV4, made, ["--" + flag for flag in a.speaker], a.yields)
         cluster.add_services(a.services)
         for operation in a.only.split(","):

@@ -5,8 +5,8 @@
     bench/webhooks.py [--steellb build/src/steellb] [--requests 200] [--nodes 50]
 
 Both run at the same time, with --webhook-mode=onlywebhook and a certificate that is given to them, beside the same real API
-server, from which they read the objects that exist. Requests alternate between them over persistent connections, with pauses, because
-MetalLB's client reads 20 lists a second at most. All processes have real-time priority. Idle CPU use is subtracted.
+server, from which they read the objects that exist. Requests alternate between them over persistent connections, with pauses.
+All processes have real-time priority. Idle CPU use is subtracted.
 """
 import json
 import os
