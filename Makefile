@@ -48,7 +48,7 @@ demo:
 ifndef NO_BUILD
 	@tools/build demo
 endif
-	@STEELLB=build-demo/src/steellb demo/run
+	@STEELLB="$${STEELLB:-build-demo/src/steellb}" demo/run
 
 # Variables of the command line are in the environment, too, where the shell takes them as they are.
 install:
