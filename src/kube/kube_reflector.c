@@ -396,6 +396,12 @@ static bool is_from_future(const struct failure *f)
     return strstr(f->text, "Too large resource version") != NULL;
 }
 
+/* A server that has watch-lists fails them with 500 if its etcd cannot report progress. */
+static bool has_old_storage(const struct failure *f)
+{
+    return strstr(f->text, "RequestWatchProgress") != NULL;
+}
+
 /*
  * The resource version is invalid. After a watch, the next list still requests it, as "not older
  * than": that is answered from the watch cache, which matters when all clients list at the same
@@ -509,7 +515,7 @@ static void fail(struct kube_reflector *r, struct mono now, const struct failure
         drop_version(r, now, was_page, is_from_future(f));
         return;
     }
-    if (f->status == 400 || f->status == 422) {
+    if (f->status == 400 || f->status == 422 || has_old_storage(f)) {
         drop_parameter(r, now, f);
         return;
     }

@@ -22,7 +22,7 @@ import yaml
 from lab.certificates import Authority
 from lab.client import ApiError, Client
 from lab.netns import InNamespace, until
-from lab.programs import PATIENCE, PREBUILT_ONLY, ROOT, Program, folder_or_skip, kube_command, remove_leftovers, tmpfs
+from lab.programs import PATIENCE, ROOT, Program, folder_or_skip, kube_command, remove_leftovers, tmpfs
 
 PREFIX = "steellb-plane-"
 NAMESPACE = "metallb-system"
@@ -203,9 +203,7 @@ class ControlPlane:
 
     def _apiserver_flags(self):
         pki = self.authority.path
-        # With conda-forge's etcd, the API server offers watch-lists and then fails each of them.
-        gates = ["--feature-gates=WatchList=false"] if PREBUILT_ONLY else []
-        return [*gates, f"--etcd-servers=http://127.0.0.1:{self.ports['etcd'].number}",
+        return [f"--etcd-servers=http://127.0.0.1:{self.ports['etcd'].number}",
                 f"--bind-address={self.address}", f"--secure-port={self.port}", "--permit-port-sharing",
                 # There is no kubelet, and loopback may not be an endpoint.
                 "--endpoint-reconciler-type=none",

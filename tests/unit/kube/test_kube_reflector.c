@@ -90,6 +90,16 @@ static const struct script {
          {"410 Expired too old", "debug the resource version is no longer valid: too old; "
                                  "START list pages field=spec.type%3DLoadBalancer"},
      }},
+    {"no watch-lists: etcd is too old",
+     "",
+     "",
+     {
+         {"start", "START watch-list"},
+         {"head", "BEGIN"},
+         {"error 500 InternalError RequestWatchProgress is disabled",
+          "CANCEL; ABANDON; debug the server does not support watch-lists: RequestWatchProgress is "
+          "disabled; START list rv=0"},
+     }},
     {"no watch-lists: an old server is silent",
      "",
      "",
