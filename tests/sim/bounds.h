@@ -85,6 +85,8 @@
  *                                                               or all but X were split off.
  *                                                               The node of a user's wish began in
  *                                                               between, and changed at once.
+ *                                                               Y began in a split, after a wish
+ *                                                               for a third node.
  *                                                               The controller has recorded Y as
  *                                                               the home, and Y has stopped, both
  *                                                               while a cause would last.

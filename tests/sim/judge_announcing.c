@@ -446,6 +446,9 @@ static bool has_cause(const struct look *l, int from, int to)
         return true;
     if (state.valid.is_steady && state.wished_at[service][to] >= since)
         return true;
+    if (wished >= 0 && wished != from && state.wished_at[service][wished] >= since &&
+        r->began_at[to] < l->c->split_until && has_changed(l, to, since))
+        return true; /* it was elected in place of that node, and could not ask */
     if (earlier_of(state.recorded_at[service][to], r->stopped_at[to]) >= since)
         return true; /* the record was outdated when that node saw it */
     if (wished >= 0 && wished != to && r->answered_at[wished] > l->now - FAILOVER_NS &&
