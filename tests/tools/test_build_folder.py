@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+import subprocess
+
+from tree import ROOT, write
+
+
+def test_a_new_setup_keeps_the_logs_of_the_running_tests(tmp_path):
+    """`make test` builds as one of its suites, whose log is in the build folder."""
+    write(tmp_path, {"tools/build": (ROOT / "tools" / "build").read_text(), "meson": '#!/bin/sh\nmkdir -p "$2"\n', "ninja": "#!/bin/sh\n",
+                     "build/test-logs/build.log": "", "build/stale.o": ""})
+    for name in ("tools/build", "meson", "ninja"):
+        (tmp_path / name).chmod(0o755)
+    subprocess.run([tmp_path / "tools" / "build", "release"], env={"PATH": "%s:/usr/bin:/bin" % tmp_path}, check=True)
+    assert (tmp_path / "build/test-logs/build.log").exists()
+    assert not (tmp_path / "build/stale.o").exists()
