@@ -98,6 +98,18 @@ EXPORTED void *calloc(size_t count, size_t size)
     return __builtin_mul_overflow(count, size, &size) ? NULL : allocate(size, true);
 }
 
+/* OpenSSL calls it since 3.4. `align` is a power of two, at most the size of a page. */
+EXPORTED int posix_memalign(void **ret, size_t align, size_t size)
+{
+    struct block *b;
+
+    heap.used += -(heap.used + sizeof(*b)) & (align - 1);
+    b = new_block(round_up(size));
+    b->next = IN_USE;
+    *ret = b + 1;
+    return 0;
+}
+
 EXPORTED void free(void *p)
 {
     if (p != NULL) {
