@@ -105,6 +105,30 @@ static bool take_value(struct parser *p, const struct flag *f, const char *text)
     return false;
 }
 
+/* Says why getopt_long has refused the word, which it does not tell. Returns the exit status. */
+static int refuse(const struct parser *p, const char *word)
+{
+    size_t len = strcspn(word, "="), count = 0;
+    CLEANUP(text_done) struct text names = {0};
+
+    for (const struct flag *f = p->flags; len > 2 && word[1] == '-' && f < p->flags + p->count;
+         f++) {
+        int name_len = f->kind != FLAG_OPERAND ? (int)strcspn(f->name, ",") : 0;
+
+        if (len - 2 > (size_t)name_len || strncmp(f->name, word + 2, len - 2) != 0 ||
+            f->kind == FLAG_ABSENT)
+            continue;
+        if (optopt == FIRST_ROW + (int)(f - p->flags))
+            return flags_usage_error(p->command, "option '--%.*s' takes no argument", name_len,
+                                     f->name);
+        text_printf(&names, "%s--%.*s", count++ > 0 ? " or " : "", name_len, f->name);
+    }
+    if (count > 1)
+        return flags_usage_error(p->command, "option '%.*s' is ambiguous: %s", (int)len, word,
+                                 text_str(&names));
+    return flags_usage_error(p->command, "no such option '%s'", word);
+}
+
 /* Takes a result of getopt_long, which has just read `word`. False ends the parsing. */
 static bool take(struct parser *p, int c, const char *word)
 {
@@ -118,9 +142,9 @@ static bool take(struct parser *p, int c, const char *word)
     if (f == NULL && optopt != 0 && optopt < FIRST_ROW)
         word = letter; /* it may be one of "-xyz" */
     if (f == NULL || f->kind == FLAG_ABSENT) {
-        p->exit =
-            flags_usage_error(p->command, "%s '%s'",
-                              c == ':' ? "an argument is missing after" : "no such option", word);
+        p->exit = c == ':'
+                      ? flags_usage_error(p->command, "an argument is missing after '%s'", word)
+                      : refuse(p, word);
         return false;
     }
     if (f->kind == FLAG_HELP) {
