@@ -17,7 +17,7 @@ help:
 	@echo 'make release       all files for all systems, in build/release; with REGISTRY=HOST/PATH also pushed; DOWNLOADS'
 	@echo 'make publish       attach build/release to the tag on GitHub'
 	@echo 'make check         quick tests without root: unit tests, plan cases, command line, style'
-	@echo 'make test          the main tests, with real routers and a real API server; ten minutes (root)'
+	@echo 'make test          the main tests, with real routers and a real API server; five minutes (root)'
 	@echo 'make test-all      every test: also clang, sanitizers, MetalLB, kubelets, fuzzing; up to an hour (root)'
 	@echo 'make test-rest     test-all without the tests of make test'
 	@echo 'make test-release  makes a release of the last commit, and tests and installs it (root)'
@@ -75,7 +75,7 @@ check: build-all
 	@tools/run-tests check
 
 test:
-	@echo 'make test takes about ten minutes on two cores. It will'
+	@echo 'make test takes about five minutes on two cores. It will'
 	@echo '  - install the Debian packages that are missing: a compiler, libraries, pytest, FRR, BIRD, tshark'
 	@echo '  - build the program and its unit tests in build/'
 	@echo "  - fetch Kubernetes, etcd and talosctl from conda-forge, 800 MB in $${XDG_CACHE_HOME:-$$HOME/.cache}"
