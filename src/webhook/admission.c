@@ -159,7 +159,8 @@ static void admission_set_advice(struct fault_list *ret, const struct admission_
 
 enum { FAULTS_MAX = 32 }; /* listed in a refusal */
 
-/* Paths and `rule` as in MetalLB. */
+/* Paths and `rule` as in MetalLB. A kind that a hook does not name counts as having no objects, so
+ * the hook of one kind of advertisement needs the other kind to tell that a pool has none. */
 static const struct hook {
     const char *path;
     enum object_kind kind;
@@ -170,10 +171,10 @@ static const struct hook {
      {.rule = POOLS, .advice = NAMESPACES | NODES, .watched = L2_ADVS | BGP_ADVS}},
     {"/validate-metallb-io-v1beta1-l2advertisement",
      OBJ_L2_ADVERTISEMENT,
-     {.rule = L2_ADVS | POOLS, .advice = NODES}},
+     {.rule = L2_ADVS | POOLS, .advice = NODES, .watched = BGP_ADVS}},
     {"/validate-metallb-io-v1beta1-bgpadvertisement",
      OBJ_BGP_ADVERTISEMENT,
-     {.rule = BGP_ADVS | POOLS | NODES, .watched = COMMUNITIES | PEERS | BFD_PROFILES}},
+     {.rule = BGP_ADVS | POOLS | NODES, .watched = L2_ADVS | COMMUNITIES | PEERS | BFD_PROFILES}},
     {"/validate-metallb-io-v1beta2-bgppeer",
      OBJ_BGP_PEER,
      {.rule = PEERS | NODES, .watched = BFD_PROFILES}},

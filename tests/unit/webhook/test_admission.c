@@ -146,6 +146,7 @@ static void ask(struct text *ret, const char *exists, const char *operation, con
 #define NO "no"
 #define AN_L2 "l2 all {}\n" /* avoids the warning about a pool without advertisement */
 #define A_POOL "pool a {'addresses':['192.0.2.0/25']}\n"
+#define B_POOL "pool b {'addresses':['192.0.2.128/25']}\n"
 #define NODES "node n1 {'rack':'1'}\nnode n2 {'rack':'2'}\n"
 #define ON_RACK(n_) "'nodeSelectors':[{'matchLabels':{'rack':'" n_ "'}}]"
 #define PEER_AT(address_) "{'myASN':1,'peerASN':2,'peerAddress':'" address_ "'"
@@ -172,6 +173,21 @@ static const struct row {
      YES "\nipAddressPools names 'b', and there is no such IPAddressPool: cr"
          "\nthis advertisement reaches no IPAddressPool and announces nothin"
          "\nno L2Advertisement or BGPAdvertisement reaches this pool, so its"},
+    {"an L2 advertisement that leaves a pool to BGP",
+     A_POOL B_POOL "l2 lan {}\nbgp routed {'ipAddressPools':['b']}", "UPDATE",
+     "l2 lan {'ipAddressPools':['a']}", YES},
+    {"a BGP advertisement that leaves a pool to Layer 2",
+     A_POOL B_POOL "l2 lan {'ipAddressPools':['a']}\nbgp routed {}", "UPDATE",
+     "bgp routed {'ipAddressPools':['b']}", YES},
+    {"a BGP advertisement that leaves a pool to none",
+     A_POOL B_POOL "l2 lan {'ipAddressPools':['b']}\nbgp routed {}", "UPDATE",
+     "bgp routed {'ipAddressPools':['b']}",
+     YES "\nno L2Advertisement or BGPAdvertisement reaches this pool, so its"},
+    {"an L2 advertisement beside a faulty one for BGP",
+     A_POOL "bgp routed {'aggregationLength':8,'communities':['x'],'peers':['p']}", "CREATE",
+     "l2 lan {}", YES},
+    {"a BGP advertisement beside a faulty one for Layer 2",
+     A_POOL "l2 lan {'ipAddressPools':['a','a']}", "CREATE", "bgp routed {}", YES},
     {"a good pool beside a bad one", AN_L2 "pool x {'addresses':['x']}", "CREATE",
      "pool a {'addresses':['192.0.2.0/25']}",
      YES "\nparsing address pool x: invalid CIDR 'x' in pool 'x': invalid CI"},
