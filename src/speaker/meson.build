@@ -2,6 +2,7 @@ lib_speaker = static_library('speaker',
   files(
     'report_budget.c',
     'service_table.c',
+    'session_errors.c',
     'speaker.c',
     'speaker_config.c',
     'speaker_discovery.c',

@@ -25,6 +25,7 @@ struct collected {
     struct finding *findings; /* owned */
     size_t count, cap;
     struct string_list unreached;
+    const struct session_errors *errors;
     struct session_down *sessions; /* owned */
     size_t session_count, session_cap;
 };
@@ -62,14 +63,15 @@ static void add_unreached(void *arg, struct gossip_addr addr, bool has_left)
 static void add_session(void *arg, const struct peering_peer_view *v)
 {
     struct collected *c = arg;
+    const char *why = session_errors_find(c->errors, v->bgp.name);
 
-    if (v->bgp.state == BGP_STATE_ESTABLISHED)
+    if (why == NULL)
         return;
     c->sessions =
         array_grow(c->sessions, &c->session_cap, c->session_count + 1, sizeof(*c->sessions));
     c->sessions[c->session_count++] = (struct session_down){
         .peer = arena_strdup(c->arena, v->bgp.name),
-        .why = arena_strdup(c->arena, v->hint != NULL ? v->hint : v->bgp.last_error),
+        .why = why,
     };
 }
 
@@ -152,6 +154,21 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
         r->fast_obstacle = membership_fast_obstacle(m) != NULL ? membership_fast_obstacle(m) : "";
 }
 
+/* The BGP engine has no event for an error that leaves the state of the session as it is, such as
+ * an unanswered connection attempt. So sessions that are down are read periodically. */
+static bool update_errors(struct speaker *sp)
+{
+    struct findings *f = &sp->findings;
+    bool has_changed =
+        session_errors_update(&f->errors, announcer_peering(sp->announcer), mono_now());
+
+    if (f->errors.by_peer.count > 0)
+        timer_in(&f->error_timer, LONGEST_PAUSE_NS);
+    else
+        timer_stop(&f->error_timer);
+    return has_changed;
+}
+
 static void publish(void *arg)
 {
     struct speaker *sp = arg;
@@ -159,7 +176,7 @@ static void publish(void *arg)
     CLEANUP(xfreep)
     char *history = history_json(announcer_moves(sp->announcer)->history, SPEAKER_HISTORY_MAX);
     CLEANUP(xfreep) char *text = NULL;
-    struct collected c = {.arena = a};
+    struct collected c = {.arena = a, .errors = &sp->findings.errors};
     struct speaker_report r = {
         .pod_uid = sp->cluster.pod_uid != NULL ? sp->cluster.pod_uid : "",
         .version = arena_printf(a, "%s (%s)", build_version(), build_commit()),
@@ -167,6 +184,7 @@ static void publish(void *arg)
         .history = history,
     };
 
+    (void)update_errors(sp); /* an unchanged report is not written */
     collect(&c, &r, sp);
     text = speaker_report_encode(&r);
     sp->findings.had_silent |= c.count > 0 && cause_outcome(c.findings[0].cause) == OUTCOME_FAILS;
@@ -175,6 +193,12 @@ static void publish(void *arg)
     sp->findings.published = mono_now();
     free(c.findings);
     free(c.sessions);
+}
+
+static void on_error_timer(void *arg)
+{
+    if (update_errors(arg))
+        publish(arg);
 }
 
 void findings_changed(struct speaker *sp, bool is_urgent)
@@ -194,9 +218,12 @@ void findings_changed(struct speaker *sp, bool is_urgent)
 void findings_init(struct speaker *sp)
 {
     timer_init(&sp->findings.timer, sp->base, LOOP_PRIORITY_WORK, publish, sp);
+    timer_init(&sp->findings.error_timer, sp->base, LOOP_PRIORITY_WORK, on_error_timer, sp);
 }
 
 void findings_done(struct speaker *sp)
 {
     timer_stop(&sp->findings.timer);
+    timer_stop(&sp->findings.error_timer);
+    session_errors_done(&sp->findings.errors);
 }

@@ -19,6 +19,7 @@
 #include "kube/kube_cluster.h"
 #include "kube/kube_config_state.h"
 #include "speaker/service_table.h"
+#include "speaker/session_errors.h"
 #include "speaker/speaker_options.h"
 #include "status/control.h"
 
@@ -201,6 +202,8 @@ struct speaker {
         int64_t pause_ns;      /* of the timer, when it was last set */
         struct mono published; /* unset: never */
         bool had_silent;       /* the object has ANNOTATION_SILENT */
+        struct session_errors errors;
+        struct timer error_timer; /* runs while a session is down */
     } findings;
     struct report_budget budget;
 

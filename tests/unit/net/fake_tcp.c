@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/timerfd.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -101,6 +102,8 @@ int tcp_dial(struct endpoint to, const struct tcp_how *how, struct err *err)
 
     (void)err;
     fake_tcp_sweep();
+    if (fake_tcp.is_silent) /* a descriptor that never becomes ready */
+        return timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds), 0);
     (void)snprintf(c.device, sizeof(c.device), "%s", how->device);
     (void)snprintf(c.md5, sizeof(c.md5), "%s", how->md5);

@@ -28,6 +28,7 @@ struct fake_tcp {
     size_t count, cap;
     uint16_t listens; /* the port of the last listener; 0: none */
     bool refuses;     /* refuse new connections */
+    bool is_silent;   /* new connections get no answer, and are not in `conns` */
     bool has_no_md5;
 };
 

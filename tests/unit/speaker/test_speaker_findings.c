@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The report in the speaker's ConfigurationState: why a BGP session is down. */
+#include "../kube/fake_writes.h"
+#include "../net/fake_tcp.h"
+#include "base/mem.h"
+#include "bench.h"
+#include "router.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#define STATE "/apis/metallb.io/v1beta1/namespaces/metallb-system/configurationstates/speaker-iris1"
+#define REFUSED "Connection refused"
+#define SILENT "no answer to the connection attempt"
+
+static bool serve(void)
+{
+    for (size_t i = 0; i < fake_server.count; i++) {
+        CLEANUP(xfreep) char *body = NULL;
+        unsigned status;
+
+        if (fake_server.requests[i].fetch == NULL)
+            continue;
+        status = server_write(fake_server.requests[i].line, &body);
+        server_answer(i, 0, status, body);
+        return true;
+    }
+    return router_serve();
+}
+
+static bool reports(const char *text)
+{
+    CLEANUP(xfreep) char *state = json_dumps(server_object(STATE), JSON_COMPACT);
+
+    assert_non_null(state);
+    return strstr(state, text) != NULL;
+}
+
+static void put_router(void)
+{
+    server_put("/apis/metallb.io/v1beta2/namespaces/metallb-system/bgppeers/tor",
+               "{\"metadata\":{\"namespace\":\"metallb-system\",\"name\":\"tor\"},\"spec\":{"
+               "\"myASN\":64512,\"peerASN\":64500,\"peerAddress\":\"198.18.0.2\","
+               "\"connectTime\":\"1s\"}}");
+}
+
+/* The session stays in the state Connect, so that the engine has no event for the new error. */
+static void follows_the_error(void)
+{
+    size_t writes;
+
+    fake_tcp.refuses = true;
+    put_router();
+    speaker_pass(60000);
+    assert_true(reports(REFUSED));
+    fake_tcp.is_silent = true;
+    speaker_pass(6000 + 16000); /* until an attempt has failed; the longest delay */
+    assert_true(reports(SILENT));
+    writes = fake_server.count;
+    speaker_pass(120000);
+    assert_int_equal(fake_server.count, writes);
+}
+
+static void alternate(int times)
+{
+    for (int i = 0; i < times; i++) {
+        fake_tcp.is_silent = !fake_tcp.is_silent;
+        speaker_pass(40000);
+    }
+}
+
+static void rests_while_errors_alternate(void)
+{
+    size_t writes;
+
+    fake_tcp.refuses = true;
+    put_router();
+    alternate(20);
+    writes = fake_server.count;
+    alternate(20);
+    assert_in_range(fake_server.count, writes, writes + 1); /* the wait may have to double once */
+
+    fake_tcp.is_silent = reports(REFUSED); /* the other error, and it lasts */
+    speaker_pass(180000);
+    assert_true(reports(fake_tcp.is_silent ? SILENT : REFUSED));
+
+    fake_tcp.is_silent = fake_tcp.refuses = false;
+    speaker_pass(10000);
+    assert_false(reports(REFUSED) || reports(SILENT));
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    fake_interface_put("eth0", 2, "198.18.0.1/24");
+    put_node("iris1", NULL, NULL, NULL);
+    fake_server.holds = "configurationstates";
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    server_reset();
+    router_reset();
+    fake_interfaces_reset();
+    return 0;
+}
+
+static void test_a_new_error(void **state)
+{
+    (void)state;
+    speaker_live(follows_the_error, "");
+}
+
+static void test_alternating_errors(void **state)
+{
+    (void)state;
+    speaker_live(rests_while_errors_alternate, "");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_new_error, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_alternating_errors, set_up, tear_down),
+    };
+
+    speaker_serve(serve);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
