@@ -93,7 +93,7 @@ static void check_sessions(struct cluster_status *s, const struct plan *p)
 {
     for (size_t i = 0; p->cfg != NULL && i < p->cfg->peer_count; i++) {
         struct names nodes = names_new(s->arena, p->reports.count);
-        const struct session_down *first = NULL;
+        struct session_down *sessions = arena_calloc(s->arena, p->reports.count, sizeof(*sessions));
         CLEANUP(text_done) struct text t = {0};
 
         for (size_t k = 0; k < p->reports.whole_count; k++) {
@@ -101,13 +101,14 @@ static void check_sessions(struct cluster_status *s, const struct plan *p)
             const struct session_down *down =
                 node_reports_session_down(&p->reports, node, p->cfg->peers[i].name);
 
-            if (down != NULL)
-                nodes.list.items[nodes.list.count++] = node;
-            first = first != NULL ? first : down;
+            if (down == NULL)
+                continue;
+            sessions[nodes.list.count] = *down;
+            nodes.list.items[nodes.list.count++] = node;
         }
-        if (first == NULL)
+        if (nodes.list.count == 0)
             continue;
-        session_down_add_text(&t, first, nodes.list);
+        session_down_add_text(&t, sessions, nodes.list);
         problem_add(s, "%s", text_str(&t));
     }
 }

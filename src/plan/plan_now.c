@@ -120,11 +120,11 @@ static struct string_list owners_of(const struct view *v, size_t service, struct
     return list;
 }
 
-/* Lists the nodes that have a route for the peer and no session, and returns the first session. */
+/* Lists the nodes that have a route for the peer and no session, and returns their sessions. */
 static const struct session_down *down_with(struct string_list *ret, const struct view *v,
-                                            const struct peer *peer)
+                                            const struct peer *peer, struct arena *a)
 {
-    const struct session_down *first = NULL;
+    struct session_down *sessions = arena_calloc(a, v->route_count, sizeof(*sessions));
 
     for (size_t i = 0; i < v->route_count; i++) {
         const struct bgp_route *r = &v->routes[i];
@@ -133,11 +133,12 @@ static const struct session_down *down_with(struct string_list *ret, const struc
                 ? node_reports_session_down(&v->plan->reports, v->nodes[r->node], peer->name)
                 : NULL;
 
-        if (down != NULL && !string_list_has(ret, v->nodes[r->node]))
-            ret->items[ret->count++] = v->nodes[r->node];
-        first = first != NULL ? first : down;
+        if (down == NULL || string_list_has(ret, v->nodes[r->node]))
+            continue;
+        sessions[ret->count] = *down;
+        ret->items[ret->count++] = v->nodes[r->node];
     }
-    return first;
+    return sessions;
 }
 
 static bool is_any_sent(const struct view *v)
@@ -161,10 +162,10 @@ static void explain_sessions(struct plan_steps *h, const struct view *v, const s
     for (size_t i = 0; v->route_count > 0 && i < v->plan->cfg->peer_count; i++) {
         struct string_list nodes = {.items =
                                         arena_calloc(h->arena, v->route_count, sizeof(char *))};
-        const struct session_down *down = down_with(&nodes, v, &v->plan->cfg->peers[i]);
+        const struct session_down *down = down_with(&nodes, v, &v->plan->cfg->peers[i], h->arena);
         CLEANUP(text_done) struct text t = {0};
 
-        if (down == NULL)
+        if (nodes.count == 0)
             continue;
         session_down_add_text(&t, down, nodes);
         plan_step_add(h, "session", is_dead ? MARK_BROKEN : MARK_ATTENTION, "%s", text_str(&t));

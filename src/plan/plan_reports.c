@@ -174,14 +174,37 @@ const struct session_down *node_reports_session_down(const struct node_reports *
     return NULL;
 }
 
+static void add_group(struct text *t, const char *const *nodes, size_t count, const char *why)
+{
+    text_add_names(t, nodes, count);
+    if (*why == '\0')
+        return;
+    text_add(t, " (");
+    text_add_one_line(t, why);
+    text_add(t, ")");
+}
+
 void session_down_add_text(struct text *t, const struct session_down *s, struct string_list nodes)
 {
+    enum { ERRORS_SHOWN = 3 };
+    CLEANUP(xfreep) const char **group = xcalloc(nodes.count, sizeof(*group));
+    CLEANUP(xfreep) bool *is_named = xcalloc(nodes.count, sizeof(*is_named));
+
     text_printf(t, "the BGP session with peer %s is not established on ", s->peer);
-    text_add_names(t, nodes.items, nodes.count);
-    if (*s->why != '\0') {
-        text_add(t, " (");
-        text_add_one_line(t, s->why);
-        text_add(t, ")");
+    for (size_t i = 0, groups = 0; i < nodes.count; i++) {
+        bool is_rest = groups == ERRORS_SHOWN;
+        size_t count = 0;
+
+        if (is_named[i])
+            continue;
+        for (size_t k = i; k < nodes.count; k++) {
+            if (is_named[k] || !(is_rest || str_eq(s[k].why, s[i].why)))
+                continue;
+            is_named[k] = true;
+            group[count++] = nodes.items[k];
+        }
+        text_add(t, groups++ > 0 ? ", nor on " : "");
+        add_group(t, group, count, is_rest ? "other reasons" : s[i].why);
     }
     text_add(t, "; see that BGPPeer and the router");
 }

@@ -46,7 +46,8 @@ bool node_reports_is_lost(const struct node_reports *r, const char *node);
 /* NULL if the session is established, or the node does not report its sessions. */
 const struct session_down *node_reports_session_down(const struct node_reports *r, const char *node,
                                                      const char *peer);
-/* The sentence, with the remedy, for a session that is down on these nodes. */
+/* The sentence, with the remedy, for the sessions with one peer that are down: s[i] is that of
+ * nodes.items[i]. At least one. Nodes with the same error are named together. */
 void session_down_add_text(struct text *t, const struct session_down *s, struct string_list nodes);
 
 /* Sets the links that are down. Borrows from `r`. */

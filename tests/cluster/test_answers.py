@@ -128,7 +128,7 @@ def test_sessions_that_are_down(cluster):
     plane.admin.patch("BGPPeer", "router", {"spec": {"peerASN": ROUTER_AS + 7}}, NAMESPACE)
     try:
         until(lambda: explain(net, plane, "bgp").startswith("default/bgp is not announced: " + down), PATIENCE, "explain names the session")
-        assert down in status(net, plane)
+        until(lambda: down in status(net, plane), PATIENCE, "status names it, once all nodes have the same error")
     finally:
         plane.admin.patch("BGPPeer", "router", {"spec": {"peerASN": ROUTER_AS}}, NAMESPACE)
     until(lambda: explain(net, plane, "bgp").endswith(", and answers"), PATIENCE, "it is back")

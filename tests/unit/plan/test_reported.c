@@ -66,11 +66,42 @@ static void test_releases(void **state)
     }
 }
 
+static void test_sessions_are_grouped_by_error(void **state)
+{
+    static const struct {
+        const char *why[6], *want;
+    } rows[] = {
+        {{"x", "x", "x"}, "a, b, c (x)"},
+        {{"x", "y", "x"}, "a, c (x), nor on b (y)"},
+        {{"", "y"}, "a, nor on b (y)"},
+        {{"x", "y", "z", "v", "x", "w"},
+         "a, e (x), nor on b (y), nor on c (z), nor on d, f (other reasons)"},
+    };
+    const char *names[] = {"a", "b", "c", "d", "e", "f"};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        CLEANUP(xfreep)
+        char *want = xasprintf(
+            "the BGP session with peer tor is not established on %s; see that BGPPeer and the router",
+            rows[i].want);
+        CLEANUP(text_done) struct text t = {0};
+        struct session_down down[ARRAY_SIZE(names)];
+        size_t count = 0;
+
+        for (; count < ARRAY_SIZE(names) && rows[i].why[count] != NULL; count++)
+            down[count] = (struct session_down){"tor", rows[i].why[count]};
+        session_down_add_text(&t, down, (struct string_list){names, count});
+        assert_string_equal(text_str(&t), want);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_of_speakers_that_run),
         cmocka_unit_test(test_releases),
+        cmocka_unit_test(test_sessions_are_grouped_by_error),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
