@@ -256,6 +256,20 @@ static bool began_cut_off(const struct moves *m, const struct move *v)
     return false;
 }
 
+/* Why this node lost an election. Unless it has left, it has no live speaker in its own view only
+ * because the others had lost it: they elected another node then, not now. */
+static const char *why_not_elected(const struct moves *m)
+{
+    enum l2_reason reason = reason_of(m, m->node);
+    int64_t silent_ns;
+    bool has_left;
+
+    if (reason != L2_NO_SPEAKER || m->membership == NULL ||
+        (membership_loss(m->membership, m->node, &has_left, &silent_ns) && has_left))
+        return l2_reason_name(reason);
+    return CUT_OFF;
+}
+
 static const char *note_end(struct moves *m, const struct move *v, struct history_change c)
 {
     if (c.protocol == HISTORY_LAYER2 && str_eq(c.reason, "notOwner") && began_cut_off(m, v)) {
@@ -265,7 +279,7 @@ static const char *note_end(struct moves *m, const struct move *v, struct histor
             c.other = elected(m);
         /* The log says "notOwner" for every lost election; record the specific reason. */
         if (str_eq(c.reason, "notOwner") && reason_of(m, m->node) != L2_OK)
-            c.reason = l2_reason_name(reason_of(m, m->node));
+            c.reason = why_not_elected(m);
     }
     add(m, v, c);
     return c.reason;

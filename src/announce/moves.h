@@ -8,7 +8,8 @@
  *
  *     silent         the other node does not answer any more
  *     cut-off        the same, but this node hears few others or none: the fault may be its own.
- *                    Also the end of such an announcement
+ *                    Also the end of such an announcement, or of one that went on while the others
+ *                    had lost this node
  *     left           its speaker has shut down and sent a leave message
  *     node-deleted   its Node object is gone
  *     joined         this node has just become a live member

@@ -6,6 +6,7 @@
 #include "../net/fake_clock.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/loop.h"
 
 #include <assert.h>
 #include <setjmp.h>
@@ -13,6 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -202,6 +204,41 @@ static void an_end_names_the_next_node(void **state)
     assert_string_equal(newest(w).edited, "");
 }
 
+static void ignore(void *arg)
+{
+    (void)arg;
+}
+
+/* A node that returns from being cut off does not count as alive until it has heard the others. */
+static void an_end_after_being_cut_off_is_marked(void **state)
+{
+    struct world *w = *state;
+    const struct move v = the_service(w);
+    const struct membership_options o = {
+        .base = event_base_new(),
+        .node = w->second,
+        .bind = {ip_v4(0x7f800000 | (uint32_t)getpid()), 17946}, /* on loopback, for this process */
+        .profile = gossip_profile_lan(),
+        .changed = ignore,
+    };
+    struct membership *members = NULL;
+    struct err err = {0};
+
+    assert_int_equal(event_base_priority_init(o.base, LOOP_PRIORITIES), 0);
+    assert_int_equal(membership_new(&members, &o, &err), 0);
+    w->moves.membership = members;
+    node(w, w->second)->liveness = NODE_NO_SPEAKER;
+    decide(w);
+    moves_note(&w->moves, &v, ANNOUNCE_LAYER2, "notOwner");
+    assert_string_equal(newest(w).other, w->first);
+    assert_string_equal(newest(w).reason, "cut-off");
+    membership_leave(members, ignore, NULL);
+    moves_note(&w->moves, &v, ANNOUNCE_LAYER2, "notOwner");
+    assert_string_equal(newest(w).reason, "no-speaker");
+    membership_free(members);
+    event_base_free(o.base);
+}
+
 /* Probes are too rare to tell how long clients had no answer. */
 static void probes_give_no_duration(void **state)
 {
@@ -233,6 +270,7 @@ int main(void)
         TEST(a_deleted_node_is_the_reason),
         TEST(another_address_did_not_move),
         TEST(an_end_names_the_next_node),
+        TEST(an_end_after_being_cut_off_is_marked),
         TEST(probes_give_no_duration),
     };
 
