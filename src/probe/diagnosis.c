@@ -225,7 +225,8 @@ static void add_rejected(struct text *t, const struct observation *o)
     else if (o->probe->rejection == REJECTION_PROHIBITED)
         text_printf(t, "a firewall %srejects it", is_on_link(o) ? "" : "of the router or a node ");
     else
-        text_add(t, "kube-proxy has no endpoint for it, or a firewall rejects it");
+        text_add(t, "kube-proxy has no endpoint for it, an endpoint is on an unreachable node, "
+                    "or a firewall rejects it");
 }
 
 /* The announcer may answer, too: then a client reaches the one whose answer came last. */

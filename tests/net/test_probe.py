@@ -91,7 +91,8 @@ def test_refuses(net, family):
 
 
 @pytest.mark.parametrize("verdict,words", [("drop", "answers for {}, but port 80 does not"),
-                                           ("reject", "{} port 80 is rejected by an ICMP error")])
+                                           ("reject", "{} port 80 is rejected by an ICMP error: kube-proxy has no endpoint for it, "
+                                                      "an endpoint is on an unreachable node, or a firewall rejects it")])
 def test_firewall(net, family, verdict, words):
     with firewall(net, verdict):
         status, said = probe(net, at(ADDRESSES[family]["oak"], 80))
