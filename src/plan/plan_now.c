@@ -10,7 +10,8 @@ struct comparison {
     bool is_known;  /* the reports were read */
     bool is_as_expected;
     struct string_list expected, reported;
-    struct string_list lost; /* these report it, too, but may be down */
+    struct string_list lost;    /* these report it, too, but may be down */
+    struct string_list waiting; /* expected to report it, but without an interface to announce on */
 };
 
 static bool have_all(const struct string_list *of, const struct string_list *in)
@@ -52,7 +53,11 @@ static void add_report_steps(struct plan_steps *h, const struct comparison *c)
     for (size_t i = 0; i < c->reported.count; i++) {
         const char *node = c->reported.items[i];
 
-        if (string_list_has(&c->expected, node))
+        if (string_list_has(&c->waiting, node))
+            plan_step_add(h, "now", MARK_ATTENTION,
+                          "%s reports that it is elected, but has no interface to announce on",
+                          node);
+        else if (string_list_has(&c->expected, node))
             plan_step_add(h, "now", MARK_OK, "%s reports that it announces %s", node, c->by);
         else
             plan_step_add(h, "now", MARK_ATTENTION,
@@ -116,6 +121,23 @@ static struct string_list owners_of(const struct view *v, size_t service, struct
             owner = v->nodes[l2->candidates[0].node];
         if (owner != NULL && !string_list_has(&list, owner))
             list.items[list.count++] = owner;
+    }
+    return list;
+}
+
+/* Those of the owners that announce no part of the Service. */
+static struct string_list waiting_among(struct string_list owners, const struct view *v,
+                                        size_t service, struct arena *a)
+{
+    struct string_list list = {.items = arena_calloc(a, owners.count, sizeof(*list.items))};
+
+    for (size_t k = 0; k < owners.count; k++) {
+        size_t i = service;
+
+        while (i < v->plan->count && !str_eq(plan_owner(v->plan, i), owners.items[k]))
+            i = plan_next_part(v->plan, i);
+        if (i == v->plan->count)
+            list.items[list.count++] = owners.items[k];
     }
     return list;
 }
@@ -210,6 +232,8 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
     const struct meta whole = {.namespace = v->service->meta.namespace,
                                .name = part_service(v->service)};
     const struct meta *m = &whole; /* speakers report the Service, not its parts */
+    size_t first = (size_t)h->service - v->service->service.part;
+    struct string_list owners;
     struct comparison l2, bgp;
 
     if (p->is_listed[OBJ_SERVICE] && v->service->service.ingress_count == 0) {
@@ -217,8 +241,9 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
             explain_unassigned(h, v->service);
         return;
     }
-    l2 = compare(p, OBJ_SERVICE_L2_STATUS, "by Layer 2", m,
-                 owners_of(v, (size_t)h->service - v->service->service.part, h->arena), h->arena);
+    owners = owners_of(v, first, h->arena);
+    l2 = compare(p, OBJ_SERVICE_L2_STATUS, "by Layer 2", m, owners, h->arena);
+    l2.waiting = waiting_among(owners, v, first, h->arena);
     bgp = compare(p, OBJ_SERVICE_BGP_STATUS, "by BGP", m, view_bgp_nodes(v, h->arena), h->arena);
     add_report_steps(h, &l2);
     add_report_steps(h, &bgp);
