@@ -113,6 +113,25 @@ static void check_sessions(struct cluster_status *s, const struct plan *p)
     }
 }
 
+/* A note, not a problem: a drain is intended, but easily forgotten. */
+static void note_drained(struct cluster_status *s, const struct plan *p)
+{
+    struct object_list all = store_list(p->store, OBJ_NODE);
+    struct string_list nodes = names_new(s->arena, all.count).list;
+    CLEANUP(text_done) struct text who = {0};
+
+    for (size_t i = 0; i < all.count; i++) {
+        if (all.items[i]->node.drain != NODE_DRAIN_NO)
+            nodes.items[nodes.count++] = all.items[i]->meta.name;
+    }
+    if (nodes.count == 0)
+        return;
+    text_add_names(&who, nodes.items, nodes.count);
+    note_add(s, arena_printf(s->arena,
+                             "%s %s drained of BGP routes; `steellb drain NODE --undo` ends that",
+                             text_str(&who), nodes.count == 1 ? "is" : "are"));
+}
+
 static void check_rights(struct cluster_status *s, const struct plan *p)
 {
     const struct string_list lacks = reported_lacks(p->store, p->namespace, s->arena);
@@ -355,6 +374,7 @@ static void find_problems(struct cluster_status *s, const struct plan *p)
         check_reports(s);
     check_links(s, p);
     check_sessions(s, p);
+    note_drained(s, p);
     check_rights(s, p);
     check_configuration(s, p);
     check_services(s, p);

@@ -280,6 +280,20 @@ def test_status(running, viewer):
         assert n["layer2Addresses"] == ([running.address("web")] if n["name"] == owner else [])
 
 
+def test_status_names_drained_nodes(running, viewer):
+    assert "drained" not in running.ask("status").out
+    try:
+        assert running.ask("drain", "oak").status == 0
+        answer = running.ask("status", config=viewer)
+        assert answer.status == 0 and answer.out.endswith("\nnothing is wrong\n"), answer
+        assert "\nnote: oak is drained of BGP routes; `steellb drain NODE --undo` ends that\n" in answer.out
+        assert running.ask("drain", "elm", "--force").status == 0
+        assert any(note.startswith("elm, oak are drained ") for note in running.ask("status", "-o", "json").json["notes"])
+    finally:
+        for name in ("oak", "elm"):
+            running.ask("drain", name, "--undo")
+
+
 def test_status_of_long_names_and_troubles(running):
     """A node without a speaker, and a Service without an address."""
     name = "ip-" + "-".join(["10"] * 20) + ".eu-central-1.compute.internal"
