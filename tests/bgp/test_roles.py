@@ -50,6 +50,7 @@ def test_a_drained_node_yields_and_then_withdraws(net):
         oak.folder.put("nodes.yaml", drained("", "oak"), node("elm"))
         until(lambda: any("65535:0" in r.communities for r in router.routes("ipv4")[ADDRESS]), what="GRACEFUL_SHUTDOWN")
         until(lambda: [r.next_hops for r in router.routes("ipv4")[ADDRESS]] == [("192.0.2.12",)], what="one way")
+        assert oak.status()["draining"] is True and "draining" not in elm.status()
         oak.folder.put("nodes.yaml", node("oak"), node("elm"))
         until(lambda: len(router.routes("ipv4")[ADDRESS]) == 2, what="two ways again")
 

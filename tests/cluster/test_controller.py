@@ -753,6 +753,14 @@ def test_signals_end_it(lab, number):
     assert controller.process.wait(PATIENCE) == 0
 
 
+@pytest.mark.parametrize("flag, text", [("--health-probe-port", "cannot serve the probes"), ("--port", "cannot serve the metrics")])
+def test_a_port_that_is_taken_ends_it(lab, flag, text):
+    lab.start(flag + "=17999").until_log('"state":"held"')
+    second = lab.start(flag + "=17999", pod_name="controller-1")
+    assert second.process.wait(PATIENCE) == 1
+    assert text in second.log() and "17999: Address already in use" in second.log()
+
+
 def test_runs_without_its_own_pod(lab):
     """A static Pod starts before the kubelet creates its object."""
     controller = lab.start(pod_name="nobody")
