@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "announce/handover_wire.h"
 
+#include "base/ip_wire.h"
+
 #include <errno.h>
 
 #define MAGIC UINT32_C(0x534c424f) /* "SLBO" */
@@ -42,22 +44,15 @@ int handover_read_header(struct handover_header *ret, struct rd *r)
 
 void handover_write_statement(struct wr *w, const struct handover_statement *s)
 {
-    uint8_t v6[16];
-
     wr_u8(w, (uint8_t)(s->stance | (s->asks ? FLAG_ASKS : 0) | (s->is_bgp ? FLAG_BGP : 0) |
                        (s->ip.family == IP_V6 ? FLAG_V6 : 0)));
     wr_u8(w, s->route_len);
-    if (s->ip.family == IP_V4) {
-        wr_u32(w, ip_to_v4(s->ip));
-        return;
-    }
-    ip_to_v6(s->ip, v6);
-    wr_bytes(w, v6, sizeof(v6));
+    wr_ip(w, s->ip);
 }
 
 int handover_read_statement(struct handover_statement *ret, struct rd *r)
 {
-    uint8_t flags = rd_u8(r), v6[16];
+    uint8_t flags = rd_u8(r);
     struct handover_statement s = {
         .stance = (enum handover_stance)(flags & FLAG_STANCE),
         .asks = (flags & FLAG_ASKS) != 0,
@@ -65,12 +60,7 @@ int handover_read_statement(struct handover_statement *ret, struct rd *r)
         .route_len = rd_u8(r),
     };
 
-    if ((flags & FLAG_V6) != 0) {
-        rd_copy(r, v6, sizeof(v6));
-        s.ip = ip_v6(v6);
-    } else {
-        s.ip = ip_v4(rd_u32(r));
-    }
+    s.ip = rd_ip(r, (flags & FLAG_V6) != 0 ? IP_V6 : IP_V4);
     if (r->bad || s.route_len > ip_bits(s.ip.family))
         return -EBADMSG;
     *ret = s;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "heartbeat/ring_wire.h"
 
+#include "base/ip_wire.h"
+
 #include <assert.h>
 
 enum { FLAG_MISSED = 1, FLAG_LAST = 2, FLAGS_KNOWN = FLAG_MISSED | FLAG_LAST };
@@ -16,19 +18,11 @@ _Static_assert((size_t)LONGEST <= HEARTBEAT_PACKET_MAX, "a heartbeat fits into a
 
 static void write_watcher(struct wr *w, const struct ring_watcher *n)
 {
-    uint8_t v6[V6_LEN];
-
     wr_u64(w, n->id);
     wr_u64(w, n->boot);
     wr_u16(w, n->addr.port);
-    if (n->addr.ip.family == IP_V4) {
-        wr_u8(w, V4_LEN);
-        wr_u32(w, ip_to_v4(n->addr.ip));
-        return;
-    }
-    ip_to_v6(n->addr.ip, v6);
-    wr_u8(w, V6_LEN);
-    wr_bytes(w, v6, sizeof(v6));
+    wr_u8(w, n->addr.ip.family == IP_V4 ? V4_LEN : V6_LEN);
+    wr_ip(w, n->addr.ip);
 }
 
 static void write_verdict(struct wr *w, const struct ring_verdict *v)
@@ -60,19 +54,14 @@ size_t ring_write(uint8_t *ret, const struct ring_packet *p, const struct heartb
 
 static bool read_watcher(struct ring_watcher *ret, struct rd *r)
 {
-    uint8_t v6[V6_LEN], len;
+    uint8_t len;
 
     ret->id = rd_u64(r);
     ret->boot = rd_u64(r);
     ret->addr.port = rd_u16(r);
     len = rd_u8(r);
-    if (len == V4_LEN) {
-        ret->addr.ip = ip_v4(rd_u32(r));
-        return !r->bad;
-    }
-    rd_copy(r, v6, sizeof(v6));
-    ret->addr.ip = ip_v6(v6);
-    return len == V6_LEN && !r->bad;
+    ret->addr.ip = rd_ip(r, len == V4_LEN ? IP_V4 : IP_V6);
+    return (len == V4_LEN || len == V6_LEN) && !r->bad;
 }
 
 static bool read_verdict(struct ring_verdict *ret, struct rd *r)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "plan/holdings_wire.h"
 
+#include "base/ip_wire.h"
 #include "base/mono.h"
 #include "base/search.h"
 
@@ -27,15 +28,8 @@ size_t holdings_size(const struct holdings *h)
 
 static void write_address(struct wr *w, struct ip ip)
 {
-    uint8_t v6[16];
-
     wr_u8(w, (uint8_t)ip.family);
-    if (ip.family == IP_V4) {
-        wr_u32(w, ip_to_v4(ip));
-        return;
-    }
-    ip_to_v6(ip, v6);
-    wr_bytes(w, v6, sizeof(v6));
+    wr_ip(w, ip);
 }
 
 void holdings_write(struct wr *w, const struct holdings *h)
@@ -56,14 +50,9 @@ void holdings_write(struct wr *w, const struct holdings *h)
 
 static bool read_address(struct ip *ret, struct rd *r)
 {
-    uint8_t family = rd_u8(r), v6[16];
+    uint8_t family = rd_u8(r);
 
-    if (family == IP_V4) {
-        *ret = ip_v4(rd_u32(r));
-    } else {
-        rd_copy(r, v6, sizeof(v6));
-        *ret = ip_v6(v6);
-    }
+    *ret = rd_ip(r, family == IP_V4 ? IP_V4 : IP_V6);
     return !r->bad && (family == IP_V4 || family == IP_V6);
 }
 
