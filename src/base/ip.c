@@ -213,6 +213,11 @@ int ip_cmp(struct ip a, struct ip b)
     return (a.lo > b.lo) - (a.lo < b.lo);
 }
 
+int ip_cmp_ptr(const void *a, const void *b)
+{
+    return ip_cmp(*(const struct ip *)a, *(const struct ip *)b);
+}
+
 bool ip_is_link_local(struct ip a)
 {
     return a.family == IP_V6 && a.hi >> 54 == 0x3fa;

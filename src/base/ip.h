@@ -50,8 +50,9 @@ struct ip_key {
 struct ip_key ip_key(struct ip a);
 
 bool ip_eq(struct ip a, struct ip b);
-int ip_cmp(struct ip a, struct ip b); /* IPv4 before IPv6, then by number */
-bool ip_is_link_local(struct ip a);   /* fe80::/10 */
+int ip_cmp(struct ip a, struct ip b);         /* IPv4 before IPv6, then by number */
+int ip_cmp_ptr(const void *a, const void *b); /* for qsort over struct ip */
+bool ip_is_link_local(struct ip a);           /* fe80::/10 */
 
 /* An interface address with its prefix length: 192.0.2.3/24. */
 struct host_ip {

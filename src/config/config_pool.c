@@ -371,11 +371,6 @@ static void add_allocation(struct subject *s, struct pool *p)
 
 /* --- addresses of nodes --- */
 
-static int by_address(const void *a, const void *b)
-{
-    return ip_cmp(*(const struct ip *)a, *(const struct ip *)b);
-}
-
 /* Counts the pool's addresses, stopping at `max` or above. */
 static uint64_t count_addresses(const struct pool *p, uint64_t max)
 {
@@ -409,7 +404,7 @@ static void add_node_addresses(struct subject *s, struct pool *p)
         }
     }
     if (count > 1)
-        qsort(found, count, sizeof(*found), by_address);
+        qsort(found, count, sizeof(*found), ip_cmp_ptr);
     if (count_addresses(p, count + 1) <= count)
         return;
     p->node_addresses = found;

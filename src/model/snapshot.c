@@ -59,14 +59,9 @@ bool pool_contains(const struct pool *p, struct ip ip)
     return false;
 }
 
-static int by_address(const void *key, const void *item)
-{
-    return ip_cmp(*(const struct ip *)key, *(const struct ip *)item);
-}
-
 bool pool_spares(const struct pool *p, struct ip ip)
 {
-    size_t i = lower_bound(&ip, p->node_addresses, p->node_address_count, sizeof(ip), by_address);
+    size_t i = lower_bound(&ip, p->node_addresses, p->node_address_count, sizeof(ip), ip_cmp_ptr);
 
     return i < p->node_address_count && ip_eq(p->node_addresses[i], ip);
 }

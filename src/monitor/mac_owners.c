@@ -58,11 +58,6 @@ static void add_used(void *arg, struct ip ip)
     u->items[u->count++] = ip;
 }
 
-static int by_address(const void *a, const void *b)
-{
-    return ip_cmp(*(const struct ip *)a, *(const struct ip *)b);
-}
-
 /* The interface in the network of the address; 0: none. */
 static uint32_t ifindex_of(const struct mac_owners *m, struct ip ip)
 {
@@ -82,7 +77,7 @@ static bool is_same_segment(const struct mac_owners *m, struct ip a, struct ip b
 
 static bool is_used(const struct used *u, struct ip ip)
 {
-    return bsearch(&ip, u->items, u->count, sizeof(ip), by_address) != NULL;
+    return bsearch(&ip, u->items, u->count, sizeof(ip), ip_cmp_ptr) != NULL;
 }
 
 /* For a pool that is full. If another host has that address, it answers beside the router. */
@@ -129,7 +124,7 @@ static struct ip free_address(const struct mac_owners *m, struct ip like)
     add_used(&u, like);
     m->options.each_address(m->options.arg, add_used, &u);
     if (u.count > 1)
-        qsort(u.items, u.count, sizeof(*u.items), by_address);
+        qsort(u.items, u.count, sizeof(*u.items), ip_cmp_ptr);
     found = find_free(m, p, like, &u);
     free(u.items);
     return found;

@@ -500,11 +500,6 @@ static void addr_filter_apply_all(struct addr_filter *f)
 
 /* --- changing the set --- */
 
-static int ip_key_cmp(const void *a, const void *b)
-{
-    return ip_cmp(*(const struct ip *)a, *(const struct ip *)b);
-}
-
 static enum addr_filter_mode choose_mode(struct addr_filter *f, size_t count)
 {
     if (count <= FILTER_PREFIXES)
@@ -534,7 +529,7 @@ static void addr_filter_renew(struct addr_filter *f, bool lost_map)
 /* The index of the address, or where to insert it. */
 static size_t ips_lower_bound(const struct addr_filter *f, struct ip ip)
 {
-    return lower_bound(&ip, f->ips, f->count, sizeof(*f->ips), ip_key_cmp);
+    return lower_bound(&ip, f->ips, f->count, sizeof(*f->ips), ip_cmp_ptr);
 }
 
 /* Returns true if the map was lost. It is also updated while a classic program is in use, so a
