@@ -8,7 +8,7 @@
 
 #include "base/macro.h"
 
-/* With each, what `value` points to. */
+/* The comments say what `value` points to. */
 enum flag_kind {
     FLAG_STRING,   /* const char * */
     FLAG_BOOL,     /* bool */
@@ -19,7 +19,7 @@ enum flag_kind {
     FLAG_LIST,     /* the same; it also gets the operands up to the next option */
     FLAG_OPERAND,  /* the same; no option: it gets the other operands. FLAG_LIST needs this row */
     FLAG_HELP,     /* nothing: it prints `help` on stdout */
-    FLAG_ABSENT,   /* nothing: an option of related commands; no abbreviation may match it too */
+    FLAG_ABSENT,   /* nothing: an option of related commands, which abbreviations must avoid */
 };
 
 struct flag_call {

@@ -105,7 +105,7 @@ static bool take_value(struct parser *p, const struct flag *f, const char *text)
     return false;
 }
 
-/* Says why getopt_long has refused the word, which it does not tell. Returns the exit status. */
+/* Prints whether the option is unknown, ambiguous or takes no argument. Returns the exit status. */
 static int refuse(const struct parser *p, const char *word)
 {
     size_t len = strcspn(word, "="), count = 0;

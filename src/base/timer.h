@@ -31,7 +31,7 @@ void timer_init(struct timer *t, struct event_base *base, enum loop_priority pri
 void timer_in(struct timer *t, int64_t ns);
 void timer_at(struct timer *t, struct mono at); /* "never" stops it */
 
-/* Makes the call in the current turn of the loop, after the caller has returned. */
+/* Queues the call at its priority. Unlike with timer_in, the loop need not poll first. */
 void timer_soon(struct timer *t);
 
 /* Both accept a zeroed timer. */
