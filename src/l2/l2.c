@@ -425,12 +425,20 @@ void l2_quiet(struct l2 *l2)
     l2->is_quiet = true;
 }
 
+/* The first frame may cross the last one of the other owner, so that one is answered even if the
+ * address was defended a moment ago. */
+static void reclaim(struct l2 *l2, struct address *address, struct mono now)
+{
+    address->defend_at = address->defend_before = (struct mono){0};
+    restart_burst(l2, address->ip, now);
+}
+
 void l2_again(struct l2 *l2)
 {
     struct mono now = mono_now();
 
     MAP_EACH (&l2->addresses, e)
-        restart_burst(l2, ((const struct address *)e->value)->ip, now);
+        reclaim(l2, e->value, now);
     l2_work(l2, now);
 }
 
@@ -441,8 +449,7 @@ void l2_repeat(struct l2 *l2, struct ip ip)
 
     if (address == NULL)
         return;
-    address->defend_at = (struct mono){0};
-    restart_burst(l2, ip, now);
+    reclaim(l2, address, now);
     arm(l2);
 }
 
