@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The documents that `steellb web` gives to its page. They are no public interface: program and page change together. This file is
+// only read by tsc. Any string may contain text of users. Times count from 1970 UTC.
+
+/** "namespace/name"; "namespace/name#2" for a further address of a Service with steellb.io/addresses. */
+export type Key = string;
+
+// --- the events of `GET events` (text/event-stream) ---
+//
+// A new stream has each event once, `ready` last. Then an event is sent when its document has changed, and `ready` after each round
+// in which any object has changed. `ping` comes every two seconds.
+
+export interface Events {
+  source: Source;
+  attention: Attention;
+  nodes: Node[];
+  pools: Pool[];
+  peers: Peer[];
+  services: Rows;
+  ready: {};
+  ping: {};
+}
+
+export interface Source {
+  /** "files": nothing is observed, and everything is a prediction. */
+  kind: "cluster" | "run" | "files";
+  /** The context of the kubeconfig, the node and its folder, or the paths. */
+  name: string;
+  version: string;
+  /** False until the objects were read for the first time; all other documents are empty meanwhile. */
+  isLoaded: boolean;
+  /** Not null: the documents may be out of date or incomplete. `text` has the cause and the remedy. */
+  old: { sinceMs: number; text: string } | null;
+}
+
+/** What concerns no single Service; those that fail are rows with a verdict. Each text includes its remedy. */
+export interface Attention {
+  items: { level: "problem" | "warning" | "note"; text: string }[];
+  /** The lines of `status`: controller, speakers, gossip, fast detection. */
+  parts: { part: string; text: string; isProblem: boolean }[];
+}
+
+/** Sorted by name. */
+export interface Node {
+  name: string;
+  /** "lost": the other speakers do not reach it. "assumed": files do not say. */
+  state: "ready" | "notReady" | "lost" | "none" | "assumed";
+  /** Short facts, such as the image, or "drained". */
+  details: string[];
+}
+
+export interface Pool {
+  name: string;
+  autoAssign: boolean;
+  /** "L2Advertisement lan" */
+  advertisements: string[];
+  /** The counts saturate at 2^63 - 1. `free` is without reserved and kept addresses. */
+  total: number;
+  used: number;
+  reserved: number;
+  kept: number;
+  free: number;
+  /** One for each entry of spec.addresses. */
+  ranges: { text: string; spans: Span[] }[];
+}
+
+/** Consecutive addresses; the spans of a range cover it in order. Only a free span has more than one address, up to 2^128. */
+export interface Span {
+  first: string;
+  /** Absent if it is `first`. */
+  last?: string;
+  /** Absent if it is 1. */
+  count?: number;
+  /** "node": a node has the address. "avoided": avoidBuggyIPs. */
+  use: "used" | "reserved" | "kept" | "node" | "avoided" | "free";
+  /** Those that use it, or for which it is reserved or kept; the latter may not exist. */
+  services?: Key[];
+}
+
+export interface Peer {
+  name: string;
+  /** The address with the port, or the interface; with the VRF. */
+  where: string;
+  /** "AS 64500 to AS 64501" */
+  systems: string;
+  /** The BFDProfile, or "". */
+  bfd: string;
+  /** One for each node that the BGPPeer selects. `routes`: those that the node has for the peer. `error`: the last one, or "". */
+  sessions: { node: string; state: "established" | "down" | "unknown" | "planned"; routes: number; error: string }[];
+  /** Of all nodes, sorted; the first 1,000 of `prefixCount`. */
+  prefixes: string[];
+  prefixCount: number;
+}
+
+/** With `reset`, all rows that the page has are dropped first. A long list is split into several events. */
+export interface Rows {
+  reset: boolean;
+  put: Row[];
+  drop: Key[];
+}
+
+/**
+ * "answers": announced, and a probe was accepted. "announced": whether it answers is not known; with files, it would be announced.
+ * "pending": it has no address. "broken": it is not announced, or does not answer. "unknown": the configuration has faults, or a
+ * permission is missing.
+ */
+export type State = "answers" | "announced" | "pending" | "broken" | "unknown";
+
+export interface Row {
+  key: Key;
+  state: State;
+  /** One sentence; only in the states "pending" and "broken". */
+  verdict?: string;
+  addresses: string[];
+  /** "" without one. */
+  pool: string;
+  /** The nodes that announce it. By Layer 2 that is one, except during a handover or a fault. */
+  layer2: string[];
+  bgp: string[];
+  /** The next ones in the election, at most five of `standbyCount`. */
+  standbys: string[];
+  standbyCount: number;
+}
+
+// --- `GET service?key=KEY`; status 404 if there is none ---
+
+export interface Service {
+  key: Key;
+  state: State;
+  verdict: string;
+  /** What some releases of MetalLB would do instead, or "". */
+  releases: string;
+  /** In order. Consecutive steps often have the same link: "service", "allocation", "advertisement", "endpoint", "node", ... */
+  steps: Step[];
+  /** Oldest first. Null: files have none. */
+  history: Change[] | null;
+  /** The Service, its pool, and their advertisements and peers, each with the fields that count. `origin`: "FILE:LINE", or "". */
+  objects: { kind: string; name: string; origin: string; fields: { name: string; value: string }[] }[];
+}
+
+export interface Step {
+  link: string;
+  mark: "ok" | "attention" | "broken" | "unknown";
+  basis: "read" | "predicted" | "observed" | "open";
+  text: string;
+  /** `explain` shows it only with -v. */
+  isDetail: boolean;
+}
+
+export interface Change {
+  timeMs: number;
+  /** "asked": the result of a probe has changed. */
+  event: "began" | "ended" | "asked";
+  /** "" for "asked". */
+  protocol: "layer2" | "bgp" | "";
+  addresses: string[];
+  /** Nodes, or "". */
+  from: string;
+  to: string;
+  /** The cause, or "". */
+  text: string;
+}
+
+// --- `POST what-if` ---
+//
+// The body has the files one after the other, at most 32 MiB: the length of the name (UTF-8), the name, the length of the content, the
+// content. Lengths have 32 bits, the highest byte first. Their objects are added to the present ones, or replace those of the same name.
+
+export interface WhatIf {
+  /** Of `steellb plan`. 0: no address in use is disturbed; 1: faults; 2: unreadable; 3: an address would move or be lost. */
+  exitStatus: 0 | 1 | 2 | 3;
+  /** The output of that command. */
+  output: string;
+  /** `line` counts from 1; 0 and `file` "" if the place is not in these files. */
+  findings: { level: "fault" | "warning" | "assumed"; file: string; line: number; text: string }[];
+  /** Absent with exit status 2. */
+  diff?: Diff;
+  /** Addresses that a Service would keep, but no node would announce. */
+  unannounced: { namespace: string; name: string; address: string }[];
+}
+
+/** As `steellb plan -o json` prints it; only what the page uses. */
+export interface Diff {
+  configuration?: {
+    change: "added" | "removed" | "changed";
+    kind: string;
+    name: string;
+    fields: { field: string; from: string | null; to: string | null }[];
+  }[];
+  addresses: { namespace: string; name: string; from: string[]; to: string[] }[];
+  owners: { namespace: string; name: string; address: string; from: string | null; to: string | null }[];
+  routes: { change: "added" | "removed" | "changed"; node: string; peer: string; prefix: string }[];
+}
+
+// --- backend.js: the only module that fetches documents; the static page has another one ---
+
+export interface InputFile {
+  name: string;
+  bytes: Uint8Array;
+}
+
+export type Listener = <N extends keyof Events>(name: N, document: Events[N]) => void;
+
+export interface Backend {
+  /** `lost` is called with a sentence when the program does not answer, and with null when it does again. */
+  connect(listener: Listener, lost: (text: string | null) => void): void;
+  /** Null if there is no such Service. These two reject with an Error whose message is for the user. */
+  service(key: Key): Promise<Service | null>;
+  whatIf(files: InputFile[]): Promise<WhatIf>;
+  /** Only in the static page: replaces the manifests, which causes all events. */
+  open?(files: InputFile[]): Promise<void>;
+}
