@@ -162,6 +162,15 @@ def peak_mib(pid: int) -> float:
         return next(int(line.split()[1]) for line in f if line.startswith("VmHWM")) / 1024
 
 
+def write_kubeconfig(path: str, authority: Authority, port: int) -> None:
+    with open(path, "w", encoding="utf-8") as f:
+        json.dump({"apiVersion": "v1", "kind": "Config", "current-context": "a",
+                   "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
+                   "clusters": [{"name": "a", "cluster": {"server": f"https://127.0.0.1:{port}",
+                                                          "certificate-authority": authority.path("ca.crt")}}],
+                   "users": [{"name": "a", "user": {"token": "anybody"}}]}, f)
+
+
 class Contest(busy.Contestant):
     """A role and its API server, in a node of their own."""
     serial = 0
@@ -176,12 +185,7 @@ class Contest(busy.Contestant):
         self.asker: http.client.HTTPConnection | None = None
         self.api_before = spent_s(self.api.pid)
         self.kubeconfig = os.path.join(net.folder, self.node.name + ".kubeconfig")
-        with open(self.kubeconfig, "w", encoding="utf-8") as f:
-            json.dump({"apiVersion": "v1", "kind": "Config", "current-context": "a",
-                       "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
-                       "clusters": [{"name": "a", "cluster": {"server": f"https://127.0.0.1:{PORT}",
-                                                              "certificate-authority": authority.path("ca.crt")}}],
-                       "users": [{"name": "a", "user": {"token": "anybody"}}]}, f)
+        write_kubeconfig(self.kubeconfig, authority, PORT)
 
     def run(self, program: str, role: str, *flags: str) -> None:
         self.began = time.time_ns()
