@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+// Connects the backend to the store, and draws the header and the view that the URL names.
+import { backend } from "./backend.js";
+import { find, h, patch } from "./dom.js";
+import { filterBar, filteredRows, isFiltered } from "./filter.js";
+import { count, number, time } from "./format.js";
+import { manifestsPicker, manifestsView } from "./manifests.js";
+import { mapSection } from "./map.js";
+import { overview, problemCount } from "./overview.js";
+import { badge, empty, heading, notice } from "./parts.js";
+import { peersSection } from "./peers.js";
+import { drawReadout, watchPointer } from "./pointer.js";
+import { poolsSection } from "./pools.js";
+import { onRedraw, redraw } from "./redraw.js";
+import { filteredLink, parameter, readRoute, route } from "./route.js";
+import { loadService, serviceView } from "./service.js";
+import { servicesView } from "./services.js";
+import { expireMoves, isPrediction, old, receive, store } from "./store.js";
+import { whatIfPicker, whatIfView } from "./what_if.js";
+
+/** @typedef {{ name: string, tab?: string, draw: () => import("./dom.js").Child, hasFilters?: boolean }} View */
+
+/** @type {View} */
+const OVERVIEW = { name: "", tab: "Overview", draw: overview, hasFilters: true };
+/** @type {View} */
+const MANIFESTS = { name: "manifests", tab: "Manifests", draw: manifestsView };
+/** @type {View} */
+const WAITING = { name: "", draw: () => h("section", null, heading(1, "SteelLB"), empty("Waiting for the objects…")) };
+/** @type {View[]} */
+const VIEWS = [
+  OVERVIEW,
+  { name: "map", tab: "Map", draw: () => mapSection(1), hasFilters: true },
+  { name: "services", tab: "Services", draw: servicesView, hasFilters: true },
+  { name: "pools", tab: "Pools", draw: () => poolsSection(1), hasFilters: true },
+  { name: "peers", tab: "BGP", draw: () => peersSection(1), hasFilters: true },
+  { name: "what-if", tab: "What if", draw: whatIfView },
+  { name: "service", draw: serviceView },
+  ...(backend.open ? [MANIFESTS] : []),
+];
+
+/** @type {Map<number, number>} The scroll position of each entry of the browser's history. */
+const positions = new Map();
+let entry = 0;
+let hasNavigated = false;
+let isMarked = false;
+
+function currentView() {
+  if (!store.isLoaded) return backend.open ? MANIFESTS : WAITING;
+  return VIEWS.find(({ name }) => name === route.view) ?? OVERVIEW;
+}
+
+function sourceBadge() {
+  if (old()) return badge("warn", "old");
+  return store.isLoaded && (isPrediction() ? badge("plain", "predicted") : badge("good", "live"));
+}
+
+/** @param {View} view @param {number} problems */
+function header(view, problems) {
+  return [
+    h("button.skip", { onclick: () => find("h1").focus() }, "Skip to the content"),
+    h("span.brand", { title: store.source?.version }, h("img", { src: "icon.svg", alt: "" }), "SteelLB"),
+    store.isLoaded && h("nav", { "aria-label": "Views" }, VIEWS.map((each) => each.tab &&
+      h("a", { href: filteredLink(each.name), "aria-current": each === view && "page" }, each.tab,
+        each === OVERVIEW && problems > 0 && h("b", null, number(problems), h("span.unseen", null, " problems"))))),
+    h("span.origin", null, h("span", { title: store.source?.name }, store.source?.name), sourceBadge()),
+  ];
+}
+
+function draw() {
+  const view = currentView();
+  const problems = problemCount();
+  const stale = old();
+  const title = view.name === "service" ? parameter("key") : view.tab;
+  document.title = `${stale ? "(old) " : problems ? `(${problems}) ` : ""}${title ? `${title} · ` : ""}SteelLB`;
+  document.body.classList.toggle("old", Boolean(stale && store.isLoaded));
+  patch("header", header(view, problems));
+  patch("#old", stale && notice("warn", "warning",
+    store.isLoaded && h("b", null, `What you see is old or incomplete, since ${time(stale.sinceMs)}. `), stale.text));
+  patch("main", view.hasFilters && filterBar(), h("div", { key: view.name }, view.draw()));
+  drawReadout();
+  if (hasNavigated) {
+    hasNavigated = false;
+    find("h1").focus({ preventScroll: true });
+    scrollTo(0, positions.get(entry) ?? 0);
+  }
+  if (store.isLoaded && !isMarked) {
+    isMarked = true;
+    setTimeout(() => performance.mark("first-view")); // after this frame is painted
+  }
+}
+
+function enter() {
+  entry = history.state ?? Date.now();
+  history.replaceState(entry, "");
+  readRoute();
+  loadService();
+  redraw();
+}
+
+/** Tells screen readers. @param {import("./store.js").Move[]} moves */
+function announce([move, ...others]) {
+  if (!move) return;
+  patch("#news", `${move.key} moved from ${move.from} to ${move.to}.`, others.length > 0 && ` ${number(others.length)} more moved.`);
+}
+
+/** Files can be dropped anywhere. @param {DragEvent} event */
+function drag(event) {
+  if (!event.dataTransfer?.types.includes("Files")) return;
+  event.preventDefault();
+  document.body.classList.toggle("dragging", event.type === "dragover");
+  if (event.type !== "drop") return;
+  const opens = backend.open && currentView().name !== "what-if";
+  location.hash = filteredLink(opens ? "manifests" : "what-if");
+  (opens ? manifestsPicker : whatIfPicker).drop(event.dataTransfer);
+}
+
+history.scrollRestoration = "manual";
+addEventListener("hashchange", () => {
+  positions.set(entry, scrollY);
+  hasNavigated = true;
+  enter();
+});
+for (const type of /** @type {const} */ (["dragover", "dragleave", "drop"])) addEventListener(type, drag);
+for (const type of ["input", "change"]) {
+  addEventListener(type, () => isFiltered() && patch("#news", count(filteredRows().length, "Service matches", "Services match")));
+}
+setInterval(() => {
+  expireMoves();
+  redraw();
+}, 10_000);
+onRedraw(draw);
+watchPointer();
+enter();
+backend.connect((name, content) => {
+  const moves = receive(name, content);
+  if (!moves) return;
+  announce(moves);
+  loadService();
+  redraw();
+}, (text) => {
+  store.lost = text === null ? null : { sinceMs: store.source?.old?.sinceMs ?? Date.now(), text };
+  redraw();
+});

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+// The search and the filters: their controls, and the rows that pass.
+import { h } from "./dom.js";
+import { STATE_TONES } from "./parts.js";
+import { FILTERS, filters, parameter, setFilters } from "./route.js";
+import { store } from "./store.js";
+
+/** @typedef {import("./documents.js").Row} Row */
+
+const MAX_OPTIONS = 500; // the search finds the others
+
+/** @type {{ all: Row[], filter: string, rows: Row[], namespaces: string[] }} */
+let cache = { all: [], filter: "", rows: [], namespaces: [] };
+
+export const isFiltered = () => FILTERS.some(parameter);
+export const searched = () => parameter("q").trim().toLowerCase();
+
+/** @param {Row} row */
+export const needsAttention = (row) => row.state === "broken" || row.state === "pending";
+
+function refresh() {
+  const filter = JSON.stringify(filters());
+  if (cache.all === store.rows && cache.filter === filter) return cache;
+  const { namespace, node, pool, state } = filters();
+  const text = searched();
+  const rows = store.rows.filter((row) =>
+    (!text || row.key.includes(text) || row.addresses.some((address) => address.includes(text))) &&
+    (!namespace || row.key.startsWith(`${namespace}/`)) &&
+    (!node || row.layer2.includes(node) || row.bgp.includes(node)) &&
+    (!pool || row.pool === pool) &&
+    (!state || row.state === state || (state === "attention" && needsAttention(row))));
+  cache = { all: store.rows, filter, rows, namespaces: [...new Set(store.rows.map((row) => row.key.slice(0, row.key.indexOf("/"))))] };
+  return cache;
+}
+
+/** The same array until rows or filters change. */
+export const filteredRows = () => refresh().rows;
+
+/** @param {string} name */
+const setter = (name) => (/** @type {Event} */ event) => setFilters({ [name]: /** @type {HTMLInputElement} */ (event.target).value });
+
+/** @param {string} name @param {string[]} choices */
+function select(name, choices) {
+  const value = parameter(name);
+  const options = [...new Set(["", ...choices.slice(0, MAX_OPTIONS), value])];
+  const text = (/** @type {string} */ choice) => (name === "state" && choice === "attention" ? "broken or pending" : choice);
+  return h(value ? "select.set" : "select", { name, "aria-label": `Filter by ${name}`, value, onchange: setter(name) },
+    options.map((choice) => h("option", { key: choice, value: choice }, text(choice) || `All ${name}s`)));
+}
+
+/** @param {Event} event */
+function clear(event) {
+  setFilters(Object.fromEntries(FILTERS.map((name) => [name, ""])));
+  /** @type {HTMLElement} */ (event.currentTarget).parentElement?.querySelector("input")?.focus();
+}
+
+export function filterBar() {
+  return h("div.filters", { role: "search" },
+    h("input", {
+      type: "search", name: "q", placeholder: "Search by name or address  ( / )", "aria-label": "Search by name or address",
+      autocomplete: "off", spellcheck: "false", value: parameter("q"), oninput: setter("q"),
+    }),
+    select("namespace", refresh().namespaces),
+    select("node", store.nodes.map((node) => node.name)),
+    select("pool", store.pools.map((pool) => pool.name)),
+    select("state", ["attention", ...Object.keys(STATE_TONES)]),
+    isFiltered() && h("button", { onclick: clear }, "Clear"));
+}

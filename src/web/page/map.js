@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+// The map: a column for each node, with the addresses that it announces.
+import { h } from "./dom.js";
+import { filteredRows, isFiltered } from "./filter.js";
+import { count, names, number, time } from "./format.js";
+import { STATE_TONES, badge, capped, empty, heading, icon, serviceLink, stateWord } from "./parts.js";
+import { pointedService } from "./pointer.js";
+import { filteredLink, link, parameter } from "./route.js";
+import { store } from "./store.js";
+
+/** @typedef {import("./documents.js").Row} Row */
+/** @typedef {import("./documents.js").Node} ClusterNode */
+/** @typedef {{ rows: Row[], total: number }} Share the first rows of a node, of `total` */
+
+/** @type {Record<ClusterNode["state"], [import("./parts.js").Tone, string]>} */
+const NODE_STATES = {
+  ready: ["good", "ready"], notReady: ["bad", "not ready"], lost: ["bad", "lost"], none: ["unsure", "no speaker"],
+  assumed: ["plain", "assumed"],
+};
+const OVERVIEW = { columns: 12, chips: 96 };
+const WHOLE = { columns: 256, chips: 800 };
+const MAX_CHIPS = 100; // of one column
+const NO_NODE = "";
+
+/** @type {{ rows: Row[], shares: Map<string, Share> }} */
+let cache = { rows: [], shares: new Map() };
+
+/** By node. Rows that have moved or are broken come first, then those of Layer 2, so that a short column shows them. */
+function shares() {
+  const rows = filteredRows();
+  if (cache.rows === rows) return cache.shares;
+  cache = { rows, shares: new Map() };
+  const add = (/** @type {string} */ node, /** @type {Row} */ row) => {
+    let share = cache.shares.get(node);
+    if (!share) cache.shares.set(node, (share = { rows: [], total: 0 }));
+    if (share.total++ < MAX_CHIPS) share.rows.push(row);
+  };
+  const rank = (/** @type {Row} */ row) => (store.moves.has(row.key) ? 0 : row.state === "broken" ? 1 : row.layer2.length ? 2 : 3);
+  for (const row of [0, 1, 2, 3].flatMap((wanted) => rows.filter((each) => rank(each) === wanted))) {
+    for (const node of row.layer2) add(node, row);
+    for (const node of row.bgp) if (!row.layer2.includes(node)) add(node, row);
+    if (row.addresses.length > 0 && row.layer2.length + row.bgp.length === 0) add(NO_NODE, row);
+  }
+  return cache.shares;
+}
+
+/** @param {Row} row */
+function describe(row) {
+  const standbys = row.standbyCount > 0 ? `Standbys: ${names(row.standbys, row.standbyCount)}.` : "No standby.";
+  return `${row.key} ${row.addresses.join(", ")}: ${stateWord(row.state)}.` +
+    (row.layer2.length > 0 ? ` Layer 2 by ${names(row.layer2)}. ${standbys}` : "") +
+    (row.bgp.length > 0 ? ` BGP by ${names(row.bgp)}.` : "");
+}
+
+/** @param {Row} row @param {string} node @param {number} index */
+function chip(row, node, index) {
+  const move = store.moves.get(row.key);
+  const hasMoved = move?.to === node;
+  const tone = STATE_TONES[row.state];
+  const protocols = [row.layer2.includes(node) && "L2", row.bgp.includes(node) && "BGP"].filter(Boolean).join("+");
+  const classes = `${hasMoved ? ".moved" : ""}${row.key === pointedService() ? ".pointed" : ""}`;
+  const href = link("service", { key: row.key });
+  return h("li", { key: row.key },
+    h(`a.chip.${tone}${classes}`, { href, tabindex: index > 0 && -1, "data-service": row.key, "aria-description": describe(row) },
+      icon(tone, stateWord(row.state)),
+      h("span.addresses", null, row.addresses.map((address) => h("code", null, address))),
+      h("small", null, protocols),
+      h("span.name", null, row.key),
+      hasMoved && h("span.from", null, `moved from ${move.from}`)));
+}
+
+/** @param {ClusterNode} node @param {number} limit */
+function column({ name, state, details }, limit) {
+  const { rows, total } = shares().get(name) ?? { rows: [], total: 0 };
+  const standby = (store.byKey.get(pointedService())?.standbys.indexOf(name) ?? -1) + 1;
+  const [tone, word] = NODE_STATES[state];
+  const rest = { node: name, state: name === NO_NODE ? "broken" : parameter("state") };
+  const classes = `${name === NO_NODE || tone === "bad" ? ".out" : ""}${standby ? ".standby" : ""}`;
+  return h(`div.card.column${classes}`, { key: name, "data-node": name },
+    standby > 0 && h("span.rank", null, `standby ${standby}`),
+    h("div.title", null, h("b", null, name || "Not announced"), name !== NO_NODE && badge(tone, word)),
+    h("p.facts", { title: details.join("\n") }, [count(total, "Service"), ...details].join(" · ")),
+    h("ul.group", { "aria-label": name || "Not announced" }, rows.slice(0, limit).map((row, index) => chip(row, name, index))),
+    total > limit && h("a.more", { href: filteredLink("services", rest) }, `${number(total - limit)} more`));
+}
+
+/** The nodes that match; if they are too many, those with a fault or a move are first. @param {number} limit */
+function columns(limit) {
+  const known = new Set(store.nodes.map((node) => node.name));
+  const others = [...shares().keys()].filter((name) => !known.has(name)).sort().reverse();
+  const all = [...store.nodes, ...others.map((name) => /** @type {ClusterNode} */ ({ name, state: "assumed", details: [] }))];
+  if (parameter("node")) return all.filter((node) => node.name === parameter("node"));
+  if (all.length <= limit) return all;
+  const targets = new Set([...store.moves.values()].map((move) => move.to));
+  const rank = (/** @type {ClusterNode} */ { name, state }) =>
+    (name === NO_NODE || NODE_STATES[state][0] === "bad" ? 0 : targets.has(name) ? 1 : shares().has(name) ? 2 : 3);
+  return all.filter((node) => !isFiltered() || rank(node) < 3).sort((a, b) => rank(a) - rank(b));
+}
+
+function moves() {
+  const [shown, more] = capped("moves", [...store.moves.values()].reverse(), 3);
+  return h("div.moves", null, h("ul", null, shown.map(({ key, from, to, timeMs }) =>
+    h("li", { key }, h("time", null, time(timeMs)), " ", serviceLink(key), ` moved from ${from} to ${to}`))), more);
+}
+
+/** @param {1 | 2} level 1 as a view of its own, 2 in the overview */
+export function mapSection(level) {
+  const size = level === 1 ? WHOLE : OVERVIEW;
+  const all = columns(size.columns);
+  const [shown, more] = capped(`nodes ${level}`, all, size.columns);
+  const limit = Math.max(4, Math.min(level === 1 ? MAX_CHIPS : 8, Math.floor(size.chips / shown.length)));
+  return h("section", null,
+    heading(level, "Map", h("span.hint", null, "Point at an address to see its standbys. Arrow keys move within a node.")),
+    shown.length === 0 && empty(isFiltered() ? "No node matches." : "There is no node."),
+    h("div.map", null, shown.map((node) => column(node, limit))),
+    level === 1 ? more : more && h("a.more", { href: filteredLink("map") }, `All ${count(all.length, "node")}`),
+    moves());
+}

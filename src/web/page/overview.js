@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+// The first view: totals, what needs attention, and the beginning of the map, the pools and the peers.
+import { h } from "./dom.js";
+import { filteredRows, isFiltered, needsAttention } from "./filter.js";
+import { count, number } from "./format.js";
+import { mapSection } from "./map.js";
+import { STATE_TONES, badge, capped, heading, icon, notice, stateWord } from "./parts.js";
+import { peersSection } from "./peers.js";
+import { poolsSection } from "./pools.js";
+import { filteredLink, link } from "./route.js";
+import { isPrediction, old, store } from "./store.js";
+
+/** @typedef {import("./documents.js").State} State */
+
+const ROWS = 6;
+
+const items = (/** @type {string} */ level) => store.attention.items.filter((item) => item.level === level);
+
+export const problemCount = () => items("problem").length + store.rows.filter(needsAttention).length;
+
+function totals() {
+  const states = /** @type {State[]} */ (Object.keys(STATE_TONES));
+  return h("div.totals", null, states.map((state) => {
+    const n = store.rows.filter((row) => row.state === state).length;
+    const word = state === "answers" && n !== 1 ? "answer" : stateWord(state);
+    return n > 0 && h("a", { href: link("services", { state }) }, badge(STATE_TONES[state], `${number(n)} ${word}`));
+  }));
+}
+
+/** A verdict usually begins with the name of its Service. @param {import("./documents.js").Row} row */
+function failing({ key, state, verdict = "" }) {
+  const rest = verdict.startsWith(key) ? verdict.slice(key.length) : `: ${verdict}`;
+  return h("li", { key }, notice(STATE_TONES[state], state, h("a", { href: link("service", { key }) }, key), rest));
+}
+
+function calm() {
+  if (old()) return notice("unsure", "unknown", "No problem is known, but the data is old.");
+  if (isFiltered() && problemCount() > 0) return notice("plain", "note", "None of the Services that match needs attention.");
+  return notice("good", "ok", isPrediction() ? "These manifests have no problem." : "Nothing needs attention.");
+}
+
+function attention() {
+  const rows = filteredRows().filter(needsAttention);
+  const [problems, moreProblems] = capped("problems", items("problem"), ROWS);
+  const [warnings, moreWarnings] = capped("warnings", items("warning"), ROWS / 2);
+  const [notes, moreNotes] = capped("notes", items("note"), 50);
+  const all = h("a.more", { href: filteredLink("services", { state: "attention" }) }, `All ${number(rows.length)} that need attention`);
+  return h("section.attention", null,
+    heading(1, "Needs attention", totals()),
+    problems.length + rows.length + warnings.length === 0 && calm(),
+    h("ul", null, problems.map(({ text }) => h("li", null, notice("bad", "problem", text)))), moreProblems,
+    h("ul", null, rows.slice(0, ROWS).map(failing)), rows.length > ROWS && all,
+    h("ul", null, warnings.map(({ text }) => h("li", null, notice("warn", "warning", text)))), moreWarnings,
+    h("ul.parts", null, store.attention.parts.map(({ part, text, isProblem }) =>
+      h("li", null, isProblem && icon("bad", "problem"), h("b", null, part), " ", text))),
+    notes.length > 0 && h("details", null, h("summary", null, count(items("note").length, "note")),
+      h("ul", null, notes.map(({ text }) => h("li", null, notice("plain", "note", text)))), moreNotes));
+}
+
+export const overview = () => [attention(), mapSection(2), h("div.pair", null, poolsSection(2), store.peers.length > 0 && peersSection(2))];

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+// BGP peers, each with the sessions of the nodes and the prefixes that it gets.
+import { h } from "./dom.js";
+import { searched } from "./filter.js";
+import { count, number } from "./format.js";
+import { badge, capped, empty, heading, table } from "./parts.js";
+import { filteredLink, parameter } from "./route.js";
+import { store } from "./store.js";
+
+/** @typedef {import("./documents.js").Peer} Peer */
+
+/** In the order in which sessions are listed. */
+const TONES = /** @type {const} */ ({ down: "bad", unknown: "unsure", established: "good", planned: "plain" });
+const ORDER = Object.keys(TONES);
+
+const sessionsOf = (/** @type {Peer} */ peer) => peer.sessions.filter(({ node }) => [node, ""].includes(parameter("node")));
+const having = (/** @type {Peer} */ peer, /** @type {string} */ state) => peer.sessions.filter((each) => each.state === state).length;
+
+/** @param {Peer} peer */
+function summary(peer) {
+  const all = peer.sessions.length;
+  if (all === 0) return badge("warn", "no node");
+  if (having(peer, "planned") === all) return badge("plain", `${count(all, "session")} planned`);
+  const up = having(peer, "established");
+  return badge(up === all ? "good" : having(peer, "down") > 0 ? "bad" : "unsure", `${number(up)} of ${number(all)} established`);
+}
+
+/** @param {Peer} peer @param {number} limit */
+function card(peer, limit) {
+  const sorted = sessionsOf(peer).sort((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state));
+  const [sessions, more] = capped(`peer ${limit} ${peer.name}`, sorted, limit);
+  const hasErrors = sessions.some(({ error }) => error);
+  const unlisted = peer.prefixCount - peer.prefixes.length;
+  return h("div.card.peer", { key: peer.name, "data-peer": peer.name },
+    h("div.title", null, h("b", null, peer.name), summary(peer)),
+    h("p.facts", null, [peer.where, peer.systems, peer.bfd && `BFD ${peer.bfd}`].filter(Boolean).join(" · ")),
+    sessions.length > 0 && table(["Node", "State", "Routes", ...(hasErrors ? ["Last error"] : [])],
+      sessions.map(({ node, state, routes, error }) =>
+        ({ key: node, cells: [node, badge(TONES[state], state), number(routes), ...(hasErrors ? [error] : [])] }))),
+    more,
+    peer.prefixCount > 0 && h("details", null, h("summary", null, count(peer.prefixCount, "prefix", "prefixes")),
+      h("code.prefixes", null, peer.prefixes.join(" "), unlisted > 0 && ` and ${number(unlisted)} more`)));
+}
+
+/** @param {1 | 2} level 1 as a view of its own, 2 in the overview */
+export function peersSection(level) {
+  const all = store.peers
+    .filter((peer) => [peer.name, peer.where, ...peer.prefixes].some((text) => text.includes(searched())))
+    .filter((peer) => !parameter("node") || sessionsOf(peer).length > 0)
+    .sort((a, b) => Math.sign(having(b, "down")) - Math.sign(having(a, "down")));
+  const [shown, more] = capped(`peers ${level}`, all, level === 1 ? 24 : 4);
+  return h("section", null, heading(level, "BGP peers"),
+    all.length === 0 && empty(store.peers.length > 0 ? "No peer matches." : "There is no BGPPeer."),
+    h("div.cards", null, shown.map((peer) => card(peer, level === 1 ? 12 : 4))),
+    level === 1 ? more : more && h("a.more", { href: filteredLink("peers") }, `All ${count(all.length, "peer")}`));
+}

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+// Pools: a bar of their use, and a cell for each address. A long run of free addresses is one cell.
+import { h } from "./dom.js";
+import { filteredRows, isFiltered, searched } from "./filter.js";
+import { count, names, number } from "./format.js";
+import { capped, empty, heading } from "./parts.js";
+import { filteredLink, link, parameter } from "./route.js";
+import { store } from "./store.js";
+
+/** @typedef {import("./documents.js").Pool} Pool */
+/** @typedef {import("./documents.js").Span} Span */
+/** @typedef {(span: Span) => boolean} Test */
+
+const USES = /** @type {const} */ (["used", "reserved", "kept", "free"]);
+const LETTERS = { used: "", reserved: "R", kept: "K", node: "N", avoided: "×", free: "" };
+const WORDS = { used: "used by", reserved: "reserved for", kept: "kept for", node: "a node has it", avoided: "avoided", free: "free" };
+const MAX_RUN = 16;
+
+/** The last byte or group of an address. @param {string} address @param {number} [offset] */
+function ending(address, offset = 0) {
+  const [separator, base] = address.includes(":") ? [":", 16] : [".", 10];
+  const value = parseInt(address.slice(address.lastIndexOf(separator) + 1) || "0", base) + offset;
+  return (value % (base === 16 ? 0x10000 : 0x100)).toString(base);
+}
+
+/** @param {Span} span */
+function freeCells({ first, last, count: n = 1 }) {
+  const text = `${first}${last ? ` to ${last}` : ""}: free`;
+  const cell = (/** @type {string} */ label) => h("span.cell.free", { "aria-hidden": "true", title: text }, label);
+  const cells = n > MAX_RUN ? cell(`${number(n)} free`) : Array.from({ length: n }, (_, i) => cell(ending(first, i)));
+  return [h("span.unseen", null, text), cells];
+}
+
+/** @param {Span} span @param {boolean} isFirstLink */
+function takenCell({ first, use, services = [] }, isFirstLink) {
+  const key = services.find((each) => store.byKey.has(each));
+  const isBroken = use === "used" && services.some((each) => store.byKey.get(each)?.state === "broken");
+  const text = `${first}: ${WORDS[use]} ${names(services)}`.trim() + (isBroken ? ", broken" : "");
+  const role = key ? { href: link("service", { key }), tabindex: !isFirstLink && -1 } : { role: "img" };
+  return h(`${key ? "a" : "span"}.cell.${use}${isBroken ? ".bad" : ""}`, { ...role, "aria-label": first, "aria-description": text },
+    (isBroken || LETTERS[use]) && h("b", null, isBroken ? "!" : LETTERS[use]), ending(first));
+}
+
+/** @param {string} name @param {string} text @param {Span[]} spans @param {number} limit */
+function range(name, text, spans, limit) {
+  const [shown, more] = capped(`${name} ${text}`, spans, limit);
+  const firstLink = shown.find((span) => span.services?.some((key) => store.byKey.has(key)));
+  return h("div.range", { key: text }, h("code", null, text),
+    h("div.cells.group", null, shown.map((span) => (span.use === "free" ? freeCells(span) : takenCell(span, span === firstLink)))), more);
+}
+
+/** @param {Pool} pool @param {Test} test @param {number} limit */
+function card(pool, test, limit) {
+  const name = `pool ${limit} ${pool.name}`;
+  const matching = pool.ranges.map(({ text, spans }) => ({ text, spans: spans.filter(test) })).filter(({ spans }) => spans.length > 0);
+  const [ranges, more] = capped(name, matching, 4);
+  const facts = [names(pool.advertisements) || "no advertisement", ...(pool.autoAssign ? [] : ["only on request"])];
+  return h("div.card.pool", { key: pool.name, "data-pool": pool.name },
+    h("div.title", null, h("a", { href: link("services", { pool: pool.name }) }, pool.name),
+      h("span", null, `${number(pool.used)} of ${count(pool.total, "address", "addresses")} used`)),
+    h("p.facts", null, facts.join(" · ")),
+    h("div.bar", null, USES.map((use) => pool[use] > 0 && h(`span.${use}`, { style: { flexGrow: (100 * pool[use]) / pool.total } }))),
+    h("ul.legend", null, USES.map((use) => (pool[use] > 0 || use === "free") &&
+      h("li", null, h(`span.cell.${use}`, { "aria-hidden": "true" }, LETTERS[use]), `${number(pool[use])} ${use}`))),
+    ranges.map(({ text, spans }) => range(name, text, spans, Math.ceil(limit / Math.min(4, ranges.length)))), more);
+}
+
+/** Which spans pass the filters, or null for all. The search alone also finds addresses that no Service uses. @returns {Test | null} */
+function spanTest() {
+  const isByRow = ["namespace", "node", "state"].some(parameter);
+  const text = searched();
+  if (!isByRow && !text) return null;
+  const keys = new Set(filteredRows().map((row) => row.key));
+  return ({ first, services = [] }) => services.some((key) => keys.has(key)) ||
+    (!isByRow && (first.includes(text) || services.some((key) => key.includes(text))));
+}
+
+/** @param {1 | 2} level 1 as a view of its own, 2 in the overview */
+export function poolsSection(level) {
+  const test = spanTest();
+  const all = store.pools.filter(({ name, ranges }) =>
+    [name, ""].includes(parameter("pool")) && (!test || ranges.some(({ spans }) => spans.some(test))));
+  const [shown, more] = capped(`pools ${level}`, all, level === 1 ? 24 : 4);
+  const limit = level === 2 ? 48 : shown.length > 4 ? 64 : 512;
+  return h("section", null, heading(level, "Pools"),
+    all.length === 0 && empty(isFiltered() ? "No pool matches." : "There is no IPAddressPool."),
+    h("div.cards", null, shown.map((pool) => card(pool, test ?? (() => true), limit))),
+    level === 1 ? more : more && h("a.more", { href: filteredLink("pools") }, `All ${count(all.length, "pool")}`));
+}

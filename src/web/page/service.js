@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+// One Service: the steps of `explain` as a line and as a list, its history, and the fields that decided.
+import { backend } from "./backend.js";
+import { h } from "./dom.js";
+import { message, names } from "./format.js";
+import { historySection } from "./history.js";
+import { STATE_TONES, capped, empty, heading, icon, notice, stateBadge } from "./parts.js";
+import { redraw } from "./redraw.js";
+import { link, parameter, route } from "./route.js";
+import { store } from "./store.js";
+
+/** @typedef {import("./documents.js").Service} Service */
+/** @typedef {import("./documents.js").Step} Step */
+
+/** From the best mark to the worst. */
+const TONES = /** @type {const} */ ({ ok: "good", unknown: "unsure", attention: "warn", broken: "bad" });
+const ORDER = Object.keys(TONES);
+
+/** @type {{ key: string, service?: Service | null, error?: string }} */
+let loaded = { key: "" };
+let isLoading = false;
+let isDue = false;
+let showsDetails = false;
+
+/** Fetches the Service that is open, if any. Calls during a request cause one more request. */
+export async function loadService() {
+  isDue = true;
+  if (isLoading) return;
+  isLoading = true;
+  while (isDue && route.view === "service" && store.isLoaded) {
+    isDue = false;
+    const key = parameter("key");
+    try {
+      loaded = { key, service: await backend.service(key) };
+    } catch (error) {
+      loaded = { ...(loaded.key === key && loaded), key, error: message(error) };
+    }
+    redraw();
+  }
+  isLoading = false;
+}
+
+/** One station for consecutive steps of the same link, with their worst mark. @param {Step[]} steps */
+function line(steps) {
+  /** @type {Step[]} */
+  const stations = [];
+  for (const step of steps) {
+    const last = stations[stations.length - 1];
+    if (last?.link !== step.link) stations.push({ ...step });
+    else if (ORDER.indexOf(step.mark) > ORDER.indexOf(last.mark)) last.mark = step.mark;
+  }
+  return h("ol.stations", null, stations.map(({ link: name, mark }) =>
+    h(`li.${TONES[mark]}`, null, icon(TONES[mark], mark), name, mark === "broken" && h("b", { "aria-hidden": "true" }, "broken"))));
+}
+
+/** @param {Service} service */
+function stepsSection({ key, steps }) {
+  const chosen = steps.filter((step) => showsDetails || !step.isDetail);
+  const [shown, more] = capped(`steps ${key}`, chosen, Math.max(50, chosen.findIndex((step) => step.mark === "broken") + 1));
+  const onclick = () => {
+    showsDetails = !showsDetails;
+    redraw();
+  };
+  return h("section", null,
+    heading(2, "Steps", steps.some((step) => step.isDetail) && h("button", { onclick }, showsDetails ? "Hide details" : "Show details")),
+    h("div.card", null, line(chosen),
+      h("ol.steps", null, shown.map(({ link: name, mark, basis, text }) =>
+        h(`li.${TONES[mark]}`, null, icon(TONES[mark], mark), h("b", null, name), h("span", null, text), h("small", null, basis)))),
+      more));
+}
+
+/** @param {Service} service */
+function fieldsSection({ key, objects }) {
+  const [shown, more] = capped(`objects ${key}`, objects, 12);
+  return h("section", null, heading(2, "Fields that decided"),
+    h("div.cards.objects", null, shown.map(({ kind, name, origin, fields }) => h("div.card", null,
+      h("div.title", null, h("b", null, name), h("span", null, kind)),
+      origin && h("p.facts", null, origin),
+      fields.length === 0 && h("p.facts", null, "All fields have their defaults."),
+      h("dl", null, fields.map((field) => [h("dt", null, field.name), h("dd", null, field.value)]))))),
+    more);
+}
+
+/** @param {import("./documents.js").Row} row */
+function facts({ addresses, pool, layer2, bgp, standbys, standbyCount }) {
+  const fact = (/** @type {string} */ name, /** @type {import("./dom.js").Child} */ value) =>
+    value && h("div", null, h("dt", null, name), h("dd", null, value));
+  return h("dl.summary", null,
+    fact("Address", addresses.join(", ")), fact("Pool", pool && h("a", { href: link("pools", { pool }) }, pool)),
+    fact("Layer 2", names(layer2)), fact("Standbys", names(standbys, standbyCount)), fact("BGP", names(bgp)));
+}
+
+export function serviceView() {
+  const key = parameter("key");
+  const { service, error } = loaded.key === key ? loaded : { service: undefined, error: "" };
+  const row = store.byKey.get(key);
+  return [
+    h("section", null, heading(1, key || "Service", service && stateBadge(service.state)),
+      error && !store.lost && notice("bad", "error", error),
+      service === null && empty("There is no such Service of type LoadBalancer."),
+      service && notice(STATE_TONES[service.state], "verdict", service.verdict),
+      service?.releases && notice("plain", "note", service.releases),
+      row && facts(row)),
+    service && [stepsSection(service), service.history && historySection(key, service.history), fieldsSection(service)],
+  ];
+}
