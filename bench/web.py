@@ -116,7 +116,8 @@ def rounds_of_events(url: str) -> Iterator[dict[str, dict]]:
     place = urllib.parse.urlsplit(url)
     with contextlib.closing(http.client.HTTPConnection(place.netloc, timeout=PATIENCE_S)) as connection:
         connection.request("GET", place.path + "events")
-        name, rows = b"", {}
+        name = b""
+        rows: dict[str, dict] = {}
         for line in connection.getresponse():
             field, _, value = line.rstrip().partition(b": ")
             if field == b"event":
