@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The files of a release that need no compiler: the chart, the one manifest, the plugin for krew, checksums.
+"""The files of a release that need no compiler: the chart, the one manifest, the plugin for krew, the static page, checksums.
 
 The same input gives the same bytes.
 """
@@ -15,10 +15,11 @@ import tarfile
 import tempfile
 
 import commands
-from source import ROOT
+from source import ROOT, Cannot
 
 CHART = ROOT / "deploy" / "chart" / "steellb"
 KREW = ROOT / "deploy" / "krew" / "steellb.yaml.in"
+WEB = ROOT / "src" / "web"
 KREW_PLATFORM = """\
     - selector:
         matchLabels: {os: %s, arch: %s}
@@ -80,6 +81,17 @@ def krew(folder: pathlib.Path, programs: dict[tuple[str, str], pathlib.Path], ve
         platforms += KREW_PLATFORM % (system, arch, json.dumps("%s/%s" % (downloads.rstrip("/"), packed.name)), sha256(packed))
     (folder / "krew").mkdir()
     (folder / "krew" / "steellb.yaml").write_text(KREW.read_text().replace("@VERSION@", version).replace("@PLATFORMS@\n", platforms))
+
+
+def page(folder: pathlib.Path, module: pathlib.Path, licences: pathlib.Path, web: pathlib.Path = WEB) -> pathlib.Path:
+    """The page of `steellb web`, with the files of static/ in place of its own. head.html goes before all that index.html loads."""
+    files = {file.name: file.read_bytes() for part in ("page", "static") for file in (web / part).glob("[!.]*") if file.suffix != ".ts"}
+    before, charset, rest = files["index.html"].partition(b'<meta charset="utf-8">\n')
+    if not charset:
+        raise Cannot('index.html has no line <meta charset="utf-8">, after which the policy of the static page belongs')
+    files["index.html"] = before + charset + files.pop("head.html") + rest
+    files |= {"steellb.wasm": module.read_bytes(), "licenses.txt": licences.read_bytes(), **notices()}
+    return archive(folder / "steellb-page.tar.gz", {"steellb-page/" + name: content for name, content in files.items()})
 
 
 def checksums(folder: pathlib.Path) -> None:

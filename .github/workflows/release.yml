@@ -111,3 +111,26 @@ jobs:
       - run: make publish
         env:
           GH_TOKEN: ${{ github.token }}
+
+  # Only if the repository has the variable PUBLISH_PAGE with the value true.
+  page:
+    needs: publish
+    if: vars.PUBLISH_PAGE == 'true'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      pages: write
+      id-token: write # GitHub Pages checks where a deployment comes from
+    environment:
+      name: github-pages
+      url: ${{ steps.deploy.outputs.page_url }}
+    steps:
+      - uses: actions/download-artifact@v8
+        with:
+          name: release
+      - run: tar -xzf steellb-page.tar.gz
+      - uses: actions/upload-pages-artifact@v5
+        with:
+          path: steellb-page
+      - id: deploy
+        uses: actions/deploy-pages@v5

@@ -33,7 +33,7 @@ PLACES = {
         "Metrics": "bare desk",
         "Remove": "bare desk",
     },
-    "docs/release.md": dict.fromkeys(("Releases", "Signatures"), ELSEWHERE),  # tests/release/test_release.py
+    "docs/release.md": dict.fromkeys(("Releases", "The static page", "Signatures"), ELSEWHERE),  # tests/release
     "docs/upgrade.md": {
         # tests/release/test_nodes.py
         **dict.fromkeys(("From which release", "With the chart", "Roll back the chart", "With the one file"), ELSEWHERE),
