@@ -6,9 +6,9 @@
     bench/web.py --serve        only serves the objects, and prints the path of a kubeconfig. A line on stdin moves a Service to another
                                 node; Ctrl-C or SIGTERM ends it
 
-The API server is bench/prepared_api.c, on loopback. It is paused until the page is open.
+The API server is bench/prepared_api.c, on loopback. Chromium runs already, and opens the link as soon as it is printed.
 
-    first view  until the page's mark "first-view": from the moment at which the server continues, and from the end of the last list
+    first view  until the page's mark "first-view": from the start of the process, and from the end of the last list
     scrolling   the time between two frames, while each view that is long enough scrolls by 40 pixels a frame
     update      from a changed ServiceL2Status to the event with its row, and the CPU time of the process for it
     memory      PSS and RSS after the first view; the peak of RSS after the updates
@@ -84,15 +84,15 @@ def running(program: str, server: Server) -> Iterator[tuple[int, str]]:
     with subprocess.Popen([program, "web", "--no-open", "--kubeconfig", server.kubeconfig], stdout=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout
-            yield process.pid, process.stdout.readline().strip()
+            url = process.stdout.readline().strip()
+            assert url, "steellb web has ended"
+            yield process.pid, url
         finally:
             process.kill()
 
 
-def measure_first_view(chromium: browser.Browser, server: Server, pid: int, url: str) -> dict[str, float]:
+def measure_first_view(chromium: browser.Browser, server: Server, pid: int, url: str, began: float) -> dict[str, float]:
     chromium.open(url)
-    began = time.monotonic()
-    server.process.send_signal(signal.SIGCONT)
     seen = chromium.script(FIRST_VIEW) / 1e3 - time.time() + time.monotonic()
     until_idle([pid], 0.2, 0.05, PATIENCE_S)
     memory = common.memory([pid])
@@ -148,9 +148,9 @@ def measure_updates(server: Server, pid: int, url: str, services: int) -> dict[s
 
 
 def measure_web(program: str, server: Server, chromium: browser.Browser, services: int) -> dict[str, float]:
-    server.process.send_signal(signal.SIGSTOP)
+    began = time.monotonic()
     with running(program, server) as (pid, url):
-        found = measure_first_view(chromium, server, pid, url) | measure_scrolling(chromium)
+        found = measure_first_view(chromium, server, pid, url, began) | measure_scrolling(chromium)
         assert (errors := chromium.errors()) == [], errors
         chromium.open("about:blank")  # an update is for one stream
         return found | measure_updates(server, pid, url, services) | {"peak RSS MiB": peak_mib(pid)}
