@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 from lab import browser as chromium
+from lab import objects
 from lab.folder import documents, endpoints, l2_advertisement, node, pool, service
 from lab.pages import blocks
 from lab.programs import PATIENCE, ROOT, Program
@@ -22,6 +23,9 @@ MANIFESTS = {
     "services.yaml": documents(*map(service, ("db", "idle", "web", "worker")), *map(endpoints, ("db", "web", "worker")),
                                endpoints("idle", ready=False, serving=False)),
 }
+# Mark, basis, link and text of each step.
+STEPS = """return [...document.querySelectorAll(".steps li")].map(step => [step.querySelector("svg").ariaLabel,
+    ...["small", "b", "span"].map(part => step.querySelector(part).textContent)].join(" "))"""
 REQUEST = re.compile(r'^127\.0\.0\.1 .*\] "(.*) HTTP/1\.1" (\d+)', re.MULTILINE)
 
 
@@ -80,11 +84,11 @@ def page(browser, site):
 
 @pytest.fixture
 def steellb(release, tmp_path):
-    """Runs the program beside the folders of write(). Returns its exit status, and its output as JSON or else its error."""
-    def run(*words):
-        done = subprocess.run([release / "steellb-linux-amd64", *words, "-o", "json"], cwd=tmp_path, capture_output=True, text=True,
+    """Runs the program beside the folders of write(). Returns its exit status, and its output."""
+    def run(*words, form="json"):
+        done = subprocess.run([release / "steellb-linux-amd64", *words, "-o", form], cwd=tmp_path, capture_output=True, text=True,
                               timeout=PATIENCE, check=False)
-        return done.returncode, json.loads(done.stdout) if done.stdout else done.stderr
+        return done.returncode, json.loads(done.stdout) if form == "json" else done.stdout + done.stderr
     return run
 
 
@@ -110,6 +114,10 @@ def table(page, selector):
                        selector)
 
 
+def steps_of(output):
+    return [" ".join(line.split()) for line in output.split("\n") if line.startswith("  ")]
+
+
 # --- the same answers as the commands ---
 
 def test_faults_are_those_of_check(page, steellb, tmp_path):
@@ -124,8 +132,8 @@ def test_faults_are_those_of_check(page, steellb, tmp_path):
 def test_addresses_are_those_of_plan(page, steellb, tmp_path):
     open_manifests(page, write(tmp_path / "main", MANIFESTS))
     page.click("nav a", "Services")
-    page.find(".services")
-    planned = {"default/" + s["name"]: ("".join(s["addresses"]), [one["node"] for one in s["layer2"] if one["node"]])
+    page.find("h1", "Services")
+    planned = {"%(namespace)s/%(name)s" % s: ("".join(s.get("addresses", ())), [a["node"] for a in s.get("layer2", ()) if "node" in a])
                for s in steellb("plan", "-f", "main")[1]["services"]}
     assert sum(bool(nodes) for _, nodes in planned.values()) == 2
     assert {key: (addresses, re.findall(r"^(\S+) by Layer 2", by)) for key, _, addresses, _, by in table(page, ".services")} == planned
@@ -136,11 +144,13 @@ def test_steps_are_those_of_explain(page, steellb, tmp_path, name, is_broken):
     open_manifests(page, write(tmp_path / "main", MANIFESTS))
     page.click("nav a", "Services")
     page.click(".services a", "default/" + name)
+    page.find(".steps")
+    brief, detailed = (steellb("explain", "default/" + name, "-f", "main", *flags, form="text")[1] for flags in ([], ["-v"]))
+    assert page.script(STEPS) == steps_of(brief)
+    assert brief.split("\n")[0] in page.text("main") and bool(page.all(".stations .bad")) == is_broken
     page.click("button", "Show details")
     page.find("button", "Hide details")
-    explained = steellb("explain", "default/" + name, "-v", "-f", "main")[1]
-    assert page.text(".steps li > span").split("\n") == [step["text"] for step in explained["hops"]]
-    assert explained["verdict"] in page.text("main") and bool(page.all(".stations .bad")) == is_broken
+    assert set(page.script(STEPS)) == set(steps_of(brief + detailed))
 
 
 @pytest.mark.parametrize("addresses, status", [("192.0.2.240-192.0.2.249", 0), ("192.0.2.0/33", 1), ("198.51.100.0/24", 3)])
@@ -153,15 +163,15 @@ def test_what_if_is_plan_against(page, steellb, tmp_path, addresses, status):
     page.until_text(f"Exit status {status}.")
     got, planned = steellb("plan", "-f", "branch", "--against", "main")
     assert got == status
-    moves = [["default/" + c["name"], ", ".join(c["from"]) or "none", ", ".join(c["to"]) or "none"] for c in planned["diff"]["addresses"]]
+    moves = [["default/" + c["name"], ", ".join(c["from"]) or "none", ", ".join(c["to"]) or "none"] for c in planned["addresses"]]
     assert [row for row in table(page, ".result") if len(row) == 3] == moves
     assert [fault for fault in planned["faults"] if fault["message"] not in page.text(".result")] == []
 
 
 def test_unreadable_file_is_named_with_its_line_and_can_be_mended(page, steellb, tmp_path):
-    folder = write(tmp_path / "main", MANIFESTS | {"nodes.yaml": "kind: Node\nmetadata: [\n"})
+    folder = write(tmp_path / "main", MANIFESTS | {"nodes.yaml": "apiVersion: v1\nkind: Node\nmetadata: [\n"})
     open_manifests(page, folder)
-    status, error = steellb("check", "-f", "main")
+    status, error = steellb("check", "-f", "main", form="text")
     assert status == 2 and re.search(r"main/nodes\.yaml:\d+.*", error)[0] in page.text(".attention")
     (folder / "nodes.yaml").write_text(MANIFESTS["nodes.yaml"])
     drop(page, folder)
@@ -171,7 +181,7 @@ def test_unreadable_file_is_named_with_its_line_and_can_be_mended(page, steellb,
 
 def test_input_and_output_of_many_buffers(page, tmp_path):
     files = {"metallb.yaml": documents(pool("home", "198.18.0.0/16"), l2_advertisement()),
-             "services.yaml": documents(*(service(f"s{i}") for i in range(2500)))}
+             "services.yaml": documents(*(objects.service(f"s{i}", selector={"app": "a"}) for i in range(2500)))}
     open_manifests(page, write(tmp_path / "main", files))
     page.until_text("2,500 would be announced")
 
