@@ -35,7 +35,7 @@ struct asker plan_asker(const struct plan *p, size_t service, struct ip ip, stru
 {
     const struct object *o = p->allocations[service].service;
     const struct meta whole = {.namespace = o->meta.namespace, .name = part_service(o)};
-    const struct string_list owners = reported_nodes(p->store, OBJ_SERVICE_L2_STATUS, &whole, a);
+    const struct string_list owners = reported_nodes(&p->reports, OBJ_SERVICE_L2_STATUS, &whole, a);
     const struct witnessed known =
         node_reports_find(&p->reports, plan_service_key(p, service, a), ip);
     bool is_whole = o->service.parts == NULL; /* else `owners` are those of all its addresses */

@@ -226,7 +226,7 @@ static struct map reporters(struct cluster_status *s, const struct plan *p, enum
 
         if (*status->node != '\0' && map_find_str(&m, key) == NULL &&
             !node_reports_is_lost(&p->reports, status->node) &&
-            reported_now(p->store, all.items[i], status->node))
+            reported_now(&p->reports, all.items[i], status->node))
             (void)map_put_str(&m, key, arena_strdup(s->arena, status->node));
     }
     return m;
@@ -251,7 +251,7 @@ static void check_owners(struct cluster_status *s, const struct plan *p, const s
         const char *first = map_find_str(l2, key);
 
         if (first != NULL && *status->node != '\0' && !str_eq(first, status->node) &&
-            !is_apart(p, status) && reported_now(p->store, all.items[i], status->node))
+            !is_apart(p, status) && reported_now(&p->reports, all.items[i], status->node))
             problem_add(s, "%s and %s both report that they announce %s by Layer 2", first,
                         status->node, key);
     }
@@ -461,7 +461,7 @@ static void add_states(struct drafts *d, const struct plan *p)
         const char *node = label_find(&o->meta.labels, LABEL_STATE_NODE);
 
         if (node != NULL && str_eq(o->meta.namespace, p->namespace) &&
-            reported_now(p->store, o, node))
+            reported_now(&p->reports, o, node))
             add_state(draft_of(d, node)->status, &o->configuration_state);
     }
 }
@@ -493,7 +493,8 @@ static void add_l2(struct drafts *d, const struct plan *p)
             store_find(p->store, OBJ_SERVICE, s->service_namespace, s->service);
         struct draft *draft;
 
-        if (service == NULL || *s->node == '\0' || !reported_now(p->store, all.items[i], s->node))
+        if (service == NULL || *s->node == '\0' ||
+            !reported_now(&p->reports, all.items[i], s->node))
             continue;
         draft = draft_of(d, s->node);
         if (is_apart(p, s)) {
@@ -514,7 +515,7 @@ static void add_bgp(struct drafts *d, const struct plan *p)
         struct draft *draft;
 
         if (s->names.count == 0 || *s->node == '\0' ||
-            !reported_now(p->store, all.items[i], s->node))
+            !reported_now(&p->reports, all.items[i], s->node))
             continue;
         draft = draft_of(d, s->node);
         draft->status->bgp_services++;

@@ -33,7 +33,7 @@ static struct comparison compare(const struct plan *p, enum object_kind kind, co
 
     if (!c.is_known)
         return c;
-    all = reported_nodes(p->store, kind, service, a);
+    all = reported_nodes(&p->reports, kind, service, a);
     c.reported.items = arena_calloc(a, all.count, sizeof(*all.items));
     c.lost.items = arena_calloc(a, all.count, sizeof(*all.items));
     for (size_t i = 0; i < all.count; i++) {

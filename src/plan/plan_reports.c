@@ -1,11 +1,107 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "plan/plan_reports.h"
 
+#include "base/map.h"
 #include "base/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* --- the index: a question about one Service must not read the reports about all --- */
+
+struct link {
+    const void *item;
+    const struct node_report *report; /* of a finding */
+    struct link *next;
+};
+
+/* A list in the order of its additions. */
+struct chain {
+    struct link *first, **end;
+    size_t count;
+};
+
+struct report_index {
+    struct map speakers;   /* node -> chain of its speaker Pods that have not ended */
+    struct map namespaces; /* the set of those with such a Pod */
+    struct map l2, bgp;    /* "namespace/name" -> chain of the statuses of the Service */
+    struct map findings;   /* "namespace/name" -> chain of struct finding */
+    struct map whole;      /* node -> struct node_report */
+};
+
+static void index_done(void *arg)
+{
+    struct report_index *x = arg;
+
+    map_done(&x->speakers);
+    map_done(&x->namespaces);
+    map_done(&x->l2);
+    map_done(&x->bgp);
+    map_done(&x->findings);
+    map_done(&x->whole);
+}
+
+static void chain_add(struct map *m, const char *key, struct link link, struct arena *a)
+{
+    struct chain *c = map_find_str(m, key);
+
+    if (c == NULL) {
+        c = arena_alloc(a, sizeof(*c));
+        c->end = &c->first;
+        (void)map_put_str(m, key, c); /* the key is new */
+    }
+    *c->end = arena_memdup(a, &link, sizeof(link));
+    c->end = &(*c->end)->next;
+    c->count++;
+}
+
+static struct chain chain_of(const struct map *m, const char *key)
+{
+    const struct chain *c = map_find_str(m, key);
+
+    return c != NULL ? *c : (struct chain){0};
+}
+
+static void index_statuses(struct map *m, struct object_list all, struct arena *a)
+{
+    for (size_t i = 0; i < all.count; i++) {
+        const struct service_status *s = &all.items[i]->service_status;
+
+        chain_add(m, arena_printf(a, "%s/%s", s->service_namespace, s->service),
+                  (struct link){.item = all.items[i]}, a);
+    }
+}
+
+static struct report_index *index_new(struct store *s, struct arena *a)
+{
+    struct report_index *x = arena_alloc(a, sizeof(*x));
+    struct object_list pods = store_list(s, OBJ_POD);
+
+    arena_defer(a, index_done, x);
+    for (size_t i = 0; i < pods.count; i++) {
+        const struct object *o = pods.items[i];
+
+        if (!decide_pod_runs(o, o->meta.namespace, "speaker") || decide_pod_has_ended(&o->pod))
+            continue;
+        chain_add(&x->speakers, o->pod.node, (struct link){.item = o}, a);
+        (void)map_put_str(&x->namespaces, o->meta.namespace, x);
+    }
+    index_statuses(&x->l2, store_list(s, OBJ_SERVICE_L2_STATUS), a);
+    index_statuses(&x->bgp, store_list(s, OBJ_SERVICE_BGP_STATUS), a);
+    return x;
+}
+
+static void index_findings(const struct node_reports *all, struct arena *a)
+{
+    for (const struct node_report *r = all->items; r < all->items + all->count; r++) {
+        if (node_reports_is_lost(all, r->node))
+            continue;
+        for (size_t i = 0; i < r->report.finding_count; i++)
+            chain_add(&all->index->findings, r->report.findings[i].service,
+                      (struct link){.item = &r->report.findings[i], .report = r}, a);
+    }
+}
 
 /* --- the objects of MetalLB --- */
 
@@ -21,22 +117,18 @@ static bool was_taken_over(const struct object *report, const struct object *pod
     return false;
 }
 
-bool reported_now(struct store *s, const struct object *report, const char *node)
+bool reported_now(const struct node_reports *r, const struct object *report, const char *node)
 {
-    struct object_list pods = store_list(s, OBJ_POD);
-    bool has_speakers = false;
+    if (r->index == NULL || map_find_str(&r->index->namespaces, report->meta.namespace) == NULL)
+        return true;
+    for (const struct link *l = chain_of(&r->index->speakers, node).first; l != NULL; l = l->next) {
+        const struct object *pod = l->item;
 
-    for (size_t i = 0; i < pods.count; i++) {
-        const struct object *o = pods.items[i];
-
-        if (!decide_pod_runs(o, report->meta.namespace, "speaker") || decide_pod_has_ended(&o->pod))
-            continue;
-        has_speakers = true;
-        if (str_eq(o->pod.node, node) &&
-            (o->meta.created_ns <= report->meta.created_ns || was_taken_over(report, o)))
+        if (str_eq(pod->meta.namespace, report->meta.namespace) &&
+            (pod->meta.created_ns <= report->meta.created_ns || was_taken_over(report, pod)))
             return true;
     }
-    return !has_speakers;
+    return false;
 }
 
 bool reported_has_state(const char *image)
@@ -50,19 +142,23 @@ bool reported_has_state(const char *image)
     return minor > 15 || (minor == 15 && patch >= 3);
 }
 
-struct string_list reported_nodes(struct store *s, enum object_kind kind,
+struct string_list reported_nodes(const struct node_reports *r, enum object_kind kind,
                                   const struct meta *service, struct arena *a)
 {
-    struct object_list all = store_list(s, kind);
-    struct string_list nodes = {.items = arena_calloc(a, all.count, sizeof(*nodes.items))};
+    struct string_list nodes = {0};
+    struct chain statuses;
 
-    for (size_t i = 0; i < all.count; i++) {
-        const struct service_status *status = &all.items[i]->service_status;
+    if (r->index == NULL)
+        return nodes;
+    statuses = chain_of(kind == OBJ_SERVICE_L2_STATUS ? &r->index->l2 : &r->index->bgp,
+                        arena_printf(a, "%s/%s", service->namespace, service->name));
+    nodes.items = arena_calloc(a, statuses.count, sizeof(*nodes.items));
+    for (const struct link *l = statuses.first; l != NULL; l = l->next) {
+        const struct object *o = l->item;
+        const char *node = o->service_status.node;
 
-        if (str_eq(status->service, service->name) &&
-            str_eq(status->service_namespace, service->namespace) &&
-            !string_list_has(&nodes, status->node) && reported_now(s, all.items[i], status->node))
-            nodes.items[nodes.count++] = status->node;
+        if (!string_list_has(&nodes, node) && reported_now(r, o, node))
+            nodes.items[nodes.count++] = node;
     }
     qsort(nodes.items, nodes.count, sizeof(*nodes.items), str_cmp_ptr);
     return nodes;
@@ -150,11 +246,10 @@ struct string_list reported_lacks(struct store *s, const char *namespace, struct
 
 const struct speaker_report *node_reports_of(const struct node_reports *r, const char *node)
 {
-    for (size_t i = 0; i < r->whole_count; i++) {
-        if (str_eq(r->items[i].node, node))
-            return &r->items[i].report;
-    }
-    return NULL;
+    const struct node_report *found =
+        r->index != NULL && node != NULL ? map_find_str(&r->index->whole, node) : NULL;
+
+    return found != NULL ? &found->report : NULL;
 }
 
 bool node_reports_is_lost(const struct node_reports *r, const char *node)
@@ -253,7 +348,8 @@ void reported_add_links(struct decide_node *n, const struct speaker_report *r, s
 struct node_reports node_reports_read(struct store *s, struct arena *a)
 {
     struct object_list states = store_list(s, OBJ_CONFIGURATION_STATE);
-    struct node_reports all = {.items = arena_calloc(a, states.count, sizeof(*all.items))};
+    struct node_reports all = {.items = arena_calloc(a, states.count, sizeof(*all.items)),
+                               .index = index_new(s, a)};
 
     for (size_t i = 0; i < states.count; i++) {
         struct node_report *r = &all.items[all.count];
@@ -263,9 +359,12 @@ struct node_reports node_reports_read(struct store *s, struct arena *a)
                      runs(s, r->node, r->report.pod_uid);
     }
     all.whole_count = all.count;
+    for (size_t i = all.count; i-- > 0;) /* the first one of a node counts */
+        (void)map_put_str(&all.index->whole, all.items[i].node, &all.items[i]);
     find_lost(&all, s, a);
     for (size_t i = 0; i < states.count; i++)
         add_earlier(&all, s, &states.items[i]->meta, a);
+    index_findings(&all, a);
     return all;
 }
 
@@ -281,18 +380,14 @@ struct witnessed node_reports_find(const struct node_reports *r, const char *ser
 {
     struct witnessed found = {.finding = {.service = service, .ip = ip, .text = ""}};
 
-    for (size_t k = 0; k < r->count; k++) {
-        const struct node_report *n = &r->items[k];
+    if (r->index == NULL)
+        return found;
+    for (const struct link *l = chain_of(&r->index->findings, service).first; l != NULL;
+         l = l->next) {
+        const struct finding *f = l->item;
 
-        if (node_reports_is_lost(r, n->node))
-            continue;
-        for (size_t i = 0; i < n->report.finding_count; i++) {
-            const struct finding *f = &n->report.findings[i];
-
-            if (ip_eq(f->ip, ip) && str_eq(f->service, service) &&
-                says_more(f->cause, found.finding.cause))
-                found = (struct witnessed){*f, n->node, n->report.probe_interval_ms, 0};
-        }
+        if (ip_eq(f->ip, ip) && says_more(f->cause, found.finding.cause))
+            found = (struct witnessed){*f, l->report->node, l->report->report.probe_interval_ms, 0};
     }
     return found;
 }

@@ -12,14 +12,6 @@
 #include "model/speaker_report.h"
 #include "model/store.h"
 
-/* The nodes that report to announce a Service, sorted. The strings belong to the store. */
-struct string_list reported_nodes(struct store *s, enum object_kind kind,
-                                  const struct meta *service, struct arena *a);
-
-/* Was the report made by a speaker that still runs on the node? True when the store has no speaker
- * Pods. */
-bool reported_now(struct store *s, const struct object *report, const char *node);
-
 /* Does a speaker of that image write a ConfigurationState? MetalLB before 0.15.3 does not. */
 bool reported_has_state(const char *image);
 
@@ -32,11 +24,20 @@ struct node_reports {
     struct node_report *items;
     size_t whole_count; /* the others are of earlier releases, and only list failures */
     size_t count;
-    struct string_list lost; /* the nodes that most other speakers do not reach by gossip */
+    struct string_list lost;    /* the nodes that most other speakers do not reach by gossip */
+    struct report_index *index; /* in the arena; NULL in a zeroed struct, which has no reports */
 };
 
 /* Speakers of MetalLB have none. Borrows from the store. */
 struct node_reports node_reports_read(struct store *s, struct arena *a);
+
+/* The nodes that report to announce a Service, sorted. `kind`: that of its statuses. */
+struct string_list reported_nodes(const struct node_reports *r, enum object_kind kind,
+                                  const struct meta *service, struct arena *a);
+
+/* Was the report made by a speaker that still runs on the node? True when the store has no speaker
+ * Pods. */
+bool reported_now(const struct node_reports *r, const struct object *report, const char *node);
 
 /* NULL if the node has no whole report. */
 const struct speaker_report *node_reports_of(const struct node_reports *r, const char *node);

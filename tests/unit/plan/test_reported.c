@@ -25,7 +25,11 @@ static void put(struct store *s, enum object_kind kind, const char *name, int64_
 
 static bool counts(struct store *s, const char *node)
 {
-    return reported_now(s, store_find(s, OBJ_CONFIGURATION_STATE, "metallb-system", node), node);
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct node_reports reports = node_reports_read(s, a);
+
+    return reported_now(&reports, store_find(s, OBJ_CONFIGURATION_STATE, "metallb-system", node),
+                        node);
 }
 
 static void test_of_speakers_that_run(void **state)
