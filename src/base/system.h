@@ -59,5 +59,8 @@ NODISCARD int system_tcp_socket(int family); /* non-blocking; the descriptor or 
 /* Sets the idle time before keepalives, and how long data may stay unacknowledged. */
 void system_tcp_timeouts(int fd, int idle_s, int unacknowledged_s);
 
+/* The program that opens a link in the user's browser. */
+const char *system_opener(void);
+
 /* True if names must be resolved by the C library, which blocks, and not from /etc/resolv.conf. */
 bool system_resolves_names(void);

@@ -40,3 +40,8 @@ void system_tcp_timeouts(int fd, int idle_s, int unacknowledged_s)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
 }
+
+const char *system_opener(void)
+{
+    return "xdg-open";
+}

@@ -52,7 +52,7 @@ static int parse(struct cli_options *o, const struct command *c, int argc, char 
         {"file,f", files ? FLAG_LIST : FLAG_ABSENT, .value = FLAG_TAKE(take_path, &o->files)},
         {"recursive,R", files ? FLAG_BOOL : FLAG_ABSENT, .value = &o->files.recurses},
         {"against", against, .value = FLAG_TAKE(take_path, &o->against)},
-        {"output,o", FLAG_CALL, FLAG_TAKE(cli_take_output, &o->json),
+        {"output,o", c->serves ? FLAG_ABSENT : FLAG_CALL, FLAG_TAKE(cli_take_output, &o->json),
          .help = "the output is 'text' or 'json', not '%s'"},
         {"cluster", FLAG_BOOL, .value = &o->in_cluster},
         CLUSTER_FLAGS(&o->access, &o->namespace),
@@ -61,14 +61,19 @@ static int parse(struct cli_options *o, const struct command *c, int argc, char 
         {"ignore-exclude-lb", FLAG_BOOL, .value = &o->plan.ignore_exclude_lb},
         {"all-nodes", FLAG_BOOL, .value = &o->plan.lists_all_nodes},
         {"all", FLAG_BOOL, .value = &o->plan.lists_all_nodes}, /* for `reserve` */
-        {"control-socket", service ? FLAG_STRING : FLAG_ABSENT, .value = &o->control_socket},
+        {"control-socket", service || c->serves ? FLAG_STRING : FLAG_ABSENT,
+         .value = &o->control_socket},
         {"history", service ? FLAG_BOOL : FLAG_ABSENT, .value = &o->history},
         {"verbose,v", service ? FLAG_BOOL : FLAG_ABSENT, .value = &o->is_verbose},
         {"apply", c->takes_apply ? FLAG_BOOL : FLAG_ABSENT, .value = &o->apply},
+        {"port", c->serves ? FLAG_PORT : FLAG_ABSENT, .value = &o->port,
+         .help = "--port takes a number up to 65535, not '%s'"},
+        {"no-open", c->serves ? FLAG_BOOL : FLAG_ABSENT, .value = &o->no_open},
         {"help,h", FLAG_HELP, .help = c->help},
         /* Abbreviations that later options would have made ambiguous. */
         {"a", against, .value = FLAG_TAKE(take_path, &o->against)},
         {"al", FLAG_BOOL, .value = &o->plan.lists_all_nodes},
+        {"n", FLAG_STRING, .value = &o->namespace},
         {"h", FLAG_HELP, .help = c->help},
     };
 
@@ -103,8 +108,8 @@ static const char *problem_of(const struct cli_options *o, const struct command 
 static void complete_options(struct cli_options *o, const struct command *c)
 {
     o->against.recurses = o->files.recurses;
-    o->in_cluster |=
-        o->files.count == 0 || o->access.kubeconfig != NULL || o->access.context != NULL;
+    o->asks_cluster = o->in_cluster || o->access.kubeconfig != NULL || o->access.context != NULL;
+    o->in_cluster = (o->asks_cluster && !c->serves) || o->files.count == 0;
     if (o->in_cluster && c->takes_files)
         o->object_namespace = o->namespace;
     else if (o->access.namespace == NULL)

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/flags.h"
+#include "base/wire.h"
 #include "cli/cluster_access.h"
 #include "plan/plan.h"
 
@@ -31,22 +32,26 @@ int cli_version(int argc, char **argv);
 /* Borrows the strings of argv; the array is owned. */
 struct path_list {
     const char **items;
+    const struct rd *contents; /* borrowed; not NULL: the files are in memory, one for each item */
     size_t count, cap;
     bool recurses; /* read sub-folders, too */
 };
 
 struct cli_options {
     struct path_list files, against;
-    bool in_cluster; /* use a cluster, to which the files are applied */
+    bool in_cluster;   /* use a cluster, to which the files are applied */
+    bool asks_cluster; /* an option says so */
     struct cluster_access access;
     const char *service;          /* explain: as typed */
     const char *namespace;        /* --namespace, or NULL */
     const char *object_namespace; /* in a cluster: for objects that name none, or NULL */
     struct plan_options plan;
-    const char *control_socket; /* explain: --control-socket, or NULL */
+    const char *control_socket; /* explain, web: --control-socket, or NULL */
     bool is_verbose;            /* explain: -v */
     bool history;               /* explain: --history */
     bool apply;                 /* rebalance: --apply */
+    uint16_t port;              /* web: --port */
+    bool no_open;               /* web: --no-open */
     bool json;
 };
 
@@ -77,6 +82,7 @@ struct command {
     const char *help; /* what --help prints */
     int (*run)(const struct cli_options *o);
     bool takes_files, takes_against, takes_service, takes_apply;
+    bool serves; /* it prints no result, but serves a page */
 };
 
 /* Parses the command line and runs the command. Returns the exit status. */

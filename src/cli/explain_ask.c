@@ -64,34 +64,42 @@ int explain_sent(struct plan_steps *h, const struct decide_service *s, const cha
 
 /* --- probes of the speaker on this machine --- */
 
-int explain_asked_here(struct plan_steps *h, const struct plan *plan, const char *control_socket,
-                       struct err *err)
+void explain_asked_by(struct plan_steps *h, const struct plan *plan, const char *node,
+                      const json_t *asking)
 {
     CLEANUP(xfreep) struct witnessed *results = NULL;
     struct answer_sources sources = {
         .not_probed =
             "the speaker on this machine has no result; another node probes what it announces"};
     const char *key = plan_service_key(plan, (size_t)h->service, h->arena);
-    json_t *status, *entry;
+    const json_t *entry;
     size_t i;
-    int r = status_ask(&status, control_socket, "", err);
 
-    if (r < 0)
-        return r;
-    results = xcalloc(json_array_size(json_object_get(status, "asking")) + 1, sizeof(*results));
-    json_array_foreach(json_object_get(status, "asking"), i, entry)
+    results = xcalloc(json_array_size(asking) + 1, sizeof(*results));
+    json_array_foreach(asking, i, entry)
     {
         struct witnessed *w = &results[sources.probed_count];
 
-        w->node = arena_strdup(h->arena, json_member_text(status, "node"));
+        w->node = arena_strdup(h->arena, node);
         w->finding.text = arena_strdup(h->arena, json_member_text(entry, "text"));
         sources.probed_count += part_is_of(json_member_text(entry, "service"), key) &&
                                 ip_parse(&w->finding.ip, json_member_text(entry, "address")) &&
                                 cause_parse(&w->finding.cause, json_member_text(entry, "cause"));
     }
-    json_decref(status);
     sources.probed = results;
     plan_explain_answers(h, plan, &sources);
+}
+
+int explain_asked_here(struct plan_steps *h, const struct plan *plan, const char *control_socket,
+                       struct err *err)
+{
+    json_t *status;
+    int r = status_ask(&status, control_socket, "", err);
+
+    if (r < 0)
+        return r;
+    explain_asked_by(h, plan, json_member_text(status, "node"), json_object_get(status, "asking"));
+    json_decref(status);
     return 0;
 }
 

@@ -2,6 +2,8 @@
 /* The steps of `steellb explain` that need a running speaker. */
 #pragma once
 
+#include <jansson.h>
+
 #include "base/err.h"
 #include "cli/cli.h"
 #include "plan/plan_explain.h"
@@ -22,3 +24,7 @@ void explain_asked(struct plan_steps *h, const struct plan *plan,
  */
 NODISCARD int explain_asked_here(struct plan_steps *h, const struct plan *plan,
                                  const char *control_socket, struct err *err);
+
+/* As explain_asked_here, from the member "asking" of the status of that node; it may be NULL. */
+void explain_asked_by(struct plan_steps *h, const struct plan *plan, const char *node,
+                      const json_t *asking);

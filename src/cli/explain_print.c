@@ -15,8 +15,15 @@ static const struct {
     [MARK_UNKNOWN] = {"unknown", "attention", "?", TERM_NOTICE},
 };
 
-/* How a step is known. */
-static const char *basis_of(const struct plan_step *step)
+const struct plan_step explain_step_of_files = {
+    "answer", MARK_UNKNOWN, "not asked: files do not show whether an address answers", STEP_ALWAYS};
+
+const char *explain_mark(const struct plan_step *step)
+{
+    return marks[step->mark].word;
+}
+
+const char *explain_basis(const struct plan_step *step)
 {
     static const char *const bases[][2] = {
         {"service", "read"},  {"configuration", "read"}, {"endpoint", "read"},
@@ -48,7 +55,7 @@ static void print_step(const struct term *t, const struct plan_step *step)
 {
     term_print(t, marks[step->mark].style, t->unicode ? "  %s" : "  %-9s",
                t->unicode ? marks[step->mark].sign : marks[step->mark].word);
-    term_print(t, TERM_DIM, " %-9s %-13s", basis_of(step), step->link);
+    term_print(t, TERM_DIM, " %-9s %-13s", explain_basis(step), step->link);
     term_print(t, TERM_PLAIN, " %s\n", step->text);
 }
 
@@ -63,9 +70,7 @@ void explain_print_text(const struct plan_steps *h, bool is_verbose, const json_
         print_step(&t, step);
     }
     if (h->announced && !h->was_asked)
-        print_step(&t, &(struct plan_step){
-                           "answer", MARK_UNKNOWN,
-                           "not asked: files do not show whether an address answers", STEP_ALWAYS});
+        print_step(&t, &explain_step_of_files);
     if (*h->releases != '\0')
         term_print(&t, TERM_NOTICE, "%s\n", h->releases);
     if (history != NULL) {
@@ -89,7 +94,7 @@ static json_t *hops_of(const struct plan_steps *h)
         report_json_put(hop, "link", step->link);
         report_json_put(hop, "mark", marks[step->mark].json);
         report_json_put(hop, "text", step->text);
-        report_json_put(hop, "basis", basis_of(step));
+        report_json_put(hop, "basis", explain_basis(step));
         json_array_append_new(hops, hop);
     }
     return hops;

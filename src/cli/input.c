@@ -13,7 +13,10 @@
 NODISCARD static int input_load(struct manifest *m, const struct path_list *paths, struct err *err)
 {
     for (size_t i = 0; i < paths->count; i++) {
-        int r = manifest_load(m, paths->items[i], err);
+        const struct rd *bytes = paths->contents != NULL ? &paths->contents[i] : NULL;
+        int r = bytes != NULL ? manifest_load_bytes(m, paths->items[i], (const char *)bytes->pos,
+                                                    bytes->left, err)
+                              : manifest_load(m, paths->items[i], err);
 
         if (r < 0)
             return r;

@@ -51,6 +51,21 @@ NODISCARD int input_read_over(struct input *ret, const struct input *below,
 NODISCARD int input_read_cluster(struct input *ret, const struct cluster_access *access,
                                  const struct plan_options *options, struct err *err);
 
+/* The kinds that it reads: all but Secrets. */
+enum { INPUT_KINDS = OBJECT_KINDS - 1 };
+extern const struct input_kind {
+    enum object_kind kind;
+    bool is_of_metallb; /* only in MetalLB's namespace */
+} input_kinds[INPUT_KINDS];
+
+/* Its parts, for a caller that watches these kinds. input_read_namespace finds MetalLB's namespace,
+ * and makes no plan. `text` is the cause of the refusal. */
+NODISCARD int input_read_namespace(struct input *ret, const struct cluster_access *access,
+                                   struct err *err);
+bool input_needs(const struct input *in, enum object_kind kind); /* judged by the other objects */
+void input_warn_forbidden(struct input *in, enum object_kind kind, const char *text);
+void input_warn_missing(struct input *in, enum object_kind kind);
+
 /* Reads a single kind, without a plan. `namespace` NULL: that of the context. */
 NODISCARD int input_read_kind(struct input *ret, const struct cluster_access *access,
                               enum object_kind kind, const char *namespace, struct err *err);

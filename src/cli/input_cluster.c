@@ -17,6 +17,27 @@
  * namespace, where the second one looks for most kinds. Secrets are not read.
  */
 
+const struct input_kind input_kinds[INPUT_KINDS] = {
+    {OBJ_IP_ADDRESS_POOL, true},
+    {OBJ_CONFIGURATION_STATE, true},
+    {OBJ_L2_ADVERTISEMENT, true},
+    {OBJ_BGP_ADVERTISEMENT, true},
+    {OBJ_BGP_PEER, true},
+    {OBJ_BFD_PROFILE, true},
+    {OBJ_COMMUNITY, true},
+    {OBJ_POD, true},
+    {OBJ_SERVICE_L2_STATUS, true},
+    {OBJ_SERVICE_BGP_STATUS, true},
+    {OBJ_SERVICE, false},
+    {OBJ_ENDPOINT_SLICE, false},
+    {OBJ_NODE, false},
+    {OBJ_NAMESPACE, false},
+    {OBJ_FRR_CONFIGURATION, false},
+    {OBJ_CONFIG_MAP, true},
+    {OBJ_GATEWAY, false},
+};
+enum { ROUND_2 = 2, ROUND_3 = INPUT_KINDS - 2 }; /* the first kind of each */
+
 struct cluster_reading;
 
 enum { PARTS_MAX = OBJECT_KINDS + 2 }; /* two kinds may be requested twice, see read_all */
@@ -33,8 +54,8 @@ struct part {
 struct cluster_reading {
     struct event_base *base;
     struct kube_access access;
-    struct manifest *manifest;
-    bool *is_listed, *is_refused; /* of the input */
+    struct input *input;
+    struct manifest *manifest; /* of the input */
     struct part parts[PARTS_MAX];
     size_t part_count, open; /* open: unfinished lists */
     struct err *err;         /* set: stop */
@@ -104,26 +125,35 @@ static bool serves_gateways(struct store *s)
     return false;
 }
 
+bool input_needs(const struct input *in, enum object_kind kind)
+{
+    return kind != OBJ_FRR_CONFIGURATION &&
+           (kind != OBJ_CONFIG_MAP || keeps_addresses(in->manifest.store)) &&
+           (kind != OBJ_GATEWAY || serves_gateways(in->manifest.store));
+}
+
+void input_warn_forbidden(struct input *in, enum object_kind kind, const char *text)
+{
+    if (input_needs(in, kind))
+        fault_add(&in->manifest.warnings, NULL, "%s cannot be read, so %s: %s", kube_plural(kind),
+                  consequence(kind), text);
+}
+
 /* MetalLB's own service accounts may read its objects only in its namespace. A list that is refused
  * before the namespace is known is repeated there. */
 static void note_forbidden(struct part *p, const char *text)
 {
     p->is_refused = true;
-    if ((p->reading->manifest->namespace[0] == '\0' && *p->namespace == '\0') ||
-        p->kind == OBJ_FRR_CONFIGURATION ||
-        (p->kind == OBJ_CONFIG_MAP && !keeps_addresses(p->reading->manifest->store)) ||
-        (p->kind == OBJ_GATEWAY && !serves_gateways(p->reading->manifest->store)))
-        return;
-    fault_add(&p->reading->manifest->warnings, NULL, "%s cannot be read, so %s: %s",
-              kube_plural(p->kind), consequence(p->kind), text);
+    if (p->reading->manifest->namespace[0] != '\0' || *p->namespace != '\0')
+        input_warn_forbidden(p->reading->input, p->kind, text);
 }
 
 /* A missing kind is normal for statuses, which older releases lack. Without IPAddressPools, MetalLB
  * is not installed. */
-static void note_missing(const struct part *p)
+void input_warn_missing(struct input *in, enum object_kind kind)
 {
-    if (p->kind == OBJ_IP_ADDRESS_POOL)
-        fault_add(&p->reading->manifest->warnings, NULL,
+    if (kind == OBJ_IP_ADDRESS_POOL)
+        fault_add(&in->manifest.warnings, NULL,
                   "the cluster has no IPAddressPools: the custom resources of MetalLB are not "
                   "installed there");
 }
@@ -152,12 +182,12 @@ static void on_end(void *arg, const struct kube_list_end *end)
     if (end->status == FORBIDDEN)
         note_forbidden(p, end->text);
     else if (end->status == NOT_FOUND)
-        note_missing(p);
+        input_warn_missing(r->input, p->kind);
     else if (end->code < 0 && r->err->code == 0)
         (void)err_set(r->err, end->code, "%s: %s", r->access.config->source,
                       end->text); /* checked later */
-    r->is_listed[p->kind] = end->code == 0;
-    r->is_refused[p->kind] = end->status == FORBIDDEN;
+    r->input->is_listed[p->kind] = end->code == 0;
+    r->input->is_refused[p->kind] = end->status == FORBIDDEN;
     r->open--;
     if (r->open == 0 || r->err->code < 0)
         event_base_loopbreak(r->base);
@@ -175,6 +205,11 @@ static void add_part(struct cluster_reading *r, enum object_kind kind, const cha
     r->open++;
     p->list = kube_list_new(r->access.client, kind, namespace,
                             kind == OBJ_CONFIG_MAP ? KEPT_CONFIG_MAP : NULL, &handlers, p);
+}
+
+static void add_kind(struct cluster_reading *r, size_t i, const char *namespace)
+{
+    add_part(r, input_kinds[i].kind, input_kinds[i].is_of_metallb ? namespace : "");
 }
 
 /* Waits for all lists. -errno after an error that makes the rest useless. */
@@ -215,20 +250,13 @@ static void warn_other_namespaces(struct manifest *m)
 /* Lists the kinds that show MetalLB's namespace; if it is known, only there. */
 NODISCARD static int read_first_round(struct cluster_reading *r, const char *namespace)
 {
-    add_part(r, OBJ_IP_ADDRESS_POOL, namespace);
-    add_part(r, OBJ_CONFIGURATION_STATE, namespace);
+    for (size_t i = 0; i < ROUND_2; i++)
+        add_kind(r, i, namespace);
     return finish_round(r);
 }
 
 NODISCARD static int read_all(struct cluster_reading *r, const char *namespace)
 {
-    static const enum object_kind of_metallb[] = {
-        OBJ_L2_ADVERTISEMENT,  OBJ_BGP_ADVERTISEMENT,  OBJ_BGP_PEER,
-        OBJ_BFD_PROFILE,       OBJ_COMMUNITY,          OBJ_POD,
-        OBJ_SERVICE_L2_STATUS, OBJ_SERVICE_BGP_STATUS,
-    };
-    static const enum object_kind of_all[] = {OBJ_SERVICE, OBJ_ENDPOINT_SLICE, OBJ_NODE,
-                                              OBJ_NAMESPACE, OBJ_FRR_CONFIGURATION};
     size_t signs = r->part_count;
     int code;
 
@@ -236,16 +264,14 @@ NODISCARD static int read_all(struct cluster_reading *r, const char *namespace)
         if (r->parts[i].is_refused && *r->parts[i].namespace == '\0')
             add_part(r, r->parts[i].kind, namespace);
     }
-    for (size_t i = 0; i < ARRAY_SIZE(of_metallb); i++)
-        add_part(r, of_metallb[i], namespace);
-    for (size_t i = 0; i < ARRAY_SIZE(of_all); i++)
-        add_part(r, of_all[i], "");
+    for (size_t i = ROUND_2; i < ROUND_3; i++)
+        add_kind(r, i, namespace);
     code = finish_round(r);
     if (code < 0)
         return code;
     /* These come last, since note_forbidden needs the pools and Services to judge a refusal. */
-    add_part(r, OBJ_CONFIG_MAP, namespace);
-    add_part(r, OBJ_GATEWAY, "");
+    for (size_t i = ROUND_3; i < INPUT_KINDS; i++)
+        add_kind(r, i, namespace);
     return finish_round(r);
 }
 
@@ -258,11 +284,8 @@ NODISCARD static int reading_open(struct cluster_reading *r, struct input *in,
     const char *namespace;
     int code;
 
-    *r = (struct cluster_reading){.base = event_base_new(),
-                                  .manifest = &in->manifest,
-                                  .is_listed = in->is_listed,
-                                  .is_refused = in->is_refused,
-                                  .err = err};
+    *r = (struct cluster_reading){
+        .base = event_base_new(), .input = in, .manifest = &in->manifest, .err = err};
     if (r->base == NULL)
         return err_set(err, -ENOMEM, "no event loop");
     log_set_level(LOG_ERROR); /* the command reports failures, not the connection */
@@ -285,8 +308,8 @@ static void reading_done(struct cluster_reading *r)
         event_base_free(r->base);
 }
 
-NODISCARD static int read_metallb(struct cluster_reading *r, struct input *in,
-                                  const struct cluster_access *access)
+NODISCARD static int read_namespace(struct cluster_reading *r, struct input *in,
+                                    const struct cluster_access *access)
 {
     const char *wanted = access->namespace != NULL ? access->namespace : "";
     int code = read_first_round(r, wanted);
@@ -296,7 +319,20 @@ NODISCARD static int read_metallb(struct cluster_reading *r, struct input *in,
     in->namespace = xstrdup(*wanted != '\0' ? wanted : find_namespace(in->manifest.store));
     in->manifest.namespace = in->namespace;
     warn_other_namespaces(&in->manifest);
-    return read_all(r, in->namespace);
+    return 0;
+}
+
+int input_read_namespace(struct input *ret, const struct cluster_access *access, struct err *err)
+{
+    CLEANUP(input_done) struct input in = {0};
+    CLEANUP(reading_done) struct cluster_reading r = {0};
+    int code = reading_open(&r, &in, access, err);
+
+    if (code == 0)
+        code = read_namespace(&r, &in, access);
+    if (code == 0)
+        *ret = TAKE_STRUCT(in);
+    return code;
 }
 
 int input_read_cluster(struct input *ret, const struct cluster_access *access,
@@ -307,7 +343,9 @@ int input_read_cluster(struct input *ret, const struct cluster_access *access,
     int code = reading_open(&r, &in, access, err);
 
     if (code == 0)
-        code = read_metallb(&r, &in, access);
+        code = read_namespace(&r, &in, access);
+    if (code == 0)
+        code = read_all(&r, in.namespace);
     if (code < 0)
         return code;
     input_evaluate_cluster(&in, options);

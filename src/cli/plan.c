@@ -41,9 +41,7 @@ static int print_change(const struct question *q, bool as_json)
         diff_print_json(stdout, &d, &q->files.manifest.assumed);
     else
         diff_print_text(&t, &d, &q->files.manifest.assumed);
-    if (d.disturbs)
-        return CLI_DISTURBS;
-    return d.comparable ? CLI_OK : CLI_FAULTS;
+    return diff_exit_status(&d);
 }
 
 static int plan(const struct cli_options *o)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/plan_change.h"
 
+#include "cli/cli.h"
 #include "model/json_text.h"
 
 static const char *change_name(const struct route_change *c)
@@ -365,4 +366,11 @@ void diff_print_text(const struct term *t, const struct diff *d, const struct fa
                    d->unannounced_count > 0
                        ? "An address that is in use would move, vanish or not be announced.\n"
                        : "An address that is in use would move or vanish.\n");
+}
+
+int diff_exit_status(const struct diff *d)
+{
+    if (d->disturbs)
+        return CLI_DISTURBS;
+    return d->comparable ? CLI_OK : CLI_FAULTS;
 }

@@ -7,3 +7,4 @@
 
 void diff_print_text(const struct term *t, const struct diff *d, const struct fault_list *assumed);
 void diff_print_json(FILE *out, const struct diff *d, const struct fault_list *assumed);
+int diff_exit_status(const struct diff *d);

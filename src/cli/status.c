@@ -313,7 +313,7 @@ static int status(const struct cli_options *o)
             "status",
             "neither MetalLB nor SteelLB is installed in namespace %s; without -n, theirs is found",
             o->access.namespace);
-    cluster_status_fill(&s, in.plan);
+    cluster_status_fill(&s, in.plan, WITH_VERDICTS);
     if (o->json)
         cluster_status_print_json(stdout, &s);
     else

@@ -224,6 +224,17 @@ static void add_move(struct text *out, const json_t *change, const char *arrow)
                 to);
 }
 
+void status_history_cause(struct text *why, const json_t *change)
+{
+    if (str_eq(json_member_text(change, "protocol"), "bgp"))
+        add_part(why, "by BGP");
+    add_reason(why, change);
+    if (*json_member_text(change, "edited") != '\0')
+        text_printf(why, "%s%s changed", why->len > 0 ? "; " : "",
+                    json_member_text(change, "edited"));
+    add_silence(why, change);
+}
+
 static void add_line(struct text *out, const json_t *change, bool of_one, const char *arrow)
 {
     CLEANUP(text_done) struct text why = {0};
@@ -237,13 +248,7 @@ static void add_line(struct text *out, const json_t *change, bool of_one, const 
         out, "%s%s", i > 0 ? "," : "", json_is_string(address) ? json_string_value(address) : "?");
     text_add(out, "  ");
     add_move(out, change, arrow);
-    if (str_eq(json_member_text(change, "protocol"), "bgp"))
-        add_part(&why, "by BGP");
-    add_reason(&why, change);
-    if (*json_member_text(change, "edited") != '\0')
-        text_printf(&why, "%s%s changed", why.len > 0 ? "; " : "",
-                    json_member_text(change, "edited"));
-    add_silence(&why, change);
+    status_history_cause(&why, change);
     text_printf(out, "%s%s", why.len > 0 ? "  " : "", text_str(&why));
 }
 
@@ -298,6 +303,15 @@ static bool take_reported(struct gathering *g, const char *node)
         return true;
     }
     return false;
+}
+
+json_t *status_history_reported(const struct node_reports *reports, const char *service)
+{
+    struct gathering g = {json_array(), service, *reports, 0, 0};
+
+    for (size_t i = 0; i < reports->count; i++)
+        (void)take_reported(&g, reports->items[i].node); /* earlier releases report none */
+    return status_history_merge_take(g.all);
 }
 
 static void take_answer(struct gathering *g, struct asked *a)

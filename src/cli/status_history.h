@@ -23,5 +23,11 @@ json_t *status_history_merge_take(json_t *changes_take);
 json_t *status_history_ask(struct store *pods, struct store *states,
                            const struct cluster_access *access, const char *service);
 
+/* The same from the reports alone, which have only the newest changes. */
+json_t *status_history_reported(const struct node_reports *reports, const char *service);
+
+/* Writes the cause of a change into an empty text: "oak is silent; unanswered for 5.1 s". */
+void status_history_cause(struct text *why, const json_t *change);
+
 /* Prints one line per change. `of_one`: all belong to one Service, whose name is omitted. */
 void status_history_print(const json_t *changes, bool of_one);

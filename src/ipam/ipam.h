@@ -111,6 +111,8 @@ struct ipam_reason {
 };
 
 void ipam_reason_text(struct text *t, const struct ipam_reason *r);
+/* What a user can do about it. NULL if the message says that. */
+const char *ipam_remedy(enum ipam_code code);
 
 /* MetalLB's Events about a Service. */
 enum ipam_event_kind {

@@ -269,6 +269,59 @@ static void add_sentence(struct text *t, const struct ipam_reason *r)
     }
 }
 
+/* long: a flat switch */
+const char *ipam_remedy(enum ipam_code code)
+{
+    switch (code) {
+    case IPAM_OK:
+    case IPAM_NO_POOLS:
+    case IPAM_HAS_ANOTHER:
+    case IPAM_NOT_ITS_GATEWAY:
+        return NULL;
+    case IPAM_NO_CLUSTER_IP:
+        return "create it again without `clusterIP: None`";
+    case IPAM_NOT_ENOUGH_CLUSTER_IPS:
+        return "use ipFamilyPolicy PreferDualStack, or a cluster with both families";
+    case IPAM_BAD_LB_IP_FIELD:
+    case IPAM_BAD_LB_IPS_ANNOTATION:
+    case IPAM_SAME_FAMILY_TWICE:
+    case IPAM_TOO_MANY_ADDRESSES:
+    case IPAM_INVALID_ADDRESS:
+    case IPAM_MORE_THAN_TWO:
+    case IPAM_PAIR_OF_ONE_FAMILY:
+    case IPAM_FAMILY_MISMATCH:
+    case IPAM_HELD_FAMILY_DIFFERS:
+        return "request one valid address for each of its ipFamilies, or none";
+    case IPAM_BOTH_REQUESTS:
+        return "remove spec.loadBalancerIP";
+    case IPAM_NOT_IN_REQUESTED_POOL:
+        return "request an address of that pool, or remove the annotation " ANNOTATION_POOL;
+    case IPAM_RESERVED:
+        return "request another address, or edit " ANNOTATION_RESERVE;
+    case IPAM_ONLY_ON_REQUEST:
+        return "request it with the annotation metallb.io/" ANNOTATION_IPS;
+    case IPAM_WITHHELD:
+        return "the log of the controller says why";
+    case IPAM_NOT_IN_ANY_POOL:
+        return "request an address of a pool, or add this one to an IPAddressPool";
+    case IPAM_POOL_NOT_COMPATIBLE:
+        return "use another pool, or edit the serviceAllocation of that one";
+    case IPAM_SHARING_KEY_IN_USE:
+        return "request another address, or give both the same " ANNOTATION_SHARING
+               ", and policy Cluster or the same selector";
+    case IPAM_PORT_IN_USE:
+        return "use another port or another address";
+    case IPAM_UNKNOWN_POOL:
+        return "correct the annotation " ANNOTATION_POOL ", or create that IPAddressPool";
+    case IPAM_POOL_EXHAUSTED:
+    case IPAM_POOL_LACKS_FAMILY:
+        return "add addresses of its families to that IPAddressPool";
+    case IPAM_EXHAUSTED:
+        return "request a pool, or add one that serves it";
+    }
+    return NULL;
+}
+
 void ipam_reason_text(struct text *t, const struct ipam_reason *r)
 {
     add_sentence(t, r);

@@ -700,6 +700,7 @@ static int read_context(const struct kubeconfig_docs *docs, struct kube_config *
         r = current_context(docs, c, &context_name, err);
     if (r < 0)
         return r;
+    c->context = arena_strdup(c->arena, context_name);
     r = kubeconfig_find(docs, c->arena, "context", context_name, &context, err);
     if (r < 0)
         return r;

@@ -70,6 +70,7 @@ struct kube_config {
                                       NO_PROXY excludes the host. Its scheme is one that
                                       kube_proxy_port knows */
     const char *namespace;         /* of the context or of the service account; "" when unknown */
+    const char *context;           /* its name; NULL in a Pod */
     const char *source;            /* for log messages: the file, or "in-cluster" */
 };
 

@@ -14,11 +14,10 @@
 
 /* --- the connection of a command --- */
 
-int kube_access_open(struct kube_access *ret, struct event_base *base, const char *kubeconfig,
-                     const char *context, struct err *err)
+NODISCARD static int access_open(struct kube_access *ret, struct kube_client_options options,
+                                 const char *kubeconfig, const char *context, struct err *err)
 {
     struct kube_environment env = kube_environment_of_command(kubeconfig);
-    struct kube_client_options options = {.base = base, .user_agent = "steellb"};
     struct kube_access a = {0};
     int r;
 
@@ -27,6 +26,7 @@ int kube_access_open(struct kube_access *ret, struct event_base *base, const cha
     if (r < 0)
         return r;
     options.config = a.config;
+    options.user_agent = "steellb";
     r = kube_client_new(&a.client, &options, err);
     if (r < 0) {
         kube_config_free(a.config);
@@ -34,6 +34,21 @@ int kube_access_open(struct kube_access *ret, struct event_base *base, const cha
     }
     *ret = a;
     return 0;
+}
+
+int kube_access_open(struct kube_access *ret, struct event_base *base, const char *kubeconfig,
+                     const char *context, struct err *err)
+{
+    return access_open(ret, (struct kube_client_options){.base = base}, kubeconfig, context, err);
+}
+
+int kube_access_open_alert(struct kube_access *ret, struct event_base *base, const char *kubeconfig,
+                           const char *context, struct err *err)
+{
+    const struct kube_client_options options = {
+        .base = base, .ping_interval_ns = 2 * NS_PER_SEC, .ping_timeout_ns = 4 * NS_PER_SEC};
+
+    return access_open(ret, options, kubeconfig, context, err);
 }
 
 void kube_access_close(struct kube_access *a)

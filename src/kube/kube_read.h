@@ -22,6 +22,9 @@ struct kube_access {
 /* `kubeconfig` "": the one that kubectl would use; `context` NULL: the current one. */
 NODISCARD int kube_access_open(struct kube_access *ret, struct event_base *base,
                                const char *kubeconfig, const char *context, struct err *err);
+/* The same for a command that shows the loss of the server: it takes seconds to notice that. */
+NODISCARD int kube_access_open_alert(struct kube_access *ret, struct event_base *base,
+                                     const char *kubeconfig, const char *context, struct err *err);
 void kube_access_close(struct kube_access *a); /* accepts a zeroed one */
 
 /* --- lists --- */

@@ -14,6 +14,7 @@ void fault_list_done(struct fault_list *list)
         free(list->items[i].namespace);
         free(list->items[i].name);
         free(list->items[i].message);
+        free(list->items[i].file);
     }
     free(list->items);
     *list = (struct fault_list){0};
@@ -43,6 +44,10 @@ void fault_add(struct fault_list *list, const struct object *o, const char *fmt,
     add_formatted(list, o != NULL ? object_kind_name(o->kind) : "",
                   o != NULL ? o->meta.namespace : "", o != NULL ? o->meta.name : "", fmt, ap);
     va_end(ap);
+    if (o == NULL || str_empty(o->origin.file))
+        return;
+    list->items[list->count - 1].file = xstrdup(o->origin.file);
+    list->items[list->count - 1].line = o->origin.line;
 }
 
 void fault_add_named(struct fault_list *list, const char *kind, const char *namespace,

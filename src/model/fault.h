@@ -10,7 +10,9 @@
 struct fault {
     char *kind, *namespace, *name; /* owned; the object */
     char *message;                 /* owned; names the field and the remedy */
-    bool is_about_annotation;      /* set by config, for an invalid annotation of a pool */
+    char *file;                    /* owned; where the object is defined, or NULL */
+    unsigned line;
+    bool is_about_annotation; /* set by config, for an invalid annotation of a pool */
 };
 
 struct fault_list {

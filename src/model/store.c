@@ -247,3 +247,24 @@ struct object_list store_list(struct store *s, enum object_kind kind)
     }
     return (struct object_list){.items = shelf->sorted, .count = shelf->by_key.count};
 }
+
+const struct object *store_find_named(const struct store *s, const char *kind,
+                                      const char *namespace, const char *name)
+{
+    for (size_t k = 0; k < OBJECT_KINDS; k++) {
+        if (str_eq(object_kind_name((enum object_kind)k), kind))
+            return store_find(s, (enum object_kind)k, namespace, name);
+    }
+    return NULL;
+}
+
+void store_move_all(struct store *to, struct store *from)
+{
+    for (size_t k = 0; k < OBJECT_KINDS; k++) {
+        MAP_EACH (&from->shelves[k].by_key, e) {
+            const struct object *o = e->value;
+
+            store_put_take(to, store_remove(from, o->kind, o->meta.namespace, o->meta.name));
+        }
+    }
+}

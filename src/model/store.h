@@ -25,6 +25,12 @@ bool store_del(struct store *s, enum object_kind kind, const char *namespace, co
  */
 void store_lay_over(struct store *s, const struct store *below);
 
+/* Moves all objects; they replace those of the same key. */
+void store_move_all(struct store *to, struct store *from);
+
+/* store_find with the name of the kind, as faults have it. */
+const struct object *store_find_named(const struct store *s, const char *kind,
+                                      const char *namespace, const char *name);
 const struct object *store_find(const struct store *s, enum object_kind kind, const char *namespace,
                                 const char *name);
 

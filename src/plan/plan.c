@@ -330,7 +330,7 @@ static void warn_about_service(struct plan *p, size_t i)
     missing =
         decide_missing_step(&p->world, v.decided, &p->l2[i], &p->bgp[i], v.route_count, scratch);
     if (missing != NULL)
-        fault_add(&p->warnings, v.service, "no node announces it: %s", missing);
+        fault_add(&p->warnings, v.service, PLAN_UNANNOUNCED_TEXT "%s", missing);
 }
 
 static void warn_frr(void *arg, const struct frr_loss *loss)
@@ -374,14 +374,11 @@ static void add_advice(void *arg, enum object_kind kind, const char *name, const
     fault_add_named(a->warnings, object_kind_name(kind), a->namespace, name, "%s", text);
 }
 
-/* The addresses that the controller keeps for Services that are gone. */
-static void add_kept(struct plan *p, struct store *store)
+const char *plan_kept_text(const struct plan *p)
 {
-    const struct object *o = store_find(store, OBJ_CONFIG_MAP, p->namespace, KEPT_CONFIG_MAP);
-    const char *text = o != NULL ? label_find(&o->config_map.data, KEPT_KEY) : NULL;
+    const struct object *o = store_find(p->store, OBJ_CONFIG_MAP, p->namespace, KEPT_CONFIG_MAP);
 
-    if (text != NULL)
-        kept_wire_apply(p->ipam, text);
+    return o != NULL ? label_find(&o->config_map.data, KEPT_KEY) : NULL;
 }
 
 /* --- the public functions --- */
@@ -422,7 +419,8 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
     }
     p->ipam = ipam_new();
     ipam_set_snapshot(p->ipam, p->cfg);
-    add_kept(p, store);
+    if (plan_kept_text(p) != NULL)
+        kept_wire_apply(p->ipam, plan_kept_text(p));
     ipam_settle(p->ipam, p->allocations, p->count, p->arena);
     add_rows(p);
     p->world = decide_world_from(store, p->cfg, options->namespace, p->arena);

@@ -24,6 +24,7 @@ struct view {
     const char *pool;         /* NULL when unknown */
     /* Why the Service has no address: reason and text of the last Event. NULL when it has one. */
     const char *pending, *why_pending;
+    const char *remedy;    /* ipam_remedy, or NULL */
     const char *full_pool; /* the first pool that failed only for want of a free address, or NULL */
     const struct l2_verdict *l2;   /* NULL unless an L2Advertisement covers the Service */
     const struct bgp_verdict *bgp; /* NULL when nothing was decided */
@@ -51,7 +52,8 @@ void view_route_text(struct text *t, const struct bgp_route *r);
 bool view_same_attributes(const struct bgp_route *a, const struct bgp_route *b);
 
 /* --- plan --- */
-#define DEFAULT_NAMESPACE "metallb-system" /* of MetalLB */
+#define PLAN_UNANNOUNCED_TEXT "no node announces it: " /* begins a warning about a Service */
+#define DEFAULT_NAMESPACE "metallb-system"             /* of MetalLB */
 
 struct plan_options {
     const char *namespace; /* of MetalLB */
@@ -124,3 +126,6 @@ int plan_find(const struct plan *p, const char *namespace, const char *name);
 
 /* The node that announces the Service with this index in Layer 2, or NULL. */
 const char *plan_owner(const struct plan *p, size_t i);
+
+/* The addresses that the controller keeps for Services (ipam/kept_wire.h), or NULL. */
+const char *plan_kept_text(const struct plan *p);

@@ -31,6 +31,23 @@ const char *plan_service_key(const struct plan *p, size_t service, struct arena 
     return arena_printf(a, "%s/%s", o->meta.namespace, part_service(o));
 }
 
+struct string_list plan_reporters(const struct plan *p, size_t service, enum object_kind kind,
+                                  struct arena *a)
+{
+    const struct object *o = p->allocations[service].service;
+    const struct meta whole = {.namespace = o->meta.namespace, .name = part_service(o)};
+    const struct string_list all = reported_nodes(&p->reports, kind, &whole, a);
+    bool is_apart = o->service.parts != NULL && kind == OBJ_SERVICE_L2_STATUS && p->cfg != NULL;
+    struct string_list nodes = {.items = all.items};
+
+    for (size_t i = 0; i < all.count; i++) {
+        if (*all.items[i] != '\0' && !node_reports_is_lost(&p->reports, all.items[i]) &&
+            (!is_apart || str_eq(plan_owner(p, service), all.items[i])))
+            nodes.items[nodes.count++] = all.items[i];
+    }
+    return nodes;
+}
+
 struct asker plan_asker(const struct plan *p, size_t service, struct ip ip, struct arena *a)
 {
     const struct object *o = p->allocations[service].service;

@@ -69,9 +69,11 @@ static void check_speakers(struct cluster_status *s)
             waiting.list.items[waiting.list.count++] = n->name;
     }
     if (count == 0)
-        problem_add(s, "no node has a speaker Pod, so that nothing is announced");
-    report_names(s, &waiting, "has a speaker that is not ready",
-                 "have speakers that are not ready");
+        problem_add(
+            s,
+            "no node has a speaker Pod, so that nothing is announced: see the DaemonSet of the speakers");
+    report_names(s, &waiting, "has a speaker that is not ready: see its Pod, its log and the node",
+                 "have speakers that are not ready: see their Pods, their logs and the nodes");
 }
 
 static void check_links(struct cluster_status *s, const struct plan *p)
@@ -154,8 +156,10 @@ static void check_reports(struct cluster_status *s)
             reported_has_state(n->image))
             silent.list.items[silent.list.count++] = n->name;
     }
-    report_names(s, &silent, "has a speaker that has not reported a configuration since it started",
-                 "have speakers that have not reported a configuration since they started");
+    report_names(
+        s, &silent,
+        "has a speaker that has not reported a configuration since it started: see its log",
+        "have speakers that have not reported a configuration since they started: see their logs");
 }
 
 static bool is_invalid(const struct object *state)
@@ -240,21 +244,25 @@ static bool is_apart(const struct plan *p, const struct service_status *s)
     return i >= 0 && p->allocations[i].service->service.parts != NULL;
 }
 
-static void check_owners(struct cluster_status *s, const struct plan *p, const struct map *l2)
+static void check_owners(struct cluster_status *s, const struct plan *p)
 {
+    struct map l2 = reporters(s, p, OBJ_SERVICE_L2_STATUS);
     struct object_list all = store_list(p->store, OBJ_SERVICE_L2_STATUS);
 
     for (size_t i = 0; i < all.count; i++) {
         const struct service_status *status = &all.items[i]->service_status;
         CLEANUP(xfreep)
         char *key = xasprintf("%s/%s", status->service_namespace, status->service);
-        const char *first = map_find_str(l2, key);
+        const char *first = map_find_str(&l2, key);
 
         if (first != NULL && *status->node != '\0' && !str_eq(first, status->node) &&
             !is_apart(p, status) && reported_now(&p->reports, all.items[i], status->node))
-            problem_add(s, "%s and %s both report that they announce %s by Layer 2", first,
-                        status->node, key);
+            problem_add(
+                s,
+                "%s and %s both report that they announce %s by Layer 2: if that lasts, see whether both run, and the port of gossip (7946 by default)",
+                first, status->node, key);
     }
+    map_done(&l2);
 }
 
 enum { EXPLAINED_MAX = 10 }; /* further Services are only named */
@@ -266,7 +274,7 @@ static bool add_verdict(struct cluster_status *s, const struct plan *p, size_t s
 
     if (p->cfg == NULL || s->problem_count >= EXPLAINED_MAX)
         return false;
-    plan_explain(&h, p, p->allocations[service].service);
+    plan_explain_verdict(&h, p, p->allocations[service].service);
     plan_explain_answers(&h, p, &(struct answer_sources){0});
     if (plan_steps_fail(&h))
         problem_add(s, "%s", h.verdict);
@@ -295,7 +303,6 @@ static void check_services(struct cluster_status *s, const struct plan *p)
     }
     report_names(s, &pending, "has no address", "have no address");
     report_names(s, &silent, "is not announced", "are not announced");
-    check_owners(s, p, &l2);
     map_done(&l2);
     map_done(&bgp);
 }
@@ -362,7 +369,7 @@ static void add_external(void *arg, const struct external *x)
 }
 
 /* Lists everything that prevents announcements. The nodes must be filled in. */
-static void find_problems(struct cluster_status *s, const struct plan *p)
+static void find_problems(struct cluster_status *s, const struct plan *p, enum verdicts verdicts)
 {
     for (size_t i = 0; i < s->overview.count; i++) {
         if (s->overview.lines[i].is_problem)
@@ -377,8 +384,11 @@ static void find_problems(struct cluster_status *s, const struct plan *p)
     note_drained(s, p);
     check_rights(s, p);
     check_configuration(s, p);
-    check_services(s, p);
-    check_findings(s, p);
+    if (verdicts == WITH_VERDICTS)
+        check_services(s, p);
+    check_owners(s, p);
+    if (verdicts == WITH_VERDICTS)
+        check_findings(s, p);
     external_each(p, add_external, s);
     if (p->cfg != NULL)
         decide_advise(&p->world, add_advice, s);
@@ -557,7 +567,7 @@ static void take_drafts(struct cluster_status *s, struct drafts *d)
     qsort(s->nodes, s->node_count, sizeof(*s->nodes), by_name);
 }
 
-void cluster_status_fill(struct cluster_status *ret, const struct plan *p)
+void cluster_status_fill(struct cluster_status *ret, const struct plan *p, enum verdicts verdicts)
 {
     struct cluster_status s = {.arena = arena_new()};
     struct drafts d = {.arena = s.arena};
@@ -573,7 +583,7 @@ void cluster_status_fill(struct cluster_status *ret, const struct plan *p)
     s.has_bgp = store_list(p->store, OBJ_BGP_PEER).count > 0 ||
                 store_list(p->store, OBJ_SERVICE_BGP_STATUS).count > 0;
     s.overview = overview_of(p, s.arena);
-    find_problems(&s, p);
+    find_problems(&s, p, verdicts);
     *ret = s;
 }
 

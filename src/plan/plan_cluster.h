@@ -33,6 +33,9 @@ struct cluster_status {
     size_t note_count, note_cap;
 };
 
+/* Whether the problems include the Services that are not announced or do not answer. */
+enum verdicts { WITH_VERDICTS, WITHOUT_VERDICTS };
+
 /* `p` must be a plan of the cluster's own objects, without manifests laid over them. */
-void cluster_status_fill(struct cluster_status *ret, const struct plan *p);
+void cluster_status_fill(struct cluster_status *ret, const struct plan *p, enum verdicts verdicts);
 void cluster_status_done(struct cluster_status *s); /* accepts a zeroed one */

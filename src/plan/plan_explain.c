@@ -253,6 +253,7 @@ static void doubt_verdict(struct plan_steps *h, const struct plan *p, const stru
     for (size_t i = 0; !h->announced && h->service >= 0 && i < ARRAY_SIZE(needed); i++) {
         if (!p->is_refused[needed[i]])
             continue;
+        h->is_in_doubt = true;
         h->verdict = arena_printf(
             h->arena,
             "whether %s/%s is announced cannot be told: this account may not list %s objects, as the ClusterRole steellb-viewer may",
@@ -373,17 +374,21 @@ static bool explain_allocation(struct plan_steps *h, const struct view *v)
                       ipam_event_reason(a->events[i].kind), text_str(&event));
     }
     if (v->pending != NULL) {
-        explain_pools(h, v);
-        verdict_not(
-            h, v->service,
-            v->full_pool != NULL
-                ? arena_printf(h->arena,
-                               "it has no address, since pool %s is full; add addresses to "
-                               "that IPAddressPool",
-                               v->full_pool)
-                : arena_printf(h->arena, "it has no address (%s: %s)", v->pending, v->why_pending));
+        if (!h->is_brief)
+            explain_pools(h, v);
+        verdict_not(h, v->service,
+                    v->full_pool != NULL
+                        ? arena_printf(h->arena,
+                                       "it has no address, since pool %s is full; add addresses to "
+                                       "that IPAddressPool",
+                                       v->full_pool)
+                        : arena_printf(h->arena, "it has no address (%s: %s)%s%s", v->pending,
+                                       v->why_pending, v->remedy != NULL ? "; " : "",
+                                       v->remedy != NULL ? v->remedy : ""));
         return false;
     }
+    if (h->is_brief)
+        return true;
     text_add_ips(&addresses, a->addrs, a->addr_count);
     plan_step_add(h, "allocation", MARK_OK, "%s from pool %s", text_str(&addresses), v->pool);
     external_each(v->plan, explain_external, &(struct external_search){h, a});
@@ -667,10 +672,8 @@ static void explain_other_parts(struct plan_steps *h, const struct view *first)
     }
 }
 
-static void explain_announcement(struct plan_steps *h, const struct view *v)
+static void explain_announcers(struct plan_steps *h, const struct view *v)
 {
-    const char *missing;
-
     explain_advertisements(h, v);
     explain_endpoints(h, v);
     if (v->l2 != NULL) {
@@ -682,6 +685,14 @@ static void explain_announcement(struct plan_steps *h, const struct view *v)
         plan_explain_bgp(h, v);
     if (v->service->service.part == 0)
         explain_other_parts(h, v);
+}
+
+static void explain_announcement(struct plan_steps *h, const struct view *v)
+{
+    const char *missing;
+
+    if (!h->is_brief)
+        explain_announcers(h, v);
     if (v->is_announced) {
         verdict_announced(h, v);
         return;
@@ -706,10 +717,11 @@ static void explain_decided(struct plan_steps *h, const struct view *v)
     h->releases = arena_strdup(h->arena, text_str(&releases));
 }
 
-void plan_explain(struct plan_steps *ret, const struct plan *p, const struct object *service)
+static struct plan_steps explain(const struct plan *p, const struct object *service, bool is_brief)
 {
     struct plan_steps h = {
         .arena = arena_new(),
+        .is_brief = is_brief,
         .service = plan_find(p, service->meta.namespace, service->meta.name),
         .releases = "",
     };
@@ -729,5 +741,16 @@ void plan_explain(struct plan_steps *ret, const struct plan *p, const struct obj
     (void)plan_steps_fold(&h, "advertisement");
     (void)plan_steps_fold(&h, "election");
     (void)plan_steps_fold(&h, "node");
-    *ret = h;
+    return h;
+}
+
+void plan_explain(struct plan_steps *ret, const struct plan *p, const struct object *service)
+{
+    *ret = explain(p, service, false);
+}
+
+void plan_explain_verdict(struct plan_steps *ret, const struct plan *p,
+                          const struct object *service)
+{
+    *ret = explain(p, service, true);
 }

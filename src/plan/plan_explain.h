@@ -10,3 +10,6 @@
 /* `service` must be in the store of `p`. When that has the objects of a cluster, the reports of
  * speakers count, too. */
 void plan_explain(struct plan_steps *ret, const struct plan *p, const struct object *service);
+/* The same verdict without most steps, in a time that does not depend on the other Services. */
+void plan_explain_verdict(struct plan_steps *ret, const struct plan *p,
+                          const struct object *service);

@@ -36,8 +36,10 @@ static struct overview_line controller_line(const struct plan *p, struct arena *
     if (count == 0)
         return (struct overview_line){
             "controller",
-            arena_printf(a, "no controller is ready in %s, so that no Service gets an address",
-                         p->namespace),
+            arena_printf(
+                a,
+                "no controller is ready in %s, so that no Service gets an address: see its Deployment and its log",
+                p->namespace),
             true};
     return (struct overview_line){"controller", arena_printf(a, "%zu ready, %s", count, image),
                                   false};

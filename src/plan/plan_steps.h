@@ -33,8 +33,10 @@ struct plan_steps {
     int service; /* its index in the plan; -1: not a load balancer of our class */
     struct plan_step *items;
     size_t count, cap;
+    bool is_brief; /* only the verdict is wanted: steps may be missing */
     bool announced;
     bool is_unreported;   /* it should be announced, and no speaker reports that */
+    bool is_in_doubt;     /* objects that the verdict needs may not be read */
     bool was_asked;       /* plan_explain_answers was called */
     enum cause cause;     /* of the worst address, after plan_explain_answers */
     const char *verdict;  /* one sentence */

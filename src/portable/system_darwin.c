@@ -41,3 +41,8 @@ void system_tcp_timeouts(int fd, int idle_s, int unacknowledged_s)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_RXT_CONNDROPTIME, &unacknowledged_s,
                      sizeof(unacknowledged_s));
 }
+
+const char *system_opener(void)
+{
+    return "open";
+}

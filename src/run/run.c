@@ -117,12 +117,24 @@ static json_t *service_array(const struct run *run)
     return a;
 }
 
+/* What another process needs to make the same plan. */
+static json_t *evaluation_report(const struct run_options *o)
+{
+    CLEANUP(xfreep) char *here = o->folder[0] != '/' ? realpath(".", NULL) : NULL;
+    CLEANUP(xfreep) char *path = here != NULL ? xasprintf("%s/%s", here, o->folder) : NULL;
+
+    return json_pack("{s:o, s:o, s:o, s:b}", "path", json_text(path != NULL ? path : o->folder),
+                     "namespace", json_text(o->namespace), "lbClass", json_text(o->lb_class),
+                     "ignoreExcludeLB", o->ignore_exclude_lb);
+}
+
 /* The whole reply to `steellb status`; a new reference. */
 static json_t *status_build(const struct run *run)
 {
     json_t *root = announcer_status(run->announcer, run->started);
 
     json_object_set_new(root, "folder", json_text(run->options->folder));
+    json_object_set_new(root, "evaluation", evaluation_report(run->options));
     json_object_set_new(root, "appliedAt", json_integer((json_int_t)run->applied_at));
     json_object_set_new(root, "readings", json_integer((json_int_t)run->readings));
     json_object_set_new(root, "refusals", json_integer((json_int_t)run->refusals));

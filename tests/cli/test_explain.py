@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """explain: all steps from the manifest of a Service to its announcement."""
+import pytest
 from manifests import SYSTEM, bgp, cluster, endpoint, endpoints, l2, metallb, node, peer, pool, service, web
 
 
@@ -345,3 +346,12 @@ def test_a_gateway_of_nginx_with_addresses(steellb, write):
     [_, twice] = texts(explain(steellb, path), "allocation")
     assert twice.startswith("Service default/edge-nginx: ") and "gives to Service default/web" in twice
     assert "its status has 192.0.2.0, which IPAddressPool home gives" in steellb("check", "-f", path).out
+
+
+@pytest.mark.parametrize("spec, remedy", [
+    ({"loadBalancerIP": "198.18.0.1"}, "; request an address of a pool, or add this one to an IPAddressPool"),
+    ({"loadBalancerIP": "2001:db8::1"}, "; request one valid address for each of its ipFamilies, or none"),
+])
+def test_the_verdict_of_a_service_without_an_address_has_the_remedy(steellb, write, spec, remedy):
+    path = write("in.yaml", node("n1"), pool("home", "192.0.2.0/28", "2001:db8::/124"), l2(), *web(**spec))
+    assert steellb("explain", "web", "-f", path, "-o", "json").json["verdict"].endswith(remedy)

@@ -184,7 +184,7 @@ def test_explain_where_the_speakers_differ(running):
         assert f"{other} should announce by Layer 2, but does not report it\n" in answer.out
         assert f"default/web is announced by Layer 2 from {owner} (should be {other}); " in answer.out
         status = running.ask("status")
-        assert status.status == 1 and f"{owner} has a speaker that is not ready\n" in status.out, status
+        assert status.status == 1 and f"{owner} has a speaker that is not ready: see its Pod" in status.out, status
     finally:
         running.admin.set_status(running.admin.get("Pod", f"speaker-{owner}", NAMESPACE),
                                  {"conditions": [{"type": "Ready", "status": "True"}]})
@@ -379,7 +379,7 @@ def test_status_of_a_speaker_that_is_gone(running):
     try:
         answer = running.ask("status")
         assert answer.status == 1, answer
-        assert f"{owner} has a speaker that has not reported a configuration since it started\n" in answer.out
+        assert f"{owner} has a speaker that has not reported a configuration since it started: see its log\n" in answer.out
         [found] = [n for n in running.ask("status", "-o", "json").json["nodes"] if n["name"] == owner]
         assert (found["configuration"], found["configurationSince"], found["layer2Addresses"]) == ("", 0, [])
         assert f"{owner} should announce by Layer 2, but does not report it\n" in running.ask("explain", "web").out
