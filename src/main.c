@@ -11,6 +11,7 @@
 #include "controller/controller_main.h"
 #include "run/run.h"
 #include "speaker/speaker.h"
+#include "web/web.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -33,6 +34,7 @@ static const struct {
     {"rebalance", cli_rebalance, "spread addresses with steady placement over the nodes"},
     {"control-plane", control_plane_main, "give the API servers of a cluster one address"},
     {"status", cli_status, "show what this node announces, or every node of a cluster"},
+    {"web", web_main, "show addresses, faults and the effect of an edit in a browser"},
     {"probe", cli_probe, "test addresses as a client on the network would"},
     {"drain", cli_drain, "drain a node's BGP routes, or undo it"},
     {"adopt", adopt_main, "replace the cluster's MetalLB with SteelLB, or undo it"},
@@ -48,7 +50,8 @@ static const struct {
 static bool takes_cluster(const char *name)
 {
     return str_eq(name, "plan") || str_eq(name, "check") || str_eq(name, "explain") ||
-           str_eq(name, "reserve") || str_eq(name, "rebalance") || str_eq(name, "status");
+           str_eq(name, "reserve") || str_eq(name, "rebalance") || str_eq(name, "status") ||
+           str_eq(name, "web");
 }
 
 static int usage(FILE *out)

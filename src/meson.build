@@ -31,6 +31,7 @@ if is_whole
   subdir('run')
 endif
 subdir('cli')
+subdir('web')
 if has_sockets
   subdir('adopt')
   subdir('control_plane')
@@ -47,7 +48,7 @@ static_link_args = meson.get_external_property('static_link_args', [])
 steellb = executable('steellb', 'main.c', this_build,
   static_link_args == [] ? [] : 'net/host_modules.c',
   link_args: static_link_args,
-  dependencies: [cli, adopt, control_plane, controller, speaker, run],
+  dependencies: [cli, adopt, control_plane, controller, speaker, run, web],
   include_directories: src_inc,
   install: true)
 

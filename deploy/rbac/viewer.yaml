@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Permissions for `kubectl steellb plan`, `check`, `explain` and `status`; bind this role to the users of these commands. It does not
+# Permissions for `kubectl steellb plan`, `check`, `explain`, `status` and `web`; bind this role to their users. It does not
 # include Secrets. It is not aggregated to the role `view`, because a BGPPeer may contain a plain-text password, and so may the
 # environment of a Pod.
 apiVersion: rbac.authorization.k8s.io/v1

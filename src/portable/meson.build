@@ -6,12 +6,12 @@ if has_sockets
   # Of the modules for Linux, it calls only these pure files.
   portable_sources += files('../heartbeat/fast_detect.c', '../probe/diagnosis.c', '../probe/probe_fsm.c')
 else
-  portable_sources += files('system_wasi.c', 'without_cluster.c')
+  portable_sources += files('system_wasi.c', 'without_cluster.c', 'web_print.c')
 endif
 if host_machine.system() == 'darwin'
   portable_sources += files('system_darwin.c')
 endif
-portable = declare_dependency(sources: portable_sources, dependencies: has_sockets ? control_plane_files : cli_files)
+portable = declare_dependency(sources: portable_sources, dependencies: has_sockets ? [control_plane_files, web] : web_documents)
 
 # Beside the whole program it costs one more link, and shows that the command still needs nothing of Linux.
 if is_whole and get_option('tests') and not fuzzing

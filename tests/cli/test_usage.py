@@ -8,7 +8,7 @@ import pytest
 from manifests import cluster
 
 VERSION = r"\d+\.\d+\.\d+(-dev[.\w]*)?"
-COMMANDS = ["run", "plan", "check", "explain", "pin", "control-plane", "status", "drain", "completion", "version", "help"]
+COMMANDS = ["run", "plan", "check", "explain", "pin", "control-plane", "status", "web", "drain", "completion", "version", "help"]
 ROLES = ["controller", "speaker"]  # take MetalLB's flags, in Go's syntax
 
 

@@ -50,6 +50,7 @@ fuzz_targets = {
   'speaker_report': [model],
   'unrendered': [model],
   'values': [base],
+  'web_upload': [web_documents],
 }
 
 replay = static_library('replay', 'replay.c')

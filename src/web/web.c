@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "web/web.h"
+
+#include "base/log.h"
+#include "base/system.h"
+#include "base/timer.h"
+#include "cli/print.h"
+#include "web/web_server.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static const char web_help[] =
+    "Usage: steellb web [-f PATH...] [OPTION]...\n"
+    "Serve a page on 127.0.0.1 that shows who holds which address, what is broken, and what an edit\n"
+    "would do. It changes nothing, and ends with Ctrl-C.\n"
+    "\n"
+    "  kubectl steellb web       a cluster\n"
+    "  steellb web               `steellb run` on this machine; without one, the cluster\n"
+    "  steellb web -f PATH       files alone\n"
+    "\n"
+    "  -f, --file=PATH...        files or folders of YAML or JSON manifests; with --control-socket, the\n"
+    "                            folder of `steellb run`, if it has another path here\n"
+    "  -R, --recursive           also read the sub-folders of a folder (at the root of a repository, always)\n"
+    "      --cluster             use the cluster of the kubeconfig (always with `kubectl steellb` without -f)\n" HELP_KUBECONFIG
+    "      --control-socket=PATH show the `steellb run` that listens there\n"
+    "  -n, --namespace=NS        namespace of pasted manifests that name none, as in kubectl;\n"
+    "                            without a cluster: as --metallb-namespace\n" HELP_METALLB
+    "      --ignore-exclude-lb   also announce from nodes labelled exclude-from-external-load-balancers\n"
+    "      --all-nodes           name every node in reasons, also if there are more than 100\n"
+    "      --port=PORT           listen on that port instead of a free one\n"
+    "      --no-open             only print the link, and do not open a browser\n"
+    "  -h, --help\n"
+    "\n"
+    "Exit status: 0 after Ctrl-C or SIGTERM; 2 when the input cannot be read, or the port is taken.\n";
+
+/* --- the source --- */
+
+static bool has_standard_input(const struct path_list *files)
+{
+    return string_list_has(&(struct string_list){files->items, files->count}, "-");
+}
+
+static const char *problem_of(const struct cli_options *o)
+{
+    bool names_cluster = o->access.kubeconfig != NULL || o->access.context != NULL;
+
+    if (has_standard_input(&o->files))
+        return "files are read again and again, which standard input ('-') cannot be";
+    if (names_cluster && o->files.count > 0)
+        return "-f shows files alone; to see their effect on a cluster, drop them on its page";
+    if (o->control_socket != NULL && (o->asks_cluster || o->files.count > 1))
+        return "--control-socket shows `steellb run` and its one folder, and no cluster";
+    return NULL;
+}
+
+NODISCARD static int open_source(struct web_source **ret, struct event_base *base,
+                                 const struct cli_options *o, struct err *err)
+{
+    CLEANUP(err_done) struct err no_run = {0};
+
+    if (o->control_socket != NULL)
+        return web_run_new(ret, o, err);
+    if (o->files.count > 0) {
+        *ret = web_files_new(o);
+        return (*ret)->unreadable != NULL ? err_set(err, -EINVAL, "%s", (*ret)->unreadable) : 0;
+    }
+    if (!o->asks_cluster && web_run_new(ret, o, &no_run) == 0)
+        return 0;
+    if (no_run.code == -EACCES) /* it runs, as another user */
+        return err_set(err, -EACCES, "%s; for a cluster, use --cluster", err_text(&no_run));
+    if (web_cluster_new(ret, base, o, err) == 0)
+        return 0;
+    if (err->code == -ENOENT && !o->asks_cluster)
+        return err_wrap(err, "nothing to show: no files (-f), no `steellb run`, and no cluster");
+    return err->code;
+}
+
+/* --- the browser --- */
+
+/* It gets a process group of its own, or Ctrl-C would end the browser, too. */
+static bool start(const char *program, char *link)
+{
+    CLEANUP(xfreep) char *name = xstrdup(program);
+    char *argv[] = {name, link, NULL};
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
+    pid_t pid;
+    int r;
+
+    posix_spawnattr_init(&attributes);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
+    posix_spawn_file_actions_init(&files);
+    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
+    posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO);
+    r = posix_spawnp(&pid, name, &files, &attributes, argv, system_environment());
+    posix_spawn_file_actions_destroy(&files);
+    posix_spawnattr_destroy(&attributes);
+    return r == 0;
+}
+
+static void open_browser(struct web_server *server)
+{
+    CLEANUP(xfreep) char *link = web_server_one_time_link(server);
+    const char *chosen = getenv("BROWSER"),
+               *program = !str_empty(chosen) ? chosen : system_opener();
+
+    if (!start(program, link))
+        fprintf(stderr, "steellb web: cannot start %s; open the link in a browser\n", program);
+}
+
+/* --- the command --- */
+
+static void on_signal(evutil_socket_t number, short what, void *base)
+{
+    (void)number;
+    (void)what;
+    event_base_loopbreak(base);
+}
+
+NODISCARD static int serve(struct event_base *base, const struct cli_options *o, struct err *err)
+{
+    CLEANUP(web_source_freep) struct web_source *source = NULL;
+    CLEANUP(web_server_freep) struct web_server *server = NULL;
+    CLEANUP(xfreep) char *link = NULL;
+    struct event interrupt, terminate;
+
+    if (open_source(&source, base, o, err) < 0 ||
+        web_server_new(&server, base, source, o->port, err) < 0)
+        return err->code;
+    evsignal_assign(&interrupt, base, SIGINT, on_signal, base);
+    evsignal_assign(&terminate, base, SIGTERM, on_signal, base);
+    event_add(&interrupt, NULL);
+    event_add(&terminate, NULL);
+    link = web_server_link(server);
+    printf("%s\n", link);
+    (void)fflush(stdout); /* main reports a failure */
+    if (isatty(STDERR_FILENO))
+        term_print(&(struct term){.out = stderr}, TERM_PLAIN, "Showing %s; Ctrl-C ends it.\n",
+                   source->name);
+    if (!o->no_open)
+        open_browser(server);
+    if (event_base_dispatch(base) < 0)
+        (void)err_set(err, -EIO, "the event loop has failed");
+    event_del(&interrupt);
+    event_del(&terminate);
+    return err->code;
+}
+
+/* evhttp would print its own line for a port that is taken. */
+static void ignore_log(int severity, const char *message)
+{
+    (void)severity;
+    (void)message;
+}
+
+static int web(const struct cli_options *o)
+{
+    CLEANUP(err_done) struct err err = {0};
+    struct event_base *base;
+
+    if (problem_of(o) != NULL)
+        return flags_usage_error("web", "%s", problem_of(o));
+    log_set_level(LOG_ERROR); /* the page reports failures */
+    event_set_log_callback(ignore_log);
+    signal(SIGPIPE, SIG_IGN);
+    base = event_base_new();
+    if (base == NULL || event_base_priority_init(base, LOOP_PRIORITIES) < 0)
+        (void)err_set(&err, -ENOMEM, "no event loop");
+    else if (serve(base, o, &err) == 0)
+        err_done(&err);
+    if (base != NULL)
+        event_base_free(base);
+    if (err.code == 0)
+        return CLI_OK;
+    fprintf(stderr, "steellb web: %s\n", err_text(&err));
+    return CLI_UNREADABLE;
+}
+
+int web_main(int argc, char **argv)
+{
+    static const struct command command = {
+        .name = "web", .help = web_help, .run = web, .takes_files = true, .serves = true};
+
+    return cli_command_run(&command, argc, argv);
+}

@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The source for a cluster: watches what `status` lists, and makes the plan when it is asked for.
+ * Nothing is run in a Pod, so probes and history are those that the speakers report.
+ */
+#include "base/timer.h"
+#include "cli/status_history.h"
+#include "ipam/kept_wire.h"
+#include "kube/kube_api.h"
+#include "kube/kube_read.h"
+#include "kube/kube_watch.h"
+#include "plan/plan_answers.h"
+#include "web/web_source.h"
+
+#include <stdlib.h>
+#include <time.h>
+
+#define CHECK_NS (500 * NS_PER_MS)
+#define VIEWER_REMEDY "bind the ClusterRole steellb-viewer to this account"
+enum { FORBIDDEN = 403, NOT_FOUND = 404, SERVER_ERRORS = 500 };
+enum { CHECKS_PATIENT = 3 }; /* a watch ends every few minutes, and is opened again at once */
+
+struct cluster_source {
+    struct web_source source;
+    struct event_base *base;
+    struct kube_access access;
+    struct kube_selection selections[INPUT_KINDS];
+    struct kube_watch *watch;
+    bool is_loaded; /* each kind was listed or refused once */
+    bool is_dirty;  /* the plan is not that of the store */
+
+    struct timer check;
+    unsigned failed_checks;  /* consecutive ones in which a watch was not open */
+    struct kube_fetch *test; /* asks for the cause meanwhile, or NULL */
+    char *failure;           /* its last result; NULL: the server has answered */
+};
+
+static void note_change(void *arg)
+{
+    struct cluster_source *c = arg;
+
+    c->is_dirty = true;
+    if (c->source.changed != NULL)
+        c->source.changed(c->source.arg);
+}
+
+static void on_change(void *arg, const struct kube_change *change)
+{
+    (void)change;
+    note_change(arg);
+}
+
+static void on_completed(void *arg, enum object_kind kind)
+{
+    (void)kind;
+    note_change(arg);
+}
+
+static void on_synced(void *arg)
+{
+    ((struct cluster_source *)arg)->is_loaded = true;
+    note_change(arg);
+}
+
+static void watch_all(struct cluster_source *c)
+{
+    kube_watch_free(c->watch);
+    c->watch = kube_watch_new(&(struct kube_watch_options){
+        .base = c->base,
+        .client = c->access.client,
+        .store = c->source.in.manifest.store,
+        .selections = c->selections,
+        .selection_count = INPUT_KINDS,
+        .changed = on_change,
+        .synced = on_synced,
+        .completed = on_completed,
+        .refused = note_change,
+        .arg = c,
+    });
+}
+
+/* --- whether the objects are up to date --- */
+
+/* When the server is back, the watches are started anew: each would wait for up to half a minute.
+ */
+static void on_tested(void *arg, const struct kube_reply *reply)
+{
+    struct cluster_source *c = arg;
+    bool answers = reply->code == 0 && reply->status != 401 && reply->status < SERVER_ERRORS;
+
+    c->test = NULL;
+    if (answers && c->failure != NULL)
+        watch_all(c);
+    free(c->failure);
+    c->failure = answers ? NULL : xstrdup(reply->text);
+}
+
+static void test_server(struct cluster_source *c)
+{
+    const struct kube_request request = {
+        .method = "GET", .path = "/readyz", .stall_ns = 5 * NS_PER_SEC};
+
+    if (c->test == NULL)
+        c->test = kube_fetch_start(c->access.client, &request, on_tested, c);
+}
+
+static void add_kind(struct text *t, enum object_kind kind)
+{
+    text_printf(t, "%s%s", t->len > 0 ? ", " : "", kube_plural(kind));
+}
+
+/* Names the kinds that are needed and refused, and those whose watch is not open. */
+static void look_at_watches(struct cluster_source *c, struct text *refused, struct text *closed)
+{
+    for (size_t i = 0; i < INPUT_KINDS; i++) {
+        const struct kube_watch_stats w = kube_watch_stats(c->watch, i, mono_now());
+
+        if (w.refusal == FORBIDDEN && input_needs(&c->source.in, w.kind))
+            add_kind(refused, w.kind);
+        else if (w.refusal == 0 && !w.is_live)
+            add_kind(closed, w.kind);
+    }
+}
+
+static void on_check(void *arg)
+{
+    struct cluster_source *c = arg;
+    CLEANUP(text_done) struct text refused = {0}, closed = {0};
+    CLEANUP(xfreep) char *why = NULL;
+
+    timer_in(&c->check, CHECK_NS);
+    look_at_watches(c, &refused, &closed);
+    c->failed_checks = closed.len > 0 ? c->failed_checks + 1 : 0;
+    if (c->failed_checks % CHECKS_PATIENT == CHECKS_PATIENT - 1)
+        test_server(c);
+    if (closed.len == 0) {
+        free(c->failure);
+        c->failure = NULL;
+    }
+    if (c->failure != NULL)
+        why = xasprintf("the API server is lost (%s); it is tried again", c->failure);
+    else if (c->failed_checks >= CHECKS_PATIENT && c->is_loaded)
+        why = xasprintf("the API server does not report the changes of %s; it is tried again",
+                        text_str(&closed));
+    else if (refused.len > 0)
+        why =
+            xasprintf("this account may not list and watch %s; " VIEWER_REMEDY, text_str(&refused));
+    if (web_source_set_old(&c->source, why) && c->source.changed != NULL)
+        c->source.changed(c->source.arg);
+}
+
+/* --- the plan --- */
+
+static void note_kind(struct input *in, const struct kube_watch_stats *w)
+{
+    in->is_listed[w->kind] = w->refusal == 0;
+    in->is_refused[w->kind] = w->refusal == FORBIDDEN;
+    if (w->refusal == FORBIDDEN)
+        input_warn_forbidden(in, w->kind, VIEWER_REMEDY);
+    else if (w->refusal == NOT_FOUND)
+        input_warn_missing(in, w->kind);
+    if (w->undecodable > 0)
+        fault_add(&in->manifest.warnings, NULL,
+                  "some %s could not be decoded; `kubectl steellb check` names them",
+                  kube_plural(w->kind));
+}
+
+static void update(struct web_source *s)
+{
+    struct cluster_source *c = (struct cluster_source *)s;
+
+    if (!c->is_dirty || !c->is_loaded)
+        return;
+    c->is_dirty = false;
+    s->in.plan = plan_free(s->in.plan);
+    for (size_t i = 0; i < INPUT_KINDS; i++) {
+        const struct kube_watch_stats w = kube_watch_stats(c->watch, i, mono_now());
+
+        note_kind(&s->in, &w);
+    }
+    input_evaluate_cluster(&s->in, &s->options->plan);
+}
+
+/* --- a Service --- */
+
+static struct announcers announcers(const struct web_source *s, size_t service, struct arena *a)
+{
+    return (struct announcers){plan_reporters(s->in.plan, service, OBJ_SERVICE_L2_STATUS, a),
+                               plan_reporters(s->in.plan, service, OBJ_SERVICE_BGP_STATUS, a)};
+}
+
+static void complete(const struct web_source *s, struct plan_steps *h)
+{
+    plan_explain_answers(h, s->in.plan, &(struct answer_sources){.now_s = time(NULL)});
+}
+
+static json_t *history(const struct web_source *s, const char *key)
+{
+    return web_history_take(status_history_reported(&s->in.plan->reports, key));
+}
+
+static const struct plan *change(struct question *ret, const struct web_source *s,
+                                 const struct path_list *files, struct err *err)
+{
+    return input_read_over(&ret->files, &s->in, files, &s->options->plan, err) == 0 ? s->in.plan
+                                                                                    : NULL;
+}
+
+/* --- start and end --- */
+
+static void cluster_free(struct web_source *s)
+{
+    struct cluster_source *c = (struct cluster_source *)s;
+
+    timer_stop(&c->check);
+    if (c->test != NULL)
+        kube_fetch_cancel(c->test);
+    kube_watch_free(c->watch);
+    kube_access_close(&c->access);
+    free(c->failure);
+}
+
+static void select_kinds(struct cluster_source *c)
+{
+    for (size_t i = 0; i < INPUT_KINDS; i++) {
+        enum object_kind kind = input_kinds[i].kind;
+
+        c->selections[i] = (struct kube_selection){
+            .kind = kind,
+            .namespace = input_kinds[i].is_of_metallb ? c->source.in.namespace : "",
+            .field_selector = kind == OBJ_CONFIG_MAP ? "metadata.name=" KEPT_CONFIG_MAP : NULL,
+            .need = KUBE_NEEDED_IF_ANY,
+        };
+    }
+}
+
+int web_cluster_new(struct web_source **ret, struct event_base *base, const struct cli_options *o,
+                    struct err *err)
+{
+    static const struct web_source_ops ops = {update,  announcers, complete,
+                                              history, change,     cluster_free};
+    struct cluster_source *c = xcalloc(1, sizeof(*c));
+    CLEANUP(web_source_freep) struct web_source *s = &c->source;
+    const struct kube_config *config;
+
+    *c = (struct cluster_source){.source = {.ops = &ops, .kind = WEB_CLUSTER, .options = o},
+                                 .base = base};
+    if (input_read_namespace(&s->in, &o->access, err) < 0 ||
+        kube_access_open_alert(&c->access, base, o->access.kubeconfig, o->access.context, err) < 0)
+        return err->code;
+    /* The watches read all objects, and only those of MetalLB's namespace. */
+    manifest_done(&s->in.manifest);
+    manifest_init(&s->in.manifest, s->in.namespace);
+    if (o->object_namespace != NULL) {
+        free(s->in.default_namespace);
+        s->in.default_namespace = xstrdup(o->object_namespace);
+    }
+    config = c->access.config;
+    s->name = xstrdup(config->context != NULL ? config->context : config->host);
+    select_kinds(c);
+    watch_all(c);
+    timer_init(&c->check, base, LOOP_PRIORITY_USUAL, on_check, c);
+    timer_in(&c->check, CHECK_NS);
+    *ret = TAKE(s);
+    return 0;
+}

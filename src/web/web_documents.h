@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The documents of page/documents.d.ts. Each function returns a new reference. */
+#pragma once
+
+#include "web/web_source.h"
+
+/* --- the stream --- */
+
+/* What was sent so far. Zeroed: nothing. */
+struct web_told {
+    struct map documents; /* name of the event -> its text, owned */
+    struct map rows;      /* key -> struct told_row, owned */
+    bool has_rows;        /* the page has had a `reset` */
+};
+
+/* Adds the events for all that differs from `told`, and `ready`. */
+void web_events_add(struct text *out, struct web_told *told, const struct web_source *s);
+void web_told_done(struct web_told *told);
+
+/* --- its documents; the last two need a plan --- */
+
+json_t *web_about(const struct web_source *s);
+/* The nodes are made with it, since both come from the status of the cluster. */
+json_t *web_attention(json_t **ret_nodes, const struct web_source *s);
+char *web_pools(const struct web_source *s); /* as text, which the caller frees */
+json_t *web_peers(const struct web_source *s);
+json_t *web_row(const struct web_source *s, size_t service);
+
+/* --- requests --- */
+
+json_t *web_service(const struct web_source *s, const char *key); /* NULL: there is none */
+json_t *web_what_if(const struct web_source *s, const struct path_list *files);
+
+/* --- the status of `steellb run` --- */
+
+/* Is the node a live member? TRI_ABSENT: another node, and there is no gossip. */
+enum tri web_run_sees(const json_t *status, const char *node);
+bool web_run_is_established(const json_t *peer);
+struct string_list web_strings(const json_t *array, struct arena *a); /* borrows the strings */

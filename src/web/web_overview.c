@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The documents about the whole: the source, what needs attention, the nodes. */
+#include "base/build.h"
+#include "cli/print.h"
+#include "model/json_text.h"
+#include "plan/plan_cluster.h"
+#include "web/web_documents.h"
+
+#include <string.h>
+
+enum { FAULTS_SHOWN = 100 }; /* of each level */
+
+json_t *web_about(const struct web_source *s)
+{
+    static const char *const kinds[] = {
+        [WEB_CLUSTER] = "cluster", [WEB_RUN] = "run", [WEB_FILES] = "files"};
+    json_t *old = s->old == NULL
+                      ? json_null()
+                      : json_pack("{s:I, s:o}", "sinceMs", (json_int_t)s->old_since_s * 1000,
+                                  "text", json_text(s->old));
+
+    return json_pack("{s:s, s:o, s:s, s:b, s:o}", "kind", kinds[s->kind], "name",
+                     json_text(s->name), "version", build_version(), "isLoaded",
+                     s->in.plan != NULL || s->unreadable != NULL, "old", old);
+}
+
+/* --- the status of `steellb run` --- */
+
+enum tri web_run_sees(const json_t *status, const char *node)
+{
+    const json_t *members = json_object_get(status, "members"), *m;
+    size_t i;
+
+    if (str_eq(json_member_text(status, "node"), node))
+        return TRI_TRUE;
+    json_array_foreach(members, i, m)
+    {
+        if (str_eq(json_member_text(m, "node"), node) && json_is_true(json_object_get(m, "alive")))
+            return TRI_TRUE;
+    }
+    return members != NULL ? TRI_FALSE : TRI_ABSENT;
+}
+
+bool web_run_is_established(const json_t *peer)
+{
+    return str_eq(json_member_text(peer, "state"), "Established");
+}
+
+struct string_list web_strings(const json_t *array, struct arena *a)
+{
+    struct string_list list = {.items = arena_calloc(a, json_array_size(array), sizeof(char *))};
+
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        list.items[list.count] = json_string_value(json_array_get(array, i));
+        list.count += list.items[list.count] != NULL;
+    }
+    return list;
+}
+
+/* --- what needs attention --- */
+
+PRINTF_LIKE(3, 4) static void add_item(json_t *items, const char *level, const char *fmt, ...)
+{
+    CLEANUP(xfreep) char *text = NULL;
+    va_list ap;
+
+    va_start(ap, fmt);
+    text = xvasprintf(fmt, ap);
+    va_end(ap);
+    json_array_append_new(items, json_pack("{s:s, s:o}", "level", level, "text", json_text(text)));
+}
+
+static bool is_among(const json_t *items, size_t count, const char *message)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strstr(json_member_text(json_array_get(items, i), "text"), message) != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Leaves out what the status has said, and what the row of a Service says. */
+static void add_faults(json_t *items, const char *level, const struct fault_list *list)
+{
+    size_t before = json_array_size(items), count = 0;
+
+    for (const struct fault *f = list->items; f < list->items + list->count; f++) {
+        CLEANUP(text_done) struct text line = {0};
+
+        if (strncmp(f->message, PLAN_UNANNOUNCED_TEXT, strlen(PLAN_UNANNOUNCED_TEXT)) == 0 ||
+            (count < FAULTS_SHOWN && is_among(items, before, f->message)) ||
+            count++ >= FAULTS_SHOWN)
+            continue;
+        if (f->file != NULL)
+            text_printf(&line, "%s:%u: ", f->file, f->line);
+        fault_add_text(&line, f);
+        add_item(items, level, "%s", text_str(&line));
+    }
+    if (count > FAULTS_SHOWN)
+        add_item(items, level, "%zu more; `steellb check` lists all", count - FAULTS_SHOWN);
+}
+
+static void add_part(json_t *parts, const char *part, const char *text, bool is_problem)
+{
+    json_array_append_new(parts, json_pack("{s:s, s:o, s:b}", "part", part, "text", json_text(text),
+                                           "isProblem", is_problem));
+}
+
+static void add_cluster(json_t *items, json_t *parts, const struct cluster_status *c)
+{
+    for (size_t i = 0; i < c->problem_count; i++)
+        add_item(items, "problem", "%s", c->problems[i]);
+    for (size_t i = 0; i < c->note_count; i++)
+        add_item(items, "note", "%s", c->notes[i]);
+    for (const struct overview_line *l = c->overview.lines;
+         l < c->overview.lines + c->overview.count; l++) {
+        if (!str_eq(l->part, "pool")) /* pools have their own document */
+            add_part(parts, l->part, l->text, l->is_problem);
+    }
+}
+
+static void add_run(json_t *items, json_t *parts, const json_t *status)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct string_list faults = web_strings(json_object_get(status, "hostFaults"), a);
+    const json_t *peer;
+    size_t i;
+
+    if (json_object_get(status, "refused") != NULL)
+        add_item(items, "problem", "the folder is not in force, and the last valid state stays: %s",
+                 json_member_text(status, "refused"));
+    for (i = 0; i < faults.count; i++)
+        add_item(items, "problem", "%s", faults.items[i]);
+    json_array_foreach(json_object_get(json_object_get(status, "bgp"), "peers"), i, peer)
+    {
+        const struct session_down down = {json_member_text(peer, "name"),
+                                          json_member_text(peer, "lastError")};
+        const char *node = json_member_text(status, "node");
+        CLEANUP(text_done) struct text t = {0};
+
+        if (web_run_is_established(peer))
+            continue;
+        session_down_add_text(&t, &down, (struct string_list){&node, 1});
+        add_item(items, "problem", "%s", text_str(&t));
+    }
+    add_part(parts, "speaker", json_member_text(status, "steellb"), false);
+    if (json_object_get(status, "members") != NULL)
+        add_part(parts, "fast detection", json_member_text(status, "fastDetection"), false);
+}
+
+/* --- the nodes --- */
+
+static json_t *node_json(const struct plan *p, const char *name, const char *state,
+                         const char *image)
+{
+    const struct object *o = store_find(p->store, OBJ_NODE, "", name);
+    json_t *details = json_array();
+
+    if (*image != '\0')
+        json_array_append_new(details, json_text(image));
+    if (o != NULL && o->node.drain != NODE_DRAIN_NO)
+        json_array_append_new(details, json_string("drained"));
+    if (o != NULL && o->node.exclude_from_lb)
+        json_array_append_new(details, json_string("excluded from load balancers"));
+    if (o != NULL && o->node.network_unavailable)
+        json_array_append_new(details, json_string("network unavailable"));
+    return json_pack("{s:o, s:s, s:o}", "name", json_text(name), "state", state, "details",
+                     details);
+}
+
+static void add_cluster_nodes(json_t *nodes, const struct plan *p, const struct cluster_status *c)
+{
+    static const char *const states[] = {
+        [SPEAKER_NONE] = "none", [SPEAKER_NOT_READY] = "notReady", [SPEAKER_READY] = "ready"};
+
+    for (const struct node_status *n = c->nodes; n < c->nodes + c->node_count; n++) {
+        const char *state = node_reports_is_lost(&p->reports, n->name) ? "lost"
+                            : p->is_listed[OBJ_POD]                    ? states[n->speaker]
+                                                                       : "assumed";
+
+        json_array_append_new(nodes, node_json(p, n->name, state, n->image));
+    }
+}
+
+static void add_other_nodes(json_t *nodes, json_t *items, const struct web_source *s)
+{
+    static const char *const states[] = {
+        [TRI_ABSENT] = "assumed", [TRI_FALSE] = "lost", [TRI_TRUE] = "ready"};
+    const struct object_list all = store_list(s->in.plan->store, OBJ_NODE);
+
+    for (size_t i = 0; i < all.count; i++) {
+        const char *name = all.items[i]->meta.name;
+        enum tri is_alive = s->speaker != NULL ? web_run_sees(s->speaker, name) : TRI_ABSENT;
+
+        json_array_append_new(nodes, node_json(s->in.plan, name, states[is_alive], ""));
+        if (is_alive == TRI_FALSE)
+            add_item(items, "problem",
+                     "%s is no live member: see whether `steellb run` runs there, and the port of "
+                     "gossip (7946 by default, TCP and UDP)",
+                     name);
+    }
+}
+
+json_t *web_attention(json_t **ret_nodes, const struct web_source *s)
+{
+    CLEANUP(cluster_status_done) struct cluster_status c = {0};
+    json_t *items = json_array(), *parts = json_array();
+    const struct plan *p = s->in.plan;
+
+    *ret_nodes = json_array();
+    if (s->unreadable != NULL)
+        add_item(items, "problem", "%s", s->unreadable);
+    if (s->speaker != NULL)
+        add_run(items, parts, s->speaker);
+    if (p != NULL && p->is_cluster) {
+        cluster_status_fill(&c, p, WITHOUT_VERDICTS);
+        add_cluster(items, parts, &c);
+        add_cluster_nodes(*ret_nodes, p, &c);
+    } else if (p != NULL) {
+        add_other_nodes(*ret_nodes, items, s);
+    }
+    if (p != NULL) {
+        add_faults(items, "problem", &p->faults);
+        add_faults(items, "warning", &p->warnings);
+    }
+    for (size_t i = 0; i < s->in.manifest.assumed.count; i++)
+        add_item(items, "note", "assumed: %s", s->in.manifest.assumed.items[i].message);
+    return json_pack("{s:o, s:o}", "items", items, "parts", parts);
+}

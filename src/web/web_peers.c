@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The BGP peers, with the session and the routes of each node. */
+#include "cli/print.h"
+#include "model/json_text.h"
+#include "web/web_documents.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum { PREFIXES_SHOWN = 1000 };
+
+/* A prefix, and the nodes that have it for one peer. Services may share a prefix. */
+struct sent {
+    struct prefix prefix;
+    struct bitset nodes;
+};
+
+struct peer_routes {
+    struct map sent; /* the text of a prefix -> struct sent */
+    size_t *counts;  /* by node */
+};
+
+static void count_route(struct peer_routes *r, const struct bgp_route *route, size_t node_count,
+                        struct arena *a)
+{
+    const struct prefix_text text = prefix_format(route->prefix);
+    struct sent *sent = map_find_str(&r->sent, text.s);
+
+    if (sent == NULL) {
+        sent = arena_alloc(a, sizeof(*sent));
+        *sent = (struct sent){route->prefix, bitset_new(a, node_count)};
+        (void)map_put_str(&r->sent, arena_strdup(a, text.s), sent); /* the key is new */
+    }
+    r->counts[route->node] += !bitset_has(&sent->nodes, route->node);
+    bitset_add(&sent->nodes, route->node);
+}
+
+/* One for each peer. */
+static struct peer_routes *routes_of(const struct plan *p, struct arena *a)
+{
+    const struct snapshot *cfg = p->cfg;
+    struct peer_routes *all = arena_calloc(a, cfg->peer_count, sizeof(*all));
+    CLEANUP(arena_freep) struct arena *scratch = arena_new();
+
+    for (size_t i = 0; i < cfg->peer_count; i++)
+        all[i].counts = arena_calloc(a, cfg->nodes.count, sizeof(*all[i].counts));
+    for (size_t i = 0; cfg->peer_count > 0 && i < p->count; i++) {
+        const struct view v = view_of(p, i, scratch);
+
+        for (const struct bgp_route *r = v.routes; r < v.routes + v.route_count; r++)
+            count_route(&all[r->peer - cfg->peers], r, cfg->nodes.count, a);
+        arena_reset(scratch);
+    }
+    return all;
+}
+
+/* --- sessions --- */
+
+struct session {
+    const char *state, *error;
+};
+
+/* A speaker reports the sessions that are down, so one that it does not name is established. */
+static struct session session_in_cluster(const struct plan *p, const char *node, const char *peer)
+{
+    const struct session_down *down = node_reports_session_down(&p->reports, node, peer);
+
+    if (node_reports_of(&p->reports, node) == NULL || node_reports_is_lost(&p->reports, node))
+        return (struct session){"unknown", ""};
+    return down != NULL ? (struct session){"down", down->why} : (struct session){"established", ""};
+}
+
+static struct session session_of_run(const json_t *status, const char *node, const char *name)
+{
+    const json_t *peer;
+    size_t i;
+
+    json_array_foreach(json_object_get(json_object_get(status, "bgp"), "peers"), i, peer)
+    {
+        if (str_eq(json_member_text(status, "node"), node) &&
+            str_eq(json_member_text(peer, "name"), name))
+            return (struct session){web_run_is_established(peer) ? "established" : "down",
+                                    json_member_text(peer, "lastError")};
+    }
+    return (struct session){"unknown", ""};
+}
+
+static struct session session_of(const struct web_source *s, const char *node, const char *peer)
+{
+    switch (s->kind) {
+    case WEB_CLUSTER:
+        return session_in_cluster(s->in.plan, node, peer);
+    case WEB_RUN:
+        return session_of_run(s->speaker, node, peer);
+    case WEB_FILES:
+        break;
+    }
+    return (struct session){"planned", ""};
+}
+
+static json_t *sessions_json(const struct web_source *s, const struct peer *peer,
+                             const size_t *counts)
+{
+    const struct string_list *nodes = &s->in.plan->cfg->nodes;
+    json_t *all = json_array();
+
+    for (size_t i = 0; i < nodes->count; i++) {
+        const struct session x = session_of(s, nodes->items[i], peer->name);
+
+        if (bitset_has(&peer->nodes, i))
+            json_array_append_new(all,
+                                  json_pack("{s:o, s:s, s:I, s:o}", "node",
+                                            json_text(nodes->items[i]), "state", x.state, "routes",
+                                            (json_int_t)counts[i], "error", json_text(x.error)));
+    }
+    return all;
+}
+
+/* --- the document --- */
+
+static int by_prefix(const void *a, const void *b)
+{
+    return prefix_cmp(*(const struct prefix *)a, *(const struct prefix *)b);
+}
+
+static json_t *prefixes_json(const struct map *sent)
+{
+    CLEANUP(xfreep) struct prefix *prefixes = xcalloc(sent->count + 1, sizeof(*prefixes));
+    json_t *all = json_array();
+    size_t count = 0;
+
+    MAP_EACH (sent, e)
+        prefixes[count++] = ((const struct sent *)e->value)->prefix;
+    qsort(prefixes, count, sizeof(*prefixes), by_prefix);
+    for (size_t i = 0; i < count && i < PREFIXES_SHOWN; i++)
+        json_array_append_new(all, json_string(prefix_format(prefixes[i]).s));
+    return all;
+}
+
+static json_t *peer_json(const struct web_source *s, const struct peer *p,
+                         const struct peer_routes *routes)
+{
+    CLEANUP(text_done) struct text where = {0}, systems = {0};
+
+    if (p->address.family != IP_NONE)
+        text_printf(&where, "%s:%u", ip_format_host(p->address).s, p->port);
+    else
+        text_printf(&where, "on %s", p->interface);
+    if (*p->vrf != '\0')
+        text_printf(&where, " in VRF %s", p->vrf);
+    text_printf(&systems, "AS %" PRIu32 " to ", p->local_asn != 0 ? p->local_asn : p->my_asn);
+    if (p->dynamic_asn == ASN_FIXED)
+        text_printf(&systems, "AS %" PRIu32, p->peer_asn);
+    else
+        text_add(&systems, p->dynamic_asn == ASN_INTERNAL ? "the same AS" : "any other AS");
+    return json_pack("{s:o, s:o, s:s, s:o, s:o, s:o, s:I}", "name", json_text(p->name), "where",
+                     json_text(text_str(&where)), "systems", text_str(&systems), "bfd",
+                     json_text(p->bfd != NULL ? p->bfd->name : ""), "sessions",
+                     sessions_json(s, p, routes->counts), "prefixes", prefixes_json(&routes->sent),
+                     "prefixCount", (json_int_t)routes->sent.count);
+}
+
+json_t *web_peers(const struct web_source *s)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct snapshot *cfg = s->in.plan->cfg;
+    struct peer_routes *routes = cfg != NULL ? routes_of(s->in.plan, a) : NULL;
+    json_t *peers = json_array();
+
+    for (size_t i = 0; cfg != NULL && i < cfg->peer_count; i++) {
+        json_array_append_new(peers, peer_json(s, &cfg->peers[i], &routes[i]));
+        map_done(&routes[i].sent);
+    }
+    return peers;
+}

@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The source beside `steellb run`. The plan is made from its folder, with the addresses and the
+ * live members of its status; who announces is taken from that status, too.
+ */
+#include "cli/explain_ask.h"
+#include "cli/status_speaker.h"
+#include "model/json_text.h"
+#include "model/service_parts.h"
+#include "plan/assume.h"
+#include "plan/plan_answers.h"
+#include "web/web_documents.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct run_source {
+    struct web_source source;
+    struct arena *arena; /* of the last status that has a plan */
+    struct plan_options how;
+    const char *folder;
+    json_t *services; /* by key: the entry of the status */
+    json_t *asking;   /* by key, without parts: an array of the entries of the status */
+};
+
+static const struct run_source *run_of(const struct web_source *s)
+{
+    return (const struct run_source *)s;
+}
+
+/* --- the status --- */
+
+static void index_status(struct run_source *r)
+{
+    json_t *entry;
+    size_t i;
+
+    json_object_clear(r->services);
+    json_object_clear(r->asking);
+    json_array_foreach(json_object_get(r->source.speaker, "services"), i, entry)
+    {
+        CLEANUP(xfreep)
+        char *key = xasprintf("%s/%s", json_member_text(entry, "namespace"),
+                              json_member_text(entry, "name"));
+
+        json_object_set(r->services, key, entry);
+    }
+    json_array_foreach(json_object_get(r->source.speaker, "asking"), i, entry)
+    {
+        const char *name = json_member_text(entry, "service");
+        CLEANUP(xfreep) char *key = xstrndup(name, part_service_len(name));
+
+        if (json_object_get(r->asking, key) == NULL)
+            json_object_set_new(r->asking, key, json_array());
+        json_array_append(json_object_get(r->asking, key), entry);
+    }
+}
+
+static int by_service(const void *a, const void *b)
+{
+    return strcmp(((const struct holding *)a)->service, ((const struct holding *)b)->service);
+}
+
+static const struct holdings *holdings_of_status(json_t *services, struct arena *a)
+{
+    struct holding *items = arena_calloc(a, json_object_size(services), sizeof(*items));
+    size_t count = 0;
+    const char *key;
+    json_t *entry;
+
+    json_object_foreach(services, key, entry)
+    {
+        const struct string_list texts = web_strings(json_object_get(entry, "addresses"), a);
+        struct holding *h = &items[count];
+
+        h->service = arena_strdup(a, key);
+        for (size_t i = 0; i < texts.count && h->count < HOLDING_ADDRS_MAX; i++)
+            h->count += ip_parse(&h->addrs[h->count], texts.items[i]);
+        count += h->count > 0;
+    }
+    qsort(items, count, sizeof(*items), by_service);
+    return arena_memdup(a, &(struct holdings){.items = items, .count = count},
+                        sizeof(struct holdings));
+}
+
+static void on_node(void *arg, const char *name, struct decide_node *node, struct arena *a)
+{
+    const struct web_source *s = arg;
+
+    (void)a;
+    if (web_run_sees(s->speaker, name) != TRI_FALSE)
+        return;
+    node->liveness = NODE_NO_SPEAKER;
+    node->liveness_detail = "it is no live member";
+}
+
+/* A process of an earlier release does not report its options. */
+static void take_options(struct run_source *r, struct arena *a)
+{
+    const json_t *status = r->source.speaker, *told = json_object_get(status, "evaluation");
+    const struct cli_options *o = r->source.options;
+
+    r->how = o->plan;
+    r->folder = json_member_text(status, "folder");
+    if (told != NULL) {
+        r->folder = json_member_text(told, "path");
+        r->how.namespace = arena_strdup(a, json_member_text(told, "namespace"));
+        r->how.lb_class = arena_strdup(a, json_member_text(told, "lbClass"));
+        r->how.ignore_exclude_lb = json_is_true(json_object_get(told, "ignoreExcludeLB"));
+    }
+    r->folder = arena_strdup(a, o->files.count > 0 ? o->files.items[0] : r->folder);
+    r->how.agreed = holdings_of_status(r->services, a);
+    r->how.node_known = on_node;
+    r->how.arg = &r->source;
+}
+
+NODISCARD static int ask(struct run_source *r, struct err *err)
+{
+    json_t *status;
+    int code = status_ask(&status, r->source.options->control_socket, "", err);
+
+    if (code < 0)
+        return code;
+    if (json_object_get(status, "folder") == NULL) {
+        json_decref(status);
+        return err_set(err, -EINVAL,
+                       "the process on this machine is the speaker of a cluster: use --cluster");
+    }
+    json_decref(r->source.speaker);
+    r->source.speaker = status;
+    index_status(r);
+    return 0;
+}
+
+/* --- the folder, read and evaluated as `run` does --- */
+
+NODISCARD static int read_folder(struct input *in, const struct run_source *r,
+                                 const struct path_list *change, struct err *err)
+{
+    struct manifest *m = &in->manifest;
+    struct plan_options how = r->how;
+    int code;
+
+    in->namespace = xstrdup(how.namespace);
+    manifest_init(m, in->namespace);
+    code = manifest_load(m, r->folder, err);
+    if (code < 0)
+        return code;
+    manifest_finish(m);
+    if (change != NULL && web_files_apply(in, change, how.lb_class, err) < 0)
+        return err->code;
+    how.namespace = in->namespace;
+    assume_defaults(m->store, r->source.in.plan);
+    in->plan = plan_new(m->store, &how, &m->faults, &m->warnings);
+    in->plan->lb_class = arena_strdup(in->plan->arena, how.lb_class); /* it outlives the status */
+    return 0;
+}
+
+static void evaluate(struct run_source *r)
+{
+    CLEANUP(err_done) struct err err = {0};
+    CLEANUP(input_done) struct input in = {0};
+
+    arena_reset(r->arena);
+    take_options(r, r->arena);
+    free(r->source.name);
+    r->source.name = xasprintf("%s: %s", json_member_text(r->source.speaker, "node"), r->folder);
+    if (read_folder(&in, r, NULL, &err) < 0 && err.code == -ENOENT)
+        (void)err_wrap(&err, "name the folder of `steellb run` with -f");
+    web_source_take(&r->source, &in, &err);
+}
+
+static void update(struct web_source *s)
+{
+    struct run_source *r = (struct run_source *)s;
+    CLEANUP(err_done) struct err err = {0};
+
+    if (ask(r, &err) < 0)
+        (void)web_source_set_old(s, err_text(&err)); /* it is polled */
+    else
+        evaluate(r);
+}
+
+/* --- a Service --- */
+
+static struct announcers announcers(const struct web_source *s, size_t service, struct arena *a)
+{
+    const json_t *entry = json_object_get(run_of(s)->services, web_key(s->in.plan, service, a));
+    const char *owner = json_string_value(json_object_get(entry, "node"));
+
+    return (struct announcers){
+        .layer2 = {arena_memdup(a, &owner, sizeof(owner)), owner != NULL},
+        .bgp = web_strings(json_object_get(entry, "bgpNodes"), a),
+    };
+}
+
+/* The process also knows the links of the nodes and the probes of their endpoints. */
+static void compare(const struct web_source *s, struct plan_steps *h)
+{
+    const struct plan *p = s->in.plan;
+    const struct view v = view_of(p, (size_t)h->service, h->arena);
+    const struct announcers now = announcers(s, (size_t)h->service, h->arena);
+    const char *node = json_member_text(s->speaker, "node");
+    bool is_announced = now.layer2.count > 0 || (now.bgp.count > 0 && v.route_count > 0);
+    const char *key = web_key(p, (size_t)h->service, h->arena);
+    CLEANUP(text_done) struct text who = {0};
+
+    if (p->cfg == NULL || (is_announced == v.is_announced && str_eq(now.layer2.items[0], v.owner)))
+        return;
+    if (!is_announced)
+        text_add(&who, "no node");
+    else if (now.layer2.count > 0)
+        text_add(&who, now.layer2.items[0]);
+    else
+        text_add_names(&who, now.bgp.items, now.bgp.count);
+    plan_step_add(h, "now", is_announced ? MARK_ATTENTION : MARK_BROKEN,
+                  "%s has elected %s: it also knows the links of the nodes and the probes of "
+                  "endpoints (" ANNOTATION_PROBE ")",
+                  node, text_str(&who));
+    h->announced = is_announced;
+    h->verdict =
+        arena_printf(h->arena, "%s is announced by %s%s", key, text_str(&who),
+                     is_announced ? ""
+                                  : "; see the links of the nodes, and whether its "
+                                    "endpoints pass their probe (`steellb status` on each)");
+}
+
+static void complete(const struct web_source *s, struct plan_steps *h)
+{
+    const struct plan *p = s->in.plan;
+    const size_t service = (size_t)h->service;
+    CLEANUP(err_done) struct err err = {0};
+
+    compare(s, h);
+    if (!h->is_brief && s->old == NULL && view_of(p, service, h->arena).route_count > 0 &&
+        explain_sent(h, &p->services[service], s->options->control_socket, &err) < 0)
+        plan_step_add(h, "wire", MARK_UNKNOWN, "%s", err_text(&err));
+    explain_asked_by(h, p, json_member_text(s->speaker, "node"),
+                     json_object_get(run_of(s)->asking, plan_service_key(p, service, h->arena)));
+}
+
+static json_t *history(const struct web_source *s, const char *key)
+{
+    CLEANUP(err_done) struct err err = {0}; /* the next update reports a process that is gone */
+
+    return web_history_take(status_history_here(s->options->control_socket, key, &err));
+}
+
+static const struct plan *change(struct question *ret, const struct web_source *s,
+                                 const struct path_list *files, struct err *err)
+{
+    return read_folder(&ret->files, run_of(s), files, err) == 0 ? s->in.plan : NULL;
+}
+
+static void run_free(struct web_source *s)
+{
+    struct run_source *r = (struct run_source *)s;
+
+    json_decref(r->services);
+    json_decref(r->asking);
+    arena_free(r->arena);
+}
+
+int web_run_new(struct web_source **ret, const struct cli_options *o, struct err *err)
+{
+    static const struct web_source_ops ops = {update,  announcers, complete,
+                                              history, change,     run_free};
+    struct run_source *r = xcalloc(1, sizeof(*r));
+    CLEANUP(web_source_freep) struct web_source *s = &r->source;
+    int code;
+
+    *r = (struct run_source){.source = {.ops = &ops, .kind = WEB_RUN, .options = o},
+                             .arena = arena_new(),
+                             .services = json_object(),
+                             .asking = json_object()};
+    code = ask(r, err);
+    if (code < 0)
+        return code;
+    evaluate(r);
+    *ret = TAKE(s);
+    return 0;
+}

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One Service: its row in the first view, and its explanation. */
+#include "cli/explain_print.h"
+#include "cli/print.h"
+#include "model/json_text.h"
+#include "model/settings.h"
+#include "plan/plan_answers.h"
+#include "web/web_documents.h"
+
+#include <string.h>
+
+enum { STANDBYS_SHOWN = 5 };
+
+/* With faults in the configuration, running processes go on as before, which no plan shows. */
+static const char *state_of(const struct plan *p, const struct plan_steps *h)
+{
+    const struct ipam_service *s = &p->allocations[h->service];
+
+    if (p->cfg == NULL || h->is_in_doubt)
+        return "unknown";
+    if (s->verdict.addr_count == 0 || (p->is_cluster && s->service->service.ingress_count == 0))
+        return "pending";
+    if (plan_steps_fail(h))
+        return "broken";
+    return h->cause == CAUSE_ACCEPTED ? "answers" : "announced";
+}
+
+/* --- the row --- */
+
+/* In a cluster, an address counts when the controller has written it. */
+static json_t *addresses_of(const struct view *v)
+{
+    const struct service *s = &v->service->service;
+    json_t *all;
+
+    if (!v->plan->is_cluster)
+        return report_json_ips(v->verdict->addrs, v->verdict->addr_count);
+    all = json_array();
+    for (size_t i = 0; i < s->ingress_count; i++) {
+        if (*s->ingress[i].ip != '\0')
+            json_array_append_new(all, json_text(s->ingress[i].ip));
+    }
+    return all;
+}
+
+static void put_standbys(json_t *row, const struct view *v, const struct string_list *owners)
+{
+    size_t count = v->l2 != NULL ? v->l2->eligible_count : 0, others = count;
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < count && i < v->l2->candidate_count; i++) {
+        const char *node = v->nodes[v->l2->candidates[i].node];
+
+        if (v->l2->candidates[i].reason != L2_OK)
+            break;
+        if (string_list_has(owners, node))
+            others--;
+        else if (json_array_size(names) < STANDBYS_SHOWN)
+            json_array_append_new(names, json_text(node));
+    }
+    json_object_set_new(row, "standbys", names);
+    json_object_set_new(row, "standbyCount", json_integer((json_int_t)others));
+}
+
+json_t *web_row(const struct web_source *s, size_t service)
+{
+    CLEANUP(plan_steps_done) struct plan_steps h = {0};
+    const struct plan *p = s->in.plan;
+    struct announcers by;
+    const char *state;
+    struct view v;
+    json_t *row;
+
+    plan_explain_verdict(&h, p, p->allocations[service].service);
+    s->ops->complete(s, &h);
+    v = view_of(p, service, h.arena);
+    by = s->ops->announcers(s, service, h.arena);
+    state = state_of(p, &h);
+    row = json_pack("{s:o, s:s, s:o, s:o, s:o, s:o}", "key",
+                    json_text(web_key(p, service, h.arena)), "state", state, "addresses",
+                    addresses_of(&v), "pool", json_text(v.pool != NULL ? v.pool : ""), "layer2",
+                    report_json_strings(&by.layer2), "bgp", report_json_strings(&by.bgp));
+    if (str_eq(state, "pending") || str_eq(state, "broken"))
+        report_json_put(row, "verdict", h.verdict);
+    put_standbys(row, &v, &by.layer2);
+    return row;
+}
+
+/* --- the fields that decided --- */
+
+static void add_field(json_t *fields, const char *name, const char *value)
+{
+    json_array_append_new(
+        fields, json_pack("{s:o, s:o}", "name", json_text(name), "value", json_text(value)));
+}
+
+static bool begins_with(const char *s, const char *prefix)
+{
+    return strncmp(s, prefix, strlen(prefix)) == 0;
+}
+
+static void add_object(json_t *all, const struct object *o, struct arena *a)
+{
+    const struct label_set settings = settings_of(o, a), *notes = &o->meta.annotations;
+    json_t *fields = json_array();
+
+    for (const struct label *l = settings.items; l < settings.items + settings.count; l++) {
+        if (!begins_with(l->key, "status.") && !begins_with(l->key, "spec.clusterIP"))
+            add_field(fields, l->key, str_eq(l->key, SETTING_PASSWORD) ? "(set)" : l->value);
+    }
+    for (const struct label *l = notes->items; l < notes->items + notes->count; l++) {
+        if (begins_with(l->key, "metallb.io/") || begins_with(l->key, "metallb.universe.tf/"))
+            add_field(fields, arena_printf(a, "annotation %s", l->key), l->value);
+    }
+    json_array_append_new(
+        all, json_pack("{s:s, s:o, s:o, s:o}", "kind", object_kind_name(o->kind), "name",
+                       json_text(o->meta.name), "origin",
+                       json_text(*o->origin.file != '\0'
+                                     ? arena_printf(a, "%s:%u", o->origin.file, o->origin.line)
+                                     : ""),
+                       "fields", fields));
+}
+
+static void add_named(json_t *all, const struct plan *p, enum object_kind kind, const char *name,
+                      struct arena *a)
+{
+    const struct object *o = store_find(p->store, kind, p->namespace, name);
+
+    if (o != NULL)
+        add_object(all, o, a);
+}
+
+static bool has_route_to(const struct view *v, const struct peer *peer)
+{
+    for (size_t i = 0; i < v->route_count; i++) {
+        if (v->routes[i].peer == peer)
+            return true;
+    }
+    return false;
+}
+
+static json_t *objects_of(const struct view *v, struct arena *a)
+{
+    const struct plan *p = v->plan;
+    const struct pool *pool = v->verdict->pool;
+    const char *pool_name = v->pool != NULL ? v->pool : v->full_pool;
+    const struct object *whole =
+        store_find(p->store, OBJ_SERVICE, v->service->meta.namespace, part_service(v->service));
+    json_t *all = json_array();
+
+    add_object(all, whole, a);
+    if (pool_name != NULL)
+        add_named(all, p, OBJ_IP_ADDRESS_POOL, pool_name, a);
+    if (pool == NULL)
+        return all;
+    for (size_t i = 0; i < pool->l2_count; i++) {
+        for (size_t k = 0; k < pool->l2[i].names.count; k++)
+            add_named(all, p, OBJ_L2_ADVERTISEMENT, pool->l2[i].names.items[k], a);
+    }
+    for (size_t i = 0; i < pool->bgp_count; i++)
+        add_named(all, p, OBJ_BGP_ADVERTISEMENT, pool->bgp[i]->name, a);
+    for (size_t i = 0; i < p->cfg->peer_count; i++) {
+        if (has_route_to(v, &p->cfg->peers[i]))
+            add_named(all, p, OBJ_BGP_PEER, p->cfg->peers[i].name, a);
+    }
+    return all;
+}
+
+/* --- the explanation --- */
+
+static json_t *steps_of(const struct plan_steps *h)
+{
+    json_t *all = json_array();
+
+    for (const struct plan_step *step = h->items; step < h->items + h->count; step++) {
+        if (step->shown != STEP_IMPLIED)
+            json_array_append_new(all, json_pack("{s:s, s:s, s:s, s:o, s:b}", "link", step->link,
+                                                 "mark", explain_mark(step), "basis",
+                                                 explain_basis(step), "text", json_text(step->text),
+                                                 "isDetail", step->shown == STEP_DETAIL));
+    }
+    return all;
+}
+
+json_t *web_service(const struct web_source *s, const char *key)
+{
+    CLEANUP(xfreep) char *namespace = xstrndup(key, strcspn(key, "/"));
+    CLEANUP(plan_steps_done) struct plan_steps h = {0};
+    const struct plan *p = s->in.plan;
+    const char *slash = strchr(key, '/');
+    int service = p != NULL && slash != NULL ? plan_find(p, namespace, slash + 1) : -1;
+    struct view v;
+
+    if (service < 0)
+        return NULL;
+    plan_explain(&h, p, p->allocations[service].service);
+    s->ops->complete(s, &h);
+    v = view_of(p, (size_t)service, h.arena);
+    return json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "key", json_text(key), "state",
+                     state_of(p, &h), "verdict", json_text(h.verdict), "releases",
+                     json_text(h.releases), "steps", steps_of(&h), "history",
+                     s->ops->history(s, plan_service_key(p, (size_t)service, h.arena)), "objects",
+                     objects_of(&v, h.arena));
+}

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The objects that the page shows, with their plan, and what is observed about them. */
+#pragma once
+
+#include <jansson.h>
+
+#include "cli/input.h"
+#include "plan/plan_steps.h"
+
+enum web_kind { WEB_CLUSTER, WEB_RUN, WEB_FILES };
+
+/* The nodes that announce a Service. */
+struct announcers {
+    struct string_list layer2, bgp;
+};
+
+struct web_source;
+
+/* `service` is an index in the plan; `key` is "namespace/name". */
+struct web_source_ops {
+    void (*update)(struct web_source *s);
+    struct announcers (*announcers)(const struct web_source *s, size_t service, struct arena *a);
+    /* Adds the steps that the plan does not have. */
+    void (*complete)(const struct web_source *s, struct plan_steps *h);
+    json_t *(*history)(const struct web_source *s, const char *key); /* null: it has none */
+    /* Sets ret->files to the objects after the change. Returns the plan before it, or NULL with
+     * `err`. *ret must be zeroed before, and passed to question_done in any case. */
+    const struct plan *(*change)(struct question *ret, const struct web_source *s,
+                                 const struct path_list *files, struct err *err);
+    void (*free)(struct web_source *s);
+};
+
+/* The first member of each source. Call ops->update before reading it: after the event loop has
+ * run, the plan may point to objects that are gone. */
+struct web_source {
+    const struct web_source_ops *ops;
+    enum web_kind kind;
+    const struct cli_options *options; /* borrowed */
+    char *name;
+    struct input in;  /* `plan` is NULL until the objects were read */
+    char *unreadable; /* why the files cannot be read; `in` is the last reading. Or NULL */
+    char *old;        /* why the objects may be out of date, or NULL */
+    int64_t old_since_s;
+    json_t *speaker; /* WEB_RUN: its last status (status/announce_status.h), or NULL */
+
+    /* WEB_CLUSTER calls it when an update would change something; the others must be polled. */
+    void (*changed)(void *arg);
+    void *arg;
+};
+
+struct event_base;
+
+/* Each borrows the options, and fails with `err` if there is nothing to show. */
+NODISCARD int web_cluster_new(struct web_source **ret, struct event_base *base,
+                              const struct cli_options *o, struct err *err);
+NODISCARD int web_run_new(struct web_source **ret, const struct cli_options *o, struct err *err);
+struct web_source *web_files_new(const struct cli_options *o); /* sets `unreadable` instead */
+
+struct web_source *web_source_free(struct web_source *s);
+DEFINE_CLEANUP(struct web_source, web_source_free);
+
+/* --- for the sources --- */
+
+/* `text` NULL: it is up to date. Returns whether that is a change. */
+bool web_source_set_old(struct web_source *s, const char *text);
+/* Takes over a new reading, or with an error in `err` keeps the last one. */
+void web_source_take(struct web_source *s, struct input *in, const struct err *err);
+
+/* Reads the files into `in`, which has no plan yet; their objects replace those of the same name.
+ */
+NODISCARD int web_files_apply(struct input *in, const struct path_list *files, const char *lb_class,
+                              struct err *err);
+
+/* Converts the changes of cli/status_history.h for the page. Accepts NULL, which gives null. */
+json_t *web_history_take(json_t *changes_take);
+
+/* Compact JSON, which has no line break. The caller frees it. */
+char *web_dump_take(json_t *document_take);
+
+/* The Service with that index, also a part, as "namespace/name". */
+const char *web_key(const struct plan *p, size_t service, struct arena *a);

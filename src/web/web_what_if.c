@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The effect of files that the page has sent, as `steellb plan` shows it. */
+#include "cli/plan_change.h"
+#include "model/json_text.h"
+#include "web/web_documents.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* --- findings, with their place in the files --- */
+
+static bool is_among(const struct path_list *files, const char *name)
+{
+    return name != NULL && string_list_has(&(struct string_list){files->items, files->count}, name);
+}
+
+static void add_finding(json_t *all, const char *level, struct origin at, const char *text)
+{
+    json_array_append_new(all, json_pack("{s:s, s:o, s:I, s:o}", "level", level, "file",
+                                         json_text(at.file), "line", (json_int_t)at.line, "text",
+                                         json_text(text)));
+}
+
+/* An object that could not be decoded is in no store, but then its fault has the place. */
+static struct origin origin_of(const struct fault *f, const struct store *store)
+{
+    const struct object *o = store_find_named(store, f->kind, f->namespace, f->name);
+
+    if (f->file != NULL)
+        return (struct origin){f->file, f->line};
+    return o != NULL ? o->origin : (struct origin){"", 0};
+}
+
+static void add_faults(json_t *all, const char *level, const struct fault_list *list,
+                       const struct store *store, const struct path_list *files)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const struct origin at = origin_of(&list->items[i], store);
+        CLEANUP(text_done) struct text text = {0};
+
+        fault_add_text(&text, &list->items[i]);
+        add_finding(all, level, is_among(files, at.file) ? at : (struct origin){"", 0},
+                    text_str(&text));
+    }
+}
+
+/* The reader's messages begin with "NAME:LINE: ". */
+static json_t *unreadable(const char *message, const struct path_list *files)
+{
+    CLEANUP(xfreep) char *output = xasprintf("steellb plan: %s\n", message);
+    struct origin at = {"", 0};
+    json_t *findings = json_array();
+
+    for (size_t i = 0; i < files->count && at.line == 0; i++) {
+        size_t len = strlen(files->items[i]);
+        unsigned long line;
+        char *end;
+
+        if (strncmp(message, files->items[i], len) != 0 || message[len] != ':')
+            continue;
+        line = strtoul(message + len + 1, &end, 10);
+        if (line == 0 || strncmp(end, ": ", 2) != 0)
+            continue;
+        at = (struct origin){files->items[i], (unsigned)line};
+        message = end + 2;
+    }
+    add_finding(findings, "fault", at, message);
+    return json_pack("{s:i, s:o, s:o, s:[]}", "exitStatus", CLI_UNREADABLE, "output",
+                     json_text(output), "findings", findings, "unannounced");
+}
+
+/* --- the difference --- */
+
+static char *printed(const struct diff *d, const struct fault_list *assumed, bool as_json)
+{
+    char *text = NULL;
+    size_t len;
+    FILE *out = open_memstream(&text, &len);
+
+    if (out == NULL)
+        abort(); /* no memory, as in base/mem.c */
+    if (as_json)
+        diff_print_json(out, d, assumed);
+    else
+        diff_print_text(&(struct term){.out = out}, d, assumed);
+    if (fclose(out) != 0)
+        abort();
+    return text;
+}
+
+static json_t *unannounced_of(const struct diff *d)
+{
+    json_t *all = json_array();
+
+    for (size_t i = 0; i < d->unannounced_count; i++) {
+        const struct address_of_service *c = &d->unannounced[i];
+
+        json_array_append_new(all, json_pack("{s:o, s:o, s:s}", "namespace",
+                                             json_text(c->namespace), "name", json_text(c->name),
+                                             "address", ip_format(c->address).s));
+    }
+    return all;
+}
+
+static json_t *effect(const struct diff *d, const struct manifest *m, const struct path_list *files)
+{
+    CLEANUP(xfreep) char *text = printed(d, &m->assumed, false);
+    CLEANUP(xfreep) char *json = printed(d, &m->assumed, true);
+    json_t *findings = json_array();
+
+    add_faults(findings, "fault", &d->new->faults, m->store, files);
+    if (!d->comparable && d->new->faults.count == 0)
+        add_finding(findings, "fault", (struct origin){"", 0},
+                    "the present objects have faults, so there is nothing to compare with");
+    add_faults(findings, "warning", &d->warnings, m->store, files);
+    add_faults(findings, "assumed", &m->assumed, m->store, files);
+    return json_pack("{s:i, s:o, s:o, s:o*, s:o}", "exitStatus", diff_exit_status(d), "output",
+                     json_text(text), "findings", findings, "diff", json_loads(json, 0, NULL),
+                     "unannounced", unannounced_of(d));
+}
+
+json_t *web_what_if(const struct web_source *s, const struct path_list *files)
+{
+    CLEANUP(err_done) struct err err = {0};
+    CLEANUP(question_done) struct question q = {0};
+    CLEANUP(diff_done) struct diff d = {0};
+    const struct plan *before;
+
+    if (s->in.plan == NULL)
+        return unreadable(s->unreadable != NULL ? s->unreadable : "the objects were not read yet",
+                          &(struct path_list){0});
+    before = s->ops->change(&q, s, files, &err);
+    if (before == NULL)
+        return unreadable(err_text(&err), files);
+    diff_compute(&d, before, q.files.plan);
+    return effect(&d, &q.files.manifest, files);
+}

@@ -1,0 +1,227 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`steellb web` on files, as an HTTP client sees it. tests/web has the page in a browser."""
+import contextlib
+import http.client
+import json
+import os
+import signal
+import socket
+import struct
+import subprocess
+import urllib.parse
+
+import pytest
+from manifests import bgp, cluster, endpoints, l2, peer, pool, ready, service
+
+PASSWORD = "not-for-the-page"
+
+
+class Web:
+    def __init__(self, process):
+        self.process = process
+        self.link = urllib.parse.urlsplit(process.stdout.readline().decode().strip())
+
+    def open(self, path, body=None, **headers):
+        connection = http.client.HTTPConnection(self.link.netloc, timeout=30)
+        connection.request("GET" if body is None else "POST", path if path.startswith("/") else self.link.path + path, body, headers)
+        return connection.getresponse()
+
+    def service(self, key):
+        return json.load(self.open("service?" + urllib.parse.urlencode({"key": key})))
+
+    def what_if(self, **files):
+        framed = b"".join(struct.pack(">I", len(x)) + x for name, text in files.items() for x in (name.encode(), text.encode()))
+        return json.load(self.open("what-if", framed))
+
+
+def next_round(stream):
+    """The events of the next round that changes something, by name."""
+    events = {}
+    while line := stream.readline().decode():
+        name = line.removeprefix("event: ").strip()
+        document = json.loads(stream.readline().decode().removeprefix("data: "))
+        stream.readline()
+        if name == "ready" and events:
+            break
+        if name not in ("ready", "ping"):
+            events[name] = document
+    return events
+
+
+@pytest.fixture
+def web(binary):
+    with contextlib.ExitStack() as stack:
+        def start(*args, env=None):
+            process = stack.enter_context(subprocess.Popen([binary, "web", *map(str, args)], stdout=subprocess.PIPE,
+                                                           env={**os.environ, **(env or {})}))
+            stack.callback(stop, process)
+            return Web(process)
+
+        def stop(process):
+            process.send_signal(signal.SIGINT)
+            assert process.wait(30) == 0
+
+        yield start
+
+
+def home(*addresses, **spec):
+    p = pool("home", *addresses or ["192.0.2.248/29"], **spec)
+    p["metadata"]["annotations"] = {"steellb.io/reserve": "192.0.2.250=shop/db"}
+    return p
+
+
+def objects(first=None):
+    return [first or home(avoidBuggyIPs=True), *cluster(), l2(), bgp(), peer("tor", "198.51.100.1", password=PASSWORD),
+            service("web"), endpoints("web", ready()), service("zz-idle"), endpoints("zz-idle")]
+
+
+@pytest.fixture
+def manifests(write):
+    return write("in.yaml", *objects())
+
+
+@pytest.fixture
+def page(web, manifests):
+    return web("--no-open", "-f", manifests)
+
+
+def replace(path, text):
+    path.with_suffix(".new").write_text(text)
+    path.with_suffix(".new").rename(path)
+
+
+# --- who may ask ---
+
+def test_the_page_is_served_on_loopback_with_a_policy(page):
+    response = page.open("")
+    assert page.link.hostname == "127.0.0.1" and response.status == 200 and b"<script" in response.read()
+    policy = response.headers["Content-Security-Policy"]
+    assert "default-src 'none'" in policy and "frame-ancestors 'none'" in policy and "unsafe" not in policy
+    assert page.open("documents.d.ts").status == page.open("../in.yaml").status == 404
+
+
+def test_each_start_has_another_token(web, manifests):
+    first, second = (web("--no-open", "-f", manifests) for _ in range(2))
+    assert len(first.link.path) >= 32 and second.open(first.link.path).status == 403
+
+
+@pytest.mark.parametrize("name", ["", "app.js", "events", "service?key=default/web"])
+def test_requests_without_the_token_or_from_elsewhere_are_refused(page, name):
+    port, token = page.link.port, page.link.path
+    for response in (page.open("/" + name), page.open(token[:-2] + "x/" + name), page.open(token[:-1] + "x/" + name),
+                     page.open(name, Host=f"rebound.example:{port}"), page.open(name, Host=f"127.0.0.1:{port + 1}"),
+                     page.open(name, Origin="http://other.example"), page.open(name, Origin="null"),
+                     page.open(name, Origin=f"http://127.0.0.1:{port + 1}")):
+        assert response.status == 403 and token[1:-1] not in response.read().decode() + str(response.headers)
+    assert page.open(name, Host=f"localhost:{port}", Origin=f"http://localhost:{port}").status == 200
+
+
+def test_the_browser_gets_a_link_that_works_once(web, manifests, tmp_path):
+    os.mkfifo(tmp_path / "said")
+    browser = tmp_path / "browser"
+    browser.write_text(f'#!/bin/sh\necho "$1" >"{tmp_path}/said"\n')
+    browser.chmod(0o755)
+    page = web("-f", manifests, env={"BROWSER": str(browser)})
+    given = urllib.parse.urlsplit((tmp_path / "said").read_text().strip()).path
+    assert page.link.path.strip("/") not in given
+    assert page.open(given).headers["Location"] == page.link.path
+    assert page.open(given).status == 403
+
+
+def test_bad_requests_end_nothing(page):
+    assert page.open("what-if", b"\0\0\0\1a\xff\xff\xff\xff").status == 400
+    assert page.open("what-if", b"\0\0\0\1a\0\0\0\0" * 5000).status == 400
+    assert page.open("what-if", b"", **{"Content-Length": str(33 << 20)}).status == 413
+    assert page.open("what-if").status == page.open("events", b"x").status == 405
+    assert [page.open("service" + query).status for query in ("", "?key", "?key=", "?key=/", "?key=%ff/%00")] == [404] * 5
+    streams = [page.open("events") for _ in range(40)]
+    assert "services" in next_round(streams[-1])
+    for stream in streams:
+        stream.close()
+    assert "services" in next_round(page.open("events"))
+
+
+# --- the documents ---
+
+def test_rows_are_those_of_plan_and_explain(page, steellb, manifests):
+    rows = {row["key"]: row for row in next_round(page.open("events"))["services"]["put"]}
+    assert {key: row["state"] for key, row in rows.items()} == {"default/web": "announced", "default/zz-idle": "broken"}
+    for key, row in rows.items():
+        explained, shown = steellb("explain", key, "-f", manifests, "-o", "json").json, page.service(key)
+        assert shown["verdict"] == explained["verdict"] == row.get("verdict", explained["verdict"])
+        printed = steellb("explain", key, "-f", manifests).out.splitlines()[1:-1]
+        assert [[s["mark"], s["basis"], s["link"], s["text"]] for s in shown["steps"] if not s["isDetail"]] == [
+            line.split(None, 3) for line in printed]
+    row = rows["default/web"]
+    assert f"{row['addresses'][0]} by {row['layer2'][0]} on Layer 2" in page.service("default/web")["verdict"]
+    assert sorted(row["layer2"] + row["standbys"]) == row["bgp"] == ["n1", "n2", "n3"]
+
+
+def test_the_spans_of_a_pool_cover_it(page):
+    [shown] = next_round(page.open("events"))["pools"]
+    assert [(s["first"][8:], s["use"], s.get("count", 1), s.get("services", [])) for s in shown["ranges"][0]["spans"]] == [
+        ("248", "used", 1, ["default/web"]), ("249", "used", 1, ["default/zz-idle"]), ("250", "reserved", 1, ["shop/db"]),
+        ("251", "free", 4, []), ("255", "avoided", 1, [])]
+    assert [shown[k] for k in ("total", "used", "reserved", "kept", "free")] == [7, 2, 1, 0, 4]
+
+
+def test_only_changes_are_sent(page, manifests, write):
+    stream = page.open("events")
+    next_round(stream)
+    replace(manifests, write("less.yaml", *objects()[:-2]).read_text())
+    events = next_round(stream)
+    assert events.keys() == {"pools", "services"} and events["services"] == {"reset": False, "put": [], "drop": ["default/zz-idle"]}
+
+
+def test_files_that_become_unreadable_are_shown_as_old(page, manifests):
+    stream, good = page.open("events"), manifests.read_text()
+    assert next_round(stream)["source"]["old"] is None
+    replace(manifests, "a: [\n")
+    events = next_round(stream)
+    assert "in.yaml:2: " in events["source"]["old"]["text"] and "services" not in events
+    replace(manifests, good)
+    assert next_round(stream)["source"]["old"] is None
+
+
+def test_no_document_has_a_password(page):
+    change = json.dumps(peer("tor", "198.51.100.1", password=PASSWORD + "-new"))
+    everything = json.dumps([next_round(page.open("events")), page.service("default/web"), page.what_if(a=change)])
+    assert "spec.password" in everything and PASSWORD not in everything
+
+
+# --- what if ---
+
+@pytest.mark.parametrize("status, change", [(0, home("192.0.2.240/28")), (1, home("192.0.2.300/32")), (3, home("192.0.2.250/31"))])
+def test_what_if_has_the_result_of_plan(page, steellb, manifests, write, status, change):
+    planned = steellb("plan", "-f", write("new.yaml", *objects(change)), "--against", manifests)
+    shown = page.what_if(pasted=json.dumps(change))
+    assert (shown["exitStatus"], shown["output"]) == (planned.status, planned.out) and planned.status == status
+
+
+@pytest.mark.parametrize("status, line, spec", [(1, 3, "{addresses: 5}"), (1, 3, "{addresses: [x]}"), (2, 6, "{addresses: ]}")])
+def test_a_fault_has_its_line(page, status, line, spec):
+    text = "# a pool\n\napiVersion: metallb.io/v1beta1\nkind: IPAddressPool\nmetadata: {name: other}\nspec: %s\n" % spec
+    shown = page.what_if(first=json.dumps(l2("more")), second=text)
+    assert shown["exitStatus"] == status
+    assert [(f["file"], f["line"]) for f in shown["findings"] if f["level"] == "fault"] == [("second", line)]
+
+
+# --- the command line ---
+
+@pytest.mark.parametrize("words, says", [
+    (("-f", "-"), "standard input"),
+    (("-f", "/no/such/file"), "/no/such/file"),
+    (("-f", ".", "--context", "x"), "files alone"),
+    (("--port", "65536"), "--port"),
+    (("--kubeconfig", "/no/such/file"), "/no/such/file"),
+    (("-o", "json"), "no such option"),
+])
+def test_wrong_use(steellb, words, says):
+    result = steellb("web", "--no-open", *words)
+    assert (result.status, result.out) == (2, "") and says in result.err
+
+
+def test_a_port_that_is_taken(steellb, manifests):
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        result = steellb("web", "--no-open", "-f", manifests, "--port", taken.getsockname()[1])
+    assert result.status == 2 and "already in use; without --port" in result.err and result.err.count("\n") == 1
