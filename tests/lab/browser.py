@@ -85,6 +85,7 @@ class Browser:
     def _start(self):
         from selenium import webdriver
         from selenium.webdriver.chromium.remote_connection import ChromiumRemoteConnection
+        from selenium.webdriver.remote.file_detector import UselessFileDetector
         inside = self._inside
 
         class Connection(ChromiumRemoteConnection):
@@ -100,7 +101,7 @@ class Browser:
             options.add_argument(flag)
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
         connection = Connection(f"http://127.0.0.1:{port}", vendor_prefix="goog", browser_name="chrome", ignore_proxy=True)
-        self.driver = webdriver.Remote(connection, options=options)
+        self.driver = webdriver.Remote(connection, options=options, file_detector=UselessFileDetector())  # files are local
         self._stack.callback(self.driver.quit)
         self.driver.set_script_timeout(PATIENCE)
         self.resize(1280, 800)

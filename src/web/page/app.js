@@ -75,7 +75,7 @@ function draw() {
   document.body.classList.toggle("old", Boolean(stale && store.isLoaded));
   patch("header", header(view, problems));
   patch("#old", stale && notice("warn", "warning",
-    store.isLoaded && h("b", null, `What you see is old or incomplete, since ${time(stale.sinceMs)}. `), stale.text));
+    store.isLoaded && h("b.line", null, `What you see is old or incomplete, since ${time(stale.sinceMs)}`), stale.text));
   patch("main", view.hasFilters && filterBar(), h("div", { key: view.name }, view.draw()));
   drawReadout();
   if (hasNavigated) {

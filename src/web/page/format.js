@@ -2,13 +2,12 @@
 // Numbers, lists and times as text.
 
 const NUMBER = new Intl.NumberFormat("en");
-const SATURATED = 2 ** 63;
+const SATURATED = 2 ** 63 - 2 ** 32; // the limit of a count, less the addresses that are taken
 
 /** The sizes of IPv6 ranges are given as powers of two. @param {number} n */
 export function number(n) {
   if (n < 1e9) return NUMBER.format(n);
-  const power = [...String(Math.round(Math.log2(n)))].map((digit) => "⁰¹²³⁴⁵⁶⁷⁸⁹"[Number(digit)]).join("");
-  return `${n === SATURATED ? "≥" : "≈"} 2${power}`;
+  return `${n >= SATURATED && n <= 2 ** 63 ? "at least" : "about"} 2^${Math.round(Math.log2(n))}`;
 }
 
 /** @param {number} n @param {string} one @param {string} [many] */

@@ -15,21 +15,21 @@ import { store } from "./store.js";
 /** @type {Record<ClusterNode["state"], [import("./parts.js").Tone, string]>} */
 const NODE_STATES = {
   ready: ["good", "ready"], notReady: ["bad", "not ready"], lost: ["bad", "lost"], none: ["unsure", "no speaker"],
-  assumed: ["plain", "assumed"],
+  assumed: ["plain", "assumed ready"],
 };
 const OVERVIEW = { columns: 12, chips: 96 };
 const WHOLE = { columns: 256, chips: 800 };
 const MAX_CHIPS = 100; // of one column
 const NO_NODE = "";
 
-/** @type {{ rows: Row[], shares: Map<string, Share> }} */
-let cache = { rows: [], shares: new Map() };
+/** @type {{ rows: Row[], shares: Map<string, Share>, columns: Map<string, { look: string, tree: import("./dom.js").Tree }> }} */
+let cache = { rows: [], shares: new Map(), columns: new Map() };
 
 /** By node. Rows that have moved or are broken come first, then those of Layer 2, so that a short column shows them. */
 function shares() {
   const rows = filteredRows();
   if (cache.rows === rows) return cache.shares;
-  cache = { rows, shares: new Map() };
+  cache = { rows, shares: new Map(), columns: new Map() };
   const add = (/** @type {string} */ node, /** @type {Row} */ row) => {
     let share = cache.shares.get(node);
     if (!share) cache.shares.set(node, (share = { rows: [], total: 0 }));
@@ -69,19 +69,30 @@ function chip(row, node, index) {
       hasMoved && h("span.from", null, `moved from ${move.from}`)));
 }
 
-/** @param {ClusterNode} node @param {number} limit */
-function column({ name, state, details }, limit) {
-  const { rows, total } = shares().get(name) ?? { rows: [], total: 0 };
-  const standby = (store.byKey.get(pointedService())?.standbys.indexOf(name) ?? -1) + 1;
+/** @param {ClusterNode} node @param {Share} share @param {number} limit @param {number} standby its rank, or 0 */
+function newColumn({ name, state, details }, { rows, total }, limit, standby) {
+  const amount = isFiltered() ? count(total, "match", "matches") : count(total, "Service");
   const [tone, word] = NODE_STATES[state];
   const rest = { node: name, state: name === NO_NODE ? "broken" : parameter("state") };
   const classes = `${name === NO_NODE || tone === "bad" ? ".out" : ""}${standby ? ".standby" : ""}`;
   return h(`div.card.column${classes}`, { key: name, "data-node": name },
     standby > 0 && h("span.rank", null, `standby ${standby}`),
     h("div.title", null, h("b", null, name || "Not announced"), name !== NO_NODE && badge(tone, word)),
-    h("p.facts", { title: details.join("\n") }, [count(total, "Service"), ...details].join(" · ")),
+    h("p.facts", { title: details.join("\n") }, [amount, ...details].join(" · ")),
     h("ul.group", { "aria-label": name || "Not announced" }, rows.slice(0, limit).map((row, index) => chip(row, name, index))),
     total > limit && h("a.more", { href: filteredLink("services", rest) }, `${number(total - limit)} more`));
+}
+
+/** While the pointer moves, most columns remain the same tree, which patch() skips. @param {ClusterNode} node @param {number} limit */
+function column(node, limit) {
+  const share = shares().get(node.name) ?? { rows: [], total: 0 };
+  const pointed = store.byKey.get(pointedService());
+  const standby = (pointed?.standbys.indexOf(node.name) ?? -1) + 1;
+  const look = `${limit} ${standby} ${pointed ? share.rows.indexOf(pointed) : -1}`;
+  const before = cache.columns.get(node.name);
+  const tree = before?.look === look ? before.tree : newColumn(node, share, limit, standby);
+  cache.columns.set(node.name, { look, tree });
+  return tree;
 }
 
 /** The nodes that match; if they are too many, those with a fault or a move are first. @param {number} limit */
@@ -98,7 +109,8 @@ function columns(limit) {
 }
 
 function moves() {
-  const [shown, more] = capped("moves", [...store.moves.values()].reverse(), 3);
+  const matching = new Set(filteredRows().filter((row) => store.moves.has(row.key)).map((row) => row.key));
+  const [shown, more] = capped("moves", [...store.moves.values()].filter(({ key }) => matching.has(key)).reverse(), 3);
   return h("div.moves", null, h("ul", null, shown.map(({ key, from, to, timeMs }) =>
     h("li", { key }, h("time", null, time(timeMs)), " ", serviceLink(key), ` moved from ${from} to ${to}`))), more);
 }
@@ -112,7 +124,7 @@ export function mapSection(level) {
   return h("section", null,
     heading(level, "Map", h("span.hint", null, "Point at an address to see its standbys. Arrow keys move within a node.")),
     shown.length === 0 && empty(isFiltered() ? "No node matches." : "There is no node."),
+    moves(),
     h("div.map", null, shown.map((node) => column(node, limit))),
-    level === 1 ? more : more && h("a.more", { href: filteredLink("map") }, `All ${count(all.length, "node")}`),
-    moves());
+    level === 1 ? more : more && h("a.more", { href: filteredLink("map") }, `All ${count(all.length, "node")}`));
 }

@@ -20,7 +20,7 @@ export const problemCount = () => items("problem").length + store.rows.filter(ne
 
 function totals() {
   const states = /** @type {State[]} */ (Object.keys(STATE_TONES));
-  return h("div.totals", null, states.map((state) => {
+  return h("div.totals", null, h("span.hint", null, count(store.rows.length, "Service")), states.map((state) => {
     const n = store.rows.filter((row) => row.state === state).length;
     const word = state === "answers" && n !== 1 ? "answer" : stateWord(state);
     return n > 0 && h("a", { href: link("services", { state }) }, badge(STATE_TONES[state], `${number(n)} ${word}`));

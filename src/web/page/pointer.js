@@ -18,8 +18,9 @@ const described = (target) => (target instanceof Element ? /** @type {HTMLElemen
 
 /** @param {HTMLElement | null} element */
 function point(element) {
-  if (element !== pointed) redraw();
+  if (element !== pointed && (element?.dataset.service || pointed?.dataset.service)) redraw();
   pointed = element;
+  requestAnimationFrame(drawReadout);
 }
 
 /** Tab reaches only the first link of a `.group`; the arrow keys reach the others. @param {KeyboardEvent} event */

@@ -65,14 +65,23 @@ function card(pool, test, limit) {
     ranges.map(({ text, spans }) => range(name, text, spans, Math.ceil(limit / Math.min(4, ranges.length)))), more);
 }
 
+/** An address as a string that sorts in numeric order within its family; "" for any other text. @param {string} text */
+function sortable(text) {
+  if (/^(\d{1,3}\.){3}\d{1,3}$/.test(text)) return `4${text.split(".").map((byte) => byte.padStart(3, "0")).join("")}`;
+  const [head = [], tail] = text.split("::").map((half) => half.split(":").filter(Boolean));
+  const groups = tail ? [...head, ...Array(Math.max(0, 8 - head.length - tail.length)).fill("0"), ...tail] : head;
+  return groups.length === 8 ? `6${groups.map((group) => group.padStart(4, "0")).join("")}` : "";
+}
+
 /** Which spans pass the filters, or null for all. The search alone also finds addresses that no Service uses. @returns {Test | null} */
 function spanTest() {
   const isByRow = ["namespace", "node", "state"].some(parameter);
   const text = searched();
   if (!isByRow && !text) return null;
   const keys = new Set(filteredRows().map((row) => row.key));
-  return ({ first, services = [] }) => services.some((key) => keys.has(key)) ||
-    (!isByRow && (first.includes(text) || services.some((key) => key.includes(text))));
+  const address = sortable(text);
+  return ({ first, last, services = [] }) => services.some((key) => keys.has(key)) || (!isByRow &&
+    (last ? sortable(first) <= address && address <= sortable(last) : [first, ...services].some((each) => each.includes(text))));
 }
 
 /** @param {1 | 2} level 1 as a view of its own, 2 in the overview */

@@ -49,8 +49,9 @@ function line(steps) {
     if (last?.link !== step.link) stations.push({ ...step });
     else if (ORDER.indexOf(step.mark) > ORDER.indexOf(last.mark)) last.mark = step.mark;
   }
-  return h("ol.stations", null, stations.map(({ link: name, mark }) =>
-    h(`li.${TONES[mark]}`, null, icon(TONES[mark], mark), name, mark === "broken" && h("b", { "aria-hidden": "true" }, "broken"))));
+  const firstBroken = stations.findIndex(({ mark }) => mark === "broken");
+  return h("ol.stations", null, stations.map(({ link: name, mark }, index) =>
+    h(`li.${TONES[mark]}`, null, icon(TONES[mark], mark), name, index === firstBroken && h("b", null, "breaks here"))));
 }
 
 /** @param {Service} service */
@@ -77,7 +78,7 @@ function fieldsSection({ key, objects }) {
       h("div.title", null, h("b", null, name), h("span", null, kind)),
       origin && h("p.facts", null, origin),
       fields.length === 0 && h("p.facts", null, "All fields have their defaults."),
-      h("dl", null, fields.map((field) => [h("dt", null, field.name), h("dd", null, field.value)]))))),
+      h("dl", null, fields.map((field) => h("div", null, h("dt", null, field.name), h("dd", null, field.value))))))),
     more);
 }
 

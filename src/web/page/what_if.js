@@ -77,7 +77,8 @@ function details({ findings, diff, unannounced, output }, files) {
       (c) => [service(c), code(c.address), c.from ?? "none", c.to ?? "none"]),
     changes("Routes", ["Prefix", "Change", "Node", "Peer"], diff?.routes, (c) => [code(c.prefix), c.change, c.node, c.peer]),
     changes("Configuration", ["Object", "Change"], diff?.configuration, (c) => [`${c.kind} ${c.name}`,
-      [c.change, c.fields.map(({ field, from, to }) => h("span.line", null, `${field}: `, code(from), " → ", code(to)))]]),
+      c.fields.length === 0 ? c.change : c.fields.map(({ field, from, to }) =>
+        [field, h("span.line", null, h("small", null, "now "), code(from)), h("span.line", null, h("small", null, "then "), code(to))])]),
     output && h("details", null, h("summary", null, "Output of steellb plan"), h("pre", null, output)),
   ];
 }
