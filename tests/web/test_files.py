@@ -1,0 +1,152 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The page for files alone, and beside `steellb run`."""
+import json
+
+from lab.folder import EXCLUDE_LABEL, NODES, Process, documents, endpoints, l2_advertisement, node, pool, service
+from lab.speakers import natural_owner
+
+VIP = "198.18.0.10"
+HOME = pool("home", "198.18.0.10-198.18.0.19")
+ANIMATION = "return getComputedStyle(document.querySelector('.chip.moved')).animationName"
+
+
+def fill(folder, nodes=NODES):
+    folder.put("nodes.yaml", *map(node, nodes))
+    folder.put("pool.yaml", HOME, l2_advertisement())
+    folder.put("web.yaml", service("web"), endpoints("web", nodes))
+
+
+def test_files_are_a_prediction(page, serve, folder):
+    fill(folder)
+    page.show(serve("-f", folder.path))
+    assert page.text(".origin .badge").strip() == "predicted" and "These manifests have no problem" in page.text(".attention")
+    assert page.announcers("default/web") == [natural_owner(VIP, NODES)]
+    page.click(".chip")
+    page.until_text("pool.yaml:2", ".objects")
+    assert page.all(".history") == []
+    brief = len(page.all(".steps li"))
+    page.click("button", "Show details")
+    page.until(lambda: len(page.all(".steps li")) > brief, "more steps")
+
+
+def test_an_edit_is_shown_and_disturbs_nothing_on_the_page(page, serve, folder):
+    fill(folder)
+    page.resize(360, 400)
+    page.show(serve("-f", folder.path))
+    [before] = page.announcers("default/web")
+    page.press("/", "we")
+    page.script("scrollTo(0, 120)")
+    folder.put("nodes.yaml", *(node(name, labels={EXCLUDE_LABEL: ""} if name == before else {}) for name in NODES))
+    page.until_text(f"moved from {before}", ".chip")
+    assert page.script("return scrollY") >= 100
+    page.press("b")
+    assert page.find("input[name=q]").get_property("value") == "web"
+    assert page.script(ANIMATION) != "none"
+    page.prefer(motion="reduce")
+    assert page.script(ANIMATION) == "none"
+
+    page.go("what-if")
+    assert page.what_if(documents(service("new"))) == 0
+    page.click("summary", "Output")
+    folder.put("db.yaml", service("db", loadBalancerIP="192.0.2.9"))
+    page.until_text("1", "header nav b")
+    assert "default/new" in page.text("details[open] pre")
+    assert page.find("textarea").get_property("value") == documents(service("new"))
+
+
+def test_a_fault_in_the_folder_needs_attention(page, serve, folder):
+    fill(folder)
+    folder.put("second.yaml", pool("second", "198.18.0.0/28"))
+    page.show(serve("-f", folder.path))
+    assert "overlap" in page.text(".attention .notice.bad") and "no problem" not in page.text()
+
+
+def test_what_if_takes_files(page, serve, folder, tmp_path):
+    fill(folder)
+    page.show(serve("-f", folder.path))
+    (tmp_path / "edit" / "inner").mkdir(parents=True)
+    for name in ("inner/bad.yaml", ".hidden.yaml", "notes.txt"):
+        (tmp_path / "edit" / name).write_text("kind: Service\nmetadata: a: b\n")
+    page.drop(tmp_path / "edit")
+    assert page.exit_status() == 2
+    assert page.text(".files li") == "edit/inner/bad.yaml ×"
+    assert "edit/inner/bad.yaml, line 2" in page.text(".result") and page.text(".source") == "metadata: a: b"
+    page.click(".files button", "bad.yaml")
+    page.until_text("The input has changed")
+    (tmp_path / "pöol.yaml").write_text(documents(pool("home", "198.18.0.20/32")))
+    page.find("input[type=file]").send_keys(str(tmp_path / "pöol.yaml"))
+    page.until_text("Exit status 3")
+    with open(tmp_path / "large.yaml", "wb") as f:
+        f.truncate((32 << 20) + 1)
+    page.drop(tmp_path / "large.yaml")
+    page.until_text("more than 32 MiB", ".picker")
+
+
+def test_the_page_says_when_the_program_does_not_answer(page, serve, folder):
+    fill(folder)
+    web = serve("-f", folder.path)
+    page.show(web)
+    web.program.pause()
+    page.until_text("steellb web does not answer", "#old")
+    web.program.resume()
+    page.until(lambda: page.text("#old") == "", "the warning is gone")
+    web.program.stop()
+    page.until_text("steellb web does not answer", "#old")
+    assert len(page.announcers("default/web")) == 1
+    page.open("about:blank")
+    assert all("/events" in error for error in page.errors())
+
+
+def test_a_hidden_tab_catches_up(page, serve, folder):
+    """Seven streams would be more than the browser opens to one server."""
+    fill(folder)
+    web = serve("-f", folder.path)
+    page.show(web)
+    first = page.driver.current_window_handle
+    for _ in range(6):
+        page.driver.switch_to.new_window("tab")
+        page.show(web)
+    folder.put("db.yaml", service("db"), endpoints("db"))
+    page.until_text("default/db")
+    for handle in set(page.driver.window_handles) - {first}:
+        page.driver.switch_to.window(handle)
+        page.driver.close()
+    page.driver.switch_to.window(first)
+    page.until_text("default/db")
+
+
+def test_ten_thousand_services_make_a_small_document(page, serve, folder):
+    """Half of them are in a pool without an advertisement."""
+    nodes = [f"node-{i:03}" for i in range(200)]
+    objects = [*map(node, nodes), pool("shown", "198.18.0.0/19"), pool("hidden", "2001:db8::/32"),
+               l2_advertisement(ipAddressPools=["shown"])]
+    for i in range(10_000):
+        objects += [service(f"s{i:05}", "IPv6" if i % 2 else "IPv4"), endpoints(f"s{i:05}", [nodes[i % 200]])]
+    folder.write("all.json", json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
+    page.show(serve("-f", folder.path))
+    page.click("a.more", "All 5,000 that need attention")
+    page.click(".pages a", "Last")
+    page.until_text("default/s09999", ".services")
+    for view, most in (("", 3_000), ("map", 10_000), ("pools", 3_000), ("services", 3_000), ("service?key=default/s00000", 3_000)):
+        page.go(view)
+        assert page.script("return document.querySelectorAll('*').length") < most and page.overflow() == 0, view
+    page.go("?q=s09998")
+    assert len(page.announcers("default/s09998")) == 1
+
+
+def test_beside_run(page, serve, folder, net):
+    net.add_ns("alone")
+    net.veth("alone", "eth0", "alone", "peer")
+    fill(folder, ["alone"])
+    run = Process(net, "alone", folder.path).ready()
+    try:
+        page.show(serve("--control-socket", run.socket_path))
+        page.until(lambda: page.announcers("default/web") == ["alone"], "the node announces the address")
+        assert page.text(".origin .badge").strip() == "live"
+        page.click(".chip")
+        page.until_text(f"alone began to announce {VIP} by Layer 2", ".changes")
+        folder.put("web.yaml", service("web"), endpoints("web", ["alone"], ready=False, serving=False))
+        page.until_text("endpoint\nbreaks here", ".stations li.bad")
+    finally:
+        run.stop()
+    page.until_text("What you see is old", "#old")
