@@ -240,7 +240,7 @@ def test_a_failover_is_seen_without_a_reload(page, web, cluster):
         page.until(lambda: page.announcers("shop/web") == [after], f"{after} has the address")
         assert cluster.speakers.owners("198.18.1.10") == {after}
         assert page.text(".chip.moved .from") == f"moved from {before}"
-        assert f"moved from {before} to {after}" in page.text("#news")
+        assert page.text("#news") == f"shop/web moved from {before} to {after}."
         assert page.focused("data-service") == "shop/web"
         page.until_text("lost", f"[data-node={before}] .badge")
         page.click(".chip")

@@ -2,7 +2,7 @@
 // Connects the backend to the store, and draws the header and the view that the URL names.
 import { backend } from "./backend.js";
 import { find, h, patch } from "./dom.js";
-import { filterBar, filteredRows, isFiltered } from "./filter.js";
+import { filterBar, filteredMoves, filteredRows, isFiltered } from "./filter.js";
 import { count, number, time } from "./format.js";
 import { manifestsPicker, manifestsView } from "./manifests.js";
 import { mapSection } from "./map.js";
@@ -134,7 +134,7 @@ enter();
 backend.connect((name, content) => {
   const moves = receive(name, content);
   if (!moves) return;
-  announce(moves);
+  announce(filteredMoves(moves));
   loadService();
   redraw();
 }, (text) => {

@@ -36,6 +36,12 @@ function refresh() {
 /** The same array until rows or filters change. */
 export const filteredRows = () => refresh().rows;
 
+/** Those that concern a Service that passes. @param {import("./store.js").Move[]} moves */
+export function filteredMoves(moves) {
+  const keys = new Set(moves.length > 0 ? filteredRows().map((row) => row.key) : []);
+  return moves.filter(({ key }) => keys.has(key));
+}
+
 /** @param {string} name */
 const setter = (name) => (/** @type {Event} */ event) => setFilters({ [name]: /** @type {HTMLInputElement} */ (event.target).value });
 

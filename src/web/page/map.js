@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The map: a column for each node, with the addresses that it announces.
 import { h } from "./dom.js";
-import { filteredRows, isFiltered } from "./filter.js";
+import { filteredMoves, filteredRows, isFiltered } from "./filter.js";
 import { count, names, number, time } from "./format.js";
 import { STATE_TONES, badge, capped, empty, heading, icon, serviceLink, stateWord } from "./parts.js";
 import { pointedService } from "./pointer.js";
@@ -109,8 +109,7 @@ function columns(limit) {
 }
 
 function moves() {
-  const matching = new Set(filteredRows().filter((row) => store.moves.has(row.key)).map((row) => row.key));
-  const [shown, more] = capped("moves", [...store.moves.values()].filter(({ key }) => matching.has(key)).reverse(), 3);
+  const [shown, more] = capped("moves", filteredMoves([...store.moves.values()]).reverse(), 3);
   return h("div.moves", null, h("ul", null, shown.map(({ key, from, to, timeMs }) =>
     h("li", { key }, h("time", null, time(timeMs)), " ", serviceLink(key), ` moved from ${from} to ${to}`))), more);
 }
