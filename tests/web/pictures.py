@@ -37,6 +37,7 @@ def save(page, path, last, margin=16):
     page.devtools("Emulation.setScrollbarsHidden", hidden=True)
     page.drawn()
     page.resize(WIDTH, margin + page.script("return Math.ceil(arguments[0].getBoundingClientRect().bottom + scrollY)", page.find(last)))
+    page.script("scrollTo(0, 0)")
     page.drawn()
     path.write_bytes(page.screenshot())
     print(path)
