@@ -13,12 +13,29 @@
 #include "web/web_documents.h"
 #include "web/web_wire.h"
 
+#include <string.h>
 #include <unistd.h>
 
 static struct path_list files_of(const struct web_upload *u, size_t first, size_t end)
 {
     return (struct path_list){
         .items = u->names + first, .contents = u->contents + first, .count = end - first};
+}
+
+/* The files and folders at the top of the module's own folder, which has the first files, too. */
+static struct path_list tops_of(const struct web_upload *u, size_t count, struct arena *a)
+{
+    struct path_list tops = {.items = arena_calloc(a, count, sizeof(*tops.items)),
+                             .recurses = true};
+
+    for (size_t i = 0; i < count; i++) {
+        const char *top = arena_strndup(a, u->names[i], strcspn(u->names[i], "/"));
+
+        /* The names are sorted. */
+        if (tops.count == 0 || !str_eq(tops.items[tops.count - 1], top))
+            tops.items[tops.count++] = top;
+    }
+    return tops;
 }
 
 static void print_events(const struct web_source *s)
@@ -32,7 +49,8 @@ static void print_events(const struct web_source *s)
 
 static void answer(const char *question, const char *key, const struct web_upload *u, size_t count)
 {
-    const struct cli_options o = {.files = files_of(u, 0, count),
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct cli_options o = {.files = tops_of(u, count, a),
                                   .plan = {.namespace = DEFAULT_NAMESPACE, .lb_class = ""}};
     const struct path_list change = files_of(u, count, u->count);
     CLEANUP(web_source_freep) struct web_source *s = web_files_new(&o);

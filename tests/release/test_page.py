@@ -3,6 +3,7 @@
 import json
 import re
 import shlex
+import shutil
 import subprocess
 
 import pytest
@@ -14,6 +15,7 @@ from lab.pages import blocks
 from lab.programs import PATIENCE, ROOT, Program
 from lab.registry import free_port
 
+REPOSITORIES = sorted(path for path in (ROOT / "tests/cli/repositories").iterdir() if path.is_dir())
 NODES = ("oak", "elm", "fir")
 POOL = pool("home", "192.0.2.240-192.0.2.242")
 # "idle" has no ready endpoint, and the pool has no address left for "worker".
@@ -129,13 +131,14 @@ def test_faults_are_those_of_check(page, steellb, tmp_path):
     assert [fault for fault in checked["faults"] if fault["message"] not in shown] == []
 
 
-def test_addresses_are_those_of_plan(page, steellb, tmp_path):
-    open_manifests(page, write(tmp_path / "main", MANIFESTS))
+@pytest.mark.parametrize("repository", [None, *REPOSITORIES], ids=lambda path: path.name if path else "manifests")
+def test_addresses_are_those_of_plan(page, steellb, tmp_path, repository):
+    open_manifests(page, shutil.copytree(repository, tmp_path / "main") if repository else write(tmp_path / "main", MANIFESTS))
     page.click("nav a", "Services")
     page.find("h1", "Services")
     planned = {"%(namespace)s/%(name)s" % s: ("".join(s.get("addresses", ())), [a["node"] for a in s.get("layer2", ()) if "node" in a])
-               for s in steellb("plan", "-f", "main")[1]["services"]}
-    assert sum(bool(nodes) for _, nodes in planned.values()) == 2
+               for s in steellb("plan", "-R", "-f", "main")[1]["services"]}
+    assert repository or sum(bool(nodes) for _, nodes in planned.values()) == 2
     assert {key: (addresses, re.findall(r"^(\S+) by Layer 2", by)) for key, _, addresses, _, by in table(page, ".services")} == planned
 
 

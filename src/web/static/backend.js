@@ -65,14 +65,17 @@ function inTurn(work) {
   return result;
 }
 
-/** The output of `steellb web WORDS`. Only within inTurn(). @param {string[]} words @param {InputFile[]} files */
-async function run(words, files) {
+/**
+ * The output of `steellb web WORDS`. Only within inTurn().
+ * @param {string[]} words @param {InputFile[]} files are also in the module's folder @param {InputFile[]} [change]
+ */
+async function run(words, files, change = []) {
   const { module, worker } = await loaded;
   /** @type {Outcome} */
   const outcome = await new Promise((resolve) => {
     worker.onmessage = (event) => resolve(event.data);
     worker.onerror = () => resolve({ failure: "SteelLB does not run in this browser." });
-    worker.postMessage({ module, words: ["steellb", "web", ...words], input: frame(files) });
+    worker.postMessage({ module, words: ["steellb", "web", ...words], input: frame([...files, ...change]), files });
   });
   if ("failure" in outcome) throw new Error(outcome.failure);
   return outcome.output;
@@ -100,5 +103,5 @@ export const backend = {
 
   service: (key) => inTurn(async () => (present.length > 0 ? JSON.parse(await run(["service", key], present)) : null)),
 
-  whatIf: (files) => inTurn(async () => JSON.parse(await run(["what-if", String(present.length)], [...present, ...files]))),
+  whatIf: (files) => inTurn(async () => JSON.parse(await run(["what-if", String(present.length)], present, files))),
 };

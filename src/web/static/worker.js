@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs a WebAssembly module once for each message, with this much of WASI 0.1: arguments, an empty environment, the three standard
-// streams, clocks, random bytes and exit. It has no folder and no socket. This file imports nothing, since it is started from a Blob.
+// streams, a read-only folder in memory, clocks, random bytes and exit. This file imports nothing, since it is started from a Blob.
 
-/** @typedef {{ module: WebAssembly.Module, words: string[], input: Uint8Array }} Job */
+/** @typedef {{ module: WebAssembly.Module, words: string[], input: Uint8Array, files: import("./documents.js").InputFile[] }} Job */
 /** @typedef {{ output: string } | { failure: string }} Outcome */
 
-const SUCCESS = 0, EBADF = 8, ENOSYS = 52, ESPIPE = 70;
-const STDIN = 0, STDOUT = 1, STDERR = 2;
+const SUCCESS = 0, EBADF = 8, EINVAL = 28, ENOENT = 44, ENOSYS = 52, ENOTDIR = 54, ESPIPE = 70;
+const ROOT = 3; // the descriptor after the standard streams
+const UNKNOWN = 0, DIRECTORY = 3, REGULAR_FILE = 4;
+const O_DIRECTORY = 2;
 const CLOCK_REALTIME = 0;
 const RANDOM_MAX = 65536; // bytes for one call of getRandomValues()
 
@@ -78,30 +80,134 @@ function stringCalls(memory, name, strings) {
   };
 }
 
-/** @param {Memory} memory @param {Uint8Array} input @param {Record<number, Output>} outputs @returns {Calls} */
-function streamCalls(memory, input, outputs) {
+// --- the folder ---
+
+/** @typedef {{ inode: number, type: number, bytes: Uint8Array, children: Map<string, Entry>, parent?: Entry }} Entry */
+/** @typedef {{ entry: Entry, unread: Uint8Array, output?: Output }} Descriptor */
+
+/** @param {number} inode @param {number} type @param {Uint8Array} [bytes] @returns {Entry} */
+const entryOf = (inode, type, bytes = new Uint8Array()) => ({ inode, type, bytes, children: new Map() });
+
+/** The folder that has the files, whose names are paths. @param {Job["files"]} files */
+function folderOf(files) {
+  const root = entryOf(1, DIRECTORY);
+  let inodes = 1;
+  for (const { name: path, bytes } of files) {
+    let at = root;
+    for (const name of path.split("/")) {
+      const next = at.children.get(name) ?? { ...entryOf(++inodes, DIRECTORY), parent: at };
+      at.children.set(name, next);
+      at = next;
+    }
+    Object.assign(at, { type: REGULAR_FILE, bytes });
+  }
+  return root;
+}
+
+/** @param {Entry | undefined} from @param {Uint8Array} path */
+function lookUp(from, path) {
+  return new TextDecoder().decode(path).split("/").reduce((at, name) => {
+    if (at?.type !== DIRECTORY) return undefined;
+    return name === ".." ? at.parent : name === "." || name === "" ? at : at.children.get(name);
+  }, from);
+}
+
+/** The records of fd_readdir from the one with that index on. @param {Entry} folder @param {number} first */
+function* recordsOf(folder, first) {
+  for (const [i, [name, { inode, type }]] of [...folder.children].slice(first).entries()) {
+    const text = new TextEncoder().encode(name), record = new Uint8Array(24 + text.length), view = new DataView(record.buffer);
+    view.setUint32(0, first + i + 1, true);
+    view.setUint32(8, inode, true);
+    view.setUint32(16, text.length, true);
+    view.setUint8(20, type);
+    record.set(text, 24);
+    yield record;
+  }
+}
+
+/** @param {Memory} memory @param {Entry | undefined} entry @param {number} at a filestat @param {number} absent the error without one */
+function putStatus(memory, entry, at, absent) {
+  if (!entry) return absent;
+  memory.bytes(at, 64).fill(0);
+  [0, entry.inode, entry.type, 1, entry.bytes.length].forEach((value, i) => memory.put32(at + 8 * i, value));
+  return SUCCESS;
+}
+
+/** @param {Memory} memory @param {Map<number, Descriptor>} open @returns {Calls} */
+function folderCalls(memory, open) {
+  /** @param {number} fd @param {number} at @param {number} length */
+  const named = (fd, at, length) => lookUp(open.get(fd)?.entry, memory.bytes(at, length));
+  let lastFd = ROOT;
+  return {
+    fd_prestat_get(fd, at) {
+      if (fd !== ROOT) return EBADF; // ends the C library's search for folders; at any other error, it exits
+      memory.put32(at, 0);
+      memory.put32(at + 4, 1);
+      return SUCCESS;
+    },
+    fd_prestat_dir_name(_fd, at) {
+      memory.bytes(at, 1).set(new TextEncoder().encode("."));
+      return SUCCESS;
+    },
+    path_open(fd, _lookup, at, length, flags, _rights, _inherited, _fdFlags, fdAt) {
+      const entry = named(fd, at, length);
+      if (!entry) return ENOENT;
+      if (flags & O_DIRECTORY && entry.type !== DIRECTORY) return ENOTDIR;
+      open.set(++lastFd, { entry, unread: entry.bytes });
+      memory.put32(fdAt, lastFd);
+      return SUCCESS;
+    },
+    path_filestat_get: (fd, _lookup, at, length, statusAt) => putStatus(memory, named(fd, at, length), statusAt, ENOENT),
+    path_readlink: (fd, at, length) => (named(fd, at, length) ? EINVAL : ENOENT),
+    fd_readdir(fd, at, length, cookie, doneAt) {
+      const folder = open.get(fd)?.entry;
+      if (!folder) return EBADF;
+      let room = memory.bytes(at, length);
+      for (const record of recordsOf(folder, Number(cookie))) {
+        room.set(record.subarray(0, room.length)); // a record that is cut off says that there are more
+        room = room.subarray(record.length);
+        if (room.length === 0) break;
+      }
+      memory.put32(doneAt, length - room.length);
+      return SUCCESS;
+    },
+  };
+}
+
+// --- other calls ---
+
+/** @param {Memory} memory @param {Map<number, Descriptor>} open @returns {Calls} */
+function descriptorCalls(memory, open) {
   return {
     fd_read(fd, vectorsAt, count, doneAt) {
-      if (fd !== STDIN) return EBADF;
-      const before = input.length;
+      const from = open.get(fd);
+      if (!from) return EBADF;
+      const before = from.unread.length;
       for (const buffer of memory.vectors(vectorsAt, count)) {
-        buffer.set(input.subarray(0, buffer.length));
-        input = input.subarray(buffer.length);
+        buffer.set(from.unread.subarray(0, buffer.length));
+        from.unread = from.unread.subarray(buffer.length);
       }
-      memory.put32(doneAt, before - input.length);
+      memory.put32(doneAt, before - from.unread.length);
       return SUCCESS;
     },
     fd_write(fd, vectorsAt, count, doneAt) {
-      const output = outputs[fd];
+      const output = open.get(fd)?.output;
       if (!output) return EBADF;
       const buffers = memory.vectors(vectorsAt, count);
       for (const buffer of buffers) output.add(buffer);
       memory.put32(doneAt, buffers.reduce((sum, buffer) => sum + buffer.length, 0));
       return SUCCESS;
     },
-    fd_close: (fd) => (fd >= STDIN && fd <= STDERR ? SUCCESS : EBADF),
+    fd_fdstat_get(fd, at) {
+      const entry = open.get(fd)?.entry;
+      if (!entry) return EBADF;
+      memory.put64(at, BigInt(entry.type));
+      memory.bytes(at + 8, 16).fill(0xff); // all rights; the calls refuse by themselves
+      return SUCCESS;
+    },
+    fd_filestat_get: (fd, at) => putStatus(memory, open.get(fd)?.entry, at, EBADF),
+    fd_close: (fd) => (open.delete(fd) ? SUCCESS : EBADF),
     fd_seek: () => ESPIPE,
-    fd_prestat_get: () => EBADF, // ends the C library's search for folders; at any other error, it exits
   };
 }
 
@@ -125,13 +231,20 @@ function systemCalls(memory) {
 }
 
 /** @param {Job} job @returns {Outcome} */
-function run({ module, words, input }) {
+function run({ module, words, input, files }) {
   const memory = new Memory(), stdout = new Output(), stderr = new Output();
+  const stream = { entry: entryOf(0, UNKNOWN), unread: new Uint8Array() };
+  /** @type {Descriptor[]} */
+  const first = [
+    { ...stream, unread: input }, { ...stream, output: stdout }, { ...stream, output: stderr }, { ...stream, entry: folderOf(files) },
+  ];
+  const open = new Map(first.entries());
   const calls = {
     ...Object.fromEntries(WebAssembly.Module.imports(module).map(({ name }) => [name, () => ENOSYS])),
     ...stringCalls(memory, "args", words),
     ...stringCalls(memory, "environ", []),
-    ...streamCalls(memory, input, { [STDOUT]: stdout, [STDERR]: stderr }),
+    ...descriptorCalls(memory, open),
+    ...folderCalls(memory, open),
     ...systemCalls(memory),
   };
   try {
