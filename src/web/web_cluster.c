@@ -109,9 +109,12 @@ static void add_kind(struct text *t, enum object_kind kind)
     text_printf(t, "%s%s", t->len > 0 ? ", " : "", kube_plural(kind));
 }
 
-/* Names the kinds that are needed and refused, and those whose watch is not open. */
-static void look_at_watches(struct cluster_source *c, struct text *refused, struct text *closed)
+/* Names the kinds that are needed and refused, and those whose watch is not open. Returns whether
+ * any is open. */
+static bool look_at_watches(struct cluster_source *c, struct text *refused, struct text *closed)
 {
+    bool any = false;
+
     for (size_t i = 0; i < INPUT_KINDS; i++) {
         const struct kube_watch_stats w = kube_watch_stats(c->watch, i, mono_now());
 
@@ -119,7 +122,9 @@ static void look_at_watches(struct cluster_source *c, struct text *refused, stru
             add_kind(refused, w.kind);
         else if (w.refusal == 0 && !w.is_live)
             add_kind(closed, w.kind);
+        any = any || w.is_live;
     }
+    return any;
 }
 
 static void on_check(void *arg)
@@ -127,9 +132,9 @@ static void on_check(void *arg)
     struct cluster_source *c = arg;
     CLEANUP(text_done) struct text refused = {0}, closed = {0};
     CLEANUP(xfreep) char *why = NULL;
+    bool any_is_open = look_at_watches(c, &refused, &closed);
 
     timer_in(&c->check, CHECK_NS);
-    look_at_watches(c, &refused, &closed);
     c->failed_checks = closed.len > 0 ? c->failed_checks + 1 : 0;
     if (c->failed_checks % CHECKS_PATIENT == CHECKS_PATIENT - 1)
         test_server(c);
@@ -139,6 +144,8 @@ static void on_check(void *arg)
     }
     if (c->failure != NULL)
         why = xasprintf("the API server is lost (%s); it is tried again", c->failure);
+    else if (c->failed_checks >= CHECKS_PATIENT && c->is_loaded && !any_is_open)
+        why = xstrdup("the API server is lost; it is tried again");
     else if (c->failed_checks >= CHECKS_PATIENT && c->is_loaded)
         why = xasprintf("the API server does not report the changes of %s; it is tried again",
                         text_str(&closed));
