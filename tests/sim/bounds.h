@@ -79,6 +79,9 @@
  *                   addresses, of any node. A split changes     for one address of two.
  *                   its nodes. A cause lasts while X or Y is    X or Y may have seen edits in the
  *                   behind, or a node is unnoticed.             wrong order, or began at once.
+ *                                                               Without steady placement, X has
+ *                                                               replaced an unnoticed node, and
+ *                                                               that cause lasts.
  *                                                               Y is split off, or has resumed
  *                                                               within VIEW_NS.
  *                                                               Only X and Y run after a split,

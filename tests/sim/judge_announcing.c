@@ -43,6 +43,8 @@ struct record {
     int64_t edited_at, steady_since;
     int owner;              /* the last node that answered alone, or -1 */
     unsigned stands_in_for; /* the nodes that were behind when it began */
+    unsigned last_owner;    /* as a set; it stays when `owner` is forgotten */
+    unsigned replaced;      /* the owner before it, if the failure of that one was unnoticed then */
     unsigned unaware;       /* answer still, though it has replaced them */
     int64_t owner_since, reordered_at[NODES_MAX], answered_at[NODES_MAX];
     int64_t began_at[NODES_MAX], stopped_at[NODES_MAX]; /* to answer, the last time */
@@ -464,6 +466,8 @@ static bool has_cause(const struct look *l, int from, int to)
     if ((r->stands_in_for & NODE_BIT(to)) != 0 && r->owner_since >= l->c->nodes[to].causes_from &&
         (!r->is_steady || facts()->services[service].ip_count > 1))
         return true;
+    if (r->replaced != 0 && !r->is_steady && has_changed(l, __builtin_ctz(r->replaced), since))
+        return true; /* the second candidate has noticed that failure before the first */
     if ((r->unaware & NODE_BIT(to)) != 0 && l->c->nodes[to].away_for < SILENCE_NS)
         return true;
     if (r->owner_since > l->now - LOOK_NS &&
@@ -513,6 +517,8 @@ static void check_move(const struct look *l)
     }
     if (owner != r->owner) {
         r->stands_in_for = l->c->behind;
+        r->replaced = r->last_owner & l->c->unnoticed & ~l->present;
+        r->last_owner = l->present;
         r->unaware = l->nodes & ~l->present;
         r->owner_since = l->now;
     }
