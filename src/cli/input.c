@@ -202,7 +202,7 @@ static void copy_read_warnings(struct fault_list *to, const struct plan *from)
     for (size_t i = 0; i < from->read_warnings; i++) {
         const struct fault *f = &from->warnings.items[i];
 
-        fault_add_named(to, f->kind, f->namespace, f->name, "%s", f->message);
+        fault_add_copy(to, f);
     }
 }
 

@@ -58,10 +58,14 @@ extern const struct input_kind {
     bool is_of_metallb; /* only in MetalLB's namespace */
 } input_kinds[INPUT_KINDS];
 
-/* Its parts, for a caller that watches these kinds. input_read_namespace finds MetalLB's namespace,
- * and makes no plan. `text` is the cause of the refusal. */
-NODISCARD int input_read_namespace(struct input *ret, const struct cluster_access *access,
-                                   struct err *err);
+/* Its parts, for a caller that watches these kinds. input_read_namespace runs the loop until it has
+ * found MetalLB's namespace, and makes no plan. `text` is the cause of the refusal. */
+struct event_base;
+struct kube_access;
+NODISCARD int input_read_namespace(struct input *ret, struct event_base *base,
+                                   const struct kube_access *kube,
+                                   const struct cluster_access *access, struct err *err);
+void input_warn_other_namespaces(struct input *in);
 bool input_needs(const struct input *in, enum object_kind kind); /* judged by the other objects */
 void input_warn_forbidden(struct input *in, enum object_kind kind, const char *text);
 void input_warn_missing(struct input *in, enum object_kind kind);

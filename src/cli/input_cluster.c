@@ -236,8 +236,9 @@ static const char *find_namespace(struct store *s)
     return "metallb-system";
 }
 
-static void warn_other_namespaces(struct manifest *m)
+void input_warn_other_namespaces(struct input *in)
 {
+    struct manifest *m = &in->manifest;
     struct object_list pools = store_list(m->store, OBJ_IP_ADDRESS_POOL);
 
     for (size_t i = 0; i < pools.count; i++) {
@@ -277,32 +278,43 @@ NODISCARD static int read_all(struct cluster_reading *r, const char *namespace)
 
 /* --- all --- */
 
+/* It must have its connection. */
+static void reading_begin(struct cluster_reading *r, struct input *in)
+{
+    const char *namespace = r->access.config->namespace;
+
+    manifest_init(&in->manifest, "");
+    in->default_namespace = xstrdup(str_empty(namespace) ? "default" : namespace);
+    r->input = in;
+    r->manifest = &in->manifest;
+}
+
+static void reading_cancel(struct cluster_reading *r)
+{
+    for (size_t i = 0; i < r->part_count; i++)
+        kube_list_free(r->parts[i].list);
+}
+
 /* The caller must call reading_done, even after an error. */
 NODISCARD static int reading_open(struct cluster_reading *r, struct input *in,
                                   const struct cluster_access *access, struct err *err)
 {
-    const char *namespace;
     int code;
 
-    *r = (struct cluster_reading){
-        .base = event_base_new(), .input = in, .manifest = &in->manifest, .err = err};
+    *r = (struct cluster_reading){.base = event_base_new(), .err = err};
     if (r->base == NULL)
         return err_set(err, -ENOMEM, "no event loop");
     log_set_level(LOG_ERROR); /* the command reports failures, not the connection */
     signal(SIGPIPE, SIG_IGN); /* the server may close the connection at any time */
-    manifest_init(&in->manifest, "");
     code = kube_access_open(&r->access, r->base, access->kubeconfig, access->context, err);
-    if (code < 0)
-        return code;
-    namespace = r->access.config->namespace;
-    in->default_namespace = xstrdup(str_empty(namespace) ? "default" : namespace);
-    return 0;
+    if (code == 0)
+        reading_begin(r, in);
+    return code;
 }
 
 static void reading_done(struct cluster_reading *r)
 {
-    for (size_t i = 0; i < r->part_count; i++)
-        kube_list_free(r->parts[i].list);
+    reading_cancel(r);
     kube_access_close(&r->access);
     if (r->base != NULL)
         event_base_free(r->base);
@@ -318,18 +330,19 @@ NODISCARD static int read_namespace(struct cluster_reading *r, struct input *in,
         return code;
     in->namespace = xstrdup(*wanted != '\0' ? wanted : find_namespace(in->manifest.store));
     in->manifest.namespace = in->namespace;
-    warn_other_namespaces(&in->manifest);
     return 0;
 }
 
-int input_read_namespace(struct input *ret, const struct cluster_access *access, struct err *err)
+int input_read_namespace(struct input *ret, struct event_base *base, const struct kube_access *kube,
+                         const struct cluster_access *access, struct err *err)
 {
     CLEANUP(input_done) struct input in = {0};
-    CLEANUP(reading_done) struct cluster_reading r = {0};
-    int code = reading_open(&r, &in, access, err);
+    struct cluster_reading r = {.base = base, .access = *kube, .err = err};
+    int code;
 
-    if (code == 0)
-        code = read_namespace(&r, &in, access);
+    reading_begin(&r, &in);
+    code = read_namespace(&r, &in, access);
+    reading_cancel(&r);
     if (code == 0)
         *ret = TAKE_STRUCT(in);
     return code;
@@ -344,8 +357,10 @@ int input_read_cluster(struct input *ret, const struct cluster_access *access,
 
     if (code == 0)
         code = read_namespace(&r, &in, access);
-    if (code == 0)
-        code = read_all(&r, in.namespace);
+    if (code < 0)
+        return code;
+    input_warn_other_namespaces(&in);
+    code = read_all(&r, in.namespace);
     if (code < 0)
         return code;
     input_evaluate_cluster(&in, options);

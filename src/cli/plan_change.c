@@ -26,7 +26,7 @@ static void collect_faults(const struct diff *d, struct fault_list *ret)
     for (size_t i = 0; i < new->count; i++) {
         const struct fault *f = &new->items[i];
 
-        fault_add_named(ret, f->kind, f->namespace, f->name, "%s", f->message);
+        fault_add_copy(ret, f);
     }
 }
 

@@ -12,10 +12,10 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
-static int connect_to(int *ret_fd, const char *path, struct err *err)
+static int connect_to(int *ret_fd, const char *path, int seconds, struct err *err)
 {
     struct control_address address;
-    const struct timeval patience = {.tv_sec = 10};
+    const struct timeval patience = {.tv_sec = seconds};
     CLEANUP(fd_closep) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
     if (fd < 0)
@@ -24,6 +24,7 @@ static int connect_to(int *ret_fd, const char *path, struct err *err)
         return err->code;
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience,
                      sizeof(patience)); /* without it, waits longer */
+    (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)); /* for connect */
     if (connect(fd, (const struct sockaddr *)&address.un, address.len) < 0)
         return err_set(
             err, -errno,
@@ -35,18 +36,18 @@ static int connect_to(int *ret_fd, const char *path, struct err *err)
     return 0;
 }
 
-static int connect_to_any(int *ret_fd, const char *path, struct err *err)
+static int connect_to_any(int *ret_fd, const char *path, int seconds, struct err *err)
 {
     CLEANUP(err_done) struct err no_speaker = {0};
     CLEANUP(xfreep) char *name = NULL;
 
     if (path != NULL)
-        return connect_to(ret_fd, path, err);
-    if (connect_to(ret_fd, DEFAULT_CONTROL_SOCKET, err) == 0)
+        return connect_to(ret_fd, path, seconds, err);
+    if (connect_to(ret_fd, DEFAULT_CONTROL_SOCKET, seconds, err) == 0)
         return 0;
     name = control_address_of_container();
-    if (connect_to(ret_fd, SPEAKER_CONTROL_SOCKET, &no_speaker) < 0 &&
-        connect_to(ret_fd, name, &no_speaker) < 0)
+    if (connect_to(ret_fd, SPEAKER_CONTROL_SOCKET, seconds, &no_speaker) < 0 &&
+        connect_to(ret_fd, name, seconds, &no_speaker) < 0)
         return getenv("KUBERNETES_SERVICE_HOST") == NULL
                    ? err->code /* the error of the default socket */
                    : err_set(err, err->code,
@@ -64,9 +65,10 @@ static void send_request(int fd, const char *request)
     (void)send(fd, line, strlen(line), MSG_NOSIGNAL); /* a failure shows when the answer is read */
 }
 
-int speaker_socket_request(int *ret_fd, const char *path, const char *request, struct err *err)
+int speaker_socket_request(int *ret_fd, const char *path, const char *request, int seconds,
+                           struct err *err)
 {
-    int r = connect_to_any(ret_fd, path, err);
+    int r = connect_to_any(ret_fd, path, seconds, err);
 
     if (r == 0)
         send_request(*ret_fd, request);

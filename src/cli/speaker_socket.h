@@ -6,6 +6,7 @@
 #include "base/macro.h"
 
 /* Connects and sends the request; the caller reads the answer from *ret_fd and closes it. `path`
- * NULL: the socket of `steellb run`, else that of `steellb speaker`. -errno with `err`. */
+ * NULL: the socket of `steellb run`, else that of `steellb speaker`. Each read waits at most
+ * `seconds`. -errno with `err`. */
 NODISCARD int speaker_socket_request(int *ret_fd, const char *path, const char *request,
-                                     struct err *err);
+                                     int seconds, struct err *err);

@@ -22,6 +22,8 @@
 /* --- members of an answer --- */
 
 /* 0 when the member is missing */
+enum { PATIENCE_S = 10 };
+
 static long long value_number(const json_t *object, const char *key)
 {
     return json_integer_value(json_object_get(object, key));
@@ -72,11 +74,17 @@ static int refusal_of(const json_t *answer, struct err *err)
 
 int status_ask(json_t **ret, const char *path, const char *request, struct err *err)
 {
+    return status_ask_within(ret, path, request, PATIENCE_S, err);
+}
+
+int status_ask_within(json_t **ret, const char *path, const char *request, int seconds,
+                      struct err *err)
+{
     CLEANUP(text_done) struct text answer = {0};
     CLEANUP(fd_closep) int fd = -1;
     ssize_t n = 1;
     json_t *document;
-    int r = speaker_socket_request(&fd, path, request, err);
+    int r = speaker_socket_request(&fd, path, request, seconds, err);
 
     if (r < 0)
         return r;
@@ -146,7 +154,7 @@ NODISCARD static int status_list(const char *path, const char *request,
 {
     CLEANUP(lines_done) struct lines l = {0};
     char *line;
-    int fd, r = speaker_socket_request(&fd, path, request, err);
+    int fd, r = speaker_socket_request(&fd, path, request, PATIENCE_S, err);
 
     if (r < 0)
         return r;

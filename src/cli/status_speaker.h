@@ -17,6 +17,10 @@
  */
 NODISCARD int status_ask(json_t **ret, const char *path, const char *request, struct err *err);
 
+/* The same, but it waits only so many seconds for each part of the answer, instead of ten. */
+NODISCARD int status_ask_within(json_t **ret, const char *path, const char *request, int seconds,
+                                struct err *err);
+
 /* Formats a route of the BGP status (status/announce_status.h). */
 void status_bgp_route(struct text *out, const json_t *route); /* without a line break */
 

@@ -57,6 +57,7 @@ struct subscription {
     struct timer whole_timer; /* delay before its retry */
     unsigned whole_refusals;  /* consecutive 403 responses */
     bool is_whole_old;        /* it has changed since it was requested, or was not read yet */
+    unsigned last_status;
     bool is_complete;
     bool is_partly_stored; /* only metadata is stored; full objects are pending */
     struct kube_lack lack;
@@ -580,7 +581,7 @@ static void on_head(void *arg, const struct kube_response *response)
     struct subscription *s = arg;
     struct mono now = mono_now();
 
-    s->stream.status = response->status;
+    s->stream.status = s->last_status = response->status;
     s->stream.retry_after_ns = response->retry_after_ns;
     if (!is_success(response->status))
         return; /* wait for the body, which has the reason */
@@ -811,6 +812,7 @@ struct kube_watch_stats kube_watch_stats(const struct kube_watch *w, size_t i, s
         .kind = s->selection.kind,
         .synced = kube_reflector_is_synced(s->reflector),
         .is_live = s->is_complete && s->stream.is_watch && is_success(s->stream.status),
+        .last_status = s->last_status,
         .refusal = s->lack.status,
         .last_event_age_ns = mono_is_set(last) ? mono_sub(now, last) : -1,
         .lists = s->lists,

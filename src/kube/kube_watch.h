@@ -108,6 +108,7 @@ struct kube_watch_stats {
     enum object_kind kind;
     bool synced;
     bool is_live;              /* the set is complete, and the server reports its changes */
+    unsigned last_status;      /* of the last response; 0: none yet */
     unsigned refusal;          /* HTTP status, with kube_watch_is_refused; otherwise 0 */
     int64_t last_event_age_ns; /* -1: none yet */
     uint64_t lists, watches, events, undecodable;

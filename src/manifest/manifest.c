@@ -169,7 +169,7 @@ static void report_secret_faults(struct manifest *m)
         const struct fault *f = &m->secret_faults.items[i];
 
         if (is_password_of_peer(m, f->name))
-            fault_add_named(&m->faults, f->kind, f->namespace, f->name, "%s", f->message);
+            fault_add_copy(&m->faults, f);
     }
 }
 

@@ -60,6 +60,13 @@ void fault_add_named(struct fault_list *list, const char *kind, const char *name
     va_end(ap);
 }
 
+void fault_add_copy(struct fault_list *list, const struct fault *f)
+{
+    fault_add_named(list, f->kind, f->namespace, f->name, "%s", f->message);
+    list->items[list->count - 1].file = f->file != NULL ? xstrdup(f->file) : NULL;
+    list->items[list->count - 1].line = f->line;
+}
+
 void fault_move_all(struct fault_list *to, struct fault_list *from)
 {
     for (size_t i = 0; i < from->count; i++)

@@ -30,4 +30,5 @@ void fault_add_named(struct fault_list *list, const char *kind, const char *name
                      const char *name, const char *fmt, ...);
 /* Appends "IPAddressPool metallb-system/edge: message", on one line. */
 void fault_add_text(struct text *t, const struct fault *f);
+void fault_add_copy(struct fault_list *list, const struct fault *f);
 void fault_move_all(struct fault_list *to, struct fault_list *from); /* empties `from` */

@@ -449,7 +449,7 @@ struct plan *plan_again(const struct plan *old, struct store *store,
     for (size_t i = 0; i < old->read_warnings; i++) {
         const struct fault *f = &old->warnings.items[i];
 
-        fault_add_named(&warnings, f->kind, f->namespace, f->name, "%s", f->message);
+        fault_add_copy(&warnings, f);
     }
     return plan_new(store, options, &faults, &warnings);
 }

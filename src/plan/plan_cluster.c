@@ -256,7 +256,8 @@ static void check_owners(struct cluster_status *s, const struct plan *p)
         const char *first = map_find_str(&l2, key);
 
         if (first != NULL && *status->node != '\0' && !str_eq(first, status->node) &&
-            !is_apart(p, status) && reported_now(&p->reports, all.items[i], status->node))
+            plan_find(p, status->service_namespace, status->service) >= 0 && !is_apart(p, status) &&
+            reported_now(&p->reports, all.items[i], status->node))
             problem_add(
                 s,
                 "%s and %s both report that they announce %s by Layer 2: if that lasts, see whether both run, and the port of gossip (7946 by default)",
@@ -336,13 +337,17 @@ static void check_finding(struct cluster_status *s, const struct plan *p, const 
                               what, node, f->text));
 }
 
-static void check_findings(struct cluster_status *s, const struct plan *p)
+static void check_findings(struct cluster_status *s, const struct plan *p, enum verdicts verdicts)
 {
     for (size_t i = 0; i < p->reports.count; i++) {
         const struct node_report *r = &p->reports.items[i];
 
-        for (size_t k = 0; k < r->report.finding_count; k++)
-            check_finding(s, p, r->node, &r->report.findings[k]);
+        for (size_t k = 0; k < r->report.finding_count; k++) {
+            const struct finding *f = &r->report.findings[k];
+
+            if (verdicts == WITH_VERDICTS || cause_outcome(f->cause) != OUTCOME_FAILS)
+                check_finding(s, p, r->node, f);
+        }
     }
 }
 
@@ -387,8 +392,7 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
     if (verdicts == WITH_VERDICTS)
         check_services(s, p);
     check_owners(s, p);
-    if (verdicts == WITH_VERDICTS)
-        check_findings(s, p);
+    check_findings(s, p, verdicts);
     external_each(p, add_external, s);
     if (p->cfg != NULL)
         decide_advise(&p->world, add_advice, s);

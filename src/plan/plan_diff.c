@@ -276,7 +276,7 @@ static void compare_warnings(struct diff *d)
         const struct fault *f = &new->warnings.items[i];
 
         if (i < new->read_warnings || map_find_str(&known, key_of_fault(f, d->arena)) == NULL)
-            fault_add_named(&d->warnings, f->kind, f->namespace, f->name, "%s", f->message);
+            fault_add_copy(&d->warnings, f);
     }
     map_done(&known);
 }

@@ -29,10 +29,12 @@ int control_plane_check(const struct control_plane *c)
 }
 
 /* Not reached, since edition_check_speaker refuses first. */
-int speaker_socket_request(int *ret_fd, const char *path, const char *request, struct err *err)
+int speaker_socket_request(int *ret_fd, const char *path, const char *request, int seconds,
+                           struct err *err)
 {
     (void)ret_fd;
     (void)path;
     (void)request;
+    (void)seconds;
     return err_set(err, -ENOTSUP, "a speaker needs Linux");
 }

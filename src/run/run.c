@@ -80,6 +80,19 @@ static json_t *bgp_nodes(const struct plan *p, size_t i)
     return names;
 }
 
+/* The nodes whose endpoints fail the probe of the Service, if there are any. */
+static void put_unready(json_t *entry, const struct plan *p, size_t i)
+{
+    for (size_t n = 0; n < p->cfg->nodes.count; n++) {
+        if (!decide_is_unready(&p->world.nodes[n], p->allocations[i].service))
+            continue;
+        if (json_object_get(entry, "notReadyOn") == NULL)
+            json_object_set_new(entry, "notReadyOn", json_array());
+        json_array_append_new(json_object_get(entry, "notReadyOn"),
+                              json_string(p->cfg->nodes.items[n]));
+    }
+}
+
 /* A Service that this node does not announce: which node does, or why it is pending. */
 static json_t *service_entry(const struct run *run, size_t i)
 {
@@ -97,6 +110,7 @@ static json_t *service_entry(const struct run *run, size_t i)
         json_object_set_new(entry, "node", json_string(plan_owner(p, i)));
     if (p->bgp[i].nodes != NULL)
         json_object_set_new(entry, "bgpNodes", bgp_nodes(p, i));
+    put_unready(entry, p, i);
     if (answers != TRI_ABSENT)
         json_object_set_new(entry, "endpointHereIsReady", json_boolean(answers == TRI_TRUE));
     if (v->state == IPAM_PENDING && v->event_count > 0) {

@@ -21,5 +21,6 @@ web_page = custom_target('web_page', output: 'web_page.c', depfile: 'web_page.c.
   command: [find_program('../../tools/embed-files'), '@OUTPUT@', meson.current_source_dir() / 'page'])
 web_needs = [web_documents, is_whole ? cli : cli_cluster]
 web = declare_dependency(dependencies: web_needs,
-  link_with: static_library('web', files('web.c', 'web_cluster.c', 'web_history.c', 'web_run.c', 'web_server.c', 'web_stream.c'), web_page,
+  link_with: static_library('web', files('web.c', 'web_browser.c', 'web_cluster.c', 'web_history.c', 'web_run.c', 'web_server.c',
+    'web_stream.c'), web_page,
     dependencies: web_needs))

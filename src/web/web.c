@@ -2,17 +2,16 @@
 #include "web/web.h"
 
 #include "base/log.h"
-#include "base/system.h"
 #include "base/timer.h"
 #include "cli/print.h"
+#include "web/web_browser.h"
 #include "web/web_server.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static const char web_help[] =
@@ -41,17 +40,25 @@ static const char web_help[] =
 
 /* --- the source --- */
 
-static bool has_standard_input(const struct path_list *files)
+/* Standard input or a pipe. */
+static bool has_stream(const struct path_list *files)
 {
-    return string_list_has(&(struct string_list){files->items, files->count}, "-");
+    for (size_t i = 0; i < files->count; i++) {
+        struct stat st;
+
+        if (str_eq(files->items[i], "-") ||
+            (stat(files->items[i], &st) == 0 && !S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode)))
+            return true;
+    }
+    return false;
 }
 
 static const char *problem_of(const struct cli_options *o)
 {
     bool names_cluster = o->access.kubeconfig != NULL || o->access.context != NULL;
 
-    if (has_standard_input(&o->files))
-        return "files are read again and again, which standard input ('-') cannot be";
+    if (has_stream(&o->files))
+        return "files are read again and again, which standard input and pipes cannot be; write a file";
     if (names_cluster && o->files.count > 0)
         return "-f shows files alone; to see their effect on a cluster, drop them on its page";
     if (o->control_socket != NULL && (o->asks_cluster || o->files.count > 1))
@@ -81,40 +88,6 @@ NODISCARD static int open_source(struct web_source **ret, struct event_base *bas
     return err->code;
 }
 
-/* --- the browser --- */
-
-/* It gets a process group of its own, or Ctrl-C would end the browser, too. */
-static bool start(const char *program, char *link)
-{
-    CLEANUP(xfreep) char *name = xstrdup(program);
-    char *argv[] = {name, link, NULL};
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
-    pid_t pid;
-    int r;
-
-    posix_spawnattr_init(&attributes);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
-    posix_spawn_file_actions_init(&files);
-    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-    posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO);
-    r = posix_spawnp(&pid, name, &files, &attributes, argv, system_environment());
-    posix_spawn_file_actions_destroy(&files);
-    posix_spawnattr_destroy(&attributes);
-    return r == 0;
-}
-
-static void open_browser(struct web_server *server)
-{
-    CLEANUP(xfreep) char *link = web_server_one_time_link(server);
-    const char *chosen = getenv("BROWSER"),
-               *program = !str_empty(chosen) ? chosen : system_opener();
-
-    if (!start(program, link))
-        fprintf(stderr, "steellb web: cannot start %s; open the link in a browser\n", program);
-}
-
 /* --- the command --- */
 
 static void on_signal(evutil_socket_t number, short what, void *base)
@@ -129,6 +102,7 @@ NODISCARD static int serve(struct event_base *base, const struct cli_options *o,
     CLEANUP(web_source_freep) struct web_source *source = NULL;
     CLEANUP(web_server_freep) struct web_server *server = NULL;
     CLEANUP(xfreep) char *link = NULL;
+    CLEANUP(web_browser_done) struct web_browser browser = {0};
     struct event interrupt, terminate;
 
     if (open_source(&source, base, o, err) < 0 ||
@@ -145,7 +119,7 @@ NODISCARD static int serve(struct event_base *base, const struct cli_options *o,
         term_print(&(struct term){.out = stderr}, TERM_PLAIN, "Showing %s; Ctrl-C ends it.\n",
                    source->name);
     if (!o->no_open)
-        open_browser(server);
+        web_browser_open(&browser, base, web_server_one_time_link(server));
     if (event_base_dispatch(base) < 0)
         (void)err_set(err, -EIO, "the event loop has failed");
     event_del(&interrupt);

@@ -17,8 +17,13 @@
 
 #define CHECK_NS (500 * NS_PER_MS)
 #define VIEWER_REMEDY "bind the ClusterRole steellb-viewer to this account"
-enum { FORBIDDEN = 403, NOT_FOUND = 404, SERVER_ERRORS = 500 };
-enum { CHECKS_PATIENT = 3 }; /* a watch ends every few minutes, and is opened again at once */
+#define STALL_NS (5 * NS_PER_SEC)
+enum { UNAUTHORIZED = 401, FORBIDDEN = 403, NOT_FOUND = 404, SERVER_ERRORS = 500 };
+enum {
+    CHECKS_PER_TEST = 4,
+    CHECKS_PATIENT = 3, /* a watch ends every few minutes, and is opened again at once */
+    CHECKS_FIRST = 10,  /* the first lists take longer */
+};
 
 struct cluster_source {
     struct web_source source;
@@ -30,8 +35,9 @@ struct cluster_source {
     bool is_dirty;  /* the plan is not that of the store */
 
     struct timer check;
+    unsigned checks;
     unsigned failed_checks;  /* consecutive ones in which a watch was not open */
-    struct kube_fetch *test; /* asks for the cause meanwhile, or NULL */
+    struct kube_fetch *test; /* the request for /readyz, or NULL */
     char *failure;           /* its last result; NULL: the server has answered */
 };
 
@@ -81,27 +87,15 @@ static void watch_all(struct cluster_source *c)
 
 /* --- whether the objects are up to date --- */
 
-/* When the server is back, the watches are started anew: each would wait for up to half a minute.
- */
-static void on_tested(void *arg, const struct kube_reply *reply)
+struct watches {
+    struct text refused, closed; /* the kinds: needed but forbidden; without an open watch */
+    bool any_is_open;
+};
+
+static void watches_done(struct watches *w)
 {
-    struct cluster_source *c = arg;
-    bool answers = reply->code == 0 && reply->status != 401 && reply->status < SERVER_ERRORS;
-
-    c->test = NULL;
-    if (answers && c->failure != NULL)
-        watch_all(c);
-    free(c->failure);
-    c->failure = answers ? NULL : xstrdup(reply->text);
-}
-
-static void test_server(struct cluster_source *c)
-{
-    const struct kube_request request = {
-        .method = "GET", .path = "/readyz", .stall_ns = 5 * NS_PER_SEC};
-
-    if (c->test == NULL)
-        c->test = kube_fetch_start(c->access.client, &request, on_tested, c);
+    text_done(&w->refused);
+    text_done(&w->closed);
 }
 
 static void add_kind(struct text *t, enum object_kind kind)
@@ -109,49 +103,86 @@ static void add_kind(struct text *t, enum object_kind kind)
     text_printf(t, "%s%s", t->len > 0 ? ", " : "", kube_plural(kind));
 }
 
-/* Names the kinds that are needed and refused, and those whose watch is not open. Returns whether
- * any is open. */
-static bool look_at_watches(struct cluster_source *c, struct text *refused, struct text *closed)
+static struct watches watches_of(const struct cluster_source *c)
 {
-    bool any = false;
+    struct watches all = {0};
 
     for (size_t i = 0; i < INPUT_KINDS; i++) {
         const struct kube_watch_stats w = kube_watch_stats(c->watch, i, mono_now());
+        bool is_forbidden = w.refusal == FORBIDDEN || w.last_status == FORBIDDEN;
 
-        if (w.refusal == FORBIDDEN && input_needs(&c->source.in, w.kind))
-            add_kind(refused, w.kind);
-        else if (w.refusal == 0 && !w.is_live)
-            add_kind(closed, w.kind);
-        any = any || w.is_live;
+        if (is_forbidden && input_needs(&c->source.in, w.kind))
+            add_kind(&all.refused, w.kind);
+        else if (!is_forbidden && w.refusal == 0 && !w.is_live)
+            add_kind(&all.closed, w.kind);
+        all.any_is_open = all.any_is_open || w.is_live;
     }
-    return any;
+    return all;
+}
+
+/* The kubeconfig is read only once. The body of /readyz is a long list of checks. */
+static char *failure_of(const struct kube_reply *reply)
+{
+    if (reply->status == UNAUTHORIZED)
+        return xstrdup(
+            "the API server refuses the credentials; log in, and start this command again");
+    return xasprintf("the API server is lost (%s); it is tried again",
+                     reply->code == 0 ? "it is not ready" : reply->text);
+}
+
+/* A server that is not ready is lost only if its watches are. When it is back, they are started
+ * anew: each would wait for up to half a minute. */
+static void on_tested(void *arg, const struct kube_reply *reply)
+{
+    struct cluster_source *c = arg;
+    CLEANUP(watches_done) struct watches w = watches_of(c);
+    bool answers = reply->code == 0 && reply->status != UNAUTHORIZED &&
+                   (reply->status < SERVER_ERRORS || w.any_is_open);
+
+    c->test = NULL;
+    if (answers && c->failure != NULL && !w.any_is_open)
+        watch_all(c);
+    free(c->failure);
+    c->failure = answers ? NULL : failure_of(reply);
+}
+
+/* A watch is silent at rest, and HTTP/1.1 has no PING, so only a request shows that it is dead. */
+static void test_server(struct cluster_source *c)
+{
+    const struct kube_request request = {.method = "GET", .path = "/readyz", .stall_ns = STALL_NS};
+
+    if (c->test == NULL)
+        c->test = kube_fetch_start(c->access.client, &request, on_tested, c);
+}
+
+/* The caller frees it; NULL if the objects are up to date. */
+static char *why_old(const struct cluster_source *c, const struct watches *w)
+{
+    if (c->failure != NULL)
+        return xstrdup(c->failure);
+    if (w->refused.len > 0)
+        return xasprintf("this account may not list and watch %s; " VIEWER_REMEDY,
+                         w->refused.chars);
+    if (c->failed_checks < (c->is_loaded ? CHECKS_PATIENT : CHECKS_FIRST))
+        return NULL;
+    if (!w->any_is_open)
+        return xstrdup("no watch of the API server is open; they are tried again");
+    return xasprintf(
+        "the API server does not send %s; they are tried again, and `kubectl get` may show why",
+        w->closed.chars);
 }
 
 static void on_check(void *arg)
 {
     struct cluster_source *c = arg;
-    CLEANUP(text_done) struct text refused = {0}, closed = {0};
+    CLEANUP(watches_done) struct watches w = watches_of(c);
     CLEANUP(xfreep) char *why = NULL;
-    bool any_is_open = look_at_watches(c, &refused, &closed);
 
     timer_in(&c->check, CHECK_NS);
-    c->failed_checks = closed.len > 0 ? c->failed_checks + 1 : 0;
-    if (c->failed_checks % CHECKS_PATIENT == CHECKS_PATIENT - 1)
+    if (++c->checks % CHECKS_PER_TEST == 0)
         test_server(c);
-    if (closed.len == 0) {
-        free(c->failure);
-        c->failure = NULL;
-    }
-    if (c->failure != NULL)
-        why = xasprintf("the API server is lost (%s); it is tried again", c->failure);
-    else if (c->failed_checks >= CHECKS_PATIENT && c->is_loaded && !any_is_open)
-        why = xstrdup("the API server is lost; it is tried again");
-    else if (c->failed_checks >= CHECKS_PATIENT && c->is_loaded)
-        why = xasprintf("the API server does not report the changes of %s; it is tried again",
-                        text_str(&closed));
-    else if (refused.len > 0)
-        why =
-            xasprintf("this account may not list and watch %s; " VIEWER_REMEDY, text_str(&refused));
+    c->failed_checks = w.closed.len > 0 ? c->failed_checks + 1 : 0;
+    why = why_old(c, &w);
     if (web_source_set_old(&c->source, why) && c->source.changed != NULL)
         c->source.changed(c->source.arg);
 }
@@ -167,9 +198,10 @@ static void note_kind(struct input *in, const struct kube_watch_stats *w)
     else if (w->refusal == NOT_FOUND)
         input_warn_missing(in, w->kind);
     if (w->undecodable > 0)
-        fault_add(&in->manifest.warnings, NULL,
-                  "some %s could not be decoded; `kubectl steellb check` names them",
-                  kube_plural(w->kind));
+        fault_add(
+            &in->manifest.warnings, NULL,
+            "some %s could not be decoded since this command started; `kubectl steellb check` names those that remain",
+            kube_plural(w->kind));
 }
 
 static void update(struct web_source *s)
@@ -185,6 +217,7 @@ static void update(struct web_source *s)
 
         note_kind(&s->in, &w);
     }
+    input_warn_other_namespaces(&s->in);
     input_evaluate_cluster(&s->in, &s->options->plan);
 }
 
@@ -198,12 +231,13 @@ static struct announcers announcers(const struct web_source *s, size_t service, 
 
 static void complete(const struct web_source *s, struct plan_steps *h)
 {
+    web_follow_announcers(s, h);
     plan_explain_answers(h, s->in.plan, &(struct answer_sources){.now_s = time(NULL)});
 }
 
 static json_t *history(const struct web_source *s, const char *key)
 {
-    return web_history_take(status_history_reported(&s->in.plan->reports, key));
+    return web_history_take(status_history_reported(&s->in.plan->reports, key), key);
 }
 
 static const struct plan *change(struct question *ret, const struct web_source *s,
@@ -227,16 +261,24 @@ static void cluster_free(struct web_source *s)
     free(c->failure);
 }
 
+/* Pools in other namespaces are watched for the warning about them. */
 static void select_kinds(struct cluster_source *c)
 {
+    const struct input *in = &c->source.in;
+    bool has_all_pools =
+        str_empty(c->source.options->access.namespace) && in->is_listed[OBJ_IP_ADDRESS_POOL];
+
     for (size_t i = 0; i < INPUT_KINDS; i++) {
         enum object_kind kind = input_kinds[i].kind;
+        bool is_everywhere =
+            !input_kinds[i].is_of_metallb || (kind == OBJ_IP_ADDRESS_POOL && has_all_pools);
 
         c->selections[i] = (struct kube_selection){
             .kind = kind,
-            .namespace = input_kinds[i].is_of_metallb ? c->source.in.namespace : "",
+            .namespace = is_everywhere ? "" : in->namespace,
             .field_selector = kind == OBJ_CONFIG_MAP ? "metadata.name=" KEPT_CONFIG_MAP : NULL,
             .need = KUBE_NEEDED_IF_ANY,
+            .is_of_others = true, /* so a refused one is tried again every few seconds */
         };
     }
 }
@@ -252,10 +294,12 @@ int web_cluster_new(struct web_source **ret, struct event_base *base, const stru
 
     *c = (struct cluster_source){.source = {.ops = &ops, .kind = WEB_CLUSTER, .options = o},
                                  .base = base};
-    if (input_read_namespace(&s->in, &o->access, err) < 0 ||
-        kube_access_open_alert(&c->access, base, o->access.kubeconfig, o->access.context, err) < 0)
+    if (kube_access_open_alert(&c->access, base, o->access.kubeconfig, o->access.context, err) <
+            0 ||
+        input_read_namespace(&s->in, base, &c->access, &o->access, err) < 0)
         return err->code;
-    /* The watches read all objects, and only those of MetalLB's namespace. */
+    select_kinds(c);
+    /* The watches read all objects again. */
     manifest_done(&s->in.manifest);
     manifest_init(&s->in.manifest, s->in.namespace);
     if (o->object_namespace != NULL) {
@@ -264,7 +308,6 @@ int web_cluster_new(struct web_source **ret, struct event_base *base, const stru
     }
     config = c->access.config;
     s->name = xstrdup(config->context != NULL ? config->context : config->host);
-    select_kinds(c);
     watch_all(c);
     timer_init(&c->check, base, LOOP_PRIORITY_USUAL, on_check, c);
     timer_in(&c->check, CHECK_NS);

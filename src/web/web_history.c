@@ -25,7 +25,7 @@ static json_t *change_json(const json_t *change)
                      json_text(text_str(&cause)));
 }
 
-json_t *web_history_take(json_t *changes_take)
+json_t *web_history_take(json_t *changes_take, const char *key)
 {
     json_t *all, *change;
     size_t i;
@@ -33,7 +33,11 @@ json_t *web_history_take(json_t *changes_take)
     if (changes_take == NULL)
         return json_null();
     all = json_array();
-    json_array_foreach(changes_take, i, change) json_array_append_new(all, change_json(change));
+    json_array_foreach(changes_take, i, change)
+    {
+        if (str_eq(json_member_text(change, "service"), key))
+            json_array_append_new(all, change_json(change));
+    }
     json_decref(changes_take);
     return all;
 }

@@ -19,7 +19,8 @@ json_t *web_about(const struct web_source *s)
                       : json_pack("{s:I, s:o}", "sinceMs", (json_int_t)s->old_since_s * 1000,
                                   "text", json_text(s->old));
 
-    return json_pack("{s:s, s:o, s:s, s:b, s:o}", "kind", kinds[s->kind], "name",
+    return json_pack("{s:b, s:s, s:o, s:s, s:b, s:o}", "hasFaults",
+                     s->in.plan != NULL && s->in.plan->cfg == NULL, "kind", kinds[s->kind], "name",
                      json_text(s->name), "version", build_version(), "isLoaded",
                      s->in.plan != NULL || s->unreadable != NULL, "old", old);
 }
@@ -84,7 +85,8 @@ static void add_faults(json_t *items, const char *level, const struct fault_list
 {
     size_t before = json_array_size(items), count = 0;
 
-    for (const struct fault *f = list->items; f < list->items + list->count; f++) {
+    for (size_t i = 0; i < list->count; i++) {
+        const struct fault *f = &list->items[i];
         CLEANUP(text_done) struct text line = {0};
 
         if (strncmp(f->message, PLAN_UNANNOUNCED_TEXT, strlen(PLAN_UNANNOUNCED_TEXT)) == 0 ||
@@ -112,8 +114,9 @@ static void add_cluster(json_t *items, json_t *parts, const struct cluster_statu
         add_item(items, "problem", "%s", c->problems[i]);
     for (size_t i = 0; i < c->note_count; i++)
         add_item(items, "note", "%s", c->notes[i]);
-    for (const struct overview_line *l = c->overview.lines;
-         l < c->overview.lines + c->overview.count; l++) {
+    for (size_t i = 0; i < c->overview.count; i++) {
+        const struct overview_line *l = &c->overview.lines[i];
+
         if (!str_eq(l->part, "pool")) /* pools have their own document */
             add_part(parts, l->part, l->text, l->is_problem);
     }
@@ -123,12 +126,13 @@ static void add_run(json_t *items, json_t *parts, const json_t *status)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     const struct string_list faults = web_strings(json_object_get(status, "hostFaults"), a);
-    const json_t *peer;
+    CLEANUP(xfreep) char *refused = web_unquoted(json_member_text(status, "refused"));
+    const json_t *peer, *entry;
     size_t i;
 
     if (json_object_get(status, "refused") != NULL)
         add_item(items, "problem", "the folder is not in force, and the last valid state stays: %s",
-                 json_member_text(status, "refused"));
+                 refused);
     for (i = 0; i < faults.count; i++)
         add_item(items, "problem", "%s", faults.items[i]);
     json_array_foreach(json_object_get(json_object_get(status, "bgp"), "peers"), i, peer)
@@ -143,6 +147,15 @@ static void add_run(json_t *items, json_t *parts, const json_t *status)
         session_down_add_text(&t, &down, (struct string_list){&node, 1});
         add_item(items, "problem", "%s", text_str(&t));
     }
+    json_array_foreach(json_object_get(status, "services"), i, entry)
+    {
+        if (json_is_false(json_object_get(entry, "endpointHereIsReady")))
+            add_item(items, "warning",
+                     "%s/%s: the endpoint on %s fails its probe (" ANNOTATION_PROBE
+                     "); see that server",
+                     json_member_text(entry, "namespace"), json_member_text(entry, "name"),
+                     json_member_text(status, "node"));
+    }
     add_part(parts, "speaker", json_member_text(status, "steellb"), false);
     if (json_object_get(status, "members") != NULL)
         add_part(parts, "fast detection", json_member_text(status, "fastDetection"), false);
@@ -156,14 +169,14 @@ static json_t *node_json(const struct plan *p, const char *name, const char *sta
     const struct object *o = store_find(p->store, OBJ_NODE, "", name);
     json_t *details = json_array();
 
-    if (*image != '\0')
-        json_array_append_new(details, json_text(image));
     if (o != NULL && o->node.drain != NODE_DRAIN_NO)
         json_array_append_new(details, json_string("drained"));
     if (o != NULL && o->node.exclude_from_lb)
         json_array_append_new(details, json_string("excluded from load balancers"));
     if (o != NULL && o->node.network_unavailable)
         json_array_append_new(details, json_string("network unavailable"));
+    if (*image != '\0')
+        json_array_append_new(details, json_text(image));
     return json_pack("{s:o, s:s, s:o}", "name", json_text(name), "state", state, "details",
                      details);
 }
@@ -173,7 +186,8 @@ static void add_cluster_nodes(json_t *nodes, const struct plan *p, const struct 
     static const char *const states[] = {
         [SPEAKER_NONE] = "none", [SPEAKER_NOT_READY] = "notReady", [SPEAKER_READY] = "ready"};
 
-    for (const struct node_status *n = c->nodes; n < c->nodes + c->node_count; n++) {
+    for (size_t i = 0; i < c->node_count; i++) {
+        const struct node_status *n = &c->nodes[i];
         const char *state = node_reports_is_lost(&p->reports, n->name) ? "lost"
                             : p->is_listed[OBJ_POD]                    ? states[n->speaker]
                                                                        : "assumed";

@@ -47,8 +47,8 @@ static struct peer_routes *routes_of(const struct plan *p, struct arena *a)
     for (size_t i = 0; cfg->peer_count > 0 && i < p->count; i++) {
         const struct view v = view_of(p, i, scratch);
 
-        for (const struct bgp_route *r = v.routes; r < v.routes + v.route_count; r++)
-            count_route(&all[r->peer - cfg->peers], r, cfg->nodes.count, a);
+        for (size_t k = 0; k < v.route_count; k++)
+            count_route(&all[v.routes[k].peer - cfg->peers], &v.routes[k], cfg->nodes.count, a);
         arena_reset(scratch);
     }
     return all;

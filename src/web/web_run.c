@@ -6,6 +6,7 @@
 #include "cli/explain_ask.h"
 #include "cli/status_speaker.h"
 #include "model/json_text.h"
+#include "model/readiness.h"
 #include "model/service_parts.h"
 #include "plan/assume.h"
 #include "plan/plan_answers.h"
@@ -15,12 +16,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { PATIENCE_S = 2 }; /* the page gives up on this process after six */
+
 struct run_source {
     struct web_source source;
     struct arena *arena; /* of the last status that has a plan */
     struct plan_options how;
     const char *folder;
+    bool is_silent;   /* it has not answered the last request */
     json_t *services; /* by key: the entry of the status */
+    json_t *failing;  /* the array of those with an endpoint that fails its probe */
     json_t *asking;   /* by key, without parts: an array of the entries of the status */
 };
 
@@ -38,6 +43,7 @@ static void index_status(struct run_source *r)
 
     json_object_clear(r->services);
     json_object_clear(r->asking);
+    json_array_clear(r->failing);
     json_array_foreach(json_object_get(r->source.speaker, "services"), i, entry)
     {
         CLEANUP(xfreep)
@@ -45,6 +51,9 @@ static void index_status(struct run_source *r)
                               json_member_text(entry, "name"));
 
         json_object_set(r->services, key, entry);
+        if (json_object_get(entry, "notReadyOn") != NULL ||
+            json_is_false(json_object_get(entry, "endpointHereIsReady")))
+            json_array_append(r->failing, entry);
     }
     json_array_foreach(json_object_get(r->source.speaker, "asking"), i, entry)
     {
@@ -84,12 +93,41 @@ static const struct holdings *holdings_of_status(json_t *services, struct arena 
                         sizeof(struct holdings));
 }
 
+/* The nodes whose endpoints fail their probe. An earlier release reports only its own. */
+static struct string_list unready_nodes(const json_t *status, const json_t *entry, struct arena *a)
+{
+    const char *own = json_member_text(status, "node");
+
+    if (json_object_get(entry, "notReadyOn") == NULL &&
+        json_is_false(json_object_get(entry, "endpointHereIsReady")))
+        return (struct string_list){arena_memdup(a, &own, sizeof(own)), 1};
+    return web_strings(json_object_get(entry, "notReadyOn"), a);
+}
+
+static void add_unready(struct decide_node *node, const char *name, const struct run_source *r,
+                        struct arena *a)
+{
+    uint32_t *ids = arena_calloc(a, json_array_size(r->failing), sizeof(*ids));
+    const json_t *entry;
+    size_t i;
+
+    node->unready = ids;
+    json_array_foreach(r->failing, i, entry)
+    {
+        const struct string_list nodes = unready_nodes(r->source.speaker, entry, a);
+
+        if (string_list_has(&nodes, name))
+            ids[node->unready_count++] =
+                readiness_id(json_member_text(entry, "namespace"), json_member_text(entry, "name"));
+    }
+}
+
 static void on_node(void *arg, const char *name, struct decide_node *node, struct arena *a)
 {
-    const struct web_source *s = arg;
+    const struct run_source *r = arg;
 
-    (void)a;
-    if (web_run_sees(s->speaker, name) != TRI_FALSE)
+    add_unready(node, name, r, a);
+    if (web_run_sees(r->source.speaker, name) != TRI_FALSE)
         return;
     node->liveness = NODE_NO_SPEAKER;
     node->liveness_detail = "it is no live member";
@@ -112,13 +150,13 @@ static void take_options(struct run_source *r, struct arena *a)
     r->folder = arena_strdup(a, o->files.count > 0 ? o->files.items[0] : r->folder);
     r->how.agreed = holdings_of_status(r->services, a);
     r->how.node_known = on_node;
-    r->how.arg = &r->source;
+    r->how.arg = r;
 }
 
 NODISCARD static int ask(struct run_source *r, struct err *err)
 {
     json_t *status;
-    int code = status_ask(&status, r->source.options->control_socket, "", err);
+    int code = status_ask_within(&status, r->source.options->control_socket, "", PATIENCE_S, err);
 
     if (code < 0)
         return code;
@@ -129,6 +167,7 @@ NODISCARD static int ask(struct run_source *r, struct err *err)
     }
     json_decref(r->source.speaker);
     r->source.speaker = status;
+    r->is_silent = false;
     index_status(r);
     return 0;
 }
@@ -169,6 +208,8 @@ static void evaluate(struct run_source *r)
     if (read_folder(&in, r, NULL, &err) < 0 && err.code == -ENOENT)
         (void)err_wrap(&err, "name the folder of `steellb run` with -f");
     web_source_take(&r->source, &in, &err);
+    if (r->source.in.plan == NULL)
+        (void)web_source_set_old(&r->source, r->source.unreadable); /* it is polled */
 }
 
 static void update(struct web_source *s)
@@ -176,10 +217,13 @@ static void update(struct web_source *s)
     struct run_source *r = (struct run_source *)s;
     CLEANUP(err_done) struct err err = {0};
 
-    if (ask(r, &err) < 0)
-        (void)web_source_set_old(s, err_text(&err)); /* it is polled */
-    else
+    if (ask(r, &err) == 0) {
         evaluate(r);
+        return;
+    }
+    (void)err_wrap(&err, "`steellb run` does not answer");
+    (void)web_source_set_old(s, err_text(&err)); /* it is polled */
+    r->is_silent = true;
 }
 
 /* --- a Service --- */
@@ -195,7 +239,7 @@ static struct announcers announcers(const struct web_source *s, size_t service, 
     };
 }
 
-/* The process also knows the links of the nodes and the probes of their endpoints. */
+/* The process also knows the links of the nodes, and where steady addresses have stayed. */
 static void compare(const struct web_source *s, struct plan_steps *h)
 {
     const struct plan *p = s->in.plan;
@@ -215,15 +259,48 @@ static void compare(const struct web_source *s, struct plan_steps *h)
     else
         text_add_names(&who, now.bgp.items, now.bgp.count);
     plan_step_add(h, "now", is_announced ? MARK_ATTENTION : MARK_BROKEN,
-                  "%s has elected %s: it also knows the links of the nodes and the probes of "
-                  "endpoints (" ANNOTATION_PROBE ")",
-                  node, text_str(&who));
+                  "%s has elected %s, by what the nodes tell it and the files do not show", node,
+                  text_str(&who));
     h->announced = is_announced;
-    h->verdict =
-        arena_printf(h->arena, "%s is announced by %s%s", key, text_str(&who),
-                     is_announced ? ""
-                                  : "; see the links of the nodes, and whether its "
-                                    "endpoints pass their probe (`steellb status` on each)");
+    h->verdict = arena_printf(h->arena, "%s is announced by %s%s", key, text_str(&who),
+                              is_announced ? "" : "; see `steellb status` on each node");
+}
+
+static bool has_ready_endpoint(const struct object_list *slices, const struct string_list *unready)
+{
+    for (size_t i = 0; i < slices->count; i++) {
+        const struct endpoint_slice *slice = &slices->items[i]->slice;
+
+        for (size_t k = 0; k < slice->endpoint_count; k++) {
+            if (decide_endpoint(&slice->endpoints[k]).counts &&
+                !string_list_has(unready, slice->endpoints[k].node))
+                return true;
+        }
+    }
+    return false;
+}
+
+static void add_probes(const struct web_source *s, struct plan_steps *h)
+{
+    const char *key = web_key(s->in.plan, (size_t)h->service, h->arena);
+    const struct string_list nodes =
+        unready_nodes(s->speaker, json_object_get(run_of(s)->services, key), h->arena);
+    CLEANUP(text_done) struct text names = {0};
+    bool has_others;
+
+    if (nodes.count == 0)
+        return;
+    has_others = has_ready_endpoint(&s->in.plan->services[h->service].slices, &nodes);
+    text_add_names(&names, nodes.items, nodes.count);
+    plan_step_add(h, "probe", has_others ? MARK_ATTENTION : MARK_BROKEN,
+                  "the endpoints on %s fail their probe (" ANNOTATION_PROBE ")", text_str(&names));
+    if (has_others)
+        return;
+    h->announced = false;
+    h->verdict = arena_printf(h->arena,
+                              "%s has no endpoint that passes its probe (" ANNOTATION_PROBE
+                              "); see the servers on %s",
+                              key, text_str(&names));
 }
 
 static void complete(const struct web_source *s, struct plan_steps *h)
@@ -233,7 +310,9 @@ static void complete(const struct web_source *s, struct plan_steps *h)
     CLEANUP(err_done) struct err err = {0};
 
     compare(s, h);
-    if (!h->is_brief && s->old == NULL && view_of(p, service, h->arena).route_count > 0 &&
+    web_follow_announcers(s, h);
+    add_probes(s, h);
+    if (!h->is_brief && !run_of(s)->is_silent && view_of(p, service, h->arena).route_count > 0 &&
         explain_sent(h, &p->services[service], s->options->control_socket, &err) < 0)
         plan_step_add(h, "wire", MARK_UNKNOWN, "%s", err_text(&err));
     explain_asked_by(h, p, json_member_text(s->speaker, "node"),
@@ -242,9 +321,12 @@ static void complete(const struct web_source *s, struct plan_steps *h)
 
 static json_t *history(const struct web_source *s, const char *key)
 {
+    CLEANUP(xfreep) char *whole = xstrndup(key, part_service_len(key));
     CLEANUP(err_done) struct err err = {0}; /* the next update reports a process that is gone */
 
-    return web_history_take(status_history_here(s->options->control_socket, key, &err));
+    if (run_of(s)->is_silent)
+        return json_null();
+    return web_history_take(status_history_here(s->options->control_socket, whole, &err), key);
 }
 
 static const struct plan *change(struct question *ret, const struct web_source *s,
@@ -259,6 +341,7 @@ static void run_free(struct web_source *s)
 
     json_decref(r->services);
     json_decref(r->asking);
+    json_decref(r->failing);
     arena_free(r->arena);
 }
 
@@ -273,6 +356,7 @@ int web_run_new(struct web_source **ret, const struct cli_options *o, struct err
     *r = (struct run_source){.source = {.ops = &ops, .kind = WEB_RUN, .options = o},
                              .arena = arena_new(),
                              .services = json_object(),
+                             .failing = json_array(),
                              .asking = json_object()};
     code = ask(r, err);
     if (code < 0)

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <event2/buffer.h>
 #include <event2/keyvalq_struct.h>
+#include <event2/listener.h>
 #include <netinet/in.h>
 #include <openssl/crypto.h>
 #include <stdlib.h>
@@ -244,14 +245,20 @@ char *web_server_one_time_link(struct web_server *s)
     return xasprintf("http://127.0.0.1:%u/%s", s->port, s->one_time.s);
 }
 
-NODISCARD static int start_listening(struct web_server *s, uint16_t port, struct err *err)
+/* evhttp_bind_socket would use getaddrinfo, which refuses 127.0.0.1 if the other interfaces have
+ * only IPv6 addresses (AI_ADDRCONFIG). */
+NODISCARD static int start_listening(struct web_server *s, struct event_base *base, uint16_t port,
+                                     struct err *err)
 {
-    struct evhttp_bound_socket *bound = evhttp_bind_socket_with_handle(s->http, "127.0.0.1", port);
-    struct sockaddr_in address = {0};
+    struct sockaddr_in address = {
+        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t len = sizeof(address);
+    struct evconnlistener *listener = evconnlistener_new_bind(
+        base, NULL, NULL, LEV_OPT_REUSEABLE | LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_CLOSE_ON_FREE, -1,
+        (struct sockaddr *)&address, (int)len);
 
-    if (bound == NULL ||
-        getsockname(evhttp_bound_socket_get_fd(bound), (struct sockaddr *)&address, &len) < 0)
+    if (listener == NULL || evhttp_bind_listener(s->http, listener) == NULL ||
+        getsockname(evconnlistener_get_fd(listener), (struct sockaddr *)&address, &len) < 0)
         return err_set(err, -EADDRNOTAVAIL, "cannot listen on 127.0.0.1:%u: %s%s", port,
                        strerror(errno), port != 0 ? "; without --port, a free one is taken" : "");
     s->port = ntohs(address.sin_port);
@@ -272,7 +279,7 @@ int web_server_new(struct web_server **ret, struct event_base *base, struct web_
     evhttp_set_max_headers_size(s->http, HEAD_MAX); /* cookies of other ports come, too */
     evhttp_set_max_body_size(s->http, WEB_BYTES_MAX);
     evhttp_set_gencb(s->http, on_request, s);
-    r = start_listening(s, port, err);
+    r = start_listening(s, base, port, err);
     if (r < 0)
         return r;
     *ret = TAKE(s);

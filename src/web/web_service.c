@@ -4,19 +4,18 @@
 #include "cli/print.h"
 #include "model/json_text.h"
 #include "model/settings.h"
-#include "plan/plan_answers.h"
 #include "web/web_documents.h"
 
 #include <string.h>
 
 enum { STANDBYS_SHOWN = 5 };
 
-/* With faults in the configuration, running processes go on as before, which no plan shows. */
-static const char *state_of(const struct plan *p, const struct plan_steps *h)
+static const char *state_of(const struct web_source *source, const struct plan_steps *h)
 {
+    const struct plan *p = source->in.plan;
     const struct ipam_service *s = &p->allocations[h->service];
 
-    if (p->cfg == NULL || h->is_in_doubt)
+    if ((p->cfg == NULL && source->kind == WEB_FILES) || h->is_in_doubt)
         return "unknown";
     if (s->verdict.addr_count == 0 || (p->is_cluster && s->service->service.ingress_count == 0))
         return "pending";
@@ -75,7 +74,7 @@ json_t *web_row(const struct web_source *s, size_t service)
     s->ops->complete(s, &h);
     v = view_of(p, service, h.arena);
     by = s->ops->announcers(s, service, h.arena);
-    state = state_of(p, &h);
+    state = state_of(s, &h);
     row = json_pack("{s:o, s:s, s:o, s:o, s:o, s:o}", "key",
                     json_text(web_key(p, service, h.arena)), "state", state, "addresses",
                     addresses_of(&v), "pool", json_text(v.pool != NULL ? v.pool : ""), "layer2",
@@ -104,11 +103,15 @@ static void add_object(json_t *all, const struct object *o, struct arena *a)
     const struct label_set settings = settings_of(o, a), *notes = &o->meta.annotations;
     json_t *fields = json_array();
 
-    for (const struct label *l = settings.items; l < settings.items + settings.count; l++) {
+    for (size_t i = 0; i < settings.count; i++) {
+        const struct label *l = &settings.items[i];
+
         if (!begins_with(l->key, "status.") && !begins_with(l->key, "spec.clusterIP"))
             add_field(fields, l->key, str_eq(l->key, SETTING_PASSWORD) ? "(set)" : l->value);
     }
-    for (const struct label *l = notes->items; l < notes->items + notes->count; l++) {
+    for (size_t i = 0; i < notes->count; i++) {
+        const struct label *l = &notes->items[i];
+
         if (begins_with(l->key, "metallb.io/") || begins_with(l->key, "metallb.universe.tf/"))
             add_field(fields, arena_printf(a, "annotation %s", l->key), l->value);
     }
@@ -125,6 +128,18 @@ static void add_named(json_t *all, const struct plan *p, enum object_kind kind, 
                       struct arena *a)
 {
     const struct object *o = store_find(p->store, kind, p->namespace, name);
+
+    if (o != NULL)
+        add_object(all, o, a);
+}
+
+static void add_gateway(json_t *all, const struct plan *p, const struct object *service,
+                        struct arena *a)
+{
+    const struct gateway_request *g =
+        p->cfg != NULL ? snapshot_gateway_of(p->cfg, &service->meta) : NULL;
+    const struct object *o =
+        g != NULL ? store_find(p->store, OBJ_GATEWAY, g->namespace, g->name) : NULL;
 
     if (o != NULL)
         add_object(all, o, a);
@@ -149,6 +164,7 @@ static json_t *objects_of(const struct view *v, struct arena *a)
     json_t *all = json_array();
 
     add_object(all, whole, a);
+    add_gateway(all, p, whole, a);
     if (pool_name != NULL)
         add_named(all, p, OBJ_IP_ADDRESS_POOL, pool_name, a);
     if (pool == NULL)
@@ -172,7 +188,9 @@ static json_t *steps_of(const struct plan_steps *h)
 {
     json_t *all = json_array();
 
-    for (const struct plan_step *step = h->items; step < h->items + h->count; step++) {
+    for (size_t i = 0; i < h->count; i++) {
+        const struct plan_step *step = &h->items[i];
+
         if (step->shown != STEP_IMPLIED)
             json_array_append_new(all, json_pack("{s:s, s:s, s:s, s:o, s:b}", "link", step->link,
                                                  "mark", explain_mark(step), "basis",
@@ -197,8 +215,7 @@ json_t *web_service(const struct web_source *s, const char *key)
     s->ops->complete(s, &h);
     v = view_of(p, (size_t)service, h.arena);
     return json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "key", json_text(key), "state",
-                     state_of(p, &h), "verdict", json_text(h.verdict), "releases",
+                     state_of(s, &h), "verdict", json_text(h.verdict), "releases",
                      json_text(h.releases), "steps", steps_of(&h), "history",
-                     s->ops->history(s, plan_service_key(p, (size_t)service, h.arena)), "objects",
-                     objects_of(&v, h.arena));
+                     s->ops->history(s, key), "objects", objects_of(&v, h.arena));
 }

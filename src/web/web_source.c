@@ -2,6 +2,7 @@
 #include "web/web_source.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 struct web_source *web_source_free(struct web_source *s)
@@ -35,7 +36,7 @@ void web_source_take(struct web_source *s, struct input *in, const struct err *e
     CLEANUP(xfreep) char *why = NULL;
 
     free(s->unreadable);
-    s->unreadable = err->code != 0 ? xstrdup(err_text(err)) : NULL;
+    s->unreadable = err->code != 0 ? web_unquoted(err_text(err)) : NULL;
     if (s->unreadable == NULL) {
         input_done(&s->in);
         s->in = TAKE_STRUCT(*in);
@@ -58,4 +59,33 @@ char *web_dump_take(json_t *document_take)
     if (text == NULL)
         abort(); /* no memory, as in base/mem.c */
     return text;
+}
+
+char *web_unquoted(const char *message)
+{
+    size_t len = strcspn(message, "\"'");
+
+    if (message[len] == '\0')
+        return xstrdup(message);
+    return xasprintf("%.*s... (`steellb check` prints the rest)", (int)len, message);
+}
+
+void web_follow_announcers(const struct web_source *s, struct plan_steps *h)
+{
+    const struct plan *p = s->in.plan;
+    const size_t service = (size_t)h->service;
+    CLEANUP(text_done) struct text who = {0};
+    struct string_list nodes;
+    struct announcers by;
+
+    if (p->cfg != NULL)
+        return;
+    by = s->ops->announcers(s, service, h->arena);
+    nodes = by.layer2.count > 0 ? by.layer2 : by.bgp;
+    text_add_names(&who, nodes.items, nodes.count);
+    h->announced = nodes.count > 0;
+    if (h->announced)
+        h->verdict =
+            arena_printf(h->arena, "%s is announced by %s with the last valid configuration",
+                         web_key(p, service, h->arena), text_str(&who));
 }

@@ -16,7 +16,7 @@ struct announcers {
 
 struct web_source;
 
-/* `service` is an index in the plan; `key` is "namespace/name". */
+/* `service` is an index in the plan; `key` is its web_key. */
 struct web_source_ops {
     void (*update)(struct web_source *s);
     struct announcers (*announcers)(const struct web_source *s, size_t service, struct arena *a);
@@ -66,13 +66,22 @@ bool web_source_set_old(struct web_source *s, const char *text);
 /* Takes over a new reading, or with an error in `err` keeps the last one. */
 void web_source_take(struct web_source *s, struct input *in, const struct err *err);
 
+/* With faults in the configuration, the processes go on with the last valid one, which no plan
+ * shows. The verdict is then taken from who announces. */
+void web_follow_announcers(const struct web_source *s, struct plan_steps *h);
+
 /* Reads the files into `in`, which has no plan yet; their objects replace those of the same name.
  */
 NODISCARD int web_files_apply(struct input *in, const struct path_list *files, const char *lb_class,
                               struct err *err);
 
-/* Converts the changes of cli/status_history.h for the page. Accepts NULL, which gives null. */
-json_t *web_history_take(json_t *changes_take);
+/* Converts the changes of cli/status_history.h for the page, without those of other parts than
+ * `key`. Accepts NULL, which gives null. */
+json_t *web_history_take(json_t *changes_take, const char *key);
+
+/* A message of the parser up to its first quotation, which might be a password. The caller frees
+ * it. */
+char *web_unquoted(const char *message);
 
 /* Compact JSON, which has no line break. The caller frees it. */
 char *web_dump_take(json_t *document_take);

@@ -84,7 +84,7 @@ static void on_ping(void *arg)
 }
 
 /* An update is followed by a pause of its own length, so that the watches and requests get time;
- * polling takes at most a tenth of a processor. */
+ * polling takes at most a tenth of a processor, unless the source has failed. */
 static void on_update(void *arg)
 {
     struct web_stream *s = arg;
@@ -102,7 +102,8 @@ static void on_update(void *arg)
     took_ns = mono_sub(mono_now(), start);
     s->rested = mono_add(start, 2 * took_ns);
     if (s->source->kind != WEB_CLUSTER)
-        timer_in(&s->update, 9 * took_ns > POLL_NS ? 9 * took_ns : POLL_NS);
+        timer_in(&s->update,
+                 s->source->old == NULL && 9 * took_ns > POLL_NS ? 9 * took_ns : POLL_NS);
 }
 
 static void on_changed(void *arg)

@@ -126,7 +126,7 @@ json_t *web_what_if(const struct web_source *s, const struct path_list *files)
     CLEANUP(diff_done) struct diff d = {0};
     const struct plan *before;
 
-    if (s->in.plan == NULL)
+    if (s->in.plan == NULL || s->unreadable != NULL)
         return unreadable(s->unreadable != NULL ? s->unreadable : "the objects were not read yet",
                           &(struct path_list){0});
     before = s->ops->change(&q, s, files, &err);

@@ -406,7 +406,7 @@ static void add_faults(struct fault_list *to, const struct fault_list *from)
     for (size_t i = 0; i < from->count; i++) {
         const struct fault *f = &from->items[i];
 
-        fault_add_named(to, f->kind, f->namespace, f->name, "%s", f->message);
+        fault_add_copy(to, f);
     }
 }
 

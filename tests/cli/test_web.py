@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`steellb web` on files, as an HTTP client sees it. tests/web has the page in a browser."""
+"""`steellb web` as an HTTP client sees it. tests/web has the page in a browser."""
 import contextlib
 import http.client
 import json
@@ -8,10 +8,14 @@ import signal
 import socket
 import struct
 import subprocess
+import threading
+import time
 import urllib.parse
 
 import pytest
-from manifests import bgp, cluster, endpoints, l2, peer, pool, ready, service
+from manifests import SYSTEM, bgp, cluster, endpoints, l2, metallb, peer, pool, ready, service
+
+from lab import api_server
 
 PASSWORD = "not-for-the-page"
 
@@ -36,8 +40,9 @@ class Web:
 
 def next_round(stream):
     """The events of the next round that changes something, by name."""
-    events = {}
+    events, deadline = {}, time.monotonic() + 60
     while line := stream.readline().decode():
+        assert time.monotonic() < deadline, "nothing changes"
         name = line.removeprefix("event: ").strip()
         document = json.loads(stream.readline().decode().removeprefix("data: "))
         stream.readline()
@@ -51,9 +56,9 @@ def next_round(stream):
 @pytest.fixture
 def web(binary):
     with contextlib.ExitStack() as stack:
-        def start(*args, env=None):
+        def start(*args, env=None, stderr=None):
             process = stack.enter_context(subprocess.Popen([binary, "web", *map(str, args)], stdout=subprocess.PIPE,
-                                                           env={**os.environ, **(env or {})}))
+                                                           stderr=stderr, env={**os.environ, **(env or {})}))
             stack.callback(stop, process)
             return Web(process)
 
@@ -128,6 +133,11 @@ def test_the_browser_gets_a_link_that_works_once(web, manifests, tmp_path):
     assert page.open(given).status == 403
 
 
+def test_a_browser_that_fails_is_reported(web, manifests):
+    page = web("-f", manifests, env={"BROWSER": "false"}, stderr=subprocess.PIPE)
+    assert b"false has not opened the link" in page.process.stderr.readline()
+
+
 def test_bad_requests_end_nothing(page):
     assert page.open("what-if", b"\0\0\0\1a\xff\xff\xff\xff").status == 400
     assert page.open("what-if", b"\0\0\0\1a\0\0\0\0" * 5000).status == 400
@@ -189,6 +199,75 @@ def test_no_document_has_a_password(page):
     assert "spec.password" in everything and PASSWORD not in everything
 
 
+@pytest.mark.parametrize("text", ["password: *%s", "password: !!int %s", '{"password": "%s\\q"}'])
+def test_no_message_of_the_parser_has_a_password(page, manifests, text):
+    stream = page.open("events")
+    next_round(stream)
+    replace(manifests, text % PASSWORD)
+    everything = json.dumps([next_round(stream), page.what_if(a=json.dumps(l2()))])
+    assert "in.yaml:1: " in everything and PASSWORD not in everything
+
+
+# --- an API server that fails in part ---
+
+class Handler(api_server.Handler):
+    def do_GET(self):
+        self.server.is_awake.wait()
+        status = self.server.status_of(self.path)
+        if status:
+            self.refuse(status, "Failure")
+        else:
+            super().do_GET()
+
+
+@pytest.fixture
+def api(tmp_path):
+    server = api_server.ApiServer(("127.0.0.1", 0))
+    server.RequestHandlerClass, server.is_awake, server.status_of = Handler, threading.Event(), lambda _path: None
+    server.is_awake.set()
+    server.put("ipaddresspools", home())
+    server.kubeconfig = tmp_path / "kubeconfig"
+    server.write_kubeconfig(server.kubeconfig)
+    yield server
+    server.is_awake.set()
+    server.shutdown()
+    server.server_close()
+
+
+def until_source(stream, check):
+    """Fails when the stream ends, or after a minute without a change."""
+    while not ("source" in (events := next_round(stream)) and check(events["source"])):
+        assert events
+
+
+@pytest.mark.parametrize("status, part, says", [
+    (500, "/gateways", "does not send gateways"),
+    (403, "/services?", "may not list and watch services; bind"),
+    (403, "watch=", "may not list and watch ipaddresspools"),
+    (401, "/readyz", "log in, and start this command again"),
+])
+def test_a_kind_that_fails_is_named(web, api, status, part, says):
+    api.status_of = lambda path: status if part in path else None
+    stream = web("--no-open", "--kubeconfig", api.kubeconfig).open("events")
+    until_source(stream, lambda source: says in str(source["old"]))
+
+
+def test_a_server_that_hangs_is_lost_although_its_watches_are_open(web, api):
+    stream = web("--no-open", "--kubeconfig", api.kubeconfig).open("events")
+    until_source(stream, lambda source: source["isLoaded"] and not source["old"])
+    api.is_awake.clear()
+    until_source(stream, lambda source: "the API server is lost" in str(source["old"]))
+    api.is_awake.set()
+    until_source(stream, lambda source: not source["old"])
+
+
+def test_a_pool_in_another_namespace_needs_attention(web, api):
+    stream = web("--no-open", "--kubeconfig", api.kubeconfig).open("events")
+    until_source(stream, lambda source: source["isLoaded"])
+    api.put("ipaddresspools", metallb("IPAddressPool", "astray", namespace="shop", addresses=["198.18.0.0/28"]))
+    assert f'shop/astray: ignored: MetalLB objects are read from namespace \\"{SYSTEM}' in json.dumps(next_round(stream)["attention"])
+
+
 # --- what if ---
 
 @pytest.mark.parametrize("status, change", [(0, home("192.0.2.240/28")), (1, home("192.0.2.300/32")), (3, home("192.0.2.250/31"))])
@@ -210,6 +289,7 @@ def test_a_fault_has_its_line(page, status, line, spec):
 
 @pytest.mark.parametrize("words, says", [
     (("-f", "-"), "standard input"),
+    (("-f", "/dev/stdin"), "pipes"),
     (("-f", "/no/such/file"), "/no/such/file"),
     (("-f", ".", "--context", "x"), "files alone"),
     (("--port", "65536"), "--port"),

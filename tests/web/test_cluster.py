@@ -253,6 +253,19 @@ def test_a_failover_is_seen_without_a_reload(page, web, cluster):
     page.until_settled()
 
 
+def test_with_faults_in_the_configuration_what_runs_is_still_shown(page, web, cluster):
+    page.show(web)
+    owners = page.announcers("shop/web")
+    cluster.admin.create(pool("second", "198.18.1.0/28"))
+    try:
+        page.until_text("Not shown while the configuration has faults")
+        assert page.announcers("shop/web") == owners
+        assert all(word in page.text(".attention") for word in ("overlap", BROKEN, PENDING)) and "shop/web" not in page.text(".attention")
+    finally:
+        cluster.admin.delete("IPAddressPool", "second", NAMESPACE)
+    page.until_settled()
+
+
 def test_a_missing_right_is_named(page, web, cluster):
     with cluster.web("partial", without="endpointslices") as partial:
         page.open(partial.url)

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The page for files alone, and beside `steellb run`."""
 import json
+import signal
 
 from lab.folder import EXCLUDE_LABEL, NODES, Process, documents, endpoints, l2_advertisement, node, pool, service
 from lab.speakers import natural_owner
+from scene import Web
 
 VIP = "198.18.0.10"
 HOME = pool("home", "198.18.0.10-198.18.0.19")
@@ -124,7 +126,7 @@ def test_ten_thousand_services_make_a_small_document(page, serve, folder):
         objects += [service(f"s{i:05}", "IPv6" if i % 2 else "IPv4"), endpoints(f"s{i:05}", [nodes[i % 200]])]
     folder.write("all.json", json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
     page.show(serve("-f", folder.path))
-    page.click("a.more", "All 5,000 that need attention")
+    page.click("a.more", "All 5,000 Services that need attention")
     page.click(".pages a", "Last")
     page.until_text("default/s09999", ".services")
     for view, most in (("", 3_000), ("map", 10_000), ("pools", 3_000), ("services", 3_000), ("service?key=default/s00000", 3_000)):
@@ -150,3 +152,47 @@ def test_beside_run(page, serve, folder, net):
     finally:
         run.stop()
     page.until_text("What you see is old", "#old")
+
+
+def test_a_run_that_hangs_is_named(page, serve, folder, net):
+    net.add_ns("hung")
+    net.veth("hung", "eth0", "hung", "peer")
+    fill(folder, ["hung"])
+    run = Process(net, "hung", folder.path).ready()
+    try:
+        page.show(serve("--control-socket", run.socket_path))
+        run.process.send_signal(signal.SIGSTOP)
+        page.until_text("`steellb run` does not answer", "#old")
+    finally:
+        run.process.send_signal(signal.SIGCONT)
+    page.until(lambda: page.text("#old") == "", "the warning is gone")
+    run.stop()
+
+
+def test_a_host_without_ipv4(folder, net, tmp_path):
+    net.add_ns("six")
+    net.veth("six", "eth0", "six", "peer")
+    net.link_local("six", "eth0")
+    fill(folder)
+    with Web(tmp_path, "-f", folder.path, net=net, ns="six") as web:
+        assert "<script" in net.run("six", "curl", "--silent", "--noproxy", "*", web.url)
+
+
+def test_run_with_a_failed_probe_and_with_faults(page, serve, folder, net):
+    net.add_ns("probed")
+    net.veth("probed", "eth0", "probed", "peer")
+    fill(folder, ["probed"])
+    run = Process(net, "probed", folder.path).ready()
+    try:
+        page.show(serve("--control-socket", run.socket_path))
+        folder.put("second.yaml", pool("second", "198.18.0.0/28"))
+        page.until_text("Not shown while the configuration has faults")
+        page.click(".chip")
+        page.until_text("default/web is announced by probed with the last valid configuration")
+        folder.put("second.yaml", pool("second", "198.18.1.0/28"))
+        folder.put("web.yaml", service("web", annotations={"steellb.io/probe": "tcp:9"}), endpoints("web", ["probed"]))
+        page.until_text("default/web has no endpoint that passes its probe")
+        page.go("")
+        page.until_text("the endpoint on probed fails its probe", ".attention")
+    finally:
+        run.stop()

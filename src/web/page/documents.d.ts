@@ -30,6 +30,8 @@ export interface Source {
   version: string;
   /** False until the objects were read for the first time; all other documents are empty meanwhile. */
   isLoaded: boolean;
+  /** The configuration is invalid, so there are no pools and no peers. */
+  hasFaults: boolean;
   /** Not null: the documents may be out of date or incomplete. `text` has the cause and the remedy. */
   old: { sinceMs: number; text: string } | null;
 }
@@ -102,8 +104,8 @@ export interface Rows {
 
 /**
  * "answers": announced, and a probe was accepted. "announced": whether it answers is not known; with files, it would be announced.
- * "pending": it has no address. "broken": it is not announced, or does not answer. "unknown": the configuration has faults, or a
- * permission is missing.
+ * "pending": it has no address. "broken": it is not announced, or does not answer. "unknown": files have faults, or a permission is
+ * missing.
  */
 export type State = "answers" | "announced" | "pending" | "broken" | "unknown";
 

@@ -4,7 +4,7 @@ import { h } from "./dom.js";
 import { filteredRows, isFiltered, needsAttention } from "./filter.js";
 import { count, number } from "./format.js";
 import { mapSection } from "./map.js";
-import { STATE_TONES, badge, capped, heading, icon, notice, stateWord } from "./parts.js";
+import { MEANINGS, STATE_TONES, badge, capped, heading, icon, notice, stateWord } from "./parts.js";
 import { peersSection } from "./peers.js";
 import { poolsSection } from "./pools.js";
 import { filteredLink, link } from "./route.js";
@@ -20,16 +20,20 @@ export const problemCount = () => items("problem").length + store.rows.filter(ne
 
 function totals() {
   const states = /** @type {State[]} */ (Object.keys(STATE_TONES));
-  return h("div.totals", null, h("span.hint", null, count(store.rows.length, "Service")), states.map((state) => {
+  const parts = store.rows.filter((row) => row.key.includes("#")).length;
+  const further = parts > 0 && `, ${count(parts, "further address", "further addresses")}`;
+  return h("div.totals", null, h("span.hint", null, count(store.rows.length - parts, "Service"), further), states.map((state) => {
     const n = store.rows.filter((row) => row.state === state).length;
     const word = state === "answers" && n !== 1 ? "answer" : stateWord(state);
-    return n > 0 && h("a", { href: link("services", { state }) }, badge(STATE_TONES[state], `${number(n)} ${word}`));
+    const attributes = { href: link("services", { state }), title: MEANINGS[state] };
+    return n > 0 && h("a", attributes, badge(STATE_TONES[state], `${number(n)} ${word}`));
   }));
 }
 
 /** A verdict usually begins with the name of its Service. @param {import("./documents.js").Row} row */
 function failing({ key, state, verdict = "" }) {
-  const rest = verdict.startsWith(key) ? verdict.slice(key.length) : `: ${verdict}`;
+  const name = [key, key.replace(/#.*/, "")].find((each) => verdict.startsWith(each));
+  const rest = name ? verdict.slice(name.length) : `: ${verdict}`;
   return h("li", { key }, notice(STATE_TONES[state], state, h("a", { href: link("service", { key }) }, key), rest));
 }
 
@@ -44,15 +48,17 @@ function attention() {
   const [problems, moreProblems] = capped("problems", items("problem"), ROWS);
   const [warnings, moreWarnings] = capped("warnings", items("warning"), ROWS / 2);
   const [notes, moreNotes] = capped("notes", items("note"), 50);
-  const all = h("a.more", { href: filteredLink("services", { state: "attention" }) }, `All ${number(rows.length)} that need attention`);
+  const shown = rows.length > ROWS + 1 ? rows.slice(0, ROWS) : rows;
+  const href = filteredLink("services", { state: "attention" });
+  const all = h("a.more", { href }, `All ${number(rows.length)} Services that need attention`);
   return h("section.attention", null,
     heading(1, "Needs attention", totals()),
     problems.length + rows.length + warnings.length === 0 && calm(),
     h("ul", null, problems.map(({ text }) => h("li", null, notice("bad", "problem", text)))), moreProblems,
-    h("ul", null, rows.slice(0, ROWS).map(failing)), rows.length > ROWS && all,
+    h("ul", null, shown.map(failing)), shown.length < rows.length && all,
     h("ul", null, warnings.map(({ text }) => h("li", null, notice("warn", "warning", text)))), moreWarnings,
     h("ul.parts", null, store.attention.parts.map(({ part, text, isProblem }) =>
-      h("li", null, isProblem && icon("bad", "problem"), h("b", null, part), " ", text))),
+      h("li", null, isProblem && icon("bad", "problem"), h("b", null, part), " ", isProblem ? "see above" : text))),
     notes.length > 0 && h("details", null, h("summary", null, count(items("note").length, "note")),
       h("ul", null, notes.map(({ text }) => h("li", null, notice("plain", "note", text)))), moreNotes));
 }

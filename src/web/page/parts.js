@@ -4,7 +4,7 @@ import { h } from "./dom.js";
 import { number } from "./format.js";
 import { redraw } from "./redraw.js";
 import { link } from "./route.js";
-import { isPrediction } from "./store.js";
+import { isPrediction, store } from "./store.js";
 
 /** @typedef {import("./documents.js").State} State */
 /** @typedef {import("./dom.js").Child} Child */
@@ -21,6 +21,15 @@ const SHAPES = {
 /** @type {Record<State, Tone>} */
 export const STATE_TONES = { broken: "bad", pending: "warn", unknown: "unsure", announced: "plain", answers: "good" };
 
+/** @type {Record<State, string>} */
+export const MEANINGS = {
+  broken: "It is not announced, or does not answer.",
+  pending: "It has no address.",
+  unknown: "The files have faults, or a right is missing.",
+  announced: "No probe has shown whether it answers.",
+  answers: "It is announced, and has answered the probe of another node.",
+};
+
 /** @param {State} state */
 export const stateWord = (state) => (state === "announced" && isPrediction() ? "would be announced" : state);
 
@@ -34,7 +43,7 @@ export function icon(tone, label) {
 export const badge = (tone, word) => h(`span.badge.${tone}`, null, icon(tone), word);
 
 /** @param {State} state */
-export const stateBadge = (state) => badge(STATE_TONES[state], stateWord(state));
+export const stateBadge = (state) => h("span", { title: MEANINGS[state] }, badge(STATE_TONES[state], stateWord(state)));
 
 /** @param {string} key */
 export const serviceLink = (key) => h("a", { href: link("service", { key }) }, key);
@@ -44,6 +53,9 @@ export const notice = (tone, label, ...content) => h(`div.notice.${tone}`, null,
 
 /** @param {string} text */
 export const empty = (text) => h("p.empty", null, text);
+
+/** In place of pools or peers. @param {string} text */
+export const unconfigured = (text) => empty(store.source?.hasFaults ? "Not shown while the configuration has faults." : text);
 
 /** The heading of a view takes the focus when the view is opened. @param {1 | 2} level @param {Child} title @param {Child[]} beside */
 export function heading(level, title, ...beside) {

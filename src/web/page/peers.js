@@ -3,7 +3,7 @@
 import { h } from "./dom.js";
 import { searched } from "./filter.js";
 import { count, number } from "./format.js";
-import { badge, capped, empty, heading, table } from "./parts.js";
+import { badge, capped, heading, table, unconfigured } from "./parts.js";
 import { filteredLink, parameter } from "./route.js";
 import { store } from "./store.js";
 
@@ -22,7 +22,9 @@ function summary(peer) {
   if (all === 0) return badge("warn", "no node");
   if (having(peer, "planned") === all) return badge("plain", `${count(all, "session")} planned`);
   const up = having(peer, "established");
-  return badge(up === all ? "good" : having(peer, "down") > 0 ? "bad" : "unsure", `${number(up)} of ${number(all)} established`);
+  const unknown = having(peer, "unknown");
+  const text = unknown > 0 ? `${number(up)} established, ${number(unknown)} not known` : `${number(up)} of ${number(all)} established`;
+  return badge(up === all ? "good" : having(peer, "down") > 0 ? "bad" : "unsure", text);
 }
 
 /** @param {Peer} peer @param {number} limit */
@@ -35,8 +37,10 @@ function card(peer, limit) {
     h("div.title", null, h("b", null, peer.name), summary(peer)),
     h("p.facts", null, [peer.where, peer.systems, peer.bfd && `BFD ${peer.bfd}`].filter(Boolean).join(" · ")),
     sessions.length > 0 && table(["Node", "State", "Routes", ...(hasErrors ? ["Last error"] : [])],
-      sessions.map(({ node, state, routes, error }) =>
-        ({ key: node, cells: [node, badge(TONES[state], state), number(routes), ...(hasErrors ? [error] : [])] }))),
+      sessions.map(({ node, state, routes, error }) => {
+        const amount = number(routes) + (state === "down" && routes > 0 ? " not sent" : "");
+        return { key: node, cells: [node, badge(TONES[state], state), amount, ...(hasErrors ? [error] : [])] };
+      })),
     more,
     peer.prefixCount > 0 && h("details", null, h("summary", null, count(peer.prefixCount, "prefix", "prefixes")),
       h("code.prefixes", null, peer.prefixes.join(" "), unlisted > 0 && ` and ${number(unlisted)} more`)));
@@ -50,7 +54,7 @@ export function peersSection(level) {
     .sort((a, b) => Math.sign(having(b, "down")) - Math.sign(having(a, "down")));
   const [shown, more] = capped(`peers ${level}`, all, level === 1 ? 24 : 4);
   return h("section", null, heading(level, "BGP peers"),
-    all.length === 0 && empty(store.peers.length > 0 ? "No peer matches." : "There is no BGPPeer."),
+    all.length === 0 && unconfigured(store.peers.length > 0 ? "No peer matches." : "There is no BGPPeer."),
     h("div.cards", null, shown.map((peer) => card(peer, level === 1 ? 12 : 4))),
     level === 1 ? more : more && h("a.more", { href: filteredLink("peers") }, `All ${count(all.length, "peer")}`));
 }

@@ -3,7 +3,7 @@
 import { h } from "./dom.js";
 import { filteredRows, isFiltered, searched } from "./filter.js";
 import { count, names, number } from "./format.js";
-import { capped, empty, heading } from "./parts.js";
+import { capped, heading, unconfigured } from "./parts.js";
 import { filteredLink, link, parameter } from "./route.js";
 import { store } from "./store.js";
 
@@ -41,18 +41,25 @@ function takenCell({ first, use, services = [] }, isFirstLink) {
     (isBroken || LETTERS[use]) && h("b", null, isBroken ? "!" : LETTERS[use]), ending(first));
 }
 
-/** @param {string} name @param {string} text @param {Span[]} spans @param {number} limit */
-function range(name, text, spans, limit) {
+/** A range that follows a prefix has only host parts in its text. @param {Pool["ranges"][number]} whole */
+function rangeFacts({ text, spans }) {
+  const free = spans.reduce((sum, span) => sum + (span.use === "free" ? span.count ?? 1 : 0), 0);
+  return `${text.startsWith("::") && spans[0] ? `from ${spans[0].first}, ` : ""}${number(free)} free`;
+}
+
+/** @param {string} name @param {Pool["ranges"][number]} whole @param {Span[]} spans those that match @param {number} limit */
+function range(name, whole, spans, limit) {
+  const { text } = whole;
   const [shown, more] = capped(`${name} ${text}`, spans, limit);
   const firstLink = shown.find((span) => span.services?.some((key) => store.byKey.has(key)));
-  return h("div.range", { key: text }, h("code", null, text),
+  return h("div.range", { key: text }, h("code", null, text, ` (${rangeFacts(whole)})`),
     h("div.cells.group", null, shown.map((span) => (span.use === "free" ? freeCells(span) : takenCell(span, span === firstLink)))), more);
 }
 
 /** @param {Pool} pool @param {Test} test @param {number} limit */
 function card(pool, test, limit) {
   const name = `pool ${limit} ${pool.name}`;
-  const matching = pool.ranges.map(({ text, spans }) => ({ text, spans: spans.filter(test) })).filter(({ spans }) => spans.length > 0);
+  const matching = pool.ranges.map((whole) => ({ whole, spans: whole.spans.filter(test) })).filter(({ spans }) => spans.length > 0);
   const [ranges, more] = capped(name, matching, 4);
   const facts = [names(pool.advertisements) || "no advertisement", ...(pool.autoAssign ? [] : ["only on request"])];
   return h("div.card.pool", { key: pool.name, "data-pool": pool.name },
@@ -62,7 +69,7 @@ function card(pool, test, limit) {
     h("div.bar", null, USES.map((use) => pool[use] > 0 && h(`span.${use}`, { style: { flexGrow: (100 * pool[use]) / pool.total } }))),
     h("ul.legend", null, USES.map((use) => (pool[use] > 0 || use === "free") &&
       h("li", null, h(`span.cell.${use}`, { "aria-hidden": "true" }, LETTERS[use]), `${number(pool[use])} ${use}`))),
-    ranges.map(({ text, spans }) => range(name, text, spans, Math.ceil(limit / Math.min(4, ranges.length)))), more);
+    ranges.map(({ whole, spans }) => range(name, whole, spans, Math.ceil(limit / Math.min(4, ranges.length)))), more);
 }
 
 /** An address as a string that sorts in numeric order within its family; "" for any other text. @param {string} text */
@@ -92,7 +99,7 @@ export function poolsSection(level) {
   const [shown, more] = capped(`pools ${level}`, all, level === 1 ? 24 : 4);
   const limit = level === 2 ? 48 : shown.length > 4 ? 64 : 512;
   return h("section", null, heading(level, "Pools"),
-    all.length === 0 && empty(isFiltered() ? "No pool matches." : "There is no IPAddressPool."),
+    all.length === 0 && unconfigured(isFiltered() ? "No pool matches." : "There is no IPAddressPool."),
     h("div.cards", null, shown.map((pool) => card(pool, test ?? (() => true), limit))),
     level === 1 ? more : more && h("a.more", { href: filteredLink("pools") }, `All ${count(all.length, "pool")}`));
 }

@@ -98,7 +98,7 @@ export function serviceView() {
   return [
     h("section", null, heading(1, key || "Service", service && stateBadge(service.state)),
       error && !store.lost && notice("bad", "error", error),
-      service === null && empty("There is no such Service of type LoadBalancer."),
+      service === null && empty("There is no such Service of type LoadBalancer, or it has another loadBalancerClass."),
       service && notice(STATE_TONES[service.state], "verdict", service.verdict),
       service?.releases && notice("plain", "note", service.releases),
       row && facts(row)),

@@ -17,6 +17,7 @@ const STATUSES = /** @type {const} */ ([
   ["bad", "The manifests cannot be read."],
   ["warn", "An address would move or be lost."],
 ]);
+const UNSURE = /** @type {const} */ (["unsure", "No disturbance was found, but the data is old or incomplete."]);
 const LEVELS = /** @type {const} */ ({ fault: "bad", warning: "warn", assumed: "plain" });
 
 /** @type {{ answer: WhatIf, files: InputFile[], timeMs: number, isOld: boolean } | null} */
@@ -85,7 +86,7 @@ function details({ findings, diff, unannounced, output }, files) {
 
 /** @param {NonNullable<typeof result>} shown */
 function verdict({ answer: { exitStatus }, timeMs, isOld }) {
-  const [tone, text] = STATUSES[exitStatus];
+  const [tone, text] = isOld && exitStatus === 0 ? UNSURE : STATUSES[exitStatus];
   return notice(tone, "result", h("b", null, `Exit status ${exitStatus}. `), text, h("span.line.facts", null,
     `Compared with ${isOld ? "old data at" : "the state of"} ${time(timeMs)}.`, whatIfPicker.isEdited && " The input has changed since."));
 }

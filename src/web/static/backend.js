@@ -10,7 +10,7 @@ import { frame } from "./framing.js";
 
 /** @type {import("./documents.js").Events} */
 const WITHOUT_FILES = {
-  source: { kind: "files", name: "", version: "", isLoaded: false, old: null },
+  source: { kind: "files", name: "", version: "", isLoaded: false, hasFaults: false, old: null },
   attention: { items: [], parts: [] },
   nodes: [],
   pools: [],
