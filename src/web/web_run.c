@@ -292,7 +292,7 @@ static void add_probes(const struct web_source *s, struct plan_steps *h)
         return;
     has_others = has_ready_endpoint(&s->in.plan->services[h->service].slices, &nodes);
     text_add_names(&names, nodes.items, nodes.count);
-    plan_step_add(h, "probe", has_others ? MARK_ATTENTION : MARK_BROKEN,
+    plan_step_add(h, "now", has_others ? MARK_ATTENTION : MARK_BROKEN,
                   "the endpoints on %s fail their probe (" ANNOTATION_PROBE ")", text_str(&names));
     if (has_others)
         return;

@@ -106,7 +106,7 @@ def test_bad_usage(same, tmp_path, line):
     assert same(tmp_path, *line.split())[0] == 2
 
 
-@pytest.mark.parametrize("line", ["run", "status", "adopt", "reserve", "control-plane", "plan", "check -f . --cluster",
+@pytest.mark.parametrize("line", ["run", "status", "web", "adopt", "reserve", "control-plane", "plan", "check -f . --cluster",
                                   "explain web -f . --control-socket=x"])
 def test_what_webassembly_lacks(module, tmp_path, line):
     status, out, err = module.run(line.split(), {".": tmp_path})
