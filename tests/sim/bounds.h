@@ -82,6 +82,9 @@
  *                                                               Without steady placement, X has
  *                                                               replaced an unnoticed node, and
  *                                                               that cause lasts.
+ *                                                               With it, X began while a node was
+ *                                                               behind, and another one had the
+ *                                                               other address of the Service.
  *                                                               Y is split off, or has resumed
  *                                                               within VIEW_NS.
  *                                                               Only X and Y run after a split,

@@ -166,6 +166,9 @@ static void look_at_node(int n)
     if (is_starting || now < r->held_until || now < r->unnoticed_until ||
         now < r->split_until + AFTER_SPLIT_NS)
         c->nodes[n].changed_at = now;
+    if (r->was_running && !r->is_configured && !judge.is_stuck)
+        c->nodes[n].changed_at =
+            now; /* it joins whenever its late watch brings the configuration */
     c->attached |= network_is_attached(n) ? NODE_BIT(n) : 0;
     c->running |= r->was_running ? NODE_BIT(n) : 0;
     c->leaving |= is_leaving ? NODE_BIT(n) : 0;

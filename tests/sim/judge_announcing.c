@@ -44,6 +44,7 @@ struct record {
     int owner;              /* the last node that answered alone, or -1 */
     unsigned stands_in_for; /* the nodes that were behind when it began */
     unsigned last_owner;    /* as a set; it stays when `owner` is forgotten */
+    int64_t apart_at;       /* last time that another node had the other address of its Service */
     unsigned replaced;      /* the owner before it, if the failure of that one was unnoticed then */
     unsigned unaware;       /* answer still, though it has replaced them */
     int64_t owner_since, reordered_at[NODES_MAX], answered_at[NODES_MAX];
@@ -466,6 +467,8 @@ static bool has_cause(const struct look *l, int from, int to)
     if ((r->stands_in_for & NODE_BIT(to)) != 0 && r->owner_since >= l->c->nodes[to].causes_from &&
         (!r->is_steady || facts()->services[service].ip_count > 1))
         return true;
+    if (r->apart_at > l->now - FAILOVER_NS)
+        return true; /* the addresses of a Service were apart, and go to the elected node */
     if (r->replaced != 0 && !r->is_steady && has_changed(l, __builtin_ctz(r->replaced), since))
         return true; /* the second candidate has noticed that failure before the first */
     if ((r->unaware & NODE_BIT(to)) != 0 && l->c->nodes[to].away_for < SILENCE_NS)
@@ -487,12 +490,29 @@ static bool has_cause(const struct look *l, int from, int to)
     return false;
 }
 
+static bool is_apart(const struct look *l)
+{
+    const struct record *r = l->record;
+    const struct service_facts *s =
+        r->services != 0 ? &facts()->services[__builtin_ctz(r->services)] : NULL;
+
+    for (size_t i = 0; s != NULL && !r->is_several && l->present != 0 && i < wire_count(); i++) {
+        unsigned nodes = wire_at(i)->nodes[LAYER2] & l->c->attached;
+
+        if (nodes != 0 && (nodes & l->present) == 0 && service_has(s, wire_at(i)->ip))
+            return true;
+    }
+    return false;
+}
+
 static void check_move(const struct look *l)
 {
     struct record *r = l->record;
     int owner;
 
     r->unaware &= l->nodes;
+    if (r->is_steady && r->stands_in_for != 0 && is_apart(l))
+        r->apart_at = l->now;
     stamp(r->answered_at, l->present);
     stamp(r->began_at, l->nodes & ~l->track->seen);
     stamp(r->stopped_at, l->track->seen & ~l->nodes);
