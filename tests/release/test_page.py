@@ -80,7 +80,8 @@ def page(browser, site):
     browser.until_text("Open your manifests")
     yield browser
     assert browser.errors() == []
-    own = {("GET /below/" + name, "200") for name in ("", *(file.name for file in site.files.iterdir()))}
+    names = ("", *(file.name for file in site.files.iterdir()))
+    own = {("GET /below/" + name, status) for name in names for status in ("200", "304")}  # the icon is used twice
     assert ("GET /below/steellb.wasm", "200") in site.requests() and set(site.requests()) <= own
 
 
