@@ -335,12 +335,12 @@ static void explain_pools(struct plan_steps *h, const struct view *v)
             plan_step_add(h, "pool", MARK_ATTENTION,
                           "%s does not serve this Service (serviceAllocation)", p->name);
         else
-            plan_step_add(h, "pool", c.available_v4 + c.available_v6 > 0 ? MARK_OK : MARK_ATTENTION,
-                          "%s has %" PRId64 " IPv4 and %" PRId64 " IPv6 addresses free%s", p->name,
-                          c.available_v4, c.available_v6,
-                          p->auto_assign
-                              ? ""
-                              : ", but only for Services that ask for them (autoAssign: false)");
+            plan_step_add(
+                h, "pool", c.available_v4 > 0 || c.available_v6 > 0 ? MARK_OK : MARK_ATTENTION,
+                "%s has %" PRId64 " IPv4 and %" PRId64 " IPv6 addresses free%s", p->name,
+                c.available_v4, c.available_v6,
+                p->auto_assign ? ""
+                               : ", but only for Services that ask for them (autoAssign: false)");
     }
 }
 

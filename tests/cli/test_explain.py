@@ -355,3 +355,8 @@ def test_a_gateway_of_nginx_with_addresses(steellb, write):
 def test_the_verdict_of_a_service_without_an_address_has_the_remedy(steellb, write, spec, remedy):
     path = write("in.yaml", node("n1"), pool("home", "192.0.2.0/28", "2001:db8::/124"), l2(), *web(**spec))
     assert steellb("explain", "web", "-f", path, "-o", "json").json["verdict"].endswith(remedy)
+
+
+def test_a_pool_with_more_free_addresses_than_can_be_counted_is_in_order(steellb, write):
+    path = write("in.yaml", node("n1"), pool("home", "192.0.2.0/28", "2001:db8::/48"), l2(), *web(loadBalancerIP="198.18.0.1"))
+    assert [h["mark"] for h in explain(steellb, path)["hops"] if h["link"] == "pool"] == ["ok"]
