@@ -5,7 +5,8 @@
  *   behind     A process lacks a change in the API server for longer than the usual 2 ms: its
  *              watch lags, is broken, or has not begun.
  *   at rest    The holder of a valid Lease runs, is not behind and can write, the configuration is
- *              valid, and neither it nor a user has written for REST_NS.
+ *              valid, and neither it nor a user has written for REST_NS. After a pause, it has
+ *              renewed the Lease.
  *   allowed    The configuration and the endpoints let the node announce the address.
  *   able       It is allowed, and attached to the LAN. Its
  *              speaker has run for START_NS with a valid configuration, and was not told to end.
@@ -78,8 +79,8 @@
  *                   without it a change of Y; with several      behind; with steady placement only
  *                   addresses, of any node. A split changes     for one address of two.
  *                   its nodes. A cause lasts while X or Y is    X or Y may have seen edits in the
- *                   behind, or a node is unnoticed.             wrong order, or began at once.
- *                                                               Without steady placement, X has
+ *                   behind, or a node is unnoticed, or X is     wrong order, or began at once.
+ *                   not allowed.                                Without steady placement, X has
  *                                                               replaced an unnoticed node, and
  *                                                               that cause lasts.
  *                                                               With it, X began while a node was

@@ -432,6 +432,10 @@ static bool has_able_controller(void)
     if (state.lease != api_at(KIND_LEASE, 0))
         state.renewed_at = clock_now();
     state.lease = api_at(KIND_LEASE, 0);
+    for (int host = HOST_CONTROLLER; p == NULL && host < HOSTS; host++) {
+        if (cluster_process(host) != NULL && !process_runs(cluster_process(host)))
+            state.renewed_at = LONG_AGO; /* it may be paused before the response to a renewal */
+    }
     return p != NULL && clock_now() < state.renewed_at + LEASE_NS && !api_client_is_behind(p) &&
            api_client_can_write(p);
 }

@@ -443,7 +443,7 @@ static bool has_cause(const struct look *l, int from, int to)
     int64_t since = earlier_of(l->c->nodes[from].causes_from, l->c->nodes[to].causes_from);
 
     if (service < 0 || later_of(r->edited_at, r->unclear_until) >= since ||
-        has_changed(l, from, since))
+        has_changed(l, from, since) || (l->track->allowed & NODE_BIT(from)) == 0)
         return true;
     if (wished == to && (state.is_wished[service] || state.wish_ended_at[service] >= since))
         return true;
