@@ -6,10 +6,12 @@
 
 The API server is real. The role runs on its own node, whose TCP sockets count received bytes. A start is measured in an almost empty
 cluster, again with more Services, and again with more Nodes, each with a speaker Pod, which gives the bytes per object.
-Nodes have 50 images in their status, as many as a kubelet reports. From 100 speakers on, and without an L2Advertisement (--bgp),
-speakers of SteelLB watch only the metadata of Nodes. At the end the figures are multiplied for 100, 1,000 and
-5,000 nodes.
+Nodes have 50 images in their status, as many as a kubelet reports, each with another digest. From 100 speakers on, and without an
+L2Advertisement (--bgp), speakers of SteelLB read only the metadata of Nodes. Events are measured in the first watch after a start, which
+Kubernetes 1.37 compresses for MetalLB. At the end the figures are multiplied for 100, 1,000 and 5,000 nodes.
 """
+import hashlib
+import itertools
 import os
 import re
 import subprocess
@@ -20,7 +22,7 @@ import common
 import witness
 from lab import objects, plane, roles
 from lab.bgp import bgp_advertisement
-from lab.client import METALLB, Client
+from lab.client import METALLB, PATCHES, Client
 from lab.cluster import DEPLOY, NAMESPACE, ControlPlane, documents
 from lab.netns import ENV
 from lab.plane import MANAGEMENT, PLANE
@@ -33,6 +35,7 @@ SIZES = (100, 1000, 5000)
 HEARTBEAT_S = 300  # a kubelet writes the status of its Node at least every five minutes
 RECEIVED = re.compile(r"\bbytes_received:(\d+)")
 WATCHES = re.compile(rb'^apiserver_longrunning_requests\{[^}]*\bresource="([^"]*)"[^}]*\bverb="WATCH"[^}]*\} (\d+)', re.M)
+STAMPS = itertools.count(1, 200)  # each measurement writes other times
 Sizes = dict[str, float]
 
 
@@ -44,8 +47,8 @@ def full_node(name: str) -> dict[str, Any]:
                    "lastHeartbeatTime": "2026-01-01T00:00:00Z", "lastTransitionTime": "2026-01-01T00:00:00Z"}
                   for kind, status in (("MemoryPressure", "False"), ("DiskPressure", "False"), ("PIDPressure", "False"), ("Ready", "True"))]
     room = {"cpu": "64", "memory": "263856424Ki", "ephemeral-storage": "459850824Ki", "hugepages-2Mi": "0", "pods": "110"}
-    images = [{"names": ["registry.example/team/service-%02d@sha256:%064d" % (i, i), "registry.example/team/service-%02d:v1.%d.0" % (i, i)],
-               "sizeBytes": 123456789 + i} for i in range(IMAGES)]
+    images = [{"names": ["registry.example/team/service-%02d@sha256:%s" % (i, hashlib.sha256(f"{name} {i}".encode()).hexdigest()),
+                         "registry.example/team/service-%02d:v1.%d.0" % (i, i)], "sizeBytes": 123456789 + i} for i in range(IMAGES)]
     labels = {"kubernetes.io/arch": "amd64", "kubernetes.io/os": "linux", "kubernetes.io/hostname": name,
               "topology.kubernetes.io/zone": "rack-7", "node.kubernetes.io/instance-type": "metal"}
     return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": labels},
@@ -64,10 +67,22 @@ def add_services(client: Client, numbers: range, kind: str = "LoadBalancer") -> 
         client.create(objects.endpoints(name, [HERE, "elm"]))
 
 
+def heartbeat(at: str) -> dict[str, Any]:
+    return {"conditions": [{"type": kind, "lastHeartbeatTime": at} for kind in ("MemoryPressure", "DiskPressure", "PIDPressure", "Ready")]}
+
+
+def write_status(client: Client, name: str, manager: str, status: dict[str, Any]) -> None:
+    path = client.path("Node", name=name, sub="status", query={"fieldManager": manager})
+    client.request("PATCH", path, {"status": status}, PATCHES["strategic"])
+
+
 def add_node(client: Client, name: str) -> None:
-    """Writes the status separately, so that managedFields lists all of it, as with a kubelet."""
+    """With the writes of a kubelet and a network plugin, which managedFields lists."""
     node = full_node(name)
-    client.set_status(client.create({k: v for k, v in node.items() if k != "status"}), node["status"])
+    images = node["status"].pop("images")
+    client.create(node)
+    write_status(client, name, "network", {"conditions": [{"type": "NetworkUnavailable", "status": "False", "reason": "NetworkIsUp"}]})
+    write_status(client, name, "kubelet", {"images": images, **heartbeat("2026-01-01T00:00:01Z")})
 
 
 def add_nodes(lab: ControlPlane, count: int) -> None:
@@ -129,7 +144,8 @@ class Run:
 
 def cost_of_events(lab: ControlPlane, idle_s: int) -> Sizes:
     """Bytes of one change of each kind that arrive at the role."""
-    admin, at = lab.admin, [0]
+    admin, at = lab.admin, [next(STAMPS)]
+    nodes = ("node-%05d" % i for i in range(REPEATS + 1))
 
     def stamp() -> str:
         at[0] += 1
@@ -143,8 +159,7 @@ def cost_of_events(lab: ControlPlane, idle_s: int) -> Sizes:
         admin.patch("EndpointSlice", name, {"endpoints": ends})
 
     changes = {
-        "heartbeat of a Node": lambda: admin.patch("Node", "node-00000", {"status": {"conditions": [
-            {"type": "Ready", "lastHeartbeatTime": stamp()}]}}, sub="status", how="strategic"),
+        "heartbeat of a Node": lambda: write_status(admin, next(nodes), "kubelet", heartbeat(stamp())),
         "EndpointSlice of a LoadBalancer": lambda: endpoint("loadbalancer-00000"),
         "EndpointSlice of a ClusterIP": lambda: endpoint("clusterip-00000"),
         "Service of type LoadBalancer": lambda: admin.patch("Service", "loadbalancer-00000", {"metadata": {"annotations": {"a": stamp()}}}),
@@ -231,6 +246,8 @@ def main() -> None:
     ap.add_argument("--bgp", action="store_true", help="a BGPAdvertisement, and no L2Advertisement")
     ap.add_argument("--idle", type=int, default=0, help="seconds to count what arrives while nothing changes")
     args = ap.parse_args()
+    if args.nodes <= REPEATS:
+        ap.error(f"--nodes must be more than {REPEATS}")
     with common.open_net() as net:
         os.environ["STEELLB"] = args.steellb
         found = [c for c in (roles.STEELLB, roles.METALLB) if c.name in args.contestants.split(",")]

@@ -22,7 +22,8 @@ enum { VARINT_BITS = 7, VARINT_BYTES = 10, TYPE_BITS = 3 };
 enum field_form {
     FORM_TEXT,
     FORM_TEXTS,
-    FORM_INT, /* int32 and int64 */
+    FORM_BYTES, /* as text; omitted if they are not UTF-8 */
+    FORM_INT,   /* int32 and int64 */
     FORM_BOOL,
     FORM_TIME, /* meta/v1 Time */
     FORM_MAP,  /* of strings */
@@ -50,10 +51,21 @@ struct message {
         .count = sizeof((const struct field[]){__VA_ARGS__}) / sizeof(struct field),               \
     }
 
-static const struct message object_meta = MESSAGE(
-    {1, FORM_TEXT, "name", NULL}, {3, FORM_TEXT, "namespace", NULL}, {5, FORM_TEXT, "uid", NULL},
-    {6, FORM_TEXT, "resourceVersion", NULL}, {8, FORM_TIME, "creationTimestamp", NULL},
-    {11, FORM_MAP, "labels", NULL}, {12, FORM_MAP, "annotations", NULL});
+static const struct message fields_v1 = MESSAGE({1, FORM_BYTES, "Raw", NULL});
+static const struct message managed_fields_entry =
+    MESSAGE({4, FORM_TIME, "time", NULL}, {7, FORM_MESSAGE, "fieldsV1", &fields_v1});
+static const struct field meta_fields[] = {
+    {1, FORM_TEXT, "name", NULL},
+    {3, FORM_TEXT, "namespace", NULL},
+    {5, FORM_TEXT, "uid", NULL},
+    {6, FORM_TEXT, "resourceVersion", NULL},
+    {8, FORM_TIME, "creationTimestamp", NULL},
+    {11, FORM_MAP, "labels", NULL},
+    {12, FORM_MAP, "annotations", NULL},
+    {17, FORM_MESSAGES, "managedFields", &managed_fields_entry}, /* last: only of Nodes */
+};
+static const struct message object_meta = {meta_fields, ARRAY_SIZE(meta_fields) - 1};
+static const struct message node_meta = {meta_fields, ARRAY_SIZE(meta_fields)};
 
 static const struct message service_port = MESSAGE(
     {1, FORM_TEXT, "name", NULL}, {2, FORM_TEXT, "protocol", NULL}, {3, FORM_INT, "port", NULL});
@@ -92,9 +104,9 @@ static const struct message node_address =
 static const struct message node_status = MESSAGE({4, FORM_MESSAGES, "conditions", &node_condition},
                                                   {5, FORM_MESSAGES, "addresses", &node_address});
 static const struct message node =
-    MESSAGE({1, FORM_MESSAGE, "metadata", &object_meta}, {3, FORM_MESSAGE, "status", &node_status});
+    MESSAGE({1, FORM_MESSAGE, "metadata", &node_meta}, {3, FORM_MESSAGE, "status", &node_status});
 
-static const struct message metadata = MESSAGE({1, FORM_MESSAGE, "metadata", &object_meta});
+static const struct message metadata = MESSAGE({1, FORM_MESSAGE, "metadata", &node_meta});
 
 static const struct message list_meta =
     MESSAGE({2, FORM_TEXT, "resourceVersion", NULL}, {3, FORM_TEXT, "continue", NULL});
@@ -259,6 +271,9 @@ static bool put_bytes(struct arena *a, struct value *object, const struct field 
         return bytes.left == 0 || set(object, f, text_of(a, &bytes));
     case FORM_TEXTS:
         return append(all_of(a, object, f, VALUE_LIST), text_of(a, &bytes));
+    case FORM_BYTES:
+        (void)set(object, f, text_of(a, &bytes)); /* may be omitted */
+        return true;
     case FORM_TIME:
         time = time_of(a, bytes);
         return time == NULL || set(object, f, time);

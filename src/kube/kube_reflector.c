@@ -669,6 +669,14 @@ void kube_reflector_restart(struct kube_reflector *r, struct mono now)
     start_next(r, now);
 }
 
+void kube_reflector_rewatch(struct kube_reflector *r, struct mono now)
+{
+    if (r->phase != PHASE_WATCH)
+        return;
+    push(r, REFLECT_CANCEL);
+    start_next(r, now);
+}
+
 /* --- ends --- */
 
 static void end_list(struct kube_reflector *r, struct mono now, const char *version,

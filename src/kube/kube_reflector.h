@@ -63,6 +63,10 @@ void kube_reflector_start(struct kube_reflector *r, struct mono now);
 /* Ends the request in progress and requests a complete set, no older than the last one. */
 void kube_reflector_restart(struct kube_reflector *r, struct mono now);
 
+/* Ends the watch in progress, if any, and starts another one after the last event that was passed
+ * in. */
+void kube_reflector_rewatch(struct kube_reflector *r, struct mono now);
+
 /* The response headers. When the status is not 2xx, the caller first collects the body, passes
  * `reason` and `text` of the Status object, and does not call kube_reflector_on_end. */
 void kube_reflector_on_response(struct kube_reflector *r, struct mono now, unsigned status,

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "kube/kube_api.h"
+#include "kube/kube_nodes_fsm.h"
 #include "kube/kube_proto.h"
 #include "kube/kube_reflector.h"
 #include "kube/kube_scan.h"
@@ -38,6 +39,7 @@ struct stream {
     struct kube_scan *scan;
     uint64_t serial; /* distinguishes it from earlier ones */
     bool is_watch;
+    bool is_metadata;
     unsigned status; /* 0: no response yet */
     int64_t retry_after_ns;
     struct text error_body; /* body of a non-2xx response */
@@ -61,6 +63,7 @@ struct subscription {
     bool is_complete;
     bool is_partly_stored; /* only metadata is stored; full objects are pending */
     struct kube_lack lack;
+    struct kube_nodes_fsm nodes; /* with selection.prefers_metadata */
 };
 
 struct kube_watch {
@@ -251,6 +254,48 @@ static void whole_stop(struct subscription *s)
     timer_stop(&s->whole_timer);
 }
 
+/* --- Nodes whose changes arrive as metadata --- */
+
+static bool prefers_metadata(const struct subscription *s)
+{
+    return s->selection.prefers_metadata && !s->selection.only_metadata;
+}
+
+static bool wants_metadata(const struct subscription *s, bool is_watch)
+{
+    return s->selection.only_metadata || (prefers_metadata(s) && is_watch && !s->nodes.is_full);
+}
+
+static const struct node *stored_node(const struct subscription *s, const char *name)
+{
+    const struct object *o = store_find(s->watch->options.store, OBJ_NODE, "", name);
+
+    return o != NULL ? &o->node : NULL;
+}
+
+/* Returns false if the event is needed in full, and has only metadata. */
+static bool note_node_event(struct subscription *s, const struct kube_watch_event *e)
+{
+    struct kube_node_write write = kube_node_last_write(e->object.doc);
+
+    if (e->type == KUBE_WATCH_LISTED)
+        kube_nodes_on_item(&s->nodes, mono_now(), write);
+    else if (e->type == KUBE_WATCH_ADDED || e->type == KUBE_WATCH_MODIFIED)
+        kube_nodes_on_event(&s->nodes, mono_now(),
+                            kube_node_keeps_status(stored_node(s, e->object.name), write));
+    return !(s->stream.is_metadata && s->nodes.is_full);
+}
+
+static void complete_node(const struct subscription *s, struct node *new,
+                          const struct kube_item *item)
+{
+    const struct node *stored = stored_node(s, item->name);
+
+    new->written_ns = kube_node_last_write(item->doc).time_ns;
+    if (s->stream.is_metadata && stored != NULL)
+        kube_node_copy_status(new, stored);
+}
+
 /* --- the store: changes --- */
 
 static void put_stored(struct subscription *s, struct kube_item *item)
@@ -265,6 +310,8 @@ static void put_stored(struct subscription *s, struct kube_item *item)
         log_undecodable(s, item, &err);
         return;
     }
+    if (prefers_metadata(s))
+        complete_node(s, &new->node, item);
     old = store_swap(s->watch->options.store, new);
     report_change(s, old, new, item);
 }
@@ -408,7 +455,7 @@ static const struct kube_handlers handlers = {.head = on_head, .data = on_data, 
 
 static const char *accept_of(const struct subscription *s, bool is_watch)
 {
-    if (s->selection.as_protobuf && s->selection.only_metadata)
+    if (s->selection.as_protobuf && wants_metadata(s, is_watch))
         return is_watch ? ACCEPT_METADATA_PROTOBUF_WATCH : ACCEPT_METADATA_PROTOBUF_LIST;
     if (s->selection.as_protobuf)
         return is_watch ? ACCEPT_PROTOBUF_WATCH : ACCEPT_PROTOBUF_LIST;
@@ -423,13 +470,15 @@ static void start(struct subscription *s, const struct reflect_action *a)
         .method = "GET",
         .path = a->path,
         .accept = accept_of(s, a->is_watch),
-        .uncompressed = s->selection.as_protobuf,
+        /* Nodes are large, and shrink to a quarter. */
+        .uncompressed = s->selection.as_protobuf && s->selection.kind != OBJ_NODE,
         .stall_ns = a->stall_ns,
     };
     struct stream *stream = &s->stream;
 
     stream_end(stream);
     stream->is_watch = a->is_watch;
+    stream->is_metadata = wants_metadata(s, a->is_watch);
     stream->serial++;
     stream->scan = kube_scan_new(a->is_watch ? KUBE_SCAN_WATCH : KUBE_SCAN_LIST, KUBE_OBJECT_MAX);
     *(a->is_watch ? &s->watches : &s->lists) += 1;
@@ -552,6 +601,18 @@ static void pass_event(struct subscription *s, struct kube_watch_event *e)
     }
 }
 
+static void pass_node_event(struct subscription *s, struct kube_watch_event *e)
+{
+    if (note_node_event(s, e))
+        pass_event(s, e);
+    if (s->stream.call == NULL || s->stream.is_metadata == wants_metadata(s, s->stream.is_watch))
+        return;
+    log_debug(s->nodes.is_full ? "watching whole objects" : "watching metadata",
+              F_S("kind", kind_name(s)), F_S("name", e->object.name));
+    kube_reflector_rewatch(s->reflector, mono_now());
+    act_all(s);
+}
+
 /* Processes the next event. Returns false if there is none, or it is invalid. */
 static bool pass_next(struct subscription *s, struct kube_bytes *bytes)
 {
@@ -563,7 +624,9 @@ static bool pass_next(struct subscription *s, struct kube_bytes *bytes)
     if (r == 0)
         return false;
     s->events++;
-    if (r > 0)
+    if (r > 0 && prefers_metadata(s))
+        pass_node_event(s, &e);
+    else if (r > 0)
         pass_event(s, &e);
     else
         pass_garbage(s, &err); /* ends the stream */
@@ -697,6 +760,7 @@ static void subscription_start(struct subscription *s, struct kube_watch *w,
     struct mono now = mono_now();
 
     evutil_secure_rng_get_bytes(&options.seed, sizeof(options.seed));
+    s->nodes.random = ~options.seed;
     s->watch = w;
     s->selection = *what;
     s->reflector = kube_reflector_new(&options);

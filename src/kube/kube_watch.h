@@ -36,6 +36,9 @@ struct kube_selection {
      * no `json`. The initial set is requested as a list, which takes a third of the time of a
      * watch-list with ten thousand objects. */
     bool as_protobuf;
+    /* Only for stored Nodes, as protobuf: changes arrive as metadata while that shows that their
+     * status is the stored one (kube_nodes_fsm.h). The caller sees no difference. */
+    bool prefers_metadata;
     enum kube_need need;
     bool is_of_others; /* a type of another project, whose absence is not reported */
 };

@@ -215,6 +215,7 @@ enum node_drain {
     NODE_DRAIN_FORCE, /* "force": those routes are withdrawn, too */
 };
 
+/* A member that comes from the status needs its place in kube/kube_nodes_fsm.c. */
 struct node {
     bool network_unavailable; /* condition NetworkUnavailable is True */
     bool exclude_from_lb;     /* label node.kubernetes.io/exclude-from-external-load-balancers, any
@@ -223,6 +224,7 @@ struct node {
     uint16_t weight; /* ANNOTATION_WEIGHT, 1 to NODE_WEIGHT_MAX; 0: absent or invalid */
     struct ip internal_v4, internal_v6; /* the first InternalIP of each family, or IP_NONE */
     struct ip external_v4, external_v6; /* the same for ExternalIP */
+    int64_t written_ns;                 /* set by the watch: kube_node_last_write */
 };
 
 struct pod {

@@ -422,8 +422,8 @@ static void each_cached(void *arg, enum object_kind kind, kube_name_fn fn, void 
 /*
  * A kubelet writes the status of its Node every five minutes, 10 KB with the names of all images,
  * and every speaker gets it. Only Layer 2 elections need the status of other nodes, for the
- * condition NetworkUnavailable. So with many speakers, Nodes are watched as metadata until there is
- * an L2Advertisement.
+ * condition NetworkUnavailable. So with many speakers, only the metadata of Nodes is read until
+ * there is an L2Advertisement. Otherwise they are listed in full, and most changes are metadata.
  */
 enum { NODES_MANY = 100 };
 
@@ -446,6 +446,7 @@ static void watch(struct speaker *sp)
         {.kind = OBJ_NODE,
          .namespace = "",
          .as_protobuf = true,
+         .prefers_metadata = true,
          .only_metadata = sp->cluster.peers.count >= NODES_MANY,
          .whole = sp->options->node},
         {.kind = OBJ_NAMESPACE, .namespace = "", .only_metadata = true, .need = KUBE_NEEDED_IF_ANY},

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Input: the requested kind, and a watch event as a line of JSON or protobuf. */
 #include "kube/kube_api.h"
+#include "kube/kube_nodes_fsm.h"
 #include "kube/kube_wire.h"
 
 #include "fuzz.h"
@@ -21,6 +22,7 @@ static void check_event(const struct kube_watch_event *e, size_t len)
     }
     assert(o->name != NULL && o->namespace != NULL && o->resource_version != NULL);
     assert(!e->ends_initial_events || e->type == KUBE_WATCH_BOOKMARK);
+    assert(kube_node_last_write(o->doc).time_ns >= 0);
     assert(status.code < 1000 && status.message != NULL && status.reason != NULL);
 }
 

@@ -281,7 +281,7 @@ struct kube_call *kube_call_start(struct kube_client *client, const struct kube_
     c->client = container_of(client, struct api_client, real);
     c->arena = a;
     c->request = kube_request_copy(a, request);
-    c->target = api_target_parse(request->path, a);
+    c->target = api_target_parse(request, a);
     c->handlers = *handlers;
     c->arg = arg;
     c->alarm.fn = on_alarm;

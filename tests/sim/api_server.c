@@ -54,10 +54,10 @@ static void parse_query(struct api_target *t, char *query)
     }
 }
 
-struct api_target api_target_parse(const char *path, struct arena *a)
+struct api_target api_target_parse(const struct kube_request *q, struct arena *a)
 {
     struct api_target t = {.namespace = "", .fields = "", .labels = "", .version = ""};
-    char *query = arena_strdup(a, path + 1), *rest = strsep(&query, "?");
+    char *query = arena_strdup(a, q->path + 1), *rest = strsep(&query, "?");
     const char *parts[SEGMENTS_MAX];
     size_t at;
 
@@ -72,6 +72,8 @@ struct api_target api_target_parse(const char *path, struct arena *a)
     t.name = parts[at + 1];
     t.subresource = parts[at + 2];
     parse_query(&t, query);
+    if (t.kind == OBJ_NODE && q->accept != NULL && strstr(q->accept, "protobuf") != NULL)
+        t.form = strstr(q->accept, "Metadata") != NULL ? API_PROTOBUF_METADATA : API_PROTOBUF;
     return t;
 }
 
@@ -142,6 +144,10 @@ static unsigned list(struct text *body, const struct api_target *t)
     const struct api_object *o;
     const char *comma = "";
 
+    if (t->form != API_JSON) {
+        api_nodes_list(body, t->form);
+        return 200;
+    }
     text_printf(body, "{\"kind\":\"List\",\"metadata\":{\"resourceVersion\":\"%zu\"},\"items\":[",
                 api_version());
     for (size_t i = 0; (o = api_at(t->kind, i)) != NULL; i++) {
@@ -167,9 +173,14 @@ static void add_event(struct text *body, const char *type, const struct api_obje
 void api_watch_event(struct text *body, const struct api_target *t, const struct api_change *c)
 {
     bool was_in = matches(t, c->before), is_in = matches(t, c->after);
+    const char *type = !was_in ? "ADDED" : is_in ? "MODIFIED" : "DELETED";
 
-    if (was_in || is_in)
-        add_event(body, !was_in ? "ADDED" : is_in ? "MODIFIED" : "DELETED", c->last);
+    if (!was_in && !is_in)
+        return;
+    if (t->form == API_JSON)
+        add_event(body, type, c->last);
+    else
+        api_node_event(body, t->form, type, c->last->json);
 }
 
 bool api_watch_begin(struct text *body, const struct api_target *t, size_t compacted)
@@ -185,6 +196,10 @@ bool api_watch_begin(struct text *body, const struct api_target *t, size_t compa
                     "\"annotations\":{\"k8s.io/initial-events-end\":\"true\"}}}}\n",
                     api_version());
         return true;
+    }
+    if (version < compacted && t->form != API_JSON) {
+        api_nodes_expired(body);
+        return false;
     }
     if (version < compacted) {
         text_add(body, "{\"type\":\"ERROR\",\"object\":");

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The REST interface of the API server, in JSON. It validates nothing but resource versions. */
+/* The REST interface of the API server, in JSON but for api_nodes.h. It validates nothing but
+ * resource versions. */
 #pragma once
 
+#include "api_nodes.h"
 #include "api_store.h"
 #include "base/text.h"
 #include "kube/kube_client.h"
@@ -14,9 +16,10 @@ struct api_target {
     const char *namespace, *name, *subresource;
     const char *fields, *labels, *version;
     bool is_watch, sends_initial_events;
+    enum api_form form; /* of lists and watches */
 };
 
-struct api_target api_target_parse(const char *path, struct arena *a);
+struct api_target api_target_parse(const struct kube_request *q, struct arena *a);
 
 /* Any request but a watch. Returns the HTTP status. */
 unsigned api_serve(struct text *body, const struct api_target *t, const struct kube_request *q,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api_store.h"
 
+#include "api_nodes.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "kube/kube_api.h"
@@ -157,7 +158,8 @@ static const struct api_object *seal(int kind, json_t *json_take)
 
 static void set_identity(json_t *metadata, const struct api_object *old)
 {
-    static const char *const kept[] = {"uid", "creationTimestamp", "generation", "resourceVersion"};
+    static const char *const kept[] = {"uid", "creationTimestamp", "generation", "resourceVersion",
+                                       "managedFields"};
 
     for (size_t i = 0; old != NULL && i < ARRAY_SIZE(kept); i++)
         json_object_set(metadata, kept[i], json_at(json_at(old->json, "metadata"), kept[i]));
@@ -184,6 +186,8 @@ const struct api_object *api_put(int kind, json_t *json_take, const struct proce
     if (old != NULL && spec != NULL && !json_equal(spec, json_at(old->json, "spec")))
         json_object_set_new(metadata, "generation",
                             json_integer(json_integer_value(json_at(metadata, "generation")) + 1));
+    if (kind == OBJ_NODE)
+        api_node_note_write(json_take, old);
     new = seal(kind, json_take);
     all->items = array_grow(all->items, &all->cap, i + 1, sizeof(*all->items));
     all->items[i] = new;

@@ -8,6 +8,7 @@ sim_wrapped = ['accept4', 'bind', 'clock_gettime', 'close', 'connect', 'exit', '
 sim = executable('sim',
   files(
     'api_client.c',
+    'api_nodes.c',
     'api_server.c',
     'api_store.c',
     'clock.c',

@@ -163,6 +163,7 @@ foreach name, deps : {
   'kube/kube_h2': [kube],
   'kube/kube_lease': [fake_client],
   'kube/kube_lease_fsm': [kube],
+  'kube/kube_nodes_fsm': [kube],
   'kube/kube_path': [kube],
   'kube/kube_pods': [fake_client],
   'kube/kube_proto': [kube],

@@ -52,7 +52,15 @@ static const struct {
      "{'apiVersion': 'v1', 'kind': 'Node',"
      " 'metadata': {'name': 'oak', 'resourceVersion': '255',"
      "  'uid': '33024483-d40c-4635-994e-d8df80d38715', 'creationTimestamp': '2026-12-18T15:40:02Z',"
-     "  'labels': {'kubernetes.io/hostname': 'oak'}},"
+     "  'labels': {'kubernetes.io/hostname': 'oak'},"
+     "  'managedFields': [{'time': '2026-12-18T15:40:02Z', 'fieldsV1': {'Raw':"
+     "   '{\\'f:metadata\\':{\\'f:labels\\':{\\'.\\':{},\\'f:kubernetes.io/hostname\\':{}}}}'}},"
+     "   {'time': '2026-12-18T15:40:02Z', 'fieldsV1': {'Raw': '{\\'f:status\\':{\\'f:addresses\\':"
+     "{\\'.\\':{},\\'k:{\\\\\\'type\\\\\\':\\\\\\'InternalIP\\\\\\'}\\':"
+     "{\\'.\\':{},\\'f:address\\':{},\\'f:type\\':{}}},\\'f:conditions\\':"
+     "{\\'.\\':{},\\'k:{\\\\\\'type\\\\\\':\\\\\\'NetworkUnavailable\\\\\\'}\\':"
+     "{\\'.\\':{},\\'f:lastHeartbeatTime\\':{},\\'f:lastTransitionTime\\':{},"
+     "\\'f:status\\':{},\\'f:type\\':{}}}}}'}}]},"
      " 'status': {'addresses': [{'type': 'InternalIP', 'address': '192.0.2.9'}],"
      "            'conditions': [{'type': 'NetworkUnavailable', 'status': 'True'}]}}"},
     {BYTES(proto_bookmark), KUBE_WATCH_BOOKMARK, true,
