@@ -52,23 +52,15 @@ void kube_node_copy_status(struct node *to, const struct node *from)
 
 /* --- the watch --- */
 
-static void need_full(struct kube_nodes_fsm *f, struct mono now)
+void kube_nodes_on_event(struct kube_nodes_fsm *f, struct mono now, bool keeps_status)
 {
-    f->is_full = true;
-    f->full_until =
-        mono_add(now, KUBE_NODES_FULL_NS + (int64_t)random_below(&f->random, KUBE_NODES_FULL_NS));
+    if (!keeps_status)
+        f->full_until = mono_add(now, KUBE_NODES_FULL_NS +
+                                          (int64_t)random_below(&f->random, KUBE_NODES_FULL_NS));
+    f->metadata_suffices = !mono_is_set(f->full_until) || mono_is_due(f->full_until, now);
 }
 
 void kube_nodes_on_item(struct kube_nodes_fsm *f, struct mono now, struct kube_node_write write)
 {
-    if (write.time_ns == 0)
-        need_full(f, now);
-}
-
-void kube_nodes_on_event(struct kube_nodes_fsm *f, struct mono now, bool keeps_status)
-{
-    if (!keeps_status)
-        need_full(f, now);
-    else if (mono_is_due(f->full_until, now))
-        f->is_full = false;
+    kube_nodes_on_event(f, now, write.time_ns != 0);
 }

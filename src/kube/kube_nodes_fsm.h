@@ -35,13 +35,14 @@ void kube_node_copy_status(struct node *to, const struct node *from);
  * it. That limits the requests of all speakers, which see such an event at the same moment. */
 #define KUBE_NODES_FULL_NS (30 * NS_PER_SEC)
 
-/* Zeroed, with a seed: watch the metadata. */
+/* Zeroed, with a seed: watch whole objects. */
 struct kube_nodes_fsm {
     uint64_t random;
-    bool is_full; /* the watch must have whole objects */
-    struct mono full_until;
+    bool metadata_suffices;
+    struct mono full_until; /* unset: no Node was needed in full yet */
 };
 
+/* A Node was listed. */
 void kube_nodes_on_item(struct kube_nodes_fsm *f, struct mono now, struct kube_node_write write);
 /* A Node was added or modified. */
 void kube_nodes_on_event(struct kube_nodes_fsm *f, struct mono now, bool keeps_status);

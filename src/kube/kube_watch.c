@@ -263,7 +263,8 @@ static bool prefers_metadata(const struct subscription *s)
 
 static bool wants_metadata(const struct subscription *s, bool is_watch)
 {
-    return s->selection.only_metadata || (prefers_metadata(s) && is_watch && !s->nodes.is_full);
+    return s->selection.only_metadata ||
+           (prefers_metadata(s) && is_watch && s->nodes.metadata_suffices);
 }
 
 static const struct node *stored_node(const struct subscription *s, const char *name)
@@ -283,7 +284,7 @@ static bool note_node_event(struct subscription *s, const struct kube_watch_even
     else if (e->type == KUBE_WATCH_ADDED || e->type == KUBE_WATCH_MODIFIED)
         kube_nodes_on_event(&s->nodes, mono_now(),
                             kube_node_keeps_status(stored_node(s, e->object.name), write));
-    return !(s->stream.is_metadata && s->nodes.is_full);
+    return !s->stream.is_metadata || s->nodes.metadata_suffices;
 }
 
 static void complete_node(const struct subscription *s, struct node *new,
@@ -607,7 +608,7 @@ static void pass_node_event(struct subscription *s, struct kube_watch_event *e)
         pass_event(s, e);
     if (s->stream.call == NULL || s->stream.is_metadata == wants_metadata(s, s->stream.is_watch))
         return;
-    log_debug(s->nodes.is_full ? "watching whole objects" : "watching metadata",
+    log_debug(s->nodes.metadata_suffices ? "watching metadata" : "watching whole objects",
               F_S("kind", kind_name(s)), F_S("name", e->object.name));
     kube_reflector_rewatch(s->reflector, mono_now());
     act_all(s);

@@ -89,10 +89,11 @@ static void test_a_list_without_managed_fields_is_followed_in_full(void **state)
     const struct mono now = mono_add((struct mono){0}, NS_PER_SEC);
 
     (void)state;
+    assert_false(f.metadata_suffices); /* after an empty list */
     kube_nodes_on_item(&f, now, (struct kube_node_write){NS_PER_SEC, true});
-    assert_false(f.is_full);
+    assert_true(f.metadata_suffices);
     kube_nodes_on_item(&f, now, (struct kube_node_write){0});
-    assert_true(f.is_full);
+    assert_false(f.metadata_suffices);
 }
 
 static void test_random_events(void **state)
@@ -104,17 +105,17 @@ static void test_random_events(void **state)
 
     (void)state;
     for (int i = 0; i < 100000; i++) {
-        bool keeps = random_below(&random, 10) != 0, was_full = f.is_full;
+        bool keeps = random_below(&random, 10) != 0, was_full = !f.metadata_suffices;
 
         now = mono_add(now, (int64_t)random_below(&random, 10 * NS_PER_SEC));
         kube_nodes_on_event(&f, now, keeps);
         if (!keeps)
             needed = now;
         if (mono_sub(now, needed) < KUBE_NODES_FULL_NS)
-            assert_true(f.is_full);
+            assert_false(f.metadata_suffices);
         if (mono_sub(now, needed) >= 2 * KUBE_NODES_FULL_NS || (keeps && !was_full))
-            assert_false(f.is_full);
-        returns += was_full && !f.is_full;
+            assert_true(f.metadata_suffices);
+        returns += was_full && f.metadata_suffices;
     }
     assert_true(returns > 1000);
 }
