@@ -10,6 +10,7 @@
 #include "heartbeat/heartbeat_fsm.h"
 #include "heartbeat/ring_fsm.h"
 
+#include <openssl/crypto.h>
 #include <stdlib.h>
 
 #define MESH_LINGER_NS (10 * NS_PER_SEC) /* longer than gossip needs to reach all nodes */
@@ -21,13 +22,25 @@ struct detector {
     struct heartbeat *mesh;
     struct mono mesh_ends; /* unset: the mesh is active, or has stopped */
     struct ring *ring;
-    uint64_t changes; /* of `kind` */
+    uint64_t changes; /* of `kind` and `is_blocked` */
+
+    struct heartbeat_options options; /* without the name */
+    uint64_t id;
+    struct patience stalls; /* of this process */
+    bool is_restarting, is_blocked;
+    bool has_answer; /* it is to be sent */
+    struct heartbeat_question answer;
+    struct mono answered; /* the last answer that we have got */
+    uint64_t dropped[HEARTBEAT_DROPS];
 };
 
 struct detector *detector_new(const struct heartbeat_options *options, struct mono now)
 {
     struct detector *d = xcalloc(1, sizeof(*d));
 
+    d->options = *options;
+    d->options.name = NULL;
+    d->id = heartbeat_id(options->name);
     d->kind = KIND_MESH;
     d->mesh = heartbeat_new(options, now);
     d->ring = ring_new(options, now);
@@ -40,6 +53,7 @@ struct detector *detector_free(struct detector *d)
         return NULL;
     heartbeat_free(d->mesh);
     ring_free(d->ring);
+    OPENSSL_cleanse(&d->options.key, sizeof(d->options.key));
     free(d);
     return NULL;
 }
@@ -69,17 +83,29 @@ static void change(struct detector *d, struct mono now, enum kind kind)
     d->changes++;
 }
 
+static void note_blocked(struct detector *d)
+{
+    bool is_blocked =
+        d->kind == KIND_MESH ? heartbeat_is_blocked(d->mesh) : ring_is_blocked(d->ring);
+
+    d->changes += is_blocked != d->is_blocked ? 1 : 0;
+    d->is_blocked = is_blocked;
+}
+
 const char *detector_set_peers(struct detector *d, struct mono now,
                                const struct heartbeat_peer *peers, size_t count)
 {
+    size_t mesh_max = d->options.is_auto ? DETECTOR_AUTO_MESH_MAX : HEARTBEAT_NODES_MAX;
+
     change(d, now,
-           count < HEARTBEAT_NODES_MAX    ? KIND_MESH
+           count < mesh_max               ? KIND_MESH
            : all_know_rings(peers, count) ? KIND_RING
                                           : KIND_NONE);
     if (d->kind == KIND_MESH)
         (void)heartbeat_set_peers(d->mesh, now, peers, count); /* within the node limit */
     if (d->kind == KIND_RING)
         ring_set_peers(d->ring, now, peers, count);
+    note_blocked(d);
     return d->kind == KIND_NONE ? "a member runs a release that has it only for 96 nodes" : NULL;
 }
 
@@ -103,6 +129,83 @@ void detector_on_packet(struct detector *d, struct mono now, const uint8_t *byte
         heartbeat_on_packet(d->mesh, now, bytes, len);
 }
 
+/* --- questions and patience --- */
+
+/* Every node gets an answer: it may count us among its peers before we know of it. */
+static void answer(struct detector *d, const struct heartbeat_question *q)
+{
+    struct heartbeat_view view;
+
+    d->has_answer = true;
+    d->answer = (struct heartbeat_question){
+        .head = {.from = d->id,
+                 .to = q->head.from,
+                 .boot = d->options.boot,
+                 .to_boot = q->head.boot,
+                 .echo = q->head.seq,
+                 .interval_us = (uint32_t)(d->options.interval_ns / NS_PER_US)},
+        .is_answer = true,
+        .is_of_ring = q->is_of_ring,
+        .sends = q->is_of_ring ? ring_sends_to(d->ring, q->head.from)
+                               : heartbeat_view(d->mesh, q->head.from, &view),
+    };
+}
+
+static void take_answer(struct detector *d, struct mono now, const struct heartbeat_question *q)
+{
+    bool is_new =
+        q->is_of_ring ? ring_on_answer(d->ring, now, q) : heartbeat_on_answer(d->mesh, now, q);
+
+    if (is_new && q->sends)
+        d->answered = now;
+    note_blocked(d);
+}
+
+void detector_on_question(struct detector *d, struct mono now, const uint8_t *bytes, size_t len)
+{
+    struct heartbeat_question q;
+    enum heartbeat_reading r = heartbeat_question_read(&q, bytes, len, &d->options.key);
+
+    if (r != HEARTBEAT_READ)
+        d->dropped[r == HEARTBEAT_BAD_TAG ? HEARTBEAT_DROP_TAG : HEARTBEAT_DROP_FORM]++;
+    else if (q.head.to != d->id || q.head.from == d->id || q.head.from == 0)
+        d->dropped[HEARTBEAT_DROP_REFLECTED]++;
+    else if (!q.is_answer)
+        answer(d, &q);
+    else if (q.head.to_boot != d->options.boot)
+        d->dropped[HEARTBEAT_DROP_OLD]++;
+    else
+        take_answer(d, now, &q);
+}
+
+/* The others wait for `count` and a half of the intervals that we name. */
+static void request_timeout(struct detector *d, int64_t timeout_ns, bool at_once)
+{
+    int64_t interval_ns = 2 * timeout_ns / (2 * d->options.count + 1);
+
+    heartbeat_name_interval(d->mesh, interval_ns, at_once);
+    ring_name_interval(d->ring, interval_ns, at_once);
+}
+
+void detector_announce_restart(struct detector *d)
+{
+    if (!d->options.is_auto)
+        return;
+    d->is_restarting = true;
+    request_timeout(d, PATIENCE_MAX_NS, true);
+}
+
+/* A late timer is a stall. Those of the start, before any peer is heard, do not recur. */
+static void note_stall(struct detector *d, struct mono now)
+{
+    if (!d->options.is_auto || d->is_restarting || !mono_is_set(detector_heard(d)))
+        return;
+    patience_note(&d->stalls, now, mono_sub(now, detector_deadline(d)));
+    request_timeout(d, patience_ns(&d->stalls, now), false);
+}
+
+/* --- the clock --- */
+
 static void end_mesh(struct detector *d, struct mono now)
 {
     if (!mono_is_due(d->mesh_ends, now))
@@ -113,11 +216,13 @@ static void end_mesh(struct detector *d, struct mono now)
 
 void detector_tick(struct detector *d, struct mono now)
 {
+    note_stall(d, now);
     end_mesh(d, now);
     if (has_mesh(d))
         heartbeat_tick(d->mesh, now);
     if (has_ring(d))
         ring_tick(d->ring, now);
+    note_blocked(d);
 }
 
 void detector_beat(struct detector *d, struct mono now)
@@ -141,7 +246,12 @@ struct mono detector_deadline(const struct detector *d)
 
 bool detector_next(struct detector *d, struct heartbeat_datagram *ret)
 {
-    return heartbeat_next(d->mesh, ret) || ring_next(d->ring, ret);
+    if (!d->has_answer)
+        return heartbeat_next(d->mesh, ret) || ring_next(d->ring, ret);
+    d->has_answer = false;
+    ret->through_gossip = d->answer.head.to;
+    ret->len = heartbeat_question_write(ret->bytes, &d->answer, &d->options.key);
+    return true;
 }
 
 /* --- queries --- */
@@ -182,12 +292,19 @@ bool detector_view(const struct detector *d, uint64_t id, struct heartbeat_view 
     return false;
 }
 
+bool detector_is_blocked(const struct detector *d)
+{
+    return d->is_blocked;
+}
+
 struct mono detector_heard(const struct detector *d)
 {
-    return d->kind == KIND_RING ? ring_heard(d->ring) : heartbeat_heard(d->mesh);
+    struct mono heard = d->kind == KIND_RING ? ring_heard(d->ring) : heartbeat_heard(d->mesh);
+
+    return mono_before(heard, d->answered) ? d->answered : heard;
 }
 
 uint64_t detector_dropped(const struct detector *d, enum heartbeat_drop why)
 {
-    return heartbeat_dropped(d->mesh, why) + ring_dropped(d->ring, why);
+    return d->dropped[why] + heartbeat_dropped(d->mesh, why) + ring_dropped(d->ring, why);
 }

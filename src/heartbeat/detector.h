@@ -4,10 +4,16 @@
  * heartbeats in a full mesh (heartbeat_fsm.h); in larger clusters, only with their neighbours on
  * two rings (ring_fsm.h). Mesh-only releases have no fast detection in large clusters, so rings are
  * used only if all nodes support them. Pure.
+ *
+ * With --fast-detect=auto, which all peers must have or lack, rings are used above
+ * DETECTOR_AUTO_MESH_MAX nodes, since the cost of the mesh grows with each node. The detector then
+ * answers questions, and asks the others for more patience after a stall of this process.
  */
 #pragma once
 
 #include "heartbeat/heartbeat_contact.h"
+
+enum { DETECTOR_AUTO_MESH_MAX = 16 };
 
 struct detector;
 
@@ -23,6 +29,11 @@ const char *detector_set_peers(struct detector *d, struct mono now,
                                const struct heartbeat_peer *peers, size_t count);
 
 void detector_on_packet(struct detector *d, struct mono now, const uint8_t *bytes, size_t len);
+/* A message of the kind HEARTBEAT_QUESTION, from the gossip. */
+void detector_on_question(struct detector *d, struct mono now, const uint8_t *bytes, size_t len);
+
+/* With --fast-detect=auto: asks the others to wait PATIENCE_MAX_NS for our next process. */
+void detector_announce_restart(struct detector *d);
 
 /* Call it at detector_deadline, after detector_on_packet for all datagrams that have arrived. */
 void detector_tick(struct detector *d, struct mono now);
@@ -34,7 +45,8 @@ struct mono detector_deadline(const struct detector *d); /* unset: there is noth
 /* The next heartbeat to send; false: none. Call it after every function above. */
 bool detector_next(struct detector *d, struct heartbeat_datagram *ret);
 
-/* Changes whenever a verdict changes, or we start or stop hearing a node. */
+/* Changes whenever a verdict changes, we start or stop hearing a node, or detector_is_blocked
+ * changes. */
 uint64_t detector_version(const struct detector *d);
 
 /* `id`: heartbeat_id of a node's name, which may be ours. False if the node is in, or unknown. */
@@ -42,7 +54,9 @@ bool detector_is_out(const struct detector *d, uint64_t id);
 bool detector_is_mesh(const struct detector *d); /* every node hears every other */
 /* Returns false if nothing is known about the node. */
 bool detector_view(const struct detector *d, uint64_t id, struct heartbeat_view *ret);
-/* Time of the last heartbeat from any node; unset: none. */
+/* The heartbeats of a live node do not arrive (heartbeat_contact.h). */
+bool detector_is_blocked(const struct detector *d);
+/* Time of the last heartbeat or answer from any node; unset: none. */
 struct mono detector_heard(const struct detector *d);
 
 uint64_t detector_dropped(const struct detector *d, enum heartbeat_drop why);

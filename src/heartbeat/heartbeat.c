@@ -22,6 +22,7 @@
 enum {
     PACKET_BATCH = 4 * HEARTBEAT_NODES_MAX, /* in one callback: some intervals of all nodes */
     RECEIVE_BUFFER = 1024 * 1024, /* for heartbeats that arrive while our process is stalled */
+    RESTART_REPEATS = 3,
 };
 #define LOG_INTERVAL_NS (10 * NS_PER_SEC)
 
@@ -77,8 +78,12 @@ static void session_act(struct heartbeat_session *s)
 {
     struct heartbeat_datagram d;
 
-    while (detector_next(s->fsm, &d))
-        session_send(s, &d);
+    while (detector_next(s->fsm, &d)) {
+        if (d.through_gossip != 0)
+            s->options.note(s->options.arg, d.through_gossip, d.bytes, d.len);
+        else
+            session_send(s, &d);
+    }
     log_drops(s);
     session_arm(s);
     if (s->version == detector_version(s->fsm))
@@ -179,6 +184,7 @@ static void session_start(struct heartbeat_session *s)
         .name = o->name,
         .interval_ns = o->interval_ns,
         .count = o->count,
+        .is_auto = o->is_auto,
         .boot = random_boot(),
         .clock_us = wall_clock_us(),
         .key = heartbeat_key_from_secret(o->secret, o->secret_len),
@@ -234,6 +240,24 @@ const char *heartbeat_session_set_peers(struct heartbeat_session *s,
 
     session_act(s);
     return obstacle;
+}
+
+bool heartbeat_session_take_note(struct heartbeat_session *s, const uint8_t *bytes, size_t len)
+{
+    if (!heartbeat_is(HEARTBEAT_QUESTION, bytes, len))
+        return false;
+    detector_on_question(s->fsm, mono_now(), bytes, len);
+    session_act(s);
+    return true;
+}
+
+/* The process may end before the next interval, so the heartbeats are repeated against loss. */
+void heartbeat_session_announce_restart(struct heartbeat_session *s)
+{
+    for (int i = 0; i < RESTART_REPEATS; i++) {
+        detector_announce_restart(s->fsm);
+        session_act(s);
+    }
 }
 
 const struct detector *heartbeat_session_state(const struct heartbeat_session *s)

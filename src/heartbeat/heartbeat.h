@@ -17,6 +17,9 @@ struct heartbeat_session_options {
     size_t secret_len;
     int64_t interval_ns;
     unsigned count;
+    bool is_auto;
+    /* With `is_auto`: sends the bytes through the gossip, to the node with that heartbeat_id. */
+    void (*note)(void *arg, uint64_t id, const uint8_t *bytes, size_t len);
     void (*changed)(void *arg); /* detector_version has changed; must not free the session */
     void *arg;
 };
@@ -30,5 +33,9 @@ DEFINE_CLEANUP(struct heartbeat_session, heartbeat_session_free);
 /* The result of detector_set_peers. */
 const char *heartbeat_session_set_peers(struct heartbeat_session *s,
                                         const struct heartbeat_peer *peers, size_t count);
+
+/* A message from the gossip. False if it is not from the `note` of another session. */
+bool heartbeat_session_take_note(struct heartbeat_session *s, const uint8_t *bytes, size_t len);
+void heartbeat_session_announce_restart(struct heartbeat_session *s); /* see detector.h */
 
 const struct detector *heartbeat_session_state(const struct heartbeat_session *s);

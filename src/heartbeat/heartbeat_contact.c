@@ -1,10 +1,55 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "heartbeat/heartbeat_contact.h"
 
+#include "heartbeat/fast_detect.h"
+
 enum { SLACK_DIV = 2 }; /* a heartbeat may be late by interval / SLACK_DIV */
+enum { ASK_DIV = 14 };  /* questions are timeout / ASK_DIV apart: eight before the shortest one */
+enum { BLOCKED_ANSWERS = 4, OPEN_BEATS = 20 };
+
+#define LATE_NS (FAST_AUTO_INTERVAL_NS + FAST_AUTO_INTERVAL_NS / SLACK_DIV)
+#define BLOCKED_NS (1 * NS_PER_SEC)
+#define ASK_SILENT_NS                                                                              \
+    (250 * NS_PER_MS) /* between questions to a peer that is missed or not met                     \
+                       */
+#define ASK_BLOCKED_NS (1 * NS_PER_SEC)
 
 #define HOLD_NS (3 * NS_PER_SEC)
 #define HOLD_MAX_NS (60 * NS_PER_SEC)
+
+void contact_begin(struct heartbeat_contact *c, struct mono now, uint64_t seq, bool asks)
+{
+    c->echo_floor = seq;
+    c->heard = c->proven = now;
+    c->asks = c->due = asks;
+}
+
+void contact_end(struct heartbeat_contact *c)
+{
+    *c = (struct heartbeat_contact){
+        .id = c->id, .addr = c->addr, .boot = c->boot, .seq = c->seq, .patience = c->patience};
+}
+
+/* A heartbeat or an answer from the process `boot`. */
+static void note_life(struct heartbeat_contact *c, struct mono now, uint64_t boot)
+{
+    if (c->asks && c->met && boot == c->boot && !c->blocked)
+        patience_note(&c->patience, now, mono_sub(now, c->heard) - FAST_AUTO_INTERVAL_NS);
+    if (c->missed)
+        c->steady = now;
+    c->missed = false;
+    c->heard = now;
+}
+
+/* The next heartbeat to a peer that is not met answers this one. */
+static void note_address(struct heartbeat_contact *c, const struct heartbeat_head *h)
+{
+    if (c->met)
+        return;
+    c->due = c->due || (c->asks && c->boot != h->boot);
+    c->boot = h->boot;
+    c->seq = h->seq;
+}
 
 static bool is_new_process(const struct heartbeat_contact *c, const struct heartbeat_head *h)
 {
@@ -17,27 +62,26 @@ enum contact_news contact_hear(struct heartbeat_contact *c, struct mono now,
     enum contact_news news = c->missed ? CONTACT_BACK : CONTACT_BEATS;
 
     if (h->to_boot != boot) {
-        if (c->met)
-            return CONTACT_OLD;
-        c->boot = h->boot;
-        c->seq = h->seq;
-        return h->to_boot != 0 ? CONTACT_OLD : CONTACT_EARLY;
+        note_address(c, h);
+        return c->met || h->to_boot != 0 ? CONTACT_OLD : CONTACT_EARLY;
     }
+    if (is_new_process(c, h) ? h->echo <= c->echo_floor || h->echo > c->sent_seq
+                             : h->seq <= c->seq) {
+        note_address(c, h);
+        return CONTACT_OLD;
+    }
+    note_life(c, now, h->boot);
     if (is_new_process(c, h)) {
-        if (h->echo <= c->echo_floor || h->echo > c->sent_seq)
-            return CONTACT_OLD;
         news = CONTACT_IS_MET;
         c->met = true;
         c->boot = h->boot;
         c->echo_floor = c->sent_seq;
-    } else if (h->seq <= c->seq) {
-        return CONTACT_OLD;
-    }
-    if (news != CONTACT_BEATS)
         c->steady = now;
-    c->missed = false;
+        c->due = c->due || c->asks;
+    }
+    c->answers = 0;
+    c->blocked = c->blocked && ++c->beats < OPEN_BEATS;
     c->seq = h->seq;
-    c->heard = now;
     c->interval_ns = h->interval_us * NS_PER_US;
     return news;
 }
@@ -54,12 +98,90 @@ struct heartbeat_head contact_address(struct heartbeat_contact *c, const struct 
     return h;
 }
 
+int64_t contact_timeout_ns(const struct heartbeat_contact *c, unsigned count)
+{
+    int64_t requested_ns = count * c->interval_ns + c->interval_ns / SLACK_DIV;
+    int64_t own_ns = !c->asks     ? 0
+                     : c->blocked ? PATIENCE_MAX_NS
+                                  : patience_ns(&c->patience, c->heard);
+
+    return requested_ns > own_ns ? requested_ns : own_ns;
+}
+
 struct mono contact_missed_at(const struct heartbeat_contact *c, unsigned count)
 {
     if (!c->met || c->missed)
         return (struct mono){0};
-    return mono_add(c->heard, count * c->interval_ns + c->interval_ns / SLACK_DIV);
+    return mono_add(c->heard, contact_timeout_ns(c, count));
 }
+
+/* --- questions --- */
+
+struct mono contact_ask_at(const struct heartbeat_contact *c)
+{
+    struct mono late = mono_add(c->heard, LATE_NS), again;
+
+    if (!c->asks)
+        return (struct mono){0};
+    again = mono_add(c->asked, c->blocked ? ASK_BLOCKED_NS
+                               : !c->met || c->missed
+                                   ? ASK_SILENT_NS
+                                   : contact_timeout_ns(c, FAST_AUTO_COUNT) / ASK_DIV);
+    return mono_before(late, again) ? again : late;
+}
+
+void contact_ask(struct heartbeat_contact *c, struct mono now)
+{
+    if (!mono_is_due(contact_ask_at(c), now))
+        return;
+    c->asked = now;
+    c->question_due = true;
+}
+
+void contact_write_question(struct heartbeat_contact *c, struct heartbeat_datagram *ret,
+                            const struct heartbeat_options *own, enum heartbeat_kind about)
+{
+    const struct heartbeat_question q = {
+        .head = {.from = heartbeat_id(own->name),
+                 .to = c->id,
+                 .boot = own->boot,
+                 .seq = (uint64_t)c->asked.ns,
+                 .interval_us = (uint32_t)(own->interval_ns / NS_PER_US)},
+        .is_of_ring = about == HEARTBEAT_OF_RING,
+    };
+
+    c->question_due = false;
+    ret->through_gossip = c->id;
+    ret->len = heartbeat_question_write(ret->bytes, &q, &own->key);
+}
+
+/* Counts an answer of a peer whose heartbeats should arrive. */
+static void count_answer(struct heartbeat_contact *c, struct mono now)
+{
+    if (c->answers++ == 0)
+        c->unheard = now;
+    c->beats = 0;
+    c->blocked = c->blocked ||
+                 (c->answers >= BLOCKED_ANSWERS && mono_sub(c->proven, c->unheard) >= BLOCKED_NS);
+}
+
+/* Against replay, an answer must be to a later question than the last one that was answered. */
+enum contact_news contact_hear_answer(struct heartbeat_contact *c, struct mono now,
+                                      const struct heartbeat_question *answer)
+{
+    enum contact_news news = !c->met ? CONTACT_EARLY : c->missed ? CONTACT_BACK : CONTACT_BEATS;
+    uint64_t echo = answer->head.echo;
+
+    if (!c->asks || echo <= (uint64_t)c->proven.ns || echo > (uint64_t)c->asked.ns)
+        return CONTACT_OLD;
+    c->proven.ns = (int64_t)echo;
+    note_life(c, now, answer->head.boot);
+    if (answer->sends)
+        count_answer(c, now);
+    return news;
+}
+
+/* --- stalls and outages --- */
 
 void contact_excuse(struct heartbeat_contact *c, struct mono now, int64_t stall_ns)
 {

@@ -14,12 +14,23 @@
  * it answers (echo) a heartbeat that we sent after the old process was accepted: that cannot have
  * been recorded before. Until two processes have met, each uses what the other sends only to
  * address it.
+ *
+ * With --fast-detect=auto, a peer whose heartbeat is half an interval late is asked through the
+ * port of the gossip (question_wire.h), several times before it is missed. An answer counts like a
+ * heartbeat. So neither lost heartbeats nor a closed port make a live peer missed. The timeout is
+ * the longer one of that which the peer requests by its interval, and that of heartbeat_patience.h.
+ *
+ *   state    event                                      next
+ *   open     for 1 s it answers that it sends           blocked: ask once a second
+ *            heartbeats, and none is accepted
+ *   blocked  20 heartbeats without such an answer       open
  */
 #pragma once
 
 #include "base/ip.h"
 #include "base/mono.h"
-#include "heartbeat/heartbeat_wire.h"
+#include "heartbeat/heartbeat_patience.h"
+#include "heartbeat/question_wire.h"
 
 struct heartbeat_addr {
     struct ip ip;
@@ -36,9 +47,25 @@ struct heartbeat_contact {
     uint64_t echo_floor; /* a new process must answer a heartbeat with a higher seq */
     uint64_t sent_seq;
     int64_t interval_ns; /* the peer's heartbeat interval */
-    struct mono heard;   /* the last heartbeat */
+    struct mono heard;   /* the last heartbeat or answer; before `met`, also contact_begin */
     struct mono steady;  /* start of the current run of heartbeats without a gap */
+
+    /* Only with --fast-detect=auto. */
+    bool asks;           /* it is asked if it is late; set by contact_begin */
+    bool question_due;   /* a question is to be sent to it */
+    bool blocked;        /* it lives, but its heartbeats do not arrive */
+    unsigned answers;    /* since the last heartbeat */
+    unsigned beats;      /* since the last answer */
+    struct mono asked;   /* the last question */
+    struct mono proven;  /* the last question that it has answered */
+    struct mono unheard; /* the first of `answers` */
+    struct patience patience;
 };
+
+/* The peer takes part from now on. `seq`: that of our last heartbeat. */
+void contact_begin(struct heartbeat_contact *c, struct mono now, uint64_t seq, bool asks);
+/* Heartbeats are no longer exchanged with the peer. */
+void contact_end(struct heartbeat_contact *c);
 
 enum contact_news {
     CONTACT_OLD,    /* replayed, or out of order */
@@ -56,8 +83,18 @@ enum contact_news contact_hear(struct heartbeat_contact *c, struct mono now,
 struct heartbeat_head contact_address(struct heartbeat_contact *c,
                                       const struct heartbeat_head *own);
 
+/* How long the peer may be silent. */
+int64_t contact_timeout_ns(const struct heartbeat_contact *c, unsigned count);
 /* When the peer times out unless a heartbeat arrives; unset: none is expected. */
 struct mono contact_missed_at(const struct heartbeat_contact *c, unsigned count);
+
+/* When to ask the peer; unset: never. */
+struct mono contact_ask_at(const struct heartbeat_contact *c);
+/* Sets `question_due` if that time has come. */
+void contact_ask(struct heartbeat_contact *c, struct mono now);
+/* Processes an answer to this process. CONTACT_EARLY: the peer is not met. */
+enum contact_news contact_hear_answer(struct heartbeat_contact *c, struct mono now,
+                                      const struct heartbeat_question *answer);
 
 /* Extends the timeout by `stall_ns`, during which our process could not read heartbeats. */
 void contact_excuse(struct heartbeat_contact *c, struct mono now, int64_t stall_ns);
@@ -75,6 +112,7 @@ struct heartbeat_options {
     const char *name;    /* copied */
     int64_t interval_ns; /* within HEARTBEAT_INTERVAL_MIN_US and _MAX_US */
     unsigned count;      /* at least 1 */
+    bool is_auto;        /* with the interval and count of FAST_DETECT_AUTO */
     uint64_t boot;       /* random, not 0 */
     uint64_t clock_us;   /* wall clock at the start, for the verdict stamps of ring_fsm.h */
     struct heartbeat_key key;
@@ -88,10 +126,15 @@ struct heartbeat_peer {
 };
 
 struct heartbeat_datagram {
+    uint64_t through_gossip; /* not 0: to the gossip of the node with this id, instead of `to` */
     struct heartbeat_addr to;
     uint8_t bytes[HEARTBEAT_PACKET_MAX];
     size_t len;
 };
+
+/* Writes the question that is due. */
+void contact_write_question(struct heartbeat_contact *c, struct heartbeat_datagram *ret,
+                            const struct heartbeat_options *own, enum heartbeat_kind about);
 
 struct heartbeat_view {
     bool met;    /* we exchange heartbeats with its present process */
@@ -99,6 +142,7 @@ struct heartbeat_view {
     bool out;
     struct mono heard; /* last heartbeat, or start of silence as peers report it; unset: unknown */
     uint8_t level;
+    int64_t timeout_ns; /* if met: we miss it after that long a silence */
 };
 
 enum heartbeat_drop {

@@ -47,6 +47,7 @@ struct heartbeat {
     size_t used;                            /* entries of `nodes` that have been used */
     uint64_t seq;                           /* of the last heartbeat, to any node */
     struct heartbeat_pace pace;
+    int64_t named_interval_ns;
     struct mono restored; /* when all nodes were last brought back */
     uint64_t version;
     uint64_t dropped[HEARTBEAT_DROPS];
@@ -181,13 +182,18 @@ static bool hears(const struct heartbeat *h, const struct node *n)
     return n != &h->nodes[0] && n->present && n->c.met && !n->c.missed;
 }
 
+/* While heartbeats are blocked, gossip decides, and the node may have its addresses again. */
+static struct mono back_at(const struct heartbeat *h, const struct node *n)
+{
+    return mono_add(n->c.steady, heartbeat_is_blocked(h) ? 0 : heartbeat_hold_ns(n->level));
+}
+
 static void bring_back(struct heartbeat *h, struct mono now)
 {
     for (size_t i = 1; i < h->used; i++) {
         struct node *n = &h->nodes[i];
 
-        if (node_is_out(n) && hears(h, n) &&
-            mono_sub(now, n->c.steady) >= heartbeat_hold_ns(n->level))
+        if (node_is_out(n) && hears(h, n) && !mono_before(now, back_at(h, n)))
             verdict_turn(h, n, now);
     }
 }
@@ -230,7 +236,7 @@ static struct mono verdicts_deadline(const struct heartbeat *h)
         const struct node *n = &h->nodes[i];
 
         if (node_is_out(n) && hears(h, n) && n->epoch < UINT32_MAX)
-            deadline = mono_earlier(deadline, mono_add(n->c.steady, heartbeat_hold_ns(n->level)));
+            deadline = mono_earlier(deadline, back_at(h, n));
     }
     if (all_are_out(h))
         deadline = mono_earlier(deadline, mono_add(h->restored, RESTORE_NS));
@@ -239,9 +245,9 @@ static struct mono verdicts_deadline(const struct heartbeat *h)
 
 /* --- creation --- */
 
-static void node_init(struct node *n, const char *name, uint64_t id, uint64_t seq)
+static void node_init(struct node *n, const char *name, uint64_t id)
 {
-    *n = (struct node){.c = {.id = id, .echo_floor = seq}, .name = xstrdup(name)};
+    *n = (struct node){.c = {.id = id}, .name = xstrdup(name)};
 }
 
 struct heartbeat *heartbeat_new(const struct heartbeat_options *options, struct mono now)
@@ -252,10 +258,11 @@ struct heartbeat *heartbeat_new(const struct heartbeat_options *options, struct 
     assert(options->interval_ns >= HEARTBEAT_INTERVAL_MIN_US * NS_PER_US &&
            options->interval_ns <= HEARTBEAT_INTERVAL_MAX_US * NS_PER_US);
     h->options = *options;
-    node_init(&h->nodes[0], options->name, heartbeat_id(options->name), 0);
+    node_init(&h->nodes[0], options->name, heartbeat_id(options->name));
     h->options.name = h->nodes[0].name;
     h->nodes[0].present = true;
     h->used = 1;
+    h->named_interval_ns = options->interval_ns;
     h->pace = (struct heartbeat_pace){.interval_ns = options->interval_ns, .next = now};
     return h;
 }
@@ -297,7 +304,8 @@ static void forget_votes(struct heartbeat *h, struct node *n)
 
 static void node_leave(struct heartbeat *h, struct node *n, struct mono now)
 {
-    n->present = n->c.met = n->c.missed = n->c.due = false;
+    n->present = false;
+    contact_end(&n->c);
     n->gone = now;
     forget_votes(h, n);
     h->version++;
@@ -331,18 +339,19 @@ static struct node *slot_take(struct heartbeat *h)
     return oldest;
 }
 
-static void node_enter(struct heartbeat *h, const struct heartbeat_peer *peer)
+static void node_enter(struct heartbeat *h, struct mono now, const struct heartbeat_peer *peer)
 {
     struct node *n = node_find(h, peer->id);
 
     if (n == NULL) {
         n = slot_take(h);
-        node_init(n, peer->name, peer->id, h->seq);
+        node_init(n, peer->name, peer->id);
     }
     n->c.addr = peer->addr;
     if (n->present)
         return;
     n->present = true;
+    contact_begin(&n->c, now, h->seq, h->options.is_auto);
     h->version++;
 }
 
@@ -358,7 +367,7 @@ bool heartbeat_set_peers(struct heartbeat *h, struct mono now, const struct hear
             node_leave(h, &h->nodes[i], now);
     }
     for (size_t i = 0; i < count; i++)
-        node_enter(h, &peers[i]);
+        node_enter(h, now, &peers[i]);
     verdicts_update(h, now);
     return fits;
 }
@@ -419,6 +428,14 @@ static void take_entries(struct heartbeat *h, struct node *from, const struct he
     }
 }
 
+static void cancel_misses(const struct heartbeat *h, struct node *judge)
+{
+    for (size_t i = 0; i < h->used; i++) {
+        if (judge->votes[i] == VOTE_MISSES)
+            judge->votes[i] = VOTE_HEARS;
+    }
+}
+
 static void take_heartbeat(struct heartbeat *h, struct node *n, const struct heartbeat_packet *k,
                            struct mono now)
 {
@@ -436,10 +453,8 @@ static void take_heartbeat(struct heartbeat *h, struct node *n, const struct hea
     if (was_missed)
         send_soon(h, now);
     take_entries(h, n, k, now);
-    for (size_t i = 0; was_missed && i < h->used; i++) {
-        if (n->votes[i] == VOTE_MISSES) /* it has sent this before it could hear the others again */
-            n->votes[i] = VOTE_HEARS;
-    }
+    if (was_missed) /* it has sent this before it could hear the others again */
+        cancel_misses(h, n);
     verdicts_update(h, now);
 }
 
@@ -464,14 +479,35 @@ void heartbeat_on_packet(struct heartbeat *h, struct mono now, const uint8_t *by
         take_heartbeat(h, n, &k, now);
 }
 
+bool heartbeat_on_answer(struct heartbeat *h, struct mono now,
+                         const struct heartbeat_question *answer)
+{
+    struct node *n = node_find(h, answer->head.from);
+    enum contact_news news = n != NULL ? contact_hear_answer(&n->c, now, answer) : CONTACT_OLD;
+
+    if (news == CONTACT_OLD) {
+        drop(h, HEARTBEAT_DROP_OLD);
+        return false;
+    }
+    cancel_misses(h, n); /* its later votes have not arrived */
+    if (news == CONTACT_BACK) {
+        h->version++;
+        send_soon(h, now);
+    }
+    verdicts_update(h, now);
+    return true;
+}
+
 /* --- the clock --- */
 
 struct mono heartbeat_deadline(const struct heartbeat *h)
 {
     struct mono deadline = pace_deadline(&h->pace);
 
-    for (size_t i = 1; i < h->used; i++)
+    for (size_t i = 1; i < h->used; i++) {
         deadline = mono_earlier(deadline, contact_missed_at(&h->nodes[i].c, h->options.count));
+        deadline = mono_earlier(deadline, contact_ask_at(&h->nodes[i].c));
+    }
     return mono_earlier(deadline, verdicts_deadline(h));
 }
 
@@ -507,11 +543,20 @@ void heartbeat_tick(struct heartbeat *h, struct mono now)
 {
     extend_after_stall(h, now);
     notice_silence(h, now);
+    for (size_t i = 1; i < h->used; i++)
+        contact_ask(&h->nodes[i].c, now);
     verdicts_update(h, now);
     heartbeat_beat(h, now);
 }
 
 /* --- sending --- */
+
+void heartbeat_name_interval(struct heartbeat *h, int64_t interval_ns, bool at_once)
+{
+    h->named_interval_ns = interval_ns;
+    if (at_once)
+        send_to_all(h);
+}
 
 static struct heartbeat_entry entry_of(const struct heartbeat *h, const struct node *n)
 {
@@ -528,7 +573,7 @@ static void heartbeat_to(struct heartbeat *h, struct node *n, struct heartbeat_d
         .from = h->nodes[0].c.id,
         .boot = h->options.boot,
         .seq = ++h->seq,
-        .interval_us = (uint32_t)(h->options.interval_ns / NS_PER_US),
+        .interval_us = (uint32_t)(h->named_interval_ns / NS_PER_US),
     };
     struct heartbeat_packet k = {.head = contact_address(&n->c, &own)};
 
@@ -536,6 +581,7 @@ static void heartbeat_to(struct heartbeat *h, struct node *n, struct heartbeat_d
         if (h->nodes[i].present)
             k.entries[k.count++] = entry_of(h, &h->nodes[i]);
     }
+    ret->through_gossip = 0;
     ret->to = n->c.addr;
     ret->len = heartbeat_write(ret->bytes, &k, &h->options.key);
 }
@@ -545,9 +591,12 @@ bool heartbeat_next(struct heartbeat *h, struct heartbeat_datagram *ret)
     for (size_t i = 1; i < h->used; i++) {
         struct node *n = &h->nodes[i];
 
-        if (!n->c.due)
+        if (n->c.due)
+            heartbeat_to(h, n, ret);
+        else if (n->c.question_due)
+            contact_write_question(&n->c, ret, &h->options, HEARTBEAT_OF_MESH);
+        else
             continue;
-        heartbeat_to(h, n, ret);
         return true;
     }
     return false;
@@ -584,8 +633,10 @@ bool heartbeat_view(const struct heartbeat *h, uint64_t id, struct heartbeat_vie
         return false;
     *ret = (struct heartbeat_view){
         .met = n->c.met, .missed = n->c.missed, .out = node_is_out(n), .level = n->level};
-    if (n->c.met)
+    if (n->c.met) {
         ret->heard = n->c.heard;
+        ret->timeout_ns = contact_timeout_ns(&n->c, h->options.count);
+    }
     return true;
 }
 
@@ -598,6 +649,15 @@ struct mono heartbeat_heard(const struct heartbeat *h)
             last = h->nodes[i].c.heard;
     }
     return last;
+}
+
+bool heartbeat_is_blocked(const struct heartbeat *h)
+{
+    for (size_t i = 1; i < h->used; i++) {
+        if (h->nodes[i].c.blocked)
+            return true;
+    }
+    return false;
 }
 
 uint64_t heartbeat_dropped(const struct heartbeat *h, enum heartbeat_drop why)

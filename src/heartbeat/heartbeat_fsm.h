@@ -41,6 +41,13 @@ bool heartbeat_set_peers(struct heartbeat *h, struct mono now, const struct hear
 
 void heartbeat_on_packet(struct heartbeat *h, struct mono now, const uint8_t *bytes, size_t len);
 
+/* An answer that is addressed to this process. False if it is dropped. */
+bool heartbeat_on_answer(struct heartbeat *h, struct mono now,
+                         const struct heartbeat_question *answer);
+/* Changes the interval that heartbeats name, and so the timeout of the others. They are sent as
+ * often as before; `at_once`: also now. */
+void heartbeat_name_interval(struct heartbeat *h, int64_t interval_ns, bool at_once);
+
 /* Call it at heartbeat_deadline, which is always set, after heartbeat_on_packet for all datagrams
  * that have arrived. */
 void heartbeat_tick(struct heartbeat *h, struct mono now);
@@ -63,5 +70,7 @@ bool heartbeat_view(const struct heartbeat *h, uint64_t id, struct heartbeat_vie
 
 /* Time of the last heartbeat from any node; unset: none. */
 struct mono heartbeat_heard(const struct heartbeat *h);
+/* Whether the heartbeats of any node are blocked (heartbeat_contact.h). */
+bool heartbeat_is_blocked(const struct heartbeat *h);
 
 uint64_t heartbeat_dropped(const struct heartbeat *h, enum heartbeat_drop why);

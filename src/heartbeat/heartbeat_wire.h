@@ -10,7 +10,7 @@
  *
  *     entries, 13 each: id 8, epoch 4, flags 1
  *
- * ring_wire.h has kind 2.
+ * ring_wire.h has kind 2, question_wire.h kind 3.
  *
  * The tag is HMAC-SHA-256 over everything before it, cut to 16 bytes (RFC 2104 section 5), with a
  * key derived from the memberlist secret. Without a secret the key is public, and the tag is only a
@@ -53,7 +53,7 @@ struct heartbeat_key heartbeat_key_from_secret(const uint8_t *secret, size_t len
 
 /* --- common to all kinds --- */
 
-enum heartbeat_kind { HEARTBEAT_OF_MESH = 1, HEARTBEAT_OF_RING = 2 };
+enum heartbeat_kind { HEARTBEAT_OF_MESH = 1, HEARTBEAT_OF_RING = 2, HEARTBEAT_QUESTION = 3 };
 
 struct heartbeat_head {
     uint64_t from, to;

@@ -43,6 +43,7 @@ enum {
 #define RENEW_NS (10 * NS_PER_SEC)     /* remaining validity at which a verdict is renewed */
 #define VOTE_PAUSE_NS (1 * NS_PER_SEC) /* between votes about a node that is out already */
 #define VOTE_VALID_NS (3 * NS_PER_SEC)
+#define AUTO_HOLD_NS (300 * NS_PER_MS)
 #define TENTH_NS (100 * NS_PER_MS)
 
 /* Another node that monitors one of our neighbours. */
@@ -71,6 +72,7 @@ struct verdict {
 
 struct ring {
     struct heartbeat_options options;
+    char *name; /* owned */
     uint64_t id, seq;
     struct mono start, now; /* now: of the last call */
     size_t members;         /* with our own node */
@@ -79,6 +81,7 @@ struct ring {
     struct map verdicts; /* id -> struct verdict, owned; the newest is the last */
     size_t outs;         /* verdicts that say "out" */
     struct heartbeat_pace pace;
+    int64_t named_interval_ns;
     uint64_t version;
     uint64_t dropped[HEARTBEAT_DROPS];
 };
@@ -259,7 +262,12 @@ static enum majority count_votes(const struct ring *r, struct mono now, const st
  */
 static struct mono majority_at(const struct ring *r, const struct contact *n)
 {
-    return mono_add(n->c.heard, (r->options.count + 1) * n->c.interval_ns + n->c.interval_ns / 2);
+    return mono_add(n->c.heard, contact_timeout_ns(&n->c, r->options.count) + n->c.interval_ns);
+}
+
+static int64_t hold_ns(const struct ring *r, uint64_t id)
+{
+    return r->options.is_auto ? AUTO_HOLD_NS : heartbeat_hold_ns(verdict_find(r, id)->is.level);
 }
 
 static bool is_to_be_renewed(const struct ring *r, struct mono now, uint64_t id)
@@ -280,8 +288,7 @@ static void judge(struct ring *r, struct mono now, struct contact *n)
                                 : m == ALL_MISS || !mono_before(now, majority_at(r, n))))
             decide(r, now, n, true);
     } else if (out && n->c.met && !n->c.missed &&
-               mono_sub(now, n->c.steady) >=
-                   heartbeat_hold_ns(verdict_find(r, n->c.id)->is.level)) {
+               mono_sub(now, n->c.steady) >= hold_ns(r, n->c.id)) {
         decide(r, now, n, false);
     }
 }
@@ -294,7 +301,8 @@ struct ring *ring_new(const struct heartbeat_options *options, struct mono now)
 
     assert(options->boot != 0 && options->count > 0);
     r->options = *options;
-    r->options.name = NULL; /* owned by the caller */
+    r->options.name = r->name = xstrdup(options->name);
+    r->named_interval_ns = options->interval_ns;
     r->id = heartbeat_id(options->name);
     r->members = 1;
     r->seq = options->clock_us;
@@ -311,6 +319,7 @@ struct ring *ring_free(struct ring *r)
         free(e->value);
     map_done(&r->verdicts);
     OPENSSL_cleanse(&r->options.key, sizeof(r->options.key));
+    free(r->name);
     free(r);
     return NULL;
 }
@@ -375,7 +384,8 @@ static void contact_enter(struct ring *r, const struct heartbeat_peer *peer)
 
     if (n == NULL) {
         n = contact_slot(r);
-        *n = (struct contact){.c = {.id = peer->id, .echo_floor = r->seq}};
+        *n = (struct contact){.c = {.id = peer->id}};
+        contact_begin(&n->c, r->now, r->seq, r->options.is_auto);
     }
     n->c.addr = peer->addr;
     n->is_near = true;
@@ -519,6 +529,21 @@ void ring_on_packet(struct ring *r, struct mono now, const uint8_t *bytes, size_
         take_heartbeat(r, now, n, &k);
 }
 
+bool ring_on_answer(struct ring *r, struct mono now, const struct heartbeat_question *answer)
+{
+    struct contact *n = contact_find(r, answer->head.from);
+    enum contact_news news = n != NULL ? contact_hear_answer(&n->c, now, answer) : CONTACT_OLD;
+
+    r->now = now;
+    if (news == CONTACT_OLD)
+        drop(r, HEARTBEAT_DROP_OLD);
+    if (news == CONTACT_BACK) {
+        r->version++;
+        vote(r, now, n);
+    }
+    return news != CONTACT_OLD;
+}
+
 /* --- the clock --- */
 
 struct mono ring_deadline(const struct ring *r)
@@ -529,6 +554,7 @@ struct mono ring_deadline(const struct ring *r)
         const struct contact *n = &r->contacts[i];
 
         deadline = mono_earlier(deadline, contact_missed_at(&n->c, r->options.count));
+        deadline = mono_earlier(deadline, contact_ask_at(&n->c));
         if (n->c.missed && mono_before(r->now, majority_at(r, n)))
             deadline = mono_earlier(deadline, majority_at(r, n));
     }
@@ -601,12 +627,21 @@ void ring_tick(struct ring *r, struct mono now)
     notice_silence(r, now);
     forget_old_verdicts(r, now);
     repeat_votes(r, now);
-    for (size_t i = 0; i < r->contact_count; i++)
+    for (size_t i = 0; i < r->contact_count; i++) {
+        contact_ask(&r->contacts[i].c, now);
         judge(r, now, &r->contacts[i]);
+    }
     ring_beat(r, now);
 }
 
 /* --- sending --- */
+
+void ring_name_interval(struct ring *r, int64_t interval_ns, bool at_once)
+{
+    r->named_interval_ns = interval_ns;
+    if (at_once)
+        send_to_all(r);
+}
 
 /* Increases with each datagram and follows the wall clock, since it also orders verdicts. */
 static uint64_t next_seq(struct ring *r)
@@ -623,7 +658,7 @@ static struct heartbeat_head own_head(struct ring *r)
         .from = r->id,
         .boot = r->options.boot,
         .seq = next_seq(r),
-        .interval_us = (uint32_t)(r->options.interval_ns / NS_PER_US),
+        .interval_us = (uint32_t)(r->named_interval_ns / NS_PER_US),
     };
 }
 
@@ -665,6 +700,7 @@ static void heartbeat_to(struct ring *r, struct contact *n, struct heartbeat_dat
     add_watchers(r, &k, true);
     add_watchers(r, &k, false);
     add_verdicts(r, &k);
+    ret->through_gossip = 0;
     ret->to = n->c.addr;
     ret->len = ring_write(ret->bytes, &k, &r->options.key);
 }
@@ -677,6 +713,7 @@ static void vote_to(struct ring *r, const struct contact *n, struct watcher *w,
     k.head.to = w->is.id;
     k.head.to_boot = w->is.boot;
     w->due = false;
+    ret->through_gossip = 0;
     ret->to = w->is.addr;
     ret->len = ring_write(ret->bytes, &k, &r->options.key);
 }
@@ -688,6 +725,10 @@ bool ring_next(struct ring *r, struct heartbeat_datagram *ret)
 
         if (n->c.due) {
             heartbeat_to(r, n, ret);
+            return true;
+        }
+        if (n->c.question_due) {
+            contact_write_question(&n->c, ret, &r->options, HEARTBEAT_OF_RING);
             return true;
         }
         for (size_t k = 0; k < n->watcher_count; k++) {
@@ -728,6 +769,7 @@ bool ring_view(const struct ring *r, uint64_t id, struct heartbeat_view *ret)
         view.met = true;
         view.missed = n->c.missed;
         view.heard = n->c.heard;
+        view.timeout_ns = contact_timeout_ns(&n->c, r->options.count);
     }
     *ret = view;
     return true;
@@ -744,6 +786,22 @@ struct mono ring_heard(const struct ring *r)
             last = n->c.heard;
     }
     return last;
+}
+
+bool ring_is_blocked(const struct ring *r)
+{
+    for (size_t i = 0; i < r->contact_count; i++) {
+        if (r->contacts[i].c.blocked)
+            return true;
+    }
+    return false;
+}
+
+bool ring_sends_to(const struct ring *r, uint64_t id)
+{
+    const struct contact *n = contact_of(r, id);
+
+    return n != NULL && n->goodbyes == 0;
 }
 
 bool ring_has_contacts(const struct ring *r)

@@ -15,7 +15,8 @@
  * last heartbeat from the node concerned; the highest stamp wins, so nodes that hear each other
  * agree. A node is back when a neighbour has heard it without a gap for 3 s, or longer after
  * repeated outages. A verdict of "out" is valid for 15 s, and renewed as long as most watchers miss
- * the node, so that no lost message keeps a node out.
+ * the node, so that no lost message keeps a node out. With --fast-detect=auto a node is back after
+ * 0.3 s: only its neighbours know that it returns, so it serves nothing while it is out.
  *
  * If more than half of all nodes are out, the network is the cause: then no verdict counts, and
  * gossip decides which nodes are alive.
@@ -38,6 +39,9 @@ void ring_set_peers(struct ring *r, struct mono now, const struct heartbeat_peer
 
 /* These work like their counterparts in heartbeat_fsm.h. */
 void ring_on_packet(struct ring *r, struct mono now, const uint8_t *bytes, size_t len);
+bool ring_on_answer(struct ring *r, struct mono now, const struct heartbeat_question *answer);
+void ring_name_interval(struct ring *r, int64_t interval_ns, bool at_once);
+bool ring_is_blocked(const struct ring *r);
 void ring_tick(struct ring *r, struct mono now);
 void ring_beat(struct ring *r, struct mono now);
 struct mono ring_deadline(const struct ring *r);
@@ -50,5 +54,7 @@ uint64_t ring_dropped(const struct ring *r, enum heartbeat_drop why);
 bool ring_view(const struct ring *r, uint64_t id, struct heartbeat_view *ret);
 /* Time of the last heartbeat from any node; unset: none. */
 struct mono ring_heard(const struct ring *r);
+/* Whether the node gets our heartbeats. */
+bool ring_sends_to(const struct ring *r, uint64_t id);
 /* Whether it has neighbours, current or former. */
 bool ring_has_contacts(const struct ring *r);

@@ -31,6 +31,7 @@ fuzz_targets = {
   'probe': [probe],
   'heartbeat': [membership],
   'ring': [membership],
+  'heartbeat_question': [membership],
   'ra': [peering],
   'share': [peering],
   'manifest_json': [manifest],

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/random.h"
+#include "heartbeat/fast_detect.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -12,7 +13,7 @@
 #define MEETING_NS (300 * NS_PER_MS) /* until all exchange heartbeats */
 #define CLOCK_US INT64_C(1800000000000000)
 
-enum { MISSING_MAX = 3, GOSSIP_STEPS = 20 };
+enum { MISSING_MAX = FAST_AUTO_COUNT, GOSSIP_STEPS = 20 };
 
 struct node {
     struct detector *d; /* NULL: silent */
@@ -23,6 +24,7 @@ struct node {
     uint64_t version;    /* detector version at the last check */
     bool is_told;        /* it was told that it is considered failed */
     bool is_obstructed;
+    bool closed_in, closed_out;
     bool has_seen; /* the verdict that crowd_until waits for */
 };
 
@@ -57,16 +59,31 @@ static void look(struct crowd *c, struct node *n)
         c->seen--;
 }
 
+static size_t index_of(const struct crowd *c, uint64_t id)
+{
+    size_t i = 0;
+
+    while (c->nodes[i].id != id)
+        i++;
+    return i;
+}
+
 static void act(struct crowd *c, size_t i)
 {
     struct node *n = &c->nodes[i];
     struct heartbeat_datagram h;
 
     while (detector_next(n->d, &h)) {
-        const struct sim_packet p = {
-            .from = i, .to = ip_to_v4(h.to.ip), .bytes = h.bytes, .len = h.len};
+        bool is_gossip = h.through_gossip != 0;
+        const struct sim_packet p = {.from = i,
+                                     .to = is_gossip ? index_of(c, h.through_gossip)
+                                                     : ip_to_v4(h.to.ip),
+                                     .tag = is_gossip,
+                                     .bytes = h.bytes,
+                                     .len = h.len};
 
-        sim_net_send(c->net, &p);
+        if (is_gossip || !(n->closed_out || c->nodes[p.to].closed_in))
+            sim_net_send(c->net, &p);
     }
     sim_net_set_timer(c->net, i, detector_deadline(n->d));
     if (n->version == detector_version(n->d))
@@ -81,7 +98,10 @@ static void on_packet(void *arg, const struct sim_packet *p)
 
     if (c->nodes[p->to].d == NULL)
         return;
-    detector_on_packet(c->nodes[p->to].d, sim_net_now(c->net), p->bytes, p->len);
+    if (p->tag != 0)
+        detector_on_question(c->nodes[p->to].d, sim_net_now(c->net), p->bytes, p->len);
+    else
+        detector_on_packet(c->nodes[p->to].d, sim_net_now(c->net), p->bytes, p->len);
     act(c, p->to);
 }
 
@@ -151,8 +171,9 @@ static void start(struct crowd *c, size_t i, int64_t clock_error_us)
     struct mono now = sim_net_now(c->net);
     struct heartbeat_options o = {
         .name = n->name,
-        .interval_ns = INTERVAL_NS,
+        .interval_ns = c->options.is_auto ? FAST_AUTO_INTERVAL_NS : INTERVAL_NS,
         .count = MISSING_MAX,
+        .is_auto = c->options.is_auto,
         .boot = 1 + sim_net_random(c->net, UINT64_MAX),
         .clock_us = (uint64_t)(CLOCK_US + now.ns / NS_PER_US + clock_error_us),
         .key = c->key,
@@ -255,6 +276,12 @@ void crowd_restart(struct crowd *c, size_t node, int64_t clock_error_us)
     tell_peers(c, node);
 }
 
+void crowd_close(struct crowd *c, size_t node, bool in, bool out)
+{
+    c->nodes[node].closed_in = in;
+    c->nodes[node].closed_out = out;
+}
+
 /* --- time passes --- */
 
 struct crowd_times crowd_until(struct crowd *c, size_t node, bool is_out, int64_t max_ns)
@@ -319,6 +346,15 @@ size_t crowd_errors(const struct crowd *c)
                 c->nodes[k].d != NULL && detector_is_out(c->nodes[i].d, c->nodes[k].id) ? 1 : 0;
     }
     return errors;
+}
+
+size_t crowd_blocked(const struct crowd *c)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < c->options.nodes; i++)
+        count += c->nodes[i].d != NULL && detector_is_blocked(c->nodes[i].d) ? 1 : 0;
+    return count;
 }
 
 size_t crowd_obstructed(const struct crowd *c)

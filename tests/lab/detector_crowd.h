@@ -15,6 +15,7 @@ struct crowd_options {
     size_t nodes;
     size_t later; /* how many of them crowd_join adds; the last ones */
     size_t old;   /* how many have a release without rings; the first ones */
+    bool is_auto; /* --fast-detect=auto */
     uint64_t seed;
     int64_t delay_ns, jitter_ns; /* sim_net.h */
     unsigned loss_ppm;
@@ -22,7 +23,7 @@ struct crowd_options {
 };
 
 /* All processes start within an interval, and know each other. Runs until they exchange heartbeats:
- * every 50 ms, and three may be missing. */
+ * unless `is_auto`, every 50 ms, and three may be missing. */
 struct crowd *crowd_new(const struct crowd_options *options);
 struct crowd *crowd_free(struct crowd *c);
 DEFINE_CLEANUP(struct crowd, crowd_free);
@@ -38,6 +39,9 @@ void crowd_silence(struct crowd *c, size_t node);
 void crowd_bury(struct crowd *c, size_t node);
 /* Restarts a silent node, with its clock off by `clock_error_us`. */
 void crowd_restart(struct crowd *c, size_t node, int64_t clock_error_us);
+
+/* Closes or opens the node's port of heartbeats, for those that it receives and that it sends. */
+void crowd_close(struct crowd *c, size_t node, bool in, bool out);
 
 struct crowd_times {
     int64_t first_ns, all_ns; /* until one other node knows, and until all do; -1: not in time */
@@ -57,5 +61,7 @@ void crowd_pass(struct crowd *c, int64_t ns, const struct crowd_stalls *stalls);
 uint64_t crowd_alarms(const struct crowd *c);
 /* Number of pairs of running nodes in which one considers the other failed. */
 size_t crowd_errors(const struct crowd *c);
+/* Nodes for which detector_is_blocked holds. */
+size_t crowd_blocked(const struct crowd *c);
 /* Nodes without fast detection, for the reason that detector_set_peers gives. */
 size_t crowd_obstructed(const struct crowd *c);

@@ -81,7 +81,7 @@ static void open_named(struct fixture *f, size_t i, const char *name, bool fast)
     struct err err = {0};
 
     if (fast)
-        o.fast = (struct fast_detect){20 * MS, 3};
+        o.fast = (struct fast_detect){.interval_ns = 20 * MS, .count = 3};
     o.profile.gossip_interval_ns = 20 * MS;
     o.profile.gossip_to_dead_ns = 100 * MS;
     f->members[i].f = f;

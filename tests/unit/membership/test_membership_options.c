@@ -27,7 +27,8 @@ static const struct {
     {"1msx1", NS_PER_MS, 1},
     {"10sx100", 10 * NS_PER_SEC, 100},
     {"1.5sx2", 1500 * NS_PER_MS, 2},
-    {"", 0, 0},
+    {"auto", 100 * NS_PER_MS, 3},
+    {"on", 0, 0},
     {"50ms", 0, 0},
     {"x3", 0, 0},
     {"50msx", 0, 0},
@@ -52,7 +53,15 @@ static void fast_detect(void **state)
         if (r != (detects[i].interval_ns == 0 ? -EINVAL : 0) ||
             f.interval_ns != detects[i].interval_ns || f.count != detects[i].count)
             fail_msg("'%s': %d %s", detects[i].text, r, err_text(&err));
+        assert_int_equal(f.is_auto, strcmp(detects[i].text, "auto") == 0);
         err_done(&err);
+    }
+    for (int i = 0; i < 2; i++) {
+        struct fast_detect f = FAST_DETECT_AUTO;
+        struct err err = {0};
+
+        assert_int_equal(fast_detect_parse(&f, i == 0 ? "off" : "", &err), 0);
+        assert_true(f.interval_ns == 0 && !f.is_auto);
     }
 }
 

@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* --fast-detect=auto on a simulated network (tests/lab/detector_crowd.h), with mesh and rings. */
+#include "detector_crowd.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#define SEC NS_PER_SEC
+#define MS NS_PER_MS
+
+static const size_t sizes[] = {2, 3, DETECTOR_AUTO_MESH_MAX + 1, 40};
+
+static struct crowd *crowd_of(size_t nodes, int64_t jitter_ns)
+{
+    return crowd_new(&(struct crowd_options){.nodes = nodes,
+                                             .is_auto = true,
+                                             .seed = nodes,
+                                             .delay_ns = 100 * NS_PER_US,
+                                             .jitter_ns = jitter_ns});
+}
+
+static struct crowd *lan(size_t nodes)
+{
+    return crowd_of(nodes, 400 * NS_PER_US);
+}
+
+/* Silences node 0, and starts it again. */
+static void expect_detected(struct crowd *c, int64_t from_ns, int64_t to_ns)
+{
+    crowd_silence(c, 0);
+    assert_in_range(crowd_until(c, 0, true, 6 * SEC).all_ns, from_ns, to_ns);
+    crowd_restart(c, 0, 0);
+    assert_true(crowd_until(c, 0, false, 61 * SEC).all_ns >= 0);
+}
+
+/* A failure teaches no patience. */
+static void detects_each_failure_as_fast(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
+        CLEANUP(crowd_freep) struct crowd *c = lan(sizes[i]);
+
+        for (int round = 0; round < 3; round++) {
+            crowd_pass(c, 1030 * MS, NULL);
+            expect_detected(c, 250 * MS, 365 * MS);
+        }
+    }
+}
+
+static void large_clusters_cost_little(void **state)
+{
+    CLEANUP(crowd_freep) struct crowd *c = lan(DETECTOR_AUTO_MESH_MAX + 1);
+    uint64_t before = sim_net_sent(crowd_net(c), 0).datagrams;
+
+    (void)state;
+    crowd_pass(c, 1 * SEC, NULL);
+    assert_in_range(sim_net_sent(crowd_net(c), 0).datagrams - before, 20, 40);
+}
+
+/* Of two nodes one decides alone; with 100msx3 this loss would put one out every minute. */
+static void loss_puts_nobody_out(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 3; i++) {
+        CLEANUP(crowd_freep) struct crowd *c = crowd_of(sizes[i], 20 * MS);
+
+        sim_net_set_loss(crowd_net(c), 100000);
+        crowd_pass(c, 1200 * SEC / (int64_t)sizes[i], NULL);
+        assert_int_equal(crowd_alarms(c), 0);
+        assert_int_equal(crowd_blocked(c), 0);
+    }
+}
+
+static void stalls_lengthen_the_timeout_for_a_while(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 3; i++) {
+        CLEANUP(crowd_freep) struct crowd *c = lan(sizes[i]);
+
+        sim_net_stall(crowd_net(c), 0, 240 * MS);
+        crowd_pass(c, 1 * SEC, NULL);
+        sim_net_stall(crowd_net(c), 0, 400 * MS);
+        crowd_pass(c, 1 * SEC, NULL);
+        sim_net_stall(crowd_net(c), 0, 800 * MS);
+        crowd_pass(c, 1 * SEC, NULL);
+        assert_int_equal(crowd_alarms(c), 0);
+        crowd_pass(c, 125 * SEC, NULL);
+        expect_detected(c, 250 * MS, 365 * MS);
+    }
+}
+
+/* The node tells it: the other one has not seen the stall. */
+static void a_node_knows_its_own_stalls(void **state)
+{
+    CLEANUP(crowd_freep) struct crowd *c = lan(2);
+
+    (void)state;
+    sim_net_stall(crowd_net(c), 0, 240 * MS);
+    crowd_pass(c, 1 * SEC, NULL);
+    crowd_silence(c, 1);
+    crowd_restart(c, 1, 0);
+    crowd_pass(c, 1 * SEC, NULL);
+    expect_detected(c, 400 * MS, 820 * MS);
+}
+
+static void a_closed_port_puts_nobody_out(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
+        CLEANUP(crowd_freep) struct crowd *c = lan(sizes[i]);
+
+        /* In, out and both for one node; then for all. */
+        for (unsigned way = 1; way <= 4; way++) {
+            for (size_t n = 0; n < (way == 4 ? sizes[i] : 1); n++)
+                crowd_close(c, n, way != 2, way != 1);
+            crowd_pass(c, 2 * SEC, NULL);
+            assert_true(crowd_blocked(c) > 0);
+            crowd_pass(c, 6 * SEC, NULL);
+            for (size_t n = 0; n < sizes[i]; n++)
+                crowd_close(c, n, false, false);
+            crowd_pass(c, 3 * SEC, NULL);
+            assert_int_equal(crowd_blocked(c), 0);
+        }
+        assert_int_equal(crowd_alarms(c), 0);
+        expect_detected(c, 250 * MS, 365 * MS);
+    }
+}
+
+/* Gossip has given it its addresses back, so it must not be out when the port opens. */
+static void a_node_returns_behind_a_closed_port(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
+        CLEANUP(crowd_freep) struct crowd *c = lan(sizes[i]);
+
+        crowd_silence(c, 0);
+        crowd_pass(c, 1 * SEC, NULL);
+        crowd_close(c, 0, true, true);
+        crowd_restart(c, 0, 0);
+        crowd_pass(c, 2 * SEC, NULL);
+        assert_true(crowd_blocked(c) > 1);
+        assert_int_equal(crowd_errors(c), 0);
+    }
+}
+
+/* The nodes learn of the change at different times. */
+static void outgrows_the_mesh_and_shrinks(void **state)
+{
+    CLEANUP(crowd_freep)
+    struct crowd *c = crowd_new(&(struct crowd_options){.nodes = DETECTOR_AUTO_MESH_MAX + 1,
+                                                        .later = 1,
+                                                        .is_auto = true,
+                                                        .seed = 1,
+                                                        .delay_ns = MS,
+                                                        .gossip_ns = 2 * SEC});
+
+    (void)state;
+    crowd_join(c);
+    for (int second = 0; second < 30; second++) {
+        if (second == 15) {
+            crowd_silence(c, DETECTOR_AUTO_MESH_MAX);
+            crowd_bury(c, DETECTOR_AUTO_MESH_MAX);
+        }
+        assert_int_equal(crowd_blocked(c), 0);
+        crowd_pass(c, 1 * SEC, NULL);
+    }
+    assert_int_equal(crowd_alarms(c), 0);
+    expect_detected(c, 250 * MS, 365 * MS);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(detects_each_failure_as_fast),
+        cmocka_unit_test(large_clusters_cost_little),
+        cmocka_unit_test(loss_puts_nobody_out),
+        cmocka_unit_test(stalls_lengthen_the_timeout_for_a_while),
+        cmocka_unit_test(a_node_knows_its_own_stalls),
+        cmocka_unit_test(a_closed_port_puts_nobody_out),
+        cmocka_unit_test(a_node_returns_behind_a_closed_port),
+        cmocka_unit_test(outgrows_the_mesh_and_shrinks),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
