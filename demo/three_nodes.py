@@ -141,9 +141,9 @@ def start_backend(net, node):
     net.popen(node, PYTHON, "-c", SERVER, ADDRESS, node)
 
 
-def start_speaker(net, node, folder, program=STEELLB, fast="50msx3"):
-    """Returns the process. If `fast` is None, only gossip detects failures."""
-    options = ["--fast-detect", fast] if fast else []
+def start_speaker(net, node, folder, program=STEELLB, fast=None):
+    """Returns the process. `fast` is the value of --fast-detect; None: the default."""
+    options = [] if fast is None else ["--fast-detect=" + fast]
     with open(log_path(net, node), "a", encoding="utf-8") as log:
         return net.popen(node, program, "run", "-f", folder, "--node-name", node, "--control-socket",
                          control_socket(net, node), "--bind", control_address(node), "--peers",
@@ -151,7 +151,7 @@ def start_speaker(net, node, folder, program=STEELLB, fast="50msx3"):
                          *options, stderr=log)
 
 
-def start_all(net, folder, program=STEELLB, fast="50msx3"):
+def start_all(net, folder, program=STEELLB, fast=None):
     """The speakers by the name of their node."""
     for node in NODES:
         start_backend(net, node)

@@ -15,7 +15,7 @@
     {"lb-class", FLAG_STRING, &(o_)->lb_class, NULL,                                               \
      "handle only Services with this spec.loadBalancerClass; by default, those without one"},      \
     {"realtime", FLAG_BOOL, &(o_)->realtime, NULL,                                                 \
-     "run at a real-time priority, as --fast-detect does: for BFD intervals below 100 ms"},        \
+     "run at a real-time priority, as --fast-detect=50msx3 does: for BFD intervals below 100 ms"},        \
     {"return-path", FLAG_BOOL, &(o_)->return_path, NULL,                                           \
      "send replies back through the router from which the request came, for BGPPeers with the "    \
      "annotation steellb.io/return"},                                                              \

@@ -536,6 +536,8 @@ static void add_members(struct text *out, const json_t *status)
                     json_is_true(json_object_get(m, "alive")) ? "alive" : "not alive");
         if (json_is_true(json_object_get(m, "fast")))
             text_printf(out, ", heard %lld ms ago", value_number(m, "heartbeatAgeMs"));
+        if (json_object_get(m, "timeoutMs") != NULL)
+            text_printf(out, ", timeout %lld ms", value_number(m, "timeoutMs"));
         text_add(out, "\n");
     }
 }

@@ -15,7 +15,8 @@ enum {
     REPORT_HAS_MORE = 4,
     KNOWS_RINGS = 8,
     KNOWS_HOMES = 16,
-    KNOWS_HANDOVER = 32
+    KNOWS_HANDOVER = 32,
+    AUTO_SHIFT = 6
 };
 enum { REPORT_LEN = 2 };                     /* without the addresses */
 enum { UNREADY_LEN = 6, UNREADY_FIRST = 4 }; /* the first 4 entries take priority over MACs */
@@ -139,10 +140,10 @@ static void write_report(struct wr *w, const struct member_meta *m, size_t count
     const struct member_report *r = &m->interfaces.report;
     bool has_more = r->has_more || count < r->count;
 
-    wr_u8(w,
-          (uint8_t)((r->v4 ? REPORT_V4 : 0) | (r->v6 ? REPORT_V6 : 0) |
-                    (has_more ? REPORT_HAS_MORE : 0) | (m->knows_rings ? KNOWS_RINGS : 0) |
-                    (r->knows_homes ? KNOWS_HOMES : 0) | (r->knows_handover ? KNOWS_HANDOVER : 0)));
+    wr_u8(w, (uint8_t)((r->v4 ? REPORT_V4 : 0) | (r->v6 ? REPORT_V6 : 0) |
+                       (has_more ? REPORT_HAS_MORE : 0) | (m->knows_rings ? KNOWS_RINGS : 0) |
+                       (r->knows_homes ? KNOWS_HOMES : 0) |
+                       (r->knows_handover ? KNOWS_HANDOVER : 0) | m->fast_auto << AUTO_SHIFT));
     wr_u8(w, (uint8_t)count);
     for (size_t i = 0; i < count; i++)
         write_address(w, r->addresses[i].ip, r->addresses[i].len);
@@ -256,6 +257,7 @@ static bool read_report(struct member_meta *ret, struct rd *r)
     read_macs(&report, r);
     read_unready(&ret->unready, r);
     ret->interfaces.report = report;
+    ret->fast_auto = (enum member_auto)(flags >> AUTO_SHIFT);
     ret->knows_rings = (flags & KNOWS_RINGS) != 0;
     return true;
 }

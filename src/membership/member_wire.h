@@ -13,7 +13,8 @@
  * then the addresses of the node, which elections depend on; earlier releases do not send them:
  *
  *     flags 1: 1 answers for IPv4, 2 for IPv6, 4 there are more addresses, 8 knows ring_fsm.h,
- *     16 follows ANNOTATION_HOME, 32 knows announce/handover_wire.h |
+ *     16 follows ANNOTATION_HOME, 32 knows announce/handover_wire.h,
+ *     64 times enum member_auto |
  *     addresses 1 | each: family 1, prefix length 1, address 4 or 16
  *
  * then, where there is room left, the hardware addresses from which it answers for addresses:
@@ -81,9 +82,19 @@ struct member_unready {
     } items[MEMBER_UNREADY_MAX];
 };
 
+/* The state of --fast-detect=auto. Its heartbeats use the port after that of the gossip. Earlier
+ * releases must not count on them, so `fast_port` is 0. */
+enum member_auto {
+    MEMBER_AUTO_OFF,
+    MEMBER_AUTO_ON,
+    MEMBER_AUTO_BLOCKED, /* the heartbeats of a live member do not reach it */
+    MEMBER_AUTO_NO_PORT, /* it could not open the port */
+};
+
 struct member_meta {
     uint16_t fast_port;
-    bool knows_rings; /* its release has ring_fsm.h; sent with `report` */
+    enum member_auto fast_auto; /* sent with `report` */
+    bool knows_rings;           /* its release has ring_fsm.h; sent with `report` */
     struct member_interfaces interfaces;
     struct member_unready unready; /* sent with `report` */
 };

@@ -20,6 +20,7 @@
 #define LEAVE_NS NS_PER_SEC
 #define RETURN_WAIT_NS (500 * NS_PER_MS)
 #define SHARE_WAIT_NS (300 * NS_PER_MS)
+#define BLOCKED_WAIT_NS (2 * NS_PER_MS) /* for each speaker of a large cluster */
 
 enum { PEERS_FEW = 16 };
 enum { UNHEARD_HEALTH = 3 };      /* a single false suspicion gives 1 */
@@ -38,7 +39,8 @@ struct membership {
     bool join_again;      /* requested during a join */
     struct mono sought;   /* last membership_seek */
     struct timer members; /* runs once for all changes in a packet, which may be thousands */
-    struct timer rejoin, report, settle, returned, share, leave_bound;
+    struct timer rejoin, report, settle, returned, share, leave_bound, blocked;
+    uint64_t id;             /* heartbeat_id of our node */
     void (*left)(void *arg); /* NULL: not leaving, or already called */
     void *left_arg;
 };
@@ -75,6 +77,52 @@ static void on_returned(void *arg)
 }
 
 /* --- fast detection --- */
+
+static void tell_meta(struct membership *m);
+
+static void set_auto(struct membership *m, enum member_auto state)
+{
+    m->own.fast_auto = state;
+    roster_set_auto(m->roster, state);
+    tell_meta(m);
+    timer_soon(&m->members);
+}
+
+/* Each change of metadata is sent to all members. So in a large cluster the nodes wait for
+ * different times, and only the first one reports that heartbeats are blocked. */
+static enum member_auto auto_state(const struct membership *m)
+{
+    const struct detector *d = heartbeat_session_state(m->heartbeat);
+
+    if (!detector_is_blocked(d))
+        return MEMBER_AUTO_ON;
+    return detector_is_mesh(d) || !roster_has_blocked(m->roster) ? MEMBER_AUTO_BLOCKED
+                                                                 : m->own.fast_auto;
+}
+
+static void on_blocked(void *arg)
+{
+    struct membership *m = arg;
+
+    if (auto_state(m) != m->own.fast_auto)
+        set_auto(m, auto_state(m));
+}
+
+static void watch_blocked(struct membership *m)
+{
+    if (m->heartbeat != NULL && m->options.fast.is_auto && auto_state(m) != m->own.fast_auto &&
+        !timer_is_pending(&m->blocked))
+        timer_in(&m->blocked, (int64_t)(m->id % (m->peer_count + 1)) * BLOCKED_WAIT_NS);
+}
+
+static void send_question(void *arg, uint64_t id, const uint8_t *bytes, size_t len)
+{
+    struct membership *m = arg;
+    const struct roster_member *to = roster_find_id(m->roster, id);
+
+    if (to != NULL)
+        membership_note(m, to->name, bytes, len);
+}
 
 static const char *set_heartbeat_peers(struct membership *m)
 {
@@ -140,6 +188,7 @@ static void on_members(void *arg)
 
     pass_peers(m);
     update_fast(m);
+    watch_blocked(m);
     settle(m);
 }
 
@@ -166,6 +215,7 @@ static void on_heartbeat(void *arg)
 {
     struct membership *m = arg;
 
+    watch_blocked(m);
     settle(m);
     report(m);
 }
@@ -235,6 +285,8 @@ static void on_message(void *arg, struct gossip_part bytes)
 {
     const struct membership *m = arg;
 
+    if (m->heartbeat != NULL && heartbeat_session_take_note(m->heartbeat, bytes.bytes, bytes.len))
+        return;
     if (m->options.message != NULL)
         m->options.message(m->options.arg, bytes.bytes, bytes.len);
 }
@@ -430,7 +482,7 @@ const struct member_unready *membership_unready(const struct membership *m, cons
 
 bool membership_has_fast(const struct membership *m)
 {
-    return m->heartbeat != NULL;
+    return m->options.fast.interval_ns > 0;
 }
 
 const char *membership_fast_obstacle(const struct membership *m)
@@ -459,6 +511,7 @@ static void each_member(const struct roster_member *r, void *arg)
         v.met) {
         p.fast = true;
         p.last_heartbeat_age_ns = mono_sub(e->now, v.heard);
+        p.timeout_ns = v.timeout_ns;
     }
     e->fn(&p, e->arg);
 }
@@ -567,6 +620,12 @@ void membership_note(struct membership *m, const char *node, const uint8_t *byte
     gossip_session_note(m->gossip, node, (struct gossip_part){bytes, len});
 }
 
+void membership_announce_restart(struct membership *m)
+{
+    if (m->heartbeat != NULL)
+        heartbeat_session_announce_restart(m->heartbeat);
+}
+
 static void tell_left(struct membership *m, const char *how)
 {
     void (*left)(void *arg) = m->left;
@@ -609,6 +668,7 @@ struct membership *membership_free(struct membership *m)
     timer_stop(&m->returned);
     timer_stop(&m->share);
     timer_stop(&m->leave_bound);
+    timer_stop(&m->blocked);
     heartbeat_session_free(m->heartbeat);
     if (m->gossip != NULL)
         log_info("memberlist shutdown");
@@ -632,6 +692,7 @@ static void watch(struct membership *m)
     timer_init(&m->returned, base, LOOP_PRIORITY_USUAL, on_returned, m);
     timer_init(&m->share, base, LOOP_PRIORITY_USUAL, on_share, m);
     timer_init(&m->leave_bound, base, LOOP_PRIORITY_USUAL, on_leave_bound, m);
+    timer_init(&m->blocked, base, LOOP_PRIORITY_USUAL, on_blocked, m);
     /* The lowest priority: one report for all changes of a round. */
     timer_init(&m->report, base, LOOP_PRIORITY_WORK, on_report, m);
 }
@@ -672,15 +733,29 @@ static int open_heartbeat(struct membership *m, struct err *err)
         .secret_len = o->secret_len,
         .interval_ns = o->fast.interval_ns,
         .count = o->fast.count,
+        .is_auto = o->fast.is_auto,
+        .note = send_question,
         .changed = on_heartbeat,
         .arg = m,
     };
 
     if (options.bind.port == 0)
         return err_set(err, -EINVAL, "fast detection needs the port after that of gossip");
-    m->own.fast_port = options.bind.port;
+    m->own.fast_port = o->fast.is_auto ? 0 : options.bind.port;
     m->own.knows_rings = true;
     return heartbeat_session_new(&m->heartbeat, &options, err);
+}
+
+/* Nobody has asked for heartbeats, so the speaker also runs without their port. */
+static void open_auto(struct membership *m)
+{
+    CLEANUP(err_done) struct err err = {0};
+    bool is_open = open_heartbeat(m, &err) == 0;
+
+    if (!is_open)
+        log_warn("fast detection is not in effect", F_S("cause", err_text(&err)));
+    m->own.fast_auto = is_open ? MEMBER_AUTO_ON : MEMBER_AUTO_NO_PORT;
+    roster_set_auto(m->roster, m->own.fast_auto);
 }
 
 int membership_new(struct membership **ret, const struct membership_options *options,
@@ -691,10 +766,13 @@ int membership_new(struct membership **ret, const struct membership_options *opt
 
     m->options = *options;
     m->at = options->advertise.family != IP_NONE ? options->advertise : options->bind.ip;
+    m->id = heartbeat_id(options->node);
     m->roster = roster_new(mono_now());
     watch(m);
     r = open_gossip(m, err);
-    if (r == 0 && options->fast.interval_ns > 0)
+    if (r == 0 && options->fast.is_auto)
+        open_auto(m);
+    else if (r == 0 && options->fast.interval_ns > 0)
         r = open_heartbeat(m, err);
     if (r < 0)
         return r;

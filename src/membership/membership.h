@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Which nodes have a live speaker, and which interfaces and addresses each of them has. It uses the
- * gossip of MetalLB's speakers (memberlist) and, between our own speakers with --fast-detect,
- * heartbeats that detect a failed node within milliseconds.
+ * gossip of MetalLB's speakers (memberlist) and, between our own speakers, heartbeats that detect a
+ * failed node in a fraction of a second (--fast-detect).
  */
 #pragma once
 
@@ -106,6 +106,9 @@ void membership_hand_on(struct membership *m, const uint8_t *bytes, size_t len);
 /* The same for one speaker of ours, in one datagram: at most GOSSIP_NOTE_MAX. */
 void membership_note(struct membership *m, const char *node, const uint8_t *bytes, size_t len);
 
+/* With --fast-detect=auto: the others wait for our next process about as long as gossip does. */
+void membership_announce_restart(struct membership *m);
+
 /* Tells every member that we leave. Calls `left` when that is sent, at most a second later. */
 void membership_leave(struct membership *m, void (*left)(void *arg), void *arg);
 
@@ -116,6 +119,7 @@ struct membership_peer {
     struct gossip_addr addr;
     bool alive, fast;              /* fast: exchanges heartbeats with us */
     int64_t last_heartbeat_age_ns; /* -1: none */
+    int64_t timeout_ns;            /* if `fast`: we miss it after that long a silence */
 };
 /* Why fast detection is not in effect, a constant; NULL: it is. */
 const char *membership_fast_obstacle(const struct membership *m);

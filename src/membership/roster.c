@@ -31,6 +31,13 @@
 #define GRACE_NS (300 * NS_PER_MS) /* wait for further members after the first */
 
 static const char not_asked[] = "it is not asked for";
+static const char not_all[] = "not every member takes part";
+static const char mixed[] =
+    "some members have --fast-detect=auto and others an interval: give all the same value";
+static const char blocked[] =
+    "heartbeats do not arrive, so gossip detects failures: open the UDP port after that of the gossip (7947 by default) between all nodes";
+static const char no_port[] =
+    "a member cannot open the UDP port after that of the gossip (7947 by default), so gossip detects failures: free it and restart that member, or change the port of the gossip";
 
 /* A node that is a member, or was one. */
 struct node {
@@ -53,6 +60,7 @@ struct roster {
     bool has_peers;       /* roster_set_peers was called */
     struct mono left;     /* when a member last left or failed */
     const char *obstacle; /* why fast detection is not in effect, or NULL */
+    enum member_auto own_auto;
 
     bool settled;       /* our own node counts as alive; if not: */
     bool doubts;        /* it counted as alive until roster_doubt */
@@ -226,6 +234,37 @@ void roster_set_peers(struct roster *r, struct mono now, const struct gossip_add
 
 /* --- fast detection --- */
 
+void roster_set_auto(struct roster *r, enum member_auto state)
+{
+    r->own_auto = state;
+}
+
+static bool has_member_with(const struct roster *r, enum member_auto state)
+{
+    MAP_EACH (&r->nodes, e) {
+        const struct node *n = e->value;
+
+        if (n->live && n != r->me && n->meta.fast_auto == state)
+            return true;
+    }
+    return false;
+}
+
+bool roster_has_blocked(const struct roster *r)
+{
+    return has_member_with(r, MEMBER_AUTO_BLOCKED);
+}
+
+/* The port on which the member exchanges heartbeats with us; 0: it does not. */
+static uint16_t heartbeat_port(const struct roster *r, const struct node *n)
+{
+    if (r->own_auto == MEMBER_AUTO_OFF)
+        return n->meta.fast_port;
+    return n->meta.fast_auto == MEMBER_AUTO_ON || n->meta.fast_auto == MEMBER_AUTO_BLOCKED
+               ? (uint16_t)(n->m.addr.port + 1)
+               : 0;
+}
+
 struct heartbeat_peer *roster_heartbeat_peers(const struct roster *r, size_t *ret_count)
 {
     struct heartbeat_peer *peers = xcalloc(r->nodes.count + 1, sizeof(*peers));
@@ -234,12 +273,12 @@ struct heartbeat_peer *roster_heartbeat_peers(const struct roster *r, size_t *re
     MAP_EACH (&r->nodes, e) {
         const struct node *n = e->value;
 
-        if (n->live && n != r->me && n->meta.fast_port != 0)
+        if (n->live && n != r->me && heartbeat_port(r, n) != 0)
             peers[count++] = (struct heartbeat_peer){
                 .name = n->m.name,
                 .id = n->id,
                 .knows_rings = n->meta.knows_rings,
-                .addr = {n->m.addr.ip, n->meta.fast_port},
+                .addr = {n->m.addr.ip, heartbeat_port(r, n)},
             };
     }
     *ret_count = count;
@@ -248,13 +287,19 @@ struct heartbeat_peer *roster_heartbeat_peers(const struct roster *r, size_t *re
 
 static const char *obstacle_of(const struct roster *r, const char *obstacle)
 {
+    if (r->own_auto == MEMBER_AUTO_NO_PORT)
+        return no_port;
     if (r->detector == NULL)
         return not_asked;
+    if (r->own_auto == MEMBER_AUTO_BLOCKED || roster_has_blocked(r))
+        return blocked;
+    if (has_member_with(r, MEMBER_AUTO_NO_PORT))
+        return no_port;
     MAP_EACH (&r->nodes, e) {
         const struct node *n = e->value;
 
-        if (n->live && n != r->me && n->meta.fast_port == 0)
-            return "not every member takes part";
+        if (n->live && n != r->me && heartbeat_port(r, n) == 0)
+            return n->meta.fast_port != 0 || n->meta.fast_auto != MEMBER_AUTO_OFF ? mixed : not_all;
     }
     return obstacle;
 }
@@ -402,6 +447,17 @@ const struct roster_member *roster_find(const struct roster *r, const char *name
     const struct node *n = node_find(r, name);
 
     return n != NULL ? &n->m : NULL;
+}
+
+const struct roster_member *roster_find_id(const struct roster *r, uint64_t id)
+{
+    MAP_EACH (&r->nodes, e) {
+        const struct node *n = e->value;
+
+        if (n->id == id)
+            return &n->m;
+    }
+    return NULL;
 }
 
 void roster_each(const struct roster *r, roster_fn fn, void *arg)

@@ -5,7 +5,9 @@
  *
  * Fast detection can only declare a member out sooner than gossip, and is in effect only while
  * every live member takes part. Otherwise our speakers would elect other nodes than MetalLB's
- * speakers in the same cluster, until these detect the failure, too.
+ * speakers in the same cluster, until these detect the failure, too. Members with
+ * --fast-detect=auto take part only with each other, and only while none reports a fault of the
+ * port.
  *
  * A node that knows no other would win every election. So our own node does not count as alive
  * until it has heard the others: at the start, and after the network of the gossip was lost.
@@ -53,6 +55,10 @@ struct mono roster_deadline(const struct roster *r, struct mono now);
 
 /* --- fast detection --- */
 
+/* What our own metadata says. Call roster_judge_fast afterwards. */
+void roster_set_auto(struct roster *r, enum member_auto state);
+/* Whether another live member reports MEMBER_AUTO_BLOCKED. */
+bool roster_has_blocked(const struct roster *r);
 /* The peers for detector_set_peers; the caller frees the array. */
 struct heartbeat_peer *roster_heartbeat_peers(const struct roster *r, size_t *ret_count);
 /* Updates roster_obstacle; true if it changed. `obstacle`: the result of detector_set_peers. */
@@ -86,6 +92,7 @@ struct roster_member {
 
 /* NULL: unknown, or forgotten. Valid until the next event. */
 const struct roster_member *roster_find(const struct roster *r, const char *name);
+const struct roster_member *roster_find_id(const struct roster *r, uint64_t id); /* heartbeat_id */
 typedef void (*roster_fn)(const struct roster_member *m, void *arg);
 void roster_each(const struct roster *r, roster_fn fn, void *arg);
 

@@ -195,7 +195,7 @@ static const int handled[RUN_SIGNALS] = {SIGHUP, SIGINT, SIGTERM, SIGUSR1};
 /* Whether peers would consider this node failed during a restart. If so, it hands over first. */
 static bool is_missed_soon(const struct fast_detect *fast)
 {
-    return fast->interval_ns > 0 && fast->interval_ns * fast->count < RESTART_NS;
+    return fast_detect_is_fixed(fast) && fast->interval_ns * fast->count < RESTART_NS;
 }
 
 static void on_signal(evutil_socket_t signal, short what, void *arg)
@@ -210,6 +210,8 @@ static void on_signal(evutil_socket_t signal, short what, void *arg)
     }
     log_info("starting shutdown", F_I("signal", signal));
     run->is_restarting = signal == SIGUSR1 && !is_missed_soon(&run->options->fast);
+    if (run->is_restarting && announcer_membership(run->announcer) != NULL)
+        membership_announce_restart(announcer_membership(run->announcer));
     if (run->is_restarting)
         announcer_leave_routes(run->announcer);
     else
@@ -414,7 +416,7 @@ static int run_open(struct run *run, struct err *err)
         r = run_metrics_open(run, err);
     if (r < 0)
         return r;
-    if (run->options->fast.interval_ns > 0 || run->options->realtime)
+    if (fast_detect_is_fixed(&run->options->fast) || run->options->realtime)
         realtime_begin();
     return drop_privileges(run->options, err);
 }

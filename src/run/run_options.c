@@ -43,8 +43,8 @@ static const char run_help[] =
     "      --drain-delay=TIME    delay before a node with the annotation steellb.io/drain withdraws its\n"
     "                            BGP routes, which are the least preferred until then (30s)\n"
     "      --probe-interval=TIME interval at which addresses of other nodes are tested (30s); 0: never\n"
-    "      --realtime            run at a real-time priority, as --fast-detect does: for BFD intervals\n"
-    "                            below 100 ms\n"
+    "      --realtime            run at a real-time priority, as --fast-detect=50msx3 does: for BFD\n"
+    "                            intervals below 100 ms\n"
     "      --return-path         send replies back through the router from which the request came, for\n"
     "                            BGPPeers with the annotation steellb.io/return\n"
     "      --forward=local|all   forward connections to the endpoints on this node, or to those on all\n"
@@ -63,9 +63,10 @@ static const char run_help[] =
     "      --bind=ADDR[:PORT]    address on which to listen, by UDP and TCP (port 7946); by default the\n"
     "                            one in --peers that this machine has\n"
     "      --secret-file=FILE    file, the same on all nodes, from which encryption keys are derived\n"
-    "      --fast-detect=INTERVALxCOUNT\n"
-    "                            heartbeats, such as 50msx3: a node has failed after COUNT missed\n"
-    "                            ones; by default, after about 6 s. Uses the next UDP port\n"
+    "      --fast-detect=auto|off|INTERVALxCOUNT\n"
+    "                            heartbeats on the next UDP port (auto). A node has failed after 0.35 s,\n"
+    "                            or longer after delays; with 50msx3, after 3 missed ones, 50 ms apart;\n"
+    "                            with off, after about 6 s\n"
     "      --memberlist-config=FILE\n"
     "                            gossip parameters, as in MetalLB's config.json\n"
     "      --share-path-mtu      forward ICMP errors about packets that are too big to the other nodes\n"
@@ -157,8 +158,8 @@ static const char *folder_problem(const struct run_options *o, bool has_operands
 
 static const char *node_problem(const struct run_options *o)
 {
-    bool any = o->bind.ip.family != IP_NONE || o->secret_file != NULL || o->fast.interval_ns > 0 ||
-               o->memberlist_config != NULL;
+    bool any = o->bind.ip.family != IP_NONE || o->secret_file != NULL ||
+               fast_detect_is_fixed(&o->fast) || o->memberlist_config != NULL;
 
     if (str_empty(o->node_name))
         return "--node-name NAME is missing: which Node object does this process speak for?";
@@ -186,6 +187,7 @@ static void settle_exclude(struct run_options *o)
 static const struct run_options run_defaults = {
     .namespace = DEFAULT_NAMESPACE,
     .lb_class = "",
+    .fast = FAST_DETECT_AUTO,
     .control_socket = DEFAULT_CONTROL_SOCKET,
     .drain_delay_ns = 30 * NS_PER_SEC,
     .probe_interval_ns = 30 * NS_PER_SEC,
@@ -232,7 +234,7 @@ int run_options_parse(struct run_options *ret, int argc, char **argv, int *ret_e
         {"secret-file", FLAG_STRING, .value = &o.secret_file},
         {"fast-detect", FLAG_CALL, FLAG_TAKE(take_fast_detect, &o.fast),
          .help =
-             "--fast-detect must be INTERVALxCOUNT, such as 50msx3, with 1ms to 10s and 1 to 100"},
+             "--fast-detect must be auto, off or INTERVALxCOUNT, such as 50msx3, with 1ms to 10s and 1 to 100"},
         {"memberlist-config", FLAG_STRING, .value = &o.memberlist_config},
         {"help,h", FLAG_HELP, .help = run_help},
     };

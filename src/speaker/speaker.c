@@ -228,7 +228,7 @@ static int open_node(struct speaker *sp, struct err *err)
 
     if (r == 0)
         r = speaker_control_open(sp, err);
-    if (sp->options->fast.interval_ns > 0 || sp->options->realtime)
+    if (fast_detect_is_fixed(&sp->options->fast) || sp->options->realtime)
         realtime_begin();
     if (r < 0)
         return r;

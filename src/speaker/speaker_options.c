@@ -129,8 +129,8 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
          "delay before a drained node withdraws its routes, which are the least preferred until then"},
         {"enable-pprof", FLAG_BOOL, &s->enable_pprof, NULL, UNUSED_FLAG_HELP},
         {"fast-detect", FLAG_STRING, &o->fast_detect, NULL,
-         "heartbeats between the speakers that have this flag, such as 50msx3: one every 50 ms, and a "
-         "node has failed when 3 in a row are missing"},
+         "heartbeats between the speakers. auto: a node has failed after 0.35 s, or longer after delays; "
+         "50msx3: when 3 in a row are missing, 50 ms apart; off or empty: only gossip detects failures"},
         {"frrk8s-namespace", FLAG_STRING, &s->frrk8s_namespace, "FRRK8S_NAMESPACE",
          UNUSED_FLAG_HELP},
         {"frrk8s-secret-passthrough", FLAG_BOOL, &s->frrk8s_secret_passthrough, NULL,
@@ -301,7 +301,7 @@ static bool check_membership(struct speaker_options *o)
                   F_S("provided", o->ml_bind_port));
         return false;
     }
-    if (!str_empty(o->fast_detect) && fast_detect_parse(&o->fast, o->fast_detect, &err) < 0) {
+    if (fast_detect_parse(&o->fast, o->fast_detect, &err) < 0) {
         log_error("invalid --fast-detect", F_S("op", "startup"), F_S("error", err_text(&err)));
         return false;
     }
@@ -347,7 +347,7 @@ int speaker_options_parse(struct speaker_options *ret, int argc, char **argv, in
         .ml_bind_port = "",
         .ml_labels = "",
         .ml_secret_dir = "",
-        .fast_detect = "",
+        .fast_detect = "auto",
         .bgp_listen = "0",
         .drain_delay = "30s",
         .probe_interval = "30s",

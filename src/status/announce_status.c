@@ -107,6 +107,8 @@ static void add_member(const struct membership_peer *p, void *arg)
     if (p->last_heartbeat_age_ns >= 0)
         json_object_set_new(entry, "heartbeatAgeMs",
                             json_integer(p->last_heartbeat_age_ns / NS_PER_MS));
+    if (p->fast)
+        json_object_set_new(entry, "timeoutMs", json_integer(p->timeout_ns / NS_PER_MS));
     json_array_append_new(array, entry);
 }
 

@@ -99,7 +99,7 @@ def random_step(r):
 def history(seed, count):
     """Begins with all Services. The first step has the flags of the speakers: fast detection for odd seeds."""
     r = random.Random(seed)
-    flags = ["--wait-for-proxy=1s", *(["--fast-detect=200msx5"] if seed % 2 else [])]
+    flags = ["--wait-for-proxy=1s", "--fast-detect=" + ("200msx5" if seed % 2 else "off")]
     first = [step for step in (random_step(r) for _ in range(200)) if step[0] in ("advertise", "pool", "gateway")][:5]
     first += [["create", name, random_spec(r, name)] for name in NAMES]
     return [["flags", *flags], ["hurry", len(first)], *first, *(random_step(r) for _ in range(count))]

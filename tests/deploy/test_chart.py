@@ -125,6 +125,15 @@ def test_capabilities(speaker, capabilities):
     assert container(made)["securityContext"]["capabilities"]["add"] == capabilities
 
 
+@pytest.mark.parametrize("value, flags", [
+    (None, []), ("auto", []), ("", ["--fast-detect="]), ("off", ["--fast-detect="]), (False, ["--fast-detect="]),
+    ("1sx2", ["--fast-detect=1sx2"])])
+def test_fast_detect(value, flags):
+    made = container(one(chart(OURS, {"speaker": {"fastDetect": value}}), "DaemonSet"))
+    assert [flag for flag in made["args"] if flag.startswith("--fast-detect")] == flags
+    assert ("SYS_NICE" in made["securityContext"]["capabilities"]["add"]) == (value == "1sx2")
+
+
 # --- permissions ---
 
 # What the controller may do beyond MetalLB's: place, group, resource, verbs, name.

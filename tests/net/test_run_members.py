@@ -326,7 +326,7 @@ def test_owner_without_the_named_interface(net):
 
 def test_without_fast_detection(net):
     """Gossip alone, as MetalLB: 5 to 8 s."""
-    nodes = Nodes(net, list(NODES)).start_all()
+    nodes = Nodes(net, list(NODES)).start_all("--fast-detect=off")
     lost = nodes.owner()
     assert nodes.processes[lost].status()["fastDetection"] == "it is not asked for"
     nodes.listen()
@@ -339,7 +339,7 @@ def test_without_fast_detection(net):
 def test_one_takes_no_part(net):
     """If one node runs without fast detection, it is off on all nodes, so that their elections agree."""
     nodes = Nodes(net, list(NODES))
-    nodes.start("oak")
+    nodes.start("oak", "--fast-detect=off")
     nodes.start("elm", "--fast-detect", "50msx3")
     nodes.start("fir", "--fast-detect", "50msx3")
     for p in nodes.processes.values():

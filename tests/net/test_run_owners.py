@@ -99,7 +99,7 @@ class Nodes:
             self.net.run("lan", *[w.replace("PORT", n) for w in what])
 
 
-@pytest.fixture(name="nodes", params=[(), ("--fast-detect", "50msx3")], ids=["gossip", "fast"])
+@pytest.fixture(name="nodes", params=[("--fast-detect=off",), ()], ids=["gossip", "fast"])
 def make_nodes(request):  # pylint: disable=redefined-outer-name
     with netns.Net() as net:
         nodes = Nodes(net, *request.param).start_all()
@@ -116,7 +116,7 @@ def test_partition(nodes):
     assert all(len(o) == len(NODES) for o in nodes.ask().values())
     nodes.ports("bridge", "link", "set", "dev", "PORT", "isolated", "off")
     after = nodes.one_owner_each()
-    if not nodes.args:  # with fast detection, failed nodes may need a stable period first
+    if nodes.args:  # with fast detection, failed nodes may need a stable period first
         assert after == before
 
 

@@ -137,6 +137,8 @@ enum { WRITES_MAX = 150 };
 /* Gossip probes each member within two rounds, then suspects it for 4 s. Without other members
  * that confirm the suspicion, as when several fail together, that takes 24 s. */
 #define DETECT_FAST_NS MS(500)
+#define DETECT_PATIENT_NS SECONDS(6) /* with the default, after a split or a short outage */
+#define REOPEN_NS SECONDS(3) /* gossip decides until that long after a closed port has opened */
 #define DETECT_NS SECONDS(15)
 #define DETECT_SLOW_NS SECONDS(40)
 /* Fast detection lets a node back in after HOLD_NS, doubled for each outage in the cluster. */

@@ -14,7 +14,7 @@
 #define GRACE_NS SECONDS(30)  /* from SIGTERM to SIGKILL */
 #define RESTART_NS SECONDS(1) /* of a process that has ended by itself */
 
-enum { ARGUMENTS_MAX = 16, HEARTBEAT_PORT = 7947 };
+enum { ARGUMENTS_MAX = 16 };
 
 struct member {
     int host;
@@ -144,8 +144,8 @@ static char **arguments(const struct member *m)
     *at++ = xasprintf("--ml-bindaddr=%s", ip_format(network_host(m->host)->v4).s);
     *at++ = xstrdup("--ml-labels=app=metallb,component=speaker");
     *at++ = xstrdup("--control-socket=");
-    if (cluster.shape.is_fast)
-        *at = xstrdup("--fast-detect=" FAST_DETECT);
+    if (cluster.shape.fast != FAST_AUTO)
+        *at = xasprintf("--fast-detect=%s", cluster.shape.fast == FAST_OFF ? "off" : "100msx3");
     return argv;
 }
 

@@ -7,12 +7,14 @@
 
 #include <jansson.h>
 
-#define FAST_DETECT "100msx3"
+/* --fast-detect: off, 100msx3, or the default. FAST_NAMES has their names in a history. */
+enum fast_mode { FAST_OFF, FAST_FIXED, FAST_AUTO };
+#define FAST_NAMES "0|1|auto"
 
 struct cluster_shape {
     uint64_t seed;
     int nodes, controllers;
-    bool is_fast; /* --fast-detect */
+    enum fast_mode fast;
 };
 
 enum stop_way {

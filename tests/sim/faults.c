@@ -50,14 +50,35 @@ static void unplug(const struct fault *f)
 }
 
 /* `from` has the digits of the other nodes; without it, all. */
-static void cut(const struct fault *f)
+static unsigned other_nodes(const struct fault *f)
 {
-    int way = step_choice(f->step, "way", "both|out|in");
     unsigned others = 0;
 
     for (const char *at = step_text(f->step, "from"); *at >= '0' && *at < '0' + NODES_MAX; at++)
         others |= NODE_BIT(*at - '0');
-    others = (others != 0 ? others : all_nodes()) & all_nodes() & ~NODE_BIT(f->host);
+    return (others != 0 ? others : all_nodes()) & all_nodes() & ~NODE_BIT(f->host);
+}
+
+static void close_port(const struct fault *f)
+{
+    int way = step_choice(f->step, "way", "both|out|in");
+    unsigned others = other_nodes(f);
+
+    for (int n = 0; n < NODES_MAX; n++) {
+        if ((others & NODE_BIT(n)) == 0)
+            continue;
+        network_host(f->host)->closed_to[n] += way != 2 ? f->sign : 0;
+        network_host(n)->closed_to[f->host] += way != 1 ? f->sign : 0;
+    }
+    if (f->sign > 0)
+        judge_on_closed_port(clock_now() + f->duration);
+}
+
+static void cut(const struct fault *f)
+{
+    int way = step_choice(f->step, "way", "both|out|in");
+    unsigned others = other_nodes(f);
+
     for (int n = 0; n < NODES_MAX; n++) {
         if ((others & NODE_BIT(n)) == 0)
             continue;
@@ -148,6 +169,7 @@ static const struct verb {
     {"stop", stop, false, false},
     {"unplug", unplug, true, true},
     {"cut", cut, true, true},
+    {"close", close_port, true, true},
     {"partition", partition, true, true},
     {"degrade", degrade, true, true},
     {"proxy", disturb_proxy, true, false},

@@ -43,8 +43,10 @@ enum kind {
     WATCH,
     WRITES,
     FAST,
+    FIXED,
+    PORT,
 };
-enum { KINDS = FAST + 1, UNDOS_MAX = 8, CHOICES_MAX = 80 };
+enum { KINDS = PORT + 1, UNDOS_MAX = 8, CHOICES_MAX = 80 };
 
 struct generator {
     struct script *script;
@@ -318,7 +320,9 @@ static const struct {
     [CONTROLLER] = {"controller", 35},
     [WATCH] = {"watch", 30},
     [WRITES] = {"writes", 25},
-    [FAST] = {"fast", 25},
+    [FAST] = {"fast", 80},
+    [FIXED] = {"fixed", 20},
+    [PORT] = {"port", 25},
 };
 
 /* A step is used if both its kinds are. `undo` follows a few steps later. */
@@ -396,6 +400,7 @@ static const struct choice {
     {NETWORK, SERVICE, 2, .pattern = "cut n$N way=<both|both|in|out> from=<|$N> for=$D"},
     {NETWORK, SERVICE, 1, .pattern = "partition n$N with=$N$N for=$D"},
     {NETWORK, SERVICE, 1, .pattern = "degrade n$N loss=<0|5|30> delay=<0|50|700> for=$D"},
+    {PORT, SERVICE, 3, .pattern = "close n$N way=<both|in|out> from=<||$N> for=<$D|20000>"},
     {PROXY, LOCAL, 6,
      .pattern = "proxy n$N how=<late|late|silent|closed|503> lag=<300|1000|4000> for=$D"},
     {CONTROLLER, SERVICE, 4, .pattern = "stop c$C how=<term|term|term|kill|crash> for=<0|300|$D>"},
@@ -514,7 +519,8 @@ void script_generate(struct script *h, uint64_t seed, size_t steps,
     h->shape.seed = seed;
     h->shape.nodes = one_of(&g, "3|3|3|3|4|4|4|5|5|6|7")[0] - '0';
     h->shape.controllers = 1 + percent(&g, 40);
-    h->shape.is_fast = g.uses[FAST];
+    h->shape.fast = !g.uses[FAST] ? FAST_OFF : g.uses[FIXED] ? FAST_FIXED : FAST_AUTO;
+    g.uses[PORT] &= h->shape.fast == FAST_AUTO;
     set_weights(&g);
     set_services(&g);
     add_configuration(&g);

@@ -31,6 +31,8 @@ static struct {
     int64_t configured_at;    /* the last change of the configuration */
     bool is_at_rest;
     unsigned outages;
+    bool was_delayed;     /* heartbeats have been late */
+    int64_t gossip_until; /* the port of heartbeats is closed */
     unsigned was_healthy; /* at the last look */
 } judge;
 
@@ -45,9 +47,11 @@ static int64_t detection_time(int node)
 
     for (int n = 0; n < cluster_shape()->nodes; n++)
         are_noticed = are_noticed && now >= judge.nodes[n].unnoticed_until;
-    if (cluster_shape()->is_fast && are_noticed && (judge.was_healthy & ~NODE_BIT(node)) != 0 &&
-        now > judge.now.returned_at + START_NS && now > judge.now.split_until + AFTER_SPLIT_NS)
-        return DETECT_FAST_NS;
+    if (cluster_shape()->fast != FAST_OFF && are_noticed &&
+        (judge.was_healthy & ~NODE_BIT(node)) != 0 && now > judge.now.returned_at + START_NS &&
+        now > judge.now.split_until + AFTER_SPLIT_NS && now > judge.gossip_until)
+        return cluster_shape()->fast == FAST_AUTO && judge.was_delayed ? DETECT_PATIENT_NS
+                                                                       : DETECT_FAST_NS;
     return is_alone && are_noticed ? DETECT_NS : DETECT_SLOW_NS;
 }
 
@@ -87,7 +91,7 @@ static void note_failure(struct node_record *r, bool has_said_so)
  */
 static void hold(struct node_record *r, int64_t from)
 {
-    if (cluster_shape()->is_fast && r->has_failed)
+    if (cluster_shape()->fast != FAST_OFF && r->has_failed)
         r->held_until = later_of(
             r->held_until, from + earlier_of(HOLD_NS << judge.outages, HOLD_MAX_NS) + SECONDS(1));
 }
@@ -110,6 +114,7 @@ static void look_at_process(int n)
     if (is_running && !r->was_running) {
         r->ready_at = clock_now() + START_NS;
         judge.now.nodes[n].away_for = clock_now() - r->away_since;
+        judge.was_delayed |= r->process == p && judge.now.nodes[n].away_for < DETECT_PATIENT_NS;
         judge.now.returned_at = clock_now();
         judge.now.resumed_at = r->process == p ? clock_now() : judge.now.resumed_at;
         if (!r->has_left)
@@ -333,8 +338,21 @@ void judge_on_prefix(void)
     judge.now.renumbered_at = clock_now();
 }
 
+/* That is no split. But a node that has failed counts as alive again, until gossip notices it. */
+void judge_on_closed_port(int64_t until)
+{
+    judge.gossip_until = later_of(judge.gossip_until, until + REOPEN_NS);
+    for (int n = 0; n < cluster_shape()->nodes; n++) {
+        struct node_record *r = &judge.nodes[n];
+
+        if (!r->was_running && !r->has_left)
+            r->unnoticed_until = later_of(r->unnoticed_until, r->away_since + DETECT_SLOW_NS);
+    }
+}
+
 void judge_on_split(unsigned nodes, int64_t until)
 {
+    judge.was_delayed = true;
     judge.now.split_until = later_of(judge.now.split_until, until);
     for (int n = 0; n < NODES_MAX; n++) {
         struct node_record *r = &judge.nodes[n];

@@ -296,7 +296,7 @@ static bool must_go_on(const struct look *l, int node)
         (l->record->is_local && (c->bad_proxies & bit) != 0))
         return false;
     if (((c->held | c->starting) & bit) != 0 && ((c->unnoticed | c->leaving) & t->allowed) != 0 &&
-        cluster_shape()->is_fast)
+        cluster_shape()->fast != FAST_OFF)
         return false; /* it is kept out, and does not wait long for the elected node */
     /* The routes of a node that has crashed end when it connects again. */
     if (l->protocol == BGP && (state.forced_until[node] >= c->nodes[node].view_from ||

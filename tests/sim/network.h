@@ -13,6 +13,8 @@ enum {
     HOSTS = HOST_CONTROLLER + CONTROLLERS_MAX,
 };
 
+enum { HEARTBEAT_PORT = 7947 };
+
 #define NODE_BIT(n) (1U << (n))
 
 /* Faults may overlap, so each is counted. */
@@ -22,6 +24,7 @@ struct host {
     bool is_off;
     int no_carrier, unplugged; /* the host notices only the first */
     int cut_to[HOSTS];         /* IP packets are lost; ARP and NDP pass */
+    int closed_to[HOSTS];      /* datagrams to HEARTBEAT_PORT are lost */
     int loss_percent;          /* of IP packets to and from other nodes */
     int64_t delay;             /* the same */
 };

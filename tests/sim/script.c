@@ -57,7 +57,7 @@ NODISCARD static int read_line(struct script *h, const char *line, struct err *e
         .seed = (uint64_t)step_number(&s, "seed", 0),
         .nodes = (int)step_number(&s, "nodes", 3),
         .controllers = (int)step_number(&s, "controllers", 1),
-        .is_fast = step_number(&s, "fast", 0) != 0,
+        .fast = (enum fast_mode)step_choice(&s, "fast", FAST_NAMES),
     };
     if (h->shape.nodes < 1 || h->shape.nodes > NODES_MAX || h->shape.controllers < 1 ||
         h->shape.controllers > CONTROLLERS_MAX)
@@ -85,8 +85,11 @@ int script_read(struct script *h, const char *path, struct err *err)
 
 void script_print(const struct script *h, FILE *to)
 {
-    fprintf(to, "+0 start cluster seed=%" PRIu64 " nodes=%d controllers=%d fast=%d\n",
-            h->shape.seed, h->shape.nodes, h->shape.controllers, h->shape.is_fast);
+    fprintf(to, "+0 start cluster seed=%" PRIu64 " nodes=%d controllers=%d fast=%s\n",
+            h->shape.seed, h->shape.nodes, h->shape.controllers,
+            h->shape.fast == FAST_AUTO    ? "auto"
+            : h->shape.fast == FAST_FIXED ? "1"
+                                          : "0");
     for (size_t i = 0; i < h->count; i++) {
         CLEANUP(xfreep) char *line = step_format(&h->steps[i]);
 

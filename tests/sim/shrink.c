@@ -132,8 +132,8 @@ static void simplify_shape(struct shrinking *s)
         begin_candidate(s)->shape.controllers = 1;
         (void)try_candidate(s);
     }
-    if (s->best.shape.is_fast) {
-        begin_candidate(s)->shape.is_fast = false;
+    if (s->best.shape.fast != FAST_OFF) {
+        begin_candidate(s)->shape.fast = FAST_OFF;
         (void)try_candidate(s);
     }
 }

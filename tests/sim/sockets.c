@@ -158,7 +158,8 @@ void socket_send_to(struct socket *s, struct place to, const void *bytes, size_t
     int host = network_find(to.ip);
     struct segment *g;
 
-    if (!network_passes(s->host, host))
+    if (!network_passes(s->host, host) ||
+        (to.port == HEARTBEAT_PORT && network_host(s->host)->closed_to[host] > 0))
         return;
     g = segment_new(SEGMENT_DATA, bytes, len);
     g->from = s->local;

@@ -181,10 +181,11 @@ speaker:
   logLevel: info
   # command: /speaker
   tolerateMaster: true # also run on control plane nodes
-  # [steellb] Fast failure detection by heartbeats. With 50msx3, speakers send one every 50 ms, and a node fails after 3 missed ones.
-  # Empty: detection by gossip, which takes several seconds.
-  fastDetect: ""
-  # [steellb] Run with a real-time priority, for BFD intervals below 100 ms. fastDetect implies it.
+  # [steellb] Fast failure detection by heartbeats, on the UDP port after memberlist.mlBindPort. auto: a node has failed after 0.35 s,
+  # or longer where heartbeats have been late. 50msx3: one is sent every 50 ms, and a node has failed after 3 missed ones.
+  # off or empty: detection by gossip, which takes several seconds.
+  fastDetect: auto
+  # [steellb] Run with a real-time priority, for BFD intervals below 100 ms. An interval in fastDetect implies it.
   realtime: false
   # [steellb] Accept connections from BGP peers on this port, such as 179. 0: only the speakers open connections.
   bgpListenPort: 0

@@ -151,6 +151,13 @@ static void known_bytes_of_reach(void **state)
     r = rd_from(bytes, w.len);
     assert_int_equal(member_meta_read(&out, &r), 0);
     assert_true(out.knows_rings && out.interfaces.report.v6);
+    m.fast_auto = MEMBER_AUTO_BLOCKED;
+    w = wr_to(bytes, sizeof(bytes));
+    member_meta_write(&w, &m);
+    assert_int_equal(bytes[14], 3 | 8 | 128);
+    r = rd_from(bytes, w.len);
+    assert_int_equal(member_meta_read(&out, &r), 0);
+    assert_int_equal(out.fast_auto, MEMBER_AUTO_BLOCKED);
     m.unready.count = 1; /* after the number of hardware addresses, even without one */
     m.unready.items[0].service = 7;
     m.unready.items[0].order = 3;

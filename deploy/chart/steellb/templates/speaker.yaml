@@ -4,6 +4,9 @@
 {{- $members := $own.memberlist }}
 {{- $excludes := $own.excludeInterfaces.enabled }}
 {{- $listensLow := and (gt (int $own.bgpListenPort) 0) (lt (int $own.bgpListenPort) 1024) }}
+{{- /* YAML reads off as false. Images of earlier releases know neither auto nor off, but an empty flag. */}}
+{{- $fast := toString $own.fastDetect }}
+{{- $fastIsFixed := contains "x" $fast }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -62,8 +65,8 @@ spec:
             {{- with $own.gratuitousARPInterval }}
             - --gratuitous-arp-interval={{ int . }}
             {{- end }}
-            {{- with $own.fastDetect }}
-            - --fast-detect={{ . }}
+            {{- if or $fastIsFixed (has $fast (list "" "off" "false")) }}
+            - --fast-detect={{ if $fastIsFixed }}{{ $fast }}{{ end }}
             {{- end }}
             {{- if $own.realtime }}
             - --realtime
@@ -139,7 +142,7 @@ spec:
               drop: ["ALL"]
               add:
                 - NET_RAW
-                {{- if or $own.fastDetect $own.realtime }}
+                {{- if or $fastIsFixed $own.realtime }}
                 - SYS_NICE
                 {{- end }}
                 {{- if $listensLow }}

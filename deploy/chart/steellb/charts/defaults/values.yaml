@@ -149,7 +149,7 @@ exports:
       enabled: true
       logLevel: info
       tolerateMaster: true # also run on control plane nodes
-      fastDetect: ""
+      fastDetect: auto
       realtime: false
       bgpListenPort: 0
       returnPath: false
