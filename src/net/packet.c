@@ -5,6 +5,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -47,6 +48,16 @@ static int open_classic(int type, uint32_t ifindex, uint16_t ethertype,
 int packet_open_classic(uint32_t ifindex, uint16_t ethertype, const struct sock_fprog *program)
 {
     return open_classic(SOCK_RAW, ifindex, ethertype, program);
+}
+
+int packet_open_tap(uint32_t ifindex, const struct sock_fprog *program)
+{
+    int fd = open_classic(SOCK_RAW, ifindex, ETH_P_ALL, program), on = 1;
+
+    /* Saves a clone of every frame that is sent; since Linux 4.20. */
+    if (fd >= 0)
+        (void)setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof(on));
+    return fd;
 }
 
 int packet_open_all(uint16_t ethertype, const struct sock_fprog *program)

@@ -24,7 +24,10 @@ void packet_close(int fd, struct addr_filter *filter); /* accepts -1 */
 NODISCARD int packet_open_classic(uint32_t ifindex, uint16_t ethertype,
                                   const struct sock_fprog *program);
 
-/* The same for the packets of all interfaces, which begin with their IP header. */
+/* The same for frames of any EtherType, before programs of tc can take or change them. */
+NODISCARD int packet_open_tap(uint32_t ifindex, const struct sock_fprog *program);
+
+/* As packet_open_classic, for the packets of all interfaces, which begin with their IP header. */
 NODISCARD int packet_open_all(uint16_t ethertype, const struct sock_fprog *program);
 
 /*

@@ -253,6 +253,8 @@ int prober_ask(struct prober *p, const struct probe_path *path, const struct pro
     if (p->run_count == RUNS_MAX)
         return -EAGAIN;
     r = listener_for(p, path, &at);
+    if (r >= 0 && !ip_eq(q->via, q->ip))
+        r = probe_socket_tap(at->sock);
     if (r < 0)
         return r;
     run = xcalloc(1, sizeof(*run));

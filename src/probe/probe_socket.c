@@ -15,11 +15,14 @@
 
 enum { BATCH = 16 }; /* frames per callback */
 
-enum { ARP_SOCKET, PACKET_SOCKET, SOCKETS };
+enum { ARP_SOCKET, PACKET_SOCKET, TAP_SOCKET, SOCKETS };
 
 struct probe_socket {
     struct event events[SOCKETS];
     int fds[SOCKETS]; /* -1: none */
+    struct event_base *base;
+    uint32_t ifindex;
+    enum ip_family family;
     uint16_t mark;
     probe_socket_fn fn;
     void *arg;
@@ -101,6 +104,29 @@ static int open_ip6(uint32_t ifindex, uint16_t mark)
     return packet_open_classic(ifindex, ETH_P_IPV6, &program);
 }
 
+/* Only SYNs of ours that come back. */
+static int open_tap(uint32_t ifindex, enum ip_family family, uint16_t mark)
+{
+    enum { TCP_FLAGS = 13, SYN = 2 };
+    const bool is_v4 = family == IP_V4;
+    struct sock_filter code[] = {
+        LOAD16(ETH - 2),
+        IF_EQ(is_v4 ? ETH_P_IP : ETH_P_IPV6, 0, 8),
+        LOAD8(ETH + (is_v4 ? 9 : 6)),
+        IF_EQ(IPPROTO_TCP, 0, 6),
+        BPF_STMT(BPF_LDX | BPF_IMM, is_v4 ? IP4 : IP6), /* ours have no options */
+        LOAD8_X(ETH + TCP_FLAGS),
+        IF_EQ(SYN, 0, 3),
+        LOAD16_X(ETH + TCP_SEQUENCE),
+        IF_EQ(mark, 0, 1),
+        RETURN(ACCEPT),
+        RETURN(0),
+    };
+    const struct sock_fprog program = {ARRAY_SIZE(code), code};
+
+    return packet_open_tap(ifindex, &program);
+}
+
 /* --- the sockets --- */
 
 static void on_readable(evutil_socket_t fd, short what, void *arg)
@@ -120,11 +146,12 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-static int add(struct probe_socket *sock, int which, struct event_base *base, int fd)
+static int add(struct probe_socket *sock, int which, int fd)
 {
     if (fd < 0)
         return fd;
-    if (event_assign(&sock->events[which], base, fd, EV_READ | EV_PERSIST, on_readable, sock) < 0) {
+    if (event_assign(&sock->events[which], sock->base, fd, EV_READ | EV_PERSIST, on_readable,
+                     sock) < 0) {
         close(fd);
         return -EINVAL;
     }
@@ -139,12 +166,13 @@ int probe_socket_new(struct probe_socket **ret, struct event_base *base, uint32_
     CLEANUP(probe_socket_freep) struct probe_socket *sock = xcalloc(1, sizeof(*sock));
     int r = 0;
 
-    sock->fds[ARP_SOCKET] = sock->fds[PACKET_SOCKET] = -1;
-    sock->mark = mark;
+    *sock = (struct probe_socket){.base = base, .ifindex = ifindex, .family = family, .mark = mark};
+    for (int i = 0; i < SOCKETS; i++)
+        sock->fds[i] = -1;
     if (family == IP_V4)
-        r = add(sock, ARP_SOCKET, base, open_arp(ifindex));
+        r = add(sock, ARP_SOCKET, open_arp(ifindex));
     if (r >= 0)
-        r = add(sock, PACKET_SOCKET, base,
+        r = add(sock, PACKET_SOCKET,
                 family == IP_V4 ? open_ip4(ifindex, mark) : open_ip6(ifindex, mark));
     if (r < 0)
         return r;
@@ -162,6 +190,13 @@ struct probe_socket *probe_socket_free(struct probe_socket *sock)
     }
     free(sock);
     return NULL;
+}
+
+int probe_socket_tap(struct probe_socket *sock)
+{
+    if (sock->fds[TAP_SOCKET] >= 0)
+        return 0;
+    return add(sock, TAP_SOCKET, open_tap(sock->ifindex, sock->family, sock->mark));
 }
 
 void probe_socket_listen(struct probe_socket *sock, probe_socket_fn fn, void *arg)

@@ -21,6 +21,11 @@ NODISCARD int probe_socket_new(struct probe_socket **ret, struct event_base *bas
                                enum ip_family family, uint16_t mark);
 struct probe_socket *probe_socket_free(struct probe_socket *sock);
 DEFINE_CLEANUP(struct probe_socket, probe_socket_free);
+/*
+ * For probes through a router, which may send a SYN back to this node. An eBPF proxy such as Cilium
+ * takes it before the other sockets see it. From now on it is heard all the same. 0 or -errno.
+ */
+NODISCARD int probe_socket_tap(struct probe_socket *sock);
 void probe_socket_listen(struct probe_socket *sock, probe_socket_fn fn, void *arg);
 /* 0 or -errno */
 NODISCARD int probe_socket_send(const struct probe_socket *sock, const uint8_t *frame, size_t len);

@@ -116,6 +116,19 @@ def test_through_a_router(net, family):
     assert status == 0 and f"{FAR[family]} port 80 answers" in said
 
 
+def test_a_syn_that_comes_back_is_seen_before_a_proxy_takes_it(net, family):
+    """Cilium takes packets for Services in a program of tc. A chain at `ingress` also hides them from sockets for IP."""
+    address, client = {4: ("192.0.2.6", lan.CLIENT4), 6: ("2001:db8:5::6", lan.CLIENT6)}[family]
+    lan.forward(net, "elm")
+    net.run("elm", "ip", "route", "add", address, "via", client)
+    net.run("client", "ip", "route", "add", address, "via", ADDRESSES[family]["elm"])
+    net.run("client", "nft", "table netdev t { chain c { type filter hook ingress device eth0 priority 0; tcp dport 80 drop;};}")
+    try:
+        assert f"sends packets for {address} back to this node" in probe(net, at(address, 80))[1]
+    finally:
+        net.run("client", "nft", "delete table netdev t")
+
+
 def test_several_owners(net, family):
     address = {4: "198.18.0.50", 6: "2001:db8::50"}[family]
     for host in HOSTS:
