@@ -231,6 +231,12 @@ int packet_open_classic(uint32_t ifindex, uint16_t ethertype, const struct sock_
     return packet_open(ifindex, ethertype, NULL);
 }
 
+/* There are no programs of tc here, so the other sockets get every frame, and this one none. */
+int packet_open_tap(uint32_t ifindex, const struct sock_fprog *program)
+{
+    return packet_open_classic(ifindex, ETH_P_ALL, program);
+}
+
 int packet_open_all(uint16_t ethertype, const struct sock_fprog *program)
 {
     return packet_open_classic(0, ethertype, program);
