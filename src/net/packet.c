@@ -90,6 +90,16 @@ void packet_close(int fd, struct addr_filter *filter)
     close(fd);
 }
 
+/* A frame of a VLAN or macvlan also reaches the sockets of the interface on which it came in. */
+static bool is_of_other_interface(int fd, int ifindex)
+{
+    struct sockaddr_ll at = {0};
+    socklen_t len = sizeof(at);
+
+    return getsockname(fd, (struct sockaddr *)&at, &len) == 0 && at.sll_ifindex != 0 &&
+           at.sll_ifindex != ifindex;
+}
+
 int packet_recv(int fd, uint8_t frame[PACKET_FRAME_MAX])
 {
     struct sockaddr_ll from = {0};
@@ -103,7 +113,7 @@ int packet_recv(int fd, uint8_t frame[PACKET_FRAME_MAX])
         return 0;
     if (from.sll_pkttype == PACKET_OTHERHOST || from.sll_pkttype == PACKET_OUTGOING)
         return 0;
-    return (int)n;
+    return is_of_other_interface(fd, from.sll_ifindex) ? 0 : (int)n;
 }
 
 int packet_send(int fd, const uint8_t *frame, size_t len)

@@ -32,8 +32,9 @@ NODISCARD int packet_open_all(uint16_t ethertype, const struct sock_fprog *progr
 
 /*
  * Returns the length of the frame; 0 when it is to be ignored: sent by this host, addressed to
- * another one, or too long. Frames of a VLAN without an interface here also count as addressed to
- * another host: the kernel marks them so. Else -errno; -EAGAIN: none.
+ * another one, for an interface above this one, or too long. Frames of a VLAN without an interface
+ * here also count as addressed to another host: the kernel marks them so. Else -errno; -EAGAIN:
+ * none.
  */
 NODISCARD int packet_recv(int fd, uint8_t frame[PACKET_FRAME_MAX]);
 
