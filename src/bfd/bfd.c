@@ -39,10 +39,12 @@ enum {
     EMPTY_POLLS_MAX = 4, /* then it is no longer polled */
 };
 #define POLL_NS NS_PER_MS
+#define LOG_NS (60 * NS_PER_SEC)
 
 static bool shares_port(const struct bfd_listener *l, const struct bfd_key *key, bool multihop)
 {
-    return l->family == key->peer.family && l->multihop == multihop && str_eq(l->vrf, key->vrf);
+    return l->family == key->peer.family && l->multihop == multihop && str_eq(l->vrf, key->vrf) &&
+           l->vrf_ifindex == key->vrf_ifindex;
 }
 
 /* Whether a session that uses the port `multihop` may have sent the packet. */
@@ -118,6 +120,20 @@ static void note_stale_session(const struct bfd_listener *l, const struct bfd_da
         bfd_session_note_stale(s, p);
 }
 
+/* Some routers, such as BIRD, send multihop packets with a TTL of 64. While the session is Up, such
+ * a packet is someone else's. */
+static void note_ttl(struct bfd_session *s, enum bfd_drop drop, int ttl)
+{
+    bool is_refused = drop == BFD_DROP_TTL && s->key.multihop && s->fsm.state != BFD_UP && ttl > 0;
+
+    s->refused_ttl = is_refused ? (uint8_t)ttl : 0;
+    if (is_refused && log_limit_pass(&s->limit_ttl, mono_now().ns, LOG_NS))
+        log_warn("BFD packets of the peer are refused for their TTL; lower minimumTtl in the "
+                 "BFDProfile",
+                 F_S("peer", ip_format(s->key.peer).s), F_S("vrf", s->vrf),
+                 F_U("ttl", s->refused_ttl), F_U("minimum_ttl", s->fsm.params.min_ttl));
+}
+
 static void handle(struct bfd_listener *l, const struct bfd_datagram *d)
 {
     struct bfd_engine *e = l->engine;
@@ -133,6 +149,8 @@ static void handle(struct bfd_listener *l, const struct bfd_datagram *d)
         drop = s == NULL ? BFD_DROP_UNKNOWN : judge(s, d);
         if (s == NULL)
             note_stale_session(l, d, &p);
+        else
+            note_ttl(s, drop, d->ttl);
     }
     e->drops[drop]++;
     if (drop == BFD_TAKE)
@@ -231,11 +249,29 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
 
 /* --- listeners: creation --- */
 
+/* Returns a descriptor or -errno. The socket of the default VRF overlaps with those of all others.
+ */
+static int listen_beside_own(const struct bfd_engine *e, const struct bfd_key *key, bool multihop,
+                             struct err *err)
+{
+    CLEANUP(xfreep) int *fds = NULL;
+    size_t count = 0, cap = 0;
+
+    for (const struct bfd_listener *l = e->listeners; l != NULL; l = l->next) {
+        if (l->family != key->peer.family || l->multihop != multihop ||
+            str_empty(l->vrf) == str_empty(key->vrf))
+            continue;
+        fds = array_grow(fds, &cap, count + 1, sizeof(*fds));
+        fds[count++] = l->fd;
+    }
+    return bfd_socket_listen(key->peer.family, multihop, key->vrf, fds, count, err);
+}
+
 static struct bfd_listener *listener_new(struct bfd_engine *e, const struct bfd_key *key,
                                          bool multihop, struct err *err)
 {
     struct bfd_listener *l;
-    int fd = bfd_socket_listen(key->peer.family, multihop, key->vrf, err);
+    int fd = listen_beside_own(e, key, multihop, err);
 
     if (fd < 0)
         return NULL;
@@ -244,6 +280,7 @@ static struct bfd_listener *listener_new(struct bfd_engine *e, const struct bfd_
     l->family = key->peer.family;
     l->multihop = multihop;
     (void)snprintf(l->vrf, sizeof(l->vrf), "%s", key->vrf); /* of the same size */
+    l->vrf_ifindex = key->vrf_ifindex;
     l->fd = fd;
     if (event_assign(&l->readable, e->base, fd, EV_READ | EV_PERSIST, on_readable, l) < 0 ||
         event_assign(&l->poll, e->base, -1, 0, on_poll, l) < 0 ||
@@ -294,7 +331,6 @@ static void bfd_listener_leave(struct bfd_listener *l)
 /* --- sessions --- */
 
 #define RETRY_NS NS_PER_SEC
-#define LOG_NS (60 * NS_PER_SEC)
 #define CHANGE_LOG_NS (20 * NS_PER_MS)
 #define ADMIN_DOWN_NS (2 * NS_PER_SEC) /* at least: sent once a second, and may be lost */
 
@@ -783,6 +819,7 @@ static bool is_session(const struct bfd_session *s, const struct bfd_key *key)
 {
     return !s->ended && ip_eq(s->key.peer, key->peer) && ip_eq(s->key.local, key->local) &&
            s->key.ifindex == key->ifindex && s->key.multihop == key->multihop &&
+           s->key.vrf_ifindex == key->vrf_ifindex &&
            strcmp(s->vrf, key->vrf != NULL ? key->vrf : "") == 0;
 }
 
@@ -884,6 +921,7 @@ bool bfd_view(const struct bfd_user *u, struct bfd_view *ret)
                              .remote_transmit_us = f->remote.tx_us,
                              .remote_echo_us = f->remote.echo_us,
                              .remote_multiplier = f->remote.multiplier,
+                             .refused_ttl = s->refused_ttl,
                              .control_in = s->control_in,
                              .control_out = s->control_out,
                              .echo_in = s->echo_in,

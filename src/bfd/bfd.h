@@ -23,6 +23,7 @@ struct bfd_key {
     struct ip peer, local; /* local: IP_NONE: the kernel chooses */
     uint32_t ifindex;      /* single-hop: the interface; 0: that of the route; multihop: 0 */
     const char *vrf;       /* "": the default VRF */
+    uint32_t vrf_ifindex;  /* sockets do not follow a VRF that is created again */
     bool multihop;
 };
 
@@ -68,6 +69,7 @@ struct bfd_view {
     uint32_t transmit_us, detect_us;                                /* in use; 0: none */
     uint32_t remote_receive_us, remote_transmit_us, remote_echo_us; /* from the peer's packets */
     uint8_t remote_multiplier;
+    uint8_t refused_ttl; /* of the peer's last packet, if it was below `params.min_ttl`; else 0 */
     uint64_t control_in, control_out, echo_in, echo_out;
     uint64_t ups, downs, notifications; /* notifications: calls of bfd_fn */
     uint64_t dropped;                   /* discarded packets of this session */

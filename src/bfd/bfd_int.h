@@ -33,6 +33,7 @@ struct bfd_listener {
     enum ip_family family;
     bool multihop;
     char vrf[IFNAMSIZ];
+    uint32_t vrf_ifindex;
     unsigned sessions;
     int fd;
     struct event readable;
@@ -63,6 +64,7 @@ struct bfd_session {
     uint16_t port;                 /* source port, never changes */
     struct ip local;               /* address of `fd` */
     uint32_t seen_ifindex;         /* the interface on which control packets arrive */
+    uint8_t refused_ttl;           /* of struct bfd_view */
 
     /* The peer may have a stale session until then (bfd_on_stale_end); unset: it has none. */
     struct mono born, stale_until;
@@ -85,7 +87,7 @@ struct bfd_session {
 
     uint64_t control_in, control_out, echo_in, echo_out;
     uint64_t ups, downs, notifications, dropped;
-    struct log_limit limit, limit_change;
+    struct log_limit limit, limit_change, limit_ttl;
 };
 
 struct bfd_engine {

@@ -81,7 +81,18 @@ static int bind_to(int fd, struct ip ip, uint16_t port, uint32_t scope)
     return bind(fd, (struct sockaddr *)&at, len) < 0 ? -errno : 0;
 }
 
-int bfd_socket_listen(enum ip_family family, bool multihop, const char *vrf, struct err *err)
+/* Two sockets may overlap if both have SO_REUSEADDR at the time of the bind. If it stayed on, a BFD
+ * daemon that starts later could take our packets. If it cannot be set, the bind fails. */
+static void set_reuse(int fd, const int *beside, size_t count, int on)
+{
+    if (count > 0)
+        (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    for (size_t i = 0; i < count; i++)
+        (void)setsockopt(beside[i], SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+}
+
+int bfd_socket_listen(enum ip_family family, bool multihop, const char *vrf, const int *beside,
+                      size_t beside_count, struct err *err)
 {
     CLEANUP(fd_closep) int fd = open_udp(family);
     int r = fd;
@@ -94,7 +105,9 @@ int bfd_socket_listen(enum ip_family family, bool multihop, const char *vrf, str
     if (r < 0)
         return err_set(err, r, "BFD socket%s%s: %s", str_empty(vrf) ? "" : " in VRF ", vrf,
                        strerror(-r));
+    set_reuse(fd, beside, beside_count, 1);
     r = bind_to(fd, any_address(family), port_of(multihop), 0);
+    set_reuse(fd, beside, beside_count, 0);
     if (r < 0)
         return err_set(err, r, "BFD port %u: %s", port_of(multihop), strerror(-r));
     return fd_hand_over(&fd);

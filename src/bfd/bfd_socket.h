@@ -31,9 +31,12 @@ struct bfd_inbox {
     uint8_t bytes[BFD_BATCH][BFD_DATAGRAM_MAX];
 };
 
-/* Returns a descriptor or -errno. `vrf`: the device to bind to; "": none. */
+/*
+ * Returns a descriptor or -errno. `vrf`: the device to bind to; "": none. The port is shared with
+ * the sockets in `beside`, which are of other VRFs, and with no other process.
+ */
 NODISCARD int bfd_socket_listen(enum ip_family family, bool multihop, const char *vrf,
-                                struct err *err);
+                                const int *beside, size_t beside_count, struct err *err);
 /* Returns the number of datagrams, at most BFD_BATCH, or -errno. */
 NODISCARD int bfd_socket_receive(int fd, struct bfd_inbox *inbox);
 /* Valid until the next bfd_socket_receive. */

@@ -130,8 +130,8 @@ static struct bgp_listener *listener_find(const struct bgp *b, const char *vrf,
     return l;
 }
 
-NODISCARD static int listener_add(struct bgp *b, const char *vrf, enum ip_family family,
-                                  struct err *err)
+NODISCARD static int listener_add(struct bgp *b, const char *vrf, uint32_t vrf_ifindex,
+                                  enum ip_family family, struct err *err)
 {
     struct endpoint at = {.ip = {.family = family}, .port = b->options.listen_port};
     struct bgp_listener *l;
@@ -143,6 +143,7 @@ NODISCARD static int listener_add(struct bgp *b, const char *vrf, enum ip_family
     l->engine = b;
     l->fd = fd;
     l->family = family;
+    l->vrf_ifindex = vrf_ifindex;
     (void)snprintf(l->vrf, sizeof(l->vrf), "%s", vrf); /* an interface of that name was found */
     event_assign(&l->readable, b->options.base, fd, EV_READ | EV_PERSIST, on_connection, l);
     event_priority_set(&l->readable, PRIORITY_WORK);
@@ -160,26 +161,14 @@ NODISCARD static int bgp_listener_open(struct bgp *b, struct err *err)
 
     if (b->options.listen_port == 0)
         return 0;
-    r = listener_add(b, "", IP_V4, err);
+    r = listener_add(b, "", 0, IP_V4, err);
     if (r < 0)
         return r;
-    r = listener_add(b, "", IP_V6, err);
+    r = listener_add(b, "", 0, IP_V6, err);
     if (r != -EAFNOSUPPORT)
         return r;
     err_done(err); /* the host has no IPv6 */
     return 0;
-}
-
-/* The VRF may not exist yet: after a failure the next bgp_listener_sync tries again. */
-static void listen_in_vrf(struct bgp *b, const char *vrf, enum ip_family family)
-{
-    struct err err = {0};
-
-    if (vrf[0] == '\0' || listener_find(b, vrf, family) != NULL)
-        return;
-    if (listener_add(b, vrf, family, &err) < 0)
-        log_warn("cannot listen for BGP peers", F_S("vrf", vrf), F_S("error", err_text(&err)));
-    err_done(&err);
 }
 
 static void listener_free(struct bgp_listener *l)
@@ -188,6 +177,39 @@ static void listener_free(struct bgp_listener *l)
     event_del(&l->pause);
     close(l->fd);
     free(l);
+}
+
+/* Its MD5 keys go with it. */
+static void listener_remove(struct bgp *b, struct bgp_listener *l)
+{
+    struct bgp_listener **at = &b->listeners;
+
+    for (size_t i = 0; i < b->session_count; i++) {
+        struct bgp_session *s = b->sessions[i];
+
+        if (s->listen_key.family == l->family && strcmp(s->options.key.vrf, l->vrf) == 0)
+            s->listen_key = (struct ip){0};
+    }
+    while (*at != l)
+        at = &(*at)->next;
+    *at = l->next;
+    listener_free(l);
+}
+
+/* The VRF may not exist yet: after a failure the next bgp_listener_sync tries again. */
+static void listen_in_vrf(struct bgp *b, const struct bgp_peer_options *o, enum ip_family family)
+{
+    const char *vrf = o->key.vrf;
+    struct bgp_listener *l = listener_find(b, vrf, family);
+    struct err err = {0};
+
+    if (vrf[0] == '\0' || (l != NULL && l->vrf_ifindex == o->vrf_ifindex))
+        return;
+    if (l != NULL)
+        listener_remove(b, l);
+    if (listener_add(b, vrf, o->vrf_ifindex, family, &err) < 0)
+        log_warn("cannot listen for BGP peers", F_S("vrf", vrf), F_S("error", err_text(&err)));
+    err_done(&err);
 }
 
 static struct bgp_listener *listener_of(const struct bgp_session *s, struct ip address)
@@ -237,12 +259,11 @@ static void bgp_listener_sync(struct bgp *b)
         return;
     for (size_t i = 0; i < b->session_count; i++) {
         struct bgp_session *s = b->sessions[i];
-        const char *vrf = s->options.key.vrf;
 
         if (s->options.refused != NULL)
             continue;
-        listen_in_vrf(b, vrf, IP_V4);
-        listen_in_vrf(b, vrf, IP_V6);
+        listen_in_vrf(b, &s->options, IP_V4);
+        listen_in_vrf(b, &s->options, IP_V6);
         set_key(s);
     }
 }
@@ -342,8 +363,10 @@ static bool source_differs(const struct bgp_session *s, const struct bgp_peer_op
 static bool needs_reset(const struct bgp_session *s, const struct bgp_peer_options *o)
 {
     bool dialled = s->conn[BGP_SIDE_OUT] != NULL && !s->up;
+    bool is_new_vrf = s->options.vrf_ifindex != 0 && o->vrf_ifindex != 0 &&
+                      s->options.vrf_ifindex != o->vrf_ifindex;
 
-    return bgp_fsm_needs_reset(s->fsm, &o->fsm) ||
+    return bgp_fsm_needs_reset(s->fsm, &o->fsm) || is_new_vrf ||
            strcmp(s->options.password, o->password != NULL ? o->password : "") != 0 ||
            (dialled && s->options.key.port != o->key.port) || source_differs(s, o);
 }

@@ -30,6 +30,7 @@ struct bgp_peer_key {
 struct bgp_peer_options {
     const char *name; /* of the BGPPeer; unique */
     struct bgp_peer_key key;
+    uint32_t vrf_ifindex; /* sockets do not follow a VRF that is created again */
     struct bgp_fsm_options fsm;
     const char *password; /* TCP MD5; "": none */
     uint8_t ttl;          /* of packets that we send: 1 or 255 */

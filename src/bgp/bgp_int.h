@@ -100,6 +100,7 @@ struct bgp_listener {
     struct bgp *engine;
     struct bgp_listener *next;
     char vrf[VRF_NAME_MAX];
+    uint32_t vrf_ifindex;
     enum ip_family family;
     int fd;
     struct event readable, pause;

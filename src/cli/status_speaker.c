@@ -231,6 +231,10 @@ static void add_bfd(struct text *out, const json_t *bfd)
                     duration_format(value_number(bfd, "detectMicroseconds") * NS_PER_US).s);
     if (json_object_get(bfd, "diagnostic") != NULL)
         text_printf(out, ", last went down: %s", json_member_text(bfd, "diagnostic"));
+    if (json_object_get(bfd, "refusedTtl") != NULL)
+        text_printf(
+            out, "; the peer's packets have a TTL of %lld, so lower minimumTtl in the BFDProfile",
+            value_number(bfd, "refusedTtl"));
     text_add(out, "\n");
 }
 

@@ -184,6 +184,7 @@ struct peering_place {
     struct ip address; /* peering_peer.address */
     bool is_far;       /* may be several hops away */
     uint32_t id;       /* router ID, if the BGPPeer has none */
+    uint32_t vrf_ifindex;
     bool forwarding;
     const char *refused, *blocked, *node;
 };

@@ -108,6 +108,7 @@ void peering_peer_options(struct bgp_peer_options *ret, const struct peer *p,
                 .port = peering_peer_port(p),
                 .source = p->source_address,
             },
+        .vrf_ifindex = place->vrf_ifindex,
         .password = p->password != NULL ? p->password : "",
         .refused = place->refused,
         .blocked = place->blocked,
@@ -159,7 +160,7 @@ bool peering_bfd_params_eq(const struct bfd_params *a, const struct bfd_params *
 bool peering_bfd_key_eq(const struct bfd_key *a, const struct bfd_key *b)
 {
     return ip_eq(a->peer, b->peer) && ip_eq(a->local, b->local) && a->ifindex == b->ifindex &&
-           str_eq(a->vrf, b->vrf) && a->multihop == b->multihop;
+           str_eq(a->vrf, b->vrf) && a->vrf_ifindex == b->vrf_ifindex && a->multihop == b->multihop;
 }
 
 struct ip peering_other_end(struct ip own, uint8_t len)

@@ -114,6 +114,7 @@ static struct bfd_key bfd_key_of(const struct peering_peer *p)
         .local = local,
         .ifindex = multihop ? 0 : p->ifindex,
         .vrf = p->cfg->vrf,
+        .vrf_ifindex = p->vrf_ifindex,
         .multihop = multihop,
     };
 }
@@ -686,10 +687,11 @@ static bool place_again(struct peering *peering, struct peering_peer *p)
 {
     struct ip address = p->address;
     bool vrf_there = p->vrf_there;
+    uint32_t vrf_ifindex = p->vrf_ifindex;
 
     place(peering, p);
     if (ip_eq(address, p->address))
-        return vrf_there != p->vrf_there;
+        return vrf_there != p->vrf_there || vrf_ifindex != p->vrf_ifindex;
     reset_told(p);
     return true;
 }
@@ -808,6 +810,7 @@ static void declare(struct peering *peering)
             .address = p->address,
             .is_far = p->may_be_far || p->is_multihop,
             .id = router_id_in(peering, p),
+            .vrf_ifindex = p->vrf_ifindex,
             .forwarding = peering->forwarding,
             .refused = why_refused(peering, p),
             .blocked = why_blocked(p),

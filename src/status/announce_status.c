@@ -288,6 +288,8 @@ static void put_bfd(json_t *o, const struct bfd_view *v, struct mono now)
     put_number(bfd, "detectMicroseconds", v->detect_us);
     put_number(bfd, "downs", v->downs);
     put_text(bfd, "diagnostic", v->diagnostic);
+    if (v->refused_ttl > 0)
+        put_number(bfd, "refusedTtl", v->refused_ttl);
     put_take(o, "bfd", bfd);
 }
 

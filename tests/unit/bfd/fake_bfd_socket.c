@@ -48,11 +48,14 @@ void fake_bfd_reset(void)
 
 /* --- the engine's side --- */
 
-int bfd_socket_listen(enum ip_family family, bool multihop, const char *vrf, struct err *err)
+int bfd_socket_listen(enum ip_family family, bool multihop, const char *vrf, const int *beside,
+                      size_t beside_count, struct err *err)
 {
     struct fake_bfd_listener *l = fake_bfd.listeners;
 
     (void)vrf;
+    (void)beside;
+    (void)beside_count;
     (void)err;
     while (l < fake_bfd.listeners + fake_bfd.listener_count && !is_closed(l->fd))
         l++;
