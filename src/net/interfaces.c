@@ -13,29 +13,17 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/timer.h"
-#include "base/wire.h"
+#include "net/uplinks.h"
 
 #include <errno.h>
 #include <event2/event_struct.h>
-#include <linux/if_addr.h>
-#include <linux/if_link.h>
+#include <libmnl/libmnl.h>
 #include <linux/rtnetlink.h>
-#include <net/if_arp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
 DEFINE_CLEANUP(struct interfaces, interfaces_free);
-
-struct ip netlink_ip(const struct nlattr *attr)
-{
-    const uint8_t *bytes = mnl_attr_get_payload(attr);
-    struct rd r = rd_from(bytes, mnl_attr_get_payload_len(attr));
-
-    if (r.left == 4)
-        return ip_v4(rd_u32(&r));
-    return r.left == 16 ? ip_v6(bytes) : (struct ip){0};
-}
 
 #define INTERFACES_BATCH 25               /* datagrams per callback */
 #define INTERFACES_BUFFER 32768           /* maximum size of a dump datagram */
@@ -53,6 +41,7 @@ struct interface_address {
 
 struct interface_entry {
     struct interface iface;
+    struct uplink_state state;
     struct interface_address *addresses; /* in the kernel's order */
     size_t address_count, address_cap;
     bool seen; /* in the current dump */
@@ -64,10 +53,12 @@ struct interfaces {
     struct timer retry;
     bool events_ready;
     struct map by_index; /* uint32_t -> struct interface_entry */
+    struct map states;   /* uint32_t -> struct uplink_state, of the same entries */
     uint64_t generations;
     uint32_t sequence; /* of the last dump */
     bool dump_void;    /* it is not a consistent snapshot */
     bool changed;
+    bool links_changed; /* since the last uplinks_update */
     interfaces_fn fn;
     void *arg;
     uint8_t buffer[INTERFACES_BUFFER];
@@ -88,8 +79,9 @@ static struct interface_entry *entry_find(const struct interfaces *l, uint32_t i
 static void entry_del(struct interfaces *l, struct interface_entry *e)
 {
     map_del(&l->by_index, &e->iface.ifindex, sizeof(e->iface.ifindex));
+    map_del(&l->states, &e->iface.ifindex, sizeof(e->iface.ifindex));
     entry_free(e);
-    l->changed = true;
+    l->changed = l->links_changed = true;
 }
 
 static struct interface_entry *entry_add(struct interfaces *l, uint32_t ifindex)
@@ -99,6 +91,7 @@ static struct interface_entry *entry_add(struct interfaces *l, uint32_t ifindex)
     e->iface.ifindex = ifindex;
     e->iface.generation = ++l->generations;
     map_put(&l->by_index, &e->iface.ifindex, sizeof(e->iface.ifindex), e);
+    map_put(&l->states, &e->iface.ifindex, sizeof(e->iface.ifindex), &e->state);
     l->changed = true;
     return e;
 }
@@ -221,171 +214,117 @@ static void entry_del_address(struct interfaces *l, struct interface_entry *e,
     l->changed = true;
     e->addresses[i].usable = false;
     e->addresses[i].gone = true;
-    if (e->iface.carrier)
+    if (e->state.link.carrier)
         entry_remove_address(e, i);
 }
 
-static void entry_remove_gone(struct interface_entry *e)
+static void entry_remove_gone(struct interfaces *l, struct interface_entry *e)
 {
     for (size_t i = e->address_count; i-- > 0;) {
-        if (e->addresses[i].gone)
-            entry_remove_address(e, i);
+        if (!e->addresses[i].gone)
+            continue;
+        entry_remove_address(e, i);
+        l->changed = true;
     }
 }
 
 /* --- interfaces --- */
 
-static int interface_read_info(const struct nlattr *attr, void *arg)
-{
-    struct interface *iface = arg;
-
-    if (mnl_attr_get_type(attr) == IFLA_INFO_KIND &&
-        mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) >= 0) {
-        iface->vrf = strcmp(mnl_attr_get_str(attr), "vrf") == 0;
-        iface->bond = strcmp(mnl_attr_get_str(attr), "bond") == 0;
-    }
-    return MNL_CB_OK;
-}
-
-static int interface_read_attr(const struct nlattr *attr, void *arg)
-{
-    struct interface *iface = arg;
-    const char *name;
-
-    switch (mnl_attr_get_type(attr)) {
-    case IFLA_IFNAME:
-        name = mnl_attr_get_str(attr);
-        if (mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) >= 0 && strlen(name) < sizeof(iface->name))
-            memcpy(iface->name, name, strlen(name) + 1);
-        break;
-    case IFLA_ADDRESS:
-        if (iface->ethernet && mnl_attr_get_payload_len(attr) == ETH_ALEN)
-            memcpy(iface->mac, mnl_attr_get_payload(attr), ETH_ALEN);
-        else
-            iface->ethernet = false;
-        break;
-    case IFLA_MASTER:
-        if (mnl_attr_validate(attr, MNL_TYPE_U32) >= 0)
-            iface->master = mnl_attr_get_u32(attr);
-        break;
-    case IFLA_LINKINFO:
-        (void)mnl_attr_parse_nested(attr, interface_read_info, iface); /* cannot fail */
-        break;
-    case IFLA_LINK_NETNSID:
-        iface->leads_elsewhere = true;
-        break;
-    case IFLA_CARRIER_UP_COUNT:
-        if (mnl_attr_validate(attr, MNL_TYPE_U32) >= 0)
-            iface->carrier_ups = mnl_attr_get_u32(attr);
-        break;
-    default: /* other attributes */
-        break;
-    }
-    return MNL_CB_OK;
-}
-
-static bool interface_eq(const struct interface *a, const struct interface *b)
-{
-    return a->master == b->master && strcmp(a->name, b->name) == 0 &&
-           memcmp(a->mac, b->mac, ETH_ALEN) == 0 && a->ethernet == b->ethernet &&
-           a->vrf == b->vrf && a->bond == b->bond && a->up == b->up && a->carrier == b->carrier &&
-           a->carrier_ups == b->carrier_ups && a->broadcast == b->broadcast && a->noarp == b->noarp;
-}
-
 static void interfaces_on_link(struct interfaces *l, const struct nlmsghdr *nlh)
 {
-    const struct ifinfomsg *info = mnl_nlmsg_get_payload(nlh);
     struct interface_entry *e;
-    struct interface next = {0};
+    struct link_message m;
 
-    if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*info))
+    if (link_message_read(&m, mnl_nlmsg_get_payload(nlh), mnl_nlmsg_get_payload_len(nlh)) < 0)
         return;
-    /* Messages of family AF_BRIDGE are about ports of bridges; there DELLINK means "left the
-     * bridge". */
-    if (info->ifi_family != AF_UNSPEC)
+    e = entry_find(l, m.ifindex);
+    /* From a bridge, DELLINK means "left the bridge"; a message about the interface follows. */
+    if (m.is_of_bridge && (e == NULL || nlh->nlmsg_type == RTM_DELLINK))
         return;
-    e = entry_find(l, (uint32_t)info->ifi_index);
     if (nlh->nlmsg_type == RTM_DELLINK) {
         if (e != NULL)
             entry_del(l, e);
         return;
     }
     if (e == NULL)
-        e = entry_add(l, (uint32_t)info->ifi_index);
+        e = entry_add(l, m.ifindex);
     e->seen = true;
+    uplink_state_set(&e->state, &m);
+    l->links_changed = true;
+    if (m.carrier)
+        entry_remove_gone(l, e);
+}
 
-    next.ifindex = e->iface.ifindex;
-    next.generation = e->iface.generation;
-    next.link_local = e->iface.link_local;
-    next.global_v6 = e->iface.global_v6;
-    next.prefix = e->iface.prefix;
-    next.ethernet = info->ifi_type == ARPHRD_ETHER;
-    next.up = (info->ifi_flags & IFF_UP) != 0;
-    next.carrier = (info->ifi_flags & (1u << 16)) != 0; /* IFF_LOWER_UP, hidden by <net/if.h> */
-    next.broadcast = (info->ifi_flags & IFF_BROADCAST) != 0;
-    next.noarp = (info->ifi_flags & IFF_NOARP) != 0;
-    (void)mnl_attr_parse(nlh, sizeof(*info), interface_read_attr,
-                         &next); /* cannot fail: the callback never stops it */
-    if (interface_eq(&e->iface, &next))
+static bool interface_eq(const struct interface *a, const struct interface *b)
+{
+    return a->master == b->master && strcmp(a->name, b->name) == 0 &&
+           memcmp(a->mac, b->mac, ETH_ALEN) == 0 && a->ethernet == b->ethernet &&
+           a->vrf == b->vrf && a->bond == b->bond && a->up == b->up && a->in_vrf == b->in_vrf &&
+           a->carrier == b->carrier && a->no_uplink == b->no_uplink &&
+           a->carrier_ups == b->carrier_ups && a->path_changes == b->path_changes &&
+           a->macvlan_of == b->macvlan_of && a->broadcast == b->broadcast && a->noarp == b->noarp;
+}
+
+static void entry_renew(struct interfaces *l, struct interface_entry *e)
+{
+    const struct link_message *m = &e->state.link;
+    const struct interface before = e->iface;
+    struct interface *i = &e->iface;
+
+    memcpy(i->name, m->name, sizeof(i->name));
+    memcpy(i->mac, m->mac, sizeof(i->mac));
+    i->master = m->master;
+    i->ethernet = m->ethernet;
+    i->vrf = m->kind == INTERFACE_VRF;
+    i->bond = m->kind == INTERFACE_BOND;
+    i->up = m->up;
+    i->in_vrf = m->in_vrf;
+    i->carrier = e->state.works;
+    i->no_uplink = m->carrier && !e->state.works;
+    i->broadcast = m->broadcast;
+    i->noarp = m->noarp;
+    i->leads_elsewhere = m->leads_elsewhere;
+    i->carrier_ups = m->carrier_ups;
+    i->path_changes = e->state.path_changes;
+    i->macvlan_of = m->kind == INTERFACE_MACVLAN ? m->parent : 0;
+    l->changed = l->changed || !interface_eq(&before, i);
+}
+
+/* Once for a batch of messages, since each can affect the interfaces above its own. */
+static void interfaces_renew(struct interfaces *l)
+{
+    if (!l->links_changed)
         return;
-    e->iface = next;
-    l->changed = true;
-    if (next.carrier)
-        entry_remove_gone(e);
+    l->links_changed = false;
+    uplinks_update(&l->states);
+    MAP_EACH (&l->by_index, m)
+        entry_renew(l, m->value);
 }
 
 /* --- messages about addresses --- */
 
-struct address_attrs {
-    struct ip local, address;
-    uint32_t flags;
-    uint32_t preferred_s; /* UINT32_MAX: for ever */
-};
-
-static int address_read_attr(const struct nlattr *attr, void *arg)
-{
-    struct address_attrs *a = arg;
-    uint16_t type = mnl_attr_get_type(attr);
-
-    /* With a peer, IFA_LOCAL is our address and IFA_ADDRESS the peer's, to which the prefix
-     * belongs. */
-    if (type == IFA_LOCAL)
-        a->local = netlink_ip(attr);
-    if (type == IFA_ADDRESS)
-        a->address = netlink_ip(attr);
-    if (type == IFA_FLAGS && mnl_attr_validate(attr, MNL_TYPE_U32) >= 0)
-        a->flags = mnl_attr_get_u32(attr);
-    if (type == IFA_CACHEINFO && mnl_attr_get_payload_len(attr) >= sizeof(struct ifa_cacheinfo))
-        a->preferred_s = ((const struct ifa_cacheinfo *)mnl_attr_get_payload(attr))->ifa_prefered;
-    return MNL_CB_OK;
-}
-
 static void interfaces_on_address(struct interfaces *l, const struct nlmsghdr *nlh)
 {
-    const struct ifaddrmsg *info = mnl_nlmsg_get_payload(nlh);
-    struct address_attrs a = {.preferred_s = UINT32_MAX};
-    struct interface_address address = {.seen = true};
+    struct interface_address address;
     struct interface_entry *e;
+    struct address_message m;
 
-    if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*info))
+    if (address_message_read(&m, mnl_nlmsg_get_payload(nlh), mnl_nlmsg_get_payload_len(nlh)) < 0)
         return;
-    e = entry_find(l, info->ifa_index);
+    e = entry_find(l, m.ifindex);
     if (e == NULL)
         return;
-    a.flags = info->ifa_flags;
-    (void)mnl_attr_parse(nlh, sizeof(*info), address_read_attr,
-                         &a); /* cannot fail: the callback never stops it */
-    address.ip = a.local.family != IP_NONE ? a.local : a.address;
-    if (a.address.family == IP_NONE || info->ifa_prefixlen > ip_bits(a.address.family))
-        return;
-    address.network = prefix_of(a.address, info->ifa_prefixlen);
-    if (!ip_eq(a.address, address.ip))
-        address.peer = a.address;
-    address.usable = (a.flags & (IFA_F_TENTATIVE | IFA_F_DADFAILED)) == 0;
-    address.tentative = (a.flags & IFA_F_TENTATIVE) != 0 && (a.flags & IFA_F_DADFAILED) == 0;
-    address.deprecated = (a.flags & IFA_F_DEPRECATED) != 0;
-    address.preferred_ns = a.preferred_s == UINT32_MAX ? INT64_MAX - MUCH_LONGER_NS
-                                                       : mono_now().ns + a.preferred_s * NS_PER_SEC;
+    address = (struct interface_address){
+        .ip = m.ip,
+        .peer = m.peer,
+        .network = m.network,
+        .usable = m.usable,
+        .tentative = m.tentative,
+        .deprecated = m.deprecated,
+        .seen = true,
+        .preferred_ns = m.preferred_s == UINT32_MAX ? INT64_MAX - MUCH_LONGER_NS
+                                                    : mono_now().ns + m.preferred_s * NS_PER_SEC,
+    };
     if (nlh->nlmsg_type == RTM_NEWADDR)
         entry_set_address(l, e, &address);
     else
@@ -537,6 +476,7 @@ static int interfaces_resync(struct interfaces *l)
 
 static void interfaces_report(struct interfaces *l)
 {
+    interfaces_renew(l);
     if (!l->changed)
         return;
     l->changed = false;
@@ -628,6 +568,7 @@ int interfaces_new(struct interfaces **ret, struct event_base *base, interfaces_
         interfaces_retry_later(l, r);
     else if (r < 0)
         return err_set(err, r, "listing interfaces: %s", strerror(-r));
+    interfaces_renew(l);
     l->changed = false;
     *ret = TAKE(l);
     return 0;
@@ -646,6 +587,7 @@ struct interfaces *interfaces_free(struct interfaces *l)
     MAP_EACH (&l->by_index, m)
         entry_free(m->value);
     map_done(&l->by_index);
+    map_done(&l->states);
     free(l);
     return NULL;
 }

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <event2/event.h>
-#include <libmnl/libmnl.h>
 #include <linux/if_ether.h>
 #include <net/if.h>
 #include <stdbool.h>
@@ -26,16 +25,28 @@ struct interface {
     bool vrf;              /* is a VRF device */
     bool bond;             /* is a bonding device */
     bool up;               /* administratively */
-    bool carrier, broadcast, noarp;
-    bool leads_elsewhere; /* its peer is in another network namespace: a Pod's */
-    uint32_t carrier_ups; /* number of times the carrier appeared; reveals losses too short for
-                             an event */
-    struct ip link_local; /* the first usable link-local address: not tentative, no duplicate; or
-                             IP_NONE */
-    struct ip global_v6;  /* the same of the other IPv6 addresses; does not change while it is
-                             usable */
-    struct prefix prefix; /* the global IPv6 /64 with the longest preferred lifetime; or len 0 */
+    bool in_vrf;           /* `master` is a VRF */
+    bool carrier;          /* and a working uplink, if it depends on one: net/uplinks.h */
+    bool no_uplink;        /* it lacks only the uplink, and still leads to guests of this host */
+    bool broadcast, noarp;
+    bool leads_elsewhere;  /* its peer is in another network namespace: a Pod's */
+    uint32_t carrier_ups;  /* number of times the carrier appeared; reveals losses too short for
+                              an event */
+    uint32_t path_changes; /* number of times that switches had to learn its port again: a bond has
+                              changed its port, or this virtual machine its host */
+    uint32_t macvlan_of;   /* ifindex of its parent, if it is a macvlan; else 0 */
+    struct ip link_local;  /* the first usable link-local address: not tentative, no duplicate; or
+                              IP_NONE */
+    struct ip global_v6;   /* the same of the other IPv6 addresses; does not change while it is
+                              usable */
+    struct prefix prefix;  /* the global IPv6 /64 with the longest preferred lifetime; or len 0 */
 };
+
+/* The carrier as the kernel reports it. A router may be a virtual machine on the same bridge. */
+static inline bool interface_has_own_carrier(const struct interface *i)
+{
+    return i->carrier || i->no_uplink;
+}
 
 struct interfaces;
 
@@ -75,8 +86,3 @@ struct host_address {
 
 typedef void (*host_address_fn)(const struct host_address *address, void *arg);
 void interfaces_each_host_address(const struct interfaces *l, host_address_fn fn, void *arg);
-
-/* Shared by interfaces.c and routes.c. */
-
-/* The address in an attribute of 4 or 16 bytes; IP_NONE for any other length. */
-struct ip netlink_ip(const struct nlattr *attr);

@@ -8,7 +8,6 @@
 #include "base/mem.h"
 #include "base/timer.h"
 #include "base/wire.h"
-#include "net/interfaces.h"
 
 #include <errno.h>
 #include <event2/event_struct.h>
@@ -48,6 +47,17 @@ static void put_ip(struct nlmsghdr *nlh, uint16_t type, struct ip a)
         ip_to_v6(a, bytes);
         mnl_attr_put(nlh, type, sizeof(bytes), bytes);
     }
+}
+
+/* The address in an attribute of 4 or 16 bytes; IP_NONE for any other length. */
+static struct ip netlink_ip(const struct nlattr *attr)
+{
+    const uint8_t *bytes = mnl_attr_get_payload(attr);
+    struct rd r = rd_from(bytes, mnl_attr_get_payload_len(attr));
+
+    if (r.left == 4)
+        return ip_v4(rd_u32(&r));
+    return r.left == 16 ? ip_v6(bytes) : (struct ip){0};
 }
 
 static int read_attr(const struct nlattr *attr, void *arg)

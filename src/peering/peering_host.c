@@ -113,7 +113,7 @@ static void add_interface(const struct interface *iface, void *arg)
     if (str_eq(iface->name, "lo"))
         w->host->loopback = iface->ifindex;
     w->ifindex = iface->ifindex;
-    w->up = iface->up && iface->carrier;
+    w->up = iface->up && interface_has_own_carrier(iface);
     w->vrf = iface->vrf ? iface->ifindex : is_vrf(w, iface->master) ? iface->master : 0;
     interfaces_each_network(w->interfaces, iface->ifindex, add_network, w);
 }
@@ -204,7 +204,8 @@ static void keep_addresses(struct host *now_h, const struct host *before,
 
         if (!a->usable || (again != NULL && again->usable))
             continue;
-        if (interface_at(interfaces, a->ifindex, &iface) && iface.up && iface.carrier)
+        if (interface_at(interfaces, a->ifindex, &iface) && iface.up &&
+            interface_has_own_carrier(&iface))
             keep_address(now_h, again, before, i, now);
     }
 }
@@ -246,7 +247,7 @@ static enum link link_at(const struct interfaces *interfaces, uint32_t ifindex)
 
     if (ifindex == 0 || !interface_at(interfaces, ifindex, &iface))
         return LINK_GONE;
-    return iface.up && iface.carrier ? LINK_UP : LINK_DOWN;
+    return iface.up && interface_has_own_carrier(&iface) ? LINK_UP : LINK_DOWN;
 }
 
 /* The interface with the network of the address, if it is down; else 0. */

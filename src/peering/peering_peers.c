@@ -346,7 +346,7 @@ static struct ra_interface ra_interface_of(const struct peering *peering, const 
     i.ifindex = iface.ifindex;
     i.link_local = iface.link_local;
     memcpy(i.mac, iface.mac, sizeof(i.mac));
-    i.up = iface.up && iface.carrier;
+    i.up = iface.up && interface_has_own_carrier(&iface);
     return i;
 }
 
@@ -572,7 +572,7 @@ static void place_interface(struct peering *peering, struct peering_peer *p)
     p->on_link = true;
     if (p->address.family != IP_NONE || iface.ifindex != before)
         p->found = (struct ip){0};
-    if (!iface.up || !iface.carrier)
+    if (!iface.up || !interface_has_own_carrier(&iface))
         p->blocked = interface_down;
 }
 
