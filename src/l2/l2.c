@@ -37,15 +37,10 @@ DEFINE_CLEANUP(struct l2, l2_free);
 #define SEND_RETRY_NS (10 * NS_PER_MS) /* after the socket's or the device's queue was full */
 #define SEND_LOG_NS (10 * NS_PER_SEC)
 
-static bool l2_interface_serves(const struct l2_interface *i, enum ip_family family)
-{
-    return family == IP_V4 ? i->arp != NULL : i->ndp != NULL;
-}
-
 static void outbox_put(struct l2_interface *i, struct address *address, struct mono now)
 {
-    if (!i->iface.carrier || !l2_interface_serves(i, address->ip.family) ||
-        !rule_allows(address->rule, i->iface.name))
+    if (!interface_has_own_carrier(&i->iface) || !l2_interface_serves(i, address->ip.family) ||
+        !l2_interface_announces(i, address))
         return;
     map_put(&i->outbox, &address->key, sizeof(address->key), address);
     if (!mono_is_set(i->l2->send_at))
@@ -113,8 +108,8 @@ static bool send_round(struct l2_interface *i, struct address *address, struct m
 {
     int r = 0;
 
-    if (!rule_allows(address->rule, i->iface.name))
-        return true; /* the rule has changed since it was queued */
+    if (!l2_interface_announces(i, address))
+        return true; /* that has changed since it was queued */
     if (address->ip.family == IP_V4 && i->arp != NULL)
         r = arp_session_announce(i->arp, address->ip, &address->gratuitous_sent);
     if (address->ip.family == IP_V6 && i->ndp != NULL)
@@ -349,7 +344,7 @@ static bool has_interface(const struct l2 *l2, const struct rule *r)
     MAP_EACH (&l2->interfaces, e) {
         const struct l2_interface *i = e->value;
 
-        if (!i->excluded && string_list_has(&r->interfaces, i->iface.name))
+        if (!i->excluded && i->iface.master == 0 && string_list_has(&r->interfaces, i->iface.name))
             return true;
     }
     return false;

@@ -40,7 +40,7 @@ struct l2 *l2_free(struct l2 *l2); /* stops answering; sends nothing */
  *
  * The rule has the interfaces, and comes from a map that outlives the object. Another l2_put of the
  * same holder and address replaces it. Returns false when this node has none of the interfaces, up
- * or down, or only excluded ones; they may come later.
+ * or down, or only excluded ones and members of bridges, bonds and VRFs; they may come later.
  */
 bool l2_put(struct l2 *l2, const void *holder, struct ip ip, struct rule *rule);
 void l2_drop(struct l2 *l2, const void *holder, struct ip ip); /* no effect for an unknown holder

@@ -44,6 +44,7 @@ struct l2_interface {
     uint64_t dropped;  /* dropped frames of sessions that have ended */
     uint64_t failed;   /* gratuitous frames that could not be sent in time */
     struct map outbox; /* ip_key -> struct address: pending gratuitous rounds */
+    struct map hears;  /* ifindex -> struct l2_interface: others of this node on the same link */
     bool blocked;      /* the socket is full, in this turn of the loop */
 };
 
@@ -75,10 +76,18 @@ static inline struct address *address_find(const struct l2 *l2, struct ip ip)
     return map_find(&l2->addresses, &key, sizeof(key));
 }
 
+/* Whether it has a session for that family. */
+static inline bool l2_interface_serves(const struct l2_interface *i, enum ip_family family)
+{
+    return family == IP_V4 ? i->arp != NULL : i->ndp != NULL;
+}
+
 /* --- l2_interfaces.c --- */
 
 /* Updates interfaces and their sessions from the monitor. */
 void l2_interfaces_refresh(struct l2 *l2, struct mono now);
 struct l2_interface *l2_interface_free(struct l2_interface *i);
+/* Whether the address is announced on this interface. */
+bool l2_interface_announces(const struct l2_interface *i, const struct address *address);
 /* Whether it has a usable IPv6 address. Without one, IPv6 is off there or not ready yet. */
 bool l2_interface_has_v6(const struct interface *iface);

@@ -224,12 +224,92 @@ void l2_each_interface(const struct l2 *l2, l2_interface_view_fn fn, void *arg)
 /*
  * A session ends when the name, the MAC address or the IPv6 source address of its interface
  * changes, and a new one is opened at once. An interface on which addresses become reachable, by a
- * new session or by its carrier, gets a burst.
+ * new session or by its carrier, gets a burst; so does one whose path to the switch has changed.
  */
 
 #define REOPEN_NS (10 * NS_PER_SEC)
 #define DEFEND_NS (10 * NS_PER_SEC)
 #define DEFEND_WAIT_NS (500 * NS_PER_MS)
+
+/* Without addresses there is no burst; addresses that are added later start their own. One that is
+ * under way begins again, since its next round may be a second away. */
+static void l2_interface_burst(struct l2_interface *i, enum ip_family family, struct mono now)
+{
+    burst_cancel_interface(i->l2->burst, i->iface.ifindex, family);
+    if (i->iface.carrier && i->l2->addresses.count > 0 && l2_interface_serves(i, family))
+        burst_interface(i->l2->burst, i->iface.ifindex, family, now);
+}
+
+static void l2_interface_burst_both(struct l2_interface *i, struct mono now)
+{
+    l2_interface_burst(i, IP_V4, now);
+    l2_interface_burst(i, IP_V6, now);
+}
+
+/*
+ * --- several interfaces on one link ---
+ *
+ * One without an address in the network leaves the answer to one that has such an address: with
+ * strict reverse path filtering, the kernel drops what clients send to the first. It does so only
+ * if its clients can hear the other one: its frames arrive here, or it is a macvlan of this one.
+ */
+
+struct network_search {
+    struct ip ip;
+    bool found;
+};
+
+static void find_network(struct prefix network, void *arg)
+{
+    struct network_search *s = arg;
+
+    s->found = s->found || prefix_contains(network, s->ip);
+}
+
+static bool is_in_network(const struct l2_interface *i, struct ip ip)
+{
+    struct network_search s = {.ip = ip};
+
+    interfaces_each_network(i->l2->monitor, i->iface.ifindex, find_network, &s);
+    return s.found;
+}
+
+bool l2_interface_announces(const struct l2_interface *i, const struct address *address)
+{
+    if (!rule_allows(address->rule, i->iface.name))
+        return false;
+    MAP_EACH (&i->hears, e) {
+        const struct l2_interface *other = e->value;
+
+        if (other->iface.carrier && l2_interface_serves(other, address->ip.family) &&
+            rule_allows(address->rule, other->iface.name) && is_in_network(other, address->ip))
+            return is_in_network(i, address->ip);
+    }
+    return true;
+}
+
+/* Returns whether that is new. */
+static bool hear(struct l2_interface *i, struct l2_interface *other)
+{
+    if (map_find(&i->hears, &other->iface.ifindex, sizeof(other->iface.ifindex)) != NULL)
+        return false;
+    map_put(&i->hears, &other->iface.ifindex, sizeof(other->iface.ifindex), other);
+    return true;
+}
+
+/* The interface is gone, or may be on another link now. The others take its addresses back. */
+static void forget_link(struct l2_interface *i, struct mono now)
+{
+    map_done(&i->hears);
+    MAP_EACH (&i->l2->interfaces, e) {
+        struct l2_interface *other = e->value;
+
+        if (map_find(&other->hears, &i->iface.ifindex, sizeof(i->iface.ifindex)) == NULL)
+            continue;
+        map_del(&other->hears, &i->iface.ifindex, sizeof(i->iface.ifindex));
+        l2_interface_burst_both(other, now);
+    }
+}
 
 /* --- callbacks of sessions --- */
 
@@ -240,7 +320,7 @@ static enum arp_result lookup_arp(void *arg, struct ip target)
 
     if (address == NULL)
         return ARP_DROP_ANNOUNCE_IP;
-    return rule_allows(address->rule, i->iface.name) ? ARP_ANSWER : ARP_DROP_INTERFACE;
+    return l2_interface_announces(i, address) ? ARP_ANSWER : ARP_DROP_INTERFACE;
 }
 
 static enum ndp_result lookup_ndp(void *arg, struct ip target)
@@ -250,7 +330,7 @@ static enum ndp_result lookup_ndp(void *arg, struct ip target)
 
     if (address == NULL)
         return NDP_DROP_ANNOUNCE_IP;
-    return rule_allows(address->rule, i->iface.name) ? NDP_ANSWER : NDP_DROP_INTERFACE;
+    return l2_interface_announces(i, address) ? NDP_ANSWER : NDP_DROP_INTERFACE;
 }
 
 static void on_answered(void *arg, struct ip ip, bool sent)
@@ -264,16 +344,33 @@ static void on_answered(void *arg, struct ip ip, bool sent)
     address->responses_sent += sent;
 }
 
-/* Two interfaces of this node may be on one link. */
-static bool is_own(const struct l2 *l2, const uint8_t mac[ETH_ALEN])
+/*
+ * Whether the frame came from this node. If so, a burst follows the first one: clients may have
+ * learnt the other interface, which in turn has to hear this one. VLANs share the address of their
+ * parent, so a frame tells nothing if several interfaces have its address.
+ */
+static bool hears_own(struct l2_interface *i, const uint8_t mac[ETH_ALEN], struct mono now)
 {
-    MAP_EACH (&l2->interfaces, e) {
-        const struct l2_interface *i = e->value;
+    struct l2_interface *sender = NULL;
+    size_t senders = 0;
+    bool is_own = false;
 
-        if (memcmp(i->iface.mac, mac, ETH_ALEN) == 0)
-            return true;
+    MAP_EACH (&i->l2->interfaces, e) {
+        struct l2_interface *other = e->value;
+
+        if (memcmp(other->iface.mac, mac, ETH_ALEN) != 0)
+            continue;
+        is_own = true;
+        if (other->arp != NULL || other->ndp != NULL) {
+            sender = other;
+            senders++;
+        }
     }
-    return false;
+    if (senders == 1 && sender != i && hear(i, sender)) {
+        l2_interface_burst_both(i, now);
+        timer_soon(&i->l2->timer); /* its callback rearms the timer */
+    }
+    return is_own;
 }
 
 /*
@@ -284,12 +381,12 @@ static bool is_own(const struct l2 *l2, const uint8_t mac[ETH_ALEN])
  */
 static void on_rival(void *arg, struct ip ip, const uint8_t mac[ETH_ALEN])
 {
-    const struct l2_interface *i = arg;
+    struct l2_interface *i = arg;
     struct l2 *l2 = i->l2;
     struct mono now = mono_now();
     struct address *address = address_find(l2, ip);
 
-    if (address == NULL || is_own(l2, mac))
+    if (address == NULL || hears_own(i, mac, now))
         return;
     if (l2->rival != NULL)
         l2->rival(l2->arg, address->holders->holder, ip, mac);
@@ -401,6 +498,7 @@ struct l2_interface *l2_interface_free(struct l2_interface *i)
     arp_close(i);
     ndp_close(i);
     map_done(&i->outbox);
+    map_done(&i->hears);
     free(i);
     return NULL;
 }
@@ -419,20 +517,13 @@ static const char *interface_refusal(const struct l2_interface *i)
     if (!i->iface.up)
         return "down";
     if (i->iface.master != 0)
-        return "enslaved";
+        return i->iface.in_vrf ? "in a VRF" : "enslaved";
     if (i->iface.noarp)
         return "noarp";
     return i->iface.ethernet ? NULL : "not Ethernet";
 }
 
-/* Without addresses there is no burst; addresses that are added later start their own. */
-static void l2_interface_burst(struct l2_interface *i, enum ip_family family, struct mono now)
-{
-    if (i->iface.carrier && i->l2->addresses.count > 0)
-        burst_interface(i->l2->burst, i->iface.ifindex, family, now);
-}
-
-static void l2_interface_sync(struct l2_interface *i, bool carrier_came, struct mono now)
+static void l2_interface_sync(struct l2_interface *i, bool has_new_path, struct mono now)
 {
     const char *refusal = interface_refusal(i);
     bool arp = refusal == NULL && i->iface.broadcast;
@@ -446,9 +537,9 @@ static void l2_interface_sync(struct l2_interface *i, bool carrier_came, struct 
         arp_close(i);
     if (!ndp)
         ndp_close(i);
-    if (arp && (i->arp == NULL ? arp_open(i, now) : carrier_came))
+    if (arp && (i->arp == NULL ? arp_open(i, now) : has_new_path))
         l2_interface_burst(i, IP_V4, now);
-    if (ndp && (i->ndp == NULL ? ndp_open(i, now) : carrier_came))
+    if (ndp && (i->ndp == NULL ? ndp_open(i, now) : has_new_path))
         l2_interface_burst(i, IP_V6, now);
 }
 
@@ -459,21 +550,24 @@ static void l2_interface_update(struct l2_interface *i, const struct interface *
                  strcmp(i->iface.name, next->name) != 0 ||
                  memcmp(i->iface.mac, next->mac, ETH_ALEN) != 0;
     bool flapped = i->iface.carrier_ups != next->carrier_ups;
-    bool carrier_came = next->carrier && (!i->iface.carrier || flapped);
+    bool lost = i->iface.carrier && (!next->carrier || flapped);
+    bool has_new_path = next->carrier && (!i->iface.carrier || flapped ||
+                                          i->iface.path_changes != next->path_changes);
 
     if (other) {
         arp_close(i);
         ndp_close(i);
     }
-    if (i->iface.carrier && (!next->carrier || flapped)) { /* a new burst starts when the carrier
-                                                              returns */
+    if (other || lost || i->iface.master != next->master)
+        forget_link(i, now);
+    if (lost) { /* a new burst starts when the carrier returns */
         burst_cancel_interface(i->l2->burst, i->iface.ifindex, IP_V4);
         burst_cancel_interface(i->l2->burst, i->iface.ifindex, IP_V6);
     }
     i->iface = *next;
     if (other)
         i->excluded = exclude_has(i->l2->exclude, i->iface.name);
-    l2_interface_sync(i, carrier_came, now);
+    l2_interface_sync(i, has_new_path, now);
 }
 
 struct refresh {
@@ -507,9 +601,14 @@ void l2_interfaces_refresh(struct l2 *l2, struct mono now)
     interfaces_each(l2->monitor, refresh_interface, &f);
     MAP_EACH (&l2->interfaces, e) {
         struct l2_interface *i = e->value;
+        struct l2_interface *parent =
+            map_find(&l2->interfaces, &i->iface.macvlan_of, sizeof(i->iface.macvlan_of));
 
+        if (i->seen && i->iface.carrier && parent != NULL)
+            hear(parent, i);
         if (i->seen)
             continue;
+        forget_link(i, now);
         map_del(&l2->interfaces, &i->iface.ifindex, sizeof(i->iface.ifindex));
         l2_interface_free(i);
     }

@@ -497,6 +497,11 @@ static void chooses_interfaces(void **state)
     l->master = 7;
     events(f);
     check_reason(f, "eth1", "enslaved");
+    assert_false(has_interface(f, "eth1"));
+    l->in_vrf = true;
+    events(f);
+    check_reason(f, "eth1", "in a VRF");
+    l->master = 0;
     l->up = false;
     events(f);
     check_reason(f, "eth1", "down");
@@ -540,6 +545,74 @@ static void bursts_on_a_new_interface(void **state)
     world.interfaces[1].generation = 50;
     events(f);
     assert_int_equal(arps[2]->rounds, 2);
+}
+
+static void bursts_on_a_new_path(void **state)
+{
+    struct fixture *f = *state;
+
+    declare(f, 2, "198.18.0.1", "2001:db8::1");
+    for (unsigned rounds = 2; rounds <= 3; rounds++) { /* the second time during a burst */
+        world.interfaces[0].path_changes++;
+        events(f);
+        assert_int_equal(arps[1]->rounds, rounds);
+        assert_int_equal(ndps[1]->rounds, rounds);
+    }
+    events(f);
+    assert_int_equal(arps[1]->rounds, 3);
+}
+
+static enum arp_result asked_on(uint32_t ifindex, const char *address)
+{
+    return arps[ifindex]->o.lookup(arps[ifindex]->o.arg, ip(address));
+}
+
+static void one_interface_answers_on_a_link(void **state)
+{
+    struct fixture *f = *state;
+    unsigned rounds;
+
+    world.interfaces[1] = ethernet(2);
+    world.networks[0] = "198.18.0.0/24";
+    world.count = 2;
+    events(f);
+    declare(f, 2, "198.18.0.1", "198.19.0.1");
+    assert_int_equal(asked_on(2, "198.18.0.1"), ARP_ANSWER); /* it may be another link */
+    arps[2]->o.rival(arps[2]->o.arg, ip("198.18.0.1"), world.interfaces[0].mac);
+    arps[1]->o.rival(arps[1]->o.arg, ip("198.18.0.1"), world.interfaces[1].mac);
+    assert_int_equal(world.rivals, 0);
+    assert_int_equal(asked_on(1, "198.18.0.1"), ARP_ANSWER);
+    assert_int_equal(asked_on(2, "198.18.0.1"), ARP_DROP_INTERFACE);
+    assert_int_equal(asked_on(2, "198.19.0.1"), ARP_ANSWER); /* neither has that network */
+    events(f);
+
+    rounds = arps[2]->rounds;
+    world.interfaces[0].carrier = false;
+    events(f);
+    assert_int_equal(asked_on(2, "198.18.0.1"), ARP_ANSWER);
+    assert_int_equal(arps[2]->rounds, rounds + 2);
+    world.count = 1;
+    events(f);
+}
+
+/* Containers on other macvlans reach the host only by its macvlan. */
+static void only_the_parent_yields_to_a_macvlan(void **state)
+{
+    struct fixture *f = *state;
+
+    world.interfaces[1] = ethernet(2);
+    world.interfaces[1].macvlan_of = 1;
+    world.networks[0] = "198.18.0.0/24";
+    world.networks[1] = "198.19.0.0/24";
+    world.count = 2;
+    events(f);
+    declare(f, 2, "198.18.0.1", "198.19.0.1");
+    assert_int_equal(asked_on(1, "198.19.0.1"), ARP_DROP_INTERFACE);
+    assert_int_equal(asked_on(2, "198.19.0.1"), ARP_ANSWER);
+    assert_int_equal(asked_on(2, "198.18.0.1"), ARP_ANSWER);
+    world.count = 1;
+    events(f);
+    assert_int_equal(asked_on(1, "198.19.0.1"), ARP_ANSWER);
 }
 
 static void retries_when_it_cannot_open(void **state)
@@ -835,6 +908,9 @@ int main(void)
         L2_TEST(claims_by_rule),
         L2_TEST(chooses_interfaces),
         L2_TEST(bursts_on_a_new_interface),
+        L2_TEST(bursts_on_a_new_path),
+        L2_TEST(one_interface_answers_on_a_link),
+        L2_TEST(only_the_parent_yields_to_a_macvlan),
         L2_TEST(retries_when_it_cannot_open),
         L2_TEST(sends_in_bounded_turns),
         L2_TEST(waits_when_the_socket_is_full),
