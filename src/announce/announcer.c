@@ -3,6 +3,7 @@
 #include "announce/announcer.h"
 
 #include "announce/announcer_int.h"
+#include "announce/link_warnings.h"
 #include "announce/node_report.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -267,6 +268,7 @@ void announcer_configure(struct announcer *a, struct snapshot *cfg, const struct
         mac_owners_set_alone(a->mac_owners, cfg->nodes.count < 2);
     if (old != cfg)
         tell_members(a, false);
+    link_warnings_log(&a->links_told, a->l2, cfg, a->options.node);
     snapshot_unref(old);
 }
 
@@ -326,6 +328,7 @@ static void on_interfaces(void *arg)
 
     peering_on_interfaces(a->peering);
     tell_members(a, true);
+    link_warnings_log(&a->links_told, a->l2, a->cfg, a->options.node);
     if (a->feed->interfaces != NULL)
         a->feed->interfaces(a->feed->arg);
 }
@@ -550,6 +553,7 @@ struct announcer *announcer_free(struct announcer *a)
     snapshot_unref(a->cfg);
     announcer_forget_rerouted(a);
     map_done(&a->rules);
+    text_done(&a->links_told);
     free(a);
     return NULL;
 }
@@ -593,6 +597,11 @@ bool announcer_drain_delay_over(const struct announcer *a)
 bool announcer_is_draining(const struct announcer *a)
 {
     return a->drain.is_draining;
+}
+
+const struct snapshot *announcer_config(const struct announcer *a)
+{
+    return a->cfg;
 }
 
 const struct l2 *announcer_l2(const struct announcer *a)

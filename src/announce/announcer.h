@@ -144,6 +144,7 @@ void announcer_leave_routes(struct announcer *a);
 bool announcer_is_leaving(const struct announcer *a); /* accepts NULL: false */
 
 /* Accessors, for queries and member discovery. */
+const struct snapshot *announcer_config(const struct announcer *a); /* NULL before the first */
 const struct l2 *announcer_l2(const struct announcer *a);
 const struct peering *announcer_peering(const struct announcer *a);
 struct membership *announcer_membership(const struct announcer *a); /* NULL: off */

@@ -30,6 +30,7 @@ struct announcer {
     struct mac_owners *mac_owners;
     struct conflict_probes *conflicts; /* conflict checks of new addresses */
     struct log_limit rivals_told;
+    struct text links_told;       /* link_warnings_log */
     struct proxy_health *proxies; /* NULL: does not wait for them */
     struct handover *handover;
     struct node node;     /* from our Node object; zeroed without one */

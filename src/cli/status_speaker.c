@@ -527,6 +527,16 @@ static void add_steps(struct text *out, const json_t *links)
     }
 }
 
+static void add_link_warnings(struct text *out, const json_t *warnings)
+{
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const char *text = json_string_value(json_array_get(warnings, i));
+
+        if (text != NULL)
+            text_printf(out, "warning: %s\n", text);
+    }
+}
+
 static void add_members(struct text *out, const json_t *status)
 {
     const json_t *members = json_object_get(status, "members"), *m;
@@ -588,6 +598,7 @@ static void add_all(struct text *out, const json_t *status)
     else
         text_printf(out, "node %s, up %lld s%s\n", json_member_text(status, "node"),
                     value_number(status, "upSeconds"), draining_text(status));
+    add_link_warnings(out, json_object_get(status, "linkWarnings"));
     add_addresses(out, json_object_get(status, "announcing"));
     add_waiting(out, json_object_get(status, "waiting"));
     add_asked(out, json_object_get(status, "asking"));

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "status/announce_status.h"
 
+#include "announce/link_warnings.h"
 #include "base/build.h"
 #include "base/mem.h"
 #include "base/mono.h"
@@ -92,6 +93,20 @@ static json_t *interface_report(const struct l2 *a)
     json_t *array = json_array();
 
     l2_each_interface_status(a, add_interface, array);
+    return array;
+}
+
+static void add_link_warning(void *arg, const char *text)
+{
+    json_array_append_new(arg, json_text(text));
+}
+
+static json_t *link_report(const struct announcer *a)
+{
+    json_t *array = json_array();
+
+    link_warnings_each(announcer_l2(a), announcer_config(a), announcer_options(a)->node,
+                       add_link_warning, array);
     return array;
 }
 
@@ -423,6 +438,7 @@ json_t *announcer_status(const struct announcer *a, struct mono started)
         member_report(root, announcer_membership(a));
     if (announcer_monitor(a) != NULL)
         json_object_set_new(root, "asking", asked_report(a));
+    json_object_set_new(root, "linkWarnings", link_report(a));
     json_object_set_new(root, "waiting", waiting_report(a));
     return root;
 }
