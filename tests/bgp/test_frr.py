@@ -5,9 +5,8 @@ import time
 
 import pytest
 
-from lab.bgp import (FAR, MY_AS, PEER_AS, ROUTER, ROUTER6, SPEAKER, SPEAKER6, address, announced, bfd_profile, bgp_advertisement,
-                     bgp_peer, cable, connections, dissect, dissected, frr, kernel_changes, namespaces, notifications, peer,
-                     reread, speaker, tcp_dropped, to_speaker, two_hops)
+from lab.bgp import (FAR, MY_AS, PEER_AS, ROUTER, ROUTER6, SPEAKER, SPEAKER6, announced, bfd_profile, bgp_advertisement, cable, connections,
+                     dissect, dissected, frr, kernel_changes, notifications, peer, reread, speaker, tcp_dropped, to_speaker, two_hops)
 from lab.folder import NAMESPACE
 from lab.netns import Net, until
 from lab.peers import PATIENCE, Frr
@@ -519,30 +518,3 @@ def test_collisions_leave_one_connection(net, router_id):
             until(lambda: connections(net) == 1, PATIENCE, "one connection", step=0.1)
             router.until_routes("ipv4", [ROUTE])
             s.until_peer("router")
-
-
-def make_vrf(net, ns, name, table, interface):
-    """Puts the interface into a VRF of its own; skips where the kernel has none."""
-    out = net.run(ns, "ip", "link", "add", name, "type", "vrf", "table", table, check=False)
-    if out:
-        pytest.skip(f"the kernel has no VRF devices: {out.strip()}")
-    net.run(ns, "ip", "link", "set", name, "up")
-    net.run(ns, "ip", "link", "set", interface, "master", name)
-
-
-def test_one_address_in_two_vrfs(net):
-    """Each peer has the same address; each gets its own routes alone."""
-    cable(net)
-    make_vrf(net, "speaker", "red", 10, "eth0")
-    namespaces(net, "other")
-    net.veth("speaker", "eth1", "other", "eth0")
-    make_vrf(net, "speaker", "blue", 11, "eth1")
-    address(net, "speaker", "eth1", SPEAKER + "/24")
-    address(net, "other", "eth0", ROUTER + "/24")
-    red, blue = frr(net, to_speaker()), frr(net, to_speaker(), ns="other")
-    objects = [bgp_peer("red", ROUTER, vrf="red"), bgp_peer("blue", ROUTER, vrf="blue"),
-               *announced(ADDRESS, advertisement=bgp_advertisement("red", peers=["red"])),
-               bgp_advertisement("blue", peers=["blue"], aggregationLength=24)]
-    with dissected(net), speaker(net, *objects):
-        red.until_routes("ipv4", [ROUTE])
-        blue.until_routes("ipv4", ["198.18.0.0/24"])

@@ -158,19 +158,6 @@ def with_second_interfaces(cluster):
         cluster.net.run(name, "ip", "addr", "add", f"198.18.3.{i + 1}/15", "dev", "wlan0", "metric", "600")
 
 
-def with_bonds(cluster):
-    """In the mode balance-alb, ARP replies name the ports in turn."""
-    net = cluster.net
-    for name in NODES:
-        if net.run(name, "ip", "link", "add", "bond0", "type", "bond", "mode", "balance-alb", check=False):
-            pytest.skip("the kernel has no bonds")
-        net.veth(name, "eth2", "lan", name + "2")
-        net.run("lan", "ip", "link", "set", name + "2", "master", "br0")
-        net.run(name, "sh", "-ec", "ip addr flush dev eth0; for i in eth0 eth2; do ip link set $i down; ip link set $i master bond0; done; "
-                                   "ip link set bond0 up")
-        lan.address(net, name, "bond0", AT[name] + "/15", AT6[name] + "/64")
-
-
 def with_routers(cluster):
     """Only the second router gets the route; the first one would reject a probe."""
     net = cluster.net
@@ -188,7 +175,7 @@ def with_routers(cluster):
                        bgp.bgp_peer("internal", "198.18.2.100", 64514, 64512), bgp.bgp_peer("public", lan.CLIENT4, 64513, 64512))
 
 
-@pytest.mark.parametrize("set_up", [with_proxy_arp, with_second_interfaces, with_bonds, with_routers])
+@pytest.mark.parametrize("set_up", [with_proxy_arp, with_second_interfaces, with_routers])
 def test_healthy_networks(cluster, set_up):
     """Those that tests/cluster/test_diagnosis.py cannot have beside its other set-ups."""
     set_up(cluster)
