@@ -32,6 +32,7 @@ int main(void)
 
     signal(SIGTERM, leave); // the first process of a container has no default action
     signal(SIGPIPE, SIG_IGN);
+    signal(SIGCHLD, SIG_IGN);
     setsockopt(server, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
     if (bind(server, (struct sockaddr *)&at, sizeof(at)) != 0 || listen(server, 64) != 0) {
         perror("web");
@@ -39,8 +40,12 @@ int main(void)
     }
     for (;;) {
         int client = accept(server, NULL, NULL);
-        if (client >= 0) {
+        // A process for each, because a client behind a node that fails never sends its request.
+        if (client >= 0 && fork() == 0) {
+            close(server);
             answer(client);
+            _exit(0);
         }
+        close(client);
     }
 }
