@@ -3,7 +3,7 @@
 """`steellb controller` and `steellb speaker` compared with MetalLB 0.16.2, against the real API server.
 
     bench/cluster.py [--steellb build/src/steellb] [--services 100,1000] [--rounds 1] [--patience 300] [--created 50]
-                     [--only controller,speaker,latency,failover,idle] [--seconds 60] [--against PROGRAM]
+                     [--only controller,speaker,latency,idle] [--seconds 60] [--against PROGRAM]
 
 Both get the same flags and environment and find the same cluster: every measurement starts etcd and the API server on a copy
 of one that was written before (worlds.py). A controller runs beside the API server; a speaker on a node, with gossip on, and
@@ -12,14 +12,12 @@ the kernel at the other end of the node's cable times its frames. They take turn
     memory    in a cluster where nothing is left to do: when nothing was written for 5 s, or after a minute
     start     until a watch has shown the last result; CPU and writes until nothing more is written. A second speaker is running
     latency   Services created one by one in a cluster of at most 1,000, with their endpoints there before
-    failover  in the smallest cluster, with speakers on two nodes: one gets SIGSTOP, until the other announces its addresses
     idle      a minute in the largest cluster, with a controller and speakers on two nodes
 
 A measurement is stopped after --patience seconds, and its figures are printed as lower bounds.
 
 With --against, another build of SteelLB takes the place of MetalLB, and no goals are shown.
 """
-import argparse
 import os
 import statistics
 import subprocess
@@ -171,14 +169,6 @@ def flat_latency(rounds):
     return found
 
 
-def failover(setting: Setting, args: argparse.Namespace) -> None:
-    count = min(args.services)
-    runs = {name: [{"median": middle(times := [r["time"] for r in run]), "best": min(times), "worst": max(times)}]
-            for name, run in setting.compare(measures.failover, count).items()}
-    show("failover, %s" % services(count), runs, [
-        Row(key, "silent node -> frame, " + key, "s") for key in ("median", "best", "worst")])
-
-
 def idle(setting, args):
     count = max(args.services)
     show("idle, %s, a minute" % services(count), setting.compare(measures.idle, count, args.seconds), [
@@ -187,7 +177,7 @@ def idle(setting, args):
         Row("speaker wake-ups", "context switches of the speaker", "")])
 
 
-SECTIONS = {"controller": controller, "speaker": speaker, "latency": latency, "failover": failover, "idle": idle}
+SECTIONS = {"controller": controller, "speaker": speaker, "latency": latency, "idle": idle}
 
 
 def services(count):
@@ -212,7 +202,7 @@ def minutes(args, found):
         busy = {n: enter + min(args.patience, pace * n) for n in [*args.services, latency_count(args)]}
         per_role = sum(min(busy[n], 60) for n in args.services) + sum(busy[n] for n in started(args.services))
         parts = {"controller": per_role, "speaker": per_role, "latency": busy[latency_count(args)] + 0.4 * args.created,
-                 "failover": busy[min(args.services)] + 15, "idle": busy[max(args.services)] + args.seconds}
+                 "idle": busy[max(args.services)] + args.seconds}
         total += args.rounds * sum(parts[section] for section in args.only)
     return total / 60
 

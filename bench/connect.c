@@ -3,14 +3,17 @@
  * Opens new TCP connections at a steady rate, sends an HTTP request in each, and counts those that
  * fail or are late.
  *
- *     connect ADDRESS PORT RATE SOURCE        until SIGTERM
+ *     connect ADDRESS PORT RATE SOURCE [--each]        until SIGTERM
  *
  * SOURCE is an address of this host. Clients that run at the same time need one each: behind NAT,
  * the same port of the same host would be the same connection to a server with several addresses.
  *
  * Prints "begun N late N lost N gap N": a late one was answered, but its first SYN was lost, which
  * costs a second; the gap is the longest time in ms between two starts of connections that were
- * neither late nor lost.
+ * neither late nor lost. One is lost if it is refused, or has no answer after 3 s.
+ *
+ * With --each, it prints instead "START END good|late|lost" when a connection ends, with the times
+ * in ns of CLOCK_MONOTONIC.
  */
 #include "base/mem.h"
 #include "base/mono.h"
@@ -44,6 +47,7 @@ union address {
 struct client {
     union address to, from;
     int poll;
+    bool prints_each;
     struct connection *slots; /* a ring: begun in order, so they also time out in order */
     unsigned long begun, oldest, late, lost;
     struct mono last_good; /* start of a connection */
@@ -62,6 +66,11 @@ static void end(struct client *c, struct connection *i, bool is_good)
 {
     (void)close(i->fd);
     i->fd = -1;
+    if (c->prints_each)
+        printf("%lld %lld %s\n", (long long)i->start.ns, (long long)mono_now().ns,
+               !is_good     ? "lost"
+               : i->is_late ? "late"
+                            : "good");
     c->late += is_good && i->is_late;
     c->lost += !is_good;
     if (!is_good || i->is_late || mono_before(i->start, c->last_good))
@@ -162,20 +171,22 @@ static bool parse_address(union address *ret, const char *text, uint16_t port)
 
 int main(int argc, char **argv)
 {
-    struct client c = {0};
-    int rate = argc == 5 ? atoi(argv[3]) : 0;
+    struct client c = {.prints_each = argc == 6 && strcmp(argv[5], "--each") == 0};
+    int rate = argc == 5 || c.prints_each ? atoi(argv[3]) : 0;
 
     if (rate < 1 || rate > RATE_MAX || !parse_address(&c.to, argv[1], (uint16_t)atoi(argv[2])) ||
         !parse_address(&c.from, argv[4], 0)) {
-        fputs("usage: connect ADDRESS PORT RATE SOURCE\n", stderr);
+        fputs("usage: connect ADDRESS PORT RATE SOURCE [--each]\n", stderr);
         return 2;
     }
     c.poll = epoll_create1(EPOLL_CLOEXEC);
     c.slots = xcalloc(SLOTS, sizeof(*c.slots));
+    setlinebuf(stdout);
     signal(SIGTERM, stop);
     run(&c, rate);
-    printf("begun %lu late %lu lost %lu gap %lld\n", c.begun, c.late, c.lost,
-           (long long)(c.gap_ns / NS_PER_MS));
+    if (!c.prints_each)
+        printf("begun %lu late %lu lost %lu gap %lld\n", c.begun, c.late, c.lost,
+               (long long)(c.gap_ns / NS_PER_MS));
     free(c.slots);
     return 0;
 }

@@ -3,20 +3,16 @@
 import contextlib
 import itertools
 import os
-import random
 import time
-import typing
 
 import common
 import witness
 import worlds
-from lab import roles
 from worlds import NAMESPACE
 
 QUIET_S, QUIET_SHARE = 5, 0.02
 METRICS_PORT = 7472
 PAUSE_S = 0.1
-SILENT_S, PROBE_S = 2, 1  # longer than the pause between gratuitous frames; the interval of the probes of gossip
 MEMORY_S = 60  # MetalLB may rewrite statuses for many minutes, and its memory stays as it is
 
 
@@ -100,8 +96,8 @@ class Stage:
     def tail(self, kind, namespace, keys):
         return witness.Tail(self.worlds.new_client(), kind, namespace, keys)
 
-    def ear(self, node=worlds.ANNOUNCER):
-        return witness.Ear(self.worlds.net, "wire", node)
+    def ear(self):
+        return witness.Ear(self.worlds.net, "wire", worlds.ANNOUNCER)
 
 
 def with_address(obj):
@@ -228,28 +224,6 @@ def latency(setting, contestant, count, created):
                   ear.first[ip] - sent[name]) for name, ip in address.items()]
     return {"put": list(map(seconds, trips)),
             **{what: [seconds(span[i]) for span in spans] for i, what in enumerate(("status", "frame", "all"))}}
-
-
-# --- failover ---
-
-def failover(setting: typing.Any, contestant: roles.Roles, count: int) -> dict[str, float]:
-    """Both nodes announce. Seconds from stopping one speaker to the first gratuitous frame of the other node."""
-    with Stage(setting, contestant, "assigned", count) as stage:
-        stage.worlds.advertise_from_all_nodes()
-        stage.worlds.create_speaker_pod(worlds.NEIGHBOUR)
-        stage.speaker(worlds.NEIGHBOUR)
-        failing = stage.speaker()
-        assert stage.until_quiet(stage.deadline()), "%s did not become quiet" % contestant.name
-        with stage.ear(worlds.NEIGHBOUR) as ear:
-            while True:  # addresses that the node got at its start are announced for some seconds
-                ear.first.clear()
-                time.sleep(SILENT_S + random.uniform(0, PROBE_S))
-                if not ear.first:
-                    break
-            stopped = witness.now()
-            failing.pause()
-            complete = ear.wait_count(1, stage.deadline())
-            return {"time": bound(seconds(min(ear.first.values(), default=witness.now()) - stopped), complete)}
 
 
 # --- idle ---

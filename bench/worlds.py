@@ -154,12 +154,6 @@ class Worlds:
     def create_speaker_pod(self, node):
         return self.plane.create_pod(objects.pod("speaker-" + node, node), NODES[node])
 
-    def advertise_from_all_nodes(self) -> None:
-        """Until the next enter()."""
-        advertisement, = self.plane.admin.list("L2Advertisement", NAMESPACE)
-        del advertisement["spec"]["nodeSelectors"]
-        self.plane.admin.replace(advertisement)
-
     def _write_new(self, count):
         def write(i, client):
             client.create(endpoint_slice(service_name(i)))
