@@ -181,6 +181,11 @@ enum contact_news contact_hear_answer(struct heartbeat_contact *c, struct mono n
     return news;
 }
 
+bool contact_only_answers(const struct heartbeat_contact *c)
+{
+    return c->answers > 0 && mono_before(c->unheard, c->proven);
+}
+
 /* --- stalls and outages --- */
 
 void contact_excuse(struct heartbeat_contact *c, struct mono now, int64_t stall_ns)

@@ -96,6 +96,9 @@ void contact_ask(struct heartbeat_contact *c, struct mono now);
 enum contact_news contact_hear_answer(struct heartbeat_contact *c, struct mono now,
                                       const struct heartbeat_question *answer);
 
+/* Since its last heartbeat it has answered, and then a later question: it may soon be blocked. */
+bool contact_only_answers(const struct heartbeat_contact *c);
+
 /* Extends the timeout by `stall_ns`, during which our process could not read heartbeats. */
 void contact_excuse(struct heartbeat_contact *c, struct mono now, int64_t stall_ns);
 

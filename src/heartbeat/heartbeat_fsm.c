@@ -7,6 +7,8 @@
  *   in       missed by more than half of its judges     out      raise its counter, send at once
  *   out      heard without a gap for 3 s, or longer     in       raise its counter, send at once
  *            after repeated outages
+ *   out      it answers questions, but its heartbeats   in       the same
+ *            do not arrive
  *   out      all nodes are out                          in       the same for all; once a second
  *   in       out, says a node that was cut off from     in       raise its counter beyond that
  *            both of us
@@ -490,6 +492,8 @@ bool heartbeat_on_answer(struct heartbeat *h, struct mono now,
         return false;
     }
     cancel_misses(h, n); /* its later votes have not arrived */
+    if (node_is_out(n) && contact_only_answers(&n->c))
+        verdict_turn(h, n, now); /* without heartbeats it may not know that it is out */
     if (news == CONTACT_BACK) {
         h->version++;
         send_soon(h, now);

@@ -32,7 +32,6 @@ static struct {
     bool is_at_rest;
     unsigned outages;
     bool was_delayed;     /* heartbeats have been late */
-    int64_t gossip_until; /* the port of heartbeats is closed */
     unsigned was_healthy; /* at the last look */
 } judge;
 
@@ -49,7 +48,7 @@ static int64_t detection_time(int node)
         are_noticed = are_noticed && now >= judge.nodes[n].unnoticed_until;
     if (cluster_shape()->fast != FAST_OFF && are_noticed &&
         (judge.was_healthy & ~NODE_BIT(node)) != 0 && now > judge.now.returned_at + START_NS &&
-        now > judge.now.split_until + AFTER_SPLIT_NS && now > judge.gossip_until)
+        now > judge.now.split_until + AFTER_SPLIT_NS && now > judge.now.gossip_until)
         return cluster_shape()->fast == FAST_AUTO && judge.was_delayed ? DETECT_PATIENT_NS
                                                                        : DETECT_FAST_NS;
     return is_alone && are_noticed ? DETECT_NS : DETECT_SLOW_NS;
@@ -341,7 +340,7 @@ void judge_on_prefix(void)
 /* That is no split. But a node that has failed counts as alive again, until gossip notices it. */
 void judge_on_closed_port(int64_t until)
 {
-    judge.gossip_until = later_of(judge.gossip_until, until + REOPEN_NS);
+    judge.now.gossip_until = later_of(judge.now.gossip_until, until + REOPEN_NS);
     for (int n = 0; n < cluster_shape()->nodes; n++) {
         struct node_record *r = &judge.nodes[n];
 

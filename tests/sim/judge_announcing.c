@@ -473,6 +473,9 @@ static bool has_cause(const struct look *l, int from, int to)
         return true; /* the second candidate has noticed that failure before the first */
     if ((r->unaware & NODE_BIT(to)) != 0 && l->c->nodes[to].away_for < SILENCE_NS)
         return true;
+    if ((r->replaced & NODE_BIT(to)) != 0 && l->now < l->c->gossip_until &&
+        l->c->nodes[to].away_for < SILENCE_NS)
+        return true; /* it was paused, and no heartbeat can tell it that it was replaced */
     if (r->owner_since > l->now - LOOK_NS &&
         (has_changed(l, to, since) || (r->is_shared && r->began_at[to] < r->owner_since + VIEW_NS)))
         return true; /* both began at once */

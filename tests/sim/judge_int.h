@@ -31,6 +31,7 @@ struct circumstances {
     int64_t split_until, returned_at;
     int64_t resumed_at;    /* the last time that a node returned with the same process */
     int64_t renumbered_at; /* the last change of a prefix */
+    int64_t gossip_until;  /* the port of heartbeats is closed, or has just opened */
     int64_t unclear_until; /* now, while the configuration is unclear */
 };
 
