@@ -17,6 +17,7 @@ matters only after a death. The table goes to stdout, each round to stderr. A ru
 three more. --image and the place of the client are as in rolling.py.
 """
 import contextlib
+import copy
 import dataclasses
 import os
 import pathlib
@@ -139,7 +140,9 @@ class Cluster:
         for target in APART:
             self._add_network(target.interface, target.source)
         self.lab.plane.create_namespace(NAMESPACE, {"pod-security.kubernetes.io/enforce": "privileged"})
-        self.admin.create({**web.DEPLOYMENT, "kind": "DaemonSet", "spec": {k: web.DEPLOYMENT["spec"][k] for k in ("selector", "template")}})
+        pods: dict = copy.deepcopy(web.DEPLOYMENT)
+        del pods["spec"]["replicas"]
+        self.admin.create({**pods, "kind": "DaemonSet"})
         for target in IN_CLUSTER + APART:
             made = web.of_pods(f"{target.owner}-{target.interface}")
             made["spec"]["loadBalancerIP"] = target.address
