@@ -56,6 +56,22 @@ static void identify(void *arg, uint32_t announcer, struct observation *o)
         o->announcer = answering;
 }
 
+static void on_complaint(void *arg, uint32_t announcer, struct ip ip, uint16_t port)
+{
+    const struct announcer *a = arg;
+
+    if (a->reachability != NULL && !a->shutdown.is_leaving)
+        reachability_complain(a->reachability,
+                              announcer != 0 ? node_of_hash(a->cfg, announcer) : NULL, ip, port);
+}
+
+static bool announces(void *arg, struct ip ip)
+{
+    const struct announcer *a = arg;
+
+    return l2_has(a->l2, ip);
+}
+
 static const struct pool *pool_of(void *arg, struct ip ip)
 {
     const struct announcer *a = arg;
@@ -234,10 +250,15 @@ static void tell_members(struct announcer *a, bool interfaces_changed)
     if (a->options.skips_host_addresses)
         a->held_count = held_addresses_list(a->held);
     if (a->membership != NULL && !a->shutdown.is_leaving)
-        node_report_send(
-            a->membership, a->l2, a->cfg,
-            &(struct node_report_addresses){a->held, a->held_count, a->unserved, a->unserved_count},
-            interfaces_changed);
+        node_report_send(a->membership, a->l2, a->cfg,
+                         &(struct node_report_addresses){a->held, a->held_count, a->unserved,
+                                                         a->unserved_count, a->reachability},
+                         interfaces_changed);
+}
+
+static void on_reachability(void *arg)
+{
+    tell_members(arg, false);
 }
 
 void announcer_set_unserved(struct announcer *a, const struct ip *ips, size_t count)
@@ -285,6 +306,8 @@ static void on_members(void *arg)
     announcer_note_start(a);
     if (a->mac_owners != NULL)
         mac_owners_on_members(a->mac_owners);
+    if (a->reachability != NULL)
+        reachability_on_members(a->reachability);
     handover_on_members(a->handover, a->is_complete);
     decide_again(a);
 }
@@ -309,12 +332,14 @@ static void on_shared(void *arg, const uint8_t *bytes, size_t len, int64_t age_n
     a->feed->shared(a->feed->arg, bytes, len, age_ns);
 }
 
-/* A member sent statements, a path MTU report, or its history before shutting down. */
+/* A member sent statements, a path MTU report, a message about probes, or its history before
+ * shutting down. */
 static void on_message(void *arg, const uint8_t *bytes, size_t len)
 {
     struct announcer *a = arg;
 
-    if (handover_heard(a->handover, bytes, len) || path_mtu_heard(a->path_mtu, bytes, len))
+    if (handover_heard(a->handover, bytes, len) || path_mtu_heard(a->path_mtu, bytes, len) ||
+        (a->reachability != NULL && reachability_heard(a->reachability, bytes, len)))
         return;
     moves_heard(&a->moves, bytes, len);
 }
@@ -424,6 +449,20 @@ NODISCARD static int open_peering(struct announcer *a, struct err *err)
     return peering_new(&a->peering, &how, err);
 }
 
+static struct reachability *new_reachability(struct announcer *a)
+{
+    const struct reachability_options how = {
+        .tools = monitor_tools(a->monitor),
+        .node = a->options.node,
+        .membership = a->membership,
+        .announces = announces,
+        .changed = on_reachability,
+        .arg = a,
+    };
+
+    return reachability_new(&how);
+}
+
 NODISCARD static int open_monitor(struct announcer *a, struct err *err)
 {
     const struct monitor_options how = {
@@ -433,6 +472,7 @@ NODISCARD static int open_monitor(struct announcer *a, struct err *err)
         .router = router_of,
         .identify = identify,
         .changed = on_monitor_change,
+        .complain = on_complaint,
         .arg = a,
     };
     struct mac_owners_options mac_owners = {
@@ -454,6 +494,8 @@ NODISCARD static int open_monitor(struct announcer *a, struct err *err)
     mac_owners.tools = conflicts.tools = monitor_tools(a->monitor);
     conflicts.mac_owners = a->mac_owners = mac_owners_new(&mac_owners);
     a->conflicts = conflict_probes_new(&conflicts);
+    if (a->membership != NULL)
+        a->reachability = new_reachability(a);
     return 0;
 }
 
@@ -528,6 +570,7 @@ void announcer_stop(struct announcer *a)
     a->path_mtu = path_mtu_free(a->path_mtu);
     a->handover = handover_free(a->handover);
     a->proxies = proxy_health_free(a->proxies);
+    a->reachability = reachability_free(a->reachability);
     a->conflicts = conflict_probes_free(a->conflicts);
     a->mac_owners = mac_owners_free(a->mac_owners);
     a->monitor = monitor_free(a->monitor);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shared by announcer.c and announcer_service.c. */
+/* Shared by the files announcer*.c. */
 #pragma once
 
 #include "announce/announcer.h"
@@ -11,6 +11,7 @@
 #include "announce/shutdown.h"
 #include "base/log.h"
 #include "monitor/conflict_probes.h"
+#include "monitor/reachability.h"
 #include "net/held_addresses.h"
 
 /* An address that a Service no longer has, and that is still answered for. */
@@ -29,6 +30,7 @@ struct announcer {
     struct monitor *monitor;       /* NULL: off; the same for the next two */
     struct mac_owners *mac_owners;
     struct conflict_probes *conflicts; /* conflict checks of new addresses */
+    struct reachability *reachability; /* NULL: no probes, or no membership */
     struct log_limit rivals_told;
     struct text links_told;       /* link_warnings_log */
     struct proxy_health *proxies; /* NULL: does not wait for them */
@@ -55,3 +57,5 @@ void announcer_tell_feed(const struct announcer *a, struct announced *s,
                          enum announce_protocol protocol, enum announce_change change);
 void announcer_note_start(struct announcer *a); /* sets `started` when that is due */
 void announcer_forget_rerouted(struct announcer *a);
+/* announcer_watch.c: sets the probes of the Service. `verdict` NULL: none. */
+void announcer_watch(struct announcer *a, struct announced *s, const struct node_verdict *verdict);

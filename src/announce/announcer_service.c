@@ -190,10 +190,11 @@ static void drop_addresses(struct announcer *a, struct announced *s)
 /* --- the history --- */
 
 /* `ended`: why the announcement ends; NULL: it begins. */
-static void note(struct announcer *a, const struct announced *s, enum announce_protocol protocol,
+static void note(struct announcer *a, struct announced *s, enum announce_protocol protocol,
                  const char *ended)
 {
     CLEANUP(text_done) struct text edited = {0};
+    CLEANUP(text_done) struct text fault = {0};
     struct move v = {
         .service = a->feed->name(s),
         .ips = announced_ips(s),
@@ -205,6 +206,10 @@ static void note(struct announcer *a, const struct announced *s, enum announce_p
         a->feed->edited(a->feed->arg, s, &edited);
     v.edited = text_str(&edited);
     moves_note(&a->moves, &v, protocol, ended);
+    if (protocol == ANNOUNCE_LAYER2 && ended == NULL && moves_add_fault(&fault, &a->moves, &v))
+        a->feed->monitor(a->feed->arg, s,
+                         &(struct monitor_change){
+                             .ip = v.ips[0], .kind = MONITOR_MOVED, .text = text_str(&fault)});
 }
 
 /* `is_pending`: the announcement differs from the decision until a handover has ended. */
@@ -290,28 +295,7 @@ static void log_skip(const struct announcer *a, const struct announced *s,
                   F_S("protocol", announce_protocol_name(protocol)), F_S("reason", reason));
 }
 
-/* --- probes and obstacles --- */
-
-static void watch(struct announcer *a, struct announced *s, const struct node_verdict *verdict)
-{
-    struct monitor_wish wish = {0};
-    uint16_t ports[DECIDE_PORTS_MAX];
-
-    /* A node gets no answer for an address that it announces itself. */
-    if (verdict != NULL && verdict->asks && !announced_by(s, ANNOUNCE_LAYER2))
-        wish = (struct monitor_wish){
-            .ips = verdict->ips,
-            .ip_count = verdict->ip_count,
-            .ports = ports,
-            .port_count = decide_asked_ports(ports, &verdict->service.service->service),
-            .is_routed = verdict->askers.is_routed,
-            .keeps_source =
-                str_eq(verdict->service.service->service.external_traffic_policy, "Local"),
-            .announcer = verdict->askers.announcer,
-        };
-    if (a->monitor != NULL)
-        monitor_put(a->monitor, &s->watched, s, &wish);
-}
+/* --- obstacles --- */
 
 /*
  * An address that a Service has just been given is announced by Layer 2 when no other host has it,
@@ -501,7 +485,7 @@ void announcer_put(struct announcer *a, struct announced *s, const struct node_v
         proxy_health_forget(a->proxies, s);
     if (announced_by(s, ANNOUNCE_LAYER2) ? answers_for_all(a, s) : verdict->is_elsewhere)
         end_conflict_probes(a, s);
-    watch(a, s, verdict);
+    announcer_watch(a, s, verdict);
     defer_note(a, s, !is_settled);
     if (!is_elected || announced_by(s, ANNOUNCE_LAYER2))
         s->last_node = moves_next_node_id(&a->moves);
@@ -513,7 +497,7 @@ void announcer_put(struct announcer *a, struct announced *s, const struct node_v
 /* Cancels all probes and waits of the Service. */
 static void end_waiting(struct announcer *a, struct announced *s)
 {
-    watch(a, s, NULL);
+    announcer_watch(a, s, NULL);
     end_conflict_probes(a, s);
     handover_forget(a->handover, s);
     defer_note(a, s, false);

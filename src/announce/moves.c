@@ -186,7 +186,7 @@ static const char *why_lost(const struct moves *m, const struct move *v, const c
 static bool is_enough(const char *reason)
 {
     static const char *const reasons[] = {
-        "silent", "left",        "joined",   "node-deleted",   "link-down",
+        "silent", "left",        "joined",   "node-deleted",   "link-down",         "unreachable",
         CUT_OFF,  "no-endpoint", "draining", "serviceDeleted", "no-local-endpoint",
     };
 
@@ -338,6 +338,21 @@ void moves_note(struct moves *m, const struct move *move, enum announce_protocol
                ended != NULL ? note_end(m, &v, c) : note_begin(m, &v, c));
 }
 
+bool moves_add_fault(struct text *t, const struct moves *m, const struct move *move)
+{
+    const char *last = name_of_last_node(m, move);
+    struct l2_candidate c;
+
+    if (*last == '\0' || str_eq(last, m->node))
+        return false;
+    c = (struct l2_candidate){.reason = reason_of(m, last)};
+    if (c.reason != L2_UNREACHABLE && c.reason != L2_INTERFACE_DOWN)
+        return false;
+    c.node = (size_t)snapshot_node_index(m->cfg, last);
+    l2_candidate_text(t, m->verdict->world, &m->verdict->service, &c);
+    return true;
+}
+
 void moves_asked(struct moves *m, const char *service, uint32_t last_node,
                  const struct monitor_change *change)
 {
@@ -363,6 +378,7 @@ void moves_asked(struct moves *m, const char *service, uint32_t last_node,
         c.reason = "addressAnswers";
         break;
     case MONITOR_DIFFERS:
+    case MONITOR_MOVED: /* moves_note has it */
         return;
     }
     c.other = name_of_last_node(m, &v);

@@ -78,6 +78,9 @@ void moves_defer(struct moves *m, const char *service, const char *edited);
 /* Records that this node starts announcing the Service, or stops for the logged reason `ended`. */
 void moves_note(struct moves *m, const struct move *move, enum announce_protocol protocol,
                 const char *ended);
+/* This node begins by Layer 2. If that is because clients cannot reach the last one, which lives,
+ * adds the sentence for it and returns true. */
+bool moves_add_fault(struct text *t, const struct moves *m, const struct move *move);
 /* Records that an address of another node stopped or resumed answering. */
 void moves_asked(struct moves *m, const char *service, uint32_t last_node,
                  const struct monitor_change *change);

@@ -37,6 +37,11 @@ void node_report_received(struct decide_node *ret, const struct membership *m, c
     ret->has_more = r->has_more;
     ret->addresses = arena_memdup(a, r->addresses, r->count * sizeof(*r->addresses));
     ret->address_count = r->count;
+    if (l->unreachable.count == 0 || !reachability_is_in_effect(m))
+        return;
+    ret->unreachable_count = l->unreachable.count;
+    ret->unreachable =
+        arena_memdup(a, l->unreachable.items, l->unreachable.count * sizeof(*ret->unreachable));
 }
 
 /* --- interface data for members --- */
@@ -247,6 +252,9 @@ void node_report_send(struct membership *m, const struct l2 *a, const struct sna
     for (size_t i = 0; i < more->unserved_count && l.cut_off_count < MEMBER_CUT_OFF_MAX; i++)
         l.cut_off[l.cut_off_count++] =
             prefix_of(more->unserved[i], ip_bits(more->unserved[i].family));
+    l.report.is_witness = more->reachability != NULL;
+    if (more->reachability != NULL)
+        l.unreachable.count = reachability_list(more->reachability, l.unreachable.items);
     add_held(&l.report, more->held, more->held_count);
     l2_each_interface(a, add_interface, &telling);
     if (l.report.mac_count > 0)

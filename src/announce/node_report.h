@@ -8,6 +8,7 @@
 #include "decide/decide.h"
 #include "l2/l2.h"
 #include "membership/membership.h"
+#include "monitor/reachability.h"
 
 /* Copies the data that the node has sent into `ret` and the arena. */
 void node_report_received(struct decide_node *ret, const struct membership *m, const char *node,
@@ -23,6 +24,7 @@ struct node_report_addresses {
     size_t held_count;
     const struct ip *unserved; /* announcer_set_unserved */
     size_t unserved_count;
+    const struct reachability *reachability; /* NULL: this node takes no part */
 };
 
 /* Call it when interfaces have changed, or the configuration, which names some; `cfg` is NULL

@@ -554,6 +554,9 @@ static void add_members(struct text *out, const json_t *status)
             text_printf(out, ", timeout %lld ms", value_number(m, "timeoutMs"));
         text_add(out, "\n");
     }
+    members = json_object_get(status, "unreachable");
+    for (i = 0; i < json_array_size(members); i++)
+        text_printf(out, "  %s\n", json_member_text(json_array_get(members, i), "text"));
 }
 
 static const char *draining_text(const json_t *status)

@@ -569,6 +569,8 @@ static void add_pool(struct builder *b, size_t i, struct ranges *ranges)
     p->in_use = in_use_of(&s);
     p->is_unmonitored =
         str_eq(label_find(&d->o->meta.annotations, ANNOTATION_MONITOR), MONITOR_OFF);
+    p->moves_by_port =
+        str_eq(label_find(&d->o->meta.annotations, ANNOTATION_MONITOR), MONITOR_MOVE);
     p->follows = follows_of(&s);
     if (str_empty(p->name))
         subject_fault(&s, "missing pool name");

@@ -244,8 +244,8 @@ static void print_reserved(struct text *t, const struct pool *p)
 
 static void print_pool_annotations(struct text *t, const struct pool *p)
 {
-    if (p->in_use == IN_USE_WARN && !p->is_unmonitored && p->reserved_count == 0 &&
-        p->keep_ns == 0 && str_empty(p->follows.interface))
+    if (p->in_use == IN_USE_WARN && !p->is_unmonitored && !p->moves_by_port &&
+        p->reserved_count == 0 && p->keep_ns == 0 && str_empty(p->follows.interface))
         return;
     text_add(t, "\n  annotations:");
     if (p->in_use != IN_USE_WARN)
@@ -253,6 +253,8 @@ static void print_pool_annotations(struct text *t, const struct pool *p)
                     p->in_use == IN_USE_HOLD ? "hold" : "ignore");
     if (p->is_unmonitored)
         text_add(t, "\n    " ANNOTATION_MONITOR ": \"" MONITOR_OFF "\"");
+    if (p->moves_by_port)
+        text_add(t, "\n    " ANNOTATION_MONITOR ": " MONITOR_MOVE);
     if (p->reserved_count > 0)
         print_reserved(t, p);
     if (p->keep_ns > 0)

@@ -11,6 +11,7 @@
 #include "model/object.h"
 #include "model/snapshot.h"
 #include "model/store.h"
+#include "model/unreachable.h"
 
 /* --- endpoint conditions --- */
 
@@ -68,6 +69,9 @@ struct decide_node {
      * slices. */
     const uint32_t *unready;
     size_t unready_count;
+    /* There it gets only the addresses that no other node in the network can serve. */
+    const struct unreachable *unreachable;
+    size_t unreachable_count;
 };
 
 /* Sets the members that come from the Node object, and leaves those that speakers report. */
@@ -149,8 +153,9 @@ enum l2_reason {
     L2_SHARED_SELECTORS,  /* allow-shared-ip together with an advertisement with serviceSelectors */
     L2_NO_LOCAL_ENDPOINT, /* externalTrafficPolicy: Local */
     L2_NO_ENDPOINT,       /* no endpoint is ready or serving, on any node */
+    L2_UNREACHABLE,       /* other nodes get no answer from it, and another one can serve */
 };
-enum { L2_REASONS = L2_NO_ENDPOINT + 1 };
+enum { L2_REASONS = L2_UNREACHABLE + 1 };
 
 struct l2_candidate {
     size_t node; /* index in cfg->nodes */
@@ -192,12 +197,13 @@ struct l2_verdict {
     /* No node announces, because none has a named interface. As in MetalLB, candidates[0] is
      * elected nevertheless: it reports that, and answers as soon as the interface appears. */
     bool awaits_interface;
-    bool no_endpoint;    /* no endpoint of the Service counts, on any node */
-    bool shared_refused; /* L2_SHARED_SELECTORS, on any node */
-    bool any_address;    /* no node reaches all addresses: it suffices to reach one */
-    bool has_returning;  /* no live node is eligible: those that are returning count */
-    bool has_yielded;    /* only nodes with ready endpoints count (decide_yields) */
-    int home;            /* the node where the address stays while it is eligible; -1: none */
+    bool no_endpoint;     /* no endpoint of the Service counts, on any node */
+    bool shared_refused;  /* L2_SHARED_SELECTORS, on any node */
+    bool any_address;     /* no node reaches all addresses: it suffices to reach one */
+    bool has_returning;   /* no live node is eligible: those that are returning count */
+    bool has_unreachable; /* no other node in the network is: those that are unreachable count */
+    bool has_yielded;     /* only nodes with ready endpoints count (decide_yields) */
+    int home;             /* the node where the address stays while it is eligible; -1: none */
 };
 
 /* The rank of a node in the election for an address. */
@@ -230,7 +236,7 @@ enum l2_fitness {
     L2_BARRED,           /* not at all */
     L2_RETURNING,        /* its speaker does not count as alive yet */
     L2_WITHOUT_ENDPOINT, /* it lacks only a local endpoint */
-    L2_LAST_RESORT,      /* its endpoints terminate, or it is outside the address's network */
+    L2_LAST_RESORT,      /* its endpoints terminate; it is unreachable, or in another network */
     L2_FIT,              /* as well as the elected node */
 };
 

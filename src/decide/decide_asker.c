@@ -18,6 +18,14 @@ bool decide_is_monitored(const struct meta *service, const struct pool *pool)
            (pool == NULL || !pool->is_unmonitored);
 }
 
+bool decide_moves_by_port(const struct meta *service, const struct pool *pool)
+{
+    const char *value = label_find(&service->annotations, ANNOTATION_MONITOR);
+
+    return decide_is_monitored(service, pool) &&
+           (str_eq(value, MONITOR_MOVE) || (pool->moves_by_port && !str_eq(value, MONITOR_ON)));
+}
+
 size_t decide_asked_ports(uint16_t ret[DECIDE_PORTS_MAX], const struct service *s)
 {
     size_t count = 0;
@@ -84,6 +92,23 @@ static int next_node(const struct decide_world *w, struct ip address, const int 
     return found;
 }
 
+static bool has_lost_link(const struct decide_world *w, const struct decide_service *s, int node)
+{
+    const struct unreachable *u = node >= 0 ? decide_unreachable(&w->nodes[node], s) : NULL;
+
+    return u != NULL && u->port == 0;
+}
+
+/* A node that is unreachable in the network would find every address silent. */
+static int any_other(const struct decide_world *w, const struct decide_service *s, int owner)
+{
+    int node = next_node(w, s->addrs[0], (const int[2]){owner, -1});
+
+    if (has_lost_link(w, s, node))
+        node = next_node(w, s->addrs[0], (const int[2]){owner, node});
+    return has_lost_link(w, s, node) ? -1 : node;
+}
+
 struct decide_askers decide_askers(const struct decide_world *w, const struct decide_service *s,
                                    const struct l2_verdict *l2, bool is_routed)
 {
@@ -92,12 +117,11 @@ struct decide_askers decide_askers(const struct decide_world *w, const struct de
     if (!decide_is_monitored(&s->service->meta, s->pool))
         return a;
     if (l2->eligible_count > 0) {
-        const int owner[2] = {(int)l2->candidates[0].node, -1};
+        int owner = (int)l2->candidates[0].node;
 
-        a.announcer = decide_announcer_hash(w->cfg->nodes.items[owner[0]]);
+        a.announcer = decide_announcer_hash(w->cfg->nodes.items[owner]);
         /* The runner-up of the election would take over, so it is in the right network. */
-        a.nodes[0] =
-            l2->eligible_count > 1 ? (int)l2->candidates[1].node : next_node(w, s->addrs[0], owner);
+        a.nodes[0] = l2->eligible_count > 1 ? (int)l2->candidates[1].node : any_other(w, s, owner);
         return a;
     }
     a.is_routed = is_routed;

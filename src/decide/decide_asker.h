@@ -22,6 +22,8 @@ struct decide_askers decide_askers(const struct decide_world *w, const struct de
                                    const struct l2_verdict *l2, bool is_routed);
 /* False if the Service or its pool has ANNOTATION_MONITOR "off". `pool` may be NULL. */
 bool decide_is_monitored(const struct meta *service, const struct pool *pool);
+/* With ANNOTATION_MONITOR "move" on the Service, or on its pool unless the Service has "on". */
+bool decide_moves_by_port(const struct meta *service, const struct pool *pool);
 
 enum { DECIDE_PORTS_MAX = 64 };
 

@@ -83,6 +83,7 @@ void decide_remember(struct decide_world *w, struct arena *a)
     f->all_yield = decide_all_yield(w);
     f->all_know_homes = decide_all_know_homes(w);
     f->any_weight = decide_any_weight(w);
+    f->any_unreachable = decide_any_unreachable(w);
     remember_addresses(f, w, a);
     f->ring = arena_calloc(a, w->cfg->nodes.count, sizeof(*f->ring));
     for (size_t i = 0; i < w->cfg->nodes.count; i++) {

@@ -63,7 +63,7 @@ struct node_place {
 /* Cached data derived from all nodes, which keeps queries cheap in large clusters. */
 struct node_facts {
     enum l2_rules rules;
-    bool all_yield, all_know_homes, any_weight;
+    bool all_yield, all_know_homes, any_weight, any_unreachable;
     bool has_more;                /* the list of addresses of a node is incomplete */
     struct address_owner *owners; /* by address, then node */
     size_t owner_count;
@@ -77,6 +77,10 @@ struct node_facts {
 bool decide_all_yield(const struct decide_world *w); /* every live speaker supports yielding */
 bool decide_all_know_homes(const struct decide_world *w);
 bool decide_any_weight(const struct decide_world *w); /* a Node has a weight */
+bool decide_any_unreachable(const struct decide_world *w);
+/* The entry that covers an address of the Service, or NULL. */
+const struct unreachable *decide_unreachable(const struct decide_node *n,
+                                             const struct decide_service *s);
 /* The first node to which the address belongs, or -1. */
 int decide_address_owner(const struct decide_world *w, struct ip address);
 
@@ -121,6 +125,7 @@ enum decide_step {
     STEP_NOT_SELECTED,
     STEP_SHARED,
     STEP_CONFLICT,
+    STEP_UNREACHABLE,
     STEP_NO_LOCAL_ENDPOINT,
     STEP_NO_ENDPOINT,
 };

@@ -151,6 +151,31 @@ static bool decide_interface_is_down(const struct l2_verdict *v, const struct de
     return reached < (any_address ? 1 : s->addr_count) || lacks_carrier(v, n, node);
 }
 
+/* --- nodes that others do not reach --- */
+
+bool decide_any_unreachable(const struct decide_world *w)
+{
+    if (w->facts != NULL)
+        return w->facts->any_unreachable;
+    for (size_t i = 0; i < w->cfg->nodes.count; i++) {
+        if (w->nodes[i].unreachable_count > 0)
+            return true;
+    }
+    return false;
+}
+
+const struct unreachable *decide_unreachable(const struct decide_node *n,
+                                             const struct decide_service *s)
+{
+    for (size_t i = 0; i < n->unreachable_count; i++) {
+        for (size_t k = 0; k < s->addr_count; k++) {
+            if (prefix_contains(n->unreachable[i].prefix, s->addrs[k]))
+                return &n->unreachable[i];
+        }
+    }
+    return NULL;
+}
+
 /* --- interfaces --- */
 
 /* Does the node have an interface allowed by an advertisement that selects the node? */
@@ -370,6 +395,8 @@ static enum l2_reason l2_reason_of(const struct l2_question *q, size_t node)
         return L2_NO_ENDPOINT;
     if (q->local && !bitset_has(&q->endpoints.nodes, node))
         return L2_NO_LOCAL_ENDPOINT;
+    if (!q->v->has_unreachable && decide_unreachable(n, q->s) != NULL)
+        return L2_UNREACHABLE;
     return L2_OK;
 }
 
@@ -650,6 +677,33 @@ static bool any_is_returning(const struct decide_world *w)
     return false;
 }
 
+static void elect_or_take_returning(struct l2_verdict *v, const struct decide_world *w,
+                                    const struct decide_service *s, struct arena *a)
+{
+    v->has_returning = v->awaits_interface = false;
+    elect_somehow(v, w, s, a);
+    if (v->eligible_count > 0 || v->counts[L2_NO_SPEAKER] == 0 || !any_is_returning(w))
+        return;
+    v->has_returning = true;
+    v->awaits_interface = false;
+    elect_somehow(v, w, s, a);
+}
+
+/* No probe can show that a node without an address in the network would do better. */
+static bool needs_unreachable(const struct l2_verdict *v, const struct decide_world *w,
+                              const struct decide_service *s)
+{
+    if (!decide_any_unreachable(w) ||
+        (v->eligible_count > 0 && (v->candidates[0].is_near || v->rules != L2_RULES_REACH)))
+        return false;
+    for (size_t i = 0; i < w->cfg->nodes.count; i++) {
+        if (decide_unreachable(&w->nodes[i], s) != NULL &&
+            (v->eligible_count == 0 || is_near(&w->nodes[i], s->addrs[0])))
+            return true;
+    }
+    return false;
+}
+
 void decide_l2_one(const struct decide_world *w, const struct decide_service *s, int home,
                    struct arena *a, struct l2_verdict *ret)
 {
@@ -665,11 +719,10 @@ void decide_l2_one(const struct decide_world *w, const struct decide_service *s,
     v.shared_refused = is_shared_refused(&v, s);
     v.home = home >= 0 ? home : home_of(w, s, &v);
     v.candidates = arena_calloc(a, v.is_short ? SHORT_ROOM : nodes, sizeof(*v.candidates));
-    elect_somehow(&v, w, s, a);
-    if (v.eligible_count == 0 && v.counts[L2_NO_SPEAKER] > 0 && any_is_returning(w)) {
-        v.has_returning = true;
-        v.awaits_interface = false;
-        elect_somehow(&v, w, s, a);
+    elect_or_take_returning(&v, w, s, a);
+    if (needs_unreachable(&v, w, s)) {
+        v.has_unreachable = true;
+        elect_or_take_returning(&v, w, s, a);
     }
     *ret = v;
 }
@@ -699,11 +752,11 @@ enum l2_fitness decide_l2_fitness(const struct decide_world *w, const struct dec
     q.any_address = v->any_address;
     q.has_returning = true;
     c = candidate_of(&q, node);
-    if (c.reason != L2_OK)
+    if (c.reason != L2_OK && c.reason != L2_UNREACHABLE)
         return c.reason == L2_NO_LOCAL_ENDPOINT ? L2_WITHOUT_ENDPOINT : L2_BARRED;
     if (w->nodes[node].is_returning && !v->has_returning)
         return L2_RETURNING;
-    if (v->has_yielded && !bitset_has(&q.endpoints.ready, node))
+    if (c.reason == L2_UNREACHABLE || (v->has_yielded && !bitset_has(&q.endpoints.ready, node)))
         return L2_LAST_RESORT;
     return c.is_near == v->candidates[0].is_near ? L2_FIT : L2_LAST_RESORT;
 }

@@ -32,6 +32,8 @@ const char *l2_reason_name(enum l2_reason r)
         return "no-local-endpoint";
     case L2_NO_ENDPOINT:
         return "no-endpoint";
+    case L2_UNREACHABLE:
+        return "unreachable";
     }
     return "";
 }
@@ -88,6 +90,8 @@ static enum decide_step decide_l2_step(enum l2_reason r)
         return STEP_NO_LOCAL_ENDPOINT;
     case L2_NO_ENDPOINT:
         return STEP_NO_ENDPOINT;
+    case L2_UNREACHABLE:
+        return STEP_UNREACHABLE;
     }
     return STEP_OK;
 }
@@ -152,6 +156,8 @@ static const struct {
     [STEP_CONFLICT] = {"with conflicting advertisements", "has conflicting advertisements",
                        "give both the same values, or keep their nodes, peers or aggregation "
                        "lengths apart"},
+    [STEP_UNREACHABLE] = {"that other nodes do not reach", "does not answer other nodes",
+                          "see `status`"},
     [STEP_NO_LOCAL_ENDPOINT] =
         {"without a ready or serving endpoint (externalTrafficPolicy: Local)",
          "has no ready or serving endpoint (externalTrafficPolicy: Local)",
@@ -425,6 +431,9 @@ void l2_candidate_text(struct text *t, const struct decide_world *w, const struc
         return;
     case L2_NO_ENDPOINT:
         decide_add_no_endpoint(t, w, s, ENDPOINT_ANY);
+        return;
+    case L2_UNREACHABLE:
+        unreachable_add_text(t, node_name(w, c->node), decide_unreachable(&w->nodes[c->node], s));
         return;
     case L2_NO_SPEAKER:
     case L2_NETWORK_UNAVAILABLE:

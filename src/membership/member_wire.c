@@ -50,9 +50,9 @@ bool member_names_has(const struct member_names *n, const char *name)
 bool member_report_eq(const struct member_report *a, const struct member_report *b)
 {
     if (a->is_told != b->is_told || a->knows_homes != b->knows_homes ||
-        a->knows_handover != b->knows_handover || a->v4 != b->v4 || a->v6 != b->v6 ||
-        a->has_more != b->has_more || a->count != b->count || a->mac_count != b->mac_count ||
-        memcmp(a->macs, b->macs, a->mac_count * ETH_ALEN) != 0)
+        a->knows_handover != b->knows_handover || a->is_witness != b->is_witness ||
+        a->v4 != b->v4 || a->v6 != b->v6 || a->has_more != b->has_more || a->count != b->count ||
+        a->mac_count != b->mac_count || memcmp(a->macs, b->macs, a->mac_count * ETH_ALEN) != 0)
         return false;
     for (size_t i = 0; i < a->count; i++) {
         if (!ip_eq(a->addresses[i].ip, b->addresses[i].ip) ||
@@ -60,6 +60,24 @@ bool member_report_eq(const struct member_report *a, const struct member_report 
             return false;
     }
     return true;
+}
+
+bool member_unreachable_has(const struct member_unreachable *list, const struct unreachable *u)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (unreachable_eq(&list->items[i], u))
+            return true;
+    }
+    return false;
+}
+
+bool member_unreachable_eq(const struct member_unreachable *a, const struct member_unreachable *b)
+{
+    for (size_t i = 0; i < a->count; i++) {
+        if (!member_unreachable_has(b, &a->items[i]))
+            return false;
+    }
+    return a->count == b->count;
 }
 
 /* Writes as many names as fit, with `reserve` bytes left after the list. */
@@ -108,15 +126,17 @@ static size_t count_addresses(const struct wr *w, const struct member_interfaces
     return count;
 }
 
-/* If unready Services follow, the count is written even when it is 0. */
-static void write_macs(struct wr *w, const struct member_report *r, const struct member_unready *u)
+/* If a list follows, the count is written even when it is 0. */
+static void write_macs(struct wr *w, const struct member_meta *m)
 {
+    const struct member_report *r = &m->interfaces.report;
+    const struct member_unready *u = &m->unready;
     size_t first = u->count < UNREADY_FIRST ? u->count : UNREADY_FIRST;
     size_t reserve = first > 0 ? 1 + first * UNREADY_LEN : 0, count = r->mac_count;
 
     if (w->len + 1 + count * ETH_ALEN + reserve > MEMBER_META_MAX)
         count = 0;
-    if (count == 0 && u->count == 0)
+    if (count == 0 && u->count == 0 && (!r->is_witness || w->len == MEMBER_META_MAX))
         return;
     wr_u8(w, (uint8_t)count);
     wr_bytes(w, r->macs, count * ETH_ALEN);
@@ -135,6 +155,33 @@ static void write_unready(struct wr *w, const struct member_unready *u)
     }
 }
 
+static size_t unreachable_len(const struct member_unreachable *list, size_t count)
+{
+    size_t len = 1;
+
+    for (size_t i = 0; i < count; i++)
+        len += list->items[i].prefix.addr.family == IP_V4 ? 8 : 20;
+    return len;
+}
+
+/* `has_unready`: the list before this one was written. */
+static void write_unreachable(struct wr *w, const struct member_unreachable *list, bool has_unready)
+{
+    size_t count = list->count;
+
+    while (count > 0 && w->len + !has_unready + unreachable_len(list, count) > MEMBER_META_MAX)
+        count--;
+    if (w->len + !has_unready + unreachable_len(list, count) > MEMBER_META_MAX)
+        return;
+    if (!has_unready)
+        wr_u8(w, 0);
+    wr_u8(w, (uint8_t)count);
+    for (size_t i = 0; i < count; i++) {
+        write_address(w, list->items[i].prefix.addr, list->items[i].prefix.len);
+        wr_u16(w, list->items[i].port);
+    }
+}
+
 static void write_report(struct wr *w, const struct member_meta *m, size_t count)
 {
     const struct member_report *r = &m->interfaces.report;
@@ -147,9 +194,11 @@ static void write_report(struct wr *w, const struct member_meta *m, size_t count
     wr_u8(w, (uint8_t)count);
     for (size_t i = 0; i < count; i++)
         write_address(w, r->addresses[i].ip, r->addresses[i].len);
-    write_macs(w, r, &m->unready);
+    write_macs(w, m);
     if (m->unready.count > 0)
         write_unready(w, &m->unready);
+    if (r->is_witness)
+        write_unreachable(w, &m->interfaces.unreachable, m->unready.count > 0);
 }
 
 void member_meta_write(struct wr *w, const struct member_meta *m)
@@ -224,14 +273,35 @@ static void read_unready(struct member_unready *ret, struct rd *r)
 {
     struct member_unready u = {.count = rd_u8(r)};
 
-    if (u.count > MEMBER_UNREADY_MAX)
+    if (u.count > MEMBER_UNREADY_MAX) {
+        r->bad = true;
         return;
+    }
     for (size_t i = 0; i < u.count; i++) {
         u.items[i].service = rd_u32(r);
         u.items[i].order = rd_u16(r);
     }
     if (!r->bad)
         *ret = u;
+}
+
+/* False also if it is missing. */
+static bool read_unreachable(struct member_unreachable *ret, struct rd *r)
+{
+    struct member_unreachable list = {.count = rd_u8(r)};
+
+    if (list.count > MEMBER_UNREACHABLE_MAX)
+        return false;
+    for (size_t i = 0; i < list.count; i++) {
+        struct host_ip where;
+
+        if (!read_address(&where, r))
+            return false;
+        list.items[i] = (struct unreachable){prefix_of(where.ip, where.len), rd_u16(r)};
+    }
+    if (!r->bad)
+        *ret = list;
+    return !r->bad;
 }
 
 /* False also if it is missing, as from earlier releases. */
@@ -256,6 +326,7 @@ static bool read_report(struct member_meta *ret, struct rd *r)
     }
     read_macs(&report, r);
     read_unready(&ret->unready, r);
+    report.is_witness = read_unreachable(&ret->interfaces.unreachable, r);
     ret->interfaces.report = report;
     ret->fast_auto = (enum member_auto)(flags >> AUTO_SHIFT);
     ret->knows_rings = (flags & KNOWS_RINGS) != 0;

@@ -25,6 +25,10 @@
  *
  *     services 1 | each: readiness_id 4, order 2
  *
+ * then, if it takes part in monitor/reachability.h, where other nodes do not reach it:
+ *
+ *     entries 1 | each: family 1, prefix length 1, address 4 or 16, port 2
+ *
  * Further bytes are ignored: they are for later versions. Malformed lists are ignored, too.
  */
 #pragma once
@@ -34,6 +38,7 @@
 #include "base/ip.h"
 #include "base/macro.h"
 #include "base/wire.h"
+#include "model/unreachable.h"
 
 enum {
     MEMBER_META_MAX = 512, /* of memberlist */
@@ -42,6 +47,7 @@ enum {
     MEMBER_NAMES_MAX = 32,
     MEMBER_MACS_MAX = 8,
     MEMBER_UNREADY_MAX = 16,
+    MEMBER_UNREACHABLE_MAX = 16,
     MEMBER_NAME_SIZE = 16, /* IFNAMSIZ, with the final NUL */
 };
 
@@ -55,12 +61,18 @@ struct member_report {
     bool is_told;        /* the node reports it */
     bool knows_homes;    /* its release follows ANNOTATION_HOME */
     bool knows_handover; /* its release tells which addresses it announces */
+    bool is_witness;     /* it probes other nodes on request, and honours `unreachable` */
     bool v4, v6;         /* an interface answers for that family */
     bool has_more;       /* there are more addresses than these */
     size_t count;
     struct host_ip addresses[MEMBER_ADDRESSES_MAX]; /* of its interfaces */
     size_t mac_count;                               /* 0: it does not report them */
     uint8_t macs[MEMBER_MACS_MAX][ETH_ALEN];
+};
+
+struct member_unreachable {
+    size_t count;
+    struct unreachable items[MEMBER_UNREACHABLE_MAX];
 };
 
 /* The interfaces of a node, as it reports them; zeroed: nothing is missing. */
@@ -71,6 +83,7 @@ struct member_interfaces {
      * Speakers that do not report `report` send `absent` only if `no_carrier` is not empty. */
     struct member_names no_carrier, absent;
     struct member_report report;
+    struct member_unreachable unreachable; /* sent with `report` */
 };
 
 /* Services whose endpoint on the node is not ready (model/readiness.h). */
@@ -100,6 +113,9 @@ struct member_meta {
 };
 
 bool member_report_eq(const struct member_report *a, const struct member_report *b);
+
+bool member_unreachable_has(const struct member_unreachable *list, const struct unreachable *u);
+bool member_unreachable_eq(const struct member_unreachable *a, const struct member_unreachable *b);
 
 /* False if the list is full, or the name is invalid. */
 bool member_names_add(struct member_names *n, const char *name);

@@ -541,11 +541,19 @@ static void tell_meta(struct membership *m)
 {
     uint8_t bytes[MEMBER_META_MAX];
     struct wr w = wr_to(bytes, sizeof(bytes));
+    struct member_meta told;
+    struct rd r;
 
     if (m->own.fast_port != 0 || m->own.interfaces.report.is_told ||
         m->own.interfaces.cut_off_count > 0 || m->own.interfaces.no_carrier.count > 0)
         member_meta_write(&w, &m->own);
     gossip_session_set_meta(m->gossip, (struct gossip_part){bytes, w.len});
+    /* What does not fit must not count in this node's elections either. */
+    r = rd_from(bytes, w.len);
+    if (member_meta_read(&told, &r) < 0)
+        return;
+    m->own.interfaces.report.is_witness = told.interfaces.report.is_witness;
+    m->own.interfaces.unreachable = told.interfaces.unreachable;
 }
 
 void membership_set_unready(struct membership *m, const struct member_unready *unready)
@@ -599,7 +607,8 @@ void membership_set_interfaces(struct membership *m, const struct member_interfa
     bool heard_again = cuts_gossip(m, &m->own.interfaces) && !cuts_gossip(m, interfaces);
 
     if (!less && has_all(&m->own.interfaces, interfaces) &&
-        member_report_eq(&interfaces->report, &m->own.interfaces.report))
+        member_report_eq(&interfaces->report, &m->own.interfaces.report) &&
+        member_unreachable_eq(&interfaces->unreachable, &m->own.interfaces.unreachable))
         return;
     m->own.interfaces = *interfaces;
     tell_meta(m);

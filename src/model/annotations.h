@@ -22,6 +22,8 @@
 /* Also on an IPAddressPool: "off" keeps the speakers from probing the addresses. */
 #define ANNOTATION_MONITOR "steellb.io/monitor"
 #define MONITOR_OFF "off"
+#define MONITOR_ON "on"
+#define MONITOR_MOVE "move" /* an address also moves when a port fails only on its node */
 
 /* --- on an IPAddressPool --- */
 

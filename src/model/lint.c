@@ -377,10 +377,11 @@ static void check_monitor(const struct object *o, struct fault_list *warnings)
 {
     const char *value = label_find(&o->meta.annotations, ANNOTATION_MONITOR);
 
-    if (value != NULL && !str_eq(value, MONITOR_OFF) && !str_eq(value, "on"))
+    if (value != NULL && !str_eq(value, MONITOR_OFF) && !str_eq(value, MONITOR_ON) &&
+        !str_eq(value, MONITOR_MOVE))
         fault_add(warnings, o,
                   "annotation " ANNOTATION_MONITOR
-                  " is \"%s\", which has no effect; use \"off\" or \"on\", in quotes",
+                  " is \"%s\", which has no effect; use \"off\" or \"on\", in quotes, or move",
                   value);
 }
 

@@ -95,7 +95,7 @@ struct pool {
     const struct pool_entry *entries;
     size_t entry_count;
     bool avoid_buggy_ips, auto_assign;
-    bool is_unmonitored; /* ANNOTATION_MONITOR */
+    bool is_unmonitored, moves_by_port; /* ANNOTATION_MONITOR */
     enum in_use in_use;
     /* Sorted addresses of the pool that belong to nodes. Only a Service that requests one of them
      * gets it. Empty when nodes have all addresses of the pool, which must be intended. */

@@ -8,7 +8,7 @@
 #include <string.h>
 
 /* Bytes of SPEAKER_REPORT_MAX for each value, beside the history; the rest is for the keys. */
-enum { TEXT_ROOM = 300, STRINGS_ROOM = 800, SESSIONS_ROOM = 1500, FINDINGS_ROOM = 16000 };
+enum { TEXT_ROOM = 300, STRINGS_ROOM = 800, SESSIONS_ROOM = 1500, FINDINGS_ROOM = 15000 };
 
 /* --- encoding: item by item, since a tree of all would take ten times the memory --- */
 
@@ -62,6 +62,20 @@ static void add_sessions(struct text *t, const struct speaker_report *r)
     text_add(t, "]");
 }
 
+static void add_unreachable(struct text *t, const struct speaker_report *r)
+{
+    size_t end = t->len + STRINGS_ROOM, i = 0;
+
+    text_add(t, ",\"unreachable\":[");
+    while (i < r->unreachable_count &&
+           add_take(t, i > 0 ? "," : "",
+                    json_pack("{s:s, s:i}", "network", prefix_format(r->unreachable[i].prefix).s,
+                              "port", r->unreachable[i].port),
+                    end))
+        i++;
+    text_add(t, "]");
+}
+
 static void add_strings(struct text *t, const char *key, const struct string_list *list)
 {
     size_t end = t->len + STRINGS_ROOM, i = 0;
@@ -86,6 +100,8 @@ char *speaker_report_encode(const struct speaker_report *r)
         add_strings(&t, "unreached", &r->unreached);
     if (r->no_carrier.count > 0)
         add_strings(&t, "noCarrier", &r->no_carrier);
+    if (r->unreachable_count > 0)
+        add_unreachable(&t, r);
     if (r->proxies.count > 0)
         add_strings(&t, "proxyArp", &r->proxies);
     if (r->lacks.count > 0)
@@ -148,6 +164,21 @@ static void decode_sessions(struct speaker_report *r, const json_t *list, struct
     r->session_down_count = json_array_size(list);
 }
 
+static void decode_unreachable(struct speaker_report *r, const json_t *list, struct arena *a)
+{
+    struct unreachable *all = arena_calloc(a, json_array_size(list), sizeof(*all));
+
+    r->unreachable = all;
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *item = json_array_get(list, i);
+        struct unreachable *u = &all[r->unreachable_count];
+
+        u->port = (uint16_t)number_of(item, "port", UINT16_MAX);
+        r->unreachable_count +=
+            prefix_parse(&u->prefix, copy_of(json_object_get(item, "network"), "", a));
+    }
+}
+
 static void decode_lists(struct speaker_report *r, const json_t *o, struct arena *a)
 {
     const json_t *list = json_object_get(o, "findings"), *item;
@@ -182,6 +213,7 @@ bool speaker_report_decode(struct speaker_report *ret, const char *text, struct 
         .fast_obstacle = copy_of(json_object_get(o, "fastDetection"), NULL, a),
     };
     decode_lists(ret, o, a);
+    decode_unreachable(ret, json_object_get(o, "unreachable"), a);
     decode_sessions(ret, json_object_get(o, "sessionsDown"), a);
     json_decref(o);
     return is_report;

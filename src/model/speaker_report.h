@@ -6,6 +6,7 @@
  *     {"pod": UID, "version": "0.1.0 (69b23d92c1a4)", "probeIntervalMs": 30000,
  *      "unreached": ["192.0.2.12"], "fastDetection": "", "noCarrier": ["192.0.2.0/24", "eth1"],
  *      "proxyArp": ["02:00:00:00:00:01"], "sessionsDown": [{"peer": "tor", "why": "..."}],
+ *      "unreachable": [{"network": "192.0.2.240/32", "port": 80}],
  *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
  *                    "cause": "refused", "text": "...", "since": 1797861727}],
  *      "history": [as `status history -o json`]}
@@ -20,6 +21,7 @@
 #include "base/mem.h"
 #include "model/finding.h"
 #include "model/object.h"
+#include "model/unreachable.h"
 
 #define SPEAKER_REPORT_CONDITION "steellb.io/Report"
 
@@ -43,6 +45,8 @@ struct speaker_report {
     const char *fast_obstacle;    /* NULL: no fast detection; "": it is in effect */
     /* Networks of pools, and interfaces that L2Advertisements name, whose link is down. */
     struct string_list no_carrier;
+    const struct unreachable *unreachable; /* as far as it counts in elections */
+    size_t unreachable_count;
     struct string_list proxies; /* hardware addresses of routers with proxy ARP */
     struct string_list lacks;   /* a sentence for each feature that a missing permission prevents */
     const struct session_down *sessions_down;

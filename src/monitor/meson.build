@@ -2,7 +2,13 @@ lib_monitor = static_library('monitor',
   files(
     'monitor.c',
     'conflict_probes.c',
+    'link_hosts.c',
     'mac_owners.c',
+    'reachability.c',
+    'reachability_fsm.c',
+    'reachability_wire.c',
+    'reminders.c',
+    'witness.c',
   ),
   dependencies: [probe, membership],
   include_directories: src_inc)

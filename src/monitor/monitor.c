@@ -24,7 +24,8 @@ struct watched {
     uint32_t took_us, since_s;
     uint8_t result, owners;   /* enum probe_result; diagnosis_owners */
     uint8_t port, port_count; /* `port`: the index of that of the cause */
-    bool is_routed, keeps_source, is_seen;
+    uint8_t complaints;       /* enum monitor_complaints */
+    bool is_routed : 1, keeps_source : 1, is_seen : 1, is_steady : 1;
     uint16_t ports[]; /* followed by the source port of the last SYN that each has accepted */
 };
 
@@ -116,6 +117,18 @@ static struct monitor_change change_of(const struct watched *w, enum cause befor
     return c;
 }
 
+static void complain(const struct monitor *m, const struct watched *w, enum cause cause,
+                     bool counts)
+{
+    uint32_t announcer = w->is_steady ? 0 : w->announcer;
+    bool is_of_port = cause == CAUSE_SILENT || cause == CAUSE_REFUSED || cause == CAUSE_REJECTED;
+
+    if (cause == CAUSE_UNRESOLVED && w->complaints != COMPLAIN_NEVER)
+        m->options.complain(m->options.arg, announcer, w->ip, 0);
+    if (is_of_port && counts && w->complaints == COMPLAIN_OF_PORTS)
+        m->options.complain(m->options.arg, announcer, w->ip, w->ports[w->port]);
+}
+
 /* Frees `asking`. */
 static void end_round(struct monitor *m, struct asking *asking)
 {
@@ -136,6 +149,7 @@ static void end_round(struct monitor *m, struct asking *asking)
     }
     stop_asking(m, w);
     arm(m);
+    complain(m, w, cause, counts);
     if (!differs)
         return;
     free(w->text);
@@ -253,6 +267,8 @@ const char *monitor_event(const struct monitor_change *c)
         return "addressAnswers";
     case MONITOR_IN_USE:
         return "addressInUse";
+    case MONITOR_MOVED:
+        return "addressMoved";
     case MONITOR_DIFFERS:
         return NULL;
     }
@@ -269,8 +285,9 @@ void monitor_log(const char *service, const struct monitor_change *c)
         log_info("address answers again", F_S("event", monitor_event(c)), F_S("service", service),
                  F_S("ip", address.s));
     else
-        log_warn(c->kind == MONITOR_LOST ? "address does not answer"
-                                         : "another host has the address",
+        log_warn(c->kind == MONITOR_LOST    ? "address does not answer"
+                 : c->kind == MONITOR_MOVED ? "address has moved to this node"
+                                            : "another host has the address",
                  F_S("event", monitor_event(c)), F_S("service", service), F_S("ip", address.s),
                  F_S("reason", c->text));
 }
@@ -310,6 +327,8 @@ static void update(struct monitor *m, struct watched *w, const struct monitor_wi
     w->is_seen = true;
     w->answered = w->keeps_source == wish->keeps_source ? w->answered : 0;
     w->keeps_source = wish->keeps_source;
+    w->is_steady = wish->is_steady;
+    w->complaints = (uint8_t)wish->complaints;
     if (w->scheduled.is_added && w->announcer == wish->announcer && w->is_routed == wish->is_routed)
         return;
     w->answered = w->is_routed == wish->is_routed ? w->answered : 0; /* else it takes another way */

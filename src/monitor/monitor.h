@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Monitors whether the addresses of Services answer. One node that does not announce an address
- * probes it as a client would (probe/probe.h), at each port. Results are reported, and change no
- * announcement.
+ * probes it as a client would (probe/probe.h), at each port. Results are reported; only
+ * reachability.h can make an address move because of them.
  */
 #pragma once
 
@@ -24,6 +24,7 @@ struct monitor_change {
         MONITOR_BACK,
         MONITOR_DIFFERS, /* any other change of what is known, which is worth no Event */
         MONITOR_IN_USE,  /* another host had it before it was announced here */
+        MONITOR_MOVED,   /* this node announces it, because clients could not reach the last one */
     } kind;
     uint32_t announcer; /* of the monitor_wish; 0: not known */
     const char *text;   /* what a client sees; "" for MONITOR_DIFFERS */
@@ -42,6 +43,9 @@ struct monitor_options {
     /* Fills in the stations and the announcer (monitor_wish.announcer) of o->probe. */
     void (*identify)(void *arg, uint32_t announcer, struct observation *o);
     void (*changed)(void *arg, const void *holder, const struct monitor_change *change);
+    /* As monitor_wish.complaints asks. `announcer`: 0 if the node may be another than that of the
+     * wish. `port`: 0 for ARP or NDP. */
+    void (*complain)(void *arg, uint32_t announcer, struct ip ip, uint16_t port);
     void *arg;
 };
 
@@ -53,6 +57,13 @@ const struct asking_tools *monitor_tools(const struct monitor *m); /* for other 
 /* Frees the list that a holder still has after monitor_free. Returns NULL. */
 struct watched *watched_free(struct watched *first);
 
+/* The failures for which this node would take the address over. */
+enum monitor_complaints {
+    COMPLAIN_NEVER,
+    COMPLAIN_OF_LINK,  /* each probe without a reply by ARP or NDP */
+    COMPLAIN_OF_PORTS, /* also each that counts as a failure of a port */
+};
+
 /* The addresses that this node must probe for a holder (a Service). */
 struct monitor_wish {
     const struct ip *ips;
@@ -62,6 +73,8 @@ struct monitor_wish {
     bool is_routed;     /* announced by BGP alone: probe through the router */
     bool keeps_source;  /* as in struct observation */
     uint32_t announcer; /* hash of the announcing node; changes when the address moves */
+    bool is_steady;     /* another node than `announcer` may have kept the address */
+    enum monitor_complaints complaints;
 };
 
 /* `of` is in the holder's record, NULL at first. Costs little when nothing has changed. */

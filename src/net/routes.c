@@ -145,6 +145,56 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
     }
 }
 
+struct neighbour_walk {
+    uint32_t ifindex;
+    void (*fn)(void *arg, struct ip ip);
+    void *arg;
+};
+
+static int read_neighbour_attr(const struct nlattr *attr, void *arg)
+{
+    const struct neighbour_walk *w = arg;
+
+    if (mnl_attr_get_type(attr) == NDA_DST)
+        w->fn(w->arg, netlink_ip(attr));
+    return MNL_CB_OK;
+}
+
+static int read_neighbour(const struct nlmsghdr *nlh, void *arg)
+{
+    const struct neighbour_walk *w = arg;
+    const struct ndmsg *n = mnl_nlmsg_get_payload(nlh);
+
+    if (mnl_nlmsg_get_payload_len(nlh) >= sizeof(*n) && n->ndm_ifindex == (int)w->ifindex &&
+        (n->ndm_state & NUD_NOARP) == 0)
+        (void)mnl_attr_parse(nlh, sizeof(*n), read_neighbour_attr, arg); /* it never stops */
+    return MNL_CB_OK;
+}
+
+/* Does not block: the kernel writes the next part of a dump while the last one is read. */
+void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
+                           void (*fn)(void *arg, struct ip ip), void *arg)
+{
+    enum { ROOM = 32768 }; /* the largest part of a dump */
+    CLEANUP(xfreep) void *bytes = xcalloc(1, ROOM);
+    struct neighbour_walk walk = {ifindex, fn, arg};
+    struct nlmsghdr *nlh = mnl_nlmsg_put_header(bytes);
+    struct ndmsg *n = mnl_nlmsg_put_extra_header(nlh, sizeof(*n));
+    ssize_t len;
+
+    nlh->nlmsg_type = RTM_GETNEIGH;
+    nlh->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
+    nlh->nlmsg_seq = ++r->sequence;
+    n->ndm_family = family == IP_V4 ? AF_INET : AF_INET6;
+    mnl_attr_put_u32(nlh, NDA_IFINDEX, ifindex);
+    if (mnl_socket_sendto(r->ask, nlh, nlh->nlmsg_len) < 0)
+        return;
+    do
+        len = mnl_socket_recvfrom(r->ask, bytes, ROOM);
+    while (len > 0 &&
+           mnl_cb_run(bytes, (size_t)len, r->sequence, 0, read_neighbour, &walk) == MNL_CB_OK);
+}
+
 /* --- events --- */
 
 static void on_readable(evutil_socket_t fd, short what, void *arg)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Queries the kernel's routing tables by rtnetlink, and reports when their results may have
+ * Queries the kernel's routing and neighbour tables by rtnetlink, and reports when routes may have
  * changed. Queries do not block.
  */
 #pragma once
@@ -39,3 +39,7 @@ struct route_reply {
 
 /* False when there is no route. */
 bool routes_ask(struct routes *r, const struct route_question *q, struct route_reply *ret);
+
+/* The addresses in the kernel's neighbour table for an interface, whether they answer or not. */
+void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
+                           void (*fn)(void *arg, struct ip ip), void *arg);

@@ -91,6 +91,20 @@ static void check_links(struct cluster_status *s, const struct plan *p)
     }
 }
 
+static void check_reachability(struct cluster_status *s, const struct plan *p)
+{
+    for (size_t i = 0; i < p->reports.whole_count; i++) {
+        const struct node_report *r = &p->reports.items[i];
+
+        for (size_t k = 0; k < r->report.unreachable_count; k++) {
+            CLEANUP(text_done) struct text t = {0};
+
+            unreachable_add_text(&t, r->node, &r->report.unreachable[k]);
+            problem_add(s, "%s", text_str(&t));
+        }
+    }
+}
+
 static void check_sessions(struct cluster_status *s, const struct plan *p)
 {
     for (size_t i = 0; p->cfg != NULL && i < p->cfg->peer_count; i++) {
@@ -385,6 +399,7 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
     if (p->is_listed[OBJ_CONFIGURATION_STATE])
         check_reports(s);
     check_links(s, p);
+    check_reachability(s, p);
     check_sessions(s, p);
     note_drained(s, p);
     check_rights(s, p);

@@ -331,6 +331,8 @@ void reported_add_links(struct decide_node *n, const struct speaker_report *r, s
 {
     struct prefix *networks = arena_calloc(a, r->no_carrier.count, sizeof(*networks));
 
+    n->unreachable = r->unreachable;
+    n->unreachable_count = r->unreachable_count;
     n->cut_off = networks;
     n->cut_off_count = 0;
     n->no_carrier =

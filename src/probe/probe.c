@@ -227,15 +227,18 @@ static int listener_for(struct prober *p, const struct probe_path *path, struct 
     return 0;
 }
 
-/* Older runs send their requests first, or new ones could take every turn. */
+/* Urgent runs send their requests first, then older ones, or new ones could take every turn. */
 static void add_run(struct prober *p, struct run *run, struct mono now)
 {
     struct run **end = &p->runs;
 
     for (; *end != NULL; end = &(*end)->next) {
+        if (run->fsm.question.is_urgent && !(*end)->fsm.question.is_urgent)
+            break;
         if ((*end)->fn != NULL && probe_fsm_requests(&(*end)->fsm, now))
             tick(p, *end, now);
     }
+    run->next = *end;
     *end = run;
     p->run_count++;
     tick(p, run, now);

@@ -157,7 +157,9 @@ enum probe_act probe_fsm_hear(struct probe_fsm *f, const struct probe_heard *h, 
         h->to_port != f->question.port || h->from_port != f->from_port ||
         h->sequence != f->sequence)
         return PROBE_SEND_NOTHING;
-    if (f->step == PROBE_KNOCKING) {
+    if (f->step == PROBE_KNOCKING &&
+        (h->kind == PROBE_HEARD_ACCEPT || !f->question.ignores_refusals)) {
+        memcpy(f->replied_by, h->mac, MAC_LEN);
         f->rejection = h->rejection;
         decide(f, result_of(h->kind), now);
     }

@@ -18,9 +18,11 @@ struct probe_question {
      * section 2.1.1; for IPv6 duplicate address detection, RFC 4862 section 5.4).
      */
     bool is_conflict_probe;
-    bool awaits_all;    /* stations for a second, since Linux delays replies by proxy */
-    uint16_t from_port; /* of the SYN; 0: a new one */
-    bool has_station;   /* `via` was resolved a moment ago, to `station` */
+    bool awaits_all;       /* stations for a second, since Linux delays replies by proxy */
+    bool is_urgent;        /* its requests leave before those of other probes */
+    bool ignores_refusals; /* a RST or ICMP error, which any host can forge, counts as silence */
+    uint16_t from_port;    /* of the SYN; 0: a new one */
+    bool has_station;      /* `via` was resolved a moment ago, to `station` */
     uint8_t station[MAC_LEN];
 };
 
@@ -61,6 +63,7 @@ struct probe_fsm {
     unsigned station_count;
     enum probe_result result;
     enum probe_rejection rejection; /* PROBE_REJECTED */
+    uint8_t replied_by[MAC_LEN];    /* the sender of the answer to the SYN */
     int64_t took_ns; /* from the last SYN, or request, to its answer; valid with an answer */
 };
 

@@ -39,13 +39,16 @@ static void *record_new(size_t size, const struct text *strings)
 }
 
 static const char *const yields[] = {NULL, "early", "late"};
+static const char *const monitors[] = {NULL, MONITOR_OFF, MONITOR_ON, MONITOR_MOVE};
 
-static uint8_t yield_of(const struct object *o)
+/* The index of an annotation's value among `count` values; 0: none of them. */
+static uint8_t index_of(const struct object *o, const char *key, const char *const *values,
+                        uint8_t count)
 {
-    const char *value = label_find(&o->meta.annotations, ANNOTATION_YIELD);
-    uint8_t i = ARRAY_SIZE(yields) - 1;
+    const char *value = label_find(&o->meta.annotations, key);
+    uint8_t i = count - 1;
 
-    while (i > 0 && !str_eq(value, yields[i]))
+    while (i > 0 && !str_eq(value, values[i]))
         i--;
     return i;
 }
@@ -76,9 +79,9 @@ struct service_record *service_record_new(const struct object *o)
     r->is_local = str_eq(s->external_traffic_policy, "Local");
     r->has_class = s->load_balancer_class != NULL;
     r->port_count = (uint8_t)port_count;
-    r->is_unmonitored = !decide_is_monitored(&o->meta, NULL);
+    r->monitor = index_of(o, ANNOTATION_MONITOR, monitors, ARRAY_SIZE(monitors));
     r->health_port = s->health_check_node_port;
-    r->yield = yield_of(o);
+    r->yield = index_of(o, ANNOTATION_YIELD, yields, ARRAY_SIZE(yields));
     r->parts = (uint8_t)service_parts_announced(o);
     r->may_share = annotation_find(&o->meta, ANNOTATION_SHARING) != NULL;
     return r;
@@ -204,9 +207,9 @@ struct object *service_record_read(const struct service_record *r, struct arena 
     if (*home != '\0')
         annotations[o->meta.annotations.count++] =
             (struct label){.key = ANNOTATION_HOME, .value = home};
-    if (r->is_unmonitored)
+    if (r->monitor != 0)
         annotations[o->meta.annotations.count++] =
-            (struct label){.key = ANNOTATION_MONITOR, .value = MONITOR_OFF};
+            (struct label){.key = ANNOTATION_MONITOR, .value = monitors[r->monitor]};
     if (r->yield != 0)
         annotations[o->meta.annotations.count++] =
             (struct label){.key = ANNOTATION_YIELD, .value = yields[r->yield]};

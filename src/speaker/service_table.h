@@ -16,8 +16,9 @@ struct service_record {
     uint16_t health_port;
     uint8_t port_count; /* decide_asked_ports */
     uint8_t yield;      /* the annotation: an index of yields in service_table.c */
+    uint8_t monitor;    /* the same, of monitors */
     uint8_t parts;      /* service_parts_announced */
-    bool is_load_balancer, is_local, has_class, may_share, is_unmonitored;
+    bool is_load_balancer, is_local, has_class, may_share;
     /* uid, resource version, class, home, labels with their values, addresses; then the ports */
     char strings[];
 };

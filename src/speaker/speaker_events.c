@@ -223,7 +223,10 @@ void service_event_monitor(void *arg, struct announced *announced,
     const struct speaker_service *s = service_of_announced(announced);
 
     monitor_log(s->key, change);
-    if (monitor_event(change) != NULL)
+    if (change->kind == MONITOR_MOVED)
+        tell_service(sp, s, KUBE_EVENT_WARNING, monitor_event(change),
+                     xasprintf("moved to node \"%s\": %s", sp->options->node, change->text));
+    else if (monitor_event(change) != NULL)
         tell_service(sp, s, change->kind == MONITOR_BACK ? KUBE_EVENT_NORMAL : KUBE_EVENT_WARNING,
                      monitor_event(change),
                      xasprintf("asked from node \"%s\": %s", sp->options->node, change->text));

@@ -112,7 +112,7 @@ static bool has_pool_in(const struct snapshot *cfg, struct prefix network)
 }
 
 /* Other networks, as that of an idle container bridge, are often without carrier. */
-static struct string_list without_carrier(const struct speaker *sp, struct arena *a)
+static void add_links(struct speaker_report *r, const struct speaker *sp, struct arena *a)
 {
     struct decide_node me = {0};
     struct string_list list = {0};
@@ -125,7 +125,9 @@ static struct string_list without_carrier(const struct speaker *sp, struct arena
     }
     for (size_t i = 0; i < me.no_carrier.count; i++)
         list.items[list.count++] = me.no_carrier.items[i];
-    return list;
+    r->no_carrier = list;
+    r->unreachable = me.unreachable;
+    r->unreachable_count = me.unreachable_count;
 }
 
 static void collect(struct collected *c, struct speaker_report *r, const struct speaker *sp)
@@ -148,7 +150,7 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
     c->unreached.items = arena_calloc(c->arena, membership_peer_count(m), sizeof(char *));
     membership_each_missing(m, add_unreached, c);
     r->has_gossip = true;
-    r->no_carrier = without_carrier(sp, c->arena);
+    add_links(r, sp, c->arena);
     r->unreached = c->unreached;
     if (membership_has_fast(m))
         r->fast_obstacle = membership_fast_obstacle(m) != NULL ? membership_fast_obstacle(m) : "";

@@ -7,6 +7,7 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "model/json_text.h"
+#include "monitor/reachability.h"
 #include "status/history_reply.h"
 
 #include <stdlib.h>
@@ -127,13 +128,38 @@ static void add_member(const struct membership_peer *p, void *arg)
     json_array_append_new(array, entry);
 }
 
+struct unreachable_report {
+    json_t *array;
+    const struct membership *membership;
+};
+
+static void add_unreachable(const struct membership_peer *p, void *arg)
+{
+    const struct unreachable_report *r = arg;
+    const struct member_interfaces *l = membership_interfaces(r->membership, p->node);
+
+    for (size_t i = 0; p->alive && l != NULL && i < l->unreachable.count; i++) {
+        const struct unreachable *u = &l->unreachable.items[i];
+        CLEANUP(text_done) struct text t = {0};
+
+        unreachable_add_text(&t, p->node, u);
+        json_array_append_new(r->array, json_pack("{s:s, s:s, s:i, s:s}", "node", p->node,
+                                                  "network", prefix_format(u->prefix).s, "port",
+                                                  (int)u->port, "text", text_str(&t)));
+    }
+}
+
 static void member_report(json_t *root, const struct membership *m)
 {
     json_t *members = json_array();
+    struct unreachable_report unreachable = {json_array(), m};
     const char *obstacle = membership_fast_obstacle(m);
 
     membership_each(m, add_member, members);
     json_object_set_new(root, "members", members);
+    if (reachability_is_in_effect(m))
+        membership_each(m, add_unreachable, &unreachable);
+    json_object_set_new(root, "unreachable", unreachable.array);
     json_object_set_new(root, "fastDetection", json_string(obstacle == NULL ? "on" : obstacle));
 }
 

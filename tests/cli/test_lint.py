@@ -121,7 +121,7 @@ def test_a_misspelt_annotation(warnings, key, near):
     "o, key, told",
     [
         (pool("home", "192.0.2.0/28"), "steellb.io/kep", "is unknown, and has no effect; did you mean steellb.io/keep?"),
-        (pool("home", "192.0.2.0/28"), "steellb.io/monitor", 'is "x", which has no effect; use "off" or "on", in quotes'),
+        (pool("home", "192.0.2.0/28"), "steellb.io/monitor", 'is "x", which has no effect; use "off" or "on", in quotes, or move'),
         (l2("lan"), "steellb.io/keep", "is unknown, and has no effect; it belongs on the IPAddressPool"),
         (bgp("routed"), "steellb.io/weights", "is unknown, and has no effect; did you mean steellb.io/weight?"),
         (peer("router", "192.0.2.99"), "steelb.io/return", "is unknown, and has no effect; did you mean steellb.io/return?"),

@@ -113,6 +113,26 @@ def test_no_rules(cluster):
     until(lambda: any(a["answers"] for a in asked(net, address)), PATIENCE, f"{address} answers again")
 
 
+def test_a_node_without_rules_loses_an_address_that_asks_for_it(cluster):
+    """Uses the Service that the preceding tests created."""
+    net, plane, _ = cluster
+    address = ADDRESSES["layer2"][0]
+    [owner] = [s["status"]["node"] for s in plane.admin.list("ServiceL2Status", NAMESPACE)]
+    cause = f"node {owner} does not accept connections to {address} port {PORT}, though another node does"
+    plane.admin.patch("Service", "layer2", {"metadata": {"annotations": {"steellb.io/monitor": "move"}}}, "default")
+    plane.proxies[owner].stop()
+    try:
+        net.run(owner, "nft", "flush", "ruleset")
+        until(lambda: cause in status(net, plane), PATIENCE, "status names the node", step=1)
+        until_event(plane, "layer2", "addressMoved", cause)
+        until(lambda: explain(net, plane, "layer2").endswith(", and answers"), PATIENCE, "explain knows the new node")
+        assert f"by {owner} " not in explain(net, plane, "layer2")
+    finally:
+        plane.proxies[owner].start()
+        plane.admin.patch("Service", "layer2", {"metadata": {"annotations": {"steellb.io/monitor": None}}}, "default")
+    until(lambda: cause not in status(net, plane), PATIENCE, "it ends with the annotation", step=1)
+
+
 def status(net, plane):
     return net.run("plane", binary(), "status", "--cluster", "--kubeconfig", plane.kubeconfig("admin"), check=False)
 

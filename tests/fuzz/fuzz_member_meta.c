@@ -44,6 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     for (size_t i = 0; i < m.unready.count; i++)
         require(again.unready.items[i].service == m.unready.items[i].service &&
                 again.unready.items[i].order == m.unready.items[i].order);
+    require(member_unreachable_eq(&again.interfaces.unreachable, &m.interfaces.unreachable));
     require_same(&again.interfaces.no_carrier, &m.interfaces.no_carrier);
     require_same(&again.interfaces.absent, &m.interfaces.absent);
     require(member_report_eq(&again.interfaces.report, &m.interfaces.report));

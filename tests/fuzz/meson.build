@@ -29,6 +29,7 @@ fuzz_targets = {
   'member_meta': [membership],
   'ndp': [l2],
   'path_mtu': [announce],
+  'reachability': [monitor],
   'probe': [probe],
   'heartbeat': [membership],
   'ring': [membership],

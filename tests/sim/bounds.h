@@ -17,6 +17,9 @@
  *   unnoticed  A node has failed less than the detection time ago, or has left while another
  *              one was cut off. By BGP, also a node whose messages to the router wait for a
  *              retransmission, or whose session has outlived its process.
+ *   filtered   Its ARP and NDP frames are lost. It is doubted from then on, or from the failure of
+ *              its ports if an object has asked for that, until it must have recovered. It may
+ *              recover RECOVERY_NS after the end of the first such fault.
  *   unclear    Speakers may rightly have different configurations: it lacks the pool of an
  *              address in use, or was edited while invalid. Or the controller has yet to take
  *              the address from a Service that may not share it, or no longer asks for it.
@@ -62,7 +65,7 @@
  *                   client's cache has another.                 during it. The owner was unplugged,
  *                                                               and has yet to hear a speaker, or
  *                                                               the other one has ended meanwhile;
- *                                                               it got SIGTERM.
+ *                                                               it got SIGTERM, or was filtered.
  *   N2-dropped      The last node stops while it is allowed;    Split, unclear. It may have seen
  *                   after SIGTERM, while another one is able.   itself not allowed. Its proxy is
  *                   By BGP the gap lasts ROUTE_SKEW_NS.         disturbed. Another node has just
@@ -80,8 +83,8 @@
  *                   addresses, of any node. A split changes     for one address of two.
  *                   its nodes. A cause lasts while X or Y is    X or Y may have seen edits in the
  *                   behind, or a node is unnoticed, or X is     wrong order, or began at once.
- *                   not allowed.                                Without steady placement, X has
- *                                                               replaced an unnoticed node, and
+ *                   not allowed. X is doubted; without steady   Without steady placement, X has
+ *                   placement, Y may have recovered.            replaced an unnoticed node, and
  *                                                               that cause lasts.
  *                                                               With it, X began while a node was
  *                                                               behind, and another one had the
@@ -102,6 +105,10 @@
  *                                                               unnoticed.
  *   N4-apart        Two nodes answer for SHARED_OVERLAP_NS for  Split; a node is unnoticed.
  *                   an address that Services share.
+ *   N5-dark         An address stays on a filtered node for     Split, unclear. A node is behind,
+ *                   DARK_NS while another one is able, with     unnoticed, not healthy, or doubted
+ *                   policy Local by a ready endpoint.           too. It is not probed. Two nodes
+ *                                                               have no router in its network.
  *   process-*       A process crashes, never waits, ends by     A controller may end by itself.
  *                   itself, or outlasts SIGTERM by 30 s.
  */
@@ -133,6 +140,12 @@ enum { WRITES_MAX = 150 };
 #define CAUSE_NS SECONDS(3)
 #define PROXY_NS SECONDS(10) /* added to CAUSE_NS and UNFIT_NS while a proxy is disturbed */
 #define UNFIT_NS SECONDS(3)
+
+#define PROBE_NS SECONDS(2)
+#define DARK_NS SECONDS(40)     /* --probe-interval, and three probes */
+#define RECOVERY_NS SECONDS(30) /* doubled for each further failure of the node */
+enum { RECOVERY_DOUBLINGS = 5 };
+#define RECOVERY_ROUNDS_NS SECONDS(45) /* the first and the last round, each after a pause */
 
 /* Gossip probes each member within two rounds, then suspects it for 4 s. Without other members
  * that confirm the suspicion, as when several fail together, that takes 24 s. */

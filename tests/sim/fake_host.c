@@ -95,7 +95,7 @@ static struct ip link_local(int host, int link)
     return (struct ip){UINT64_C(0xfe80) << 48, (uint64_t)(link + 1) << 8 | (uint64_t)host, IP_V6};
 }
 
-static struct ip in_prefix(int host, int link)
+struct ip host_in_prefix(int host, int link)
 {
     uint64_t network = UINT64_C(0x20010db8000a0000) + ((uint64_t)link << 16) + state.prefixes[link];
 
@@ -116,8 +116,8 @@ void interfaces_each(const struct interfaces *l, interface_fn fn, void *arg)
             .broadcast = true,
             .carrier_ups = 1 + (link > 0 ? 0 : state.carrier_ups[l->host]),
             .link_local = link_local(l->host, link),
-            .global_v6 = link > 0 ? in_prefix(l->host, link) : h->v6,
-            .prefix = prefix_of(in_prefix(l->host, link), 64),
+            .global_v6 = link > 0 ? host_in_prefix(l->host, link) : h->v6,
+            .prefix = prefix_of(host_in_prefix(l->host, link), 64),
         };
 
         memcpy(i.name, link > 0 ? "eth1" : "eth0", sizeof("eth0"));
@@ -135,9 +135,9 @@ static void list_addresses(struct host_address ret[ADDRESSES], int host)
     const struct host_address all[ADDRESSES] = {
         {.ip = h->v4, .prefix_len = 16, .ifindex = IFINDEX_LAN},
         {.ip = h->v6, .prefix_len = 64, .ifindex = IFINDEX_LAN},
-        {.ip = in_prefix(host, 0), .prefix_len = 64, .ifindex = IFINDEX_LAN},
+        {.ip = host_in_prefix(host, 0), .prefix_len = 64, .ifindex = IFINDEX_LAN},
         {.ip = link_local(host, 0), .prefix_len = 64, .ifindex = IFINDEX_LAN},
-        {.ip = in_prefix(host, 1), .prefix_len = 64, .ifindex = IFINDEX_LAN + 1},
+        {.ip = host_in_prefix(host, 1), .prefix_len = 64, .ifindex = IFINDEX_LAN + 1},
         {.ip = link_local(host, 1), .prefix_len = 64, .ifindex = IFINDEX_LAN + 1},
     };
 
@@ -202,7 +202,19 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
                                     .local = ip_eq(q->to, all[i].ip)};
         return true;
     }
-    return false;
+    if (q->device != IFINDEX_LAN || q->to.family != IP_V4)
+        return false;
+    *ret = (struct route_reply){.ifindex = IFINDEX_LAN, .gateway = network_host(HOST_ROUTER)->v4};
+    return true;
+}
+
+/* For IPv6 there is no default route. */
+void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
+                           void (*fn)(void *arg, struct ip ip), void *arg)
+{
+    (void)r;
+    if (ifindex == IFINDEX_LAN)
+        fn(arg, network_address(HOST_ROUTER, family));
 }
 
 /* --- the process: it has all privileges, and is alone on its host --- */

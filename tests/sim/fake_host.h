@@ -14,3 +14,4 @@ void host_forget(const struct process *p);
 
 /* Link 0 gets 2001:db8:a:NUMBER::/64, link 1 2001:db8:b:NUMBER::/64. The first number is 0. */
 void hosts_set_prefix(int link, unsigned number);
+struct ip host_in_prefix(int host, int link); /* its address there */

@@ -49,6 +49,15 @@ static void unplug(const struct fault *f)
     judge_on_host(f->host);
 }
 
+static void filter(const struct fault *f)
+{
+    struct host *h = network_host(f->host);
+
+    *(step_choice(f->step, "how", "frames|ports") == 0 ? &h->frames_lost : &h->syns_lost) +=
+        f->sign;
+    judge_on_host(f->host);
+}
+
 /* `from` has the digits of the other nodes; without it, all. */
 static unsigned other_nodes(const struct fault *f)
 {
@@ -168,6 +177,7 @@ static const struct verb {
 } verbs[] = {
     {"stop", stop, false, false},
     {"unplug", unplug, true, true},
+    {"filter", filter, true, true},
     {"cut", cut, true, true},
     {"close", close_port, true, true},
     {"partition", partition, true, true},

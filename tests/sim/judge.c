@@ -243,6 +243,7 @@ static void look_around(void)
         look_at_causes(n);
         look_at_link(n);
     }
+    filters_look_at_nodes(c);
 }
 
 static void look(void)
@@ -314,6 +315,7 @@ static void on_change(const struct api_change *c)
                                          (!was_stuck && is_unseen(judge.configured_at)));
     judge.configured_at = is_config ? clock_now() : judge.configured_at;
     proxies_on_change();
+    filters_on_change(c);
     addresses_on_change(c, &judge.before);
     announcing_on_change(c, &judge.before);
     judge.before = *facts();

@@ -407,7 +407,8 @@ static void check_owners(const struct look *l)
         fail_at(l, "N4-apart", was, "all answer for the shared address");
     if (!is_several_nodes(was))
         r->overlap_since = l->now;
-    if (ends_unheard(l))
+    /* Hosts have missed its frames, or it those of another node. */
+    if (ends_unheard(l) || ((was | l->present) & l->c->filtered) != 0)
         l->address->neighbour = -1;
     if (was != l->present || was == 0 || is_several_nodes(was) || l->address->neighbour < 0 ||
         NODE_BIT(l->address->neighbour) == was)
@@ -444,6 +445,9 @@ static bool has_cause(const struct look *l, int from, int to)
 
     if (service < 0 || later_of(r->edited_at, r->unclear_until) >= since ||
         has_changed(l, from, since) || (l->track->allowed & NODE_BIT(from)) == 0)
+        return true;
+    if ((l->c->doubted & (r->is_several ? EVERY_NODE : NODE_BIT(from))) != 0 ||
+        (!r->is_steady && (l->c->recovered & NODE_BIT(to)) != 0))
         return true;
     if (wished == to && (state.is_wished[service] || state.wish_ended_at[service] >= since))
         return true;
@@ -548,6 +552,16 @@ static void check_move(const struct look *l)
     r->owner = owner;
 }
 
+/* Services that share an address may have different candidates. */
+static unsigned standbys_of(const struct look *l)
+{
+    const struct record *r = l->record;
+
+    if (r->is_former || l->is_unclear || (r->is_shared && r->is_local))
+        return 0;
+    return able_nodes(l) & (r->is_local ? r->ready : EVERY_NODE);
+}
+
 void announcing_look(const struct circumstances *c, struct address *a)
 {
     struct look l = {.c = c, .address = a, .record = record_of(a), .now = clock_now()};
@@ -573,6 +587,7 @@ void announcing_look(const struct circumstances *c, struct address *a)
         if (l.protocol == LAYER2) {
             check_owners(&l);
             check_move(&l);
+            filters_look(c, a, l.present, standbys_of(&l));
         }
         l.track->seen = l.nodes;
         l.track->present = l.present;

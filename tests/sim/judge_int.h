@@ -27,6 +27,9 @@ struct circumstances {
     unsigned unnoticed, starting;
     unsigned behind;
     unsigned bad_proxies; /* disturbed within PROXY_NS */
+    unsigned filtered;    /* its ARP and NDP frames are lost */
+    unsigned doubted;     /* it may count as unreachable */
+    unsigned recovered;   /* of these, that may end now */
     struct node_standing nodes[NODES_MAX];
     int64_t split_until, returned_at;
     int64_t resumed_at;    /* the last time that a node returned with the same process */
@@ -61,6 +64,14 @@ void kept_at_rest(void);
 
 /* Whether two versions of a Service ask for the same addresses. */
 bool requests_are_same(const struct api_object *a, const struct api_object *b);
+
+/* --- judge_filters.c: N5 --- */
+
+void filters_on_change(const struct api_change *c);
+void filters_look_at_nodes(struct circumstances *c); /* sets the members about filters */
+/* `owners`: the nodes that answer for the address; `standbys`: those that could. */
+void filters_look(const struct circumstances *c, const struct address *a, unsigned owners,
+                  unsigned standbys);
 
 /* --- judge_announcing.c: N1 to N4 --- */
 

@@ -12,6 +12,7 @@
 
 #include <errno.h>
 #include <netinet/icmp6.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,6 +24,9 @@ enum {
     ICMP_AT = 54,
     ND_TARGET_AT = 62,
     SOLICIT_LEN = 86,
+    TCP4_AT = 34,
+    TCP_FLAGS_AT = 13,
+    TCP_LEN = 20,
 };
 
 static const uint8_t broadcast[MAC_LEN] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
@@ -136,7 +140,7 @@ struct frame {
 static void transmit(int from, const uint8_t *bytes, size_t len);
 
 /* The kernel of a host answers for its own addresses. */
-static void answer_for_host(int host, const struct frame *f)
+static void answer_for_host(int host, const struct frame *f, struct ip target)
 {
     const struct host *h = network_host(host);
     uint8_t reply[NDP_ADVERT_LEN];
@@ -154,13 +158,53 @@ static void answer_for_host(int host, const struct frame *f)
         transmit(host, reply, ARP_FRAME_LEN);
     } else if (ndp_read(&solicit, f->bytes, f->len) == 0) {
         struct ndp_advert a = {
-            .from = h->v6, .to = solicit.from, .target = h->v6, .solicited = true};
+            .from = target, .to = solicit.from, .target = target, .solicited = true};
 
         memcpy(a.eth_to, solicit.eth_from, MAC_LEN);
         memcpy(a.mac, h->mac, MAC_LEN);
         ndp_write(reply, &a);
         transmit(host, reply, NDP_ADVERT_LEN);
     }
+}
+
+static void swap_bytes(uint8_t *at, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        uint8_t first = at[i];
+
+        at[i] = at[len + i];
+        at[len + i] = first;
+    }
+}
+
+/* The proxy of a node accepts every SYN of a probe. Probes ignore checksums. */
+static void accept_syn(int host, const struct frame *f)
+{
+    bool is_v4 = ethertype_of(f->bytes) == ETH_P_IP;
+    size_t tcp = is_v4 ? TCP4_AT : ICMP_AT, address_len = is_v4 ? 4 : 16;
+    uint8_t reply[SOLICIT_LEN];
+    struct rd sequence;
+    struct wr ack;
+
+    if (host >= NODES_MAX || network_host(host)->syns_lost > 0 || f->len < tcp + TCP_LEN ||
+        (!is_v4 &&
+         (ethertype_of(f->bytes) != ETH_P_IPV6 || f->bytes[NEXT_HEADER_AT] != IPPROTO_TCP)) ||
+        f->bytes[tcp + TCP_FLAGS_AT] != TH_SYN)
+        return;
+    memcpy(reply, f->bytes, f->len);
+    swap_bytes(reply, MAC_LEN);
+    swap_bytes(reply + tcp - 2 * address_len, address_len);
+    swap_bytes(reply + tcp, 2);
+    sequence = rd_from(reply + tcp + 4, 4);
+    ack = wr_to(reply + tcp + 8, 4);
+    wr_u32(&ack, rd_u32(&sequence) + 1);
+    reply[tcp + TCP_FLAGS_AT] = TH_SYN | TH_ACK;
+    transmit(host, reply, f->len);
+}
+
+static bool has_frames(int host)
+{
+    return network_is_attached(host) && network_host(host)->frames_lost == 0;
 }
 
 static bool is_on_lan(const struct socket *s)
@@ -170,8 +214,11 @@ static bool is_on_lan(const struct socket *s)
 
 static void deliver(int host, const struct frame *f, struct ip target)
 {
-    if (ip_eq(target, network_address(host, target.family)))
-        answer_for_host(host, f);
+    if (target.family == IP_NONE)
+        accept_syn(host, f);
+    else if (ip_eq(target, network_address(host, target.family)) ||
+             ip_eq(target, host_in_prefix(host, 0)))
+        answer_for_host(host, f, target);
     for (struct socket *s = NULL; (s = socket_next(host, s)) != NULL;) {
         if (is_on_lan(s) && s->ethertype == ethertype_of(f->bytes) &&
             (s->filter == NULL || filter_place(s->filter, target) < s->filter->count))
@@ -193,7 +240,7 @@ static void on_frame(void *arg)
         a->neighbour = f->from;
     }
     for (int host = 0; host <= HOST_ROUTER; host++) {
-        if (host != f->from && network_is_attached(host) &&
+        if (host != f->from && has_frames(host) &&
             (is_for_all || memcmp(f->bytes, network_host(host)->mac, MAC_LEN) == 0))
             deliver(host, f, target);
     }
@@ -204,7 +251,7 @@ static void transmit(int from, const uint8_t *bytes, size_t len)
 {
     struct frame *f;
 
-    if (!network_is_attached(from))
+    if (!has_frames(from))
         return;
     f = xmalloc(sizeof(*f) + len);
     *f = (struct frame){from, len};

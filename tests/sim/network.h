@@ -23,6 +23,8 @@ struct host {
     uint8_t mac[MAC_LEN];
     bool is_off;
     int no_carrier, unplugged; /* the host notices only the first */
+    int frames_lost;           /* ARP and NDP frames and probes are lost; IP packets pass */
+    int syns_lost;             /* its proxy accepts no connection */
     int cut_to[HOSTS];         /* IP packets are lost; ARP and NDP pass */
     int closed_to[HOSTS];      /* datagrams to HEARTBEAT_PORT are lost */
     int loss_percent;          /* of IP packets to and from other nodes */

@@ -54,6 +54,8 @@ endif
 foreach name, deps : {
   'announce/announcer': [announce_node, status],
   'monitor/monitor': [fake_hosts, monitor],
+  'monitor/reachability_fsm': [monitor],
+  'monitor/reachability_wire': [monitor],
   'status/bgp_reply': [peering_bench, decide_fixture, status],
   'monitor/conflict_probes': [fake_hosts, monitor],
   'status/control': [status],

@@ -195,6 +195,7 @@ speaker:
   # [steellb] How long a drained node announces its routes as the least preferred before it withdraws them; empty: 30s.
   drainDelay: ""
   # [steellb] How often to ask whether addresses that other nodes announce answer; "0": never; empty: 30s.
+  # An address leaves a node that cannot be reached only after such a probe.
   probeInterval: ""
   # [steellb] With externalTrafficPolicy Local, how long a node waits for the rules of its kube-proxy before it announces a Service that
   # no other node serves; "0": not at all; empty: 2s.

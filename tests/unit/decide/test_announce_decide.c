@@ -350,6 +350,33 @@ static void a_cut_off_node_loses(void **state)
     check("iris1, other network", NOT_OWNER, &a);
 }
 
+static void an_unreachable_node_is_the_last_resort(void **state)
+{
+    CLEANUP(world_done) struct world w;
+    struct unreachable where = {0};
+    struct node_verdict a;
+
+    (void)state;
+    world_init(&w, "iris1 iris2", "iris1/r");
+    fixture_l2(&w.f, "a", NULL);
+    w.q.are_asked = true;
+    w.f.nodes[1].unreachable = &where; /* of the node that would be elected */
+    w.f.nodes[1].unreachable_count = 1;
+    assert_true(prefix_parse(&where.prefix, "10.20.31.0/24"));
+    announce_decide(&w.q, w.f.arena, &a);
+    check("iris1, other network", NOT_OWNER, &a);
+    assert_true(prefix_parse(&where.prefix, "10.20.30.0/24"));
+    announce_decide(&w.q, w.f.arena, &a);
+    check("iris1", OK, &a);
+    assert_int_equal(decide_l2_reason(a.world, &a.service, &a.l2, 1), L2_UNREACHABLE);
+    assert_int_equal(decide_l2_fitness(a.world, &a.service, &a.l2, 1), L2_LAST_RESORT);
+    assert_int_equal(a.askers.nodes[0], -1);
+    w.f.nodes[0].exclude_from_lb = true;
+    w.q.node = "iris2";
+    announce_decide(&w.q, w.f.arena, &a);
+    check("iris2, alone", OK, &a);
+}
+
 static void a_node_without_its_object_stays_silent(void **state)
 {
     CLEANUP(world_done) struct world w;
@@ -497,6 +524,7 @@ int main(void)
         cmocka_unit_test(routes_need_no_membership),
         cmocka_unit_test(an_owner_elsewhere_is_nothing_to_report),
         cmocka_unit_test(a_cut_off_node_loses),
+        cmocka_unit_test(an_unreachable_node_is_the_last_resort),
         cmocka_unit_test(a_node_without_its_object_stays_silent),
         cmocka_unit_test(compares_sets_of_addresses),
         cmocka_unit_test(a_node_whose_endpoint_is_not_ready_loses),

@@ -258,6 +258,38 @@ static void reads_only_ours(void **state)
     }
 }
 
+/* The list is the last one, and gets the room that is left. */
+static void unreachable_networks(void **state)
+{
+    static const uint8_t want[] = {'S', 'L', 'B', '1', 0,  0,   0, 0, 0, 0, 0,
+                                   0,   0,   1,   4,   32, 192, 0, 2, 1, 0, 80};
+    struct member_meta m = {.interfaces.report = {.is_told = true, .is_witness = true}}, got;
+    struct member_unreachable *list = &m.interfaces.unreachable;
+    uint8_t bytes[MEMBER_META_MAX];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+
+    (void)state;
+    list->items[list->count++] = (struct unreachable){prefix_of(ip_v4(0xc0000201), 32), 80};
+    member_meta_write(&w, &m);
+    assert_int_equal(w.len, sizeof(want));
+    assert_memory_equal(bytes, want, sizeof(want));
+    for (; list->count < MEMBER_UNREACHABLE_MAX; list->count++)
+        list->items[list->count] =
+            (struct unreachable){list->items[0].prefix, (uint16_t)list->count};
+    for (size_t lost = 0; lost <= MEMBER_CUT_OFF_MAX; lost++) {
+        struct rd r;
+
+        fill_prefixes(&m.interfaces, lost);
+        w = wr_to(bytes, sizeof(bytes));
+        member_meta_write(&w, &m);
+        assert_false(w.bad);
+        r = rd_from(bytes, w.len);
+        assert_int_equal(member_meta_read(&got, &r), 0);
+        assert_int_equal(member_unreachable_eq(&got.interfaces.unreachable, list), lost <= 20);
+        assert_true(lost <= 20 || w.len > MEMBER_META_MAX - 8);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -268,6 +300,7 @@ int main(void)
         cmocka_unit_test(reads_only_ours),
         cmocka_unit_test(known_bytes_of_reach),
         cmocka_unit_test(reach_in_a_full_record),
+        cmocka_unit_test(unreachable_networks),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -314,7 +314,8 @@ static void a_cut_link_is_told(void **state)
  * addresses that we had in the first one. */
 static void a_link_that_returns_unsettles(void **state)
 {
-    struct member_interfaces one = {.cut_off_count = 1}, other = one, both = {.cut_off_count = 2};
+    static struct member_interfaces one = {.cut_off_count = 1}, other = {.cut_off_count = 1},
+                                    both = {.cut_off_count = 2};
     struct fixture f;
 
     (void)state;

@@ -202,6 +202,12 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
     return best > 0;
 }
 
+void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
+                           void (*fn)(void *arg, struct ip ip), void *arg)
+{
+    (void)r, (void)ifindex, (void)family, (void)fn, (void)arg; /* the table is empty */
+}
+
 void fake_route_del(uint32_t ifindex)
 {
     host.unrouted = ifindex;

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Passes the decision about a Service to the probes: which addresses and ports this node tests. */
+#include "announce/announcer_int.h"
+#include "base/text.h"
+
+static bool moves_by_port(const struct node_verdict *verdict)
+{
+    return decide_moves_by_port(&verdict->service.service->meta, verdict->pool);
+}
+
+/* With steady placement, the node that should probe the address may have kept it. Then the elected
+ * node probes it. Returns decide_announcer_hash of that node, or 0. */
+static uint32_t keeping_asker(const struct announcer *a, const struct announced *s,
+                              const struct node_verdict *verdict)
+{
+    const char *peer = handover_peer_of(a->handover, s);
+    int asker = verdict->askers.nodes[0];
+
+    if (peer == NULL || !verdict->is_steady || verdict->refusals[ANNOUNCE_LAYER2] != NULL ||
+        asker < 0 || !str_eq(peer, verdict->world->cfg->nodes.items[asker]))
+        return 0;
+    return decide_announcer_hash(peer);
+}
+
+/* A node gets no answer for an address that it announces itself. */
+static struct monitor_wish wish_of(const struct announcer *a, const struct announced *s,
+                                   const struct node_verdict *verdict,
+                                   uint16_t ports[DECIDE_PORTS_MAX])
+{
+    uint32_t keeper = keeping_asker(a, s, verdict);
+
+    if ((!verdict->asks && keeper == 0) || announced_by(s, ANNOUNCE_LAYER2))
+        return (struct monitor_wish){0};
+    return (struct monitor_wish){
+        .ips = verdict->ips,
+        .ip_count = verdict->ip_count,
+        .ports = ports,
+        .port_count = decide_asked_ports(ports, &verdict->service.service->service),
+        .is_routed = verdict->askers.is_routed,
+        .keeps_source = decide_is_local(&verdict->service),
+        .announcer = keeper != 0 ? keeper : verdict->askers.announcer,
+        .is_steady = verdict->is_steady,
+        .complaints = verdict->l2.eligible_count < 2 ? COMPLAIN_NEVER
+                      : moves_by_port(verdict)       ? COMPLAIN_OF_PORTS
+                                                     : COMPLAIN_OF_LINK,
+    };
+}
+
+static bool put_ports(struct reachability *r, const struct announced *s,
+                      const struct node_verdict *verdict)
+{
+    uint16_t ports[DECIDE_PORTS_MAX];
+
+    if (verdict == NULL || !moves_by_port(verdict))
+        return reachability_put(r, s, NULL, 0, NULL, 0);
+    return reachability_put(r, s, verdict->ips, verdict->ip_count, ports,
+                            decide_asked_ports(ports, &verdict->service.service->service));
+}
+
+void announcer_watch(struct announcer *a, struct announced *s, const struct node_verdict *verdict)
+{
+    struct monitor_wish wish = {0};
+    uint16_t ports[DECIDE_PORTS_MAX];
+
+    if (a->monitor == NULL)
+        return;
+    if (verdict != NULL)
+        wish = wish_of(a, s, verdict, ports);
+    monitor_put(a->monitor, &s->watched, s, &wish);
+    s->has_failed_port = a->reachability != NULL && reachability_has_ports(a->reachability) &&
+                         put_ports(a->reachability, s, verdict);
+}

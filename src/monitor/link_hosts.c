@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "monitor/link_hosts.h"
+
+#include "base/hash.h"
+#include "base/random.h"
+#include "base/text.h"
+
+/* --- this node --- */
+
+struct own_search {
+    struct ip ip;
+    struct host_address found; /* family IP_NONE: none yet */
+};
+
+/* As probe_path_find, but also without a carrier. */
+static void find_own(const struct host_address *a, void *arg)
+{
+    struct own_search *s = arg;
+
+    if (a->usable && a->prefix_len < ip_bits(a->ip.family) &&
+        prefix_contains(prefix_of(a->ip, a->prefix_len), s->ip) &&
+        (s->found.ip.family == IP_NONE || a->prefix_len > s->found.prefix_len))
+        s->found = *a;
+}
+
+/* --- other nodes --- */
+
+static struct ip address_in(const struct member_report *r, struct prefix network)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        if (r->addresses[i].len < ip_bits(r->addresses[i].ip.family) &&
+            prefix_contains(network, r->addresses[i].ip))
+            return r->addresses[i].ip;
+    }
+    return (struct ip){0};
+}
+
+static bool has_lost(const struct member_interfaces *l, struct prefix network)
+{
+    for (size_t i = 0; i < l->cut_off_count; i++) {
+        if (prefix_overlaps(l->cut_off[i], network))
+            return true;
+    }
+    return member_unreachable_has(&l->unreachable, &(struct unreachable){.prefix = network});
+}
+
+struct witness_search {
+    const struct link_question *question;
+    struct link_hosts *hosts;
+    uint64_t ranks[WITNESSES_MAX]; /* the lowest first */
+};
+
+/* The standby comes first, and nodes that have lost the link last. */
+static uint64_t rank_of(const struct link_question *q, const char *node, bool is_lost)
+{
+    uint64_t hash = hash_text(q->choice, node);
+
+    if (str_eq(node, q->standby) && !is_lost)
+        return 0;
+    return (random_next(&hash) >> 2 | 1) + (is_lost ? UINT64_C(1) << 63 : 0);
+}
+
+static void add_witness(const struct membership_peer *p, void *arg)
+{
+    struct witness_search *s = arg;
+    struct link_hosts *h = s->hosts;
+    const struct member_interfaces *l = membership_interfaces(s->question->membership, p->node);
+    struct ip ip = l != NULL ? address_in(&l->report, h->network) : (struct ip){0};
+    uint64_t rank;
+    size_t at;
+
+    if (!p->alive || ip.family == IP_NONE || !l->report.is_witness ||
+        str_eq(p->node, s->question->node))
+        return;
+    rank = rank_of(s->question, p->node, has_lost(l, h->network));
+    if (h->count == WITNESSES_MAX && rank >= s->ranks[WITNESSES_MAX - 1])
+        return;
+    h->count += h->count < WITNESSES_MAX;
+    for (at = h->count - 1; at > 0 && rank < s->ranks[at - 1]; at--) {
+        s->ranks[at] = s->ranks[at - 1];
+        h->witnesses[at] = h->witnesses[at - 1];
+    }
+    s->ranks[at] = rank;
+    h->witnesses[at] = p->node;
+    h->standby = at == 0 ? ip : h->standby;
+}
+
+/* --- a host that is no node --- */
+
+/* Nothing is sent to these addresses. No host has them (RFC 7600, RFC 5180), so only a default
+ * route leads there. */
+static struct ip far_address(enum ip_family family)
+{
+    return family == IP_V4 ? ip_v4(0xc0000008)
+                           : (struct ip){UINT64_C(0x2001000200000000), 1, IP_V6};
+}
+
+static struct ip gateway_of(struct routes *routes, const struct host_address *own)
+{
+    const struct route_question q = {
+        .to = far_address(own->ip.family), .from = own->ip, .device = own->ifindex};
+    struct route_reply reply;
+
+    return routes_ask(routes, &q, &reply) && reply.ifindex == own->ifindex ? reply.gateway
+                                                                           : (struct ip){0};
+}
+
+struct neighbour_search {
+    const struct link_question *question;
+    const struct link_hosts *hosts;
+    uint64_t random, seen;
+    struct ip found;
+};
+
+/* Each neighbour has the same chance: one that is gone only delays the result. */
+static void find_neighbour(void *arg, struct ip ip)
+{
+    struct neighbour_search *s = arg;
+
+    if (prefix_contains(s->hosts->network, ip) && !ip_eq(ip, s->hosts->standby) &&
+        !ip_eq(ip, s->question->ip) && random_below(&s->random, ++s->seen) == 0)
+        s->found = ip;
+}
+
+bool link_hosts_find(struct link_hosts *ret, const struct link_question *q)
+{
+    struct own_search own = {.ip = q->ip};
+    struct link_hosts h = {0};
+    struct neighbour_search neighbour = {.question = q, .hosts = &h, .random = q->choice};
+
+    interfaces_each_host_address(q->tools->interfaces, find_own, &own);
+    if (own.found.ip.family == IP_NONE)
+        return false;
+    h.own = own.found.ip;
+    h.network = prefix_of(h.own, own.found.prefix_len);
+    membership_each(q->membership, add_witness, &(struct witness_search){q, &h, {0}});
+    h.router = gateway_of(q->tools->routes, &own.found);
+    if (h.router.family == IP_NONE && h.count == 1 && q->takes_neighbour) {
+        routes_each_neighbour(q->tools->routes, own.found.ifindex, h.own.family, find_neighbour,
+                              &neighbour);
+        h.router = neighbour.found;
+    }
+    *ret = h;
+    return true;
+}

@@ -1,0 +1,448 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "monitor/reachability.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/random.h"
+#include "base/text.h"
+#include "base/timer.h"
+#include "monitor/link_hosts.h"
+#include "monitor/reachability_fsm.h"
+#include "monitor/reminders.h"
+#include "monitor/witness.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#define YOUNG_NS (30 * NS_PER_SEC) /* after it has joined, a process accepts reminders */
+
+enum {
+    PORTS_DOUBTED_MAX = 4, /* at a time: witnesses send five requests a second */
+    NETWORKS_ROOM = 4,     /* of the subjects, which ports do not take */
+    COMPLAIN_TO_ALL_MAX = 128,
+};
+
+/* A network, or a port of an address, for which this node is or was in doubt. */
+struct subject {
+    struct unreachable where;
+    struct reachability_fsm fsm;
+    bool is_reported;
+    struct ip ip;       /* the address of the complaint */
+    const void *holder; /* of a port; NULL: none is known */
+    struct ip router;   /* of a network; it stays the same while the node is unreachable */
+    uint32_t id;        /* of the round */
+    char witnesses[WITNESSES_MAX][REACHABILITY_NAME_SIZE]; /* the first is the standby */
+};
+
+struct reachability {
+    struct reachability_options options;
+    struct witness *witness;
+    struct reminders reminders;
+    struct subject *subjects[MEMBER_UNREACHABLE_MAX]; /* owned */
+    size_t count;
+    struct timer timer;
+    struct mono joined;
+    uint64_t random;
+};
+
+/* --- messages --- */
+
+static void send_to(const struct reachability *r, const char *node, struct reachability_message m)
+{
+    uint8_t bytes[REACHABILITY_MESSAGE_MAX];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+
+    (void)snprintf(m.sender, sizeof(m.sender), "%s", r->options.node); /* a name has 253 at most */
+    reachability_write(&w, &m);
+    membership_note(r->options.membership, node, bytes, w.len);
+}
+
+struct census {
+    const struct membership *membership;
+    size_t live, taking_part;
+};
+
+static void count_member(const struct membership_peer *p, void *arg)
+{
+    struct census *c = arg;
+    const struct member_interfaces *l = membership_interfaces(c->membership, p->node);
+
+    c->live += p->alive;
+    c->taking_part += p->alive && l != NULL && l->report.is_witness;
+}
+
+bool reachability_is_in_effect(const struct membership *m)
+{
+    struct census c = {.membership = m};
+
+    membership_each(m, count_member, &c);
+    return c.live == c.taking_part;
+}
+
+struct broadcast {
+    const struct reachability *reachability;
+    const struct reachability_message *message;
+};
+
+static void send_to_member(const struct membership_peer *p, void *arg)
+{
+    const struct broadcast *b = arg;
+
+    if (p->alive && !str_eq(p->node, b->reachability->options.node))
+        send_to(b->reachability, p->node, *b->message);
+}
+
+void reachability_complain(struct reachability *r, const char *owner, struct ip ip, uint16_t port)
+{
+    const struct reachability_message m = {.kind = REACHABILITY_COMPLAINT, .ip = ip, .port = port};
+    struct membership *members = r->options.membership;
+
+    if (!reachability_is_in_effect(members))
+        return;
+    if (owner != NULL)
+        send_to(r, owner, m);
+    else if (membership_peer_count(members) <= COMPLAIN_TO_ALL_MAX)
+        membership_each(members, send_to_member, &(struct broadcast){r, &m});
+}
+
+static void remind(void *arg, const char *node, const struct unreachable *where)
+{
+    send_to(arg, node,
+            (struct reachability_message){.kind = REACHABILITY_REMINDER,
+                                          .ip = where->prefix.addr,
+                                          .network_len = where->prefix.len,
+                                          .port = where->port});
+}
+
+void reachability_on_members(struct reachability *r)
+{
+    if (!mono_is_set(r->joined) && !membership_is_unsure(r->options.membership))
+        r->joined = mono_now();
+    reminders_update(&r->reminders, r->options.membership, r->options.node, remind, r);
+}
+
+/* --- subjects --- */
+
+static struct subject *find(const struct reachability *r, struct unreachable where)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        if (unreachable_eq(&r->subjects[i]->where, &where))
+            return r->subjects[i];
+    }
+    return NULL;
+}
+
+static size_t count_ports(const struct reachability *r, enum reachability_state state)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < r->count; i++)
+        count += r->subjects[i]->where.port != 0 && r->subjects[i]->fsm.state == state;
+    return count;
+}
+
+static bool has_room_for_port(const struct reachability *r)
+{
+    return count_ports(r, REACHABILITY_DOUBTED) + count_ports(r, REACHABILITY_UNREACHABLE) <
+           MEMBER_UNREACHABLE_MAX - NETWORKS_ROOM;
+}
+
+/* Of those at rest, the one that was restored longest ago, or never; NULL: none. */
+static struct subject *find_idle(const struct reachability *r)
+{
+    struct subject *found = NULL;
+
+    for (size_t i = 0; i < r->count; i++) {
+        struct subject *s = r->subjects[i];
+
+        if (s->fsm.state == REACHABILITY_REACHABLE && !s->is_reported &&
+            (found == NULL || s->fsm.restored.ns < found->fsm.restored.ns))
+            found = s;
+    }
+    return found;
+}
+
+/* NULL: there is no room. */
+static struct subject *find_or_add(struct reachability *r, struct unreachable where)
+{
+    struct subject *s = find(r, where);
+
+    if (where.port != 0 && !has_room_for_port(r))
+        return NULL;
+    if (s != NULL)
+        return s;
+    if (r->count < MEMBER_UNREACHABLE_MAX)
+        s = r->subjects[r->count++] = xmalloc(sizeof(*s));
+    else
+        s = find_idle(r);
+    if (s != NULL)
+        *s = (struct subject){.where = where, .fsm.is_port = where.port != 0};
+    return s;
+}
+
+size_t reachability_list(const struct reachability *r,
+                         struct unreachable ret[MEMBER_UNREACHABLE_MAX])
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < r->count; i++) {
+        if (r->subjects[i]->is_reported)
+            ret[count++] = r->subjects[i]->where;
+    }
+    return count;
+}
+
+static void log_change(const struct reachability *r, const struct subject *s)
+{
+    CLEANUP(text_done) struct text t = {0};
+
+    unreachable_add_text(&t, r->options.node, &s->where);
+    if (s->is_reported)
+        log_warn("this node is unreachable, and leaves addresses to other nodes",
+                 F_S("event", "nodeUnreachable"), F_S("reason", text_str(&t)));
+    else
+        log_info("this node no longer counts as unreachable", F_S("event", "nodeReachable"),
+                 F_S("network", prefix_format(s->where.prefix).s), F_U("port", s->where.port));
+}
+
+/* Call it after every event of a state machine. */
+static void settle(struct reachability *r)
+{
+    struct mono due = {0};
+    bool has_changed = false;
+
+    for (size_t i = 0; i < r->count; i++) {
+        struct subject *s = r->subjects[i];
+
+        due = mono_earlier(due, s->fsm.due);
+        if (s->is_reported == (s->fsm.state == REACHABILITY_UNREACHABLE))
+            continue;
+        s->is_reported = !s->is_reported;
+        log_change(r, s);
+        has_changed = true;
+    }
+    timer_at(&r->timer, due);
+    if (has_changed)
+        r->options.changed(r->options.arg);
+}
+
+/* --- rounds --- */
+
+static struct link_question link_of(struct reachability *r, struct ip ip)
+{
+    return (struct link_question){.tools = r->options.tools,
+                                  .membership = r->options.membership,
+                                  .node = r->options.node,
+                                  .ip = ip,
+                                  .choice = random_next(&r->random)};
+}
+
+/* False if the subject no longer exists. */
+static bool find_hosts(struct reachability *r, struct subject *s, struct link_hosts *ret)
+{
+    struct link_question q = link_of(r, s->ip);
+    bool is_doubted = s->fsm.state == REACHABILITY_DOUBTED;
+
+    q.standby = s->witnesses[0];
+    q.takes_neighbour = is_doubted && s->fsm.failed == 0;
+    if (!link_hosts_find(ret, &q))
+        return false;
+    if (is_doubted)
+        return ret->count > 0 && str_eq(ret->witnesses[0], s->witnesses[0]);
+    return s->where.port != 0 ? s->holder != NULL : prefix_eq(ret->network, s->where.prefix);
+}
+
+/*
+ * The first round for a network asks for the address of the complaint, the others for the node's
+ * own. If only the former is silent, the network may filter it on every node.
+ */
+static void begin_round(struct reachability *r, struct subject *s, struct mono now)
+{
+    struct reachability_message m = {
+        .kind = REACHABILITY_REQUEST, .ip = s->ip, .port = s->where.port};
+    bool is_first = s->fsm.state == REACHABILITY_DOUBTED && s->fsm.failed == 0;
+    struct link_hosts hosts;
+
+    if (!find_hosts(r, s, &hosts) || (is_first && !r->options.announces(r->options.arg, s->ip))) {
+        reachability_fsm_cancel(&s->fsm, now);
+        return;
+    }
+    if (is_first || s->router.family == IP_NONE)
+        s->router = hosts.router;
+    m.id = s->id = (uint32_t)random_next(&r->random);
+    m.targets[TARGET_OWNER] = is_first && m.port == 0 ? s->ip : hosts.own;
+    m.targets[TARGET_STANDBY] = hosts.standby;
+    m.targets[TARGET_ROUTER] = m.port == 0 ? s->router : (struct ip){0};
+    if (m.port != 0 && s->fsm.state == REACHABILITY_UNREACHABLE)
+        m.targets[TARGET_STANDBY] = (struct ip){0};
+    reachability_fsm_on_asked(&s->fsm, hosts.count, now);
+    for (size_t i = 0; i < hosts.count; i++) {
+        (void)snprintf(s->witnesses[i], sizeof(s->witnesses[i]), "%s", hosts.witnesses[i]);
+        send_to(r, s->witnesses[i], m);
+    }
+    m.targets[TARGET_OWNER] = (struct ip){0};
+    if (m.port == 0)
+        m.targets[TARGET_STANDBY] = (struct ip){0};
+    witness_probe(r->witness, &m); /* without a sender */
+}
+
+static void on_timer(void *arg)
+{
+    struct reachability *r = arg;
+    struct mono now = mono_now();
+
+    for (size_t i = 0; i < r->count; i++) {
+        if (reachability_fsm_tick(&r->subjects[i]->fsm, now))
+            begin_round(r, r->subjects[i], now);
+    }
+    settle(r);
+}
+
+/* `m->sender` is "" for the probes of this node itself. */
+static void on_result(struct reachability *r, const struct reachability_message *m)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        struct subject *s = r->subjects[i];
+
+        for (int k = -1; s->id == m->id && k < (int)s->fsm.round.count; k++) {
+            if (str_eq(m->sender, k < 0 ? "" : s->witnesses[k]))
+                reachability_fsm_on_answers(&s->fsm, k, m->answers, mono_now());
+        }
+    }
+    settle(r);
+}
+
+static void on_probed(void *arg, const struct reachability_message *request)
+{
+    struct reachability_message m = *request;
+
+    m.kind = REACHABILITY_RESULT;
+    if (request->sender[0] == '\0')
+        on_result(arg, &m);
+    else
+        send_to(arg, request->sender, m);
+}
+
+/* --- messages of members --- */
+
+static void on_complaint(struct reachability *r, const struct reachability_message *m)
+{
+    struct unreachable where = {prefix_of(m->ip, ip_bits(m->ip.family)), m->port};
+    const struct link_question q = link_of(r, m->ip);
+    struct link_hosts hosts;
+    struct subject *s;
+
+    if (!r->options.announces(r->options.arg, m->ip) || !link_hosts_find(&hosts, &q) ||
+        (m->port != 0 && count_ports(r, REACHABILITY_DOUBTED) == PORTS_DOUBTED_MAX))
+        return;
+    if (m->port == 0)
+        where.prefix = hosts.network;
+    s = find_or_add(r, where);
+    if (s == NULL || s->fsm.state != REACHABILITY_REACHABLE)
+        return;
+    s->ip = m->ip;
+    s->holder = NULL;
+    memcpy(s->witnesses[0], m->sender, sizeof(s->witnesses[0]));
+    reachability_fsm_on_complaint(&s->fsm, mono_now());
+    settle(r);
+}
+
+static void on_reminder(struct reachability *r, const struct reachability_message *m)
+{
+    struct mono now = mono_now();
+    struct subject *s;
+
+    if (mono_is_set(r->joined) && mono_sub(now, r->joined) > YOUNG_NS)
+        return;
+    s = find_or_add(r, (struct unreachable){prefix_of(m->ip, m->network_len), m->port});
+    if (s == NULL)
+        return;
+    s->ip = s->ip.family != IP_NONE ? s->ip : m->ip;
+    reachability_fsm_on_reminder(&s->fsm, now);
+    settle(r);
+}
+
+bool reachability_heard(struct reachability *r, const uint8_t *bytes, size_t len)
+{
+    struct rd rd = rd_from(bytes, len);
+    struct reachability_message m;
+    int e = reachability_read(&m, &rd);
+
+    if (e < 0)
+        return e != -ENOMSG;
+    switch (m.kind) {
+    case REACHABILITY_COMPLAINT:
+        on_complaint(r, &m);
+        break;
+    case REACHABILITY_REQUEST:
+        witness_probe(r->witness, &m);
+        break;
+    case REACHABILITY_RESULT:
+        on_result(r, &m);
+        break;
+    case REACHABILITY_REMINDER:
+        on_reminder(r, &m);
+        break;
+    }
+    return true;
+}
+
+/* --- holders --- */
+
+bool reachability_has_ports(const struct reachability *r)
+{
+    return count_ports(r, REACHABILITY_UNREACHABLE) > 0;
+}
+
+bool reachability_put(struct reachability *r, const void *holder, const struct ip *ips,
+                      size_t ip_count, const uint16_t *ports, size_t port_count)
+{
+    bool is_holder = false;
+
+    for (size_t i = 0; i < r->count; i++) {
+        struct subject *s = r->subjects[i];
+        bool has_ip = false, has_port = false;
+
+        for (size_t k = 0; k < ip_count; k++)
+            has_ip = has_ip || ip_eq(ips[k], s->ip);
+        for (size_t k = 0; k < port_count; k++)
+            has_port = has_port || ports[k] == s->where.port;
+        if (has_ip && has_port && s->is_reported)
+            s->holder = holder;
+        else if (s->holder == holder)
+            s->holder = NULL;
+        is_holder = is_holder || s->holder == holder;
+    }
+    return is_holder;
+}
+
+/* --- start and end --- */
+
+struct reachability *reachability_new(const struct reachability_options *options)
+{
+    struct reachability *r = xcalloc(1, sizeof(*r));
+
+    r->options = *options;
+    r->witness = witness_new(&(struct witness_options){
+        .tools = options->tools, .membership = options->membership, .done = on_probed, .arg = r});
+    if (getrandom(&r->random, sizeof(r->random), 0) < 0)
+        r->random = (uint64_t)mono_now().ns;
+    timer_init(&r->timer, options->tools->base, LOOP_PRIORITY_USUAL, on_timer, r);
+    return r;
+}
+
+struct reachability *reachability_free(struct reachability *r)
+{
+    if (r == NULL)
+        return NULL;
+    timer_stop(&r->timer);
+    witness_free(r->witness);
+    reminders_done(&r->reminders);
+    for (size_t i = 0; i < r->count; i++)
+        free(r->subjects[i]);
+    free(r);
+    return NULL;
+}

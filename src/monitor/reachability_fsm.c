@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "monitor/reachability_fsm.h"
+
+#include <string.h>
+
+#define ROUND_NS (5 * NS_PER_SEC) /* a probe takes 2 s, and may have to wait for its turn */
+#define REMINDED_NS (1 * NS_PER_SEC)
+#define RETRY_NS (10 * NS_PER_SEC)
+#define HOLD_NS (30 * NS_PER_SEC)
+
+enum {
+    LINK_ROUNDS = 2,
+    /* If some Pods of a Service are broken, a round is against this node by chance, at most one
+     * time in four. */
+    PORT_ROUNDS = 8,
+    MISSED_MAX = 2,
+    RELAPSES_MAX = 4,
+};
+
+/* --- what a round shows --- */
+
+static size_t count_answers(const struct reachability_round *r, enum reachability_target target,
+                            enum reachability_answer answer)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < r->count; i++)
+        count += r->witnesses[i].answers[target] == answer;
+    return count;
+}
+
+static size_t count_replies(const struct reachability_round *r)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < r->count; i++)
+        count += r->witnesses[i].has_replied;
+    return count;
+}
+
+/*
+ * A standby that misses the owner may itself be cut off, or on the smaller part of a divided link,
+ * or the switch may keep all nodes apart. So it must reach the router while the owner does not. Or
+ * a witness must reach it and not the owner, and the router must not be on the owner's side alone.
+ */
+static bool is_link_better(const struct reachability_round *r)
+{
+    bool has_router = r->witnesses[0].answers[TARGET_ROUTER] == ANSWER_YES;
+    enum reachability_answer ours = r->own.answers[TARGET_ROUTER];
+
+    if (has_router && ours == ANSWER_NO)
+        return true;
+    for (size_t i = 1; i < r->count; i++) {
+        const enum reachability_answer *a = r->witnesses[i].answers;
+
+        if (a[TARGET_STANDBY] == ANSWER_YES && a[TARGET_OWNER] == ANSWER_NO)
+            return has_router || ours != ANSWER_YES;
+    }
+    return false;
+}
+
+static bool only_owner_fails(const struct reachability_fsm *f)
+{
+    const struct reachability_round *r = &f->round;
+
+    if (r->count == 0 || r->witnesses[0].answers[TARGET_OWNER] != ANSWER_NO ||
+        count_answers(r, TARGET_OWNER, ANSWER_YES) > 0)
+        return false;
+    if (!f->is_port)
+        return is_link_better(r);
+    return r->own.answers[TARGET_STANDBY] == ANSWER_YES ||
+           count_answers(r, TARGET_STANDBY, ANSWER_YES) > 0;
+}
+
+static bool is_on_link(const struct reachability_round *r, size_t witness)
+{
+    const enum reachability_answer *a = r->witnesses[witness].answers;
+
+    return a[TARGET_STANDBY] == ANSWER_YES || a[TARGET_ROUTER] == ANSWER_YES ||
+           (witness == 0 && count_answers(r, TARGET_STANDBY, ANSWER_YES) > 0);
+}
+
+/* A witness that has lost the link itself does not count against the owner. */
+static bool owner_answers(const struct reachability_fsm *f)
+{
+    const struct reachability_round *r = &f->round;
+
+    for (size_t i = 0; i < r->count; i++) {
+        if (r->witnesses[i].answers[TARGET_OWNER] == ANSWER_NO && (f->is_port || is_on_link(r, i)))
+            return false;
+    }
+    return count_answers(r, TARGET_OWNER, ANSWER_YES) > 0 ||
+           (count_replies(r) > 0 && r->own.answers[TARGET_ROUTER] == ANSWER_YES);
+}
+
+/* --- states --- */
+
+static void enter(struct reachability_fsm *f, enum reachability_state state, struct mono due)
+{
+    f->state = state;
+    f->due = due;
+    f->is_asking = false;
+    f->failed = f->missed = 0;
+    f->answers_since = (struct mono){0};
+}
+
+static void become_unreachable(struct reachability_fsm *f, struct mono now, int64_t first_ns)
+{
+    if (!mono_is_set(f->restored) || mono_sub(now, f->restored) > REACHABILITY_MEMORY_NS)
+        f->relapses = 0;
+    else if (f->relapses < RELAPSES_MAX)
+        f->relapses++;
+    enter(f, REACHABILITY_UNREACHABLE, mono_add(now, first_ns));
+}
+
+void reachability_fsm_cancel(struct reachability_fsm *f, struct mono now)
+{
+    if (f->state == REACHABILITY_UNREACHABLE)
+        f->restored = now;
+    enter(f, REACHABILITY_REACHABLE, (struct mono){0});
+}
+
+static void end_doubted_round(struct reachability_fsm *f, struct mono now)
+{
+    f->due = now;
+    if (count_replies(&f->round) < f->round.count || !f->round.own.has_replied) {
+        if (++f->missed > MISSED_MAX)
+            reachability_fsm_cancel(f, now);
+    } else if (!only_owner_fails(f)) {
+        reachability_fsm_cancel(f, now);
+    } else if (++f->failed == (f->is_port ? PORT_ROUNDS : LINK_ROUNDS)) {
+        become_unreachable(f, now, RETRY_NS);
+    }
+}
+
+/* A round without any reply shows nothing: its messages may be lost. */
+static void end_unreachable_round(struct reachability_fsm *f, struct mono now)
+{
+    f->due = mono_add(now, RETRY_NS);
+    if (count_replies(&f->round) == 0)
+        return;
+    if (!owner_answers(f))
+        f->answers_since = (struct mono){0};
+    else if (!mono_is_set(f->answers_since))
+        f->answers_since = now;
+    else if (mono_sub(now, f->answers_since) >= HOLD_NS << f->relapses)
+        reachability_fsm_cancel(f, now);
+}
+
+static void end_round(struct reachability_fsm *f, struct mono now)
+{
+    f->is_asking = false;
+    if (f->state == REACHABILITY_DOUBTED)
+        end_doubted_round(f, now);
+    else
+        end_unreachable_round(f, now);
+}
+
+/* --- events --- */
+
+void reachability_fsm_on_complaint(struct reachability_fsm *f, struct mono now)
+{
+    if (f->state == REACHABILITY_REACHABLE)
+        enter(f, REACHABILITY_DOUBTED, now);
+}
+
+void reachability_fsm_on_reminder(struct reachability_fsm *f, struct mono now)
+{
+    if (f->state != REACHABILITY_UNREACHABLE && !mono_is_set(f->restored))
+        become_unreachable(f, now, REMINDED_NS);
+}
+
+bool reachability_fsm_tick(struct reachability_fsm *f, struct mono now)
+{
+    if (f->is_asking && mono_is_due(f->due, now))
+        end_round(f, now);
+    return f->state != REACHABILITY_REACHABLE && !f->is_asking && mono_is_due(f->due, now);
+}
+
+void reachability_fsm_on_asked(struct reachability_fsm *f, size_t witnesses, struct mono now)
+{
+    f->round = (struct reachability_round){.count = witnesses};
+    f->is_asking = true;
+    f->due = mono_add(now, ROUND_NS);
+}
+
+void reachability_fsm_on_answers(struct reachability_fsm *f, int witness,
+                                 const enum reachability_answer answers[TARGETS], struct mono now)
+{
+    struct testimony *t;
+
+    if (!f->is_asking || witness >= (int)f->round.count)
+        return;
+    t = witness < 0 ? &f->round.own : &f->round.witnesses[witness];
+    if (t->has_replied)
+        return;
+    t->has_replied = true;
+    memcpy(t->answers, answers, sizeof(t->answers));
+    if (f->round.own.has_replied && count_replies(&f->round) == f->round.count)
+        end_round(f, now);
+}

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Whether this node is reachable in one network, or at one port of an address. Pure: it takes the
+ * answers that witnesses have got, round by round, and the time.
+ *
+ *   state        event                                        next         next round
+ *   (none)       a standby complains                          DOUBTED      at once
+ *   DOUBTED      a round shows that only this node fails      DOUBTED      at once
+ *   DOUBTED      two such rounds in a row; at a port, eight   UNREACHABLE  after 10 s
+ *   DOUBTED      a witness has not replied, up to two times   DOUBTED      at once
+ *   DOUBTED      any other round                              REACHABLE
+ *   (none)       the previous process was unreachable         UNREACHABLE  after 1 s
+ *   UNREACHABLE  any round                                    UNREACHABLE  after 10 s
+ *   UNREACHABLE  all rounds of 30 s show that it answers      REACHABLE
+ *   REACHABLE    a standby complains                          DOUBTED      at once
+ *
+ * The 30 s double, up to 8 minutes, each time that the node becomes unreachable again within
+ * REACHABILITY_MEMORY_NS.
+ */
+#pragma once
+
+#include "base/mono.h"
+#include "monitor/reachability_wire.h"
+
+#define REACHABILITY_MEMORY_NS (600 * NS_PER_SEC)
+
+enum { WITNESSES_MAX = 3 };
+
+/* What one node has found. */
+struct testimony {
+    bool has_replied;
+    enum reachability_answer answers[TARGETS];
+};
+
+struct reachability_round {
+    size_t count;                              /* of the witnesses that were asked */
+    struct testimony witnesses[WITNESSES_MAX]; /* the first is the standby */
+    struct testimony own;
+};
+
+enum reachability_state { REACHABILITY_REACHABLE, REACHABILITY_DOUBTED, REACHABILITY_UNREACHABLE };
+
+/* Zeroed, but for `is_port`: REACHABLE. */
+struct reachability_fsm {
+    enum reachability_state state;
+    bool is_port;
+    bool is_asking;          /* a round is under way */
+    struct mono due;         /* its end, or else the begin of the next one; unset in REACHABLE */
+    unsigned failed, missed; /* rounds in DOUBTED: against this node; without all replies */
+    struct mono answers_since;
+    struct mono restored; /* the last end of UNREACHABLE */
+    unsigned relapses;
+    struct reachability_round round;
+};
+
+void reachability_fsm_on_complaint(struct reachability_fsm *f, struct mono now);
+void reachability_fsm_on_reminder(struct reachability_fsm *f, struct mono now);
+/* The network or the Service is gone: REACHABLE at once. */
+void reachability_fsm_cancel(struct reachability_fsm *f, struct mono now);
+
+/* Call it at `due`. True: ask witnesses now, and call reachability_fsm_on_asked first. */
+bool reachability_fsm_tick(struct reachability_fsm *f, struct mono now);
+void reachability_fsm_on_asked(struct reachability_fsm *f, size_t witnesses, struct mono now);
+/* `witness`: an index, or -1 for this node itself. */
+void reachability_fsm_on_answers(struct reachability_fsm *f, int witness,
+                                 const enum reachability_answer answers[TARGETS], struct mono now);

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "monitor/reachability_wire.h"
+
+#include "base/ip_wire.h"
+
+#include <errno.h>
+#include <string.h>
+
+#define MAGIC UINT32_C(0x534c4255) /* "SLBU" */
+
+static void write_address(struct wr *w, struct ip ip)
+{
+    wr_u8(w, (uint8_t)ip.family);
+    if (ip.family != IP_NONE)
+        wr_ip(w, ip);
+}
+
+void reachability_write(struct wr *w, const struct reachability_message *m)
+{
+    size_t len = strlen(m->sender);
+
+    wr_u32(w, MAGIC);
+    wr_u8(w, (uint8_t)m->kind);
+    wr_u8(w, (uint8_t)len);
+    wr_bytes(w, m->sender, len);
+    wr_u32(w, m->id);
+    write_address(w, m->ip);
+    wr_u8(w, m->network_len);
+    wr_u16(w, m->port);
+    for (int i = 0; i < TARGETS; i++) {
+        write_address(w, m->targets[i]);
+        wr_u8(w, (uint8_t)m->answers[i]);
+    }
+}
+
+static struct ip read_address(struct rd *r)
+{
+    uint8_t family = rd_u8(r);
+
+    if (family == IP_V4 || family == IP_V6)
+        return rd_ip(r, (enum ip_family)family);
+    r->bad = r->bad || family != IP_NONE;
+    return (struct ip){0};
+}
+
+static bool read_targets(struct reachability_message *m, struct rd *r)
+{
+    for (int i = 0; i < TARGETS; i++) {
+        struct ip ip = read_address(r);
+        uint8_t answer = rd_u8(r);
+
+        if (answer > ANSWER_YES || (ip.family != IP_NONE && ip.family != m->ip.family))
+            return false;
+        m->targets[i] = ip;
+        m->answers[i] = (enum reachability_answer)answer;
+    }
+    return true;
+}
+
+int reachability_read(struct reachability_message *ret, struct rd *r)
+{
+    struct reachability_message m = {0};
+    uint8_t kind, len;
+
+    if (rd_u32(r) != MAGIC)
+        return -ENOMSG;
+    kind = rd_u8(r);
+    len = rd_u8(r);
+    rd_copy(r, (uint8_t *)m.sender, len);
+    m.id = rd_u32(r);
+    m.ip = read_address(r);
+    m.network_len = rd_u8(r);
+    m.port = rd_u16(r);
+    if (!read_targets(&m, r) || r->bad || len == 0 || strlen(m.sender) != len ||
+        kind < REACHABILITY_COMPLAINT || kind > REACHABILITY_REMINDER || m.ip.family == IP_NONE ||
+        m.network_len > ip_bits(m.ip.family))
+        return -EBADMSG;
+    m.kind = (enum reachability_kind)kind;
+    *ret = m;
+    return 0;
+}

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rule N5 of bounds.h, and the times at which a node may count as unreachable. */
+#include "judge_int.h"
+
+#include "base/text.h"
+#include "cluster.h"
+#include "fake_host.h"
+#include "model/annotations.h"
+#include "verdict.h"
+
+struct failures {
+    bool was_failing;
+    unsigned count;
+    int64_t doubted_until;
+    int64_t recovers_at; /* the earliest time; 0: the first failure lasts */
+};
+
+static struct {
+    struct failures nodes[NODES_MAX];
+    bool ports_count; /* an object has had MONITOR_MOVE */
+    int64_t calm_since[ADDRESSES_MAX];
+    unsigned owners[ADDRESSES_MAX];
+} state;
+
+static bool has_monitor(const struct api_object *o, const char *value)
+{
+    return o != NULL && str_eq(json_annotation(o->json, ANNOTATION_MONITOR), value);
+}
+
+void filters_on_change(const struct api_change *c)
+{
+    state.ports_count = state.ports_count || has_monitor(c->after, MONITOR_MOVE);
+}
+
+static void look_at_node(struct circumstances *c, int n)
+{
+    const struct host *h = network_host(n);
+    bool is_failing = h->frames_lost > 0 || (h->syns_lost > 0 && state.ports_count);
+    struct failures *r = &state.nodes[n];
+    int64_t now = clock_now();
+
+    if (is_failing && now >= r->doubted_until)
+        r->recovers_at = 0;
+    if (!is_failing && r->was_failing && r->recovers_at == 0)
+        r->recovers_at = now + RECOVERY_NS - PROBE_NS;
+    r->count += is_failing && !r->was_failing && r->count < RECOVERY_DOUBLINGS;
+    /* Without replies of witnesses, it does not recover. */
+    if (is_failing || r->was_failing ||
+        (now < r->doubted_until &&
+         ((c->healthy & NODE_BIT(n)) == 0 || (c->healthy & ~NODE_BIT(n)) == 0 ||
+          c->unnoticed != 0 || now < c->split_until + AFTER_SPLIT_NS)))
+        r->doubted_until = now + (RECOVERY_NS << (r->count - 1)) + RECOVERY_ROUNDS_NS;
+    r->was_failing = is_failing;
+    c->filtered |= h->frames_lost > 0 ? NODE_BIT(n) : 0;
+    c->doubted |= now < r->doubted_until ? NODE_BIT(n) : 0;
+    c->recovered |=
+        now < r->doubted_until && r->recovers_at != 0 && now >= r->recovers_at ? NODE_BIT(n) : 0;
+}
+
+void filters_look_at_nodes(struct circumstances *c)
+{
+    c->filtered = c->doubted = c->recovered = 0;
+    for (int n = 0; n < cluster_shape()->nodes; n++)
+        look_at_node(c, n);
+}
+
+static bool is_probed(struct ip ip)
+{
+    int pool = pool_of_address(ip);
+
+    for (int i = 0; i < SERVICES; i++) {
+        if (service_has(&facts()->services[i], ip) &&
+            has_monitor(facts()->services[i].object, MONITOR_OFF))
+            return false;
+    }
+    return pool >= 0 && !has_monitor(facts()->pools[pool].object, MONITOR_OFF);
+}
+
+/* The router has no address in the prefix of eth0, and eth1 leads nowhere. */
+static bool has_witnesses(const struct circumstances *c, struct ip ip)
+{
+    if (ip.family == IP_V4 || ip.hi == network_host(HOST_ROUTER)->v6.hi)
+        return true;
+    return ip.hi == host_in_prefix(0, 0).hi && __builtin_popcount(c->healthy) >= 3;
+}
+
+void filters_look(const struct circumstances *c, const struct address *a, unsigned owners,
+                  unsigned standbys)
+{
+    int64_t now = clock_now();
+    bool is_dark = owners != 0 && owners == state.owners[a->index] && owners == c->filtered &&
+                   (owners & (owners - 1)) == 0 && c->doubted == owners;
+    bool is_calm = c->healthy == c->running && (c->behind | c->unnoticed) == 0 &&
+                   now > c->split_until + AFTER_SPLIT_NS && now > c->unclear_until &&
+                   facts()->is_valid;
+
+    state.owners[a->index] = owners;
+    if (!is_dark || !is_calm || (standbys & ~owners) == 0 || !is_probed(a->ip) ||
+        !has_witnesses(c, a->ip))
+        state.calm_since[a->index] = now;
+    if (now - state.calm_since[a->index] > DARK_NS)
+        verdict_fail("N5-dark", "%s stays on %s, whose frames are lost", ip_format(a->ip).s,
+                     nodes_format(owners).s);
+}
