@@ -72,8 +72,8 @@ static const struct message service_port = MESSAGE(
 static const struct message service_spec = MESSAGE(
     {1, FORM_MESSAGES, "ports", &service_port}, {2, FORM_MAP, "selector", NULL},
     {3, FORM_TEXT, "clusterIP", NULL}, {4, FORM_TEXT, "type", NULL},
-    {5, FORM_TEXTS, "externalIPs", NULL}, {8, FORM_TEXT, "loadBalancerIP", NULL},
-    {9, FORM_TEXTS, "loadBalancerSourceRanges", NULL},
+    {5, FORM_TEXTS, "externalIPs", NULL}, {7, FORM_TEXT, "sessionAffinity", NULL},
+    {8, FORM_TEXT, "loadBalancerIP", NULL}, {9, FORM_TEXTS, "loadBalancerSourceRanges", NULL},
     {11, FORM_TEXT, "externalTrafficPolicy", NULL}, {12, FORM_INT, "healthCheckNodePort", NULL},
     {13, FORM_BOOL, "publishNotReadyAddresses", NULL}, {17, FORM_TEXT, "ipFamilyPolicy", NULL},
     {18, FORM_TEXTS, "clusterIPs", NULL}, {19, FORM_TEXTS, "ipFamilies", NULL},
@@ -95,7 +95,7 @@ static const struct message endpoint =
             {6, FORM_TEXT, "nodeName", NULL});
 static const struct message endpoint_slice =
     MESSAGE({1, FORM_MESSAGE, "metadata", &object_meta}, {2, FORM_MESSAGES, "endpoints", &endpoint},
-            {4, FORM_TEXT, "addressType", NULL});
+            {3, FORM_MESSAGES, "ports", &service_port}, {4, FORM_TEXT, "addressType", NULL});
 
 static const struct message node_condition =
     MESSAGE({1, FORM_TEXT, "type", NULL}, {2, FORM_TEXT, "status", NULL});

@@ -42,6 +42,7 @@ static const struct field service_spec_fields[] = {
     {"loadBalancerClass", FIELD_STRING_OR_NULL, AT(object, service.load_balancer_class)},
     {"externalTrafficPolicy", FIELD_STRING, AT(object, service.external_traffic_policy),
      .allowed = traffic_policies},
+    {"sessionAffinity", FIELD_STRING, AT(object, service.session_affinity)},
     {"externalIPs", FIELD_STRINGS, AT(object, service.external_ips)},
     {"loadBalancerSourceRanges", FIELD_STRINGS, AT(object, service.source_ranges)},
     {"healthCheckNodePort", FIELD_U16, AT(object, service.health_check_node_port), .max = PORT_MAX},
@@ -95,11 +96,20 @@ static const struct field endpoint_fields[] = {
 };
 static const struct table endpoint_table = ITEM_TABLE(endpoint_fields, endpoint);
 
+static const struct field slice_port_fields[] = {
+    {"name", FIELD_STRING, AT(service_port, name)},
+    {"protocol", FIELD_STRING, AT(service_port, protocol), .initial = "TCP"},
+    {"port", FIELD_U16, AT(service_port, port), .max = PORT_MAX, .or_name = true},
+};
+static const struct table slice_port_table = ITEM_TABLE(slice_port_fields, service_port);
+
 static const struct field slice_doc[] = {
     {"addressType", FIELD_STRING, AT(object, slice.address_type), .allowed = address_types,
      .required = true},
     {"endpoints", FIELD_LIST, LIST_AT(object, slice.endpoints, slice.endpoint_count),
      .table = &endpoint_table},
+    {"ports", FIELD_LIST, LIST_AT(object, slice.ports, slice.port_count),
+     .table = &slice_port_table},
 };
 
 static void finish_slice(struct reader *r, const struct value *doc, struct object *o)

@@ -176,6 +176,7 @@ struct service {
     const char *load_balancer_ip;
     const char *load_balancer_class;     /* NULL when absent, which differs from "" */
     const char *external_traffic_policy; /* anything but "Local" is Cluster */
+    const char *session_affinity;
     struct label_set selector;
     struct string_list external_ips;
     struct string_list source_ranges; /* loadBalancerSourceRanges */
@@ -203,6 +204,8 @@ struct endpoint_slice {
     const char *address_type;
     struct endpoint *endpoints;
     size_t endpoint_count;
+    struct service_port *ports; /* `port` is that of the endpoints; 0: absent */
+    size_t port_count;
     bool is_assumed; /* not read from a file: assumed to exist in the cluster */
 };
 

@@ -34,7 +34,7 @@ static const struct {
      " 'spec': {'type': 'LoadBalancer', 'clusterIP': '198.19.196.126',"
      "  'clusterIPs': ['198.19.196.126'], 'ipFamilies': ['IPv4'], 'ipFamilyPolicy': 'SingleStack',"
      "  'externalTrafficPolicy': 'Local', 'healthCheckNodePort': 32229,"
-     "  'publishNotReadyAddresses': true,"
+     "  'publishNotReadyAddresses': true, 'sessionAffinity': 'None',"
      "  'loadBalancerClass': 'c.io/x', 'selector': {'app': 'web'},"
      "  'ports': [{'name': 'http', 'protocol': 'TCP', 'port': 80},"
      "            {'name': 'https', 'protocol': 'TCP', 'port': 443}]},"
@@ -45,6 +45,7 @@ static const struct {
      " 'metadata': {'name': 'web-1', 'namespace': 'default', 'resourceVersion': '253',"
      "  'uid': '38c9ce55-603e-46b9-9abe-1a1918c06795', 'creationTimestamp': '2026-12-18T15:40:02Z',"
      "  'labels': {'kubernetes.io/service-name': 'web'}},"
+     " 'ports': [{'protocol': 'TCP', 'port': 8080}],"
      " 'endpoints': [{'addresses': ['10.0.0.1'], 'nodeName': 'oak',"
      "                'conditions': {'ready': false, 'serving': true, 'terminating': true}},"
      "               {'addresses': ['10.0.0.2'], 'conditions': {}}]}"},

@@ -358,7 +358,7 @@ static const struct decode_case wrong_types[] = {
      {"data.password: expected a string, got a number; put it in quotes",
       "stringData.password: expected a string, got a boolean; put it in quotes"}},
     {"fields without a row",
-     SERVICE("'sessionAffinity': 5, 'Type': 7, 'ports': [{'port': 80, 'nodePort': 'x'}]"),
+     SERVICE("'internalTrafficPolicy': 5, 'Type': 7, 'ports': [{'port': 80, 'nodePort': 'x'}]"),
      DECODE_OK,
      {0}},
     {"null is absent",
