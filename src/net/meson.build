@@ -1,6 +1,8 @@
 lib_net = static_library('net',
   files(
     'addr_filter.c',
+    'address_rules.c',
+    'address_table.c',
     'forward_rules.c',
     'forwarding.c',
     'held_addresses.c',

@@ -193,6 +193,22 @@ void nft_put_load(struct nlmsghdr *nlh, uint32_t reg, const void *bytes, size_t 
     nft_close(nlh, e);
 }
 
+void nft_put_verdict(struct nlmsghdr *nlh, int32_t code, const char *chain)
+{
+    struct nft_expression e = nft_open(nlh, "immediate");
+    struct nlattr *data, *verdict;
+
+    nft_put_number(nlh, NFTA_IMMEDIATE_DREG, NFT_REG_VERDICT);
+    data = mnl_attr_nest_start(nlh, NFTA_IMMEDIATE_DATA);
+    verdict = mnl_attr_nest_start(nlh, NFTA_DATA_VERDICT);
+    nft_put_number(nlh, NFTA_VERDICT_CODE, (uint32_t)code);
+    if (chain != NULL)
+        mnl_attr_put_strz(nlh, NFTA_VERDICT_CHAIN, chain);
+    mnl_attr_nest_end(nlh, verdict);
+    mnl_attr_nest_end(nlh, data);
+    nft_close(nlh, e);
+}
+
 struct nlattr *nft_begin_rule(struct nft_batch *b, const char *chain)
 {
     struct nlmsghdr *nlh = nft_begin(b, NFT_MSG_NEWRULE, NLM_F_CREATE | NLM_F_APPEND);
@@ -217,11 +233,22 @@ void nft_put_chain(struct nft_batch *b, const char *name, const char *type, uint
 
 /* --- the transaction --- */
 
+static int send_batch(struct mnl_socket *nl, struct nft_batch *b, size_t room)
+{
+    const int size = (int)(2 * room);
+
+    if (!b->is_trial) /* a transaction without an end is aborted */
+        put_edge(b, NFNL_MSG_BATCH_END);
+    /* A transaction must fit into the socket's buffer. */
+    (void)setsockopt(mnl_socket_get_fd(nl), SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size));
+    return netlink_exchange(nl, b->bytes,
+                            (size_t)((uint8_t *)mnl_nlmsg_get_payload_tail(b->last) - b->bytes));
+}
+
 /* A table can only be deleted if it exists, so it is made first. */
 static int replace_table(struct mnl_socket *nl, struct nft_batch b, size_t room, uint32_t flags,
                          void (*fill)(struct nft_batch *b, const void *arg), const void *arg)
 {
-    const int size = (int)(2 * room);
     CLEANUP(xfreep) uint8_t *bytes = xcalloc(room, 1);
 
     b.bytes = bytes;
@@ -232,12 +259,7 @@ static int replace_table(struct mnl_socket *nl, struct nft_batch b, size_t room,
         put_table(&b, flags);
         fill(&b, arg);
     }
-    if (!b.is_trial) /* a transaction without an end is aborted */
-        put_edge(&b, NFNL_MSG_BATCH_END);
-    /* A transaction must fit into the socket's buffer. */
-    (void)setsockopt(mnl_socket_get_fd(nl), SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size));
-    return netlink_exchange(nl, bytes,
-                            (size_t)((uint8_t *)mnl_nlmsg_get_payload_tail(b.last) - bytes));
+    return send_batch(nl, &b, room);
 }
 
 int nft_replace_table(struct mnl_socket *nl, const char *table, uint8_t family, size_t room,
@@ -257,4 +279,15 @@ int nft_try_table(struct mnl_socket *nl, const char *table, uint8_t family, size
     const struct nft_batch b = {.table = table, .family = family, .is_trial = true};
 
     return replace_table(nl, b, EDGE_ROOM + room, 0, fill, arg);
+}
+
+int nft_change_table(struct mnl_socket *nl, const char *table, uint8_t family, size_t room,
+                     void (*fill)(struct nft_batch *b, const void *arg), const void *arg)
+{
+    CLEANUP(xfreep) uint8_t *bytes = xcalloc(EDGE_ROOM + room, 1);
+    struct nft_batch b = {.table = table, .family = family, .bytes = bytes};
+
+    put_edge(&b, NFNL_MSG_BATCH_BEGIN);
+    fill(&b, arg);
+    return send_batch(nl, &b, EDGE_ROOM + room);
 }

@@ -51,6 +51,9 @@ void nft_put_bitwise(struct nlmsghdr *nlh, uint32_t mask, uint32_t flip);
 void nft_put_is_to(struct nlmsghdr *nlh, struct ip ip);
 void nft_put_is_to_port(struct nlmsghdr *nlh, uint8_t protocol, uint16_t port);
 
+/* NF_DROP ..., or NFT_JUMP with a chain. */
+void nft_put_verdict(struct nlmsghdr *nlh, int32_t code, const char *chain);
+
 /* Writes a value into that register. */
 void nft_put_load(struct nlmsghdr *nlh, uint32_t reg, const void *bytes, size_t len);
 
@@ -65,6 +68,10 @@ int nft_replace_table(struct mnl_socket *nl, const char *table, uint8_t family, 
 /* The same, but the kernel only checks the transaction, and changes nothing. */
 int nft_try_table(struct mnl_socket *nl, const char *table, uint8_t family, size_t room,
                   void (*fill)(struct nft_batch *b, const void *arg), const void *arg);
+
+/* Changes an existing table by what `fill` writes, in one transaction. 0 or -errno. */
+int nft_change_table(struct mnl_socket *nl, const char *table, uint8_t family, size_t room,
+                     void (*fill)(struct nft_batch *b, const void *arg), const void *arg);
 
 /* The address in network order; returns its length, 4 or 16. */
 size_t netlink_write_ip(uint8_t ret[16], struct ip a);

@@ -48,20 +48,6 @@ static void put_has_bits(struct nlmsghdr *nlh, uint32_t mask)
     nft_close(nlh, e);
 }
 
-static void put_drop(struct nlmsghdr *nlh)
-{
-    struct nft_expression e = nft_open(nlh, "immediate");
-    struct nlattr *data, *verdict;
-
-    nft_put_number(nlh, NFTA_IMMEDIATE_DREG, NFT_REG_VERDICT);
-    data = mnl_attr_nest_start(nlh, NFTA_IMMEDIATE_DATA);
-    verdict = mnl_attr_nest_start(nlh, NFTA_DATA_VERDICT);
-    nft_put_number(nlh, NFTA_VERDICT_CODE, NF_DROP);
-    mnl_attr_nest_end(nlh, verdict);
-    mnl_attr_nest_end(nlh, data);
-    nft_close(nlh, e);
-}
-
 static void put_copy_to(struct nlmsghdr *nlh, struct ip to)
 {
     struct nft_expression e;
@@ -87,7 +73,7 @@ static void put_rule(struct nft_batch *b, const struct forward *f, struct ip to)
     nft_put_ct(nlh, NFT_CT_STATE, false);
     put_has_bits(nlh, CT_STATES);
     put_copy_to(nlh, to);
-    put_drop(nlh);
+    nft_put_verdict(nlh, NF_DROP, NULL);
     mnl_attr_nest_end(nlh, list);
 }
 

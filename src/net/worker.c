@@ -2,6 +2,7 @@
 #include "net/worker.h"
 
 #include "base/mem.h"
+#include "base/mono.h"
 #include "base/thread.h"
 
 #include <errno.h>
@@ -52,11 +53,22 @@ static void finish_job(struct worker *w)
     free(j);
 }
 
+bool worker_finish_one(struct worker *w, int64_t ns)
+{
+    const struct timespec patience = {(time_t)(ns / NS_PER_SEC), (long)(ns % NS_PER_SEC)};
+    struct pollfd done = {.fd = w->done_fd, .events = POLLIN};
+
+    if (w->first == NULL || ppoll(&done, 1, &patience, NULL) <= 0)
+        return false;
+    finish_job(w);
+    return true;
+}
+
 static void on_done(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
     (void)what;
-    finish_job(arg);
+    (void)worker_finish_one(arg, 0); /* another caller may have finished it since the poll */
 }
 
 void worker_do(struct worker *w, worker_fn work, worker_fn ended, void *arg)

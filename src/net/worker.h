@@ -9,6 +9,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include <event2/event.h>
 
@@ -27,3 +28,6 @@ DEFINE_CLEANUP(struct worker, worker_free);
 /* `ended` is called from the loop and may add jobs; it must not free `w`. */
 void worker_do(struct worker *w, worker_fn work, worker_fn ended, void *arg);
 bool worker_is_busy(const struct worker *w); /* false within the last call of `ended` */
+/* Waits for the end of the running job, and calls its `ended`. False if there is none, or it takes
+ * longer than `ns`. */
+bool worker_finish_one(struct worker *w, int64_t ns);

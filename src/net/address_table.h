@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The table of nftables behind address_rules.h. Its rules never change; all that depends on
+ * Services is in sets. These functions wait for the kernel, and may be called in a thread.
+ */
+#pragma once
+
+#include <libmnl/libmnl.h>
+
+#include "base/ip.h"
+
+enum address_feature {
+    ADDRESS_PING = 1 << 0,   /* announced addresses answer echo requests */
+    ADDRESS_REFUSE = 1 << 1, /* their other ports are refused, unless the host has the address */
+    ADDRESS_DIVERT = 1 << 2, /* new connections avoid dead endpoints */
+};
+
+/* Each exists once for each family. They can be filled in this order without harm. A "port" is an
+ * address, a protocol and a port number. */
+enum address_set {
+    SET_HOST,      /* the protocol of ping -> the address of this host that answers */
+    SET_PORTS,     /* ports of Services */
+    SET_LIVE,      /* port and slot -> address and port number of an endpoint */
+    SET_DIVERTED,  /* ports with an endpoint on a dead node */
+    SET_DEAD,      /* port and the address of an endpoint */
+    SET_ADDRESSES, /* announced addresses */
+    SET_CLIENTS,   /* client and port; filled by the kernel */
+};
+enum { ADDRESS_SETS = SET_CLIENTS + 1 };
+
+enum { ADDRESS_SLOTS_MAX = 32 }; /* endpoints of a port in SET_LIVE */
+
+/* The slot of one of `count` endpoints. `is_direct`: as in struct address_port. */
+uint32_t address_table_slot(size_t index, size_t count, bool is_direct);
+
+enum { ADDRESS_ELEMENT_MAX = 48 }; /* bytes of key and value */
+
+struct address_change {
+    enum address_set set;
+    enum ip_family family;
+    bool deletes; /* else it adds */
+    uint8_t key_len, value_len;
+    uint8_t bytes[ADDRESS_ELEMENT_MAX]; /* key, then value; each field padded to 4 bytes */
+};
+
+/* Replaces the table with one whose sets are empty. `features`: enum address_feature. 0 or -errno.
+ */
+int address_table_create(struct mnl_socket *nl, const char *table, unsigned features);
+void address_table_delete(struct mnl_socket *nl, const char *table);
+/* In one transaction. 0 or -errno. */
+int address_table_change(struct mnl_socket *nl, const char *table,
+                         const struct address_change *changes, size_t count);
