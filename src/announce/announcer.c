@@ -8,7 +8,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/privileges.h"
 
+#include <linux/capability.h>
 #include <stdlib.h>
 
 #define RIVAL_NS                                                                                   \
@@ -352,6 +354,8 @@ static void on_interfaces(void *arg)
     struct announcer *a = arg;
 
     peering_on_interfaces(a->peering);
+    if (a->address_rules != NULL)
+        address_rules_set_host(a->address_rules, l2_interfaces(a->l2));
     tell_members(a, true);
     link_warnings_log(&a->links_told, a->l2, a->cfg, a->options.node);
     if (a->feed->interfaces != NULL)
@@ -513,6 +517,30 @@ NODISCARD static int open_path_mtu(struct announcer *a, struct err *err)
                : 0;
 }
 
+static void on_address_rules(void *arg)
+{
+    const struct announcer *a = arg;
+
+    if (a->feed->interfaces != NULL && !a->shutdown.is_leaving)
+        a->feed->interfaces(a->feed->arg);
+}
+
+NODISCARD static int open_address_rules(struct announcer *a, struct err *err)
+{
+    const struct address_rules_options how = {
+        .base = a->options.base,
+        .owner = a->options.table_owner,
+        .features = a->options.address_features,
+        .changed = on_address_rules,
+        .arg = a,
+    };
+    int r = how.features != 0 ? address_rules_new(&a->address_rules, &how, err) : 0;
+
+    if (a->address_rules != NULL)
+        address_rules_set_host(a->address_rules, l2_interfaces(a->l2));
+    return r;
+}
+
 static struct handover *new_handover(struct announcer *a)
 {
     const struct handover_options how = {
@@ -552,6 +580,8 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
         r = open_monitor(a, err);
     if (r == 0)
         r = open_path_mtu(a, err);
+    if (r == 0)
+        r = open_address_rules(a, err);
     a->options.membership = NULL; /* owned by the caller */
     a->options.exclude = (struct string_list){0};
     if (r < 0) {
@@ -563,6 +593,12 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
     tell_members(a, true); /* an interface may be down from the start */
     *ret = a;
     return 0;
+}
+
+uint64_t announcer_privileges(const struct announcer *a)
+{
+    return peering_privileges(a->options.bgp_listen_port, a->options.return_path) |
+           (a->address_rules != NULL && caps_has(CAP_NET_ADMIN) ? CAPS_BIT(CAP_NET_ADMIN) : 0);
 }
 
 void announcer_stop(struct announcer *a)
@@ -589,6 +625,7 @@ struct announcer *announcer_free(struct announcer *a)
     if (a == NULL)
         return NULL;
     announcer_stop(a);
+    address_rules_free(a->address_rules);
     membership_free(a->membership);
     drain_clock_done(&a->drain);
     shutdown_done(&a->shutdown);
@@ -670,6 +707,11 @@ const struct monitor *announcer_monitor(const struct announcer *a)
 const struct path_mtu *announcer_path_mtu(const struct announcer *a)
 {
     return a->path_mtu;
+}
+
+struct address_rules *announcer_address_rules(const struct announcer *a)
+{
+    return a->address_rules;
 }
 
 void announcer_each_waiting(const struct announcer *a, void (*fn)(void *arg, const void *holder),

@@ -19,6 +19,7 @@
 #include "l2/l2_rule.h"
 #include "membership/membership.h"
 #include "monitor/monitor.h"
+#include "net/address_rules.h"
 #include "peering/peering.h"
 
 struct announcer; /* one per process */
@@ -47,8 +48,8 @@ struct announce_feed {
     void (*edited)(void *arg, const struct announced *s, struct text *to);
     /* None of the interfaces that its L2Advertisements name is on this node. */
     void (*no_interface)(void *arg, struct announced *s, struct ip ip);
-    /* Interfaces, addresses or carriers of this node changed, or a host on its links was
-     * identified. May be NULL. */
+    /* Interfaces, addresses or carriers of this node or the state of its rules changed, or a host
+     * on its links was identified. May be NULL. */
     void (*interfaces)(void *arg);
     /* Reports an event of a BGP peer. May be NULL. */
     void (*peer)(void *arg, enum bgp_event event, const char *peer, const char *text);
@@ -86,6 +87,8 @@ struct announcer_options {
     int64_t proxy_wait_ns; /* how long a Service with policy Local waits for the node's proxy, where
                               no other node serves it (handover_fsm.h); 0: not at all */
     bool shares_path_mtu;  /* path_mtu.h */
+    unsigned address_features;        /* enum address_feature; 0: no table of nftables */
+    const char *table_owner;          /* address_rules_options.owner */
     bool skips_host_addresses;        /* skips addresses that other processes of this host serve:
                                    net/held_addresses.h */
     const struct announce_feed *feed; /* outlives the core */
@@ -94,6 +97,7 @@ struct announcer_options {
 /* Opens all sockets: call it before privileges are dropped. */
 NODISCARD int announcer_new(struct announcer **ret, const struct announcer_options *options,
                             struct err *err);
+uint64_t announcer_privileges(const struct announcer *a); /* the capabilities to keep: caps_drop */
 /* Stops answering and ends sessions at once, without a handover; records may then be freed. */
 void announcer_stop(struct announcer *a);
 struct announcer *announcer_free(struct announcer *a); /* accepts and returns NULL */
@@ -160,5 +164,7 @@ void announcer_each_held(struct announcer *a, finding_fn fn, void *arg);
 /* The hardware addresses of routers with proxy ARP. */
 struct string_list announcer_proxies(const struct announcer *a, struct arena *to);
 const struct path_mtu *announcer_path_mtu(const struct announcer *a); /* NULL: off */
+/* NULL: off. The feed puts its Services there; announcer_flush sends them. */
+struct address_rules *announcer_address_rules(const struct announcer *a);
 bool announcer_is_draining(const struct announcer *a);
 const struct announcer_options *announcer_options(const struct announcer *a);

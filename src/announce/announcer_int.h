@@ -44,9 +44,10 @@ struct announcer {
     struct drain_clock drain;
     struct shutdown shutdown;
     struct moves moves;
-    struct path_mtu *path_mtu; /* NULL: off */
-    bool is_complete;          /* every Service was evaluated once */
-    struct mono started;       /* since then it is complete, and has heard the other speakers */
+    struct path_mtu *path_mtu;           /* NULL: off */
+    struct address_rules *address_rules; /* NULL: off */
+    bool is_complete;                    /* every Service was evaluated once */
+    struct mono started; /* since then it is complete, and has heard the other speakers */
     struct ip held[HELD_ADDRESSES_MAX]; /* by other processes of this host */
     size_t held_count;
     struct ip unserved[MEMBER_CUT_OFF_MAX]; /* announcer_set_unserved */

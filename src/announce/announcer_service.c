@@ -519,6 +519,8 @@ void announcer_flush(struct announcer *a, bool settles)
         drop_one(a, &a->replaced);
     if (settles)
         announcer_forget_rerouted(a);
+    if (a->address_rules != NULL)
+        address_rules_flush(a->address_rules); /* before clients are told */
     l2_flush(a->l2);
 }
 

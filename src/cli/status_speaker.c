@@ -592,6 +592,23 @@ static void add_peers(struct text *out, const json_t *bgp)
     status_bgp_peers(out, bgp);
 }
 
+static void add_rules(struct text *out, const json_t *rules)
+{
+    if (json_object_get(rules, "obstacle") != NULL) {
+        text_printf(out, "NO RULES IN NFTABLES: %s\n", json_member_text(rules, "obstacle"));
+        return;
+    }
+    if (json_is_true(json_object_get(rules, "answersPing")))
+        text_add(out, "announced addresses answer ping\n");
+    if (value_number(rules, "divertedPorts") > 0) {
+        text_add(out, "new connections to ");
+        text_add_count(out, (size_t)value_number(rules, "divertedPorts"), "port", "ports");
+        text_add(out, " avoid dead nodes\n");
+    } else if (json_is_true(json_object_get(rules, "avoidsDeadNodes"))) {
+        text_add(out, "no connections need to avoid a dead node\n");
+    }
+}
+
 static void add_all(struct text *out, const json_t *status)
 {
     const json_t *bgp = json_object_get(status, "bgp");
@@ -605,6 +622,7 @@ static void add_all(struct text *out, const json_t *status)
     add_addresses(out, json_object_get(status, "announcing"));
     add_waiting(out, json_object_get(status, "waiting"));
     add_asked(out, json_object_get(status, "asking"));
+    add_rules(out, json_object_get(status, "rules"));
     if (json_object_get(status, "services") != NULL) {
         text_add(out, "services\n");
         add_services(out, json_object_get(status, "services"));

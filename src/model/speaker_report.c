@@ -96,6 +96,12 @@ char *speaker_report_encode(const struct speaker_report *r)
         (void)add_take(&t, ",\"version\":", json_text(r->version), t.len + TEXT_ROOM);
     if (r->fast_obstacle != NULL)
         (void)add_take(&t, ",\"fastDetection\":", json_text(r->fast_obstacle), t.len + TEXT_ROOM);
+    if (r->answers_ping)
+        text_add(&t, ",\"answersPing\":true");
+    if (r->avoids_dead_nodes)
+        text_add(&t, ",\"avoidsDeadNodes\":true");
+    if (r->rules_obstacle != NULL)
+        (void)add_take(&t, ",\"rulesObstacle\":", json_text(r->rules_obstacle), t.len + TEXT_ROOM);
     if (r->has_gossip)
         add_strings(&t, "unreached", &r->unreached);
     if (r->no_carrier.count > 0)
@@ -211,6 +217,9 @@ bool speaker_report_decode(struct speaker_report *ret, const char *text, struct 
         .version = copy_of(json_object_get(o, "version"), "", a),
         .probe_interval_ms = number_of(o, "probeIntervalMs", UINT32_MAX),
         .fast_obstacle = copy_of(json_object_get(o, "fastDetection"), NULL, a),
+        .answers_ping = json_is_true(json_object_get(o, "answersPing")),
+        .avoids_dead_nodes = json_is_true(json_object_get(o, "avoidsDeadNodes")),
+        .rules_obstacle = copy_of(json_object_get(o, "rulesObstacle"), NULL, a),
     };
     decode_lists(ret, o, a);
     decode_unreachable(ret, json_object_get(o, "unreachable"), a);

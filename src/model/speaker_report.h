@@ -7,6 +7,7 @@
  *      "unreached": ["192.0.2.12"], "fastDetection": "", "noCarrier": ["192.0.2.0/24", "eth1"],
  *      "proxyArp": ["02:00:00:00:00:01"], "sessionsDown": [{"peer": "tor", "why": "..."}],
  *      "unreachable": [{"network": "192.0.2.240/32", "port": 80}],
+ *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...",
  *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
  *                    "cause": "refused", "text": "...", "since": 1797861727}],
  *      "history": [as `status history -o json`]}
@@ -41,8 +42,10 @@ struct speaker_report {
     const char *version;       /* "" or NULL: not known */
     int64_t probe_interval_ms; /* 0: it does not probe */
     bool has_gossip;
-    struct string_list unreached; /* addresses of the speakers that are no live members */
-    const char *fast_obstacle;    /* NULL: no fast detection; "": it is in effect */
+    struct string_list unreached;         /* addresses of the speakers that are no live members */
+    const char *fast_obstacle;            /* NULL: no fast detection; "": it is in effect */
+    bool answers_ping, avoids_dead_nodes; /* it was started with these options */
+    const char *rules_obstacle;           /* why they have no effect; NULL: they have */
     /* Networks of pools, and interfaces that L2Advertisements name, whose link is down. */
     struct string_list no_carrier;
     const struct unreachable *unreachable; /* as far as it counts in elections */

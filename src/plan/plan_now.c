@@ -201,6 +201,35 @@ static void explain_sessions(struct plan_steps *h, const struct view *v, const s
                          : arena_printf(h->arena, "%s (no BGP session is established)", h->verdict);
 }
 
+/* `nodes` announce the Service. One whose rules have failed speaks for all, else the first. */
+static void explain_rules(struct plan_steps *h, const struct view *v, struct string_list nodes)
+{
+    static const char *const texts[2][2] = {
+        {"off: ping gets no answer, and a dead node's Pods get connections until Kubernetes "
+         "notices; the chart value speaker.netAdmin changes both",
+         "new connections avoid dead nodes; ping gets no answer without --answer-ping"},
+        {"ping is answered; a dead node's Pods get connections without --avoid-dead-nodes and "
+         "gossip",
+         "ping is answered, and new connections avoid dead nodes"},
+    };
+    const struct speaker_report *first = NULL;
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        const struct speaker_report *r = node_reports_of(&v->plan->reports, nodes.items[i]);
+
+        if (r != NULL && r->rules_obstacle != NULL) {
+            plan_step_add(h, "rules", MARK_ATTENTION,
+                          "%s has no rules for ping and for dead nodes: %s", nodes.items[i],
+                          r->rules_obstacle);
+            return;
+        }
+        first = first != NULL ? first : r;
+    }
+    if (first != NULL)
+        plan_step_add(h, "rules", MARK_OK, "%s",
+                      texts[first->answers_ping][first->avoids_dead_nodes]);
+}
+
 /* From here, a node that is down looks like one whose port of gossip is closed. */
 static void blame_lost(struct plan_steps *h, const struct meta *service, const struct comparison *c)
 {
@@ -255,4 +284,6 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
         correct_verdict(h, m, &l2, &bgp);
     blame_lost(h, m, l2.lost.count > 0 ? &l2 : &bgp);
     explain_sessions(h, v, m);
+    if (h->announced && !h->is_brief)
+        explain_rules(h, v, l2.reported.count > 0 ? l2.reported : bgp.reported);
 }

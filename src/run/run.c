@@ -252,10 +252,11 @@ static void remove_signals(struct run *run)
     }
 }
 
-static int drop_privileges(const struct run_options *o, struct err *err)
+static int drop_privileges(const struct run *run, struct err *err)
 {
+    const struct run_options *o = run->options;
     const char *name = o->user;
-    uint64_t keep = peering_privileges(o->bgp_listen_port, o->return_path) |
+    uint64_t keep = announcer_privileges(run->announcer) |
                     (o->forward != FORWARD_NO ? CAPS_BIT(CAP_NET_ADMIN) : 0);
     const struct passwd *entry;
     struct caps_user user;
@@ -335,6 +336,8 @@ static int open_announcer(struct run *run, struct err *err)
         .drain_delay_ns = o->drain_delay_ns,
         .probe_interval_ns = o->probe_interval_ns,
         .shares_path_mtu = o->shares_path_mtu,
+        .address_features = o->answers_ping ? ADDRESS_PING : 0,
+        .table_owner = o->folder,
         .feed = &run->feed,
     };
     int r = 0;
@@ -418,7 +421,7 @@ static int run_open(struct run *run, struct err *err)
         return r;
     if (fast_detect_is_fixed(&run->options->fast) || run->options->realtime)
         realtime_begin();
-    return drop_privileges(run->options, err);
+    return drop_privileges(run, err);
 }
 
 static void run_close(struct run *run)

@@ -44,6 +44,16 @@ static struct run_service *service_get(struct run *run, const char *key)
     return s;
 }
 
+static void put_rules(const struct run *run, struct run_service *s)
+{
+    struct address_rules *rules = announcer_address_rules(run->announcer);
+
+    if (rules != NULL)
+        address_rules_put(rules, &s->rules,
+                          &(struct address_wish){.ips = announced_ips(&s->announced),
+                                                 .ip_count = s->announced.ip_count});
+}
+
 static void service_end(struct run *run, struct run_service *s)
 {
     announcer_forget(run->announcer, &s->announced);
@@ -57,6 +67,7 @@ void run_services_done(struct run *run)
         struct run_service *s = e->value;
 
         announced_done(&s->announced);
+        free(s->rules);
         free(s);
     }
     map_done(&run->services);
@@ -202,6 +213,7 @@ static void put_service(struct applying *a, size_t i)
         announcer_put(a->run->announcer, &s->announced, &verdict);
     else
         announcer_drop(a->run->announcer, &s->announced, verdict.reason);
+    put_rules(a->run, s);
     if (is_idle(&s->announced) && s->announced.replaced == 0)
         service_end(a->run, s);
 }
@@ -217,6 +229,7 @@ static void drop_old_service(struct applying *a, size_t i)
         return;
     if (s->round != a->run->round)
         announcer_drop(a->run->announcer, &s->announced, "serviceDeleted");
+    put_rules(a->run, s);
     if (is_idle(&s->announced))
         service_end(a->run, s);
 }

@@ -59,9 +59,10 @@ struct run_host; /* run_host.c */
 
 /* One Service name; stays the same from one plan to the next. */
 struct run_service {
-    struct announced announced; /* the first member: announce_feed gives it back */
-    uint32_t round;             /* of the plan that had the Service last */
-    char key[];                 /* "namespace/name" */
+    struct announced announced;  /* the first member: announce_feed gives it back */
+    struct address_entry *rules; /* owned */
+    uint32_t round;              /* of the plan that had the Service last */
+    char key[];                  /* "namespace/name" */
 };
 
 /* The latest result of reading the folder, pending evaluation. */

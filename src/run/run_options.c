@@ -47,6 +47,7 @@ static const char run_help[] =
     "                            intervals below 100 ms\n"
     "      --return-path         send replies back through the router from which the request came, for\n"
     "                            BGPPeers with the annotation steellb.io/return\n"
+    "      --answer-ping         let the addresses that this node announces answer ping\n"
     "      --forward=local|all   forward connections to the endpoints on this node, or to those on all\n"
     "                            nodes; without it, the addresses must be assigned to an interface\n"
     "      --firewall-accepts    the firewall accepts the connections of --forward=all, whatever its policy\n"
@@ -205,6 +206,7 @@ int run_options_parse(struct run_options *ret, int argc, char **argv, int *ret_e
     CLEANUP(run_options_done) struct run_options o = run_defaults;
     const struct flag flags[] = {
         ANNOUNCE_FLAGS(&o),
+        {"answer-ping", FLAG_BOOL, .value = &o.answers_ping},
         {"file,f", FLAG_STRING, .value = &o.folder},
         {"node-name", FLAG_STRING, .value = &o.node_name},
         {"namespace", FLAG_STRING, .value = &o.namespace},

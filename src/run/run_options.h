@@ -25,6 +25,7 @@ struct run_options {
     bool realtime;        /* run at a real-time priority, for BFD */
     bool shares_path_mtu; /* --share-path-mtu */
     bool return_path;     /* peering_options */
+    bool answers_ping;
     bool respawn;
     bool firewall_accepts;    /* forwarded connections, whatever its policy */
     uint16_t bgp_listen_port; /* 0: does not listen */

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "model/annotations.h"
 #include "model/service_parts.h"
+#include "speaker/port_record.h"
 #include "speaker/speaker_int.h"
 
 #include <stddef.h>
@@ -53,7 +54,7 @@ static uint8_t index_of(const struct object *o, const char *key, const char *con
     return i;
 }
 
-struct service_record *service_record_new(const struct object *o)
+struct service_record *service_record_new(const struct object *o, bool with_ports)
 {
     CLEANUP(text_done) struct text t = {0};
     const struct service *s = &o->service;
@@ -72,6 +73,8 @@ struct service_record *service_record_new(const struct object *o)
     for (size_t i = 0; i < s->ingress_count; i++)
         put(&t, s->ingress[i].ip);
     text_add_n(&t, (const char *)ports, port_count * sizeof(*ports));
+    if (with_ports)
+        port_record_write_service(&t, s);
     r = record_new(offsetof(struct service_record, strings), &t);
     r->label_count = (uint32_t)o->meta.labels.count;
     r->ingress_count = (uint32_t)s->ingress_count;
@@ -94,11 +97,12 @@ static char facts_of(const struct endpoint *e, bool is_v6)
                   (is_v6 ? IS_V6 : 0));
 }
 
-struct slice_record *slice_record_new(const struct object *o)
+struct slice_record *slice_record_new(const struct object *o, bool with_ports)
 {
     CLEANUP(text_done) struct text t = {0};
     bool is_v6 = str_eq(o->slice.address_type, "IPv6");
     struct slice_record *r;
+    size_t len;
 
     put(&t, o->meta.namespace);
     put(&t, o->meta.name);
@@ -108,7 +112,11 @@ struct slice_record *slice_record_new(const struct object *o)
         text_add_n(&t, &facts, 1);
         put(&t, o->slice.endpoints[i].node);
     }
+    len = t.len;
+    if (with_ports)
+        port_record_write_slice(&t, &o->slice);
     r = record_new(offsetof(struct slice_record, strings), &t);
+    r->ports_len = (uint32_t)(t.len - len);
     r->endpoint_count = (uint32_t)o->slice.endpoint_count;
     return r;
 }
@@ -216,6 +224,17 @@ struct object *service_record_read(const struct service_record *r, struct arena 
     return o;
 }
 
+struct object *service_record_read_ports(const struct service_record *r, struct arena *a)
+{
+    struct object *o = service_record_read(r, a);
+    const char *at = r->strings;
+
+    for (uint32_t i = 0; i < 4 + 2 * r->label_count + r->ingress_count; i++)
+        (void)take(&at);
+    port_record_read_service(&o->service, at + r->port_count * sizeof(uint16_t), a);
+    return o;
+}
+
 void service_record_each_address(const struct service_record *r,
                                  void (*fn)(void *arg, struct ip ip), void *arg)
 {
@@ -316,13 +335,14 @@ bool slice_record_eq(const struct slice_record *a, const struct slice_record *b)
 {
     size_t len;
 
-    if (a->endpoint_count != b->endpoint_count)
+    if (a->endpoint_count != b->endpoint_count || a->ports_len != b->ports_len)
         return false;
     len = slice_record_len(a);
-    return len == slice_record_len(b) && memcmp(a->strings, b->strings, len) == 0;
+    return len == slice_record_len(b) && memcmp(a->strings, b->strings, len + a->ports_len) == 0;
 }
 
-static struct object *slice_record_read(const struct record_link *link, struct arena *a)
+static struct object *slice_record_read(const struct record_link *link, bool with_ports,
+                                        struct arena *a)
 {
     const struct slice_record *r = (const void *)link; /* its first member */
     struct object *o = arena_alloc(a, sizeof(*o));
@@ -336,10 +356,13 @@ static struct object *slice_record_read(const struct record_link *link, struct a
     o->slice.endpoint_count = r->endpoint_count;
     for (size_t i = 0; i < r->endpoint_count; i++)
         o->slice.endpoints[i] = read_endpoint(&at, a);
+    if (with_ports)
+        port_record_read_slice(&o->slice, at, a);
     return o;
 }
 
-struct object_list slice_records_read(const struct record_link *first, struct arena *a)
+static struct object_list read_slices(const struct record_link *first, bool with_ports,
+                                      struct arena *a)
 {
     const struct object **items;
     size_t count = 0, n = 0;
@@ -348,8 +371,18 @@ struct object_list slice_records_read(const struct record_link *first, struct ar
         count++;
     items = arena_calloc(a, count, sizeof(*items));
     for (const struct record_link *r = first; r != NULL; r = r->next)
-        items[n++] = slice_record_read(r, a);
+        items[n++] = slice_record_read(r, with_ports, a);
     return (struct object_list){.items = items, .count = count};
+}
+
+struct object_list slice_records_read(const struct record_link *first, struct arena *a)
+{
+    return read_slices(first, false, a);
+}
+
+struct object_list slice_records_read_ports(const struct record_link *first, struct arena *a)
+{
+    return read_slices(first, true, a);
 }
 
 /* --- the table --- */
@@ -357,6 +390,7 @@ struct object_list slice_records_read(const struct record_link *first, struct ar
 static void service_free(struct speaker_service *s)
 {
     free(s->record);
+    free(s->rules);
     announced_done(&s->announced);
     free(s);
 }
@@ -402,7 +436,7 @@ static bool status_task_is_used(const struct status_task *t)
 
 void service_table_release(struct service_table *t, struct speaker_service *s)
 {
-    if (s->record != NULL || s->slices != NULL || s->announced.protocols != 0)
+    if (s->record != NULL || s->slices != NULL || s->announced.protocols != 0 || s->rules != NULL)
         return;
     if (s->is_dirty || s->is_unreported)
         return;
@@ -495,7 +529,7 @@ bool service_table_has_slice(const struct service_table *t, const struct object 
     known = map_find(&t->slices, key, len);
     if (known == NULL || !str_eq(service_name(known->link.service), slice->slice.service))
         return false;
-    new = slice_record_new(slice);
+    new = slice_record_new(slice, t->keeps_ports);
     return slice_record_eq(known, new);
 }
 
@@ -504,7 +538,7 @@ struct speaker_service *service_table_change_slice(struct service_table *t,
                                                    struct speaker_service **ret_before)
 {
     struct speaker_service *s = c->after != NULL ? service_of_slice(t, c->after) : NULL;
-    struct slice_record *r = s != NULL ? slice_record_new(c->after) : NULL;
+    struct slice_record *r = s != NULL ? slice_record_new(c->after, t->keeps_ports) : NULL;
 
     *ret_before = record_put(&t->slices, offsetof(struct speaker_service, slices),
                              c->after != NULL ? &c->after->meta : &c->before->meta,
@@ -583,6 +617,12 @@ static const struct record_link *slices_of(const struct service_table *t,
         return s->slices;
     whole = map_find(&t->by_key, s->key, part_service_len(s->key));
     return whole != NULL ? whole->slices : NULL;
+}
+
+struct object_list service_slices_with_ports(const struct service_table *t,
+                                             const struct speaker_service *s, struct arena *a)
+{
+    return slice_records_read_ports(slices_of(t, s), a);
 }
 
 /* The Service or the part, with its EndpointSlices, which may exist without it. */

@@ -19,7 +19,8 @@ struct service_record {
     uint8_t monitor;    /* the same, of monitors */
     uint8_t parts;      /* service_parts_announced */
     bool is_load_balancer, is_local, has_class, may_share;
-    /* uid, resource version, class, home, labels with their values, addresses; then the ports */
+    /* uid, resource version, class, home, labels with their values, addresses; then the asked
+     * ports; if made `with_ports`, then port_record.h */
     char strings[];
 };
 
@@ -33,7 +34,8 @@ struct record_link {
 struct slice_record {
     struct record_link link;
     uint32_t endpoint_count;
-    char strings[]; /* namespace, name; of each endpoint a byte (conditions) and its node */
+    uint32_t ports_len; /* bytes of port_record.h after the strings */
+    char strings[];     /* namespace, name; of each endpoint a byte (conditions) and its node */
 };
 
 /* A cached ServiceL2Status or ServiceBGPStatus. */
@@ -46,8 +48,8 @@ struct status_record {
 };
 
 /* New records are freed with free(). Slices and statuses belong to no Service yet. */
-struct service_record *service_record_new(const struct object *service);
-struct slice_record *slice_record_new(const struct object *slice);
+struct service_record *service_record_new(const struct object *service, bool with_ports);
+struct slice_record *slice_record_new(const struct object *slice, bool with_ports);
 struct status_record *status_record_new(const struct object *status, const char *our_node);
 
 /* The name in "namespace\0name", with which the strings begin. */
@@ -56,6 +58,10 @@ const char *record_name(const char *strings);
 /* The objects are allocated in the arena, and are valid as long as the record. */
 struct object *service_record_read(const struct service_record *r, struct arena *a);
 struct object_list slice_records_read(const struct record_link *first, struct arena *a);
+/* The same with all ports and the addresses of endpoints, of records that were made `with_ports`.
+ */
+struct object *service_record_read_ports(const struct service_record *r, struct arena *a);
+struct object_list slice_records_read_ports(const struct record_link *first, struct arena *a);
 
 /* True if the record was built from this version of the Service. `r` may be NULL. */
 bool service_record_is_of(const struct service_record *r, const struct object *service);

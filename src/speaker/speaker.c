@@ -204,6 +204,9 @@ static int open_announcer(struct speaker *sp, struct err *err)
         .drain_delay_ns = o->drain_delay_ns,
         .probe_interval_ns = o->probe_interval_ns,
         .shares_path_mtu = o->shares_path_mtu,
+        .address_features = (o->answers_ping ? ADDRESS_PING | ADDRESS_REFUSE : 0u) |
+                            (o->avoids_dead_nodes ? ADDRESS_DIVERT : 0u),
+        .table_owner = o->lb_class,
         .skips_host_addresses = true,
         .proxy_wait_ns = o->proxy_wait_ns,
         .feed = &sp->feed,
@@ -232,8 +235,7 @@ static int open_node(struct speaker *sp, struct err *err)
         realtime_begin();
     if (r < 0)
         return r;
-    return caps_drop(peering_privileges(sp->options->bgp_listen_port, sp->options->return_path),
-                     NULL, err);
+    return caps_drop(announcer_privileges(sp->announcer), NULL, err);
 }
 
 /* Logs the error when it fails. */

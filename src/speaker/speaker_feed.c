@@ -154,7 +154,7 @@ static void set_record(struct speaker *sp, struct speaker_service *s, const stru
 {
     CLEANUP(xfreep) struct service_record *before = s->record;
 
-    s->record = new != NULL ? service_record_new(new) : NULL;
+    s->record = new != NULL ? service_record_new(new, sp->services.keeps_ports) : NULL;
     if (sp->passed && service_record_gains_address(s->record, before, part_index(s->key)))
         s->announced.is_given = true;
     s->is_edited = true;
@@ -242,6 +242,7 @@ static void service_evaluate(struct speaker *sp, struct speaker_service *s)
         announcer_put(sp->announcer, &s->announced, &verdict);
         break;
     }
+    speaker_rules_put(sp, s, a);
     service_note_missing(sp, s, verdict.is_reporter ? verdict.missing : NULL);
 }
 
@@ -595,6 +596,7 @@ static void on_again(void *arg)
     note_view(sp);
     if (sp->discovery != NULL)
         discovery_on_members(sp->discovery);
+    speaker_rules_on_members(sp);
     findings_changed(sp, true);
     speaker_schedule(sp, TODO_NODES);
 }
@@ -633,6 +635,7 @@ void speaker_feed_init(struct speaker *sp)
 void speaker_feed_start(struct speaker *sp)
 {
     sp->config_state = config_state_new(&sp->cluster, CONFIG_STATE_SPEAKER, sp->options->node);
+    speaker_rules_start(sp);
     speaker_report_interfaces(sp);
     if (announcer_membership(sp->announcer) != NULL)
         sp->discovery = discovery_new(sp, on_settled);
@@ -644,6 +647,7 @@ void speaker_feed_start(struct speaker *sp)
 void speaker_feed_done(struct speaker *sp)
 {
     timer_stop(&sp->work);
+    speaker_rules_done(sp);
     snapshot_unref(sp->config.cfg);
     ranking_free(sp->config.ranking);
     free(sp->config.nodes);

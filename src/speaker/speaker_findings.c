@@ -145,6 +145,10 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
     r->sessions_down = c->sessions;
     r->session_down_count = c->session_count;
     r->proxies = announcer_proxies(sp->announcer, c->arena);
+    r->answers_ping = sp->options->answers_ping;
+    r->avoids_dead_nodes = sp->dead_nodes != NULL;
+    if (announcer_address_rules(sp->announcer) != NULL)
+        r->rules_obstacle = address_rules_obstacle(announcer_address_rules(sp->announcer));
     if (m == NULL)
         return;
     c->unreached.items = arena_calloc(c->arena, membership_peer_count(m), sizeof(char *));

@@ -39,6 +39,9 @@ struct status_task {
     uint8_t failures;
 };
 
+/* Of new connections, from endpoints on dead nodes. */
+enum diversion_state { DIVERSION_NONE, DIVERSION_NEEDED, DIVERSION_LINGERS };
+
 /* Everything that concerns one Service name, whether the Service exists or not. */
 struct speaker_service {
     struct announced announced; /* the first member: see service_of_announced */
@@ -52,10 +55,13 @@ struct speaker_service {
     bool is_dirty;  /* in the list of those to evaluate */
     bool is_edited; /* the Service object has changed since its last evaluation */
 
+    uint8_t diversion; /* enum diversion_state: speaker_rules.c */
+
     /* speaker_events.c */
     bool is_unreported;    /* in the list of pending notAnnounced Events */
     uint64_t missing_hash; /* of the last or pending notAnnounced text; 0: none */
 
+    struct address_entry *rules; /* speaker_rules.c; owned */
     struct status_task status[ANNOUNCE_PROTOCOLS];
 
     char key[]; /* "namespace/name" */
@@ -70,6 +76,7 @@ struct service_table {
     struct map slices; /* "namespace\0name" -> struct slice_record, of the Services */
     struct map statuses[ANNOUNCE_PROTOCOLS]; /* the same of struct status_record */
     struct announcer *announcer;             /* borrowed */
+    bool keeps_ports;                        /* records are made `with_ports` */
 };
 
 void service_table_done(struct service_table *t);
@@ -103,6 +110,8 @@ void service_table_each_cached(const struct service_table *t, enum object_kind k
 
 /* Builds the Service in the arena (for a part, the whole Service); NULL if it does not exist. */
 const struct object *service_object(const struct speaker_service *s, struct arena *a);
+struct object_list service_slices_with_ports(const struct service_table *t,
+                                             const struct speaker_service *s, struct arena *a);
 const char *service_name(const struct speaker_service *s);
 size_t service_namespace_len(const struct speaker_service *s);
 
@@ -165,6 +174,7 @@ struct report_budget {
 };
 
 struct discovery;
+struct dead_nodes;
 
 struct speaker {
     const struct speaker_options *options;
@@ -194,6 +204,9 @@ struct speaker {
     struct service_table services;
     struct service_list dirty;
     struct edits edits;
+
+    struct dead_nodes *dead_nodes; /* NULL: they are not avoided */
+    struct timer linger;           /* runs while diversions linger */
 
     struct report *unreported, **unreported_tail;
     struct timer report_timer;
@@ -237,6 +250,13 @@ void speaker_report_interfaces(const struct speaker *sp); /* in this node's Conf
 void speaker_feed_init(struct speaker *sp);  /* sp->feed, before the announcer is made */
 void speaker_feed_start(struct speaker *sp); /* finds other speakers, and reads the cluster */
 void speaker_feed_done(struct speaker *sp);
+
+/* --- ping, other ports and dead nodes: speaker_rules.c --- */
+
+void speaker_rules_start(struct speaker *sp); /* before the first object is read */
+void speaker_rules_done(struct speaker *sp);
+void speaker_rules_on_members(struct speaker *sp);
+void speaker_rules_put(struct speaker *sp, struct speaker_service *s, struct arena *a);
 
 /* --- Events on Services: speaker_events.c --- */
 

@@ -116,6 +116,10 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
 {
     const struct flag flags[] = {
         ANNOUNCE_FLAGS(o),
+        {"answer-ping", FLAG_BOOL, &o->answers_ping, NULL,
+         "let announced addresses answer ping, and refuse their other ports; needs NET_ADMIN"},
+        {"avoid-dead-nodes", FLAG_BOOL, &o->avoids_dead_nodes, NULL,
+         "keep new connections from the endpoints of a node that has failed; needs NET_ADMIN"},
         {"bgp-debounce-timeout", FLAG_STRING, &s->bgp_debounce, "METALLB_BGP_DEBOUNCE_TIMEOUT",
          UNUSED_FLAG_HELP},
         {"bgp-listen-port", FLAG_STRING, &o->bgp_listen, "STEELLB_BGP_LISTEN_PORT",

@@ -444,6 +444,17 @@ static void add_service(void *arg, const struct announced *s, const char *servic
         address_report_add(arg, announced_ips(s)[i], service);
 }
 
+static json_t *rules_report(const struct announcer *a)
+{
+    const struct address_rules *rules = announcer_address_rules(a);
+    const unsigned features = announcer_options(a)->address_features;
+
+    return json_pack("{s:b, s:b, s:I, s:s*}", "answersPing", (features & ADDRESS_PING) != 0,
+                     "avoidsDeadNodes", (features & ADDRESS_DIVERT) != 0, "divertedPorts",
+                     (json_int_t)address_rules_diverted(rules), "obstacle",
+                     address_rules_obstacle(rules));
+}
+
 json_t *announcer_status(const struct announcer *a, struct mono started)
 {
     const struct announcer_options *o = announcer_options(a);
@@ -465,6 +476,8 @@ json_t *announcer_status(const struct announcer *a, struct mono started)
     if (announcer_monitor(a) != NULL)
         json_object_set_new(root, "asking", asked_report(a));
     json_object_set_new(root, "linkWarnings", link_report(a));
+    if (announcer_address_rules(a) != NULL)
+        json_object_set_new(root, "rules", rules_report(a));
     json_object_set_new(root, "waiting", waiting_report(a));
     return root;
 }

@@ -119,6 +119,7 @@ def test_pods_have_time_to_end(source):
 @pytest.mark.parametrize("speaker, capabilities", [
     ({}, ["NET_RAW"]), ({"realtime": True}, ["NET_RAW", "SYS_NICE"]), ({"bgpListenPort": 1179}, ["NET_RAW"]),
     ({"returnPath": True}, ["NET_RAW", "NET_ADMIN"]),
+    ({"netAdmin": True}, ["NET_RAW", "NET_ADMIN"]),
     ({"fastDetect": "50msx3", "bgpListenPort": 179}, ["NET_RAW", "SYS_NICE", "NET_BIND_SERVICE"])])
 def test_capabilities(speaker, capabilities):
     made = one(chart(OURS, {"speaker": speaker}), "DaemonSet")

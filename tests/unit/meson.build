@@ -259,6 +259,7 @@ foreach name, deps : {
   'run/folder': [run],
   'run/folder_reader': [wrapped_threads, run],
   'run/run_options': [cli, run],
+  'speaker/diversion': [speaker],
   'speaker/owners': [owner_sim, sim_net, speaker],
   'speaker/speaker_feed': [speaker_bench, speaker_router, speaker],
   'speaker/speaker_findings': [speaker_bench, speaker_router, whole['kube/fake_writes'], speaker],

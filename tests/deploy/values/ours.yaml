@@ -7,6 +7,7 @@ speaker:
   fastDetect: 50msx3
   bgpListenPort: 179
   returnPath: true
+  netAdmin: true
   drainDelay: 1m
   waitForProxy: 5s
   sharePathMTU: true

@@ -31,7 +31,7 @@ static void keeps_what_decides_on_a_service(void **state)
                     .ingress = ingress,
                     .ingress_count = 2},
     };
-    CLEANUP(xfreep) struct service_record *r = service_record_new(&from);
+    CLEANUP(xfreep) struct service_record *r = service_record_new(&from, false);
     const struct object *o = service_record_read(r, a);
 
     (void)state;
@@ -53,7 +53,7 @@ static void keeps_absence(void **state)
     CLEANUP(arena_freep) struct arena *a = arena_new();
     const struct object from = {.kind = OBJ_SERVICE,
                                 .service = {.type = "ClusterIP", .external_traffic_policy = ""}};
-    CLEANUP(xfreep) struct service_record *r = service_record_new(&from);
+    CLEANUP(xfreep) struct service_record *r = service_record_new(&from, false);
     const struct object *o = service_record_read(r, a);
 
     (void)state;
@@ -83,7 +83,7 @@ static void keeps_each_condition_of_an_endpoint(void **state)
             .meta = {.namespace = "default", .name = "web-1"},
             .slice = {.address_type = i % 2 ? "IPv6" : "IPv4", .endpoints = e, .endpoint_count = 2},
         };
-        CLEANUP(xfreep) struct slice_record *r = slice_record_new(&from);
+        CLEANUP(xfreep) struct slice_record *r = slice_record_new(&from, false);
         struct object_list all = slice_records_read(&r->link, a);
         const struct endpoint *is = all.items[0]->slice.endpoints;
 
@@ -106,7 +106,7 @@ static void knows_a_version_again(void **state)
         .meta = {.uid = "u", .resource_version = "7"},
         .service = {.type = "LoadBalancer", .external_traffic_policy = ""},
     };
-    CLEANUP(xfreep) struct service_record *r = service_record_new(&o);
+    CLEANUP(xfreep) struct service_record *r = service_record_new(&o, false);
 
     (void)state;
     assert_true(service_record_is_of(r, &o));
@@ -129,7 +129,7 @@ static void knows_an_equal_slice(void **state)
         .meta = {.namespace = "default", .name = "web-1", .resource_version = "7"},
         .slice = {.address_type = "IPv4", .endpoints = e, .endpoint_count = 3},
     };
-    CLEANUP(xfreep) struct slice_record *r = slice_record_new(&o);
+    CLEANUP(xfreep) struct slice_record *r = slice_record_new(&o, false);
     const struct endpoint kept = e[2], others[] = {{.node = "fir", .ready = TRI_TRUE},
                                                    {.node = "elms", .ready = TRI_TRUE},
                                                    {.node = "elm", .ready = TRI_FALSE}};
@@ -140,11 +140,11 @@ static void knows_an_equal_slice(void **state)
         CLEANUP(xfreep) struct slice_record *other = NULL;
 
         e[2] = i < ARRAY_SIZE(others) ? others[i] : kept;
-        other = slice_record_new(&o);
+        other = slice_record_new(&o, false);
         assert_int_equal(slice_record_eq(r, other), i == ARRAY_SIZE(others));
         o.slice.endpoint_count = 2;
         xfreep(&other);
-        other = slice_record_new(&o);
+        other = slice_record_new(&o, false);
         assert_false(slice_record_eq(r, other));
         o.slice.endpoint_count = 3;
     }

@@ -77,6 +77,10 @@ spec:
             {{- if $own.returnPath }}
             - --return-path
             {{- end }}
+            {{- if $own.netAdmin }}
+            - --answer-ping
+            - --avoid-dead-nodes
+            {{- end }}
             {{- if or $own.drainDelay (eq (toString $own.drainDelay) "0") }}
             - --drain-delay={{ $own.drainDelay }}
             {{- end }}
@@ -148,7 +152,7 @@ spec:
                 {{- if $listensLow }}
                 - NET_BIND_SERVICE
                 {{- end }}
-                {{- if $own.returnPath }}
+                {{- if or $own.returnPath $own.netAdmin }}
                 - NET_ADMIN
                 {{- end }}
           volumeMounts:

@@ -153,6 +153,7 @@ exports:
       realtime: false
       bgpListenPort: 0
       returnPath: false
+      netAdmin: false
       drainDelay: ""
       probeInterval: ""
       waitForProxy: ""

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "speaker/diversion.h"
+
+#include "base/mem.h"
+#include "base/text.h"
+
+#include <netinet/in.h>
+#include <stdlib.h>
+
+#define LABEL_PROXY_NAME "service.kubernetes.io/service-proxy-name"
+
+static bool is_ready(const struct endpoint *e)
+{
+    return e->ready != TRI_FALSE && e->addresses.count > 0;
+}
+
+bool diversion_is_needed(const struct diversion_question *q)
+{
+    if (str_eq(q->service->service.external_traffic_policy, "Local"))
+        return false;
+    for (size_t i = 0; i < q->slices.count; i++) {
+        const struct endpoint_slice *s = &q->slices.items[i]->slice;
+
+        for (size_t k = 0; k < s->endpoint_count; k++) {
+            if (is_ready(&s->endpoints[k]) && q->is_dead(q->arg, s->endpoints[k].node))
+                return true;
+        }
+    }
+    return false;
+}
+
+struct address_port diversion_port(struct ip ip, const struct service_port *port)
+{
+    return (struct address_port){
+        .ip = ip,
+        .protocol = str_eq(port->protocol, "UDP")    ? IPPROTO_UDP
+                    : str_eq(port->protocol, "SCTP") ? IPPROTO_SCTP
+                                                     : IPPROTO_TCP,
+        .port = port->port,
+    };
+}
+
+/* The proxy decides whether a client is admitted, or remembers its endpoint, or is not kube-proxy:
+ * it must see a client before that is diverted. */
+static bool proxy_goes_first(const struct object *o)
+{
+    return o->service.source_ranges.count > 0 || str_eq(o->service.session_affinity, "ClientIP") ||
+           label_find(&o->meta.labels, LABEL_PROXY_NAME) != NULL;
+}
+
+/* 0: the endpoints of the slice do not serve the port. */
+static uint16_t target_of(const struct endpoint_slice *s, const struct service_port *port)
+{
+    for (size_t i = 0; i < s->port_count; i++) {
+        if (str_eq(s->ports[i].name, port->name) && str_eq(s->ports[i].protocol, port->protocol))
+            return s->ports[i].port;
+    }
+    return 0;
+}
+
+static int compare_endpoints(const void *a, const void *b)
+{
+    const struct address_endpoint *x = a, *y = b;
+    const int order = ip_cmp(x->ip, y->ip);
+
+    return order != 0 ? order : x->port - y->port;
+}
+
+/* Sorted, so that all nodes give a client the same one. An endpoint can be in two slices. */
+static size_t sort_unique(struct address_endpoint *all, size_t count)
+{
+    size_t n = 0;
+
+    qsort(all, count, sizeof(*all), compare_endpoints);
+    for (size_t i = 0; i < count; i++) {
+        if (n == 0 || compare_endpoints(&all[n - 1], &all[i]) != 0)
+            all[n++] = all[i];
+    }
+    return n;
+}
+
+void diversion_fill(const struct diversion_question *q, const struct service_port *port,
+                    struct arena *a, struct address_port *ret)
+{
+    size_t room = 0, live_count = 0, dead_count = 0;
+    struct address_endpoint *live;
+    struct ip *dead, ip;
+
+    for (size_t i = 0; i < q->slices.count; i++)
+        room += q->slices.items[i]->slice.endpoint_count;
+    live = arena_calloc(a, room + 1, sizeof(*live));
+    dead = arena_calloc(a, room + 1, sizeof(*dead));
+    for (size_t i = 0; i < q->slices.count; i++) {
+        const struct endpoint_slice *s = &q->slices.items[i]->slice;
+        const uint16_t target = target_of(s, port);
+
+        for (size_t k = 0; target != 0 && k < s->endpoint_count; k++) {
+            const struct endpoint *e = &s->endpoints[k];
+
+            if (e->addresses.count == 0 || !ip_parse(&ip, e->addresses.items[0]) ||
+                ip.family != ret->ip.family)
+                continue;
+            if (q->is_dead(q->arg, e->node))
+                dead[dead_count++] = ip; /* if it is not ready, the proxy may not know that yet */
+            else if (is_ready(e))
+                live[live_count++] = (struct address_endpoint){ip, target};
+        }
+    }
+    live_count = sort_unique(live, live_count);
+    if (live_count == 0)
+        return;
+    /* Some of many endpoints get only the clients of the dead ones, not all. */
+    ret->is_direct = live_count <= ADDRESS_SLOTS_MAX && !proxy_goes_first(q->service);
+    ret->live = live;
+    ret->live_count = live_count < ADDRESS_SLOTS_MAX ? live_count : ADDRESS_SLOTS_MAX;
+    ret->dead = dead;
+    ret->dead_count = ret->is_direct ? 0 : dead_count;
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The end of a record of service_table.h in a speaker with rules for its addresses
+ * (speaker_rules.c): all ports of a Service and what restricts its clients, and the ports and
+ * addresses of an EndpointSlice. What is read is in the arena, or points into the record.
+ */
+#pragma once
+
+#include "base/text.h"
+#include "model/object.h"
+
+void port_record_write_service(struct text *to, const struct service *s);
+void port_record_read_service(struct service *ret, const char *at, struct arena *a);
+
+void port_record_write_slice(struct text *to, const struct endpoint_slice *s);
+/* `ret` has its endpoints already. */
+void port_record_read_slice(struct endpoint_slice *ret, const char *at, struct arena *a);

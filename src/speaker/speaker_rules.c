@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tells net/address_rules what each Service needs, after each of its evaluations. */
+#include "base/mem.h"
+#include "speaker/dead_nodes.h"
+#include "speaker/diversion.h"
+#include "speaker/speaker_int.h"
+
+/* A diversion outlasts the dead endpoints by this long: the proxy learns of their removal at the
+ * same time as this process, and needs longer to act. */
+#define LINGER_NS (5 * NS_PER_SEC)
+
+static void evaluate_all(void *arg)
+{
+    const struct speaker *sp = arg;
+
+    if (!sp->is_leaving)
+        sp->feed.again(sp->feed.arg);
+}
+
+static bool node_exists(void *arg, const char *node)
+{
+    const struct speaker *sp = arg;
+
+    return sp->config.cfg != NULL &&
+           (sp->config.is_partial || snapshot_node_index(sp->config.cfg, node) >= 0);
+}
+
+static bool is_dead(const void *arg, const char *node)
+{
+    return dead_nodes_has(arg, node);
+}
+
+void speaker_rules_start(struct speaker *sp)
+{
+    const struct dead_nodes_options how = {
+        .base = sp->base,
+        .node = sp->options->node,
+        .membership = announcer_membership(sp->announcer),
+        .changed = evaluate_all,
+        .exists = node_exists,
+        .arg = sp,
+    };
+
+    sp->services.keeps_ports = announcer_address_rules(sp->announcer) != NULL;
+    timer_init(&sp->linger, sp->base, LOOP_PRIORITY_USUAL, evaluate_all, sp);
+    if (sp->options->avoids_dead_nodes && how.membership != NULL)
+        sp->dead_nodes = dead_nodes_new(&how);
+}
+
+void speaker_rules_done(struct speaker *sp)
+{
+    timer_stop(&sp->linger);
+    sp->dead_nodes = dead_nodes_free(sp->dead_nodes);
+}
+
+void speaker_rules_on_members(struct speaker *sp)
+{
+    if (sp->dead_nodes != NULL)
+        dead_nodes_on_members(sp->dead_nodes);
+}
+
+/* `q` NULL: nothing is to be diverted, whatever the endpoints are. */
+static enum diversion_state next_state(struct speaker *sp, const struct speaker_service *s,
+                                       const struct diversion_question *q)
+{
+    if (q == NULL)
+        return DIVERSION_NONE;
+    if (diversion_is_needed(q))
+        return DIVERSION_NEEDED;
+    if (s->diversion == DIVERSION_NEEDED)
+        timer_in(&sp->linger, LINGER_NS);
+    return s->diversion != DIVERSION_NONE && timer_is_pending(&sp->linger) ? DIVERSION_LINGERS
+                                                                           : DIVERSION_NONE;
+}
+
+/* Sets the state, and returns the ports of the Service at all its addresses. */
+static struct address_wish ports_of(struct speaker *sp, struct speaker_service *s, struct arena *a)
+{
+    struct diversion_question q = {
+        .service = service_record_read_ports(s->record, a),
+        .is_dead = is_dead,
+        .arg = sp->dead_nodes,
+    };
+    const struct service *service = &q.service->service;
+    const bool may_divert =
+        s->announced.protocols != 0 && !s->record->is_local && dead_nodes_any(sp->dead_nodes);
+    struct address_port *ports =
+        arena_calloc(a, service->ingress_count * service->port_count, sizeof(*ports));
+    size_t count = 0;
+    struct ip ip;
+
+    if (may_divert)
+        q.slices = service_slices_with_ports(&sp->services, s, a);
+    s->diversion = next_state(sp, s, may_divert ? &q : NULL);
+    for (size_t i = 0; i < service->ingress_count; i++) {
+        if (!ip_parse(&ip, service->ingress[i].ip))
+            continue;
+        for (size_t k = 0; k < service->port_count; k++, count++) {
+            ports[count] = diversion_port(ip, &service->ports[k]);
+            if (s->diversion != DIVERSION_NONE && announced_has(&s->announced, ip))
+                diversion_fill(&q, &service->ports[k], a, &ports[count]);
+        }
+    }
+    return (struct address_wish){.ports = ports, .port_count = count};
+}
+
+/* This node may announce a shared address for another Service; the ports of all stay open. */
+void speaker_rules_put(struct speaker *sp, struct speaker_service *s, struct arena *a)
+{
+    struct address_rules *rules = announcer_address_rules(sp->announcer);
+    struct address_wish wish = {0};
+
+    if (rules == NULL)
+        return;
+    if (s->record != NULL && (s->announced.protocols != 0 || s->record->may_share))
+        wish = ports_of(sp, s, a);
+    else
+        s->diversion = DIVERSION_NONE;
+    wish.ips = announced_ips(&s->announced);
+    wish.ip_count = s->announced.ip_count;
+    address_rules_put(rules, &s->rules, &wish);
+}

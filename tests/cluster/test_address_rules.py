@@ -1,0 +1,288 @@
+# SPDX-License-Identifier: Apache-2.0
+"""--answer-ping and --avoid-dead-nodes beside the real kube-proxy. Each node has a namespace that stands in for its Pod, and no address
+on the LAN of the client. No controller runs: addresses and endpoints are written by hand."""
+import collections
+import contextlib
+import json
+import select
+import signal
+import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from lab import lan, netns
+from lab.cluster import ControlPlane
+from lab.folder import NODES, steellb
+from lab.netns import InNamespace, until
+from lab.objects import l2_advertisement, node_at, pool, service
+from lab.plane import MANAGEMENT, PLANE, build_lab
+from lab.programs import PATIENCE
+from lab.speakers import Speakers, natural_owner
+
+OWNER, OTHERS = "oak", ("elm", "fir")
+FLAGS = ("--answer-ping", "--avoid-dead-nodes", "--fast-detect=100msx5", "--probe-interval=0", "--log-level=info")
+PORTS = [{"name": "tcp", "port": 80, "protocol": "TCP", "targetPort": 8080},
+         {"name": "udp", "port": 53, "protocol": "UDP", "targetPort": 5353}]
+MANAGEMENT6 = {name: f"2001:db8:1::{i + 11}" for i, name in enumerate(NODES)}
+PODS = {name: (f"198.51.100.{4 * i + 2}", f"2001:db8:2:{i + 1}::2") for i, name in enumerate(NODES)}
+CLIENTS = [f"198.18.3.{i}" for i in range(1, 25)]
+STRANGER = "198.18.4.1"  # outside the source ranges
+# The owner has the first three, and its successor is elm; elm has the last one from the start.
+WEB, STICKY, GUARDED = [ip for ip in (f"198.18.0.{i}" for i in range(10, 100))
+                        if (natural_owner(ip, NODES), natural_owner(ip, OTHERS)) == (OWNER, "elm")][:3]
+STAYING = next(ip for ip in (f"198.18.0.{i}" for i in range(10, 100)) if natural_owner(ip, NODES) == "elm")
+WEB6 = "2001:db8::10"
+
+
+def serve(net, name, stack):
+    """Answers by TCP and UDP with the name of the node and the address that the request came from."""
+    with InNamespace(net._name(f"pod-{name}")):
+        tcp = stack.enter_context(socket.create_server(("::", 8080), family=socket.AF_INET6, dualstack_ipv6=True))
+        udp = stack.enter_context(socket.socket(socket.AF_INET6, socket.SOCK_DGRAM))
+    udp.bind(("::", 5353))
+
+    def answer():
+        with contextlib.suppress(OSError, ValueError):  # the sockets were closed
+            while True:
+                for ready in select.select([tcp, udp], [], [], 1)[0]:
+                    if ready is udp:
+                        peer = udp.recvfrom(64)[1]
+                        udp.sendto(f"{name} {peer[0]}".encode(), peer)
+                        continue
+                    connection, peer = tcp.accept()
+                    with connection:
+                        connection.sendall(f"{name} {peer[0]}".encode())
+    threading.Thread(target=answer, daemon=True).start()
+
+
+def add_routes(net, name):
+    net.run(name, "sh", "-ec", "; ".join([
+        "ip route replace 198.18.0.0/15 dev eth0", "ip route replace 2001:db8::/64 dev eth0",
+        f"ip addr replace {MANAGEMENT6[name]}/64 dev eth1 nodad",
+        *(f"ip route replace {pod} via {via[other]}" for other in NODES if other != name
+          for pod, via in zip(PODS[other], (MANAGEMENT, MANAGEMENT6), strict=True))]))
+
+
+def build(net):
+    build_lab(net)
+    lan.address(net, "client", "eth0", *(ip + "/15" for ip in (*CLIENTS, STRANGER)))
+    net.run("lan", "sh", "-c", "sysctl -qew net.bridge.bridge-nf-call-iptables=0 net.bridge.bridge-nf-call-ip6tables=0")
+    for i, name in enumerate(NODES):
+        gateways = (f"198.51.100.{4 * i + 1}", f"2001:db8:2:{i + 1}::1")
+        lan.namespaces(net, f"pod-{name}")
+        net.veth(name, "veth0", f"pod-{name}", "eth0")
+        lan.address(net, name, "veth0", gateways[0] + "/30", gateways[1] + "/64")
+        lan.address(net, f"pod-{name}", "eth0", PODS[name][0] + "/30", PODS[name][1] + "/64")
+        for gateway in gateways:
+            net.run(f"pod-{name}", "ip", "route", "add", "default", "via", gateway)
+        lan.forward(net, name)
+        add_routes(net, name)
+
+
+def put_endpoints(plane, name, nodes=NODES, unready=()):
+    for i, family in enumerate(("IPv4", "IPv6")):
+        plane.admin.apply({
+            "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": family,
+            "metadata": {"name": f"{name}-{i}", "namespace": "default", "labels": {"kubernetes.io/service-name": name}},
+            "ports": [{"name": p["name"], "protocol": p["protocol"], "port": p["targetPort"]} for p in PORTS],
+            "endpoints": [{"addresses": [PODS[n][i]], "nodeName": n, "conditions": {"ready": n not in unready}} for n in nodes]})
+
+
+def add_service(plane, name, *addresses, **spec):
+    made = plane.admin.create(service(name, **{"ports": PORTS, **spec}))
+    put_endpoints(plane, name)
+    plane.admin.set_status(made, {"loadBalancer": {"ingress": [{"ip": ip} for ip in addresses]}})
+
+
+@pytest.fixture(scope="module", params=["nftables", "iptables"])
+def wires(request):
+    reason = netns.missing(("ip", "nft", "ping", "iptables"))
+    if reason:
+        pytest.skip(reason)
+    with netns.Net() as net, contextlib.ExitStack() as stack:
+        build(net)
+        plane = stack.enter_context(ControlPlane(net=net, ns="plane", address=PLANE))
+        plane.install()
+        plane.admin.create(pool("home", "198.18.0.10-198.18.0.199", WEB6 + "/128"))
+        plane.admin.create(l2_advertisement(interfaces=["eth0"]))
+        add_service(plane, "web", WEB, WEB6, ipFamilyPolicy="RequireDualStack")
+        add_service(plane, "staying", STAYING)
+        add_service(plane, "sticky", STICKY, sessionAffinity="ClientIP")
+        add_service(plane, "guarded", GUARDED, loadBalancerSourceRanges=["198.18.3.0/24"])
+        for name in NODES:
+            serve(net, name, stack)
+            plane.admin.create(node_at(name, MANAGEMENT[name]))
+        for name in (OWNER, "elm"):
+            plane.run_proxy(name, net, name, request.param)
+        yield net, plane
+
+
+class Site:
+    def __init__(self, net, plane, speakers):
+        self.net, self.plane, self.speakers = net, plane, speakers
+
+    def socket_path(self, name):
+        return f"{self.plane.folder}/{name}.sock"
+
+    def start(self, flags=FLAGS):
+        for name in NODES:
+            self.speakers.start(name, "--control-socket=" + self.socket_path(name), *flags)
+        until(lambda: all(sum(m["alive"] for m in self.status(n).get("members", [])) == len(NODES) for n in NODES), PATIENCE, "members")
+        self.speakers.until_owned(WEB, OWNER)
+        self.net.run("client", "ip", "neighbour", "flush", "all")
+        for ip in (WEB, WEB6, STICKY, GUARDED, STAYING):
+            until(lambda ip=ip: self.ask(ip, timeout=0.3)[0] in NODES, PATIENCE, f"an answer from {ip}")
+
+    def status(self, name):
+        return json.loads(steellb("status", "--control-socket", self.socket_path(name), "-o", "json").stdout or "{}")
+
+    def diverted(self, name="elm"):
+        return self.status(name)["rules"]["divertedPorts"]
+
+    def ask(self, ip, port=80, kind=socket.SOCK_STREAM, source=CLIENTS[0], timeout=0.9):
+        """The node of the Pod, and the address that it has seen; or the name of the error. By default no SYN is repeated."""
+        with InNamespace(self.net._name("client")):
+            s = socket.socket(socket.AF_INET6 if ":" in ip else socket.AF_INET, kind)
+        with s:
+            s.settimeout(timeout)
+            if ":" not in ip:
+                s.bind((source, 0))
+            try:
+                s.connect((ip, port))
+                if kind == socket.SOCK_DGRAM:
+                    s.send(b"?")
+                name, peer = s.recv(64).decode().split()
+            except OSError as e:
+                return type(e).__name__, None
+        return name, peer.removeprefix("::ffff:")
+
+    def pods(self, ip, count=40, **how):
+        return collections.Counter(self.ask(ip, **how)[0] for _ in range(count))
+
+    def pings(self, ip, ns="client"):
+        return f"from {ip}:" in self.net.run(ns, "ping", "-n", "-c1", "-W0.7", ip, check=False)
+
+    def set_links(self, name, state):
+        self.net.run("lan", "ip", "link", "set", name, state)
+        self.net.run("plane", "ip", "link", "set", name, state)
+
+    def kill_owner(self):
+        self.set_links(OWNER, "down")
+        self.speakers.until_owned(WEB, "elm")
+
+
+@pytest.fixture
+def site(wires):
+    net, plane = wires
+    with Speakers(net, plane, NODES) as speakers:
+        made = Site(net, plane, speakers)
+        yield made
+        plane.print_logs()
+    for name in NODES:
+        made.set_links(name, "up")
+        add_routes(net, name)
+        net.run(name, "ip", "neighbour", "flush", "all")
+
+
+def test_connections_avoid_a_dead_node(site):
+    site.start()
+    assert set(site.pods(WEB)) == set(NODES)
+    site.kill_owner()
+    for ip in (WEB, WEB6, STAYING):
+        assert set(site.pods(ip)) == set(OTHERS), ip
+        assert set(site.pods(ip, port=53, kind=socket.SOCK_DGRAM)) == set(OTHERS), ip
+    assert not {site.ask(ip)[1] for ip in (WEB, WEB6) for _ in range(10)} & {CLIENTS[0], lan.CLIENT6}, "they are masqueraded"
+    assert "new connections to 10 ports avoid dead nodes" in steellb("status", "--control-socket", site.socket_path("elm")).stdout
+    assert PODS["fir"][1] in site.net.run("elm", "nft", "list", "ruleset"), "nft can show the table"
+
+    # A client with affinity loses one SYN at most, and the source ranges hold.
+    with ThreadPoolExecutor(len(CLIENTS)) as threads:
+        for ip in (STICKY, GUARDED):
+            first = list(threads.map(lambda c, ip=ip: site.ask(ip, source=c, timeout=2.5)[0], CLIENTS))
+            assert set(first) == set(OTHERS), ip
+            if ip == STICKY:
+                assert [set(site.pods(ip, 4, source=c)) for c in CLIENTS] == [{name} for name in first]
+    assert set(site.pods(GUARDED, 5, source=STRANGER, timeout=0.2)) == {"TimeoutError"}
+
+    # Kubernetes notices. No connection is lost until the proxy has followed, and then the diversion ends.
+    before = site.diverted()
+    put_endpoints(site.plane, "web", unready=[OWNER])
+    try:
+        until(lambda: set(site.pods(WEB, 10)) - set(OTHERS) or site.diverted() < before, PATIENCE, "the end of the diversion")
+        assert site.diverted() == before - 4
+        assert set(site.pods(WEB)) == set(OTHERS)
+    finally:
+        put_endpoints(site.plane, "web")
+    site.set_links(OWNER, "up")
+    until(lambda: site.diverted() == 0, PATIENCE, "the return of the node")
+
+
+def test_affinity_to_a_live_endpoint_stays(site):
+    """Also on a node that announces already."""
+    site.plane.admin.patch("Service", "staying", {"spec": {"sessionAffinity": "ClientIP"}}, "default")
+    try:
+        site.start()
+        until(lambda: len(site.pods(STAYING, 12)) == 1, PATIENCE, "affinity")
+        before = {c: site.ask(STAYING, source=c)[0] for c in CLIENTS}
+        assert OWNER in before.values()
+        site.kill_owner()
+        with ThreadPoolExecutor(len(CLIENTS)) as threads:
+            after = dict(zip(CLIENTS, threads.map(lambda c: site.ask(STAYING, source=c, timeout=2.5)[0], CLIENTS), strict=True))
+        assert set(after.values()) == set(OTHERS)
+        assert {c for c in CLIENTS if after[c] != before[c]} == {c for c in CLIENTS if before[c] == OWNER}
+    finally:
+        site.plane.admin.patch("Service", "staying", {"spec": {"sessionAffinity": "None"}}, "default")
+
+
+@pytest.mark.parametrize("signum", [signal.SIGKILL, signal.SIGTERM], ids=["killed", "stopped"])
+def test_a_node_lives_without_its_speaker(site, signum):
+    site.start()
+    site.speakers.programs[OWNER].signal(signum)
+    site.speakers.until_owned(WEB, "elm")
+    until(lambda: site.diverted() == 0, 5, "no diversion")
+    assert set(site.pods(WEB)) == set(NODES)
+    until(lambda: "steellb" not in site.net.run(OWNER, "nft", "list", "tables"), 5, "the end of the table")
+
+
+def test_nothing_is_diverted_while_most_nodes_seem_dead(site):
+    site.start()
+    site.kill_owner()
+    assert site.diverted() > 0
+    site.set_links("fir", "down")
+    until(lambda: site.diverted() == 0, PATIENCE, "the end of the diversion")
+
+
+def test_ping_and_other_ports(site):
+    site.start()
+    for ip in (WEB, WEB6):
+        assert site.pings(ip) and site.pings(ip, OWNER)
+        assert site.ask(ip, 81)[0] == site.ask(ip, 80, socket.SOCK_DGRAM)[0] == "ConnectionRefusedError"
+    site.net.run(OWNER, "nft", f"table ip other {{ chain c {{ type nat hook prerouting priority -90; "
+                               f"ip daddr {WEB} tcp dport 82 dnat to {PODS[OWNER][0]}:8080; }}; }}")
+    assert site.ask(WEB, 82)[0] == OWNER, "the translation of another program"
+    site.net.run(OWNER, "nft", "delete table ip other")
+
+
+def test_ports_without_a_rule_of_the_proxy_are_not_refused(site):
+    """kube-proxy ignores Services with that label. The second one shares the address, and no node announces it."""
+    ip = next(ip for ip in (f"198.18.0.{i}" for i in range(100, 200)) if natural_owner(ip, NODES) == OWNER)
+    site.start()
+    for name, port in (("first", 80), ("second", 443)):
+        made = service(name, annotations={"metallb.io/allow-shared-ip": "key"}, ports=[{"port": port}])
+        made["metadata"]["labels"] = {"service.kubernetes.io/service-proxy-name": "other"}
+        site.plane.admin.set_status(site.plane.admin.create(made), {"loadBalancer": {"ingress": [{"ip": ip}]}})
+    put_endpoints(site.plane, "first")
+    until(lambda: site.ask(ip, 81)[0] == "ConnectionRefusedError", PATIENCE, "a refusal")
+    assert [site.ask(ip, port, timeout=0.3)[0] for port in (80, 443)] == ["TimeoutError"] * 2
+    for name in ("first", "second"):
+        site.plane.admin.delete("Service", name, "default")
+
+
+def test_nothing_changes_without_the_options(site):
+    """Though the speakers are started with all capabilities."""
+    site.start(FLAGS[2:])
+    assert not site.pings(WEB)
+    assert "steellb" not in site.net.run(OWNER, "nft", "list", "tables")
+    assert "rules" not in site.status(OWNER)

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Where connections go while the node "oak" is dead; the objects pass through their records. */
+#include "speaker/diversion.h"
+#include "speaker/service_table.h"
+
+#include "base/mem.h"
+#include "base/text.h"
+
+#include <netinet/in.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+enum { ENDPOINTS_MAX = 40 };
+
+struct fixture {
+    struct arena *arena;
+    struct service_port ports[2], targets[2];
+    struct endpoint endpoints[ENDPOINTS_MAX];
+    struct object service, slice;
+};
+
+static void add(struct fixture *f, const char *address, const char *node, enum tri ready)
+{
+    f->endpoints[f->slice.slice.endpoint_count++] = (struct endpoint){
+        .addresses = {arena_memdup(f->arena, &address, sizeof(address)), 1},
+        .node = node,
+        .ready = ready,
+    };
+}
+
+static int set_up(void **state)
+{
+    struct fixture *f = xcalloc(1, sizeof(*f));
+
+    *f = (struct fixture){
+        .arena = arena_new(),
+        .ports = {{"TCP", "web", 80, 0}, {"UDP", "dns", 53, 0}},
+        .targets = {{"UDP", "dns", 5353, 0}, {"TCP", "web", 8080, 0}},
+        .service = {.kind = OBJ_SERVICE, .service = {.ports = f->ports, .port_count = 2}},
+        .slice = {.kind = OBJ_ENDPOINT_SLICE,
+                  .slice = {.endpoints = f->endpoints, .ports = f->targets, .port_count = 2}},
+    };
+    add(f, "198.51.100.1", "oak", TRI_TRUE);
+    *state = f;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    struct fixture *f = *state;
+
+    arena_free(f->arena);
+    free(f);
+    return 0;
+}
+
+static bool is_oak(const void *arg, const char *node)
+{
+    (void)arg;
+    return str_eq(node, "oak");
+}
+
+static struct diversion_question question(struct fixture *f)
+{
+    struct service_record *service = service_record_new(&f->service, true);
+    struct slice_record *slice = slice_record_new(&f->slice, true);
+
+    arena_defer(f->arena, free, service);
+    arena_defer(f->arena, free, slice);
+    return (struct diversion_question){
+        .service = service_record_read_ports(service, f->arena),
+        .slices = slice_records_read_ports(&slice->link, f->arena),
+        .is_dead = is_oak,
+    };
+}
+
+static bool is_needed(struct fixture *f)
+{
+    const struct diversion_question q = question(f);
+
+    return diversion_is_needed(&q);
+}
+
+static struct address_port diverted(struct fixture *f, const char *address, size_t port)
+{
+    const struct diversion_question q = question(f);
+    struct address_port p;
+    struct ip ip;
+
+    assert_true(ip_parse(&ip, address));
+    p = diversion_port(ip, &q.service->service.ports[port]);
+    diversion_fill(&q, &q.service->service.ports[port], f->arena, &p);
+    return p;
+}
+
+static void is_needed_for_a_ready_endpoint_with_policy_cluster(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_true(is_needed(f));
+    f->service.service.external_traffic_policy = "Local";
+    assert_false(is_needed(f));
+    f->service.service.external_traffic_policy = "Cluster";
+    f->endpoints[0].ready = TRI_FALSE;
+    add(f, "198.51.100.2", "elm", TRI_TRUE);
+    assert_false(is_needed(f));
+}
+
+static void goes_to_each_ready_endpoint_of_the_family_once(void **state)
+{
+    struct fixture *f = *state;
+    struct address_port p;
+
+    add(f, "198.51.100.4", "", TRI_TRUE);
+    add(f, "198.51.100.3", "elm", TRI_FALSE);
+    add(f, "198.51.100.2", "elm", TRI_TRUE);
+    add(f, "198.51.100.2", "elm", TRI_TRUE);
+    add(f, "2001:db8::2", "elm", TRI_TRUE);
+    add(f, "pod.example", "elm", TRI_TRUE);
+    p = diverted(f, "192.0.2.1", 1);
+    assert_true(p.is_direct);
+    assert_int_equal(p.protocol, IPPROTO_UDP);
+    assert_int_equal(p.port, 53);
+    assert_int_equal(p.live_count, 2);
+    assert_string_equal(ip_format(p.live[0].ip).s, "198.51.100.2");
+    assert_string_equal(ip_format(p.live[1].ip).s, "198.51.100.4");
+    assert_int_equal(p.live[0].port, 5353);
+    assert_int_equal(diverted(f, "2001:db8:1::1", 0).live_count, 1);
+}
+
+static void none_without_another_endpoint_for_the_port(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(diverted(f, "192.0.2.1", 0).live_count, 0);
+    add(f, "198.51.100.2", "elm", TRI_TRUE);
+    f->slice.slice.port_count = 1;
+    assert_int_equal(diverted(f, "192.0.2.1", 0).live_count, 0);
+    assert_int_equal(diverted(f, "192.0.2.1", 1).live_count, 1);
+}
+
+static void assert_proxy_goes_first(struct fixture *f, size_t live_count)
+{
+    const struct address_port p = diverted(f, "192.0.2.1", 0);
+
+    assert_false(p.is_direct);
+    assert_int_equal(p.live_count, live_count);
+    assert_int_equal(p.dead_count, 1);
+    assert_string_equal(ip_format(p.dead[0]).s, "198.51.100.1");
+}
+
+static void the_proxy_goes_first_where_it_knows_more(void **state)
+{
+    struct label other = {"service.kubernetes.io/service-proxy-name", "other"};
+    const char *range = "203.0.113.0/24";
+    struct fixture *f = *state;
+
+    add(f, "198.51.100.2", "elm", TRI_TRUE);
+    f->service.service.session_affinity = "ClientIP";
+    assert_proxy_goes_first(f, 1);
+    f->service.service.session_affinity = "None";
+    f->service.service.source_ranges = (struct string_list){&range, 1};
+    assert_proxy_goes_first(f, 1);
+    f->service.service.source_ranges.count = 0;
+    f->service.meta.labels = (struct label_set){&other, 1};
+    assert_proxy_goes_first(f, 1);
+    f->service.meta.labels.count = 0;
+    for (int i = 1; i < ADDRESS_SLOTS_MAX; i++)
+        add(f, arena_printf(f->arena, "198.51.100.%d", 2 + i), "elm", TRI_TRUE);
+    assert_true(diverted(f, "192.0.2.1", 0).is_direct);
+    add(f, "198.51.100.99", "elm", TRI_TRUE);
+    assert_proxy_goes_first(f, ADDRESS_SLOTS_MAX);
+}
+
+static void a_new_address_of_an_endpoint_is_a_change(void **state)
+{
+    struct fixture *f = *state;
+    CLEANUP(xfreep) struct slice_record *before = slice_record_new(&f->slice, true);
+    CLEANUP(xfreep) struct slice_record *after = NULL;
+
+    f->endpoints[0].addresses.items[0] = "198.51.100.9";
+    after = slice_record_new(&f->slice, true);
+    assert_false(slice_record_eq(before, after));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(is_needed_for_a_ready_endpoint_with_policy_cluster),
+        TEST(goes_to_each_ready_endpoint_of_the_family_once),
+        TEST(none_without_another_endpoint_for_the_port),
+        TEST(the_proxy_goes_first_where_it_knows_more),
+        TEST(a_new_address_of_an_endpoint_is_a_change),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
