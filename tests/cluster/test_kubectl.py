@@ -280,6 +280,21 @@ def test_status(running, viewer):
         assert n["layer2Addresses"] == ([running.address("web")] if n["name"] == owner else [])
 
 
+def test_status_names_a_closed_port_of_heartbeats(running, viewer):
+    def said():
+        return " ".join(running.ask("status", config=viewer).out.split())
+
+    running.net.run("oak", "nft", "table inet closed { chain i { type filter hook input priority 0; udp dport 7947 drop; }; }")
+    try:
+        until(lambda: "open the UDP port after that of the gossip (7947 by default)" in said(), PATIENCE, "the remedy", step=0.3)
+        answer = running.ask("status", config=viewer)
+        print(answer.out)
+        assert answer.status == 0 and "fast detection  not in effect" in answer.out, answer
+    finally:
+        running.net.run("oak", "nft", "delete table inet closed")
+    until(lambda: "fast detection in effect" in said(), PATIENCE, "the port is open again", step=0.3)
+
+
 def test_status_names_drained_nodes(running, viewer):
     assert "drained" not in running.ask("status").out
     try:
