@@ -3,10 +3,10 @@
  * Fast failure detection in a large cluster, simulated: how long it takes until all nodes know that
  * one is silent, and what it costs each of them.
  *
- *     detector_cluster [NODES [SEED]]      5000 1
+ *     detector_cluster [NODES [SEED [auto]]]      5000 1
  *
- * Heartbeats are sent every 50 ms, and three may be missing, as with --fast-detect=50msx3. A packet
- * takes 0.1 to 0.5 ms; in the second half 1 % are lost, and the others take up to 20 ms.
+ * The nodes have --fast-detect=50msx3, or auto if that is given. A packet takes 0.1 to 0.5 ms; in
+ * the second half 1 % are lost, and the others take up to 20 ms.
  */
 #include "detector_crowd.h"
 
@@ -14,6 +14,7 @@
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 enum { OUTAGES = 15, WATCHED_S = 2 };
@@ -64,7 +65,7 @@ static void print_outages(struct crowd *c, const char *network)
         size_t node = crowd_any(c);
         struct crowd_times t;
 
-        crowd_pass(c, (int64_t)sim_net_random(crowd_net(c), 50 * (uint64_t)NS_PER_MS), NULL);
+        crowd_pass(c, (int64_t)sim_net_random(crowd_net(c), 100 * (uint64_t)NS_PER_MS), NULL);
         crowd_silence(c, node);
         t = crowd_until(c, node, true, NS_PER_SEC);
         first_ns[i] = t.first_ns;
@@ -83,14 +84,16 @@ int main(int argc, char **argv)
     struct crowd_options o = {
         .nodes = argc > 1 ? strtoul(argv[1], NULL, 10) : 5000,
         .seed = argc > 2 ? strtoull(argv[2], NULL, 10) : 1,
+        .is_auto = argc > 3 && strcmp(argv[3], "auto") == 0,
         .delay_ns = 100 * NS_PER_US,
         .jitter_ns = 400 * NS_PER_US,
     };
     size_t before = heap_bytes();
     struct crowd *c = crowd_new(&o);
 
-    printf("%zu nodes, seed %" PRIu64 "; %.0f KiB of memory each (with the simulation)\n", o.nodes,
-           o.seed, (double)(heap_bytes() - before) / (double)o.nodes / 1024);
+    printf("%zu nodes with %s, seed %" PRIu64 "; %.0f KiB of memory each (with the simulation)\n",
+           o.nodes, o.is_auto ? "auto" : "50msx3", o.seed,
+           (double)(heap_bytes() - before) / (double)o.nodes / 1024);
     print_cost(c, o.nodes);
     print_outages(c, "LAN");
     crowd_free(c);
