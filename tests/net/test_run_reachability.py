@@ -182,7 +182,7 @@ def test_nothing_moves_while_a_speaker_does_not_probe(site):
 
 
 def test_a_broken_proxy_only_if_the_service_asks_for_it(site):
-    """Without its rule, the former owner routes a SYN on to the new one. That reply must not count as its own."""
+    """Without its rule, the former owner routes a SYN on to the new one, which accepts it. The address must not return for that."""
     lan.forward(site.net, *NODES)
     owner = site.run()
     site.net.run(owner, "nft", "flush", "ruleset")
