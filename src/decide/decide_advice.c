@@ -59,7 +59,7 @@ static void check_interface(const struct advice *g, const struct l2_attachment *
         return;
     text_printf(&t, "no node that it selects has the interface %s", name);
     add_present(g, att->adv, &t);
-    text_add(&t, "; correct spec.interfaces");
+    text_add(&t, "; correct spec.interfaces " DECIDE_USABLE_INTERFACES);
     for (size_t i = 0; i < att->names.count; i++)
         g->fn(g->arg, OBJ_L2_ADVERTISEMENT, att->names.items[i], text_str(&t));
 }

@@ -112,6 +112,9 @@ const struct bgp_adv *const *decide_bgp_covering(const struct decide_service *s,
 
 /* --- messages --- */
 
+#define DECIDE_USABLE_INTERFACES                                                                   \
+    "(a port of a bridge or bond, or an interface in a VRF, does not count)"
+
 /* Reasons of both protocols, for common messages. */
 enum decide_step {
     STEP_OK,

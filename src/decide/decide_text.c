@@ -138,9 +138,10 @@ static const struct {
     [STEP_INTERFACE_DOWN] = {"whose link towards the address has no carrier",
                              "has no carrier on its link towards the address",
                              "see the node's cable, switch port or bond"},
-    [STEP_NO_INTERFACE] = {"without an interface that the L2Advertisement names",
-                           "has no interface that the L2Advertisement names",
-                           "correct spec.interfaces of the L2Advertisement"},
+    [STEP_NO_INTERFACE] =
+        {"without an interface that the L2Advertisement names",
+         "has no interface that the L2Advertisement names",
+         "correct spec.interfaces of the L2Advertisement " DECIDE_USABLE_INTERFACES},
     [STEP_NO_SOURCE] =
         {"without an interface that can answer for the address",
          "has no interface that can answer for the address",

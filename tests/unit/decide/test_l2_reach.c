@@ -149,10 +149,11 @@ static void test_waits_for_an_interface(void **state)
     assert_true(v.awaits_interface);
     assert_string_equal(l2_reason_metallb(&v, 1), "");
     assert_string_equal(l2_reason_metallb(&v, 0), "notOwner");
-    assert_string_equal(decide_missing_step(&f.world, &s, &v, &bgp, 0, f.arena),
-                        "no node has the interface eno1, which L2Advertisement "
-                        "adv names; there are ens3, mgmt; correct spec.interfaces of the "
-                        "L2Advertisement");
+    assert_string_equal(
+        decide_missing_step(&f.world, &s, &v, &bgp, 0, f.arena),
+        "no node has the interface eno1, which L2Advertisement "
+        "adv names; there are ens3, mgmt; correct spec.interfaces of the "
+        "L2Advertisement (a port of a bridge or bond, or an interface in a VRF, does not count)");
     fixture_done(&f);
 }
 
@@ -231,7 +232,7 @@ static void test_advice_on_an_interface(void **state)
          "adv: no node that it selects has the interface eno1; they have ens3; correct "
          "spec.interfaces"},
         {"-eno1", "off", "a b", "",
-         "adv: no node that it selects has the interface eno1; correct spec.interfaces"},
+         "adv: no node that it selects has the interface eno1; correct spec.interfaces (a port of a bridge or bond, or an interface in a VRF, does not count)"},
     };
 
     (void)state;
