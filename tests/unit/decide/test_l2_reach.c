@@ -230,7 +230,7 @@ static void test_advice_on_an_interface(void **state)
         {"-eno1", "", "", "ens3", ""},
         {"-eno1", "", "a", "ens3",
          "adv: no node that it selects has the interface eno1; they have ens3; correct "
-         "spec.interfaces"},
+         "spec.interfaces (a port of a bridge or bond, or an interface in a VRF, does not count)"},
         {"-eno1", "off", "a b", "",
          "adv: no node that it selects has the interface eno1; correct spec.interfaces (a port of a bridge or bond, or an interface in a VRF, does not count)"},
     };
