@@ -16,7 +16,7 @@ from lab import lan, netns
 from lab.cluster import ControlPlane
 from lab.folder import NODES, steellb
 from lab.netns import InNamespace, until
-from lab.objects import l2_advertisement, node_at, pool, service
+from lab.objects import NAMESPACE, l2_advertisement, node_at, pool, service
 from lab.plane import MANAGEMENT, PLANE, build_lab
 from lab.programs import PATIENCE
 from lab.speakers import Speakers, natural_owner
@@ -106,7 +106,7 @@ def wires(request):
         plane = stack.enter_context(ControlPlane(net=net, ns="plane", address=PLANE))
         plane.install()
         plane.admin.create(pool("home", "198.18.0.10-198.18.0.199", WEB6 + "/128"))
-        plane.admin.create(l2_advertisement(interfaces=["eth0"]))
+        plane.admin.create(l2_advertisement(interfaces=["eth0"], ipAddressPools=["home"]))
         add_service(plane, "web", WEB, WEB6, ipFamilyPolicy="RequireDualStack")
         add_service(plane, "staying", STAYING)
         add_service(plane, "sticky", STICKY, sessionAffinity="ClientIP")
@@ -234,6 +234,24 @@ def test_affinity_to_a_live_endpoint_stays(site):
         assert {c for c in CLIENTS if after[c] != before[c]} == {c for c in CLIENTS if before[c] == OWNER}
     finally:
         site.plane.admin.patch("Service", "staying", {"spec": {"sessionAffinity": "None"}}, "default")
+
+
+def test_an_address_that_is_announced_by_bgp(site):
+    """A static route of the client stands in for the router."""
+    ip, meta = "203.0.113.1", {"name": "routed", "namespace": NAMESPACE}
+    site.plane.admin.create(pool("routed", ip + "/32"))
+    site.plane.admin.create({"apiVersion": "metallb.io/v1beta1", "kind": "BGPAdvertisement", "metadata": meta,
+                             "spec": {"ipAddressPools": ["routed"]}})
+    add_service(site.plane, "routed", ip)
+    site.net.run("client", "ip", "route", "add", ip, "via", "inet6", site.net.link_local("elm", "eth0"), "dev", "eth0")
+    try:
+        site.start()
+        until(lambda: set(site.pods(ip)) == set(NODES), PATIENCE, "an answer of each Pod")
+        assert site.pings(ip) and site.ask(ip, 81)[0] == "ConnectionRefusedError"
+        site.kill_owner()
+        assert set(site.pods(ip)) == set(OTHERS)
+    finally:
+        site.plane.admin.delete("Service", "routed", "default")
 
 
 @pytest.mark.parametrize("signum", [signal.SIGKILL, signal.SIGTERM], ids=["killed", "stopped"])

@@ -10,10 +10,25 @@ import pytest
 from lab.api_server import ApiServer
 from lab.folder import PATIENCE, binary, endpoints, l2_advertisement, node, pool, service
 from lab.netns import ENV, InNamespace, until
+from lab.speaker_pair import RULES, SpeakerPair
 from lab.turns import Turns, samples
 
 COUNT = 10000
 FIRST = ipaddress.IPv4Address("198.18.64.0")
+
+
+def metrics_in(ns):
+    """{series: value}; None before the speaker listens."""
+    try:
+        with InNamespace(ns):
+            connection = http.client.HTTPSConnection("127.0.0.1", 9120, context=ssl._create_unverified_context(), timeout=PATIENCE)
+            connection.connect()
+    except ConnectionRefusedError:
+        return None
+    connection.request("GET", "/metrics", headers={"Authorization": "Bearer anybody"})
+    text = connection.getresponse().read().decode()
+    connection.close()
+    return samples(text)
 
 
 class Speaker:
@@ -28,19 +43,8 @@ class Speaker:
                 "--control-socket=", "--realtime", stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=ENV)
 
     def metrics(self):
-        """{series: value}; None before it listens."""
-        try:
-            with InNamespace(self.ns):
-                connection = http.client.HTTPSConnection("127.0.0.1", 9120, context=ssl._create_unverified_context(),
-                                                         timeout=PATIENCE)
-                connection.connect()
-        except ConnectionRefusedError:
-            assert self.process.poll() is None
-            return None
-        connection.request("GET", "/metrics", headers={"Authorization": "Bearer anybody"})
-        text = connection.getresponse().read().decode()
-        connection.close()
-        return samples(text)
+        assert self.process.poll() is None
+        return metrics_in(self.ns)
 
     def until_announced(self, count):
         def announced():
@@ -82,3 +86,17 @@ def test_no_long_turns(speaker):
     api.put("nodes", node("oak"))
     oak.until_announced(COUNT)
     Turns(oak.metrics()).check()
+
+
+def test_no_long_turns_with_rules(net):
+    """Half of the addresses fail over, and all Services are diverted."""
+    with SpeakerPair(net) as pair:
+        pair.put({f"s{i}": str(FIRST + i) for i in range(COUNT)})
+        pair.start(*RULES, "--realtime")
+        pair.until_status(lambda s: len(s["announcing"]) > COUNT * 0.4, "half of the addresses")
+        pair.kill_elm()
+        pair.until_status(lambda s: s["rules"]["divertedPorts"] == COUNT, "the diversions")
+        table = net.run("oak", "nft", "list", "tables").split()[-1]
+        until(lambda: net.run("oak", "nft", "list", "map", "inet", table, "live4").count(": 198.18.254.1 . 80") == COUNT, PATIENCE,
+              "all are in the kernel", step=0.5)
+        Turns(metrics_in(net._name("oak"))).check()
