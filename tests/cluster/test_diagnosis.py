@@ -247,7 +247,7 @@ def test_a_healthy_service_is_short(lab):
     assert [line.split()[:3] for line in lines[1:-1]] == [
         ["ok", "predicted", "allocation"], ["ok", "read", "endpoint"], ["ok", "predicted", "announcer"], ["ok", "observed", "now"],
         ["ok", "observed", "rules"], ["ok", "observed", "answer"]]
-    assert lines[2].endswith("3 of 3 endpoints are ready") and " every 1 s, unchanged for " in lines[5]
+    assert lines[2].endswith("3 of 3 endpoints are ready") and " every 1 s, unchanged for " in lines[6]
     assert f"{address} port 80 answers in " in lab.ask("admin", "explain", "default/plain-v4").stdout
 
 
