@@ -7,6 +7,7 @@ import json
 import select
 import signal
 import socket
+import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -14,7 +15,7 @@ import pytest
 
 from lab import lan, netns
 from lab.cluster import ControlPlane
-from lab.folder import NODES, steellb
+from lab.folder import NODES, binary, steellb
 from lab.netns import InNamespace, until
 from lab.objects import NAMESPACE, l2_advertisement, node_at, pool, service
 from lab.plane import MANAGEMENT, PLANE, build_lab
@@ -195,7 +196,9 @@ def test_connections_avoid_a_dead_node(site):
         assert set(site.pods(ip, port=53, kind=socket.SOCK_DGRAM)) == set(OTHERS), ip
     assert not {site.ask(ip)[1] for ip in (WEB, WEB6) for _ in range(10)} & {CLIENTS[0], lan.CLIENT6}, "they are masqueraded"
     assert "new connections to 10 ports avoid dead nodes" in steellb("status", "--control-socket", site.socket_path("elm")).stdout
-    assert PODS["fir"][1] in site.net.run("elm", "nft", "list", "ruleset"), "nft can show the table"
+    for form in ("--numeric", "--json"):  # kube-proxy runs nft, which reads all tables
+        listed = site.net.run("elm", "nft", form, "list", "ruleset")
+        assert "live6" in listed and "Error" not in listed and "BUG" not in listed
 
     # A client with affinity loses one SYN at most, and the source ranges hold.
     with ThreadPoolExecutor(len(CLIENTS)) as threads:
@@ -296,6 +299,24 @@ def test_ports_without_a_rule_of_the_proxy_are_not_refused(site):
     assert [site.ask(ip, port, timeout=0.3)[0] for port in (80, 443)] == ["TimeoutError"] * 2
     for name in ("first", "second"):
         site.plane.admin.delete("Service", name, "default")
+
+
+def test_explain_says_why_there_are_no_rules(site):
+    def until_explained(text):
+        explain = (binary(), "explain", "default/web", "--kubeconfig", site.plane.kubeconfig("admin"))
+        until(lambda: text in " ".join(site.net.run("plane", *explain, check=False).split()), PATIENCE, text, step=0.3)
+
+    site.start()
+    table = next(word for word in site.net.run(OWNER, "nft", "list", "tables").split() if word.startswith("steellb"))
+    site.speakers.stop(OWNER)
+    other = site.net.popen(OWNER, "nft", "-i", stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
+    other.stdin.write(f"add table inet {table} {{ flags owner; }}\n".encode())
+    other.stdin.flush()
+    until(lambda: table in site.net.run(OWNER, "nft", "list", "tables"), PATIENCE, "the other table")
+    site.speakers.start(OWNER, "--control-socket=", *FLAGS)
+    until_explained("attention observed rules oak has no rules for ping and for dead nodes: another process owns")
+    other.communicate()
+    until_explained("ok observed rules ping is answered, and new connections avoid dead nodes")
 
 
 def test_nothing_changes_without_the_options(site):

@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from lab import lan, netns
-from lab.folder import PATIENCE, endpoints, l2_advertisement, pool, service
+from lab.folder import PATIENCE, Process, endpoints, l2_advertisement, pool, service, steellb
 from lab.netns import until
 
 VIP, VIP6 = "198.18.0.10", "2001:db8::10"
@@ -64,6 +64,16 @@ def test_other_ports_are_left_alone(host):
     client = net.command("client", "python3", "-c", f"import socket; print(socket.create_connection(('{VIP}', 81), 1).recv(9))")
     until(lambda: b"elm" in subprocess.run(client, capture_output=True, check=False).stdout, PATIENCE, "an answer")
     net.stop(server)
+
+
+def test_it_announces_without_the_capability(host):
+    host.folder.put("web.yaml", *WEB)
+    path = f"{host.net.folder}/oak.sock"
+    host.processes["oak"] = Process(host.net, "oak", host.folder.path, "--answer-ping", socket_path=path,
+                                    prefix=("setpriv", "--bounding-set=-net_admin", "--inh-caps=-net_admin"))
+    host.processes["oak"].ready()
+    host.until_answered(VIP, "oak")
+    assert "NO RULES IN NFTABLES: the capability NET_ADMIN is missing" in steellb("status", "--control-socket", path).stdout
 
 
 def test_the_table_of_another_process_is_waited_for(host):
