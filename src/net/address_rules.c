@@ -203,7 +203,7 @@ void address_rules_put(struct address_rules *r, struct address_entry **entry,
 
         room += p->live_count > 0 ? p->live_count + 1 + p->dead_count : 0;
     }
-    *entry = room > 0 ? entry_new(room) : NULL;
+    *entry = wish->ip_count > 0 || wish->port_count > 0 ? entry_new(room) : NULL;
     for (size_t i = 0; i < wish->port_count; i++) {
         draft_begin_port(&d, SET_PORTS, &wish->ports[i]);
         entry_add(r, *entry, &d);
