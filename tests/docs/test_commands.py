@@ -64,8 +64,7 @@ PLACES = {
          "Beside another load balancer"), "alone oak"),
     "docs/layer2.md": {
         "Choose pools, nodes and interfaces": "alone oak",
-        **dict.fromkeys(("A node that cannot be reached", "Keep an address on its node", "Several addresses for one Service"),
-                        "installed desk"),
+        **dict.fromkeys(("Keep an address on its node", "Several addresses for one Service"), "installed desk"),
     },
     "docs/bgp.md": {
         "The nodes": "installed desk",
