@@ -194,7 +194,8 @@ static int print(const struct probing *p)
         if (!p->json && is_good(t))
             printf("ok      %s, asked on %s\n", text_str(&text), t->path.interface);
         else if (!p->json)
-            printf("broken  %s\n", text_str(&text));
+            printf("%-7s %s\n", t->result.result == PROBE_RETURNED ? "unknown" : "broken",
+                   text_str(&text));
         json_array_append_new(all, document(t));
         status = is_good(t) ? status : CLI_FAULTS;
     }

@@ -20,7 +20,7 @@ enum cause {
     CAUSE_NOT_PROBED,
     CAUSE_NO_PATH,        /* the node has no interface towards the address */
     CAUSE_ONLY_ROUTER,    /* the probe shows something about a router, not about the address */
-    CAUSE_RETURNED,       /* the router sends the probe back */
+    CAUSE_RETURNED,       /* a router or proxy sends the probe back */
     CAUSE_UNIDENTIFIED,   /* a second host answers, which may be a router with proxy ARP */
     CAUSE_NEVER_ANSWERED, /* the port is silent or rejected, as by a policy for clients only */
 

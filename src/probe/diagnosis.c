@@ -188,6 +188,17 @@ static void add_only_router(struct text *t, const struct observation *o)
         text_printf(t, "%s is behind the router %s, and there is no port to ask", ip.s, via.s);
 }
 
+static void add_returned(struct text *t, const struct observation *o)
+{
+    const struct probe_question *q = &o->probe->question;
+
+    if (is_on_link(o))
+        add_station(t, o, 0);
+    else
+        text_printf(t, "the router %s", ip_format(q->via).s);
+    text_printf(t, " sends packets for %s back to this node: ask from another", ip_format(q->ip).s);
+}
+
 static void add_silent_port(struct text *t, const struct observation *o)
 {
     const struct probe_question *q = &o->probe->question;
@@ -259,8 +270,7 @@ static void add_cause(struct text *t, const struct observation *o, enum cause ca
         add_only_router(t, o);
         break;
     case CAUSE_RETURNED:
-        text_printf(t, "the router %s sends packets for %s back to this node: ask from another",
-                    ip_format(q->via).s, ip.s);
+        add_returned(t, o);
         break;
     case CAUSE_UNIDENTIFIED:
         text_printf(t, "a host answers for %s that may be a router with proxy ARP", ip.s);

@@ -256,7 +256,7 @@ int prober_ask(struct prober *p, const struct probe_path *path, const struct pro
     if (p->run_count == RUNS_MAX)
         return -EAGAIN;
     r = listener_for(p, path, &at);
-    if (r >= 0 && !ip_eq(q->via, q->ip))
+    if (r >= 0 && q->port != 0)
         r = probe_socket_tap(at->sock);
     if (r < 0)
         return r;
@@ -265,6 +265,7 @@ int prober_ask(struct prober *p, const struct probe_path *path, const struct pro
     run->at = at;
     run->fn = fn;
     run->arg = arg;
+    run->fsm.from = path->source.ip;
     run->fsm.from_port =
         q->from_port != 0 ? q->from_port : (uint16_t)(PORT_FIRST + p->port++ % PORTS);
     /* The lower half is below 0xffff, so that the acknowledgement (+1) still has the mark. */

@@ -144,6 +144,17 @@ static enum probe_result result_of(enum probe_heard_kind kind)
     return PROBE_UNDECIDED;
 }
 
+/* A proxy with direct server return changes the destination of a SYN and keeps its source. If the
+ * Pod is on this node, its reply never appears on the link. */
+static bool is_about_syn(const struct probe_fsm *f, const struct probe_heard *h)
+{
+    if (h->from_port != f->from_port || h->sequence != f->sequence)
+        return false;
+    if (ip_eq(h->ip, f->question.ip) && h->to_port == f->question.port)
+        return true;
+    return h->kind == PROBE_HEARD_OWN_PROBE && ip_eq(h->source, f->from);
+}
+
 enum probe_act probe_fsm_hear(struct probe_fsm *f, const struct probe_heard *h, struct mono now)
 {
     if (f->step == PROBE_DONE)
@@ -153,9 +164,7 @@ enum probe_act probe_fsm_hear(struct probe_fsm *f, const struct probe_heard *h, 
             hear_station(f, h->mac, now);
         return PROBE_SEND_NOTHING;
     }
-    if (f->step == PROBE_ASKING || !ip_eq(h->ip, f->question.ip) ||
-        h->to_port != f->question.port || h->from_port != f->from_port ||
-        h->sequence != f->sequence)
+    if (f->step == PROBE_ASKING || !is_about_syn(f, h))
         return PROBE_SEND_NOTHING;
     if (f->step == PROBE_KNOCKING &&
         (h->kind == PROBE_HEARD_ACCEPT || !f->question.ignores_refusals)) {

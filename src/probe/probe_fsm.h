@@ -35,7 +35,7 @@ enum probe_result {
     PROBE_SILENT,      /* a station has the address, and the SYN gets no answer */
     PROBE_RESET,       /* the connection is refused by a RST */
     PROBE_REJECTED,    /* the connection is refused by an ICMP error */
-    PROBE_RETURNED,    /* the router sends the packet back to this node: inconclusive */
+    PROBE_RETURNED,    /* a router or proxy sends the SYN to this node: inconclusive */
 };
 enum { PROBE_RESULTS = PROBE_RETURNED + 1 };
 
@@ -48,6 +48,7 @@ enum { PROBE_STATIONS_MAX = 4 }; /* that claim one address; others are not remem
 struct probe_fsm {
     struct probe_question question;
     uint32_t sequence; /* of the SYN, with the mark */
+    struct ip from;    /* its source */
     uint16_t from_port;
     enum probe_step {
         PROBE_ASKING,   /* resolving the MAC address */

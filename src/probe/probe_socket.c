@@ -44,6 +44,7 @@ enum { ACCEPT = 0x40000 };
 #define RETURN(value) BPF_STMT(BPF_RET | BPF_K, value)
 
 enum { ETH = ETH_HLEN, TCP_SEQUENCE = 4, TCP_ACKNOWLEDGED = 8, ICMP = 8, IP4 = 20, IP6 = 40 };
+enum { TCP_FLAGS = 13, SYN = 2 };
 
 static int open_arp(uint32_t ifindex)
 {
@@ -104,20 +105,43 @@ static int open_ip6(uint32_t ifindex, uint16_t mark)
     return packet_open_classic(ifindex, ETH_P_IPV6, &program);
 }
 
-/* Only SYNs of ours that come back. */
-static int open_tap(uint32_t ifindex, enum ip_family family, uint16_t mark)
+/* Only SYNs of ours that come back. A proxy may have added options to the IP header. */
+static int open_tap4(uint32_t ifindex, uint16_t mark)
 {
-    enum { TCP_FLAGS = 13, SYN = 2 };
-    const bool is_v4 = family == IP_V4;
     struct sock_filter code[] = {
         LOAD16(ETH - 2),
-        IF_EQ(is_v4 ? ETH_P_IP : ETH_P_IPV6, 0, 8),
-        LOAD8(ETH + (is_v4 ? 9 : 6)),
+        IF_EQ(ETH_P_IP, 0, 8),
+        LOAD8(ETH + 9),
         IF_EQ(IPPROTO_TCP, 0, 6),
-        BPF_STMT(BPF_LDX | BPF_IMM, is_v4 ? IP4 : IP6), /* ours have no options */
+        BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, ETH),
         LOAD8_X(ETH + TCP_FLAGS),
         IF_EQ(SYN, 0, 3),
         LOAD16_X(ETH + TCP_SEQUENCE),
+        IF_EQ(mark, 0, 1),
+        RETURN(ACCEPT),
+        RETURN(0),
+    };
+    const struct sock_fprog program = {ARRAY_SIZE(code), code};
+
+    return packet_open_tap(ifindex, &program);
+}
+
+static int open_tap6(uint32_t ifindex, uint16_t mark)
+{
+    struct sock_filter code[] = {
+        LOAD16(ETH - 2),
+        IF_EQ(ETH_P_IPV6, 0, 13),
+        BPF_STMT(BPF_LDX | BPF_IMM, 0), /* X: length of the destination options */
+        LOAD8(ETH + 6),
+        IF_EQ(IPPROTO_TCP, 5, 0),
+        IF_EQ(IPPROTO_DSTOPTS, 0, 9),
+        LOAD8(ETH + IP6 + 1),
+        BPF_STMT(BPF_ALU | BPF_ADD | BPF_K, 1),
+        BPF_STMT(BPF_ALU | BPF_MUL | BPF_K, 8),
+        BPF_STMT(BPF_MISC | BPF_TAX, 0),
+        LOAD8_X(ETH + IP6 + TCP_FLAGS),
+        IF_EQ(SYN, 0, 3),
+        LOAD16_X(ETH + IP6 + TCP_SEQUENCE),
         IF_EQ(mark, 0, 1),
         RETURN(ACCEPT),
         RETURN(0),
@@ -196,7 +220,9 @@ int probe_socket_tap(struct probe_socket *sock)
 {
     if (sock->fds[TAP_SOCKET] >= 0)
         return 0;
-    return add(sock, TAP_SOCKET, open_tap(sock->ifindex, sock->family, sock->mark));
+    return add(sock, TAP_SOCKET,
+               sock->family == IP_V4 ? open_tap4(sock->ifindex, sock->mark)
+                                     : open_tap6(sock->ifindex, sock->mark));
 }
 
 void probe_socket_listen(struct probe_socket *sock, probe_socket_fn fn, void *arg)

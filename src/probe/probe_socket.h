@@ -22,8 +22,8 @@ NODISCARD int probe_socket_new(struct probe_socket **ret, struct event_base *bas
 struct probe_socket *probe_socket_free(struct probe_socket *sock);
 DEFINE_CLEANUP(struct probe_socket, probe_socket_free);
 /*
- * For probes through a router, which may send a SYN back to this node. An eBPF proxy such as Cilium
- * takes it before the other sockets see it. From now on it is heard all the same. 0 or -errno.
+ * A router or a proxy may send a SYN back to this node, where an eBPF proxy such as Cilium takes it
+ * before the other sockets see it. From now on it is heard all the same. 0 or -errno.
  */
 NODISCARD int probe_socket_tap(struct probe_socket *sock);
 void probe_socket_listen(struct probe_socket *sock, probe_socket_fn fn, void *arg);

@@ -188,6 +188,10 @@ static int read_packet6(struct rd r, struct packet *p)
     p->hop_limit = rd_u8(&r);
     p->from = rd_ip(&r, IP_V6);
     p->to = rd_ip(&r, IP_V6);
+    if (p->protocol == IPPROTO_DSTOPTS) { /* RFC 8200 section 4.6 */
+        p->protocol = rd_u8(&r);
+        rd_skip(&r, (size_t)rd_u8(&r) * 8 + 6);
+    }
     p->body = r;
     return r.bad || version != 6 ? -EBADMSG : 0;
 }
@@ -291,6 +295,7 @@ static int read_tcp(struct packet *p, uint16_t mark, struct probe_heard *h)
     if (flags == TCP_SYN && sequence >> 16 == mark) {
         *h = (struct probe_heard){.kind = PROBE_HEARD_OWN_PROBE,
                                   .ip = p->to,
+                                  .source = p->from,
                                   .from_port = from_port,
                                   .to_port = to_port,
                                   .sequence = sequence};

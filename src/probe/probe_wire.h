@@ -47,7 +47,7 @@ enum probe_heard_kind {
     PROBE_HEARD_ACCEPT,   /* the port answers: SYN, ACK */
     PROBE_HEARD_RESET,    /* RST */
     PROBE_HEARD_REJECT,   /* ICMP: destination unreachable */
-    PROBE_HEARD_OWN_PROBE /* a SYN of ours came back: the router sends the address here */
+    PROBE_HEARD_OWN_PROBE /* a SYN of ours came back, perhaps with another destination */
 };
 
 /* What the code of an ICMP error says (RFC 792, RFC 1812 section 5.2.7.1, RFC 4443 section 3.1). */
@@ -62,6 +62,7 @@ struct probe_heard {
     uint16_t from_port, to_port;
     uint32_t sequence;
     enum probe_rejection rejection; /* PROBE_HEARD_REJECT */
+    struct ip source;               /* PROBE_HEARD_OWN_PROBE */
 };
 
 /*

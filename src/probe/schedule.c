@@ -128,11 +128,15 @@ bool schedule_end(struct schedule *s, struct scheduled *a, enum cause cause, str
         cause_outcome(cause) == OUTCOME_FAILS || (cause == CAUSE_NEVER_ANSWERED && !is_as_ever);
     bool was_known = a->failures == SCHEDULE_FAILURES, counts;
 
+    if (cause != CAUSE_RETURNED)
+        a->returns = 0;
+    else if (a->returns < SCHEDULE_RETURNS)
+        a->returns++;
     if (is_failure) {
         a->failures += !was_known;
         counts = a->failures == SCHEDULE_FAILURES;
     } else if (cause_outcome(cause) == OUTCOME_ANSWERS || cause == CAUSE_ONLY_ROUTER ||
-               is_as_ever) {
+               is_as_ever || a->returns == SCHEDULE_RETURNS) {
         a->failures = 0;
         counts = true;
     } else {

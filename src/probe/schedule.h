@@ -22,12 +22,16 @@
 #define SCHEDULE_RETRY_NS (5 * NS_PER_SEC)
 
 enum { SCHEDULE_FAILURES = 3 }; /* in a row: the address does not answer */
+/* Probes in a row that come back to this node: it can no longer tell. Fewer are usual, since
+ * routers and proxies spread them. */
+enum { SCHEDULE_RETURNS = 8 };
 
 /* The first member of the caller's record of an address; zeroed before it is added. */
 struct scheduled {
     struct scheduled *next, **link; /* in one of the queues; NULL: being probed */
     struct mono due;
     uint8_t failures; /* in a row, up to SCHEDULE_FAILURES */
+    uint8_t returns;  /* in a row, up to SCHEDULE_RETURNS */
     uint8_t cause;    /* enum cause: the last one that counted */
     bool is_added;
 };

@@ -129,6 +129,22 @@ def test_a_syn_that_comes_back_is_seen_before_a_proxy_takes_it(net, family):
         net.run("client", "nft", "delete table netdev t")
 
 
+@pytest.mark.parametrize("masquerade,start", [("", "unknown "), ("masquerade", "ok ")])
+def test_a_proxy_sends_the_syn_to_a_pod_of_this_node(net, family, masquerade, start):
+    """With direct server return the source stays, and the Pod's reply would not leave this node."""
+    ip, pod, length = {4: ("ip", "192.0.2.7", "/32"), 6: ("ip6", "2001:db8:5::7", "/128")}[family]
+    lan.forward(net, "elm")
+    net.run("client", "ip", "address", "replace", pod + length, "dev", "lo")
+    net.run("elm", "ip", "route", "replace", pod, "via", lan.CLIENT4 if family == 4 else lan.CLIENT6)
+    net.run("elm", "nft", f"table {ip} t {{ chain d {{ type nat hook prerouting priority 0; tcp dport 81 dnat to {at(pod, 80)};}}; "
+                          f"chain s {{ type nat hook postrouting priority 0; tcp dport 80 {masquerade};}};}}")
+    try:
+        with listening(net, "client"):
+            assert probe(net, at(ADDRESSES[family]["elm"], 81))[1].startswith(start)
+    finally:
+        net.run("elm", "nft", f"delete table {ip} t")
+
+
 def test_several_owners(net, family):
     address = {4: "198.18.0.50", 6: "2001:db8::50"}[family]
     for host in HOSTS:

@@ -108,6 +108,26 @@ static void test_results(void **state)
     }
 }
 
+/* A proxy has translated the SYN for a Pod on this node. If it has also masqueraded it, the reply
+ * takes the way back through that proxy, and will be heard. */
+static void test_syn_for_a_pod_of_this_node(void **state)
+{
+    struct bench b = begin(443);
+    struct probe_heard h = heard(&b, PROBE_HEARD_OWN_PROBE);
+
+    (void)state;
+    b.f.from = ip_v4(0xc000020b);
+    hear(&b, PROBE_HEARD_STATION);
+    h.ip = ip_v4(0xc6120102);
+    h.to_port = 8443;
+    h.source = ip_v4(0xc000020c);
+    take(&b, probe_fsm_hear(&b.f, &h, b.now));
+    assert_int_equal(b.f.result, PROBE_UNDECIDED);
+    h.source = b.f.from;
+    take(&b, probe_fsm_hear(&b.f, &h, b.now));
+    assert_int_equal(b.f.result, PROBE_RETURNED);
+}
+
 static void test_silence(void **state)
 {
     struct bench b = begin(443);
@@ -213,9 +233,10 @@ static void test_invariants(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_results),         cmocka_unit_test(test_silence),
-        cmocka_unit_test(test_two_owners),      cmocka_unit_test(test_without_port),
-        cmocka_unit_test(test_foreign_answers), cmocka_unit_test(test_invariants),
+        cmocka_unit_test(test_results),      cmocka_unit_test(test_syn_for_a_pod_of_this_node),
+        cmocka_unit_test(test_silence),      cmocka_unit_test(test_two_owners),
+        cmocka_unit_test(test_without_port), cmocka_unit_test(test_foreign_answers),
+        cmocka_unit_test(test_invariants),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

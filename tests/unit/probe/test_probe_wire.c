@@ -109,11 +109,36 @@ static void test_segment(void **state)
     }
 }
 
+/* As Cilium forwards it with direct server return: the address of the Service is in an option. */
+static void test_segment_with_destination_options(void **state)
+{
+    enum { NEXT_HEADER = 20, HEADERS = 54, OPTIONS = 24 };
+    const struct probe_source from = {.ip = ip("2001:db8::11")};
+    const struct probe_segment s = {
+        .kind = PROBE_SYN, .to = ip("2001:db8:1::2"), .to_port = 8080, .sequence = MARK << 16 | 7};
+    uint8_t frame[PROBE_FRAME_MAX + OPTIONS] = {0};
+    size_t len = probe_write_segment(frame, &from, &s);
+    struct probe_heard h;
+
+    (void)state;
+    memmove(frame + HEADERS + OPTIONS, frame + HEADERS, len - HEADERS);
+    frame[HEADERS] = frame[NEXT_HEADER];
+    frame[HEADERS + 1] = OPTIONS / 8 - 1;
+    frame[NEXT_HEADER] = 60;
+    assert_int_equal(probe_read(&h, MARK, frame, len + OPTIONS), 0);
+    assert_int_equal(h.kind, PROBE_HEARD_OWN_PROBE);
+    assert_true(ip_eq(h.source, from.ip));
+    assert_int_equal(h.to_port, s.to_port);
+    for (size_t cut = 0; cut < len + OPTIONS; cut++)
+        assert_int_not_equal(probe_read(&h, MARK, frame, cut), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_station),
         cmocka_unit_test(test_segment),
+        cmocka_unit_test(test_segment_with_destination_options),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -85,6 +85,26 @@ static void test_lost_and_back(void **state)
     assert_int_equal(a.cause, CAUSE_ACCEPTED);
 }
 
+/* The only Pod is on this node now, so no probe will show that the Service works again. */
+static void test_failure_ends_when_all_probes_return(void **state)
+{
+    struct scheduled a = {0};
+    struct schedule s;
+
+    (void)state;
+    schedule_init(&s, INTERVAL_NS);
+    schedule_add(&s, &a, start);
+    for (int i = 1; i <= SCHEDULE_FAILURES; i++)
+        (void)probe(&s, CAUSE_REFUSED, i == SCHEDULE_FAILURES);
+    for (int i = 1; i < SCHEDULE_RETURNS; i++)
+        (void)probe(&s, CAUSE_RETURNED, false);
+    (void)probe(&s, CAUSE_REFUSED, true);
+    for (int i = 1; i <= SCHEDULE_RETURNS; i++)
+        (void)probe(&s, CAUSE_RETURNED, i == SCHEDULE_RETURNS);
+    assert_int_equal(a.cause, CAUSE_RETURNED);
+    (void)probe(&s, CAUSE_SILENT, false);
+}
+
 /* Also when all addresses are new, or all fail. */
 static void test_five_a_second(void **state)
 {
@@ -152,6 +172,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_even),
         cmocka_unit_test(test_lost_and_back),
+        cmocka_unit_test(test_failure_ends_when_all_probes_return),
         cmocka_unit_test(test_five_a_second),
         cmocka_unit_test(test_random),
     };
