@@ -603,7 +603,7 @@ static void add_rules(struct text *out, const json_t *rules)
     if (value_number(rules, "divertedPorts") > 0) {
         text_add(out, "new connections to ");
         text_add_count(out, (size_t)value_number(rules, "divertedPorts"), "port", "ports");
-        text_add(out, " avoid dead nodes\n");
+        text_add(out, " avoid dead nodes if kube-proxy forwards them\n");
     } else if (json_is_true(json_object_get(rules, "avoidsDeadNodes"))) {
         text_add(out, "no connections need to avoid a dead node\n");
     }

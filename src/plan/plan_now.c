@@ -206,11 +206,11 @@ static void explain_rules(struct plan_steps *h, const struct view *v, struct str
 {
     static const char *const texts[2][2] = {
         {"off: ping gets no answer, and a dead node's Pods get connections until Kubernetes "
-         "notices; the chart value speaker.netAdmin changes both",
-         "new connections avoid dead nodes; ping gets no answer without --answer-ping"},
+         "notices; the chart value speaker.netAdmin changes both, with kube-proxy",
+         "new connections avoid dead nodes if kube-proxy forwards them; ping gets no answer without --answer-ping"},
         {"ping is answered; a dead node's Pods get connections without --avoid-dead-nodes and "
          "gossip",
-         "ping is answered, and new connections avoid dead nodes"},
+         "ping is answered, and new connections avoid dead nodes if kube-proxy forwards them"},
     };
     const struct speaker_report *first = NULL;
 
