@@ -19,6 +19,7 @@ three more. --image and the place of the client are as in rolling.py.
 import contextlib
 import copy
 import dataclasses
+import itertools
 import os
 import pathlib
 import random
@@ -103,10 +104,10 @@ class Connection(typing.NamedTuple):
 
 
 class Client:
-    def __init__(self, net: typing.Any, program: pathlib.Path, target: Target):
+    def __init__(self, net: typing.Any, program: pathlib.Path, address: str, source: str):
         self.net, self.log = net, pathlib.Path(net.folder, "connections")
         with self.log.open("w") as out:
-            self.process = net.popen("client", program, target.address, 80, RATE, target.source, "--each", stdout=out)
+            self.process = net.popen("client", program, address, 80, RATE, source, "--each", stdout=out)
 
     def close(self) -> None:
         """Waits for the connections that are open."""
@@ -133,6 +134,7 @@ class Cluster:
     def __init__(self, lab: typing.Any):
         self.lab, self.net, self.admin = lab, lab.net, lab.plane.admin
         self.is_installed = False
+        self.hosts = itertools.cycle(range(20, 200))
         self.net.add_ns("guests")
         self.net.run("client", "sysctl", "-qw", "net.ipv4.ip_local_port_range=1024 65535")  # each is in use for a minute
         for node in NODES:  # or kube-proxy would serve the frames that the switch floods for an owner that is gone
@@ -203,6 +205,12 @@ class Cluster:
             until(lambda each=each: self.is_at_owner(each), 4 * PATIENCE, f"{each.owner} alone has {each.address}", step=0.5)
         self.net.run("client", "ip", "neigh", "flush", "all")
 
+    def new_source(self, target: Target) -> str:
+        """A node remembers failed connections for two minutes, and would send a new one from the same port to the same endpoint."""
+        source = f"{target.source.rpartition('.')[0]}.{next(self.hosts)}"
+        self.net.run("client", "ip", "addr", "replace", source + "/24", "dev", target.interface)
+        return source
+
     @contextlib.contextmanager
     def fault(self, case: str, target: Target) -> typing.Iterator[None]:
         interfaces = ["eth0", *(t.interface for t in APART)] if case == "death" else [target.interface]
@@ -239,9 +247,9 @@ class Round:
 
 
 def play(cluster: Cluster, program: pathlib.Path, case: str, target: Target, give_up: float, is_long: bool) -> Round:
-    """The gap is from the start of the first connection that was not answered at once, to the next answer."""
+    """The gap is from the start of the first connection that was not answered at once, to the next answer; at least one interval."""
     cluster.until_settled(target)
-    with contextlib.closing(Client(cluster.net, program, target)) as client:
+    with contextlib.closing(Client(cluster.net, program, target.address, cluster.new_source(target))) as client:
         until(client.is_calm, PATIENCE, f"{target.address} answers every connection")
         time.sleep(random.uniform(0, 1))  # the period of gossip
         before = time.monotonic()
@@ -257,7 +265,7 @@ def play(cluster: Cluster, program: pathlib.Path, case: str, target: Target, giv
             client.close()
             time.sleep(max(0, broken + DEAD_S - time.monotonic()))
     began = min([broken, *(c.start for c in client.since(before) if c.outcome != "good")])
-    return Round(answered - began, Afterwards.of(client.since(answered), answered) if is_long else None)
+    return Round(max(answered - began, 1 / RATE), Afterwards.of(client.since(answered), answered) if is_long else None)
 
 
 def measure(cluster: Cluster, program: pathlib.Path, contestant: Contestant, args: typing.Any) -> dict[str, list[Round]]:
