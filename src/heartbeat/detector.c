@@ -187,6 +187,11 @@ static void request_timeout(struct detector *d, int64_t timeout_ns, bool at_once
     ring_name_interval(d->ring, interval_ns, at_once);
 }
 
+void detector_set_ignored(struct detector *d, bool is_ignored)
+{
+    heartbeat_set_ignored(d->mesh, is_ignored);
+}
+
 void detector_announce_restart(struct detector *d)
 {
     if (!d->options.is_auto)

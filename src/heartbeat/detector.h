@@ -32,6 +32,8 @@ void detector_on_packet(struct detector *d, struct mono now, const uint8_t *byte
 /* A message of the kind HEARTBEAT_QUESTION, from the gossip. */
 void detector_on_question(struct detector *d, struct mono now, const uint8_t *bytes, size_t len);
 
+void detector_set_ignored(struct detector *d, bool is_ignored); /* heartbeat_set_ignored */
+
 /* With --fast-detect=auto: asks the others to wait PATIENCE_MAX_NS for our next process. */
 void detector_announce_restart(struct detector *d);
 

@@ -251,6 +251,11 @@ bool heartbeat_session_take_note(struct heartbeat_session *s, const uint8_t *byt
     return true;
 }
 
+void heartbeat_session_set_ignored(struct heartbeat_session *s, bool is_ignored)
+{
+    detector_set_ignored(s->fsm, is_ignored);
+}
+
 /* The process may end before the next interval, so the heartbeats are repeated against loss. */
 void heartbeat_session_announce_restart(struct heartbeat_session *s)
 {

@@ -36,6 +36,8 @@ const char *heartbeat_session_set_peers(struct heartbeat_session *s,
 
 /* A message from the gossip. False if it is not from the `note` of another session. */
 bool heartbeat_session_take_note(struct heartbeat_session *s, const uint8_t *bytes, size_t len);
+void heartbeat_session_set_ignored(struct heartbeat_session *s,
+                                   bool is_ignored);                  /* see detector.h */
 void heartbeat_session_announce_restart(struct heartbeat_session *s); /* see detector.h */
 
 const struct detector *heartbeat_session_state(const struct heartbeat_session *s);

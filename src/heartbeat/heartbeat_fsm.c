@@ -50,6 +50,7 @@ struct heartbeat {
     uint64_t seq;                           /* of the last heartbeat, to any node */
     struct heartbeat_pace pace;
     int64_t named_interval_ns;
+    bool is_ignored;      /* heartbeat_set_ignored */
     struct mono restored; /* when all nodes were last brought back */
     uint64_t version;
     uint64_t dropped[HEARTBEAT_DROPS];
@@ -184,10 +185,11 @@ static bool hears(const struct heartbeat *h, const struct node *n)
     return n != &h->nodes[0] && n->present && n->c.met && !n->c.missed;
 }
 
-/* While heartbeats are blocked, gossip decides, and the node may have its addresses again. */
+/* While gossip decides, the node has its addresses again, and must not lose them later. */
 static struct mono back_at(const struct heartbeat *h, const struct node *n)
 {
-    return mono_add(n->c.steady, heartbeat_is_blocked(h) ? 0 : heartbeat_hold_ns(n->level));
+    return mono_add(n->c.steady,
+                    h->is_ignored || heartbeat_is_blocked(h) ? 0 : heartbeat_hold_ns(n->level));
 }
 
 static void bring_back(struct heartbeat *h, struct mono now)
@@ -551,6 +553,11 @@ void heartbeat_tick(struct heartbeat *h, struct mono now)
         contact_ask(&h->nodes[i].c, now);
     verdicts_update(h, now);
     heartbeat_beat(h, now);
+}
+
+void heartbeat_set_ignored(struct heartbeat *h, bool is_ignored)
+{
+    h->is_ignored = is_ignored;
 }
 
 /* --- sending --- */

@@ -48,6 +48,9 @@ bool heartbeat_on_answer(struct heartbeat *h, struct mono now,
  * often as before; `at_once`: also now. */
 void heartbeat_name_interval(struct heartbeat *h, int64_t interval_ns, bool at_once);
 
+/* While the caller ignores the verdicts, a node is back as soon as it is heard. */
+void heartbeat_set_ignored(struct heartbeat *h, bool is_ignored);
+
 /* Call it at heartbeat_deadline, which is always set, after heartbeat_on_packet for all datagrams
  * that have arrived. */
 void heartbeat_tick(struct heartbeat *h, struct mono now);

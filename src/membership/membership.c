@@ -139,6 +139,8 @@ static void update_fast(struct membership *m)
     if (!roster_judge_fast(m->roster, m->heartbeat != NULL ? set_heartbeat_peers(m) : NULL))
         return;
     obstacle = roster_obstacle(m->roster);
+    if (m->heartbeat != NULL)
+        heartbeat_session_set_ignored(m->heartbeat, obstacle != NULL);
     if (obstacle != NULL)
         log_warn("fast detection is not in effect", F_S("cause", obstacle));
     else
