@@ -23,9 +23,13 @@ static void end_addresses(struct shutdown *s)
     end_when_given(s);
 }
 
+/* The process may go on for its BGP sessions. */
 static void on_bound(void *arg)
 {
-    end_addresses(arg);
+    struct shutdown *s = arg;
+
+    l2_withdraw_all(s->parts.l2);
+    end_addresses(s);
 }
 
 static void on_routes_given(void *arg)

@@ -415,6 +415,12 @@ void l2_withdraw(struct l2 *l2, struct ip ip)
     arm(l2);
 }
 
+void l2_withdraw_all(struct l2 *l2)
+{
+    MAP_EACH (&l2->addresses, e)
+        l2_withdraw(l2, ((const struct address *)e->value)->ip);
+}
+
 void l2_quiet(struct l2 *l2)
 {
     l2->is_quiet = true;

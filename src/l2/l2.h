@@ -49,6 +49,7 @@ void l2_flush(struct l2 *l2);
 
 /* Stops answering for one address, for all its holders. No effect when it is not announced. */
 void l2_withdraw(struct l2 *l2, struct ip ip);
+void l2_withdraw_all(struct l2 *l2);
 size_t l2_count(const struct l2 *l2); /* number of addresses */
 bool l2_has(const struct l2 *l2, struct ip ip);
 void l2_each_holder(const struct l2 *l2, struct ip ip, void (*fn)(void *arg, const void *holder),
