@@ -89,6 +89,8 @@
  *                                                               With it, X began while a node was
  *                                                               behind, and another one had the
  *                                                               other address of the Service.
+ *                                                               With fast detection, Y starts
+ *                                                               as an unplugged node returns.
  *                                                               Y is split off, or has resumed
  *                                                               within VIEW_NS.
  *                                                               Only X and Y run after a split,
@@ -104,7 +106,7 @@
  *                   allowed, or goes on for UNFIT_NS.           on: split; any node is behind or
  *                                                               unnoticed.
  *   N4-apart        Two nodes answer for SHARED_OVERLAP_NS for  Split; a node is unnoticed.
- *                   an address that Services share.
+ *                   an address that Services share.             One got SIGTERM, one is doubted.
  *   N5-dark         An address stays on a filtered node for     Split, unclear. A node is behind,
  *                   DARK_NS while another one is able, with     unnoticed, not healthy, or doubted
  *                   policy Local by a ready endpoint.           too. It is not probed. Two nodes

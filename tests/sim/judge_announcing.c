@@ -353,7 +353,7 @@ static void check_gap(const struct look *l)
         t->gap_since = l->now;
     if (l->present != 0 && (l->present & ~l->c->leaving) == 0)
         t->is_failover = t->is_failover && l->record->services_at < l->now;
-    else if (l->present != 0)
+    else if ((l->present & ~l->late) != 0)
         t->is_failover = l->record->services_at < l->c->nodes[__builtin_ctz(l->present)].view_from;
     if (l->protocol == BGP && l->present != 0 && (l->present & ~facts()->drained) == 0)
         t->is_failover = false;
@@ -403,6 +403,7 @@ static void check_owners(const struct look *l)
         l->now - later_of(r->overlap_since, split) > ((was & leaving) != 0 ? LEAVE_NS : OVERLAP_NS))
         fail_at(l, "N1-two-owners", was, "all answer");
     if (is_several_nodes(was) && r->is_shared && !l->is_split && l->c->unnoticed == 0 &&
+        ((was & leaving) == 0 || (was & l->c->doubted) == 0) &&
         l->now - later_of(r->overlap_since, l->c->returned_at + OVERLAP_NS) > SHARED_OVERLAP_NS)
         fail_at(l, "N4-apart", was, "all answer for the shared address");
     if (!is_several_nodes(was))
@@ -434,6 +435,15 @@ static bool may_be_reordered(const struct look *l, int node)
 {
     return earlier_of(state.kind_changed_at[OBJ_NODE],
                       state.kind_changed_at[OBJ_L2_ADVERTISEMENT]) >= l->c->nodes[node].view_from;
+}
+
+static bool is_any_replugged(const struct look *l)
+{
+    for (int n = 0; n < cluster_shape()->nodes; n++) {
+        if ((l->c->attached & NODE_BIT(n)) != 0 && l->c->nodes[n].unplugged_at > l->now - RETURN_NS)
+            return true;
+    }
+    return false;
 }
 
 static bool has_cause(const struct look *l, int from, int to)
@@ -471,6 +481,9 @@ static bool has_cause(const struct look *l, int from, int to)
     if ((r->stands_in_for & NODE_BIT(to)) != 0 && r->owner_since >= l->c->nodes[to].causes_from &&
         (!r->is_steady || facts()->services[service].ip_count > 1))
         return true;
+    if ((l->c->starting & NODE_BIT(to)) != 0 && cluster_shape()->fast != FAST_OFF &&
+        is_any_replugged(l))
+        return true; /* it has believed the verdicts of that node */
     if (r->apart_at > l->now - FAILOVER_NS)
         return true; /* the addresses of a Service were apart, and go to the elected node */
     if (r->replaced != 0 && !r->is_steady && has_changed(l, __builtin_ctz(r->replaced), since))
