@@ -73,9 +73,11 @@ static void check_interface(const struct interface *i, void *arg)
                                       : "is a port of a bridge or bond; name that one in "
                                         "spec.interfaces"));
     if (i->no_uplink && find_attachment(s, uses, i->name) != NULL)
-        warn_take(s, xasprintf("%s has no working uplink, and counts as without carrier; see the "
-                               "cables and switch ports below it",
-                               i->name));
+        warn_take(
+            s, xasprintf(
+                   "%s has no working uplink, and counts as without carrier; see the "
+                   "cables and switch ports below it, or restart the speaker if it is to have none",
+                   i->name));
 }
 
 /* --- addresses for which the kernel answers --- */

@@ -357,28 +357,50 @@ static void create_table(void *arg)
 
 /* --- the address that answers ping --- */
 
-/* Any will do. Single addresses rank last: programs add those, and some filter them (IPVS). */
+struct host_search {
+    const struct interfaces *interfaces;
+    struct host_address best[2]; /* IPv4, IPv6 */
+    uint32_t ifindex;            /* of the address that is being considered */
+    bool is_in_vrf;
+};
+
+static void find_vrf(const struct interface *i, void *arg)
+{
+    struct host_search *s = arg;
+
+    if (i->ifindex == s->ifindex)
+        s->is_in_vrf = i->in_vrf || i->vrf;
+}
+
+/* Any will do that is local outside of VRFs. Single addresses rank last: programs add those, and
+ * some filter them (IPVS). */
 static void consider(const struct host_address *a, void *arg)
 {
-    struct host_address *best = (struct host_address *)arg + (a->ip.family == IP_V6);
+    struct host_search *s = arg;
+    struct host_address *best = &s->best[a->ip.family == IP_V6];
     const bool is_loopback = a->ip.family == IP_V4 ? ip_to_v4(a->ip) >> 24 == IN_LOOPBACKNET
                                                    : a->ip.hi == 0 && a->ip.lo == 1;
     const uint8_t bits = ip_bits(a->ip.family);
 
-    if (a->usable && !is_loopback && !ip_is_link_local(a->ip) &&
-        (best->ip.family == IP_NONE || (best->prefix_len == bits && a->prefix_len < bits)))
+    if (!a->usable || is_loopback || ip_is_link_local(a->ip) ||
+        (best->ip.family != IP_NONE && (best->prefix_len < bits || a->prefix_len == bits)))
+        return;
+    s->ifindex = a->ifindex;
+    interfaces_each(s->interfaces, find_vrf, s);
+    if (!s->is_in_vrf)
         *best = *a;
 }
 
 void address_rules_set_host(struct address_rules *r, const struct interfaces *interfaces)
 {
     struct address_entry *before = r->host;
-    struct host_address best[2] = {0}; /* IPv4, IPv6 */
+    struct host_search search = {.interfaces = interfaces};
+    const struct host_address *best = search.best;
     struct draft d;
 
-    interfaces_each_host_address(interfaces, consider, best);
-    r->host = entry_new(ARRAY_SIZE(best));
-    for (size_t i = 0; i < ARRAY_SIZE(best); i++) {
+    interfaces_each_host_address(interfaces, consider, &search);
+    r->host = entry_new(ARRAY_SIZE(search.best));
+    for (size_t i = 0; i < ARRAY_SIZE(search.best); i++) {
         if (best[i].ip.family == IP_NONE)
             continue;
         draft_begin(&d, SET_HOST, best[i].ip.family);

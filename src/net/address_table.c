@@ -76,8 +76,8 @@ enum {
     SLOTS_BY_CLIENT = 10000,
     CLIENTS_MAX = 65535,
     CLIENT_MS = 60000, /* then the proxy checks the client against the source ranges again */
-    /* kube-proxy masquerades packets with this mark, and accepts them whatever the policy of the
-     * chain FORWARD. `source` is for nodes on which it has another mark. */
+    /* kube-proxy masquerades packets with this mark. With iptables it also accepts them whatever
+     * the policy of the chain FORWARD. `source` is for nodes on which it has another mark. */
     PROXY_MARK = 0x4000,
     FIRST = NFT_REG32_00,  /* the same as NFT_REGISTER */
     RESULT = NFT_REG32_04, /* of a map; after NFT_REGISTER */
