@@ -85,7 +85,7 @@ static void add_witness(const struct membership_peer *p, void *arg)
     h->standby = at == 0 ? ip : h->standby;
 }
 
-/* --- a host that is no node --- */
+/* --- hosts that are no nodes --- */
 
 /* Nothing is sent to these addresses. No host has them (RFC 7600, RFC 5180), so only a default
  * route leads there. */
@@ -105,28 +105,56 @@ static struct ip gateway_of(struct routes *routes, const struct host_address *ow
                                                                            : (struct ip){0};
 }
 
-struct neighbour_search {
-    const struct link_question *question;
-    const struct link_hosts *hosts;
-    uint64_t random, seen;
-    struct ip found;
+struct node_search {
+    const struct membership *membership;
+    struct ip ip;
+    bool is_found;
 };
 
-/* Each neighbour has the same chance: one that is gone only delays the result. */
-static void find_neighbour(void *arg, struct ip ip)
+static void find_node(const struct membership_peer *p, void *arg)
+{
+    struct node_search *s = arg;
+    const struct member_interfaces *l = membership_interfaces(s->membership, p->node);
+
+    for (size_t i = 0; l != NULL && i < l->report.count; i++)
+        s->is_found = s->is_found || ip_eq(l->report.addresses[i].ip, s->ip);
+}
+
+struct neighbour_search {
+    const struct link_question *question;
+    struct link_hosts *hosts;
+    uint32_t ages[TARGET_HOSTS_MAX]; /* the lowest first */
+    size_t count;
+};
+
+/* Clients that this node serves have answered a moment ago. A choice by chance would sooner or
+ * later miss all of them. */
+static void add_neighbour(void *arg, struct ip ip, uint32_t age)
 {
     struct neighbour_search *s = arg;
+    struct node_search node = {s->question->membership, ip, false};
+    struct ip *found = s->hosts->clients;
+    size_t at;
 
-    if (prefix_contains(s->hosts->network, ip) && !ip_eq(ip, s->hosts->standby) &&
-        !ip_eq(ip, s->question->ip) && random_below(&s->random, ++s->seen) == 0)
-        s->found = ip;
+    if (!prefix_contains(s->hosts->network, ip) || ip_eq(ip, s->question->ip) ||
+        (s->count == TARGET_HOSTS_MAX && age >= s->ages[TARGET_HOSTS_MAX - 1]))
+        return;
+    membership_each(node.membership, find_node, &node);
+    if (node.is_found)
+        return;
+    s->count += s->count < TARGET_HOSTS_MAX;
+    for (at = s->count - 1; at > 0 && age < s->ages[at - 1]; at--) {
+        s->ages[at] = s->ages[at - 1];
+        found[at] = found[at - 1];
+    }
+    s->ages[at] = age;
+    found[at] = ip;
 }
 
 bool link_hosts_find(struct link_hosts *ret, const struct link_question *q)
 {
     struct own_search own = {.ip = q->ip};
     struct link_hosts h = {0};
-    struct neighbour_search neighbour = {.question = q, .hosts = &h, .random = q->choice};
 
     interfaces_each_host_address(q->tools->interfaces, find_own, &own);
     if (own.found.ip.family == IP_NONE)
@@ -134,12 +162,10 @@ bool link_hosts_find(struct link_hosts *ret, const struct link_question *q)
     h.own = own.found.ip;
     h.network = prefix_of(h.own, own.found.prefix_len);
     membership_each(q->membership, add_witness, &(struct witness_search){q, &h, {0}});
-    h.router = gateway_of(q->tools->routes, &own.found);
-    if (h.router.family == IP_NONE && h.count == 1 && q->takes_neighbour) {
-        routes_each_neighbour(q->tools->routes, own.found.ifindex, h.own.family, find_neighbour,
-                              &neighbour);
-        h.router = neighbour.found;
-    }
+    h.clients[0] = gateway_of(q->tools->routes, &own.found);
+    if (h.clients[0].family == IP_NONE && q->takes_neighbours)
+        routes_each_neighbour(q->tools->routes, own.found.ifindex, h.own.family, add_neighbour,
+                              &(struct neighbour_search){.question = q, .hosts = &h});
     *ret = h;
     return true;
 }

@@ -10,16 +10,18 @@ struct link_question {
     const struct membership *membership;
     const char *node; /* ours */
     struct ip ip;
-    const char *standby;  /* the first witness, if it can be one; may be NULL */
-    bool takes_neighbour; /* in place of a router, where there is only one witness */
-    uint64_t choice;      /* random: selects among equal hosts */
+    const char *standby;   /* the first witness, if it can be one; may be NULL */
+    bool takes_neighbours; /* where there is no router */
+    uint64_t choice;       /* random: selects among equal witnesses */
 };
 
 struct link_hosts {
     struct prefix network;
     struct ip own;     /* the address of this node there */
     struct ip standby; /* that of the first witness; IP_NONE: none */
-    struct ip router;  /* the gateway of the default route on that link; IP_NONE: none */
+    /* The gateway of the default route on that link. Else the hosts of the neighbour table that are
+     * no nodes, and have answered last. The rest is IP_NONE. */
+    struct ip clients[TARGET_HOSTS_MAX];
     /* Live nodes with an address in the network. Valid during the current callback. */
     const char *witnesses[WITNESSES_MAX];
     size_t count;

@@ -30,10 +30,10 @@ struct subject {
     struct unreachable where;
     struct reachability_fsm fsm;
     bool is_reported;
-    struct ip ip;       /* the address of the complaint */
-    const void *holder; /* of a port; NULL: none is known */
-    struct ip router;   /* of a network; it stays the same while the node is unreachable */
-    uint32_t id;        /* of the round */
+    struct ip ip;                      /* the address of the complaint */
+    const void *holder;                /* of a port; NULL: none is known */
+    struct ip hosts[TARGET_HOSTS_MAX]; /* of a network; they stay while the node is unreachable */
+    uint32_t id;                       /* of the round */
     char witnesses[WITNESSES_MAX][REACHABILITY_NAME_SIZE]; /* the first is the standby */
 };
 
@@ -247,7 +247,7 @@ static bool find_hosts(struct reachability *r, struct subject *s, struct link_ho
     bool is_doubted = s->fsm.state == REACHABILITY_DOUBTED;
 
     q.standby = s->witnesses[0];
-    q.takes_neighbour = is_doubted && s->fsm.failed == 0;
+    q.takes_neighbours = is_doubted && s->fsm.failed == 0;
     if (!link_hosts_find(ret, &q))
         return false;
     if (is_doubted)
@@ -270,12 +270,12 @@ static void begin_round(struct reachability *r, struct subject *s, struct mono n
         reachability_fsm_cancel(&s->fsm, now);
         return;
     }
-    if (is_first || s->router.family == IP_NONE)
-        s->router = hosts.router;
+    if (m.port == 0 && (is_first || s->hosts[0].family == IP_NONE))
+        memcpy(s->hosts, hosts.clients, sizeof(s->hosts));
     m.id = s->id = (uint32_t)random_next(&r->random);
     m.targets[TARGET_OWNER] = is_first && m.port == 0 ? s->ip : hosts.own;
     m.targets[TARGET_STANDBY] = hosts.standby;
-    m.targets[TARGET_ROUTER] = m.port == 0 ? s->router : (struct ip){0};
+    memcpy(&m.targets[TARGET_HOSTS], s->hosts, sizeof(s->hosts));
     if (m.port != 0 && s->fsm.state == REACHABILITY_UNREACHABLE)
         m.targets[TARGET_STANDBY] = (struct ip){0};
     reachability_fsm_on_asked(&s->fsm, hosts.count, now);

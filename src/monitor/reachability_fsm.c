@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#define ROUND_NS (5 * NS_PER_SEC) /* a probe takes 2 s, and may have to wait for its turn */
+#define ROUND_NS (7 * NS_PER_SEC) /* a probe takes 2 s, and may have to wait for its turn */
 #define REMINDED_NS (1 * NS_PER_SEC)
 #define RETRY_NS (10 * NS_PER_SEC)
 #define HOLD_NS (30 * NS_PER_SEC)
@@ -38,25 +38,36 @@ static size_t count_replies(const struct reachability_round *r)
     return count;
 }
 
+static bool reaches_a_host(const struct testimony *t)
+{
+    for (int i = TARGET_HOSTS; i < TARGETS; i++) {
+        if (t->answers[i] == ANSWER_YES)
+            return true;
+    }
+    return false;
+}
+
 /*
- * A standby that misses the owner may itself be cut off, or on the smaller part of a divided link,
- * or the switch may keep all nodes apart. So it must reach the router while the owner does not. Or
- * a witness must reach it and not the owner, and the router must not be on the owner's side alone.
+ * A standby that misses the owner may itself be cut off, alone or with other nodes, or the switch
+ * may keep all nodes apart. So it must reach every host that the owner does. And it must reach one
+ * more, or a witness must reach it and not the owner.
  */
 static bool is_link_better(const struct reachability_round *r)
 {
-    bool has_router = r->witnesses[0].answers[TARGET_ROUTER] == ANSWER_YES;
-    enum reachability_answer ours = r->own.answers[TARGET_ROUTER];
+    const enum reachability_answer *ours = r->own.answers, *theirs = r->witnesses[0].answers;
+    bool is_better = false;
 
-    if (has_router && ours == ANSWER_NO)
-        return true;
+    for (int i = TARGET_HOSTS; i < TARGETS; i++) {
+        if (ours[i] == ANSWER_YES && theirs[i] != ANSWER_YES)
+            return false;
+        is_better = is_better || (ours[i] == ANSWER_NO && theirs[i] == ANSWER_YES);
+    }
     for (size_t i = 1; i < r->count; i++) {
         const enum reachability_answer *a = r->witnesses[i].answers;
 
-        if (a[TARGET_STANDBY] == ANSWER_YES && a[TARGET_OWNER] == ANSWER_NO)
-            return has_router || ours != ANSWER_YES;
+        is_better = is_better || (a[TARGET_STANDBY] == ANSWER_YES && a[TARGET_OWNER] == ANSWER_NO);
     }
-    return false;
+    return is_better;
 }
 
 static bool only_owner_fails(const struct reachability_fsm *f)
@@ -74,9 +85,9 @@ static bool only_owner_fails(const struct reachability_fsm *f)
 
 static bool is_on_link(const struct reachability_round *r, size_t witness)
 {
-    const enum reachability_answer *a = r->witnesses[witness].answers;
+    const struct testimony *t = &r->witnesses[witness];
 
-    return a[TARGET_STANDBY] == ANSWER_YES || a[TARGET_ROUTER] == ANSWER_YES ||
+    return t->answers[TARGET_STANDBY] == ANSWER_YES || reaches_a_host(t) ||
            (witness == 0 && count_answers(r, TARGET_STANDBY, ANSWER_YES) > 0);
 }
 
@@ -90,7 +101,7 @@ static bool owner_answers(const struct reachability_fsm *f)
             return false;
     }
     return count_answers(r, TARGET_OWNER, ANSWER_YES) > 0 ||
-           (count_replies(r) > 0 && r->own.answers[TARGET_ROUTER] == ANSWER_YES);
+           (count_replies(r) > 0 && reaches_a_host(&r->own));
 }
 
 /* --- states --- */

@@ -19,9 +19,9 @@
 enum reachability_target {
     TARGET_OWNER,   /* the node that is in doubt */
     TARGET_STANDBY, /* the node that would take its place */
-    TARGET_ROUTER,  /* a host that is no node */
+    TARGET_HOSTS,   /* the first of the hosts that stand for the clients, such as a router */
 };
-enum { TARGETS = TARGET_ROUTER + 1 };
+enum { TARGET_HOSTS_MAX = 3, TARGETS = TARGET_HOSTS + TARGET_HOSTS_MAX };
 
 enum reachability_answer { ANSWER_UNTOLD, ANSWER_NO, ANSWER_YES };
 
@@ -32,7 +32,7 @@ enum reachability_kind {
     REACHABILITY_REMINDER,      /* to a speaker that has restarted: its node was unreachable */
 };
 
-enum { REACHABILITY_NAME_SIZE = 256, REACHABILITY_MESSAGE_MAX = 340 };
+enum { REACHABILITY_NAME_SIZE = 256, REACHABILITY_MESSAGE_MAX = 384 };
 
 struct reachability_message {
     enum reachability_kind kind;

@@ -145,35 +145,46 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
     }
 }
 
-struct neighbour_walk {
-    uint32_t ifindex;
-    void (*fn)(void *arg, struct ip ip);
-    void *arg;
+struct neighbour {
+    struct ip ip;
+    struct nda_cacheinfo times;
 };
 
 static int read_neighbour_attr(const struct nlattr *attr, void *arg)
 {
-    const struct neighbour_walk *w = arg;
+    struct neighbour *n = arg;
 
     if (mnl_attr_get_type(attr) == NDA_DST)
-        w->fn(w->arg, netlink_ip(attr));
+        n->ip = netlink_ip(attr);
+    if (mnl_attr_get_type(attr) == NDA_CACHEINFO &&
+        mnl_attr_get_payload_len(attr) >= sizeof(n->times))
+        memcpy(&n->times, mnl_attr_get_payload(attr), sizeof(n->times));
     return MNL_CB_OK;
 }
+
+struct neighbour_walk {
+    uint32_t ifindex;
+    neighbour_fn fn;
+    void *arg;
+};
 
 static int read_neighbour(const struct nlmsghdr *nlh, void *arg)
 {
     const struct neighbour_walk *w = arg;
-    const struct ndmsg *n = mnl_nlmsg_get_payload(nlh);
+    const struct ndmsg *head = mnl_nlmsg_get_payload(nlh);
+    struct neighbour n = {0};
 
-    if (mnl_nlmsg_get_payload_len(nlh) >= sizeof(*n) && n->ndm_ifindex == (int)w->ifindex &&
-        (n->ndm_state & NUD_NOARP) == 0)
-        (void)mnl_attr_parse(nlh, sizeof(*n), read_neighbour_attr, arg); /* it never stops */
+    if (mnl_nlmsg_get_payload_len(nlh) >= sizeof(*head) && head->ndm_ifindex == (int)w->ifindex &&
+        (head->ndm_state & NUD_NOARP) == 0)
+        (void)mnl_attr_parse(nlh, sizeof(*head), read_neighbour_attr, &n); /* it never stops */
+    if (n.ip.family != IP_NONE)
+        w->fn(w->arg, n.ip, n.times.ndm_confirmed);
     return MNL_CB_OK;
 }
 
 /* Does not block: the kernel writes the next part of a dump while the last one is read. */
 void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
-                           void (*fn)(void *arg, struct ip ip), void *arg)
+                           neighbour_fn fn, void *arg)
 {
     enum { ROOM = 32768 }; /* the largest part of a dump */
     CLEANUP(xfreep) void *bytes = xcalloc(1, ROOM);

@@ -40,6 +40,8 @@ struct route_reply {
 /* False when there is no route. */
 bool routes_ask(struct routes *r, const struct route_question *q, struct route_reply *ret);
 
-/* The addresses in the kernel's neighbour table for an interface, whether they answer or not. */
+/* An entry of the kernel's neighbour table, whether it answers or not. `age`: clock ticks since it
+ * last did. */
+typedef void (*neighbour_fn)(void *arg, struct ip ip, uint32_t age);
 void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
-                           void (*fn)(void *arg, struct ip ip), void *arg);
+                           neighbour_fn fn, void *arg);

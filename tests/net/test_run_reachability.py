@@ -175,6 +175,22 @@ def test_nothing_moves_if_no_standby_is_better(site, fault):
     site.assert_stays(owner, 3)
 
 
+@pytest.mark.parametrize("count", [2, 3])
+def test_the_owner_keeps_the_clients_of_its_side(site, count):
+    """No router. The other nodes are behind a broken trunk, with a host that the owner knows, too."""
+    lan.namespaces(site.net, "guest")
+    site.net.veth("guest", "eth0", "lan", "guest")
+    site.net.run("lan", "ip", "link", "set", "guest", "master", "br0")
+    lan.address(site.net, "guest", "eth0", "198.18.3.1/15")
+    owner = site.run(*NODES[:count])
+    site.net.run(owner, "ip", "neighbour", "replace", "198.18.3.1", "dev", "eth0", "lladdr", site.net.mac("guest", "eth0"),
+                 "nud", "reachable")
+    near = f"{{ {owner}, client }}"
+    site.filter(f"iifname {near} oifname != {near}", f"iifname != {near} oifname {near}")
+    site.assert_stays(owner, 8)
+    assert site.ask() == owner
+
+
 def test_nothing_moves_while_a_speaker_does_not_probe(site):
     owner = site.run(without_probes="elm")  # the last in the election
     site.cut(owner)

@@ -210,11 +210,11 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
 
 /* For IPv6 there is no default route. */
 void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
-                           void (*fn)(void *arg, struct ip ip), void *arg)
+                           neighbour_fn fn, void *arg)
 {
     (void)r;
     if (ifindex == IFINDEX_LAN)
-        fn(arg, network_address(HOST_ROUTER, family));
+        fn(arg, network_address(HOST_ROUTER, family), 0);
 }
 
 /* --- the process: it has all privileges, and is alone on its host --- */

@@ -12,9 +12,9 @@
 #include <cmocka.h>
 
 /*
- * A round is written as words of three letters, for owner, standby and router: y answers, n does
- * not, - untold. The first word is that of this node, the second that of the standby; ??? does not
- * reply.
+ * A round is written as words, with a letter for the owner, the standby and each host: y answers, n
+ * does not, - untold. The first word is that of this node, the second that of the standby; ??? does
+ * not reply.
  */
 #define CUT "--n n-y nyy"
 #define WELL "--y y-y yyy"
@@ -35,15 +35,15 @@ static struct machine doubted(bool is_port)
 
 static void play(struct machine *m, const char *round)
 {
-    size_t words = (strlen(round) + 1) / 4;
+    size_t letters = strcspn(round, " "), words = (strlen(round) + 1) / (letters + 1);
 
     m->now = m->f.due;
     assert_true(reachability_fsm_tick(&m->f, m->now));
     reachability_fsm_on_asked(&m->f, words - 1, m->now);
-    for (size_t i = 0; i < words; i++, round += 4) {
-        enum reachability_answer answers[TARGETS];
+    for (size_t i = 0; i < words; i++, round += letters + 1) {
+        enum reachability_answer answers[TARGETS] = {0};
 
-        for (int k = 0; k < TARGETS; k++)
+        for (size_t k = 0; k < letters; k++)
             answers[k] = round[k] == 'y' ? ANSWER_YES : round[k] == 'n' ? ANSWER_NO : ANSWER_UNTOLD;
         if (round[0] != '?')
             reachability_fsm_on_answers(&m->f, (int)i - 1, answers, m->now);
@@ -75,6 +75,9 @@ static void only_evidence_makes_it_unreachable(void **state)
         {"two nodes and a router", "--n n-y", false, 2},
         {"it gets no requests", "--y n-y nyy", false, 2},
         {"another witness is cut off, too", "--- n-- nn- ny-", false, 2},
+        {"one of its neighbours is gone", "--nnn n-yny", false, 2},
+        {"one neighbour is cut off with the standby", "--ny n-yn", false, 0},
+        {"so is another node", "--ny n-yn nyyn", false, 0},
         {"two nodes alone", "--- n--", false, 0},
         {"the standby is cut off", "--y n-n yny", false, 0},
         {"the standby of two is cut off", "--y n-n", false, 0},

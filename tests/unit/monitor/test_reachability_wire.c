@@ -10,9 +10,9 @@
 
 #include <cmocka.h>
 
-static const uint8_t result[] = {'S', 'L', 'B', 'U', 3,   3,   'e', 'l', 'm', 0, 0,   1,
-                                 2,   4,   192, 0,   2,   240, 0,   0,   80,  4, 192, 0,
-                                 2,   1,   1,   4,   192, 0,   2,   2,   2,   0, 0};
+static const uint8_t result[] = {'S', 'L', 'B', 'U', 3,   3, 'e', 'l', 'm', 0,   0, 1, 2,
+                                 4,   192, 0,   2,   240, 0, 0,   80,  4,   192, 0, 2, 1,
+                                 1,   4,   192, 0,   2,   2, 2,   0,   0,   0,   0, 0, 0};
 
 static void known_bytes(void **state)
 {
@@ -44,7 +44,7 @@ static void the_longest_message_fits(void **state)
 {
     const struct ip v6 = {UINT64_C(0x20010db8) << 32, 1, IP_V6};
     struct reachability_message m = {
-        .kind = REACHABILITY_REQUEST, .ip = v6, .targets = {v6, v6, v6}};
+        .kind = REACHABILITY_REQUEST, .ip = v6, .targets = {v6, v6, v6, v6, v6}};
     uint8_t bytes[REACHABILITY_MESSAGE_MAX];
     struct wr w = wr_to(bytes, sizeof(bytes));
 

@@ -203,7 +203,7 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
 }
 
 void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
-                           void (*fn)(void *arg, struct ip ip), void *arg)
+                           neighbour_fn fn, void *arg)
 {
     (void)r, (void)ifindex, (void)family, (void)fn, (void)arg; /* the table is empty */
 }
