@@ -17,6 +17,11 @@ def hierarchies():
     return sorted({path.resolve() for path in TOP.glob("*") if (path / "cgroup.procs").exists()})
 
 
+def version_2():
+    """The hierarchy of version 2, which may exist beside those of version 1; or None."""
+    return next((top for top in hierarchies() if (top / "cgroup.controllers").exists()), None)
+
+
 def missing():
     """Why cgroups are unavailable here, or None."""
     version_2 = TOP / "cgroup.controllers"

@@ -43,7 +43,7 @@ state = "/run/containerd"
   disable_apparmor = true
   restrict_oom_score_adj = true
   [plugins."io.containerd.grpc.v1.cri".cni]
-    bin_dir = "{runtime}/usr/lib/cni"
+    bin_dir = "{folder}/cni-bin"
     conf_dir = "{folder}/cni"
   [plugins."io.containerd.grpc.v1.cri".containerd]
     snapshotter = "overlayfs"
@@ -67,9 +67,9 @@ class Lab:
     _open = set()
 
     def __init__(self, pack=lambda _: None, nodes=NODES, proxy_mode="nftables", dual_stack=False, with_ours=True, server_args=()):
-        """`pack` puts archives with more images into a folder, where ours is already. The mode is that of kube-proxy. With
-        `dual_stack`, nodes, Pods and the client also have IPv6 addresses. Without `with_ours`, the nodes lack our image. `server_args`
-        are more flags of the API server."""
+        """`pack` puts archives with more images into a folder, where ours is already. The mode is that of kube-proxy; None: the
+        nodes have none. With `dual_stack`, nodes, Pods and the client also have IPv6 addresses. Without `with_ours`, the nodes lack our
+        image. `server_args` are more flags of the API server."""
         cgroups.remove_leftovers()
         self.runtime, self.kube = runtime.folder(), folder_of("kube") / "kube"
         self.net = netns.Net()
@@ -106,10 +106,12 @@ class Lab:
         self.plane.run_proxy("plane", self.net, "plane")  # the API server reaches webhooks by their Service
         for name in self.names:
             self._start_node(name)
+        self._connect_pods()
         for name in self.names:
             self.plane.admin.until(is_ready, "Node", name)
             # Start kube-proxy only now: it exits when its node's addresses change, as they do at first.
-            self.plane.run_proxy(name, self.net, name, self.proxy_mode)
+            if self.proxy_mode:
+                self.plane.proxies[name] = self.plane.run_proxy(name, self.net, name, self.proxy_mode)
         return self
 
     def close(self):
@@ -129,8 +131,8 @@ class Lab:
     # --- components ---
 
     def _build_network(self):
-        """One network for all, and a route to the Pods of each node. The bridge is in a namespace without kube-proxy: with
-        br_netfilter its rules would change frames that only pass."""
+        """One network for all, and routes from the control plane to the Pods. The bridge is in a namespace without kube-proxy:
+        with br_netfilter its rules would change frames that only pass."""
         net = self.net
         hosts = {"plane": PLANE, "client": CLIENT, **{name: ADDRESSES[name] for name in self.names}}
         for ns in ("lan", *hosts):
@@ -143,10 +145,7 @@ class Lab:
         for name in self.names:
             net.run(name, "sysctl", "-qw", "net.ipv4.ip_forward=1")
             net.run(name, "ip", "route", "add", "default", "via", PLANE)
-        for ns in ("plane", *self.names):
-            for name in self.names:
-                if name != ns:
-                    net.run(ns, "ip", "route", "add", PODS[name], "via", ADDRESSES[name])
+            net.run("plane", "ip", "route", "add", PODS[name], "via", ADDRESSES[name])
         if self.dual_stack:
             self._add_ipv6()
 
@@ -156,8 +155,21 @@ class Lab:
             lan.without_dad(self.net, name)
             lan.forward(self.net, name)
             lan.address(self.net, name, "eth0", ADDRESSES6[name] + "/64")
-        for name, other in itertools.permutations(self.names, 2):
-            self.net.run(name, "ip", "route", "add", PODS6[other], "via", ADDRESSES6[other])
+
+    def _connect_pods(self):
+        """The network plugin, without which no node becomes ready: `ptp`, and routes between the nodes."""
+        families = [(ADDRESSES, PODS, "0.0.0.0/0"), *([(ADDRESSES6, PODS6, "::/0")] if self.dual_stack else [])]
+        for addresses, pods, _ in families:
+            for name, other in itertools.permutations(self.names, 2):
+                self.net.run(name, "ip", "route", "add", pods[other], "via", addresses[other])
+        for name in self.names:
+            self.configure_cni(name, {"type": "ptp", "ipam": {
+                "type": "host-local", "dataDir": "/run/cni", "routes": [{"dst": default} for _, _, default in families],
+                "ranges": [[{"subnet": pods[name]}] for _, pods, _ in families]}})
+
+    def configure_cni(self, name, *plugins):
+        path = self.folder / "nodes" / name / "cni" / "10-lab.conflist"
+        path.write_text(json.dumps({"cniVersion": "0.3.1", "name": "lab", "plugins": plugins}))
 
     def _make_images(self):
         folder = self.folder / "images"
@@ -171,11 +183,7 @@ class Lab:
     def _start_node(self, name):
         folder = self.folder / "nodes" / name
         configure_containerd(folder, self.runtime)
-        families = [(ADDRESSES[name], PODS[name], "0.0.0.0/0"), *([(ADDRESSES6[name], PODS6[name], "::/0")] if self.dual_stack else [])]
-        addresses, subnets, defaults = zip(*families, strict=True)
-        (folder / "cni" / "10-lab.conflist").write_text(json.dumps({"cniVersion": "0.3.1", "name": "lab", "plugins": [{
-            "type": "ptp", "ipam": {"type": "host-local", "dataDir": "/run/cni", "routes": [{"dst": d} for d in defaults],
-                                    "ranges": [[{"subnet": s}] for s in subnets]}}]}))
+        addresses = [ADDRESSES[name], *([ADDRESSES6[name]] if self.dual_stack else [])]
         group = f"{self.net.tag}/{name}"
         cgroups.make(group)
         (folder / "kubelet.json").write_text(json.dumps(self._kubelet("/" + group)))
@@ -235,9 +243,12 @@ def is_ready(node):
 
 
 def configure_containerd(folder, tree):
-    """Writes containerd.toml; the folder of the CNI plugins' configuration is empty."""
+    """Writes containerd.toml. The folder `cni`, for the CNI plugins' configuration, is empty; `cni-bin` has links to Debian's plugins."""
     (folder / "cni").mkdir(parents=True)
-    (folder / "containerd.toml").write_text(CONTAINERD.format(folder=folder, runtime=tree, pause=images.name_of("pause")))
+    (folder / "cni-bin").mkdir()
+    for plugin in (tree / "usr" / "lib" / "cni").iterdir():
+        (folder / "cni-bin" / plugin.name).symlink_to(plugin)
+    (folder / "containerd.toml").write_text(CONTAINERD.format(folder=folder, pause=images.name_of("pause")))
 
 
 def node(net, ns, folder, tree, kubelet):
