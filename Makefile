@@ -2,7 +2,7 @@
 #
 # Entry points. The work is done by meson and by the scripts in tools/, which can also be run directly.
 
-.PHONY: help deps build build-all demo install image deb release publish check test test-all test-rest test-release test-command coverage fuzz soak bench clean
+.PHONY: help deps build build-all demo install image deb release publish check test test-all test-rest test-release test-plugins test-command coverage fuzz soak bench clean
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
@@ -21,6 +21,7 @@ help:
 	@echo 'make test-all      every test: also clang, sanitizers, MetalLB, kubelets, fuzzing; up to an hour (root)'
 	@echo 'make test-rest     test-all without the tests of make test'
 	@echo 'make test-release  makes a release of the last commit, and tests and installs it (root)'
+	@echo 'make test-plugins  the chart on real kubelets with flannel and with Cilium, which it compiles once (root)'
 	@echo 'make test-command  the command-line tests with the program STEELLB=PATH, also on macOS'
 	@echo 'make coverage      the lines that no test reaches; SUITES="net bgp gossip cluster" counts those, too (root)'
 	@echo 'make fuzz          each fuzz target for FUZZ_SECONDS (10)'
@@ -92,6 +93,10 @@ test-all test-rest: deps build-all
 test-release: deps build-all
 	@tools/deps amd64 arm64 armv7 release
 	@tools/run-tests release
+
+test-plugins:
+	@tools/deps build suites peers image plugins
+	@tools/run-tests plugins
 
 test-command:
 	@tools/test-command "$$STEELLB"

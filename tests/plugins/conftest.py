@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One cluster for each plugin, which all tests share. EVERY_WAY=1 adds a second one with Cilium in other modes."""
+import os
+
+import pytest
+
+from lab import programs, runtime
+from lab.peers import Bird
+
+# The lab, the mode of kube-proxy, and values for the plugin's chart.
+CLUSTERS = {
+    "flannel": ("FlannelLab", "iptables", {}),
+    "cilium": ("CiliumLab", None, {}),
+}
+if os.environ.get("EVERY_WAY"):
+    CLUSTERS["cilium-dsr"] = ("CiliumLab", None, {
+        "routingMode": "native", "autoDirectNodeRoutes": True, "loadBalancer": {"mode": "dsr"}, "bpf": {"masquerade": True},
+        "ipv4NativeRoutingCIDR": "198.18.0.0/16", "ipv6NativeRoutingCIDR": "2001:db8:100::/48", "defaultLBServiceIPAM": "none"})
+MODULES = "kube", "kubectl", "metallb-chart"
+
+
+def pytest_sessionstart():
+    """Exit code 77, which run-tests counts as "skipped", when the machine cannot run nodes."""
+    missing = runtime.missing() or Bird.missing()
+    try:
+        if not missing:
+            for module in MODULES:
+                programs.folder_of(module)
+            runtime.folder()
+    except programs.Cannot as reason:
+        missing = str(reason)
+    if missing:
+        print(f"skipped: {missing}")
+        pytest.exit(missing, returncode=77)
+
+
+@pytest.fixture(scope="session", params=CLUSTERS)
+def served(request):
+    import plugin_labs  # only now: it needs MODULES
+    from served import Served
+
+    name, proxy_mode, values = CLUSTERS[request.param]
+    kind = getattr(plugin_labs, name)
+    if reason := kind.missing():
+        pytest.skip(reason)
+    programs.folder_or_skip(kind.module)
+    with kind(proxy_mode, values) as lab:
+        yield Served(lab)
