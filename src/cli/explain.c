@@ -11,6 +11,7 @@
 #include "cli/input.h"
 #include "cli/print.h"
 #include "cli/status_history.h"
+#include "cli/status_nodes.h"
 #include "cli/status_speaker.h"
 #include "model/gateway.h"
 
@@ -247,7 +248,12 @@ static int explain_in(const struct question *q, const struct input *in, const st
     return plan_steps_fail(&h) ? CLI_FAULTS : CLI_OK;
 }
 
-static int explain(const struct cli_options *o)
+static void know_node(void *status, const char *name, struct decide_node *node, struct arena *a)
+{
+    status_know_node(status, name, node, a);
+}
+
+static int explain_with(const struct cli_options *o)
 {
     CLEANUP(err_done) struct err err = {0};
     CLEANUP(question_done) struct question q = {0};
@@ -258,6 +264,23 @@ static int explain(const struct cli_options *o)
         return CLI_UNREADABLE;
     }
     return explain_in(&q, in, o);
+}
+
+/* Files do not say which nodes have failed; the speaker on this machine does. */
+static int explain(const struct cli_options *o)
+{
+    json_t *status =
+        o->control_socket != NULL && !o->in_cluster ? explain_status(o->control_socket) : NULL;
+    struct cli_options known = *o;
+    int result;
+
+    if (status != NULL) {
+        known.plan.node_known = know_node;
+        known.plan.arg = status;
+    }
+    result = explain_with(&known);
+    json_decref(status);
+    return result;
 }
 
 static const struct command explain_command = {

@@ -90,6 +90,14 @@ void explain_asked_by(struct plan_steps *h, const struct plan *plan, const char 
     plan_explain_answers(h, plan, &sources);
 }
 
+json_t *explain_status(const char *control_socket)
+{
+    CLEANUP(err_done) struct err err = {0};
+    json_t *status = NULL;
+
+    return status_ask(&status, control_socket, "", &err) < 0 ? NULL : status;
+}
+
 int explain_asked_here(struct plan_steps *h, const struct plan *plan, const char *control_socket,
                        struct err *err)
 {

@@ -25,6 +25,9 @@ void explain_asked(struct plan_steps *h, const struct plan *plan,
 NODISCARD int explain_asked_here(struct plan_steps *h, const struct plan *plan,
                                  const char *control_socket, struct err *err);
 
+/* The status of the speaker on this machine; NULL if it does not answer. The caller releases it. */
+json_t *explain_status(const char *control_socket);
+
 /* As explain_asked_here, from the member "asking" of the status of that node; it may be NULL. */
 void explain_asked_by(struct plan_steps *h, const struct plan *plan, const char *node,
                       const json_t *asking);

@@ -12,6 +12,7 @@ cli_files = declare_dependency(dependencies: [plan, manifest],
       'plan_print.c',
       'print.c',
       'question.c',
+      'status_nodes.c',
       'version.c',
     ),
     dependencies: [plan, manifest]))

@@ -134,7 +134,7 @@ static const struct {
     {"left", "", "from", " has left"},
     {"no-speaker", "", "from", " has no live speaker"},
     {"link-down", "the link of ", "from", " is down"},
-    {"unreachable", "other nodes get no answer from ", "from", ""},
+    {"unreachable", "", "from", " fails the probes of other nodes"},
     {"node-deleted", "the Node ", "from", " was deleted"},
     {"network-unavailable", "the network of ", "from", " is unavailable"},
     {"excluded-from-load-balancers", "", "from", " is excluded from load balancers"},

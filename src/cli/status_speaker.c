@@ -552,6 +552,11 @@ static void add_members(struct text *out, const json_t *status)
             text_printf(out, ", heard %lld ms ago", value_number(m, "heartbeatAgeMs"));
         if (json_object_get(m, "timeoutMs") != NULL)
             text_printf(out, ", timeout %lld ms", value_number(m, "timeoutMs"));
+        if (json_is_true(json_object_get(m, "alive")) &&
+            json_is_false(json_object_get(m, "witness")))
+            text_add(
+                out,
+                "; it takes no part in probes of nodes, so addresses stay on unreachable ones");
         text_add(out, "\n");
     }
     members = json_object_get(status, "unreachable");

@@ -5,6 +5,8 @@
 #include "base/random.h"
 #include "base/text.h"
 
+#include <string.h>
+
 /* --- this node --- */
 
 struct own_search {
@@ -21,6 +23,23 @@ static void find_own(const struct host_address *a, void *arg)
         prefix_contains(prefix_of(a->ip, a->prefix_len), s->ip) &&
         (s->found.ip.family == IP_NONE || a->prefix_len > s->found.prefix_len))
         s->found = *a;
+}
+
+struct mac_search {
+    uint32_t ifindex;
+    uint8_t *mac;
+    bool has_bond;
+};
+
+static void find_mac(const struct interface *i, void *arg)
+{
+    struct mac_search *s = arg;
+
+    s->has_bond = s->has_bond || i->bond;
+    if (s->has_bond)
+        memset(s->mac, 0, MAC_LEN);
+    else if (i->ifindex == s->ifindex)
+        memcpy(s->mac, i->mac, MAC_LEN);
 }
 
 /* --- other nodes --- */
@@ -160,6 +179,8 @@ bool link_hosts_find(struct link_hosts *ret, const struct link_question *q)
     if (own.found.ip.family == IP_NONE)
         return false;
     h.own = own.found.ip;
+    interfaces_each(q->tools->interfaces, find_mac,
+                    &(struct mac_search){own.found.ifindex, h.mac, false});
     h.network = prefix_of(h.own, own.found.prefix_len);
     membership_each(q->membership, add_witness, &(struct witness_search){q, &h, {0}});
     h.clients[0] = gateway_of(q->tools->routes, &own.found);

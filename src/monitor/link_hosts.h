@@ -17,7 +17,9 @@ struct link_question {
 
 struct link_hosts {
     struct prefix network;
-    struct ip own;     /* the address of this node there */
+    struct ip own; /* the address of this node there */
+    uint8_t
+        mac[MAC_LEN];  /* of that interface; zeroed on a node with a bond, which may use others */
     struct ip standby; /* that of the first witness; IP_NONE: none */
     /* The gateway of the default route on that link. Else the hosts of the neighbour table that are
      * no nodes, and have answered last. The rest is IP_NONE. */

@@ -205,7 +205,7 @@ static void log_change(const struct reachability *r, const struct subject *s)
                  F_S("event", "nodeUnreachable"), F_S("reason", text_str(&t)));
     else
         log_info("this node no longer counts as unreachable", F_S("event", "nodeReachable"),
-                 F_S("network", prefix_format(s->where.prefix).s), F_U("port", s->where.port));
+                 F_S("network", prefix_format(s->where.prefix).s));
 }
 
 /* Call it after every event of a state machine. */
@@ -274,6 +274,7 @@ static void begin_round(struct reachability *r, struct subject *s, struct mono n
         memcpy(s->hosts, hosts.clients, sizeof(s->hosts));
     m.id = s->id = (uint32_t)random_next(&r->random);
     m.targets[TARGET_OWNER] = is_first && m.port == 0 ? s->ip : hosts.own;
+    memcpy(m.owner_mac, hosts.mac, MAC_LEN);
     m.targets[TARGET_STANDBY] = hosts.standby;
     memcpy(&m.targets[TARGET_HOSTS], s->hosts, sizeof(s->hosts));
     if (m.port != 0 && s->fsm.state == REACHABILITY_UNREACHABLE)

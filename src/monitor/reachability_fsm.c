@@ -91,11 +91,15 @@ static bool is_on_link(const struct reachability_round *r, size_t witness)
            (witness == 0 && count_answers(r, TARGET_STANDBY, ANSWER_YES) > 0);
 }
 
-/* A witness that has lost the link itself does not count against the owner. */
+/* A witness that has lost the link itself does not count against the owner. Without witnesses, only
+ * hosts that are still silent do: the node serves all addresses then, and should not lose them to
+ * the next node that starts. */
 static bool owner_answers(const struct reachability_fsm *f)
 {
     const struct reachability_round *r = &f->round;
 
+    if (r->count == 0)
+        return reaches_a_host(&r->own) || r->own.answers[TARGET_HOSTS] != ANSWER_NO;
     for (size_t i = 0; i < r->count; i++) {
         if (r->witnesses[i].answers[TARGET_OWNER] == ANSWER_NO && (f->is_port || is_on_link(r, i)))
             return false;
@@ -148,7 +152,7 @@ static void end_doubted_round(struct reachability_fsm *f, struct mono now)
 static void end_unreachable_round(struct reachability_fsm *f, struct mono now)
 {
     f->due = mono_add(now, RETRY_NS);
-    if (count_replies(&f->round) == 0)
+    if (f->round.count > 0 && count_replies(&f->round) == 0)
         return;
     if (!owner_answers(f))
         f->answers_since = (struct mono){0};

@@ -27,6 +27,7 @@ void reachability_write(struct wr *w, const struct reachability_message *m)
     write_address(w, m->ip);
     wr_u8(w, m->network_len);
     wr_u16(w, m->port);
+    wr_bytes(w, m->owner_mac, MAC_LEN);
     for (int i = 0; i < TARGETS; i++) {
         write_address(w, m->targets[i]);
         wr_u8(w, (uint8_t)m->answers[i]);
@@ -71,6 +72,7 @@ int reachability_read(struct reachability_message *ret, struct rd *r)
     m.ip = read_address(r);
     m.network_len = rd_u8(r);
     m.port = rd_u16(r);
+    rd_copy(r, m.owner_mac, MAC_LEN);
     if (!read_targets(&m, r) || r->bad || len == 0 || strlen(m.sender) != len ||
         kind < REACHABILITY_COMPLAINT || kind > REACHABILITY_REMINDER || m.ip.family == IP_NONE ||
         m.network_len > ip_bits(m.ip.family))

@@ -4,7 +4,7 @@
  * user message of the gossip, in one datagram, and so has the protection of its key:
  *
  *     "SLBU" | kind 1 | length 1 | name of the sender | id 4 | address | length of the network 1 |
- *     port 2 | for each target: address, answer 1
+ *     port 2 | hardware address 6 | for each target: address, answer 1
  *
  * An address is its family in one byte (4, 6, or 0 for none), and then 4, 16 or no bytes. Further
  * bytes are ignored: they are for later versions. Pure.
@@ -39,8 +39,11 @@ struct reachability_message {
     char sender[REACHABILITY_NAME_SIZE];
     uint32_t id;
     struct ip ip;
-    uint8_t network_len;        /* REACHABILITY_REMINDER */
-    uint16_t port;              /* 0: ARP or NDP; else a SYN for `ip` is sent to each target */
+    uint8_t network_len; /* REACHABILITY_REMINDER */
+    uint16_t port;       /* 0: ARP or NDP; else a SYN for `ip` is sent to each target */
+    /* REACHABILITY_REQUEST: the owner's interface in the network. A reply that comes only from its
+     * other interfaces does not count. Zeroed: any reply does. */
+    uint8_t owner_mac[MAC_LEN];
     struct ip targets[TARGETS]; /* of the family of `ip`; IP_NONE: not to be probed */
     enum reachability_answer answers[TARGETS];
 };

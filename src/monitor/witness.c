@@ -59,10 +59,32 @@ static bool has_accepted_itself(const struct witness *w, const struct probe_fsm 
     return pair.is_one_node;
 }
 
-static enum reachability_answer answer_of(const struct witness *w, const struct probe_fsm *f)
+/* Linux answers ARP requests for an address of the host on all its interfaces. */
+static bool is_only_another_interface(const struct request *r, const struct probe_fsm *f)
 {
+    static const uint8_t any[MAC_LEN] = {0};
+    const struct reachability_message *m = &r->message;
+    const struct member_interfaces *l =
+        membership_interfaces(r->witness->options.membership, m->sender);
+
+    if (l == NULL || !ip_eq(f->question.via, m->targets[TARGET_OWNER]) ||
+        ip_eq(f->question.via, m->ip) || memcmp(m->owner_mac, any, MAC_LEN) == 0)
+        return false;
+    for (unsigned i = 0; i < f->station_count; i++) {
+        if (memcmp(f->stations[i], m->owner_mac, MAC_LEN) == 0 ||
+            !has_mac(&l->report, f->stations[i]))
+            return false;
+    }
+    return true;
+}
+
+static enum reachability_answer answer_of(const struct request *r, const struct probe_fsm *f)
+{
+    const struct witness *w = r->witness;
+
     if (f->question.port == 0)
-        return f->result == PROBE_HAS_STATION ? ANSWER_YES : ANSWER_NO;
+        return f->result == PROBE_HAS_STATION && !is_only_another_interface(r, f) ? ANSWER_YES
+                                                                                  : ANSWER_NO;
     if (f->result == PROBE_ANSWERS)
         return has_accepted_itself(w, f) ? ANSWER_YES : ANSWER_UNTOLD;
     return f->result == PROBE_SILENT ? ANSWER_NO : ANSWER_UNTOLD;
@@ -89,7 +111,7 @@ static void on_end(void *arg, const struct probe_fsm *f)
 
     for (int i = 0; i < TARGETS; i++) {
         if (ip_eq(r->message.targets[i], f->question.via))
-            r->message.answers[i] = answer_of(r->witness, f);
+            r->message.answers[i] = answer_of(r, f);
     }
     if (--r->pending == 0)
         finish(r);

@@ -256,9 +256,11 @@ static void on_failure(struct address_rules *r, int failure)
 
     r->failure = failure;
     if (is_news)
-        log_warn("no rules for announced addresses: --answer-ping and --avoid-dead-nodes have no "
-                 "effect",
-                 F_S("op", "addressRules"), F_S("error", address_rules_obstacle(r)));
+        log_warn(
+            (r->features & ADDRESS_DIVERT) == 0
+                ? "no rules for announced addresses: --answer-ping has no effect"
+                : "no rules for announced addresses: --answer-ping and --avoid-dead-nodes have no effect",
+            F_S("op", "addressRules"), F_S("error", address_rules_obstacle(r)));
     timer_in(&r->retry, r->retry_ns);
     if (r->retry_ns < RETRY_LAST_NS)
         r->retry_ns *= 2;

@@ -114,6 +114,12 @@ int explain_sent(struct plan_steps *h, const struct decide_service *s, const cha
     return only_files(err);
 }
 
+json_t *explain_status(const char *control_socket)
+{
+    (void)control_socket;
+    return NULL;
+}
+
 int explain_asked_here(struct plan_steps *h, const struct plan *plan, const char *control_socket,
                        struct err *err)
 {

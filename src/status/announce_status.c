@@ -149,6 +149,18 @@ static void add_unreachable(const struct membership_peer *p, void *arg)
     }
 }
 
+static void add_member_links(json_t *member, const struct membership *m)
+{
+    const struct member_interfaces *l =
+        membership_interfaces(m, json_string_value(json_object_get(member, "node")));
+    json_t *networks = json_array();
+
+    for (size_t i = 0; l != NULL && i < l->cut_off_count; i++)
+        json_array_append_new(networks, json_string(prefix_format(l->cut_off[i]).s));
+    json_object_set_new(member, "noCarrier", networks);
+    json_object_set_new(member, "witness", json_boolean(l != NULL && l->report.is_witness));
+}
+
 static void member_report(json_t *root, const struct membership *m)
 {
     json_t *members = json_array();
@@ -160,6 +172,8 @@ static void member_report(json_t *root, const struct membership *m)
     if (reachability_is_in_effect(m))
         membership_each(m, add_unreachable, &unreachable);
     json_object_set_new(root, "unreachable", unreachable.array);
+    for (size_t i = 0; i < json_array_size(members); i++)
+        add_member_links(json_array_get(members, i), m);
     json_object_set_new(root, "fastDetection", json_string(obstacle == NULL ? "on" : obstacle));
 }
 

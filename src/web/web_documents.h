@@ -33,7 +33,5 @@ json_t *web_what_if(const struct web_source *s, const struct path_list *files);
 
 /* --- the status of `steellb run` --- */
 
-/* Is the node a live member? TRI_ABSENT: another node, and there is no gossip. */
-enum tri web_run_sees(const json_t *status, const char *node);
 bool web_run_is_established(const json_t *peer);
 struct string_list web_strings(const json_t *array, struct arena *a); /* borrows the strings */

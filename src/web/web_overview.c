@@ -2,6 +2,7 @@
 /* The documents about the whole: the source, what needs attention, the nodes. */
 #include "base/build.h"
 #include "cli/print.h"
+#include "cli/status_nodes.h"
 #include "model/json_text.h"
 #include "plan/plan_cluster.h"
 #include "web/web_documents.h"
@@ -26,21 +27,6 @@ json_t *web_about(const struct web_source *s)
 }
 
 /* --- the status of `steellb run` --- */
-
-enum tri web_run_sees(const json_t *status, const char *node)
-{
-    const json_t *members = json_object_get(status, "members"), *m;
-    size_t i;
-
-    if (str_eq(json_member_text(status, "node"), node))
-        return TRI_TRUE;
-    json_array_foreach(members, i, m)
-    {
-        if (str_eq(json_member_text(m, "node"), node) && json_is_true(json_object_get(m, "alive")))
-            return TRI_TRUE;
-    }
-    return members != NULL ? TRI_FALSE : TRI_ABSENT;
-}
 
 bool web_run_is_established(const json_t *peer)
 {
@@ -204,7 +190,7 @@ static void add_other_nodes(json_t *nodes, json_t *items, const struct web_sourc
 
     for (size_t i = 0; i < all.count; i++) {
         const char *name = all.items[i]->meta.name;
-        enum tri is_alive = s->speaker != NULL ? web_run_sees(s->speaker, name) : TRI_ABSENT;
+        enum tri is_alive = s->speaker != NULL ? status_sees(s->speaker, name) : TRI_ABSENT;
 
         json_array_append_new(nodes, node_json(s->in.plan, name, states[is_alive], ""));
         if (is_alive == TRI_FALSE)

@@ -4,6 +4,7 @@
  * live members of its status; who announces is taken from that status, too.
  */
 #include "cli/explain_ask.h"
+#include "cli/status_nodes.h"
 #include "cli/status_speaker.h"
 #include "model/json_text.h"
 #include "model/readiness.h"
@@ -127,10 +128,7 @@ static void on_node(void *arg, const char *name, struct decide_node *node, struc
     const struct run_source *r = arg;
 
     add_unready(node, name, r, a);
-    if (web_run_sees(r->source.speaker, name) != TRI_FALSE)
-        return;
-    node->liveness = NODE_NO_SPEAKER;
-    node->liveness_detail = "it is no live member";
+    status_know_node(r->source.speaker, name, node, a);
 }
 
 /* A process of an earlier release does not report its options. */

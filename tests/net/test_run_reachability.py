@@ -112,7 +112,9 @@ def test_the_address_moves_once_and_returns_late(site):
     site.processes[successor].until_log("event=addressMoved", cause)
     path = site.processes[successor].socket_path
     assert cause in steellb("status", "--control-socket", path).stdout
-    assert f"other nodes get no answer from {owner}" in steellb("status", "history", "--control-socket", path).stdout
+    assert f"{owner} fails the probes of other nodes" in steellb("status", "history", "--control-socket", path).stdout
+    explained = steellb("explain", "web", "-v", "-f", site.folder.path, "--control-socket", path).stdout
+    assert f"{VIP} by {successor} on Layer 2" in explained and cause in explained
 
     withdrawals = site.processes[successor].log().count("serviceWithdrawn")
     site.processes[owner].stop()
@@ -132,6 +134,17 @@ def test_only_solicitations_are_lost(site):
     site.filter(f"oifname {owner} ether daddr 33:33:ff:00:00:00/24")
     successor = site.until_moved(owner)
     site.processes[successor].until_log("event=addressMoved", "by Neighbor Discovery in 2001:db8::/64")
+
+
+def test_a_second_cable_to_the_switch(site):
+    """The owner's kernel answers for its own address on both."""
+    for name in NODES:
+        site.net.veth(name, "eth2", "lan", name + "2")
+        site.net.run("lan", "ip", "link", "set", name + "2", "master", "br0")
+        lan.address(site.net, name, "eth2", f"203.0.113.{NODES.index(name) + 1}/24")
+    owner = site.run()
+    site.cut(owner)
+    site.until_moved(owner)
 
 
 @pytest.mark.parametrize("has_route", [True, False])
@@ -193,6 +206,7 @@ def test_the_owner_keeps_the_clients_of_its_side(site, count):
 
 def test_nothing_moves_while_a_speaker_does_not_probe(site):
     owner = site.run(without_probes="elm")  # the last in the election
+    assert "so addresses stay on unreachable ones" in steellb("status", "--control-socket", site.processes[owner].socket_path).stdout
     site.cut(owner)
     site.assert_stays(owner, 3)
 

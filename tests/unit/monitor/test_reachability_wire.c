@@ -10,9 +10,9 @@
 
 #include <cmocka.h>
 
-static const uint8_t result[] = {'S', 'L', 'B', 'U', 3,   3, 'e', 'l', 'm', 0,   0, 1, 2,
-                                 4,   192, 0,   2,   240, 0, 0,   80,  4,   192, 0, 2, 1,
-                                 1,   4,   192, 0,   2,   2, 2,   0,   0,   0,   0, 0, 0};
+static const uint8_t result[] = {'S', 'L', 'B', 'U', 3,   3,  'e', 'l', 'm', 0, 0, 1, 2, 4,   192,
+                                 0,   2,   240, 0,   0,   80, 0,   0,   0,   0, 0, 0, 4, 192, 0,
+                                 2,   1,   1,   4,   192, 0,  2,   2,   2,   0, 0, 0, 0, 0,   0};
 
 static void known_bytes(void **state)
 {
@@ -62,7 +62,7 @@ static void refuses_malformed_messages(void **state)
         int want;
     } rows[] = {
         {3, 'O', -ENOMSG}, {4, 0, -EBADMSG},   {4, 5, -EBADMSG},  {7, 0, -EBADMSG},
-        {13, 5, -EBADMSG}, {18, 33, -EBADMSG}, {21, 6, -EBADMSG}, {26, 3, -EBADMSG},
+        {13, 5, -EBADMSG}, {18, 33, -EBADMSG}, {27, 6, -EBADMSG}, {32, 3, -EBADMSG},
     };
     struct reachability_message m;
 
