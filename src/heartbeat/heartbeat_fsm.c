@@ -185,11 +185,13 @@ static bool hears(const struct heartbeat *h, const struct node *n)
     return n != &h->nodes[0] && n->present && n->c.met && !n->c.missed;
 }
 
-/* While gossip decides, the node has its addresses again, and must not lose them later. */
+/* While gossip decides, the node has its addresses again, and must not lose them later. One
+ * interval remains, since put_out starts the wait anew as long as most judges miss the node. */
 static struct mono back_at(const struct heartbeat *h, const struct node *n)
 {
-    return mono_add(n->c.steady,
-                    h->is_ignored || heartbeat_is_blocked(h) ? 0 : heartbeat_hold_ns(n->level));
+    return mono_add(n->c.steady, h->is_ignored || heartbeat_is_blocked(h)
+                                     ? h->options.interval_ns
+                                     : heartbeat_hold_ns(n->level));
 }
 
 static void bring_back(struct heartbeat *h, struct mono now)

@@ -48,7 +48,7 @@ bool heartbeat_on_answer(struct heartbeat *h, struct mono now,
  * often as before; `at_once`: also now. */
 void heartbeat_name_interval(struct heartbeat *h, int64_t interval_ns, bool at_once);
 
-/* While the caller ignores the verdicts, a node is back as soon as it is heard. */
+/* While the caller ignores the verdicts, a node is back when it was heard for an interval. */
 void heartbeat_set_ignored(struct heartbeat *h, bool is_ignored);
 
 /* Call it at heartbeat_deadline, which is always set, after heartbeat_on_packet for all datagrams

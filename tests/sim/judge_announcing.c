@@ -406,7 +406,7 @@ static void check_owners(const struct look *l)
         ((was & leaving) == 0 || (was & l->c->doubted) == 0) &&
         l->now - later_of(r->overlap_since, l->c->returned_at + OVERLAP_NS) > SHARED_OVERLAP_NS)
         fail_at(l, "N4-apart", was, "all answer for the shared address");
-    if (!is_several_nodes(was))
+    if (!is_several_nodes(was) || ((was & leaving) != 0 && (l->present & ~was) != 0))
         r->overlap_since = l->now;
     /* Hosts have missed its frames, or it those of another node. */
     if (ends_unheard(l) || ((was | l->present) & l->c->filtered) != 0)
