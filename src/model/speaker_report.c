@@ -102,6 +102,8 @@ char *speaker_report_encode(const struct speaker_report *r)
         text_add(&t, ",\"avoidsDeadNodes\":true");
     if (r->rules_obstacle != NULL)
         (void)add_take(&t, ",\"rulesObstacle\":", json_text(r->rules_obstacle), t.len + TEXT_ROOM);
+    if (r->is_kept_out)
+        text_add(&t, ",\"keptOut\":true");
     if (r->has_gossip)
         add_strings(&t, "unreached", &r->unreached);
     if (r->no_carrier.count > 0)
@@ -216,6 +218,7 @@ bool speaker_report_decode(struct speaker_report *ret, const char *text, struct 
         .pod_uid = copy_of(json_object_get(o, "pod"), "", a),
         .version = copy_of(json_object_get(o, "version"), "", a),
         .probe_interval_ms = number_of(o, "probeIntervalMs", UINT32_MAX),
+        .is_kept_out = json_is_true(json_object_get(o, "keptOut")),
         .fast_obstacle = copy_of(json_object_get(o, "fastDetection"), NULL, a),
         .answers_ping = json_is_true(json_object_get(o, "answersPing")),
         .avoids_dead_nodes = json_is_true(json_object_get(o, "avoidsDeadNodes")),

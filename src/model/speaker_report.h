@@ -6,7 +6,7 @@
  *     {"pod": UID, "version": "0.1.0 (69b23d92c1a4)", "probeIntervalMs": 30000,
  *      "unreached": ["192.0.2.12"], "fastDetection": "", "noCarrier": ["192.0.2.0/24", "eth1"],
  *      "proxyArp": ["02:00:00:00:00:01"], "sessionsDown": [{"peer": "tor", "why": "..."}],
- *      "unreachable": [{"network": "192.0.2.240/32", "port": 80}],
+ *      "unreachable": [{"network": "192.0.2.240/32", "port": 80}], "keptOut": true,
  *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...",
  *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
  *                    "cause": "refused", "text": "...", "since": 1797861727}],
@@ -43,6 +43,7 @@ struct speaker_report {
     int64_t probe_interval_ms; /* 0: it does not probe */
     bool has_gossip;
     struct string_list unreached;         /* addresses of the speakers that are no live members */
+    bool is_kept_out;                     /* by fast detection, after a failure */
     const char *fast_obstacle;            /* NULL: no fast detection; "": it is in effect */
     bool answers_ping, avoids_dead_nodes; /* it was started with these options */
     const char *rules_obstacle;           /* why they have no effect; NULL: they have */

@@ -96,11 +96,16 @@ static void check_reachability(struct cluster_status *s, const struct plan *p)
     for (size_t i = 0; i < p->reports.whole_count; i++) {
         const struct node_report *r = &p->reports.items[i];
 
+        if (r->report.is_kept_out && !node_reports_is_lost(&p->reports, r->node))
+            problem_add(
+                s,
+                "%s is back after a failure, and is kept out of elections for up to a minute: if that recurs, see its network and load",
+                r->node);
         for (size_t k = 0; k < r->report.unreachable_count; k++) {
             CLEANUP(text_done) struct text t = {0};
 
             unreachable_add_text(&t, r->node, &r->report.unreachable[k]);
-            problem_add(s, "%s", text_str(&t));
+            problem_add(s, "%s. It returns 30 s to 8 minutes after it answers again", text_str(&t));
         }
     }
 }

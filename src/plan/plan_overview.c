@@ -130,7 +130,8 @@ static const char *fast_text(const struct node_reports *reports, struct arena *a
     for (const struct node_report *r = reports->items; r < reports->items + reports->whole_count;
          r++) {
         if (!str_empty(r->report.fast_obstacle))
-            return arena_printf(a, "not in effect on %s: %s", r->node, r->report.fast_obstacle);
+            return arena_printf(a, "not in effect, as %s reports: %s", r->node,
+                                r->report.fast_obstacle);
         if (r->report.fast_obstacle != NULL)
             text = "in effect";
     }

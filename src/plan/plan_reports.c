@@ -331,6 +331,11 @@ void reported_add_links(struct decide_node *n, const struct speaker_report *r, s
 {
     struct prefix *networks = arena_calloc(a, r->no_carrier.count, sizeof(*networks));
 
+    if (r->is_kept_out && n->liveness == NODE_ALIVE) {
+        n->liveness = NODE_NO_SPEAKER;
+        n->liveness_detail = "it is kept out for up to a minute after a failure";
+        n->is_returning = true;
+    }
     n->unreachable = r->unreachable;
     n->unreachable_count = r->unreachable_count;
     n->cut_off = networks;

@@ -60,6 +60,28 @@ static void add_unreached(void *arg, struct gossip_addr addr, bool has_left)
         c->unreached.items[c->unreached.count++] = arena_strdup(c->arena, ip_format(addr.ip).s);
 }
 
+struct silent_search {
+    struct collected *collected;
+    const struct membership *membership;
+    const char *node; /* ours */
+    size_t room;
+};
+
+/* Fast detection loses a node seconds before gossip does. */
+static void add_silent(const struct membership_peer *p, void *arg)
+{
+    const struct silent_search *s = arg;
+    struct string_list *list = &s->collected->unreached;
+    bool has_left = false;
+    int64_t silent_ns;
+
+    if (list->count < s->room && !str_eq(p->node, s->node) &&
+        !membership_is_returning(s->membership, p->node) &&
+        membership_loss(s->membership, p->node, &has_left, &silent_ns) && p->fast &&
+        !string_list_has(list, ip_format(p->addr.ip).s))
+        add_unreached(s->collected, p->addr, has_left);
+}
+
 static void add_session(void *arg, const struct peering_peer_view *v)
 {
     struct collected *c = arg;
@@ -153,7 +175,10 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
         return;
     c->unreached.items = arena_calloc(c->arena, membership_peer_count(m), sizeof(char *));
     membership_each_missing(m, add_unreached, c);
+    membership_each(m, add_silent,
+                    &(struct silent_search){c, m, sp->options->node, membership_peer_count(m)});
     r->has_gossip = true;
+    r->is_kept_out = membership_is_returning(m, sp->options->node) && !membership_is_unsure(m);
     add_links(r, sp, c->arena);
     r->unreached = c->unreached;
     if (membership_has_fast(m))

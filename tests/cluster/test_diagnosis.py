@@ -332,6 +332,23 @@ def test_a_node_that_has_stopped(lab):
     lab.until_verdict("viewer", "only-on-fir", ANSWERS)
 
 
+def test_a_node_that_is_kept_out(lab):
+    """Each failure doubles the time, so it soon lasts longer than a report and a question take."""
+    fir = lab.speakers.programs["fir"].process.pid
+
+    def is_kept_out():
+        os.kill(fir, signal.SIGSTOP)
+        try:
+            until(lambda: "gossip fails from" in lab.ask("viewer", "status").stdout, PATIENCE, "fir is lost")
+            time.sleep(2)  # a shorter silence counts as a stall
+        finally:
+            os.kill(fir, signal.SIGCONT)
+        return any("fir is back after a failure, and is kept out" in lab.ask("viewer", "status").stdout or time.sleep(0.5)
+                   for _ in range(8))
+    until(is_kept_out, PATIENCE, "status says that fir is kept out")
+    until(lambda: "kept out" not in lab.ask("viewer", "status").stdout, PATIENCE, "it is back", step=1)
+
+
 def test_a_closed_gossip_port(lab):
     lab.net.run("oak", "nft", "table inet closed { chain i { type filter hook input priority 0; "
                               "meta l4proto { tcp, udp } th dport 7946 drop; meta l4proto { tcp, udp } th sport 7946 drop; }; }")
