@@ -95,19 +95,6 @@ static void send_to_member(const struct membership_peer *p, void *arg)
         send_to(b->reachability, p->node, *b->message);
 }
 
-void reachability_complain(struct reachability *r, const char *owner, struct ip ip, uint16_t port)
-{
-    const struct reachability_message m = {.kind = REACHABILITY_COMPLAINT, .ip = ip, .port = port};
-    struct membership *members = r->options.membership;
-
-    if (!reachability_is_in_effect(members))
-        return;
-    if (owner != NULL)
-        send_to(r, owner, m);
-    else if (membership_peer_count(members) <= COMPLAIN_TO_ALL_MAX)
-        membership_each(members, send_to_member, &(struct broadcast){r, &m});
-}
-
 static void remind(void *arg, const char *node, const struct unreachable *where)
 {
     send_to(arg, node,
@@ -264,16 +251,18 @@ static void begin_round(struct reachability *r, struct subject *s, struct mono n
     struct reachability_message m = {
         .kind = REACHABILITY_REQUEST, .ip = s->ip, .port = s->where.port};
     bool is_first = s->fsm.state == REACHABILITY_DOUBTED && s->fsm.failed == 0;
+    bool asks_for_service = is_first && !s->fsm.is_standby;
     struct link_hosts hosts;
 
-    if (!find_hosts(r, s, &hosts) || (is_first && !r->options.announces(r->options.arg, s->ip))) {
+    if (!find_hosts(r, s, &hosts) ||
+        (asks_for_service && !r->options.announces(r->options.arg, s->ip))) {
         reachability_fsm_cancel(&s->fsm, now);
         return;
     }
     if (m.port == 0 && (is_first || s->hosts[0].family == IP_NONE))
         memcpy(s->hosts, hosts.clients, sizeof(s->hosts));
     m.id = s->id = (uint32_t)random_next(&r->random);
-    m.targets[TARGET_OWNER] = is_first && m.port == 0 ? s->ip : hosts.own;
+    m.targets[TARGET_OWNER] = asks_for_service && m.port == 0 ? s->ip : hosts.own;
     memcpy(m.owner_mac, hosts.mac, MAC_LEN);
     m.targets[TARGET_STANDBY] = hosts.standby;
     memcpy(&m.targets[TARGET_HOSTS], s->hosts, sizeof(s->hosts));
@@ -285,7 +274,7 @@ static void begin_round(struct reachability *r, struct subject *s, struct mono n
         send_to(r, s->witnesses[i], m);
     }
     m.targets[TARGET_OWNER] = (struct ip){0};
-    if (m.port == 0)
+    if (m.port == 0 && !(s->fsm.is_standby && s->fsm.state == REACHABILITY_DOUBTED))
         m.targets[TARGET_STANDBY] = (struct ip){0};
     witness_probe(r->witness, &m); /* without a sender */
 }
@@ -327,7 +316,7 @@ static void on_probed(void *arg, const struct reachability_message *request)
         send_to(arg, request->sender, m);
 }
 
-/* --- messages of members --- */
+/* --- complaints and reminders --- */
 
 static void on_complaint(struct reachability *r, const struct reachability_message *m)
 {
@@ -349,6 +338,40 @@ static void on_complaint(struct reachability *r, const struct reachability_messa
     memcpy(s->witnesses[0], m->sender, sizeof(s->witnesses[0]));
     reachability_fsm_on_complaint(&s->fsm, mono_now());
     settle(r);
+}
+
+/* Without this, a standby that is cut off would blame the owner, and get its addresses when it
+ * fails. */
+static void doubt_own_link(struct reachability *r, struct ip ip)
+{
+    const struct link_question q = link_of(r, ip);
+    struct link_hosts hosts;
+    struct subject *s;
+
+    if (!link_hosts_find(&hosts, &q) || hosts.count == 0)
+        return;
+    s = find_or_add(r, (struct unreachable){.prefix = hosts.network});
+    if (s == NULL || s->fsm.state != REACHABILITY_REACHABLE)
+        return;
+    s->ip = ip;
+    (void)snprintf(s->witnesses[0], sizeof(s->witnesses[0]), "%s", hosts.witnesses[0]);
+    reachability_fsm_on_silence(&s->fsm, mono_now());
+    settle(r);
+}
+
+void reachability_complain(struct reachability *r, const char *owner, struct ip ip, uint16_t port)
+{
+    const struct reachability_message m = {.kind = REACHABILITY_COMPLAINT, .ip = ip, .port = port};
+    struct membership *members = r->options.membership;
+
+    if (!reachability_is_in_effect(members))
+        return;
+    if (owner != NULL)
+        send_to(r, owner, m);
+    else if (membership_peer_count(members) <= COMPLAIN_TO_ALL_MAX)
+        membership_each(members, send_to_member, &(struct broadcast){r, &m});
+    if (port == 0)
+        doubt_own_link(r, ip);
 }
 
 static void on_reminder(struct reachability *r, const struct reachability_message *m)

@@ -5,7 +5,8 @@
  * The standby of an address complains to its owner when a probe fails (monitor.h). The owner asks
  * the standby and up to two more nodes to probe it, the standby and the router (witness.h), and
  * judges their answers (reachability_fsm.h). Only the owner concludes that it is unreachable, and
- * says so in its report to all members. So all nodes have the same input for the election.
+ * says so in its report to all members. So all nodes have the same input for the election. The
+ * standby has its own link tested in the same way.
  */
 #pragma once
 

@@ -78,7 +78,7 @@ static bool only_owner_fails(const struct reachability_fsm *f)
         count_answers(r, TARGET_OWNER, ANSWER_YES) > 0)
         return false;
     if (!f->is_port)
-        return is_link_better(r);
+        return is_link_better(r) && (!f->is_standby || r->own.answers[TARGET_STANDBY] == ANSWER_NO);
     return r->own.answers[TARGET_STANDBY] == ANSWER_YES ||
            count_answers(r, TARGET_STANDBY, ANSWER_YES) > 0;
 }
@@ -175,8 +175,18 @@ static void end_round(struct reachability_fsm *f, struct mono now)
 
 void reachability_fsm_on_complaint(struct reachability_fsm *f, struct mono now)
 {
-    if (f->state == REACHABILITY_REACHABLE)
-        enter(f, REACHABILITY_DOUBTED, now);
+    if (f->state != REACHABILITY_REACHABLE)
+        return;
+    f->is_standby = false;
+    enter(f, REACHABILITY_DOUBTED, now);
+}
+
+void reachability_fsm_on_silence(struct reachability_fsm *f, struct mono now)
+{
+    if (f->state != REACHABILITY_REACHABLE)
+        return;
+    f->is_standby = true;
+    enter(f, REACHABILITY_DOUBTED, now);
 }
 
 void reachability_fsm_on_reminder(struct reachability_fsm *f, struct mono now)

@@ -5,6 +5,7 @@
  *
  *   state        event                                        next         next round
  *   (none)       a standby complains                          DOUBTED      at once
+ *   (none)       as the standby, it misses an owner           DOUBTED      at once
  *   DOUBTED      a round shows that only this node fails      DOUBTED      at once
  *   DOUBTED      two such rounds in a row; at a port, eight   UNREACHABLE  after 10 s
  *   DOUBTED      a witness has not replied, up to two times   DOUBTED      at once
@@ -34,7 +35,7 @@ struct testimony {
 
 struct reachability_round {
     size_t count;                              /* of the witnesses that were asked */
-    struct testimony witnesses[WITNESSES_MAX]; /* the first is the standby */
+    struct testimony witnesses[WITNESSES_MAX]; /* the first would take this node's place */
     struct testimony own;
 };
 
@@ -44,6 +45,7 @@ enum reachability_state { REACHABILITY_REACHABLE, REACHABILITY_DOUBTED, REACHABI
 struct reachability_fsm {
     enum reachability_state state;
     bool is_port;
+    bool is_standby;         /* DOUBTED by itself: it must also miss the first witness */
     bool is_asking;          /* a round is under way */
     struct mono due;         /* its end, or else the begin of the next one; unset in REACHABLE */
     unsigned failed, missed; /* rounds in DOUBTED: against this node; without all replies */
@@ -54,6 +56,8 @@ struct reachability_fsm {
 };
 
 void reachability_fsm_on_complaint(struct reachability_fsm *f, struct mono now);
+/* This node gets no reply for the address of another one, which may be its own fault. */
+void reachability_fsm_on_silence(struct reachability_fsm *f, struct mono now);
 void reachability_fsm_on_reminder(struct reachability_fsm *f, struct mono now);
 /* The network or the Service is gone: REACHABLE at once. */
 void reachability_fsm_cancel(struct reachability_fsm *f, struct mono now);

@@ -73,7 +73,7 @@ class Site(lan.Cluster):
         until(lambda: any("addressSilent" in p.log() for p in self.processes.values()), PATIENCE, "three probes have failed")
         time.sleep(seconds)
         assert self.owners() == [owner]
-        assert not any("nodeUnreachable" in p.log() for p in self.processes.values())
+        assert "nodeUnreachable" not in self.processes[owner].log()
 
 
 @pytest.fixture
@@ -175,14 +175,23 @@ def test_steady_placement_after_a_failover(site):
     site.until_moved(second)
 
 
-@pytest.mark.parametrize("fault", ["standby", "isolation", "address", "all"])
+def test_a_standby_that_is_cut_off_is_passed_over(site):
+    owner = site.run()
+    [standby] = [n for n, p in site.processes.items() if p.status()["asking"]]
+    site.cut(standby)
+    site.processes[standby].until_log("event=nodeUnreachable")
+    assert site.owners() == [owner] and "nodeUnreachable" not in site.processes[owner].log()
+    site.processes[owner].stop()
+    assert site.until_moved(owner) != standby
+
+
+@pytest.mark.parametrize("fault", ["isolation", "address", "all"])
 def test_nothing_moves_if_no_standby_is_better(site, fault):
     for name in NODES:
         site.net.run(name, "ip", "route", "add", "default", "via", lan.CLIENT4)
     owner = site.run()
-    [standby] = [n for n, p in site.processes.items() if p.status()["asking"]]
-    if fault in ("standby", "all"):
-        site.cut(*([standby] if fault == "standby" else NODES))
+    if fault == "all":
+        site.cut(*NODES)
     else:
         site.filter("iifname != client oifname != client" if fault == "isolation" else f"arp saddr ip {VIP}")
     site.assert_stays(owner, 3)

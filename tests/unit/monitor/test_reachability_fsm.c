@@ -105,6 +105,20 @@ static void only_evidence_makes_it_unreachable(void **state)
     }
 }
 
+/* A kernel that does not answer for its own address must not make a standby unreachable. */
+static void a_standby_must_miss_the_witness(void **state)
+{
+    struct machine m = {.now = {NS_PER_SEC}};
+
+    (void)state;
+    reachability_fsm_on_silence(&m.f, m.now);
+    assert_int_equal(repeat(&m, "-yy n-y nyy"), 1);
+    assert_int_equal(m.f.state, REACHABILITY_REACHABLE);
+    reachability_fsm_on_silence(&m.f, m.now);
+    assert_int_equal(repeat(&m, "-nn n-y nyy"), 2);
+    assert_int_equal(m.f.state, REACHABILITY_UNREACHABLE);
+}
+
 static void a_lost_message_only_delays(void **state)
 {
     struct machine m = doubted(false);
@@ -226,6 +240,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_evidence_makes_it_unreachable),
+        cmocka_unit_test(a_standby_must_miss_the_witness),
         cmocka_unit_test(a_lost_message_only_delays),
         cmocka_unit_test(only_evidence_ends_it),
         cmocka_unit_test(each_relapse_doubles_the_wait),
