@@ -109,6 +109,9 @@ int64_t heartbeat_hold_ns(uint8_t level);
 /* An outage within this time after the previous one counts as flapping. */
 #define HEARTBEAT_FLAP_NS (300 * NS_PER_SEC)
 
+/* After a failure of the whole network, all nodes are back within this time. */
+#define HEARTBEAT_REUNION_NS (3 * NS_PER_SEC)
+
 /* --- inputs and outputs of the state machines --- */
 
 struct heartbeat_options {

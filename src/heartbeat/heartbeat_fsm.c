@@ -10,6 +10,8 @@
  *   out      it answers questions, but its heartbeats   in       the same
  *            do not arrive
  *   out      all nodes are out                          in       the same for all; once a second
+ *   out      heard, or our own, and all that we hear    in       raise its counter, send at once
+ *            were alone like us
  *   in       out, says a node that was cut off from     in       raise its counter beyond that
  *            both of us
  *   any      heartbeat with a higher counter            as told  take over the counter
@@ -28,6 +30,7 @@
 /* --- data --- */
 
 enum vote { VOTE_NONE, VOTE_HEARS, VOTE_MISSES };
+enum company { COMPANY_UNKNOWN, COMPANY_HAD, COMPANY_NONE };
 
 struct node {
     struct heartbeat_contact c;
@@ -40,6 +43,7 @@ struct node {
     uint8_t level;    /* recent outages */
     struct mono back; /* when it last came back; unset: it was never out */
 
+    enum company company; /* whether it was alone, by its last heartbeat; unknown after a gap */
     enum vote votes[HEARTBEAT_NODES_MAX]; /* its votes, by index in heartbeat.nodes */
 };
 
@@ -50,8 +54,12 @@ struct heartbeat {
     uint64_t seq;                           /* of the last heartbeat, to any node */
     struct heartbeat_pace pace;
     int64_t named_interval_ns;
-    bool is_ignored;      /* heartbeat_set_ignored */
-    struct mono restored; /* when all nodes were last brought back */
+    bool is_ignored;          /* heartbeat_set_ignored */
+    struct mono restored;     /* when all nodes were last brought back */
+    bool has_heard, is_alone; /* we have heard a node; and now hear none */
+    bool is_cut_off;          /* alone, after we have missed several nodes that were in */
+    bool was_alone;           /* is_alone, or less than HEARTBEAT_REUNION_NS ago */
+    struct mono reunited;     /* when we last ceased to be alone */
     uint64_t version;
     uint64_t dropped[HEARTBEAT_DROPS];
 };
@@ -169,6 +177,8 @@ static bool is_missed(const struct heartbeat *h, size_t subject)
 
 static void put_out(struct heartbeat *h, struct mono now)
 {
+    if (h->is_cut_off)
+        return; /* gossip drops the others one by one: we would be the only judge of the last */
     for (size_t i = 0; i < h->used; i++) {
         struct node *n = &h->nodes[i];
 
@@ -220,8 +230,62 @@ static bool must_restore_all(const struct heartbeat *h, struct mono now)
            (!mono_is_set(h->restored) || mono_sub(now, h->restored) >= RESTORE_NS);
 }
 
+static void note_company(struct heartbeat *h, struct mono now)
+{
+    size_t heard = 0, lost = 0;
+
+    if (!h->options.is_auto)
+        return;
+    for (size_t i = 1; i < h->used; i++) {
+        struct node *n = &h->nodes[i];
+
+        if (hears(h, n))
+            heard++;
+        else
+            n->company = COMPANY_UNKNOWN;
+        lost += n->c.missed && !node_is_out(n) ? 1 : 0;
+    }
+    if (h->is_alone && heard > 0)
+        h->reunited = now;
+    h->has_heard = h->has_heard || heard > 0;
+    h->is_alone = h->has_heard && heard == 0;
+    h->is_cut_off = h->is_alone && (h->is_cut_off || lost > 1);
+    h->was_alone = h->is_alone ||
+                   (mono_is_set(h->reunited) && mono_sub(now, h->reunited) < HEARTBEAT_REUNION_NS);
+}
+
+/* The network has failed, and no node: we were alone, and so say all that we hear again. */
+static bool all_were_alone(const struct heartbeat *h)
+{
+    bool any = false;
+
+    if (!h->was_alone)
+        return false;
+    for (size_t i = 1; i < h->used; i++) {
+        if (h->nodes[i].company == COMPANY_HAD)
+            return false;
+        any = any || h->nodes[i].company == COMPANY_NONE;
+    }
+    return any;
+}
+
+static void bring_back_reunited(struct heartbeat *h, struct mono now)
+{
+    for (size_t i = 0; i < h->used; i++) {
+        struct node *n = &h->nodes[i];
+
+        if (node_is_out(n) && (i == 0 || hears(h, n)))
+            verdict_turn(h, n, now);
+    }
+}
+
 static void verdicts_update(struct heartbeat *h, struct mono now)
 {
+    note_company(h, now);
+    if (all_were_alone(h)) {
+        bring_back_reunited(h, now);
+        return;
+    }
     put_out(h, now);
     bring_back(h, now);
     if (!must_restore_all(h, now))
@@ -423,6 +487,8 @@ static void take_entries(struct heartbeat *h, struct node *from, const struct he
 
         if (n == NULL || !n->present)
             continue;
+        if (n == from)
+            from->company = e->was_alone ? COMPANY_NONE : COMPANY_HAD;
         if (e->judges)
             from->votes[slot_of(h, n)] = e->missed ? VOTE_MISSES : VOTE_HEARS;
         if (is_outdated(h, from, n, e, now)) {
@@ -577,7 +643,8 @@ static struct heartbeat_entry entry_of(const struct heartbeat *h, const struct n
                                     .epoch = n->epoch,
                                     .level = n->level,
                                     .judges = n != &h->nodes[0] && n->c.met,
-                                    .missed = n->c.missed};
+                                    .missed = n->c.missed,
+                                    .was_alone = n == &h->nodes[0] && h->was_alone};
 }
 
 static void heartbeat_to(struct heartbeat *h, struct node *n, struct heartbeat_datagram *ret)

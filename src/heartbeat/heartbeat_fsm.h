@@ -16,7 +16,10 @@
  * for 3 s; that time doubles with each recent outage, up to 60 s. If all nodes are out, the network
  * was the cause, and all are back at once, since no node would serve otherwise.
  *
- * The verdicts that a node has reached while it was cut off do not count when it is back.
+ * The verdicts that a node has reached while it was cut off do not count when it is back. With
+ * --fast-detect=auto, a node that has lost several others and hears none reaches no verdict. If all
+ * nodes that meet again were alone, as after the reboot of a switch, none of them is kept out, and
+ * the others have HEARTBEAT_REUNION_NS to follow.
  *
  * A stall of our own process must not look like silence of the others. So the caller reads all
  * datagrams that have arrived before heartbeat_tick, and if that is called late, the time is added

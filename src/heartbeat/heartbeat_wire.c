@@ -12,7 +12,8 @@
 #define MAGIC UINT32_C(0x534c4250) /* "SLBP" */
 
 enum { FLAG_NO_SECRET = 1, HMAC_BLOCK = 64 };
-enum { ENTRY_JUDGES = 1, ENTRY_MISSED = 2, ENTRY_LEVEL_SHIFT = 4, ENTRY_KNOWN = 0x73 };
+enum { ENTRY_JUDGES = 1, ENTRY_MISSED = 2, ENTRY_ALONE = 4 };
+enum { ENTRY_LEVEL_SHIFT = 4, ENTRY_KNOWN = 0x77 };
 
 uint64_t heartbeat_id(const char *name)
 {
@@ -151,7 +152,7 @@ static void write_entry(struct wr *w, const struct heartbeat_entry *e)
     wr_u64(w, e->id);
     wr_u32(w, e->epoch);
     wr_u8(w, (uint8_t)((e->judges ? ENTRY_JUDGES : 0) | (e->missed ? ENTRY_MISSED : 0) |
-                       e->level << ENTRY_LEVEL_SHIFT));
+                       (e->was_alone ? ENTRY_ALONE : 0) | e->level << ENTRY_LEVEL_SHIFT));
 }
 
 size_t heartbeat_write(uint8_t *ret, const struct heartbeat_packet *p,
@@ -177,6 +178,7 @@ static bool read_entry(struct heartbeat_entry *ret, struct rd *r)
     flags = rd_u8(r);
     ret->judges = (flags & ENTRY_JUDGES) != 0;
     ret->missed = (flags & ENTRY_MISSED) != 0;
+    ret->was_alone = (flags & ENTRY_ALONE) != 0;
     ret->level = (uint8_t)(flags >> ENTRY_LEVEL_SHIFT);
     return (flags & ~ENTRY_KNOWN) == 0;
 }

@@ -93,6 +93,7 @@ struct heartbeat_entry {
     uint8_t level;  /* recent outages, 0 to HEARTBEAT_LEVEL_MAX */
     bool judges;    /* the sender exchanges heartbeats with it, */
     bool missed;    /* and misses too many of them */
+    bool was_alone; /* about itself, with --fast-detect=auto: it has heard no node until recently */
 };
 
 struct heartbeat_packet {

@@ -75,6 +75,7 @@ struct ring {
     char *name; /* owned */
     uint64_t id, seq;
     struct mono start, now; /* now: of the last call */
+    struct mono cut_off;    /* with --fast-detect=auto: when misses_most last held */
     size_t members;         /* with our own node */
     struct contact contacts[CONTACTS_MAX];
     size_t contact_count;
@@ -226,6 +227,12 @@ static bool misses_most(struct ring *r)
     return 2 * missed > met;
 }
 
+/* Our network has just returned; that of a neighbour may follow a little later. */
+static bool awaits_others(const struct ring *r, struct mono now)
+{
+    return mono_is_set(r->cut_off) && mono_sub(now, r->cut_off) < HEARTBEAT_REUNION_NS;
+}
+
 static void vote(struct ring *r, struct mono now, struct contact *n)
 {
     n->voted = now;
@@ -284,8 +291,9 @@ static void judge(struct ring *r, struct mono now, struct contact *n)
         return;
     if (m != MOST_HEAR) {
         n->c.steady = now;
-        if (n->c.missed && (out ? is_to_be_renewed(r, now, n->c.id)
-                                : m == ALL_MISS || !mono_before(now, majority_at(r, n))))
+        if (n->c.missed && !awaits_others(r, now) &&
+            (out ? is_to_be_renewed(r, now, n->c.id)
+                 : m == ALL_MISS || !mono_before(now, majority_at(r, n))))
             decide(r, now, n, true);
     } else if (out && n->c.met && !n->c.missed &&
                mono_sub(now, n->c.steady) >= hold_ns(r, n->c.id)) {
@@ -586,7 +594,7 @@ static void notice_silence(struct ring *r, struct mono now)
 /* Our vote is repeated, since it may be lost. */
 static void repeat_votes(struct ring *r, struct mono now)
 {
-    if (misses_most(r))
+    if (misses_most(r) || awaits_others(r, now))
         return;
     for (size_t i = 0; i < r->contact_count; i++) {
         struct contact *n = &r->contacts[i];
@@ -625,6 +633,8 @@ void ring_tick(struct ring *r, struct mono now)
 {
     extend_after_stall(r, now);
     notice_silence(r, now);
+    if (r->options.is_auto && misses_most(r))
+        r->cut_off = now;
     forget_old_verdicts(r, now);
     repeat_votes(r, now);
     for (size_t i = 0; i < r->contact_count; i++) {

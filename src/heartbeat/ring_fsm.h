@@ -8,7 +8,8 @@
  * the watchers of its sender. A watcher that receives none for `count` intervals tells the other
  * three. A node is out when all its watchers miss it; one interval later, when more than half do,
  * and at least two. Those that are out themselves do not count. A watcher that misses more than
- * half of its own neighbours has probably lost its own network, and does not vote.
+ * half of its own neighbours has probably lost its own network, and does not vote; with
+ * --fast-detect=auto, nor for HEARTBEAT_REUNION_NS after that, while the others may be returning.
  *
  * A verdict passes from neighbour to neighbour at once, as part of a heartbeat: with four
  * neighbours each, 5000 nodes have it after about ten steps. It has a stamp, the clock value in the

@@ -102,6 +102,8 @@
  *                                                               The controller has recorded Y as
  *                                                               the home, and Y has stopped, both
  *                                                               while a cause would last.
+ *   N3-not-back     At the step `owners same`, an address is
+ *                   not where it was at `owners note`.
  *   N3-unfit        A node begins to announce while it is not   Unclear; it is behind. For going
  *                   allowed, or goes on for UNFIT_NS.           on: split; any node is behind or
  *                                                               unnoticed.

@@ -9,6 +9,7 @@
 #include "faults.h"
 #include "judge.h"
 #include "net/log_output.h"
+#include "owners.h"
 #include "router.h"
 
 #include <errno.h>
@@ -107,7 +108,7 @@ static void perform(const struct step *s)
     TRACE(TRACE_EFFECTS, "step", "%s", line);
     verdict_get()->steps++;
     judge_on_step();
-    if (!fault_apply(s) && !edit_apply(s))
+    if (!fault_apply(s) && !owners_apply(s) && !edit_apply(s))
         verdict_fail("process-step", "no such step: %s", line);
 }
 

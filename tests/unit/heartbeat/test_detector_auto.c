@@ -147,6 +147,30 @@ static void a_node_returns_behind_a_closed_port(void **state)
     }
 }
 
+/* As when a switch reboots. Its ports come back at once, or within 2 s. */
+static void a_failure_of_the_network_puts_nobody_out(void **state)
+{
+    static const size_t counts[] = {2, 3, 5, DETECTOR_AUTO_MESH_MAX + 1, 40};
+
+    (void)state;
+    for (size_t i = 0; i < 2 * ARRAY_SIZE(counts); i++) {
+        size_t nodes = counts[i / 2];
+        CLEANUP(crowd_freep) struct crowd *c = lan(nodes);
+
+        for (size_t n = 0; n < nodes; n++)
+            sim_net_set_side(crowd_net(c), n, (unsigned)n + 1);
+        crowd_pass(c, 4 * SEC, NULL);
+        for (size_t n = 0; n < nodes; n++) {
+            sim_net_set_side(crowd_net(c), n, 0);
+            crowd_pass(c, (int64_t)(i % 2) * 2 * SEC / (int64_t)nodes, NULL);
+        }
+        crowd_pass(c, 4 * SEC, NULL);
+        assert_int_equal(crowd_alarms(c), 0);
+        assert_int_equal(crowd_errors(c), 0);
+        expect_detected(c, 250 * MS, 365 * MS);
+    }
+}
+
 /* The nodes learn of the change at different times. */
 static void outgrows_the_mesh_and_shrinks(void **state)
 {
@@ -182,6 +206,7 @@ int main(void)
         cmocka_unit_test(a_node_knows_its_own_stalls),
         cmocka_unit_test(a_closed_port_puts_nobody_out),
         cmocka_unit_test(a_node_returns_behind_a_closed_port),
+        cmocka_unit_test(a_failure_of_the_network_puts_nobody_out),
         cmocka_unit_test(outgrows_the_mesh_and_shrinks),
     };
 

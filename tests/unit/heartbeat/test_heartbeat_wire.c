@@ -26,7 +26,8 @@ static struct heartbeat_packet sample(size_t count)
                                                 .epoch = (uint32_t)i * 3,
                                                 .level = (uint8_t)(i % 8),
                                                 .judges = i % 2 == 0,
-                                                .missed = i % 3 == 0};
+                                                .missed = i % 3 == 0,
+                                                .was_alone = i % 5 == 4};
     return p;
 }
 
@@ -69,6 +70,7 @@ static void round_trip(void **state)
             assert_int_equal(out.entries[k].level, in.entries[k].level);
             assert_int_equal(out.entries[k].judges, in.entries[k].judges);
             assert_int_equal(out.entries[k].missed, in.entries[k].missed);
+            assert_int_equal(out.entries[k].was_alone, in.entries[k].was_alone);
         }
     }
 }
