@@ -34,7 +34,9 @@ void contact_end(struct heartbeat_contact *c)
 static void note_life(struct heartbeat_contact *c, struct mono now, uint64_t boot)
 {
     if (c->asks && c->met && boot == c->boot && !c->blocked)
-        patience_note(&c->patience, now, mono_sub(now, c->heard) - FAST_AUTO_INTERVAL_NS);
+        patience_note(&c->patience, now,
+                      mono_sub(now, c->heard) - FAST_AUTO_INTERVAL_NS - c->stall_ns);
+    c->stall_ns = 0;
     if (c->missed)
         c->steady = now;
     c->missed = false;
@@ -187,6 +189,11 @@ bool contact_only_answers(const struct heartbeat_contact *c)
 }
 
 /* --- stalls and outages --- */
+
+void contact_note_stall(struct heartbeat_contact *c, int64_t late_ns)
+{
+    c->stall_ns = late_ns + FAST_AUTO_INTERVAL_NS; /* it has begun up to an interval earlier */
+}
 
 void contact_excuse(struct heartbeat_contact *c, struct mono now, int64_t stall_ns)
 {

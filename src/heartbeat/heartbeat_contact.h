@@ -59,6 +59,7 @@ struct heartbeat_contact {
     struct mono asked;   /* the last question */
     struct mono proven;  /* the last question that it has answered */
     struct mono unheard; /* the first of `answers` */
+    int64_t stall_ns;    /* of our process, since `heard`: no delay of the peer */
     struct patience patience;
 };
 
@@ -99,6 +100,8 @@ enum contact_news contact_hear_answer(struct heartbeat_contact *c, struct mono n
 /* Since its last heartbeat it has answered, and then a later question: it may soon be blocked. */
 bool contact_only_answers(const struct heartbeat_contact *c);
 
+/* Our heartbeats are `late_ns` late, so the peer's have waited for us. Call it before these. */
+void contact_note_stall(struct heartbeat_contact *c, int64_t late_ns);
 /* Extends the timeout by `stall_ns`, during which our process could not read heartbeats. */
 void contact_excuse(struct heartbeat_contact *c, struct mono now, int64_t stall_ns);
 

@@ -449,6 +449,14 @@ static void drop(struct heartbeat *h, enum heartbeat_drop why)
     h->dropped[why]++;
 }
 
+static void note_stall(struct heartbeat *h, struct mono now)
+{
+    int64_t late_ns = pace_stall_ns(&h->pace, h->pace.next, now);
+
+    for (size_t i = 1; i < h->used && late_ns > 0; i++)
+        contact_note_stall(&h->nodes[i].c, late_ns);
+}
+
 /* Whether the node was on our side while `regained` was not. */
 static bool was_with_us(const struct heartbeat *h, const struct node *n,
                         const struct node *regained)
@@ -536,6 +544,7 @@ void heartbeat_on_packet(struct heartbeat *h, struct mono now, const uint8_t *by
     enum heartbeat_reading r = heartbeat_read(&k, bytes, len, &h->options.key);
     struct node *n;
 
+    note_stall(h, now);
     if (r != HEARTBEAT_READ) {
         drop(h, r == HEARTBEAT_BAD_TAG ? HEARTBEAT_DROP_TAG : HEARTBEAT_DROP_FORM);
         return;
@@ -555,8 +564,10 @@ bool heartbeat_on_answer(struct heartbeat *h, struct mono now,
                          const struct heartbeat_question *answer)
 {
     struct node *n = node_find(h, answer->head.from);
-    enum contact_news news = n != NULL ? contact_hear_answer(&n->c, now, answer) : CONTACT_OLD;
+    enum contact_news news;
 
+    note_stall(h, now);
+    news = n != NULL ? contact_hear_answer(&n->c, now, answer) : CONTACT_OLD;
     if (news == CONTACT_OLD) {
         drop(h, HEARTBEAT_DROP_OLD);
         return false;

@@ -451,6 +451,14 @@ static void drop(struct ring *r, enum heartbeat_drop why)
     r->dropped[why]++;
 }
 
+static void note_stall(struct ring *r, struct mono now)
+{
+    int64_t late_ns = pace_stall_ns(&r->pace, r->pace.next, now);
+
+    for (size_t i = 0; i < r->contact_count && late_ns > 0; i++)
+        contact_note_stall(&r->contacts[i].c, late_ns);
+}
+
 /* Updates the sender's list of watchers. Those that remain keep their votes. */
 static void take_watchers(struct contact *n, const struct ring_packet *k)
 {
@@ -518,6 +526,7 @@ void ring_on_packet(struct ring *r, struct mono now, const uint8_t *bytes, size_
     struct contact *n;
 
     r->now = now;
+    note_stall(r, now);
     if (result != HEARTBEAT_READ) {
         drop(r, result == HEARTBEAT_BAD_TAG ? HEARTBEAT_DROP_TAG : HEARTBEAT_DROP_FORM);
         return;
@@ -540,8 +549,10 @@ void ring_on_packet(struct ring *r, struct mono now, const uint8_t *bytes, size_
 bool ring_on_answer(struct ring *r, struct mono now, const struct heartbeat_question *answer)
 {
     struct contact *n = contact_find(r, answer->head.from);
-    enum contact_news news = n != NULL ? contact_hear_answer(&n->c, now, answer) : CONTACT_OLD;
+    enum contact_news news;
 
+    note_stall(r, now);
+    news = n != NULL ? contact_hear_answer(&n->c, now, answer) : CONTACT_OLD;
     r->now = now;
     if (news == CONTACT_OLD)
         drop(r, HEARTBEAT_DROP_OLD);

@@ -107,6 +107,21 @@ static void a_node_knows_its_own_stalls(void **state)
     expect_detected(c, 400 * MS, 820 * MS);
 }
 
+/* Of two or three nodes, the vote of the one that was stalled is needed. */
+static void a_stall_does_not_delay_the_verdict_about_another(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 3; i++) {
+        CLEANUP(crowd_freep) struct crowd *c = lan(sizes[i]);
+
+        for (size_t n = 1; n < sizes[i]; n++) {
+            sim_net_stall(crowd_net(c), n, 1500 * MS);
+            crowd_pass(c, 6 * SEC, NULL);
+        }
+        expect_detected(c, 250 * MS, 365 * MS);
+    }
+}
+
 static void a_closed_port_puts_nobody_out(void **state)
 {
     (void)state;
@@ -204,6 +219,7 @@ int main(void)
         cmocka_unit_test(loss_puts_nobody_out),
         cmocka_unit_test(stalls_lengthen_the_timeout_for_a_while),
         cmocka_unit_test(a_node_knows_its_own_stalls),
+        cmocka_unit_test(a_stall_does_not_delay_the_verdict_about_another),
         cmocka_unit_test(a_closed_port_puts_nobody_out),
         cmocka_unit_test(a_node_returns_behind_a_closed_port),
         cmocka_unit_test(a_failure_of_the_network_puts_nobody_out),
