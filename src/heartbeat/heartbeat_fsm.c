@@ -14,6 +14,7 @@
  *            were alone like us
  *   in       out, says a node that was cut off from     in       raise its counter beyond that
  *            both of us
+ *   out      in, says itself after it was alone         out      raise its counter beyond that
  *   any      heartbeat with a higher counter            as told  take over the counter
  */
 #include "heartbeat/heartbeat_fsm.h"
@@ -466,23 +467,35 @@ static bool was_with_us(const struct heartbeat *h, const struct node *n,
             (hears(h, n) && mono_sub(regained->c.steady, n->c.steady) >= APART_NS));
 }
 
+/* Whether at least two nodes, and half of all, have heard each other while `regained` was away. */
+static bool was_in_majority(const struct heartbeat *h, const struct node *regained)
+{
+    size_t side = 0, present = 0;
+
+    for (size_t i = 0; i < h->used; i++) {
+        present += h->nodes[i].present ? 1 : 0;
+        side += was_with_us(h, &h->nodes[i], regained) ? 1 : 0;
+    }
+    return side >= 2 && 2 * side >= present;
+}
+
 /*
  * A node that was cut off has put out those that it missed, and brings these verdicts along. They
  * say nothing about nodes that have heard each other all the time, if these are at least half.
+ * If it knew that it was out, it has brought itself back when it was alone; that does not count
+ * either.
  */
 static bool is_outdated(const struct heartbeat *h, const struct node *from, const struct node *n,
                         const struct heartbeat_entry *e, struct mono now)
 {
-    size_t side = 0, present = 0;
+    bool is_out = (e->epoch & 1) != 0;
 
-    if ((e->epoch & 1) == 0 || e->epoch <= n->epoch || e->epoch == UINT32_MAX ||
-        mono_sub(now, from->c.steady) >= heartbeat_hold_ns(0) || !was_with_us(h, n, from))
+    if (e->epoch <= n->epoch || e->epoch == UINT32_MAX ||
+        mono_sub(now, from->c.steady) >= heartbeat_hold_ns(0))
         return false;
-    for (size_t i = 0; i < h->used; i++) {
-        present += h->nodes[i].present ? 1 : 0;
-        side += was_with_us(h, &h->nodes[i], from) ? 1 : 0;
-    }
-    return side >= 2 && 2 * side >= present;
+    if (is_out ? !was_with_us(h, n, from) : n != from || !node_is_out(n) || !e->was_alone)
+        return false;
+    return was_in_majority(h, from);
 }
 
 static void take_entries(struct heartbeat *h, struct node *from, const struct heartbeat_packet *k,
