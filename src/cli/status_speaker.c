@@ -537,6 +537,13 @@ static void add_link_warnings(struct text *out, const json_t *warnings)
     }
 }
 
+static const char *member_state(const json_t *member)
+{
+    if (json_is_true(json_object_get(member, "keptOut")))
+        return "kept out after a failure";
+    return json_is_true(json_object_get(member, "alive")) ? "alive" : "not alive";
+}
+
 static void add_members(struct text *out, const json_t *status)
 {
     const json_t *members = json_object_get(status, "members"), *m;
@@ -546,8 +553,9 @@ static void add_members(struct text *out, const json_t *status)
     json_array_foreach(members, i, m)
     {
         text_printf(out, "  %s at %s port %lld: %s", json_member_text(m, "node"),
-                    json_member_text(m, "address"), value_number(m, "port"),
-                    json_is_true(json_object_get(m, "alive")) ? "alive" : "not alive");
+                    json_member_text(m, "address"), value_number(m, "port"), member_state(m));
+        if (json_object_get(m, "fastObstacle") != NULL)
+            text_printf(out, ", %s", json_member_text(m, "fastObstacle"));
         if (json_is_true(json_object_get(m, "fast")))
             text_printf(out, ", heard %lld ms ago", value_number(m, "heartbeatAgeMs"));
         if (json_object_get(m, "timeoutMs") != NULL)

@@ -505,6 +505,8 @@ static void each_member(const struct roster_member *r, void *arg)
     struct membership_peer p = {.node = r->name,
                                 .addr = r->addr,
                                 .alive = roster_is_alive(e->m->roster, r->name),
+                                .is_kept_out = roster_is_kept_out(e->m->roster, r->name),
+                                .fast_obstacle = roster_obstacle_at(e->m->roster, r->name),
                                 .last_heartbeat_age_ns = -1};
     struct heartbeat_view v;
 

@@ -117,7 +117,9 @@ void membership_leave(struct membership *m, void (*left)(void *arg), void *arg);
 struct membership_peer {
     const char *node;
     struct gossip_addr addr;
-    bool alive, fast;              /* fast: exchanges heartbeats with us */
+    bool alive, fast;          /* fast: exchanges heartbeats with us */
+    bool is_kept_out;          /* not alive: it is back after a failure, but not for long enough */
+    const char *fast_obstacle; /* roster_obstacle_at */
     int64_t last_heartbeat_age_ns; /* -1: none */
     int64_t timeout_ns;            /* if `fast`: we miss it after that long a silence */
 };

@@ -317,6 +317,25 @@ const char *roster_obstacle(const struct roster *r)
     return r->obstacle;
 }
 
+const char *roster_obstacle_at(const struct roster *r, const char *name)
+{
+    const struct node *n = node_find(r, name);
+    enum member_auto state;
+
+    if (n == NULL || !n->live || r->obstacle == not_asked)
+        return NULL;
+    state = n == r->me ? r->own_auto : n->meta.fast_auto;
+    if (state == MEMBER_AUTO_NO_PORT)
+        return "cannot open the UDP port for heartbeats";
+    if (state == MEMBER_AUTO_BLOCKED)
+        return "does not get all heartbeats";
+    if (n == r->me || heartbeat_port(r, n) != 0)
+        return NULL;
+    if (n->meta.fast_port != 0)
+        return "has --fast-detect with an interval";
+    return state != MEMBER_AUTO_OFF ? "has --fast-detect=auto" : "takes no part in fast detection";
+}
+
 /* --- our own node --- */
 
 static bool has_other_peers(const struct roster *r)
@@ -410,10 +429,19 @@ bool roster_is_alive(const struct roster *r, const char *name)
            (r->obstacle != NULL || !detector_is_out(r->detector, n->id));
 }
 
-bool roster_is_returning(const struct roster *r, const char *name)
+bool roster_is_kept_out(const struct roster *r, const char *name)
 {
     const struct node *n = node_find(r, name);
     struct heartbeat_view v;
+
+    if (n == NULL || !n->live || r->obstacle != NULL || !detector_is_out(r->detector, n->id))
+        return false;
+    return n == r->me || (detector_view(r->detector, n->id, &v) && v.met && !v.missed);
+}
+
+bool roster_is_returning(const struct roster *r, const char *name)
+{
+    const struct node *n = node_find(r, name);
 
     if (n == NULL || !n->live || roster_is_alive(r, name))
         return false;
@@ -421,7 +449,7 @@ bool roster_is_returning(const struct roster *r, const char *name)
         return r->doubts;
     if (!detector_is_mesh(r->detector))
         return false; /* only its neighbours would know */
-    return n == r->me || (detector_view(r->detector, n->id, &v) && v.met && !v.missed);
+    return roster_is_kept_out(r, name);
 }
 
 bool roster_is_unsure(const struct roster *r)

@@ -66,12 +66,17 @@ bool roster_judge_fast(struct roster *r, const char *obstacle);
 /* Why fast detection is not in effect, a constant; NULL: it is. */
 const char *roster_obstacle(const struct roster *r);
 
+/* What the member does against fast detection, a constant that follows its name; NULL: nothing. */
+const char *roster_obstacle_at(const struct roster *r, const char *name);
+
 /* --- queries --- */
 
 bool roster_is_alive(const struct roster *r, const char *name);
 /* The node does not count as alive yet, but works: fast detection keeps it out although its
  * heartbeats arrive; or it is our own, and waits for the others after roster_doubt. */
 bool roster_is_returning(const struct roster *r, const char *name);
+/* Fast detection keeps the node out, although it is our own, or its heartbeats arrive. */
+bool roster_is_kept_out(const struct roster *r, const char *name);
 bool roster_is_unsure(const struct roster *r); /* our own node waits for the others */
 
 /* Details about a node that no longer counts as alive. */

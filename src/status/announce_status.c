@@ -125,6 +125,10 @@ static void add_member(const struct membership_peer *p, void *arg)
                             json_integer(p->last_heartbeat_age_ns / NS_PER_MS));
     if (p->fast)
         json_object_set_new(entry, "timeoutMs", json_integer(p->timeout_ns / NS_PER_MS));
+    if (p->is_kept_out)
+        json_object_set_new(entry, "keptOut", json_true());
+    if (p->fast_obstacle != NULL)
+        json_object_set_new(entry, "fastObstacle", json_string(p->fast_obstacle));
     json_array_append_new(array, entry);
 }
 

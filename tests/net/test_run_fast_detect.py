@@ -25,6 +25,11 @@ def until_all_say(nodes, words):
         p.until_status(lambda s: s["fastDetection"].startswith(words), words)
 
 
+def member_line(nodes, at, name):
+    text = steellb("status", "--control-socket", nodes.processes[at].socket_path).stdout
+    return next(line for line in text.splitlines() if line.startswith(f"  {name} at "))
+
+
 def started(net):
     """The nodes, with heartbeats between all, and the owner."""
     nodes = Nodes(net, list(NODES)).start_all()
@@ -86,6 +91,9 @@ def test_port_is_taken(net):
         other_program.bind((nodes.address("oak"), PORT))
         nodes.start_all()
         until_all_say(nodes, "a member cannot open the UDP port")
+        for process in nodes.processes.values():
+            process.until_status(lambda s: [m["node"] for m in s["members"] if "cannot open" in m.get("fastObstacle", "")] == ["oak"])
+        assert "alive, cannot open the UDP port for heartbeats" in member_line(nodes, "oak", "oak")
         nodes.processes["oak"].until_log("fast detection is not in effect", "port 7947: Address already in use")
         assert nodes.owner()
 
@@ -107,6 +115,18 @@ def test_stall_lengthens_the_timeout(net):
     until(lambda: slow not in nodes.alive(owner), PATIENCE, "the verdict", step=0.02)
     nodes.processes[slow].signal(signal.SIGCONT)
     nodes.processes[owner].until_status(lambda s: any(m["node"] == slow and m.get("timeoutMs", 0) > 700 for m in s["members"]))
+
+
+def test_status_shows_a_node_that_is_kept_out(net):
+    nodes, owner = started(net)
+    slow = next(name for name in NODES if name != owner)
+    nodes.processes[slow].signal(signal.SIGSTOP)
+    until(lambda: slow not in nodes.alive(owner), PATIENCE, "the verdict", step=0.02)
+    assert not any("keptOut" in m for m in nodes.processes[owner].status()["members"])
+    nodes.processes[slow].signal(signal.SIGCONT)
+    for name in (slow, owner):
+        until(lambda name=name: ": kept out after a failure" in member_line(nodes, name, slow), PATIENCE, "the state")
+    until(lambda: ": alive" in member_line(nodes, owner, slow), PATIENCE, "its return")
 
 
 def test_announced_restart_moves_nothing(net):

@@ -347,6 +347,8 @@ def test_one_takes_no_part(net):
     until(nodes.all_alive, PATIENCE, "all know each other")
     elm = nodes.processes["elm"]
     elm.until_status(lambda s: s["fastDetection"] == "not every member takes part")
+    assert {m["node"]: m["fastObstacle"] for m in elm.status()["members"] if "fastObstacle" in m} == {
+        "oak": "takes no part in fast detection"}
     elm.until_log("fast detection is not in effect", "not every member takes part")
     nodes.processes["oak"].stop()
     elm.until_status(lambda s: s["fastDetection"] == "on")
