@@ -26,7 +26,8 @@ def main() -> int:
     if not (BUILD / "detector_day").exists():
         print("skipped: there is no %s" % (BUILD / "detector_day"))
         return SKIPPED
-    sizes = max(subprocess.run([BUILD / "detector_cluster", str(a.nodes), str(a.seed), *mode]).returncode != 0 for mode in (["auto"], []))
+    command = [str(BUILD / "detector_cluster"), str(a.nodes), str(a.seed)]
+    sizes = max(subprocess.run(argv).returncode != 0 for argv in ([*command, "auto"], command))
     return sizes or subprocess.run([BUILD / "detector_day", str(a.nodes), str(a.hours), str(a.seed)]).returncode
 
 

@@ -59,12 +59,19 @@ class SpeakerPair:
 
     def until_status(self, check, what):
         """Of oak."""
+        last = []
+
         def passes():
             try:
-                return check(ask(f"{self.net.folder}/oak.sock"))
-            except OSError:
+                last[:] = [ask(f"{self.net.folder}/oak.sock")]
+            except OSError as e:
+                last[:] = [e]
                 return False
-        until(passes, 2 * PATIENCE, what, step=0.3)
+            return check(last[0])
+        try:
+            until(passes, 2 * PATIENCE, what, step=0.3)
+        except AssertionError as e:
+            raise AssertionError(f"{e}; last: {last}; exit statuses: {[p.poll() for p in self.processes.values()]}") from None
 
     def kill_elm(self):
         self.net.run("lan", "ip", "link", "set", "elm", "down")
