@@ -8,7 +8,8 @@ from lab import netns, side_by_side, switched
 
 AT_ONCE = 6
 # Loaded first, since the kernel would do that under the lock that all changes of interfaces need.
-MODULES = "8021q bonding bridge dummy ip_vs ip_vs_rr ipvlan macvlan tun veth vrf".split()
+MODULES = ("8021q bonding bridge dummy ip_vs ip_vs_rr ipvlan macvlan tun veth vrf "
+           "nft_chain_nat nft_ct nft_fib_inet nft_hash nft_masq nft_nat nft_numgen nft_reject_inet").split()
 
 
 def pytest_runtestloop(session):
