@@ -91,7 +91,7 @@ static struct address_wish ports_of(struct speaker *sp, struct speaker_service *
 
     if (may_divert)
         q.slices = service_slices_with_ports(&sp->services, s, a);
-    s->diversion = next_state(sp, s, may_divert ? &q : NULL);
+    s->diversion = (uint8_t)next_state(sp, s, may_divert ? &q : NULL);
     for (size_t i = 0; i < service->ingress_count; i++) {
         if (!ip_parse(&ip, service->ingress[i].ip))
             continue;
