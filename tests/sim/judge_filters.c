@@ -9,7 +9,7 @@
 #include "verdict.h"
 
 struct failures {
-    bool was_failing;
+    unsigned kinds; /* at the last look: 1 frames, 2 ports */
     unsigned count;
     int64_t doubted_until;
     int64_t recovers_at; /* the earliest time; 0: the first failure lasts */
@@ -35,22 +35,23 @@ void filters_on_change(const struct api_change *c)
 static void look_at_node(struct circumstances *c, int n)
 {
     const struct host *h = network_host(n);
-    bool is_failing = h->frames_lost > 0 || (h->syns_lost > 0 && state.ports_count);
+    unsigned kinds = (h->frames_lost > 0 ? 1 : 0) | (h->syns_lost > 0 && state.ports_count ? 2 : 0);
     struct failures *r = &state.nodes[n];
+    bool is_failing = kinds != 0, was_failing = r->kinds != 0;
     int64_t now = clock_now();
 
     if (is_failing && now >= r->doubted_until)
         r->recovers_at = 0;
-    if (!is_failing && r->was_failing && r->recovers_at == 0)
+    if ((r->kinds & ~kinds) != 0 && r->recovers_at == 0)
         r->recovers_at = now + RECOVERY_NS - PROBE_NS;
-    r->count += is_failing && !r->was_failing && r->count < RECOVERY_DOUBLINGS;
+    r->count += is_failing && !was_failing && r->count < RECOVERY_DOUBLINGS;
     /* Without replies of witnesses, it does not recover. */
-    if (is_failing || r->was_failing ||
+    if (is_failing || was_failing ||
         (now < r->doubted_until &&
          ((c->healthy & NODE_BIT(n)) == 0 || (c->healthy & ~NODE_BIT(n)) == 0 ||
           c->unnoticed != 0 || now < c->split_until + AFTER_SPLIT_NS)))
         r->doubted_until = now + (RECOVERY_NS << (r->count - 1)) + RECOVERY_ROUNDS_NS;
-    r->was_failing = is_failing;
+    r->kinds = kinds;
     c->filtered |= h->frames_lost > 0 ? NODE_BIT(n) : 0;
     c->doubted |= now < r->doubted_until ? NODE_BIT(n) : 0;
     c->recovered |=
