@@ -91,6 +91,9 @@
  *                                                               other address of the Service.
  *                                                               With fast detection, Y starts
  *                                                               as an unplugged node returns.
+ *                                                               Without steady placement, a node
+ *                                                               that is behind has changed.
+ *                                                               The home is edited as Y resumes.
  *                                                               Y is split off, or has resumed
  *                                                               within VIEW_NS.
  *                                                               Only X and Y run after a split,

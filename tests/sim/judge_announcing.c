@@ -466,6 +466,10 @@ static bool has_cause(const struct look *l, int from, int to)
     if (wished >= 0 && wished != from && state.wished_at[service][wished] >= since &&
         r->began_at[to] < l->c->split_until && has_changed(l, to, since))
         return true; /* it was elected in place of that node, and could not ask */
+    if (wished >= 0 && l->c->resumed_at > l->now - FAILOVER_NS &&
+        state.wished_at[service][wished] >= l->c->resumed_at &&
+        has_changed(l, to, l->c->resumed_at))
+        return true; /* a paused node still answered when the home was edited */
     if (earlier_of(state.recorded_at[service][to], r->stopped_at[to]) >= since)
         return true; /* the record was outdated when that node saw it */
     if (wished >= 0 && wished != to && r->answered_at[wished] > l->now - FAILOVER_NS &&
@@ -504,7 +508,9 @@ static bool has_cause(const struct look *l, int from, int to)
         r->steady_since < l->c->nodes[from].view_from - (l->c->bad_proxies != 0 ? PROXY_NS : 0))
         return r->is_local && (r->ready & NODE_BIT(from)) == 0;
     for (int node = 0; node < NODES_MAX; node++) {
-        if ((node == to || r->is_several) && has_changed(l, node, since))
+        bool was_awaited = !r->is_steady && (l->c->behind & NODE_BIT(node)) != 0;
+
+        if ((node == to || r->is_several || was_awaited) && has_changed(l, node, since))
             return true;
     }
     return false;
