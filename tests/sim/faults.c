@@ -125,8 +125,10 @@ static void degrade(const struct fault *f)
 
     h->loss_percent += f->sign * (int)step_number(f->step, "loss", 0);
     h->delay += f->sign * delay;
-    if (f->sign > 0)
-        judge_on_split(all_nodes(), clock_now() + f->duration + delay);
+    if (f->sign < 0)
+        return;
+    judge_on_degraded();
+    judge_on_split(all_nodes(), clock_now() + f->duration + delay);
 }
 
 static void disturb_proxy(const struct fault *f)

@@ -351,6 +351,12 @@ void judge_on_closed_port(int64_t until)
     }
 }
 
+void judge_on_degraded(void)
+{
+    while (cluster_shape()->fast == FAST_FIXED && (HOLD_NS << judge.outages) < HOLD_MAX_NS)
+        judge.outages++;
+}
+
 void judge_on_split(unsigned nodes, int64_t until)
 {
     judge.was_delayed = true;

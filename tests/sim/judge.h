@@ -12,6 +12,7 @@ void judge_on_prefix(void);
 void judge_on_host(int host);                       /* its process or its link has changed */
 void judge_on_split(unsigned nodes, int64_t until); /* of those nodes from others */
 void judge_on_closed_port(int64_t until);           /* of heartbeats */
+void judge_on_degraded(void); /* before judge_on_split: nodes may fail many times in it */
 void judge_on_write_fault(int host, int64_t duration, bool is_forbidden);
 
 /* Whether there is nothing left to wait for: no fault, and the controller is at rest. */

@@ -44,6 +44,8 @@ static void look_at_node(struct circumstances *c, int n)
         r->recovers_at = 0;
     if ((r->kinds & ~kinds) != 0 && r->recovers_at == 0)
         r->recovers_at = now + RECOVERY_NS - PROBE_NS;
+    if (c->renumbered_at >= now - LOOK_NS && now < r->doubted_until)
+        r->recovers_at = now; /* it may be unreachable only in the former network */
     r->count += is_failing && !was_failing && r->count < RECOVERY_DOUBLINGS;
     /* Without replies of witnesses, it does not recover. */
     if (is_failing || was_failing ||
