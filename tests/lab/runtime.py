@@ -24,6 +24,17 @@ def missing():
     return cgroups.missing()
 
 
+def fetch(modules):
+    """Puts the runtime and these modules of lab.programs into the cache. Returns why that failed, or None."""
+    try:
+        for module in modules:
+            folder_of(module)
+        folder()
+    except Cannot as reason:
+        return str(reason)
+    return None
+
+
 def _output(*command):
     return subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip()
 

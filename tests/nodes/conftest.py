@@ -2,22 +2,14 @@
 """Exit code 77, which run-tests counts as "skipped", when the machine cannot run nodes."""
 import pytest
 
-from lab import programs, runtime
+from lab import runtime
 from lab.kubelets import Lab
 
 MODULES = ("kube", "kubectl", "metallb", "metallb-chart")  # tests that need an older MetalLB are skipped without it
 
 
 def pytest_sessionstart():
-    missing = runtime.missing()
-    try:
-        if not missing:
-            for module in MODULES:
-                programs.folder_of(module)
-            runtime.folder()
-    except programs.Cannot as reason:
-        missing = str(reason)
-    if missing:
+    if missing := runtime.missing() or runtime.fetch(MODULES):
         print(f"skipped: {missing}")
         pytest.exit(missing, returncode=77)
 

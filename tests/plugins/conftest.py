@@ -21,15 +21,7 @@ MODULES = "kube", "kubectl", "metallb-chart"
 
 def pytest_sessionstart():
     """Exit code 77, which run-tests counts as "skipped", when the machine cannot run nodes."""
-    missing = runtime.missing() or Bird.missing()
-    try:
-        if not missing:
-            for module in MODULES:
-                programs.folder_of(module)
-            runtime.folder()
-    except programs.Cannot as reason:
-        missing = str(reason)
-    if missing:
+    if missing := runtime.missing() or Bird.missing() or runtime.fetch(MODULES):
         print(f"skipped: {missing}")
         pytest.exit(missing, returncode=77)
 
