@@ -69,7 +69,7 @@ struct decide_node {
      * slices. */
     const uint32_t *unready;
     size_t unready_count;
-    /* There it gets only the addresses that no other node in the network can serve. */
+    /* Networks and ports where probes of the node fail; it is elected last for their addresses. */
     const struct unreachable *unreachable;
     size_t unreachable_count;
 };
@@ -201,7 +201,7 @@ struct l2_verdict {
     bool shared_refused;  /* L2_SHARED_SELECTORS, on any node */
     bool any_address;     /* no node reaches all addresses: it suffices to reach one */
     bool has_returning;   /* no live node is eligible: those that are returning count */
-    bool has_unreachable; /* no other node in the network is: those that are unreachable count */
+    bool has_unreachable; /* all eligible nodes in the network are unreachable, so they count */
     bool has_yielded;     /* only nodes with ready endpoints count (decide_yields) */
     int home;             /* the node where the address stays while it is eligible; -1: none */
 };

@@ -759,7 +759,7 @@ static int open_heartbeat(struct membership *m, struct err *err)
     return heartbeat_session_new(&m->heartbeat, &options, err);
 }
 
-/* Nobody has asked for heartbeats, so the speaker also runs without their port. */
+/* Heartbeats are on by default here, not by request, so failing to open them is only a warning. */
 static void open_auto(struct membership *m)
 {
     CLEANUP(err_done) struct err err = {0};

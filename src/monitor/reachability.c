@@ -17,11 +17,11 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define YOUNG_NS (30 * NS_PER_SEC) /* after it has joined, a process accepts reminders */
+#define YOUNG_NS (30 * NS_PER_SEC) /* a speaker accepts reminders for this long after joining */
 
 enum {
     PORTS_DOUBTED_MAX = 4, /* at a time: witnesses send five requests a second */
-    NETWORKS_ROOM = 4,     /* of the subjects, which ports do not take */
+    NETWORKS_ROOM = 4,     /* entries of the report that are reserved for networks */
     COMPLAIN_TO_ALL_MAX = 128,
 };
 
@@ -340,8 +340,8 @@ static void on_complaint(struct reachability *r, const struct reachability_messa
     settle(r);
 }
 
-/* Without this, a standby that is cut off would blame the owner, and get its addresses when it
- * fails. */
+/* The probes of a standby also fail if its own link is cut, so it has witnesses test that link.
+ * Otherwise it would stay eligible, and get the addresses when the owner fails. */
 static void doubt_own_link(struct reachability *r, struct ip ip)
 {
     const struct link_question q = link_of(r, ip);
