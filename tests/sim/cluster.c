@@ -201,7 +201,7 @@ static void on_back(struct alarm *a)
     struct member *m = container_of(a, struct member, back);
 
     m->is_stopped = false;
-    network_host(m->host)->is_off = false;
+    network_host(m->host)->is_off = network_host(m->host)->is_frozen = false;
     if (m->renumbers)
         renumber(m->host);
     m->renumbers = false;
@@ -241,6 +241,8 @@ void cluster_stop(int host, enum stop_way way, int64_t duration, bool renumbers)
         process_kill(m->process);
         break;
     case STOP_PAUSE:
+    case STOP_FREEZE:
+        network_host(host)->is_frozen = way == STOP_FREEZE;
         process_pause(m->process, true);
         if (is_speaker(m))
             wire_clear(LAYER2, host);

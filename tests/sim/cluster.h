@@ -18,10 +18,11 @@ struct cluster_shape {
 };
 
 enum stop_way {
-    STOP_TERM,  /* the Pod is deleted, and another one is created */
-    STOP_KILL,  /* the process is killed, and started again in its Pod */
-    STOP_CRASH, /* the host loses power: connections are not closed */
-    STOP_PAUSE, /* SIGSTOP */
+    STOP_TERM,   /* the Pod is deleted, and another one is created */
+    STOP_KILL,   /* the process is killed, and started again in its Pod */
+    STOP_CRASH,  /* the host loses power: connections are not closed */
+    STOP_PAUSE,  /* the process stalls; the kernel still forwards and accepts connections */
+    STOP_FREEZE, /* the whole machine stalls, and packets to it are lost */
 };
 
 /* `changed`: a process has started or ended, or was paused or continued. */

@@ -129,7 +129,7 @@ WRAP(int, bind, int fd, const struct sockaddr *at, socklen_t len)
 
 WRAP(int, listen, int fd, int backlog)
 {
-    (void)backlog;
+    socket_find(fd)->backlog = backlog;
     socket_find(fd)->state = STREAM_LISTENS;
     return 0;
 }

@@ -32,9 +32,16 @@ static unsigned all_nodes(void)
 
 static void stop(const struct fault *f)
 {
-    if (cluster_process(f->host) != NULL && !cluster_is_stopped(f->host))
-        cluster_stop(f->host, (enum stop_way)step_choice(f->step, "how", "term|kill|crash|pause"),
-                     f->duration, step_number(f->step, "renumber", 0) != 0);
+    enum stop_way way = (enum stop_way)step_choice(f->step, "how", "term|kill|crash|pause|freeze");
+    int64_t proxy_ns = MS(step_number(f->step, "proxy", 0));
+
+    if (cluster_process(f->host) == NULL || cluster_is_stopped(f->host))
+        return;
+    cluster_stop(f->host, way, f->duration, step_number(f->step, "renumber", 0) != 0);
+    if (way == STOP_CRASH && f->host < NODES_MAX && proxy_ns > 0) {
+        proxy_start_at(f->host, clock_now() + f->duration + proxy_ns);
+        last_end = later_of(last_end, clock_now() + f->duration + proxy_ns);
+    }
 }
 
 static void unplug(const struct fault *f)

@@ -7,6 +7,7 @@
 #include "l2/arp_wire.h"
 #include "l2/ndp_wire.h"
 #include "net/packet.h"
+#include "proxy.h"
 #include "sockets.h"
 #include "wire.h"
 
@@ -186,7 +187,8 @@ static void accept_syn(int host, const struct frame *f)
     struct rd sequence;
     struct wr ack;
 
-    if (host >= NODES_MAX || network_host(host)->syns_lost > 0 || f->len < tcp + TCP_LEN ||
+    if (host >= NODES_MAX || network_host(host)->syns_lost > 0 || !proxy_forwards(host) ||
+        f->len < tcp + TCP_LEN ||
         (!is_v4 &&
          (ethertype_of(f->bytes) != ETH_P_IPV6 || f->bytes[NEXT_HEADER_AT] != IPPROTO_TCP)) ||
         f->bytes[tcp + TCP_FLAGS_AT] != TH_SYN)

@@ -52,7 +52,7 @@ bool network_is_attached(int host)
 {
     const struct host *h = &hosts[host];
 
-    return !h->is_off && h->no_carrier == 0 && h->unplugged == 0;
+    return !h->is_off && !h->is_frozen && h->no_carrier == 0 && h->unplugged == 0;
 }
 
 static bool is_between_nodes(int from, int to)

@@ -21,7 +21,7 @@ enum { HEARTBEAT_PORT = 7947 };
 struct host {
     struct ip v4, v6;
     uint8_t mac[MAC_LEN];
-    bool is_off;
+    bool is_off, is_frozen;
     int no_carrier, unplugged; /* the host notices only the first */
     int frames_lost;           /* ARP and NDP frames and probes are lost; IP packets pass */
     int syns_lost;             /* its proxy accepts no connection */

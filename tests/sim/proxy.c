@@ -10,6 +10,8 @@
 
 #define USUAL_LAG_NS MS(80) /* at most */
 
+enum { HEALTHZ_PORT = 10256 };
+
 /* What the port of a Service does. */
 struct port {
     bool has_v4, has_v6, is_ready;
@@ -24,6 +26,7 @@ struct proxy {
     int64_t updated_at; /* when the last update arrives */
     enum proxy_fault fault;
     int64_t lag, until;
+    int64_t starts_at;
 };
 
 static struct proxy proxies[NODES_MAX];
@@ -44,7 +47,25 @@ int64_t proxy_disturbed_until(int node)
 {
     const struct proxy *p = &proxies[node];
 
-    return p->until == 0 ? LONG_AGO : p->until + (p->fault == PROXY_LATE ? p->lag : 0);
+    return later_of(p->until == 0 ? LONG_AGO : p->until + (p->fault == PROXY_LATE ? p->lag : 0),
+                    p->starts_at == 0 ? LONG_AGO : p->starts_at);
+}
+
+void proxy_start_at(int node, int64_t at)
+{
+    proxies[node].starts_at = at;
+}
+
+bool proxy_forwards(int node)
+{
+    return clock_now() >= proxies[node].starts_at;
+}
+
+bool proxy_is_healthy(int node)
+{
+    const struct proxy *p = &proxies[node];
+
+    return proxy_forwards(node) && (clock_now() >= p->until || p->fault == PROXY_LATE);
 }
 
 static void on_update(void *arg)
@@ -170,10 +191,18 @@ static int status_of(const struct proxy *p, const struct evhttp_connection *c)
     int service = c->port - FIRST_HEALTH_PORT;
     const struct port *port = service >= 0 && service < SERVICES ? &p->ports[service] : NULL;
 
-    if (port == NULL || !(c->ip.family == IP_V4 ? port->has_v4 : port->has_v6) ||
-        has_fault(p, PROXY_SILENT) || has_fault(p, PROXY_CLOSED))
+    if (clock_now() < p->starts_at || has_fault(p, PROXY_SILENT) || has_fault(p, PROXY_CLOSED))
+        return 0;
+    if (c->port == HEALTHZ_PORT)
+        return has_fault(p, PROXY_FAILING) ? HTTP_SERVUNAVAIL : HTTP_OK;
+    if (port == NULL || !(c->ip.family == IP_V4 ? port->has_v4 : port->has_v6))
         return 0;
     return port->is_ready && !has_fault(p, PROXY_FAILING) ? HTTP_OK : HTTP_SERVUNAVAIL;
+}
+
+static bool is_loopback(struct ip ip)
+{
+    return ip.family == IP_V4 ? ip_to_v4(ip) >> 24 == 127 : ip.hi == 0 && ip.lo == 1;
 }
 
 int evhttp_make_request(struct evhttp_connection *c, struct evhttp_request *r,
@@ -184,7 +213,9 @@ int evhttp_make_request(struct evhttp_connection *c, struct evhttp_request *r,
         delay_from_ns(has_fault(&proxies[node], PROXY_SILENT) ? c->timeout : MS(1));
 
     (void)type, (void)uri;
-    r->status = network_find(c->ip) == node ? status_of(&proxies[node], c) : 0;
+    r->status = network_find(c->ip) == node || (c->port == HEALTHZ_PORT && is_loopback(c->ip))
+                    ? status_of(&proxies[node], c)
+                    : 0;
     c->request = r;
     return event_add(c->answered, &delay);
 }

@@ -10,7 +10,7 @@
 
 enum {
     FIRST_FD = 1000, /* lower descriptors are real */
-    HOST_SOCKETS_MAX = 256,
+    HOST_SOCKETS_MAX = 8192,
     FIRST_FREE_PORT = 32768,
     DATAGRAMS_MAX = 4096, /* that wait in one socket */
     SYN_TRIES = 7,        /* as in Linux */
@@ -217,6 +217,7 @@ static void stream_on_syn(struct socket *from, int host)
     stream_send(s, SEGMENT_ACCEPTED, NULL, 0);
     g = segment_new(SEGMENT_SYN, NULL, 0);
     g->accepted = s;
+    listener->waiting++;
     receive(listener, g);
 }
 
@@ -250,13 +251,22 @@ static void stream_deliver(struct socket *from, int host, struct segment *g_take
     tell(to);
 }
 
+/* Linux drops a SYN while the accept queue is full. A refusal can be lost on its way back. */
+static bool is_syn_ignored(const struct socket *from, int host)
+{
+    const struct socket *listener = find_bound(host, SOCKET_STREAM, from->remote.port);
+
+    return listener != NULL ? listener->waiting > listener->backlog
+                            : !network_passes(host, from->host);
+}
+
 static void on_transmit(struct alarm *a)
 {
     struct socket *s = container_of(a, struct socket, transmit);
     int host = network_find(s->remote.ip);
     bool is_syn = s->state == STREAM_CONNECTS;
 
-    if (network_passes(s->host, host)) {
+    if (network_passes(s->host, host) && !(is_syn && s->peer == NULL && is_syn_ignored(s, host))) {
         while (!STAILQ_EMPTY(&s->unsent))
             stream_deliver(s, host, segments_take(&s->unsent));
         s->tries = 0;
@@ -281,6 +291,7 @@ struct socket *socket_accept(struct socket *s)
 {
     CLEANUP(xfreep) struct segment *g = segments_take(&s->received);
 
+    s->waiting -= g != NULL;
     return g != NULL ? g->accepted : NULL;
 }
 

@@ -37,6 +37,7 @@ struct socket {
     unsigned tries;
     bool is_at_end, is_shut;
     int error;
+    int backlog, waiting; /* of a listener: connections that its process has not accepted */
 
     /* Frames: lan.c */
     uint32_t ifindex;
