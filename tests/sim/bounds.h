@@ -155,7 +155,8 @@ enum { RECOVERY_DOUBLINGS = 5 };
 #define RECOVERY_ROUNDS_NS SECONDS(45) /* the first and the last round, each after a pause */
 
 /* Gossip probes each member within two rounds, then suspects it for 4 s. Without other members
- * that confirm the suspicion, as when several fail together, that takes 24 s. */
+ * that confirm the suspicion, as when several fail together, that takes 24 s. By default, these
+ * times also apply to a node whose speaker is down while its kernel answers. */
 #define DETECT_FAST_NS MS(500)
 #define DETECT_PATIENT_NS SECONDS(6) /* with the default, after a split or a short outage */
 #define REOPEN_NS SECONDS(3) /* gossip decides until that long after a closed port has opened */

@@ -43,12 +43,14 @@ static int64_t detection_time(int node)
     bool is_alone = now > judge.failed_at + DETECT_NS && now > judge.now.split_until + DETECT_NS &&
                     now > judge.now.returned_at + START_NS;
     bool are_noticed = true;
+    bool awaits_gossip = cluster_shape()->fast == FAST_OFF ||
+                         (cluster_shape()->fast == FAST_AUTO && network_is_attached(node));
 
     for (int n = 0; n < cluster_shape()->nodes; n++)
         are_noticed = are_noticed && now >= judge.nodes[n].unnoticed_until;
-    if (cluster_shape()->fast != FAST_OFF && are_noticed &&
-        (judge.was_healthy & ~NODE_BIT(node)) != 0 && now > judge.now.returned_at + START_NS &&
-        now > judge.now.split_until + AFTER_SPLIT_NS && now > judge.now.gossip_until)
+    if (!awaits_gossip && are_noticed && (judge.was_healthy & ~NODE_BIT(node)) != 0 &&
+        now > judge.now.returned_at + START_NS && now > judge.now.split_until + AFTER_SPLIT_NS &&
+        now > judge.now.gossip_until)
         return cluster_shape()->fast == FAST_AUTO && judge.was_delayed ? DETECT_PATIENT_NS
                                                                        : DETECT_FAST_NS;
     return is_alone && are_noticed ? DETECT_NS : DETECT_SLOW_NS;
