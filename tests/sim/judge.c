@@ -14,7 +14,8 @@ struct node_record {
     int64_t unnoticed_until; /* of its last failure */
     int64_t split_until;
     int64_t away_since;
-    int64_t held_until; /* by fast detection */
+    int64_t proxy_until; /* a new speaker may wait for kube-proxy */
+    int64_t held_until;  /* by fast detection */
     bool has_failed, has_left, is_unaware;
     unsigned witnesses; /* the other healthy nodes at its last failure */
     int64_t behind_from, behind_until;
@@ -168,8 +169,12 @@ static void look_at_node(int n)
     if (r->was_running && r->is_configured)
         r->unnoticed_until = earlier_of(r->unnoticed_until, r->ready_at);
     is_starting = r->was_running && r->is_configured && now < r->ready_at;
+    if ((now < r->proxy_until ||
+         (r->process != NULL && (!r->is_configured || now < r->process->started + START_NS))) &&
+        !proxy_is_healthy(n))
+        r->proxy_until = now + START_NS;
     is_leaving = r->process != NULL && r->process->is_leaving;
-    if (is_starting || now < r->held_until || now < r->unnoticed_until ||
+    if (is_starting || now < r->proxy_until || now < r->held_until || now < r->unnoticed_until ||
         now < r->split_until + AFTER_SPLIT_NS)
         c->nodes[n].changed_at = now;
     if (r->was_running && !r->is_configured && !judge.is_stuck)
