@@ -253,8 +253,13 @@ static void tell_members(struct announcer *a, bool interfaces_changed)
         a->held_count = held_addresses_list(a->held);
     if (a->membership != NULL && !a->shutdown.is_leaving)
         node_report_send(a->membership, a->l2, a->cfg,
-                         &(struct node_report_addresses){a->held, a->held_count, a->unserved,
-                                                         a->unserved_count, a->reachability},
+                         &(struct node_report_addresses){
+                             .held = a->held,
+                             .held_count = a->held_count,
+                             .unserved = a->unserved,
+                             .unserved_count = a->unserved_count,
+                             .reachability = a->reachability,
+                         },
                          interfaces_changed);
 }
 

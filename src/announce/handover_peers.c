@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "decide/decide_asker.h"
+#include "membership/member_features.h"
 
 #include <stdlib.h>
 
@@ -104,15 +105,12 @@ static void add_member(const struct membership_peer *member, void *arg)
 {
     struct update *u = arg;
     const struct handover_peers_options *o = &u->peers->options;
-    const struct member_interfaces *told;
     struct peer_entry *old, *e;
     uint32_t id;
 
     if (str_eq(member->node, o->node) ||
         (!member->alive && !membership_is_returning(o->membership, member->node)))
         return;
-    told = membership_interfaces(o->membership, member->node);
-    u->has_messages = u->has_messages && told != NULL && told->report.knows_handover;
     u->entries = array_grow(u->entries, &u->cap, u->count + 1, sizeof(*u->entries));
     e = &u->entries[u->count++];
     id = decide_announcer_hash(member->node);
@@ -151,7 +149,7 @@ static uint16_t company_now(const struct handover_peers *p, struct mono now)
 
 bool handover_peers_update(struct handover_peers *p, struct mono now, bool is_running)
 {
-    struct update u = {.peers = p, .has_messages = true};
+    struct update u = {.peers = p};
     bool changes;
 
     if (p->options.membership == NULL)
@@ -159,6 +157,7 @@ bool handover_peers_update(struct handover_peers *p, struct mono now, bool is_ru
     if (is_running)
         u.fresh =
             (struct peer_entry){.regained = now, .company = company_now(p, now), .is_untold = true};
+    u.has_messages = feature_is_active(member_features(p->options.membership), FEATURE_HANDOVER);
     membership_each(p->options.membership, add_member, &u);
     if (u.count > 1)
         qsort(u.entries, u.count, sizeof(*u.entries), by_id);

@@ -30,10 +30,12 @@ void node_report_received(struct decide_node *ret, const struct membership *m, c
     ret->no_carrier = copy_names(&l->no_carrier, a);
     ret->absent = copy_names(&l->absent, a);
     ret->report = r->is_told ? REPORT_RECEIVED : REPORT_MISSING;
-    ret->yields = r->mac_count > 0; /* releases that send MACs implement decide_yields */
-    ret->knows_homes = r->knows_homes;
+    ret->capabilities = member_capabilities(r);
+    ret->weak_cut_off = l->weak_cut_off;
+    ret->weak_no_carrier = l->weak_no_carrier;
     ret->answers_v4 = r->v4;
     ret->answers_v6 = r->v6;
+    ret->awaits_proxy = r->awaits_proxy;
     ret->has_more = r->has_more;
     ret->addresses = arena_memdup(a, r->addresses, r->count * sizeof(*r->addresses));
     ret->address_count = r->count;
@@ -42,6 +44,11 @@ void node_report_received(struct decide_node *ret, const struct membership *m, c
     ret->unreachable_count = l->unreachable.count;
     ret->unreachable =
         arena_memdup(a, l->unreachable.items, l->unreachable.count * sizeof(*ret->unreachable));
+}
+
+static uint32_t own_capabilities(bool is_witness)
+{
+    return CAPABILITIES_ALL & ~(is_witness ? 0 : CAPABILITY(FEATURE_REACHABILITY));
 }
 
 /* --- interface data for members --- */
@@ -188,7 +195,8 @@ static void report_absent(struct reporting *r, const struct l2 *a, const struct 
     }
 }
 
-char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const char *pod_name)
+char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const char *pod_name,
+                       bool is_witness)
 {
     struct reporting r = {.cfg = cfg};
     char *text;
@@ -199,6 +207,11 @@ char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const cha
         report_absent(&r, a, &cfg->pools[i]);
     if (r.has_more)
         text_add(&r.text, "\n...");
+    text_add(&r.text, "\n" DECIDE_CAPABILITIES);
+    for (int f = 0; f < FEATURES; f++) {
+        if ((own_capabilities(is_witness) & CAPABILITY(f)) != 0)
+            text_printf(&r.text, " %s", feature_name((enum feature)f));
+    }
     text = xstrdup(text_str(&r.text));
     text_done(&r.text);
     free(r.absent.items);
@@ -252,7 +265,10 @@ void node_report_send(struct membership *m, const struct l2 *a, const struct sna
     for (size_t i = 0; i < more->unserved_count && l.cut_off_count < MEMBER_CUT_OFF_MAX; i++)
         l.cut_off[l.cut_off_count++] =
             prefix_of(more->unserved[i], ip_bits(more->unserved[i].family));
+    l.report.has_proxy_port = more->has_proxy_port;
+    l.report.awaits_proxy = more->awaits_proxy;
     l.report.is_witness = more->reachability != NULL;
+    l.report.capabilities = own_capabilities(l.report.is_witness);
     if (more->reachability != NULL)
         l.unreachable.count = reachability_list(more->reachability, l.unreachable.items);
     add_held(&l.report, more->held, more->held_count);
@@ -262,5 +278,7 @@ void node_report_send(struct membership *m, const struct l2 *a, const struct sna
                         &(struct port_search){.interfaces = l2_interfaces(a), .report = &l.report});
     for (size_t i = 0; cfg != NULL && i < cfg->pool_count; i++)
         add_named(&l, a, &cfg->pools[i]);
+    if (l.report.mac_count == 0) /* zeros: earlier releases need one (capabilities_guess) */
+        l.report.mac_count = 1;
     membership_set_interfaces(m, &l, interfaces_changed);
 }

@@ -16,7 +16,8 @@ void node_report_received(struct decide_node *ret, const struct membership *m, c
 
 /* The same as text for the ConfigurationState, where commands read it (decide/decide_world.c); the
  * caller frees it. */
-char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const char *pod_name);
+char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const char *pod_name,
+                       bool is_witness);
 
 /* Addresses of which the interfaces tell nothing. */
 struct node_report_addresses {
@@ -25,6 +26,7 @@ struct node_report_addresses {
     const struct ip *unserved; /* announcer_set_unserved */
     size_t unserved_count;
     const struct reachability *reachability; /* NULL: this node takes no part */
+    bool has_proxy_port, awaits_proxy;       /* as in struct member_report */
 };
 
 /* Call it when interfaces have changed, or the configuration, which names some; `cfg` is NULL

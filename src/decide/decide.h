@@ -8,6 +8,7 @@
 
 #include "base/ip.h"
 #include "base/text.h"
+#include "model/feature.h"
 #include "model/object.h"
 #include "model/snapshot.h"
 #include "model/store.h"
@@ -54,6 +55,8 @@ struct decide_node {
     size_t cut_off_count;
     /* Interfaces that L2Advertisements name and the node has without carrier, or does not have. */
     struct string_list no_carrier, absent;
+    /* So many of the first entries of `cut_off` and `no_carrier` rest on weak evidence. */
+    size_t weak_cut_off, weak_no_carrier;
     enum report_state report; /* REPORT_RECEIVED: the following is valid, and `absent` complete */
     bool answers_v4, answers_v6;     /* on any interface that an advertisement allows */
     bool has_more;                   /* the list of addresses is incomplete */
@@ -63,8 +66,9 @@ struct decide_node {
     struct ip internal_v4, internal_v6; /* from the Node object, or IP_NONE */
     enum node_drain drain;              /* see decide/decide_node.h */
     uint16_t weight;                    /* copied from struct node */
-    bool yields;                        /* its speaker implements decide_yields */
-    bool knows_homes;                   /* its speaker supports ANNOTATION_HOME */
+    uint32_t capabilities;              /* of its speaker: model/feature.h */
+    bool awaits_proxy; /* its service proxy has probably not started: it ranks last in Layer 2 */
+    bool is_legacy;    /* they are guessed, since its release does not advertise them */
     /* readiness_id of each Service whose endpoints on this node are not ready; overrides the
      * slices. */
     const uint32_t *unready;
@@ -95,7 +99,11 @@ struct decide_world {
 /* Caches data derived from all nodes in w->facts. Call it again when a node changes. */
 void decide_remember(struct decide_world *w, struct arena *a);
 
-#define DECIDE_KNOWS_HOMES "homes" /* flag on each interface line */
+/* The features of the live speakers. None is active if no speaker is alive. */
+struct features decide_features(const struct decide_world *w);
+
+#define DECIDE_CAPABILITIES "!"    /* begins their line; earlier releases ignore the rest of it */
+#define DECIDE_KNOWS_HOMES "homes" /* flag on each interface line, for earlier releases */
 #define DECIDE_PREFIX "prefix="    /* precedes the interface's prefix, if a pool follows it */
 
 /*
@@ -160,11 +168,19 @@ enum { L2_REASONS = L2_UNREACHABLE + 1 };
 struct l2_candidate {
     size_t node; /* index in cfg->nodes */
     enum l2_reason reason;
-    bool is_near; /* with L2_RULES_REACH: it has an address in the first address's network */
+    bool is_near;     /* with L2_RULES_REACH: it has an address in the first address's network */
+    bool may_be_near; /* not known, since its list of addresses is incomplete */
+    bool awaits_proxy;
     bool is_home; /* it is the address's home node (placement.h) */
     int64_t score;
     uint8_t rank[32]; /* SHA-256 of NODE#IP, lowest wins; set if several are L2_OK */
 };
+
+static inline bool l2_equally_fit(const struct l2_candidate *a, const struct l2_candidate *b)
+{
+    return a->is_near == b->is_near && a->may_be_near == b->may_be_near &&
+           a->awaits_proxy == b->awaits_proxy;
+}
 
 /*
  * Reported interfaces are used only when every live speaker reports them, because all speakers must
@@ -202,6 +218,7 @@ struct l2_verdict {
     bool any_address;     /* no node reaches all addresses: it suffices to reach one */
     bool has_returning;   /* no live node is eligible: those that are returning count */
     bool has_unreachable; /* all eligible nodes in the network are unreachable, so they count */
+    bool has_weak_links;  /* likewise, weak evidence against their links is ignored */
     bool has_yielded;     /* only nodes with ready endpoints count (decide_yields) */
     int home;             /* the node where the address stays while it is eligible; -1: none */
 };

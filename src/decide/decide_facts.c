@@ -80,8 +80,8 @@ void decide_remember(struct decide_world *w, struct arena *a)
 
     w->facts = NULL; /* makes the calls below scan all nodes */
     f->rules = decide_l2_rules(w);
-    f->all_yield = decide_all_yield(w);
-    f->all_know_homes = decide_all_know_homes(w);
+    f->features = decide_features(w);
+    f->any_weak_link = decide_any_weak_link(w);
     f->any_weight = decide_any_weight(w);
     f->any_unreachable = decide_any_unreachable(w);
     remember_addresses(f, w, a);

@@ -63,7 +63,8 @@ struct node_place {
 /* Cached data derived from all nodes, which keeps queries cheap in large clusters. */
 struct node_facts {
     enum l2_rules rules;
-    bool all_yield, all_know_homes, any_weight, any_unreachable;
+    struct features features;
+    bool any_weight, any_unreachable, any_weak_link;
     bool has_more;                /* the list of addresses of a node is incomplete */
     struct address_owner *owners; /* by address, then node */
     size_t owner_count;
@@ -74,8 +75,7 @@ struct node_facts {
 };
 
 /* These functions scan all nodes, unless decide_remember was called. */
-bool decide_all_yield(const struct decide_world *w); /* every live speaker supports yielding */
-bool decide_all_know_homes(const struct decide_world *w);
+bool decide_any_weak_link(const struct decide_world *w);
 bool decide_any_weight(const struct decide_world *w); /* a Node has a weight */
 bool decide_any_unreachable(const struct decide_world *w);
 /* The entry that covers an address of the Service, or NULL. */

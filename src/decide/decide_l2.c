@@ -15,58 +15,52 @@
 
 /* --- rules --- */
 
+struct features decide_features(const struct decide_world *w)
+{
+    struct features all = {0};
+    bool any = false;
+
+    if (w->facts != NULL)
+        return w->facts->features;
+    for (size_t i = 0; i < w->cfg->nodes.count; i++) {
+        const struct decide_node *n = &w->nodes[i];
+        uint32_t implied = n->report == REPORT_RECEIVED ? CAPABILITY(FEATURE_INTERFACES) : 0;
+
+        if (n->liveness != NODE_ALIVE)
+            continue;
+        features_add_speaker(&all, w->cfg->nodes.items[i], n->capabilities | implied);
+        any = true;
+    }
+    return any ? all : (struct features){.inactive = CAPABILITIES_ALL};
+}
+
+static bool is_active(const struct decide_world *w, enum feature f)
+{
+    return feature_is_active(decide_features(w), f);
+}
+
 /* All speakers must come to the same result, so this uses only what each has reported to all
  * others.
  */
 enum l2_rules decide_l2_rules(const struct decide_world *w)
 {
-    bool any = false, all = true;
+    bool any = false;
 
     if (w->facts != NULL)
         return w->facts->rules;
     for (size_t i = 0; i < w->cfg->nodes.count; i++) {
         const struct decide_node *n = &w->nodes[i];
 
-        if (n->liveness != NODE_ALIVE)
-            continue;
-        if (n->report == REPORT_MISSING)
+        if (n->liveness == NODE_ALIVE && n->report == REPORT_MISSING)
             return L2_RULES_METALLB;
         any = any || n->report == REPORT_RECEIVED;
-        all = all && n->report == REPORT_RECEIVED;
     }
-    return any && all ? L2_RULES_REACH : L2_RULES_PLAIN;
-}
-
-bool decide_all_yield(const struct decide_world *w)
-{
-    bool any = false;
-
-    if (w->facts != NULL)
-        return w->facts->all_yield;
-    for (size_t i = 0; i < w->cfg->nodes.count; i++) {
-        if (w->nodes[i].liveness != NODE_ALIVE)
-            continue;
-        if (!w->nodes[i].yields)
-            return false;
-        any = true;
-    }
-    return any;
-}
-
-bool decide_all_know_homes(const struct decide_world *w)
-{
-    if (w->facts != NULL)
-        return w->facts->all_know_homes;
-    for (size_t i = 0; i < w->cfg->nodes.count; i++) {
-        if (w->nodes[i].liveness == NODE_ALIVE && !w->nodes[i].knows_homes)
-            return false;
-    }
-    return true;
+    return any && is_active(w, FEATURE_INTERFACES) ? L2_RULES_REACH : L2_RULES_PLAIN;
 }
 
 bool decide_all_are_ours(const struct decide_world *w, enum l2_rules rules)
 {
-    return rules == L2_RULES_PLAIN || (rules == L2_RULES_REACH && decide_all_know_homes(w));
+    return rules == L2_RULES_PLAIN || (rules == L2_RULES_REACH && is_active(w, FEATURE_HOMES));
 }
 
 bool decide_wants_home(const struct decide_service *s, const struct l2_verdict *v)
@@ -100,14 +94,35 @@ bool decide_yields(const struct decide_world *w, const struct decide_service *s)
 
     if (!decide_is_local(s) || str_eq(choice, "late"))
         return false;
-    return decide_all_yield(w) || (str_eq(choice, "early") && decide_l2_rules(w) == L2_RULES_PLAIN);
+    return is_active(w, FEATURE_YIELD) ||
+           (str_eq(choice, "early") && decide_l2_rules(w) == L2_RULES_PLAIN);
 }
 
 /* --- lost carriers --- */
 
-static bool reaches(const struct decide_node *n, struct ip address)
+bool decide_any_weak_link(const struct decide_world *w)
 {
-    for (size_t i = 0; i < n->cut_off_count; i++) {
+    if (w->facts != NULL)
+        return w->facts->any_weak_link;
+    for (size_t i = 0; i < w->cfg->nodes.count; i++) {
+        if (w->nodes[i].weak_cut_off > 0 || w->nodes[i].weak_no_carrier > 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_down(const struct l2_verdict *v, const struct decide_node *n, const char *interface)
+{
+    for (size_t i = v->has_weak_links ? n->weak_no_carrier : 0; i < n->no_carrier.count; i++) {
+        if (str_eq(n->no_carrier.items[i], interface))
+            return true;
+    }
+    return false;
+}
+
+static bool reaches(const struct l2_verdict *v, const struct decide_node *n, struct ip address)
+{
+    for (size_t i = v->has_weak_links ? n->weak_cut_off : 0; i < n->cut_off_count; i++) {
         if (prefix_contains(n->cut_off[i], address))
             return false;
     }
@@ -130,7 +145,7 @@ static bool lacks_carrier(const struct l2_verdict *v, const struct decide_node *
         if (adv->interfaces.count == 0)
             return false;
         for (size_t k = 0; k < adv->interfaces.count; k++) {
-            if (string_list_has(&n->no_carrier, adv->interfaces.items[k]))
+            if (is_down(v, n, adv->interfaces.items[k]))
                 any = true;
             else if (!string_list_has(&n->absent, adv->interfaces.items[k]))
                 return false;
@@ -147,7 +162,7 @@ static bool decide_interface_is_down(const struct l2_verdict *v, const struct de
     size_t reached = 0;
 
     for (size_t i = 0; i < s->addr_count; i++)
-        reached += reaches(n, s->addrs[i]) ? 1 : 0;
+        reached += reaches(v, n, s->addrs[i]) ? 1 : 0;
     return reached < (any_address ? 1 : s->addr_count) || lacks_carrier(v, n, node);
 }
 
@@ -249,14 +264,15 @@ int decide_address_owner(const struct decide_world *w, struct ip address)
     return -1;
 }
 
-/* Does the node have an address in the same network as `address`? */
-static bool is_near(const struct decide_node *n, struct ip address)
+/* Does the node have an address in the same network as `address`? Earlier releases assume so if
+ * its list is incomplete. */
+static bool is_near(const struct decide_world *w, const struct decide_node *n, struct ip address)
 {
     for (size_t i = 0; i < n->address_count; i++) {
         if (prefix_contains(prefix_of(n->addresses[i].ip, n->addresses[i].len), address))
             return true;
     }
-    return n->has_more;
+    return n->has_more && !is_active(w, FEATURE_LAST_RESORT);
 }
 
 static bool any_is_near(const struct decide_world *w, struct ip address)
@@ -412,6 +428,10 @@ static int candidate_cmp(const void *x, const void *y)
         return a->reason == L2_OK ? -1 : 1;
     if (a->is_near != b->is_near && a->reason == L2_OK)
         return a->is_near ? -1 : 1;
+    if (a->may_be_near != b->may_be_near && a->reason == L2_OK)
+        return a->may_be_near ? -1 : 1;
+    if (a->awaits_proxy != b->awaits_proxy && a->reason == L2_OK)
+        return a->awaits_proxy ? 1 : -1;
     if (a->is_home != b->is_home && a->reason == L2_OK)
         return a->is_home ? -1 : 1;
     if (a->score != b->score && a->reason == L2_OK)
@@ -424,10 +444,16 @@ static int candidate_cmp(const void *x, const void *y)
 
 static struct l2_candidate candidate_of(const struct l2_question *q, size_t node)
 {
+    const struct decide_node *n = &q->w->nodes[node];
+    bool has_subnets = q->v->rules == L2_RULES_REACH;
+    bool near = has_subnets && is_near(q->w, n, q->s->addrs[0]);
+
     return (struct l2_candidate){
         .node = node,
         .reason = l2_reason_of(q, node),
-        .is_near = q->v->rules == L2_RULES_REACH && is_near(&q->w->nodes[node], q->s->addrs[0]),
+        .is_near = near,
+        .may_be_near = has_subnets && !near && n->has_more,
+        .awaits_proxy = n->awaits_proxy && is_active(q->w, FEATURE_LAST_RESORT),
         .is_home = q->v->home == (int)node,
         .score = decide_l2_score(q->v, node),
     };
@@ -559,7 +585,7 @@ static void elect_ranked(struct l2_verdict *v, const struct l2_question *q)
         if (node < 0 || (i > 0 && node == v->home))
             continue;
         c = candidate_of(q, (size_t)node);
-        if (c.reason == L2_OK && (c.is_near || !must_be_near))
+        if (c.reason == L2_OK && !c.awaits_proxy && (c.is_near || !must_be_near))
             v->candidates[v->candidate_count++] = c;
     }
     v->eligible_count = v->candidate_count;
@@ -689,19 +715,52 @@ static void elect_or_take_returning(struct l2_verdict *v, const struct decide_wo
     elect_somehow(v, w, s, a);
 }
 
+static bool has_good_candidate(const struct l2_verdict *v)
+{
+    return v->eligible_count > 0 && (v->candidates[0].is_near || v->rules != L2_RULES_REACH);
+}
+
 /* No probe can show that a node without an address in the network would do better. */
 static bool needs_unreachable(const struct l2_verdict *v, const struct decide_world *w,
                               const struct decide_service *s)
 {
-    if (!decide_any_unreachable(w) ||
-        (v->eligible_count > 0 && (v->candidates[0].is_near || v->rules != L2_RULES_REACH)))
+    if (!decide_any_unreachable(w) || has_good_candidate(v))
         return false;
     for (size_t i = 0; i < w->cfg->nodes.count; i++) {
         if (decide_unreachable(&w->nodes[i], s) != NULL &&
-            (v->eligible_count == 0 || is_near(&w->nodes[i], s->addrs[0])))
+            (v->eligible_count == 0 || is_near(w, &w->nodes[i], s->addrs[0])))
             return true;
     }
     return false;
+}
+
+static void elect_or_take_unreachable(struct l2_verdict *v, const struct decide_world *w,
+                                      const struct decide_service *s, struct arena *a)
+{
+    v->candidates =
+        arena_calloc(a, v->is_short ? SHORT_ROOM : w->cfg->nodes.count, sizeof(*v->candidates));
+    v->has_unreachable = false;
+    elect_or_take_returning(v, w, s, a);
+    if (needs_unreachable(v, w, s)) {
+        v->has_unreachable = true;
+        elect_or_take_returning(v, w, s, a);
+    }
+}
+
+/* A bridge without an uplink still leads to the guests of its node. That is better than no node,
+ * or one in another subnet. */
+static void take_weak_links(struct l2_verdict *v, const struct decide_world *w,
+                            const struct decide_service *s, struct arena *a)
+{
+    struct l2_verdict weak = *v;
+
+    if (has_good_candidate(v) || !decide_any_weak_link(w) ||
+        (v->rules != L2_RULES_PLAIN && !is_active(w, FEATURE_LAST_RESORT)))
+        return;
+    weak.has_weak_links = true;
+    elect_or_take_unreachable(&weak, w, s, a);
+    if (weak.eligible_count > 0 && (v->eligible_count == 0 || weak.candidates[0].is_near))
+        *v = weak;
 }
 
 void decide_l2_one(const struct decide_world *w, const struct decide_service *s, int home,
@@ -718,12 +777,8 @@ void decide_l2_one(const struct decide_world *w, const struct decide_service *s,
     v.advs = decide_l2_covering(s, a, &v.adv_count);
     v.shared_refused = is_shared_refused(&v, s);
     v.home = home >= 0 ? home : home_of(w, s, &v);
-    v.candidates = arena_calloc(a, v.is_short ? SHORT_ROOM : nodes, sizeof(*v.candidates));
-    elect_or_take_returning(&v, w, s, a);
-    if (needs_unreachable(&v, w, s)) {
-        v.has_unreachable = true;
-        elect_or_take_returning(&v, w, s, a);
-    }
+    elect_or_take_unreachable(&v, w, s, a);
+    take_weak_links(&v, w, s, a);
     *ret = v;
 }
 
@@ -758,7 +813,7 @@ enum l2_fitness decide_l2_fitness(const struct decide_world *w, const struct dec
         return L2_RETURNING;
     if (c.reason == L2_UNREACHABLE || (v->has_yielded && !bitset_has(&q.endpoints.ready, node)))
         return L2_LAST_RESORT;
-    return c.is_near == v->candidates[0].is_near ? L2_FIT : L2_LAST_RESORT;
+    return l2_equally_fit(&c, &v->candidates[0]) ? L2_FIT : L2_LAST_RESORT;
 }
 
 static bool is_elected(const struct l2_verdict *v, size_t node)

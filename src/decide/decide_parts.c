@@ -85,7 +85,7 @@ static void prefer_free(struct l2_verdict *v, const int *taken, size_t count)
     for (size_t i = 0; i < v->candidate_count; i++) {
         struct l2_candidate c = v->candidates[i];
 
-        if (c.reason != L2_OK || c.is_near != v->candidates[0].is_near)
+        if (c.reason != L2_OK || !l2_equally_fit(&c, &v->candidates[0]))
             return;
         if (has(taken, count, (int)c.node))
             continue;

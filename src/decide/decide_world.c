@@ -13,6 +13,7 @@
  *     eth2 … prefix=2001:db8:1::/64      a pool follows its prefix (model/followed_prefix.h)
  *     ens4 no-ipv6                       it cannot answer for IPv6
  *     !eno1                              named by an L2Advertisement, but missing
+ *     ! yield handover                   its capabilities (model/feature.h)
  *     ...                                the list is incomplete
  */
 #include "decide/decide_int.h"
@@ -34,6 +35,7 @@ static char *cut(char **rest, const char *separators)
 
 struct report {
     struct string_list present, missing;
+    struct legacy_report legacy;
     bool is_partial; /* unlisted interfaces may exist */
 };
 
@@ -54,7 +56,8 @@ static bool read_address(struct host_ip *ret, char *word)
     return true;
 }
 
-static void read_interface(struct decide_node *n, struct host_ip *addresses, char *rest)
+static void read_interface(struct decide_node *n, struct legacy_report *legacy,
+                           struct host_ip *addresses, char *rest)
 {
     bool v4 = true, v6 = true;
     char *word;
@@ -65,11 +68,11 @@ static void read_interface(struct decide_node *n, struct host_ip *addresses, cha
         else if (str_eq(word, "no-ipv6"))
             v6 = false;
         else if (str_eq(word, DECIDE_KNOWS_HOMES))
-            n->knows_homes = true;
+            legacy->knows_homes = true;
         else if (read_address(&addresses[n->address_count], word))
             n->address_count++;
         else if (strlen(word) == MAC_TEXT_MAX - 1)
-            n->yields = true;
+            legacy->mac_count = 1;
     }
     n->answers_v4 = n->answers_v4 || v4;
     n->answers_v6 = n->answers_v6 || v6;
@@ -93,13 +96,19 @@ static void read_lines(struct decide_node *n, struct report *r, const char *text
             continue;
         if (str_eq(name, "...")) {
             r->is_partial = true;
+        } else if (str_eq(name, DECIDE_CAPABILITIES)) {
+            while ((name = cut(&line, " ")) != NULL)
+                n->capabilities |= capability_named(name);
         } else if (*name == '!') {
             r->missing.items[r->missing.count++] = name + 1;
         } else {
             r->present.items[r->present.count++] = name;
-            read_interface(n, addresses, line);
+            read_interface(n, &r->legacy, addresses, line);
         }
     }
+    n->is_legacy = n->capabilities == 0;
+    if (n->is_legacy)
+        n->capabilities = capabilities_guess(r->legacy);
 }
 
 /* The interfaces that L2Advertisements name and the node lacks. */

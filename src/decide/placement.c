@@ -82,7 +82,7 @@ static bool is_equal(const struct l2_verdict *v, size_t i)
 {
     const struct l2_candidate *first = &v->candidates[0], *c = &v->candidates[i];
 
-    return c->reason == L2_OK && c->is_near == first->is_near && c->score == first->score;
+    return c->reason == L2_OK && l2_equally_fit(c, first) && c->score == first->score;
 }
 
 static int least_used(const struct placement *p, const struct l2_verdict *v)

@@ -18,8 +18,12 @@ enum {
     KNOWS_HANDOVER = 32,
     AUTO_SHIFT = 6
 };
-enum { REPORT_LEN = 2 };                     /* without the addresses */
-enum { UNREADY_LEN = 6, UNREADY_FIRST = 4 }; /* the first 4 entries take priority over MACs */
+enum { REPORT_LEN = 2 }; /* without the addresses */
+enum { UNREADY_LEN = 6 };
+enum { HAS_PROXY_PORT = 1, AWAITS_PROXY = 2 };
+enum { NO_WITNESS = 255 };
+enum { HEADER_LEN = 7, UNREACHABLE_V6_LEN = 20 };
+enum { EXTENSION_LEN = 8, COUNTS_LEN = 3 }; /* without MACs; the three lists before it, if empty */
 
 static void write_address(struct wr *w, struct ip ip, uint8_t len)
 {
@@ -47,12 +51,24 @@ bool member_names_has(const struct member_names *n, const char *name)
     return false;
 }
 
+uint32_t member_capabilities(const struct member_report *r)
+{
+    if (!r->is_told || r->capabilities != 0)
+        return r->capabilities;
+    return capabilities_guess((struct legacy_report){.mac_count = r->mac_count,
+                                                     .knows_homes = r->knows_homes,
+                                                     .knows_handover = r->knows_handover,
+                                                     .is_witness = r->is_witness});
+}
+
 bool member_report_eq(const struct member_report *a, const struct member_report *b)
 {
-    if (a->is_told != b->is_told || a->knows_homes != b->knows_homes ||
-        a->knows_handover != b->knows_handover || a->is_witness != b->is_witness ||
-        a->v4 != b->v4 || a->v6 != b->v6 || a->has_more != b->has_more || a->count != b->count ||
-        a->mac_count != b->mac_count || memcmp(a->macs, b->macs, a->mac_count * ETH_ALEN) != 0)
+    if (a->capabilities != b->capabilities || a->is_told != b->is_told ||
+        a->knows_homes != b->knows_homes || a->knows_handover != b->knows_handover ||
+        a->is_witness != b->is_witness || a->has_proxy_port != b->has_proxy_port ||
+        a->awaits_proxy != b->awaits_proxy || a->v4 != b->v4 || a->v6 != b->v6 ||
+        a->has_more != b->has_more || a->count != b->count || a->mac_count != b->mac_count ||
+        memcmp(a->macs, b->macs, a->mac_count * ETH_ALEN) != 0)
         return false;
     for (size_t i = 0; i < a->count; i++) {
         if (!ip_eq(a->addresses[i].ip, b->addresses[i].ip) ||
@@ -113,41 +129,59 @@ static size_t names_len(const struct member_names *n)
     return len;
 }
 
+bool member_interfaces_fit(const struct member_interfaces *l)
+{
+    size_t len = HEADER_LEN + names_len(&l->no_carrier) + names_len(&l->absent) + REPORT_LEN +
+                 addresses_len(&l->report, l->report.count) + l->report.mac_count * ETH_ALEN +
+                 COUNTS_LEN + EXTENSION_LEN;
+
+    for (size_t i = 0; i < l->cut_off_count; i++)
+        len += l->cut_off[i].addr.family == IP_V4 ? 6 : 18;
+    return len <= MEMBER_META_MAX - MEMBER_UNREADY_MAX * UNREADY_LEN - 2 * UNREACHABLE_V6_LEN;
+}
+
+/* The room that is reserved after the addresses. Earlier releases need to see one MAC address
+ * (capabilities_guess). */
+static size_t tail_len(const struct member_report *r)
+{
+    if (r->capabilities == 0)
+        return 0;
+    return (size_t)COUNTS_LEN + EXTENSION_LEN + (r->mac_count > 0 ? ETH_ALEN : 0);
+}
+
 /* How many addresses to write: they get the room that names do not need, and at least half of
  * it. */
 static size_t count_addresses(const struct wr *w, const struct member_interfaces *l)
 {
-    size_t room = MEMBER_META_MAX - w->len - REPORT_LEN, count = l->report.count;
+    size_t room = MEMBER_META_MAX - w->len - REPORT_LEN - tail_len(&l->report);
+    size_t count = l->report.count;
     size_t names = names_len(&l->no_carrier) + names_len(&l->absent);
 
+    if (names + addresses_len(&l->report, count) <= room)
+        return count;
     room = names < room / 2 ? room - names : room / 2;
     while (addresses_len(&l->report, count) > room)
         count--;
     return count;
 }
 
-/* If a list follows, the count is written even when it is 0. */
-static void write_macs(struct wr *w, const struct member_meta *m)
+/* Takes room for up to `count` items of `size` bytes, and returns their number. */
+static size_t take_room(size_t *room, size_t count, size_t size)
 {
-    const struct member_report *r = &m->interfaces.report;
-    const struct member_unready *u = &m->unready;
-    size_t first = u->count < UNREADY_FIRST ? u->count : UNREADY_FIRST;
-    size_t reserve = first > 0 ? 1 + first * UNREADY_LEN : 0, count = r->mac_count;
-
-    if (w->len + 1 + count * ETH_ALEN + reserve > MEMBER_META_MAX)
-        count = 0;
-    if (count == 0 && u->count == 0 && (!r->is_witness || w->len == MEMBER_META_MAX))
-        return;
-    wr_u8(w, (uint8_t)count);
-    wr_bytes(w, r->macs, count * ETH_ALEN);
+    if (count > *room / size)
+        count = *room / size;
+    *room -= count * size;
+    return count;
 }
 
-static void write_unready(struct wr *w, const struct member_unready *u)
+static void write_macs(struct wr *w, const uint8_t (*macs)[ETH_ALEN], size_t count)
 {
-    size_t room = MEMBER_META_MAX - w->len, count = u->count;
+    wr_u8(w, (uint8_t)count);
+    wr_bytes(w, macs, count * ETH_ALEN);
+}
 
-    while (room < 1 + count * UNREADY_LEN)
-        count--;
+static void write_unready(struct wr *w, const struct member_unready *u, size_t count)
+{
     wr_u8(w, (uint8_t)count);
     for (size_t i = 0; i < count; i++) {
         wr_u32(w, u->items[i].service);
@@ -155,31 +189,51 @@ static void write_unready(struct wr *w, const struct member_unready *u)
     }
 }
 
-static size_t unreachable_len(const struct member_unreachable *list, size_t count)
+static void write_unreachable(struct wr *w, const struct member_unreachable *list, size_t room)
 {
-    size_t len = 1;
+    size_t count = 0;
 
-    for (size_t i = 0; i < count; i++)
-        len += list->items[i].prefix.addr.family == IP_V4 ? 8 : 20;
-    return len;
-}
-
-/* `has_unready`: the list before this one was written. */
-static void write_unreachable(struct wr *w, const struct member_unreachable *list, bool has_unready)
-{
-    size_t count = list->count;
-
-    while (count > 0 && w->len + !has_unready + unreachable_len(list, count) > MEMBER_META_MAX)
-        count--;
-    if (w->len + !has_unready + unreachable_len(list, count) > MEMBER_META_MAX)
-        return;
-    if (!has_unready)
-        wr_u8(w, 0);
+    while (count < list->count &&
+           take_room(&room, 1,
+                     list->items[count].prefix.addr.family == IP_V4 ? 8 : UNREACHABLE_V6_LEN) > 0)
+        count++;
     wr_u8(w, (uint8_t)count);
     for (size_t i = 0; i < count; i++) {
         write_address(w, list->items[i].prefix.addr, list->items[i].prefix.len);
         wr_u16(w, list->items[i].port);
     }
+}
+
+/* Writes what follows the addresses. Without the extension, empty lists at the end are left out. */
+static void write_tail(struct wr *w, const struct member_meta *m)
+{
+    const struct member_interfaces *l = &m->interfaces;
+    const struct member_report *r = &l->report;
+    bool is_extended = r->capabilities != 0;
+    size_t lists = is_extended || r->is_witness ? 3 : m->unready.count > 0 ? 2 : r->mac_count > 0;
+    size_t room = MEMBER_META_MAX - w->len, macs, first_macs, unready;
+
+    if (lists == 0 || take_room(&room, 1, lists + (is_extended ? EXTENSION_LEN : 0)) == 0)
+        return;
+    macs = take_room(&room, r->mac_count > 0, ETH_ALEN);
+    unready = take_room(&room, m->unready.count, UNREADY_LEN);
+    macs += take_room(&room, r->mac_count - macs, ETH_ALEN);
+    first_macs = macs < LEGACY_MACS_MAX ? macs : LEGACY_MACS_MAX;
+    write_macs(w, r->macs, first_macs);
+    if (lists > 1)
+        write_unready(w, &m->unready, unready);
+    if (r->is_witness)
+        write_unreachable(w, &l->unreachable, room);
+    if (!is_extended)
+        return;
+    if (!r->is_witness)
+        wr_u8(w, NO_WITNESS);
+    wr_u32(w, r->capabilities);
+    wr_u8(w, (uint8_t)((r->has_proxy_port ? HAS_PROXY_PORT : 0) |
+                       (r->awaits_proxy ? AWAITS_PROXY : 0)));
+    wr_u8(w, (uint8_t)l->weak_cut_off);
+    wr_u8(w, (uint8_t)l->weak_no_carrier);
+    write_macs(w, r->macs + first_macs, macs - first_macs);
 }
 
 static void write_report(struct wr *w, const struct member_meta *m, size_t count)
@@ -194,11 +248,7 @@ static void write_report(struct wr *w, const struct member_meta *m, size_t count
     wr_u8(w, (uint8_t)count);
     for (size_t i = 0; i < count; i++)
         write_address(w, r->addresses[i].ip, r->addresses[i].len);
-    write_macs(w, m);
-    if (m->unready.count > 0)
-        write_unready(w, &m->unready);
-    if (r->is_witness)
-        write_unreachable(w, &m->interfaces.unreachable, m->unready.count > 0);
+    write_tail(w, m);
 }
 
 void member_meta_write(struct wr *w, const struct member_meta *m)
@@ -215,7 +265,7 @@ void member_meta_write(struct wr *w, const struct member_meta *m)
         return;
     addresses = count_addresses(w, l);
     if (l->report.is_told)
-        reserve = REPORT_LEN + addresses_len(&l->report, addresses);
+        reserve = REPORT_LEN + addresses_len(&l->report, addresses) + tail_len(&l->report);
     write_names(w, &l->no_carrier, 1 + reserve);
     write_names(w, &l->absent, reserve);
     if (l->report.is_told)
@@ -256,17 +306,17 @@ static bool read_names(struct member_names *ret, struct rd *r)
     return true;
 }
 
-/* Earlier releases do not send MAC addresses. */
-static void read_macs(struct member_report *ret, struct rd *r)
+/* Appends to the list. Earlier releases do not send MAC addresses. */
+static void read_macs(struct member_report *ret, struct rd *r, size_t max)
 {
     size_t count = rd_u8(r);
 
-    if (count > MEMBER_MACS_MAX) {
+    if (count > max) {
         r->bad = true; /* what follows cannot be read either */
         return;
     }
-    rd_copy(r, ret->macs, count * ETH_ALEN);
-    ret->mac_count = r->bad ? 0 : count;
+    rd_copy(r, ret->macs + ret->mac_count, count * ETH_ALEN);
+    ret->mac_count += r->bad ? 0 : count;
 }
 
 static void read_unready(struct member_unready *ret, struct rd *r)
@@ -290,18 +340,40 @@ static bool read_unreachable(struct member_unreachable *ret, struct rd *r)
 {
     struct member_unreachable list = {.count = rd_u8(r)};
 
-    if (list.count > MEMBER_UNREACHABLE_MAX)
+    if (list.count > MEMBER_UNREACHABLE_MAX) {
+        r->bad = list.count != NO_WITNESS;
         return false;
+    }
     for (size_t i = 0; i < list.count; i++) {
         struct host_ip where;
 
-        if (!read_address(&where, r))
+        if (!read_address(&where, r)) {
+            r->bad = true;
             return false;
+        }
         list.items[i] = (struct unreachable){prefix_of(where.ip, where.len), rd_u16(r)};
     }
     if (!r->bad)
         *ret = list;
     return !r->bad;
+}
+
+static void read_extension(struct member_interfaces *l, struct rd *r)
+{
+    uint32_t capabilities = rd_u32(r);
+    uint8_t flags = rd_u8(r);
+    size_t prefixes = rd_u8(r), names = rd_u8(r);
+
+    if (capabilities == 0)
+        return;
+    read_macs(&l->report, r, MEMBER_MACS_MAX - LEGACY_MACS_MAX);
+    if (r->bad)
+        return;
+    l->report.capabilities = capabilities;
+    l->report.has_proxy_port = (flags & HAS_PROXY_PORT) != 0;
+    l->report.awaits_proxy = (flags & AWAITS_PROXY) != 0;
+    l->weak_cut_off = prefixes < l->cut_off_count ? prefixes : l->cut_off_count;
+    l->weak_no_carrier = names < l->no_carrier.count ? names : l->no_carrier.count;
 }
 
 /* False also if it is missing, as from earlier releases. */
@@ -324,10 +396,11 @@ static bool read_report(struct member_meta *ret, struct rd *r)
         if (!read_address(&report.addresses[i], r))
             return false;
     }
-    read_macs(&report, r);
+    read_macs(&report, r, LEGACY_MACS_MAX);
     read_unready(&ret->unready, r);
     report.is_witness = read_unreachable(&ret->interfaces.unreachable, r);
     ret->interfaces.report = report;
+    read_extension(&ret->interfaces, r);
     ret->fast_auto = (enum member_auto)(flags >> AUTO_SHIFT);
     ret->knows_rings = (flags & KNOWS_RINGS) != 0;
     return true;

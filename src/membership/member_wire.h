@@ -29,6 +29,13 @@
  *
  *     entries 1 | each: family 1, prefix length 1, address 4 or 16, port 2
  *
+ * then the extension. All lists before it are present; a node that is no witness writes 255 as the
+ * number of entries, which earlier releases take for a missing list:
+ *
+ *     capabilities 4 (model/feature.h) | flags 1: 1 has_proxy_port, 2 awaits_proxy |
+ *     weak prefixes 1 | weak names 1 |
+ *     hardware addresses after the first 8: count 1 | each: 6
+ *
  * Further bytes are ignored: they are for later versions. Malformed lists are ignored, too.
  */
 #pragma once
@@ -38,6 +45,7 @@
 #include "base/ip.h"
 #include "base/macro.h"
 #include "base/wire.h"
+#include "model/feature.h"
 #include "model/unreachable.h"
 
 enum {
@@ -45,7 +53,7 @@ enum {
     MEMBER_CUT_OFF_MAX = 24,
     MEMBER_ADDRESSES_MAX = 16,
     MEMBER_NAMES_MAX = 32,
-    MEMBER_MACS_MAX = 8,
+    MEMBER_MACS_MAX = 48,
     MEMBER_UNREADY_MAX = 16,
     MEMBER_UNREACHABLE_MAX = 16,
     MEMBER_NAME_SIZE = 16, /* IFNAMSIZ, with the final NUL */
@@ -58,12 +66,15 @@ struct member_names {
 
 /* The address families and networks for which a node can answer. */
 struct member_report {
-    bool is_told;        /* the node reports it */
-    bool knows_homes;    /* its release follows ANNOTATION_HOME */
-    bool knows_handover; /* its release tells which addresses it announces */
-    bool is_witness;     /* it probes other nodes on request, and honours `unreachable` */
-    bool v4, v6;         /* an interface answers for that family */
-    bool has_more;       /* there are more addresses than these */
+    uint32_t capabilities; /* 0: an earlier release; read it with member_capabilities */
+    bool is_told;          /* the node reports it */
+    bool knows_homes;      /* its release follows ANNOTATION_HOME */
+    bool knows_handover;   /* its release tells which addresses it announces */
+    bool is_witness;       /* it probes other nodes on request, and honours `unreachable` */
+    bool has_proxy_port;   /* the health port of its service proxy is open */
+    bool awaits_proxy;     /* its service proxy has probably not started yet */
+    bool v4, v6;           /* an interface answers for that family */
+    bool has_more;         /* it may be in subnets of pools that are not listed */
     size_t count;
     struct host_ip addresses[MEMBER_ADDRESSES_MAX]; /* of its interfaces */
     size_t mac_count;                               /* 0: it does not report them */
@@ -82,6 +93,9 @@ struct member_interfaces {
     /* Interfaces that L2Advertisements name: without carrier; missing or not used on the node.
      * Speakers that do not report `report` send `absent` only if `no_carrier` is not empty. */
     struct member_names no_carrier, absent;
+    /* So many of the first entries of `cut_off` and `no_carrier` rest on weak evidence: some
+     * clients may still reach the node. */
+    size_t weak_cut_off, weak_no_carrier;
     struct member_report report;
     struct member_unreachable unreachable; /* sent with `report` */
 };
@@ -112,6 +126,9 @@ struct member_meta {
     struct member_unready unready; /* sent with `report` */
 };
 
+/* The advertised capabilities, or those that the report of an earlier release implies. */
+uint32_t member_capabilities(const struct member_report *r);
+
 bool member_report_eq(const struct member_report *a, const struct member_report *b);
 
 bool member_unreachable_has(const struct member_unreachable *list, const struct unreachable *u);
@@ -121,7 +138,11 @@ bool member_unreachable_eq(const struct member_unreachable *a, const struct memb
 bool member_names_add(struct member_names *n, const char *name);
 bool member_names_has(const struct member_names *n, const char *name);
 
-/* Omits names and addresses that do not fit into MEMBER_META_MAX bytes. */
+/* Whether member_meta_write would write all of it, and have room left for every unready Service and
+ * at least two unreachable networks. */
+bool member_interfaces_fit(const struct member_interfaces *l);
+
+/* Omits names and addresses that do not fit into MEMBER_META_MAX bytes, never the capabilities. */
 void member_meta_write(struct wr *w, const struct member_meta *m);
 
 /* Returns 0; -EBADMSG if it was not written by a speaker of ours. */

@@ -1,10 +1,11 @@
 lib_membership = static_library('membership',
   files(
+    'member_features.c',
     'member_wire.c',
     'membership.c',
     'membership_options.c',
     'roster.c',
   ),
-  dependencies: [gossip, heartbeat],
+  dependencies: [gossip, heartbeat, model],
   include_directories: src_inc)
-membership = declare_dependency(link_with: lib_membership, dependencies: [gossip, heartbeat], include_directories: src_inc)
+membership = declare_dependency(link_with: lib_membership, dependencies: [gossip, heartbeat, model], include_directories: src_inc)

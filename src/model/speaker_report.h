@@ -7,10 +7,9 @@
  *      "unreached": ["192.0.2.12"], "fastDetection": "", "noCarrier": ["192.0.2.0/24", "eth1"],
  *      "proxyArp": ["02:00:00:00:00:01"], "sessionsDown": [{"peer": "tor", "why": "..."}],
  *      "unreachable": [{"network": "192.0.2.240/32", "port": 80}], "keptOut": true,
- *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...",
- *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
- *                    "cause": "refused", "text": "...", "since": 1797861727}],
- *      "history": [as `status history -o json`]}
+ *      "lastResort": ["eth1"], "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle":
+ * "...", "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80, "cause":
+ * "refused", "text": "...", "since": 1797861727}], "history": [as `status history -o json`]}
  *
  * The controller has the condition only while it lacks a permission: {"pod": UID, "lacks": [TEXT]}.
  * Readers skip keys and causes that they do not know.
@@ -49,6 +48,7 @@ struct speaker_report {
     const char *rules_obstacle;           /* why they have no effect; NULL: they have */
     /* Networks of pools, and interfaces that L2Advertisements name, whose link is down. */
     struct string_list no_carrier;
+    struct string_list last_resort;        /* those of them where some clients may still reach it */
     const struct unreachable *unreachable; /* as far as it counts in elections */
     size_t unreachable_count;
     struct string_list proxies; /* hardware addresses of routers with proxy ARP */

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "membership/member_features.h"
 #include "probe/mac_vendor.h"
 
 #include <stdlib.h>
@@ -229,7 +230,6 @@ struct search {
     const struct mac_owners *mac_owners;
     const uint8_t *mac;
     const char *found;
-    bool all_tell; /* every live node reports its MAC addresses */
 };
 
 static bool has_said_farewell(const struct membership *m, const char *node)
@@ -249,10 +249,6 @@ static void find_node(const struct membership_peer *p, void *arg)
 
     if (str_eq(p->node, o->node) || (!p->alive && !has_said_farewell(o->membership, p->node)))
         return;
-    /* A full list may be truncated. */
-    if (p->alive &&
-        (l == NULL || l->report.mac_count == 0 || l->report.mac_count >= MEMBER_MACS_MAX))
-        s->all_tell = false;
     for (size_t i = 0; l != NULL && i < l->report.mac_count; i++) {
         if (memcmp(l->report.macs[i], s->mac, ETH_ALEN) == 0)
             s->found = p->node;
@@ -270,21 +266,19 @@ static void find_own(const struct interface *i, void *arg)
 
 static struct search search(const struct mac_owners *m, const uint8_t mac[ETH_ALEN])
 {
-    struct search search = {.mac_owners = m, .mac = mac, .all_tell = true};
+    struct search search = {.mac_owners = m, .mac = mac};
 
     interfaces_each(m->options.tools->interfaces, find_own, &search);
     if (m->options.membership != NULL)
         membership_each(m->options.membership, find_node, &search);
-    else
-        search.all_tell = m->is_alone;
     return search;
 }
 
 bool mac_owners_tell_apart(const struct mac_owners *m)
 {
-    static const uint8_t none[ETH_ALEN];
-
-    return search(m, none).all_tell;
+    if (m->options.membership == NULL)
+        return m->is_alone;
+    return feature_is_active(member_features(m->options.membership), FEATURE_CONFLICTS);
 }
 
 /* --- nodes that gossip does not reach --- */
@@ -360,7 +354,7 @@ struct station mac_owners_look(struct mac_owners *m, const uint8_t mac[ETH_ALEN]
                                 .node = lost->node,
                                 .gossip_ip = lost->addr.ip,
                                 .gossip_port = lost->addr.port};
-    other.kind = found.all_tell ? suspect(m, mac, ip, sighting) : STATION_UNKNOWN;
+    other.kind = mac_owners_tell_apart(m) ? suspect(m, mac, ip, sighting) : STATION_UNKNOWN;
     if (other.kind != STATION_STRANGER)
         return other;
     (void)mac_vendor(other.vendor, MAC_VENDORS, mac); /* else it stays empty */

@@ -6,6 +6,7 @@
 #include "base/random.h"
 #include "base/text.h"
 #include "base/timer.h"
+#include "membership/member_features.h"
 #include "monitor/link_hosts.h"
 #include "monitor/reachability_fsm.h"
 #include "monitor/reminders.h"
@@ -60,26 +61,9 @@ static void send_to(const struct reachability *r, const char *node, struct reach
     membership_note(r->options.membership, node, bytes, w.len);
 }
 
-struct census {
-    const struct membership *membership;
-    size_t live, taking_part;
-};
-
-static void count_member(const struct membership_peer *p, void *arg)
-{
-    struct census *c = arg;
-    const struct member_interfaces *l = membership_interfaces(c->membership, p->node);
-
-    c->live += p->alive;
-    c->taking_part += p->alive && l != NULL && l->report.is_witness;
-}
-
 bool reachability_is_in_effect(const struct membership *m)
 {
-    struct census c = {.membership = m};
-
-    membership_each(m, count_member, &c);
-    return c.live == c.taking_part;
+    return feature_is_active(member_features(m), FEATURE_REACHABILITY);
 }
 
 struct broadcast {

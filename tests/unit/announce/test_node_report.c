@@ -9,6 +9,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -133,7 +134,9 @@ static void the_text_has_interfaces_of_pods_only_if_named(void **state)
     advertise(n, "one", "eth9 veth2");
     advertise(n, "two", "eth9");
     (void)heard(n);
-    text = node_report_text(announcer_l2(n->a), &n->f.cfg, "speaker-1");
+    text = node_report_text(announcer_l2(n->a), &n->f.cfg, "speaker-1", false);
+    assert_non_null(strstr(text, " yield steady-placement handover last-resort"));
+    *strstr(text, "\n! ") = '\0';
     assert_string_equal(text, "speaker-1\n"
                               "eth0 02:00:00:00:00:02 198.18.0.1/24 homes no-ipv6\n"
                               "veth2 02:00:00:00:00:04 homes no-ipv6\n"

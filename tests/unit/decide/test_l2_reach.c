@@ -16,7 +16,8 @@
 
 /* The report of a node: "192.0.2.3/24 -eth0 !v6 +" are addresses, an interface that it lacks, a
  * family for which it cannot answer, and more addresses. "?" has not reported, "off" has no
- * speaker. */
+ * speaker. "new" has all capabilities, and "proxy" waits for its proxy. "cut" has no carrier in
+ * 10.20.30.0/24, "down" none on eth0, and "weak" says that only the uplink is lost. */
 static void tell(struct fixture *f, struct decide_node *n, const char *text)
 {
     struct string_list words = fixture_words(f, text);
@@ -36,6 +37,20 @@ static void tell(struct fixture *f, struct decide_node *n, const char *text)
             n->answers_v6 = false;
         } else if (str_eq(w, "+")) {
             n->has_more = true;
+        } else if (str_eq(w, "new")) {
+            n->capabilities = CAPABILITIES_ALL;
+        } else if (str_eq(w, "proxy")) {
+            n->awaits_proxy = true;
+        } else if (str_eq(w, "cut")) {
+            struct prefix lost = prefix_of(fixture_ip("10.20.30.0"), 24);
+
+            n->cut_off = arena_memdup(f->arena, &lost, sizeof(lost));
+            n->cut_off_count = 1;
+        } else if (str_eq(w, "down")) {
+            n->no_carrier = fixture_words(f, "eth0");
+        } else if (str_eq(w, "weak")) {
+            n->weak_cut_off = n->cut_off_count;
+            n->weak_no_carrier = n->no_carrier.count;
         } else if (*w == '-') {
             n->absent.items[n->absent.count++] = w + 1;
         } else {
@@ -62,6 +77,26 @@ static const struct {
      L2_RULES_REACH},
     {"more addresses than reported", "10.8.0.1/24 +", "10.9.0.1/16", "10.9.0.2/16", "",
      "10.20.30.1", "", "a,c,b", L2_RULES_REACH},
+    {"unknown ranks between near and far", "new 10.20.30.5/24", "new +", "new", "", "10.20.30.1",
+     "", "a,b,c", L2_RULES_REACH},
+    {"unknown is near beside an earlier release", "new 10.20.30.5/24", "new +", "", "",
+     "10.20.30.1", "", "b,a,c", L2_RULES_REACH},
+    {"the only node has no uplink", "new cut weak", "off", "off", "", "10.20.30.1", "", "a",
+     L2_RULES_REACH},
+    {"no uplink below a named interface", "new down weak", "new down", "new -eth0", "eth0",
+     "10.20.30.1", "", "a", L2_RULES_REACH},
+    {"no node has an uplink", "new cut weak", "new cut weak", "new cut", "", "10.20.30.1", "",
+     "b,a", L2_RULES_REACH},
+    {"one node has an uplink", "new", "new cut weak", "new cut weak", "", "10.20.30.1", "", "a",
+     L2_RULES_REACH},
+    {"no uplink, but in the subnet", "new 10.20.30.5/24 cut weak", "new", "new", "", "10.20.30.1",
+     "", "a,c,b", L2_RULES_REACH},
+    {"no uplink beside an earlier release", "new cut weak", "cut", "off", "", "10.20.30.1", "", "",
+     L2_RULES_REACH},
+    {"a node without a proxy is last", "new", "new", "new proxy", "", "10.20.30.1", "", "b,a,c",
+     L2_RULES_REACH},
+    {"no proxy beside an earlier release", "", "new", "new proxy", "", "10.20.30.1", "", "c,b,a",
+     L2_RULES_REACH},
     {"one does not report", "10.20.30.5/24", "10.9.0.1/16", "?", "", "10.20.30.1", "", "c,b,a",
      L2_RULES_METALLB},
     {"it is dead", "10.20.30.5/24", "10.9.0.1/16", "? off", "", "10.20.30.1", "", "a,b",

@@ -160,10 +160,11 @@ static void other_speakers(void **state)
     assert_int_equal(owner_of(&f, &s), (by_hash + 1) % NODE_COUNT);
     for (size_t i = 0; i < NODE_COUNT; i++) {
         f.nodes[i].report = REPORT_RECEIVED;
-        f.nodes[i].answers_v4 = f.nodes[i].knows_homes = true;
+        f.nodes[i].answers_v4 = true;
+        f.nodes[i].capabilities = CAPABILITY(FEATURE_HOMES);
     }
     assert_int_equal(owner_of(&f, &s), (by_hash + 1) % NODE_COUNT);
-    f.nodes[0].knows_homes = false; /* an earlier release */
+    f.nodes[0].capabilities = 0; /* an earlier release */
     assert_int_equal(owner_of(&f, &s), by_hash);
     p = placement_new(&f.world, f.arena);
     assert_false(placement_applies(&p, &s, f.arena));

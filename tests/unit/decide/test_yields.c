@@ -38,7 +38,7 @@ static void set_speakers(struct fixture *f, const struct row *row)
     struct bitset new = fixture_nodes(f, row->new_speakers), down = fixture_nodes(f, row->down);
 
     for (size_t i = 0; i < f->cfg.nodes.count; i++) {
-        f->nodes[i].yields = bitset_has(&new, i);
+        f->nodes[i].capabilities = bitset_has(&new, i) ? CAPABILITY(FEATURE_YIELD) : 0;
         f->nodes[i].liveness = bitset_has(&down, i) ? NODE_NO_SPEAKER : NODE_ALIVE;
         f->nodes[i].report = REPORT_RECEIVED;
         f->nodes[i].answers_v4 = true;

@@ -290,6 +290,62 @@ static void unreachable_networks(void **state)
     }
 }
 
+static void round_trip(struct member_meta *ret, const struct member_meta *m, size_t dropped)
+{
+    uint8_t bytes[MEMBER_META_MAX];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+    struct rd r;
+
+    member_meta_write(&w, m);
+    assert_false(w.bad);
+    r = rd_from(bytes, w.len - dropped);
+    assert_int_equal(member_meta_read(ret, &r), 0);
+}
+
+static void capabilities_always_fit(void **state)
+{
+    struct member_meta m = {.unready.count = MEMBER_UNREADY_MAX}, got;
+    struct member_report *r = &m.interfaces.report;
+
+    (void)state;
+    *r = (struct member_report){.is_told = true, .capabilities = UINT32_MAX, .awaits_proxy = true};
+    fill_names(&m.interfaces.absent, 15, 4);
+    for (size_t lost = 0; lost <= MEMBER_CUT_OFF_MAX; lost++) {
+        fill_prefixes(&m.interfaces, lost);
+        m.interfaces.weak_cut_off = lost / 2;
+        for (r->mac_count = 1; r->mac_count <= MEMBER_MACS_MAX; r->mac_count++) {
+            r->macs[r->mac_count - 1][5] = (uint8_t)r->mac_count;
+            r->is_witness = r->mac_count % 2 == 0;
+            round_trip(&got, &m, 0);
+            assert_int_equal(member_capabilities(&got.interfaces.report), UINT32_MAX);
+            assert_int_equal(got.interfaces.report.is_witness, r->is_witness);
+            assert_int_equal(got.interfaces.weak_cut_off, lost / 2);
+            assert_true(got.interfaces.report.mac_count > 0);
+            if (member_interfaces_fit(&m.interfaces))
+                assert_true(member_report_eq(&got.interfaces.report, r) &&
+                            got.unready.count == m.unready.count);
+        }
+    }
+}
+
+static void capabilities_are_guessed_without_the_extension(void **state)
+{
+    struct member_meta m = {.interfaces.report = {.is_told = true,
+                                                  .knows_homes = true,
+                                                  .mac_count = LEGACY_MACS_MAX,
+                                                  .capabilities = CAPABILITIES_ALL}};
+
+    (void)state;
+    for (size_t dropped = 1; dropped <= 8; dropped++) {
+        struct member_meta got;
+
+        round_trip(&got, &m, dropped);
+        assert_int_equal(member_capabilities(&got.interfaces.report),
+                         CAPABILITY(FEATURE_INTERFACES) | CAPABILITY(FEATURE_YIELD) |
+                             CAPABILITY(FEATURE_HOMES));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -301,6 +357,8 @@ int main(void)
         cmocka_unit_test(known_bytes_of_reach),
         cmocka_unit_test(reach_in_a_full_record),
         cmocka_unit_test(unreachable_networks),
+        cmocka_unit_test(capabilities_always_fit),
+        cmocka_unit_test(capabilities_are_guessed_without_the_extension),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Features that are active only while every live speaker supports them. Each speaker advertises a
+ * set of capabilities, with one bit for each feature. MetalLB's speakers have none.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The values are bit numbers in the gossip metadata: only append. */
+enum feature {
+    FEATURE_FAST_DETECTION, /* also depends on settings: membership/member_features.h */
+    FEATURE_INTERFACES,     /* the election uses the interfaces and subnets of the nodes */
+    FEATURE_CONFLICTS,      /* nodes can be told from other hosts by their MAC addresses */
+    FEATURE_YIELD,          /* ANNOTATION_YIELD */
+    FEATURE_HOMES,          /* ANNOTATION_HOME */
+    FEATURE_HANDOVER,       /* announce/handover_wire.h */
+    FEATURE_REACHABILITY,   /* monitor/reachability.h */
+    FEATURE_LAST_RESORT,    /* weak evidence only lowers the rank of a node */
+};
+enum { FEATURES = FEATURE_LAST_RESORT + 1 };
+
+#define CAPABILITY(feature) (UINT32_C(1) << (feature))
+#define CAPABILITIES_ALL (CAPABILITY(FEATURES) - 1)
+
+const char *feature_name(enum feature f);    /* "conflict-detection" */
+uint32_t capability_named(const char *name); /* 0 if this release does not know the name */
+
+/* What can be seen in the report of a release that does not advertise capabilities. */
+struct legacy_report {
+    size_t mac_count;
+    bool knows_homes, knows_handover, is_witness;
+};
+enum { LEGACY_MACS_MAX = 8 }; /* such a release truncates its list at this length */
+
+/* Must match what those releases conclude about each other, or elections would differ. */
+uint32_t capabilities_guess(struct legacy_report r);
+
+/* The state of all features in a cluster. Start with zeros, and add each live speaker. */
+struct features {
+    uint32_t inactive;
+    const char *blockers[FEATURES]; /* borrowed; the first node by name that blocks it, or NULL */
+};
+
+void features_add_speaker(struct features *all, const char *node, uint32_t capabilities);
+
+static inline bool feature_is_active(struct features all, enum feature f)
+{
+    return (all.inactive & CAPABILITY(f)) == 0;
+}
