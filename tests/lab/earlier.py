@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Earlier releases of SteelLB, made from the history of this repository by their own tools. All of them have the version 0.1.0.
+"""Earlier releases of SteelLB, made from the history of this repository by their own tools.
 
     deploy_of("e0c7c35") / "chart" / "steellb"
     image_of("e0c7c35")                                an archive, as of `docker save`
@@ -17,8 +17,8 @@ import pytest
 from lab.programs import ROOT
 from source import CACHE
 
-COMMITS = ("1023b5d", "e0c7c35", "cdf94ec0")
-THEIR_VERSION = "0.1.0"
+VERSIONS = {"1023b5d": "0.1.0", "e0c7c35": "0.1.0", "cdf94ec0": "0.1.0", "50a9457": "0.2.0-dev.20261227065552.g50a9457"}
+COMMITS = tuple(VERSIONS)
 KEPT = CACHE / "releases"
 
 

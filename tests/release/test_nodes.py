@@ -13,6 +13,7 @@ import time
 import pytest
 import yaml
 
+import bundles
 from lab import earlier, runtime, web
 from lab.admission import enforcing
 from lab.client import ApiError
@@ -77,7 +78,7 @@ class Site:
 
     def push(self, commit):
         self.run("skopeo", "--insecure-policy", "copy", "--dest-tls-verify=false", f"docker-archive:{earlier.image_of(commit)}",
-                 f"docker://{self.repository}:{earlier.THEIR_VERSION}")
+                 f"docker://{self.repository}:{earlier.VERSIONS[commit]}")
 
     def until_running(self, version, prefix):
         """All Pods run that version, and none has restarted. Returns their uids."""
@@ -167,9 +168,9 @@ def test_install_by_the_one_file(site):
     site.announce()
 
 
-def check_there_and_back(site, prefix, upgrade, roll_back):
+def check_there_and_back(site, commit, prefix, upgrade, roll_back):
     """At the end, the earlier controller must still allocate."""
-    first = site.until_running(earlier.THEIR_VERSION, prefix)
+    first = site.until_running(earlier.VERSIONS[commit], prefix)
     site.announce()
     with site.traffic("upgrade"):
         upgrade()
@@ -177,7 +178,7 @@ def check_there_and_back(site, prefix, upgrade, roll_back):
     assert site.nodes_that_pulled() == set(NODES)
     with site.traffic("rollback"):
         roll_back()
-        third = site.until_running(earlier.THEIR_VERSION, prefix)
+        third = site.until_running(earlier.VERSIONS[commit], prefix)
     assert not first & second and not second & third
     site.admin.delete("Service", "web-0", "default")
     site.admin.create(web.of_pods("later"))
@@ -191,7 +192,16 @@ def test_upgrade_by_the_chart(site, commit):
     site.lab.plane.create_namespace(NAMESPACE, {"pod-security.kubernetes.io/enforce": "privileged"})
     site.run("helm", "install", "metallb", earlier.deploy_of(commit) / "chart" / "steellb", "--namespace", NAMESPACE,
              "--set", "image.repository=" + site.repository)
-    check_there_and_back(site, "metallb-", lambda: site.follow("With the chart"), lambda: site.follow("Roll back the chart"))
+    check_there_and_back(site, commit, "metallb-", lambda: site.follow("With the chart"), lambda: site.follow("Roll back the chart"))
+    assert "\ncommit " + commit in site.follow("From which release")
+
+
+def test_upgrade_from_a_packaged_chart(site):
+    commit = "50a9457"
+    site.push(commit)
+    chart = bundles.chart(site.folder, site.repository, earlier.VERSIONS[commit], source=earlier.deploy_of(commit) / "chart" / "steellb")
+    site.run("helm", "install", "metallb", chart, "--namespace", NAMESPACE, "--create-namespace")
+    check_there_and_back(site, commit, "metallb-", lambda: site.follow("With the chart"), lambda: site.follow("Roll back the chart"))
     assert "\ncommit " + commit in site.follow("From which release")
 
 
@@ -201,4 +211,4 @@ def test_upgrade_by_the_one_file(site):
     (site.folder / "kustomization.yaml").write_text(yaml.safe_dump({"resources": ["deploy/full"],
                                                                     "images": [{"name": "steellb", "newName": site.repository}]}))
     site.run("kubectl", "apply", "-k", ".")
-    check_there_and_back(site, "", lambda: site.follow("With the one file"), lambda: site.run("kubectl", "apply", "-k", "."))
+    check_there_and_back(site, "e0c7c35", "", lambda: site.follow("With the one file"), lambda: site.run("kubectl", "apply", "-k", "."))
