@@ -1,5 +1,5 @@
 # Helpers of the bench scripts; built with the rest so that they keep compiling.
-foreach name : ['arp_load', 'arp_unfiltered', 'connect']
+foreach name : ['arp_load', 'arp_unfiltered']
   executable(name, name + '.c', dependencies: base)
 endforeach
 executable('bgp_rib', 'bgp_rib.c', dependencies: [bgp, rib_message])

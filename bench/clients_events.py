@@ -1,0 +1,346 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The events of clients.py. Each starts on a healthy cluster, hits one node, and undoes its changes."""
+import contextlib
+import dataclasses
+import functools
+import os
+import pathlib
+import signal
+import time
+import typing
+
+from clients_cluster import Cluster, container, is_running, service_name, wait
+from clients_meter import Meter, say
+from clients_network import BRIDGE, Layout
+from clients_products import OUR_IMAGE, TITLES
+from lab import cgroups, earlier, kubelets
+from lab.netns import until
+from lab.objects import NAMESPACE, pool
+
+GIVE_UP_S = 60
+SPREAD_S = 3  # for a change of one node to reach the other speakers
+
+
+def neighbor_of(cluster: Cluster, node: str) -> str:
+    return cluster.nodes[cluster.nodes.index(node) - 1]
+
+
+def processes(cluster: Cluster, pod: dict) -> list[int]:
+    """The processes of a Pod, without its sandbox and the container runtime."""
+    found = []
+    for pid in cgroups.processes(cluster.lab.net.tag, "pod" + pod["metadata"]["uid"]):
+        with contextlib.suppress(OSError):
+            if not pathlib.Path(f"/proc/{pid}/comm").read_text().startswith(("pause", "runc")):
+                found.append(pid)
+    return found
+
+
+def until_moved(cluster: Cluster, meter: Meter, node: str) -> None:
+    """Waits until the client uses another node. If it never does, the results show that."""
+    with contextlib.suppress(AssertionError):
+        until(lambda: all(meter.owners(ip)[-1:] != [node] for ip in cluster.network.layer2[node]), GIVE_UP_S, step=0.05)
+
+
+def recover(cluster: Cluster) -> None:
+    """Waits for delayed reactions, and for the move back, which also breaks connections."""
+    time.sleep(SPREAD_S)
+    cluster.until_announced()
+
+
+def quiet(_cluster: Cluster, meter: Meter, node: str) -> None:
+    with meter.measure("nothing happens", node):
+        time.sleep(3)
+
+
+# --- speakers ---
+
+def pause_speaker(cluster: Cluster, node: str, seconds: float) -> None:
+    [pid] = processes(cluster, cluster.speaker(node))
+    os.kill(pid, signal.SIGSTOP)
+    time.sleep(seconds)
+    os.kill(pid, signal.SIGCONT)
+
+
+def stall(cluster: Cluster, meter: Meter, node: str, seconds: float) -> None:
+    with meter.measure(f"a speaker stalls for {seconds:g} s", node):
+        pause_speaker(cluster, node, seconds)
+        recover(cluster)
+
+
+def crash(cluster: Cluster, meter: Meter, node: str) -> None:
+    pod = cluster.speaker(node)
+    if pod["status"]["containerStatuses"][0]["restartCount"]:  # the kubelet would delay a second restart by 10 s
+        cluster.admin.delete("Pod", pod["metadata"]["name"], NAMESPACE)
+        wait(lambda: is_running(cluster.speaker(node)), "a new speaker is ready")
+        recover(cluster)
+        pod = cluster.speaker(node)
+    with meter.measure("a speaker crashes, and the kubelet restarts it", node):
+        [pid] = processes(cluster, pod)
+        os.kill(pid, signal.SIGKILL)
+        killed = time.monotonic()
+        until(lambda: set(processes(cluster, pod)) - {pid}, GIVE_UP_S, "the speaker is restarted", step=0.25)
+        say(f"the kubelet restarted the speaker after {time.monotonic() - killed:.1f} s")
+        recover(cluster)
+
+
+def pin(pid: int, cpus: set[int]) -> None:
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        for thread in os.listdir(f"/proc/{pid}/task"):
+            os.sched_setaffinity(int(thread), cpus)
+
+
+def busy(cluster: Cluster, meter: Meter, node: str) -> None:
+    """The Pod and the speaker share one core, as on a node whose cores are all busy. The failure shows whether the timeout has grown."""
+    cpus = os.sched_getaffinity(0)
+    cluster.avoid(node)
+    [speaker] = processes(cluster, cluster.speaker(node))
+    with meter.measure("a busy Pod competes with a speaker for 20 s", node):
+        cluster.add_pod("busy", node, {}, container("1", args=["busy"]))
+        wait(lambda: is_running(cluster.admin.get("Pod", "busy", "default")), "the busy Pod runs")
+        for pid in speaker, *processes(cluster, cluster.admin.get("Pod", "busy", "default")):
+            pin(pid, {max(cpus)})
+        time.sleep(20)
+        cluster.admin.delete("Pod", "busy", "default")
+        pin(speaker, cpus)
+        cluster.until_announced()
+    with meter.measure("the node of the busy Pod then fails", node):
+        fail_until_moved(cluster, meter, node)
+        recover(cluster)
+
+
+def restart(cluster: Cluster, meter: Meter, _node: str) -> None:
+    with meter.measure("rolling restart of the speakers", *cluster.nodes):
+        cluster.lab.kubectl("rollout", "restart", "daemonset/metallb-speaker", "--namespace", NAMESPACE)
+        cluster.until_rolled_out()
+        recover(cluster)
+
+
+def upgrade(cluster: Cluster, meter: Meter, _node: str) -> None:
+    with meter.measure("`helm upgrade` to this release", *cluster.nodes):
+        cluster.helm("upgrade", "steellb")
+        recover(cluster)
+    assert all(cluster.speaker(node)["spec"]["containers"][0]["image"] == OUR_IMAGE for node in cluster.nodes)
+
+
+def adopt(cluster: Cluster, meter: Meter, _node: str) -> None:
+    with meter.measure("`steellb adopt --apply`", *cluster.nodes):
+        cluster.lab.run("plane", "steellb", "adopt", "--apply", "--image", OUR_IMAGE)
+        cluster.installed = "adopted"
+        recover(cluster)
+
+
+# --- nodes ---
+
+def fail_until_moved(cluster: Cluster, meter: Meter, node: str) -> None:
+    with cluster.network.silenced(node):
+        time.sleep(1)
+        until_moved(cluster, meter, node)
+        time.sleep(0.3)
+
+
+def in_turn(cluster: Cluster, meter: Meter, node: str) -> None:
+    due = 0.0
+    for ordinal in "first", "second", "third":
+        cluster.avoid(node)
+        with meter.measure(f"three nodes fail in turn: the {ordinal}", node):
+            time.sleep(max(0, due - time.monotonic()))
+            fail_until_moved(cluster, meter, node)
+            due = time.monotonic() + 10
+            recover(cluster)
+        node = neighbor_of(cluster, node)
+
+
+def death(cluster: Cluster, meter: Meter, node: str) -> None:
+    with contextlib.ExitStack() as fault, meter.measure("a node dies with one of the Pods", node):
+        fault.enter_context(cluster.network.silenced(node))
+        wait(lambda: not all(map(is_running, cluster.pods())), "Kubernetes notices the failure")
+        time.sleep(SPREAD_S)
+
+
+def reboot(cluster: Cluster, meter: Meter, node: str) -> None:
+    """Only the return is measured. The processes end before the link does, so the router sees the BGP session close."""
+    lab, network, pod = cluster.lab, cluster.network, cluster.speaker(node)
+    cluster.avoid(node)
+    kubelets.end_tree(lab.nodes[node])
+    lab.plane.proxies[node].kill()
+    lab.net.run(node, "nft", "flush", "ruleset")  # also removes the rules of iptables-nft
+    with contextlib.ExitStack() as fault:
+        fault.enter_context(network.unplugged(node))
+        time.sleep(8)
+        wait(lambda: not {node, None} & set(network.owners(network.layer2[node])), f"the IPs have left {node}")
+        with meter.measure("a node boots, and kube-proxy starts 20 s after the speaker", node):
+            fault.close()
+            lab.nodes[node].start()
+            wait(lambda: processes(cluster, pod), "the speaker starts")
+            time.sleep(20)
+            lab.plane.proxies[node].start()
+            recover(cluster)
+
+
+# --- links ---
+
+def blip(cluster: Cluster, meter: Meter, node: str) -> None:
+    with meter.measure("a node is cut off for 1 s", node):
+        with cluster.network.silenced(node):
+            time.sleep(1)
+        recover(cluster)
+
+
+def isolated(cluster: Cluster, meter: Meter, node: str) -> None:
+    cluster.avoid(node)
+    with meter.measure("a node loses the cluster network for 25 s: the other nodes' IPs", *(n for n in cluster.nodes if n != node)):
+        with cluster.network.unplugged(node):
+            time.sleep(25)
+        recover(cluster)
+
+
+def flap(cluster: Cluster, meter: Meter, node: str) -> None:
+    """The stall gives the two nodes different timeouts for each other, so that the faulty one is the first to miss its peer."""
+    cluster.avoid(node)
+    pause_speaker(cluster, node, 1.5)
+    recover(cluster)
+    with meter.measure("one of two nodes has a flapping link: the other node's IPs", neighbor_of(cluster, node)):
+        for seconds in 2.5, 1, 2.5:
+            with cluster.network.unplugged(node):
+                time.sleep(seconds)
+            time.sleep(5)
+
+
+def lone_bridge(cluster: Cluster, meter: Meter, node: str) -> None:
+    network, guest = cluster.network, "vm-" + node
+    with meter.measure_ips("the only node's bridge has no uplink for 10 s: its VM", network.layer2[node], guest):
+        with network.unplugged(node + "-eth1"):
+            time.sleep(SPREAD_S)
+            network.ip(guest, "neigh flush dev eth0")  # as when the entries expire
+            time.sleep(10 - SPREAD_S)
+
+
+def client_link(cluster: Cluster, meter: Meter, node: str, keeps_carrier: bool) -> None:
+    title = "the switch drops a node's frames in the clients' network" if keeps_carrier else "a node's bridge loses its uplink"
+    with contextlib.ExitStack() as fault, meter.measure(title, node):
+        fault.enter_context((cluster.network.silenced if keeps_carrier else cluster.network.unplugged)(node + "-eth1"))
+        until_moved(cluster, meter, node)
+
+
+# --- unequal nodes ---
+
+def many_addresses(cluster: Cluster, meter: Meter, node: str) -> None:
+    """The node would win the election by its hash, but is not connected to the clients."""
+    network = cluster.network
+    own = f"{network.node_ips[node]}{network.length} dev {BRIDGE}"
+    more = [f"198.18.{100 + i}.1/24 dev eth0" for i in range(17)]
+    network.ip(node, "addr del " + own)
+    with network.silenced(node + "-eth1"):
+        time.sleep(SPREAD_S)
+        with meter.measure_ips("a node in another subnet gets 17 more addresses", network.layer2[node]):
+            network.ip(node, *("addr add " + address for address in more))
+            time.sleep(SPREAD_S)
+            network.ip("user", "neigh flush dev eth0")  # as when the entries expire
+            time.sleep(SPREAD_S)
+    network.ip(node, "addr add " + own, *("addr del " + address for address in more))
+
+
+def conflict(cluster: Cluster, meter: Meter, node: str, title: str) -> None:
+    """The client talks to two hosts whose IPs are then given to Services. Another node than `node` is elected for them."""
+    network, net = cluster.network, cluster.lab.net
+    ips = network.spare[neighbor_of(cluster, node)]
+    hosts = [f"host{len(net.namespaces) + i}" for i in range(len(ips))]
+    for host, ip in zip(hosts, ips, strict=True):
+        network.add_host(host, ip)
+        net.popen(host, cluster.lab.folder / "images" / "echo")
+    spare = pool("spare", *(ip + network.host_length for ip in ips))
+    spare["metadata"]["annotations"] = {"steellb.io/in-use": "hold"}
+    cluster.apply(spare)
+    time.sleep(SPREAD_S)
+    with meter.measure_ips(title + ": a host whose IP is given to a Service", ips):
+        cluster.add_services(ips)
+        wait(lambda: all(cluster.admin.get("Service", service_name(ip), "default")["status"]["loadBalancer"] for ip in ips),
+             "the Services have their IPs")
+        time.sleep(SPREAD_S)
+    for host, ip in zip(hosts, ips, strict=True):
+        cluster.admin.delete("Service", service_name(ip), "default")
+        network.ip("lan", "link del " + host)
+    cluster.admin.delete("IPAddressPool", "spare", NAMESPACE)
+
+
+def many_interfaces(cluster: Cluster, meter: Meter, node: str) -> None:
+    cluster.network.ip(node, *(f"link add lan{i} up type bridge" for i in range(8)))
+    conflict(cluster, meter, node, "a node has 8 more interfaces")
+    cluster.network.ip(node, *(f"link del lan{i}" for i in range(8)))
+
+
+def no_interface(cluster: Cluster, meter: Meter, node: str) -> None:
+    def rename(old: str, new: str) -> None:
+        cluster.network.ip(node, f"link set {old} down", f"link set {old} name {new}", f"link set {new} up")
+
+    rename(BRIDGE, "other0")
+    cluster.advertise(interfaces=[BRIDGE])
+    conflict(cluster, meter, node, "a node lacks the advertised interface")
+    rename("other0", BRIDGE)
+    cluster.advertise()
+
+
+# --- Pods ---
+
+def rollout(cluster: Cluster, meter: Meter, _node: str, replicas: int) -> None:
+    cluster.deploy(replicas)
+    with meter.measure(f"rolling update of {replicas} Pods" if replicas > 1 else "three rolling updates of a single Pod", *cluster.nodes):
+        for _ in range(1 if replicas > 1 else 3):
+            before = cluster.pods()[0]["spec"]["nodeName"]
+            cluster.lab.kubectl("rollout", "restart", "deployment/echo")
+            cluster.until_deployed(replicas)
+            assert replicas > 1 or cluster.pods()[0]["spec"]["nodeName"] != before, "the new Pod is on the same node"
+
+
+def scale(cluster: Cluster, meter: Meter, _node: str) -> None:
+    cluster.deploy(6)
+    with meter.measure("from 6 Pods to 1, and back", *cluster.nodes):
+        cluster.deploy(1)
+        cluster.deploy(6)
+
+
+def drain(cluster: Cluster, meter: Meter, node: str) -> None:
+    cluster.deploy(6)
+    with meter.measure("`kubectl drain`", node):
+        cluster.lab.kubectl("drain", node, "--ignore-daemonsets", "--delete-emptydir-data")
+        cluster.until_deployed(6)
+    cluster.lab.kubectl("uncordon", node)
+
+
+@dataclasses.dataclass(frozen=True)
+class Event:
+    play: typing.Callable[[Cluster, Meter, str], None]
+    layout: Layout = Layout(3)
+    repeats: int = 1
+    products: tuple[str, ...] = tuple(TITLES)
+
+
+SPLIT = Layout(3, is_split=True)
+# Short stalls come first, because a timeout that has grown in other events would hide them.
+GROUPS = {
+    "health": {"quiet": Event(quiet),
+               "stall0.5": Event(functools.partial(stall, seconds=0.5), repeats=2),
+               "stall2": Event(functools.partial(stall, seconds=2), repeats=2),
+               "crash": Event(crash, repeats=2),
+               "in-turn": Event(in_turn),
+               "busy": Event(busy),
+               "reboot": Event(reboot),
+               "interfaces": Event(many_interfaces, SPLIT),
+               "no-interface": Event(no_interface, SPLIT),
+               "addresses": Event(many_addresses, SPLIT),
+               "isolated": Event(isolated, SPLIT),
+               "flap": Event(flap, Layout(2)),
+               "lone-bridge": Event(lone_bridge, Layout(1, is_split=True))},
+    "outages": {"blip": Event(blip),
+                "death": Event(death),
+                "uplink": Event(functools.partial(client_link, keeps_carrier=False), SPLIT),
+                "port": Event(functools.partial(client_link, keeps_carrier=True), SPLIT)},
+    "pods": {"rollout": Event(functools.partial(rollout, replicas=2)),
+             "rollout1": Event(functools.partial(rollout, replicas=1)),
+             "rollout20": Event(functools.partial(rollout, replicas=20)),
+             "scale": Event(scale),
+             "drain": Event(drain)},
+    "upgrades": {"restart": Event(restart),
+                 "upgrade": Event(upgrade, products=("metallb", *earlier.COMMITS)),
+                 "adopt": Event(adopt, products=("metallb",))}}
+EVENTS = {name: event for group in GROUPS.values() for name, event in group.items()}

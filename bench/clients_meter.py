@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the client of clients.py during an event, and collects what it saw."""
+import contextlib
+import dataclasses
+import itertools
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import time
+import typing
+
+import clients_traffic
+from clients_network import Network
+from clients_results import COLUMNS, Result, row
+
+TAIL_S = 2  # after an event, so that every open connection sends again
+
+
+def say(text: str) -> None:
+    print(f"{time.strftime('%T')} load {os.getloadavg()[0]:.0f}: {text}", file=sys.stderr, flush=True)
+
+
+class Meter:
+    def __init__(self, network: Network, product: str, rate: int, results: list[Result], raw: typing.TextIO | None):
+        self.network, self.product, self.rate, self.results, self.raw = network, product, rate, results, raw
+        self.neighbors = pathlib.Path(network.net.folder, "neighbors")
+
+    def owners(self, ip: str) -> list[str]:
+        """The nodes to which the client has sent traffic for a Layer 2 IP during this measurement, in order."""
+        macs = re.findall(rf"^{re.escape(ip)} .*lladdr (\S+) ", self.neighbors.read_text(), re.MULTILINE)
+        return [self.network.macs.get(mac, "another host") for mac, _ in itertools.groupby(macs)]
+
+    def measure(self, event: str, *nodes: str) -> typing.ContextManager[None]:
+        """Measures the Layer 2 IPs of these nodes and the BGP IPs during a block."""
+        return self.measure_ips(event, [ip for node in nodes for ip in self.network.layer2[node]] + self.network.bgp)
+
+    @contextlib.contextmanager
+    def measure_ips(self, event: str, ips: list[str], ns: str = "user") -> typing.Iterator[None]:
+        network, net = self.network, self.network.net
+        sources = {ip: next(network.sources) for ip in ips}  # new ones, because conntrack remembers the flows of earlier events
+        network.ip(ns, *(f"addr replace {source}{network.length} dev eth0" for source in sources.values()), "neigh flush dev eth0")
+        with self.neighbors.open("w") as log:
+            monitor = net.popen(ns, "ip", "monitor", "neigh", stdout=log)
+        client = net.popen(ns, sys.executable, clients_traffic.__file__, self.rate, *map(",".join, sources.items()),
+                           stdout=subprocess.PIPE, text=True)
+        assert client.stdout.readline() == "ready\n", "the client did not start"
+        yield
+        time.sleep(TAIL_S)
+        client.terminate()
+        counts = json.load(client.stdout)
+        net.stop(client)
+        net.stop(monitor)
+        network.ip(ns, *(f"addr del {source}{network.length} dev eth0" for source in sources.values()))
+        self._record([Result(event, self.product, COLUMNS[2 * (ip in network.bgp) + i % 2], ip, clients_traffic.Counts(**counts[i]),
+                             self.owners(ip)) for i, ip in enumerate(ips)])
+
+    def _record(self, results: list[Result]) -> None:
+        self.results.extend(results)
+        say(row(results))
+        for result in results if self.raw else ():
+            print(json.dumps(dataclasses.asdict(result)), file=self.raw, flush=True)

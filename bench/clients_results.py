@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The results of clients.py, and their Markdown table."""
+import dataclasses
+
+from clients_products import TITLES
+from clients_traffic import Counts
+
+COLUMNS = ("Layer 2, Cluster", "Layer 2, Local", "BGP, Cluster", "BGP, Local")
+
+
+@dataclasses.dataclass
+class Result:
+    """What the client saw of one IP during one event."""
+    event: str
+    product: str
+    column: str
+    ip: str
+    counts: Counts
+    owners: list[str]  # the successive values in the client's neighbor cache; empty for BGP
+
+
+def cell(results: list[Result]) -> str:
+    counts = [result.counts for result in results]
+    if not counts:
+        return "-"
+    if any(c.lost == c.tried and not c.opened for c in counts):
+        return "never answers"
+    return f"{max(c.broken for c in counts):,} / {max(c.lost for c in counts):,} / {max(c.gap for c in counts):.1f} s"
+
+
+def row(results: list[Result]) -> str:
+    """The worst values among the results of one event and product."""
+    cells = [cell([result for result in results if result.column == column]) for column in COLUMNS]
+    moves = max(len(result.owners[1:]) for result in results)
+    return f"| {results[0].event} | {TITLES[results[0].product]} | {' | '.join(cells)} | {moves} |"
+
+
+def table(results: list[Result]) -> str:
+    events: dict[str, dict[str, list[Result]]] = {}
+    for result in results:
+        events.setdefault(result.event, {}).setdefault(result.product, []).append(result)
+    head = ("open connections broken / new connections lost / longest UDP gap", "product", *COLUMNS, "Layer 2 moves")
+    return "\n".join([f"| {' | '.join(head)} |", "|---" * len(head) + "|",
+                      *(row(group) for products in events.values() for group in products.values())])

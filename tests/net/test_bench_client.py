@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The client of bench/clients.py must count faults, or the benchmark would report zeros for every product."""
+import json
+import subprocess
+import sys
+
+from lab import images, lan
+from lab.netns import until
+from lab.programs import PATIENCE, ROOT
+
+
+def test_faults_are_counted_for_the_ip_that_has_them(net):
+    healthy, faulty = "192.0.2.1", "192.0.2.2"
+    lan.namespaces(net, "host")
+    lan.address(net, "host", "lo", healthy, faulty)
+    net.popen("host", images.compiled("echo", net.folder))
+    client = net.popen("host", sys.executable, ROOT / "bench" / "clients_traffic.py", 50, f"{healthy},{healthy}", f"{faulty},{faulty}",
+                       stdout=subprocess.PIPE, text=True)
+    assert client.stdout.readline() == "ready\n"
+    net.run("host", "nft", "-f", "-", stdin=f"""table ip fault {{ chain input {{ type filter hook input priority 0
+        ip daddr {faulty} tcp dport 8080 reject with tcp reset
+        ip daddr {faulty} udp dport 8080 drop; }}; }}\n""")
+    until(lambda: not net.run("host", "ss", "-Htn", "state", "established", "dst", faulty + ":8080"), PATIENCE, "all are reset", step=0.2)
+    client.terminate()
+    good, bad = json.load(client.stdout)
+    assert (good["opened"], good["broken"], good["lost"]) == (100, 0, 0) and good["tried"] > 0
+    assert (bad["opened"], bad["broken"]) == (100, 100) and bad["lost"] > 0 and bad["gap"] > 0
