@@ -272,16 +272,16 @@ static void an_isolated_node_decides_nothing(void **state)
 
 /* Each of two nodes regards the other as out. When they hear each other again, both must be back at
  * once, since no node would serve otherwise. */
-/* Gossip drops the members of an isolated node one by one, and the last one is out for it. */
+/* A node that loses its peers one by one cannot tell that it is isolated, and puts the last out. */
 static void an_isolated_node_brings_no_verdict_back(void **state)
 {
     struct sim *s = set_up(1, 3);
 
     (void)state;
     sim_cut(s, 1, 0, true);
-    sim_cut(s, 1, 2, true);
     sim_run(s, 5 * SEC);
     sim_set_peers(s, 1, 6);
+    sim_cut(s, 1, 2, true);
     sim_run(s, 5 * SEC);
     assert_true(s->nodes[1].sees_out[2]);
     sim_cut(s, 1, 0, false);
