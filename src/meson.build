@@ -18,6 +18,7 @@ if is_whole
   subdir('bgp')
   subdir('bfd')
   subdir('peering')
+  subdir('health')
   subdir('gossip')
   subdir('heartbeat')
   subdir('membership')

@@ -12,7 +12,6 @@
 /* How long after a partition the size of each side decides between two owners. */
 #define REGAINED_NS (10 * NS_PER_SEC)
 
-#define REUNION_NS (3 * NS_PER_SEC) /* after a partition, all nodes are back within this time */
 #define RESUMED_NS (1 * NS_PER_SEC) /* longer than the contest that an old frame begins */
 #define BACKLOG_NS (10 * NS_PER_MS) /* time that a resumed process needs to empty its socket */
 
@@ -51,14 +50,14 @@ static bool is_within(struct mono end, struct mono now, int64_t ns)
 static bool has_resumed(const struct handover_peers *p, struct mono now, int64_t within_ns)
 {
     return p->options.membership != NULL &&
-           is_within(membership_isolation_ended(p->options.membership), now, within_ns);
+           is_within(membership_self(p->options.membership).back, now, within_ns);
 }
 
 /* The peer stayed away for long after this node had heard others again. */
 static bool has_returned_later(const struct handover_peers *p, const struct peer_entry *e)
 {
     return mono_is_set(e->regained) &&
-           mono_sub(e->regained, membership_isolation_ended(p->options.membership)) >= REUNION_NS;
+           mono_sub(e->regained, membership_self(p->options.membership).back) >= SELF_JUST_BACK_NS;
 }
 
 /* A node that was cut off or stopped need not have noticed that its peers were gone. */
@@ -69,7 +68,7 @@ static uint16_t company_towards(const struct handover_peers *p, const struct pee
         return 1;
     if (is_within(e->regained, now, REGAINED_NS))
         return e->company;
-    return membership_is_unheard(p->options.membership) ? 1 : HANDOVER_COMPANY_ALL;
+    return membership_self(p->options.membership).has_majority ? HANDOVER_COMPANY_ALL : 1;
 }
 
 static struct handover_view own_view(const struct handover_peers *p)
@@ -141,7 +140,7 @@ static uint16_t company_now(const struct handover_peers *p, struct mono now)
     for (size_t i = 0; i < p->count; i++) {
         const struct peer_entry *e = &p->entries[i];
 
-        if (is_within(e->regained, now, REUNION_NS) && e->company < least)
+        if (is_within(e->regained, now, SELF_JUST_BACK_NS) && e->company < least)
             least = e->company;
     }
     return least;

@@ -144,20 +144,6 @@ static bool has_just_joined(const struct moves *m, const struct move *v)
            mono_sub(mono_now(), m->joined) < JOINED_NS;
 }
 
-static void count_alive(const struct membership_peer *p, void *arg)
-{
-    *(size_t *)arg += p->alive;
-}
-
-/* The last of two nodes cannot tell whether the other one has gone on answering. */
-static bool is_alone(const struct moves *m)
-{
-    size_t alive = 0;
-
-    membership_each(m->membership, count_alive, &alive);
-    return alive <= 1;
-}
-
 /* Why the previous owner lost the address. Stores the ms since it was last heard, if known. */
 static const char *why_lost(const struct moves *m, const struct move *v, const char *node,
                             int64_t *ret_silent_ms)
@@ -175,9 +161,10 @@ static const char *why_lost(const struct moves *m, const struct move *v, const c
         return l2_reason_name(reason);
     if (membership_loss(m->membership, node, &has_left, &silent_ns) && has_left)
         return "left";
-    if (membership_may_be_cut_off(m->membership))
+    if (membership_self(m->membership).state == SELF_ISOLATED)
         return CUT_OFF;
-    if (silent_ns >= 0 && !is_alone(m))
+    /* The last of two nodes cannot tell whether the other one has gone on answering. */
+    if (silent_ns >= 0 && !membership_self(m->membership).is_alone)
         *ret_silent_ms = silent_ns / NS_PER_MS;
     return "silent";
 }

@@ -192,6 +192,11 @@ void detector_set_ignored(struct detector *d, bool is_ignored)
     heartbeat_set_ignored(d->mesh, is_ignored);
 }
 
+void detector_set_no_carrier(struct detector *d, bool no_carrier)
+{
+    heartbeat_set_no_carrier(d->mesh, no_carrier);
+}
+
 void detector_announce_restart(struct detector *d)
 {
     if (!d->options.is_auto)
@@ -277,6 +282,12 @@ bool detector_is_out(const struct detector *d, uint64_t id)
         return ring_is_out(d->ring, id);
     }
     return false;
+}
+
+bool detector_is_isolated(const struct detector *d)
+{
+    return (d->kind == KIND_RING ? ring_self(d->ring) : heartbeat_self(d->mesh))->state ==
+           SELF_ISOLATED;
 }
 
 bool detector_is_mesh(const struct detector *d)

@@ -32,7 +32,8 @@ void detector_on_packet(struct detector *d, struct mono now, const uint8_t *byte
 /* A message of the kind HEARTBEAT_QUESTION, from the gossip. */
 void detector_on_question(struct detector *d, struct mono now, const uint8_t *bytes, size_t len);
 
-void detector_set_ignored(struct detector *d, bool is_ignored); /* heartbeat_set_ignored */
+void detector_set_ignored(struct detector *d, bool is_ignored);    /* heartbeat_set_ignored */
+void detector_set_no_carrier(struct detector *d, bool no_carrier); /* heartbeat_set_no_carrier */
 
 /* With --fast-detect=auto: asks the others to wait PATIENCE_MAX_NS for our next process. */
 void detector_announce_restart(struct detector *d);
@@ -47,13 +48,14 @@ struct mono detector_deadline(const struct detector *d); /* unset: there is noth
 /* The next heartbeat to send; false: none. Call it after every function above. */
 bool detector_next(struct detector *d, struct heartbeat_datagram *ret);
 
-/* Changes whenever a verdict changes, we start or stop hearing a node, or detector_is_blocked
- * changes. */
+/* Changes whenever a verdict changes, we start or stop hearing a node, or detector_is_blocked or
+ * detector_is_isolated changes. */
 uint64_t detector_version(const struct detector *d);
 
 /* `id`: heartbeat_id of a node's name, which may be ours. False if the node is in, or unknown. */
 bool detector_is_out(const struct detector *d, uint64_t id);
-bool detector_is_mesh(const struct detector *d); /* every node hears every other */
+bool detector_is_isolated(const struct detector *d); /* this node, judged by heartbeats alone */
+bool detector_is_mesh(const struct detector *d);     /* every node hears every other */
 /* Returns false if nothing is known about the node. */
 bool detector_view(const struct detector *d, uint64_t id, struct heartbeat_view *ret);
 /* The heartbeats of a live node do not arrive (heartbeat_contact.h). */

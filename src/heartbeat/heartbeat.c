@@ -256,6 +256,11 @@ void heartbeat_session_set_ignored(struct heartbeat_session *s, bool is_ignored)
     detector_set_ignored(s->fsm, is_ignored);
 }
 
+void heartbeat_session_set_no_carrier(struct heartbeat_session *s, bool no_carrier)
+{
+    detector_set_no_carrier(s->fsm, no_carrier);
+}
+
 /* The process may end before the next interval, so the heartbeats are repeated against loss. */
 void heartbeat_session_announce_restart(struct heartbeat_session *s)
 {

@@ -36,8 +36,10 @@ const char *heartbeat_session_set_peers(struct heartbeat_session *s,
 
 /* A message from the gossip. False if it is not from the `note` of another session. */
 bool heartbeat_session_take_note(struct heartbeat_session *s, const uint8_t *bytes, size_t len);
-void heartbeat_session_set_ignored(struct heartbeat_session *s,
-                                   bool is_ignored);                  /* see detector.h */
-void heartbeat_session_announce_restart(struct heartbeat_session *s); /* see detector.h */
+
+/* These work like their counterparts in detector.h. */
+void heartbeat_session_set_ignored(struct heartbeat_session *s, bool is_ignored);
+void heartbeat_session_set_no_carrier(struct heartbeat_session *s, bool no_carrier);
+void heartbeat_session_announce_restart(struct heartbeat_session *s);
 
 const struct detector *heartbeat_session_state(const struct heartbeat_session *s);

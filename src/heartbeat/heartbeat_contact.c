@@ -8,6 +8,8 @@ enum { ASK_DIV = 14 };  /* questions are timeout / ASK_DIV apart: eight before t
 enum { BLOCKED_ANSWERS = 4, OPEN_BEATS = 20 };
 
 #define LATE_NS (FAST_AUTO_INTERVAL_NS + FAST_AUTO_INTERVAL_NS / SLACK_DIV)
+/* If our own link fails, every peer has been silent for this long when the first one is missed. */
+#define QUIET_NS (LATE_NS + FAST_AUTO_INTERVAL_NS)
 #define BLOCKED_NS (1 * NS_PER_SEC)
 #define ASK_SILENT_NS                                                                              \
     (250 * NS_PER_MS) /* between questions to a peer that is missed or not met                     \
@@ -33,10 +35,9 @@ void contact_end(struct heartbeat_contact *c)
 /* A heartbeat or an answer from the process `boot`. */
 static void note_life(struct heartbeat_contact *c, struct mono now, uint64_t boot)
 {
-    if (c->asks && c->met && boot == c->boot && !c->blocked)
-        patience_note(&c->patience, now,
-                      mono_sub(now, c->heard) - FAST_AUTO_INTERVAL_NS - c->stall_ns);
-    c->stall_ns = 0;
+    if (c->asks && c->met && boot == c->boot && !c->blocked && !c->is_excused)
+        patience_note(&c->patience, now, mono_sub(now, c->heard) - FAST_AUTO_INTERVAL_NS);
+    c->is_excused = c->is_quiet = false;
     if (c->missed)
         c->steady = now;
     c->missed = false;
@@ -117,6 +118,25 @@ struct mono contact_missed_at(const struct heartbeat_contact *c, unsigned count)
     return mono_add(c->heard, contact_timeout_ns(c, count));
 }
 
+bool contact_tick(struct heartbeat_contact *c, struct mono now, unsigned count)
+{
+    bool times_out = mono_is_due(contact_missed_at(c, count), now);
+
+    c->missed = c->missed || times_out;
+    c->is_quiet =
+        c->missed || (c->asks && c->met && !c->blocked && mono_sub(now, c->heard) >= QUIET_NS);
+    if (mono_is_due(contact_ask_at(c), now)) {
+        c->asked = now;
+        c->question_due = true;
+    }
+    return times_out;
+}
+
+bool contact_is_accused(const struct heartbeat_contact *c, const struct self_health *self)
+{
+    return c->missed && self_may_vote(self, c->is_excused);
+}
+
 /* --- questions --- */
 
 struct mono contact_ask_at(const struct heartbeat_contact *c)
@@ -130,14 +150,6 @@ struct mono contact_ask_at(const struct heartbeat_contact *c)
                                    ? ASK_SILENT_NS
                                    : contact_timeout_ns(c, FAST_AUTO_COUNT) / ASK_DIV);
     return mono_before(late, again) ? again : late;
-}
-
-void contact_ask(struct heartbeat_contact *c, struct mono now)
-{
-    if (!mono_is_due(contact_ask_at(c), now))
-        return;
-    c->asked = now;
-    c->question_due = true;
 }
 
 void contact_write_question(struct heartbeat_contact *c, struct heartbeat_datagram *ret,
@@ -189,11 +201,6 @@ bool contact_only_answers(const struct heartbeat_contact *c)
 }
 
 /* --- stalls and outages --- */
-
-void contact_note_stall(struct heartbeat_contact *c, int64_t late_ns)
-{
-    c->stall_ns = late_ns + FAST_AUTO_INTERVAL_NS; /* it has begun up to an interval earlier */
-}
 
 void contact_excuse(struct heartbeat_contact *c, struct mono now, int64_t stall_ns)
 {

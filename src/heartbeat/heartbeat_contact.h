@@ -29,6 +29,7 @@
 
 #include "base/ip.h"
 #include "base/mono.h"
+#include "health/health_fsm.h"
 #include "heartbeat/heartbeat_patience.h"
 #include "heartbeat/question_wire.h"
 
@@ -42,6 +43,8 @@ struct heartbeat_contact {
     struct heartbeat_addr addr;
     bool met;            /* exchanges heartbeats with us from its process `boot` */
     bool missed;         /* no heartbeat for too long */
+    bool is_quiet;       /* it is missed, or would soon be with the shortest timeout */
+    bool is_excused;     /* this node was isolated or stalled since it last heard the peer */
     bool due;            /* a heartbeat is to be sent to it */
     uint64_t boot, seq;  /* of the last heartbeat; not trustworthy before `met` */
     uint64_t echo_floor; /* a new process must answer a heartbeat with a higher seq */
@@ -59,7 +62,6 @@ struct heartbeat_contact {
     struct mono asked;   /* the last question */
     struct mono proven;  /* the last question that it has answered */
     struct mono unheard; /* the first of `answers` */
-    int64_t stall_ns;    /* of our process, since `heard`: no delay of the peer */
     struct patience patience;
 };
 
@@ -89,10 +91,14 @@ int64_t contact_timeout_ns(const struct heartbeat_contact *c, unsigned count);
 /* When the peer times out unless a heartbeat arrives; unset: none is expected. */
 struct mono contact_missed_at(const struct heartbeat_contact *c, unsigned count);
 
+/* Sets `missed`, `is_quiet` and `question_due` when their time has come. Returns whether the peer
+ * is missed from now on. */
+bool contact_tick(struct heartbeat_contact *c, struct mono now, unsigned count);
+/* Our vote: whether we miss the peer, and the fault is not likely to be our own. */
+bool contact_is_accused(const struct heartbeat_contact *c, const struct self_health *self);
+
 /* When to ask the peer; unset: never. */
 struct mono contact_ask_at(const struct heartbeat_contact *c);
-/* Sets `question_due` if that time has come. */
-void contact_ask(struct heartbeat_contact *c, struct mono now);
 /* Processes an answer to this process. CONTACT_EARLY: the peer is not met. */
 enum contact_news contact_hear_answer(struct heartbeat_contact *c, struct mono now,
                                       const struct heartbeat_question *answer);
@@ -100,8 +106,6 @@ enum contact_news contact_hear_answer(struct heartbeat_contact *c, struct mono n
 /* Since its last heartbeat it has answered, and then a later question: it may soon be blocked. */
 bool contact_only_answers(const struct heartbeat_contact *c);
 
-/* Our heartbeats are `late_ns` late, so the peer's have waited for us. Call it before these. */
-void contact_note_stall(struct heartbeat_contact *c, int64_t late_ns);
 /* Extends the timeout by `stall_ns`, during which our process could not read heartbeats. */
 void contact_excuse(struct heartbeat_contact *c, struct mono now, int64_t stall_ns);
 
@@ -111,9 +115,6 @@ int64_t heartbeat_hold_ns(uint8_t level);
 
 /* An outage within this time after the previous one counts as flapping. */
 #define HEARTBEAT_FLAP_NS (300 * NS_PER_SEC)
-
-/* After a failure of the whole network, all nodes are back within this time. */
-#define HEARTBEAT_REUNION_NS (3 * NS_PER_SEC)
 
 /* --- inputs and outputs of the state machines --- */
 

@@ -14,6 +14,8 @@
  *            were alone like us
  *   in       out, says a node that was cut off from     in       raise its counter beyond that
  *            both of us
+ *   in       our own is out, says its only judge, and   in       raise its counter beyond that
+ *            we know of no fault of ours
  *   out      in, says itself after it was alone         out      raise its counter beyond that
  *   any      heartbeat with a higher counter            as told  take over the counter
  */
@@ -44,7 +46,7 @@ struct node {
     uint8_t level;    /* recent outages */
     struct mono back; /* when it last came back; unset: it was never out */
 
-    enum company company; /* whether it was alone, by its last heartbeat; unknown after a gap */
+    enum company company; /* whether it was alone, as its heartbeats say; unknown after a gap */
     enum vote votes[HEARTBEAT_NODES_MAX]; /* its votes, by index in heartbeat.nodes */
 };
 
@@ -55,12 +57,10 @@ struct heartbeat {
     uint64_t seq;                           /* of the last heartbeat, to any node */
     struct heartbeat_pace pace;
     int64_t named_interval_ns;
-    bool is_ignored;          /* heartbeat_set_ignored */
-    struct mono restored;     /* when all nodes were last brought back */
-    bool has_heard, is_alone; /* we have heard a node; and now hear none */
-    bool is_cut_off;          /* alone, after we have missed several nodes that were in */
-    bool was_alone;           /* is_alone, or less than HEARTBEAT_REUNION_NS ago */
-    struct mono reunited;     /* when we last ceased to be alone */
+    bool is_ignored;      /* heartbeat_set_ignored */
+    struct mono restored; /* when all nodes were last brought back */
+    bool no_carrier;      /* heartbeat_set_no_carrier */
+    struct self_health self;
     uint64_t version;
     uint64_t dropped[HEARTBEAT_DROPS];
 };
@@ -142,7 +142,9 @@ static enum vote vote_of(const struct heartbeat *h, const struct node *judge, si
     if (judge == s || !judge->present)
         return VOTE_NONE;
     if (judge == &h->nodes[0])
-        return !s->c.met ? VOTE_NONE : s->c.missed ? VOTE_MISSES : VOTE_HEARS;
+        return !s->c.met                             ? VOTE_NONE
+               : contact_is_accused(&s->c, &h->self) ? VOTE_MISSES
+                                                     : VOTE_HEARS;
     if (!judge->c.met)
         return VOTE_NONE;
     /* The vote of a judge that is itself silent does not count against other nodes. */
@@ -178,8 +180,6 @@ static bool is_missed(const struct heartbeat *h, size_t subject)
 
 static void put_out(struct heartbeat *h, struct mono now)
 {
-    if (h->is_cut_off)
-        return; /* gossip drops the others one by one: we would be the only judge of the last */
     for (size_t i = 0; i < h->used; i++) {
         struct node *n = &h->nodes[i];
 
@@ -231,28 +231,38 @@ static bool must_restore_all(const struct heartbeat *h, struct mono now)
            (!mono_is_set(h->restored) || mono_sub(now, h->restored) >= RESTORE_NS);
 }
 
-static void note_company(struct heartbeat *h, struct mono now)
+/* A node that is out is old news, unless it fell silent together with the last one. */
+static struct self_evidence evidence_of(const struct heartbeat *h)
 {
-    size_t heard = 0, lost = 0;
+    struct self_evidence e = {.no_carrier = h->no_carrier};
+    struct mono lately = mono_add(heartbeat_heard(h), -2 * h->options.interval_ns);
 
-    if (!h->options.is_auto)
-        return;
+    for (size_t i = 1; i < h->used; i++) {
+        const struct node *n = &h->nodes[i];
+
+        e.heard += n->c.met && !n->c.is_quiet;
+        e.lost += n->c.is_quiet && (!node_is_out(n) || mono_before(lately, n->c.heard));
+    }
+    return e;
+}
+
+static void update_self(struct heartbeat *h, struct mono now)
+{
+    bool knows_cause;
+
+    h->version += self_health_update(&h->self, now, evidence_of(h));
     for (size_t i = 1; i < h->used; i++) {
         struct node *n = &h->nodes[i];
 
-        if (hears(h, n))
-            heard++;
-        else
+        n->c.is_excused = n->c.is_excused || h->self.state == SELF_ISOLATED;
+        if (!hears(h, n))
             n->company = COMPANY_UNKNOWN;
-        lost += n->c.missed && !node_is_out(n) ? 1 : 0;
     }
-    if (h->is_alone && heard > 0)
-        h->reunited = now;
-    h->has_heard = h->has_heard || heard > 0;
-    h->is_alone = h->has_heard && heard == 0;
-    h->is_cut_off = h->is_alone && (h->is_cut_off || lost > 1);
-    h->was_alone = h->is_alone ||
-                   (mono_is_set(h->reunited) && mono_sub(now, h->reunited) < HEARTBEAT_REUNION_NS);
+    /* Each of two nodes is alone after any fault. The one that lost its carrier is held down. */
+    knows_cause = h->used == 2 && h->self.state != SELF_CONNECTED;
+    h->nodes[0].company = h->options.is_auto && self_was_alone(&h->self, now) && !knows_cause
+                              ? COMPANY_NONE
+                              : COMPANY_HAD;
 }
 
 /* The network has failed, and no node: we were alone, and so say all that we hear again. */
@@ -260,7 +270,7 @@ static bool all_were_alone(const struct heartbeat *h)
 {
     bool any = false;
 
-    if (!h->was_alone)
+    if (h->nodes[0].company != COMPANY_NONE)
         return false;
     for (size_t i = 1; i < h->used; i++) {
         if (h->nodes[i].company == COMPANY_HAD)
@@ -282,7 +292,7 @@ static void bring_back_reunited(struct heartbeat *h, struct mono now)
 
 static void verdicts_update(struct heartbeat *h, struct mono now)
 {
-    note_company(h, now);
+    update_self(h, now);
     if (all_were_alone(h)) {
         bring_back_reunited(h, now);
         return;
@@ -333,6 +343,7 @@ struct heartbeat *heartbeat_new(const struct heartbeat_options *options, struct 
     h->options.name = h->nodes[0].name;
     h->nodes[0].present = true;
     h->used = 1;
+    h->self = SELF_HEALTH_INIT;
     h->named_interval_ns = options->interval_ns;
     h->pace = (struct heartbeat_pace){.interval_ns = options->interval_ns, .next = now};
     return h;
@@ -455,7 +466,7 @@ static void note_stall(struct heartbeat *h, struct mono now)
     int64_t late_ns = pace_stall_ns(&h->pace, h->pace.next, now);
 
     for (size_t i = 1; i < h->used && late_ns > 0; i++)
-        contact_note_stall(&h->nodes[i].c, late_ns);
+        h->nodes[i].c.is_excused = true;
 }
 
 /* Whether the node was on our side while `regained` was not. */
@@ -479,6 +490,16 @@ static bool was_in_majority(const struct heartbeat *h, const struct node *regain
     return side >= 2 && 2 * side >= present;
 }
 
+/* Whether only the word of `from` stands against ours. Its own link may be the one that failed. */
+static bool is_only_judge(const struct heartbeat *h, const struct node *from)
+{
+    for (size_t i = 1; i < h->used; i++) {
+        if (&h->nodes[i] != from && h->nodes[i].present && !node_is_out(&h->nodes[i]))
+            return false;
+    }
+    return true;
+}
+
 /*
  * A node that was cut off has put out those that it missed, and brings these verdicts along. They
  * say nothing about nodes that have heard each other all the time, if these are at least half.
@@ -490,8 +511,12 @@ static bool is_outdated(const struct heartbeat *h, const struct node *from, cons
 {
     bool is_out = (e->epoch & 1) != 0;
 
-    if (e->epoch <= n->epoch || e->epoch == UINT32_MAX ||
-        mono_sub(now, from->c.steady) >= heartbeat_hold_ns(0))
+    if (e->epoch <= n->epoch || e->epoch == UINT32_MAX)
+        return false;
+    if (is_out && n == &h->nodes[0] && !node_is_out(n) && h->options.is_auto &&
+        h->self.state == SELF_CONNECTED && is_only_judge(h, from))
+        return true;
+    if (mono_sub(now, from->c.steady) >= heartbeat_hold_ns(0))
         return false;
     if (is_out ? !was_with_us(h, n, from) : n != from || !node_is_out(n) || !e->was_alone)
         return false;
@@ -621,11 +646,8 @@ static void extend_after_stall(struct heartbeat *h, struct mono now)
 static void notice_silence(struct heartbeat *h, struct mono now)
 {
     for (size_t i = 1; i < h->used; i++) {
-        struct node *n = &h->nodes[i];
-
-        if (!mono_is_due(contact_missed_at(&n->c, h->options.count), now))
+        if (!contact_tick(&h->nodes[i].c, now, h->options.count))
             continue;
-        n->c.missed = true;
         h->version++;
         send_soon(h, now);
     }
@@ -641,8 +663,6 @@ void heartbeat_tick(struct heartbeat *h, struct mono now)
 {
     extend_after_stall(h, now);
     notice_silence(h, now);
-    for (size_t i = 1; i < h->used; i++)
-        contact_ask(&h->nodes[i].c, now);
     verdicts_update(h, now);
     heartbeat_beat(h, now);
 }
@@ -650,6 +670,11 @@ void heartbeat_tick(struct heartbeat *h, struct mono now)
 void heartbeat_set_ignored(struct heartbeat *h, bool is_ignored)
 {
     h->is_ignored = is_ignored;
+}
+
+void heartbeat_set_no_carrier(struct heartbeat *h, bool no_carrier)
+{
+    h->no_carrier = no_carrier;
 }
 
 /* --- sending --- */
@@ -667,8 +692,8 @@ static struct heartbeat_entry entry_of(const struct heartbeat *h, const struct n
                                     .epoch = n->epoch,
                                     .level = n->level,
                                     .judges = n != &h->nodes[0] && n->c.met,
-                                    .missed = n->c.missed,
-                                    .was_alone = n == &h->nodes[0] && h->was_alone};
+                                    .missed = contact_is_accused(&n->c, &h->self),
+                                    .was_alone = n == &h->nodes[0] && n->company == COMPANY_NONE};
 }
 
 static void heartbeat_to(struct heartbeat *h, struct node *n, struct heartbeat_datagram *ret)
@@ -707,6 +732,11 @@ bool heartbeat_next(struct heartbeat *h, struct heartbeat_datagram *ret)
 }
 
 /* --- queries --- */
+
+const struct self_health *heartbeat_self(const struct heartbeat *h)
+{
+    return &h->self;
+}
 
 uint64_t heartbeat_version(const struct heartbeat *h)
 {

@@ -16,10 +16,9 @@
  * for 3 s; that time doubles with each recent outage, up to 60 s. If all nodes are out, the network
  * was the cause, and all are back at once, since no node would serve otherwise.
  *
- * The verdicts that a node has reached while it was cut off do not count when it is back. With
- * --fast-detect=auto, a node that has lost several others and hears none reaches no verdict. If all
- * nodes that meet again were alone, as after the reboot of a switch, none of them is kept out, and
- * the others have HEARTBEAT_REUNION_NS to follow.
+ * A node that is isolated (health/health_fsm.h) casts no vote. The verdicts that it has reached
+ * before it knew that do not count when it is back. With --fast-detect=auto, if all nodes that meet
+ * again were alone, as after the reboot of a switch, none of them is held down.
  *
  * A stall of our own process must not look like silence of the others. So the caller reads all
  * datagrams that have arrived before heartbeat_tick, and if that is called late, the time is added
@@ -54,6 +53,10 @@ void heartbeat_name_interval(struct heartbeat *h, int64_t interval_ns, bool at_o
 /* While the caller ignores the verdicts, a node is back when it was heard for an interval. */
 void heartbeat_set_ignored(struct heartbeat *h, bool is_ignored);
 
+/* Tells whether the link to the peers has lost its carrier. It counts from the next event on. */
+void heartbeat_set_no_carrier(struct heartbeat *h, bool no_carrier);
+const struct self_health *heartbeat_self(const struct heartbeat *h);
+
 /* Call it at heartbeat_deadline, which is always set, after heartbeat_on_packet for all datagrams
  * that have arrived. */
 void heartbeat_tick(struct heartbeat *h, struct mono now);
@@ -65,7 +68,7 @@ struct mono heartbeat_deadline(const struct heartbeat *h);
 /* The next heartbeat to send; false: none. Call it after every function above. */
 bool heartbeat_next(struct heartbeat *h, struct heartbeat_datagram *ret);
 
-/* Grows with each change of a verdict, and of whether we hear a node. */
+/* Grows with each change of a verdict, of heartbeat_self, and of whether we hear a node. */
 uint64_t heartbeat_version(const struct heartbeat *h);
 
 /* By heartbeat_id. False for unknown nodes. It may be our own. */

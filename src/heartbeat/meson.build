@@ -12,6 +12,6 @@ lib_heartbeat = static_library('heartbeat',
     'ring_fsm.c',
     'ring_wire.c',
   ),
-  dependencies: [net, libcrypto, libm],
+  dependencies: [health, net, libcrypto, libm],
   include_directories: src_inc)
-heartbeat = declare_dependency(link_with: lib_heartbeat, dependencies: [net, libcrypto, libm], include_directories: src_inc)
+heartbeat = declare_dependency(link_with: lib_heartbeat, dependencies: [health, net, libcrypto, libm], include_directories: src_inc)

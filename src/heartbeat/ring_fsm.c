@@ -75,8 +75,8 @@ struct ring {
     char *name; /* owned */
     uint64_t id, seq;
     struct mono start, now; /* now: of the last call */
-    struct mono cut_off;    /* with --fast-detect=auto: when misses_most last held */
-    size_t members;         /* with our own node */
+    struct self_health self;
+    size_t members; /* with our own node */
     struct contact contacts[CONTACTS_MAX];
     size_t contact_count;
     struct map verdicts; /* id -> struct verdict, owned; the newest is the last */
@@ -213,24 +213,19 @@ static void forget_old_verdicts(struct ring *r, struct mono now)
 
 /* --- votes --- */
 
-/* True if most neighbours are silent, which suggests a fault in our own network. */
-static bool misses_most(struct ring *r)
+static void update_self(struct ring *r, struct mono now)
 {
-    unsigned met = 0, missed = 0;
+    struct self_evidence e = {0};
 
     for (size_t i = 0; i < r->contact_count; i++) {
-        struct contact *n = &r->contacts[i];
+        const struct heartbeat_contact *c = &r->contacts[i].c;
 
-        met += n->c.met ? 1 : 0;
-        missed += n->c.missed ? 1 : 0;
+        e.heard += c->met && !c->is_quiet;
+        e.lost += c->is_quiet;
     }
-    return 2 * missed > met;
-}
-
-/* Our network has just returned; that of a neighbour may follow a little later. */
-static bool awaits_others(const struct ring *r, struct mono now)
-{
-    return mono_is_set(r->cut_off) && mono_sub(now, r->cut_off) < HEARTBEAT_REUNION_NS;
+    r->version += self_health_update(&r->self, now, e);
+    for (size_t i = 0; i < r->contact_count && r->self.state == SELF_ISOLATED; i++)
+        r->contacts[i].c.is_excused = true;
 }
 
 static void vote(struct ring *r, struct mono now, struct contact *n)
@@ -287,11 +282,11 @@ static void judge(struct ring *r, struct mono now, struct contact *n)
     bool out = is_out(r, n->c.id);
     enum majority m = count_votes(r, now, n, out ? VOTE_VALID_NS : 3 * r->options.interval_ns);
 
-    if (is_out(r, r->id) || misses_most(r))
+    if (is_out(r, r->id) || r->self.state == SELF_ISOLATED)
         return;
     if (m != MOST_HEAR) {
         n->c.steady = now;
-        if (n->c.missed && !awaits_others(r, now) &&
+        if (contact_is_accused(&n->c, &r->self) &&
             (out ? is_to_be_renewed(r, now, n->c.id)
                  : m == ALL_MISS || !mono_before(now, majority_at(r, n))))
             decide(r, now, n, true);
@@ -313,6 +308,7 @@ struct ring *ring_new(const struct heartbeat_options *options, struct mono now)
     r->named_interval_ns = options->interval_ns;
     r->id = heartbeat_id(options->name);
     r->members = 1;
+    r->self = SELF_HEALTH_INIT;
     r->seq = options->clock_us;
     r->start = r->now = now;
     r->pace = (struct heartbeat_pace){.interval_ns = options->interval_ns, .next = now};
@@ -456,7 +452,7 @@ static void note_stall(struct ring *r, struct mono now)
     int64_t late_ns = pace_stall_ns(&r->pace, r->pace.next, now);
 
     for (size_t i = 0; i < r->contact_count && late_ns > 0; i++)
-        contact_note_stall(&r->contacts[i].c, late_ns);
+        r->contacts[i].c.is_excused = true;
 }
 
 /* Updates the sender's list of watchers. Those that remain keep their votes. */
@@ -594,9 +590,8 @@ static void notice_silence(struct ring *r, struct mono now)
     for (size_t i = 0; i < r->contact_count; i++) {
         struct contact *n = &r->contacts[i];
 
-        if (!mono_is_due(contact_missed_at(&n->c, r->options.count), now))
+        if (!contact_tick(&n->c, now, r->options.count))
             continue;
-        n->c.missed = true;
         r->version++;
         n->voted = (struct mono){0}; /* vote at once */
     }
@@ -605,14 +600,13 @@ static void notice_silence(struct ring *r, struct mono now)
 /* Our vote is repeated, since it may be lost. */
 static void repeat_votes(struct ring *r, struct mono now)
 {
-    if (misses_most(r) || awaits_others(r, now))
-        return;
     for (size_t i = 0; i < r->contact_count; i++) {
         struct contact *n = &r->contacts[i];
 
         int64_t pause_ns = is_out(r, n->c.id) ? VOTE_PAUSE_NS : r->options.interval_ns / 2;
 
-        if (n->c.missed && (!mono_is_set(n->voted) || mono_sub(now, n->voted) >= pause_ns))
+        if (contact_is_accused(&n->c, &r->self) &&
+            (!mono_is_set(n->voted) || mono_sub(now, n->voted) >= pause_ns))
             vote(r, now, n);
     }
 }
@@ -644,14 +638,11 @@ void ring_tick(struct ring *r, struct mono now)
 {
     extend_after_stall(r, now);
     notice_silence(r, now);
-    if (r->options.is_auto && misses_most(r))
-        r->cut_off = now;
+    update_self(r, now);
     forget_old_verdicts(r, now);
     repeat_votes(r, now);
-    for (size_t i = 0; i < r->contact_count; i++) {
-        contact_ask(&r->contacts[i].c, now);
+    for (size_t i = 0; i < r->contact_count; i++)
         judge(r, now, &r->contacts[i]);
-    }
     ring_beat(r, now);
 }
 
@@ -763,6 +754,11 @@ bool ring_next(struct ring *r, struct heartbeat_datagram *ret)
 }
 
 /* --- queries --- */
+
+const struct self_health *ring_self(const struct ring *r)
+{
+    return &r->self;
+}
 
 uint64_t ring_version(const struct ring *r)
 {

@@ -7,9 +7,8 @@
  * send each other a heartbeat at each interval, so four nodes watch each node. A heartbeat lists
  * the watchers of its sender. A watcher that receives none for `count` intervals tells the other
  * three. A node is out when all its watchers miss it; one interval later, when more than half do,
- * and at least two. Those that are out themselves do not count. A watcher that misses more than
- * half of its own neighbours has probably lost its own network, and does not vote; with
- * --fast-detect=auto, nor for HEARTBEAT_REUNION_NS after that, while the others may be returning.
+ * and at least two. Those that are out themselves do not count. A watcher that has lost most of
+ * its own neighbours is isolated (health/health_fsm.h), and does not vote.
  *
  * A verdict passes from neighbour to neighbour at once, as part of a heartbeat: with four
  * neighbours each, 5000 nodes have it after about ten steps. It has a stamp, the clock value in the
@@ -42,6 +41,7 @@ void ring_set_peers(struct ring *r, struct mono now, const struct heartbeat_peer
 void ring_on_packet(struct ring *r, struct mono now, const uint8_t *bytes, size_t len);
 bool ring_on_answer(struct ring *r, struct mono now, const struct heartbeat_question *answer);
 void ring_name_interval(struct ring *r, int64_t interval_ns, bool at_once);
+const struct self_health *ring_self(const struct ring *r);
 bool ring_is_blocked(const struct ring *r);
 void ring_tick(struct ring *r, struct mono now);
 void ring_beat(struct ring *r, struct mono now);

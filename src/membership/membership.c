@@ -31,6 +31,7 @@ struct membership {
     struct gossip_session *gossip;
     struct heartbeat_session *heartbeat; /* NULL: no fast detection */
     struct roster *roster;
+    struct self_health self;
     struct member_meta own;
     struct ip at;              /* our address for the others */
     struct gossip_addr *peers; /* owned */
@@ -150,13 +151,56 @@ static void update_fast(struct membership *m)
 
 /* --- whether our own node counts as alive --- */
 
+/* Whether the network of the gossip has no carrier. */
+static bool cuts_gossip(const struct membership *m, const struct member_interfaces *l)
+{
+    for (size_t i = 0; i < l->cut_off_count; i++) {
+        if (prefix_contains(l->cut_off[i], m->at))
+            return true;
+    }
+    return false;
+}
+
+static void log_self(enum self_state state, struct self_evidence e)
+{
+    static const char *const texts[] = {
+        [SELF_CONNECTED] = "this node is connected to the other speakers",
+        [SELF_ISOLATED] = "this node is isolated from the other speakers",
+        [SELF_JUST_BACK] = "this node hears the other speakers again",
+    };
+
+    log_info(texts[state], F_S("event", "ownState"), F_S("state", self_state_name(state)),
+             F_U("peersHeard", e.heard), F_U("peersLost", e.lost),
+             F_S("carrier", e.no_carrier ? "down" : "up"));
+}
+
+static void update_self(struct membership *m, struct mono now)
+{
+    const struct self_health before = m->self;
+    struct self_evidence e = roster_evidence(m->roster, now, m->peers, m->peer_count);
+
+    e.no_carrier = cuts_gossip(m, &m->own.interfaces);
+    if (e.heard + e.lost == 0) /* the lost speakers were removed from the cluster */
+        m->self = SELF_HEALTH_INIT;
+    self_health_resume(&m->self, gossip_silence_ended(gossip_session_state(m->gossip)));
+    (void)self_health_update(&m->self, now, e); /* compared below, with the reset included */
+    if (m->self.state != before.state)
+        log_self(m->self.state, e);
+    if (m->self.state != before.state || m->self.has_majority != before.has_majority)
+        report(m);
+    if (before.is_alone && !m->self.is_alone)
+        report_return(m);
+}
+
 static void settle(struct membership *m)
 {
     struct mono now = mono_now();
 
     if (roster_settle(m->roster, now))
         report(m);
-    timer_at(&m->settle, roster_deadline(m->roster, now));
+    update_self(m, now);
+    timer_at(&m->settle,
+             mono_earlier(roster_deadline(m->roster, now), self_health_deadline(&m->self)));
 }
 
 static void on_settle(void *arg)
@@ -271,6 +315,7 @@ static void on_missed(void *arg)
 
     if (!roster_is_unsure(m->roster))
         report_return(m);
+    settle(m);
 }
 
 static void on_shared(void *arg, struct gossip_part bytes, int64_t age_ns)
@@ -388,50 +433,14 @@ bool membership_is_unsure(const struct membership *m)
     return roster_is_unsure(m->roster);
 }
 
-struct mono membership_isolation_ended(const struct membership *m)
+/* A bad health score means that the others do not hear this node. It changes without an event. */
+struct self_health membership_self(const struct membership *m)
 {
-    return gossip_silence_ended(gossip_session_state(m->gossip));
-}
+    struct self_health self = m->self;
 
-bool membership_is_unheard(const struct membership *m)
-{
-    return gossip_health(gossip_session_state(m->gossip)) >= UNHEARD_HEALTH;
-}
-
-static void count_lost(void *arg, struct gossip_addr addr, bool has_left)
-{
-    size_t *counts = arg;
-
-    (void)addr;
-    counts[has_left]++;
-}
-
-struct hearing {
-    int64_t interval_ns;
-    size_t silent, heard;
-};
-
-static void count_heard(const struct membership_peer *p, void *arg)
-{
-    struct hearing *h = arg;
-
-    if (p->fast && 2 * p->last_heartbeat_age_ns > 3 * h->interval_ns)
-        h->silent++;
-    else if (p->fast)
-        h->heard++;
-}
-
-bool membership_may_be_cut_off(const struct membership *m)
-{
-    size_t counts[2] = {0}; /* lost; have left */
-    struct hearing beats = {.interval_ns = m->options.fast.interval_ns};
-
-    membership_each_missing(m, count_lost, counts);
-    membership_each(m, count_heard, &beats);
-    return m->peer_count - counts[1] >= 3 &&
-           ((beats.silent > 1 && beats.heard == 0) ||
-            gossip_is_silent(gossip_session_state(m->gossip), mono_now()) ||
-            2 * counts[0] > m->peer_count - counts[1]);
+    if (gossip_health(gossip_session_state(m->gossip)) >= UNHEARD_HEALTH)
+        self.has_majority = false;
+    return self;
 }
 
 bool membership_loss(const struct membership *m, const char *node, bool *ret_has_left,
@@ -594,16 +603,6 @@ static bool has_all(const struct member_interfaces *in, const struct member_inte
     return has_names(&in->no_carrier, &of->no_carrier) && has_names(&in->absent, &of->absent);
 }
 
-/* Whether the network of the gossip has no carrier. */
-static bool cuts_gossip(const struct membership *m, const struct member_interfaces *l)
-{
-    for (size_t i = 0; i < l->cut_off_count; i++) {
-        if (prefix_contains(l->cut_off[i], m->at))
-            return true;
-    }
-    return false;
-}
-
 void membership_set_interfaces(struct membership *m, const struct member_interfaces *interfaces,
                                bool returns)
 {
@@ -616,6 +615,9 @@ void membership_set_interfaces(struct membership *m, const struct member_interfa
         return;
     m->own.interfaces = *interfaces;
     tell_meta(m);
+    if (m->heartbeat != NULL)
+        heartbeat_session_set_no_carrier(m->heartbeat, cuts_gossip(m, interfaces));
+    settle(m);
     if (returns && (heard_again || (less && roster_obstacle(m->roster) == NULL)))
         doubt(m);
     report(m);
@@ -781,6 +783,7 @@ int membership_new(struct membership **ret, const struct membership_options *opt
     m->at = options->advertise.family != IP_NONE ? options->advertise : options->bind.ip;
     m->id = heartbeat_id(options->node);
     m->roster = roster_new(mono_now());
+    m->self = SELF_HEALTH_INIT;
     watch(m);
     r = open_gossip(m, err);
     if (r == 0 && options->fast.is_auto)

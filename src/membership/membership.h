@@ -8,6 +8,7 @@
 
 #include "base/ip.h"
 #include "gossip/gossip.h"
+#include "health/health_fsm.h"
 #include "heartbeat/fast_detect.h"
 #include "membership/member_wire.h"
 
@@ -67,14 +68,9 @@ bool membership_is_alive(const struct membership *m, const char *node);
 bool membership_is_returning(const struct membership *m, const char *node);
 /* This node has yet to hear the others, at the start or after a loss of the network. */
 bool membership_is_unsure(const struct membership *m);
-/* When this node last heard another one after it had heard none for seconds; unset: never. */
-struct mono membership_isolation_ended(const struct membership *m);
-/* The others probably do not hear this node: its health score in the gossip is bad. */
-bool membership_is_unheard(const struct membership *m);
 
-/* Of three or more speakers, this one has heard none for seconds, misses the heartbeats of all, or
- * has lost the majority. */
-bool membership_may_be_cut_off(const struct membership *m);
+/* Whether this node is connected to the other speakers. `changed` follows each change of state. */
+struct self_health membership_self(const struct membership *m);
 
 /* Reports how a node was lost; returns false if it is alive or unknown. *ret_silent_ns: time since
  * it was last heard; -1 if it sent a leave message, or if that is not known within half a second.

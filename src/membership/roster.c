@@ -457,6 +457,46 @@ bool roster_is_unsure(const struct roster *r)
     return !r->settled;
 }
 
+/* Gossip forgets a member half a minute after it has left, and the roster later. */
+static bool has_left_at(const struct roster *r, struct gossip_addr addr)
+{
+    MAP_EACH (&r->nodes, e) {
+        const struct node *n = e->value;
+
+        if (n->farewell && gossip_addr_eq(n->m.addr, addr))
+            return true;
+    }
+    return false;
+}
+
+struct self_evidence roster_evidence(const struct roster *r, struct mono now,
+                                     const struct gossip_addr *peers, size_t peer_count)
+{
+    struct self_evidence e = {0};
+
+    if (!r->settled && !r->doubts)
+        return e;
+    MAP_EACH (&r->nodes, entry) {
+        const struct node *n = entry->value;
+
+        if (n == r->me || !n->live)
+            continue;
+        if (roster_is_alive(r, n->m.name) || roster_is_kept_out(r, n->m.name))
+            e.heard++;
+        else
+            e.lost++;
+    }
+    /* More losses than these would change nothing, and each one costs a search. */
+    for (size_t i = 0; i < peer_count && !self_evidence_isolates(e); i++)
+        e.lost +=
+            gossip_state_at(r->gossip, peers[i]) == GOSSIP_IS_DEAD && !has_left_at(r, peers[i]);
+    /* Gossip gives its members up one by one, even if it hears none of them. */
+    if ((r->obstacle == NULL && detector_is_isolated(r->detector)) ||
+        (e.lost > 0 && gossip_is_silent(r->gossip, now)))
+        return (struct self_evidence){.lost = e.heard + e.lost};
+    return e;
+}
+
 bool roster_loss(const struct roster *r, const char *name, struct roster_loss *ret)
 {
     struct gossip_member g;
@@ -494,24 +534,9 @@ void roster_each(const struct roster *r, roster_fn fn, void *arg)
         fn(&((const struct node *)e->value)->m, arg);
 }
 
-/* At the last roster_count there was no other member, and not all had sent a leave message. */
-static bool was_cut_off(const struct roster *r)
-{
-    bool any_lost = false;
-
-    MAP_EACH (&r->nodes, e) {
-        const struct node *n = e->value;
-
-        if (n != r->me && n->was_live)
-            return false;
-        any_lost = any_lost || (!n->live && !n->farewell);
-    }
-    return any_lost;
-}
-
 bool roster_count(struct roster *r)
 {
-    bool returned = was_cut_off(r) && has_members(r);
+    bool returned = false;
 
     MAP_EACH (&r->nodes, e) {
         struct node *n = e->value;

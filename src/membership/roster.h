@@ -79,6 +79,11 @@ bool roster_is_returning(const struct roster *r, const char *name);
 bool roster_is_kept_out(const struct roster *r, const char *name);
 bool roster_is_unsure(const struct roster *r); /* our own node waits for the others */
 
+/* How many of the other speakers this node hears, and how many it has lost. `peers` are the
+ * addresses at which speakers should be. Nothing is lost while a new process waits for them. */
+struct self_evidence roster_evidence(const struct roster *r, struct mono now,
+                                     const struct gossip_addr *peers, size_t peer_count);
+
 /* Details about a node that no longer counts as alive. */
 struct roster_loss {
     bool has_left;     /* it sent a leave message */
@@ -101,8 +106,7 @@ const struct roster_member *roster_find_id(const struct roster *r, uint64_t id);
 typedef void (*roster_fn)(const struct roster_member *m, void *arg);
 void roster_each(const struct roster *r, roster_fn fn, void *arg);
 
-/* True if, since the last call, a member has come back that had not left by itself, or any after
- * this node had lost all. */
+/* True if, since the last call, a member has come back that had not left by itself. */
 bool roster_count(struct roster *r);
 /* Those that have left may have started again, out of our reach: they count as lost. */
 void roster_forget_farewells(struct roster *r);

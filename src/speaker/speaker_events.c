@@ -303,7 +303,8 @@ static void report(struct speaker *sp, struct speaker_service *s)
     s->missing_hash = hash_text(HASH_START, missing); /* an evaluation may be still to come */
     log_warn("no node announces the service", F_S("event", "notAnnounced"), F_S("service", s->key),
              F_S("reason", missing));
-    if (m != NULL && membership_may_be_cut_off(m)) /* then others may well announce it */
+    /* Other nodes may well announce what an isolated node cannot. */
+    if (m != NULL && membership_self(m).state == SELF_ISOLATED)
         tell_service(
             sp, s, KUBE_EVENT_NORMAL, "notAnnounced",
             xasprintf(
