@@ -327,7 +327,9 @@ static void conns_close(struct gossip_conns *all, uint32_t stream)
 enum {
     PACKET_BATCH = 16, /* datagrams in one callback */
     ACCEPT_BATCH = 16,
-    BACKLOG = 128,
+    /* While this process is stalled, its peers probe the kernel with empty connections. These stay
+     * in the queue, and a kernel whose queue is full looks dead. net.core.somaxconn caps this. */
+    BACKLOG = 4096,
     RECEIVE_BUFFER = 2 * 1024 * 1024, /* so that acks are not lost in a burst of gossip */
 };
 #define LOG_INTERVAL_NS (1 * NS_PER_SEC)

@@ -14,6 +14,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -221,8 +222,10 @@ static int dial(const struct fixture *f, size_t i)
     struct sockaddr_in a = {.sin_family = AF_INET,
                             .sin_port = htons(f->port),
                             .sin_addr.s_addr = htonl(HOST + (uint32_t)i)};
+    const struct timeval timeout = {.tv_sec = 5};
     int fd = socket(AF_INET, SOCK_STREAM, 0);
 
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)), 0);
     assert_int_equal(connect(fd, (struct sockaddr *)&a, sizeof(a)), 0);
     return fd;
 }
@@ -340,6 +343,48 @@ static void bounds_connections(void **state)
     tear_down(&f);
 }
 
+/* Every second connection ends with a RST instead of a FIN. */
+static void open_empty_connections(const struct fixture *f, int count)
+{
+    for (int i = 0; i < count; i++) {
+        const struct linger linger = {.l_onoff = i % 2};
+        int fd = dial(f, 0);
+
+        assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger)), 0);
+        close(fd);
+    }
+}
+
+/* 15 peers probe the kernel ten times a second while the event loop is stalled for 10 s. */
+static void ignores_kernel_probes(void **state)
+{
+    struct fixture f;
+    uint8_t b[1024];
+    FILE *log = tmpfile();
+    int fd, saved = dup(STDERR_FILENO);
+    size_t answered;
+
+    (void)state;
+    set_up(&f);
+    f.profile.tcp_timeout_ns = 10 * NS_PER_SEC;
+    start(&f, 0, "");
+    open_empty_connections(&f, 15 * 10 * 10);
+    fd = dial(&f, 0);
+    assert_true(send(fd, b, unhex(b, sizeof(b), HEX_EMPTY_PUSH_PULL), 0) > 0);
+    log_set_level(LOG_DEBUG);
+    assert_int_equal(dup2(fileno(log), STDERR_FILENO), STDERR_FILENO);
+    answered = read_all(&f, fd, b, sizeof(b));
+    assert_int_equal(dup2(saved, STDERR_FILENO), STDERR_FILENO);
+    assert_true(answered > 0);
+    assert_int_equal(lseek(fileno(log), 0, SEEK_END), 0);
+    for (enum gossip_drop why = 0; (int)why < GOSSIP_DROPS; why++)
+        assert_int_equal(gossip_dropped(gossip_session_state(f.nodes[0].session), why), 0);
+    fclose(log);
+    close(saved);
+    close(fd);
+    tear_down(&f);
+}
+
 static void reports_what_it_cannot_bind(void **state)
 {
     struct fixture f;
@@ -366,7 +411,7 @@ int main(void)
         cmocka_unit_test(joins_leaves_and_dies),        cmocka_unit_test(works_without_a_secret),
         cmocka_unit_test(keeps_another_secret_out),     cmocka_unit_test(answers_requests),
         cmocka_unit_test(answers_a_half_closed_stream), cmocka_unit_test(bounds_connections),
-        cmocka_unit_test(reports_what_it_cannot_bind),
+        cmocka_unit_test(reports_what_it_cannot_bind),  cmocka_unit_test(ignores_kernel_probes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
