@@ -327,6 +327,10 @@ static void seed_answered(struct gossip *g, struct seed *s)
 {
     const struct member *lost = lost_member_at(g, s->addr);
 
+    if (s->seq == s->check_seq && s->tcp_failed && !s->udp_only) {
+        s->udp_only = true;
+        gossip_tell(g, GOSSIP_TELL_UDP_ONLY, "", s->addr);
+    }
     s->seq = 0;
     if (!mono_is_set(s->answers))
         s->answers = g->now;
@@ -372,20 +376,18 @@ static void seed_exchange_ended(struct gossip *g, const struct exchange *e, bool
 {
     for (size_t i = 0; i < g->seed_count; i++) {
         struct seed *s = &g->seeds[i];
+        bool had_answered = s->stream == e->stream && !s->is_unanswered && mono_is_set(s->answers);
 
         if (!gossip_addr_eq(s->addr, e->addr))
             continue;
-        if (!well && s->stream == e->stream && !s->is_unanswered && mono_is_set(s->answers) &&
-            !s->udp_only) {
-            s->udp_only = true;
-            gossip_tell(g, GOSSIP_TELL_UDP_ONLY, "", s->addr);
-        }
         if (s->stream == e->stream)
             s->stream = 0;
         s->tcp_failed = !well;
         s->udp_only = s->udp_only && !well;
-        if (!well && !s->udp_only && s->is_live && !g->leaving)
+        if (!well && !s->udp_only && (s->is_live || had_answered) && !g->leaving) {
             seed_ping(g, s);
+            s->check_seq = had_answered ? s->seq : 0;
+        }
         return;
     }
 }

@@ -104,6 +104,7 @@ struct seed {
     bool is_unanswered;  /* the push/pull began without an answer to a ping */
     bool tcp_failed;     /* the last push/pull failed */
     bool udp_only;       /* ... although pings are answered */
+    uint32_t check_seq;  /* of the ping whose reply would show `udp_only`; 0: none */
     struct mono next_exchange;
 };
 

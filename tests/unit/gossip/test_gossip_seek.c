@@ -152,6 +152,24 @@ static void is_quiet_about_the_dead(void **state)
     sim_free(s);
 }
 
+/* A reply from before the node stopped does not show that a firewall blocks TCP. */
+static void does_not_blame_tcp_for_a_stopped_node(void **state)
+{
+    struct sim *s = set_up(1, 3);
+
+    (void)state;
+    sim_seek(s, 0);
+    sim_run(s, 10 * SEC);
+    sim_leave(s, 2);
+    sim_run(s, 10 * MS);
+    sim_stop(s, 2);
+    sim_run(s, 20 * SEC);
+    start(s, 2);
+    assert_true(sim_run_until_agreed(s, 1 * SEC) >= 0);
+    assert_int_equal(told(s, GOSSIP_TELL_UDP_ONLY), 0);
+    sim_free(s);
+}
+
 /* Pings that a node without members sends within this time. */
 static size_t pings_within(struct gossip *g, struct mono *now, int64_t ns)
 {
@@ -271,6 +289,7 @@ int main(void)
         cmocka_unit_test(finds_by_tcp_alone),
         cmocka_unit_test(asks_live_members_too),
         cmocka_unit_test(is_quiet_about_the_dead),
+        cmocka_unit_test(does_not_blame_tcp_for_a_stopped_node),
         cmocka_unit_test(asks_more_when_some_answer),
         cmocka_unit_test(follows_a_node_to_another_address),
         cmocka_unit_test(keeps_the_first_of_two_nodes_with_one_name),
