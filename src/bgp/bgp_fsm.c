@@ -38,7 +38,8 @@
  * What differs from RFC 4271:
  * - In the idle hold (DampPeerOscillations, 8.1.1) the peer may connect, unless the hold follows
  *   repeated errors. Then, and while stopped or unreachable, the answer is cease 6/5.
- * - ConnectRetry begins at 1 s and doubles up to 120 s, unless a connect time is configured.
+ * - ConnectRetry begins at 1 s and doubles up to 120 s, unless a connect time is configured. It
+ *   does not grow while the peer cannot be reached at all.
  * - Before the first session, a peer that accepts and closes is dialled more often: see
  *   awaits_takeover.
  * - A failed dial leads to Active, not to Idle.
@@ -285,6 +286,20 @@ static int64_t next_retry(struct bgp_fsm *f, struct mono now)
     return jittered(f, seconds);
 }
 
+/* Backoff protects a peer that gets our dials. One that does not get them may be booting, and then
+ * refuses connections until its daemon runs. */
+static void note_absent_peer(struct bgp_fsm *f, struct mono now)
+{
+    f->retry_s = BGP_RETRY_FIRST_S;
+    f->lenient_until = mono_add(now, BGP_REFUSED_S * NS_PER_SEC);
+}
+
+static bool is_unreachable_error(int error)
+{
+    return error == EHOSTUNREACH || error == ENETUNREACH || error == EHOSTDOWN ||
+           error == ENETDOWN || error == EADDRNOTAVAIL || error == ETIMEDOUT;
+}
+
 static void reset_delays(struct bgp_fsm *f)
 {
     f->retry_s = f->idle_s = BGP_RETRY_FIRST_S;
@@ -299,7 +314,7 @@ static void dial(struct bgp_fsm *f, struct mono now)
     if (!f->options.dials || f->conns[BGP_SIDE_OUT].phase != BGP_PHASE_NONE ||
         has_phase(f, BGP_PHASE_OPEN_CONFIRM))
         return;
-    timeout = jittered(f, f->options.connect_s != 0 ? f->options.connect_s : f->retry_s);
+    timeout = jittered(f, f->options.connect_s != 0 ? f->options.connect_s : BGP_DIAL_MIN_S);
     if (timeout < BGP_DIAL_MIN_S * NS_PER_SEC)
         timeout = BGP_DIAL_MIN_S * NS_PER_SEC;
     f->retry = mono_add(now, timeout);
@@ -494,6 +509,8 @@ void bgp_fsm_lost(struct bgp_fsm *f, struct mono now, enum bgp_side c, int error
     if (from == BGP_PHASE_NONE)
         return;
     bgp_fsm_set_errno(f, c, error);
+    if (from == BGP_PHASE_DIALING && is_unreachable_error(error))
+        note_absent_peer(f, now);
     clear_conn(f, now, c);
     bgp_fsm_conn_ended(f, now, c, from, BGP_ENDED_BY_TCP);
     bgp_fsm_update_state(f, now);
@@ -724,7 +741,7 @@ static void tick_retry(struct bgp_fsm *f, struct mono now)
     if (f->conns[BGP_SIDE_OUT].phase == BGP_PHASE_DIALING) {
         bgp_fsm_set_error(f, BGP_SIDE_OUT, BGP_WHY_OTHER, "no answer to the connection attempt");
         bgp_fsm_close(f, now, BGP_SIDE_OUT, NULL);
-        (void)next_retry(f, now); /* the next attempt may take longer */
+        note_absent_peer(f, now);
     }
     dial(f, now);
 }

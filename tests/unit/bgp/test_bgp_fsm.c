@@ -3,6 +3,7 @@
  * of them. */
 #include "bgp_fsm_script.h"
 
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -297,6 +298,31 @@ static void test_dials_double(void **state)
     script_run(&s, "start");
     fail_repeatedly(&s, "out:refused", want, ARRAY_SIZE(want));
     script_end(&s);
+}
+
+/* A router that boots is first absent, and then refuses connections until its daemon runs. */
+static void test_router_boots_late(void **state)
+{
+    static const int errors[] = {EHOSTUNREACH, ENETUNREACH, EHOSTDOWN, ENETDOWN, EADDRNOTAVAIL, 0};
+    static const unsigned want[] = {1, 1, 1, 1, 1, 1};
+    struct bgp_fsm_options o = script_options();
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(errors); i++) {
+        struct script s;
+
+        script_begin(&s, &o, false);
+        script_run(&s, "start");
+        for (int attempt = 0; attempt < 100; attempt++) {
+            if (errors[i] != 0) /* otherwise the SYN gets no reply */
+                bgp_fsm_lost(s.fsm, s.now, BGP_SIDE_OUT, errors[i]);
+            assert_in_range(mono_sub(bgp_fsm_deadline(s.fsm), s.now), 1, 5 * NS_PER_SEC);
+            s.now = bgp_fsm_deadline(s.fsm);
+            script_run(&s, "tick");
+        }
+        fail_repeatedly(&s, "out:refused", want, ARRAY_SIZE(want));
+        script_end(&s);
+    }
 }
 
 /* The router has a session with the program that this one replaces. */
@@ -688,6 +714,7 @@ int main(void)
         cmocka_unit_test(test_listens_only),
         cmocka_unit_test(test_enhanced_refresh),
         cmocka_unit_test(test_dials_double),
+        cmocka_unit_test(test_router_boots_late),
         cmocka_unit_test(test_takeover),
         cmocka_unit_test(test_dials_constant),
         cmocka_unit_test(test_damping),
