@@ -294,6 +294,14 @@ def test_realtime(web):
     assert oak.status()["node"] == "oak"
 
 
+def test_realtime_is_refused(web):
+    """Without CAP_SYS_NICE, the process may keep the nice value that it has inherited, but gets no real-time priority."""
+    prefix = ("nice", "-n", "-40", "prlimit", "--rtprio=0", "capsh", "--drop=cap_sys_nice", "--", "-c", 'exec "$@"', "sh")
+    oak = web.processes["oak"] = Process(web.net, "oak", web.folder.path, "--realtime", prefix=prefix).ready()
+    has_nice = os.getpriority(os.PRIO_PROCESS, oak.pid()) == -15
+    assert ("refused real-time priority" if has_nice else "cannot raise the priority") in oak.log()
+
+
 def test_without_net_raw(web):
     p = Process(web.net, "oak", web.folder.path, prefix=("capsh", "--drop=cap_net_raw", "--", "-c",
                                                          'exec "$@"', "sh"))
