@@ -344,12 +344,22 @@ static int deliver(const struct sink *sink, json_t *doc, const struct yaml_doc *
     return 0;
 }
 
-/* A mistake in another document must not keep these from being read. */
-static bool has_objects_to_read(const json_t *doc)
+/* If `type` is given twice, the value that was lost may have been LoadBalancer. */
+static bool may_be_load_balancer(const struct yaml_doc *service)
 {
-    const char *kind = text_at(doc, "kind");
+    return str_eq(text_at(json_object_get(service->value, "spec"), "type"), "LoadBalancer") ||
+           json_object_get(service->doubled_keys, "type") != NULL;
+}
 
-    return kind == NULL || is_list(doc) || object_kind_is_read(kind) || str_eq(kind, "Endpoints");
+/* A mistake in another document must not keep these from being read. */
+static bool has_objects_to_read(const struct yaml_doc *doc)
+{
+    const char *kind = text_at(doc->value, "kind");
+
+    if (str_eq(kind, object_kind_name(OBJ_SERVICE)))
+        return may_be_load_balancer(doc);
+    return kind == NULL || is_list(doc->value) || object_kind_is_read(kind) ||
+           str_eq(kind, "Endpoints");
 }
 
 int documents_read_yaml(struct input_bytes *s, document_fn fn, void *arg, struct err *err)
@@ -367,7 +377,7 @@ int documents_read_yaml(struct input_bytes *s, document_fn fn, void *arg, struct
             return r;
         if (json_is_null(doc.value))
             continue;
-        if (doc.doubled != NULL && has_objects_to_read(doc.value))
+        if (doc.doubled != NULL && has_objects_to_read(&doc))
             return err_set(err, -EBADMSG, "%s", doc.doubled);
         r = deliver(&sink, doc.value, &doc, err);
         if (r < 0)

@@ -393,6 +393,7 @@ void yaml_doc_done(struct yaml_doc *d)
     json_decref(d->value);
     free(d->item_lines);
     free(d->doubled);
+    json_decref(d->doubled_keys);
     *d = (struct yaml_doc){0};
 }
 
@@ -713,8 +714,11 @@ static int given_twice(const struct yaml_reader *r, const char *key, unsigned li
     text_add(&message, " is given twice in this mapping");
     if (!r->defers_doubled || r->depth == 1)
         return err_set(err, -EBADMSG, "%s", text_str(&message));
-    if (r->doc->doubled == NULL)
+    if (r->doc->doubled == NULL) {
         r->doc->doubled = text_take(&message);
+        r->doc->doubled_keys = json_object();
+    }
+    (void)json_object_set_new(r->doc->doubled_keys, key, json_null()); /* the key is UTF-8 */
     return 0;
 }
 

@@ -21,7 +21,8 @@ struct yaml_doc {
     unsigned line;        /* where its content begins, from 1 */
     unsigned *item_lines; /* owned; where each element of its top-level "items" begins */
     size_t item_count, item_cap;
-    char *doubled; /* owned; see yaml_reader_defer_doubled_keys; or NULL */
+    char *doubled;        /* owned; see yaml_reader_defer_doubled_keys; or NULL */
+    json_t *doubled_keys; /* owned; an object with all such keys; or NULL */
 };
 
 void yaml_doc_done(struct yaml_doc *d); /* the struct can be used again */

@@ -485,6 +485,17 @@ def test_the_same_object_twice(steellb, tmp_path, write):
     assert 'duplicate definition of pool "home"' in steellb("check", "-f", tmp_path).out
 
 
+@pytest.mark.parametrize("types, status", [
+    ((), 0), (("ClusterIP",), 0), (("NodePort",), 0), (("LoadBalancer",), 2), (("LoadBalancer", "ClusterIP"), 2)])
+def test_a_duplicate_key_matters_only_in_a_load_balancer(steellb, tmp_path, write, types, status):
+    write("pool.yaml", pool("home", "192.0.2.0/29"), l2())
+    (tmp_path / "old.yaml").write_text("apiVersion: v1\nkind: Service\nmetadata: {name: old}\nspec:\n  ports: [{port: 80, port: 81}]\n"
+                                       + "".join(f"  type: {t}\n" for t in types))
+    result = steellb("check", "-f", tmp_path)
+    assert result.status == status
+    assert ("is given twice" in result.err) == (status == 2)
+
+
 def test_two_versions_of_an_installation(steellb, tmp_path, write):
     """Both have the Service of the webhooks, on another port."""
     write("v1.yaml", service("webhook", kind="ClusterIP", ports=[{"port": 443}]))
