@@ -82,6 +82,10 @@ spec:
               path: /readyz
               port: 17472
             initialDelaySeconds: 10
+          # Without a CPU request, busy Pods can starve the speaker for seconds.
+          resources:
+            requests:
+              cpu: 100m
           securityContext:
             # Raw sockets need NET_RAW. Without privilege escalation, only root gets a capability.
             runAsUser: 0

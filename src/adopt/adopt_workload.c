@@ -284,6 +284,17 @@ static void add_return_path(json_t *container, const json_t *workload)
                           json_string("--return-path"));
 }
 
+/* Without a request, busy Pods starve the speaker. If there is only a limit, Kubernetes uses it as
+ * the request, and would reject a higher one. */
+static void add_cpu_request(json_t *container)
+{
+    json_t *resources = workload_member(container, "resources", json_object());
+
+    if (json_at(resources, "requests.cpu") == NULL && json_at(resources, "limits.cpu") == NULL)
+        json_object_set_new(workload_member(resources, "requests", json_object()), "cpu",
+                            json_string("100m"));
+}
+
 /* Changes a container. SteelLB's image contains both programs, so the command must be given. */
 static json_t *change_container(json_t *container, enum adopt_role role, const json_t *workload,
                                 const struct workload_wish *wish)
@@ -294,6 +305,8 @@ static json_t *change_container(json_t *container, enum adopt_role role, const j
     add_pod_name(changed);
     if (role == ADOPT_CONTROLLER)
         add_webhook_flags(changed, workload, wish);
+    if (role == ADOPT_SPEAKER)
+        add_cpu_request(changed);
     if (role == ADOPT_SPEAKER && wish->returns_same_way)
         add_return_path(changed, workload);
     change_probe(changed, role, "livenessProbe", "/healthz");

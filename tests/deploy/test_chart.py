@@ -87,7 +87,22 @@ def test_same_pods(values):
         mine, expected = surroundings(ours), surroundings(other)
         mine["files"].pop("/run/steellb", None)  # of `steellb status`
         expected["files"].pop(CERTIFICATE, None)  # which our controller reads from its Secret
+        if ours["kind"] == "DaemonSet" and not expected["resources"]:
+            expected["resources"] = {"requests": {"cpu": "100m"}}
         assert mine == expected
+
+
+@pytest.mark.parametrize("given, added", [
+    (None, True), ({}, True), ({"requests": {"memory": "20Mi"}}, True), ({"limits": {"memory": "99Mi"}}, True),
+    ({"limits": {"cpu": "50m"}}, False), ({"limits": {"cpu": 1}}, False), ({"requests": {"cpu": 0}}, False)])
+def test_default_cpu_request(given, added):
+    made = container(one(chart(OURS, {"speaker": {"resources": given}}), "DaemonSet"))
+    assert made["resources"] == (merged(given or {}, {"requests": {"cpu": "100m"}}) if added else given)
+
+
+@pytest.mark.parametrize("source", ["layer2", "full"])
+def test_manifests_request_cpu(source):
+    assert container(one(kustomize(source), "DaemonSet"))["resources"] == {"requests": {"cpu": "100m"}}
 
 
 @pytest.mark.parametrize("folder", [OURS, THEIRS], ids=["ours", "theirs"])

@@ -231,6 +231,7 @@ speaker:
   securityContext: # of the Pod
     seccompProfile:
       type: RuntimeDefault
+  # Unless you set a CPU request or limit here, the speaker requests 100m. Set requests.cpu to 0 to request nothing.
   resources: {}
   nodeSelector: {}
   tolerations: []

@@ -143,6 +143,31 @@ static void test_grace_period_at_a_later_change(void **state)
     json_decref(w);
 }
 
+static void test_cpu_request(void **state)
+{
+    static const struct {
+        const char *before, *after;
+    } rows[] = {
+        {"{}", "{'requests': {'cpu': '100m'}}"},
+        {"{'requests': {'memory': '9Mi'}}", "{'requests': {'memory': '9Mi', 'cpu': '100m'}}"},
+        {"{'requests': {'cpu': '0'}}", "{'requests': {'cpu': '0'}}"},
+        {"{'limits': {'cpu': '50m'}}", "{'limits': {'cpu': '50m'}}"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        json_t *w = parse(daemon_set), *want = parse(rows[i].after);
+
+        json_object_set_new(json_array_get(json_object_get(pod_of(w), "containers"), 0),
+                            "resources", parse(rows[i].before));
+        merge_take(w, adopt_as(w, IMAGE));
+        assert_true(
+            json_equal(json_object_get(workload_container(w, ADOPT_SPEAKER), "resources"), want));
+        json_decref(want);
+        json_decref(w);
+    }
+}
+
 static void test_probes(void **state)
 {
     json_t *w = parse(daemon_set), *probe;
@@ -471,6 +496,7 @@ int main(void)
         cmocka_unit_test(test_flags),
         cmocka_unit_test(test_find),
         cmocka_unit_test(test_probes),
+        cmocka_unit_test(test_cpu_request),
         cmocka_unit_test(test_grace_period),
         cmocka_unit_test(test_grace_period_at_a_later_change),
         cmocka_unit_test(test_return_path),

@@ -139,3 +139,13 @@ imagePullSecrets:
 {{- end }}
 {{- end }}
 {{- end }}
+
+{{- /* The default CPU request is not in values.yaml, because Helm would merge it with a lower limit, and Kubernetes rejects that. */}}
+{{- define "steellb.speakerResources" -}}
+{{- $resources := deepCopy (.resources | default dict) }}
+{{- $requests := $resources.requests | default dict }}
+{{- if and (kindIs "invalid" $requests.cpu) (kindIs "invalid" ($resources.limits | default dict).cpu) }}
+{{- $_ := set $resources "requests" (set $requests "cpu" "100m") }}
+{{- end }}
+{{- toYaml $resources }}
+{{- end }}

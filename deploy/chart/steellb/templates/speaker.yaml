@@ -133,10 +133,8 @@ spec:
               protocol: UDP
             {{- end }}
           {{- include "steellb.probes" (list $own "127.0.0.1") | trim | nindent 10 }}
-          {{- with $own.resources }}
           resources:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
+            {{- include "steellb.speakerResources" $own | nindent 12 }}
           securityContext:
             # Raw sockets need the capability, and only root can be given one without a way to gain more.
             runAsUser: 0
