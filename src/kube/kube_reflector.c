@@ -669,6 +669,20 @@ void kube_reflector_restart(struct kube_reflector *r, struct mono now)
     start_next(r, now);
 }
 
+void kube_reflector_reset(struct kube_reflector *r, struct mono now)
+{
+    set_string(&r->version, "");
+    kube_reflector_restart(r, now);
+}
+
+void kube_reflector_retry_soon(struct kube_reflector *r, struct mono now)
+{
+    if (r->phase != PHASE_WAITING)
+        return;
+    r->backoff_ns = 0;
+    r->deadline = mono_earlier(r->deadline, mono_add(now, next_pause(r, now)));
+}
+
 void kube_reflector_rewatch(struct kube_reflector *r, struct mono now)
 {
     if (r->phase != PHASE_WATCH)
@@ -696,8 +710,12 @@ static void end_list(struct kube_reflector *r, struct mono now, const char *vers
     start_next(r, now);
 }
 
+/* While the server is unreachable, the pause stays at 1.6 to 3.2 s. Such a request costs the server
+ * nothing, and the client limits the connection attempts of all kinds together. */
 static void fail_request(struct kube_reflector *r, struct mono now, const char *text)
 {
+    if (!r->has_head && r->backoff_ns > BACKOFF_FIRST_NS)
+        r->backoff_ns = BACKOFF_FIRST_NS;
     abandon_set(r);
     warn_once(r, "%s", text);
     wait_for(r, now, 0);

@@ -62,6 +62,10 @@ enum reflect_event { REFLECT_ADDED, REFLECT_MODIFIED, REFLECT_DELETED, REFLECT_B
 void kube_reflector_start(struct kube_reflector *r, struct mono now);
 /* Ends the request in progress and requests a complete set, no older than the last one. */
 void kube_reflector_restart(struct kube_reflector *r, struct mono now);
+/* The same, but for the latest set: the resource versions of the server have gone back. */
+void kube_reflector_reset(struct kube_reflector *r, struct mono now);
+/* The server works again. Shortens a pause to that after a first failure. */
+void kube_reflector_retry_soon(struct kube_reflector *r, struct mono now);
 
 /* Ends the watch in progress, if any, and starts another one after the last event that was passed
  * in. */

@@ -16,6 +16,7 @@
 #include "kube/kube_nodes_fsm.h"
 #include "kube/kube_proto.h"
 #include "kube/kube_reflector.h"
+#include "kube/kube_rollback.h"
 #include "kube/kube_scan.h"
 
 #include <event2/util.h>
@@ -55,6 +56,7 @@ struct subscription {
                           that were not in it yet; the values are the keys, owned */
     uint64_t lists, watches, events, undecodable;
     uint64_t changed;         /* the highest resource version of an object or a deletion */
+    uint64_t arrived;         /* the resource version of the event that is being handled, or 0 */
     struct kube_fetch *whole; /* the request for selection.whole; NULL: none */
     struct timer whole_timer; /* delay before its retry */
     unsigned whole_refusals;  /* consecutive 403 responses */
@@ -71,6 +73,7 @@ struct kube_watch {
     struct subscription *subscriptions;
     size_t count;
     struct arena *scratch; /* for the current event or item */
+    struct kube_rollback rollback;
     bool is_synced;
 };
 
@@ -80,6 +83,12 @@ static const char *kind_name(const struct subscription *s)
 }
 
 /* --- the store --- */
+
+static bool filters_changes(const struct subscription *s)
+{
+    return s->selection.is_unstored && !str_empty(s->selection.field_selector) &&
+           s->watch->options.is_selected != NULL;
+}
 
 static void report_change(struct subscription *s, const struct object *old,
                           const struct object *new, const struct kube_item *item)
@@ -92,6 +101,9 @@ static void report_change(struct subscription *s, const struct object *old,
         .json_len = item != NULL ? item->len : 0,
     };
 
+    if (filters_changes(s) && s->arrived > s->changed &&
+        s->watch->options.is_selected(s->watch->options.arg, &change))
+        s->changed = s->arrived;
     s->watch->options.changed(s->watch->options.arg, &change);
 }
 
@@ -533,10 +545,9 @@ static void act_all(struct subscription *s)
 
 static void use(struct subscription *s, struct kube_item *item, enum reflect_use how)
 {
-    uint64_t version = how != REFLECT_IGNORE ? kube_version_number(item->resource_version) : 0;
-
-    if (version > s->changed)
-        s->changed = version;
+    s->arrived = how != REFLECT_IGNORE ? kube_version_number(item->resource_version) : 0;
+    if (!filters_changes(s) && s->arrived > s->changed)
+        s->changed = s->arrived;
     switch (how) {
     case REFLECT_PUT:
         put(s, item);
@@ -548,6 +559,7 @@ static void use(struct subscription *s, struct kube_item *item, enum reflect_use
         act_all(s); /* a bookmark may complete the set */
         break;
     }
+    s->arrived = 0;
 }
 
 static void on_timer(void *arg)
@@ -558,6 +570,41 @@ static void on_timer(void *arg)
     kube_reflector_tick(s->reflector, now);
     act_all(s);
     timer_at(&s->timer, kube_reflector_deadline(s->reflector));
+}
+
+/* --- outages --- */
+
+static void note_outage(struct kube_watch *w)
+{
+    for (size_t i = 0; i < w->count; i++)
+        kube_rollback_on_outage(&w->rollback, kube_version_number(kube_reflector_version(
+                                                  w->subscriptions[i].reflector)));
+}
+
+static void on_rollback(void *arg)
+{
+    struct kube_watch *w = arg;
+
+    for (size_t i = 0; i < w->count; i++) {
+        struct subscription *s = &w->subscriptions[i];
+
+        kube_reflector_reset(s->reflector, mono_now());
+        act_all(s);
+        timer_at(&s->timer, kube_reflector_deadline(s->reflector));
+    }
+}
+
+/* One kind has recovered from server errors, so the others need not wait for up to a minute. */
+static void retry_failed(struct kube_watch *w, struct mono now)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        struct subscription *s = &w->subscriptions[i];
+
+        if (s->last_status < 500)
+            continue;
+        kube_reflector_retry_soon(s->reflector, now);
+        timer_at(&s->timer, kube_reflector_deadline(s->reflector));
+    }
 }
 
 /* --- responses of the server --- */
@@ -645,10 +692,14 @@ static void on_head(void *arg, const struct kube_response *response)
     struct subscription *s = arg;
     struct mono now = mono_now();
 
+    if (s->last_status >= 500 && is_success(response->status))
+        retry_failed(s->watch, now);
     s->stream.status = s->last_status = response->status;
     s->stream.retry_after_ns = response->retry_after_ns;
     if (!is_success(response->status))
         return; /* wait for the body, which has the reason */
+    if (str_empty(s->selection.field_selector))
+        kube_rollback_on_success(&s->watch->rollback, s->selection.kind, s->selection.namespace);
     kube_reflector_on_response(s->reflector, now, response->status, "", "", -1);
     act_all(s);
     timer_at(&s->timer, kube_reflector_deadline(s->reflector));
@@ -730,6 +781,8 @@ static void on_end(void *arg, const struct kube_end *end)
     struct mono now = mono_now();
 
     stream->call = NULL;
+    if (stream->status == 0 || stream->status >= 500)
+        note_outage(s->watch);
     if (end->code != 0)
         kube_reflector_on_end(s->reflector, now, end->code, end->text, "", "");
     else if (!is_success(stream->status))
@@ -778,6 +831,8 @@ struct kube_watch *kube_watch_new(const struct kube_watch_options *options)
 
     w->options = *options;
     w->scratch = arena_new();
+    w->rollback =
+        (struct kube_rollback){.client = options->client, .detected = on_rollback, .arg = w};
     w->count = options->selection_count;
     w->subscriptions = xcalloc(w->count, sizeof(*w->subscriptions));
     for (size_t i = 0; i < w->count; i++)
@@ -798,6 +853,7 @@ struct kube_watch *kube_watch_free(struct kube_watch *w)
         forget_unseen(s);
         kube_reflector_free(s->reflector);
     }
+    kube_rollback_done(&w->rollback);
     free(w->subscriptions);
     arena_free(w->scratch);
     free(w);

@@ -78,6 +78,12 @@ struct kube_watch_options {
      * objects that the caller never saw.
      */
     void (*each_cached)(void *arg, enum object_kind kind, kube_name_fn fn, void *fn_arg);
+    /*
+     * For selections with is_unstored and a field selector, which an old server refuses. Called
+     * before `changed`: does the object match the selector, or did it before? Other changes do not
+     * count for kube_position.changed, so that all clients agree on it. May be NULL.
+     */
+    bool (*is_selected)(void *arg, const struct kube_change *change);
     void *arg;
 };
 

@@ -387,6 +387,19 @@ static void on_change(void *arg, const struct kube_change *c)
     }
 }
 
+/* Before Kubernetes 1.31, the API server sends Services of all types. */
+static bool is_load_balancer(void *arg, const struct kube_change *c)
+{
+    const struct meta *m = c->after != NULL ? &c->after->meta : &c->before->meta;
+    struct speaker *sp = arg;
+    const struct speaker_service *s;
+
+    if (c->after != NULL && str_eq(c->after->service.type, "LoadBalancer"))
+        return true;
+    s = service_table_get(&sp->services, m->namespace, m->name); /* as on_service does next */
+    return s->record != NULL && s->record->is_load_balancer;
+}
+
 static void on_settled(struct speaker *sp)
 {
     sp->settled = true;
@@ -480,6 +493,7 @@ static void watch(struct speaker *sp)
                                     .synced = on_synced,
                                     .completed = on_completed,
                                     .each_cached = each_cached,
+                                    .is_selected = is_load_balancer,
                                     .arg = sp,
                                 });
 }

@@ -172,12 +172,32 @@ static const struct script {
          {"error 500 InternalError boom", "CANCEL; ABANDON; WARN watch failed: boom"},
          {"pause 3200-6400", "START watch-list rv=7"},
          {"refused", "WARN watch failed: connection refused"},
+         {"pause 1600-3200", "START watch-list rv=7"},
+         {"refused", "debug watch failed: connection refused"},
+         {"pause 1600-3200", "START watch-list rv=7"},
+         {"head", "BEGIN"},
+         {"end 9", "REPLACED"},
+     }},
+    {"the pause grows while the server is overloaded",
+     "",
+     "",
+     {
+         {"start", "START watch-list"},
+         {"head", "BEGIN"},
+         {"deleted 7", "DELETE"},
+         {"error 429 TooManyRequests busy", "CANCEL; ABANDON; WARN watch failed: busy"},
+         {"pause 800-1600", "START watch-list rv=7"},
+         {"429 TooManyRequests busy", "debug watch failed: busy"},
+         {"pause 1600-3200", "START watch-list rv=7"},
+         {"429 TooManyRequests busy", "debug watch failed: busy"},
+         {"pause 3200-6400", "START watch-list rv=7"},
+         {"429 TooManyRequests busy", "debug watch failed: busy"},
          {"pause 6400-12800", "START watch-list rv=7"},
-         {"refused", "debug watch failed: connection refused"},
+         {"429 TooManyRequests busy", "debug watch failed: busy"},
          {"pause 12800-25600", "START watch-list rv=7"},
-         {"refused", "debug watch failed: connection refused"},
+         {"429 TooManyRequests busy", "debug watch failed: busy"},
          {"pause 25600-51200", "START watch-list rv=7"},
-         {"refused", "debug watch failed: connection refused"},
+         {"429 TooManyRequests busy", "debug watch failed: busy"},
          {"pause 30000-60000", "START watch-list rv=7"},
          {"head", "BEGIN"},
          {"end 9", "REPLACED"},
@@ -635,6 +655,22 @@ static void test_jitter(void **state)
     assert_int_not_equal(pauses[0], pauses[1]);
 }
 
+static void test_retry_soon(void **state)
+{
+    struct kube_reflector_options options = {.path = "/p", .seed = 1};
+    CLEANUP(kube_reflector_freep) struct kube_reflector *r = kube_reflector_new(&options);
+    struct mono now = {NS_PER_SEC};
+    struct reflect_action a;
+
+    (void)state;
+    kube_reflector_start(r, now);
+    kube_reflector_on_response(r, now, 503, "", "away", 60 * NS_PER_SEC);
+    while (kube_reflector_next(r, &a))
+        ;
+    kube_reflector_retry_soon(r, now);
+    assert_in_range(mono_sub(kube_reflector_deadline(r), now), 800 * NS_PER_MS, 1600 * NS_PER_MS);
+}
+
 static void test_status(void **state)
 {
     (void)state;
@@ -680,9 +716,8 @@ static void test_any_server(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_scripts),
-        cmocka_unit_test(test_jitter),
-        cmocka_unit_test(test_status),
+        cmocka_unit_test(test_scripts),    cmocka_unit_test(test_jitter),
+        cmocka_unit_test(test_retry_soon), cmocka_unit_test(test_status),
         cmocka_unit_test(test_any_server),
     };
 

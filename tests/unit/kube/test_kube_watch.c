@@ -112,6 +112,12 @@ static void each_cached(void *arg, enum object_kind kind, kube_name_fn fn, void 
     fn(fn_arg, "elsewhere", "b"); /* not of this selection */
 }
 
+static bool is_selected(void *arg, const struct kube_change *change)
+{
+    (void)arg;
+    return str_eq((change->after != NULL ? change->after : change->before)->meta.name, "a");
+}
+
 static void on_synced(void *arg)
 {
     struct world *w = arg;
@@ -138,6 +144,7 @@ static void world_start(struct world *w, const struct kube_selection *selection,
         .synced = on_synced,
         .completed = on_completed,
         .each_cached = each_cached,
+        .is_selected = is_selected,
         .arg = w,
     };
 
@@ -550,12 +557,61 @@ static void test_all_are_read_in_full_when_they_are_wanted(void **state)
     world_done(&w);
 }
 
+static void test_lists_again_only_after_a_rollback(void **state)
+{
+    (void)state;
+    for (int is_restored = 0; is_restored < 2; is_restored++) {
+        struct world w;
+
+        world_init(&w, &pods);
+        say_head(&w, 200);
+        say(&w, EVENT("ADDED", POD("a", "8")) END);
+        assert_told(&w, "new a " POD("a", "8") ", synced");
+        say_end(&w, 0);
+        say_end(&w, -ECONNREFUSED);
+        wait_for_call(&w);
+        say_head(&w, 200);
+        reply(&w, "/api/v1/namespaces/n/pods?limit=1", 200,
+              is_restored ? POD("", "5") : POD("", "9"));
+        assert_int_equal(strstr(w.client.path, "resourceVersion=") == NULL, is_restored);
+        if (is_restored) {
+            say_head(&w, 200);
+            say(&w, EVENT("ADDED", POD("b", "2")) END);
+            assert_told(&w, "new b " POD("b", "2") ", gone a");
+        }
+        assert_int_equal(kube_watch_position(w.watch, OBJ_POD).changed, is_restored ? 2 : 8);
+        world_done(&w);
+    }
+}
+
+static void test_position_ignores_objects_outside_the_selector(void **state)
+{
+    static const struct kube_selection only_a = {.kind = OBJ_POD,
+                                                 .namespace = "n",
+                                                 .field_selector = "metadata.name=a",
+                                                 .is_unstored = true};
+    struct world w;
+
+    (void)state;
+    world_init(&w, &only_a);
+    say_head(&w, 200);
+    say(&w, EVENT("ADDED", POD("a", "1")) EVENT("ADDED", POD("b", "2")) END);
+    say(&w, EVENT("DELETED", POD("b", "10")));
+    assert_int_equal(kube_watch_position(w.watch, OBJ_POD).changed, 1);
+    assert_int_equal(kube_watch_position(w.watch, OBJ_POD).current, 10);
+    say(&w, EVENT("DELETED", POD("a", "11")));
+    assert_int_equal(kube_watch_position(w.watch, OBJ_POD).changed, 11);
+    world_done(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_watch_list),
         cmocka_unit_test(test_replace),
         cmocka_unit_test(test_unstored),
+        cmocka_unit_test(test_lists_again_only_after_a_rollback),
+        cmocka_unit_test(test_position_ignores_objects_outside_the_selector),
         cmocka_unit_test(test_list),
         cmocka_unit_test(test_latest_list),
         cmocka_unit_test(test_cut_list),
