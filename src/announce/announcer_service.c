@@ -339,8 +339,9 @@ static bool is_held(const struct announcer *a, const struct announced *s,
 }
 
 /*
- * Does not ask during the first pass: this process has restarted, but the proxy has not. Nor about
- * terminating endpoints, to which kube-proxy forwards while it reports "not ready".
+ * Does not ask about a Service during the first pass, or if that pass has found it without an
+ * owner: this process has restarted, and resumes at once. Nor does it ask about terminating
+ * endpoints, to which kube-proxy forwards while it reports "not ready".
  */
 static enum handover_obstacle proxy_obstacle(const struct announcer *a, const struct announced *s,
                                              const struct node_verdict *verdict)
@@ -354,7 +355,7 @@ static enum handover_obstacle proxy_obstacle(const struct announcer *a, const st
     struct ip node;
 
     if (a->proxies == NULL || verdict->health_port == 0 || !verdict->is_ready_here ||
-        s->protocols != 0 || !a->is_complete)
+        s->protocols != 0 || !a->is_complete || handover_is_vacant(s))
         return OBSTACLE_NONE;
     node = proxy_health_address(&a->node, verdict->ips, verdict->ip_count);
     return obstacles[proxy_health_look(a->proxies, s, node, verdict->health_port)];
@@ -410,7 +411,6 @@ static bool put_protocol(struct announcer *a, struct announced *s, enum announce
         .proxy_wait_ns = a->options.proxy_wait_ns,
         .is_start = is_start(a),
         .is_routed = protocol == ANNOUNCE_BGP && is_routed(a, s, verdict),
-        .is_first_pass = !a->is_complete,
         .is_unsure = is_unsure(a),
         .has_controller = a->feed->view != NULL,
     };
@@ -427,6 +427,7 @@ static bool put_protocol(struct announcer *a, struct announced *s, enum announce
 
     if (protocol == ANNOUNCE_LAYER2) {
         s->is_runner_up = wish.role == ROLE_RUNNER_UP;
+        s->is_backup = wish.backup_rank > 0;
         s->had_home = wish.home != 0;
     }
     if (wish.role == ROLE_BARRED && s->parties == NULL && !announced_by(s, protocol))
@@ -510,7 +511,7 @@ void announcer_drop(struct announcer *a, struct announced *s, const char *reason
     withdraw_all(a, s, reason);
     end_waiting(a, s);
     s->last_node = 0;
-    s->was_served = s->is_runner_up = s->had_home = false;
+    s->was_served = s->is_runner_up = s->is_backup = s->had_home = false;
 }
 
 void announcer_flush(struct announcer *a, bool settles)

@@ -236,11 +236,12 @@ static void send_to(struct handover *h, uint32_t node, const struct record *r, b
 struct standing {
     enum handover_state state;
     uint32_t peer;
+    bool is_peer_stale;
 };
 
 static struct standing standing_of(const struct record *r)
 {
-    return (struct standing){r->fsm.state, r->fsm.peer};
+    return (struct standing){r->fsm.state, r->fsm.peer, handover_fsm_is_kept_by_stale(&r->fsm)};
 }
 
 static bool concerns_services(struct standing before, const struct handover_fsm *f)
@@ -250,7 +251,8 @@ static bool concerns_services(struct standing before, const struct handover_fsm 
     if (announced != handover_fsm_announces(f))
         return true;
     if (f->state == HANDOVER_STANDBY)
-        return before.state != HANDOVER_STANDBY || before.peer != f->peer;
+        return before.state != HANDOVER_STANDBY || before.peer != f->peer ||
+               before.is_peer_stale != handover_fsm_is_kept_by_stale(f);
     if (f->state == HANDOVER_WAITING)
         return f->wish.obstacle == OBSTACLE_IN_USE && before.peer != f->peer;
     return f->state == HANDOVER_READY && before.state != HANDOVER_READY;
@@ -260,7 +262,7 @@ static void log_change(const struct handover *h, const struct record *r, struct 
 {
     const char *peer = handover_peers_name(h->peers, r->fsm.peer);
 
-    if (r->fsm.state == HANDOVER_STANDBY && peer != NULL)
+    if (r->fsm.state == HANDOVER_STANDBY && peer != NULL && r->fsm.wish.role >= ROLE_RUNNER_UP)
         log_info("this node is elected, but another one keeps the address",
                  F_S("event", "addressKept"), F_S("ip", ip_format(r->ip).s), F_S("node", peer));
     else
@@ -473,6 +475,7 @@ struct sum {
     bool any_announced, any_active;
     bool any_waits;   /* for replies, for the proxy, or for the probe */
     bool any_standby; /* by another node */
+    bool any_current; /* by one that is not stale, and so will announce the other addresses */
 };
 
 static void add_to_sum(struct sum *sum, const struct handover_fsm *f)
@@ -481,6 +484,8 @@ static void add_to_sum(struct sum *sum, const struct handover_fsm *f)
     sum->any_active = sum->any_active || f->state == HANDOVER_ACTIVE;
     sum->any_waits = sum->any_waits || f->state == HANDOVER_ASKING || f->state == HANDOVER_WAITING;
     sum->any_standby = sum->any_standby || f->state == HANDOVER_STANDBY;
+    sum->any_current =
+        sum->any_current || (f->state == HANDOVER_STANDBY && !handover_fsm_is_kept_by_stale(f));
 }
 
 /*
@@ -500,8 +505,9 @@ static bool begins(const struct handover_service *s, const struct party *p, cons
         return !s->is_shared && sum->any_active && handover_fsm_may_follow(f);
     if (sum->any_announced)
         return true;
-    return (s->is_shared || !sum->any_standby) &&
-           (!sum->any_waits || f->is_overdue || handover_fsm_is_orphan(f));
+    if (!s->is_shared && (f->others == OTHERS_NONE ? sum->any_current : sum->any_standby))
+        return false;
+    return !sum->any_waits || f->is_overdue || handover_fsm_is_orphan(f);
 }
 
 /*
@@ -599,6 +605,18 @@ void handover_forget(struct handover *h, struct announced *s)
 bool handover_answers_for(const struct handover *h, struct ip ip)
 {
     return l2_has(h->options.l2, ip);
+}
+
+bool handover_is_vacant(const struct announced *s)
+{
+    for (const struct party *p = s->parties; p != NULL; p = p->next_of_service) {
+        const struct handover_fsm *f = &p->record->fsm;
+
+        if (!f->is_exclusive || f->state != HANDOVER_READY || f->others != OTHERS_NONE ||
+            f->wish.obstacle != OBSTACLE_NONE)
+            return false;
+    }
+    return s->parties != NULL;
 }
 
 const char *handover_peer_of(const struct handover *h, const struct announced *s)

@@ -22,6 +22,7 @@ enum {
     ASKS_MANY = 40,
     QUICK_POLLS = 20,
     QUICK_VERIFIES = 150,
+    STALE_POLLS = 3,
     CONTEST_POLLS = 10,
     CONTEST_QUIET_POLLS = 2, /* nobody is asked yet, so that only the rival replies */
 };
@@ -89,6 +90,17 @@ bool handover_fsm_may_follow(const struct handover_fsm *f)
            f->wish.obstacle != OBSTACLE_IN_USE;
 }
 
+static bool is_backup(const struct handover_fsm *f)
+{
+    return f->wish.role == ROLE_RUNNER_UP ||
+           (f->wish.role == ROLE_ELIGIBLE && f->wish.backup_rank > 0);
+}
+
+bool handover_fsm_is_kept_by_stale(const struct handover_fsm *f)
+{
+    return f->state == HANDOVER_STANDBY && f->tries >= STALE_POLLS;
+}
+
 bool handover_fsm_is_orphan(const struct handover_fsm *f)
 {
     return f->others == OTHERS_NONE && f->was_announced;
@@ -145,6 +157,12 @@ static void enter(struct step *s, enum handover_state state, int64_t delay_ns)
     s->f->tries = 0;
     s->f->due =
         delay_ns >= 0 && s->c->has_messages ? mono_add(s->c->now, delay_ns) : (struct mono){0};
+}
+
+/* Backups take turns. Each has enough time to ask all speakers before the next one starts. */
+static void watch(struct step *s)
+{
+    enter(s, HANDOVER_WATCHING, WATCH_NS + ASK_NS * (ASKS_FEW + 1) * s->f->wish.backup_rank);
 }
 
 /* True if a message is due; schedules the next one. */
@@ -208,8 +226,7 @@ static void choose_asked(struct step *s)
 
     forget_peer(f);
     memset(f->pending, 0, sizeof(f->pending));
-    if (!s->c->has_messages || f->wish.is_unopposed ||
-        (!f->is_exclusive && f->wish.others == OTHERS_NONE))
+    if (!s->c->has_messages || (!f->is_exclusive && f->wish.others == OTHERS_NONE))
         return;
     if (s->c->peer_count > HANDOVER_ASK_ALL_MAX)
         f->peer = is_alive(s, likely) ? likely : 0;
@@ -305,6 +322,8 @@ static void follow_peer(struct step *s)
             f->since = s->c->now;
         enter(s, HANDOVER_WAITING, POLL_NS);
     }
+    if (f->state == HANDOVER_STANDBY && f->peer_age != VIEW_OLDER)
+        f->tries = 0; /* it counts the polls of a stale peer */
     if (f->state == HANDOVER_STANDBY ? take_turn(s, SLOW_POLL_NS) : take_poll(s))
         s->actions.ask[0] = f->peer;
 }
@@ -319,7 +338,8 @@ static int64_t proxy_limit_ns(const struct handover_fsm *f, const struct handove
 {
     switch (f->others) {
     case OTHERS_NONE:
-        if (f->was_announced || (f->wish.obstacle == OBSTACLE_PROXY_SILENT && !f->wish.is_new))
+        if (f->was_announced || f->wish.obstacle == OBSTACLE_PROXY_STARTS ||
+            (f->wish.obstacle == OBSTACLE_PROXY_SILENT && !f->wish.is_new))
             return 0;
         break;
     case OTHERS_ENDING:
@@ -332,6 +352,13 @@ static int64_t proxy_limit_ns(const struct handover_fsm *f, const struct handove
     return c->proxy_wait_ns;
 }
 
+/* A proxy that does not run forwards nothing, so any node that serves is better than this one. */
+static bool has_proxy_limit(const struct handover_fsm *f)
+{
+    return awaits_proxy(f) &&
+           (f->wish.obstacle != OBSTACLE_PROXY_STARTS || f->others != OTHERS_SERVE);
+}
+
 static void settle_waiting(struct step *s)
 {
     struct handover_fsm *f = s->f;
@@ -341,7 +368,7 @@ static void settle_waiting(struct step *s)
     if (!s->c->has_messages)
         f->others = f->wish.others;
     limit_ns = proxy_limit_ns(f, s->c);
-    is_over = awaits_proxy(f) && mono_sub(s->c->now, f->since) >= limit_ns;
+    is_over = has_proxy_limit(f) && mono_sub(s->c->now, f->since) >= limit_ns;
     f->is_overdue = is_over && limit_ns > 0;
     f->state = f->wish.obstacle == OBSTACLE_NONE || is_over ? HANDOVER_READY : HANDOVER_WAITING;
 }
@@ -376,7 +403,7 @@ static void settle_silent(struct step *s)
 {
     struct handover_fsm *f = s->f;
 
-    if (!is_elected(f) && (f->wish.role != ROLE_RUNNER_UP || !s->c->has_messages))
+    if (!is_elected(f) && (!is_backup(f) || !s->c->has_messages))
         enter(s, HANDOVER_IDLE, -1);
     else if (is_elected(f) && (f->state == HANDOVER_IDLE || f->state == HANDOVER_WATCHING))
         start_wanting(s);
@@ -404,8 +431,8 @@ static void end(struct step *s)
     f->is_contested = false;
     memset(f->pending, 0, sizeof(f->pending));
     forget_peer(f);
-    if (f->wish.role == ROLE_RUNNER_UP)
-        enter(s, HANDOVER_WATCHING, WATCH_NS);
+    if (is_backup(f))
+        watch(s);
     else
         enter(s, HANDOVER_IDLE, -1);
 }
@@ -635,7 +662,7 @@ static void hear_watching(struct step *s, const struct handover_heard *h)
         return;
     if (h->stance != STANCE_NONE) {
         enter(s, HANDOVER_IDLE, -1);
-    } else if (h->age != VIEW_NEWER) {
+    } else if (h->age == VIEW_OLDER || (h->age == VIEW_SAME && s->f->wish.role == ROLE_RUNNER_UP)) {
         start_wanting(s);
         s->f->was_announced = true;
     }
@@ -657,7 +684,7 @@ static void hear_wanting(struct step *s, const struct handover_heard *h)
     if (h->stance == STANCE_WANTS && f->is_exclusive && !is_elected(f) &&
         h->from == f->wish.elected) {
         forget_peer(f);
-        enter(s, HANDOVER_WATCHING, WATCH_NS); /* that node knows by now */
+        watch(s); /* that node knows by now */
     } else if (h->stance >= STANCE_ENDS ||
                (h->stance == STANCE_WANTS && h->age == VIEW_NEWER && f->is_exclusive)) {
         f->was_announced = f->was_announced || h->stance >= STANCE_ENDS;
@@ -691,6 +718,9 @@ struct handover_actions handover_fsm_on_wish(struct handover_fsm *f,
 
     if (!f->is_exclusive && wish->others < f->wish.others)
         f->was_announced = true; /* another node may have begun and ended during our wait */
+    if (f->state == HANDOVER_WAITING && f->wish.obstacle == OBSTACLE_PROXY_STARTS &&
+        wish->obstacle != OBSTACLE_PROXY_STARTS)
+        f->since = c->now; /* the wait for the rules of this Service starts only now */
     f->wish = *wish;
     f->has_lost = f->has_lost && !changes;
     if (changes && f->state == HANDOVER_OFFERING) {
@@ -704,8 +734,8 @@ struct handover_actions handover_fsm_on_wish(struct handover_fsm *f,
     if (!changes || handover_fsm_announces(f) || is_elected(f))
         return settle(&s);
     forget_peer(f);
-    if (wish->role == ROLE_RUNNER_UP && (wish->is_unwatched || f->state != HANDOVER_IDLE))
-        enter(&s, HANDOVER_WATCHING, WATCH_NS);
+    if (is_backup(f) && (wish->is_unwatched || f->state != HANDOVER_IDLE))
+        watch(&s);
     else
         enter(&s, HANDOVER_IDLE, -1);
     return settle(&s);
@@ -769,7 +799,7 @@ struct mono handover_fsm_deadline(const struct handover_fsm *f, const struct han
 {
     if (lingers(f, c))
         return mono_earlier(f->due, mono_add(f->since, f->wish.linger_ns));
-    if (f->state == HANDOVER_WAITING && awaits_proxy(f))
+    if (f->state == HANDOVER_WAITING && has_proxy_limit(f))
         return mono_earlier(f->due, mono_add(f->since, proxy_limit_ns(f, c)));
     return f->due;
 }

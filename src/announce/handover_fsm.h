@@ -39,6 +39,8 @@
  *             has not replied within `linger_ns`
  *   any       the configuration does not allow it            IDLE      tell the elected node
  *
+ * Further candidates watch like the second one, but later, and step in only for an older view.
+ *
  * BGP has no single owner: it uses neither WATCHING nor STANDBY, and asks only to learn how long it
  * can afford to wait for the proxy.
  *
@@ -85,6 +87,7 @@ enum handover_obstacle {
     OBSTACLE_PROXY_SILENT,  /* it does not answer at the health port */
     OBSTACLE_PROXY_ASKED,   /* its first answer is pending */
     OBSTACLE_PROXY_REFUSES, /* it reports "not ready" */
+    OBSTACLE_PROXY_STARTS,  /* it does not run yet; proxy_startup.h limits how long this lasts */
     OBSTACLE_IN_USE,        /* another host or process has the address, or the probe is running */
 };
 
@@ -103,10 +106,10 @@ struct handover_wish {
     uint32_t predecessor;        /* the node that was elected before */
     uint32_t unfit;              /* `peer` or `predecessor`, if that node cannot serve */
     uint32_t home;               /* ANNOTATION_HOME, with steady placement */
+    unsigned backup_rank; /* ROLE_ELIGIBLE: its turn after the second candidate, from 1; 0: none */
     bool is_steady;
     bool is_home_first; /* `home` is no edit: there was none, or no steady placement */
-    bool is_unwatched;  /* it has just become the second candidate, or the first is another */
-    bool is_unopposed;  /* no other node can keep it, by objects that were just listed */
+    bool is_unwatched;  /* it has just become a backup, or the elected node is another */
     bool is_new;        /* the Service has just got the address */
     bool is_start;      /* this process has just started */
     bool was_announced; /* by any node, this one included */
@@ -191,6 +194,8 @@ struct handover_actions handover_fsm_begin(struct handover_fsm *f,
 bool handover_fsm_announces(const struct handover_fsm *f);
 /* May it begin before READY, to join the other addresses of a Service on this node? */
 bool handover_fsm_may_follow(const struct handover_fsm *f);
+/* Another node keeps it, and has lagged behind this node's objects for about 2 s. */
+bool handover_fsm_is_kept_by_stale(const struct handover_fsm *f);
 /* In WAITING or READY: the address was in service, and no node announces it. */
 bool handover_fsm_is_orphan(const struct handover_fsm *f);
 /* True if handover_fsm_new and the wish give the same behaviour, so that it need not be stored. */

@@ -7,6 +7,9 @@
 /* The others may not hear a node that they keep out, and then have replaced it long ago. */
 #define RETURNING_LINGER_NS (500 * NS_PER_MS)
 
+/* In a larger cluster, only the second and third candidates check that the first has begun. */
+enum { ALL_BACKUPS_NODES_MAX = 32 };
+
 static const char *node_name(const struct node_verdict *verdict, size_t node)
 {
     return verdict->world->cfg->nodes.items[node];
@@ -56,11 +59,26 @@ static enum handover_role role_of_fitness(enum l2_fitness fitness)
     return ROLE_BARRED;
 }
 
+/* See struct handover_wish. An election ranks only three nodes, so the others go by their index. */
+static unsigned backup_rank(const struct node_verdict *verdict)
+{
+    const struct l2_verdict *v = &verdict->l2;
+
+    if (v->eligible_count < 3)
+        return 0;
+    if ((int)v->candidates[2].node == verdict->node)
+        return 1;
+    return verdict->world->cfg->nodes.count <= ALL_BACKUPS_NODES_MAX ? 2 + (unsigned)verdict->node
+                                                                     : 0;
+}
+
 /* The roles below the second matter only to a node that has the address, or may get it. */
 static enum handover_role l2_role(const struct handover_question *q)
 {
     const struct node_verdict *verdict = q->verdict;
     const struct l2_verdict *v = &verdict->l2;
+    enum handover_role role;
+    bool may_hold;
 
     if (q->is_unsure && verdict->l2.has_returning && !handover_holds_any(q->handover, verdict))
         return ROLE_BARRED;
@@ -71,10 +89,12 @@ static enum handover_role l2_role(const struct handover_question *q)
     if (v->eligible_count > 1 && (int)v->candidates[1].node == verdict->node &&
         v->candidates[1].is_near == v->candidates[0].is_near)
         return ROLE_RUNNER_UP;
-    if (!verdict->is_shared && !handover_holds_any(q->handover, verdict))
+    may_hold = verdict->is_shared || handover_holds_any(q->handover, verdict);
+    if (!may_hold && (!q->has_controller || backup_rank(verdict) == 0))
         return ROLE_BARRED;
-    return role_of_fitness(
+    role = role_of_fitness(
         decide_l2_fitness(verdict->world, &verdict->service, v, (size_t)verdict->node));
+    return may_hold || role == ROLE_ELIGIBLE ? role : ROLE_BARRED;
 }
 
 /* `node`, if it is alive and should not keep the address; else 0. */
@@ -133,7 +153,10 @@ static struct handover_wish l2_wish(const struct handover_question *q)
     const char *peer;
 
     w.linger_ns = l2_linger_ns(q, w.role);
-    w.is_unwatched = w.role == ROLE_RUNNER_UP && (!s->is_runner_up || w.predecessor != w.elected);
+    /* Folders have no versions, so a further candidate could not tell that a node is stale. */
+    w.backup_rank = w.role == ROLE_ELIGIBLE && q->has_controller ? backup_rank(verdict) : 0;
+    w.is_unwatched =
+        w.predecessor != w.elected || !(w.role == ROLE_RUNNER_UP ? s->is_runner_up : s->is_backup);
     if (w.role != ROLE_ELECTED)
         return w;
     /* A node that has just given way to `peer` still counts as announcing. */
@@ -142,8 +165,6 @@ static struct handover_wish l2_wish(const struct handover_question *q)
         return w;
     w.unfit = unfit(q, peer != NULL ? decide_announcer_hash(peer) : w.predecessor);
     w.others = l2_others(q, w.predecessor);
-    w.is_unopposed = q->is_first_pass && !verdict->is_shared && verdict->l2.eligible_count == 1 &&
-                     !verdict->l2.has_returning;
     return w;
 }
 

@@ -12,7 +12,6 @@ struct handover_question {
     int64_t proxy_wait_ns; /* 0: no node waits for its proxy */
     bool is_start;         /* this process has just started */
     bool is_routed;        /* by BGP, this node announces it, or did a moment ago */
-    bool is_first_pass;    /* it has just listed the objects */
     bool is_unsure;        /* membership_is_unsure */
     bool has_controller;   /* which writes ANNOTATION_HOME */
 };

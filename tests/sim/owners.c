@@ -7,10 +7,31 @@
 
 static unsigned noted[ADDRESSES_MAX];
 
+static bool expect(const struct step *s)
+{
+    enum protocol protocol = step_number(s, "bgp", 0) != 0 ? BGP : LAYER2;
+    struct nodes_text nodes;
+    struct ip ip;
+
+    if (!ip_parse(&ip, step_text(s, "ip")))
+        return false;
+    nodes = nodes_format(wire_address(ip)->nodes[protocol]);
+    for (char *at = nodes.s; *at != '\0'; at++) {
+        if (*at == ' ')
+            *at = ',';
+    }
+    if (!str_eq(nodes.s, step_text(s, "are")))
+        verdict_fail("N2-owners", "%s is on %s instead of %s", ip_format(ip).s, nodes.s,
+                     step_text(s, "are"));
+    return true;
+}
+
 bool owners_apply(const struct step *s)
 {
     bool notes = str_eq(s->target, "note");
 
+    if (str_eq(s->verb, "owners") && str_eq(s->target, "of"))
+        return expect(s);
     if (!str_eq(s->verb, "owners") || (!notes && !str_eq(s->target, "same")))
         return false;
     for (size_t i = 0; i < wire_count(); i++) {

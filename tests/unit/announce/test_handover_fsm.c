@@ -291,6 +291,39 @@ static void the_wait_ends_when_the_old_node_fails(void **state)
     assert_int_equal(owners(&n), BIT(ELM));
 }
 
+static void a_node_without_a_proxy_waits_only_while_another_serves(void **state)
+{
+    (void)state;
+    for (int is_exclusive = 0; is_exclusive < 2; is_exclusive++) {
+        struct net n;
+
+        begin(&n, is_exclusive, false);
+        n.nodes[ELM].wish.obstacle = OBSTACLE_PROXY_STARTS;
+        n.nodes[ELM].wish.others = OTHERS_SERVE;
+        elect(&n, ELM, ROLE_ABLE);
+        pass(&n, 60000);
+        assert_int_equal(owners(&n), BIT(OAK));
+        set_members(&n, BIT(OAK), 0);
+        pass(&n, 60);
+        assert_int_equal(owners(&n), BIT(ELM));
+    }
+}
+
+static void a_proxy_that_starts_late_gets_time_for_the_service(void **state)
+{
+    struct net n;
+
+    (void)state;
+    begin(&n, true, false);
+    n.nodes[ELM].wish.obstacle = OBSTACLE_PROXY_STARTS;
+    elect(&n, ELM, ROLE_ABLE);
+    pass(&n, 20000);
+    n.nodes[ELM].wish.obstacle = OBSTACLE_PROXY_REFUSES;
+    elect(&n, ELM, ROLE_ABLE);
+    pass(&n, 9000);
+    assert_int_equal(owners(&n), BIT(OAK));
+}
+
 /* --- different views --- */
 
 static void an_old_view_takes_nothing(void **state)
@@ -546,6 +579,8 @@ int main(void)
         cmocka_unit_test(the_wait_for_the_proxy_is_bounded),
         cmocka_unit_test(a_failover_waits_for_no_proxy),
         cmocka_unit_test(the_wait_ends_when_the_old_node_fails),
+        cmocka_unit_test(a_node_without_a_proxy_waits_only_while_another_serves),
+        cmocka_unit_test(a_proxy_that_starts_late_gets_time_for_the_service),
         cmocka_unit_test(an_old_view_takes_nothing),
         cmocka_unit_test(an_old_view_keeps_nothing_that_it_cannot_serve),
         cmocka_unit_test(an_old_route_is_no_successor),
