@@ -58,6 +58,18 @@ static void identify(void *arg, uint32_t announcer, struct observation *o)
         o->announcer = answering;
 }
 
+static bool find_link_hosts(void *arg, struct ip ip, const char *owner, struct link_hosts *ret)
+{
+    const struct announcer *a = arg;
+    const struct link_question q = {.tools = monitor_tools(a->monitor),
+                                    .membership = a->membership,
+                                    .node = a->options.node,
+                                    .ip = ip,
+                                    .standby = owner};
+
+    return a->membership != NULL && link_hosts_find(ret, &q);
+}
+
 static void on_complaint(void *arg, uint32_t announcer, struct ip ip, uint16_t port)
 {
     const struct announcer *a = arg;
@@ -361,6 +373,8 @@ static void on_interfaces(void *arg)
     peering_on_interfaces(a->peering);
     if (a->address_rules != NULL)
         address_rules_set_host(a->address_rules, l2_interfaces(a->l2));
+    if (a->reachability != NULL)
+        reachability_on_interfaces(a->reachability);
     tell_members(a, true);
     link_warnings_log(&a->links_told, a->l2, a->cfg, a->options.node);
     if (a->feed->interfaces != NULL)
@@ -465,6 +479,7 @@ static struct reachability *new_reachability(struct announcer *a)
         .node = a->options.node,
         .membership = a->membership,
         .announces = announces,
+        .each_address = each_address,
         .changed = on_reachability,
         .arg = a,
     };
@@ -480,6 +495,7 @@ NODISCARD static int open_monitor(struct announcer *a, struct err *err)
         .interval_ns = a->options.probe_interval_ns,
         .router = router_of,
         .identify = identify,
+        .link_hosts = find_link_hosts,
         .changed = on_monitor_change,
         .complain = on_complaint,
         .arg = a,

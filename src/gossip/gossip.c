@@ -348,6 +348,7 @@ struct gossip_session {
     uint8_t *packet; /* GOSSIP_PACKET_MAX bytes to receive into */
     struct log_limit limit_send, limit_peer, limit_drop, limit_refused, limit_conflict, limit_full;
     uint64_t dropped, refused; /* as logged last */
+    struct mono refused_at;
 };
 
 static struct endpoint endpoint_of(struct gossip_addr a)
@@ -522,6 +523,7 @@ static void log_refused(struct gossip_session *s)
         !log_limit_pass(&s->limit_refused, mono_now().ns, REFUSED_INTERVAL_NS))
         return;
     s->refused = count;
+    s->refused_at = mono_now();
     log_warn("gossip messages refused: they are not made with our secret", F_U("count", count));
 }
 
@@ -830,4 +832,10 @@ void gossip_session_set_meta(struct gossip_session *s, struct gossip_part meta)
 const struct gossip *gossip_session_state(const struct gossip_session *s)
 {
     return s->fsm;
+}
+
+bool gossip_session_hears_other_key(const struct gossip_session *s)
+{
+    return mono_is_set(s->refused_at) &&
+           mono_sub(mono_now(), s->refused_at) < 3 * REFUSED_INTERVAL_NS;
 }

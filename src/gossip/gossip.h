@@ -58,3 +58,5 @@ void gossip_session_leave(struct gossip_session *s);
 void gossip_session_set_meta(struct gossip_session *s, struct gossip_part meta);
 
 const struct gossip *gossip_session_state(const struct gossip_session *s); /* members, counters */
+/* Whether messages with another key have arrived in about the last half minute. */
+bool gossip_session_hears_other_key(const struct gossip_session *s);

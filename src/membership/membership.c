@@ -804,3 +804,13 @@ int membership_new(struct membership **ret, const struct membership_options *opt
     *ret = TAKE(m);
     return 0;
 }
+
+bool membership_lacks_carrier(const struct membership *m)
+{
+    return cuts_gossip(m, &m->own.interfaces);
+}
+
+bool membership_hears_other_key(const struct membership *m)
+{
+    return gossip_session_hears_other_key(m->gossip);
+}

@@ -131,6 +131,10 @@ typedef void (*membership_missing_fn)(void *arg, struct gossip_addr addr, bool h
 void membership_each_missing(const struct membership *m, membership_missing_fn fn, void *arg);
 size_t membership_peer_count(const struct membership *m); /* of membership_set_peers */
 
+/* Known reasons why gossip does not reach a node. */
+bool membership_lacks_carrier(const struct membership *m); /* on the link of the gossip */
+bool membership_hears_other_key(const struct membership *m);
+
 /* Discarded packets by protocol ("gossip", "heartbeat") and reason. */
 typedef void (*membership_drop_fn)(void *arg, const char *protocol, const char *reason,
                                    uint64_t count);

@@ -11,7 +11,7 @@ void unreachable_add_text(struct text *t, const char *node, const struct unreach
     if (u->port == 0)
         text_printf(t,
                     "node %s does not answer other nodes by %s in %s; see its switch port, VLAN "
-                    "and bridge",
+                    "and bridge, and nodeUnreachable in its log",
                     node, u->prefix.addr.family == IP_V4 ? "ARP" : "Neighbor Discovery",
                     prefix_format(u->prefix).s);
     else

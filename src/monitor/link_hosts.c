@@ -42,6 +42,35 @@ static void find_mac(const struct interface *i, void *arg)
         memcpy(s->mac, i->mac, MAC_LEN);
 }
 
+bool link_subnets_has(const struct link_subnets *s, struct prefix subnet)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        if (prefix_eq(s->items[i], subnet))
+            return true;
+    }
+    return false;
+}
+
+static void add_subnet(const struct host_address *a, void *arg)
+{
+    struct link_subnets *s = arg;
+    struct prefix subnet = prefix_of(a->ip, a->prefix_len);
+
+    if (a->ifindex == s->ifindex && a->ip.family == s->family && !ip_is_link_local(a->ip) &&
+        a->prefix_len < ip_bits(s->family) && s->count < LINK_SUBNETS_MAX &&
+        !link_subnets_has(s, subnet))
+        s->items[s->count++] = subnet;
+}
+
+struct link_subnets link_subnets_of(const struct interfaces *interfaces, uint32_t ifindex,
+                                    enum ip_family family)
+{
+    struct link_subnets s = {.ifindex = ifindex, .family = family};
+
+    interfaces_each_host_address(interfaces, add_subnet, &s);
+    return s;
+}
+
 /* --- other nodes --- */
 
 static struct ip address_in(const struct member_report *r, struct prefix network)
@@ -98,10 +127,13 @@ static void add_witness(const struct membership_peer *p, void *arg)
     for (at = h->count - 1; at > 0 && rank < s->ranks[at - 1]; at--) {
         s->ranks[at] = s->ranks[at - 1];
         h->witnesses[at] = h->witnesses[at - 1];
+        h->witness_ips[at] = h->witness_ips[at - 1];
     }
     s->ranks[at] = rank;
     h->witnesses[at] = p->node;
-    h->standby = at == 0 ? ip : h->standby;
+    h->witness_ips[at] = ip;
+    if (at == 0)
+        h->are_all_lost = has_lost(l, h->network);
 }
 
 /* --- hosts that are no nodes --- */
@@ -139,6 +171,14 @@ static void find_node(const struct membership_peer *p, void *arg)
         s->is_found = s->is_found || ip_eq(l->report.addresses[i].ip, s->ip);
 }
 
+bool link_hosts_is_node(const struct membership *m, struct ip ip)
+{
+    struct node_search s = {m, ip, false};
+
+    membership_each(m, find_node, &s);
+    return s.is_found;
+}
+
 struct neighbour_search {
     const struct link_question *question;
     struct link_hosts *hosts;
@@ -151,15 +191,13 @@ struct neighbour_search {
 static void add_neighbour(void *arg, struct ip ip, uint32_t age)
 {
     struct neighbour_search *s = arg;
-    struct node_search node = {s->question->membership, ip, false};
     struct ip *found = s->hosts->clients;
     size_t at;
 
     if (!prefix_contains(s->hosts->network, ip) || ip_eq(ip, s->question->ip) ||
         (s->count == TARGET_HOSTS_MAX && age >= s->ages[TARGET_HOSTS_MAX - 1]))
         return;
-    membership_each(node.membership, find_node, &node);
-    if (node.is_found)
+    if (link_hosts_is_node(s->question->membership, ip))
         return;
     s->count += s->count < TARGET_HOSTS_MAX;
     for (at = s->count - 1; at > 0 && age < s->ages[at - 1]; at--) {
@@ -179,6 +217,7 @@ bool link_hosts_find(struct link_hosts *ret, const struct link_question *q)
     if (own.found.ip.family == IP_NONE)
         return false;
     h.own = own.found.ip;
+    h.ifindex = own.found.ifindex;
     interfaces_each(q->tools->interfaces, find_mac,
                     &(struct mac_search){own.found.ifindex, h.mac, false});
     h.network = prefix_of(h.own, own.found.prefix_len);

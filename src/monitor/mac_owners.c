@@ -339,6 +339,15 @@ static void find_unmet(void *arg, struct gossip_addr addr, bool has_left)
         u->addr = addr;
 }
 
+static enum gossip_fault gossip_fault_of(const struct membership *m)
+{
+    if (m == NULL)
+        return GOSSIP_FAULT_UNKNOWN;
+    if (membership_lacks_carrier(m))
+        return GOSSIP_FAULT_CARRIER;
+    return membership_hears_other_key(m) ? GOSSIP_FAULT_KEY : GOSSIP_FAULT_UNKNOWN;
+}
+
 struct station mac_owners_look(struct mac_owners *m, const uint8_t mac[ETH_ALEN], struct ip ip,
                                enum sighting sighting)
 {
@@ -353,7 +362,8 @@ struct station mac_owners_look(struct mac_owners *m, const uint8_t mac[ETH_ALEN]
         return (struct station){.kind = STATION_LOST_NODE,
                                 .node = lost->node,
                                 .gossip_ip = lost->addr.ip,
-                                .gossip_port = lost->addr.port};
+                                .gossip_port = lost->addr.port,
+                                .gossip_fault = gossip_fault_of(m->options.membership)};
     other.kind = mac_owners_tell_apart(m) ? suspect(m, mac, ip, sighting) : STATION_UNKNOWN;
     if (other.kind != STATION_STRANGER)
         return other;
@@ -362,6 +372,7 @@ struct station mac_owners_look(struct mac_owners *m, const uint8_t mac[ETH_ALEN]
         membership_each_missing(m->options.membership, find_unmet, &unmet);
     other.gossip_ip = unmet.addr.ip;
     other.gossip_port = unmet.addr.port;
+    other.gossip_fault = gossip_fault_of(m->options.membership);
     return other;
 }
 

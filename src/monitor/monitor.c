@@ -26,7 +26,8 @@ struct watched {
     uint8_t port, port_count; /* `port`: the index of that of the cause */
     uint8_t complaints;       /* enum monitor_complaints */
     bool is_routed : 1, keeps_source : 1, is_seen : 1, is_steady : 1;
-    uint16_t ports[]; /* followed by the source port of the last SYN that each has accepted */
+    bool was_resolved : 1; /* a host has ever answered for it by ARP or NDP */
+    uint16_t ports[];      /* followed by the source port of the last SYN that each has accepted */
 };
 
 /* One round over the ports of an address. Its result is the worst one. */
@@ -37,6 +38,8 @@ struct asking {
     struct probe_path path;
     size_t port; /* index of the one that is being asked */
     unsigned owners;
+    unsigned controls; /* probes of check_isolation that are under way */
+    struct ip gateway; /* the target of one of them */
     struct {
         enum cause cause;
         enum probe_result result;
@@ -117,16 +120,10 @@ static struct monitor_change change_of(const struct watched *w, enum cause befor
     return c;
 }
 
-static void complain(const struct monitor *m, const struct watched *w, enum cause cause,
-                     bool counts)
+static void complain(const struct monitor *m, const struct watched *w, uint16_t port)
 {
-    uint32_t announcer = w->is_steady ? 0 : w->announcer;
-    bool is_of_port = cause == CAUSE_SILENT || cause == CAUSE_REFUSED || cause == CAUSE_REJECTED;
-
-    if (cause == CAUSE_UNRESOLVED && w->complaints != COMPLAIN_NEVER)
-        m->options.complain(m->options.arg, announcer, w->ip, 0);
-    if (is_of_port && counts && w->complaints == COMPLAIN_OF_PORTS)
-        m->options.complain(m->options.arg, announcer, w->ip, w->ports[w->port]);
+    if (w->complaints >= (port == 0 ? COMPLAIN_OF_LINK : COMPLAIN_OF_PORTS))
+        m->options.complain(m->options.arg, w->is_steady ? 0 : w->announcer, w->ip, port);
 }
 
 /* Frees `asking`. */
@@ -149,7 +146,8 @@ static void end_round(struct monitor *m, struct asking *asking)
     }
     stop_asking(m, w);
     arm(m);
-    complain(m, w, cause, counts);
+    if (counts && (cause == CAUSE_SILENT || cause == CAUSE_REFUSED || cause == CAUSE_REJECTED))
+        complain(m, w, w->ports[w->port]);
     if (!differs)
         return;
     free(w->text);
@@ -170,6 +168,7 @@ static enum cause note_result(struct asking *asking, struct observation *o)
     o->is_optional = diagnosis_is_optional(w->ports, w->port_count, f->question.port);
     o->keeps_source = w->keeps_source;
     cause = diagnose(o);
+    w->was_resolved = w->was_resolved || f->station_count > 0;
     if (f->result == PROBE_ANSWERS || (f->result == PROBE_RESET && !o->is_optional))
         w->answered |= UINT64_C(1) << asking->port;
     if (f->result == PROBE_ANSWERS) {
@@ -185,6 +184,51 @@ static enum cause note_result(struct asking *asking, struct observation *o)
     asking->worst.port = asking->port;
     asking->worst.took_ns = f->took_ns;
     return cause;
+}
+
+static void on_control(void *arg, const struct probe_fsm *f)
+{
+    struct asking *asking = arg;
+    bool fits_isolation = (f->station_count > 0) == ip_eq(f->question.via, asking->gateway);
+
+    if (fits_isolation && --asking->controls > 0)
+        return;
+    if (fits_isolation) {
+        asking->worst.cause = CAUSE_ONLY_ROUTER;
+        text_done(&asking->worst.text);
+        diagnosis_add_isolation(&asking->worst.text, asking->watched->ip, asking->gateway);
+    }
+    end_round(asking->monitor, asking);
+}
+
+static bool ask_control(struct asking *asking, struct ip ip)
+{
+    const struct probe_question q = {.ip = ip, .via = ip};
+
+    asking->controls++;
+    return prober_ask(asking->monitor->tools.prober, &asking->path, &q, on_control, asking) >= 0;
+}
+
+/*
+ * If the gateway answers and other nodes do not, the switch isolates its ports, and silence says
+ * nothing about clients. This is checked before a failure counts. With only one other node, an
+ * address that has answered before more likely shows a fault of that node. Returns true if
+ * on_control will end the round.
+ */
+static bool check_isolation(struct asking *asking, const char *owner)
+{
+    const struct monitor_options *o = &asking->monitor->options;
+    const struct watched *w = asking->watched;
+    struct link_hosts hosts;
+
+    if ((w->scheduled.failures < SCHEDULE_FAILURES - 1 &&
+         w->scheduled.cause != CAUSE_ONLY_ROUTER) ||
+        !o->link_hosts(o->arg, w->ip, owner, &hosts) || hosts.clients[0].family == IP_NONE ||
+        hosts.count < (w->was_resolved ? 2u : 1u))
+        return false;
+    asking->gateway = hosts.clients[0];
+    return ask_control(asking, asking->gateway) && ask_control(asking, hosts.witness_ips[0]) &&
+           (hosts.count == 1 || ask_control(asking, hosts.witness_ips[1]));
 }
 
 static void on_end(void *arg, const struct probe_fsm *f);
@@ -219,6 +263,11 @@ static void on_end(void *arg, const struct probe_fsm *f)
     if (asking->port == 0)
         asking->owners = diagnosis_owners(&o);
     cause = note_result(asking, &o);
+    if (cause == CAUSE_UNRESOLVED) {
+        complain(m, w, 0);
+        if (check_isolation(asking, o.announcer))
+            return;
+    }
     next.has_station = true;
     memcpy(next.station, f->stations[0], ETH_ALEN);
     if (cause_outcome(cause) == OUTCOME_FAILS || f->station_count == 0 ||

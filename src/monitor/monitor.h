@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/metrics.h"
 #include "base/text.h"
+#include "monitor/link_hosts.h"
 #include "monitor/mac_owners.h"
 
 struct monitor;
@@ -42,6 +43,8 @@ struct monitor_options {
     struct ip (*router)(void *arg, struct ip ip);
     /* Fills in the stations and the announcer (monitor_wish.announcer) of o->probe. */
     void (*identify)(void *arg, uint32_t announcer, struct observation *o);
+    /* link_hosts_find for the address, with `owner` (may be NULL) as the first witness. */
+    bool (*link_hosts)(void *arg, struct ip ip, const char *owner, struct link_hosts *ret);
     void (*changed)(void *arg, const void *holder, const struct monitor_change *change);
     /* As monitor_wish.complaints asks. `announcer`: 0 if the node may be another than that of the
      * wish. `port`: 0 for ARP or NDP. */

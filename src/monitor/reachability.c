@@ -10,6 +10,7 @@
 #include "monitor/link_hosts.h"
 #include "monitor/reachability_fsm.h"
 #include "monitor/reminders.h"
+#include "monitor/service_sample.h"
 #include "monitor/witness.h"
 
 #include <errno.h>
@@ -36,6 +37,10 @@ struct subject {
     struct ip hosts[TARGET_HOSTS_MAX]; /* of a network; they stay while the node is unreachable */
     uint32_t id;                       /* of the round */
     char witnesses[WITNESSES_MAX][REACHABILITY_NAME_SIZE]; /* the first is the standby */
+    uint64_t sample_seed;        /* the rounds of one test for a filter use the same sample */
+    struct link_subnets subnets; /* of the interface, when it was last seen */
+    /* A complaint that arrived while this node tested its link as a standby; kind 0: none. */
+    struct reachability_message deferred;
 };
 
 struct reachability {
@@ -171,6 +176,10 @@ static void log_change(const struct reachability *r, const struct subject *s)
     CLEANUP(text_done) struct text t = {0};
 
     unreachable_add_text(&t, r->options.node, &s->where);
+    if (s->fsm.is_filter)
+        text_add(&t,
+                 ". Only its Service IPs are silent: allow them on the port, or on Wi-Fi set the "
+                 "interface to promiscuous mode. Then restart this speaker");
     if (s->is_reported)
         log_warn("this node is unreachable, and leaves addresses to other nodes",
                  F_S("event", "nodeUnreachable"), F_S("reason", text_str(&t)));
@@ -179,15 +188,51 @@ static void log_change(const struct reachability *r, const struct subject *s)
                  F_S("network", prefix_format(s->where.prefix).s));
 }
 
-/* Call it after every event of a state machine. */
-static void settle(struct reachability *r)
+static void accept_complaint(struct subject *s, const struct reachability_message *m)
+{
+    s->ip = m->ip;
+    s->holder = NULL;
+    memcpy(s->witnesses[0], m->sender, sizeof(s->witnesses[0]));
+    reachability_fsm_on_complaint(&s->fsm, mono_now());
+}
+
+static void extend_to_new_subnets(struct reachability *r, struct subject *s)
+{
+    const struct link_subnets before = s->subnets;
+
+    s->subnets = link_subnets_of(r->options.tools->interfaces, before.ifindex, before.family);
+    for (size_t i = 0; i < s->subnets.count; i++) {
+        const struct unreachable where = {.prefix = s->subnets.items[i]};
+        struct subject *heir =
+            link_subnets_has(&before, where.prefix) ? NULL : find_or_add(r, where);
+
+        if (heir == NULL || heir == s)
+            continue;
+        heir->ip = where.prefix.addr;
+        heir->fsm = s->fsm;
+        heir->subnets = s->subnets;
+    }
+}
+
+/* Returns whether the result of reachability_list has changed. */
+static bool update_subjects(struct reachability *r)
 {
     struct mono due = {0};
     bool has_changed = false;
 
     for (size_t i = 0; i < r->count; i++) {
+        if (r->subjects[i]->fsm.state == REACHABILITY_UNREACHABLE &&
+            r->subjects[i]->where.port == 0)
+            extend_to_new_subnets(r, r->subjects[i]);
+    }
+    for (size_t i = 0; i < r->count; i++) {
         struct subject *s = r->subjects[i];
 
+        if (s->deferred.kind != 0 && s->fsm.state != REACHABILITY_DOUBTED) {
+            if (s->fsm.state == REACHABILITY_REACHABLE)
+                accept_complaint(s, &s->deferred);
+            s->deferred = (struct reachability_message){0};
+        }
         due = mono_earlier(due, s->fsm.due);
         if (s->is_reported == (s->fsm.state == REACHABILITY_UNREACHABLE))
             continue;
@@ -196,8 +241,19 @@ static void settle(struct reachability *r)
         has_changed = true;
     }
     timer_at(&r->timer, due);
-    if (has_changed)
+    return has_changed;
+}
+
+/* Call it after every event of a state machine. */
+static void settle(struct reachability *r)
+{
+    if (update_subjects(r))
         r->options.changed(r->options.arg);
+}
+
+void reachability_on_interfaces(struct reachability *r)
+{
+    (void)update_subjects(r); /* the caller reports the list together with the interfaces */
 }
 
 /* --- rounds --- */
@@ -226,41 +282,109 @@ static bool find_hosts(struct reachability *r, struct subject *s, struct link_ho
     return s->where.port != 0 ? s->holder != NULL : prefix_eq(ret->network, s->where.prefix);
 }
 
+/* Sends the request to the witnesses. */
+static void ask(struct reachability *r, struct subject *s, const struct link_hosts *hosts,
+                struct reachability_message *m)
+{
+    m->kind = REACHABILITY_REQUEST;
+    m->id = s->id = (uint32_t)random_next(&r->random);
+    reachability_fsm_on_asked(&s->fsm, hosts->count, mono_now());
+    for (size_t i = 0; i < hosts->count; i++) {
+        (void)snprintf(s->witnesses[i], sizeof(s->witnesses[i]), "%s", hosts->witnesses[i]);
+        send_to(r, s->witnesses[i], *m);
+    }
+}
+
+/* There is nothing to probe, so the round ends at once without evidence. */
+static void skip_round(struct subject *s, struct mono now)
+{
+    static const enum reachability_answer untold[TARGETS] = {0};
+
+    reachability_fsm_on_asked(&s->fsm, 0, now);
+    reachability_fsm_on_answers(&s->fsm, -1, untold, now);
+}
+
 /*
  * The first round for a network asks for the address of the complaint, the others for the node's
- * own. If only the former is silent, the network may filter it on every node.
+ * own. If only the former is silent, the rounds of begin_filter_round follow.
  */
-static void begin_round(struct reachability *r, struct subject *s, struct mono now)
+static void begin_link_round(struct reachability *r, struct subject *s,
+                             const struct link_hosts *hosts, struct mono now)
 {
-    struct reachability_message m = {
-        .kind = REACHABILITY_REQUEST, .ip = s->ip, .port = s->where.port};
+    struct reachability_message m = {.ip = s->ip, .port = s->where.port};
     bool is_first = s->fsm.state == REACHABILITY_DOUBTED && s->fsm.failed == 0;
     bool asks_for_service = is_first && !s->fsm.is_standby;
-    struct link_hosts hosts;
 
-    if (!find_hosts(r, s, &hosts) ||
-        (asks_for_service && !r->options.announces(r->options.arg, s->ip))) {
+    if (asks_for_service && !r->options.announces(r->options.arg, s->ip)) {
         reachability_fsm_cancel(&s->fsm, now);
         return;
     }
     if (m.port == 0 && (is_first || s->hosts[0].family == IP_NONE))
-        memcpy(s->hosts, hosts.clients, sizeof(s->hosts));
-    m.id = s->id = (uint32_t)random_next(&r->random);
-    m.targets[TARGET_OWNER] = asks_for_service && m.port == 0 ? s->ip : hosts.own;
-    memcpy(m.owner_mac, hosts.mac, MAC_LEN);
-    m.targets[TARGET_STANDBY] = hosts.standby;
+        memcpy(s->hosts, hosts->clients, sizeof(s->hosts));
+    m.targets[TARGET_OWNER] = asks_for_service && m.port == 0 ? s->ip : hosts->own;
+    memcpy(m.owner_mac, hosts->mac, MAC_LEN);
+    m.targets[TARGET_STANDBY] = hosts->witness_ips[0];
     memcpy(&m.targets[TARGET_HOSTS], s->hosts, sizeof(s->hosts));
     if (m.port != 0 && s->fsm.state == REACHABILITY_UNREACHABLE)
         m.targets[TARGET_STANDBY] = (struct ip){0};
-    reachability_fsm_on_asked(&s->fsm, hosts.count, now);
-    for (size_t i = 0; i < hosts.count; i++) {
-        (void)snprintf(s->witnesses[i], sizeof(s->witnesses[i]), "%s", hosts.witnesses[i]);
-        send_to(r, s->witnesses[i], m);
-    }
+    ask(r, s, hosts, &m);
     m.targets[TARGET_OWNER] = (struct ip){0};
     if (m.port == 0 && !(s->fsm.is_standby && s->fsm.state == REACHABILITY_DOUBTED))
         m.targets[TARGET_STANDBY] = (struct ip){0};
     witness_probe(r->witness, &m); /* without a sender */
+}
+
+/* A node without a Service IP cannot test the filter. It stays unreachable, because taking IPs back
+ * on trial would break their connections. */
+static void begin_filter_round(struct reachability *r, struct subject *s,
+                               const struct link_hosts *hosts, struct mono now)
+{
+    bool is_doubted = s->fsm.state == REACHABILITY_DOUBTED;
+    struct service_sample sample;
+    struct reachability_message m = {0};
+
+    if (s->fsm.failed == 0)
+        s->sample_seed = random_next(&r->random);
+    sample = service_sample_take(&r->options, s->where.prefix, s->sample_seed);
+    m.ip = (const struct ip[FILTER_ROUNDS]){sample.lowest, sample.highest, s->ip}[s->fsm.failed];
+    if (m.ip.family == IP_NONE || !r->options.announces(r->options.arg, m.ip) ||
+        (is_doubted && sample.others[0].family == IP_NONE)) {
+        skip_round(s, now);
+        return;
+    }
+    m.targets[TARGET_OWNER] = m.ip;
+    if (is_doubted) {
+        m.targets[TARGET_STANDBY] = hosts->own;
+        memcpy(&m.targets[TARGET_HOSTS], sample.others, sizeof(sample.others));
+    }
+    ask(r, s, hosts, &m);
+    m.targets[TARGET_OWNER] = m.targets[TARGET_STANDBY] = (struct ip){0};
+    witness_probe(r->witness, &m);
+}
+
+/* A subnet that is gone stays unreachable for the hold-down, so that its successor inherits that.
+ */
+static void begin_round(struct reachability *r, struct subject *s, struct mono now)
+{
+    bool is_link_down = s->fsm.state == REACHABILITY_UNREACHABLE && s->where.port == 0;
+    struct link_hosts hosts;
+    bool exists = find_hosts(r, s, &hosts);
+
+    if (is_link_down && (!exists || hosts.are_all_lost))
+        reachability_fsm_forget_filter(&s->fsm);
+    if (!exists) {
+        if (is_link_down)
+            skip_round(s, now);
+        else
+            reachability_fsm_cancel(&s->fsm, now);
+        return;
+    }
+    if (!is_link_down || s->subnets.ifindex != hosts.ifindex)
+        s->subnets = link_subnets_of(r->options.tools->interfaces, hosts.ifindex, s->ip.family);
+    if (s->fsm.is_filter)
+        begin_filter_round(r, s, &hosts, now);
+    else
+        begin_link_round(r, s, &hosts, now);
 }
 
 static void on_timer(void *arg)
@@ -315,12 +439,12 @@ static void on_complaint(struct reachability *r, const struct reachability_messa
     if (m->port == 0)
         where.prefix = hosts.network;
     s = find_or_add(r, where);
-    if (s == NULL || s->fsm.state != REACHABILITY_REACHABLE)
+    if (s == NULL)
         return;
-    s->ip = m->ip;
-    s->holder = NULL;
-    memcpy(s->witnesses[0], m->sender, sizeof(s->witnesses[0]));
-    reachability_fsm_on_complaint(&s->fsm, mono_now());
+    if (s->fsm.state == REACHABILITY_REACHABLE)
+        accept_complaint(s, m);
+    else if (s->fsm.is_standby)
+        s->deferred = *m;
     settle(r);
 }
 

@@ -20,7 +20,9 @@ struct reachability_options {
     const char *node; /* ours */
     struct membership *membership;
     bool (*announces)(void *arg, struct ip ip); /* by Layer 2, on this node */
-    void (*changed)(void *arg);                 /* the result of reachability_list */
+    /* Every address that a Service has. */
+    void (*each_address)(void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg);
+    void (*changed)(void *arg); /* the result of reachability_list */
     void *arg;
 };
 
@@ -37,6 +39,9 @@ void reachability_complain(struct reachability *r, const char *owner, struct ip 
 /* A message of a member. Returns false if it is of another kind. */
 bool reachability_heard(struct reachability *r, const uint8_t *bytes, size_t len);
 void reachability_on_members(struct reachability *r); /* after each change of the membership */
+/* Call it before changed interfaces are reported to the members. An interface on which this node is
+ * unreachable is also unreachable in the subnets that it gains. */
+void reachability_on_interfaces(struct reachability *r);
 
 /* The addresses and ports of a holder (a Service) whose failure moves it, after each evaluation.
  * A port that no holder has any more is forgotten. Returns whether this node is unreachable at

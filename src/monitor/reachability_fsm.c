@@ -70,13 +70,37 @@ static bool is_link_better(const struct reachability_round *r)
     return is_better;
 }
 
+static bool is_owner_silent(const struct reachability_round *r)
+{
+    return r->count > 0 && r->witnesses[0].answers[TARGET_OWNER] == ANSWER_NO &&
+           count_answers(r, TARGET_OWNER, ANSWER_YES) == 0;
+}
+
+/* A reply for a Service IP of another node shows that not all ports filter. */
+static bool is_another_port_open(const struct reachability_round *r)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        if (reaches_a_host(&r->witnesses[i]))
+            return true;
+    }
+    return reaches_a_host(&r->own);
+}
+
+/* The first round after a complaint is the one that probes the Service IP. */
+static bool may_be_filter(const struct reachability_fsm *f)
+{
+    return !f->is_port && !f->is_standby && !f->is_filter &&
+           (f->failed > 0 || is_owner_silent(&f->round));
+}
+
 static bool only_owner_fails(const struct reachability_fsm *f)
 {
     const struct reachability_round *r = &f->round;
 
-    if (r->count == 0 || r->witnesses[0].answers[TARGET_OWNER] != ANSWER_NO ||
-        count_answers(r, TARGET_OWNER, ANSWER_YES) > 0)
+    if (!is_owner_silent(r))
         return false;
+    if (f->is_filter)
+        return r->witnesses[0].answers[TARGET_STANDBY] == ANSWER_YES && is_another_port_open(r);
     if (!f->is_port)
         return is_link_better(r) && (!f->is_standby || r->own.answers[TARGET_STANDBY] == ANSWER_NO);
     return r->own.answers[TARGET_STANDBY] == ANSWER_YES ||
@@ -98,6 +122,8 @@ static bool owner_answers(const struct reachability_fsm *f)
 {
     const struct reachability_round *r = &f->round;
 
+    if (f->is_filter)
+        return count_answers(r, TARGET_OWNER, ANSWER_YES) > 0;
     if (r->count == 0)
         return reaches_a_host(&r->own) || r->own.answers[TARGET_HOSTS] != ANSWER_NO;
     for (size_t i = 0; i < r->count; i++) {
@@ -132,7 +158,20 @@ void reachability_fsm_cancel(struct reachability_fsm *f, struct mono now)
 {
     if (f->state == REACHABILITY_UNREACHABLE)
         f->restored = now;
+    f->is_filter = false;
     enter(f, REACHABILITY_REACHABLE, (struct mono){0});
+}
+
+void reachability_fsm_forget_filter(struct reachability_fsm *f)
+{
+    f->is_filter = false;
+}
+
+static unsigned rounds_needed(const struct reachability_fsm *f)
+{
+    if (f->is_port)
+        return PORT_ROUNDS;
+    return f->is_filter ? FILTER_ROUNDS : LINK_ROUNDS;
 }
 
 static void end_doubted_round(struct reachability_fsm *f, struct mono now)
@@ -141,10 +180,14 @@ static void end_doubted_round(struct reachability_fsm *f, struct mono now)
     if (count_replies(&f->round) < f->round.count || !f->round.own.has_replied) {
         if (++f->missed > MISSED_MAX)
             reachability_fsm_cancel(f, now);
-    } else if (!only_owner_fails(f)) {
+    } else if (only_owner_fails(f)) {
+        if (++f->failed == rounds_needed(f))
+            become_unreachable(f, now, RETRY_NS);
+    } else if (may_be_filter(f)) {
+        f->is_filter = true;
+        enter(f, REACHABILITY_DOUBTED, now);
+    } else {
         reachability_fsm_cancel(f, now);
-    } else if (++f->failed == (f->is_port ? PORT_ROUNDS : LINK_ROUNDS)) {
-        become_unreachable(f, now, RETRY_NS);
     }
 }
 
@@ -191,8 +234,10 @@ void reachability_fsm_on_silence(struct reachability_fsm *f, struct mono now)
 
 void reachability_fsm_on_reminder(struct reachability_fsm *f, struct mono now)
 {
-    if (f->state != REACHABILITY_UNREACHABLE && !mono_is_set(f->restored))
-        become_unreachable(f, now, REMINDED_NS);
+    if (f->state == REACHABILITY_UNREACHABLE || mono_is_set(f->restored))
+        return;
+    f->is_filter = false;
+    become_unreachable(f, now, REMINDED_NS);
 }
 
 bool reachability_fsm_tick(struct reachability_fsm *f, struct mono now)

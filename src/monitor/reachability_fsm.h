@@ -17,6 +17,12 @@
  *
  * The 30 s double, up to 8 minutes, each time that the node becomes unreachable again within
  * REACHABILITY_MEMORY_NS.
+ *
+ * If a Service IP is silent but the link is not shown to be broken, the switch port may filter ARP
+ * or NDP for Service IPs. The node then stays DOUBTED with `is_filter`, and is UNREACHABLE after
+ * FILTER_ROUNDS rounds that show the filter. In these rounds, TARGET_OWNER is a Service IP of this
+ * node, TARGET_STANDBY is its own IP, and TARGET_HOSTS are Service IPs of other nodes. Only replies
+ * for a Service IP of this node end that state.
  */
 #pragma once
 
@@ -25,7 +31,7 @@
 
 #define REACHABILITY_MEMORY_NS (600 * NS_PER_SEC)
 
-enum { WITNESSES_MAX = 3 };
+enum { WITNESSES_MAX = 3, FILTER_ROUNDS = 3 };
 
 /* What one node has found. */
 struct testimony {
@@ -46,6 +52,7 @@ struct reachability_fsm {
     enum reachability_state state;
     bool is_port;
     bool is_standby;         /* DOUBTED by itself: it must also miss the first witness */
+    bool is_filter;          /* the rounds test for a filter, see above */
     bool is_asking;          /* a round is under way */
     struct mono due;         /* its end, or else the begin of the next one; unset in REACHABLE */
     unsigned failed, missed; /* rounds in DOUBTED: against this node; without all replies */
@@ -59,6 +66,8 @@ void reachability_fsm_on_complaint(struct reachability_fsm *f, struct mono now);
 /* This node gets no reply for the address of another one, which may be its own fault. */
 void reachability_fsm_on_silence(struct reachability_fsm *f, struct mono now);
 void reachability_fsm_on_reminder(struct reachability_fsm *f, struct mono now);
+/* From now on, replies for the node's own IP are enough to end UNREACHABLE. */
+void reachability_fsm_forget_filter(struct reachability_fsm *f);
 /* The network or the Service is gone: REACHABLE at once. */
 void reachability_fsm_cancel(struct reachability_fsm *f, struct mono now);
 

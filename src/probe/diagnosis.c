@@ -37,21 +37,35 @@ void station_add_name(struct text *t, const struct station *s, const uint8_t mac
         text_printf(t, "%s%s%s", mac_format(mac).s, comma, s->vendor);
 }
 
+static void add_gossip_remedy(struct text *t, const struct station *s)
+{
+    switch (s->gossip_fault) {
+    case GOSSIP_FAULT_UNKNOWN:
+        text_printf(t, "open port %u (TCP and UDP) between the nodes", s->gossip_port);
+        break;
+    case GOSSIP_FAULT_KEY:
+        text_add(t,
+                 "restart the speakers with the same memberlist secret (their gossip keys differ)");
+        break;
+    case GOSSIP_FAULT_CARRIER:
+        text_add(t, "reconnect this node to the gossip network (its link there has no carrier)");
+        break;
+    }
+}
+
 void station_add_remedy(struct text *t, const struct station *s)
 {
     if (s->kind == STATION_NODE) {
         text_add(t, "remove the address from the interfaces of that node; kube-proxy in IPVS mode "
                     "needs strictARP: true");
     } else if (s->kind == STATION_LOST_NODE) {
-        text_printf(t,
-                    "gossip does not reach %s, so both announce it; open port %u (TCP and UDP) "
-                    "between the nodes",
-                    s->node, s->gossip_port);
+        text_printf(t, "gossip does not reach %s, so both announce it; ", s->node);
+        add_gossip_remedy(t, s);
     } else if (station_cause(s) == CAUSE_GOSSIP) {
-        text_printf(t,
-                    "gossip does not reach the speaker at %s, whose node that may be; if so, open "
-                    "port %u (TCP and UDP) between the nodes, else give that host another address",
-                    ip_format(s->gossip_ip).s, s->gossip_port);
+        text_printf(t, "gossip does not reach the speaker at %s, whose node that may be; if so, ",
+                    ip_format(s->gossip_ip).s);
+        add_gossip_remedy(t, s);
+        text_add(t, ", else give that host another address");
     } else {
         text_add(t, "give that host another address, or take this one out of the pool");
     }
@@ -188,6 +202,14 @@ static void add_only_router(struct text *t, const struct observation *o)
         text_printf(t, "%s is behind the router %s, and there is no port to ask", ip.s, via.s);
 }
 
+void diagnosis_add_isolation(struct text *t, struct ip ip, struct ip gateway)
+{
+    text_printf(t,
+                "%s cannot be probed: the router %s answers by %s, but other nodes do not, as with "
+                "isolated switch ports. Try it from a client",
+                ip_format(ip).s, ip_format(gateway).s, resolution_of(ip));
+}
+
 static void add_returned(struct text *t, const struct observation *o)
 {
     const struct probe_question *q = &o->probe->question;
@@ -286,7 +308,7 @@ static void add_cause(struct text *t, const struct observation *o, enum cause ca
     case CAUSE_UNRESOLVED:
         text_printf(t,
                     "no host answers for %s by %s: see the link and the interfaces of %s, and "
-                    "whether the network filters these frames",
+                    "whether the network filters these frames (on Wi-Fi, try promiscuous mode)",
                     ip.s, resolution_of(q->ip), o->announcer != NULL ? o->announcer : "its node");
         break;
     case CAUSE_NEVER_ANSWERED:

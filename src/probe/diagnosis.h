@@ -23,6 +23,13 @@ enum station_kind {
     STATION_STRANGER,
 };
 
+/* What this node knows about why gossip does not reach another one. */
+enum gossip_fault {
+    GOSSIP_FAULT_UNKNOWN,
+    GOSSIP_FAULT_KEY,     /* messages with another key arrive */
+    GOSSIP_FAULT_CARRIER, /* this node's link to the gossip network has no carrier */
+};
+
 /* A host that has answered by ARP or NDP. Zeroed: nothing is known of it. */
 struct station {
     enum station_kind kind;
@@ -32,6 +39,7 @@ struct station {
      * node it may be, or IP_NONE. */
     struct ip gossip_ip;
     uint16_t gossip_port;
+    enum gossip_fault gossip_fault;
 };
 
 struct observation {
@@ -52,6 +60,8 @@ bool diagnosis_is_optional(const uint16_t *ports, size_t count, uint16_t port);
 enum cause diagnose(const struct observation *o);
 /* "192.0.2.240 port 443 answers in 0.4 ms" */
 void diagnosis_add_text(struct text *t, const struct observation *o);
+/* For an address that cannot be probed, because this node reaches only the gateway. */
+void diagnosis_add_isolation(struct text *t, struct ip ip, struct ip gateway);
 /* The hosts that have the address: routers with proxy ARP do not count, and a node counts once. */
 unsigned diagnosis_owners(const struct observation *o);
 

@@ -43,6 +43,7 @@ struct prober {
     struct timer timer;
     struct listener *listeners;
     struct run *runs;
+    struct run *ended; /* their callbacks are due in this turn, and may cancel each other */
     size_t run_count;
     uint64_t random;
     uint16_t mark, port;
@@ -124,7 +125,7 @@ static void arm(struct prober *p, struct mono now)
 static void work(struct prober *p)
 {
     struct mono now = mono_now();
-    struct run **at = &p->runs, *ended = NULL;
+    struct run **at = &p->runs;
 
     while (*at != NULL) {
         struct run *r = *at;
@@ -136,14 +137,14 @@ static void work(struct prober *p)
             continue;
         }
         *at = r->next;
-        r->next = ended;
-        ended = r;
+        r->next = p->ended;
+        p->ended = r;
         p->run_count--;
     }
-    while (ended != NULL) {
-        struct run *r = ended;
+    while (p->ended != NULL) {
+        struct run *r = p->ended;
 
-        ended = r->next;
+        p->ended = r->next;
         if (r->fn != NULL)
             r->fn(r->arg, &r->fsm); /* may add to p->runs */
         free(r);
@@ -280,6 +281,10 @@ void prober_cancel(struct prober *p, const void *arg)
     for (struct run *r = p->runs; r != NULL; r = r->next) {
         if (r->arg == arg)
             r->fn = NULL; /* removed when the timer fires */
+    }
+    for (struct run *r = p->ended; r != NULL; r = r->next) {
+        if (r->arg == arg)
+            r->fn = NULL;
     }
 }
 

@@ -172,6 +172,19 @@ def test_firewall_that_drops_tcp(nodes):
     nodes.processes["oak"].until_log("node answers over UDP, but not over TCP", "port=7946")
 
 
+def test_conflict_names_another_key():
+    with netns.Net() as net:
+        nodes = Nodes(net)
+        nodes.start("oak")
+        nodes.processes["oak"].until_status(lambda s: s["announcing"])
+        with open(nodes.secret, "w", encoding="utf-8") as f:
+            f.write("another secret of this test")
+        nodes.start("elm")
+        nodes.processes["oak"].until_log("not made with our secret")
+        until(lambda: "their gossip keys differ" in nodes.logs(), PATIENCE, "a conflict that names the key")
+        assert "open port" not in nodes.logs()
+
+
 def test_frozen_node(nodes):
     """The node resumes without knowing that it was considered failed."""
     frozen = nodes.processes["oak"]

@@ -185,7 +185,7 @@ def test_a_standby_that_is_cut_off_is_passed_over(site):
     assert site.until_moved(owner) != standby
 
 
-@pytest.mark.parametrize("fault", ["isolation", "address", "all"])
+@pytest.mark.parametrize("fault", ["address", "all"])
 def test_nothing_moves_if_no_standby_is_better(site, fault):
     for name in NODES:
         site.net.run(name, "ip", "route", "add", "default", "via", lan.CLIENT4)
@@ -193,8 +193,19 @@ def test_nothing_moves_if_no_standby_is_better(site, fault):
     if fault == "all":
         site.cut(*NODES)
     else:
-        site.filter("iifname != client oifname != client" if fault == "isolation" else f"arp saddr ip {VIP}")
+        site.filter(f"arp saddr ip {VIP}")
     site.assert_stays(owner, 3)
+
+
+def test_isolated_ports_are_no_failure(site):
+    for name in NODES:
+        site.net.run(name, "ip", "route", "add", "default", "via", lan.CLIENT4)
+    owner = site.run()
+    site.filter("iifname != client oifname != client")
+    until(lambda: any("isolated switch ports" in str(p.status()["asking"]) for p in site.processes.values()), 2 * PATIENCE, "the finding")
+    time.sleep(3)
+    assert site.owners() == [owner] and site.ask() == owner
+    assert not any(event in p.log() for p in site.processes.values() for event in ("addressSilent", "nodeUnreachable"))
 
 
 @pytest.mark.parametrize("count", [2, 3])

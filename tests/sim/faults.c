@@ -59,9 +59,10 @@ static void unplug(const struct fault *f)
 static void filter(const struct fault *f)
 {
     struct host *h = network_host(f->host);
+    int how = step_choice(f->step, "how", "frames|ports|services");
 
-    *(step_choice(f->step, "how", "frames|ports") == 0 ? &h->frames_lost : &h->syns_lost) +=
-        f->sign;
+    *(how == 1 ? &h->syns_lost : &h->frames_lost) += f->sign;
+    h->services_lost += how == 2 ? f->sign : 0;
     judge_on_host(f->host);
 }
 

@@ -11,6 +11,7 @@
 struct failures {
     unsigned kinds; /* at the last look: 1 frames, 2 ports */
     unsigned count;
+    bool had_service_filter; /* since its speaker started */
     int64_t doubted_until;
     int64_t recovers_at; /* the earliest time; 0: the first failure lasts */
 };
@@ -32,23 +33,36 @@ void filters_on_change(const struct api_change *c)
     state.ports_count = state.ports_count || has_monitor(c->after, MONITOR_MOVE);
 }
 
+static bool is_another_failing(int node)
+{
+    for (int n = 0; n < cluster_shape()->nodes; n++) {
+        if (n != node && (network_host(n)->frames_lost > 0 || network_host(n)->no_carrier > 0))
+            return true;
+    }
+    return false;
+}
+
 static void look_at_node(struct circumstances *c, int n)
 {
     const struct host *h = network_host(n);
     unsigned kinds = (h->frames_lost > 0 ? 1 : 0) | (h->syns_lost > 0 && state.ports_count ? 2 : 0);
     struct failures *r = &state.nodes[n];
     bool is_failing = kinds != 0, was_failing = r->kinds != 0;
+    bool has_speaker = cluster_process(n) != NULL;
     int64_t now = clock_now();
 
     if (is_failing && now >= r->doubted_until)
         r->recovers_at = 0;
     if ((r->kinds & ~kinds) != 0 && r->recovers_at == 0)
         r->recovers_at = now + RECOVERY_NS - PROBE_NS;
-    if (c->renumbered_at >= now - LOOK_NS && now < r->doubted_until)
-        r->recovers_at = now; /* it may be unreachable only in the former network */
+    /* A node cannot see that a filter of Service IPs has ended. It tries again after a restart of
+     * its speaker, and when other nodes fail, too. */
+    if (r->had_service_filter && (!has_speaker || is_another_failing(n)))
+        r->recovers_at = now;
+    r->had_service_filter = h->services_lost > 0 || (r->had_service_filter && has_speaker);
     r->count += is_failing && !was_failing && r->count < RECOVERY_DOUBLINGS;
     /* Without replies of witnesses, it does not recover. */
-    if (is_failing || was_failing ||
+    if (is_failing || was_failing || r->had_service_filter ||
         (now < r->doubted_until &&
          ((c->healthy & NODE_BIT(n)) == 0 || (c->healthy & ~NODE_BIT(n)) == 0 ||
           c->unnoticed != 0 || now < c->split_until + AFTER_SPLIT_NS)))
@@ -87,6 +101,19 @@ static bool has_witnesses(const struct circumstances *c, struct ip ip)
     return ip.hi == host_in_prefix(0, 0).hi && __builtin_popcount(c->healthy) >= 3;
 }
 
+/* Whether an IP of another node in the subnet shows that not all ports filter. */
+static bool has_open_port(struct ip ip, unsigned owners)
+{
+    for (size_t i = 0; i < wire_count(); i++) {
+        const struct address *other = wire_at(i);
+
+        if (other->ip.family == ip.family && (ip.family == IP_V4 || other->ip.hi == ip.hi) &&
+            (other->nodes[LAYER2] & ~owners) != 0)
+            return true;
+    }
+    return false;
+}
+
 void filters_look(const struct circumstances *c, const struct address *a, unsigned owners,
                   unsigned standbys)
 {
@@ -96,12 +123,13 @@ void filters_look(const struct circumstances *c, const struct address *a, unsign
     bool is_calm = c->healthy == c->running && (c->behind | c->unnoticed) == 0 &&
                    now > c->split_until + AFTER_SPLIT_NS && now > c->unclear_until &&
                    facts()->is_valid;
+    bool is_of_services = is_dark && network_host(__builtin_ctz(owners))->services_lost > 0;
 
     state.owners[a->index] = owners;
     if (!is_dark || !is_calm || (standbys & ~owners) == 0 || !is_probed(a->ip) ||
-        !has_witnesses(c, a->ip))
+        !has_witnesses(c, a->ip) || (is_of_services && !has_open_port(a->ip, owners)))
         state.calm_since[a->index] = now;
-    if (now - state.calm_since[a->index] > DARK_NS)
+    if (now - state.calm_since[a->index] > (is_of_services ? 2 : 1) * DARK_NS)
         verdict_fail("N5-dark", "%s stays on %s, whose frames are lost", ip_format(a->ip).s,
                      nodes_format(owners).s);
 }

@@ -206,7 +206,8 @@ static void accept_syn(int host, const struct frame *f)
 
 static bool has_frames(int host)
 {
-    return network_is_attached(host) && network_host(host)->frames_lost == 0;
+    return network_is_attached(host) &&
+           network_host(host)->frames_lost == network_host(host)->services_lost;
 }
 
 static bool is_on_lan(const struct socket *s)
@@ -303,12 +304,19 @@ int packet_recv(int fd, uint8_t frame[PACKET_FRAME_MAX])
     return (int)socket_read(socket_find(fd), frame, PACKET_FRAME_MAX, NULL);
 }
 
+/* Only the sockets that answer for Service IPs have a filter. Replies to lan_ask always pass. */
+static bool is_filtered(const struct socket *s, const uint8_t *frame)
+{
+    return s->filter != NULL && network_host(s->host)->services_lost > 0 &&
+           memcmp(frame, network_host(HOST_ROUTER)->mac, MAC_LEN) != 0;
+}
+
 int packet_send(int fd, const uint8_t *frame, size_t len)
 {
     const struct socket *s = socket_find(fd);
     struct ip ip;
 
-    if (!is_on_lan(s))
+    if (!is_on_lan(s) || is_filtered(s, frame))
         return 0;
     if (s->filter == NULL || memcmp(frame, network_host(HOST_ROUTER)->mac, MAC_LEN) != 0) {
         transmit(s->host, frame, len);

@@ -24,6 +24,7 @@ struct host {
     bool is_off, is_frozen;
     int no_carrier, unplugged; /* the host notices only the first */
     int frames_lost;           /* ARP and NDP frames and probes are lost; IP packets pass */
+    int services_lost;         /* of those faults, the ones that hit only frames for Service IPs */
     int syns_lost;             /* its proxy accepts no connection */
     int cut_to[HOSTS];         /* IP packets are lost; ARP and NDP pass */
     int closed_to[HOSTS];      /* datagrams to HEARTBEAT_PORT are lost */

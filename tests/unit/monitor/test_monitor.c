@@ -29,6 +29,7 @@ struct fixture {
     struct watched *watched; /* of the only holder, which is this object */
     struct fake_host hosts[HOSTS];
     struct ip router;
+    struct link_hosts link;
     uint16_t second_port; /* 0: none */
     unsigned changes;
     struct text told, shown;
@@ -66,6 +67,16 @@ static void identify(void *arg, uint32_t announcer, struct observation *o)
     }
 }
 
+static bool link_of(void *arg, struct ip to, const char *owner, struct link_hosts *ret)
+{
+    const struct fixture *f = arg;
+
+    (void)to;
+    assert_string_equal(owner, "oak");
+    *ret = f->link;
+    return true;
+}
+
 static void on_changed(void *arg, const void *holder, const struct monitor_change *change)
 {
     static const char *const kinds[] = {
@@ -88,6 +99,7 @@ static int set_up(void **state)
         .interval_ns = 30 * NS_PER_SEC,
         .router = router_of,
         .identify = identify,
+        .link_hosts = link_of,
         .changed = on_changed,
         .arg = &f,
     };
@@ -207,6 +219,39 @@ static void an_address_answers(void **state)
     assert_string_equal(told(f), "");
 }
 
+static void isolated_ports_are_no_failure(void **state)
+{
+    static const struct {
+        const char *first, *second; /* the addresses that answer */
+        size_t nodes;
+        bool has_answered, is_lost;
+    } rows[] = {
+        {ROUTER, FAR, 2, false, false},
+        {ROUTER, FAR, 2, true, false},
+        {ROUTER, FAR, 1, false, false},
+        {ROUTER, FAR, 1, true, true},
+        {ROUTER, "192.0.2.2", 2, false, true},
+        {ROUTER, "192.0.2.3", 2, false, true},
+        {FAR, FAR, 2, false, true},
+    };
+    struct fixture *f = *state;
+
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        f->link = (struct link_hosts){.clients = {ip(ROUTER)},
+                                      .witness_ips = {ip("192.0.2.2"), ip("192.0.2.3")},
+                                      .count = rows[i].nodes};
+        let_oak_answer(f);
+        put(f, V4, NULL, false);
+        pass(f, rows[i].has_answered ? 2000 : 0);
+        f->hosts[OAK].ips[0] = ip(rows[i].first);
+        f->hosts[OAK].ips[1] = ip(rows[i].second);
+        pass(f, 120000);
+        assert_int_equal(strstr(told(f), " lost: ") != NULL, rows[i].is_lost);
+        assert_non_null(strstr(views(f), rows[i].is_lost ? "unresolved" : "only-router"));
+        put(f, NULL, NULL, false);
+    }
+}
+
 /* The first probe starts after 1 s. A failure takes 2 s; two retries follow, each after 5 s. */
 static void an_address_is_lost_and_comes_back(void **state)
 {
@@ -219,7 +264,7 @@ static void an_address_is_lost_and_comes_back(void **state)
     assert_string_equal(
         told(f), V4
         " lost: no host answers for " V4
-        " by ARP: see the link and the interfaces of oak, and whether the network filters these frames\n");
+        " by ARP: see the link and the interfaces of oak, and whether the network filters these frames (on Wi-Fi, try promiscuous mode)\n");
     assert_string_equal(views(f), V4 " unresolved, 0 owners\n");
     pass(f, 60000);
     assert_string_equal(told(f), ""); /* once */
@@ -341,6 +386,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(an_address_answers),
+        TEST(isolated_ports_are_no_failure),
         TEST(an_address_is_lost_and_comes_back),
         TEST(a_port_is_silent),
         TEST(every_port_is_asked),

@@ -119,6 +119,47 @@ static void a_standby_must_miss_the_witness(void **state)
     assert_int_equal(m.f.state, REACHABILITY_UNREACHABLE);
 }
 
+/* The letters are for a Service IP of this node, its own IP, and a Service IP of another node. */
+static void a_filter_counts_only_if_another_port_is_open(void **state)
+{
+    static const struct {
+        const char *name, *round;
+        bool moves;
+    } rows[] = {
+        {"two nodes", "--y nyn", true},
+        {"only a witness gets through", "--n nyn nyy", true},
+        {"all ports filter", "--n nyn nyn", false},
+        {"one of its Service IPs answers", "--y yyy yyy", false},
+        {"only the standby misses it", "--y nyy yyy", false},
+        {"the standby does not reach the node at all", "--y nny", false},
+        {"no other node has a Service IP", "---", false},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        struct machine m = doubted(false);
+
+        play(&m, "--y n-y");
+        if (repeat(&m, rows[i].round) != (rows[i].moves ? FILTER_ROUNDS : 1) ||
+            (m.f.state == REACHABILITY_UNREACHABLE) != rows[i].moves)
+            fail_msg("%s", rows[i].name);
+    }
+}
+
+static void only_a_service_ip_shows_that_the_filter_is_gone(void **state)
+{
+    struct machine m = doubted(false);
+
+    (void)state;
+    play(&m, "--y n-y nyy");
+    play(&m, WELL);
+    assert_int_equal(repeat(&m, "--y nyy nyy"), FILTER_ROUNDS);
+    assert_int_equal(repeat(&m, "---"), 100);
+    assert_int_equal(repeat(&m, "--- n-- n--"), 100);
+    assert_int_equal(repeat(&m, "--- y-- y--"), 4);
+    assert_false(m.f.is_filter);
+}
+
 static void a_lost_message_only_delays(void **state)
 {
     struct machine m = doubted(false);
@@ -242,6 +283,8 @@ int main(void)
         cmocka_unit_test(only_evidence_makes_it_unreachable),
         cmocka_unit_test(a_standby_must_miss_the_witness),
         cmocka_unit_test(a_lost_message_only_delays),
+        cmocka_unit_test(a_filter_counts_only_if_another_port_is_open),
+        cmocka_unit_test(only_a_service_ip_shows_that_the_filter_is_gone),
         cmocka_unit_test(only_evidence_ends_it),
         cmocka_unit_test(each_relapse_doubles_the_wait),
         cmocka_unit_test(a_reminder_counts_only_in_a_new_process),
