@@ -263,16 +263,28 @@ static void tell_members(struct announcer *a, bool interfaces_changed)
 {
     if (a->options.skips_host_addresses)
         a->held_count = held_addresses_list(a->held);
-    if (a->membership != NULL && !a->shutdown.is_leaving)
-        node_report_send(a->membership, a->l2, a->cfg,
-                         &(struct node_report_addresses){
-                             .held = a->held,
-                             .held_count = a->held_count,
-                             .unserved = a->unserved,
-                             .unserved_count = a->unserved_count,
-                             .reachability = a->reachability,
-                         },
-                         interfaces_changed);
+    if (a->membership == NULL || a->shutdown.is_leaving)
+        return;
+    pool_links_update(&a->pool_links, a->l2, a->cfg);
+    node_report_send(a->membership, a->l2, a->cfg,
+                     &(struct node_report_addresses){
+                         .gossip = membership_address(a->membership),
+                         .links = &a->pool_links,
+                         .held = a->held,
+                         .held_count = a->held_count,
+                         .unserved = a->unserved,
+                         .unserved_count = a->unserved_count,
+                         .reachability = a->reachability,
+                     },
+                     interfaces_changed);
+}
+
+static void on_asked(void *arg, struct ip ip, const char *interface)
+{
+    struct announcer *a = arg;
+
+    if (pool_links_on_request(&a->pool_links, ip, interface))
+        tell_members(a, false);
 }
 
 static void on_reachability(void *arg)
@@ -446,12 +458,14 @@ NODISCARD static int open_l2(struct announcer *a, struct err *err)
         .base = a->options.base,
         .exclude = a->options.exclude,
         .gratuitous_interval_ns = a->options.gratuitous_interval_ns,
+        .asked = on_asked,
         .interfaces_changed = on_interfaces,
         .rival = on_rival,
         .arg = a,
     };
+    int r = routes_new(&a->pool_links.routes, a->options.base, NULL, NULL, err);
 
-    return l2_new(&a->l2, &how, err);
+    return r < 0 ? r : l2_new(&a->l2, &how, err);
 }
 
 NODISCARD static int open_peering(struct announcer *a, struct err *err)
@@ -633,6 +647,7 @@ void announcer_stop(struct announcer *a)
     a->monitor = monitor_free(a->monitor);
     a->peering = peering_free(a->peering);
     a->l2 = l2_free(a->l2);
+    pool_links_done(&a->pool_links);
     while (a->replaced != NULL) {
         struct replaced *r = a->replaced;
 

@@ -7,6 +7,7 @@
 #include "announce/handover.h"
 #include "announce/moves.h"
 #include "announce/path_mtu.h"
+#include "announce/pool_links.h"
 #include "announce/proxy_health.h"
 #include "announce/shutdown.h"
 #include "base/log.h"
@@ -44,6 +45,7 @@ struct announcer {
     struct drain_clock drain;
     struct shutdown shutdown;
     struct moves moves;
+    struct pool_links pool_links;
     struct path_mtu *path_mtu;           /* NULL: off */
     struct address_rules *address_rules; /* NULL: off */
     bool is_complete;                    /* every Service was evaluated once */

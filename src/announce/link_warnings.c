@@ -75,7 +75,7 @@ static void check_interface(const struct interface *i, void *arg)
     if (i->no_uplink && find_attachment(s, uses, i->name) != NULL)
         warn_take(
             s, xasprintf(
-                   "%s has no working uplink, and counts as without carrier; see the "
+                   "%s has no working uplink, so other nodes are preferred; see the "
                    "cables and switch ports below it, or restart the speaker if it is to have none",
                    i->name));
 }

@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include "announce/pool_links.h"
 #include "decide/decide.h"
 #include "l2/l2.h"
 #include "membership/membership.h"
@@ -25,6 +26,8 @@ struct node_report_addresses {
     size_t held_count;
     const struct ip *unserved; /* announcer_set_unserved */
     size_t unserved_count;
+    struct ip gossip; /* at which the other members reach this node */
+    const struct pool_links *links;
     const struct reachability *reachability; /* NULL: this node takes no part */
     bool has_proxy_port, awaits_proxy;       /* as in struct member_report */
 };

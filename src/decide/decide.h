@@ -416,7 +416,8 @@ struct bgp_route *route_table_of(const struct route_table *t, size_t service, st
 #define DECIDE_OUTSIDE_TEXT                                                                        \
     "no node that announces it has an address in its network; hosts reach it if a router sends "   \
     "its traffic to the nodes' link, by a route or by proxy ARP; otherwise use addresses of the "  \
-    "nodes' network"
+    "nodes' network; set spec.interfaces in the L2Advertisement, so that a lost link always "      \
+    "causes a failover"
 
 /* Reports warnings about L2Advertisements and IPAddressPools; the text is borrowed. */
 typedef void decide_advice_fn(void *arg, enum object_kind kind, const char *name, const char *text);

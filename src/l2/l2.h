@@ -21,6 +21,9 @@ struct l2_options {
     struct string_list exclude;     /* POSIX extended regular expressions that match anywhere in the
                                        name; empty:     none */
     int64_t gratuitous_interval_ns; /* --gratuitous-arp-interval; 0: off */
+    /* A request for the address was answered on another interface than the previous one. May be
+     * NULL; must not change the object. */
+    void (*asked)(void *arg, struct ip ip, const char *interface);
     /* Interfaces, their addresses or their carrier have changed. Not called from l2_new. May be
      * NULL; must not free the object. */
     void (*interfaces_changed)(void *arg);

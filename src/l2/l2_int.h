@@ -25,6 +25,7 @@ struct address {
     struct ip_key key;
     struct ip ip;
     struct rule *rule; /* the interfaces of all holders; NULL before the first */
+    uint32_t asked_on; /* ifindex of the last request that was answered */
     struct mono since;
     uint64_t gratuitous_sent, requests_received, responses_sent;
     struct mono defend_at;     /* when to announce it again, after another node has announced it */
@@ -50,6 +51,7 @@ struct l2_interface {
 
 struct l2 {
     struct event_base *base;
+    void (*asked)(void *arg, struct ip ip, const char *interface);
     void (*interfaces_changed)(void *arg);
     void (*rival)(void *arg, const void *holder, struct ip ip, const uint8_t mac[ETH_ALEN]);
     void *arg;          /* of both callbacks */

@@ -342,6 +342,9 @@ static void on_answered(void *arg, struct ip ip, bool sent)
         return;
     address->requests_received++;
     address->responses_sent += sent;
+    if (address->asked_on != i->iface.ifindex && i->l2->asked != NULL)
+        i->l2->asked(i->l2->arg, ip, i->iface.name);
+    address->asked_on = i->iface.ifindex;
 }
 
 /*

@@ -473,6 +473,11 @@ size_t membership_peer_count(const struct membership *m)
     return m->peer_count;
 }
 
+struct ip membership_address(const struct membership *m)
+{
+    return m->at;
+}
+
 const struct member_interfaces *membership_interfaces(const struct membership *m, const char *node)
 {
     const struct roster_member *r = roster_find(m->roster, node);
@@ -610,6 +615,8 @@ void membership_set_interfaces(struct membership *m, const struct member_interfa
     bool heard_again = cuts_gossip(m, &m->own.interfaces) && !cuts_gossip(m, interfaces);
 
     if (!less && has_all(&m->own.interfaces, interfaces) &&
+        interfaces->weak_cut_off == m->own.interfaces.weak_cut_off &&
+        interfaces->weak_no_carrier == m->own.interfaces.weak_no_carrier &&
         member_report_eq(&interfaces->report, &m->own.interfaces.report) &&
         member_unreachable_eq(&interfaces->unreachable, &m->own.interfaces.unreachable))
         return;

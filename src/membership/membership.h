@@ -78,6 +78,8 @@ struct self_health membership_self(const struct membership *m);
 bool membership_loss(const struct membership *m, const char *node, bool *ret_has_left,
                      int64_t *ret_silent_ns);
 
+struct ip membership_address(const struct membership *m); /* at which the others reach us */
+
 /* The interfaces of a node, as it reports them; NULL: unknown node. Valid during this callback. */
 const struct member_interfaces *membership_interfaces(const struct membership *m, const char *node);
 

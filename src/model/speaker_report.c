@@ -108,6 +108,8 @@ char *speaker_report_encode(const struct speaker_report *r)
         add_strings(&t, "unreached", &r->unreached);
     if (r->no_carrier.count > 0)
         add_strings(&t, "noCarrier", &r->no_carrier);
+    if (r->last_resort.count > 0)
+        add_strings(&t, "lastResort", &r->last_resort);
     if (r->unreachable_count > 0)
         add_unreachable(&t, r);
     if (r->proxies.count > 0)
@@ -199,6 +201,7 @@ static void decode_lists(struct speaker_report *r, const json_t *o, struct arena
     r->has_gossip = json_is_array(json_object_get(o, "unreached"));
     r->unreached = strings_of(o, "unreached", a);
     r->no_carrier = strings_of(o, "noCarrier", a);
+    r->last_resort = strings_of(o, "lastResort", a);
     r->proxies = strings_of(o, "proxyArp", a);
     r->lacks = strings_of(o, "lacks", a);
     list = json_object_get(o, "history");

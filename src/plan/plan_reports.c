@@ -350,6 +350,10 @@ void reported_add_links(struct decide_node *n, const struct speaker_report *r, s
         else
             n->cut_off_count += prefix_parse(&networks[n->cut_off_count], name);
     }
+    n->weak_cut_off = 0; /* the speaker lists these first */
+    for (size_t i = 0; i < r->last_resort.count; i++)
+        n->weak_cut_off += strchr(r->last_resort.items[i], '/') != NULL;
+    n->weak_no_carrier = r->last_resort.count - n->weak_cut_off;
 }
 
 struct node_reports node_reports_read(struct store *s, struct arena *a)

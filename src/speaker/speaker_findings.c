@@ -137,16 +137,23 @@ static bool has_pool_in(const struct snapshot *cfg, struct prefix network)
 static void add_links(struct speaker_report *r, const struct speaker *sp, struct arena *a)
 {
     struct decide_node me = {0};
-    struct string_list list = {0};
+    struct string_list list = {0}, weak = {0};
 
     announcer_know(sp->announcer, sp->options->node, &me, a);
     list.items = arena_calloc(a, me.cut_off_count + me.no_carrier.count, sizeof(*list.items));
+    weak.items = arena_calloc(a, me.weak_cut_off + me.weak_no_carrier, sizeof(*weak.items));
     for (size_t i = 0; i < me.cut_off_count; i++) {
-        if (has_pool_in(sp->config.cfg, me.cut_off[i]))
-            list.items[list.count++] = arena_strdup(a, prefix_format(me.cut_off[i]).s);
+        if (!has_pool_in(sp->config.cfg, me.cut_off[i]))
+            continue;
+        list.items[list.count++] = arena_strdup(a, prefix_format(me.cut_off[i]).s);
+        if (i < me.weak_cut_off)
+            weak.items[weak.count++] = list.items[list.count - 1];
     }
     for (size_t i = 0; i < me.no_carrier.count; i++)
         list.items[list.count++] = me.no_carrier.items[i];
+    for (size_t i = 0; i < me.weak_no_carrier; i++)
+        weak.items[weak.count++] = me.no_carrier.items[i];
+    r->last_resort = weak;
     r->no_carrier = list;
     r->unreachable = me.unreachable;
     r->unreachable_count = me.unreachable_count;

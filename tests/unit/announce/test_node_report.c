@@ -71,20 +71,153 @@ static void only_named_interfaces_give_a_family(void **state)
     assert_false(heard(n).answers_v6);
 }
 
-static void more_addresses_than_fit(void **state)
+enum { VLANS = 40 };
+
+/* Adds the interfaces a0 to a39, with the subnets 198.19.0.0/24, 198.19.2.0/24 and so on. */
+static void add_vlans(struct node_under_test *n, bool carrier)
 {
-    CLEANUP(text_done) struct text addresses = {0};
+    for (unsigned i = 0; i < VLANS; i++) {
+        const char *name = arena_printf(n->f.arena, "a%u", i);
+
+        fake_interface_put(name, 10 + i,
+                           arena_printf(n->f.arena,
+                                        "198.19.%u.1/24 2001:db8:%u::1/64 2001:db8:%u::2/64", 2 * i,
+                                        i, i));
+        fake_interface(name)->carrier = carrier;
+    }
+}
+
+/* The pool has a range in every `step`th subnet from 198.19.0.0/24 on, and one in 203.0.113.0/24.
+ */
+static void spread_pool(struct node_under_test *n, size_t count, size_t step)
+{
+    struct prefix *ranges = arena_calloc(n->f.arena, count + 1, sizeof(*ranges));
+
+    for (size_t i = 0; i < count; i++)
+        assert_true(
+            prefix_parse(&ranges[i], arena_printf(n->f.arena, "198.19.%zu.128/28", step * i)));
+    assert_true(prefix_parse(&ranges[count], "203.0.113.128/28"));
+    n->f.pool.prefixes = ranges;
+    n->f.pool.prefix_count = count + 1;
+    advertise(n, "one", "");
+}
+
+static bool is_near(const struct decide_node *n, struct ip ip)
+{
+    for (size_t i = 0; i < n->address_count; i++) {
+        if (prefix_contains(prefix_of(n->addresses[i].ip, n->addresses[i].len), ip))
+            return true;
+    }
+    return false;
+}
+
+static bool is_cut_off(const struct decide_node *n, struct ip ip)
+{
+    for (size_t i = 0; i < n->cut_off_count; i++) {
+        if (prefix_contains(n->cut_off[i], ip))
+            return true;
+    }
+    return false;
+}
+
+static void the_subnet_of_a_pool_comes_first(void **state)
+{
     struct node_under_test *n = *state;
     struct decide_node oak;
 
-    for (int i = 1; i < MEMBER_ADDRESSES_MAX; i++)
-        text_printf(&addresses, "%s198.19.%d.1/24", i > 1 ? " " : "", i);
-    fake_interface_put("eth1", 3, text_str(&addresses));
-    assert_false(heard(n).has_more);
-    fake_interface_put("eth2", 4, "192.0.2.1/24");
+    add_vlans(n, false);
+    fake_interface_put("z", 3, "203.0.113.1/24");
+    fake_interface("z")->carrier = false;
+    spread_pool(n, 0, 0);
     oak = heard(n);
-    assert_true(oak.has_more);
-    assert_int_equal(oak.address_count, MEMBER_ADDRESSES_MAX);
+    assert_false(oak.has_more);
+    assert_true(is_near(&oak, fixture_ip("203.0.113.128")));
+    assert_true(is_cut_off(&oak, fixture_ip("203.0.113.128")));
+    assert_int_equal(membership_interfaces(n->elm, "oak")->report.mac_count, VLANS + 2);
+    assert_true(oak.capabilities & CAPABILITY(FEATURE_CONFLICTS));
+}
+
+static void many_subnets_of_pools_are_summarized(void **state)
+{
+    struct node_under_test *n = *state;
+    struct decide_node oak;
+
+    add_vlans(n, false);
+    fake_interface("a7")->carrier = true;
+    spread_pool(n, VLANS, 2);
+    oak = heard(n);
+    assert_false(oak.has_more);
+    for (size_t i = 0; i <= VLANS; i++) {
+        assert_int_equal(is_near(&oak, n->f.pool.prefixes[i].addr), i < VLANS);
+        assert_int_equal(is_cut_off(&oak, n->f.pool.prefixes[i].addr), i < VLANS && i != 7);
+    }
+}
+
+/* The node is in every other subnet of the pool, so that no two can be summarized. */
+static void more_addresses_than_fit(void **state)
+{
+    struct node_under_test *n = *state;
+
+    add_vlans(n, true);
+    spread_pool(n, (size_t)2 * VLANS, 1);
+    assert_true(heard(n).has_more);
+    assert_true(
+        member_report_eq(&membership_interfaces(n->elm, "oak")->report,
+                         &membership_interfaces(announcer_membership(n->a), "oak")->report));
+}
+
+static void more_missing_interfaces_than_fit(void **state)
+{
+    CLEANUP(text_done) struct text names = {0};
+    struct node_under_test *n = *state;
+    struct decide_node oak;
+
+    for (int i = 0; i < VLANS; i++)
+        text_printf(&names, "%senx0200000000%02d", i > 0 ? " " : "", i);
+    advertise(n, "one", text_str(&names));
+    oak = heard(n);
+    assert_true(is_cut_off(&oak, n->f.pool.prefixes[0].addr));
+    /* Earlier releases would take an empty list for a speaker that cannot yield. */
+    assert_int_equal(membership_interfaces(n->elm, "oak")->report.mac_count, 1);
+    fake_interface_put("enx020000000039", 3, "");
+    assert_int_equal(heard(n).cut_off_count, 0);
+}
+
+static void a_lost_uplink_is_weak_evidence(void **state)
+{
+    struct node_under_test *n = *state;
+
+    fake_interface_put("br0", 3, "192.0.2.1/24");
+    fake_interface("br0")->carrier = false;
+    advertise(n, "one", "br0");
+    for (size_t has_guests = 0; has_guests < 2; has_guests++) {
+        struct decide_node oak;
+
+        fake_interface("br0")->no_uplink = has_guests;
+        oak = heard(n);
+        assert_true(oak.cut_off_count == 1 && oak.no_carrier.count == 1);
+        assert_true(oak.weak_cut_off == has_guests && oak.weak_no_carrier == has_guests);
+    }
+}
+
+static void a_request_shows_the_link_of_a_pool(void **state)
+{
+    struct node_under_test *n = *state;
+    struct decide_node oak;
+
+    fake_interface_put("eth1", 3, "");
+    spread_pool(n, 1, 1);
+    (void)heard(n);
+    node_put(n, &n->services[0], "203.0.113.130");
+    bench_pass(&n->b, 3000);
+    assert_true(node_answers("203.0.113.130"));
+    fake_count_reply(fixture_ip("203.0.113.130"), NODE_IFINDEX);
+    fake_interface("eth1")->carrier = false;
+    assert_int_equal(heard(n).cut_off_count, 0);
+    fake_interface("eth0")->carrier = false;
+    oak = heard(n);
+    assert_int_equal(oak.weak_cut_off, 1);
+    assert_string_equal(prefix_format(oak.cut_off[0]).s, "203.0.113.128/28");
 }
 
 static void an_unserved_address_counts_as_cut_off(void **state)
@@ -150,7 +283,12 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(named_interfaces_that_are_missing),
         TEST(only_named_interfaces_give_a_family),
+        TEST(the_subnet_of_a_pool_comes_first),
+        TEST(many_subnets_of_pools_are_summarized),
         TEST(more_addresses_than_fit),
+        TEST(more_missing_interfaces_than_fit),
+        TEST(a_lost_uplink_is_weak_evidence),
+        TEST(a_request_shows_the_link_of_a_pool),
         TEST(an_unserved_address_counts_as_cut_off),
         TEST(the_ports_of_a_bond_are_ours),
         TEST(the_text_has_interfaces_of_pods_only_if_named),

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-enum { INTERFACES_MAX = 16 }; /* exclusive upper limit of ifindexes */
+enum { INTERFACES_MAX = 64 }; /* exclusive upper limit of ifindexes */
 
 struct arp_session {
     struct arp_session_options o;
@@ -26,6 +26,11 @@ struct ndp_session {
 struct fake_responders fake_responders;
 static struct arp_session *arps[INTERFACES_MAX];
 static struct ndp_session *ndps[INTERFACES_MAX];
+
+void fake_count_reply(struct ip ip, uint32_t ifindex)
+{
+    arps[ifindex]->o.answered(arps[ifindex]->o.arg, ip, true);
+}
 
 bool fake_is_answered(struct ip ip, uint32_t ifindex)
 {

@@ -12,5 +12,6 @@ extern struct fake_responders fake_responders;
 
 /* Whether the node answers for the address on that interface; 0: on any. */
 bool fake_is_answered(struct ip ip, uint32_t ifindex);
+void fake_count_reply(struct ip ip, uint32_t ifindex); /* as after an ARP reply */
 /* Another host announces the address on that interface. */
 void fake_announce(struct ip ip, uint32_t ifindex);

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-enum { FAKE_MAX = 16 };
+enum { FAKE_MAX = 64 };
 
 struct fake_interface {
     struct interface iface;
