@@ -57,6 +57,7 @@ void status_know_node(const json_t *status, const char *name, struct decide_node
                       struct arena *a)
 {
     add_cut_off(node, json_object_get(find_member(status, name), "noCarrier"), a);
+    node->weak_cut_off = json_array_size(json_object_get(find_member(status, name), "lastResort"));
     add_unreachable(node, name, json_object_get(status, "unreachable"), a);
     if (status_sees(status, name) != TRI_FALSE)
         return;

@@ -544,6 +544,20 @@ static const char *member_state(const json_t *member)
     return json_is_true(json_object_get(member, "alive")) ? "alive" : "not alive";
 }
 
+static void add_features(struct text *out, const json_t *features)
+{
+    if (features != NULL)
+        text_add(out, "features\n");
+    for (size_t i = 0; i < json_array_size(features); i++) {
+        const json_t *f = json_array_get(features, i);
+        const char *blocker = json_member_text(f, "blockedBy");
+
+        text_printf(out, "  %s: %s%s%s\n", json_member_text(f, "name"),
+                    json_is_true(json_object_get(f, "active")) ? "active" : "inactive",
+                    *blocker != '\0' ? ", blocked by " : "", blocker);
+    }
+}
+
 static void add_members(struct text *out, const json_t *status)
 {
     const json_t *members = json_object_get(status, "members"), *m;
@@ -644,6 +658,7 @@ static void add_all(struct text *out, const json_t *status)
         add_peers(out, bgp);
     if (json_object_get(status, "members") != NULL)
         add_members(out, status);
+    add_features(out, json_object_get(status, "features"));
     text_add(out, "interfaces\n");
     add_steps(out, json_object_get(status, "interfaces"));
 }

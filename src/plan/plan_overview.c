@@ -138,6 +138,34 @@ static const char *fast_text(const struct node_reports *reports, struct arena *a
     return text;
 }
 
+/* The annotation of an earlier release does not show these capabilities. */
+static bool is_uncertain(const struct plan *p, enum feature f, const char *blocker)
+{
+    return (f == FEATURE_HANDOVER || f == FEATURE_REACHABILITY) &&
+           p->world.nodes[snapshot_node_index(p->cfg, blocker)].is_legacy;
+}
+
+/* Fast detection has its own line. */
+static const char *features_text(const struct plan *p, struct arena *a)
+{
+    CLEANUP(text_done) struct text t = {0};
+    struct features all;
+
+    if (p->cfg == NULL || decide_l2_rules(&p->world) == L2_RULES_PLAIN)
+        return "not known";
+    for (size_t i = 0; i < p->reports.whole_count; i++) {
+        if (!p->reports.items[i].report.has_gossip)
+            return arena_printf(a, "inactive: gossip is off on %s", p->reports.items[i].node);
+    }
+    all = decide_features(&p->world);
+    for (enum feature f = FEATURE_INTERFACES; (int)f < FEATURES; f++) {
+        if (all.blockers[f] != NULL)
+            text_printf(&t, "%s%s %s blocked by %s", t.len > 0 ? "; " : "", feature_name(f),
+                        is_uncertain(p, f, all.blockers[f]) ? "may be" : "is", all.blockers[f]);
+    }
+    return t.len > 0 ? arena_strdup(a, text_str(&t)) : "supported by all speakers";
+}
+
 static const char *pool_text(const struct plan *plan, const struct pool *p, struct arena *a)
 {
     struct ipam_counters c = ipam_pool_counters(plan->ipam, p);
@@ -157,7 +185,7 @@ struct overview overview_of(const struct plan *p, struct arena *a)
 {
     const struct node_reports *reports = &p->reports;
     size_t pools = p->cfg != NULL ? p->cfg->pool_count : 0;
-    struct overview o = {.lines = arena_calloc(a, 4 + pools, sizeof(*o.lines))};
+    struct overview o = {.lines = arena_calloc(a, 5 + pools, sizeof(*o.lines))};
 
     o.lines[o.count++] = controller_line(p, a);
     o.lines[o.count++] = (struct overview_line){"speakers", versions_text(p, reports, a), false};
@@ -166,5 +194,6 @@ struct overview overview_of(const struct plan *p, struct arena *a)
     for (size_t i = 0; i < pools; i++)
         o.lines[o.count++] =
             (struct overview_line){"pool", pool_text(p, &p->cfg->pools[i], a), false};
+    o.lines[o.count++] = (struct overview_line){"features", features_text(p, a), false};
     return o;
 }

@@ -6,7 +6,7 @@
 #include "plan/plan_reports.h"
 
 struct overview_line {
-    const char *part; /* "controller", "speakers", "gossip", "fast detection", "pool" */
+    const char *part; /* "controller", "speakers", "gossip", "fast detection", "pool", "features" */
     const char *text;
     bool is_problem;
 };

@@ -6,8 +6,8 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "membership/member_features.h"
 #include "model/json_text.h"
-#include "monitor/reachability.h"
 #include "status/history_reply.h"
 
 #include <stdlib.h>
@@ -153,16 +153,30 @@ static void add_unreachable(const struct membership_peer *p, void *arg)
     }
 }
 
-static void add_member_links(json_t *member, const struct membership *m)
+static void add_member_links(json_t *member, const struct membership *m, bool has_last_resort)
 {
     const struct member_interfaces *l =
         membership_interfaces(m, json_string_value(json_object_get(member, "node")));
-    json_t *networks = json_array();
+    json_t *networks = json_array(), *weak = json_array();
 
     for (size_t i = 0; l != NULL && i < l->cut_off_count; i++)
         json_array_append_new(networks, json_string(prefix_format(l->cut_off[i]).s));
     json_object_set_new(member, "noCarrier", networks);
+    for (size_t i = 0; l != NULL && has_last_resort && i < l->weak_cut_off; i++)
+        json_array_append(weak, json_array_get(networks, i));
+    json_object_set_new(member, "lastResort", weak);
     json_object_set_new(member, "witness", json_boolean(l != NULL && l->report.is_witness));
+}
+
+static json_t *feature_report(struct features features)
+{
+    json_t *array = json_array();
+
+    for (enum feature f = 0; (int)f < FEATURES; f++)
+        json_array_append_new(array, json_pack("{s:s, s:b, s:s*}", "name", feature_name(f),
+                                               "active", feature_is_active(features, f),
+                                               "blockedBy", features.blockers[f]));
+    return array;
 }
 
 static void member_report(json_t *root, const struct membership *m)
@@ -170,14 +184,17 @@ static void member_report(json_t *root, const struct membership *m)
     json_t *members = json_array();
     struct unreachable_report unreachable = {json_array(), m};
     const char *obstacle = membership_fast_obstacle(m);
+    struct features features = member_features(m);
 
     membership_each(m, add_member, members);
     json_object_set_new(root, "members", members);
-    if (reachability_is_in_effect(m))
+    if (feature_is_active(features, FEATURE_REACHABILITY))
         membership_each(m, add_unreachable, &unreachable);
     json_object_set_new(root, "unreachable", unreachable.array);
     for (size_t i = 0; i < json_array_size(members); i++)
-        add_member_links(json_array_get(members, i), m);
+        add_member_links(json_array_get(members, i), m,
+                         feature_is_active(features, FEATURE_LAST_RESORT));
+    json_object_set_new(root, "features", feature_report(features));
     json_object_set_new(root, "fastDetection", json_string(obstacle == NULL ? "on" : obstacle));
 }
 

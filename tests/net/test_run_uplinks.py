@@ -3,11 +3,12 @@
 
 tests/guest has the links that need more of the kernel.
 """
+import hashlib
 import time
 
 import pytest
 
-from lab.switched import NODES, Switched, other, sysctl
+from lab.switched import NODES, V4, Switched, namespaces, other, sysctl
 
 
 @pytest.fixture(name="lab")
@@ -52,6 +53,39 @@ def test_bridge_that_never_had_an_uplink(lab):
         lab.cable(name, "veth0")
         lab.ip(name, "link add br0 up type bridge; link set veth0 up master br0")
         lab.address(name, "br0")
+    lab.start()
+    lab.fails_over(lab.at_rest())
+
+
+def test_guests_are_served_when_no_bridge_has_an_uplink(lab):
+    for name in NODES:
+        lab.cable(name, "eth0")
+        namespaces(lab.net, f"guest-{name}")
+        lab.ip(name, "link add br0 up type bridge; link set eth0 up master br0",
+               f"link add veth1 up master br0 type veth peer eth0 netns {lab.net.tag}-guest-{name}")
+        lab.ip(f"guest-{name}", "link set eth0 up")
+        lab.address(name, "br0")
+    lab.start()
+    lab.fails_over("oak")
+    lab.set_ports("elm", "down")
+    for name in NODES:
+        lab.processes[name].until_status(lambda s: all(m.get("lastResort") for m in s["members"]), "both uplinks are lost")
+        lab.ip(f"guest-{name}", "addr add 192.0.2.50/24 dev eth0; addr add 2001:db8::50/64 dev eth0")
+    owner = min(NODES, key=lambda name: hashlib.sha256(f"{name}#{V4}".encode()).digest())
+    lab.client = f"guest-{owner}"
+    lab.until_served(owner)
+    lab.set_ports(other(owner), "up")
+    lab.client = "client1"
+    lab.until_served(other(owner))
+    features = lab.processes[owner].status()["features"]
+    assert {"name": "last-resort", "active": True} in features
+    assert {"name": "reachability", "active": False, "blockedBy": "elm"} in features  # probes are off
+
+
+def test_link_without_an_address(lab):
+    for name in NODES:
+        lab.cable(name, "eth0")
+        lab.ip(name, "link set eth0 up; route add 192.0.2.0/24 dev eth0; route add 2001:db8::/64 dev eth0")
     lab.start()
     lab.fails_over(lab.at_rest())
 
