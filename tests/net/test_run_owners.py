@@ -176,7 +176,7 @@ def test_conflict_names_another_key():
     with netns.Net() as net:
         nodes = Nodes(net)
         nodes.start("oak")
-        nodes.processes["oak"].until_status(lambda s: s["announcing"])
+        nodes.processes["oak"].ready().until_status(lambda s: s["announcing"])
         with open(nodes.secret, "w", encoding="utf-8") as f:
             f.write("another secret of this test")
         nodes.start("elm")
