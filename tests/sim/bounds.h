@@ -19,7 +19,9 @@
  *              retransmission, or whose session has outlived its process.
  *   filtered   Its ARP and NDP frames are lost. It is doubted from then on, or from the failure of
  *              its ports if an object has asked for that, until it must have recovered. It may
- *              recover RECOVERY_NS after the end of the first such fault, or with a new prefix.
+ *              recover RECOVERY_NS after the end of the first such fault. If only frames for
+ *              Service IPs are lost, it is doubted until its speaker restarts. N5-dark then allows
+ *              twice the time, and needs an IP of another node in the subnet.
  *   unclear    Speakers may rightly have different configurations: it lacks the pool of an
  *              address in use, or was edited while invalid. Or the controller has yet to take
  *              the address from a Service that may not share it, or no longer asks for it.
