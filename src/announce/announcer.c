@@ -275,6 +275,8 @@ static void tell_members(struct announcer *a, bool interfaces_changed)
                          .unserved = a->unserved,
                          .unserved_count = a->unserved_count,
                          .reachability = a->reachability,
+                         .has_proxy_port = proxy_startup_has_port(a->proxy_startup),
+                         .awaits_proxy = announcer_awaits_proxy(a),
                      },
                      interfaces_changed);
 }
@@ -335,11 +337,22 @@ static void on_members(void *arg)
     struct announcer *a = arg;
 
     announcer_note_start(a);
+    proxy_startup_on_members(a->proxy_startup);
     if (a->mac_owners != NULL)
         mac_owners_on_members(a->mac_owners);
     if (a->reachability != NULL)
         reachability_on_members(a->reachability);
     handover_on_members(a->handover, a->is_complete);
+    decide_again(a);
+}
+
+static void on_proxy_startup(void *arg)
+{
+    struct announcer *a = arg;
+
+    tell_members(a, false);
+    if (a->feed->interfaces != NULL && !a->shutdown.is_leaving)
+        a->feed->interfaces(a->feed->arg);
     decide_again(a);
 }
 
@@ -624,6 +637,9 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
         return r;
     }
     a->handover = new_handover(a);
+    if (a->proxies != NULL && a->membership != NULL)
+        a->proxy_startup = proxy_startup_new(&(struct proxy_startup_options){
+            options->base, a->membership, &a->node, on_proxy_startup, a});
     peering_on_interfaces(a->peering);
     tell_members(a, true); /* an interface may be down from the start */
     *ret = a;
@@ -641,6 +657,7 @@ void announcer_stop(struct announcer *a)
     a->path_mtu = path_mtu_free(a->path_mtu);
     a->handover = handover_free(a->handover);
     a->proxies = proxy_health_free(a->proxies);
+    a->proxy_startup = proxy_startup_free(a->proxy_startup);
     a->reachability = reachability_free(a->reachability);
     a->conflicts = conflict_probes_free(a->conflicts);
     a->mac_owners = mac_owners_free(a->mac_owners);
@@ -699,6 +716,11 @@ void announcer_leave_routes(struct announcer *a)
 }
 
 /* --- queries --- */
+
+bool announcer_awaits_proxy(const struct announcer *a)
+{
+    return proxy_startup_is_late(a->proxy_startup);
+}
 
 bool announcer_is_leaving(const struct announcer *a)
 {

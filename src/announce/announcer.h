@@ -145,7 +145,8 @@ void announcer_leave(struct announcer *a);
  * only if they consider this node failed.
  */
 void announcer_leave_routes(struct announcer *a);
-bool announcer_is_leaving(const struct announcer *a); /* accepts NULL: false */
+bool announcer_awaits_proxy(const struct announcer *a); /* proxy_startup_is_late */
+bool announcer_is_leaving(const struct announcer *a);   /* accepts NULL: false */
 
 /* Accessors, for queries and member discovery. */
 const struct snapshot *announcer_config(const struct announcer *a); /* NULL before the first */

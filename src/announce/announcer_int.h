@@ -9,6 +9,7 @@
 #include "announce/path_mtu.h"
 #include "announce/pool_links.h"
 #include "announce/proxy_health.h"
+#include "announce/proxy_startup.h"
 #include "announce/shutdown.h"
 #include "base/log.h"
 #include "monitor/conflict_probes.h"
@@ -33,8 +34,9 @@ struct announcer {
     struct conflict_probes *conflicts; /* conflict checks of new addresses */
     struct reachability *reachability; /* NULL: no probes, or no membership */
     struct log_limit rivals_told;
-    struct text links_told;       /* link_warnings_log */
-    struct proxy_health *proxies; /* NULL: does not wait for them */
+    struct text links_told;              /* link_warnings_log */
+    struct proxy_health *proxies;        /* NULL: does not wait for them */
+    struct proxy_startup *proxy_startup; /* NULL: the same, or no membership */
     struct handover *handover;
     struct node node;     /* from our Node object; zeroed without one */
     struct snapshot *cfg; /* current; NULL before the first */

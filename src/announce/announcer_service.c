@@ -354,6 +354,9 @@ static enum handover_obstacle proxy_obstacle(const struct announcer *a, const st
     };
     struct ip node;
 
+    /* Without statements, the previous node does not wait for this one. */
+    if (proxy_startup_may_be_late(a->proxy_startup) && handover_has_messages(a->handover))
+        return OBSTACLE_PROXY_STARTS;
     if (a->proxies == NULL || verdict->health_port == 0 || !verdict->is_ready_here ||
         s->protocols != 0 || !a->is_complete || handover_is_vacant(s))
         return OBSTACLE_NONE;

@@ -112,7 +112,7 @@ static void report_absent(struct reporting *r, const struct l2 *a, const struct 
 }
 
 char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const char *pod_name,
-                       bool is_witness)
+                       bool is_witness, bool awaits_proxy)
 {
     struct reporting r = {.cfg = cfg};
     char *text;
@@ -128,6 +128,7 @@ char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const cha
         if ((own_capabilities(is_witness) & CAPABILITY(f)) != 0)
             text_printf(&r.text, " %s", feature_name((enum feature)f));
     }
+    text_add(&r.text, awaits_proxy ? " " DECIDE_AWAITS_PROXY : "");
     text = xstrdup(text_str(&r.text));
     text_done(&r.text);
     free(r.absent.items);

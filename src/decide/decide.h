@@ -102,9 +102,10 @@ void decide_remember(struct decide_world *w, struct arena *a);
 /* The features of the live speakers. None is active if no speaker is alive. */
 struct features decide_features(const struct decide_world *w);
 
-#define DECIDE_CAPABILITIES "!"    /* begins their line; earlier releases ignore the rest of it */
-#define DECIDE_KNOWS_HOMES "homes" /* flag on each interface line, for earlier releases */
-#define DECIDE_PREFIX "prefix="    /* precedes the interface's prefix, if a pool follows it */
+#define DECIDE_CAPABILITIES "!" /* begins their line; earlier releases ignore the rest of it */
+#define DECIDE_AWAITS_PROXY "awaits-proxy" /* flag on that line */
+#define DECIDE_KNOWS_HOMES "homes"         /* flag on each interface line, for earlier releases */
+#define DECIDE_PREFIX "prefix=" /* precedes the interface's prefix, if a pool follows it */
 
 /*
  * Reads the state of the nodes from the store; ignore_exclude_lb stays false. Every node is assumed

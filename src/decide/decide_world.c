@@ -97,8 +97,10 @@ static void read_lines(struct decide_node *n, struct report *r, const char *text
         if (str_eq(name, "...")) {
             r->is_partial = true;
         } else if (str_eq(name, DECIDE_CAPABILITIES)) {
-            while ((name = cut(&line, " ")) != NULL)
+            while ((name = cut(&line, " ")) != NULL) {
                 n->capabilities |= capability_named(name);
+                n->awaits_proxy = n->awaits_proxy || str_eq(name, DECIDE_AWAITS_PROXY);
+            }
         } else if (*name == '!') {
             r->missing.items[r->missing.count++] = name + 1;
         } else {

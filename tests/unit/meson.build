@@ -62,6 +62,7 @@ foreach name, deps : {
   'announce/drain_clock': [announce],
   'announce/shutdown': [announce_node, announce],
   'announce/proxy_health': [fake_clock, announce],
+  'announce/proxy_startup_fsm': [announce],
   'announce/handover_fsm': [announce],
   'announce/handover_peers': [announce_node, announce],
   'announce/handover_wire': [announce],
