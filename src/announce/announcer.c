@@ -343,6 +343,7 @@ static void on_members(void *arg)
     if (a->reachability != NULL)
         reachability_on_members(a->reachability);
     handover_on_members(a->handover, a->is_complete);
+    announcer_guard_on_members(a);
     decide_again(a);
 }
 
@@ -414,7 +415,8 @@ static void on_rival(void *arg, const void *holder, struct ip ip, const uint8_t 
     struct station s;
 
     shutdown_on_rival(&a->shutdown, ip);
-    handover_on_rival(a->handover, ip);
+    if (!l2_is_in_doubt(a->l2, ip))
+        handover_on_rival(a->handover, ip);
     if (a->shutdown.is_leaving)
         return;
     if (a->membership != NULL)
@@ -472,8 +474,10 @@ NODISCARD static int open_l2(struct announcer *a, struct err *err)
         .exclude = a->options.exclude,
         .gratuitous_interval_ns = a->options.gratuitous_interval_ns,
         .asked = on_asked,
+        .gratuitous_rate = a->options.gratuitous_rate,
         .interfaces_changed = on_interfaces,
         .rival = on_rival,
+        .guard = announcer_guard_options(a),
         .arg = a,
     };
     int r = routes_new(&a->pool_links.routes, a->options.base, NULL, NULL, err);
@@ -601,6 +605,7 @@ static struct handover *new_handover(struct announcer *a)
         .peering = a->peering,
         .proxy_wait_ns = a->options.proxy_wait_ns,
         .again = again_one,
+        .may_begin = announcer_may_begin,
         .arg = a,
     };
 
@@ -685,6 +690,7 @@ struct announcer *announcer_free(struct announcer *a)
     moves_done(&a->moves);
     snapshot_unref(a->cfg);
     announcer_forget_rerouted(a);
+    announcer_guard_done(a);
     map_done(&a->rules);
     text_done(&a->links_told);
     free(a);

@@ -78,6 +78,7 @@ struct announcer_options {
                                                     loop and callbacks are filled in */
     struct string_list exclude;                  /* interfaces: l2_options */
     int64_t gratuitous_interval_ns;
+    int64_t gratuitous_rate; /* l2_options */
     struct peering_defaults bgp;
     uint16_t bgp_listen_port; /* 0: does not listen */
     bool return_path;         /* peering_options */
@@ -162,6 +163,8 @@ void announcer_each_waiting(const struct announcer *a, void (*fn)(void *arg, con
 /* Each address that is not announced because another host has it. */
 typedef void (*finding_fn)(void *arg, const struct finding *f);
 void announcer_each_held(struct announcer *a, finding_fn fn, void *arg);
+/* The other node that has this MAC address, even if gossip has lost it; NULL: unknown. */
+const char *announcer_node_with(const struct announcer *a, const uint8_t mac[MAC_LEN]);
 /* The hardware addresses of routers with proxy ARP. */
 struct string_list announcer_proxies(const struct announcer *a, struct arena *to);
 const struct path_mtu *announcer_path_mtu(const struct announcer *a); /* NULL: off */

@@ -38,9 +38,10 @@ struct announcer {
     struct proxy_health *proxies;        /* NULL: does not wait for them */
     struct proxy_startup *proxy_startup; /* NULL: the same, or no membership */
     struct handover *handover;
-    struct node node;     /* from our Node object; zeroed without one */
-    struct snapshot *cfg; /* current; NULL before the first */
-    struct map rules;     /* of the Services: l2_rule.h */
+    struct node node;       /* from our Node object; zeroed without one */
+    struct snapshot *cfg;   /* current; NULL before the first */
+    struct map rules;       /* of the Services: l2_rule.h */
+    struct map known_nodes; /* announcer_guard.c */
     struct replaced *replaced;
     struct map rerouted; /* struct ip_key, owned: lost their routes with a change of addresses,
                             since the last flush */
@@ -62,5 +63,10 @@ void announcer_tell_feed(const struct announcer *a, struct announced *s,
                          enum announce_protocol protocol, enum announce_change change);
 void announcer_note_start(struct announcer *a); /* sets `started` when that is due */
 void announcer_forget_rerouted(struct announcer *a);
+/* announcer_guard.c */
+struct l2_guard_options announcer_guard_options(const struct announcer *a);
+bool announcer_may_begin(void *arg, const struct node_verdict *verdict, struct ip ip);
+void announcer_guard_on_members(struct announcer *a);
+void announcer_guard_done(struct announcer *a);
 /* announcer_watch.c: sets the probes of the Service. `verdict` NULL: none. */
 void announcer_watch(struct announcer *a, struct announced *s, const struct node_verdict *verdict);

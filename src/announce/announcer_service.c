@@ -418,6 +418,7 @@ static bool put_protocol(struct announcer *a, struct announced *s, enum announce
         .has_controller = a->feed->view != NULL,
     };
     struct handover_service service = {.announced = s,
+                                       .verdict = verdict,
                                        .protocol = protocol,
                                        .is_shared = verdict->is_shared,
                                        .endpoints_hash = verdict->endpoints_hash,

@@ -255,7 +255,7 @@ static bool concerns_services(struct standing before, const struct handover_fsm 
                before.is_peer_stale != handover_fsm_is_kept_by_stale(f);
     if (f->state == HANDOVER_WAITING)
         return f->wish.obstacle == OBSTACLE_IN_USE && before.peer != f->peer;
-    return f->state == HANDOVER_READY && before.state != HANDOVER_READY;
+    return f->state == HANDOVER_READY && (before.state != HANDOVER_READY || before.peer != f->peer);
 }
 
 static void log_change(const struct handover *h, const struct record *r, struct standing before)
@@ -555,6 +555,13 @@ static void reunite(const struct event_scope *e, const struct handover_service *
         party_of(e, s, i)->wish.is_steady = false;
 }
 
+static bool is_vacant(const struct handover *h, const struct handover_service *s,
+                      const struct record *r)
+{
+    return !r->fsm.is_exclusive || r->fsm.peer != 0 ||
+           h->options.may_begin(h->options.arg, s->verdict, r->ip);
+}
+
 bool handover_put(struct handover *h, struct handover_service *s)
 {
     const struct event_scope e = {h, context_of(h), s->announced};
@@ -575,7 +582,7 @@ bool handover_put(struct handover *h, struct handover_service *s)
         struct party *p = party_of(&e, s, i);
         const struct handover_fsm *f = &p->record->fsm;
 
-        if (begins(s, p, &sum)) {
+        if (begins(s, p, &sum) && is_vacant(h, s, p->record)) {
             s->is_overdue = s->is_overdue || (f->state == HANDOVER_READY && f->is_overdue);
             run(&e, p->record, handover_fsm_begin);
             has_begun = true;
@@ -686,8 +693,11 @@ bool handover_heard(struct handover *h, const uint8_t *bytes, size_t len)
 
     if (r < 0 || h->is_frozen || !handover_peers_hear(h->peers, &header, &heard))
         return r != -ENOMSG;
-    while (in.left > 0 && handover_read_statement(&statement, &in) == 0)
-        hear(&e, heard, statement);
+    while (in.left > 0 && handover_read_statement(&statement, &in) == 0) {
+        /* An outdated reply could make the node that stood in stop. The sender asks again. */
+        if (statement.is_bgp || !l2_is_in_doubt(h->options.l2, statement.ip))
+            hear(&e, heard, statement);
+    }
     return true;
 }
 
@@ -699,6 +709,28 @@ void handover_on_rival(struct handover *h, struct ip ip)
     if (r == NULL)
         return;
     run(&e, r, handover_fsm_on_rival);
+    record_rest(h, &e.c, r);
+}
+
+bool handover_wants(const struct handover *h, struct ip ip)
+{
+    const struct record *r = h->is_frozen ? NULL : record_find(h, ip, ANNOUNCE_LAYER2);
+
+    return r != NULL &&
+           (handover_fsm_stance(&r->fsm, 0) == STANCE_WANTS || handover_fsm_may_follow(&r->fsm));
+}
+
+void handover_on_check(struct handover *h, struct ip ip, bool is_free)
+{
+    const struct event_scope e = {h, context_of(h), NULL};
+    struct record *r = h->is_frozen ? NULL : record_wake(h, ip);
+
+    if (r == NULL)
+        return;
+    if (!is_free)
+        run(&e, r, handover_fsm_on_other_owner);
+    for (const struct party *p = r->parties; p != NULL; p = p->next)
+        h->options.again(h->options.arg, p->service);
     record_rest(h, &e.c, r);
 }
 

@@ -15,6 +15,7 @@
 #include "peering/peering.h"
 
 struct handover;
+struct node_verdict;
 
 struct handover_options {
     struct handover_peers_options peers;
@@ -23,6 +24,8 @@ struct handover_options {
     int64_t proxy_wait_ns;
     /* Put that Service again. Must not call back. */
     void (*again)(void *arg, struct announced *s);
+    /* l2_may_begin, for an IP that no peer hands over. */
+    bool (*may_begin)(void *arg, const struct node_verdict *verdict, struct ip ip);
     void *arg;
 };
 
@@ -40,6 +43,7 @@ struct handover_address {
 /* A Service, for one protocol. */
 struct handover_service {
     struct announced *announced;
+    const struct node_verdict *verdict; /* for may_begin */
     enum announce_protocol protocol;
     bool is_shared;
     uint64_t endpoints_hash; /* struct node_verdict */
@@ -70,6 +74,9 @@ bool handover_has_messages(const struct handover *h);
 /* `is_running`: all Services were evaluated once. */
 void handover_on_members(struct handover *h, bool is_running);
 void handover_on_rival(struct handover *h, struct ip ip); /* l2_options.rival */
+/* l2_guard_options.wants and l2_guard_options.checked */
+bool handover_wants(const struct handover *h, struct ip ip);
+void handover_on_check(struct handover *h, struct ip ip, bool is_free);
 /* A message of a member. Returns false if it is of another kind. */
 bool handover_heard(struct handover *h, const uint8_t *bytes, size_t len);
 /* From now on nothing changes: the process ends (shutdown.h). */

@@ -776,6 +776,22 @@ struct handover_actions handover_fsm_on_rival(struct handover_fsm *f,
     return settle(&s);
 }
 
+struct handover_actions handover_fsm_on_other_owner(struct handover_fsm *f,
+                                                    const struct handover_context *c)
+{
+    struct step s = {.f = f, .c = c};
+
+    if (handover_fsm_announces(f)) {
+        end(&s);
+        f->has_lost = true;
+    } else if (f->state == HANDOVER_READY && f->peer == 0) {
+        f->since = c->now;
+        f->is_failover = false;
+        ask_all(&s);
+    }
+    return settle(&s);
+}
+
 struct handover_actions handover_fsm_on_peers(struct handover_fsm *f,
                                               const struct handover_context *c)
 {

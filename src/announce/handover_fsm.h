@@ -180,6 +180,9 @@ struct handover_actions handover_fsm_on_heard(struct handover_fsm *f,
 /* Another host has sent a gratuitous frame for the address. */
 struct handover_actions handover_fsm_on_rival(struct handover_fsm *f,
                                               const struct handover_context *c);
+/* An owner check has found another node. This one stops, and asks all speakers if it is elected. */
+struct handover_actions handover_fsm_on_other_owner(struct handover_fsm *f,
+                                                    const struct handover_context *c);
 /* The peers of the context have changed. */
 struct handover_actions handover_fsm_on_peers(struct handover_fsm *f,
                                               const struct handover_context *c);

@@ -2,6 +2,7 @@ lib_announce = static_library('announce',
   files(
     'announced.c',
     'announcer.c',
+    'announcer_guard.c',
     'announcer_service.c',
     'announcer_watch.c',
     'drain_clock.c',

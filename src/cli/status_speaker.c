@@ -475,6 +475,17 @@ static void add_waiting(struct text *out, const json_t *waiting)
         text_printf(out, "%s waits for the proxy of this node\n", json_string_value(service));
 }
 
+static void add_taken(struct text *out, const json_t *taken)
+{
+    const json_t *t;
+    size_t i;
+
+    json_array_foreach(taken, i, t)
+        text_printf(out, "%s is left to %s, which answers for it but cannot be reached by gossip\n",
+                    json_member_text(t, "address"),
+                    json_member_text(t, json_object_get(t, "node") != NULL ? "node" : "mac"));
+}
+
 static void add_announcers(struct text *out, const char *l2_node, const json_t *bgp_nodes)
 {
     if (l2_node != NULL)
@@ -500,6 +511,8 @@ static void add_services(struct text *out, const json_t *services)
         value_add_names(out, json_object_get(s, "addresses"), "no address");
         if (json_object_get(s, "pending") != NULL)
             text_printf(out, ": %s", json_member_text(s, "pending"));
+        else if (json_object_get(s, "answeredBy") != NULL)
+            text_printf(out, " from %s", json_member_text(s, "answeredBy"));
         else
             add_announcers(out, json_string_value(json_object_get(s, "node")),
                            json_object_get(s, "bgpNodes"));
@@ -648,6 +661,7 @@ static void add_all(struct text *out, const json_t *status)
     add_link_warnings(out, json_object_get(status, "linkWarnings"));
     add_addresses(out, json_object_get(status, "announcing"));
     add_waiting(out, json_object_get(status, "waiting"));
+    add_taken(out, json_object_get(status, "answeredElsewhere"));
     add_asked(out, json_object_get(status, "asking"));
     add_rules(out, json_object_get(status, "rules"));
     if (json_object_get(status, "services") != NULL) {

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/stall.h"
 #include "base/timer.h"
 #include "net/tcp.h"
 
@@ -345,6 +346,7 @@ struct gossip_session {
     bool is_acting; /* session_act is running */
     struct event udp_event, listener_event;
     struct timer timer;
+    struct stall_watch stalls;
     uint8_t *packet; /* GOSSIP_PACKET_MAX bytes to receive into */
     struct log_limit limit_send, limit_peer, limit_drop, limit_refused, limit_conflict, limit_full;
     uint64_t dropped, refused; /* as logged last */
@@ -529,7 +531,7 @@ static void log_refused(struct gossip_session *s)
 
 static void session_arm(struct gossip_session *s)
 {
-    timer_at(&s->timer, gossip_deadline(s->fsm));
+    timer_at(&s->timer, stall_expect(&s->stalls, gossip_deadline(s->fsm), mono_now()));
 }
 
 /* Call it after every event of the state machine. A callback may cause another event; its actions
@@ -838,4 +840,9 @@ bool gossip_session_hears_other_key(const struct gossip_session *s)
 {
     return mono_is_set(s->refused_at) &&
            mono_sub(mono_now(), s->refused_at) < 3 * REFUSED_INTERVAL_NS;
+}
+
+struct mono gossip_session_stall_ended(const struct gossip_session *s, struct mono now)
+{
+    return stall_ended(&s->stalls, now);
 }

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/stall.h"
 #include "base/timer.h"
 #include "net/tcp.h"
 
@@ -33,6 +34,7 @@ struct heartbeat_session {
     bool events_ready;
     struct event readable;
     struct timer timer;
+    struct stall_watch stalls;
     struct log_limit limit_send, limit_drop;
     uint64_t version, dropped; /* at the last call of `changed`; at the last log */
 };
@@ -70,7 +72,7 @@ static void log_drops(struct heartbeat_session *s)
 
 static void session_arm(struct heartbeat_session *s)
 {
-    timer_at(&s->timer, detector_deadline(s->fsm));
+    timer_at(&s->timer, stall_expect(&s->stalls, detector_deadline(s->fsm), mono_now()));
 }
 
 /* Call it after every event of the state machine. Sends heartbeats before it calls `changed`. */
@@ -273,4 +275,9 @@ void heartbeat_session_announce_restart(struct heartbeat_session *s)
 const struct detector *heartbeat_session_state(const struct heartbeat_session *s)
 {
     return s->fsm;
+}
+
+struct mono heartbeat_session_stall_ended(const struct heartbeat_session *s, struct mono now)
+{
+    return stall_ended(&s->stalls, now);
 }

@@ -43,3 +43,6 @@ void heartbeat_session_set_no_carrier(struct heartbeat_session *s, bool no_carri
 void heartbeat_session_announce_restart(struct heartbeat_session *s);
 
 const struct detector *heartbeat_session_state(const struct heartbeat_session *s);
+
+/* See base/stall.h. */
+struct mono heartbeat_session_stall_ended(const struct heartbeat_session *s, struct mono now);

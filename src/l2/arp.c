@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "l2/owner_wire.h"
 #include "net/packet.h"
 
 #include <errno.h>
@@ -27,13 +28,17 @@ struct arp_session {
     struct log_limit limit_answer, limit_drop, limit_error;
 };
 
-static void arp_session_answer(struct arp_session *s, const struct arp_packet *reply)
+static void arp_session_answer(struct arp_session *s, const struct arp_packet *reply,
+                               const uint8_t *request, size_t len)
 {
     uint8_t frame[ARP_FRAME_LEN];
+    const struct l2_exchange x = {reply->sender_ip, request, frame, len, sizeof(frame)};
     int64_t now_ns = mono_now().ns;
     int r;
 
     arp_write(frame, reply);
+    if (s->options.holds != NULL && s->options.holds(s->options.arg, &x))
+        return;
     r = packet_send(s->fd, frame, sizeof(frame));
     if (r < 0 && log_limit_pass(&s->limit_error, now_ns, ARP_LOG_NS))
         log_warn("failed to send ARP reply", F_S("interface", s->name),
@@ -42,7 +47,7 @@ static void arp_session_answer(struct arp_session *s, const struct arp_packet *r
         log_debug("got ARP request for service IP, sending response", F_S("interface", s->name),
                   F_S("ip", ip_format(reply->sender_ip).s),
                   F_S("senderIP", ip_format(reply->target_ip).s));
-    if (s->options.answered != NULL)
+    if (s->options.answered != NULL && !owner_read_tag(&(struct owner_tag){0}, request, len))
         s->options.answered(s->options.arg, reply->sender_ip, r >= 0);
 }
 
@@ -58,7 +63,7 @@ static void arp_session_handle(struct arp_session *s, const uint8_t *frame, size
     }
     s->counts[result]++;
     if (result == ARP_ANSWER) {
-        arp_session_answer(s, &reply);
+        arp_session_answer(s, &reply, frame, len);
         return;
     }
     if (log_limit_pass(&s->limit_drop, mono_now().ns, ARP_LOG_NS))

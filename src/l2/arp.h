@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "l2/arp_wire.h"
+#include "l2/l2_exchange.h"
 #include "net/addr_filter.h"
 
 struct arp_session;
@@ -17,7 +18,9 @@ struct arp_session_options {
     uint32_t ifindex;
     uint8_t mac[ETH_ALEN];
     arp_lookup_fn lookup;
-    /* A request for `ip` was accepted; `sent`: the reply could be sent. May be NULL. */
+    l2_holds_fn holds; /* may be NULL */
+    /* A request for `ip`, other than an owner check, was accepted; `sent`: the reply could be sent.
+     * May be NULL. */
     void (*answered)(void *arg, struct ip ip, bool sent);
     /* Another station, `mac`, announced `ip` by a gratuitous request. Called before the request is
      * answered. May be NULL. */

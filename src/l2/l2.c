@@ -14,6 +14,7 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "l2/l2_int.h"
+#include "net/routes.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -26,7 +27,7 @@ DEFINE_CLEANUP(struct l2, l2_free);
 /* --- gratuitous rounds --- */
 
 /*
- * Rounds are not sent directly, but from one outbox per interface: an insertion-ordered set of
+ * Rounds are not sent directly, but from the outboxes of an interface: insertion-ordered sets of
  * addresses. Otherwise a node that takes over 2,000 addresses would send all frames in one long
  * callback, and lose those for which the queue is full. A withdrawn address is removed from the
  * outboxes.
@@ -37,24 +38,33 @@ DEFINE_CLEANUP(struct l2, l2_free);
 #define SEND_RETRY_NS (10 * NS_PER_MS) /* after the socket's or the device's queue was full */
 #define SEND_LOG_NS (10 * NS_PER_SEC)
 
-static void outbox_put(struct l2_interface *i, struct address *address, struct mono now)
+static void outbox_put(struct l2_interface *i, struct address *address, bool is_first,
+                       struct mono now)
 {
     if (!interface_has_own_carrier(&i->iface) || !l2_interface_serves(i, address->ip.family) ||
-        !l2_interface_announces(i, address))
+        !l2_interface_announces(i, address) ||
+        map_find(&i->outboxes[OUTBOX_FIRST], &address->key, sizeof(address->key)) != NULL ||
+        guard_holds_round(i->l2->guard, address->ip, now))
         return;
-    map_put(&i->outbox, &address->key, sizeof(address->key), address);
-    if (!mono_is_set(i->l2->send_at))
-        i->l2->send_at = now;
+    if (is_first)
+        map_del(&i->outboxes[OUTBOX_REPEAT], &address->key, sizeof(address->key));
+    map_put(&i->outboxes[is_first ? OUTBOX_FIRST : OUTBOX_REPEAT], &address->key,
+            sizeof(address->key), address);
+    i->l2->send_at = now;
+}
+
+void l2_queue_round(struct l2 *l2, struct address *address, struct mono now)
+{
+    MAP_EACH (&l2->interfaces, e)
+        outbox_put(e->value, address, address->gratuitous_sent == 0, now);
 }
 
 static void collect_address(struct l2 *l2, struct ip ip, struct mono now)
 {
     struct address *address = address_find(l2, ip);
 
-    if (address == NULL)
-        return;
-    MAP_EACH (&l2->interfaces, e)
-        outbox_put(e->value, address, now);
+    if (address != NULL)
+        l2_queue_round(l2, address, now);
 }
 
 /* After the first round, skips addresses that have a burst of their own. */
@@ -69,16 +79,38 @@ static void collect_interface(struct l2 *l2, const struct burst_round *r, struct
 
         if (address->ip.family == r->family &&
             (r->first || !burst_has_address(l2->burst, address->ip)))
-            outbox_put(i, address, now);
+            outbox_put(i, address, r->first, now);
     }
 }
 
 static void collect_all(struct l2 *l2, struct mono now)
 {
+    MAP_EACH (&l2->addresses, e)
+        l2_queue_round(l2, e->value, now);
+}
+
+void l2_follow_up(struct l2 *l2, struct address *address, struct mono now)
+{
+    address->moved = now;
+    l2->follow_at = mono_earlier(l2->follow_at, burst_follow_up(now, now));
+}
+
+/* One search serves all addresses, so that they need no entry in a queue for a minute. */
+static void collect_follow_ups(struct l2 *l2, struct mono now)
+{
+    struct mono next = {0}, soonest = mono_add(now, BURST_ROUND_NS);
+
     MAP_EACH (&l2->addresses, e) {
-        MAP_EACH (&l2->interfaces, f)
-            outbox_put(f->value, e->value, now);
+        struct address *address = e->value;
+
+        if (mono_is_due(burst_follow_up(address->moved, l2->followed), now) &&
+            !burst_has_address(l2->burst, address->ip) &&
+            !guard_is_watching(l2->guard, address->ip))
+            l2_queue_round(l2, address, now);
+        next = mono_earlier(next, burst_follow_up(address->moved, now));
     }
+    l2->followed = now;
+    l2->follow_at = mono_is_due(next, soonest) ? soonest : next;
 }
 
 /* Puts rounds that are due into the outboxes, at most COLLECT_BATCH; the next call takes others. */
@@ -87,8 +119,6 @@ static void rounds_collect(struct l2 *l2, struct mono now)
     struct burst_round r;
 
     for (int i = 0; i < COLLECT_BATCH && burst_next(l2->burst, now, &r); i++) {
-        if (l2->is_quiet)
-            continue;
         switch (r.kind) {
         case BURST_ADDRESS:
             collect_address(l2, r.ip, now);
@@ -108,7 +138,7 @@ static bool send_round(struct l2_interface *i, struct address *address, struct m
 {
     int r = 0;
 
-    if (!l2_interface_announces(i, address))
+    if (!l2_interface_announces(i, address) || i->l2->is_quiet)
         return true; /* that has changed since it was queued */
     if (address->ip.family == IP_V4 && i->arp != NULL)
         r = arp_session_announce(i->arp, address->ip, &address->gratuitous_sent);
@@ -125,46 +155,52 @@ static bool send_round(struct l2_interface *i, struct address *address, struct m
     return true;
 }
 
-/* Returns the number of rounds taken from the budget. */
-static unsigned outbox_send(struct l2_interface *i, unsigned budget, struct mono now)
+/* Takes the rounds from *budget. Returns when to continue; unset if the outbox is empty. */
+static struct mono outbox_send(struct l2_interface *i, struct map *outbox, unsigned *budget,
+                               struct mono now)
 {
-    unsigned sent = 0;
-
-    MAP_EACH (&i->outbox, e) {
+    MAP_EACH (outbox, e) {
         struct address *address = e->value;
 
-        if (sent == budget)
-            return sent;
-        if (!send_round(i, address, now)) {
-            i->blocked = true;
-            return sent;
-        }
-        map_del(&i->outbox, &address->key, sizeof(address->key));
-        sent++;
+        if (l2_interface_is_paced(i, address->ip.family, now))
+            continue;
+        if (*budget == 0)
+            return now;
+        if (!send_round(i, address, now))
+            return mono_add(now, SEND_RETRY_NS);
+        l2_interface_pace(i, address->ip.family, 2, now); /* a request and a reply */
+        map_del(outbox, &address->key, sizeof(address->key));
+        (*budget)--;
     }
-    map_done(&i->outbox); /* empty: free its memory */
-    return sent;
+    if (outbox->count > 0)
+        return i->arp_at;
+    map_done(outbox); /* free its memory */
+    return (struct mono){0};
+}
+
+static struct mono outboxes_send(struct l2 *l2, enum outbox box, unsigned *budget, struct mono now)
+{
+    struct mono next = {0};
+
+    MAP_EACH (&l2->interfaces, e) {
+        struct l2_interface *i = e->value;
+
+        next = mono_earlier(next, outbox_send(i, &i->outboxes[box], budget, now));
+    }
+    return next;
 }
 
 /* Sends a limited number of rounds and sets send_at for the others. */
 static void rounds_send(struct l2 *l2, struct mono now)
 {
     unsigned budget = SEND_BATCH;
-    bool more = false, blocked = false;
 
-    if (!mono_is_set(l2->send_at) || mono_before(now, l2->send_at))
+    if (!mono_is_due(l2->send_at, now))
         return;
-    MAP_EACH (&l2->interfaces, e) {
-        struct l2_interface *i = e->value;
-
-        i->blocked = false;
-        budget -= outbox_send(i, budget, now);
-        if (i->outbox.count == 0)
-            continue;
-        blocked = blocked || i->blocked;
-        more = more || !i->blocked;
-    }
-    l2->send_at = more ? now : blocked ? mono_add(now, SEND_RETRY_NS) : (struct mono){0};
+    l2->send_at = outboxes_send(l2, OUTBOX_FIRST, &budget, now);
+    if (l2->arp_gap_ns > 0)
+        guard_ask_urgent(l2->guard, now);
+    l2->send_at = mono_earlier(l2->send_at, outboxes_send(l2, OUTBOX_REPEAT, &budget, now));
 }
 
 /* --- addresses --- */
@@ -216,13 +252,15 @@ static void defend(struct l2 *l2, struct mono now)
     }
 }
 
-static void arm(struct l2 *l2)
+void l2_arm(struct l2 *l2)
 {
     struct mono deadline = burst_deadline(l2->burst);
 
     deadline = mono_earlier(deadline, l2->send_at);
     deadline = mono_earlier(deadline, l2->reopen_at);
     deadline = mono_earlier(deadline, l2->defend_at);
+    deadline = mono_earlier(deadline, l2->follow_at);
+    deadline = mono_earlier(deadline, guard_deadline(l2->guard));
     if (deadline.ns == l2->armed.ns)
         return;
     l2->armed = deadline;
@@ -236,9 +274,11 @@ static void l2_work(struct l2 *l2, struct mono now)
         defend(l2, now);
     if (mono_is_set(l2->reopen_at) && !mono_before(now, l2->reopen_at))
         l2_interfaces_refresh(l2, now);
+    if (mono_is_due(l2->follow_at, now))
+        collect_follow_ups(l2, now);
     rounds_collect(l2, now);
     rounds_send(l2, now);
-    arm(l2);
+    l2_arm(l2);
 }
 
 /* --- the set of addresses --- */
@@ -268,8 +308,10 @@ static void address_withdraw(struct l2 *l2, struct address *address)
     MAP_EACH (&l2->interfaces, e) {
         struct l2_interface *i = e->value;
 
-        map_del(&i->outbox, &address->key, sizeof(address->key));
+        for (int box = 0; box < OUTBOXES; box++)
+            map_del(&i->outboxes[box], &address->key, sizeof(address->key));
     }
+    guard_on_withdraw(l2->guard, address->ip);
     map_del(&l2->addresses, &address->key, sizeof(address->key));
     address_free(address);
 }
@@ -357,6 +399,8 @@ static struct address *address_new(struct l2 *l2, struct ip ip)
     address->ip = ip;
     address->key = ip_key(ip);
     address->since = mono_now();
+    l2_follow_up(l2, address, address->since);
+    guard_on_begin(l2->guard, ip, address->since);
     map_put(&l2->addresses, &address->key, sizeof(address->key), address);
     addr_filter_add(ip.family == IP_V4 ? l2->arp_filter : l2->nd_filter, ip);
     return address;
@@ -412,7 +456,7 @@ void l2_withdraw(struct l2 *l2, struct ip ip)
         return;
     address_withdraw(l2, address);
     addr_filter_del(ip.family == IP_V4 ? l2->arp_filter : l2->nd_filter, ip);
-    arm(l2);
+    l2_arm(l2);
 }
 
 void l2_withdraw_all(struct l2 *l2)
@@ -451,7 +495,7 @@ void l2_repeat(struct l2 *l2, struct ip ip)
     if (address == NULL)
         return;
     reclaim(l2, address, now);
-    arm(l2);
+    l2_arm(l2);
 }
 
 bool l2_has(const struct l2 *l2, struct ip ip)
@@ -478,9 +522,12 @@ size_t l2_count(const struct l2 *l2)
 static void l2_on_timer(void *arg)
 {
     struct l2 *l2 = arg;
+    struct mono now = mono_now();
 
     l2->armed = (struct mono){0};
-    l2_work(l2, mono_now());
+    l2_work(l2, now);
+    guard_work(l2->guard, now);
+    l2_arm(l2);
 }
 
 static void l2_on_interfaces(void *arg)
@@ -512,6 +559,8 @@ int l2_new(struct l2 **ret, const struct l2_options *options, struct err *err)
     l2->interfaces_changed = options->interfaces_changed;
     l2->rival = options->rival;
     l2->arg = options->arg;
+    l2->guard = guard_new(l2, &options->guard);
+    l2->arp_gap_ns = options->gratuitous_rate > 0 ? NS_PER_SEC / options->gratuitous_rate : 0;
     l2->burst = burst_new(options->gratuitous_interval_ns, now);
     l2->arp_filter = addr_filter_new(FILTER_ARP);
     l2->nd_filter = addr_filter_new(FILTER_ND);
@@ -523,7 +572,7 @@ int l2_new(struct l2 **ret, const struct l2_options *options, struct err *err)
     if (r < 0)
         return r;
     l2_interfaces_refresh(l2, now);
-    arm(l2);
+    l2_arm(l2);
     *ret = TAKE(l2);
     return 0;
 }
@@ -543,6 +592,8 @@ struct l2 *l2_free(struct l2 *l2)
     addr_filter_free(l2->arp_filter);
     addr_filter_free(l2->nd_filter);
     burst_free(l2->burst);
+    guard_free(l2->guard);
+    routes_free(l2->routes);
     exclude_free(l2->exclude);
     free(l2);
     return NULL;

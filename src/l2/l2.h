@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "base/ip.h"
+#include "l2/l2_guard.h"
 #include "l2/l2_rule.h"
 #include "model/object.h"
 #include "net/interfaces.h"
@@ -24,12 +25,14 @@ struct l2_options {
     /* A request for the address was answered on another interface than the previous one. May be
      * NULL; must not change the object. */
     void (*asked)(void *arg, struct ip ip, const char *interface);
+    int64_t gratuitous_rate; /* --gratuitous-arp-rate, in frames a second; 0: no limit */
     /* Interfaces, their addresses or their carrier have changed. Not called from l2_new. May be
      * NULL; must not free the object. */
     void (*interfaces_changed)(void *arg);
     /* Another station has announced one of our addresses, of which `holder` is one of the holders.
      * May be NULL; must not free the object. */
     void (*rival)(void *arg, const void *holder, struct ip ip, const uint8_t mac[ETH_ALEN]);
+    struct l2_guard_options guard; /* its callbacks get `arg`, too */
     void *arg;
 };
 

@@ -206,6 +206,19 @@ bool burst_has_address(const struct burst *b, struct ip ip)
     return subject_find(b, &(struct burst_round){.kind = BURST_ADDRESS, .ip = ip}) != NULL;
 }
 
+struct mono burst_follow_up(struct mono moved, struct mono after)
+{
+    static const int64_t delays_s[] = {10, 30, 60};
+
+    for (size_t i = 0; i < ARRAY_SIZE(delays_s); i++) {
+        struct mono at = mono_add(moved, delays_s[i] * NS_PER_SEC);
+
+        if (mono_before(after, at))
+            return at;
+    }
+    return (struct mono){0};
+}
+
 struct mono burst_deadline(const struct burst *b)
 {
     struct mono deadline = b->periodic;

@@ -47,6 +47,10 @@ void burst_cancel_interface(struct burst *b, uint32_t ifindex, enum ip_family fa
 
 bool burst_has_address(const struct burst *b, struct ip ip); /* it has a burst of its own */
 
+/* Single rounds follow 10, 30 and 60 s after a move, in case the whole burst was lost. Returns the
+ * first of these times that is later than `after`, or an unset time. */
+struct mono burst_follow_up(struct mono moved, struct mono after);
+
 /* When the next round is due; unset when idle. */
 struct mono burst_deadline(const struct burst *b);
 

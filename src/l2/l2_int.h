@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shared by l2.c and l2_interfaces.c. */
+/* Shared by the files that implement l2.h and l2_guard.h. */
 #pragma once
 
 #include "base/log.h"
@@ -12,6 +12,7 @@
 #include "l2/l2_interfaces.h"
 #include "l2/l2_rule.h"
 #include "l2/ndp.h"
+#include "l2/owner_wire.h"
 #include "net/interfaces.h"
 
 /* A holder of an address, and the interfaces that it has requested. */
@@ -27,12 +28,17 @@ struct address {
     struct rule *rule; /* the interfaces of all holders; NULL before the first */
     uint32_t asked_on; /* ifindex of the last request that was answered */
     struct mono since;
+    struct mono moved; /* when hosts may last have known another node: burst_follow_up */
     uint64_t gratuitous_sent, requests_received, responses_sent;
     struct mono defend_at;     /* when to announce it again, after another node has announced it */
     uint8_t rival[ETH_ALEN];   /* the MAC address of that node */
     struct mono defend_before; /* earliest time of the next defence */
     struct holder *holders;    /* added by l2_put */
 };
+
+/* The first round of every address is sent before any round is repeated. */
+enum outbox { OUTBOX_FIRST, OUTBOX_REPEAT };
+enum { OUTBOXES = OUTBOX_REPEAT + 1 };
 
 /* An interface of this network namespace, usable or not. */
 struct l2_interface {
@@ -42,11 +48,12 @@ struct l2_interface {
     const char *reason; /* why a session is missing; a constant, or NULL */
     struct arp_session *arp;
     struct ndp_session *ndp;
-    uint64_t dropped;  /* dropped frames of sessions that have ended */
-    uint64_t failed;   /* gratuitous frames that could not be sent in time */
-    struct map outbox; /* ip_key -> struct address: pending gratuitous rounds */
-    struct map hears;  /* ifindex -> struct l2_interface: others of this node on the same link */
-    bool blocked;      /* the socket is full, in this turn of the loop */
+    uint64_t dropped;              /* dropped frames of sessions that have ended */
+    uint64_t failed;               /* gratuitous frames that could not be sent in time */
+    struct map outboxes[OUTBOXES]; /* ip_key -> struct address: pending gratuitous rounds */
+    struct map hears;   /* ifindex -> struct l2_interface: others of this node on the same link */
+    struct mono arp_at; /* the earliest time for the next paced ARP frame */
+    struct owner_socket *owner_sockets[2]; /* IPv4, IPv6; opened on demand */
 };
 
 struct l2 {
@@ -54,7 +61,7 @@ struct l2 {
     void (*asked)(void *arg, struct ip ip, const char *interface);
     void (*interfaces_changed)(void *arg);
     void (*rival)(void *arg, const void *holder, struct ip ip, const uint8_t mac[ETH_ALEN]);
-    void *arg;          /* of both callbacks */
+    void *arg;          /* of all callbacks */
     struct timer timer; /* the only timer */
     struct mono armed;  /* its time; unset when it is off */
     struct exclude *exclude;
@@ -63,6 +70,10 @@ struct l2 {
     struct map addresses;  /* ip_key -> struct address */
     struct map interfaces; /* uint32_t ifindex -> struct l2_interface */
     struct burst *burst;
+    struct guard *guard;
+    struct routes *routes;           /* opened on demand */
+    int64_t arp_gap_ns;              /* between paced ARP frames; 0: no limit */
+    struct mono followed, follow_at; /* the last and the next search for follow-up rounds */
     struct mono send_at;   /* when to continue sending; set while an outbox is not empty */
     struct mono reopen_at; /* when to retry opening sessions */
     struct mono defend_at; /* the earliest defend_at of all addresses */
@@ -84,6 +95,56 @@ static inline bool l2_interface_serves(const struct l2_interface *i, enum ip_fam
     return family == IP_V4 ? i->arp != NULL : i->ndp != NULL;
 }
 
+/* Whether --gratuitous-arp-rate forbids a frame now. */
+static inline bool l2_interface_is_paced(const struct l2_interface *i, enum ip_family family,
+                                         struct mono now)
+{
+    return family == IP_V4 && mono_before(now, i->arp_at);
+}
+
+static inline void l2_interface_pace(struct l2_interface *i, enum ip_family family, int frames,
+                                     struct mono now)
+{
+    if (family == IP_V4 && i->l2->arp_gap_ns > 0)
+        i->arp_at = mono_add(now, frames * i->l2->arp_gap_ns);
+}
+
+/* --- l2.c --- */
+
+void l2_arm(struct l2 *l2); /* call it after a deadline has changed */
+void l2_queue_round(struct l2 *l2, struct address *address, struct mono now);
+void l2_follow_up(struct l2 *l2, struct address *address, struct mono now); /* burst_follow_up */
+
+/* --- l2_guard.c --- */
+
+struct guard *guard_new(struct l2 *l2, const struct l2_guard_options *options);
+struct guard *guard_free(struct guard *g);
+void guard_work(struct guard *g, struct mono now);
+/* Sends the questions for which clients are waiting, before repeated rounds use up the rate. */
+void guard_ask_urgent(struct guard *g, struct mono now);
+struct mono guard_deadline(const struct guard *g);
+void guard_on_begin(struct guard *g, struct ip ip, struct mono now);
+void guard_on_withdraw(struct guard *g, struct ip ip);
+void guard_on_answer(struct guard *g, const struct owner_answer *a);
+/* If these return true, the guard sends the frames later or drops them. */
+bool guard_holds_round(struct guard *g, struct ip ip, struct mono now);
+bool guard_holds_reply(struct guard *g, uint32_t ifindex, const struct l2_exchange *x);
+/* Another host has announced our IP. Returns whether this node may defend it. */
+bool guard_on_claim(struct guard *g, struct ip ip, const uint8_t mac[MAC_LEN], struct mono now);
+/* After a claim that was not defended: makes sure that a round follows if that node fails. */
+void guard_watch(struct guard *g, struct ip ip, const uint8_t mac[MAC_LEN], struct mono now);
+/* A second owner still answers. A follow-up round would only move clients back and forth. */
+bool guard_is_watching(const struct guard *g, struct ip ip);
+
+/* --- owner_socket.c --- */
+
+/* Returns false if the question has to wait for --gratuitous-arp-rate. */
+bool owner_ask(struct l2 *l2, struct ip ip, const struct rule *rule, struct owner_tag tag,
+               struct mono now);
+bool owner_socket_send(struct l2_interface *i, enum ip_family family, const uint8_t *frame,
+                       size_t len);
+void owner_sockets_close(struct l2_interface *i);
+
 /* --- l2_interfaces.c --- */
 
 /* Updates interfaces and their sessions from the monitor. */
@@ -91,5 +152,7 @@ void l2_interfaces_refresh(struct l2 *l2, struct mono now);
 struct l2_interface *l2_interface_free(struct l2_interface *i);
 /* Whether the address is announced on this interface. */
 bool l2_interface_announces(const struct l2_interface *i, const struct address *address);
+void l2_interface_on_answered(void *arg, struct ip ip, bool sent); /* `arg`: the interface */
+bool l2_interface_has_subnet(const struct l2_interface *i, struct ip ip);
 /* Whether it has a usable IPv6 address. Without one, IPv6 is off there or not ready yet. */
 bool l2_interface_has_v6(const struct interface *iface);

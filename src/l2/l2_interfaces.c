@@ -266,7 +266,7 @@ static void find_network(struct prefix network, void *arg)
     s->found = s->found || prefix_contains(network, s->ip);
 }
 
-static bool is_in_network(const struct l2_interface *i, struct ip ip)
+bool l2_interface_has_subnet(const struct l2_interface *i, struct ip ip)
 {
     struct network_search s = {.ip = ip};
 
@@ -282,8 +282,9 @@ bool l2_interface_announces(const struct l2_interface *i, const struct address *
         const struct l2_interface *other = e->value;
 
         if (other->iface.carrier && l2_interface_serves(other, address->ip.family) &&
-            rule_allows(address->rule, other->iface.name) && is_in_network(other, address->ip))
-            return is_in_network(i, address->ip);
+            rule_allows(address->rule, other->iface.name) &&
+            l2_interface_has_subnet(other, address->ip))
+            return l2_interface_has_subnet(i, address->ip);
     }
     return true;
 }
@@ -333,7 +334,14 @@ static enum ndp_result lookup_ndp(void *arg, struct ip target)
     return l2_interface_announces(i, address) ? NDP_ANSWER : NDP_DROP_INTERFACE;
 }
 
-static void on_answered(void *arg, struct ip ip, bool sent)
+static bool holds_reply(void *arg, const struct l2_exchange *x)
+{
+    const struct l2_interface *i = arg;
+
+    return guard_holds_reply(i->l2->guard, i->iface.ifindex, x);
+}
+
+void l2_interface_on_answered(void *arg, struct ip ip, bool sent)
 {
     const struct l2_interface *i = arg;
     struct address *address = address_find(i->l2, ip);
@@ -394,8 +402,12 @@ static void on_rival(void *arg, struct ip ip, const uint8_t mac[ETH_ALEN])
     if (l2->rival != NULL)
         l2->rival(l2->arg, address->holders->holder, ip, mac);
     address = address_find(l2, ip); /* the callback may have withdrawn it */
-    if (address == NULL || mono_before(now, address->defend_before))
+    if (address == NULL || mono_is_set(address->defend_at))
         return;
+    if (!guard_on_claim(l2->guard, ip, mac, now) || mono_before(now, address->defend_before)) {
+        guard_watch(l2->guard, ip, mac, now);
+        return;
+    }
     address->defend_before = mono_add(now, DEFEND_NS);
     address->defend_at = mono_add(now, DEFEND_WAIT_NS);
     memcpy(address->rival, mac, ETH_ALEN);
@@ -428,7 +440,8 @@ static bool arp_open(struct l2_interface *i, struct mono now)
         .name = i->iface.name,
         .ifindex = i->iface.ifindex,
         .lookup = lookup_arp,
-        .answered = on_answered,
+        .holds = holds_reply,
+        .answered = l2_interface_on_answered,
         .rival = on_rival,
         .arg = i,
     };
@@ -451,7 +464,8 @@ static bool ndp_open(struct l2_interface *i, struct mono now)
         .name = i->iface.name,
         .ifindex = i->iface.ifindex,
         .lookup = lookup_ndp,
-        .answered = on_answered,
+        .holds = holds_reply,
+        .answered = l2_interface_on_answered,
         .rival = on_rival,
         .arg = i,
     };
@@ -500,7 +514,9 @@ struct l2_interface *l2_interface_free(struct l2_interface *i)
         return NULL;
     arp_close(i);
     ndp_close(i);
-    map_done(&i->outbox);
+    owner_sockets_close(i);
+    for (int box = 0; box < OUTBOXES; box++)
+        map_done(&i->outboxes[box]);
     map_done(&i->hears);
     free(i);
     return NULL;
@@ -558,6 +574,7 @@ static void l2_interface_update(struct l2_interface *i, const struct interface *
                                           i->iface.path_changes != next->path_changes);
 
     if (other) {
+        owner_sockets_close(i);
         arp_close(i);
         ndp_close(i);
     }

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "l2/ndp_groups.h"
+#include "l2/owner_wire.h"
 #include "net/packet.h"
 
 #include <errno.h>
@@ -35,18 +36,25 @@ static int ndp_session_send(struct ndp_session *s, const struct ndp_advert *a)
     return packet_send(s->fd, frame, sizeof(frame));
 }
 
-static void ndp_session_answer(struct ndp_session *s, const struct ndp_advert *a)
+static void ndp_session_answer(struct ndp_session *s, const struct ndp_advert *a,
+                               const uint8_t *request, size_t len)
 {
-    int r = ndp_session_send(s, a);
+    uint8_t frame[NDP_ADVERT_LEN];
+    const struct l2_exchange x = {a->target, request, frame, len, sizeof(frame)};
     int64_t now_ns = mono_now().ns;
+    int r;
 
+    ndp_write(frame, a);
+    if (s->options.holds != NULL && s->options.holds(s->options.arg, &x))
+        return;
+    r = packet_send(s->fd, frame, sizeof(frame));
     if (r < 0 && log_limit_pass(&s->limit_error, now_ns, NDP_LOG_NS))
         log_warn("failed to send NDP reply", F_S("interface", s->name),
                  F_S("ip", ip_format(a->target).s), F_S("cause", strerror(-r)));
     if (log_limit_pass(&s->limit_answer, now_ns, NDP_LOG_NS))
         log_debug("got NDP request for service IP, sending response", F_S("interface", s->name),
                   F_S("ip", ip_format(a->target).s), F_S("to", ip_format(a->to).s));
-    if (s->options.answered != NULL)
+    if (s->options.answered != NULL && !owner_read_tag(&(struct owner_tag){0}, request, len))
         s->options.answered(s->options.arg, a->target, r >= 0);
 }
 
@@ -71,7 +79,7 @@ static void ndp_session_handle(struct ndp_session *s, const uint8_t *frame, size
     if (result == NDP_DROP_OTHER)
         ndp_session_check_rival(s, frame, len);
     if (result == NDP_ANSWER) {
-        ndp_session_answer(s, &advert);
+        ndp_session_answer(s, &advert, frame, len);
         return;
     }
     if (log_limit_pass(&s->limit_drop, mono_now().ns, NDP_LOG_NS))

@@ -9,6 +9,7 @@
 #include <event2/event.h>
 
 #include "base/err.h"
+#include "l2/l2_exchange.h"
 #include "l2/ndp_wire.h"
 #include "net/addr_filter.h"
 
@@ -21,8 +22,9 @@ struct ndp_session_options {
     uint32_t ifindex;
     uint8_t mac[ETH_ALEN];
     ndp_lookup_fn lookup;
-    /* A solicitation for `ip` was accepted; `sent`: the advertisement could be sent. May be
-     * NULL. */
+    l2_holds_fn holds; /* may be NULL */
+    /* A solicitation for `ip`, other than an owner check, was accepted; `sent`: the advertisement
+     * could be sent. May be NULL. */
     void (*answered)(void *arg, struct ip ip, bool sent);
     /* Another station, `mac`, announced `ip` by an unsolicited advertisement. May be NULL. */
     void (*rival)(void *arg, struct ip ip, const uint8_t mac[ETH_ALEN]);

@@ -443,6 +443,16 @@ struct self_health membership_self(const struct membership *m)
     return self;
 }
 
+bool membership_has_resumed(const struct membership *m, int64_t ns)
+{
+    struct mono now = mono_now(), ended = gossip_session_stall_ended(m->gossip, now);
+
+    if (m->heartbeat != NULL &&
+        mono_before(ended, heartbeat_session_stall_ended(m->heartbeat, now)))
+        ended = heartbeat_session_stall_ended(m->heartbeat, now);
+    return mono_is_set(ended) && mono_sub(now, ended) < ns;
+}
+
 bool membership_loss(const struct membership *m, const char *node, bool *ret_has_left,
                      int64_t *ret_silent_ns)
 {

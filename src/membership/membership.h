@@ -72,6 +72,9 @@ bool membership_is_unsure(const struct membership *m);
 /* Whether this node is connected to the other speakers. `changed` follows each change of state. */
 struct self_health membership_self(const struct membership *m);
 
+/* A stall of this process ended less than `ns` ago. It may not have read yet what it missed. */
+bool membership_has_resumed(const struct membership *m, int64_t ns);
+
 /* Reports how a node was lost; returns false if it is alive or unknown. *ret_silent_ns: time since
  * it was last heard; -1 if it sent a leave message, or if that is not known within half a second.
  */

@@ -93,6 +93,21 @@ static void put_unready(json_t *entry, const struct plan *p, size_t i)
     }
 }
 
+/* An isolated node elects itself, but leaves the IP to the node that answers for it. */
+static void put_owner(json_t *entry, const struct run *run, size_t i)
+{
+    const struct ipam_verdict *v = &run->state->plan->allocations[i].verdict;
+    const uint8_t *mac =
+        v->addr_count > 0 ? l2_taken_by(announcer_l2(run->announcer), v->addrs[0]) : NULL;
+    const char *node =
+        mac != NULL ? announcer_node_with(run->announcer, mac) : plan_owner(run->state->plan, i);
+
+    if (node != NULL)
+        json_object_set_new(entry, "node", json_string(node));
+    else if (mac != NULL)
+        json_object_set_new(entry, "answeredBy", json_string(mac_format(mac).s));
+}
+
 /* A Service that this node does not announce: which node does, or why it is pending. */
 static json_t *service_entry(const struct run *run, size_t i)
 {
@@ -106,8 +121,7 @@ static json_t *service_entry(const struct run *run, size_t i)
     for (size_t k = 0; k < v->addr_count; k++)
         json_array_append_new(addresses, json_string(ip_format(v->addrs[k]).s));
     json_object_set_new(entry, "addresses", addresses);
-    if (plan_owner(p, i) != NULL)
-        json_object_set_new(entry, "node", json_string(plan_owner(p, i)));
+    put_owner(entry, run, i);
     if (p->bgp[i].nodes != NULL)
         json_object_set_new(entry, "bgpNodes", bgp_nodes(p, i));
     put_unready(entry, p, i);
@@ -330,6 +344,7 @@ static int open_announcer(struct run *run, struct err *err)
         .node = o->node_name,
         .exclude = o->exclude,
         .gratuitous_interval_ns = o->gratuitous_interval_ns,
+        .gratuitous_rate = o->gratuitous_rate,
         .bgp_listen_port = o->bgp_listen_port,
         .return_path = o->return_path,
         .bgp_role = o->forward != FORWARD_NO ? PEERING_LENDER : PEERING_CARRIER,

@@ -34,6 +34,8 @@ static const char run_help[] =
     "                            default list (docker, veth, cali, ... as MetalLB); '' for none\n"
     "      --gratuitous-arp-interval=SECONDS\n"
     "                            announce every address again at this interval (0: only on changes)\n"
+    "      --gratuitous-arp-rate=FRAMES\n"
+    "                            gratuitous ARP frames a second on each interface (0: no limit)\n"
     "      --pin                 keep FOLDER/pins.yaml up to date; on one node only\n"
     "      --user=NAME           run as this user once the sockets are open\n"
     "      --control-socket=PATH socket for `steellb status` (" DEFAULT_CONTROL_SOCKET
@@ -110,6 +112,11 @@ static bool take_seconds(void *ret_ns, const char *text)
         return false;
     *(int64_t *)ret_ns = seconds * NS_PER_SEC;
     return true;
+}
+
+static bool take_rate(void *ret, const char *text)
+{
+    return flags_parse_number(ret, text, 10, INT_MAX);
 }
 
 static bool take_bind(void *ret, const char *text)
@@ -213,6 +220,9 @@ int run_options_parse(struct run_options *ret, int argc, char **argv, int *ret_e
         {"exclude-interface", FLAG_CALL, .value = FLAG_TAKE(take_exclude, &o.exclude)},
         {"gratuitous-arp-interval", FLAG_CALL, FLAG_TAKE(take_seconds, &o.gratuitous_interval_ns),
          .help = "--gratuitous-arp-interval must be a whole number of seconds, 0 or more"},
+        {"gratuitous-arp-rate", FLAG_CALL, FLAG_TAKE(take_rate, &o.gratuitous_rate),
+         .help =
+             "--gratuitous-arp-rate must be a whole number of frames a second, or 0 for no limit"},
         {"pin", FLAG_BOOL, .value = &o.pin},
         {"user", FLAG_STRING, .value = &o.user},
         {"control-socket", FLAG_STRING, .value = &o.control_socket},

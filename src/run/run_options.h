@@ -21,6 +21,7 @@ struct run_options {
     const char *control_socket; /* "" for none */
     struct string_list exclude; /* owned array; the strings are argv's or constants */
     int64_t gratuitous_interval_ns;
+    int64_t gratuitous_rate;
     bool ignore_exclude_lb, pin;
     bool realtime;        /* run at a real-time priority, for BFD */
     bool shares_path_mtu; /* --share-path-mtu */

@@ -197,6 +197,7 @@ static int open_announcer(struct speaker *sp, struct err *err)
         .base = sp->base,
         .node = o->node,
         .gratuitous_interval_ns = o->gratuitous_interval_ns,
+        .gratuitous_rate = o->gratuitous_rate,
         .bgp = o->bgp,
         .bgp_listen_port = o->bgp_listen_port,
         .return_path = o->return_path,

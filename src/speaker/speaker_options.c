@@ -141,6 +141,8 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
          UNUSED_FLAG_HELP},
         {"gratuitous-arp-interval", FLAG_INT, &s->gratuitous_seconds, NULL,
          "announce every address again at this interval, in seconds; 0: only on changes"},
+        {"gratuitous-arp-rate", FLAG_INT, &o->gratuitous_rate, NULL,
+         "gratuitous ARP frames a second on each interface; 0: no limit"},
         {"health-probe-port", FLAG_INT, &o->health_port, NULL,
          "port of /healthz and /readyz on 127.0.0.1"},
         {"host", FLAG_STRING, &s->host, "METALLB_HOST", UNUSED_FLAG_HELP},
@@ -277,6 +279,12 @@ static bool check_interval(struct speaker_options *o, const struct side_flags *s
                   "of seconds within bound",
                   F_S("op", "startup"), F_I("provided", s->gratuitous_seconds),
                   F_I("max", INT_MAX));
+        return false;
+    }
+    if (o->gratuitous_rate < 0) {
+        log_error(
+            "--gratuitous-arp-rate must be a whole number of frames a second, or 0 for no limit",
+            F_S("op", "startup"), F_I("provided", o->gratuitous_rate));
         return false;
     }
     o->gratuitous_interval_ns = s->gratuitous_seconds * NS_PER_SEC;

@@ -28,6 +28,7 @@ struct speaker_options {
 
     /* Parsed. */
     int64_t gratuitous_interval_ns;
+    int64_t gratuitous_rate;
     struct gossip_addr bind; /* without an address: membership is off */
     struct fast_detect fast;
     struct peering_defaults bgp; /* of METALLB_BGP_TYPE */

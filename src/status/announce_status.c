@@ -252,6 +252,30 @@ static json_t *waiting_report(const struct announcer *a)
     return r.array;
 }
 
+/* --- IPs that this node leaves to a node that it cannot reach --- */
+
+struct taken_report {
+    json_t *array;
+    const struct announcer *announcer;
+};
+
+static void add_taken(void *arg, struct ip ip, const uint8_t mac[MAC_LEN])
+{
+    const struct taken_report *r = arg;
+
+    json_array_append_new(r->array, json_pack("{s:s, s:s, s:s*}", "address", ip_format(ip).s, "mac",
+                                              mac_format(mac).s, "node",
+                                              announcer_node_with(r->announcer, mac)));
+}
+
+static json_t *taken_report(const struct announcer *a)
+{
+    struct taken_report r = {json_array(), a};
+
+    l2_each_taken(announcer_l2(a), add_taken, &r);
+    return r.array;
+}
+
 struct report_listing {
     json_t *array;
     struct mono now;
@@ -513,6 +537,8 @@ json_t *announcer_status(const struct announcer *a, struct mono started)
     json_object_set_new(root, "linkWarnings", link_report(a));
     if (announcer_address_rules(a) != NULL)
         json_object_set_new(root, "rules", rules_report(a));
+    if (announcer_membership(a) != NULL)
+        json_object_set_new(root, "answeredElsewhere", taken_report(a));
     json_object_set_new(root, "waiting", waiting_report(a));
     return root;
 }

@@ -227,6 +227,10 @@ def test_a_time_of_zero(key, flag, zero):
     assert f"--{flag}=0" in container(one(chart(OURS, {"speaker": {key: zero}}), "DaemonSet"))["args"]
 
 
+def test_the_rate_of_gratuitous_arp():
+    assert "--gratuitous-arp-rate=6" in container(one(chart(OURS, {"speaker": {"gratuitousARPRate": 6}}), "DaemonSet"))["args"]
+
+
 # --- rejected values and messages ---
 
 MONITOR = {"enabled": True}

@@ -28,6 +28,7 @@ fuzz_targets = {
   'kustomize': [manifest, jansson],
   'member_meta': [membership],
   'ndp': [l2],
+  'owner': [l2],
   'path_mtu': [announce],
   'reachability': [monitor],
   'probe': [probe],

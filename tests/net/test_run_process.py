@@ -328,6 +328,7 @@ def test_little_is_enough(web):
     (["-f", "d", "--node-name", "oak", "more"], "arguments"),
     (["-f", "d", "--node-name", "oak", "--log-level", "loud"], "--log-level"),
     (["-f", "d", "--node-name", "oak", "--gratuitous-arp-interval", "-1"], "interval"),
+    (["-f", "d", "--node-name", "oak", "--gratuitous-arp-rate", "-1"], "frames a second"),
     (["-f", "d", "--node-name", "oak", "--unheard-of"], "unheard-of"),
 ])
 def test_usage(args, word):

@@ -48,6 +48,16 @@ bool fake_is_answered(struct ip ip, uint32_t ifindex)
     return false;
 }
 
+bool fake_replies_at_once(struct ip ip, uint32_t ifindex, const uint8_t *frame, size_t len)
+{
+    const struct l2_exchange x = {ip, frame, frame, len, len};
+
+    assert_true(fake_is_answered(ip, ifindex));
+    if (ip.family == IP_V4)
+        return !arps[ifindex]->o.holds(arps[ifindex]->o.arg, &x);
+    return !ndps[ifindex]->o.holds(ndps[ifindex]->o.arg, &x);
+}
+
 void fake_announce(struct ip ip, uint32_t ifindex)
 {
     static const uint8_t mac[ETH_ALEN] = {2, 0, 0, 0, 0, 0xee};

@@ -62,6 +62,9 @@ spec:
             {{- if $own.wanConfig }}
             - --ml-wan-config
             {{- end }}
+            {{- with $own.gratuitousARPRate }}
+            - --gratuitous-arp-rate={{ int . }}
+            {{- end }}
             {{- with $own.gratuitousARPInterval }}
             - --gratuitous-arp-interval={{ int . }}
             {{- end }}

@@ -167,6 +167,7 @@ exports:
         enabled: true # do not use bridges and interfaces of Pods
       ignoreExcludeLB: false
       gratuitousARPInterval: null # repeat gratuitous ARP after this many seconds; null: send it only on changes
+      gratuitousARPRate: null # gratuitous ARP frames a second on each interface, for Dynamic ARP Inspection; null: no limit
       image:
         repository: null
         tag: null

@@ -1,0 +1,603 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "l2/l2_guard.h"
+
+#include "base/mem.h"
+#include "l2/l2_int.h"
+#include "l2/owner_fsm.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define POLL_NS (1 * NS_PER_SEC)       /* between checks of an IP that another node has */
+#define POLL_GAP_NS (200 * NS_PER_MS)  /* between any two of those checks */
+#define BATCH_NS (2 * NS_PER_MS)       /* lets the other nodes empty their sockets */
+#define PROXY_TEST_NS (5 * NS_PER_SEC) /* between tests of the same sender for proxy ARP */
+
+enum { BATCH = 64, REPLIES_MAX = 4, UNKNOWNS_MAX = 16 };
+
+struct reply {
+    struct reply *next;
+    uint32_t ifindex;
+    size_t len;
+    uint8_t frame[];
+};
+
+/* An IP that this node announces or wants. */
+struct check {
+    struct ip_key key;
+    struct ip ip;
+    struct rule *rule; /* NULL if it was announced without a check */
+    struct owner_fsm fsm;
+    uint8_t owner[MAC_LEN]; /* in OWNER_TAKEN */
+    struct mono polled;
+    struct reply *replies; /* owned; they wait for the result */
+    bool holds_replies;    /* no request has arrived since this node took the IP */
+    bool holds_round;
+};
+
+/* A SENDER_UNKNOWN, and its test for proxy ARP. */
+struct unknown {
+    uint8_t mac[MAC_LEN];
+    struct ip unused;
+    struct mono tested;
+    bool is_proxy;
+};
+
+struct guard {
+    struct l2 *l2;
+    struct l2_guard_options options;
+    enum l2_standing standing;
+    struct map checks; /* struct ip_key -> struct check, owned */
+    struct mono due, poll_at;
+    struct unknown unknowns[UNKNOWNS_MAX];
+    size_t next_unknown;
+};
+
+/* --- checks --- */
+
+static void wake(struct guard *g, struct mono at)
+{
+    g->due = mono_earlier(g->due, at);
+    l2_arm(g->l2);
+}
+
+static struct check *check_find(const struct guard *g, struct ip ip)
+{
+    const struct ip_key key = ip_key(ip);
+
+    return map_find(&g->checks, &key, sizeof(key));
+}
+
+static struct check *check_get(struct guard *g, struct ip ip)
+{
+    struct check *c = check_find(g, ip);
+
+    if (c != NULL)
+        return c;
+    c = xcalloc(1, sizeof(*c));
+    *c = (struct check){.key = ip_key(ip), .ip = ip};
+    (void)map_put(&g->checks, &c->key, sizeof(c->key), c); /* it is new */
+    return c;
+}
+
+static void check_free(struct guard *g, struct check *c)
+{
+    (void)map_del(&g->checks, &c->key, sizeof(c->key)); /* which is c */
+    for (struct reply *r = c->replies, *next; r != NULL; r = next) {
+        next = r->next;
+        free(r);
+    }
+    rule_unref(c->rule);
+    free(c);
+}
+
+static void check_start(struct guard *g, struct check *c, enum owner_patience patience,
+                        struct mono now)
+{
+    if (mono_is_set(c->fsm.due))
+        return;
+    owner_fsm_check(&c->fsm, patience, now);
+    wake(g, now);
+}
+
+/* Starts a check of an IP that this node announces, unless one has just found no other node. */
+static bool awaits_check(struct guard *g, struct check *c, struct mono now)
+{
+    if (owner_fsm_state(&c->fsm, now) == OWNER_FREE)
+        return false;
+    check_start(g, c, PATIENCE_SHORT, now);
+    return true;
+}
+
+static bool lacks_peers(const struct guard *g)
+{
+    return g->standing == L2_NO_MAJORITY || g->standing == L2_ISOLATED;
+}
+
+static struct owner_tag tag_of(const struct guard *g, struct ip ip)
+{
+    const struct check *c = check_find(g, ip);
+    bool is_connected = g->standing < L2_RESUMED;
+    enum owner_rank rank = is_connected ? RANK_CONNECTED_HAS : RANK_ISOLATED_HAS;
+
+    if (!l2_has(g->l2, ip))
+        rank = is_connected ? RANK_CONNECTED_WANTS : RANK_ISOLATED_WANTS;
+    else if (g->standing != L2_MAJORITY && c != NULL && c->rule != NULL)
+        rank = is_connected ? RANK_CONNECTED_TOOK : RANK_ISOLATED_TOOK;
+    return (struct owner_tag){rank, g->options.node};
+}
+
+static bool is_sure(const struct guard *g, struct ip ip)
+{
+    return tag_of(g, ip).rank == RANK_CONNECTED_HAS;
+}
+
+/* Sends the frames that have waited for the result. */
+static void release(struct guard *g, struct check *c, struct address *address, struct mono now)
+{
+    while (c->replies != NULL) {
+        CLEANUP(xfreep) struct reply *r = c->replies;
+        struct l2_interface *i = map_find(&g->l2->interfaces, &r->ifindex, sizeof(r->ifindex));
+
+        c->replies = r->next;
+        if (i != NULL)
+            l2_interface_on_answered(i, c->ip,
+                                     owner_socket_send(i, c->ip.family, r->frame, r->len));
+        c->holds_replies = false; /* the request has shown that the link works */
+    }
+    if (c->holds_round)
+        l2_queue_round(g->l2, address, now);
+    c->holds_round = false;
+}
+
+/* --- the standing --- */
+
+/* Other nodes may have taken over while this one was away. */
+static void forget_results(struct guard *g, struct mono now)
+{
+    MAP_EACH (&g->l2->addresses, e) {
+        struct check *c = check_get(g, ((const struct address *)e->value)->ip);
+        bool was_running = mono_is_set(c->fsm.due);
+
+        c->fsm = (struct owner_fsm){0};
+        /* Most stalls move nothing, so they should not cause a question for every IP. */
+        if (was_running || g->standing != L2_RESUMED)
+            check_start(g, c, PATIENCE_SHORT, now);
+    }
+}
+
+/* A resumed process may read frames before any timer runs, so each event asks for the standing. */
+static void update_standing(struct guard *g, struct mono now)
+{
+    enum l2_standing before = g->standing;
+
+    if (g->options.standing != NULL)
+        g->standing = g->options.standing(g->l2->arg);
+    if (g->standing == before)
+        return;
+    if (g->standing >= L2_RESUMED)
+        forget_results(g, now);
+    /* A lost node may announce our IPs unheard, and fail before this one hears it again. */
+    if (before == L2_MAJORITY && lacks_peers(g)) {
+        MAP_EACH (&g->l2->addresses, e)
+            l2_follow_up(g->l2, e->value, now);
+    }
+    wake(g, now);
+}
+
+bool l2_is_in_doubt(struct l2 *l2, struct ip ip)
+{
+    struct guard *g = l2->guard;
+    struct mono now = mono_now();
+
+    update_standing(g, now);
+    return g->standing == L2_RESUMED && l2_has(l2, ip) && awaits_check(g, check_get(g, ip), now);
+}
+
+/* --- answers --- */
+
+static struct unknown *unknown_get(struct guard *g, const uint8_t mac[MAC_LEN])
+{
+    struct unknown *u;
+
+    for (u = g->unknowns; u < g->unknowns + UNKNOWNS_MAX; u++) {
+        if (memcmp(u->mac, mac, MAC_LEN) == 0)
+            return u;
+    }
+    u = &g->unknowns[g->next_unknown++ % UNKNOWNS_MAX];
+    *u = (struct unknown){0};
+    memcpy(u->mac, mac, MAC_LEN);
+    return u;
+}
+
+static bool is_rival(struct guard *g, const uint8_t mac[MAC_LEN])
+{
+    enum l2_sender sender = g->options.sender(g->l2->arg, mac);
+
+    return sender == SENDER_RIVAL || (sender == SENDER_UNKNOWN && !unknown_get(g, mac)->is_proxy);
+}
+
+/* Returns false if the question has to wait for --gratuitous-arp-rate. */
+static bool test_for_proxy(struct guard *g, const struct check *c, struct mono now)
+{
+    struct unknown *u;
+
+    if (!c->fsm.is_taken || g->options.sender(g->l2->arg, c->owner) != SENDER_UNKNOWN)
+        return true;
+    u = unknown_get(g, c->owner);
+    if (mono_is_set(u->tested) && mono_sub(now, u->tested) < PROXY_TEST_NS)
+        return true;
+    u->unused = g->options.unused_ip(g->l2->arg, c->ip);
+    if (u->unused.family != IP_NONE && !owner_ask(g->l2, u->unused, c->rule, tag_of(g, c->ip), now))
+        return false;
+    u->tested = now;
+    return true;
+}
+
+void l2_on_members(struct l2 *l2)
+{
+    struct guard *g = l2->guard;
+    struct mono now = mono_now();
+
+    update_standing(g, now);
+    MAP_EACH (&g->checks, e) {
+        struct check *c = e->value;
+
+        if (!c->fsm.is_taken || l2_has(l2, c->ip))
+            continue;
+        if (g->standing == L2_MAJORITY || !is_rival(g, c->owner))
+            c->fsm = (struct owner_fsm){0};
+        g->options.checked(l2->arg, c->ip, false); /* the owner may be a peer now */
+    }
+}
+
+static void note_proxy(struct guard *g, const struct owner_answer *a)
+{
+    for (struct unknown *u = g->unknowns; u < g->unknowns + UNKNOWNS_MAX; u++) {
+        if (u->is_proxy || !ip_eq(u->unused, a->ip) || memcmp(u->mac, a->mac, MAC_LEN) != 0)
+            continue;
+        u->is_proxy = true;
+        l2_on_members(g->l2);
+    }
+}
+
+static void note_owner(struct guard *g, struct check *c, const uint8_t mac[MAC_LEN],
+                       struct mono now)
+{
+    owner_fsm_on_answer(&c->fsm);
+    memcpy(c->owner, mac, MAC_LEN);
+    c->polled = now;
+    if (!mono_is_set(g->poll_at))
+        g->poll_at = mono_add(now, POLL_NS);
+    wake(g, mono_add(now, BATCH_NS));
+}
+
+void guard_on_answer(struct guard *g, const struct owner_answer *a)
+{
+    struct check *c = check_find(g, a->ip);
+    struct mono now = mono_now();
+
+    if (c == NULL) {
+        note_proxy(g, a);
+        return;
+    }
+    if (is_sure(g, a->ip)) {
+        if (c->fsm.is_taken && memcmp(c->owner, a->mac, MAC_LEN) == 0)
+            note_owner(g, c, a->mac, now);
+        return;
+    }
+    if (!is_rival(g, a->mac))
+        return;
+    if (!c->fsm.is_taken)
+        log_info("this node may be cut off, and leaves the IP to another node that answers for it",
+                 F_S("event", "answeredElsewhere"), F_S("ip", ip_format(a->ip).s),
+                 F_S("mac", mac_format(a->mac).s));
+    if (l2_has(g->l2, a->ip))
+        g->options.checked(g->l2->arg, a->ip, false); /* frees the check */
+    else
+        note_owner(g, c, a->mac, now);
+}
+
+/* --- what this node may send --- */
+
+static enum owner_patience first_patience(const struct guard *g)
+{
+    if (lacks_peers(g) && mono_is_set(g->poll_at))
+        return PATIENCE_LONG;
+    return g->standing == L2_ISOLATED ? PATIENCE_MEDIUM : PATIENCE_SHORT;
+}
+
+bool l2_may_begin(struct l2 *l2, struct ip ip, struct rule *rule)
+{
+    struct guard *g = l2->guard;
+    struct mono now = mono_now();
+    struct check *c;
+
+    update_standing(g, now);
+    if (g->standing == L2_MAJORITY || l2_has(l2, ip))
+        return true;
+    c = check_get(g, ip);
+    rule_share(rule);
+    rule_unref(c->rule);
+    c->rule = rule;
+    /* A busy caller may come back late. Its first frames then wait for another check. */
+    if (mono_is_set(c->fsm.free_until))
+        return true;
+    if (!c->fsm.is_taken)
+        check_start(g, c, first_patience(g), now);
+    return false;
+}
+
+void guard_on_begin(struct guard *g, struct ip ip, struct mono now)
+{
+    struct check *c = g->standing != L2_MAJORITY ? check_get(g, ip) : check_find(g, ip);
+
+    if (c == NULL)
+        return;
+    if (mono_is_set(c->fsm.free_until)) {
+        c->holds_replies = lacks_peers(g);
+        return;
+    }
+    /* A peer has handed it over, and answers until it sees our first frame. */
+    c->rule = rule_unref(c->rule);
+    owner_fsm_set_free(&c->fsm, now);
+}
+
+void guard_on_withdraw(struct guard *g, struct ip ip)
+{
+    struct check *c = check_find(g, ip);
+
+    if (c != NULL)
+        check_free(g, c);
+}
+
+bool guard_holds_round(struct guard *g, struct ip ip, struct mono now)
+{
+    struct check *c;
+
+    update_standing(g, now);
+    if (is_sure(g, ip))
+        return false;
+    c = check_get(g, ip);
+    c->holds_round = awaits_check(g, c, now);
+    return c->holds_round;
+}
+
+static bool ignores_question(struct guard *g, struct ip ip, struct owner_tag asker)
+{
+    if (asker.node == g->options.node || (!is_sure(g, ip) && owner_outranks(asker, tag_of(g, ip))))
+        return true;
+    /* The asker stops when it gets the answer, but hosts may have learned its MAC address. */
+    if (asker.rank != RANK_ISOLATED_WANTS && asker.rank != RANK_CONNECTED_WANTS) {
+        burst_address(g->l2->burst, ip, mono_now());
+        l2_arm(g->l2);
+    }
+    return false;
+}
+
+/* A client whose reply does not fit asks again. */
+static void hold_reply(struct check *c, uint32_t ifindex, const struct l2_exchange *x)
+{
+    struct reply **at = &c->replies;
+
+    for (size_t count = 1; *at != NULL; at = &(*at)->next) {
+        if (++count > REPLIES_MAX)
+            return;
+    }
+    *at = xmalloc(sizeof(**at) + x->reply_len);
+    **at = (struct reply){.ifindex = ifindex, .len = x->reply_len};
+    memcpy((*at)->frame, x->reply, x->reply_len);
+}
+
+bool guard_holds_reply(struct guard *g, uint32_t ifindex, const struct l2_exchange *x)
+{
+    struct mono now = mono_now();
+    struct owner_tag asker;
+    struct check *c;
+
+    update_standing(g, now);
+    if (owner_read_tag(&asker, x->request, x->request_len))
+        return ignores_question(g, x->ip, asker);
+    if (is_sure(g, x->ip))
+        return false;
+    c = check_get(g, x->ip);
+    if (c->holds_replies && c->replies == NULL)
+        c->fsm = (struct owner_fsm){0}; /* the link may have begun to work just now */
+    if (!awaits_check(g, c, now) || (!c->holds_replies && g->standing != L2_RESUMED))
+        return false;
+    hold_reply(c, ifindex, x);
+    return true;
+}
+
+/* The claim may be old, and its sender dead. So only an answer makes this node stop. */
+bool guard_on_claim(struct guard *g, struct ip ip, const uint8_t mac[MAC_LEN], struct mono now)
+{
+    update_standing(g, now);
+    if (is_sure(g, ip))
+        return true;
+    check_start(g, check_get(g, ip), PATIENCE_SHORT, now);
+    return g->standing != L2_ISOLATED || g->options.sender(g->l2->arg, mac) != SENDER_RIVAL;
+}
+
+void guard_watch(struct guard *g, struct ip ip, const uint8_t mac[MAC_LEN], struct mono now)
+{
+    enum l2_sender sender =
+        g->options.sender != NULL ? g->options.sender(g->l2->arg, mac) : SENDER_HOST;
+
+    if (sender != SENDER_PEER && sender != SENDER_RIVAL)
+        return;
+    if (is_sure(g, ip))
+        note_owner(g, check_get(g, ip), mac, now);
+    else
+        l2_follow_up(g->l2, address_find(g->l2, ip), now);
+}
+
+bool guard_is_watching(const struct guard *g, struct ip ip)
+{
+    const struct check *c = check_find(g, ip);
+
+    return c != NULL && c->fsm.is_taken;
+}
+
+/* --- the timer --- */
+
+/* Checks one IP of another node at a time, so that the rate does not grow with their number. */
+static void poll_next(struct guard *g, struct mono now)
+{
+    int64_t paced_ns = 2 * g->l2->arp_gap_ns;
+    struct check *oldest = NULL;
+
+    g->poll_at = (struct mono){0};
+    MAP_EACH (&g->checks, e) {
+        struct check *c = e->value;
+
+        if (!c->fsm.is_taken)
+            continue;
+        g->poll_at = mono_add(now, paced_ns > POLL_GAP_NS ? paced_ns : POLL_GAP_NS);
+        if (!mono_is_set(c->fsm.due) && (oldest == NULL || mono_before(c->polled, oldest->polled)))
+            oldest = c;
+    }
+    if (oldest != NULL && mono_sub(now, oldest->polled) >= POLL_NS)
+        owner_fsm_check(&oldest->fsm, PATIENCE_LONG, now);
+}
+
+/* A node that has stopped answering for one IP has probably failed. */
+static void check_others_of(struct guard *g, const uint8_t owner[MAC_LEN], struct mono now)
+{
+    MAP_EACH (&g->checks, e) {
+        struct check *c = e->value;
+
+        if (c->fsm.is_taken && memcmp(c->owner, owner, MAC_LEN) == 0)
+            check_start(g, c, PATIENCE_MEDIUM, now);
+    }
+}
+
+/* Acts on a check that has ended, and frees one that is no longer needed. */
+static void settle(struct guard *g, struct check *c, struct mono now)
+{
+    struct address *address = address_find(g->l2, c->ip);
+    const struct owner_fsm before = c->fsm;
+    bool is_needless = address != NULL
+                           ? is_sure(g, c->ip) && !before.is_taken
+                           : g->standing == L2_MAJORITY || !g->options.wants(g->l2->arg, c->ip);
+
+    if (!is_needless && !owner_fsm_tick(&c->fsm, now))
+        return;
+    if (!is_needless && before.is_taken && before.patience == PATIENCE_LONG)
+        check_others_of(g, c->owner, now);
+    if (address != NULL && before.is_taken)
+        burst_address(g->l2->burst, c->ip, now);
+    if (address != NULL)
+        release(g, c, address, now);
+    else
+        g->options.checked(g->l2->arg, c->ip, !is_needless || !before.is_taken);
+    if (is_needless || is_sure(g, c->ip))
+        check_free(g, c);
+}
+
+/* Returns false if the question has to wait. */
+static bool ask(struct guard *g, struct check *c, struct mono now)
+{
+    const struct address *address = address_find(g->l2, c->ip);
+    struct owner_tag tag = tag_of(g, c->ip);
+
+    if (tag.rank == RANK_CONNECTED_HAS)
+        tag.rank = RANK_ISOLATED_WANTS; /* it only watches, so every node should answer */
+    if (!owner_ask(g->l2, c->ip, address != NULL ? address->rule : c->rule, tag, now))
+        return false;
+    owner_fsm_on_asked(&c->fsm, now);
+    return true;
+}
+
+/* Asks for the IPs for which clients are waiting, or for the others. */
+static void ask_some(struct guard *g, bool urgent, unsigned budgets[2], struct mono now)
+{
+    MAP_EACH (&g->checks, e) {
+        struct check *c = e->value;
+        unsigned *budget = &budgets[c->ip.family == IP_V6];
+        bool is_wanted = !l2_has(g->l2, c->ip);
+
+        if (urgent != (is_wanted || c->replies != NULL))
+            continue;
+        if (*budget > 0 && is_wanted && !test_for_proxy(g, c, now))
+            *budget = 0;
+        if (*budget > 0 && owner_fsm_has_question(&c->fsm, now))
+            *budget = ask(g, c, now) ? *budget - 1 : 0;
+        g->due = mono_earlier(g->due, c->fsm.due);
+    }
+}
+
+void guard_ask_urgent(struct guard *g, struct mono now)
+{
+    ask_some(g, true, (unsigned[2]){1, 0}, now);
+}
+
+void guard_work(struct guard *g, struct mono now)
+{
+    unsigned budgets[2] = {BATCH, BATCH}; /* ARP may be paced, which must not delay IPv6 */
+
+    if (!mono_is_due(g->due, now))
+        return;
+    update_standing(g, now);
+    MAP_EACH (&g->checks, e)
+        settle(g, e->value, now);
+    if (mono_is_due(g->poll_at, now))
+        poll_next(g, now);
+    g->due = g->poll_at;
+    if (g->standing == L2_RESUMED)
+        g->due = mono_earlier(g->due, mono_add(now, L2_RESUMED_NS));
+    ask_some(g, true, budgets, now);
+    ask_some(g, false, budgets, now);
+    if (mono_is_due(g->due, now))
+        g->due = mono_add(now, BATCH_NS);
+    if (g->checks.count > 0 || g->standing != L2_MAJORITY)
+        return;
+    map_done(&g->checks);
+    memset(g->unknowns, 0, sizeof(g->unknowns));
+    MAP_EACH (&g->l2->interfaces, e)
+        owner_sockets_close(e->value);
+}
+
+struct mono guard_deadline(const struct guard *g)
+{
+    return g->due;
+}
+
+/* --- start and end --- */
+
+struct guard *guard_new(struct l2 *l2, const struct l2_guard_options *options)
+{
+    struct guard *g = xcalloc(1, sizeof(*g));
+
+    g->l2 = l2;
+    g->options = *options;
+    return g;
+}
+
+struct guard *guard_free(struct guard *g)
+{
+    if (g == NULL)
+        return NULL;
+    MAP_EACH (&g->checks, e)
+        check_free(g, e->value);
+    map_done(&g->checks);
+    free(g);
+    return NULL;
+}
+
+void l2_each_taken(const struct l2 *l2, l2_taken_fn fn, void *arg)
+{
+    MAP_EACH (&l2->guard->checks, e) {
+        const struct check *c = e->value;
+
+        if (c->fsm.is_taken && !l2_has(l2, c->ip))
+            fn(arg, c->ip, c->owner);
+    }
+}
+
+const uint8_t *l2_taken_by(const struct l2 *l2, struct ip ip)
+{
+    const struct check *c = check_find(l2->guard, ip);
+
+    return c != NULL && c->fsm.is_taken && !l2_has(l2, ip) ? c->owner : NULL;
+}

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Sends the questions of owner checks on the right interfaces, and receives the answers. */
+#include "base/fd.h"
+#include "base/mem.h"
+#include "l2/l2_int.h"
+#include "net/packet.h"
+#include "net/routes.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { READ_BATCH = 64 }; /* frames per callback */
+
+struct owner_socket {
+    struct l2 *l2;
+    int fd;
+    struct event event;
+};
+
+static int open_fd(uint32_t ifindex, enum ip_family family)
+{
+    struct sock_filter replies[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, ETH_HLEN + 24), /* target IP */
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, PACKET_FRAME_MAX),
+        BPF_STMT(BPF_RET | BPF_K, 0),
+    };
+    struct sock_filter adverts[] = {
+        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ETH_HLEN + 6), /* next header */
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_ICMPV6, 0, 3),
+        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ETH_HLEN + 40), /* type */
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 136, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, PACKET_FRAME_MAX),
+        BPF_STMT(BPF_RET | BPF_K, 0),
+    };
+    const struct sock_fprog arp = {ARRAY_SIZE(replies), replies};
+    const struct sock_fprog ndp = {ARRAY_SIZE(adverts), adverts};
+
+    return family == IP_V4 ? packet_open_classic(ifindex, ETH_P_ARP, &arp)
+                           : packet_open_classic(ifindex, ETH_P_IPV6, &ndp);
+}
+
+static bool is_own(const struct l2 *l2, const uint8_t mac[ETH_ALEN])
+{
+    MAP_EACH (&l2->interfaces, e) {
+        const struct l2_interface *i = e->value;
+
+        if (memcmp(i->iface.mac, mac, ETH_ALEN) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void on_readable(evutil_socket_t fd, short what, void *arg)
+{
+    const struct owner_socket *s = arg;
+    uint8_t frame[PACKET_FRAME_MAX];
+    struct owner_answer answer;
+
+    (void)what;
+    for (int k = 0; k < READ_BATCH; k++) {
+        int n = packet_recv(fd, frame);
+
+        if (n == -EAGAIN)
+            return;
+        if (n > 0 && owner_read_answer(&answer, frame, (size_t)n) && !is_own(s->l2, answer.mac))
+            guard_on_answer(s->l2->guard, &answer);
+    }
+}
+
+static struct owner_socket *owner_socket_new(const struct l2_interface *i, enum ip_family family)
+{
+    CLEANUP(fd_closep) int fd = open_fd(i->iface.ifindex, family);
+    CLEANUP(xfreep) struct owner_socket *s = xcalloc(1, sizeof(*s));
+
+    if (fd < 0 ||
+        event_assign(&s->event, i->l2->base, fd, EV_READ | EV_PERSIST, on_readable, s) < 0 ||
+        event_priority_set(&s->event, LOOP_PRIORITY_URGENT) < 0 || event_add(&s->event, NULL) < 0)
+        return NULL;
+    s->l2 = i->l2;
+    s->fd = fd_hand_over(&fd);
+    return TAKE(s);
+}
+
+void owner_sockets_close(struct l2_interface *i)
+{
+    for (size_t k = 0; k < ARRAY_SIZE(i->owner_sockets); k++) {
+        struct owner_socket *s = i->owner_sockets[k];
+
+        if (s == NULL)
+            continue;
+        event_del(&s->event);
+        fd_closep(&s->fd);
+        free(s);
+        i->owner_sockets[k] = NULL;
+    }
+}
+
+bool owner_socket_send(struct l2_interface *i, enum ip_family family, const uint8_t *frame,
+                       size_t len)
+{
+    struct owner_socket **s = &i->owner_sockets[family == IP_V6];
+
+    if (*s == NULL)
+        *s = owner_socket_new(i, family);
+    return *s != NULL && packet_send((*s)->fd, frame, len) >= 0;
+}
+
+/*
+ * --- the interfaces on which to ask ---
+ *
+ * A node that has lost the clients' link may still answer on another one. That must not prevent a
+ * failover, so only the interfaces that most likely lead to the clients are used.
+ */
+
+enum fit { FIT_NONE, FIT_ALLOWED, FIT_ROUTE, FIT_SUBNET };
+
+static uint32_t route_to(struct l2 *l2, struct ip ip)
+{
+    CLEANUP(err_done) struct err err = {0};
+    struct route_reply route;
+
+    if (l2->routes == NULL && routes_new(&l2->routes, l2->base, NULL, NULL, &err) < 0)
+        return 0;
+    return routes_ask(l2->routes, &(struct route_question){.to = ip}, &route) ? route.ifindex : 0;
+}
+
+struct target {
+    struct ip ip;
+    const struct rule *rule;
+    uint32_t route; /* ifindex; 0: none */
+};
+
+static enum fit fit_of(const struct l2_interface *i, const struct target *t)
+{
+    if (!l2_interface_serves(i, t->ip.family) || !interface_has_own_carrier(&i->iface) ||
+        !rule_allows(t->rule, i->iface.name))
+        return FIT_NONE;
+    if (l2_interface_has_subnet(i, t->ip))
+        return FIT_SUBNET;
+    return i->iface.ifindex == t->route ? FIT_ROUTE : FIT_ALLOWED;
+}
+
+static enum fit best_fit(const struct l2 *l2, const struct target *t)
+{
+    enum fit best = FIT_ALLOWED;
+
+    MAP_EACH (&l2->interfaces, e) {
+        enum fit fit = fit_of(e->value, t);
+
+        best = fit > best ? fit : best;
+    }
+    return best;
+}
+
+static void ask_on(struct l2_interface *i, struct ip ip, struct owner_tag tag, struct mono now)
+{
+    struct owner_question q = {.source = i->iface.link_local, .ip = ip, .tag = tag};
+    uint8_t frame[OWNER_FRAME_MAX];
+
+    if (q.source.family != IP_V6)
+        q.source = i->iface.global_v6;
+    memcpy(q.mac, i->iface.mac, ETH_ALEN);
+    /* A question that cannot be sent counts as unanswered, so that the IP gets an owner. */
+    if (owner_socket_send(i, ip.family, frame, owner_write_question(frame, &q)))
+        l2_interface_pace(i, ip.family, 1, now);
+}
+
+bool owner_ask(struct l2 *l2, struct ip ip, const struct rule *rule, struct owner_tag tag,
+               struct mono now)
+{
+    struct target t = {.ip = ip, .rule = rule};
+    enum fit best = best_fit(l2, &t);
+
+    /* The route of an isolated node probably uses the link that has failed. */
+    if (best != FIT_SUBNET && tag.rank >= RANK_CONNECTED_WANTS) {
+        t.route = route_to(l2, ip);
+        best = best_fit(l2, &t);
+    }
+    MAP_EACH (&l2->interfaces, e) {
+        if (l2_interface_is_paced(e->value, ip.family, now) && fit_of(e->value, &t) == best)
+            return false;
+    }
+    MAP_EACH (&l2->interfaces, e) {
+        if (fit_of(e->value, &t) == best)
+            ask_on(e->value, ip, tag, now);
+    }
+    return true;
+}
