@@ -9,7 +9,7 @@
 #include "verdict.h"
 
 struct failures {
-    unsigned kinds; /* at the last look: 1 frames, 2 ports */
+    unsigned kinds; /* at the last look: 1 frames, 2 ports, 4 frames for Service IPs */
     unsigned count;
     bool had_service_filter; /* since its speaker started */
     int64_t doubted_until;
@@ -45,7 +45,8 @@ static bool is_another_failing(int node)
 static void look_at_node(struct circumstances *c, int n)
 {
     const struct host *h = network_host(n);
-    unsigned kinds = (h->frames_lost > 0 ? 1 : 0) | (h->syns_lost > 0 && state.ports_count ? 2 : 0);
+    unsigned kinds = (h->frames_lost > h->services_lost ? 1 : 0) | (h->services_lost > 0 ? 4 : 0) |
+                     (h->syns_lost > 0 && state.ports_count ? 2 : 0);
     struct failures *r = &state.nodes[n];
     bool is_failing = kinds != 0, was_failing = r->kinds != 0;
     bool has_speaker = cluster_process(n) != NULL;
