@@ -76,8 +76,8 @@ struct asker plan_asker(const struct plan *p, size_t service, struct ip ip, stru
     return found;
 }
 
-/* Prefers the command's own probe to the speaker's report, except for conflicts: only the speaker
- * knows which hardware addresses belong to nodes. */
+/* Prefers the command's own probe to the speaker's report, except for conflicts and isolated
+ * switch ports: only the speaker knows the hardware addresses and IPs of the nodes. */
 static struct witnessed best_of(const struct plan *p, const struct answer_sources *from,
                                 const char *service, struct ip ip)
 {
@@ -91,7 +91,8 @@ static struct witnessed best_of(const struct plan *p, const struct answer_source
 
         if (!ip_eq(now.finding.ip, ip) || (cause == CAUSE_RETURNED && known != CAUSE_NOT_PROBED))
             continue;
-        if (cause_is_conflict(known) && now.hosts != 1)
+        if ((cause_is_conflict(known) && now.hosts != 1) ||
+            (known == CAUSE_ONLY_ROUTER && cause == CAUSE_UNRESOLVED))
             break;
         if (cause == known && now.finding.port == reported.finding.port &&
             *reported.finding.text != '\0')
