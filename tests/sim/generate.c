@@ -382,7 +382,7 @@ static const struct choice {
     {PAUSE, SERVICE, 3, .pattern = "stop n$N how=pause for=$D"},
     {RENUMBER, SERVICE, 1, .pattern = "stop n$N how=crash renumber=1 for=$D"},
     {LINK, SERVICE, 4, .pattern = "unplug n$N how=<silent|carrier> for=$D"},
-    {FILTER, SERVICE, 2, .pattern = "filter n$N how=<frames|frames|ports> for=<$D|$D|60000>"},
+    {FILTER, SERVICE, 2, .pattern = "filter n$N how=<frames|services|ports> for=<$D|$D|60000>"},
     {FILTER, SERVICE, 3, .pattern = "apply <s$S|p$P> steellb.io/monitor=<move|move|move|on|off|>"},
     {NETWORK, SERVICE, 2, .pattern = "cut n$N way=<both|both|in|out> from=<|$N> for=$D"},
     {NETWORK, SERVICE, 1, .pattern = "partition n$N with=$N$N for=$D"},
