@@ -27,8 +27,7 @@ struct announced {
     bool is_given : 1;   /* set by the feed: the Service got an address just now, which no node has
                         announced yet */
     bool was_served : 1; /* some node can announce it, or could earlier */
-    bool is_runner_up : 1;    /* at the last decision it was the second candidate for Layer 2 */
-    bool is_backup : 1;       /* or a further candidate that watches the elected node */
+    bool is_runner_up : 1;    /* at the last decision it was a backup candidate for Layer 2 */
     bool has_first : 1;       /* by Layer 2, its first address is among those that are announced */
     bool had_home : 1;        /* at the last decision it had steady placement and a home */
     bool has_failed_port : 1; /* this node is unreachable at a port of it (reachability_put) */

@@ -342,7 +342,7 @@ static void on_members(void *arg)
         mac_owners_on_members(a->mac_owners);
     if (a->reachability != NULL)
         reachability_on_members(a->reachability);
-    handover_on_members(a->handover, a->is_complete);
+    handover_on_members(a->handover);
     announcer_guard_on_members(a);
     decide_again(a);
 }
@@ -604,6 +604,7 @@ static struct handover *new_handover(struct announcer *a)
         .l2 = a->l2,
         .peering = a->peering,
         .proxy_wait_ns = a->options.proxy_wait_ns,
+        .is_complete = &a->is_complete,
         .again = again_one,
         .may_begin = announcer_may_begin,
         .arg = a,

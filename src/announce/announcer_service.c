@@ -430,8 +430,7 @@ static bool put_protocol(struct announcer *a, struct announced *s, enum announce
     bool is_settled = true;
 
     if (protocol == ANNOUNCE_LAYER2) {
-        s->is_runner_up = wish.role == ROLE_RUNNER_UP;
-        s->is_backup = wish.backup_rank > 0;
+        s->is_runner_up = wish.role == ROLE_RUNNER_UP || wish.backup_rank > 0;
         s->had_home = wish.home != 0;
     }
     if (wish.role == ROLE_BARRED && s->parties == NULL && !announced_by(s, protocol))
@@ -515,7 +514,7 @@ void announcer_drop(struct announcer *a, struct announced *s, const char *reason
     withdraw_all(a, s, reason);
     end_waiting(a, s);
     s->last_node = 0;
-    s->was_served = s->is_runner_up = s->is_backup = s->had_home = false;
+    s->was_served = s->is_runner_up = s->had_home = false;
 }
 
 void announcer_flush(struct announcer *a, bool settles)

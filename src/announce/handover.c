@@ -214,6 +214,9 @@ static void state_to(struct handover *h, uint32_t node, const struct record *r,
                      struct handover_statement s)
 {
     s.stance = r != NULL ? handover_fsm_stance(&r->fsm, node) : STANCE_NONE;
+    /* A speaker that starts may be about to resume the address, so no backup must step in. */
+    if (r == NULL && !*h->options.is_complete)
+        s.stance = STANCE_WANTS;
     if (s.is_bgp && (r == NULL || s.stance >= STANCE_ENDS)) {
         if (!handover_has_sent(h, prefix_of(s.ip, s.route_len)))
             s.stance = STANCE_NONE;
@@ -507,7 +510,7 @@ static bool begins(const struct handover_service *s, const struct party *p, cons
         return true;
     if (!s->is_shared && (f->others == OTHERS_NONE ? sum->any_current : sum->any_standby))
         return false;
-    return !sum->any_waits || f->is_overdue || handover_fsm_is_orphan(f);
+    return !sum->any_waits || handover_fsm_is_overdue(f) || handover_fsm_is_orphan(f);
 }
 
 /*
@@ -583,7 +586,7 @@ bool handover_put(struct handover *h, struct handover_service *s)
         const struct handover_fsm *f = &p->record->fsm;
 
         if (begins(s, p, &sum) && is_vacant(h, s, p->record)) {
-            s->is_overdue = s->is_overdue || (f->state == HANDOVER_READY && f->is_overdue);
+            s->is_overdue = s->is_overdue || handover_fsm_is_overdue(f);
             run(&e, p->record, handover_fsm_begin);
             has_begun = true;
         }
@@ -788,11 +791,11 @@ static void on_regained(void *arg)
     }
 }
 
-void handover_on_members(struct handover *h, bool is_running)
+void handover_on_members(struct handover *h)
 {
     struct event_scope e = {.h = h};
 
-    if (h->is_frozen || !handover_peers_update(h->peers, mono_now(), is_running))
+    if (h->is_frozen || !handover_peers_update(h->peers, mono_now(), *h->options.is_complete))
         return;
     e.c = context_of(h);
     MAP_EACH (&h->records, entry) {

@@ -22,6 +22,7 @@ struct handover_options {
     struct l2 *l2; /* an address that is lost is withdrawn there at once */
     const struct peering *peering;
     int64_t proxy_wait_ns;
+    const bool *is_complete; /* all Services were evaluated once; borrowed */
     /* Put that Service again. Must not call back. */
     void (*again)(void *arg, struct announced *s);
     /* l2_may_begin, for an IP that no peer hands over. */
@@ -71,8 +72,7 @@ bool handover_is_alive(const struct handover *h, uint32_t node);       /* true w
 const char *handover_name_of(const struct handover *h, uint32_t node); /* NULL: not a live peer */
 bool handover_has_messages(const struct handover *h);
 
-/* `is_running`: all Services were evaluated once. */
-void handover_on_members(struct handover *h, bool is_running);
+void handover_on_members(struct handover *h);
 void handover_on_rival(struct handover *h, struct ip ip); /* l2_options.rival */
 /* l2_guard_options.wants and l2_guard_options.checked */
 bool handover_wants(const struct handover *h, struct ip ip);

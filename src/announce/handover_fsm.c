@@ -329,47 +329,44 @@ static void follow_peer(struct step *s)
 }
 
 /*
- * How long to wait for the proxy. While no node announces the address, waiting gains nothing over a
- * proxy that drops the connections, and loses if the proxy does forward them. Only an address that
- * was not in service waits even then. A silent proxy has no health port, or has yet to open that of
- * a new Service.
+ * While no node announces the address, waiting gains nothing over a proxy that drops the
+ * connections, and loses if the proxy does forward them. Only an address that was not in service
+ * waits even then. A silent proxy has no health port, or has yet to open that of a new Service.
  */
-static int64_t proxy_limit_ns(const struct handover_fsm *f, const struct handover_context *c)
+static bool is_worth_waiting(const struct handover_fsm *f)
 {
-    switch (f->others) {
-    case OTHERS_NONE:
-        if (f->was_announced || f->wish.obstacle == OBSTACLE_PROXY_STARTS ||
-            (f->wish.obstacle == OBSTACLE_PROXY_SILENT && !f->wish.is_new))
-            return 0;
-        break;
-    case OTHERS_ENDING:
-        break;
-    case OTHERS_SERVE:
-        if (f->wish.obstacle == OBSTACLE_PROXY_REFUSES)
-            return HANDOVER_PROXY_MAX_NS;
-        break;
-    }
-    return c->proxy_wait_ns;
+    if (f->others != OTHERS_NONE)
+        return true;
+    return !f->was_announced && f->wish.obstacle != OBSTACLE_PROXY_STARTS &&
+           (f->wish.obstacle != OBSTACLE_PROXY_SILENT || f->wish.is_new);
 }
 
-/* A proxy that does not run forwards nothing, so any node that serves is better than this one. */
-static bool has_proxy_limit(const struct handover_fsm *f)
+/* The end of the wait for the proxy; unset: it lasts as long as the obstacle. */
+static struct mono proxy_deadline(const struct handover_fsm *f, const struct handover_context *c)
 {
-    return awaits_proxy(f) &&
-           (f->wish.obstacle != OBSTACLE_PROXY_STARTS || f->others != OTHERS_SERVE);
+    if (!awaits_proxy(f) ||
+        (f->others == OTHERS_SERVE && f->wish.obstacle == OBSTACLE_PROXY_STARTS))
+        return (struct mono){0};
+    if (!is_worth_waiting(f))
+        return c->now;
+    if (f->others == OTHERS_SERVE && f->wish.obstacle == OBSTACLE_PROXY_REFUSES)
+        return mono_add(f->since, HANDOVER_PROXY_MAX_NS);
+    return mono_add(f->since, c->proxy_wait_ns);
+}
+
+bool handover_fsm_is_overdue(const struct handover_fsm *f)
+{
+    return f->state == HANDOVER_READY && awaits_proxy(f) && is_worth_waiting(f);
 }
 
 static void settle_waiting(struct step *s)
 {
     struct handover_fsm *f = s->f;
-    int64_t limit_ns;
     bool is_over;
 
     if (!s->c->has_messages)
         f->others = f->wish.others;
-    limit_ns = proxy_limit_ns(f, s->c);
-    is_over = has_proxy_limit(f) && mono_sub(s->c->now, f->since) >= limit_ns;
-    f->is_overdue = is_over && limit_ns > 0;
+    is_over = mono_is_due(proxy_deadline(f, s->c), s->c->now);
     f->state = f->wish.obstacle == OBSTACLE_NONE || is_over ? HANDOVER_READY : HANDOVER_WAITING;
 }
 
@@ -815,8 +812,8 @@ struct mono handover_fsm_deadline(const struct handover_fsm *f, const struct han
 {
     if (lingers(f, c))
         return mono_earlier(f->due, mono_add(f->since, f->wish.linger_ns));
-    if (f->state == HANDOVER_WAITING && has_proxy_limit(f))
-        return mono_earlier(f->due, mono_add(f->since, proxy_limit_ns(f, c)));
+    if (f->state == HANDOVER_WAITING)
+        return mono_earlier(f->due, proxy_deadline(f, c));
     return f->due;
 }
 

@@ -144,7 +144,6 @@ struct handover_fsm {
     uint32_t instead_of; /* the home for which this node stands in; 0: none */
     bool was_announced;
     bool is_failover;       /* the node that had it has failed */
-    bool is_overdue;        /* READY, though the proxy does not forward it */
     bool is_taking;         /* `peer` does not agree to the handover */
     bool has_lost;          /* it does not take it from a node with the same view */
     bool is_contested;      /* hosts may have learned the hardware address of another node */
@@ -199,6 +198,8 @@ bool handover_fsm_announces(const struct handover_fsm *f);
 bool handover_fsm_may_follow(const struct handover_fsm *f);
 /* Another node keeps it, and has lagged behind this node's objects for about 2 s. */
 bool handover_fsm_is_kept_by_stale(const struct handover_fsm *f);
+/* It is READY because its wait has run out, though the proxy does not forward it. */
+bool handover_fsm_is_overdue(const struct handover_fsm *f);
 /* In WAITING or READY: the address was in service, and no node announces it. */
 bool handover_fsm_is_orphan(const struct handover_fsm *f);
 /* True if handover_fsm_new and the wish give the same behaviour, so that it need not be stored. */

@@ -155,8 +155,7 @@ static struct handover_wish l2_wish(const struct handover_question *q)
     w.linger_ns = l2_linger_ns(q, w.role);
     /* Folders have no versions, so a further candidate could not tell that a node is stale. */
     w.backup_rank = w.role == ROLE_ELIGIBLE && q->has_controller ? backup_rank(verdict) : 0;
-    w.is_unwatched =
-        w.predecessor != w.elected || !(w.role == ROLE_RUNNER_UP ? s->is_runner_up : s->is_backup);
+    w.is_unwatched = w.predecessor != w.elected || !s->is_runner_up;
     if (w.role != ROLE_ELECTED)
         return w;
     /* A node that has just given way to `peer` still counts as announcing. */

@@ -30,6 +30,7 @@ struct node {
     uint64_t version; /* of its view */
     uint16_t company;
     unsigned begins;
+    bool was_overdue; /* when it last began */
 };
 
 struct net {
@@ -125,6 +126,7 @@ static void tick(struct net *n, uint32_t i)
     if (me->fsm.state != HANDOVER_READY || (n->dead & BIT(i)) != 0)
         return;
     me->begins++;
+    me->was_overdue = handover_fsm_is_overdue(&me->fsm);
     send_frame(n, i);
     perform(n, i, handover_fsm_begin(&me->fsm, &me->c));
 }
@@ -260,7 +262,7 @@ static void the_wait_for_the_proxy_is_bounded(void **state)
         assert_int_equal(owners(&n), BIT(OAK));
         pass(&n, 20);
         assert_int_equal(owners(&n), BIT(ELM));
-        assert_true(n.nodes[ELM].fsm.is_overdue);
+        assert_true(n.nodes[ELM].was_overdue);
     }
 }
 
