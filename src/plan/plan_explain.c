@@ -563,6 +563,11 @@ static void explain_candidates(struct plan_steps *h, const struct view *v)
             h->items[h->count - 1].shown = STEP_IMPLIED;
     }
     explain_other_nodes(h, v->l2);
+    if (v->l2->has_weak_links)
+        plan_step_add(h, "election", MARK_ATTENTION,
+                      "%s has lost its uplink, but no better node is left; probably only its own "
+                      "guests reach the address, so check its cables and switch ports",
+                      v->nodes[v->l2->candidates[0].node]);
 }
 
 /* Explains whether interfaces affect the election, if any are known. */

@@ -100,11 +100,29 @@ static void test_sessions_are_grouped_by_error(void **state)
     }
 }
 
+static void test_weak_evidence_reaches_the_plan(void **state)
+{
+    const char *links[] = {"192.0.2.0/24", "198.51.100.0/24", "br0"},
+               *weak[] = {"192.0.2.0/24", "br0"};
+    struct speaker_report r = {.pod_uid = "", .no_carrier = {links, 3}, .last_resort = {weak, 2}};
+    CLEANUP(xfreep) char *text = speaker_report_encode(&r);
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    struct decide_node n = {0};
+
+    (void)state;
+    assert_true(speaker_report_decode(&r, text, a));
+    reported_add_links(&n, &r, a);
+    assert_int_equal(n.cut_off_count, 2);
+    assert_int_equal(n.weak_cut_off, 1);
+    assert_int_equal(n.weak_no_carrier, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_of_speakers_that_run),
         cmocka_unit_test(test_releases),
+        cmocka_unit_test(test_weak_evidence_reaches_the_plan),
         cmocka_unit_test(test_sessions_are_grouped_by_error),
     };
 
