@@ -104,7 +104,7 @@ struct member_interfaces {
 struct member_unready {
     size_t count;
     struct {
-        uint32_t service; /* readiness_id */
+        uint32_t service; /* readiness_id; 0 at the end of a full list: there are more */
         uint16_t order;   /* failure order: higher than on nodes that failed earlier */
     } items[MEMBER_UNREADY_MAX];
 };

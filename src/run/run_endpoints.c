@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "membership/member_features.h"
 #include "model/readiness.h"
 #include "probe/endpoint_probe.h"
 #include "run/run_credentials.h"
@@ -44,19 +45,28 @@ struct run_endpoints {
 
 /* --- readiness reported by the nodes --- */
 
+/* If more endpoints of a node have failed than it can list, any of its other endpoints may have
+ * failed, too. They all become a last resort, also in the elections of that node itself. */
+static bool is_truncated(const struct run_endpoints *e, const struct member_unready *u)
+{
+    return u != NULL && u->count == MEMBER_UNREADY_MAX && u->items[u->count - 1].service == 0 &&
+           feature_is_active(member_features(e->options.membership), FEATURE_LAST_RESORT);
+}
+
 /* Returns 0 if the node's endpoint is ready, otherwise its failure order plus 1. */
 static unsigned failure_on(const struct run_endpoints *e, const struct probed *s, const char *node)
 {
-    const struct member_unready *u;
+    const struct member_unready *u =
+        e->options.membership != NULL ? membership_unready(e->options.membership, node) : NULL;
+    bool has_more = is_truncated(e, u);
 
-    if (str_eq(node, e->options.node))
+    if (!has_more && str_eq(node, e->options.node))
         return s->is_unready ? s->order + 1u : 0;
-    u = e->options.membership != NULL ? membership_unready(e->options.membership, node) : NULL;
     for (size_t i = 0; u != NULL && i < u->count; i++) {
         if (u->items[i].service == s->id)
             return u->items[i].order + 1u;
     }
-    return 0;
+    return has_more ? ORDER_FORBIDS + 1u : 0;
 }
 
 static bool is_alive(const struct run_endpoints *e, const char *node)
@@ -94,6 +104,8 @@ static void report(struct run_endpoints *e)
     MAP_EACH (&e->services, entry) {
         const struct probed *s = entry->value;
 
+        if (s->is_unready && u.count == MEMBER_UNREADY_MAX)
+            u.items[u.count - 1].service = 0;
         if (!s->is_unready || u.count == MEMBER_UNREADY_MAX)
             continue;
         u.items[u.count].service = s->id;

@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`steellb run --peers`: a node with very many or no usable interfaces does not turn off features of the other nodes."""
+import socket
+
+import pytest
+
+from lab import lan
+from lab.folder import NODES, binary, endpoints, l2_advertisement, pool, service
+from lab.switched import batch
+
+TAKEN = "198.18.0.70"
+OWN = {name: f"198.18.2.{i + 1}" for i, name in enumerate(NODES)}
+ARGS = ["--peers=" + ",".join(OWN.values()), "--fast-detect=off"]
+
+
+@pytest.fixture(name="cluster")
+def make_cluster(net):
+    lan.namespaces(net, "lan", "client", *NODES)
+    for name in ("client", *NODES):
+        net.veth(name, "eth0", "lan", name)
+    net.bridge("lan", "br0", "client", *NODES)
+    lan.add_client_addresses(net)
+    for name in NODES:
+        lan.address(net, name, "eth0", OWN[name] + "/15")
+    cluster = lan.Cluster(net)
+    yield cluster
+    cluster.close()
+
+
+def start(cluster, **advertisement):
+    home = pool("home", "198.18.0.64/26")
+    home["metadata"]["annotations"] = {"steellb.io/in-use": "hold"}
+    cluster.folder.put("cluster.yaml", home, l2_advertisement(**advertisement))
+    cluster.start(args=ARGS)
+    cluster.until_adopted(lambda status: sum(m["alive"] for m in status["members"]) == len(NODES))
+
+
+@pytest.mark.parametrize("changes, advertisement", [
+    (["link set eth0 down; link set eth0 name ens3 up"], {"interfaces": ["eth0"]}),
+    ([f"link add b{i} up type bridge; addr add 2001:db8:{i + 1}::1/64 dev b{i}" for i in range(60)], {}),
+], ids=["none", "many"])
+def test_conflicts_are_found(net, cluster, changes, advertisement):
+    batch(net, "fir", *changes)
+    lan.address(net, "client", "eth0", TAKEN + "/32")
+    start(cluster, **advertisement)
+    cluster.folder.put("web.yaml", service("web", loadBalancerIP=TAKEN, externalTrafficPolicy="Local"), endpoints("web", ["oak"]))
+    oak = cluster.processes["oak"]
+    oak.until_log("addressInUse")
+    text = net.run("oak", binary(), "status", "--control-socket", oak.socket_path)
+    assert "  conflict-detection: active\n" in text and "  fast-detection: inactive\n" in text
+
+
+def test_more_failed_endpoints_than_a_node_can_list(net, cluster):
+    names = [f"web{i}" for i in range(40)]
+    slices = [endpoints(name, ["oak", "elm"]) for name in names]
+    for endpoint in (e for s in slices for e in s["endpoints"]):
+        endpoint["addresses"] = [OWN[endpoint["nodeName"]]]
+    probe = {"steellb.io/probe": "tcp:8080"}
+    cluster.folder.put("web.yaml", *slices, *(service(name, annotations=probe, externalTrafficPolicy="Local") for name in names))
+    with net.socket("elm", None, socket.AF_INET, socket.SOCK_STREAM) as server:
+        server.bind(("", 8080))
+        server.listen(4096)
+        start(cluster)
+        cluster.until_adopted(lambda status: [s.get("node") for s in status["services"]] == ["elm"] * len(names))
