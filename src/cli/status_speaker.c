@@ -576,6 +576,8 @@ static void add_members(struct text *out, const json_t *status)
     const json_t *members = json_object_get(status, "members"), *m;
     size_t i;
 
+    if (json_object_get(status, "nodeState") != NULL)
+        text_printf(out, "state of this node: %s\n", json_member_text(status, "nodeState"));
     text_printf(out, "members; fast detection: %s\n", json_member_text(status, "fastDetection"));
     json_array_foreach(members, i, m)
     {
@@ -587,6 +589,8 @@ static void add_members(struct text *out, const json_t *status)
             text_printf(out, ", heard %lld ms ago", value_number(m, "heartbeatAgeMs"));
         if (json_object_get(m, "timeoutMs") != NULL)
             text_printf(out, ", timeout %lld ms", value_number(m, "timeoutMs"));
+        if (json_object_get(m, "state") != NULL)
+            text_printf(out, ", state %s", json_member_text(m, "state"));
         if (json_is_true(json_object_get(m, "alive")) &&
             json_is_false(json_object_get(m, "witness")))
             text_add(

@@ -187,6 +187,7 @@ static void member_report(json_t *root, const struct membership *m)
     struct features features = member_features(m);
 
     membership_each(m, add_member, members);
+    json_object_set_new(root, "nodeState", json_string(self_state_name(membership_self(m).state)));
     json_object_set_new(root, "members", members);
     if (feature_is_active(features, FEATURE_REACHABILITY))
         membership_each(m, add_unreachable, &unreachable);

@@ -46,7 +46,9 @@ def test_conflicts_are_found(net, cluster, changes, advertisement):
     cluster.folder.put("web.yaml", service("web", loadBalancerIP=TAKEN, externalTrafficPolicy="Local"), endpoints("web", ["oak"]))
     oak = cluster.processes["oak"]
     oak.until_log("addressInUse")
+    oak.until_status(lambda status: status["nodeState"] == "connected")
     text = net.run("oak", binary(), "status", "--control-socket", oak.socket_path)
+    assert "state of this node: " in text
     assert "  conflict-detection: active\n" in text and "  fast-detection: inactive\n" in text
 
 
