@@ -209,13 +209,20 @@ bool handover_has_sent(const struct handover *h, struct prefix route)
     return is_sent;
 }
 
+static bool is_starting(const struct handover *h)
+{
+    const struct membership *m = h->options.peers.membership;
+
+    return !*h->options.is_complete || (m != NULL && membership_is_unsure(m));
+}
+
 /* Completes the statement with our stance, and sends it. `r`: NULL if the address has no record. */
 static void state_to(struct handover *h, uint32_t node, const struct record *r,
                      struct handover_statement s)
 {
     s.stance = r != NULL ? handover_fsm_stance(&r->fsm, node) : STANCE_NONE;
     /* A speaker that starts may be about to resume the address, so no backup must step in. */
-    if (r == NULL && !*h->options.is_complete)
+    if (s.stance == STANCE_NONE && !s.is_bgp && is_starting(h))
         s.stance = STANCE_WANTS;
     if (s.is_bgp && (r == NULL || s.stance >= STANCE_ENDS)) {
         if (!handover_has_sent(h, prefix_of(s.ip, s.route_len)))
