@@ -99,8 +99,8 @@ class Cluster:
 
     # --- the workload ---
 
-    def add_services(self, pair: list[str]) -> None:
-        ports = [{"name": protocol.lower(), "protocol": protocol, "port": PORT} for protocol in ("TCP", "UDP")]
+    def add_services(self, pair: list[str], target_port: int = PORT) -> None:
+        ports = [{"name": protocol.lower(), "protocol": protocol, "port": PORT, "targetPort": target_port} for protocol in ("TCP", "UDP")]
         for ip, policy in zip(pair, POLICIES, strict=True):
             self.admin.create(service(service_name(ip), annotations=dict(self.options.annotation), selector={policy: "yes"}, ports=ports,
                                       externalTrafficPolicy=policy, ipFamilies=[self.network.family], loadBalancerIP=ip))

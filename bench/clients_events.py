@@ -11,7 +11,7 @@ import typing
 
 from clients_cluster import Cluster, container, is_running, service_name, wait
 from clients_meter import Meter, say
-from clients_network import BRIDGE, Layout
+from clients_network import BRIDGE, DISCARD_PORT, Layout
 from clients_products import OUR_IMAGE, TITLES
 from lab import cgroups, earlier, kubelets
 from lab.netns import until
@@ -253,7 +253,7 @@ def conflict(cluster: Cluster, meter: Meter, node: str, title: str) -> None:
     cluster.apply(spare)
     time.sleep(SPREAD_S)
     with meter.measure_ips(title + ": a host whose IP is given to a Service", ips):
-        cluster.add_services(ips)
+        cluster.add_services(ips, DISCARD_PORT)  # the Pods refuse it, so a connection that misses the host counts as lost
         wait(lambda: all(cluster.admin.get("Service", service_name(ip), "default")["status"]["loadBalancer"] for ip in ips),
              "the Services have their IPs")
         time.sleep(SPREAD_S)

@@ -40,12 +40,12 @@ class Meter:
     @contextlib.contextmanager
     def measure_ips(self, event: str, ips: list[str], ns: str = "user") -> typing.Iterator[None]:
         network, net = self.network, self.network.net
-        sources = {ip: next(network.sources) for ip in ips}  # new ones, because conntrack remembers the flows of earlier events
-        network.ip(ns, *(f"addr replace {source}{network.length} dev eth0" for source in sources.values()), "neigh flush dev eth0")
+        sources = {ip: next(network.sources) for ip in ips}
+        network.ip(ns, *(f"addr replace {source}{network.length} dev eth0" for source, _ in sources.values()), "neigh flush dev eth0")
         with self.neighbors.open("w") as log:
             monitor = net.popen(ns, "ip", "monitor", "neigh", stdout=log)
-        client = net.popen(ns, sys.executable, clients_traffic.__file__, self.rate, *map(",".join, sources.items()),
-                           stdout=subprocess.PIPE, text=True)
+        client = net.popen(ns, sys.executable, clients_traffic.__file__, self.rate,
+                           *(f"{ip},{source},{port}" for ip, (source, port) in sources.items()), stdout=subprocess.PIPE, text=True)
         assert client.stdout.readline() == "ready\n", "the client did not start"
         yield
         time.sleep(TAIL_S)
@@ -53,7 +53,7 @@ class Meter:
         counts = json.load(client.stdout)
         net.stop(client)
         net.stop(monitor)
-        network.ip(ns, *(f"addr del {source}{network.length} dev eth0" for source in sources.values()))
+        network.ip(ns, *(f"addr del {source}{network.length} dev eth0" for source, _ in sources.values()))
         self._record([Result(event, self.product, COLUMNS[2 * (ip in network.bgp) + i % 2], ip, clients_traffic.Counts(**counts[i]),
                              self.owners(ip)) for i, ip in enumerate(ips)])
 

@@ -40,7 +40,8 @@ class Network:
         self.layer2 = {node: ips[:2] for node, ips in elected.items()}
         self.spare = {node: ips[2:4] for node, ips in elected.items()}
         self.bgp = ["2001:db8:b::1", "2001:db8:b::2"] if self.is_ipv6 else ["198.51.100.1", "198.51.100.2"]
-        self.sources = itertools.cycle(map(self.host, range(20, 200)))
+        # Each measurement gets new source IPs or ports, because conntrack and the Pods remember broken connections.
+        self.sources = itertools.cycle((self.host(i), first_port) for first_port in range(1024, 60000, 10000) for i in range(20, 200))
         self.net.run("plane", "sysctl", "-qw", "net.ipv4.ip_forward=0")  # its kube-proxy must not stand in for that of a node
         if layout.is_split:
             self._add_bridges()

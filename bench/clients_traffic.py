@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """The client of clients.py. It runs in the client's network namespace and talks to tests/lab/echo.c.
 
-    clients_traffic.py RATE IP,SOURCE...
+    clients_traffic.py RATE IP,SOURCE,FIRST_PORT...
 
 It prints "ready" and starts to count when every IP has answered without a fault for a second, or after WARM_UP_S. After SIGTERM it waits
 for outstanding answers and prints a JSON list with the Counts of each IP.
 """
 import contextlib
 import dataclasses
+import errno
+import itertools
 import json
 import resource
 import selectors
@@ -24,8 +26,8 @@ OPEN, OPEN_TICKS, OPEN_TIMEOUT_S = 100, 25, 10
 FLOWS, FLOW_TICKS = 10, 2  # ten flows reach each of three ECMP next hops with a probability of 98 %
 NEW_TIMEOUT_S = 3
 CALM_S, WARM_UP_S = 1, 15
-IP_BIND_ADDRESS_NO_PORT = 24
-TOTAL_RETRANS = struct.Struct("100xI")  # in struct tcp_info
+TCP_INFO = struct.Struct("B99xI")  # tcpi_state and tcpi_total_retrans
+TCP_ESTABLISHED = 1
 
 
 @dataclasses.dataclass
@@ -43,7 +45,7 @@ class Counts:
 class Connection:
     def __init__(self, target: "Target", stays_open: bool):
         self.target, self.stays_open = target, stays_open
-        self.is_connected = self.is_late = self.was_answered = False
+        self.is_connected = self.was_answered = False
         self.asked, self.is_waiting = time.monotonic(), True
         self.socket = target.connect(socket.SOCK_STREAM)
         # Close with a reset. A Pod that has the connection in TIME_WAIT can drop a later SYN that NAT maps to the same port.
@@ -80,12 +82,22 @@ class Connection:
         if self.is_waiting and now - self.asked > (OPEN_TIMEOUT_S if self.was_answered else NEW_TIMEOUT_S):
             self.fail()
 
-    def on_ready(self) -> None:
-        if not self.is_connected:
+    def on_handshake(self) -> None:
+        state, retransmits = TCP_INFO.unpack(self.socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCP_INFO.size))
+        if state != TCP_ESTABLISHED:
+            self.fail()
+        elif self.stays_open:
             self.is_connected = True
-            self.is_late = TOTAL_RETRANS.unpack(self.socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TOTAL_RETRANS.size))[0] > 0
             self.target.selector.modify(self.socket, selectors.EVENT_READ, self)
             self.send()
+        else:
+            if retransmits:
+                self.target.count_loss(self.asked, is_late=True)
+            self.close()
+
+    def on_ready(self) -> None:
+        if not self.is_connected:
+            self.on_handshake()
             return
         answer = b""
         with contextlib.suppress(OSError):
@@ -94,9 +106,7 @@ class Connection:
             self.fail()
             return
         self.was_answered, self.is_waiting = True, False
-        if self.is_late and not self.stays_open:
-            self.target.count_loss(self.asked, is_late=True)
-        if b"E" in answer or not self.stays_open:
+        if b"E" in answer:
             self.close()
 
 
@@ -123,7 +133,9 @@ class Flow:
 class Target:
     """All traffic to one IP. Each has its own source IP, because after DNAT equal source ports would collide."""
 
-    def __init__(self, selector: selectors.BaseSelector, rate: int, ip: str, source: str):
+    def __init__(self, selector: selectors.BaseSelector, rate: int, ip: str, source: str, first_port: str):
+        # The kernel would reuse the port of a broken connection. Its Pod still has that connection, and rejects the first SYN.
+        self.ports = itertools.cycle([*range(int(first_port), 65536), *range(1024, int(first_port))])
         self.selector, self.rate, self.ip, self.source = selector, rate, ip, source
         self.counts, self.start, self.credit = Counts(), time.monotonic(), 0.0
         self.flows = [Flow(self) for _ in range(FLOWS)]
@@ -132,8 +144,13 @@ class Target:
 
     def connect(self, kind: int) -> socket.socket:
         made = socket.socket(socket.AF_INET6 if ":" in self.ip else socket.AF_INET, kind | socket.SOCK_NONBLOCK)
-        made.setsockopt(socket.IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1)
-        made.bind((self.source, 0))
+        for port in self.ports:
+            try:
+                made.bind((self.source, port))
+                break
+            except OSError as error:
+                if error.errno != errno.EADDRINUSE:
+                    raise
         made.connect_ex((self.ip, PORT))
         return made
 
@@ -167,9 +184,9 @@ class Target:
 
 
 class Client:
-    def __init__(self, rate: int, pairs: list[str]):
+    def __init__(self, rate: int, targets: list[str]):
         self.selector, self.ticks = selectors.DefaultSelector(), 0
-        self.targets = [Target(self.selector, rate, *pair.split(",")) for pair in pairs]
+        self.targets = [Target(self.selector, rate, *target.split(",")) for target in targets]
 
     def receive(self) -> float:
         """Waits for the next tick and returns its time."""

@@ -14,7 +14,7 @@ def test_faults_are_counted_for_the_ip_that_has_them(net):
     lan.namespaces(net, "host")
     lan.address(net, "host", "lo", healthy, faulty)
     net.popen("host", images.compiled("echo", net.folder))
-    client = net.popen("host", sys.executable, ROOT / "bench" / "clients_traffic.py", 50, f"{healthy},{healthy}", f"{faulty},{faulty}",
+    client = net.popen("host", sys.executable, ROOT / "bench" / "clients_traffic.py", 50, *(f"{ip},{ip},10000" for ip in (healthy, faulty)),
                        stdout=subprocess.PIPE, text=True)
     assert client.stdout.readline() == "ready\n"
     net.run("host", "nft", "-f", "-", stdin=f"""table ip fault {{ chain input {{ type filter hook input priority 0
