@@ -185,6 +185,19 @@ static void update_standing(struct guard *g, struct mono now)
     wake(g, now);
 }
 
+void guard_on_new_path(struct guard *g, struct mono now)
+{
+    MAP_EACH (&g->checks, e) {
+        struct check *c = e->value;
+
+        if (c->fsm.is_taken)
+            continue;
+        c->holds_replies = c->rule != NULL && lacks_peers(g);
+        c->fsm = (struct owner_fsm){0};
+        check_start(g, c, PATIENCE_MEDIUM, now);
+    }
+}
+
 bool l2_is_in_doubt(struct l2 *l2, struct ip ip)
 {
     struct guard *g = l2->guard;
@@ -487,6 +500,8 @@ static void settle(struct guard *g, struct check *c, struct mono now)
         check_others_of(g, c->owner, now);
     if (address != NULL && before.is_taken)
         burst_address(g->l2->burst, c->ip, now);
+    if (is_needless && c->rule != NULL)
+        c->holds_round = false; /* the peers are back, and may own the IP */
     if (address != NULL)
         release(g, c, address, now);
     else

@@ -125,6 +125,8 @@ void guard_ask_urgent(struct guard *g, struct mono now);
 struct mono guard_deadline(const struct guard *g);
 void guard_on_begin(struct guard *g, struct ip ip, struct mono now);
 void guard_on_withdraw(struct guard *g, struct ip ip);
+/* An interface reaches hosts that it did not reach before, so earlier checks prove nothing. */
+void guard_on_new_path(struct guard *g, struct mono now);
 void guard_on_answer(struct guard *g, const struct owner_answer *a);
 /* If these return true, the guard sends the frames later or drops them. */
 bool guard_holds_round(struct guard *g, struct ip ip, struct mono now);

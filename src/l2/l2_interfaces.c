@@ -588,6 +588,8 @@ static void l2_interface_update(struct l2_interface *i, const struct interface *
     if (other)
         i->excluded = exclude_has(i->l2->exclude, i->iface.name);
     l2_interface_sync(i, has_new_path, now);
+    if (has_new_path && (i->arp != NULL || i->ndp != NULL))
+        guard_on_new_path(i->l2->guard, now);
 }
 
 struct refresh {

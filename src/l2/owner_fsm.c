@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "l2/owner_fsm.h"
 
+/* A link that begins to work after the last question goes unnoticed, so that wait is short. */
+#define LAST_WAIT_NS (5 * NS_PER_MS)
+
 static const struct {
     unsigned questions;
-    int64_t wait_ns; /* after each */
+    int64_t wait_ns; /* between two questions */
 } schedules[] = {
-    [PATIENCE_SHORT] = {2, 20 * NS_PER_MS},
-    [PATIENCE_MEDIUM] = {3, 60 * NS_PER_MS},
-    [PATIENCE_LONG] = {4, 250 * NS_PER_MS},
+    [PATIENCE_SHORT] = {2, 35 * NS_PER_MS},
+    [PATIENCE_MEDIUM] = {3, 87 * NS_PER_MS},
+    [PATIENCE_LONG] = {4, 330 * NS_PER_MS},
 };
 
 enum owner_state owner_fsm_state(const struct owner_fsm *f, struct mono now)
@@ -31,7 +34,9 @@ bool owner_fsm_has_question(const struct owner_fsm *f, struct mono now)
 void owner_fsm_on_asked(struct owner_fsm *f, struct mono now)
 {
     f->questions++;
-    f->due = mono_add(now, schedules[f->patience].wait_ns);
+    f->due = mono_add(now, f->questions < schedules[f->patience].questions
+                               ? schedules[f->patience].wait_ns
+                               : LAST_WAIT_NS);
 }
 
 void owner_fsm_on_answer(struct owner_fsm *f)

@@ -252,6 +252,21 @@ static void sends_no_reply_when_a_blocked_port_opens(void **state)
     assert_int_equal(l2_count(b.l2), 0);
 }
 
+static void checks_again_when_an_uplink_returns(void **state)
+{
+    begin(state, L2_ISOLATED, 0);
+    pass(300);
+    assert_false(replies_to_client()); /* a virtual machine on this node */
+    pass(100);
+    b.answers_on = LAN;
+    fake_interface("eth0")->path_changes++;
+    fake_interfaces_changed();
+    assert_false(replies_to_client());
+    pass(100);
+    assert_int_equal(fake_responders.rounds, 1);
+    assert_int_equal(l2_count(b.l2), 0);
+}
+
 static void a_sole_survivor_delays_only_its_first_reply(void **state)
 {
     begin(state, L2_ISOLATED, 0);
@@ -368,6 +383,7 @@ int main(void)
         BOTH_FAMILIES(an_unknown_sender_counts_unless_it_is_a_proxy),
         BOTH_FAMILIES(sends_no_round_when_a_blocked_port_opens),
         BOTH_FAMILIES(sends_no_reply_when_a_blocked_port_opens),
+        BOTH_FAMILIES(checks_again_when_an_uplink_returns),
         BOTH_FAMILIES(a_sole_survivor_delays_only_its_first_reply),
         BOTH_FAMILIES(a_resumed_node_checks_before_it_replies),
         BOTH_FAMILIES(an_isolated_owner_yields_by_rank_and_never_defends),
