@@ -53,7 +53,7 @@ static void outbox_put(struct l2_interface *i, struct address *address, bool is_
     i->l2->send_at = now;
 }
 
-void l2_queue_round(struct l2 *l2, struct address *address, struct mono now)
+static void queue_round(struct l2 *l2, struct address *address, struct mono now)
 {
     MAP_EACH (&l2->interfaces, e)
         outbox_put(e->value, address, address->gratuitous_sent == 0, now);
@@ -64,7 +64,7 @@ static void collect_address(struct l2 *l2, struct ip ip, struct mono now)
     struct address *address = address_find(l2, ip);
 
     if (address != NULL)
-        l2_queue_round(l2, address, now);
+        queue_round(l2, address, now);
 }
 
 /* After the first round, skips addresses that have a burst of their own. */
@@ -86,10 +86,10 @@ static void collect_interface(struct l2 *l2, const struct burst_round *r, struct
 static void collect_all(struct l2 *l2, struct mono now)
 {
     MAP_EACH (&l2->addresses, e)
-        l2_queue_round(l2, e->value, now);
+        queue_round(l2, e->value, now);
 }
 
-void l2_follow_up(struct l2 *l2, struct address *address, struct mono now)
+static void follow_up(struct l2 *l2, struct address *address, struct mono now)
 {
     address->moved = now;
     l2->follow_at = mono_earlier(l2->follow_at, burst_follow_up(now, now));
@@ -106,7 +106,7 @@ static void collect_follow_ups(struct l2 *l2, struct mono now)
         if (mono_is_due(burst_follow_up(address->moved, l2->followed), now) &&
             !burst_has_address(l2->burst, address->ip) &&
             !guard_is_watching(l2->guard, address->ip))
-            l2_queue_round(l2, address, now);
+            queue_round(l2, address, now);
         next = mono_earlier(next, burst_follow_up(address->moved, now));
     }
     l2->followed = now;
@@ -252,7 +252,7 @@ static void defend(struct l2 *l2, struct mono now)
     }
 }
 
-void l2_arm(struct l2 *l2)
+static void arm(struct l2 *l2)
 {
     struct mono deadline = burst_deadline(l2->burst);
 
@@ -278,7 +278,7 @@ static void l2_work(struct l2 *l2, struct mono now)
         collect_follow_ups(l2, now);
     rounds_collect(l2, now);
     rounds_send(l2, now);
-    l2_arm(l2);
+    arm(l2);
 }
 
 /* --- the set of addresses --- */
@@ -399,7 +399,7 @@ static struct address *address_new(struct l2 *l2, struct ip ip)
     address->ip = ip;
     address->key = ip_key(ip);
     address->since = mono_now();
-    l2_follow_up(l2, address, address->since);
+    follow_up(l2, address, address->since);
     guard_on_begin(l2->guard, ip, address->since);
     map_put(&l2->addresses, &address->key, sizeof(address->key), address);
     addr_filter_add(ip.family == IP_V4 ? l2->arp_filter : l2->nd_filter, ip);
@@ -456,7 +456,7 @@ void l2_withdraw(struct l2 *l2, struct ip ip)
         return;
     address_withdraw(l2, address);
     addr_filter_del(ip.family == IP_V4 ? l2->arp_filter : l2->nd_filter, ip);
-    l2_arm(l2);
+    arm(l2);
 }
 
 void l2_withdraw_all(struct l2 *l2)
@@ -495,7 +495,7 @@ void l2_repeat(struct l2 *l2, struct ip ip)
     if (address == NULL)
         return;
     reclaim(l2, address, now);
-    l2_arm(l2);
+    arm(l2);
 }
 
 bool l2_has(const struct l2 *l2, struct ip ip)
@@ -527,7 +527,7 @@ static void l2_on_timer(void *arg)
     l2->armed = (struct mono){0};
     l2_work(l2, now);
     guard_work(l2->guard, now);
-    l2_arm(l2);
+    arm(l2);
 }
 
 static void l2_on_interfaces(void *arg)
@@ -559,7 +559,10 @@ int l2_new(struct l2 **ret, const struct l2_options *options, struct err *err)
     l2->interfaces_changed = options->interfaces_changed;
     l2->rival = options->rival;
     l2->arg = options->arg;
-    l2->guard = guard_new(l2, &options->guard);
+    l2->guard =
+        guard_new(l2, &options->guard,
+                  (struct guard_engine){arm, queue_round, follow_up, l2_interface_on_answered});
+    l2->on_answer = guard_on_answer;
     l2->arp_gap_ns = options->gratuitous_rate > 0 ? NS_PER_SEC / options->gratuitous_rate : 0;
     l2->burst = burst_new(options->gratuitous_interval_ns, now);
     l2->arp_filter = addr_filter_new(FILTER_ARP);
@@ -572,7 +575,7 @@ int l2_new(struct l2 **ret, const struct l2_options *options, struct err *err)
     if (r < 0)
         return r;
     l2_interfaces_refresh(l2, now);
-    l2_arm(l2);
+    arm(l2);
     *ret = TAKE(l2);
     return 0;
 }

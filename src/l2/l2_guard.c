@@ -31,7 +31,7 @@ struct check {
     uint8_t owner[MAC_LEN]; /* in OWNER_TAKEN */
     struct mono polled;
     struct reply *replies; /* owned; they wait for the result */
-    bool holds_replies;    /* no request has arrived since this node took the IP */
+    bool holds_replies;    /* nothing has shown yet that the link works */
     bool holds_round;
 };
 
@@ -45,6 +45,7 @@ struct unknown {
 
 struct guard {
     struct l2 *l2;
+    struct guard_engine engine;
     struct l2_guard_options options;
     enum l2_standing standing;
     struct map checks; /* struct ip_key -> struct check, owned */
@@ -55,10 +56,15 @@ struct guard {
 
 /* --- checks --- */
 
+static bool announces(const struct l2 *l2, struct ip ip)
+{
+    return address_find(l2, ip) != NULL;
+}
+
 static void wake(struct guard *g, struct mono at)
 {
     g->due = mono_earlier(g->due, at);
-    l2_arm(g->l2);
+    g->engine.arm(g->l2);
 }
 
 static struct check *check_find(const struct guard *g, struct ip ip)
@@ -120,7 +126,7 @@ static struct owner_tag tag_of(const struct guard *g, struct ip ip)
     bool is_connected = g->standing < L2_RESUMED;
     enum owner_rank rank = is_connected ? RANK_CONNECTED_HAS : RANK_ISOLATED_HAS;
 
-    if (!l2_has(g->l2, ip))
+    if (!announces(g->l2, ip))
         rank = is_connected ? RANK_CONNECTED_WANTS : RANK_ISOLATED_WANTS;
     else if (g->standing != L2_MAJORITY && c != NULL && c->rule != NULL)
         rank = is_connected ? RANK_CONNECTED_TOOK : RANK_ISOLATED_TOOK;
@@ -141,12 +147,11 @@ static void release(struct guard *g, struct check *c, struct address *address, s
 
         c->replies = r->next;
         if (i != NULL)
-            l2_interface_on_answered(i, c->ip,
-                                     owner_socket_send(i, c->ip.family, r->frame, r->len));
+            g->engine.answered(i, c->ip, owner_socket_send(i, c->ip.family, r->frame, r->len));
         c->holds_replies = false; /* the request has shown that the link works */
     }
     if (c->holds_round)
-        l2_queue_round(g->l2, address, now);
+        g->engine.queue_round(g->l2, address, now);
     c->holds_round = false;
 }
 
@@ -180,7 +185,7 @@ static void update_standing(struct guard *g, struct mono now)
     /* A lost node may announce our IPs unheard, and fail before this one hears it again. */
     if (before == L2_MAJORITY && lacks_peers(g)) {
         MAP_EACH (&g->l2->addresses, e)
-            l2_follow_up(g->l2, e->value, now);
+            g->engine.follow_up(g->l2, e->value, now);
     }
     wake(g, now);
 }
@@ -204,7 +209,7 @@ bool l2_is_in_doubt(struct l2 *l2, struct ip ip)
     struct mono now = mono_now();
 
     update_standing(g, now);
-    return g->standing == L2_RESUMED && l2_has(l2, ip) && awaits_check(g, check_get(g, ip), now);
+    return g->standing == L2_RESUMED && announces(l2, ip) && awaits_check(g, check_get(g, ip), now);
 }
 
 /* --- answers --- */
@@ -256,7 +261,7 @@ void l2_on_members(struct l2 *l2)
     MAP_EACH (&g->checks, e) {
         struct check *c = e->value;
 
-        if (!c->fsm.is_taken || l2_has(l2, c->ip))
+        if (!c->fsm.is_taken || announces(l2, c->ip))
             continue;
         if (g->standing == L2_MAJORITY || !is_rival(g, c->owner))
             c->fsm = (struct owner_fsm){0};
@@ -299,13 +304,15 @@ void guard_on_answer(struct guard *g, const struct owner_answer *a)
             note_owner(g, c, a->mac, now);
         return;
     }
-    if (!is_rival(g, a->mac))
+    if (!is_rival(g, a->mac)) {
+        c->holds_replies = false; /* the answer has shown that the link works */
         return;
+    }
     if (!c->fsm.is_taken)
         log_info("this node may be cut off, and leaves the IP to another node that answers for it",
                  F_S("event", "answeredElsewhere"), F_S("ip", ip_format(a->ip).s),
                  F_S("mac", mac_format(a->mac).s));
-    if (l2_has(g->l2, a->ip))
+    if (announces(g->l2, a->ip))
         g->options.checked(g->l2->arg, a->ip, false); /* frees the check */
     else
         note_owner(g, c, a->mac, now);
@@ -327,7 +334,7 @@ bool l2_may_begin(struct l2 *l2, struct ip ip, struct rule *rule)
     struct check *c;
 
     update_standing(g, now);
-    if (g->standing == L2_MAJORITY || l2_has(l2, ip))
+    if (g->standing == L2_MAJORITY || announces(l2, ip))
         return true;
     c = check_get(g, ip);
     rule_share(rule);
@@ -336,8 +343,10 @@ bool l2_may_begin(struct l2 *l2, struct ip ip, struct rule *rule)
     /* A busy caller may come back late. Its first frames then wait for another check. */
     if (mono_is_set(c->fsm.free_until))
         return true;
-    if (!c->fsm.is_taken)
+    if (!c->fsm.is_taken && !mono_is_set(c->fsm.due)) {
+        c->holds_replies = lacks_peers(g);
         check_start(g, c, first_patience(g), now);
+    }
     return false;
 }
 
@@ -345,14 +354,11 @@ void guard_on_begin(struct guard *g, struct ip ip, struct mono now)
 {
     struct check *c = g->standing != L2_MAJORITY ? check_get(g, ip) : check_find(g, ip);
 
-    if (c == NULL)
+    if (c == NULL || mono_is_set(c->fsm.free_until))
         return;
-    if (mono_is_set(c->fsm.free_until)) {
-        c->holds_replies = lacks_peers(g);
-        return;
-    }
     /* A peer has handed it over, and answers until it sees our first frame. */
     c->rule = rule_unref(c->rule);
+    c->holds_replies = false;
     owner_fsm_set_free(&c->fsm, now);
 }
 
@@ -383,7 +389,7 @@ static bool ignores_question(struct guard *g, struct ip ip, struct owner_tag ask
     /* The asker stops when it gets the answer, but hosts may have learned its MAC address. */
     if (asker.rank != RANK_ISOLATED_WANTS && asker.rank != RANK_CONNECTED_WANTS) {
         burst_address(g->l2->burst, ip, mono_now());
-        l2_arm(g->l2);
+        g->engine.arm(g->l2);
     }
     return false;
 }
@@ -442,7 +448,7 @@ void guard_watch(struct guard *g, struct ip ip, const uint8_t mac[MAC_LEN], stru
     if (is_sure(g, ip))
         note_owner(g, check_get(g, ip), mac, now);
     else
-        l2_follow_up(g->l2, address_find(g->l2, ip), now);
+        g->engine.follow_up(g->l2, address_find(g->l2, ip), now);
 }
 
 bool guard_is_watching(const struct guard *g, struct ip ip)
@@ -530,7 +536,7 @@ static void ask_some(struct guard *g, bool urgent, unsigned budgets[2], struct m
     MAP_EACH (&g->checks, e) {
         struct check *c = e->value;
         unsigned *budget = &budgets[c->ip.family == IP_V6];
-        bool is_wanted = !l2_has(g->l2, c->ip);
+        bool is_wanted = !announces(g->l2, c->ip);
 
         if (urgent != (is_wanted || c->replies != NULL))
             continue;
@@ -580,11 +586,13 @@ struct mono guard_deadline(const struct guard *g)
 
 /* --- start and end --- */
 
-struct guard *guard_new(struct l2 *l2, const struct l2_guard_options *options)
+struct guard *guard_new(struct l2 *l2, const struct l2_guard_options *options,
+                        struct guard_engine engine)
 {
     struct guard *g = xcalloc(1, sizeof(*g));
 
     g->l2 = l2;
+    g->engine = engine;
     g->options = *options;
     return g;
 }
@@ -605,7 +613,7 @@ void l2_each_taken(const struct l2 *l2, l2_taken_fn fn, void *arg)
     MAP_EACH (&l2->guard->checks, e) {
         const struct check *c = e->value;
 
-        if (c->fsm.is_taken && !l2_has(l2, c->ip))
+        if (c->fsm.is_taken && !announces(l2, c->ip))
             fn(arg, c->ip, c->owner);
     }
 }
@@ -614,5 +622,5 @@ const uint8_t *l2_taken_by(const struct l2 *l2, struct ip ip)
 {
     const struct check *c = check_find(l2->guard, ip);
 
-    return c != NULL && c->fsm.is_taken && !l2_has(l2, ip) ? c->owner : NULL;
+    return c != NULL && c->fsm.is_taken && !announces(l2, ip) ? c->owner : NULL;
 }

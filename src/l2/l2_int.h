@@ -71,7 +71,8 @@ struct l2 {
     struct map interfaces; /* uint32_t ifindex -> struct l2_interface */
     struct burst *burst;
     struct guard *guard;
-    struct routes *routes;           /* opened on demand */
+    void (*on_answer)(struct guard *g, const struct owner_answer *a); /* called by owner sockets */
+    struct routes *routes;                                            /* opened on demand */
     int64_t arp_gap_ns;              /* between paced ARP frames; 0: no limit */
     struct mono followed, follow_at; /* the last and the next search for follow-up rounds */
     struct mono send_at;   /* when to continue sending; set while an outbox is not empty */
@@ -95,6 +96,26 @@ static inline bool l2_interface_serves(const struct l2_interface *i, enum ip_fam
     return family == IP_V4 ? i->arp != NULL : i->ndp != NULL;
 }
 
+struct network_search {
+    struct ip ip;
+    bool found;
+};
+
+static inline void find_network(struct prefix network, void *arg)
+{
+    struct network_search *s = arg;
+
+    s->found = s->found || prefix_contains(network, s->ip);
+}
+
+static inline bool l2_interface_has_subnet(const struct l2_interface *i, struct ip ip)
+{
+    struct network_search s = {.ip = ip};
+
+    interfaces_each_network(i->l2->monitor, i->iface.ifindex, find_network, &s);
+    return s.found;
+}
+
 /* Whether --gratuitous-arp-rate forbids a frame now. */
 static inline bool l2_interface_is_paced(const struct l2_interface *i, enum ip_family family,
                                          struct mono now)
@@ -109,15 +130,18 @@ static inline void l2_interface_pace(struct l2_interface *i, enum ip_family fami
         i->arp_at = mono_add(now, frames * i->l2->arp_gap_ns);
 }
 
-/* --- l2.c --- */
-
-void l2_arm(struct l2 *l2); /* call it after a deadline has changed */
-void l2_queue_round(struct l2 *l2, struct address *address, struct mono now);
-void l2_follow_up(struct l2 *l2, struct address *address, struct mono now); /* burst_follow_up */
-
 /* --- l2_guard.c --- */
 
-struct guard *guard_new(struct l2 *l2, const struct l2_guard_options *options);
+/* What the guard asks its owner to do. */
+struct guard_engine {
+    void (*arm)(struct l2 *l2); /* a deadline has changed */
+    void (*queue_round)(struct l2 *l2, struct address *address, struct mono now);
+    void (*follow_up)(struct l2 *l2, struct address *address, struct mono now);
+    void (*answered)(void *interface, struct ip ip, bool sent);
+};
+
+struct guard *guard_new(struct l2 *l2, const struct l2_guard_options *options,
+                        struct guard_engine engine);
 struct guard *guard_free(struct guard *g);
 void guard_work(struct guard *g, struct mono now);
 /* Sends the questions for which clients are waiting, before repeated rounds use up the rate. */
@@ -155,6 +179,5 @@ struct l2_interface *l2_interface_free(struct l2_interface *i);
 /* Whether the address is announced on this interface. */
 bool l2_interface_announces(const struct l2_interface *i, const struct address *address);
 void l2_interface_on_answered(void *arg, struct ip ip, bool sent); /* `arg`: the interface */
-bool l2_interface_has_subnet(const struct l2_interface *i, struct ip ip);
 /* Whether it has a usable IPv6 address. Without one, IPv6 is off there or not ready yet. */
 bool l2_interface_has_v6(const struct interface *iface);

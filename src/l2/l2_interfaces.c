@@ -254,26 +254,6 @@ static void l2_interface_burst_both(struct l2_interface *i, struct mono now)
  * if its clients can hear the other one: its frames arrive here, or it is a macvlan of this one.
  */
 
-struct network_search {
-    struct ip ip;
-    bool found;
-};
-
-static void find_network(struct prefix network, void *arg)
-{
-    struct network_search *s = arg;
-
-    s->found = s->found || prefix_contains(network, s->ip);
-}
-
-bool l2_interface_has_subnet(const struct l2_interface *i, struct ip ip)
-{
-    struct network_search s = {.ip = ip};
-
-    interfaces_each_network(i->l2->monitor, i->iface.ifindex, find_network, &s);
-    return s.found;
-}
-
 bool l2_interface_announces(const struct l2_interface *i, const struct address *address)
 {
     if (!rule_allows(address->rule, i->iface.name))

@@ -66,7 +66,7 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
         if (n == -EAGAIN)
             return;
         if (n > 0 && owner_read_answer(&answer, frame, (size_t)n) && !is_own(s->l2, answer.mac))
-            guard_on_answer(s->l2->guard, &answer);
+            s->l2->on_answer(s->l2->guard, &answer);
     }
 }
 
