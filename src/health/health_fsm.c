@@ -39,8 +39,11 @@ struct mono self_health_deadline(const struct self_health *s)
 
 void self_health_resume(struct self_health *s, struct mono at)
 {
-    if (mono_before(s->back, at))
-        s->back = at;
+    if (!mono_before(s->back, at))
+        return;
+    s->back = at;
+    if (s->state == SELF_CONNECTED)
+        s->state = SELF_JUST_BACK;
 }
 
 bool self_was_alone(const struct self_health *s, struct mono now)
@@ -66,11 +69,77 @@ const char *self_state_name(enum self_state state)
 
 /* --- a peer --- */
 
-enum peer_state peer_state_of(struct peer_evidence e)
+enum { PROBE_TRIES = 4, PEERS_AT_FULL_RATE = 32 };
+
+#define PROBE_NS (250 * NS_PER_MS)
+/* A reboot follows the shutdown of the speaker within minutes. Later probes are less urgent. */
+#define REBOOT_NS (300 * NS_PER_SEC)
+#define SLOW_PROBE_NS (5 * NS_PER_SEC)
+/* A node that reboots answers before its Pods run again. So a dead node is not probed more often
+ * than Kubernetes needs to remove their endpoints. */
+#define DEAD_PROBE_NS (60 * NS_PER_SEC)
+
+static void lose_speaker(struct peer_health *p, struct mono now, enum speaker_evidence how)
 {
-    if (e.speaker_answers)
-        return e.is_unreachable ? PEER_UNREACHABLE : PEER_HEALTHY;
-    return e.kernel_answers ? PEER_SPEAKER_DOWN : PEER_DEAD;
+    bool has_answered = mono_is_set(p->answered) && mono_sub(now, p->answered) < PROBE_NS;
+
+    p->state = how == SPEAKER_LEFT || has_answered ? PEER_SPEAKER_DOWN : PEER_DEAD;
+    p->gone = p->next_probe = now;
+    p->unanswered = 0;
+}
+
+static void judge_kernel(struct peer_health *p, struct mono now, const struct self_health *self)
+{
+    if (p->state == PEER_DEAD) {
+        if (p->unanswered > 0 || mono_before(p->answered, p->gone))
+            return;
+        p->state = PEER_SPEAKER_DOWN;
+        p->next_probe = mono_add(now, PROBE_NS);
+    } else if (self->state == SELF_ISOLATED) {
+        p->unanswered = 0;
+    } else if (p->unanswered >= PROBE_TRIES && mono_is_due(p->next_probe, now)) {
+        p->state = PEER_DEAD;
+    }
+}
+
+bool peer_health_update(struct peer_health *p, struct mono now, enum speaker_evidence speaker,
+                        const struct self_health *self)
+{
+    const struct peer_health before = *p;
+
+    if (speaker < SPEAKER_LEFT) {
+        p->state = speaker == SPEAKER_STALLED       ? PEER_SPEAKER_DOWN
+                   : speaker == SPEAKER_UNREACHABLE ? PEER_UNREACHABLE
+                                                    : PEER_HEALTHY;
+        p->next_probe = (struct mono){0};
+    } else if (before.speaker < SPEAKER_LEFT) {
+        lose_speaker(p, now, speaker);
+    } else {
+        judge_kernel(p, now, self);
+    }
+    p->speaker = speaker;
+    return p->state != before.state ||
+           (speaker == SPEAKER_HELD_DOWN) != (before.speaker == SPEAKER_HELD_DOWN);
+}
+
+bool peer_health_take_probe(struct peer_health *p, struct mono now, size_t peers)
+{
+    int64_t interval_ns = PROBE_NS * (int64_t)(1 + peers / PEERS_AT_FULL_RATE);
+
+    if (!mono_is_due(p->next_probe, now))
+        return false;
+    if (p->unanswered >= PROBE_TRIES)
+        interval_ns += DEAD_PROBE_NS;
+    else if (p->unanswered++ == 0 && mono_sub(now, p->gone) >= REBOOT_NS)
+        interval_ns += SLOW_PROBE_NS;
+    p->next_probe = mono_add(now, interval_ns);
+    return true;
+}
+
+void peer_health_on_kernel(struct peer_health *p, struct mono now)
+{
+    p->answered = now;
+    p->unanswered = 0;
 }
 
 const char *peer_state_name(enum peer_state state)

@@ -62,7 +62,20 @@ bool self_may_vote(const struct self_health *s, bool overlaps_outage);
 
 const char *self_state_name(enum self_state state); /* "just-back" */
 
-/* --- a peer --- */
+/*
+ * --- a peer ---
+ *
+ * While the speaker of a node is a member, its heartbeats and reports decide. Afterwards this node
+ * probes its kernel, since the node may go on forwarding, or may reboot.
+ *
+ *   state         event                                                  next
+ *   any           its speaker is heard                                   HEALTHY or UNREACHABLE
+ *   any           its speaker stalls, or leaves gracefully               SPEAKER_DOWN
+ *   any           its speaker is lost, and its kernel has just answered  SPEAKER_DOWN
+ *   any           its speaker is lost otherwise                          DEAD
+ *   SPEAKER_DOWN  four probes in a row get no answer                     DEAD
+ *   DEAD          a probe gets an answer                                 SPEAKER_DOWN
+ */
 
 enum peer_state {
     PEER_HEALTHY,
@@ -71,11 +84,33 @@ enum peer_state {
     PEER_DEAD,
 };
 
-struct peer_evidence {
-    bool speaker_answers;
-    bool kernel_answers;
-    bool is_unreachable; /* it reports that probes of other nodes do not reach it */
+/* What heartbeats and gossip say about a speaker. From SPEAKER_LEFT on, it is gone. */
+enum speaker_evidence {
+    SPEAKER_HEARD,
+    SPEAKER_UNREACHABLE, /* heard, and it reports that probes of other nodes do not reach it */
+    SPEAKER_HELD_DOWN,   /* heard, but not for long enough after a failure */
+    SPEAKER_STALLED,     /* silent, but the answers of its kernel put off the heartbeat timeout */
+    SPEAKER_LEFT,
+    SPEAKER_MISSED, /* by the vote of the nodes that exchange heartbeats with it */
+    SPEAKER_LOST,   /* by gossip */
 };
 
-enum peer_state peer_state_of(struct peer_evidence e);
+/* Zeroed: healthy. */
+struct peer_health {
+    enum peer_state state;
+    enum speaker_evidence speaker;
+    struct mono gone;       /* when its speaker went */
+    struct mono answered;   /* the last answer of its kernel */
+    struct mono next_probe; /* unset: it has a speaker */
+    unsigned unanswered;    /* probes in a row */
+};
+
+/* Returns whether the state has changed, or a hold-down has begun or ended. Also call it at
+ * `next_probe`, and after peer_health_on_kernel for a dead peer. */
+bool peer_health_update(struct peer_health *p, struct mono now, enum speaker_evidence speaker,
+                        const struct self_health *self);
+/* Whether to probe the kernel now. All nodes do that, so it is rarer if there are many `peers`. */
+bool peer_health_take_probe(struct peer_health *p, struct mono now, size_t peers);
+void peer_health_on_kernel(struct peer_health *p, struct mono now);
+
 const char *peer_state_name(enum peer_state state); /* "speaker-down" */

@@ -26,8 +26,7 @@ struct detector {
 
     struct heartbeat_options options; /* without the name */
     uint64_t id;
-    struct patience stalls; /* of this process */
-    bool is_restarting, is_blocked;
+    bool is_blocked;
     bool has_answer; /* it is to be sent */
     struct heartbeat_question answer;
     struct mono answered; /* the last answer that we have got */
@@ -129,7 +128,7 @@ void detector_on_packet(struct detector *d, struct mono now, const uint8_t *byte
         heartbeat_on_packet(d->mesh, now, bytes, len);
 }
 
-/* --- questions and patience --- */
+/* --- questions and settings --- */
 
 /* Every node gets an answer: it may count us among its peers before we know of it. */
 static void answer(struct detector *d, const struct heartbeat_question *q)
@@ -178,13 +177,10 @@ void detector_on_question(struct detector *d, struct mono now, const uint8_t *by
         take_answer(d, now, &q);
 }
 
-/* The others wait for `count` and a half of the intervals that we name. */
-static void request_timeout(struct detector *d, int64_t timeout_ns, bool at_once)
+void detector_on_kernel(struct detector *d, struct mono now, uint64_t id)
 {
-    int64_t interval_ns = 2 * timeout_ns / (2 * d->options.count + 1);
-
-    heartbeat_name_interval(d->mesh, interval_ns, at_once);
-    ring_name_interval(d->ring, interval_ns, at_once);
+    heartbeat_on_kernel(d->mesh, now, id);
+    ring_on_kernel(d->ring, now, id);
 }
 
 void detector_set_ignored(struct detector *d, bool is_ignored)
@@ -197,21 +193,15 @@ void detector_set_no_carrier(struct detector *d, bool no_carrier)
     heartbeat_set_no_carrier(d->mesh, no_carrier);
 }
 
+/* The others wait for `count` and a half of the intervals that we name. */
 void detector_announce_restart(struct detector *d)
 {
+    int64_t interval_ns = 2 * PATIENCE_MAX_NS / (2 * d->options.count + 1);
+
     if (!d->options.is_auto)
         return;
-    d->is_restarting = true;
-    request_timeout(d, PATIENCE_MAX_NS, true);
-}
-
-/* A late timer is a stall. Those of the start, before any peer is heard, do not recur. */
-static void note_stall(struct detector *d, struct mono now)
-{
-    if (!d->options.is_auto || d->is_restarting || !mono_is_set(detector_heard(d)))
-        return;
-    patience_note(&d->stalls, now, mono_sub(now, detector_deadline(d)));
-    request_timeout(d, patience_ns(&d->stalls, now), false);
+    heartbeat_name_interval(d->mesh, interval_ns);
+    ring_name_interval(d->ring, interval_ns);
 }
 
 /* --- the clock --- */
@@ -226,7 +216,6 @@ static void end_mesh(struct detector *d, struct mono now)
 
 void detector_tick(struct detector *d, struct mono now)
 {
-    note_stall(d, now);
     end_mesh(d, now);
     if (has_mesh(d))
         heartbeat_tick(d->mesh, now);
@@ -260,6 +249,7 @@ bool detector_next(struct detector *d, struct heartbeat_datagram *ret)
         return heartbeat_next(d->mesh, ret) || ring_next(d->ring, ret);
     d->has_answer = false;
     ret->through_gossip = d->answer.head.to;
+    ret->probes_kernel = false;
     ret->len = heartbeat_question_write(ret->bytes, &d->answer, &d->options.key);
     return true;
 }

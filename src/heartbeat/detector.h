@@ -7,7 +7,7 @@
  *
  * With --fast-detect=auto, which all peers must have or lack, rings are used above
  * DETECTOR_AUTO_MESH_MAX nodes, since the cost of the mesh grows with each node. The detector then
- * answers questions, and asks the others for more patience after a stall of this process.
+ * also answers questions.
  */
 #pragma once
 
@@ -31,6 +31,8 @@ const char *detector_set_peers(struct detector *d, struct mono now,
 void detector_on_packet(struct detector *d, struct mono now, const uint8_t *bytes, size_t len);
 /* A message of the kind HEARTBEAT_QUESTION, from the gossip. */
 void detector_on_question(struct detector *d, struct mono now, const uint8_t *bytes, size_t len);
+/* An answer to heartbeat_datagram.probes_kernel. */
+void detector_on_kernel(struct detector *d, struct mono now, uint64_t id);
 
 void detector_set_ignored(struct detector *d, bool is_ignored);    /* heartbeat_set_ignored */
 void detector_set_no_carrier(struct detector *d, bool no_carrier); /* heartbeat_set_no_carrier */

@@ -81,10 +81,13 @@ static void session_act(struct heartbeat_session *s)
     struct heartbeat_datagram d;
 
     while (detector_next(s->fsm, &d)) {
-        if (d.through_gossip != 0)
-            s->options.note(s->options.arg, d.through_gossip, d.bytes, d.len);
-        else
+        if (d.through_gossip == 0) {
             session_send(s, &d);
+            continue;
+        }
+        s->options.note(s->options.arg, d.through_gossip, d.bytes, d.len);
+        if (d.probes_kernel)
+            s->options.probe_kernel(s->options.arg, d.through_gossip);
     }
     log_drops(s);
     session_arm(s);
@@ -251,6 +254,12 @@ bool heartbeat_session_take_note(struct heartbeat_session *s, const uint8_t *byt
     detector_on_question(s->fsm, mono_now(), bytes, len);
     session_act(s);
     return true;
+}
+
+void heartbeat_session_on_kernel(struct heartbeat_session *s, uint64_t id)
+{
+    detector_on_kernel(s->fsm, mono_now(), id);
+    session_act(s);
 }
 
 void heartbeat_session_set_ignored(struct heartbeat_session *s, bool is_ignored)

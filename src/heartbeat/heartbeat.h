@@ -20,6 +20,8 @@ struct heartbeat_session_options {
     bool is_auto;
     /* With `is_auto`: sends the bytes through the gossip, to the node with that heartbeat_id. */
     void (*note)(void *arg, uint64_t id, const uint8_t *bytes, size_t len);
+    /* With `is_auto`: probes the kernel of that node, for heartbeat_session_on_kernel. */
+    void (*probe_kernel)(void *arg, uint64_t id);
     void (*changed)(void *arg); /* detector_version has changed; must not free the session */
     void *arg;
 };
@@ -38,6 +40,7 @@ const char *heartbeat_session_set_peers(struct heartbeat_session *s,
 bool heartbeat_session_take_note(struct heartbeat_session *s, const uint8_t *bytes, size_t len);
 
 /* These work like their counterparts in detector.h. */
+void heartbeat_session_on_kernel(struct heartbeat_session *s, uint64_t id);
 void heartbeat_session_set_ignored(struct heartbeat_session *s, bool is_ignored);
 void heartbeat_session_set_no_carrier(struct heartbeat_session *s, bool no_carrier);
 void heartbeat_session_announce_restart(struct heartbeat_session *s);

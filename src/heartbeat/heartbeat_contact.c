@@ -32,12 +32,29 @@ void contact_end(struct heartbeat_contact *c)
         .id = c->id, .addr = c->addr, .boot = c->boot, .seq = c->seq, .patience = c->patience};
 }
 
+/* The last sign of life of the node: of its speaker, or of its kernel. */
+static struct mono last_sign(const struct heartbeat_contact *c)
+{
+    return mono_before(c->heard, c->kernel) ? c->kernel : c->heard;
+}
+
+/* Only a silence of the whole node lengthens its timeout, and only if this node was listening. */
+static void end_silence(struct heartbeat_contact *c, struct mono now, uint64_t boot)
+{
+    if (c->asks && c->met && boot == c->boot && !c->blocked && !c->is_excused)
+        patience_note(&c->patience, now, mono_sub(now, last_sign(c)) - FAST_AUTO_INTERVAL_NS);
+    c->is_excused = c->is_quiet = false;
+}
+
+static enum contact_news news_of(const struct heartbeat_contact *c)
+{
+    return c->missed || contact_is_stalled(c) ? CONTACT_BACK : CONTACT_BEATS;
+}
+
 /* A heartbeat or an answer from the process `boot`. */
 static void note_life(struct heartbeat_contact *c, struct mono now, uint64_t boot)
 {
-    if (c->asks && c->met && boot == c->boot && !c->blocked && !c->is_excused)
-        patience_note(&c->patience, now, mono_sub(now, c->heard) - FAST_AUTO_INTERVAL_NS);
-    c->is_excused = c->is_quiet = false;
+    end_silence(c, now, boot);
     if (c->missed)
         c->steady = now;
     c->missed = false;
@@ -62,7 +79,7 @@ static bool is_new_process(const struct heartbeat_contact *c, const struct heart
 enum contact_news contact_hear(struct heartbeat_contact *c, struct mono now,
                                const struct heartbeat_head *h, uint64_t boot)
 {
-    enum contact_news news = c->missed ? CONTACT_BACK : CONTACT_BEATS;
+    enum contact_news news = news_of(c);
 
     if (h->to_boot != boot) {
         note_address(c, h);
@@ -115,7 +132,7 @@ struct mono contact_missed_at(const struct heartbeat_contact *c, unsigned count)
 {
     if (!c->met || c->missed)
         return (struct mono){0};
-    return mono_add(c->heard, contact_timeout_ns(c, count));
+    return mono_add(last_sign(c), contact_timeout_ns(c, count));
 }
 
 bool contact_tick(struct heartbeat_contact *c, struct mono now, unsigned count)
@@ -124,7 +141,7 @@ bool contact_tick(struct heartbeat_contact *c, struct mono now, unsigned count)
 
     c->missed = c->missed || times_out;
     c->is_quiet =
-        c->missed || (c->asks && c->met && !c->blocked && mono_sub(now, c->heard) >= QUIET_NS);
+        c->missed || (c->asks && c->met && !c->blocked && mono_sub(now, last_sign(c)) >= QUIET_NS);
     if (mono_is_due(contact_ask_at(c), now)) {
         c->asked = now;
         c->question_due = true;
@@ -141,7 +158,7 @@ bool contact_is_accused(const struct heartbeat_contact *c, const struct self_hea
 
 struct mono contact_ask_at(const struct heartbeat_contact *c)
 {
-    struct mono late = mono_add(c->heard, LATE_NS), again;
+    struct mono late = mono_add(last_sign(c), LATE_NS), again;
 
     if (!c->asks)
         return (struct mono){0};
@@ -166,6 +183,7 @@ void contact_write_question(struct heartbeat_contact *c, struct heartbeat_datagr
 
     c->question_due = false;
     ret->through_gossip = c->id;
+    ret->probes_kernel = c->met && !c->missed && !c->blocked;
     ret->len = heartbeat_question_write(ret->bytes, &q, &own->key);
 }
 
@@ -183,7 +201,7 @@ static void count_answer(struct heartbeat_contact *c, struct mono now)
 enum contact_news contact_hear_answer(struct heartbeat_contact *c, struct mono now,
                                       const struct heartbeat_question *answer)
 {
-    enum contact_news news = !c->met ? CONTACT_EARLY : c->missed ? CONTACT_BACK : CONTACT_BEATS;
+    enum contact_news news = !c->met ? CONTACT_EARLY : news_of(c);
     uint64_t echo = answer->head.echo;
 
     if (!c->asks || echo <= (uint64_t)c->proven.ns || echo > (uint64_t)c->asked.ns)
@@ -202,12 +220,28 @@ bool contact_only_answers(const struct heartbeat_contact *c)
 
 /* --- stalls and outages --- */
 
+bool contact_hear_kernel(struct heartbeat_contact *c, struct mono now)
+{
+    bool was_stalled = contact_is_stalled(c);
+
+    if (!c->asks || !c->met || c->missed)
+        return false;
+    end_silence(c, now, c->boot);
+    c->kernel = now;
+    return contact_is_stalled(c) != was_stalled;
+}
+
+bool contact_is_stalled(const struct heartbeat_contact *c)
+{
+    return mono_is_set(c->kernel) && mono_sub(c->kernel, c->heard) >= QUIET_NS;
+}
+
 void contact_excuse(struct heartbeat_contact *c, struct mono now, int64_t stall_ns)
 {
-    struct mono shifted = mono_add(c->heard, stall_ns);
+    struct mono *sign = mono_before(c->heard, c->kernel) ? &c->kernel : &c->heard;
 
     if (c->met && !c->missed)
-        c->heard = mono_before(now, shifted) ? now : shifted;
+        *sign = mono_earlier(now, mono_add(*sign, stall_ns));
 }
 
 int64_t heartbeat_hold_ns(uint8_t level)

@@ -24,6 +24,10 @@
  *   open     for 1 s it answers that it sends           blocked: ask once a second
  *            heartbeats, and none is accepted
  *   blocked  20 heartbeats without such an answer       open
+ *
+ * A probe of the peer's kernel goes with each of these questions. While the kernel answers, the
+ * node still forwards traffic, so the timeout starts again. A forged answer cannot prevent a
+ * failover: gossip removes a silent peer regardless.
  */
 #pragma once
 
@@ -59,6 +63,7 @@ struct heartbeat_contact {
     bool blocked;        /* it lives, but its heartbeats do not arrive */
     unsigned answers;    /* since the last heartbeat */
     unsigned beats;      /* since the last answer */
+    struct mono kernel;  /* the last answer of its kernel */
     struct mono asked;   /* the last question */
     struct mono proven;  /* the last question that it has answered */
     struct mono unheard; /* the first of `answers` */
@@ -74,7 +79,7 @@ enum contact_news {
     CONTACT_OLD,    /* replayed, or out of order */
     CONTACT_EARLY,  /* from a process that has not heard us yet */
     CONTACT_BEATS,  /* as expected */
-    CONTACT_BACK,   /* the peer was missed until now */
+    CONTACT_BACK,   /* the peer was missed or stalled until now */
     CONTACT_IS_MET, /* first accepted heartbeat of that process */
 };
 
@@ -102,6 +107,11 @@ struct mono contact_ask_at(const struct heartbeat_contact *c);
 /* Processes an answer to this process. CONTACT_EARLY: the peer is not met. */
 enum contact_news contact_hear_answer(struct heartbeat_contact *c, struct mono now,
                                       const struct heartbeat_question *answer);
+
+/* The peer's kernel has answered a probe. Returns whether contact_is_stalled has changed. */
+bool contact_hear_kernel(struct heartbeat_contact *c, struct mono now);
+/* The peer's kernel has answered for longer than its speaker may be silent. */
+bool contact_is_stalled(const struct heartbeat_contact *c);
 
 /* Since its last heartbeat it has answered, and then a later question: it may soon be blocked. */
 bool contact_only_answers(const struct heartbeat_contact *c);
@@ -137,6 +147,7 @@ struct heartbeat_peer {
 
 struct heartbeat_datagram {
     uint64_t through_gossip; /* not 0: to the gossip of the node with this id, instead of `to` */
+    bool probes_kernel;      /* with `through_gossip`: also probe the kernel of that node */
     struct heartbeat_addr to;
     uint8_t bytes[HEARTBEAT_PACKET_MAX];
     size_t len;
@@ -147,8 +158,9 @@ void contact_write_question(struct heartbeat_contact *c, struct heartbeat_datagr
                             const struct heartbeat_options *own, enum heartbeat_kind about);
 
 struct heartbeat_view {
-    bool met;    /* we exchange heartbeats with its present process */
-    bool missed; /* by us */
+    bool met;        /* we exchange heartbeats with its present process */
+    bool missed;     /* by us */
+    bool is_stalled; /* contact_is_stalled */
     bool out;
     struct mono heard; /* last heartbeat, or start of silence as peers report it; unset: unknown */
     uint8_t level;

@@ -145,7 +145,7 @@ static enum vote vote_of(const struct heartbeat *h, const struct node *judge, si
         return !s->c.met                             ? VOTE_NONE
                : contact_is_accused(&s->c, &h->self) ? VOTE_MISSES
                                                      : VOTE_HEARS;
-    if (!judge->c.met)
+    if (!judge->c.met || (contact_is_stalled(&judge->c) && !judge->c.missed))
         return VOTE_NONE;
     /* The vote of a judge that is itself silent does not count against other nodes. */
     return judge->votes[subject] == VOTE_MISSES && judge->c.missed ? VOTE_HEARS
@@ -183,6 +183,8 @@ static void put_out(struct heartbeat *h, struct mono now)
     for (size_t i = 0; i < h->used; i++) {
         struct node *n = &h->nodes[i];
 
+        if (node_is_out(n) && contact_is_stalled(&n->c))
+            n->c.steady = now; /* it could not take its addresses back */
         if (!n->present || !is_missed(h, i))
             continue;
         n->c.steady = now;
@@ -371,6 +373,15 @@ static struct node *node_find(struct heartbeat *h, uint64_t id)
     return NULL;
 }
 
+static bool has_peers(const struct heartbeat *h)
+{
+    for (size_t i = 1; i < h->used; i++) {
+        if (h->nodes[i].present)
+            return true;
+    }
+    return false;
+}
+
 static size_t slot_of(const struct heartbeat *h, const struct node *n)
 {
     return (size_t)(n - h->nodes);
@@ -444,6 +455,8 @@ bool heartbeat_set_peers(struct heartbeat *h, struct mono now, const struct hear
 
     if (!fits)
         count = 0;
+    if (!has_peers(h))
+        h->pace.next = now; /* the timer was off, which is no stall */
     for (size_t i = 1; i < h->used; i++) {
         if (h->nodes[i].present && !is_listed(&h->nodes[i], peers, count))
             node_leave(h, &h->nodes[i], now);
@@ -621,11 +634,20 @@ bool heartbeat_on_answer(struct heartbeat *h, struct mono now,
     return true;
 }
 
+void heartbeat_on_kernel(struct heartbeat *h, struct mono now, uint64_t id)
+{
+    struct node *n = node_find(h, id);
+
+    note_stall(h, now);
+    h->version += n != NULL && contact_hear_kernel(&n->c, now);
+    verdicts_update(h, now);
+}
+
 /* --- the clock --- */
 
 struct mono heartbeat_deadline(const struct heartbeat *h)
 {
-    struct mono deadline = pace_deadline(&h->pace);
+    struct mono deadline = has_peers(h) ? pace_deadline(&h->pace) : (struct mono){0};
 
     for (size_t i = 1; i < h->used; i++) {
         deadline = mono_earlier(deadline, contact_missed_at(&h->nodes[i].c, h->options.count));
@@ -679,11 +701,10 @@ void heartbeat_set_no_carrier(struct heartbeat *h, bool no_carrier)
 
 /* --- sending --- */
 
-void heartbeat_name_interval(struct heartbeat *h, int64_t interval_ns, bool at_once)
+void heartbeat_name_interval(struct heartbeat *h, int64_t interval_ns)
 {
     h->named_interval_ns = interval_ns;
-    if (at_once)
-        send_to_all(h);
+    send_to_all(h);
 }
 
 static struct heartbeat_entry entry_of(const struct heartbeat *h, const struct node *n)
@@ -768,6 +789,7 @@ bool heartbeat_view(const struct heartbeat *h, uint64_t id, struct heartbeat_vie
     *ret = (struct heartbeat_view){
         .met = n->c.met, .missed = n->c.missed, .out = node_is_out(n), .level = n->level};
     if (n->c.met) {
+        ret->is_stalled = contact_is_stalled(&n->c);
         ret->heard = n->c.heard;
         ret->timeout_ns = contact_timeout_ns(&n->c, h->options.count);
     }

@@ -46,9 +46,11 @@ void heartbeat_on_packet(struct heartbeat *h, struct mono now, const uint8_t *by
 /* An answer that is addressed to this process. False if it is dropped. */
 bool heartbeat_on_answer(struct heartbeat *h, struct mono now,
                          const struct heartbeat_question *answer);
+/* The kernel of the node with that heartbeat_id has answered a probe. */
+void heartbeat_on_kernel(struct heartbeat *h, struct mono now, uint64_t id);
 /* Changes the interval that heartbeats name, and so the timeout of the others. They are sent as
- * often as before; `at_once`: also now. */
-void heartbeat_name_interval(struct heartbeat *h, int64_t interval_ns, bool at_once);
+ * often as before, and also now. */
+void heartbeat_name_interval(struct heartbeat *h, int64_t interval_ns);
 
 /* While the caller ignores the verdicts, a node is back when it was heard for an interval. */
 void heartbeat_set_ignored(struct heartbeat *h, bool is_ignored);
@@ -57,8 +59,8 @@ void heartbeat_set_ignored(struct heartbeat *h, bool is_ignored);
 void heartbeat_set_no_carrier(struct heartbeat *h, bool no_carrier);
 const struct self_health *heartbeat_self(const struct heartbeat *h);
 
-/* Call it at heartbeat_deadline, which is always set, after heartbeat_on_packet for all datagrams
- * that have arrived. */
+/* Call it at heartbeat_deadline, which is unset without peers, after heartbeat_on_packet for all
+ * datagrams that have arrived. */
 void heartbeat_tick(struct heartbeat *h, struct mono now);
 /* Only sends heartbeats that are due. Call it instead if there may be more datagrams to read: a
  * flood must not keep us from sending. */

@@ -559,6 +559,15 @@ bool ring_on_answer(struct ring *r, struct mono now, const struct heartbeat_ques
     return news != CONTACT_OLD;
 }
 
+void ring_on_kernel(struct ring *r, struct mono now, uint64_t id)
+{
+    struct contact *n = contact_find(r, id);
+
+    r->now = now;
+    note_stall(r, now);
+    r->version += n != NULL && contact_hear_kernel(&n->c, now);
+}
+
 /* --- the clock --- */
 
 struct mono ring_deadline(const struct ring *r)
@@ -648,11 +657,10 @@ void ring_tick(struct ring *r, struct mono now)
 
 /* --- sending --- */
 
-void ring_name_interval(struct ring *r, int64_t interval_ns, bool at_once)
+void ring_name_interval(struct ring *r, int64_t interval_ns)
 {
     r->named_interval_ns = interval_ns;
-    if (at_once)
-        send_to_all(r);
+    send_to_all(r);
 }
 
 /* Increases with each datagram and follows the wall clock, since it also orders verdicts. */
@@ -785,6 +793,7 @@ bool ring_view(const struct ring *r, uint64_t id, struct heartbeat_view *ret)
     if (n != NULL && n->c.met) {
         view.met = true;
         view.missed = n->c.missed;
+        view.is_stalled = contact_is_stalled(&n->c);
         view.heard = n->c.heard;
         view.timeout_ns = contact_timeout_ns(&n->c, r->options.count);
     }

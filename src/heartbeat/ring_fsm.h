@@ -40,7 +40,8 @@ void ring_set_peers(struct ring *r, struct mono now, const struct heartbeat_peer
 /* These work like their counterparts in heartbeat_fsm.h. */
 void ring_on_packet(struct ring *r, struct mono now, const uint8_t *bytes, size_t len);
 bool ring_on_answer(struct ring *r, struct mono now, const struct heartbeat_question *answer);
-void ring_name_interval(struct ring *r, int64_t interval_ns, bool at_once);
+void ring_on_kernel(struct ring *r, struct mono now, uint64_t id);
+void ring_name_interval(struct ring *r, int64_t interval_ns);
 const struct self_health *ring_self(const struct ring *r);
 bool ring_is_blocked(const struct ring *r);
 void ring_tick(struct ring *r, struct mono now);

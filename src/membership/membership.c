@@ -10,6 +10,7 @@
 #include "base/mono.h"
 #include "base/timer.h"
 #include "heartbeat/heartbeat.h"
+#include "membership/peer_states.h"
 #include "membership/roster.h"
 #include "net/tcp.h"
 
@@ -31,7 +32,9 @@ struct membership {
     struct gossip_session *gossip;
     struct heartbeat_session *heartbeat; /* NULL: no fast detection */
     struct roster *roster;
+    struct kernel_probes *probes;
     struct self_health self;
+    struct peer_states states;
     struct member_meta own;
     struct ip at;              /* our address for the others */
     struct gossip_addr *peers; /* owned */
@@ -125,6 +128,15 @@ static void send_question(void *arg, uint64_t id, const uint8_t *bytes, size_t l
         membership_note(m, to->name, bytes, len);
 }
 
+static void probe_kernel(void *arg, uint64_t id)
+{
+    struct membership *m = arg;
+    const struct roster_member *to = roster_find_id(m->roster, id);
+
+    if (to != NULL)
+        kernel_probes_send(m->probes, to->name, (struct endpoint){to->addr.ip, to->addr.port});
+}
+
 static const char *set_heartbeat_peers(struct membership *m)
 {
     size_t count;
@@ -149,7 +161,7 @@ static void update_fast(struct membership *m)
     report(m);
 }
 
-/* --- whether our own node counts as alive --- */
+/* --- the health of this node and of its peers --- */
 
 /* Whether the network of the gossip has no carrier. */
 static bool cuts_gossip(const struct membership *m, const struct member_interfaces *l)
@@ -199,8 +211,21 @@ static void settle(struct membership *m)
     if (roster_settle(m->roster, now))
         report(m);
     update_self(m, now);
+    if (peer_states_update(&m->states, now, &m->self))
+        report(m);
     timer_at(&m->settle,
-             mono_earlier(roster_deadline(m->roster, now), self_health_deadline(&m->self)));
+             mono_earlier(roster_deadline(m->roster, now),
+                          mono_earlier(self_health_deadline(&m->self), m->states.deadline)));
+}
+
+static void on_kernel(void *arg, const char *node, bool is_listening)
+{
+    struct membership *m = arg;
+
+    if (peer_states_on_kernel(&m->states, mono_now(), node))
+        settle(m);
+    if (m->heartbeat != NULL && (is_listening || m->options.outlives_speaker))
+        heartbeat_session_on_kernel(m->heartbeat, heartbeat_id(node));
 }
 
 static void on_settle(void *arg)
@@ -453,6 +478,29 @@ bool membership_has_resumed(const struct membership *m, int64_t ns)
     return mono_is_set(ended) && mono_sub(now, ended) < ns;
 }
 
+bool membership_any_is_dead(const struct membership *m)
+{
+    const struct self_evidence kernels = {.heard = m->states.peers.count - m->states.dead,
+                                          .lost = m->states.dead};
+
+    return kernels.lost > 0 && !self_evidence_isolates(kernels);
+}
+
+bool membership_is_dead(const struct membership *m, const char *node)
+{
+    enum peer_state state;
+
+    return membership_any_is_dead(m) && peer_states_find(&m->states, node, &state) &&
+           state == PEER_DEAD;
+}
+
+void membership_set_node_check(struct membership *m, bool (*exists)(void *arg, const char *node),
+                               void *arg)
+{
+    m->states.exists = exists;
+    m->states.exists_arg = arg;
+}
+
 bool membership_loss(const struct membership *m, const char *node, bool *ret_has_left,
                      int64_t *ret_silent_ns)
 {
@@ -534,9 +582,9 @@ static void each_member(const struct roster_member *r, void *arg)
                                 .last_heartbeat_age_ns = -1};
     struct heartbeat_view v;
 
-    if (e->m->heartbeat != NULL &&
-        detector_view(heartbeat_session_state(e->m->heartbeat), heartbeat_id(r->name), &v) &&
-        v.met) {
+    if (!peer_states_find(&e->m->states, r->name, &p.state))
+        p.state = r->is_self || p.alive ? PEER_HEALTHY : PEER_DEAD;
+    if (roster_heartbeats(e->m->roster, r->name, &v)) {
         p.fast = true;
         p.last_heartbeat_age_ns = mono_sub(e->now, v.heard);
         p.timeout_ns = v.timeout_ns;
@@ -705,6 +753,8 @@ struct membership *membership_free(struct membership *m)
     if (m->gossip != NULL)
         log_info("memberlist shutdown");
     gossip_session_free(m->gossip);
+    peer_states_done(&m->states);
+    kernel_probes_free(m->probes);
     roster_free(m->roster);
     free(m->peers);
     free(m);
@@ -767,6 +817,7 @@ static int open_heartbeat(struct membership *m, struct err *err)
         .count = o->fast.count,
         .is_auto = o->fast.is_auto,
         .note = send_question,
+        .probe_kernel = probe_kernel,
         .changed = on_heartbeat,
         .arg = m,
     };
@@ -801,6 +852,8 @@ int membership_new(struct membership **ret, const struct membership_options *opt
     m->id = heartbeat_id(options->node);
     m->roster = roster_new(mono_now());
     m->self = SELF_HEALTH_INIT;
+    m->probes = kernel_probes_new(options->base, on_kernel, m);
+    m->states = (struct peer_states){.roster = m->roster, .probes = m->probes};
     watch(m);
     r = open_gossip(m, err);
     if (r == 0 && options->fast.is_auto)

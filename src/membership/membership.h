@@ -23,8 +23,11 @@ struct membership_options {
     const uint8_t *secret;   /* the unchanged bytes of the file; copied */
     size_t secret_len;       /* 0: no encryption */
     struct fast_detect fast; /* heartbeats use the port after that of gossip */
-    /* The live nodes, or their interfaces, have changed. Called once for all changes of a round of
-     * the loop, before the loop sleeps. Must not free the membership. */
+    /* Nodes go on forwarding when their speaker exits, as with kube-proxy. So a speaker that has
+     * crashed gets as much time to restart as gossip allows. */
+    bool outlives_speaker;
+    /* The live nodes, their health or their interfaces have changed. Called once for all changes of
+     * a round of the loop, before the loop sleeps. Must not free the membership. */
     void (*changed)(void *arg);
     /* A member that we had regarded as dead is back, or this node was regarded so. Meanwhile
      * another node may have announced our addresses, so that hosts still send to it. Called half a
@@ -75,6 +78,14 @@ struct self_health membership_self(const struct membership *m);
 /* A stall of this process ended less than `ns` ago. It may not have read yet what it missed. */
 bool membership_has_resumed(const struct membership *m, int64_t ns);
 
+/* Whether neither the speaker nor the kernel of a node answers. A node whose speaker this one has
+ * never heard is not dead. None is while most seem dead, since the fault is then probably ours. */
+bool membership_is_dead(const struct membership *m, const char *node);
+bool membership_any_is_dead(const struct membership *m);
+/* A node without a speaker is probed until `exists` says that it has left the cluster. */
+void membership_set_node_check(struct membership *m, bool (*exists)(void *arg, const char *node),
+                               void *arg);
+
 /* Reports how a node was lost; returns false if it is alive or unknown. *ret_silent_ns: time since
  * it was last heard; -1 if it sent a leave message, or if that is not known within half a second.
  */
@@ -118,6 +129,7 @@ void membership_leave(struct membership *m, void (*left)(void *arg), void *arg);
 struct membership_peer {
     const char *node;
     struct gossip_addr addr;
+    enum peer_state state;
     bool alive, fast;          /* fast: exchanges heartbeats with us */
     bool is_kept_out;          /* not alive: it is back after a failure, but not for long enough */
     const char *fast_obstacle; /* roster_obstacle_at */

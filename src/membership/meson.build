@@ -1,9 +1,11 @@
 lib_membership = static_library('membership',
   files(
+    'kernel_probes.c',
     'member_features.c',
     'member_wire.c',
     'membership.c',
     'membership_options.c',
+    'peer_states.c',
     'roster.c',
   ),
   dependencies: [gossip, heartbeat, model],

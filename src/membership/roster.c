@@ -457,6 +457,27 @@ bool roster_is_unsure(const struct roster *r)
     return !r->settled;
 }
 
+bool roster_heartbeats(const struct roster *r, const char *name, struct heartbeat_view *ret)
+{
+    const struct node *n = node_find(r, name);
+
+    return n != NULL && r->detector != NULL && detector_view(r->detector, n->id, ret) && ret->met;
+}
+
+enum speaker_evidence roster_speaker(const struct roster *r, const char *name)
+{
+    const struct node *n = node_find(r, name);
+    struct heartbeat_view v;
+
+    if (n == NULL || !n->live)
+        return n != NULL && n->farewell ? SPEAKER_LEFT : SPEAKER_LOST;
+    if (!roster_is_alive(r, name))
+        return roster_is_kept_out(r, name) ? SPEAKER_HELD_DOWN : SPEAKER_MISSED;
+    if (roster_heartbeats(r, name, &v) && v.is_stalled)
+        return SPEAKER_STALLED;
+    return n->meta.interfaces.unreachable.count > 0 ? SPEAKER_UNREACHABLE : SPEAKER_HEARD;
+}
+
 /* Gossip forgets a member half a minute after it has left, and the roster later. */
 static bool has_left_at(const struct roster *r, struct gossip_addr addr)
 {

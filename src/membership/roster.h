@@ -79,6 +79,11 @@ bool roster_is_returning(const struct roster *r, const char *name);
 bool roster_is_kept_out(const struct roster *r, const char *name);
 bool roster_is_unsure(const struct roster *r); /* our own node waits for the others */
 
+/* What is known about the speaker of another node. An unknown one is SPEAKER_LOST. */
+enum speaker_evidence roster_speaker(const struct roster *r, const char *name);
+/* Returns false unless this node exchanges heartbeats with that one. */
+bool roster_heartbeats(const struct roster *r, const char *name, struct heartbeat_view *ret);
+
 /* How many of the other speakers this node hears, and how many it has lost. `peers` are the
  * addresses at which speakers should be. Nothing is lost while a new process waits for them. */
 struct self_evidence roster_evidence(const struct roster *r, struct mono now,

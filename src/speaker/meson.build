@@ -1,6 +1,5 @@
 lib_speaker = static_library('speaker',
   files(
-    'dead_nodes.c',
     'diversion.c',
     'port_record.c',
     'report_budget.c',

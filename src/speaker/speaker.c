@@ -173,7 +173,7 @@ static int read_membership(struct membership_options *ret, struct membership_sec
     };
     int r;
 
-    *ret = (struct membership_options){.bind = o->bind, .fast = o->fast};
+    *ret = (struct membership_options){.bind = o->bind, .fast = o->fast, .outlives_speaker = true};
     r = membership_files_read(ret, secret, &files, err);
     if (r < 0)
         return err_wrap(err, "failed to read memberlist %s",

@@ -174,7 +174,6 @@ struct report_budget {
 };
 
 struct discovery;
-struct dead_nodes;
 
 struct speaker {
     const struct speaker_options *options;
@@ -205,8 +204,8 @@ struct speaker {
     struct service_list dirty;
     struct edits edits;
 
-    struct dead_nodes *dead_nodes; /* NULL: they are not avoided */
-    struct timer linger;           /* runs while diversions linger */
+    const struct membership *dead_nodes; /* says which nodes to avoid; NULL: none are */
+    struct timer linger;                 /* runs while diversions linger */
 
     struct report *unreported, **unreported_tail;
     struct timer report_timer;
@@ -255,7 +254,6 @@ void speaker_feed_done(struct speaker *sp);
 
 void speaker_rules_start(struct speaker *sp); /* before the first object is read */
 void speaker_rules_done(struct speaker *sp);
-void speaker_rules_on_members(struct speaker *sp);
 void speaker_rules_put(struct speaker *sp, struct speaker_service *s, struct arena *a);
 
 /* --- Events on Services: speaker_events.c --- */

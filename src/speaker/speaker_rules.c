@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tells net/address_rules what each Service needs, after each of its evaluations. */
 #include "base/mem.h"
-#include "speaker/dead_nodes.h"
 #include "speaker/diversion.h"
 #include "speaker/speaker_int.h"
 
@@ -27,36 +26,24 @@ static bool node_exists(void *arg, const char *node)
 
 static bool is_dead(const void *arg, const char *node)
 {
-    return dead_nodes_has(arg, node);
+    return membership_is_dead(arg, node);
 }
 
 void speaker_rules_start(struct speaker *sp)
 {
-    const struct dead_nodes_options how = {
-        .base = sp->base,
-        .node = sp->options->node,
-        .membership = announcer_membership(sp->announcer),
-        .changed = evaluate_all,
-        .exists = node_exists,
-        .arg = sp,
-    };
+    struct membership *members = announcer_membership(sp->announcer);
 
     sp->services.keeps_ports = announcer_address_rules(sp->announcer) != NULL;
     timer_init(&sp->linger, sp->base, LOOP_PRIORITY_USUAL, evaluate_all, sp);
-    if (sp->options->avoids_dead_nodes && how.membership != NULL)
-        sp->dead_nodes = dead_nodes_new(&how);
+    if (members != NULL)
+        membership_set_node_check(members, node_exists, sp);
+    if (sp->options->avoids_dead_nodes)
+        sp->dead_nodes = members;
 }
 
 void speaker_rules_done(struct speaker *sp)
 {
     timer_stop(&sp->linger);
-    sp->dead_nodes = dead_nodes_free(sp->dead_nodes);
-}
-
-void speaker_rules_on_members(struct speaker *sp)
-{
-    if (sp->dead_nodes != NULL)
-        dead_nodes_on_members(sp->dead_nodes);
 }
 
 /* `q` NULL: nothing is to be diverted, whatever the endpoints are. */
@@ -82,8 +69,8 @@ static struct address_wish ports_of(struct speaker *sp, struct speaker_service *
         .arg = sp->dead_nodes,
     };
     const struct service *service = &q.service->service;
-    const bool may_divert =
-        s->announced.protocols != 0 && !s->record->is_local && dead_nodes_any(sp->dead_nodes);
+    const bool may_divert = s->announced.protocols != 0 && !s->record->is_local &&
+                            sp->dead_nodes != NULL && membership_any_is_dead(sp->dead_nodes);
     struct address_port *ports =
         arena_calloc(a, service->ingress_count * service->port_count, sizeof(*ports));
     size_t count = 0;

@@ -120,6 +120,7 @@ static void add_member(const struct membership_peer *p, void *arg)
         json_pack("{s:s, s:s, s:i, s:b, s:b}", "node", p->node, "address", ip_format(p->addr.ip).s,
                   "port", (int)p->addr.port, "alive", p->alive, "fast", p->fast);
 
+    json_object_set_new(entry, "state", json_string(peer_state_name(p->state)));
     if (p->last_heartbeat_age_ns >= 0)
         json_object_set_new(entry, "heartbeatAgeMs",
                             json_integer(p->last_heartbeat_age_ns / NS_PER_MS));

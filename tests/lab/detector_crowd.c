@@ -24,6 +24,7 @@ struct node {
     uint64_t version;    /* detector version at the last check */
     bool is_told;        /* it was told that it is considered failed */
     bool is_obstructed;
+    bool kernel_answers;
     bool closed_in, closed_out;
     bool has_seen; /* the verdict that crowd_until waits for */
 };
@@ -84,6 +85,8 @@ static void act(struct crowd *c, size_t i)
 
         if (is_gossip || !(n->closed_out || c->nodes[p.to].closed_in))
             sim_net_send(c->net, &p);
+        if (is_gossip && h.probes_kernel && c->nodes[p.to].kernel_answers)
+            detector_on_kernel(n->d, sim_net_now(c->net), h.through_gossip);
     }
     sim_net_set_timer(c->net, i, detector_deadline(n->d));
     if (n->version == detector_version(n->d))
@@ -262,6 +265,16 @@ void crowd_silence(struct crowd *c, size_t node)
 {
     c->nodes[node].d = detector_free(c->nodes[node].d);
     c->running--;
+}
+
+void crowd_set_kernel(struct crowd *c, size_t node, bool answers)
+{
+    c->nodes[node].kernel_answers = answers;
+}
+
+struct detector *crowd_detector(struct crowd *c, size_t node)
+{
+    return c->nodes[node].d;
 }
 
 void crowd_bury(struct crowd *c, size_t node)

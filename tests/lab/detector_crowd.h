@@ -35,6 +35,10 @@ size_t crowd_any(struct crowd *c); /* a random running node */
 void crowd_join(struct crowd *c);
 /* Stops the node. Gossip still considers it alive. */
 void crowd_silence(struct crowd *c, size_t node);
+/* Whether the node's kernel answers probes, even while its process is stalled or stopped. At first
+ * none does, so that a stall is a freeze of the whole machine. */
+void crowd_set_kernel(struct crowd *c, size_t node, bool answers);
+struct detector *crowd_detector(struct crowd *c, size_t node);
 /* Makes gossip declare a silent node failed. Returns when all nodes know. */
 void crowd_bury(struct crowd *c, size_t node);
 /* Restarts a silent node, with its clock off by `clock_error_us`. */

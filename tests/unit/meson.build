@@ -193,6 +193,7 @@ foreach name, deps : {
   'manifest/kustomize': [manifest],
   'manifest/manifest': [manifest],
   'manifest/manifest_cache': [wrapped_time, manifest],
+  'health/health_fsm': [health],
   'heartbeat/detector': [detector_crowd],
   'heartbeat/detector_auto': [detector_crowd],
   'gossip/gossip_cluster': [gossip_sim],

@@ -93,18 +93,95 @@ static void stalls_lengthen_the_timeout_for_a_while(void **state)
     }
 }
 
-/* The node tells it: the other one has not seen the stall. */
-static void a_node_knows_its_own_stalls(void **state)
+static void a_stall_on_a_live_kernel_changes_nothing(void **state)
 {
-    CLEANUP(crowd_freep) struct crowd *c = lan(2);
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
+        CLEANUP(crowd_freep) struct crowd *c = lan(sizes[i]);
+
+        crowd_set_kernel(c, 0, true);
+        for (int64_t ns = 500 * MS; ns <= 2 * SEC; ns *= 2) {
+            sim_net_stall(crowd_net(c), 0, ns);
+            assert_int_equal(crowd_until(c, 0, true, 3 * SEC).first_ns, -1);
+        }
+        crowd_set_kernel(c, 0, false);
+        expect_detected(c, 250 * MS, 365 * MS);
+    }
+}
+
+static void a_node_that_dies_after_its_speaker_is_out_fast(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
+        CLEANUP(crowd_freep) struct crowd *c = lan(sizes[i]);
+
+        crowd_set_kernel(c, 0, true);
+        crowd_silence(c, 0);
+        assert_int_equal(crowd_until(c, 0, true, 2 * SEC).first_ns, -1);
+        crowd_set_kernel(c, 0, false);
+        assert_in_range(crowd_until(c, 0, true, 6 * SEC).all_ns, 200 * MS, 365 * MS);
+    }
+}
+
+static void a_crashed_speaker_does_not_block_a_vote(void **state)
+{
+    CLEANUP(crowd_freep) struct crowd *c = lan(3);
 
     (void)state;
-    sim_net_stall(crowd_net(c), 0, 240 * MS);
-    crowd_pass(c, 1 * SEC, NULL);
+    crowd_set_kernel(c, 1, true);
     crowd_silence(c, 1);
-    crowd_restart(c, 1, 0);
     crowd_pass(c, 1 * SEC, NULL);
-    expect_detected(c, 400 * MS, 820 * MS);
+    crowd_silence(c, 0);
+    assert_in_range(crowd_until(c, 0, true, 6 * SEC).all_ns, 250 * MS, 365 * MS);
+}
+
+static void outages_in_turn_are_detected_equally_fast(void **state)
+{
+    static const size_t counts[] = {3, 5, DETECTOR_AUTO_MESH_MAX + 1};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(counts); i++) {
+        CLEANUP(crowd_freep) struct crowd *c = lan(counts[i]);
+
+        for (size_t n = 0; n < counts[i]; n++) {
+            sim_net_set_side(crowd_net(c), n, 1);
+            assert_in_range(crowd_until(c, n, true, 6 * SEC).all_ns, 250 * MS, 365 * MS);
+            crowd_pass(c, 1 * SEC, NULL);
+            sim_net_set_side(crowd_net(c), n, 0);
+            crowd_pass(c, 9 * SEC, NULL);
+        }
+    }
+}
+
+/* After its freeze, node 1 has the longer timeout, so only node 0 is missed during the flap. */
+static void a_flapping_node_does_not_put_its_only_peer_out(void **state)
+{
+    (void)state;
+    for (int notices = 0; notices <= 1; notices++) {
+        CLEANUP(crowd_freep) struct crowd *c = lan(2);
+        uint64_t alarms;
+
+        sim_net_stall(crowd_net(c), 1, 1500 * MS);
+        crowd_pass(c, 7 * SEC, NULL);
+        alarms = crowd_alarms(c);
+        sim_net_set_side(crowd_net(c), 1, 1);
+        detector_set_no_carrier(crowd_detector(c, 1), notices);
+        crowd_pass(c, 2500 * MS, NULL);
+        assert_int_equal(crowd_errors(c), notices ? 0 : 1);
+        sim_net_set_side(crowd_net(c), 1, 0);
+        detector_set_no_carrier(crowd_detector(c, 1), false);
+        crowd_pass(c, 300 * MS, NULL);
+        assert_int_equal(crowd_alarms(c), alarms);
+        assert_int_equal(crowd_errors(c), 0);
+    }
+}
+
+static void a_node_without_peers_needs_no_timer(void **state)
+{
+    CLEANUP(crowd_freep) struct crowd *c = lan(1);
+
+    (void)state;
+    assert_false(mono_is_set(detector_deadline(crowd_detector(c, 0))));
 }
 
 /* Of two or three nodes, the vote of the one that was stalled is needed. */
@@ -218,7 +295,12 @@ int main(void)
         cmocka_unit_test(large_clusters_cost_little),
         cmocka_unit_test(loss_puts_nobody_out),
         cmocka_unit_test(stalls_lengthen_the_timeout_for_a_while),
-        cmocka_unit_test(a_node_knows_its_own_stalls),
+        cmocka_unit_test(a_stall_on_a_live_kernel_changes_nothing),
+        cmocka_unit_test(a_node_that_dies_after_its_speaker_is_out_fast),
+        cmocka_unit_test(a_crashed_speaker_does_not_block_a_vote),
+        cmocka_unit_test(outages_in_turn_are_detected_equally_fast),
+        cmocka_unit_test(a_flapping_node_does_not_put_its_only_peer_out),
+        cmocka_unit_test(a_node_without_peers_needs_no_timer),
         cmocka_unit_test(a_stall_does_not_delay_the_verdict_about_another),
         cmocka_unit_test(a_closed_port_puts_nobody_out),
         cmocka_unit_test(a_node_returns_behind_a_closed_port),

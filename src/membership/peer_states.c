@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "membership/peer_states.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+
+#include <stdlib.h>
+
+struct peer {
+    char *name; /* owned */
+    struct endpoint at;
+    struct peer_health health;
+};
+
+static void peer_free(struct peer_states *s, struct peer *p)
+{
+    (void)map_del_str(&s->peers, p->name); /* it is `p` */
+    free(p->name);
+    free(p);
+}
+
+void peer_states_done(struct peer_states *s)
+{
+    MAP_EACH (&s->peers, e)
+        peer_free(s, e->value);
+    map_done(&s->peers);
+}
+
+/* --- the log --- */
+
+static const char *evidence_text(const struct peer_health *h)
+{
+    bool is_dead = h->state == PEER_DEAD;
+
+    switch (h->speaker) {
+    case SPEAKER_HEARD:
+        return "its speaker responds";
+    case SPEAKER_UNREACHABLE:
+        return "its speaker reports that probes from other nodes do not reach it";
+    case SPEAKER_HELD_DOWN:
+        return "its speaker responds again, and is in hold-down";
+    case SPEAKER_STALLED:
+        return "its heartbeats have stopped, but its kernel answers at the gossip port";
+    case SPEAKER_LEFT:
+        return is_dead ? "its speaker has shut down, and its kernel no longer answers"
+                       : "its speaker has shut down gracefully";
+    case SPEAKER_MISSED:
+        return is_dead ? "most of the nodes that watch it get no heartbeats from it"
+                       : "its heartbeats have timed out, but its kernel answers at the gossip port";
+    case SPEAKER_LOST:
+        return is_dead ? "gossip has lost its speaker, and its kernel has not answered"
+                       : "gossip has lost its speaker, but its kernel answers at the gossip port";
+    }
+    return "";
+}
+
+static void log_change(const struct peer_states *s, const struct peer *p, struct mono now)
+{
+    static const struct {
+        const char *text, *event;
+    } lines[] = {
+        [PEER_HEALTHY] = {"the node is healthy", "nodeHealthy"},
+        [PEER_SPEAKER_DOWN] = {"the node answers without its speaker, so its endpoints stay in use",
+                               "nodeAnswers"},
+        [PEER_UNREACHABLE] = {"the node is unreachable from clients", "peerUnreachable"},
+        [PEER_DEAD] = {"the node is dead", "nodeDead"},
+    };
+    enum peer_state state = p->health.state;
+    struct heartbeat_view v;
+
+    if (roster_heartbeats(s->roster, p->name, &v))
+        log_info(lines[state].text, F_S("event", lines[state].event), F_S("node", p->name),
+                 F_S("state", peer_state_name(state)), F_S("evidence", evidence_text(&p->health)),
+                 F_U("silentMs", (uint64_t)(mono_sub(now, v.heard) / NS_PER_MS)),
+                 F_U("timeoutMs", (uint64_t)(v.timeout_ns / NS_PER_MS)));
+    else
+        log_info(lines[state].text, F_S("event", lines[state].event), F_S("node", p->name),
+                 F_S("state", peer_state_name(state)), F_S("evidence", evidence_text(&p->health)));
+}
+
+/* --- updates --- */
+
+static void add_member(const struct roster_member *m, void *arg)
+{
+    struct peer_states *s = arg;
+    struct peer *p = map_find_str(&s->peers, m->name);
+
+    if (p == NULL && !m->is_self && roster_speaker(s->roster, m->name) < SPEAKER_LEFT) {
+        p = xcalloc(1, sizeof(*p));
+        p->name = xstrdup(m->name);
+        (void)map_put_str(&s->peers, p->name, p); /* it is new */
+    }
+    if (p != NULL)
+        p->at = (struct endpoint){m->addr.ip, m->addr.port};
+}
+
+static bool exists(const struct peer_states *s, const struct peer *p)
+{
+    return s->exists != NULL ? s->exists(s->exists_arg, p->name)
+                             : roster_find(s->roster, p->name) != NULL;
+}
+
+bool peer_states_update(struct peer_states *s, struct mono now, const struct self_health *self)
+{
+    size_t dead_before = s->dead;
+    bool changes = false;
+
+    roster_each(s->roster, add_member, s);
+    s->dead = 0;
+    s->deadline = (struct mono){0};
+    MAP_EACH (&s->peers, e) {
+        struct peer *p = e->value;
+
+        if (peer_health_update(&p->health, now, roster_speaker(s->roster, p->name), self)) {
+            log_change(s, p, now);
+            changes = true;
+        }
+        if (p->health.speaker >= SPEAKER_LEFT && !exists(s, p)) {
+            peer_free(s, p);
+            continue;
+        }
+        if (peer_health_take_probe(&p->health, now, s->peers.count))
+            kernel_probes_send(s->probes, p->name, p->at);
+        s->dead += p->health.state == PEER_DEAD;
+        s->deadline = mono_earlier(s->deadline, p->health.next_probe);
+    }
+    return changes || s->dead != dead_before;
+}
+
+bool peer_states_on_kernel(struct peer_states *s, struct mono now, const char *node)
+{
+    struct peer *p = map_find_str(&s->peers, node);
+
+    if (p == NULL)
+        return false;
+    peer_health_on_kernel(&p->health, now);
+    return p->health.state == PEER_DEAD;
+}
+
+bool peer_states_find(const struct peer_states *s, const char *node, enum peer_state *ret)
+{
+    const struct peer *p = map_find_str(&s->peers, node);
+
+    if (p != NULL)
+        *ret = p->health.state;
+    return p != NULL;
+}
