@@ -148,6 +148,11 @@ def settled(tool, ip):
     until(lambda: tool.counters(ip)["gratuitous"] >= rounds, what="end of the burst")
 
 
+def followed_up(tool, ip):
+    """Waits for the round that follows 10 s after the burst of an IPv4 address. The next one is 20 s later."""
+    until(lambda: tool.counters(ip)["gratuitous"] >= 12, 20, "the first follow-up round", step=0.1)
+
+
 def asleep(tool, seconds=1.5):
     """Waits until the process has not woken up for `seconds`, which exceeds the interval between two rounds."""
     def quiet():
@@ -334,6 +339,7 @@ def test_foreign_requests_do_not_wake(lan, count, drop):
     if drop:  # the privileges that BPF maps need are gone before the first address comes
         assert tool.ask("drop") == "ok"
     tool.set(*many(count))
+    followed_up(tool, many(1)[0])
     before = asleep(tool)
     flood(lan, foreign_requests(lan), 20000)
     time.sleep(0.3)  # time for the requests to arrive
@@ -361,6 +367,7 @@ def test_without_bpf_maps(lan):
         to, eth_to = group_of(v6)
         ask = icmp6(eth_to, client, "2001:db8::9", to, solicit(v6, b"\x01\x01" + client))
         assert exchange(lan, ask, is_advert_of(v6), 0.2)
+    followed_up(tool, many(1)[0])
     before = asleep(tool)  # requests for distant addresses are still filtered
     flood(lan, foreign_requests(lan), 2000)
     time.sleep(0.3)  # time for the requests to arrive
@@ -370,6 +377,7 @@ def test_without_bpf_maps(lan):
 def test_idle(lan):
     tool = Tool(lan, "node")
     tool.set(VIP4, VIP6)
+    followed_up(tool, VIP4)
     before = asleep(tool)
     time.sleep(3)  # a periodic timer would have woken it
     assert tool.wakes() == before
@@ -485,7 +493,8 @@ def answers(net, tool_ns, ip, node_if="eth0", client_if="eth0"):
 def test_interface_comes_later(lan):
     tool = Tool(lan, "node")
     tool.set(VIP4, VIP6)
-    settled(tool, VIP4)
+    followed_up(tool, VIP4)
+    asleep(tool)
     lan.veth("node", "eth1", "client", "eth1", up=False)
     lan.run("client", "ip", "link", "set", "eth1", "up")
     node = mac_bytes(lan.mac("node", "eth1"))

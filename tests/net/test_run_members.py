@@ -267,12 +267,13 @@ def test_loss_is_no_outage(three):
 
 
 def test_two_nodes_in_halves(net):
-    """In a partition both nodes announce; when it heals, one withdraws at once."""
+    """When only the gossip fails, the other node leaves the IP to its owner."""
     two = Nodes(net, list(NODES[:2])).start_all("--fast-detect", "50msx3")
     until(two.all_fast, PATIENCE, "heartbeats")
-    two.owner()
+    owner = two.owner()
     net.run("control", "ip", "link", "set", "br0", "down")
-    until(lambda: len(two.owners()) == 2, PATIENCE, "two halves")
+    until(lambda: any(p.status()["answeredElsewhere"] for p in two.processes.values()), PATIENCE, "two halves")
+    assert two.owners() == [owner]
     net.run("control", "ip", "link", "set", "br0", "up")
     until(lambda: len(two.owners()) == 1, PATIENCE, "one owner")
     for p in two.processes.values():

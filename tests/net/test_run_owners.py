@@ -113,7 +113,7 @@ def test_partition(nodes):
     before = nodes.one_owner_each()
     nodes.ports("bridge", "link", "set", "dev", "PORT", "isolated", "on")
     nodes.until_alive(1)
-    assert all(len(o) == len(NODES) for o in nodes.ask().values())
+    until(lambda: all(len(o) == len(NODES) for o in nodes.ask().values()), PATIENCE, "the end of the owner checks")
     nodes.ports("bridge", "link", "set", "dev", "PORT", "isolated", "off")
     after = nodes.one_owner_each()
     if nodes.args:  # with fast detection, failed nodes may need a stable period first
@@ -172,9 +172,13 @@ def test_firewall_that_drops_tcp(nodes):
     nodes.processes["oak"].until_log("node answers over UDP, but not over TCP", "port=7946")
 
 
+@pytest.mark.skipif(bool(netns.missing(tools=("nft",))), reason="nft is not installed")
 def test_conflict_names_another_key():
     with netns.Net() as net:
         nodes = Nodes(net)
+        # The switch drops ARP probes. Otherwise the owner check would prevent the conflict.
+        net.run("lan", "nft", "-f", "-",
+                stdin="table bridge t { chain c { type filter hook forward priority 0; arp saddr ip 0.0.0.0 drop; }; }\n")
         nodes.start("oak")
         nodes.processes["oak"].ready().until_status(lambda s: s["announcing"])
         with open(nodes.secret, "w", encoding="utf-8") as f:
