@@ -73,7 +73,7 @@ static const struct api_faults *faults_of(const struct call *c)
 
 static bool is_silent(int host)
 {
-    return !network_is_attached(host) || clock_now() < state.faults[host].silent_until;
+    return !network_is_in_cluster(host) || clock_now() < state.faults[host].silent_until;
 }
 
 static int64_t usual_delay(void)

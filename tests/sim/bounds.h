@@ -150,6 +150,8 @@ enum { WRITES_MAX = 150 };
 #define PROXY_NS SECONDS(10) /* added to CAUSE_NS and UNFIT_NS while a proxy is disturbed */
 #define UNFIT_NS SECONDS(3)
 
+#define CALM_NS SECONDS(150) /* longer than every hold-down and every backoff */
+
 #define PROBE_NS SECONDS(2)
 #define DARK_NS SECONDS(40)     /* --probe-interval, and three probes */
 #define RECOVERY_NS SECONDS(30) /* doubled for each further failure of the node */

@@ -34,8 +34,9 @@ static struct {
 
 const char *host_name(int host)
 {
-    static const char *const names[HOSTS] = {"n0", "n1", "n2",     "n3", "n4",
-                                             "n5", "n6", "router", "c0", "c1"};
+    static const char *const names[HOSTS] = {
+        "n0",  "n1",  "n2",  "n3",  "n4",  "n5",  "n6",  "n7",  "n8",     "n9", "n10", "n11",
+        "n12", "n13", "n14", "n15", "n16", "n17", "n18", "n19", "router", "c0", "c1"};
 
     return names[host];
 }
@@ -69,8 +70,8 @@ static void put_pod(const struct member *m, bool is_ready)
         json_pack("{s:{s:{s:s, s:s}}, s:{s:s}, s:{s:s, s:s, s:[{s:s, s:s}]}}", "metadata", "labels",
                   "app", "metallb", "component", is_speaker(m) ? "speaker" : "controller", "spec",
                   "nodeName", host_name(m->host), "status", "phase", "Running", "podIP",
-                  ip_format(network_host(m->host)->v4).s, "conditions", "type", "Ready", "status",
-                  is_ready ? "True" : "False");
+                  ip_format(network_cluster_address(m->host, IP_V4)).s, "conditions", "type",
+                  "Ready", "status", is_ready ? "True" : "False");
 
     json_merge(pod, rest);
     (void)api_put(OBJ_POD, pod, NULL);
@@ -115,10 +116,9 @@ static void renumber(int node)
 
 json_t *cluster_node_addresses(int node)
 {
-    const struct host *h = network_host(node);
-
     return json_pack("[{s:s, s:s}, {s:s, s:s}]", "type", "InternalIP", "address",
-                     ip_format(h->v4).s, "type", "InternalIP", "address", ip_format(h->v6).s);
+                     ip_format(network_cluster_address(node, IP_V4)).s, "type", "InternalIP",
+                     "address", ip_format(network_cluster_address(node, IP_V6)).s);
 }
 
 /* --- processes --- */
@@ -141,7 +141,7 @@ static char **arguments(const struct member *m)
         return argv;
     }
     *at++ = xasprintf("--node-name=%s", host_name(m->host));
-    *at++ = xasprintf("--ml-bindaddr=%s", ip_format(network_host(m->host)->v4).s);
+    *at++ = xasprintf("--ml-bindaddr=%s", ip_format(network_cluster_address(m->host, IP_V4)).s);
     *at++ = xstrdup("--ml-labels=app=metallb,component=speaker");
     *at++ = xstrdup("--control-socket=");
     if (cluster.shape.fast != FAST_AUTO)

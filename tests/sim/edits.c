@@ -12,7 +12,7 @@
 
 #include <string.h>
 
-enum { APPS = 3, INDEXES = 10 };
+enum { APPS = 3, INDEXES = NODES_MAX };
 
 struct builder {
     char letter;
@@ -190,6 +190,8 @@ static json_t *build_advertisement(int index, const json_t *settings)
     if (has(settings, "pool"))
         json_object_set_new(spec, "ipAddressPools",
                             json_pack("[s]", setting(settings, "pool", "")));
+    if (has(settings, "named"))
+        json_object_set_new(spec, "interfaces", json_pack("[s]", "eth0"));
     if (has(settings, "near"))
         json_object_set_new(spec, "nodeSelectors",
                             json_pack("[{s:[{s:s, s:s}]}]", "matchExpressions", "key", "far",

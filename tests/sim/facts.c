@@ -24,7 +24,17 @@ const struct facts *facts(void)
 
 int index_of_name(const char *name, int count)
 {
-    return name[0] != '\0' && name[1] >= '0' && name[1] < '0' + count ? name[1] - '0' : -1;
+    long index =
+        name[0] != '\0' && name[1] >= '0' && name[1] <= '9' ? strtol(name + 1, NULL, 10) : -1;
+
+    return index < count ? (int)index : -1;
+}
+
+static unsigned node_named(const char *name)
+{
+    int index = index_of_name(name, NODES_MAX);
+
+    return index >= 0 ? NODE_BIT(index) : 0;
 }
 
 /* --- the decoded objects --- */
@@ -134,7 +144,7 @@ static struct endpoint_facts read_endpoints(int service)
             continue;
         json_array_foreach(json_at(o->json, "endpoints"), k, item)
         {
-            unsigned node = NODE_BIT(json_text_at(item, "nodeName")[1] - '0');
+            unsigned node = node_named(json_text_at(item, "nodeName"));
 
             e.ready |= json_is_true(json_at(item, "conditions.ready")) ? node : 0;
             e.serving |= json_is_true(json_at(item, "conditions.serving")) ? node : 0;
@@ -241,7 +251,7 @@ static unsigned selected_nodes(const struct api_object *adv, enum protocol proto
         const json_t *labels = json_at(o->json, "metadata.labels");
         const json_t *unavailable = json_array_get(json_at(o->json, "status.conditions"), 1);
         const char *drain = json_annotation(o->json, ANNOTATION_DRAIN);
-        unsigned node = NODE_BIT(o->name[1] - '0');
+        unsigned node = node_named(o->name);
 
         state.facts.drained |= str_eq(drain, "force") ? node : 0;
         if (json_object_get(labels, "node.kubernetes.io/exclude-from-external-load-balancers") ==
@@ -250,6 +260,10 @@ static unsigned selected_nodes(const struct api_object *adv, enum protocol proto
             (!is_selective || json_object_get(labels, "far") == NULL))
             nodes |= node;
     }
+    if (json_at(adv->json, "spec.interfaces") != NULL)
+        nodes &= ~network_topology()->renamed;
+    if (protocol == LAYER2)
+        nodes &= ~network_topology()->remote; /* no client hears them */
     return protocol == BGP && api_at(OBJ_BGP_PEER, 0) == NULL ? 0 : nodes;
 }
 

@@ -55,7 +55,7 @@ const struct facts *facts(void);
 void facts_on_change(const struct api_change *change);
 struct store *facts_store(void); /* all objects, decoded */
 
-/* Objects are named by a letter and a digit: "s3", "p0". The digit, or -1. */
+/* Objects are named by a letter and a number: "s3", "p0". The number, or -1. */
 int index_of_name(const char *name, int count);
 
 bool service_has(const struct service_facts *s, struct ip ip);

@@ -18,6 +18,8 @@
 
 /* --- interfaces --- */
 
+enum { LINK_CLUSTER = HOST_LINKS, LINKS_MAX = 12, ADDRESSES = 3 * LINKS_MAX };
+
 struct interfaces {
     const struct process *owner;
     int host;
@@ -28,7 +30,8 @@ struct interfaces {
 
 static struct {
     struct interfaces *watchers[HOSTS];
-    uint32_t carrier_ups[HOSTS];
+    uint32_t carrier_ups[HOSTS][LINKS_MAX];
+    bool no_carrier[HOSTS][LINKS_MAX];
     unsigned prefixes[HOST_LINKS];
 } state;
 
@@ -38,10 +41,27 @@ static void tell(int host)
         event_active(state.watchers[host]->changed, EV_READ, 0);
 }
 
+static bool has_link(int host, int link)
+{
+    const struct topology *t = network_topology();
+
+    return link < HOST_LINKS ||
+           (link == LINK_CLUSTER ? t->is_separate : (t->crowded & NODE_BIT(host)) != 0);
+}
+
+static void set_carrier(int host, int link, bool has_carrier)
+{
+    if (!has_link(host, link) || state.no_carrier[host][link] != has_carrier)
+        return;
+    state.no_carrier[host][link] = !has_carrier;
+    state.carrier_ups[host][link] += has_carrier;
+    tell(host);
+}
+
 void host_on_carrier(int host)
 {
-    state.carrier_ups[host] += network_host(host)->no_carrier == 0;
-    tell(host);
+    set_carrier(host, 0, network_host(host)->no_carrier == 0);
+    set_carrier(host, LINK_CLUSTER, network_host(host)->cluster_no_carrier == 0);
 }
 
 void hosts_set_prefix(int link, unsigned number)
@@ -102,55 +122,84 @@ struct ip host_in_prefix(int host, int link)
     return (struct ip){network, network_host(host)->v6.lo, IP_V6};
 }
 
+static struct ip global_v6(int host, int link)
+{
+    if (link < HOST_LINKS)
+        return link == 0 ? network_host(host)->v6 : host_in_prefix(host, link);
+    if (link == LINK_CLUSTER)
+        return network_cluster_address(host, IP_V6);
+    return (struct ip){UINT64_C(0x20010db8000f0000) + (uint64_t)(host << 8 | link), 1, IP_V6};
+}
+
+static struct interface interface_of(int host, int link)
+{
+    bool is_renamed = link == 0 && (network_topology()->renamed & NODE_BIT(host)) != 0;
+    struct interface i = {
+        .ifindex = IFINDEX_LAN + link,
+        .generation = 1 + link,
+        .ethernet = true,
+        .up = true,
+        .carrier = !state.no_carrier[host][link],
+        .broadcast = true,
+        .carrier_ups = 1 + state.carrier_ups[host][link],
+        .link_local = link_local(host, link),
+        .global_v6 = global_v6(host, link),
+        .prefix = prefix_of(link == 0 ? host_in_prefix(host, 0) : global_v6(host, link), 64),
+    };
+
+    (void)snprintf(i.name, sizeof(i.name), "%s%d", is_renamed ? "ens" : "eth",
+                   is_renamed ? 3 : link);
+    memcpy(i.mac, network_host(host)->mac, MAC_LEN);
+    i.mac[MAC_LEN - 2] += (uint8_t)link;
+    return i;
+}
+
 void interfaces_each(const struct interfaces *l, interface_fn fn, void *arg)
 {
-    const struct host *h = network_host(l->host);
+    for (int link = 0; link < LINKS_MAX; link++) {
+        if (has_link(l->host, link)) {
+            const struct interface i = interface_of(l->host, link);
 
-    for (int link = 0; link < HOST_LINKS; link++) {
-        struct interface i = {
-            .ifindex = IFINDEX_LAN + link,
-            .generation = 1 + link,
-            .ethernet = true,
-            .up = true,
-            .carrier = link > 0 || h->no_carrier == 0,
-            .broadcast = true,
-            .carrier_ups = 1 + (link > 0 ? 0 : state.carrier_ups[l->host]),
-            .link_local = link_local(l->host, link),
-            .global_v6 = link > 0 ? host_in_prefix(l->host, link) : h->v6,
-            .prefix = prefix_of(host_in_prefix(l->host, link), 64),
-        };
-
-        memcpy(i.name, link > 0 ? "eth1" : "eth0", sizeof("eth0"));
-        memcpy(i.mac, h->mac, MAC_LEN);
-        i.mac[MAC_LEN - 2] += (uint8_t)link;
-        fn(&i, arg);
+            fn(&i, arg);
+        }
     }
 }
 
-enum { ADDRESSES = 6 };
-
-static void list_addresses(struct host_address ret[ADDRESSES], int host)
+static struct host_address address_on(int link, struct ip ip, uint8_t prefix_len)
 {
-    const struct host *h = network_host(host);
-    const struct host_address all[ADDRESSES] = {
-        {.ip = h->v4, .prefix_len = 16, .ifindex = IFINDEX_LAN},
-        {.ip = h->v6, .prefix_len = 64, .ifindex = IFINDEX_LAN},
-        {.ip = host_in_prefix(host, 0), .prefix_len = 64, .ifindex = IFINDEX_LAN},
-        {.ip = link_local(host, 0), .prefix_len = 64, .ifindex = IFINDEX_LAN},
-        {.ip = host_in_prefix(host, 1), .prefix_len = 64, .ifindex = IFINDEX_LAN + 1},
-        {.ip = link_local(host, 1), .prefix_len = 64, .ifindex = IFINDEX_LAN + 1},
-    };
+    return (struct host_address){.ip = ip, .prefix_len = prefix_len, .ifindex = IFINDEX_LAN + link};
+}
 
-    memcpy(ret, all, sizeof(all));
+static size_t list_addresses(struct host_address ret[ADDRESSES], int host)
+{
+    const uint32_t spare_v4 = UINT32_C(0xc6138001) + ((uint32_t)host << 8); /* 198.19.128.1 on */
+    size_t count = 0;
+
+    for (int link = 0; link < LINKS_MAX; link++) {
+        if (!has_link(host, link))
+            continue;
+        if (link == 0)
+            ret[count++] =
+                address_on(link, network_host(host)->v4, network_is_remote(host) ? 24 : 16);
+        else if (link == LINK_CLUSTER)
+            ret[count++] = address_on(link, network_cluster_address(host, IP_V4), 24);
+        else if (link > LINK_CLUSTER)
+            ret[count++] = address_on(link, ip_v4(spare_v4 + 16 * (uint32_t)link), 28);
+        ret[count++] = address_on(link, global_v6(host, link), 64);
+        if (link == 0)
+            ret[count++] = address_on(link, host_in_prefix(host, 0), 64);
+        ret[count++] = address_on(link, link_local(host, link), 64);
+    }
+    return count;
 }
 
 void interfaces_each_network(const struct interfaces *l, uint32_t ifindex, interface_network_fn fn,
                              void *arg)
 {
     struct host_address all[ADDRESSES];
+    size_t count = list_addresses(all, l->host);
 
-    list_addresses(all, l->host);
-    for (size_t i = 0; i < ADDRESSES; i++) {
+    for (size_t i = 0; i < count; i++) {
         if (all[i].ifindex == ifindex && !ip_is_link_local(all[i].ip))
             fn(prefix_of(all[i].ip, all[i].prefix_len), arg);
     }
@@ -159,9 +208,9 @@ void interfaces_each_network(const struct interfaces *l, uint32_t ifindex, inter
 void interfaces_each_host_address(const struct interfaces *l, host_address_fn fn, void *arg)
 {
     struct host_address all[ADDRESSES];
+    size_t count = list_addresses(all, l->host);
 
-    list_addresses(all, l->host);
-    for (size_t i = 0; i < ADDRESSES; i++) {
+    for (size_t i = 0; i < count; i++) {
         all[i].usable = true;
         fn(&all[i], arg);
     }
@@ -191,9 +240,9 @@ struct routes *routes_free(struct routes *r)
 bool routes_ask(struct routes *r, const struct route_question *q, struct route_reply *ret)
 {
     struct host_address all[ADDRESSES];
+    size_t count = list_addresses(all, r->host);
 
-    list_addresses(all, r->host);
-    for (size_t i = 0; i < ADDRESSES; i++) {
+    for (size_t i = 0; i < count; i++) {
         if (!prefix_contains(prefix_of(all[i].ip, all[i].prefix_len), q->to))
             continue;
         *ret = (struct route_reply){.ifindex = all[i].ifindex,
@@ -202,7 +251,7 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
                                     .local = ip_eq(q->to, all[i].ip)};
         return true;
     }
-    if (q->device != IFINDEX_LAN || q->to.family != IP_V4)
+    if (q->device != IFINDEX_LAN || q->to.family != IP_V4 || network_is_remote(r->host))
         return false;
     *ret = (struct route_reply){.ifindex = IFINDEX_LAN, .gateway = network_host(HOST_ROUTER)->v4};
     return true;
@@ -212,8 +261,7 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
 void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
                            neighbour_fn fn, void *arg)
 {
-    (void)r;
-    if (ifindex == IFINDEX_LAN)
+    if (ifindex == IFINDEX_LAN && !network_is_remote(r->host))
         fn(arg, network_address(HOST_ROUTER, family), 0);
 }
 

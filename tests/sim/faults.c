@@ -47,12 +47,19 @@ static void stop(const struct fault *f)
 static void unplug(const struct fault *f)
 {
     struct host *h = network_host(f->host);
-    bool had_carrier = h->no_carrier == 0;
+    enum { ALL, LAN, CLUSTER };
+    int link =
+        network_topology()->is_separate ? step_choice(f->step, "link", "all|lan|cluster") : ALL;
+    /* A silent failure of only the LAN is the step "filter". */
+    bool is_silent = step_choice(f->step, "how", "silent|carrier") == 0 && link != LAN;
 
-    *(step_choice(f->step, "how", "silent|carrier") == 0 ? &h->unplugged : &h->no_carrier) +=
-        f->sign;
-    if (had_carrier != (h->no_carrier == 0))
-        host_on_carrier(f->host);
+    if (link != CLUSTER)
+        *(is_silent ? &h->unplugged : &h->no_carrier) += f->sign;
+    if (link != LAN)
+        *(is_silent ? &h->cluster_unplugged : &h->cluster_no_carrier) += f->sign;
+    host_on_carrier(f->host);
+    if (link == CLUSTER && f->sign > 0)
+        judge_on_split(NODE_BIT(f->host), clock_now() + f->duration);
     judge_on_host(f->host);
 }
 
@@ -66,13 +73,11 @@ static void filter(const struct fault *f)
     judge_on_host(f->host);
 }
 
-/* `from` has the digits of the other nodes; without it, all. */
+/* `from` has the other nodes; without it, all. */
 static unsigned other_nodes(const struct fault *f)
 {
-    unsigned others = 0;
+    unsigned others = step_nodes(f->step, "from");
 
-    for (const char *at = step_text(f->step, "from"); *at >= '0' && *at < '0' + NODES_MAX; at++)
-        others |= NODE_BIT(*at - '0');
     return (others != 0 ? others : all_nodes()) & all_nodes() & ~NODE_BIT(f->host);
 }
 
@@ -109,13 +114,11 @@ static void cut(const struct fault *f)
                        clock_now() + f->duration);
 }
 
-/* `with` has the digits of the nodes that are on the side of the target. */
+/* `with` has the nodes that are on the side of the target. */
 static void partition(const struct fault *f)
 {
-    unsigned side = NODE_BIT(f->host);
+    unsigned side = NODE_BIT(f->host) | step_nodes(f->step, "with");
 
-    for (const char *at = step_text(f->step, "with"); *at >= '0' && *at < '0' + NODES_MAX; at++)
-        side |= NODE_BIT(*at - '0');
     for (int pair = 0; pair < NODES_MAX * NODES_MAX; pair++) {
         int a = pair / NODES_MAX, b = pair % NODES_MAX;
 

@@ -3,6 +3,7 @@
 
 #include "base/random.h"
 #include "base/text.h"
+#include "bounds.h"
 #include "edits.h"
 #include "facts.h"
 
@@ -46,8 +47,17 @@ enum kind {
     FAST,
     FIXED,
     PORT,
+    PAIR,
+    LARGE,
+    UNEVEN,
+    SEPARATE,
+    FREEZE,
+    REBOOT,
+    MINUTES,
+    SINGLE,
+    CALM,
 };
-enum { KINDS = PORT + 1, UNDOS_MAX = 8, CHOICES_MAX = 80 };
+enum { KINDS = CALM + 1, UNDOS_MAX = 8, CHOICES_MAX = 90 };
 
 struct generator {
     struct script *script;
@@ -57,6 +67,7 @@ struct generator {
     int services[SERVICES], service_count; /* those that steps may name */
     int weights[CHOICES_MAX];
     int64_t now, fault_end; /* of the last step; of the last fault */
+    int64_t faults_end;     /* of all faults so far */
     int64_t delay;          /* of the next step */
     int target;             /* the first digit that was chosen for it, or -1 */
     struct {
@@ -194,6 +205,8 @@ static void expand_one(struct generator *g, struct text *t, char letter)
     } else if (letter == 'D') {
         int ms = below(g, percent(g, 30) ? 1000 : percent(g, 60) ? 6000 : 20000);
 
+        if (g->uses[MINUTES] && percent(g, 15))
+            ms = 60000 + below(g, 180000);
         text_printf(t, "%d", ms);
         g->fault_end = g->now + g->delay + MS(ms);
     } else if (letter == 'H') {
@@ -219,6 +232,9 @@ static void add_line(struct generator *g, const char *line)
     assert(r == 0);
     h->steps[h->count++].delay = g->delay;
     g->now += g->delay;
+    g->faults_end =
+        later_of(g->faults_end, g->now + MS(step_number(&h->steps[h->count - 1], "for", 0) +
+                                            step_number(&h->steps[h->count - 1], "proxy", 0)));
     g->delay = 0;
 }
 
@@ -263,7 +279,7 @@ static void scatter_pods(struct generator *g)
     char on[NODES_MAX + 1] = "";
     int density = 20 + below(g, 70);
 
-    for (int n = 0; n < NODES_MAX; n++)
+    for (int n = 0; n < later_of(g->script->shape.nodes, SMALL_NODES_MAX); n++)
         on[n] = percent(g, density) ? "RRRRTS"[below(g, 6)] : '-';
     add_pods(g, below(g, 3), on);
 }
@@ -274,8 +290,9 @@ static void roll_pod(struct generator *g)
     static const char states[][2] = {"R-", "RS", "RR", "TR", "-R"};
     int nodes = g->script->shape.nodes, app = below(g, 3);
     int from = below(g, nodes), to = (from + 1 + below(g, nodes - 1)) % nodes;
-    char on[NODES_MAX + 1] = "-------";
+    char on[NODES_MAX + 1] = "";
 
+    memset(on, '-', NODES_MAX);
     for (size_t i = 0; i < ARRAY_SIZE(states); i++) {
         on[from] = states[i][0];
         on[to] = states[i][1];
@@ -284,6 +301,29 @@ static void roll_pod(struct generator *g)
         add_pods(g, app, on);
         g->delay = i == 0 ? SECONDS(1) : any_delay(g) / 2 / NS_PER_MS * NS_PER_MS;
     }
+}
+
+/* The next step follows when all faults have been over for that long. */
+static void wait_for_calm(struct generator *g, int64_t duration)
+{
+    g->delay = later_of(g->faults_end - g->now, 0) + duration;
+}
+
+/* One fault in a quiet cluster, so that nothing else can explain a move. */
+static void add_single_fault(struct generator *g)
+{
+    static const char *const faults[] = {
+        "stop n$N how=pause for=<500|1000|1500|2000>",
+        "stop n$N how=kill for=<100|500|1000|2000>",
+        "stop n$N how=<crash|freeze> for=$D",
+        "unplug n$N how=<silent|carrier> link=<all|cluster|cluster> for=<$D|20000>",
+        "cut n$N for=<$D|20000>",
+    };
+
+    wait_for_calm(g, SECONDS(15));
+    add_line(g, expand(g, faults[below(g, ARRAY_SIZE(faults))]));
+    wait_for_calm(g, SECONDS(8));
+    add_line(g, "wait cluster");
 }
 
 static const struct {
@@ -307,7 +347,11 @@ static const struct {
     [PROXY] = {"proxy", 35},         [CONTROLLER] = {"controller", 35},
     [WATCH] = {"watch", 30},         [WRITES] = {"writes", 25},
     [FAST] = {"fast", 80},           [FIXED] = {"fixed", 20},
-    [PORT] = {"port", 25},
+    [PORT] = {"port", 25},           [PAIR] = {"pair", 12},
+    [LARGE] = {"large", 3},          [UNEVEN] = {"uneven", 15},
+    [SEPARATE] = {"separate", 20},   [FREEZE] = {"freeze", 15},
+    [REBOOT] = {"reboot", 15},       [MINUTES] = {"minutes", 12},
+    [SINGLE] = {"single", 20},       [CALM] = {"calm", 20},
 };
 
 /* A step is used if both its kinds are. `undo` follows a few steps later. */
@@ -384,10 +428,10 @@ static const struct choice {
     {LINK, SERVICE, 4, .pattern = "unplug n$N how=<silent|carrier> for=$D"},
     {FILTER, SERVICE, 2, .pattern = "filter n$N how=<frames|services|ports> for=<$D|$D|60000>"},
     {FILTER, SERVICE, 3, .pattern = "apply <s$S|p$P> steellb.io/monitor=<move|move|move|on|off|>"},
-    {NETWORK, SERVICE, 2, .pattern = "cut n$N way=<both|both|in|out> from=<|$N> for=$D"},
-    {NETWORK, SERVICE, 1, .pattern = "partition n$N with=$N$N for=$D"},
+    {NETWORK, SERVICE, 2, .pattern = "cut n$N way=<both|both|in|out> from=<|n$N> for=$D"},
+    {NETWORK, SERVICE, 1, .pattern = "partition n$N with=n$N,n$N for=$D"},
     {NETWORK, SERVICE, 1, .pattern = "degrade n$N loss=<0|5|30> delay=<0|50|700> for=$D"},
-    {PORT, SERVICE, 3, .pattern = "close n$N way=<both|in|out> from=<||$N> for=<$D|20000>"},
+    {PORT, SERVICE, 3, .pattern = "close n$N way=<both|in|out> from=<||n$N> for=<$D|20000>"},
     {PROXY, LOCAL, 6,
      .pattern = "proxy n$N how=<late|late|silent|closed|503> lag=<300|1000|4000> for=$D"},
     {CONTROLLER, SERVICE, 4, .pattern = "stop c$C how=<term|term|term|kill|crash> for=<0|300|$D>"},
@@ -398,6 +442,12 @@ static const struct choice {
     {WRITES, SERVICE, 4,
      .pattern =
          "writes <c$C|c$C|n$N> how=<fail|conflict|forbid|unheard> percent=<30|100> for=<300|1500|4000>"},
+    {UNEVEN, LAYER_2, 3, .pattern = "apply l0 named=<1|1|>"},
+    {SEPARATE, SERVICE, 3, .pattern = "unplug n$N how=<silent|carrier> link=cluster for=$D"},
+    {SEPARATE, SERVICE, 1, .pattern = "unplug n$N how=carrier link=lan for=$D"},
+    {FREEZE, SERVICE, 3, .pattern = "stop n$N how=freeze for=$D"},
+    {REBOOT, SERVICE, 2, .pattern = "stop n$N how=crash for=$D proxy=<2000|8000|20000>"},
+    {SINGLE, LAYER_2, 3, .fn = add_single_fault},
 };
 
 /* --- a history --- */
@@ -491,14 +541,34 @@ static void add_configuration(struct generator *g)
     }
 }
 
+static void set_world(struct generator *g)
+{
+    struct cluster_shape *shape = &g->script->shape;
+    struct topology *t = &shape->topology;
+
+    if (g->uses[LARGE])
+        shape->nodes = NODES_MAX - below(g, 4); /* with 17, one failure ends the rings */
+    else if (g->uses[PAIR])
+        shape->nodes = 2;
+    t->is_separate = g->uses[SEPARATE];
+    for (int n = 0; n < shape->nodes && g->uses[UNEVEN]; n++) {
+        t->crowded |= percent(g, 35) ? NODE_BIT(n) : 0;
+        t->renamed |= percent(g, 25) ? NODE_BIT(n) : 0;
+        t->remote |= n > 0 && percent(g, 20) ? NODE_BIT(n) : 0;
+    }
+    g->uses[PREFIX] &= (t->renamed | t->remote) == 0; /* it needs the same eth0 on all nodes */
+}
+
 void script_generate(struct script *h, uint64_t seed, size_t steps,
                      const struct generate_options *options)
 {
     struct generator g = {.script = h, .random = seed, .is_dense = options->is_dense};
+    /* The kinds from PAIR on use other random numbers. Leaving them out changes no other step. */
+    struct generator worlds = {.random = ~seed};
     const char *selection = options->kinds, *always = options->always;
 
     for (int k = 0; k < KINDS; k++)
-        g.uses[k] = (percent(&g, kinds[k].percent) ||
+        g.uses[k] = (percent(k < PAIR ? &g : &worlds, kinds[k].percent) ||
                      (always != NULL && list_selects(always, kinds[k].name))) &&
                     (k == SERVICE || list_selects(selection, kinds[k].name));
     g.uses[LAYER_2] |= !g.uses[BY_BGP] && list_selects(selection, kinds[LAYER_2].name);
@@ -508,6 +578,7 @@ void script_generate(struct script *h, uint64_t seed, size_t steps,
     h->shape.controllers = 1 + percent(&g, 40);
     h->shape.fast = !g.uses[FAST] ? FAST_OFF : g.uses[FIXED] ? FAST_FIXED : FAST_AUTO;
     g.uses[PORT] &= h->shape.fast == FAST_AUTO;
+    set_world(&g);
     set_weights(&g);
     set_services(&g);
     add_configuration(&g);
@@ -518,6 +589,10 @@ void script_generate(struct script *h, uint64_t seed, size_t steps,
     do
         g.delay = any_delay(&g);
     while (add_undo(&g, SIZE_MAX));
+    if (g.uses[CALM]) {
+        wait_for_calm(&g, CALM_NS + SECONDS(1));
+        add_line(&g, "wait cluster");
+    }
 }
 
 void kinds_print(FILE *to)

@@ -45,7 +45,8 @@ static int64_t detection_time(int node)
                     now > judge.now.returned_at + START_NS;
     bool are_noticed = true;
     bool awaits_gossip = cluster_shape()->fast == FAST_OFF ||
-                         (cluster_shape()->fast == FAST_AUTO && network_is_attached(node));
+                         (cluster_shape()->fast == FAST_AUTO && network_is_in_cluster(node) &&
+                          !process_runs(cluster_process(node)));
 
     for (int n = 0; n < cluster_shape()->nodes; n++)
         are_noticed = are_noticed && now >= judge.nodes[n].unnoticed_until;

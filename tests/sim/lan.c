@@ -206,13 +206,13 @@ static void accept_syn(int host, const struct frame *f)
 
 static bool has_frames(int host)
 {
-    return network_is_attached(host) &&
+    return network_is_attached(host) && !network_is_remote(host) &&
            network_host(host)->frames_lost == network_host(host)->services_lost;
 }
 
 static bool is_on_lan(const struct socket *s)
 {
-    return s->type == SOCKET_FRAMES && s->ifindex == IFINDEX_LAN;
+    return s->type == SOCKET_FRAMES && s->ifindex == IFINDEX_LAN && !network_is_remote(s->host);
 }
 
 static void deliver(int host, const struct frame *f, struct ip target)

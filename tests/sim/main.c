@@ -31,6 +31,7 @@
     "  --always LIST  these kinds of steps in every history, not only in some\n"                   \
     "  --dense        few Services and sorts of steps in each history, and more races\n"           \
     "  --keep-going   goes on after a violation, and shrinks only the first of each rule\n"        \
+    "  --no-shrink    only reports violations\n"                                                   \
     "  --shrink       shrinks files, too\n"                                                        \
     "  --twice        runs each history twice, and fails if the effects differ\n"                  \
     "  --print        prints the histories instead of running them\n"                              \
@@ -42,7 +43,7 @@ struct options {
     int64_t seed, count, seconds, jobs, steps;
     struct generate_options generate;
     struct run_options run;
-    bool keeps_going, shrinks, runs_twice, prints;
+    bool keeps_going, shrinks, never_shrinks, runs_twice, prints;
 };
 
 /* Shared by the jobs. */
@@ -116,7 +117,8 @@ static void judge(struct script *h, const char *name, bool shrinks, const struct
     if (str_empty(v.rule))
         return;
     print_verdict(name, &v);
-    if (count_failure(t, v.rule) > 0 || !shrinks || str_eq(v.rule, "process-differs"))
+    if (count_failure(t, v.rule) > 0 || !shrinks || o->never_shrinks ||
+        str_eq(v.rule, "process-differs"))
         return;
     v = script_shrink(h, v, o->run.checks);
     printf("\n");
@@ -231,21 +233,14 @@ static bool parse_number(int64_t *ret, const char *text)
 static bool parse_options(struct options *o, int argc, char **argv)
 {
     static const struct option all[] = {
-        {"seed", required_argument, NULL, 0},
-        {"count", required_argument, NULL, 0},
-        {"seconds", required_argument, NULL, 0},
-        {"jobs", required_argument, NULL, 0},
-        {"steps", required_argument, NULL, 0},
-        {"checks", required_argument, NULL, 'c'},
-        {"kinds", required_argument, NULL, 'k'},
-        {"always", required_argument, NULL, 'a'},
-        {"keep-going", no_argument, NULL, 'g'},
-        {"shrink", no_argument, NULL, 's'},
-        {"twice", no_argument, NULL, 't'},
-        {"print", no_argument, NULL, 'p'},
-        {"dense", no_argument, NULL, 'd'},
-        {"help", no_argument, NULL, '?'},
-        {0},
+        {"seed", required_argument, NULL, 0},    {"count", required_argument, NULL, 0},
+        {"seconds", required_argument, NULL, 0}, {"jobs", required_argument, NULL, 0},
+        {"steps", required_argument, NULL, 0},   {"checks", required_argument, NULL, 'c'},
+        {"kinds", required_argument, NULL, 'k'}, {"always", required_argument, NULL, 'a'},
+        {"keep-going", no_argument, NULL, 'g'},  {"shrink", no_argument, NULL, 's'},
+        {"no-shrink", no_argument, NULL, 'n'},   {"twice", no_argument, NULL, 't'},
+        {"print", no_argument, NULL, 'p'},       {"dense", no_argument, NULL, 'd'},
+        {"help", no_argument, NULL, '?'},        {0},
     };
     int64_t *const numbers[] = {&o->seed, &o->count, &o->seconds, &o->jobs, &o->steps};
 
@@ -259,6 +254,7 @@ static bool parse_options(struct options *o, int argc, char **argv)
         o->run.level += c == 'v' && o->run.level < TRACE_DETAILS;
         o->keeps_going |= c == 'g';
         o->shrinks |= c == 's';
+        o->never_shrinks |= c == 'n';
         o->runs_twice |= c == 't';
         o->prints |= c == 'p';
     }

@@ -2,6 +2,7 @@
 #include "proxy.h"
 
 #include "base/mem.h"
+#include "cluster.h"
 #include "facts.h"
 
 #include <event2/event.h>
@@ -98,7 +99,7 @@ static void update(int node, int service)
 
 void proxies_on_change(void)
 {
-    for (int node = 0; node < NODES_MAX; node++) {
+    for (int node = 0; node < later_of(cluster_shape()->nodes, SMALL_NODES_MAX); node++) {
         for (int service = 0; service < SERVICES; service++)
             update(node, service);
     }

@@ -59,6 +59,10 @@ NODISCARD static int read_line(struct script *h, const char *line, struct err *e
         .nodes = (int)step_number(&s, "nodes", 3),
         .controllers = (int)step_number(&s, "controllers", 1),
         .fast = (enum fast_mode)step_choice(&s, "fast", FAST_NAMES),
+        .topology = {.is_separate = step_number(&s, "separate", 0) != 0,
+                     .crowded = step_nodes(&s, "crowded"),
+                     .renamed = step_nodes(&s, "renamed"),
+                     .remote = step_nodes(&s, "remote")},
     };
     if (h->shape.nodes < 1 || h->shape.nodes > NODES_MAX || h->shape.controllers < 1 ||
         h->shape.controllers > CONTROLLERS_MAX)
@@ -84,13 +88,23 @@ int script_read(struct script *h, const char *path, struct err *err)
     return r < 0 ? err_wrap(err, "%s", path) : 0;
 }
 
+static void print_nodes(FILE *to, const char *before, unsigned nodes)
+{
+    for (; nodes != 0; nodes &= nodes - 1, before = ",")
+        fprintf(to, "%sn%d", before, __builtin_ctz(nodes));
+}
+
 void script_print(const struct script *h, FILE *to)
 {
-    fprintf(to, "+0 start cluster seed=%" PRIu64 " nodes=%d controllers=%d fast=%s\n",
-            h->shape.seed, h->shape.nodes, h->shape.controllers,
+    fprintf(to, "+0 start cluster seed=%" PRIu64 " nodes=%d controllers=%d fast=%s", h->shape.seed,
+            h->shape.nodes, h->shape.controllers,
             h->shape.fast == FAST_AUTO    ? "auto"
             : h->shape.fast == FAST_FIXED ? "1"
                                           : "0");
+    print_nodes(to, " crowded=", h->shape.topology.crowded);
+    print_nodes(to, " renamed=", h->shape.topology.renamed);
+    print_nodes(to, " remote=", h->shape.topology.remote);
+    fputs(h->shape.topology.is_separate ? " separate=1\n" : "\n", to);
     for (size_t i = 0; i < h->count; i++) {
         CLEANUP(xfreep) char *line = step_format(&h->steps[i]);
 
@@ -107,6 +121,8 @@ static void perform(const struct step *s)
     processes_run_until(clock_now() + s->delay);
     TRACE(TRACE_EFFECTS, "step", "%s", line);
     verdict_get()->steps++;
+    if (str_eq(s->verb, "wait"))
+        return;
     judge_on_step();
     if (!fault_apply(s) && !owners_apply(s) && !edit_apply(s))
         verdict_fail("process-step", "no such step: %s", line);
@@ -128,7 +144,7 @@ static void settle(void)
 static void start(const struct script *h)
 {
     clock_start(h->shape.seed);
-    network_start();
+    network_start(h->shape.nodes, &h->shape.topology);
     router_start();
     api_clients_start();
     judge_start();

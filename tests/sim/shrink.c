@@ -124,7 +124,13 @@ static void simplify_steps(struct shrinking *s, size_t count)
 
 static void simplify_shape(struct shrinking *s)
 {
-    for (int nodes = 3; nodes < s->best.shape.nodes; nodes++) {
+    const struct topology *t = &s->best.shape.topology;
+
+    if (t->is_separate || (t->crowded | t->renamed | t->remote) != 0) {
+        begin_candidate(s)->shape.topology = (struct topology){0};
+        (void)try_candidate(s);
+    }
+    for (int nodes = 3; nodes < s->best.shape.nodes && nodes <= SMALL_NODES_MAX; nodes++) {
         begin_candidate(s)->shape.nodes = nodes;
         (void)try_candidate(s);
     }

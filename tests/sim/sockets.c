@@ -123,7 +123,7 @@ int socket_bind(struct socket *s, struct place at)
 {
     if (at.port != 0 && find_bound(s->host, s->type, at.port) != NULL)
         return -EADDRINUSE;
-    s->local.ip = network_address(s->host, s->family);
+    s->local.ip = network_cluster_address(s->host, s->family);
     s->local.port = at.port != 0 ? at.port : FIRST_FREE_PORT | tables[s->host].ports_given++;
     return 0;
 }
@@ -282,6 +282,8 @@ void socket_connect(struct socket *s, struct place to)
 {
     if (s->local.port == 0)
         (void)socket_bind(s, (struct place){0}); /* cannot fail */
+    if (network_find(to.ip) == HOST_ROUTER)
+        s->local.ip = network_address(s->host, s->family);
     s->remote = to;
     s->state = STREAM_CONNECTS;
     stream_send(s, SEGMENT_SYN, NULL, 0);

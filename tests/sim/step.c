@@ -2,6 +2,7 @@
 #include "step.h"
 
 #include "base/text.h"
+#include "network.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -76,4 +77,17 @@ int step_choice(const struct step *s, const char *key, const char *choices)
         choices += len + (choices[len] == '|');
     }
     return 0;
+}
+
+unsigned step_nodes(const struct step *s, const char *key)
+{
+    const char *text = step_text(s, key);
+    unsigned nodes = 0;
+
+    for (const char *at = text; *at != '\0'; at++) {
+        long node = *text != 'n' ? *at - '0' : *at == 'n' ? strtol(at + 1, NULL, 10) : -1;
+
+        nodes |= node >= 0 && node < NODES_MAX ? NODE_BIT(node) : 0;
+    }
+    return nodes;
 }

@@ -26,3 +26,5 @@ const char *step_text(const struct step *s, const char *key);               /* "
 int64_t step_number(const struct step *s, const char *key, int64_t absent); /* decimal */
 /* The index of the value among the words of `choices`, which are separated by '|'; else 0. */
 int step_choice(const struct step *s, const char *key, const char *choices);
+/* A set of nodes, written as names ("n1,n12") or as one digit for each ("12"). */
+unsigned step_nodes(const struct step *s, const char *key);

@@ -24,7 +24,7 @@ void wire_set(struct address *a, enum protocol protocol, int node, bool announce
 void wire_clear(enum protocol protocol, int node); /* for all addresses */
 
 struct nodes_text {
-    char s[3 * NODES_MAX + 8];
+    char s[4 * NODES_MAX + 8];
 };
 struct nodes_text nodes_format(unsigned nodes); /* "n0 n2", "nobody" */
 const char *protocol_name(enum protocol protocol);
