@@ -252,6 +252,7 @@ static void look_around(void)
         look_at_link(n);
     }
     filters_look_at_nodes(c);
+    client_look_at_nodes();
 }
 
 static void look(void)

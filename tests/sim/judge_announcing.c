@@ -29,6 +29,7 @@ struct track {
 
 struct record {
     bool is_known;
+    struct client_objects objects;
     struct track tracks[PROTOCOLS];
     unsigned services;
     int64_t services_at; /* when they last changed */
@@ -180,8 +181,11 @@ static void read_objects(const struct address *a, const struct facts *config)
 
         stamp(t->allowed_at, allowed ^ t->allowed);
         stamp(r->changed_at, p == LAYER2 ? allowed ^ t->allowed : 0);
-        t->allowed = allowed;
+        t->allowed = r->objects.allowed[p] = allowed;
     }
+    r->objects.serving = serving;
+    r->objects.ready = r->ready != 0 ? r->ready : serving;
+    r->objects.is_local = r->is_local;
 }
 
 static bool annotation_differs(const struct api_change *c, const char *key)
@@ -590,6 +594,7 @@ void announcing_look(const struct circumstances *c, struct address *a)
     l.is_unclear = l.record->unclear_until == l.now;
     l.is_split = l.now < c->split_until + AFTER_SPLIT_NS;
     stamp(state.forced_until, facts()->drained);
+    client_look(a, &l.record->objects);
     for (l.protocol = LAYER2; l.protocol <= BGP; l.protocol++) {
         l.track = &l.record->tracks[l.protocol];
         l.nodes = a->nodes[l.protocol];

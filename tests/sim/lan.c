@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/wire.h"
+#include "client.h"
 #include "fake_host.h"
 #include "l2/arp_wire.h"
 #include "l2/ndp_wire.h"
@@ -241,6 +242,7 @@ static void on_frame(void *arg)
         if (a->neighbour != f->from)
             TRACE(TRACE_EFFECTS, "client", "%s is at n%d", ip_format(claim).s, f->from);
         a->neighbour = f->from;
+        client_on_claim(a, f->from);
     }
     for (int host = 0; host <= HOST_ROUTER; host++) {
         if (host != f->from && has_frames(host) &&

@@ -35,6 +35,7 @@
     "  --shrink       shrinks files, too\n"                                                        \
     "  --twice        runs each history twice, and fails if the effects differ\n"                  \
     "  --print        prints the histories instead of running them\n"                              \
+    "  --client       prints what a client experienced in each history, as JSON\n"                 \
     "  -v, -vv, -vvv  traces effects; also logs; also debug logs and writes\n"
 
 enum { RULES_MAX = 32 };
@@ -43,7 +44,7 @@ struct options {
     int64_t seed, count, seconds, jobs, steps;
     struct generate_options generate;
     struct run_options run;
-    bool keeps_going, shrinks, never_shrinks, runs_twice, prints;
+    bool keeps_going, shrinks, never_shrinks, runs_twice, prints, measures;
 };
 
 /* Shared by the jobs. */
@@ -114,6 +115,8 @@ static void judge(struct script *h, const char *name, bool shrinks, const struct
                              .text = "the second run has other effects",
                              .steps = v.steps};
     add_to_tally(t, &v);
+    if (o->measures)
+        client_print(name, &v.client);
     if (str_empty(v.rule))
         return;
     print_verdict(name, &v);
@@ -233,14 +236,23 @@ static bool parse_number(int64_t *ret, const char *text)
 static bool parse_options(struct options *o, int argc, char **argv)
 {
     static const struct option all[] = {
-        {"seed", required_argument, NULL, 0},    {"count", required_argument, NULL, 0},
-        {"seconds", required_argument, NULL, 0}, {"jobs", required_argument, NULL, 0},
-        {"steps", required_argument, NULL, 0},   {"checks", required_argument, NULL, 'c'},
-        {"kinds", required_argument, NULL, 'k'}, {"always", required_argument, NULL, 'a'},
-        {"keep-going", no_argument, NULL, 'g'},  {"shrink", no_argument, NULL, 's'},
-        {"no-shrink", no_argument, NULL, 'n'},   {"twice", no_argument, NULL, 't'},
-        {"print", no_argument, NULL, 'p'},       {"dense", no_argument, NULL, 'd'},
-        {"help", no_argument, NULL, '?'},        {0},
+        {"seed", required_argument, NULL, 0},
+        {"count", required_argument, NULL, 0},
+        {"seconds", required_argument, NULL, 0},
+        {"jobs", required_argument, NULL, 0},
+        {"steps", required_argument, NULL, 0},
+        {"checks", required_argument, NULL, 'c'},
+        {"kinds", required_argument, NULL, 'k'},
+        {"always", required_argument, NULL, 'a'},
+        {"keep-going", no_argument, NULL, 'g'},
+        {"shrink", no_argument, NULL, 's'},
+        {"no-shrink", no_argument, NULL, 'n'},
+        {"client", no_argument, NULL, 'm'},
+        {"twice", no_argument, NULL, 't'},
+        {"print", no_argument, NULL, 'p'},
+        {"dense", no_argument, NULL, 'd'},
+        {"help", no_argument, NULL, '?'},
+        {0},
     };
     int64_t *const numbers[] = {&o->seed, &o->count, &o->seconds, &o->jobs, &o->steps};
 
@@ -255,6 +267,7 @@ static bool parse_options(struct options *o, int argc, char **argv)
         o->keeps_going |= c == 'g';
         o->shrinks |= c == 's';
         o->never_shrinks |= c == 'n';
+        o->measures |= c == 'm';
         o->runs_twice |= c == 't';
         o->prints |= c == 'p';
     }

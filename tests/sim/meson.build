@@ -11,6 +11,7 @@ sim = executable('sim',
     'api_nodes.c',
     'api_server.c',
     'api_store.c',
+    'client.c',
     'clock.c',
     'cluster.c',
     'edits.c',
@@ -52,3 +53,6 @@ test('sim/same_twice', sim, args: ['--seed', '35', '--count', sanitized ? '1' : 
   timeout: 300)
 test('sim/histories', sim, args: [meson.current_source_dir() / 'histories'], suite: 'sim', timeout: 300)
 test('sim/annotations', find_program('/usr/bin/python3', 'python3'), args: [files('test_annotations.py'), sim], suite: 'sim')
+if not sanitized
+  test('sim/client', find_program('/usr/bin/python3', 'python3'), args: [files('test_client.py'), sim], suite: 'sim', timeout: 300)
+endif

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/macro.h"
+#include "client.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,6 +20,7 @@ struct verdict {
     uint64_t looks, looks_split; /* of the judge; those at which N1 was excused */
     uint64_t looks_blind;        /* those at which a gap was excused for some address */
     uint64_t rests, moves;       /* of the controller; of addresses between nodes */
+    struct client_result client;
 };
 
 /*
