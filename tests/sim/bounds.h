@@ -147,7 +147,8 @@ enum { WRITES_MAX = 150 };
 #define FIRST_NS SECONDS(3)      /* --wait-for-proxy, and conflict detection */
 #define START_NS SECONDS(3)      /* a speaker waits 2 s for the other members */
 #define CAUSE_NS SECONDS(3)
-#define PROXY_NS SECONDS(10) /* added to CAUSE_NS and UNFIT_NS while a proxy is disturbed */
+#define PROXY_NS SECONDS(10)     /* added to CAUSE_NS and UNFIT_NS while a proxy is disturbed */
+#define PROXY_SYNC_NS SECONDS(7) /* a new speaker waits that long after its proxy has started */
 #define UNFIT_NS SECONDS(3)
 
 #define CALM_NS SECONDS(150) /* longer than every hold-down and every backoff */

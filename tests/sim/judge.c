@@ -173,7 +173,7 @@ static void look_at_node(int n)
     if ((now < r->proxy_until ||
          (r->process != NULL && (!r->is_configured || now < r->process->started + START_NS))) &&
         !proxy_is_healthy(n))
-        r->proxy_until = now + START_NS;
+        r->proxy_until = now + PROXY_SYNC_NS;
     is_leaving = r->process != NULL && r->process->is_leaving;
     if (is_starting || now < r->proxy_until || now < r->held_until || now < r->unnoticed_until ||
         now < r->split_until + AFTER_SPLIT_NS)
