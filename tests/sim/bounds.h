@@ -118,6 +118,22 @@
  *                   DARK_NS while another one is able, with     unnoticed, not healthy, or doubted
  *                   policy Local by a ready endpoint.           too. It is not probed. Two nodes
  *                                                               have no router in its network.
+ *   L1-stall        After QUIET_NS without a step or fault, a   Fixed heartbeat intervals. A node
+ *                   speaker is paused or killed for at most     was not healthy, was doubted or
+ *                   STALL_NS, and any IP moves.                 behind. Another step has followed.
+ *   L1-bystander    The same for any failure or isolation of    The same. The Service has several
+ *                   one node, and an IP of another node.        addresses.
+ *   L2-no-proxy     A node whose proxy has not started takes    Split, unclear. A node is behind.
+ *                   an IP from a healthy node that forwards.    It has waited for STUCK_NS.
+ *   L2-isolated     A node without the cluster network answers  Unclear. It is filtered. The others
+ *                   for STUCK_NS while another one is able.     are no majority.
+ *   L3-stale        No node announces for STALE_NS, and one     Split, unclear, unnoticed.
+ *                   that is not behind is able.
+ *   L3-stuck        The same for STUCK_NS.                      Unclear.
+ *   L4-*            CALM_NS after the last step and fault, an   The configuration is invalid. For
+ *                   IP lacks a route or a single owner, or the  the hash: steady, shared or several
+ *                   client's cache or MetalLB's hash names      addresses, terminating endpoints,
+ *                   another node.                               a doubted node.
  *   process-*       A process crashes, never waits, ends by     A controller may end by itself.
  *                   itself, or outlasts SIGTERM by 30 s.
  */
@@ -151,6 +167,10 @@ enum { WRITES_MAX = 150 };
 #define PROXY_SYNC_NS SECONDS(7) /* a new speaker waits that long after its proxy has started */
 #define UNFIT_NS SECONDS(3)
 
+#define STALL_NS SECONDS(2)
+#define QUIET_NS SECONDS(10)
+#define STALE_NS SECONDS(10)
+#define STUCK_NS SECONDS(60)
 #define CALM_NS SECONDS(150) /* longer than every hold-down and every backoff */
 
 #define PROBE_NS SECONDS(2)

@@ -251,6 +251,8 @@ static void look_around(void)
         look_at_causes(n);
         look_at_link(n);
     }
+    c->is_configured = !judge.is_stuck;
+    c->busy_at = c->behind != 0 || !judge.is_at_rest ? clock_now() : c->busy_at;
     filters_look_at_nodes(c);
     client_look_at_nodes();
 }
@@ -331,8 +333,9 @@ static void on_change(const struct api_change *c)
     look();
 }
 
-void judge_on_step(void)
+void judge_on_step(const struct step *s)
 {
+    liveness_on_step(&judge.now, s);
     judge.is_at_rest = false;
     addresses_on_step();
 }

@@ -3,11 +3,12 @@
 #pragma once
 
 #include "api_store.h"
+#include "step.h"
 
 void judge_start(void);
 
 /* Steps tell the judge what it cannot see. */
-void judge_on_step(void);
+void judge_on_step(const struct step *s);
 void judge_on_prefix(void);
 void judge_on_host(int host);                       /* its process or its link has changed */
 void judge_on_split(unsigned nodes, int64_t until); /* of those nodes from others */

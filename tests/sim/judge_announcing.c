@@ -585,6 +585,20 @@ static unsigned standbys_of(const struct look *l)
     return able_nodes(l) & (r->is_local ? r->ready : EVERY_NODE);
 }
 
+static void check_liveness(const struct look *l)
+{
+    const struct record *r = l->record;
+    struct served s = {.objects = &r->objects,
+                       .able = {r->tracks[LAYER2].able, r->tracks[BGP].able},
+                       .is_several = r->is_several,
+                       .is_unclear = l->is_unclear};
+
+    if (r->services != 0 && !r->is_steady && !r->is_several && !r->has_key)
+        s.hashed = facts()->services[__builtin_ctz(r->services)].ips[0];
+    liveness_look(l->c, l->address, &s);
+    l->address->claimed = 0;
+}
+
 void announcing_look(const struct circumstances *c, struct address *a)
 {
     struct look l = {.c = c, .address = a, .record = record_of(a), .now = clock_now()};
@@ -616,4 +630,5 @@ void announcing_look(const struct circumstances *c, struct address *a)
         l.track->seen = l.nodes;
         l.track->present = l.present;
     }
+    check_liveness(&l);
 }

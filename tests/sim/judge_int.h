@@ -3,6 +3,7 @@
 #pragma once
 
 #include "bounds.h"
+#include "client.h"
 #include "facts.h"
 #include "judge.h"
 
@@ -36,6 +37,8 @@ struct circumstances {
     int64_t renumbered_at; /* the last change of a prefix */
     int64_t gossip_until;  /* the port of heartbeats is closed, or has just opened */
     int64_t unclear_until; /* now, while the configuration is unclear */
+    int64_t busy_at;    /* the last time that a speaker was behind, or the controller not at rest */
+    bool is_configured; /* the configuration is valid, and has a pool for each IP */
 };
 
 /* --- judge_addresses.c: A1 to A4 --- */
@@ -72,6 +75,18 @@ void filters_look_at_nodes(struct circumstances *c); /* sets the members about f
 /* `owners`: the nodes that answer for the address; `standbys`: those that could. */
 void filters_look(const struct circumstances *c, const struct address *a, unsigned owners,
                   unsigned standbys);
+
+/* --- judge_liveness.c: L1 to L4 --- */
+
+struct served {
+    const struct client_objects *objects;
+    unsigned able[PROTOCOLS];
+    struct ip hashed; /* the IP whose hash alone elects the node; else IP_NONE */
+    bool is_several, is_unclear;
+};
+
+void liveness_on_step(const struct circumstances *c, const struct step *s); /* before its effect */
+void liveness_look(const struct circumstances *c, const struct address *a, const struct served *s);
 
 /* --- judge_announcing.c: N1 to N4 --- */
 

@@ -241,8 +241,9 @@ static void on_frame(void *arg)
 
         if (a->neighbour != f->from)
             TRACE(TRACE_EFFECTS, "client", "%s is at n%d", ip_format(claim).s, f->from);
-        a->neighbour = f->from;
         client_on_claim(a, f->from);
+        a->neighbour = f->from;
+        a->claimed |= NODE_BIT(f->from);
     }
     for (int host = 0; host <= HOST_ROUTER; host++) {
         if (host != f->from && has_frames(host) &&

@@ -123,7 +123,7 @@ static void perform(const struct step *s)
     verdict_get()->steps++;
     if (str_eq(s->verb, "wait"))
         return;
-    judge_on_step();
+    judge_on_step(s);
     if (!fault_apply(s) && !owners_apply(s) && !edit_apply(s))
         verdict_fail("process-step", "no such step: %s", line);
 }

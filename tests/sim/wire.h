@@ -12,6 +12,7 @@ struct address {
     size_t index;
     unsigned nodes[PROTOCOLS]; /* that answer a request, if it reaches them; that gave a route */
     int neighbour;             /* the node in the client's cache, which never expires; or -1 */
+    unsigned claimed;          /* nodes that have sent a gratuitous frame since the last look */
 };
 
 void wire_start(void (*changed)(struct address *a));
