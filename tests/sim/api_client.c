@@ -31,7 +31,8 @@ struct call {
     struct api_target target;
     struct kube_handlers handlers;
     void *arg;
-    struct alarm alarm; /* the request arrives, or the next chunk does */
+    struct alarm alarm;  /* the request arrives, or the next chunk does */
+    struct alarm expiry; /* of a watch */
     struct event ready;
     STAILQ_HEAD(, chunk) chunks;
     int64_t last_at, silent_since;
@@ -97,6 +98,7 @@ static void call_free(struct call *c)
     while (!STAILQ_EMPTY(&c->chunks))
         drop_chunk(c);
     alarm_clear(&c->alarm);
+    alarm_clear(&c->expiry);
     TAILQ_REMOVE(&c->client->calls, c, link);
     arena_free(c->arena);
 }
@@ -200,8 +202,18 @@ static void serve_write(struct call *c, struct chunk *k)
         state.on_write(p, c->request.path);
 }
 
+static void on_expiry(struct alarm *a)
+{
+    struct call *c = container_of(a, struct call, expiry);
+
+    if (c->is_watching)
+        respond(c, (struct chunk){.is_last = true});
+    c->is_watching = false;
+}
+
 static void serve(struct call *c)
 {
+    const char *timeout = strstr(c->request.path, "timeoutSeconds=");
     struct chunk k = {.status = 200, .is_last = true};
 
     c->is_sent = false;
@@ -212,6 +224,9 @@ static void serve(struct call *c)
         k.is_last = !c->is_watching;
         if (k.is_last)
             note_loss(c);
+        else if (timeout != NULL)
+            alarm_set(&c->expiry,
+                      clock_now() + SECONDS(strtol(strchr(timeout, '=') + 1, NULL, 10)));
     } else {
         k.status = api_serve(&k.body, &c->target, &c->request, NULL);
     }
@@ -285,6 +300,7 @@ struct kube_call *kube_call_start(struct kube_client *client, const struct kube_
     c->handlers = *handlers;
     c->arg = arg;
     c->alarm.fn = on_alarm;
+    c->expiry.fn = on_expiry;
     c->is_sent = true;
     STAILQ_INIT(&c->chunks);
     (void)evtimer_assign(&c->ready, client->options.base, on_ready, c);
