@@ -68,6 +68,8 @@
  *                                                               and has yet to hear a speaker, or
  *                                                               the other one has ended meanwhile;
  *                                                               it got SIGTERM, or was filtered.
+ *                                                               Lost frames only raise the limit
+ *                                                               to REPEAT_NS.
  *   N2-dropped      The last node stops while it is allowed;    Split, unclear. It may have seen
  *                   after SIGTERM, while another one is able.   itself not allowed. Its proxy is
  *                   By BGP the gap lasts ROUTE_SKEW_NS.         disturbed. Another node has just
@@ -153,6 +155,7 @@ enum { WRITES_MAX = 150 };
 #define LEAVE_NS SECONDS(2) /* the same, if one of the nodes got SIGTERM */
 #define SHARED_OVERLAP_NS MS(250)
 #define NEIGHBOUR_NS SECONDS(1)
+#define REPEAT_NS SECONDS(60) /* the same, if gratuitous frames were lost */
 #define RETURN_NS SECONDS(1)  /* until a node whose link works again hears another */
 #define SILENCE_NS SECONDS(3) /* a node does not notice a shorter absence of its own */
 #define ROUTE_SKEW_NS MS(2)   /* the updates of two nodes take different times to the router */
@@ -183,7 +186,9 @@ enum { RECOVERY_DOUBLINGS = 5 };
  * that confirm the suspicion, as when several fail together, that takes 24 s. By default, these
  * times also apply to a node whose speaker is down while its kernel answers. */
 #define DETECT_FAST_NS MS(500)
-#define DETECT_PATIENT_NS SECONDS(6) /* with the default, after a split or a short outage */
+#define DETECT_PATIENT_NS SECONDS(6) /* with the default, after its own split or short outage */
+#define DELAY_HALF_NS SECONDS(30)
+enum { DELAY_HALVINGS = 5 }; /* until a delay is forgotten */
 #define REOPEN_NS SECONDS(3) /* gossip decides until that long after a closed port has opened */
 #define DETECT_NS SECONDS(15)
 #define DETECT_SLOW_NS SECONDS(40)

@@ -14,8 +14,9 @@ struct node_record {
     int64_t unnoticed_until; /* of its last failure */
     int64_t split_until;
     int64_t away_since;
-    int64_t proxy_until; /* a new speaker may wait for kube-proxy */
-    int64_t held_until;  /* by fast detection */
+    int64_t late_at, patient_until; /* its heartbeats were late; others allow for that */
+    int64_t proxy_until;            /* a new speaker may wait for kube-proxy */
+    int64_t held_until;             /* by fast detection */
     bool has_failed, has_left, is_unaware;
     unsigned witnesses; /* the other healthy nodes at its last failure */
     int64_t behind_from, behind_until;
@@ -32,7 +33,6 @@ static struct {
     int64_t configured_at;    /* the last change of the configuration */
     bool is_at_rest;
     unsigned outages;
-    bool was_delayed;     /* heartbeats have been late */
     unsigned was_healthy; /* at the last look */
 } judge;
 
@@ -53,8 +53,9 @@ static int64_t detection_time(int node)
     if (!awaits_gossip && are_noticed && (judge.was_healthy & ~NODE_BIT(node)) != 0 &&
         now > judge.now.returned_at + START_NS && now > judge.now.split_until + AFTER_SPLIT_NS &&
         now > judge.now.gossip_until)
-        return cluster_shape()->fast == FAST_AUTO && judge.was_delayed ? DETECT_PATIENT_NS
-                                                                       : DETECT_FAST_NS;
+        return cluster_shape()->fast == FAST_AUTO && now < judge.nodes[node].patient_until
+                   ? DETECT_PATIENT_NS
+                   : DETECT_FAST_NS;
     return is_alone && are_noticed ? DETECT_NS : DETECT_SLOW_NS;
 }
 
@@ -108,6 +109,15 @@ static void note_outage(struct node_record *r, int64_t end)
     hold(r, end);
 }
 
+/* A delay counts half after DELAY_HALF_NS, or after the time since the previous one. */
+static void note_delay(struct node_record *r, int64_t end)
+{
+    int64_t half = later_of(DELAY_HALF_NS, end - (r->late_at != 0 ? r->late_at : clock_now()));
+
+    r->patient_until = later_of(r->patient_until, end + DELAY_HALVINGS * half);
+    r->late_at = clock_now();
+}
+
 static void look_at_process(int n)
 {
     struct node_record *r = &judge.nodes[n];
@@ -117,7 +127,8 @@ static void look_at_process(int n)
     if (is_running && !r->was_running) {
         r->ready_at = clock_now() + START_NS;
         judge.now.nodes[n].away_for = clock_now() - r->away_since;
-        judge.was_delayed |= r->process == p && judge.now.nodes[n].away_for < DETECT_PATIENT_NS;
+        if (r->process == p && judge.now.nodes[n].away_for < DETECT_PATIENT_NS)
+            note_delay(r, clock_now());
         judge.now.returned_at = clock_now();
         judge.now.resumed_at = r->process == p ? clock_now() : judge.now.resumed_at;
         if (!r->has_left)
@@ -371,7 +382,6 @@ void judge_on_degraded(void)
 
 void judge_on_split(unsigned nodes, int64_t until)
 {
-    judge.was_delayed = true;
     judge.now.split_until = later_of(judge.now.split_until, until);
     for (int n = 0; n < NODES_MAX; n++) {
         struct node_record *r = &judge.nodes[n];
@@ -379,6 +389,7 @@ void judge_on_split(unsigned nodes, int64_t until)
         if ((nodes & NODE_BIT(n)) != 0) {
             r->split_until = later_of(r->split_until, until);
             note_outage(r, until);
+            note_delay(r, until);
         }
         if (r->unnoticed_until > clock_now())
             r->unnoticed_until = later_of(r->unnoticed_until, until + DETECT_SLOW_NS);

@@ -51,6 +51,7 @@ struct record {
     int64_t owner_since, reordered_at[NODES_MAX], answered_at[NODES_MAX];
     int64_t began_at[NODES_MAX], stopped_at[NODES_MAX]; /* to answer, the last time */
     int64_t overlap_since, misled_since;
+    bool has_missed; /* the client may have missed the frames of the owner */
 };
 
 static struct {
@@ -413,8 +414,10 @@ static void check_owners(const struct look *l)
     if (!is_several_nodes(was) || ((was & leaving) != 0 && (l->present & ~was) != 0))
         r->overlap_since = l->now;
     /* Hosts have missed its frames, or it those of another node. */
-    if (ends_unheard(l) || ((was | l->present) & l->c->filtered) != 0)
-        l->address->neighbour = -1;
+    if (ends_unheard(l) || ((was | l->present) & l->c->filtered) != 0) {
+        r->has_missed = true;
+        r->misled_since = l->now;
+    }
     if (was != l->present || was == 0 || is_several_nodes(was) || l->address->neighbour < 0 ||
         NODE_BIT(l->address->neighbour) == was)
         r->misled_since = l->now;
@@ -423,8 +426,10 @@ static void check_owners(const struct look *l)
         r->misled_since = l->now;
     if (r->misled_since < earlier_of(split + LEAVE_NS, l->now) && l->address->neighbour >= 0 &&
         (l->c->running & NODE_BIT(l->address->neighbour)) == 0)
-        l->address->neighbour = -1; /* RFC 5227 limits the defence against a second owner */
-    else if (l->now - later_of(r->misled_since, split) > NEIGHBOUR_NS)
+        r->has_missed = true; /* RFC 5227 limits the defence */
+    if (l->address->neighbour < 0 || (was == l->present && NODE_BIT(l->address->neighbour) == was))
+        r->has_missed = false;
+    if (l->now - later_of(r->misled_since, split) > (r->has_missed ? REPEAT_NS : NEIGHBOUR_NS))
         fail_at(l, "N1-neighbour", was, "answers, and the last gratuitous frame was another's");
 }
 
