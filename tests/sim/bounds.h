@@ -147,7 +147,8 @@
 #define VIEW_NS MS(10)  /* until a process that is not behind has acted on a change */
 
 #define REST_NS MS(500)
-#define LEASE_NS SECONDS(10) /* after its last renewal, the holder stops */
+#define LEASE_NS SECONDS(10)    /* after its last renewal, the holder stops */
+#define RETRIES_NS SECONDS(100) /* after a fault of any length, until writes are repeated */
 #define END_NS SECONDS(120)
 enum { WRITES_MAX = 150 };
 

@@ -351,7 +351,10 @@ void addresses_on_write(const struct process *author, const char *path)
 /* The pause before a retry doubles, so it is at most as long as the failures have lasted. */
 void addresses_on_write_fault(int64_t duration, bool is_forbidden)
 {
-    state.retries_until = later_of(state.retries_until, clock_now()) + 2 * duration + SECONDS(1);
+    int64_t until = later_of(state.retries_until, clock_now()) + 2 * duration + SECONDS(1);
+
+    state.retries_until =
+        later_of(state.retries_until, earlier_of(until, clock_now() + duration + RETRIES_NS));
     if (is_forbidden)
         kept_on_write_fault();
 }
