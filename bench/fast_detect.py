@@ -4,25 +4,23 @@
 
     bench/fast_detect.py [--steellb build/src/steellb] [--rounds 5] [--fast-detect auto] [--idle 30]
 
-The network of demo/run. In each round the owner's process is stopped (SIGSTOP) at a random moment within an interval; the
+The network of demo/run. In each round the owner's process is killed at a random moment within an interval; the
 clock stops at the kernel's time stamp of the frame at the client. Each outage makes the next return later, so rounds get
 longer, up to a minute. Goals: every round below 400 ms with auto, below 250 ms with 50msx3; an idle speaker below 0.2 %
 of a core with auto. bench/false_moves.py counts false alarms.
 """
 import pathlib
 import random
-import signal
 import socket
 import statistics
 import struct
+import subprocess
 import time
 
 import common
 import three_nodes
 from lab import netns
 from three_nodes import NODES
-
-OUTAGE_S = 2.5  # a shorter one counts as a stall, and lengthens the timeout
 
 
 class Ear:
@@ -56,17 +54,17 @@ def owner_of(net):
     return owners[0] if len(owners) == 1 else None
 
 
-def detect(net, speakers, ear):
+def detect(net, speakers, ear, start):
     """Seconds from silence to the frame."""
     owner = netns.until(lambda: owner_of(net), 90, "one owner")
     mac = netns.mac_bytes(net.mac(owner, "eth0"))
     time.sleep(6 + random.uniform(0, 1))  # its burst is over
     ear.drain()
     before = time.clock_gettime_ns(time.CLOCK_REALTIME)
-    speakers[owner].send_signal(signal.SIGSTOP)
+    speakers[owner].kill()
     seconds = (ear.first_from_another(mac) - before) / 1e9
-    time.sleep(OUTAGE_S)
-    speakers[owner].send_signal(signal.SIGCONT)
+    speakers[owner].wait()
+    speakers[owner] = start(owner)
     netns.until(lambda: three_nodes.all_are_members(net), 90, "its return")
     return seconds
 
@@ -93,13 +91,17 @@ def main():
     with common.open_net() as net:
         folder = three_nodes.make_folder(net)
         three_nodes.build(net)
-        speakers = {n: three_nodes.start_speaker(net, n, folder, a.steellb, a.fast_detect) for n in NODES}
+
+        def start(node: str) -> subprocess.Popen[bytes]:
+            return three_nodes.start_speaker(net, node, folder, a.steellb, a.fast_detect)
+
+        speakers = {n: start(n) for n in NODES}
         try:
             netns.until(lambda: three_nodes.all_are_members(net), 15, "three members")
             percent = idle_percent(speakers, a.idle)
             print("idle        %.3f %% of a core for a whole speaker, %.3f %% at most" % (statistics.mean(percent), max(percent)))
             ear = Ear(net)
-            times = [detect(net, speakers, ear) for _ in range(a.rounds)]
+            times = [detect(net, speakers, ear, start) for _ in range(a.rounds)]
         except AssertionError:
             three_nodes.print_logs(net)
             raise

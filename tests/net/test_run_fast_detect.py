@@ -108,22 +108,39 @@ def test_beside_an_explicit_interval(net):
     until_all_say(nodes, "on")
 
 
-def test_stall_lengthens_the_timeout(net):
+def test_short_outage_lengthens_the_timeout(net):
     nodes, owner = started(net)
     slow = next(name for name in NODES if name != owner)
-    nodes.processes[slow].signal(signal.SIGSTOP)
+    net.run("control", "ip", "link", "set", slow, "nomaster")
     until(lambda: slow not in nodes.alive(owner), PATIENCE, "the verdict", step=0.02)
-    nodes.processes[slow].signal(signal.SIGCONT)
+    net.run("control", "ip", "link", "set", slow, "master", "br0")
     nodes.processes[owner].until_status(lambda s: any(m["node"] == slow and m.get("timeoutMs", 0) > 700 for m in s["members"]))
+
+
+def test_stall_moves_nothing_and_each_state_is_logged(net):
+    nodes, owner = started(net)
+    other = nodes.processes[next(name for name in NODES if name != owner)]
+    nodes.processes[owner].signal(signal.SIGSTOP)
+    other.until_status(lambda s: any(m["node"] == owner and m["state"] == "speaker-down" and m["heartbeatAgeMs"] > 1000
+                                     for m in s["members"]))
+    nodes.processes[owner].signal(signal.SIGCONT)
+    other.until_log("nodeAnswers", owner, "its kernel answers")
+    other.until_log("nodeHealthy", owner)
+    assert_stayed(nodes, owner)
+    net.run("control", "ip", "link", "set", owner, "nomaster")
+    nodes.processes[owner].until_log("ownState", "isolated")
+    other.until_log("nodeDead", owner, "silentMs", "timeoutMs")
+    other.until_log("NodeLeave", owner)
+    assert other.log().count("nodeDead") == 1
 
 
 def test_status_shows_a_node_that_is_kept_out(net):
     nodes, owner = started(net)
     slow = next(name for name in NODES if name != owner)
-    nodes.processes[slow].signal(signal.SIGSTOP)
+    net.run("control", "ip", "link", "set", slow, "nomaster")
     until(lambda: slow not in nodes.alive(owner), PATIENCE, "the verdict", step=0.02)
     assert not any("keptOut" in m for m in nodes.processes[owner].status()["members"])
-    nodes.processes[slow].signal(signal.SIGCONT)
+    net.run("control", "ip", "link", "set", slow, "master", "br0")
     for name in (slow, owner):
         until(lambda name=name: ": kept out after a failure" in member_line(nodes, name, slow), PATIENCE, "the state")
     until(lambda: ": alive" in member_line(nodes, owner, slow), PATIENCE, "its return")
