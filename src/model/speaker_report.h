@@ -7,9 +7,11 @@
  *      "unreached": ["192.0.2.12"], "fastDetection": "", "noCarrier": ["192.0.2.0/24", "eth1"],
  *      "proxyArp": ["02:00:00:00:00:01"], "sessionsDown": [{"peer": "tor", "why": "..."}],
  *      "unreachable": [{"network": "192.0.2.240/32", "port": 80}], "keptOut": true,
- *      "lastResort": ["eth1"], "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle":
- * "...", "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80, "cause":
- * "refused", "text": "...", "since": 1797861727}], "history": [as `status history -o json`]}
+ *      "lastResort": ["eth1"],
+ *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...",
+ *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
+ *                    "cause": "refused", "text": "...", "since": 1797861727}],
+ *      "history": [as `status history -o json`]}
  *
  * The controller has the condition only while it lacks a permission: {"pod": UID, "lacks": [TEXT]}.
  * Readers skip keys and causes that they do not know.

@@ -9,7 +9,7 @@ lib_monitor = static_library('monitor',
     'reachability_wire.c',
     'reminders.c',
     'service_sample.c',
-  'witness.c',
+    'witness.c',
   ),
   dependencies: [probe, membership],
   include_directories: src_inc)
