@@ -176,6 +176,21 @@ static void a_flapping_node_does_not_put_its_only_peer_out(void **state)
     }
 }
 
+/* The new process on node 1 meets node 0 first, which has not heard node 2 again yet. */
+static void a_new_speaker_gets_no_vote_from_a_returning_node(void **state)
+{
+    CLEANUP(crowd_freep) struct crowd *c = lan(3);
+
+    (void)state;
+    sim_net_set_side(crowd_net(c), 0, 1);
+    crowd_pass(c, 2 * SEC, NULL);
+    crowd_silence(c, 1);
+    sim_net_set_side(crowd_net(c), 1, 1);
+    crowd_restart(c, 1, 0);
+    crowd_pass(c, 300 * MS, NULL);
+    assert_false(detector_is_out(crowd_detector(c, 1), heartbeat_id("node2")));
+}
+
 static void a_node_without_peers_needs_no_timer(void **state)
 {
     CLEANUP(crowd_freep) struct crowd *c = lan(1);
@@ -300,6 +315,7 @@ int main(void)
         cmocka_unit_test(a_crashed_speaker_does_not_block_a_vote),
         cmocka_unit_test(outages_in_turn_are_detected_equally_fast),
         cmocka_unit_test(a_flapping_node_does_not_put_its_only_peer_out),
+        cmocka_unit_test(a_new_speaker_gets_no_vote_from_a_returning_node),
         cmocka_unit_test(a_node_without_peers_needs_no_timer),
         cmocka_unit_test(a_stall_does_not_delay_the_verdict_about_another),
         cmocka_unit_test(a_closed_port_puts_nobody_out),
