@@ -93,8 +93,6 @@
  *                                                               With it, X began while a node was
  *                                                               behind, and another one had the
  *                                                               other address of the Service.
- *                                                               With fast detection, Y starts
- *                                                               as an unplugged node returns.
  *                                                               Without steady placement, a node
  *                                                               that is behind has changed.
  *                                                               The home is edited as Y resumes.

@@ -446,15 +446,6 @@ static bool may_be_reordered(const struct look *l, int node)
                       state.kind_changed_at[OBJ_L2_ADVERTISEMENT]) >= l->c->nodes[node].view_from;
 }
 
-static bool is_any_replugged(const struct look *l)
-{
-    for (int n = 0; n < cluster_shape()->nodes; n++) {
-        if ((l->c->attached & NODE_BIT(n)) != 0 && l->c->nodes[n].unplugged_at > l->now - RETURN_NS)
-            return true;
-    }
-    return false;
-}
-
 static bool has_cause(const struct look *l, int from, int to)
 {
     const struct record *r = l->record;
@@ -494,9 +485,6 @@ static bool has_cause(const struct look *l, int from, int to)
     if ((r->stands_in_for & NODE_BIT(to)) != 0 && r->owner_since >= l->c->nodes[to].causes_from &&
         (!r->is_steady || facts()->services[service].ip_count > 1))
         return true;
-    if ((l->c->starting & NODE_BIT(to)) != 0 && cluster_shape()->fast != FAST_OFF &&
-        is_any_replugged(l))
-        return true; /* it has believed the verdicts of that node */
     if (r->apart_at > l->now - FAILOVER_NS)
         return true; /* the addresses of a Service were apart, and go to the elected node */
     if (r->replaced != 0 && !r->is_steady && has_changed(l, __builtin_ctz(r->replaced), since))
