@@ -354,8 +354,9 @@ def test_a_closed_gossip_port(lab):
                               "meta l4proto { tcp, udp } th dport 7946 drop; meta l4proto { tcp, udp } th sport 7946 drop; }; }")
     until(lambda: "gossip fails from" in lab.ask("viewer", "status").stdout, PATIENCE, "status names the gossip", step=1)
     name = next(n for n in ("plain-v4", "two-ports-v4", "udp-v4", "local-v4") if natural_owner(address_of(n), NODES) != "oak")
-    lab.until_verdict("viewer", name, "7946")
-    assert lab.ask("admin", "explain", f"default/{name}").returncode == 1
+    lab.speakers.programs["oak"].until_log("answeredElsewhere", address_of(name))
+    lab.until_verdict("viewer", name, ", and answers")
+    assert lab.ask("admin", "explain", f"default/{name}").returncode == 0
 
 
 def test_a_node_that_is_cut_off_raises_no_alarm(lab):

@@ -186,7 +186,7 @@ class Site:
             elif re.match(r"On the \w+ that has the address, run the command above", text):
                 self.start_steellb(owner)
                 self.do(owner, commands, "(?s)" + ".*".join(re.findall('"(.*?)"', text)))
-                assert ADDRESS in str(ask(f"{self.etc}/{owner}.sock")["announcing"])
+                until(lambda: ADDRESS in str(ask(f"{self.etc}/{owner}.sock")["announcing"]), PATIENCE, "the end of the owner check")
             elif text.startswith("There, end"):
                 self.do(owner, commands)
             elif text.startswith("Copy the files"):
