@@ -35,11 +35,11 @@ static void log_change(enum proxy_startup_state before, enum proxy_startup_state
 {
     if (now == PROXY_STARTUP_MISSING)
         log_info(
-            "kube-proxy's health port is closed here and open on other nodes; leaving traffic to them",
+            "kube-proxy's health check fails here and passes on other nodes; leaving traffic to them",
             F_S("event", "proxyStarting"), F_I("port", HEALTHZ_PORT));
     else if (before == PROXY_STARTUP_MISSING && now == PROXY_STARTUP_OVERDUE)
         log_warn(
-            "kube-proxy's health port is still closed, announcing anyway; check kube-proxy on this node",
+            "kube-proxy's health check still fails, announcing anyway; check kube-proxy on this node",
             F_S("event", "proxyOverdue"), F_I("port", HEALTHZ_PORT));
     else if (before == PROXY_STARTUP_SYNCING)
         log_info("kube-proxy has started; this node takes traffic", F_S("event", "proxyStarted"));
@@ -58,7 +58,7 @@ static void finish_check(struct proxy_startup *p, bool is_open)
     p->options.changed(p->options.arg);
 }
 
-/* Any HTTP status counts: kube-proxy also answers 503 on a working node that is being deleted. */
+/* A port that reports an error counts as closed: Cilium answers 503 until its agent is ready. */
 static void check(void *arg)
 {
     struct proxy_startup *p = arg;
@@ -70,7 +70,7 @@ static void check(void *arg)
             return;
         proxy_health_forget(p->health, p);
     } while (state == PROXY_SILENT && ++p->address < ADDRESSES);
-    finish_check(p, state != PROXY_SILENT);
+    finish_check(p, state == PROXY_SERVES);
 }
 
 static void on_answer(void *arg, const void *holder)
