@@ -149,16 +149,19 @@ int gossip_state_check(struct gossip_remote *ret, const struct gossip *g, struct
     return range_fits(&range) ? 0 : -EPROTONOSUPPORT;
 }
 
-/* A node that the peer considers dead becomes suspect for us, so that it can refute. */
+/* A node that the peer considers dead becomes suspect for us, so that it can refute. A suspect is
+ * still a member for the peer, so we add it: otherwise the two would elect different nodes. */
 static void merge_state(struct gossip *g, const struct gossip_record *s)
 {
     struct gossip_accusation a = {.incarnation = s->incarnation, .node = s->name, .from = s->name};
     struct gossip_record alive = *s;
 
+    if (alive.addr.port == 0)
+        alive.addr.port = g->me->addr.port;
+    if (s->state == GOSSIP_IS_SUSPECT && gossip_find(g, s->name.s) == NULL)
+        gossip_on_alive(g, &alive);
     switch (s->state) {
     case GOSSIP_IS_ALIVE:
-        if (alive.addr.port == 0)
-            alive.addr.port = g->me->addr.port;
         gossip_on_alive(g, &alive);
         return;
     case GOSSIP_IS_SUSPECT:
