@@ -781,7 +781,7 @@ static void on_end(void *arg, const struct kube_end *end)
     struct mono now = mono_now();
 
     stream->call = NULL;
-    if (stream->status == 0 || stream->status >= 500)
+    if (end->code != 0 || stream->status >= 500)
         note_outage(s->watch);
     if (end->code != 0)
         kube_reflector_on_end(s->reflector, now, end->code, end->text, "", "");
