@@ -100,11 +100,14 @@ static const char *last_to_fail(const struct run_endpoints *e, const struct prob
 static void report(struct run_endpoints *e)
 {
     struct member_unready u = {0};
+    /* Earlier releases would take the Service that the marker replaces for ready. */
+    bool may_mark = e->options.membership != NULL &&
+                    feature_is_active(member_features(e->options.membership), FEATURE_LAST_RESORT);
 
     MAP_EACH (&e->services, entry) {
         const struct probed *s = entry->value;
 
-        if (s->is_unready && u.count == MEMBER_UNREADY_MAX)
+        if (may_mark && s->is_unready && u.count == MEMBER_UNREADY_MAX)
             u.items[u.count - 1].service = 0;
         if (!s->is_unready || u.count == MEMBER_UNREADY_MAX)
             continue;
