@@ -669,23 +669,34 @@ static struct l2_question question_of(const struct decide_world *w, const struct
     return q;
 }
 
+static bool has_good_candidate(const struct l2_verdict *v)
+{
+    return v->eligible_count > 0 && (v->candidates[0].is_near || v->rules != L2_RULES_REACH);
+}
+
+/* Prefers nodes with ready endpoints, unless none of them may announce, or the IP would leave its
+ * subnet. */
+static void elect_or_yield(struct l2_verdict *v, struct l2_question *q)
+{
+    struct l2_question ready = *q;
+
+    ready.endpoints.nodes = q->endpoints.ready;
+    v->has_yielded = q->endpoints.any_ready && decide_yields(q->w, q->s) && elect(v, &ready);
+    if (v->has_yielded && (has_good_candidate(v) || !is_active(q->w, FEATURE_LAST_RESORT)))
+        return;
+    (void)elect(v, q);
+    v->has_yielded = v->has_yielded && !has_good_candidate(v) && elect(v, &ready);
+}
+
 /* Drops one condition after the other until a node is eligible. */
 static void elect_somehow(struct l2_verdict *v, const struct decide_world *w,
                           const struct decide_service *s, struct arena *a)
 {
     struct l2_question q = question_of(w, s, v, a);
-    const struct bitset serving = q.endpoints.nodes;
 
     v->no_endpoint = !q.endpoints.any;
     v->any_address = false;
-    v->has_yielded = q.endpoints.any_ready && decide_yields(w, s);
-    if (v->has_yielded)
-        q.endpoints.nodes = q.endpoints.ready;
-    if (!elect(v, &q) && v->has_yielded) { /* the nodes with ready endpoints may not announce */
-        v->has_yielded = false;
-        q.endpoints.nodes = serving;
-        (void)elect(v, &q);
-    }
+    elect_or_yield(v, &q);
     if (v->eligible_count == 0 && s->addr_count > 1) {
         q.any_address = v->any_address = true;
         (void)elect(v, &q);
@@ -713,11 +724,6 @@ static void elect_or_take_returning(struct l2_verdict *v, const struct decide_wo
     v->has_returning = true;
     v->awaits_interface = false;
     elect_somehow(v, w, s, a);
-}
-
-static bool has_good_candidate(const struct l2_verdict *v)
-{
-    return v->eligible_count > 0 && (v->candidates[0].is_near || v->rules != L2_RULES_REACH);
 }
 
 /* No probe can show that a node without an address in the network would do better. */
