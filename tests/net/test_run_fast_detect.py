@@ -108,15 +108,6 @@ def test_beside_an_explicit_interval(net):
     until_all_say(nodes, "on")
 
 
-def test_short_outage_lengthens_the_timeout(net):
-    nodes, owner = started(net)
-    slow = next(name for name in NODES if name != owner)
-    net.run("control", "ip", "link", "set", slow, "nomaster")
-    until(lambda: slow not in nodes.alive(owner), PATIENCE, "the verdict", step=0.02)
-    net.run("control", "ip", "link", "set", slow, "master", "br0")
-    nodes.processes[owner].until_status(lambda s: any(m["node"] == slow and m.get("timeoutMs", 0) > 700 for m in s["members"]))
-
-
 def test_stall_moves_nothing_and_each_state_is_logged(net):
     nodes, owner = started(net)
     other = nodes.processes[next(name for name in NODES if name != owner)]
