@@ -38,10 +38,11 @@ static struct mono last_sign(const struct heartbeat_contact *c)
     return mono_before(c->heard, c->kernel) ? c->kernel : c->heard;
 }
 
-/* Only a silence of the whole node lengthens its timeout, and only if this node was listening. */
+/* Only a silence of the whole node lengthens its timeout, and only if this node was listening. One
+ * that has timed out was a failure, and must not slow down the next failover. */
 static void end_silence(struct heartbeat_contact *c, struct mono now, uint64_t boot)
 {
-    if (c->asks && c->met && boot == c->boot && !c->blocked && !c->is_excused)
+    if (c->asks && c->met && boot == c->boot && !c->blocked && !c->is_excused && !c->missed)
         patience_note(&c->patience, now, mono_sub(now, last_sign(c)) - FAST_AUTO_INTERVAL_NS);
     c->is_excused = c->is_quiet = false;
 }

@@ -135,6 +135,15 @@ struct count {
     size_t judges, missing;
 };
 
+/* Whether the speaker of the judge stopped before it could have noticed the subject's silence. */
+static bool has_stalled_too_soon(const struct heartbeat *h, const struct node *judge,
+                                 const struct node *subject)
+{
+    return contact_is_stalled(&judge->c) && !judge->c.missed &&
+           mono_sub(judge->c.heard, subject->c.heard) <=
+               contact_timeout_ns(&subject->c, h->options.count);
+}
+
 static enum vote vote_of(const struct heartbeat *h, const struct node *judge, size_t subject)
 {
     const struct node *s = &h->nodes[subject];
@@ -145,7 +154,7 @@ static enum vote vote_of(const struct heartbeat *h, const struct node *judge, si
         return !s->c.met                             ? VOTE_NONE
                : contact_is_accused(&s->c, &h->self) ? VOTE_MISSES
                                                      : VOTE_HEARS;
-    if (!judge->c.met || (contact_is_stalled(&judge->c) && !judge->c.missed))
+    if (!judge->c.met || has_stalled_too_soon(h, judge, s))
         return VOTE_NONE;
     /* The vote of a judge that is itself silent does not count against other nodes. */
     return judge->votes[subject] == VOTE_MISSES && judge->c.missed ? VOTE_HEARS

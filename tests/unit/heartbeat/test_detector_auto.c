@@ -137,13 +137,15 @@ static void a_crashed_speaker_does_not_block_a_vote(void **state)
 
 static void outages_in_turn_are_detected_equally_fast(void **state)
 {
-    static const size_t counts[] = {3, 5, DETECTOR_AUTO_MESH_MAX + 1};
+    static const size_t counts[] = {2, 3, 5, DETECTOR_AUTO_MESH_MAX + 1};
 
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(counts); i++) {
         CLEANUP(crowd_freep) struct crowd *c = lan(counts[i]);
 
-        for (size_t n = 0; n < counts[i]; n++) {
+        for (size_t turn = 0; turn < 2 * counts[i]; turn++) {
+            size_t n = turn % counts[i];
+
             sim_net_set_side(crowd_net(c), n, 1);
             assert_in_range(crowd_until(c, n, true, 6 * SEC).all_ns, 250 * MS, 365 * MS);
             crowd_pass(c, 1 * SEC, NULL);
@@ -153,7 +155,7 @@ static void outages_in_turn_are_detected_equally_fast(void **state)
     }
 }
 
-/* After its freeze, node 1 has the longer timeout, so only node 0 is missed during the flap. */
+/* After its freezes, node 1 has the longer timeout, so only node 0 is missed during the flap. */
 static void a_flapping_node_does_not_put_its_only_peer_out(void **state)
 {
     (void)state;
@@ -161,7 +163,10 @@ static void a_flapping_node_does_not_put_its_only_peer_out(void **state)
         CLEANUP(crowd_freep) struct crowd *c = lan(2);
         uint64_t alarms;
 
-        sim_net_stall(crowd_net(c), 1, 1500 * MS);
+        for (int64_t ns = 240 * MS; ns < 2 * SEC; ns += ns / 2) {
+            sim_net_stall(crowd_net(c), 1, ns);
+            crowd_pass(c, 2 * SEC, NULL);
+        }
         crowd_pass(c, 7 * SEC, NULL);
         alarms = crowd_alarms(c);
         sim_net_set_side(crowd_net(c), 1, 1);
