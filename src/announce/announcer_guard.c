@@ -59,10 +59,36 @@ static void note_node(const struct membership_peer *p, void *arg)
     }
 }
 
+struct hearing {
+    size_t heard, silent;
+};
+
+static void count_heard(const struct membership_peer *p, void *arg)
+{
+    struct hearing *h = arg;
+
+    if (p->fast && p->last_heartbeat_age_ns > p->timeout_ns / 2)
+        h->silent++;
+    else if (p->fast)
+        h->heard++;
+}
+
+/* A node may have stood in during a stall, and failed since. Then no peer is left to report it. */
+static bool has_resumed_alone(const struct announcer *a)
+{
+    struct hearing h = {0};
+
+    if (membership_has_resumed(a->membership, NS_PER_SEC))
+        membership_each(a->membership, count_heard, &h);
+    return h.silent > 0 && h.heard == 0;
+}
+
 void announcer_guard_on_members(struct announcer *a)
 {
     membership_each(a->membership, note_node, a);
     l2_on_members(a->l2);
+    if (has_resumed_alone(a))
+        l2_again(a->l2);
 }
 
 void announcer_guard_done(struct announcer *a)
