@@ -164,6 +164,8 @@ def reboot(cluster: Cluster, meter: Meter, node: str) -> None:
     kubelets.end_tree(lab.nodes[node])
     lab.plane.proxies[node].kill()
     lab.net.run(node, "nft", "flush", "ruleset")  # also removes the rules of iptables-nft
+    # Closing sockets keep the namespace of a dead Pod alive, and its route would hide a new Pod with the same IP.
+    lab.net.run(node, "sh", "-c", "for link in $(ip -br link | grep -o '^veth[^@]*'); do ip link del $link; done; true")
     with contextlib.ExitStack() as fault:
         fault.enter_context(network.unplugged(node))
         time.sleep(8)
