@@ -591,6 +591,8 @@ static void add_members(struct text *out, const json_t *status)
             text_printf(out, ", timeout %lld ms", value_number(m, "timeoutMs"));
         if (json_object_get(m, "state") != NULL)
             text_printf(out, ", state %s", json_member_text(m, "state"));
+        if (json_is_true(json_object_get(m, "waitsForProxy")))
+            text_add(out, ", waits for kube-proxy");
         if (json_is_true(json_object_get(m, "alive")) &&
             json_is_false(json_object_get(m, "witness")))
             text_add(

@@ -166,6 +166,8 @@ static void add_member_links(json_t *member, const struct membership *m, bool ha
     for (size_t i = 0; l != NULL && has_last_resort && i < l->weak_cut_off; i++)
         json_array_append(weak, json_array_get(networks, i));
     json_object_set_new(member, "lastResort", weak);
+    if (l != NULL && l->report.awaits_proxy)
+        json_object_set_new(member, "waitsForProxy", json_true());
     json_object_set_new(member, "witness", json_boolean(l != NULL && l->report.is_witness));
 }
 
