@@ -38,11 +38,17 @@ static struct mono last_sign(const struct heartbeat_contact *c)
     return mono_before(c->heard, c->kernel) ? c->kernel : c->heard;
 }
 
-/* Only a silence of the whole node lengthens its timeout, and only if this node was listening. One
- * that has timed out was a failure, and must not slow down the next failover. */
+/* A silence that has timed out was a failure, and must not slow down the next failover. If it
+ * follows another one within seconds, the link flaps, and further failovers would only add harm. */
+static bool is_delay(const struct heartbeat_contact *c)
+{
+    return !c->missed || (mono_is_set(c->back) && mono_sub(c->heard, c->back) < PATIENCE_MAX_NS);
+}
+
+/* Only a silence of the whole node lengthens its timeout, and only if this node was listening. */
 static void end_silence(struct heartbeat_contact *c, struct mono now, uint64_t boot)
 {
-    if (c->asks && c->met && boot == c->boot && !c->blocked && !c->is_excused && !c->missed)
+    if (c->asks && c->met && boot == c->boot && !c->blocked && !c->is_excused && is_delay(c))
         patience_note(&c->patience, now, mono_sub(now, last_sign(c)) - FAST_AUTO_INTERVAL_NS);
     c->is_excused = c->is_quiet = false;
 }
@@ -57,7 +63,7 @@ static void note_life(struct heartbeat_contact *c, struct mono now, uint64_t boo
 {
     end_silence(c, now, boot);
     if (c->missed)
-        c->steady = now;
+        c->steady = c->back = now;
     c->missed = false;
     c->heard = now;
 }

@@ -64,6 +64,7 @@ struct heartbeat_contact {
     unsigned answers;    /* since the last heartbeat */
     unsigned beats;      /* since the last answer */
     struct mono kernel;  /* the last answer of its kernel */
+    struct mono back;    /* when it was last heard again after it was missed */
     struct mono asked;   /* the last question */
     struct mono proven;  /* the last question that it has answered */
     struct mono unheard; /* the first of `answers` */

@@ -196,6 +196,20 @@ static void a_new_speaker_gets_no_vote_from_a_returning_node(void **state)
     assert_false(detector_is_out(crowd_detector(c, 1), heartbeat_id("node2")));
 }
 
+static void a_link_that_keeps_flapping_stops_causing_failovers(void **state)
+{
+    CLEANUP(crowd_freep) struct crowd *c = lan(2);
+
+    (void)state;
+    for (int flap = 0; flap < 8; flap++) {
+        sim_net_set_side(crowd_net(c), 1, 1);
+        crowd_pass(c, 1 * SEC, NULL);
+        assert_int_equal(crowd_errors(c), flap < 2 ? 2 : 0);
+        sim_net_set_side(crowd_net(c), 1, 0);
+        crowd_pass(c, 1 * SEC, NULL);
+    }
+}
+
 static void a_node_without_peers_needs_no_timer(void **state)
 {
     CLEANUP(crowd_freep) struct crowd *c = lan(1);
@@ -321,6 +335,7 @@ int main(void)
         cmocka_unit_test(outages_in_turn_are_detected_equally_fast),
         cmocka_unit_test(a_flapping_node_does_not_put_its_only_peer_out),
         cmocka_unit_test(a_new_speaker_gets_no_vote_from_a_returning_node),
+        cmocka_unit_test(a_link_that_keeps_flapping_stops_causing_failovers),
         cmocka_unit_test(a_node_without_peers_needs_no_timer),
         cmocka_unit_test(a_stall_does_not_delay_the_verdict_about_another),
         cmocka_unit_test(a_closed_port_puts_nobody_out),
