@@ -477,7 +477,8 @@ static void poll_next(struct guard *g, struct mono now)
             oldest = c;
     }
     if (oldest != NULL && mono_sub(now, oldest->polled) >= POLL_NS)
-        owner_fsm_check(&oldest->fsm, PATIENCE_LONG, now);
+        owner_fsm_check(&oldest->fsm, announces(g->l2, oldest->ip) ? PATIENCE_WATCH : PATIENCE_LONG,
+                        now);
 }
 
 /* A node that has stopped answering for one IP has probably failed. */
@@ -486,8 +487,11 @@ static void check_others_of(struct guard *g, const uint8_t owner[MAC_LEN], struc
     MAP_EACH (&g->checks, e) {
         struct check *c = e->value;
 
-        if (c->fsm.is_taken && memcmp(c->owner, owner, MAC_LEN) == 0)
-            check_start(g, c, PATIENCE_MEDIUM, now);
+        if (!c->fsm.is_taken || memcmp(c->owner, owner, MAC_LEN) != 0)
+            continue;
+        if (c->fsm.patience == PATIENCE_LONG)
+            c->fsm = (struct owner_fsm){.is_taken = true}; /* the wait need not be repeated */
+        check_start(g, c, PATIENCE_MEDIUM, now);
     }
 }
 
@@ -502,7 +506,7 @@ static void settle(struct guard *g, struct check *c, struct mono now)
 
     if (!is_needless && !owner_fsm_tick(&c->fsm, now))
         return;
-    if (!is_needless && before.is_taken && before.patience == PATIENCE_LONG)
+    if (!is_needless && before.is_taken && before.patience >= PATIENCE_WATCH)
         check_others_of(g, c->owner, now);
     if (address != NULL && before.is_taken)
         burst_address(g->l2->burst, c->ip, now);

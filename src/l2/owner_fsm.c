@@ -10,7 +10,8 @@ static const struct {
 } schedules[] = {
     [PATIENCE_SHORT] = {2, 35 * NS_PER_MS},
     [PATIENCE_MEDIUM] = {3, 87 * NS_PER_MS},
-    [PATIENCE_LONG] = {4, 330 * NS_PER_MS},
+    [PATIENCE_WATCH] = {4, 330 * NS_PER_MS},
+    [PATIENCE_LONG] = {8, 350 * NS_PER_MS},
 };
 
 enum owner_state owner_fsm_state(const struct owner_fsm *f, struct mono now)

@@ -22,7 +22,8 @@ enum owner_state { OWNER_UNKNOWN, OWNER_FREE, OWNER_TAKEN };
 enum owner_patience {
     PATIENCE_SHORT,  /* 40 ms: clients are probably waiting */
     PATIENCE_MEDIUM, /* 180 ms: the fault is probably on this node */
-    PATIENCE_LONG,   /* 1 s: a node has answered before, and may only be busy */
+    PATIENCE_WATCH,  /* 1 s: a wrong result only repeats the gratuitous frames of our own IP */
+    PATIENCE_LONG,   /* 2.5 s: a node has answered before, and its speaker may stall or restart */
 };
 
 /* A zeroed one is in OWNER_UNKNOWN. */

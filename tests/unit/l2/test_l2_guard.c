@@ -204,7 +204,9 @@ static void takes_ips_only_when_their_owner_stops(void **state)
     assert_int_equal(l2_count(b.l2), 0);
     assert_in_range(b.questions, 301, 325);
     b.answers_on = 0;
-    pass(2300);
+    pass(2300); /* its speaker may only be stalled */
+    assert_int_equal(l2_count(b.l2), 0);
+    pass(1000);
     assert_int_equal(l2_count(b.l2), 300);
 }
 
@@ -226,7 +228,7 @@ static void an_unknown_sender_counts_unless_it_is_a_proxy(void **state)
     pass(4000);
     assert_int_equal(l2_count(b.l2), 0);
     b.is_proxy = true;
-    pass(2500);
+    pass(4000);
     assert_int_equal(l2_count(b.l2), 1);
 }
 
