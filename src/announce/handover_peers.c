@@ -240,14 +240,21 @@ void handover_peers_send(struct handover_peers *p, uint32_t node,
     handover_write_statement(&e->outbox, statement);
 }
 
+/* A process that was stopped first reads what has arrived meanwhile. Questions are repeated. A node
+ * that was only cut off has no backlog, and its peers tell it their IPs only once. */
+static bool reads_backlog(const struct handover_peers *p)
+{
+    return has_resumed(p, mono_now(), BACKLOG_NS) &&
+           membership_has_resumed(p->options.membership, RESUMED_NS);
+}
+
 bool handover_peers_hear(const struct handover_peers *p, const struct handover_header *header,
                          struct handover_heard *ret)
 {
     const struct peer_entry *e = find(p, header->sender);
     const struct handover_view view = own_view(p);
 
-    /* A process that was stopped first reads what has arrived meanwhile. Questions are repeated. */
-    if (e == NULL || has_resumed(p, mono_now(), BACKLOG_NS))
+    if (e == NULL || reads_backlog(p))
         return false;
     *ret = (struct handover_heard){
         .from = header->sender,
