@@ -187,6 +187,13 @@ static bool is_missed(const struct heartbeat *h, size_t subject)
     return 2 * c.missing > c.judges;
 }
 
+/* A single judge that misses this node may be the one that receives nothing. */
+static bool doubts_only_judge(const struct heartbeat *h)
+{
+    return h->options.is_auto && h->self.state == SELF_CONNECTED &&
+           count_votes(h, 0, false).judges == 1;
+}
+
 static void put_out(struct heartbeat *h, struct mono now)
 {
     for (size_t i = 0; i < h->used; i++) {
@@ -194,7 +201,7 @@ static void put_out(struct heartbeat *h, struct mono now)
 
         if (node_is_out(n) && contact_is_stalled(&n->c))
             n->c.steady = now; /* it could not take its addresses back */
-        if (!n->present || !is_missed(h, i))
+        if (!n->present || !is_missed(h, i) || (i == 0 && doubts_only_judge(h)))
             continue;
         n->c.steady = now;
         if (!node_is_out(n))
@@ -588,7 +595,7 @@ static void take_heartbeat(struct heartbeat *h, struct node *n, const struct hea
         return;
     if (news == CONTACT_IS_MET)
         forget_votes(h, n);
-    if (news != CONTACT_BEATS)
+    if (news != CONTACT_BEATS || n->company == COMPANY_UNKNOWN)
         h->version++;
     if (was_missed)
         send_soon(h, now);
@@ -789,6 +796,13 @@ bool heartbeat_is_out(const struct heartbeat *h, uint64_t id)
     return n != NULL && node_is_out(n);
 }
 
+/* After both were alone, the next heartbeat of the node brings it back. It must not seem to be in
+ * hold-down until then, or this node would take its IPs. */
+static bool awaits_heartbeat(const struct heartbeat *h, const struct node *n)
+{
+    return node_is_out(n) && n->company == COMPANY_UNKNOWN && h->nodes[0].company == COMPANY_NONE;
+}
+
 bool heartbeat_view(const struct heartbeat *h, uint64_t id, struct heartbeat_view *ret)
 {
     const struct node *n = present_node(h, id);
@@ -798,6 +812,7 @@ bool heartbeat_view(const struct heartbeat *h, uint64_t id, struct heartbeat_vie
     *ret = (struct heartbeat_view){
         .met = n->c.met, .missed = n->c.missed, .out = node_is_out(n), .level = n->level};
     if (n->c.met) {
+        ret->missed = ret->missed || awaits_heartbeat(h, n);
         ret->is_stalled = contact_is_stalled(&n->c);
         ret->heard = n->c.heard;
         ret->timeout_ns = contact_timeout_ns(&n->c, h->options.count);
