@@ -12,6 +12,7 @@
 #define POLL_GAP_NS (200 * NS_PER_MS)  /* between any two of those checks */
 #define BATCH_NS (2 * NS_PER_MS)       /* lets the other nodes empty their sockets */
 #define PROXY_TEST_NS (5 * NS_PER_SEC) /* between tests of the same sender for proxy ARP */
+#define SILENT_NS (5 * NS_PER_SEC)     /* the longest wait for a link that receives nothing */
 
 enum { BATCH = 64, REPLIES_MAX = 4, UNKNOWNS_MAX = 16 };
 
@@ -30,6 +31,8 @@ struct check {
     struct owner_fsm fsm;
     uint8_t owner[MAC_LEN]; /* in OWNER_TAKEN */
     struct mono polled;
+    struct mono link_test; /* since when the link has to receive a frame; unset: it does not */
+    bool was_silent;       /* it had received none at the end of the previous check */
     struct reply *replies; /* owned; they wait for the result */
     bool holds_replies;    /* nothing has shown yet that the link works */
     bool holds_round;
@@ -113,6 +116,12 @@ static bool awaits_check(struct guard *g, struct check *c, struct mono now)
         return false;
     check_start(g, c, PATIENCE_SHORT, now);
     return true;
+}
+
+static void end_link_test(struct check *c)
+{
+    c->link_test = (struct mono){0};
+    c->was_silent = false;
 }
 
 static bool lacks_peers(const struct guard *g)
@@ -285,6 +294,7 @@ static void note_owner(struct guard *g, struct check *c, const uint8_t mac[MAC_L
     owner_fsm_on_answer(&c->fsm);
     memcpy(c->owner, mac, MAC_LEN);
     c->polled = now;
+    end_link_test(c);
     if (!mono_is_set(g->poll_at))
         g->poll_at = mono_add(now, POLL_NS);
     wake(g, mono_add(now, BATCH_NS));
@@ -345,6 +355,7 @@ bool l2_may_begin(struct l2 *l2, struct ip ip, struct rule *rule)
         return true;
     if (!c->fsm.is_taken && !mono_is_set(c->fsm.due)) {
         c->holds_replies = lacks_peers(g);
+        c->link_test = lacks_peers(g) ? now : (struct mono){0};
         check_start(g, c, first_patience(g), now);
     }
     return false;
@@ -358,6 +369,7 @@ void guard_on_begin(struct guard *g, struct ip ip, struct mono now)
         return;
     /* A peer has handed it over, and answers until it sees our first frame. */
     c->rule = rule_unref(c->rule);
+    end_link_test(c);
     c->holds_replies = false;
     owner_fsm_set_free(&c->fsm, now);
 }
@@ -495,6 +507,21 @@ static void check_others_of(struct guard *g, const uint8_t owner[MAC_LEN], struc
     }
 }
 
+/* A check proves nothing if not even the gateway answers. It is repeated when the link recovers. */
+static bool repeats_check(struct guard *g, struct check *c, struct mono now)
+{
+    bool was_silent = c->was_silent;
+
+    c->was_silent = mono_is_set(c->link_test) && mono_sub(now, c->link_test) < SILENT_NS &&
+                    owner_link_is_silent(g->l2, c->ip, c->rule, c->link_test);
+    if (!c->was_silent)
+        c->link_test = (struct mono){0};
+    if (!c->was_silent && !was_silent)
+        return false;
+    owner_fsm_check(&c->fsm, c->was_silent ? PATIENCE_MEDIUM : PATIENCE_SHORT, now);
+    return true;
+}
+
 /* Acts on a check that has ended, and frees one that is no longer needed. */
 static void settle(struct guard *g, struct check *c, struct mono now)
 {
@@ -504,7 +531,7 @@ static void settle(struct guard *g, struct check *c, struct mono now)
                            ? is_sure(g, c->ip) && !before.is_taken
                            : g->standing == L2_MAJORITY || !g->options.wants(g->l2->arg, c->ip);
 
-    if (!is_needless && !owner_fsm_tick(&c->fsm, now))
+    if (!is_needless && (!owner_fsm_tick(&c->fsm, now) || repeats_check(g, c, now)))
         return;
     if (!is_needless && before.is_taken && before.patience >= PATIENCE_WATCH)
         check_others_of(g, c->owner, now);
@@ -528,8 +555,12 @@ static bool ask(struct guard *g, struct check *c, struct mono now)
 
     if (tag.rank == RANK_CONNECTED_HAS)
         tag.rank = RANK_ISOLATED_WANTS; /* it only watches, so every node should answer */
-    if (!owner_ask(g->l2, c->ip, address != NULL ? address->rule : c->rule, tag, now))
+    /* While the link is silent, one request to the gateway replaces the questions for all IPs. */
+    if (!c->was_silent &&
+        !owner_ask(g->l2, c->ip, address != NULL ? address->rule : c->rule, tag, now))
         return false;
+    if (mono_is_set(c->link_test))
+        owner_test_link(g->l2, c->ip, c->rule, c->link_test, now);
     owner_fsm_on_asked(&c->fsm, now);
     return true;
 }

@@ -54,6 +54,9 @@ struct l2_interface {
     struct map hears;   /* ifindex -> struct l2_interface: others of this node on the same link */
     struct mono arp_at; /* the earliest time for the next paced ARP frame */
     struct owner_socket *owner_sockets[2]; /* IPv4, IPv6; opened on demand */
+    struct mono heard;                     /* the last frame on one of those */
+    struct mono tested;                    /* the last search for a gateway by owner_test_link */
+    bool has_gateway;                      /* which found one, and sent it a request */
 };
 
 struct l2 {
@@ -167,6 +170,12 @@ bool guard_is_watching(const struct guard *g, struct ip ip);
 /* Returns false if the question has to wait for --gratuitous-arp-rate. */
 bool owner_ask(struct l2 *l2, struct ip ip, const struct rule *rule, struct owner_tag tag,
                struct mono now);
+/* Asks the gateway on each link of the IP that has received nothing since that time. */
+void owner_test_link(struct l2 *l2, struct ip ip, const struct rule *rule, struct mono since,
+                     struct mono now);
+/* Whether a gateway was asked, and no link of the IP has received anything since that time. */
+bool owner_link_is_silent(const struct l2 *l2, struct ip ip, const struct rule *rule,
+                          struct mono since);
 bool owner_socket_send(struct l2_interface *i, enum ip_family family, const uint8_t *frame,
                        size_t len);
 void owner_sockets_close(struct l2_interface *i);

@@ -2,6 +2,7 @@
 /* Sends the questions of owner checks on the right interfaces, and receives the answers. */
 #include "base/fd.h"
 #include "base/mem.h"
+#include "l2/arp_wire.h"
 #include "l2/l2_int.h"
 #include "net/packet.h"
 #include "net/routes.h"
@@ -11,10 +12,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define TEST_GAP_NS (30 * NS_PER_MS) /* between two requests to a gateway */
+
 enum { READ_BATCH = 64 }; /* frames per callback */
 
 struct owner_socket {
     struct l2 *l2;
+    struct l2_interface *interface;
     int fd;
     struct event event;
 };
@@ -22,6 +26,8 @@ struct owner_socket {
 static int open_fd(uint32_t ifindex, enum ip_family family)
 {
     struct sock_filter replies[] = {
+        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 0), /* the reply of a gateway is unicast */
+        BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, 1, 0, 2),
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, ETH_HLEN + 24), /* target IP */
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 1),
         BPF_STMT(BPF_RET | BPF_K, PACKET_FRAME_MAX),
@@ -65,12 +71,14 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
 
         if (n == -EAGAIN)
             return;
+        if (n > 0)
+            s->interface->heard = mono_now();
         if (n > 0 && owner_read_answer(&answer, frame, (size_t)n) && !is_own(s->l2, answer.mac))
             s->l2->on_answer(s->l2->guard, &answer);
     }
 }
 
-static struct owner_socket *owner_socket_new(const struct l2_interface *i, enum ip_family family)
+static struct owner_socket *owner_socket_new(struct l2_interface *i, enum ip_family family)
 {
     CLEANUP(fd_closep) int fd = open_fd(i->iface.ifindex, family);
     CLEANUP(xfreep) struct owner_socket *s = xcalloc(1, sizeof(*s));
@@ -80,6 +88,7 @@ static struct owner_socket *owner_socket_new(const struct l2_interface *i, enum 
         event_priority_set(&s->event, LOOP_PRIORITY_URGENT) < 0 || event_add(&s->event, NULL) < 0)
         return NULL;
     s->l2 = i->l2;
+    s->interface = i;
     s->fd = fd_hand_over(&fd);
     return TAKE(s);
 }
@@ -117,14 +126,16 @@ bool owner_socket_send(struct l2_interface *i, enum ip_family family, const uint
 
 enum fit { FIT_NONE, FIT_ALLOWED, FIT_ROUTE, FIT_SUBNET };
 
-static uint32_t route_to(struct l2 *l2, struct ip ip)
+/* The reply is zeroed if there is no route. */
+static struct route_reply route_to(struct l2 *l2, struct ip ip, uint32_t device)
 {
     CLEANUP(err_done) struct err err = {0};
+    const struct route_question q = {.to = ip, .device = device};
     struct route_reply route;
 
     if (l2->routes == NULL && routes_new(&l2->routes, l2->base, NULL, NULL, &err) < 0)
-        return 0;
-    return routes_ask(l2->routes, &(struct route_question){.to = ip}, &route) ? route.ifindex : 0;
+        return (struct route_reply){0};
+    return routes_ask(l2->routes, &q, &route) ? route : (struct route_reply){0};
 }
 
 struct target {
@@ -176,7 +187,7 @@ bool owner_ask(struct l2 *l2, struct ip ip, const struct rule *rule, struct owne
 
     /* The route of an isolated node probably uses the link that has failed. */
     if (best != FIT_SUBNET && tag.rank >= RANK_CONNECTED_WANTS) {
-        t.route = route_to(l2, ip);
+        t.route = route_to(l2, ip, 0).ifindex;
         best = best_fit(l2, &t);
     }
     MAP_EACH (&l2->interfaces, e) {
@@ -188,4 +199,73 @@ bool owner_ask(struct l2 *l2, struct ip ip, const struct rule *rule, struct owne
             ask_on(e->value, ip, tag, now);
     }
     return true;
+}
+
+/* --- whether the link receives frames --- */
+
+/* Sends an ordinary request if it can, because some routers ignore ARP probes. */
+static bool ask_by_arp(struct l2_interface *i, const struct route_reply *route, struct mono now)
+{
+    struct arp_packet p = {.op = ARP_REQUEST, .sender_ip = ip_v4(0), .target_ip = route->gateway};
+    uint8_t frame[ARP_FRAME_LEN];
+
+    if (route->source.family == IP_V4 && l2_interface_has_subnet(i, route->source))
+        p.sender_ip = route->source;
+    memset(p.eth_to, 0xff, MAC_LEN);
+    memcpy(p.eth_from, i->iface.mac, MAC_LEN);
+    memcpy(p.sender_mac, i->iface.mac, MAC_LEN);
+    arp_write(frame, &p);
+    l2_interface_pace(i, IP_V4, 1, mono_before(now, i->arp_at) ? i->arp_at : now);
+    return owner_socket_send(i, IP_V4, frame, sizeof(frame));
+}
+
+static bool ask_gateway(struct l2_interface *i, enum ip_family family, struct mono now)
+{
+    const struct route_reply route = route_to(i->l2, routes_far_address(family), i->iface.ifindex);
+
+    if (route.ifindex != i->iface.ifindex || route.gateway.family != family ||
+        !l2_interface_serves(i, family))
+        return false;
+    if (family == IP_V4)
+        return ask_by_arp(i, &route, now);
+    ask_on(i, route.gateway, (struct owner_tag){0}, now);
+    return true;
+}
+
+void owner_test_link(struct l2 *l2, struct ip ip, const struct rule *rule, struct mono since,
+                     struct mono now)
+{
+    const struct target t = {.ip = ip, .rule = rule};
+    enum fit best = best_fit(l2, &t);
+
+    MAP_EACH (&l2->interfaces, e) {
+        struct l2_interface *i = e->value;
+
+        if (fit_of(i, &t) != best || !mono_before(i->heard, since) ||
+            mono_sub(now, i->tested) < TEST_GAP_NS + 2 * l2->arp_gap_ns)
+            continue;
+        i->tested = now;
+        /* A bridge without an uplink disturbs no other node, and its guests are waiting. */
+        i->has_gateway =
+            i->iface.carrier && (ask_gateway(i, IP_V4, now) || ask_gateway(i, IP_V6, now));
+    }
+}
+
+bool owner_link_is_silent(const struct l2 *l2, struct ip ip, const struct rule *rule,
+                          struct mono since)
+{
+    const struct target t = {.ip = ip, .rule = rule};
+    enum fit best = best_fit(l2, &t);
+    bool has_gateway = false;
+
+    MAP_EACH (&l2->interfaces, e) {
+        const struct l2_interface *i = e->value;
+
+        if (fit_of(i, &t) != best)
+            continue;
+        if (!mono_before(i->heard, since))
+            return false;
+        has_gateway = has_gateway || i->has_gateway;
+    }
+    return has_gateway;
 }

@@ -138,18 +138,10 @@ static void add_witness(const struct membership_peer *p, void *arg)
 
 /* --- hosts that are no nodes --- */
 
-/* Nothing is sent to these addresses. No host has them (RFC 7600, RFC 5180), so only a default
- * route leads there. */
-static struct ip far_address(enum ip_family family)
-{
-    return family == IP_V4 ? ip_v4(0xc0000008)
-                           : (struct ip){UINT64_C(0x2001000200000000), 1, IP_V6};
-}
-
 static struct ip gateway_of(struct routes *routes, const struct host_address *own)
 {
     const struct route_question q = {
-        .to = far_address(own->ip.family), .from = own->ip, .device = own->ifindex};
+        .to = routes_far_address(own->ip.family), .from = own->ip, .device = own->ifindex};
     struct route_reply reply;
 
     return routes_ask(routes, &q, &reply) && reply.ifindex == own->ifindex ? reply.gateway

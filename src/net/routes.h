@@ -37,6 +37,14 @@ struct route_reply {
     bool local;        /* the destination is an address of this host */
 };
 
+/* Nothing is sent to these addresses. No host has them (RFC 7600, RFC 5180), so only a default
+ * route leads there. */
+static inline struct ip routes_far_address(enum ip_family family)
+{
+    return family == IP_V4 ? ip_v4(0xc0000008)
+                           : (struct ip){UINT64_C(0x2001000200000000), 1, IP_V6};
+}
+
 /* False when there is no route. */
 bool routes_ask(struct routes *r, const struct route_question *q, struct route_reply *ret);
 

@@ -20,7 +20,7 @@
 
 #include <cmocka.h>
 
-enum { LAN = 2, OTHER_LINK = 3, SELF = 100, UNUSED = 1000 };
+enum { LAN = 2, OTHER_LINK = 3, SELF = 100, UNUSED = 1000, GATEWAY = 2000 };
 
 static struct bench {
     struct event_base *base;
@@ -31,7 +31,7 @@ static struct bench {
     enum l2_standing standing;
     enum l2_sender sender; /* what the other station is */
     uint32_t answers_on;   /* the interface on which it answers; 0: none */
-    bool is_proxy;
+    bool is_proxy, is_only_gateway;
     unsigned wanted; /* this node is elected for that many IPs */
     unsigned questions, late_replies;
 } b;
@@ -75,6 +75,8 @@ static void checked(void *arg, struct ip ip, bool is_free)
 static enum arp_result lookup_arp(void *arg, struct ip ip)
 {
     (void)arg;
+    if (b.is_only_gateway && !ip_eq(ip, vip(GATEWAY)))
+        return ARP_DROP_ANNOUNCE_IP;
     return b.is_proxy || !ip_eq(ip, vip(UNUSED)) ? ARP_ANSWER : ARP_DROP_ANNOUNCE_IP;
 }
 
@@ -218,6 +220,46 @@ static void an_answer_on_another_link_delays_no_failover(void **state)
     b.answers_on = OTHER_LINK;
     pass(45);
     assert_true(fake_responders.rounds > 0);
+}
+
+static void takes_nothing_while_the_link_receives_nothing(void **state)
+{
+    begin(state, L2_NO_MAJORITY, 0);
+    fake_gateway_put(vip(GATEWAY));
+    pass(4000);
+    b.answers_on = LAN;
+    pass(3000);
+    assert_int_equal(fake_responders.rounds, 0);
+    assert_non_null(l2_taken_by(b.l2, vip(0)));
+}
+
+static void a_gateway_that_answers_delays_no_failover(void **state)
+{
+    begin(state, L2_NO_MAJORITY, 0);
+    fake_gateway_put(vip(GATEWAY));
+    b.answers_on = LAN;
+    b.is_only_gateway = true;
+    pass(45);
+    assert_int_equal(fake_responders.rounds, 1);
+}
+
+static void a_dead_gateway_prevents_no_failover(void **state)
+{
+    begin(state, L2_NO_MAJORITY, 0);
+    fake_gateway_put(vip(GATEWAY));
+    pass(5300);
+    assert_int_equal(fake_responders.rounds, 1);
+}
+
+static void a_bridge_without_uplink_waits_for_no_gateway(void **state)
+{
+    begin(state, L2_ISOLATED, 0);
+    fake_gateway_put(vip(GATEWAY));
+    fake_interface("eth0")->carrier = false;
+    fake_interface("eth0")->no_uplink = true;
+    fake_interfaces_changed();
+    pass(200);
+    assert_int_equal(l2_count(b.l2), 1);
 }
 
 static void an_unknown_sender_counts_unless_it_is_a_proxy(void **state)
@@ -382,6 +424,10 @@ int main(void)
         cmocka_unit_test_teardown(majority_asks_nothing_and_follows_up, end),
         BOTH_FAMILIES(takes_ips_only_when_their_owner_stops),
         BOTH_FAMILIES(an_answer_on_another_link_delays_no_failover),
+        BOTH_FAMILIES(takes_nothing_while_the_link_receives_nothing),
+        BOTH_FAMILIES(a_gateway_that_answers_delays_no_failover),
+        BOTH_FAMILIES(a_dead_gateway_prevents_no_failover),
+        BOTH_FAMILIES(a_bridge_without_uplink_waits_for_no_gateway),
         BOTH_FAMILIES(an_unknown_sender_counts_unless_it_is_a_proxy),
         BOTH_FAMILIES(sends_no_round_when_a_blocked_port_opens),
         BOTH_FAMILIES(sends_no_reply_when_a_blocked_port_opens),

@@ -32,6 +32,7 @@ static struct {
     routes_fn routes_changed;
     void *routes_arg;
     uint32_t unrouted;
+    struct ip gateway;
 } host;
 
 void fake_interfaces_reset(void)
@@ -179,11 +180,20 @@ static bool is_in_device(const struct interface *l, uint32_t device)
     return device == 0 ? !in_vrf && !l->vrf : l->master == device || l->ifindex == device;
 }
 
+void fake_gateway_put(struct ip gateway)
+{
+    host.gateway = gateway;
+}
+
 bool routes_ask(struct routes *r, const struct route_question *q, struct route_reply *ret)
 {
     uint8_t best = 0;
 
     (void)r;
+    if (q->to.family == host.gateway.family && ip_eq(q->to, routes_far_address(q->to.family))) {
+        *ret = (struct route_reply){.ifindex = q->device, .gateway = host.gateway};
+        return true;
+    }
     for (size_t i = 0; i < host.count; i++) {
         const struct fake_interface *l = &host.interfaces[i];
 

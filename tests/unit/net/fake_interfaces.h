@@ -13,5 +13,8 @@ struct interface *fake_interface(const char *name); /* the caller may modify it 
 void fake_interface_del(const char *name);
 void fake_interfaces_changed(void); /* calls the monitor's callback */
 
+/* Gives every interface a default route through that gateway. */
+void fake_gateway_put(struct ip gateway);
+
 /* Removes the routes to the networks of that interface, and reports it; 0: all are back. */
 void fake_route_del(uint32_t ifindex);
