@@ -85,7 +85,7 @@ static void bench_done(struct bench *b)
 static void list_again(struct bench *b, const char *nodes)
 {
     fake_clock.ns += 900 * NS_PER_SEC; /* beyond the random timeout of every watch */
-    world_pass(&b->w, 5000); /* the watches start again */
+    world_pass(&b->w, 5000);           /* the watches start again */
     list(b, nodes);
 }
 
