@@ -714,16 +714,27 @@ static bool any_is_returning(const struct decide_world *w)
     return false;
 }
 
+static void elect_with(struct l2_verdict *v, const struct decide_world *w,
+                       const struct decide_service *s, bool has_returning, struct arena *a)
+{
+    v->has_returning = has_returning;
+    v->awaits_interface = false;
+    elect_somehow(v, w, s, a);
+}
+
+/* A node in hold-down is better than no node, or than one outside the subnet of the IP. */
 static void elect_or_take_returning(struct l2_verdict *v, const struct decide_world *w,
                                     const struct decide_service *s, struct arena *a)
 {
-    v->has_returning = v->awaits_interface = false;
-    elect_somehow(v, w, s, a);
-    if (v->eligible_count > 0 || v->counts[L2_NO_SPEAKER] == 0 || !any_is_returning(w))
-        return;
-    v->has_returning = true;
-    v->awaits_interface = false;
-    elect_somehow(v, w, s, a);
+    elect_with(v, w, s, false, a);
+    if (v->eligible_count == 0) {
+        if (v->counts[L2_NO_SPEAKER] > 0 && any_is_returning(w))
+            elect_with(v, w, s, true, a);
+    } else if (!has_good_candidate(v) && is_active(w, FEATURE_LAST_RESORT) && any_is_returning(w)) {
+        elect_with(v, w, s, true, a);
+        if (!has_good_candidate(v))
+            elect_with(v, w, s, false, a);
+    }
 }
 
 /* No probe can show that a node without an address in the network would do better. */
