@@ -11,6 +11,7 @@
 #define POLL_NS (1 * NS_PER_SEC)       /* between checks of an IP that another node has */
 #define POLL_GAP_NS (200 * NS_PER_MS)  /* between any two of those checks */
 #define BATCH_NS (2 * NS_PER_MS)       /* lets the other nodes empty their sockets */
+#define SWEEP_NS (50 * NS_PER_US)      /* for each check, between two looks at all of them */
 #define PROXY_TEST_NS (5 * NS_PER_SEC) /* between tests of the same sender for proxy ARP */
 #define SILENT_NS (5 * NS_PER_SEC)     /* the longest wait for a link that receives nothing */
 
@@ -52,7 +53,7 @@ struct guard {
     struct l2_guard_options options;
     enum l2_standing standing;
     struct map checks; /* struct ip_key -> struct check, owned */
-    struct mono due, poll_at;
+    struct mono due, poll_at, sweep_at;
     struct unknown unknowns[UNKNOWNS_MAX];
     size_t next_unknown;
 };
@@ -571,15 +572,17 @@ static void ask_some(struct guard *g, bool urgent, unsigned budgets[2], struct m
     MAP_EACH (&g->checks, e) {
         struct check *c = e->value;
         unsigned *budget = &budgets[c->ip.family == IP_V6];
-        bool is_wanted = !announces(g->l2, c->ip);
+        bool is_wanted;
 
+        if (*budget == 0 || (!c->fsm.is_taken && !owner_fsm_has_question(&c->fsm, now)))
+            continue;
+        is_wanted = !announces(g->l2, c->ip);
         if (urgent != (is_wanted || c->replies != NULL))
             continue;
-        if (*budget > 0 && is_wanted && !test_for_proxy(g, c, now))
+        if (is_wanted && !test_for_proxy(g, c, now))
             *budget = 0;
         if (*budget > 0 && owner_fsm_has_question(&c->fsm, now))
             *budget = ask(g, c, now) ? *budget - 1 : 0;
-        g->due = mono_earlier(g->due, c->fsm.due);
     }
 }
 
@@ -588,24 +591,44 @@ void guard_ask_urgent(struct guard *g, struct mono now)
     ask_some(g, true, (unsigned[2]){1, 0}, now);
 }
 
+/* A check that has not ended is only looked at in case it has become needless. That takes several
+ * lookups, so with many checks it is done less often. Returns when it is due; unset: it was done.
+ */
+static struct mono settle_all(struct guard *g, struct mono now)
+{
+    bool sweeps = g->checks.count <= BATCH || !mono_before(now, g->sweep_at);
+
+    if (sweeps)
+        g->sweep_at = mono_add(now, (int64_t)g->checks.count * SWEEP_NS);
+    MAP_EACH (&g->checks, e) {
+        struct check *c = e->value;
+
+        if (sweeps || (mono_is_due(c->fsm.due, now) && !owner_fsm_has_question(&c->fsm, now)))
+            settle(g, c, now);
+    }
+    return sweeps ? (struct mono){0} : g->sweep_at;
+}
+
 void guard_work(struct guard *g, struct mono now)
 {
     unsigned budgets[2] = {BATCH, BATCH}; /* ARP may be paced, which must not delay IPv6 */
+    struct mono sweep_at;
 
     if (!mono_is_due(g->due, now))
         return;
     update_standing(g, now);
-    MAP_EACH (&g->checks, e)
-        settle(g, e->value, now);
+    sweep_at = settle_all(g, now);
     if (mono_is_due(g->poll_at, now))
         poll_next(g, now);
-    g->due = g->poll_at;
+    g->due = mono_earlier(g->poll_at, sweep_at);
     if (g->standing == L2_RESUMED)
         g->due = mono_earlier(g->due, mono_add(now, L2_RESUMED_NS));
     ask_some(g, true, budgets, now);
     ask_some(g, false, budgets, now);
+    MAP_EACH (&g->checks, e)
+        g->due = mono_earlier(g->due, ((const struct check *)e->value)->fsm.due);
     if (mono_is_due(g->due, now))
-        g->due = mono_add(now, BATCH_NS);
+        g->due = mono_add(mono_now(), BATCH_NS); /* the batch itself may have taken that long */
     if (g->checks.count > 0 || g->standing != L2_MAJORITY)
         return;
     map_done(&g->checks);
