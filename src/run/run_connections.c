@@ -47,6 +47,9 @@ static bool is_ready(const struct collector *c, const struct object *service,
     if (str_eq(e->node, c->node) &&
         run_endpoints_answers(c->run->endpoints, &service->meta) == TRI_TRUE)
         return true;
+    /* A restarted process must not remove the only rule while clients still send to this node. */
+    if (c->mode == FORWARD_LOCAL && run_endpoints_is_pending(c->run->endpoints, &service->meta))
+        return true;
     /* The endpoints of a failed node are still in the folder. */
     return !decide_is_unready(node, service) &&
            (node->liveness == NODE_ALIVE || str_eq(e->node, c->node));

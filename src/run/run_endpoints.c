@@ -30,6 +30,7 @@ struct probed {
     size_t node_count;
     struct endpoint_probe *probe; /* NULL: this node has no endpoint */
     struct run_credentials credentials;
+    bool has_result; /* of `probe` */
     enum probed_state state;
     uint16_t failed_order; /* with PROBED_FAILS */
     enum host_effect host;
@@ -156,6 +157,7 @@ static void on_probed(void *arg, enum probed_state state, const char *why)
         log_info("the endpoint on this node is ready", F_S("event", "endpointReady"),
                  F_S("service", s->key));
     }
+    s->has_result = true;
     s->state = state;
     settle(s);
     report(e);
@@ -253,6 +255,7 @@ static void begin_probe(struct run_endpoints *e, struct probed *s, const char *a
 
     if (!ip_parse(&o.ip, address))
         return; /* a host name cannot be probed */
+    s->has_result = false;
     s->state = PROBED_FAILS;
     s->failed_order = 0;
     settle(s);
@@ -338,6 +341,13 @@ enum tri run_endpoints_answers(const struct run_endpoints *e, const struct meta 
     if (s == NULL)
         return TRI_ABSENT;
     return s->state == PROBED_READY ? TRI_TRUE : TRI_FALSE;
+}
+
+bool run_endpoints_is_pending(const struct run_endpoints *e, const struct meta *service)
+{
+    const struct probed *s = probed_find(e, service);
+
+    return s != NULL && s->probe != NULL && !s->has_result;
 }
 
 void run_endpoints_know(const struct run_endpoints *e, const char *node, struct decide_node *ret,

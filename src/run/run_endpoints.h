@@ -39,6 +39,8 @@ bool run_endpoints_any(const struct run_endpoints *e);
 
 /* Whether the local endpoint passes its probe. TRI_ABSENT: no probe, or no local endpoint. */
 enum tri run_endpoints_answers(const struct run_endpoints *e, const struct meta *service);
+/* The first probe of that endpoint has no result yet. */
+bool run_endpoints_is_pending(const struct run_endpoints *e, const struct meta *service);
 
 /* Sets ret->unready to the Services that are not ready on `node`; allocates the list in `to`. */
 void run_endpoints_know(const struct run_endpoints *e, const char *node, struct decide_node *ret,
