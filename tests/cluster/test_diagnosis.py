@@ -337,11 +337,15 @@ def test_a_node_that_is_kept_out(lab):
     fir = lab.speakers.programs["fir"].process.pid
 
     def is_kept_out():
+        # The kernel must be silent too, because a stalled speaker alone is not a node failure.
+        lab.net.run("fir", "nft", "table inet silent { chain i { type filter hook input priority 0; "
+                                  "meta l4proto { udp, icmp } drop; tcp flags & (syn | ack) == syn drop; }; }")
         os.kill(fir, signal.SIGSTOP)
         try:
             until(lambda: "gossip fails from" in lab.ask("viewer", "status").stdout, PATIENCE, "fir is lost")
             time.sleep(2)  # a shorter silence counts as a stall
         finally:
+            lab.net.run("fir", "nft", "delete table inet silent")
             os.kill(fir, signal.SIGCONT)
         return any("fir is back after a failure, and is kept out" in lab.ask("viewer", "status").stdout or time.sleep(0.5)
                    for _ in range(8))
