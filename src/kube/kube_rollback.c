@@ -45,7 +45,8 @@ void kube_rollback_on_success(struct kube_rollback *r, enum object_kind kind, co
     if (r->expected == 0 || r->fetch != NULL)
         return;
     collection = kube_path(kind, namespace != NULL ? namespace : "", NULL, NULL);
-    request.path = path = xasprintf("%s?limit=1", collection);
+    path = xasprintf("%s?limit=1", collection);
+    request.path = path;
     r->fetch = kube_fetch_start(r->client, &request, on_reply, r);
 }
 
