@@ -116,11 +116,9 @@ enum { NICE = -15 };
 void realtime_begin(void)
 {
     const struct sched_param lowest = {.sched_priority = sched_get_priority_min(SCHED_RR)};
-    int refusal;
 
     if (sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &lowest) == 0)
         return;
-    refusal = errno;
     if (setpriority(PRIO_PROCESS, 0, NICE) < 0)
         log_warn("cannot raise the priority of this process: on a busy machine heartbeats and BFD "
                  "packets may be late",
@@ -129,5 +127,5 @@ void realtime_begin(void)
         log_warn("the kernel refused real-time priority, and a nice value has no effect against "
                  "other cgroups: make sure that the Pod has a CPU request, or the systemd unit a "
                  "CPUWeight",
-                 F_S("op", "startup"), F_S("error", strerror(refusal)));
+                 F_S("op", "startup"));
 }
