@@ -39,12 +39,16 @@ def serve(net, name):
     with InNamespace(net._name(name)):
         listener = socket.create_server((ENDPOINT, 80))
 
-    def answer():
+    def answer(peer):
+        with contextlib.suppress(OSError), peer:
+            peer.recv(1024)  # never returns if the IP moves between the handshake and the request
+            peer.sendall(b"HTTP/1.0 200 OK\r\n\r\n" + name.encode())
+
+    def accept():
         while listener.fileno() >= 0:
-            with contextlib.suppress(OSError), listener.accept()[0] as peer:
-                peer.recv(1024)
-                peer.sendall(b"HTTP/1.0 200 OK\r\n\r\n" + name.encode())
-    threading.Thread(target=answer, daemon=True).start()
+            with contextlib.suppress(OSError):
+                threading.Thread(target=answer, args=listener.accept()[:1], daemon=True).start()
+    threading.Thread(target=accept, daemon=True).start()
     return listener
 
 
