@@ -635,6 +635,16 @@ void bgp_peer_bfd(struct bgp *b, const char *name, bool up)
     bgp_session_act(s);
 }
 
+void bgp_peer_link_back(struct bgp *b, const char *name)
+{
+    struct bgp_session *s = bgp_session_find(b, name);
+
+    if (s == NULL)
+        return;
+    bgp_fsm_link_back(s->fsm, mono_now());
+    bgp_session_act(s);
+}
+
 /* --- routes --- */
 
 struct bgp_rib *bgp_routes(struct bgp *b)

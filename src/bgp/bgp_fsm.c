@@ -926,6 +926,18 @@ void bgp_fsm_bfd(struct bgp_fsm *f, struct mono now, bool up)
     bgp_fsm_update_state(f, now);
 }
 
+void bgp_fsm_link_back(struct bgp_fsm *f, struct mono now)
+{
+    f->idle_s = BGP_RETRY_FIRST_S; /* the peer is not to blame */
+    if (mono_is_set(bgp_fsm_next_dial(f)))
+        dial(f, now);
+    for (unsigned c = 0; c < BGP_SIDES; c++) {
+        if (f->conns[c].phase == BGP_PHASE_ESTABLISHED)
+            send_keepalive(f, (enum bgp_side)c, now);
+    }
+    bgp_fsm_update_state(f, now);
+}
+
 /* --- queries --- */
 
 enum bgp_state bgp_fsm_state(const struct bgp_fsm *f)

@@ -101,6 +101,9 @@ void bgp_fsm_bad_header(struct bgp_fsm *f, struct mono now, enum bgp_side c,
 void bgp_fsm_sent(struct bgp_fsm *f, struct mono now, enum bgp_side c, bool left);
 
 void bgp_fsm_bfd(struct bgp_fsm *f, struct mono now, bool up);
+/* The link was down, so the peer may have closed the session unnoticed. A KEEPALIVE finds that out.
+ * Without a session, the peer is dialled now. */
+void bgp_fsm_link_back(struct bgp_fsm *f, struct mono now);
 
 void bgp_fsm_tick(struct bgp_fsm *f, struct mono now);
 struct mono bgp_fsm_deadline(const struct bgp_fsm *f); /* of the next tick; unset: none */

@@ -60,8 +60,10 @@ static void arm_settle(struct peering *peering)
 {
     struct mono at = peering->host.settles_at;
 
-    for (size_t i = 0; i < peering->peer_count; i++)
+    for (size_t i = 0; i < peering->peer_count; i++) {
         at = mono_earlier(at, peering->peers[i]->way.until);
+        at = mono_earlier(at, peering->peers[i]->carrier_until);
+    }
     timer_at(&peering->settle, at);
 }
 

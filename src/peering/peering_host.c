@@ -250,6 +250,13 @@ static enum link link_at(const struct interfaces *interfaces, uint32_t ifindex)
     return iface.up && interface_has_own_carrier(&iface) ? LINK_UP : LINK_DOWN;
 }
 
+bool host_is_enabled(const struct interfaces *interfaces, uint32_t ifindex)
+{
+    struct interface iface;
+
+    return interface_at(interfaces, ifindex, &iface) && iface.up;
+}
+
 /* The interface with the network of the address, if it is down; else 0. */
 static uint32_t interface_down(const struct host *h, struct ip address, uint32_t vrf)
 {

@@ -48,6 +48,7 @@ struct peering_peer {
     struct ip address; /* IP_NONE: unnumbered, found by its router advertisements */
     uint32_t ifindex;  /* the interface to the peer, if directly connected; else 0 */
     struct peering_way way;
+    struct mono carrier_until; /* the session outlasts a lost carrier until then */
     struct ip source;     /* our address that the kernel chooses for the peer; IP_NONE: unknown */
     struct ip link_local; /* our link-local address, for a peer configured by its interface */
     bool on_link, vrf_there;
@@ -208,6 +209,8 @@ struct ip peering_other_end(struct ip own, uint8_t len);
 bool host_read(struct host *h, const struct interfaces *interfaces, struct mono now);
 void host_done(struct host *h);
 bool host_interface(const struct interfaces *interfaces, const char *name, struct interface *ret);
+/* Whether the interface is administratively up, with or without a carrier. */
+bool host_is_enabled(const struct interfaces *interfaces, uint32_t ifindex);
 
 struct way_question {
     struct ip to;

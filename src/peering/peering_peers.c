@@ -52,6 +52,10 @@ static void tell_bgp(struct peering *peering, struct peering_peer *p)
         p->told_blocked = blocked;
         bgp_peer_blocked(peering->bgp, p->cfg->name, blocked);
     }
+    if (mono_is_set(p->carrier_until) && !p->way.is_down) {
+        p->carrier_until = (struct mono){0};
+        bgp_peer_link_back(peering->bgp, p->cfg->name);
+    }
     if (is_unnumbered(p) && !ip_eq(p->found, p->told_found)) {
         p->told_found = p->found;
         bgp_peer_found(peering->bgp, p->cfg->name, p->found, p->ifindex);
@@ -615,9 +619,26 @@ static bool has_lost_source(struct peering *peering, const struct peering_peer *
     return !routes_ask(peering->routes, &q, &a) || !a.local;
 }
 
+#define CARRIER_GRACE_NS (5 * NS_PER_SEC)
+
+/*
+ * A router behind a switch does not notice a short loss of this node's carrier. If the node closed
+ * the session, the router would learn that only when the link works again. It would then rehash its
+ * ECMP flows and break their connections. With BFD the router does notice, and with
+ * steellb.io/return the replies must leave the link at once.
+ */
+static bool may_wait_for_carrier(const struct peering *peering, const struct peering_peer *p)
+{
+    struct bgp_peer_view v;
+
+    return !peering_peer_has_bfd(p) && !p->cfg->returns_same_way &&
+           host_is_enabled(peering->options.interfaces, p->ifindex) &&
+           bgp_peer_view(peering->bgp, p->cfg->name, &v) && v.state == BGP_STATE_ESTABLISHED;
+}
+
 /*
  * A peer with an address. Fast external failover: if the peer must be directly connected, its
- * session ends as soon as the interface is down. If the interface was deleted, the session ends,
+ * session ends when the interface is down. If the interface was deleted, the session ends,
  * too, but the peer is dialled again, since another interface may lead to it.
  */
 static void place_address(struct peering *peering, struct peering_peer *p)
@@ -625,6 +646,7 @@ static void place_address(struct peering *peering, struct peering_peer *p)
     const struct way_question q = {
         .to = p->address, .vrf = p->vrf_ifindex, .routed = ask_interface(peering, p)};
     bool near = !p->may_be_far && !p->is_multihop;
+    bool was_down = p->way.is_down;
     bool has_way =
         host_find_way(&peering->host, peering->options.interfaces, &q, mono_now(), &p->way);
 
@@ -633,7 +655,11 @@ static void place_address(struct peering *peering, struct peering_peer *p)
         p->lost = source_gone;
     p->ifindex = p->way.ifindex;
     p->on_link = p->ifindex != 0;
-    if (near && p->way.is_down)
+    if (mono_is_due(p->carrier_until, mono_now()))
+        p->carrier_until = (struct mono){0};
+    else if (p->way.is_down && !was_down && may_wait_for_carrier(peering, p))
+        p->carrier_until = mono_add(mono_now(), CARRIER_GRACE_NS);
+    if (near && p->way.is_down && !mono_is_set(p->carrier_until))
         p->blocked = path_down;
 }
 

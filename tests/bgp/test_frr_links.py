@@ -80,6 +80,26 @@ def test_route_goes_and_comes_back(net):
         until_up(router, s)
 
 
+def test_carrier_goes_and_comes_back(net):
+    """A new session would make the router rehash its ECMP flows. If the router lost its link too, it has closed the session."""
+    namespaces(net, "speaker", "router", "lan")
+    for ns, port, own in (("speaker", "ps", SPEAKER), ("router", "pr", ROUTER)):
+        net.veth(ns, "eth0", "lan", port)
+        address(net, ns, "eth0", own + "/24")
+    net.bridge("lan", "br0", "ps", "pr")
+    router = frr(net, to_speaker())
+    with speaker(net, peer(), *announced(ADDRESS)) as s:
+        until_up(router, s)
+        with undisturbed(router, s):
+            net.run("lan", "sh", "-c", "ip link set ps down; sleep 1.5; ip link set ps up")
+        # The next regular KEEPALIVE is due after at least 45 s, and the router's own farewell is lost.
+        net.run("speaker", "nft", "table inet t { chain i { type filter hook input priority 0; tcp flags & (fin | psh) != 0 drop; }; }")
+        net.run("lan", "sh", "-c", "ip link set ps down; ip link set pr down; sleep 2; ip link set pr up; ip link set ps up")
+        until(lambda: s.bgp()["router"]["state"] != "Established", 20, "the speaker notices that the session is closed")
+        net.run("speaker", "nft", "delete table inet t")
+        until_up(router, s)
+
+
 def test_two_interfaces_in_the_network_of_the_router(net):
     """BFD goes where the kernel sends the packets of BGP, whatever the order of the interfaces."""
     namespaces(net, "speaker", "router", "lan")

@@ -165,7 +165,14 @@ static void test_interface_down(void **state)
     peer(w, "d", "192.0.2.1");
     expect_config(w, "a up; b up; c up; d up");
     fake_interface("eth0")->carrier = false;
-    expect_interfaces(w, "a down: the interface towards the peer is down");
+    expect_interfaces(w, "");
+    expect_later(w, 4900, "");
+    fake_interface("eth0")->carrier = true;
+    expect_interfaces(w, "");
+    fake_interface("eth0")->carrier = false;
+    expect_interfaces(w, "");
+    expect_later(w, 4900, "");
+    expect_later(w, 200, "a down: the interface towards the peer is down");
     expect_interfaces(w, "");
     fake_interface("eth0")->carrier = true;
     expect_interfaces(w, "a up");
@@ -401,7 +408,8 @@ static void test_vrf(void **state)
     assert_int_equal(bench_view(&w->b, "a").bgp.options->id, 0xc0000207);
     assert_string_equal(bench_conn(&w->b, "a")->device, "red");
     fake_interface("eth1")->carrier = false;
-    expect_interfaces(w, "a down: the interface towards the peer is down");
+    expect_interfaces(w, "");
+    expect_later(w, 5100, "a down: the interface towards the peer is down");
     fake_interface("red")->up = false;
     expect_interfaces(w, "");
     expect_peers(w, "a: the VRF device is down");
@@ -479,7 +487,7 @@ static void test_bfd_taken_away_from_a_session(void **state)
     w->b.deaf = false;
     expect_later(w, 3000, "");
     assert_string_equal(bench_heard(&w->b), "");
-    fake_interface("eth0")->carrier = false;
+    fake_interface("eth0")->up = false;
     expect_interfaces(w, "a down: the interface towards the peer is down");
     expect_later(w, 20, ""); /* BFD ends after BGP */
     assert_string_equal(bench_heard(&w->b), "198.18.0.2 admin down");
