@@ -356,7 +356,7 @@ bool l2_may_begin(struct l2 *l2, struct ip ip, struct rule *rule)
         return true;
     if (!c->fsm.is_taken && !mono_is_set(c->fsm.due)) {
         c->holds_replies = lacks_peers(g);
-        c->link_test = lacks_peers(g) ? now : (struct mono){0};
+        c->link_test = now;
         check_start(g, c, first_patience(g), now);
     }
     return false;

@@ -233,6 +233,16 @@ static void takes_nothing_while_the_link_receives_nothing(void **state)
     assert_non_null(l2_taken_by(b.l2, vip(0)));
 }
 
+static void tests_the_link_also_when_it_is_just_back(void **state)
+{
+    begin(state, L2_JUST_BACK, 0);
+    fake_gateway_put(vip(GATEWAY));
+    pass(1000);
+    b.standing = L2_NO_MAJORITY;
+    pass(2000);
+    assert_int_equal(fake_responders.rounds, 0);
+}
+
 static void a_gateway_that_answers_delays_no_failover(void **state)
 {
     begin(state, L2_NO_MAJORITY, 0);
@@ -425,6 +435,7 @@ int main(void)
         BOTH_FAMILIES(takes_ips_only_when_their_owner_stops),
         BOTH_FAMILIES(an_answer_on_another_link_delays_no_failover),
         BOTH_FAMILIES(takes_nothing_while_the_link_receives_nothing),
+        BOTH_FAMILIES(tests_the_link_also_when_it_is_just_back),
         BOTH_FAMILIES(a_gateway_that_answers_delays_no_failover),
         BOTH_FAMILIES(a_dead_gateway_prevents_no_failover),
         BOTH_FAMILIES(a_bridge_without_uplink_waits_for_no_gateway),
