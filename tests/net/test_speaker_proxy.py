@@ -33,8 +33,8 @@ class Proxy(http.server.ThreadingHTTPServer):
         def log_message(self, *_):
             pass
 
-    def __init__(self, ip):
-        super().__init__((ip, PORT), self.RequestHandlerClass)
+    def __init__(self, ip, port=PORT):
+        super().__init__((ip, port), self.RequestHandlerClass)
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
 
@@ -134,6 +134,25 @@ def test_a_proxy_that_never_says_so(pair):
     pair.put("endpointslices", endpoints("web", ["oak"]))
     pair.until_answered("oak")
     assert pair.wire.processes["oak"].says("proxyOverdue")
+
+
+def test_a_node_whose_proxy_has_not_started_takes_no_ip(pair):
+    """After a reboot, only the other node has kube-proxy's own health port open."""
+    def start_proxy(name):
+        with InNamespace(pair.net._name(name)):
+            pair.proxies[name + "-health"] = Proxy("127.0.0.1", 10256)
+
+    first = natural_owner(IP, NODES)
+    second, = set(NODES) - {first}
+    start_proxy(second)
+    pair.put("endpointslices", endpoints("web", NODES))
+    pair.start()
+    other = pair.wire.processes[second]
+    until(lambda: [m["node"] for m in other.status()["members"] if m.get("waitsForProxy")] == [first], PATIENCE, "status shows the wait")
+    assert "waits for kube-proxy" in pair.net.run(second, binary(), "status", "--control-socket", other.socket_path)
+    pair.until_answered(second)
+    start_proxy(first)
+    pair.until_answered(first)
 
 
 def test_off(pair):

@@ -560,15 +560,17 @@ static void test_all_are_read_in_full_when_they_are_wanted(void **state)
 static void test_lists_again_only_after_a_rollback(void **state)
 {
     (void)state;
-    for (int is_restored = 0; is_restored < 2; is_restored++) {
+    for (int i = 0; i < 4; i++) {
+        bool is_restored = i % 2 == 1, first_retry_fails = i < 2;
         struct world w;
 
         world_init(&w, &pods);
         say_head(&w, 200);
         say(&w, EVENT("ADDED", POD("a", "8")) END);
         assert_told(&w, "new a " POD("a", "8") ", synced");
-        say_end(&w, 0);
-        say_end(&w, -ECONNREFUSED);
+        if (first_retry_fails)
+            say_end(&w, 0);
+        say_end(&w, first_retry_fails ? -ECONNREFUSED : -ECONNRESET);
         wait_for_call(&w);
         say_head(&w, 200);
         reply(&w, "/api/v1/namespaces/n/pods?limit=1", 200,
