@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "l2/ndp.h"
 
+#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
 #include "l2/ndp_groups.h"
+#include "l2/ndp_loopback.h"
 #include "l2/owner_wire.h"
 #include "net/packet.h"
 
@@ -19,7 +21,7 @@
 struct ndp_session {
     struct ndp_session_options options;
     char *name;
-    int fd;
+    int fd, loopback_fd;
     bool event_ready;
     struct event event;
     struct ndp_responder responder;
@@ -113,6 +115,7 @@ int ndp_session_new(struct ndp_session **ret, const struct ndp_session_options *
     CLEANUP(ndp_session_freep) struct ndp_session *s = xcalloc(1, sizeof(*s));
 
     s->options = *options;
+    s->loopback_fd = -1;
     s->name = xstrdup(options->name);
     s->responder.lookup = options->lookup;
     s->responder.arg = options->arg;
@@ -137,6 +140,7 @@ struct ndp_session *ndp_session_free(struct ndp_session *s)
     if (s->event_ready)
         event_del(&s->event);
     packet_close(s->fd, s->options.filter);
+    fd_closep(&s->loopback_fd);
     ndp_groups_free(s->groups);
     free(s->name);
     free(s);
@@ -161,8 +165,10 @@ void ndp_session_leave(struct ndp_session *s, struct ip ip)
 int ndp_session_announce(struct ndp_session *s, struct ip ip, uint64_t *frames)
 {
     const struct ndp_advert a = ndp_unsolicited(&s->responder, ip);
-    int r = ndp_session_send(s, &a);
+    int r;
 
+    ndp_loopback_send(&s->loopback_fd, s->options.ifindex, &a); /* before any client switches */
+    r = ndp_session_send(s, &a);
     if (r >= 0)
         (*frames)++;
     return r;

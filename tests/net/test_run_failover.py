@@ -248,6 +248,21 @@ def test_ipv6(cluster):
     assert second != first
 
 
+def test_the_new_owner_does_not_redirect_clients_to_the_old_one(cluster):
+    """The kernel copies the MAC address in its neighbor cache into its ICMPv6 Redirects."""
+    put_web(cluster, "IPv6")
+    cluster.start()
+    ip, old = VIP6, owner_of(cluster)
+    until_solicited(cluster, ip, old)
+    for name in others(old):
+        cluster.net.run(name, "ip", "addr", "add", "fe80::5/64", "dev", "eth0", "nodad")
+        cluster.net.run(name, "ip", "neigh", "replace", ip, "lladdr", cluster.net.mac(old, "eth0"), "dev", "eth0", "nud", "stale")
+    mark_excluded(cluster, old)
+    new = owner_of(cluster)
+    until_solicited(cluster, ip, new)
+    until(lambda: cluster.net.mac(new, "eth0") in cluster.net.run(new, "ip", "neigh", "show", ip), 10, "its kernel forgets the old owner")
+
+
 def test_dual_stack(cluster):
     put_web(cluster, "IPv4", "IPv6")
     cluster.start()

@@ -6,6 +6,7 @@
 #include "client.h"
 #include "fake_host.h"
 #include "l2/arp_wire.h"
+#include "l2/ndp_loopback.h"
 #include "l2/ndp_wire.h"
 #include "net/packet.h"
 #include "proxy.h"
@@ -305,6 +306,14 @@ void packet_close(int fd, struct addr_filter *filter)
 int packet_recv(int fd, uint8_t frame[PACKET_FRAME_MAX])
 {
     return (int)socket_read(socket_find(fd), frame, PACKET_FRAME_MAX, NULL);
+}
+
+/* The simulated nodes have no neighbor cache. */
+void ndp_loopback_send(int *fd, uint32_t ifindex, const struct ndp_advert *a)
+{
+    (void)ifindex;
+    (void)a;
+    *fd = -1;
 }
 
 /* Only the sockets that answer for Service IPs have a filter. Replies to lan_ask always pass. */

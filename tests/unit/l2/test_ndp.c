@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A session over a socket pair; this file replaces net/packet.c and l2/ndp_groups.c. */
+/* A session over a socket pair; this file replaces net/packet.c and the other sockets of l2. */
 #include "l2/ndp.h"
 
 #include "l2/ndp_groups.h"
+#include "l2/ndp_loopback.h"
 #include "net/packet.h"
 
 #include "frames.h"
@@ -57,6 +58,13 @@ int packet_send(int fd, const uint8_t *frame, size_t len)
     if (wire.send_error < 0)
         return wire.send_error;
     return send(fd, frame, len, 0) < 0 ? -errno : 0;
+}
+
+void ndp_loopback_send(int *fd, uint32_t ifindex, const struct ndp_advert *a)
+{
+    *fd = -1;
+    assert_int_equal(ifindex, 7);
+    assert_true(a->override);
 }
 
 struct ndp_groups {
