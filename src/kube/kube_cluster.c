@@ -166,12 +166,13 @@ static void pod_go_without(struct own_pod *p)
 static void pod_wait(struct own_pod *p, const char *text)
 {
     log_warn("API server unreachable, retrying", F_S("error", text));
+    p->give_up = mono_add(mono_now(), PATIENCE_NS); /* a server that starts may refuse at first */
     pod_pause(p);
 }
 
 static void pod_wait_or_fail(struct own_pod *p, const struct kube_reply *reply)
 {
-    if (is_temporary(reply) && mono_before(mono_now(), p->give_up))
+    if (is_temporary(reply))
         pod_wait(p, reply->text);
     else
         pod_fail(p, reply->code < 0 ? reply->code : -EACCES, reply->text);

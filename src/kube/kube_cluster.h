@@ -42,10 +42,10 @@ struct cluster {
 };
 
 /*
- * Connects and reads our own Pod, running the loop meanwhile. Retries for two minutes while the API
- * server is unreachable, or refuses both the Pod and the IPAddressPools. Goes without the Pod when
- * only the Pod is refused (403) or missing (404). When it returns -errno, the error has been logged
- * in MetalLB's words ("unable to get own pod for owner references").
+ * Connects and reads our own Pod, running the loop meanwhile. Retries as long as the API server is
+ * unreachable, and for two minutes while it refuses both the Pod and the IPAddressPools. Goes
+ * without the Pod when only the Pod is refused (403) or missing (404). When it returns -errno, the
+ * error has been logged in MetalLB's words ("unable to get own pod for owner references").
  */
 NODISCARD int cluster_open(struct cluster *ret, struct event_base *base,
                            const struct cluster_options *options);

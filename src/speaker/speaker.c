@@ -240,6 +240,13 @@ static int open_node(struct speaker *sp, struct err *err)
 }
 
 /* Logs the error when it fails. */
+static const char *api_server_fault(void *arg)
+{
+    (void)arg;
+    return "the speaker has not read its Pod from the API server yet";
+}
+
+/* The probes start first, so that the kubelet does not restart a speaker that is retrying. */
 static int open_cluster(struct speaker *sp)
 {
     CLEANUP(err_done) struct err err = {0};
@@ -252,17 +259,21 @@ static int open_cluster(struct speaker *sp)
         .user_agent = "steellb-speaker",
         .pod_labels = speaker_options_has_membership(sp->options) ? sp->options->ml_labels : NULL,
     };
-    int r = cluster_open(&sp->cluster, sp->base, &how);
+    int r =
+        health_new(&sp->health, sp->base, "127.0.0.1", (uint16_t)sp->options->health_port, &err);
 
-    if (r < 0)
-        return r;
-    sp->cluster_open = true;
-    r = health_new(&sp->health, sp->base, "127.0.0.1", (uint16_t)sp->options->health_port, &err);
     if (r < 0) {
         log_error("cannot start the health probes", F_S("op", "startup"),
                   F_S("error", err_text(&err)));
         return r;
     }
+    health_require(sp->health,
+                   &(struct health_check){.name = "api-server", .fault = api_server_fault});
+    r = cluster_open(&sp->cluster, sp->base, &how);
+    if (r < 0)
+        return r;
+    sp->cluster_open = true;
+    health_require(sp->health, &(struct health_check){0});
     r = speaker_metrics_open(sp, &err);
     if (r < 0) {
         log_error("cannot serve the metrics", F_S("op", "startup"), F_S("error", err_text(&err)));

@@ -294,6 +294,24 @@ def test_wrong_authority_at_start(plane, tmp_path, stranger, role):
     assert 'certificate of \\"/CN=apiserver\\", issued by \\"/CN=steellb-tests\\"' in ended.stdout, ended.stdout
 
 
+def test_speaker_is_healthy_while_it_waits_for_the_server(plane, relay, tmp_path):
+    """Otherwise the kubelet restarts it with a growing delay, and it returns minutes after the API server."""
+    def status(path):
+        return plane.net.run("plane", "curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", f"http://127.0.0.1:17499/{path}", check=False)
+
+    env = {**way(tmp_path, plane, "speaker", server=relay.url), "METALLB_NODE_NAME": "oak"}
+    relay.set(refuse)
+    program = STEELLB.run(plane, "speaker", "speaker-early", ["--health-probe-port=17499"], env, plane.net, "plane")
+    try:
+        program.until_log("API server unreachable, retrying")
+        assert (status("healthz"), status("readyz")) == ("200", "500")
+        relay.set(None)
+        until(lambda: status("readyz") == "200", PATIENCE, "it is ready")
+    finally:
+        program.stop()
+        plane.clients.remove(program)
+
+
 @pytest.mark.parametrize("role", ["controller", "speaker"])
 def test_no_rights_at_start(plane, tmp_path, role):
     """The namespace is wrong, or the roles are applied a moment after the Pod has started."""
