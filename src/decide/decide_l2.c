@@ -728,7 +728,10 @@ static void elect_or_take_returning(struct l2_verdict *v, const struct decide_wo
 {
     elect_with(v, w, s, false, a);
     if (v->eligible_count == 0) {
-        if (v->counts[L2_NO_SPEAKER] > 0 && any_is_returning(w))
+        /* The election of a node that waits for an interface may not count the other nodes. */
+        if ((v->counts[L2_NO_SPEAKER] > 0 ||
+             (v->awaits_interface && is_active(w, FEATURE_LAST_RESORT))) &&
+            any_is_returning(w))
             elect_with(v, w, s, true, a);
     } else if (!has_good_candidate(v) && is_active(w, FEATURE_LAST_RESORT) && any_is_returning(w)) {
         elect_with(v, w, s, true, a);
