@@ -110,6 +110,14 @@ static void check_start(struct guard *g, struct check *c, enum owner_patience pa
     wake(g, now);
 }
 
+/* Checks an IP of another node again, without waiting for a speaker that may be stalled. */
+static void check_again(struct guard *g, struct check *c, struct mono now)
+{
+    if (c->fsm.patience == PATIENCE_LONG)
+        c->fsm = (struct owner_fsm){.is_taken = true};
+    check_start(g, c, PATIENCE_MEDIUM, now);
+}
+
 /* Starts a check of an IP that this node announces, unless one has just found no other node. */
 static bool awaits_check(struct guard *g, struct check *c, struct mono now)
 {
@@ -358,6 +366,8 @@ bool l2_may_begin(struct l2 *l2, struct ip ip, struct rule *rule)
         c->holds_replies = lacks_peers(g);
         c->link_test = now;
         check_start(g, c, first_patience(g), now);
+    } else if (c->fsm.is_taken && g->standing == L2_JUST_BACK) {
+        check_again(g, c, now); /* the peers are back, and none of them claims the IP */
     }
     return false;
 }
@@ -500,11 +510,8 @@ static void check_others_of(struct guard *g, const uint8_t owner[MAC_LEN], struc
     MAP_EACH (&g->checks, e) {
         struct check *c = e->value;
 
-        if (!c->fsm.is_taken || memcmp(c->owner, owner, MAC_LEN) != 0)
-            continue;
-        if (c->fsm.patience == PATIENCE_LONG)
-            c->fsm = (struct owner_fsm){.is_taken = true}; /* the wait need not be repeated */
-        check_start(g, c, PATIENCE_MEDIUM, now);
+        if (c->fsm.is_taken && memcmp(c->owner, owner, MAC_LEN) == 0)
+            check_again(g, c, now);
     }
 }
 
