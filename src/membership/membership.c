@@ -245,6 +245,21 @@ static void add_peer(struct membership *m, struct gossip_addr addr)
     m->has_new_peers = true;
 }
 
+/* A node has a new address. Its old one would count as a lost speaker. */
+static void move_peer(struct membership *m, struct gossip_addr from, struct gossip_addr to)
+{
+    if (gossip_is_live(gossip_state_at(gossip_session_state(m->gossip), from)))
+        return;
+    for (size_t i = 0; i < m->peer_count; i++) {
+        if (!gossip_addr_eq(m->peers[i], from))
+            continue;
+        m->peers[i] = m->peers[--m->peer_count];
+        m->has_new_peers = true;
+        add_peer(m, to);
+        return;
+    }
+}
+
 static void pass_peers(struct membership *m)
 {
     if (m->has_new_peers)
@@ -313,8 +328,11 @@ static void on_gossip(void *arg, enum gossip_action_kind kind, const char *name,
                       struct gossip_addr addr)
 {
     struct membership *m = arg;
+    const struct roster_member *known = roster_find(m->roster, name);
     struct roster_loss loss;
 
+    if (known != NULL && !gossip_addr_eq(known->addr, addr))
+        move_peer(m, known->addr, addr);
     roster_on_gossip(m->roster, mono_now(), kind, name, addr);
     log_event(name, addr, kind);
     if (m->gossip == NULL)
