@@ -91,11 +91,26 @@ static void note_blocked(struct detector *d)
     d->is_blocked = is_blocked;
 }
 
+/* The rings do not see a node recover while the mesh is active. */
+static void forget_recovered(struct detector *d, const struct heartbeat_peer *peers, size_t count)
+{
+    struct heartbeat_view view;
+
+    if (!heartbeat_is_out(d->mesh, d->id))
+        ring_forget_out(d->ring, d->id);
+    for (size_t i = 0; i < count; i++) {
+        if (heartbeat_view(d->mesh, peers[i].id, &view) && view.met && !view.out)
+            ring_forget_out(d->ring, peers[i].id);
+    }
+}
+
 const char *detector_set_peers(struct detector *d, struct mono now,
                                const struct heartbeat_peer *peers, size_t count)
 {
     size_t mesh_max = d->options.is_auto ? DETECTOR_AUTO_MESH_MAX : HEARTBEAT_NODES_MAX;
 
+    if (d->kind == KIND_MESH && count >= mesh_max)
+        forget_recovered(d, peers, count);
     change(d, now,
            count < mesh_max               ? KIND_MESH
            : all_know_rings(peers, count) ? KIND_RING

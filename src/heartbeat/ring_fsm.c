@@ -211,6 +211,12 @@ static void forget_old_verdicts(struct ring *r, struct mono now)
     }
 }
 
+void ring_forget_out(struct ring *r, uint64_t id)
+{
+    if (is_out(r, id))
+        verdict_free(r, verdict_find(r, id));
+}
+
 /* --- votes --- */
 
 static void update_self(struct ring *r, struct mono now)

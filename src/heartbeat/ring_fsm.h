@@ -36,6 +36,8 @@ struct ring *ring_free(struct ring *r);
  */
 void ring_set_peers(struct ring *r, struct mono now, const struct heartbeat_peer *peers,
                     size_t count);
+/* Discards a verdict that the node is out. */
+void ring_forget_out(struct ring *r, uint64_t id);
 
 /* These work like their counterparts in heartbeat_fsm.h. */
 void ring_on_packet(struct ring *r, struct mono now, const uint8_t *bytes, size_t len);
