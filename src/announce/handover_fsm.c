@@ -92,8 +92,7 @@ bool handover_fsm_may_follow(const struct handover_fsm *f)
 
 static bool is_backup(const struct handover_fsm *f)
 {
-    return f->wish.role == ROLE_RUNNER_UP ||
-           (f->wish.role == ROLE_ELIGIBLE && f->wish.backup_rank > 0);
+    return f->wish.role == ROLE_RUNNER_UP || (f->wish.role >= ROLE_ABLE && f->wish.backup_rank > 0);
 }
 
 bool handover_fsm_is_kept_by_stale(const struct handover_fsm *f)
@@ -290,7 +289,9 @@ static bool overrules(const struct handover_fsm *f)
 
 static bool is_released(const struct handover_fsm *f)
 {
-    return !f->is_exclusive || f->peer_stance == STANCE_ENDS || f->peer_stance == STANCE_OFFERS ||
+    if (!f->is_exclusive)
+        return is_elected(f);
+    return f->peer_stance == STANCE_ENDS || f->peer_stance == STANCE_OFFERS ||
            (f->peer_stance == STANCE_SHARES && f->wish.role == ROLE_ELECTED);
 }
 
@@ -313,7 +314,7 @@ static void follow_peer(struct step *s)
     f->is_taking = !is_released(f) && overrules(f);
     f->others = f->peer_stance == STANCE_ENDS || f->is_taking ? OTHERS_ENDING : OTHERS_SERVE;
     if (!is_released(f) && !f->is_taking) {
-        if (!is_elected(f) && f->peer == f->wish.elected)
+        if (!is_elected(f) && (f->peer == f->wish.elected || !f->is_exclusive))
             enter(s, HANDOVER_IDLE, -1);
         else if (f->state != HANDOVER_STANDBY)
             enter(s, HANDOVER_STANDBY, 4 * POLL_NS);
@@ -388,7 +389,8 @@ static void settle_wanting(struct step *s)
         s->actions.asks_pending = take_turn(s, ASK_NS);
     else if (f->peer_stance != STANCE_NONE)
         follow_peer(s);
-    else if (f->state == HANDOVER_ASKING && !f->is_exclusive && f->wish.obstacle == OBSTACLE_NONE)
+    else if (f->state == HANDOVER_ASKING && !f->is_exclusive && is_elected(f) &&
+             f->wish.obstacle == OBSTACLE_NONE)
         enter(s, HANDOVER_WAITING, -1);
     else if (f->state == HANDOVER_ASKING)
         settle_asking(s);
@@ -657,7 +659,7 @@ static void hear_watching(struct step *s, const struct handover_heard *h)
 {
     if (h->from != s->f->wish.elected)
         return;
-    if (h->stance != STANCE_NONE) {
+    if (h->stance != STANCE_NONE || (!s->f->is_exclusive && h->age != VIEW_OLDER)) {
         enter(s, HANDOVER_IDLE, -1);
     } else if (h->age == VIEW_OLDER || (h->age == VIEW_SAME && s->f->wish.role == ROLE_RUNNER_UP)) {
         start_wanting(s);

@@ -41,8 +41,9 @@
  *
  * Further candidates watch like the second one, but later, and step in only for an older view.
  *
- * BGP has no single owner: it uses neither WATCHING nor STANDBY, and asks only to learn how long it
- * can afford to wait for the proxy.
+ * BGP has no single owner, so it does not use STANDBY. An elected node asks only to learn how long
+ * it can afford to wait for the proxy. A node that has yielded or is drained watches another node,
+ * and steps in if that one has an older view and no node has sent a route.
  *
  * Without messages (no gossip, or a speaker of MetalLB or of an earlier release is alive), nobody
  * is asked, and OFFERING ends with a gratuitous frame of another node or after `linger_ns`.
@@ -106,7 +107,7 @@ struct handover_wish {
     uint32_t predecessor;        /* the node that was elected before */
     uint32_t unfit;              /* `peer` or `predecessor`, if that node cannot serve */
     uint32_t home;               /* ANNOTATION_HOME, with steady placement */
-    unsigned backup_rank; /* ROLE_ELIGIBLE: its turn after the second candidate, from 1; 0: none */
+    unsigned backup_rank;        /* its turn after the second candidate, from 1; 0: none */
     bool is_steady;
     bool is_home_first; /* `home` is no edit: there was none, or no steady placement */
     bool is_unwatched;  /* it has just become a backup, or the elected node is another */

@@ -72,6 +72,25 @@ static unsigned backup_rank(const struct node_verdict *verdict)
                                                                      : 0;
 }
 
+/* A node that has yielded or is drained takes its turn after the first `turns` further backups. */
+static unsigned last_backup_rank(const struct handover_question *q, size_t turns)
+{
+    if (!q->has_controller || q->verdict->world->cfg->nodes.count > ALL_BACKUPS_NODES_MAX)
+        return 0;
+    return 2 + (unsigned)turns + (unsigned)q->verdict->node;
+}
+
+/* Folders have no versions, so a further candidate could not tell that a node is stale. */
+static unsigned l2_backup_rank(const struct handover_question *q, enum handover_role role)
+{
+    const struct node_verdict *verdict = q->verdict;
+
+    if (role == ROLE_ABLE && verdict->l2.has_yielded)
+        return last_backup_rank(q, verdict->l2.eligible_count > 3 ? verdict->world->cfg->nodes.count
+                                                                  : 0);
+    return role == ROLE_ELIGIBLE && q->has_controller ? backup_rank(verdict) : 0;
+}
+
 /* The roles below the second matter only to a node that has the address, or may get it. */
 static enum handover_role l2_role(const struct handover_question *q)
 {
@@ -90,11 +109,11 @@ static enum handover_role l2_role(const struct handover_question *q)
         v->candidates[1].is_near == v->candidates[0].is_near)
         return ROLE_RUNNER_UP;
     may_hold = verdict->is_shared || handover_holds_any(q->handover, verdict);
-    if (!may_hold && (!q->has_controller || backup_rank(verdict) == 0))
+    if (!may_hold && l2_backup_rank(q, ROLE_ELIGIBLE) == 0 && l2_backup_rank(q, ROLE_ABLE) == 0)
         return ROLE_BARRED;
     role = role_of_fitness(
         decide_l2_fitness(verdict->world, &verdict->service, v, (size_t)verdict->node));
-    return may_hold || role == ROLE_ELIGIBLE ? role : ROLE_BARRED;
+    return may_hold || l2_backup_rank(q, role) > 0 ? role : ROLE_BARRED;
 }
 
 /* `node`, if it is alive and should not keep the address; else 0. */
@@ -153,8 +172,7 @@ static struct handover_wish l2_wish(const struct handover_question *q)
     const char *peer;
 
     w.linger_ns = l2_linger_ns(q, w.role);
-    /* Folders have no versions, so a further candidate could not tell that a node is stale. */
-    w.backup_rank = w.role == ROLE_ELIGIBLE && q->has_controller ? backup_rank(verdict) : 0;
+    w.backup_rank = l2_backup_rank(q, w.role);
     w.is_unwatched = w.predecessor != w.elected || !s->is_runner_up;
     if (w.role != ROLE_ELECTED)
         return w;
@@ -188,12 +206,15 @@ static struct handover_wish bgp_wish(const struct handover_question *q)
         .others = verdict->bgp_others.any        ? OTHERS_SERVE
                   : verdict->bgp_others.yielding ? OTHERS_ENDING
                                                  : OTHERS_NONE,
+        .is_unwatched = true,
         .linger_ns = verdict->bgp.is_yielding && waits_for_proxy(q)
                          ? q->proxy_wait_ns + LINGER_MARGIN_NS
                          : 0,
     };
 
-    if (verdict->may_keep_routes && q->is_routed)
+    if (verdict->may_keep_routes && w.others != OTHERS_NONE)
+        w.backup_rank = last_backup_rank(q, 0);
+    if (verdict->may_keep_routes && (q->is_routed || w.backup_rank > 0))
         w.role = ROLE_ABLE;
     if (w.others != OTHERS_NONE)
         w.elected = decide_announcer_hash(node_name(verdict, verdict->bgp_others.node));
