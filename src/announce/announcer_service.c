@@ -364,6 +364,20 @@ static enum handover_obstacle proxy_obstacle(const struct announcer *a, const st
     return obstacles[proxy_health_look(a->proxies, s, node, verdict->health_port)];
 }
 
+/* This node is elected and in the subnet of the IP, and the current owner is not. Clients probably
+ * do not hear that node, so waiting for the proxy to start would only prolong the outage. */
+static bool has_remote_owner(const struct announcer *a, const struct announced *s,
+                             const struct node_verdict *verdict)
+{
+    const struct decide_world *w = verdict->world;
+    const char *owner = handover_peer_of(a->handover, s);
+    int node = owner != NULL && w != NULL ? snapshot_node_index(w->cfg, owner) : -1;
+
+    return node >= 0 && verdict->l2.candidates[0].is_near &&
+           w->nodes[node].report == REPORT_RECEIVED && !w->nodes[node].has_more &&
+           !decide_is_near(w, &w->nodes[node], verdict->ips[0]);
+}
+
 /* --- a Service --- */
 
 static void withdraw_all(struct announcer *a, struct announced *s, const char *reason)
@@ -437,6 +451,9 @@ static bool put_protocol(struct announcer *a, struct announced *s, enum announce
         return true;
     if (wish.role == ROLE_ELECTED)
         wish.obstacle = is_held(a, s, verdict) ? OBSTACLE_IN_USE : proxy_obstacle(a, s, verdict);
+    if (wish.obstacle == OBSTACLE_PROXY_STARTS && protocol == ANNOUNCE_LAYER2 &&
+        has_remote_owner(a, s, verdict))
+        wish.obstacle = OBSTACLE_NONE;
     service.addresses = addresses = xcalloc(service.count, sizeof(*addresses));
     for (size_t i = 0; i < service.count; i++) {
         addresses[i] = (struct handover_address){.ip = verdict->ips[i], .wish = wish};

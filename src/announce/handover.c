@@ -264,7 +264,7 @@ static bool concerns_services(struct standing before, const struct handover_fsm 
         return before.state != HANDOVER_STANDBY || before.peer != f->peer ||
                before.is_peer_stale != handover_fsm_is_kept_by_stale(f);
     if (f->state == HANDOVER_WAITING)
-        return f->wish.obstacle == OBSTACLE_IN_USE && before.peer != f->peer;
+        return f->wish.obstacle >= OBSTACLE_PROXY_STARTS && before.peer != f->peer;
     return f->state == HANDOVER_READY && (before.state != HANDOVER_READY || before.peer != f->peer);
 }
 

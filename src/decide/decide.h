@@ -261,6 +261,8 @@ enum l2_fitness {
 /* The verdict must have an eligible node. */
 enum l2_fitness decide_l2_fitness(const struct decide_world *w, const struct decide_service *s,
                                   const struct l2_verdict *v, size_t node);
+/* Whether the node counts as having an address in the subnet of `address`. */
+bool decide_is_near(const struct decide_world *w, const struct decide_node *n, struct ip address);
 
 /* The interfaces on which the node announces: all if *ret_all, else the sorted names. */
 struct string_list decide_l2_interfaces(const struct l2_verdict *v, size_t node, struct arena *a,

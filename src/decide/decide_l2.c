@@ -266,7 +266,7 @@ int decide_address_owner(const struct decide_world *w, struct ip address)
 
 /* Does the node have an address in the same network as `address`? Earlier releases assume so if
  * its list is incomplete. */
-static bool is_near(const struct decide_world *w, const struct decide_node *n, struct ip address)
+bool decide_is_near(const struct decide_world *w, const struct decide_node *n, struct ip address)
 {
     for (size_t i = 0; i < n->address_count; i++) {
         if (prefix_contains(prefix_of(n->addresses[i].ip, n->addresses[i].len), address))
@@ -446,7 +446,7 @@ static struct l2_candidate candidate_of(const struct l2_question *q, size_t node
 {
     const struct decide_node *n = &q->w->nodes[node];
     bool has_subnets = q->v->rules == L2_RULES_REACH;
-    bool near = has_subnets && is_near(q->w, n, q->s->addrs[0]);
+    bool near = has_subnets && decide_is_near(q->w, n, q->s->addrs[0]);
 
     return (struct l2_candidate){
         .node = node,
@@ -748,7 +748,7 @@ static bool needs_unreachable(const struct l2_verdict *v, const struct decide_wo
         return false;
     for (size_t i = 0; i < w->cfg->nodes.count; i++) {
         if (decide_unreachable(&w->nodes[i], s) != NULL &&
-            (v->eligible_count == 0 || is_near(w, &w->nodes[i], s->addrs[0])))
+            (v->eligible_count == 0 || decide_is_near(w, &w->nodes[i], s->addrs[0])))
             return true;
     }
     return false;
