@@ -394,8 +394,9 @@ static void describe_address(struct announcer *a, const struct handover_service 
 
     if (s->protocol == ANNOUNCE_BGP) {
         ret->route_len = handover_route_len(verdict, ret->ip);
-        /* A route that no router has is not worth keeping. */
+        /* A route that no router has is not worth keeping, unless it is yet to be sent. */
         if (wish->role == ROLE_ABLE && announced_by(s->announced, ANNOUNCE_BGP) &&
+            !handover_routes_as_backup(s->announced) &&
             !handover_has_sent(a->handover, prefix_of(ret->ip, ret->route_len)))
             wish->role = ROLE_BARRED;
     } else if (handover_is_left_to_others(verdict, ret->ip)) {

@@ -636,6 +636,17 @@ bool handover_is_vacant(const struct announced *s)
     return s->parties != NULL;
 }
 
+bool handover_routes_as_backup(const struct announced *s)
+{
+    for (const struct party *p = s->parties; p != NULL; p = p->next_of_service) {
+        const struct handover_fsm *f = &p->record->fsm;
+
+        if (!f->is_exclusive && f->state == HANDOVER_OFFERING && f->has_stepped_in)
+            return true;
+    }
+    return false;
+}
+
 const char *handover_peer_of(const struct handover *h, const struct announced *s)
 {
     for (const struct party *p = s->parties; p != NULL; p = p->next_of_service) {

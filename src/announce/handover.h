@@ -62,6 +62,8 @@ void handover_forget(struct handover *h, struct announced *s); /* for both proto
 bool handover_answers_for(const struct handover *h, struct ip ip);
 /* Has this node asked for all Layer 2 addresses of the Service, with no obstacle and no owner? */
 bool handover_is_vacant(const struct announced *s);
+/* Does this node announce the Service by BGP in place of a stale node? */
+bool handover_routes_as_backup(const struct announced *s);
 /* Does a router have our route? */
 bool handover_has_sent(const struct handover *h, struct prefix route);
 /* The other node that announces the Service by Layer 2 while this one wants to; NULL: none. */

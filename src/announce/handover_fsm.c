@@ -825,6 +825,7 @@ struct handover_actions handover_fsm_begin(struct handover_fsm *f, const struct 
 
     f->instead_of = f->wish.home != c->self ? f->wish.home : 0;
     f->has_lost = false;
+    f->has_stepped_in = !is_elected(f);
     if (!f->is_exclusive) {
         s.actions.tell[0] = f->peer;
         forget_peer(f);

@@ -147,6 +147,7 @@ struct handover_fsm {
     bool is_failover;       /* the node that had it has failed */
     bool is_taking;         /* `peer` does not agree to the handover */
     bool has_lost;          /* it does not take it from a node with the same view */
+    bool has_stepped_in;    /* it began without being elected */
     bool is_contested;      /* hosts may have learned the hardware address of another node */
     bool has_heard_elected; /* since it is contested, or OFFERING */
 };
