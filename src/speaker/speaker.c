@@ -239,14 +239,14 @@ static int open_node(struct speaker *sp, struct err *err)
     return caps_drop(announcer_privileges(sp->announcer), NULL, err);
 }
 
-/* Logs the error when it fails. */
 static const char *api_server_fault(void *arg)
 {
     (void)arg;
     return "the speaker has not read its Pod from the API server yet";
 }
 
-/* The probes start first, so that the kubelet does not restart a speaker that is retrying. */
+/* The probes start first, so that the kubelet does not restart a speaker that is retrying.
+ * Logs the error when it fails. */
 static int open_cluster(struct speaker *sp)
 {
     CLEANUP(err_done) struct err err = {0};
