@@ -29,7 +29,7 @@
  *     chain refuse {
  *         type filter hook prerouting priority dstnat + 10;
  *         ct state new meta l4proto tcp ip daddr @addresses PORT != @ports fib daddr type != local
- *             reject with tcp reset
+ *             ct status ! dnat reject with tcp reset
  *         (the same for UDP and SCTP, with "port unreachable")
  *     }
  *     chain notice {
@@ -50,7 +50,7 @@
  * A packet that `notice` drops leaves no entry in connection tracking, so its retransmission is
  * translated anew. If @clients is full, the packet passes.
  *
- * A packet that any rule has translated no longer has an announced address in `refuse`. The hook
+ * `refuse` skips translated packets, because an endpoint can have an announced address. The hook
  * forward would be too late: before it the kernel sends a redirect, which counts against the rate
  * limit of "port unreachable".
  */
@@ -390,6 +390,7 @@ static void put_refusal(struct nft_batch *b, const char *chain, enum ip_family f
         load_port(&w);
         look_up(&w, SET_PORTS, NFT_LOOKUP_F_INV);
         put_is_not_local(&w);
+        put_ct_bit(&w, NFT_CT_STATUS, IPS_DST_NAT, false);
         e = nft_open(w.nlh, "reject");
         nft_put_number(w.nlh, NFTA_REJECT_TYPE,
                        is_tcp ? NFT_REJECT_TCP_RST : NFT_REJECT_ICMPX_UNREACH);
