@@ -25,7 +25,7 @@
 
 enum {
     CHANGES_MAX = 1000, /* of a transaction: it fits into a socket buffer of the default size */
-    HEAD = 2,           /* bytes before the key of an element: its set and family */
+    HEAD = 3,           /* bytes before the key of an element: its set, family and slot */
 };
 #define WAIT_NS (20 * NS_PER_MS)
 #define RETRY_FIRST_NS NS_PER_SEC
@@ -134,7 +134,8 @@ static struct address_entry *entry_new(size_t room)
 
 static void entry_add(struct address_rules *r, struct address_entry *entry, const struct draft *d)
 {
-    entry->elements[entry->count++] = element_ref(r, d);
+    if (address_table_has_set(r->features, d->bytes[0]))
+        entry->elements[entry->count++] = element_ref(r, d);
 }
 
 static void draft_begin(struct draft *d, enum address_set set, enum ip_family family)
@@ -143,6 +144,7 @@ static void draft_begin(struct draft *d, enum address_set set, enum ip_family fa
     d->key_end = 0;
     wr_u8(&d->w, (uint8_t)set);
     wr_u8(&d->w, (uint8_t)family);
+    wr_u8(&d->w, 0);
 }
 
 static void draft_ip(struct draft *d, struct ip ip)
@@ -173,13 +175,15 @@ static void add_diversion(struct address_rules *r, struct address_entry *entry,
     struct draft d;
 
     for (size_t i = 0; i < p->live_count; i++) {
-        const uint32_t slot = address_table_slot(i, p->live_count, p->is_direct);
-
         draft_begin_port(&d, SET_LIVE, p);
-        wr_bytes(&d.w, &slot, sizeof(slot)); /* in the order of the host */
+        d.bytes[2] = (uint8_t)i;
         d.key_end = d.w.len;
         draft_ip(&d, p->live[i].ip);
         draft_number(&d, p->live[i].port);
+        entry_add(r, entry, &d);
+    }
+    if (p->is_direct) {
+        draft_begin_port(&d, SET_DIRECT, p);
         entry_add(r, entry, &d);
     }
     draft_begin_port(&d, SET_DIVERTED, p);
@@ -201,7 +205,7 @@ void address_rules_put(struct address_rules *r, struct address_entry **entry,
     for (size_t i = 0; i < wish->port_count; i++) {
         const struct address_port *p = &wish->ports[i];
 
-        room += p->live_count > 0 ? p->live_count + 1 + p->dead_count : 0;
+        room += p->live_count > 0 ? p->live_count + 2 + p->dead_count : 0;
     }
     *entry = wish->ip_count > 0 || wish->port_count > 0 ? entry_new(room) : NULL;
     for (size_t i = 0; i < wish->port_count; i++) {
@@ -296,6 +300,7 @@ static void add_change(struct address_rules *r, const struct element *e, bool de
     *c = (struct address_change){
         .set = e->bytes[0],
         .family = e->bytes[1],
+        .slot = e->bytes[2],
         .deletes = deletes,
         .key_len = e->key_len,
         .value_len = e->value_len,

@@ -18,13 +18,13 @@
  *     }
  *     chain choose {
  *         ip saddr . PORT @clients jump by_client
- *         mark set mark | 0x4000 dnat to PORT . numgen random mod 1 offset 100 map @live
- *         mark set mark | 0x4000 dnat to PORT . numgen random mod 2 offset 200 map @live
+ *         PORT != @direct return
+ *         numgen random mod 32 == 0 mark set mark | 0x4000 dnat to PORT map @live_31
  *         ...
+ *         numgen random mod 1 == 0 mark set mark | 0x4000 dnat to PORT map @live
  *     }
  *     chain by_client {
- *         mark set mark | 0x4000 dnat to PORT . jhash ip saddr mod 1 offset 10100 map @live
- *         ...
+ *         (the same 32 rules, with "jhash ip saddr" instead of "numgen random")
  *     }
  *     chain refuse {
  *         type filter hook prerouting priority dstnat + 10;
@@ -44,8 +44,14 @@
  * Connection tracking remembers the translation of a running ping. In a zone of its own, that entry
  * is found only while the address is announced, and an older entry without a translation is not.
  *
- * The modulus of a rule is a constant, so there is a rule for each number of endpoints. The slots
- * of a port are in the range of one rule; the lookups of the others fail before they set the mark.
+ * The endpoints of a port are in the first maps, one in each. The rule of the n-th map takes one in
+ * n of the remaining connections, so all endpoints get the same share. The lookups in the other
+ * maps fail before they set the mark.
+ *
+ * Administrators save their firewall with "nft list ruleset", and one rule that nft cannot read
+ * back makes the whole file fail. So no key contains a random number or a hash, for which nft has
+ * no named type. Rules with ORIGINAL exist once for each protocol, from which nft takes the type of
+ * the port.
  *
  * A packet that `notice` drops leaves no entry in connection tracking, so its retransmission is
  * translated anew. If @clients is full, the packet passes.
@@ -69,11 +75,9 @@
 #include <stdio.h>
 
 enum {
-    TABLE_ROOM = 32768 + 4 * ADDRESS_SLOTS_MAX * 768, /* bytes */
+    TABLE_ROOM = 65536 + 4 * ADDRESS_SLOTS_MAX * 768, /* bytes */
     CHANGE_ROOM = 192,
     PING_ZONE = 21324,
-    SLOTS_APART = 100,
-    SLOTS_BY_CLIENT = 10000,
     CLIENTS_MAX = 65535,
     CLIENT_MS = 60000, /* then the proxy checks the client against the source ranges again */
     /* kube-proxy masquerades packets with this mark. With iptables it also accepts them whatever
@@ -83,10 +87,7 @@ enum {
     RESULT = NFT_REG32_04, /* of a map; after NFT_REGISTER */
 };
 
-uint32_t address_table_slot(size_t index, size_t count, bool is_direct)
-{
-    return (uint32_t)((is_direct ? 0 : SLOTS_BY_CLIENT) + count * SLOTS_APART + index);
-}
+static const uint8_t protocols[] = {IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP};
 
 /* --- sets --- */
 
@@ -102,15 +103,34 @@ static struct name name_of(const char *word, enum ip_family family)
     return n;
 }
 
-/* Fields: 'a' address, 't' protocol, 'p' port number, 's' slot. */
+/* Fields: 'a' address, 't' protocol, 'p' port number. */
 static const struct {
     const char *name, *key, *value;
+    unsigned users; /* enum address_feature */
 } sets[ADDRESS_SETS] = {
-    [SET_HOST] = {"host", "t", "a"},           [SET_ADDRESSES] = {"addresses", "a", NULL},
-    [SET_PORTS] = {"ports", "atp", NULL},      [SET_DIVERTED] = {"diverted", "atp", NULL},
-    [SET_LIVE] = {"live", "atps", "ap"},       [SET_DEAD] = {"dead", "atpa", NULL},
-    [SET_CLIENTS] = {"clients", "aatp", NULL},
+    [SET_HOST] = {"host", "t", "a", ADDRESS_PING},
+    [SET_ADDRESSES] = {"addresses", "a", NULL, ADDRESS_PING | ADDRESS_REFUSE},
+    [SET_PORTS] = {"ports", "atp", NULL, ADDRESS_REFUSE},
+    [SET_DIVERTED] = {"diverted", "atp", NULL, ADDRESS_DIVERT},
+    [SET_DIRECT] = {"direct", "atp", NULL, ADDRESS_DIVERT},
+    [SET_LIVE] = {"live", "atp", "ap", ADDRESS_DIVERT},
+    [SET_DEAD] = {"dead", "atpa", NULL, ADDRESS_DIVERT},
+    [SET_CLIENTS] = {"clients", "aatp", NULL, ADDRESS_DIVERT},
 };
+
+bool address_table_has_set(unsigned features, enum address_set set)
+{
+    return (features & sets[set].users) != 0;
+}
+
+static struct name set_name(enum address_set set, enum ip_family family, uint8_t slot)
+{
+    struct name n = name_of(sets[set].name, family);
+
+    if (slot > 0)
+        (void)snprintf(n.s, sizeof(n.s), "%s%d_%d", sets[set].name, (int)family, slot);
+    return n;
+}
 
 static uint32_t address_len(enum ip_family family)
 {
@@ -121,15 +141,12 @@ static uint32_t address_len(enum ip_family family)
  */
 static void put_type(struct nlmsghdr *nlh, const char *fields, enum ip_family family, bool is_key)
 {
-    enum { IPV4_ADDR = 7, IPV6_ADDR = 8, INET_PROTO = 12, INET_SERVICE = 13, MARK = 19, BITS = 6 };
+    enum { IPV4_ADDR = 7, IPV6_ADDR = 8, INET_PROTO = 12, INET_SERVICE = 13, BITS = 6 };
     const uint32_t address = family == IP_V4 ? IPV4_ADDR : IPV6_ADDR;
     uint32_t type = 0, len = 0;
 
     for (const char *f = fields; *f != '\0'; f++) {
-        type = type << BITS | (*f == 'a'   ? address
-                               : *f == 't' ? INET_PROTO
-                               : *f == 'p' ? INET_SERVICE
-                                           : MARK);
+        type = type << BITS | (*f == 'a' ? address : *f == 't' ? INET_PROTO : INET_SERVICE);
         len += *f == 'a' ? address_len(family) : 4;
     }
     nft_put_number(nlh, is_key ? NFTA_SET_KEY_TYPE : NFTA_SET_DATA_TYPE, type);
@@ -137,13 +154,14 @@ static void put_type(struct nlmsghdr *nlh, const char *fields, enum ip_family fa
                    type == INET_PROTO ? 1 : len); /* a single field is not padded */
 }
 
-static void put_set(struct nft_batch *b, enum address_set set, enum ip_family family)
+static void put_set(struct nft_batch *b, enum address_set set, enum ip_family family, uint8_t slot)
 {
     struct nlmsghdr *nlh = nft_begin(b, NFT_MSG_NEWSET, NLM_F_CREATE);
     struct nlattr *nest;
 
-    mnl_attr_put_strz(nlh, NFTA_SET_NAME, name_of(sets[set].name, family).s);
-    nft_put_number(nlh, NFTA_SET_ID, (uint32_t)family * ADDRESS_SETS + set);
+    mnl_attr_put_strz(nlh, NFTA_SET_NAME, set_name(set, family, slot).s);
+    nft_put_number(nlh, NFTA_SET_ID,
+                   ((uint32_t)family * ADDRESS_SETS + set) * ADDRESS_SLOTS_MAX + slot);
     put_type(nlh, sets[set].key, family, true);
     if (sets[set].value != NULL) {
         nft_put_number(nlh, NFTA_SET_FLAGS, NFT_SET_MAP);
@@ -166,6 +184,7 @@ struct rule_writer {
     struct nlattr *list;
     enum ip_family family;
     uint32_t next; /* register */
+    uint8_t slot;  /* of the next lookup */
 };
 
 static struct rule_writer begin(struct nft_batch *b, const char *chain, enum ip_family family)
@@ -248,32 +267,31 @@ static void load_original_port(struct rule_writer *w)
     load_original(w, NFT_CT_PROTO_DST, 2);
 }
 
-static void load_random_slot(struct rule_writer *w, uint32_t count)
+/* Both write a number below `count` into NFT_REGISTER. */
+static void draw_at_random(struct rule_writer *w, uint32_t count)
 {
     struct nft_expression e = nft_open(w->nlh, "numgen");
 
-    nft_put_number(w->nlh, NFTA_NG_DREG, take_register(w, 4));
+    nft_put_number(w->nlh, NFTA_NG_DREG, NFT_REGISTER);
     nft_put_number(w->nlh, NFTA_NG_MODULUS, count);
     nft_put_number(w->nlh, NFTA_NG_TYPE, NFT_NG_RANDOM);
-    nft_put_number(w->nlh, NFTA_NG_OFFSET, address_table_slot(0, count, true));
     nft_close(w->nlh, e);
 }
 
-static void load_slot_of_client(struct rule_writer *w, uint32_t count)
+static void draw_by_client(struct rule_writer *w, uint32_t count)
 {
-    const uint32_t slot = w->next;
     struct nft_expression e;
 
     load_source(w);
     e = nft_open(w->nlh, "hash");
-    nft_put_number(w->nlh, NFTA_HASH_SREG, slot);
-    nft_put_number(w->nlh, NFTA_HASH_DREG, slot);
+    nft_put_number(w->nlh, NFTA_HASH_SREG, FIRST);
+    nft_put_number(w->nlh, NFTA_HASH_DREG, NFT_REGISTER);
     nft_put_number(w->nlh, NFTA_HASH_LEN, address_len(w->family));
     nft_put_number(w->nlh, NFTA_HASH_MODULUS, count);
-    nft_put_number(w->nlh, NFTA_HASH_SEED, 0); /* else each rule gets a random one */
-    nft_put_number(w->nlh, NFTA_HASH_OFFSET, address_table_slot(0, count, false));
+    nft_put_number(w->nlh, NFTA_HASH_SEED, count); /* differs between rules, not nodes */
     nft_put_number(w->nlh, NFTA_HASH_TYPE, NFT_HASH_JENKINS);
     nft_close(w->nlh, e);
+    w->next = FIRST;
 }
 
 /* The rule goes on if the key is in the set, or with NFT_LOOKUP_F_INV if it is not. */
@@ -281,7 +299,7 @@ static void look_up(struct rule_writer *w, enum address_set set, uint32_t flags)
 {
     struct nft_expression e = nft_open(w->nlh, "lookup");
 
-    mnl_attr_put_strz(w->nlh, NFTA_LOOKUP_SET, name_of(sets[set].name, w->family).s);
+    mnl_attr_put_strz(w->nlh, NFTA_LOOKUP_SET, set_name(set, w->family, w->slot).s);
     nft_put_number(w->nlh, NFTA_LOOKUP_SREG, FIRST);
     nft_put_number(w->nlh, NFTA_LOOKUP_FLAGS, flags);
     if (sets[set].value != NULL)
@@ -375,8 +393,6 @@ static void put_is_not_local(const struct rule_writer *w)
 
 static void put_refusal(struct nft_batch *b, const char *chain, enum ip_family family)
 {
-    static const uint8_t protocols[] = {IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP};
-
     for (size_t i = 0; i < ARRAY_SIZE(protocols); i++) {
         struct rule_writer w = begin(b, chain, family);
         const bool is_tcp = protocols[i] == IPPROTO_TCP;
@@ -404,13 +420,17 @@ static void put_refusal(struct nft_batch *b, const char *chain, enum ip_family f
 /* --- endpoints on dead nodes --- */
 
 static void put_choices(struct nft_batch *b, const char *chain, enum ip_family family,
-                        void (*load_slot)(struct rule_writer *w, uint32_t count))
+                        void (*draw)(struct rule_writer *w, uint32_t count))
 {
-    for (uint32_t count = 1; count <= ADDRESS_SLOTS_MAX; count++) {
+    const uint32_t zero = 0;
+
+    for (uint32_t count = ADDRESS_SLOTS_MAX; count > 0; count--) {
         struct rule_writer w = begin(b, chain, family);
 
+        draw(&w, count);
+        nft_put_equals(w.nlh, &zero, sizeof(zero));
+        w.slot = (uint8_t)(count - 1);
         load_port(&w);
-        load_slot(&w, count);
         look_up(&w, SET_LIVE, 0);
         nft_put_meta(w.nlh, NFT_META_MARK, false);
         nft_put_bitwise(w.nlh, ~(uint32_t)PROXY_MARK, PROXY_MARK);
@@ -425,8 +445,10 @@ static void put_choosing_chains(struct nft_batch *b, enum ip_family family)
     const struct name choose = name_of("choose", family), by_client = name_of("by_client", family);
     struct rule_writer w;
 
+    for (int slot = 1; slot < ADDRESS_SLOTS_MAX; slot++)
+        put_set(b, SET_LIVE, family, (uint8_t)slot);
     mnl_attr_put_strz(nft_begin(b, NFT_MSG_NEWCHAIN, NLM_F_CREATE), NFTA_CHAIN_NAME, by_client.s);
-    put_choices(b, by_client.s, family, load_slot_of_client);
+    put_choices(b, by_client.s, family, draw_by_client);
     mnl_attr_put_strz(nft_begin(b, NFT_MSG_NEWCHAIN, NLM_F_CREATE), NFTA_CHAIN_NAME, choose.s);
     w = begin(b, choose.s, family);
     load_source(&w);
@@ -434,7 +456,12 @@ static void put_choosing_chains(struct nft_batch *b, enum ip_family family)
     look_up(&w, SET_CLIENTS, 0);
     nft_put_verdict(w.nlh, NFT_JUMP, by_client.s);
     end(&w);
-    put_choices(b, choose.s, family, load_random_slot);
+    w = begin(b, choose.s, family);
+    load_port(&w);
+    look_up(&w, SET_DIRECT, NFT_LOOKUP_F_INV);
+    nft_put_verdict(w.nlh, NFT_RETURN, NULL);
+    end(&w);
+    put_choices(b, choose.s, family, draw_at_random);
 }
 
 static void put_diversion(struct nft_batch *b, const char *chain, enum ip_family family)
@@ -449,36 +476,42 @@ static void put_diversion(struct nft_batch *b, const char *chain, enum ip_family
 
 static void put_notice(struct nft_batch *b, const char *chain, enum ip_family family)
 {
-    struct rule_writer w = begin(b, chain, family);
-    struct nft_expression e;
+    for (size_t i = 0; i < ARRAY_SIZE(protocols); i++) {
+        struct rule_writer w = begin(b, chain, family);
+        struct nft_expression e;
 
-    put_ct_bit(&w, NFT_CT_STATUS, IPS_CONFIRMED, false);
-    load_original_port(&w);
-    load_destination(&w);
-    look_up(&w, SET_DEAD, 0);
-    load_source(&w);
-    load_original_port(&w);
-    e = nft_open(w.nlh, "dynset");
-    mnl_attr_put_strz(w.nlh, NFTA_DYNSET_SET_NAME, name_of(sets[SET_CLIENTS].name, family).s);
-    nft_put_number(w.nlh, NFTA_DYNSET_OP, NFT_DYNSET_OP_ADD);
-    nft_put_number(w.nlh, NFTA_DYNSET_SREG_KEY, FIRST);
-    nft_close(w.nlh, e);
-    nft_put_verdict(w.nlh, NF_DROP, NULL);
-    end(&w);
+        put_ct_bit(&w, NFT_CT_STATUS, IPS_CONFIRMED, false);
+        put_is_protocol(&w, protocols[i]);
+        load_original_port(&w);
+        load_destination(&w);
+        look_up(&w, SET_DEAD, 0);
+        load_source(&w);
+        load_original_port(&w);
+        e = nft_open(w.nlh, "dynset");
+        mnl_attr_put_strz(w.nlh, NFTA_DYNSET_SET_NAME, name_of(sets[SET_CLIENTS].name, family).s);
+        nft_put_number(w.nlh, NFTA_DYNSET_OP, NFT_DYNSET_OP_ADD);
+        nft_put_number(w.nlh, NFTA_DYNSET_SREG_KEY, FIRST);
+        nft_close(w.nlh, e);
+        nft_put_verdict(w.nlh, NF_DROP, NULL);
+        end(&w);
+    }
 }
 
 static void put_masquerade(struct nft_batch *b, const char *chain, enum ip_family family)
 {
-    struct rule_writer w = begin(b, chain, family);
-    struct nft_expression e;
+    for (size_t i = 0; i < ARRAY_SIZE(protocols); i++) {
+        struct rule_writer w = begin(b, chain, family);
+        struct nft_expression e;
 
-    put_ct_bit(&w, NFT_CT_STATUS, IPS_DST_NAT, true);
-    load_original_port(&w);
-    look_up(&w, SET_DIVERTED, 0);
-    e = nft_open(w.nlh, "masq");
-    nft_put_number(w.nlh, NFTA_MASQ_FLAGS, NF_NAT_RANGE_PROTO_RANDOM_FULLY);
-    nft_close(w.nlh, e);
-    end(&w);
+        put_ct_bit(&w, NFT_CT_STATUS, IPS_DST_NAT, true);
+        put_is_protocol(&w, protocols[i]);
+        load_original_port(&w);
+        look_up(&w, SET_DIVERTED, 0);
+        e = nft_open(w.nlh, "masq");
+        nft_put_number(w.nlh, NFTA_MASQ_FLAGS, NF_NAT_RANGE_PROTO_RANDOM_FULLY);
+        nft_close(w.nlh, e);
+        end(&w);
+    }
 }
 
 /* --- the table --- */
@@ -509,8 +542,8 @@ static void fill_table(struct nft_batch *b, const void *arg)
 
     for (size_t f = 0; f < ARRAY_SIZE(families); f++) {
         for (int set = 0; set < ADDRESS_SETS; set++) {
-            if (set != SET_CLIENTS || (*features & ADDRESS_DIVERT) != 0)
-                put_set(b, (enum address_set)set, families[f]);
+            if (address_table_has_set(*features, (enum address_set)set))
+                put_set(b, (enum address_set)set, families[f], 0);
         }
         if ((*features & ADDRESS_DIVERT) != 0)
             put_choosing_chains(b, families[f]);
@@ -549,7 +582,7 @@ static void fill_changes(struct nft_batch *b, const void *arg)
                                           : nft_begin(b, NFT_MSG_NEWSETELEM, NLM_F_CREATE);
         struct nlattr *list, *element;
 
-        mnl_attr_put_strz(nlh, NFTA_SET_ELEM_LIST_SET, name_of(sets[c->set].name, c->family).s);
+        mnl_attr_put_strz(nlh, NFTA_SET_ELEM_LIST_SET, set_name(c->set, c->family, c->slot).s);
         list = mnl_attr_nest_start(nlh, NFTA_SET_ELEM_LIST_ELEMENTS);
         element = mnl_attr_nest_start(nlh, NFTA_LIST_ELEM);
         nft_put_value(nlh, NFTA_SET_ELEM_KEY, c->bytes, c->key_len);

@@ -20,7 +20,8 @@ enum address_feature {
 enum address_set {
     SET_HOST,      /* the protocol of ping -> the address of this host that answers */
     SET_PORTS,     /* ports of Services */
-    SET_LIVE,      /* port and slot -> address and port number of an endpoint */
+    SET_LIVE,      /* port -> address and port number of an endpoint; one map for each slot */
+    SET_DIRECT,    /* ports whose connections are all diverted */
     SET_DIVERTED,  /* ports with an endpoint on a dead node */
     SET_DEAD,      /* port and the address of an endpoint */
     SET_ADDRESSES, /* announced addresses */
@@ -30,14 +31,14 @@ enum { ADDRESS_SETS = SET_CLIENTS + 1 };
 
 enum { ADDRESS_SLOTS_MAX = 32 }; /* endpoints of a port in SET_LIVE */
 
-/* The slot of one of `count` endpoints. `is_direct`: as in struct address_port. */
-uint32_t address_table_slot(size_t index, size_t count, bool is_direct);
+bool address_table_has_set(unsigned features, enum address_set set);
 
 enum { ADDRESS_ELEMENT_MAX = 48 }; /* bytes of key and value */
 
 struct address_change {
     enum address_set set;
     enum ip_family family;
+    uint8_t slot; /* 0 except in SET_LIVE */
     bool deletes; /* else it adds */
     uint8_t key_len, value_len;
     uint8_t bytes[ADDRESS_ELEMENT_MAX]; /* key, then value; each field padded to 4 bytes */

@@ -6,7 +6,8 @@
  *         set addresses { type ipv4_addr; flags interval; elements = { 198.18.0.0/24 } }
  *         chain requests {
  *             type filter hook prerouting priority mangle;
- *             iif 2 ct direction original ip daddr @addresses ct mark set ct mark & MASK | 0x1000
+ *             iifname eth1 ct direction original ip daddr @addresses
+ *                 ct mark set ct mark & MASK | 0x1000
  *             ct direction reply ct mark & 0x3000 == 0x1000 meta mark set meta mark & MASK | 0x1000
  *         }
  *         chain replies {
@@ -23,6 +24,8 @@
 #include "net/return_marks.h"
 
 #include "net/nft.h"
+
+#include <net/if.h> /* before the kernel's headers */
 
 #include <linux/netfilter.h>
 #include <linux/netfilter_ipv4.h>
@@ -120,9 +123,16 @@ static void put_request_rule(struct nft_batch *b, enum ip_family family, uint32_
 {
     struct nlattr *list = nft_begin_rule(b, "requests");
     struct nlmsghdr *nlh = b->last;
+    char name[IF_NAMESIZE] = "";
 
-    nft_put_meta(nlh, NFT_META_IIF, false);
-    nft_put_equals(nlh, &ifindex, sizeof(ifindex));
+    /* A saved ruleset with "iif" does not load before the interface exists. */
+    if (if_indextoname(ifindex, name) != NULL) {
+        nft_put_meta(nlh, NFT_META_IIFNAME, false);
+        nft_put_equals(nlh, name, sizeof(name));
+    } else {
+        nft_put_meta(nlh, NFT_META_IIF, false);
+        nft_put_equals(nlh, &ifindex, sizeof(ifindex));
+    }
     put_is_direction(nlh, ORIGINAL);
     put_is_to_addresses(nlh, family);
     nft_put_ct(nlh, NFT_CT_MARK, false);
