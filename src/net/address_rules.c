@@ -270,6 +270,23 @@ static void on_failure(struct address_rules *r, int failure)
         r->retry_ns *= 2;
 }
 
+static void keep_features(struct address_rules *r, unsigned supported)
+{
+    const unsigned lost = r->features & ~supported;
+
+    r->features = supported;
+    if ((lost & ADDRESS_REFUSE) != 0)
+        log_warn("other ports are not refused: the kernel needs nft_fib_inet, and nft_reject_inet "
+                 "in prerouting",
+                 F_S("op", "addressRules"));
+    if ((lost & ADDRESS_PING) != 0)
+        log_warn("ping is not answered: the kernel needs conntrack zones",
+                 F_S("op", "addressRules"));
+    if ((lost & ADDRESS_DIVERT) != 0)
+        log_warn("dead nodes are not avoided: the kernel needs nft_numgen, nft_hash and nft_masq",
+                 F_S("op", "addressRules"));
+}
+
 static void on_ended(void *arg)
 {
     struct address_rules *r = arg;
@@ -286,6 +303,7 @@ static void on_ended(void *arg)
     } else if (r->failure < 0) {
         log_info("the rules for announced addresses are in effect", F_S("op", "addressRules"));
         r->failure = 0;
+        keep_features(r, (unsigned)r->result);
         send_all_again(r);
     }
     send_next(r);
@@ -312,13 +330,14 @@ static void add_change(struct address_rules *r, const struct element *e, bool de
 static void take_from_queue(struct address_rules *r)
 {
     struct element *e = r->queue;
+    const bool has_set = r->failure == 0 && address_table_has_set(r->features, e->bytes[0]);
 
     r->queue = e->next;
     if (r->queue == NULL)
         r->queue_end = &r->queue;
-    if (r->failure == 0 && e->is_sent && (e->refs == 0 || e->has_new_value))
+    if (has_set && e->is_sent && (e->refs == 0 || e->has_new_value))
         add_change(r, e, true);
-    if (r->failure == 0 && e->refs > 0 && (!e->is_sent || e->has_new_value))
+    if (has_set && e->refs > 0 && (!e->is_sent || e->has_new_value))
         add_change(r, e, false);
     e->is_sent = true;
     e->is_queued = e->has_new_value = false;
@@ -450,6 +469,8 @@ int address_rules_new(struct address_rules **ret, const struct address_rules_opt
     result = address_table_create(r->nl, r->table, r->features);
     if (result < 0)
         on_failure(r, result);
+    else
+        keep_features(r, (unsigned)result);
     *ret = r;
     return 0;
 }
@@ -491,4 +512,9 @@ const char *address_rules_obstacle(const struct address_rules *r)
 size_t address_rules_diverted(const struct address_rules *r)
 {
     return r->failure == 0 ? r->diverted : 0;
+}
+
+unsigned address_rules_features(const struct address_rules *r)
+{
+    return r->features;
 }

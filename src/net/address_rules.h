@@ -72,6 +72,8 @@ void address_rules_set_host(struct address_rules *r, const struct interfaces *in
  */
 void address_rules_flush(struct address_rules *r);
 
+/* The requested features, without those that the kernel does not support. */
+unsigned address_rules_features(const struct address_rules *r);
 /* Why the table is not in effect; NULL: it is. */
 const char *address_rules_obstacle(const struct address_rules *r);
 size_t address_rules_diverted(const struct address_rules *r); /* number of ports */

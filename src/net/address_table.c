@@ -67,6 +67,7 @@
 #include <netinet/in.h> /* before the kernel's headers */
 
 #include <endian.h>
+#include <errno.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_nat.h>
@@ -559,7 +560,20 @@ static void fill_table(struct nft_batch *b, const void *arg)
 
 int address_table_create(struct mnl_socket *nl, const char *table, unsigned features)
 {
-    return nft_replace_table(nl, table, NFPROTO_INET, TABLE_ROOM, fill_table, &features);
+    static const unsigned omissions[] = {0, ADDRESS_REFUSE, ADDRESS_REFUSE | ADDRESS_PING,
+                                         ADDRESS_DIVERT, ADDRESS_DIVERT | ADDRESS_REFUSE};
+    int r = -EOPNOTSUPP;
+
+    for (size_t i = 0; i < ARRAY_SIZE(omissions); i++) {
+        const unsigned rest = features & ~omissions[i];
+
+        if (rest == 0 || (i > 0 && rest == features))
+            continue;
+        r = nft_replace_table(nl, table, NFPROTO_INET, TABLE_ROOM, fill_table, &rest);
+        if (r != -ENOENT && r != -EOPNOTSUPP && r != -EINVAL)
+            return r < 0 ? r : (int)rest;
+    }
+    return r;
 }
 
 void address_table_delete(struct mnl_socket *nl, const char *table)

@@ -44,8 +44,8 @@ struct address_change {
     uint8_t bytes[ADDRESS_ELEMENT_MAX]; /* key, then value; each field padded to 4 bytes */
 };
 
-/* Replaces the table with one whose sets are empty. `features`: enum address_feature. 0 or -errno.
- */
+/* Replaces the table with one whose sets are empty. `features`: enum address_feature. Those that
+ * the kernel does not support are left out. Returns the others, or -errno. */
 int address_table_create(struct mnl_socket *nl, const char *table, unsigned features);
 void address_table_delete(struct mnl_socket *nl, const char *table);
 /* In one transaction. 0 or -errno. */

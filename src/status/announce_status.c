@@ -510,7 +510,7 @@ static void add_service(void *arg, const struct announced *s, const char *servic
 static json_t *rules_report(const struct announcer *a)
 {
     const struct address_rules *rules = announcer_address_rules(a);
-    const unsigned features = announcer_options(a)->address_features;
+    const unsigned features = address_rules_features(rules);
 
     return json_pack("{s:b, s:b, s:I, s:s*}", "answersPing", (features & ADDRESS_PING) != 0,
                      "avoidsDeadNodes", (features & ADDRESS_DIVERT) != 0, "divertedPorts",
