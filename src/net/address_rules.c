@@ -66,6 +66,8 @@ struct address_rules {
     struct mnl_socket *nl;
     struct address_change *changes; /* NULL: it creates the table */
     size_t change_count;
+    bool has_table;
+    bool ends_idle; /* the table is deleted after this transaction */
     int result;
 };
 
@@ -226,17 +228,25 @@ void address_rules_put(struct address_rules *r, struct address_entry **entry,
 
 static void send_next(struct address_rules *r);
 
+/* Without ping and refusal, the table exists only during a diversion. It then costs nothing in a
+ * healthy cluster, and is not saved with the firewall of the host. */
+static bool is_idle(const struct address_rules *r)
+{
+    return r->features == ADDRESS_DIVERT && r->elements.count == 0;
+}
+
 /* In the thread. A table that has missed changes could divert to endpoints that are gone. */
 static void transact(void *arg)
 {
     struct address_rules *r = arg;
 
-    if (r->changes == NULL) {
-        r->result = address_table_create(r->nl, r->table, r->features);
-        return;
-    }
-    r->result = address_table_change(r->nl, r->table, r->changes, r->change_count);
+    r->result = r->has_table ? 0 : address_table_create(r->nl, r->table, r->features);
     if (r->result < 0)
+        return;
+    if (r->changes != NULL)
+        r->result = address_table_change(r->nl, r->table, r->changes, r->change_count);
+    r->has_table = r->result >= 0 && !r->ends_idle;
+    if (!r->has_table)
         address_table_delete(r->nl, r->table);
 }
 
@@ -356,7 +366,8 @@ static void send_next(struct address_rules *r)
     r->change_count = 0;
     while (r->queue != NULL && r->change_count + 2 <= CHANGES_MAX)
         take_from_queue(r);
-    if (r->change_count > 0)
+    r->ends_idle = is_idle(r);
+    if (r->change_count > 0 || (r->ends_idle && r->has_table))
         worker_do(r->worker, transact, on_ended, r);
     else
         free(TAKE(r->changes));
@@ -378,6 +389,7 @@ static void create_table(void *arg)
 {
     struct address_rules *r = arg;
 
+    r->ends_idle = is_idle(r);
     worker_do(r->worker, transact, on_ended, r);
 }
 
@@ -466,11 +478,12 @@ int address_rules_new(struct address_rules **ret, const struct address_rules_opt
     }
     timer_init(&r->retry, options->base, LOOP_PRIORITY_USUAL, create_table, r);
     /* Not in the thread, which would keep the privileges that the process is about to drop. */
-    result = address_table_create(r->nl, r->table, r->features);
-    if (result < 0)
-        on_failure(r, result);
+    r->ends_idle = is_idle(r);
+    transact(r);
+    if (r->result < 0)
+        on_failure(r, r->result);
     else
-        keep_features(r, (unsigned)result);
+        keep_features(r, (unsigned)r->result);
     *ret = r;
     return 0;
 }
