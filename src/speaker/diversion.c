@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "speaker/port_record.h"
 
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -29,6 +30,19 @@ bool diversion_is_needed(const struct diversion_question *q)
     return false;
 }
 
+uint64_t diversion_size(const struct diversion_question *q)
+{
+    const struct service *service = &q->service->service;
+    uint64_t endpoints = 0;
+
+    for (size_t i = 0; i < q->slices.count; i++) {
+        const size_t count = q->slices.items[i]->slice.endpoint_count;
+
+        endpoints += count > 0 ? count : 1; /* an empty slice is searched, too */
+    }
+    return endpoints * service->port_count * service->ingress_count;
+}
+
 struct address_port diversion_port(struct ip ip, const struct service_port *port)
 {
     return (struct address_port){
@@ -51,11 +65,12 @@ static bool proxy_goes_first(const struct object *o)
 /* 0: the endpoints of the slice do not serve the port. */
 static uint16_t target_of(const struct endpoint_slice *s, const struct service_port *port)
 {
-    for (size_t i = 0; i < s->port_count; i++) {
-        if (str_eq(s->ports[i].name, port->name) && str_eq(s->ports[i].protocol, port->protocol))
-            return s->ports[i].port;
-    }
-    return 0;
+    const struct service_port *found =
+        s->port_count == 0
+            ? NULL
+            : bsearch(port, s->ports, s->port_count, sizeof(*port), port_record_compare);
+
+    return found != NULL ? found->port : 0;
 }
 
 static int compare_endpoints(const void *a, const void *b)

@@ -7,7 +7,7 @@
 
 struct diversion_question {
     const struct object *service;
-    struct object_list slices;
+    struct object_list slices; /* their ports are sorted: port_record_compare */
     bool (*is_dead)(const void *arg, const char *node);
     const void *arg;
 };
@@ -15,6 +15,13 @@ struct diversion_question {
 /* Whether the proxy would send connections from outside to a dead node. It reads neither ports nor
  * addresses. */
 bool diversion_is_needed(const struct diversion_question *q);
+
+/* IPs times ports times endpoints. The time and memory for a diversion are proportional to it. */
+uint64_t diversion_size(const struct diversion_question *q);
+enum {
+    DIVERSION_SIZE_MAX = 20000,   /* of one Service, which is evaluated in one turn of the loop */
+    DIVERSION_TOTAL_MAX = 400000, /* of all Services on a node */
+};
 
 /* One port of the Service at one of its addresses, without a diversion. */
 struct address_port diversion_port(struct ip ip, const struct service_port *port);

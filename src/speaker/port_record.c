@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static void put(struct text *to, const char *s)
@@ -81,9 +82,19 @@ void port_record_write_slice(struct text *to, const struct endpoint_slice *s)
     }
 }
 
+int port_record_compare(const void *a, const void *b)
+{
+    const struct service_port *x = a, *y = b;
+    const int order = strcmp(x->name, y->name);
+
+    return order != 0 ? order : strcmp(x->protocol, y->protocol);
+}
+
 void port_record_read_slice(struct endpoint_slice *ret, const char *at, struct arena *a)
 {
     ret->ports = take_ports(&at, &ret->port_count, a);
+    if (ret->port_count > 1)
+        qsort(ret->ports, ret->port_count, sizeof(*ret->ports), port_record_compare);
     for (size_t i = 0; i < ret->endpoint_count; i++) {
         if (ret->endpoints[i].addresses.count > 0)
             ret->endpoints[i].addresses.items[0] = take(&at);

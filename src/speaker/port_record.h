@@ -15,3 +15,7 @@ void port_record_read_service(struct service *ret, const char *at, struct arena 
 void port_record_write_slice(struct text *to, const struct endpoint_slice *s);
 /* `ret` has its endpoints already. */
 void port_record_read_slice(struct endpoint_slice *ret, const char *at, struct arena *a);
+
+/* Compares two struct service_port by name and protocol. The ports of a slice are read in this
+ * order. */
+int port_record_compare(const void *a, const void *b);

@@ -619,6 +619,12 @@ static const struct record_link *slices_of(const struct service_table *t,
     return whole != NULL ? whole->slices : NULL;
 }
 
+struct object_list service_slices(const struct service_table *t, const struct speaker_service *s,
+                                  struct arena *a)
+{
+    return slice_records_read(slices_of(t, s), a);
+}
+
 struct object_list service_slices_with_ports(const struct service_table *t,
                                              const struct speaker_service *s, struct arena *a)
 {

@@ -259,6 +259,8 @@ static void evaluate_batch(struct speaker *sp)
         s->is_edited = false;
         if (s->record == NULL)
             service_table_release(&sp->services, s);
+        else if (s->diversion_size > 0)
+            return; /* that may have taken long, so the caller checks the clock */
     }
 }
 

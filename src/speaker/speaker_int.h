@@ -40,7 +40,7 @@ struct status_task {
 };
 
 /* Of new connections, from endpoints on dead nodes. */
-enum diversion_state { DIVERSION_NONE, DIVERSION_NEEDED, DIVERSION_LINGERS };
+enum diversion_state { DIVERSION_NONE, DIVERSION_NEEDED, DIVERSION_LINGERS, DIVERSION_TOO_LARGE };
 
 /* Everything that concerns one Service name, whether the Service exists or not. */
 struct speaker_service {
@@ -55,7 +55,8 @@ struct speaker_service {
     bool is_dirty;  /* in the list of those to evaluate */
     bool is_edited; /* the Service object has changed since its last evaluation */
 
-    uint8_t diversion; /* enum diversion_state: speaker_rules.c */
+    uint8_t diversion;       /* enum diversion_state: speaker_rules.c */
+    uint16_t diversion_size; /* 0: it is not diverted */
 
     /* speaker_events.c */
     bool is_unreported;    /* in the list of pending notAnnounced Events */
@@ -110,6 +111,8 @@ void service_table_each_cached(const struct service_table *t, enum object_kind k
 
 /* Builds the Service in the arena (for a part, the whole Service); NULL if it does not exist. */
 const struct object *service_object(const struct speaker_service *s, struct arena *a);
+struct object_list service_slices(const struct service_table *t, const struct speaker_service *s,
+                                  struct arena *a);
 struct object_list service_slices_with_ports(const struct service_table *t,
                                              const struct speaker_service *s, struct arena *a);
 const char *service_name(const struct speaker_service *s);
@@ -206,6 +209,7 @@ struct speaker {
 
     const struct membership *dead_nodes; /* says which nodes to avoid; NULL: none are */
     struct timer linger;                 /* runs while diversions linger */
+    size_t diversion_total;              /* the sum of diversion_size */
 
     struct report *unreported, **unreported_tail;
     struct timer report_timer;

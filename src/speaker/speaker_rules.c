@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tells net/address_rules what each Service needs, after each of its evaluations. */
+#include "base/log.h"
 #include "base/mem.h"
 #include "speaker/diversion.h"
 #include "speaker/speaker_int.h"
@@ -60,6 +61,27 @@ static enum diversion_state next_state(struct speaker *sp, const struct speaker_
                                                                            : DIVERSION_NONE;
 }
 
+static void set_state(struct speaker *sp, struct speaker_service *s,
+                      const struct diversion_question *q)
+{
+    enum diversion_state state = next_state(sp, s, q);
+    uint64_t size = state != DIVERSION_NONE ? diversion_size(q) : 0;
+
+    _Static_assert(DIVERSION_SIZE_MAX <= UINT16_MAX, "it fits into diversion_size");
+    sp->diversion_total -= s->diversion_size;
+    if (size > DIVERSION_SIZE_MAX || sp->diversion_total + size > DIVERSION_TOTAL_MAX) {
+        if (s->diversion != DIVERSION_TOO_LARGE)
+            log_warn("too many ports and endpoints to avoid dead nodes; use fewer, or "
+                     "externalTrafficPolicy: Local",
+                     F_S("op", "addressRules"), F_S("service", s->key), F_U("size", size));
+        state = DIVERSION_TOO_LARGE;
+        size = 0;
+    }
+    s->diversion = (uint8_t)state;
+    s->diversion_size = (uint16_t)size;
+    sp->diversion_total += s->diversion_size;
+}
+
 /* Sets the state, and returns the ports of the Service at all its addresses. */
 static struct address_wish ports_of(struct speaker *sp, struct speaker_service *s, struct arena *a)
 {
@@ -77,14 +99,16 @@ static struct address_wish ports_of(struct speaker *sp, struct speaker_service *
     struct ip ip;
 
     if (may_divert)
+        q.slices = service_slices(&sp->services, s, a);
+    set_state(sp, s, may_divert ? &q : NULL);
+    if (s->diversion_size > 0)
         q.slices = service_slices_with_ports(&sp->services, s, a);
-    s->diversion = (uint8_t)next_state(sp, s, may_divert ? &q : NULL);
     for (size_t i = 0; i < service->ingress_count; i++) {
         if (!ip_parse(&ip, service->ingress[i].ip))
             continue;
         for (size_t k = 0; k < service->port_count; k++, count++) {
             ports[count] = diversion_port(ip, &service->ports[k]);
-            if (s->diversion != DIVERSION_NONE && announced_has(&s->announced, ip))
+            if (s->diversion_size > 0 && announced_has(&s->announced, ip))
                 diversion_fill(&q, &service->ports[k], a, &ports[count]);
         }
     }
@@ -102,7 +126,7 @@ void speaker_rules_put(struct speaker *sp, struct speaker_service *s, struct are
     if (s->record != NULL && (s->announced.protocols != 0 || s->record->may_share))
         wish = ports_of(sp, s, a);
     else
-        s->diversion = DIVERSION_NONE;
+        set_state(sp, s, NULL);
     wish.ips = announced_ips(&s->announced);
     wish.ip_count = s->announced.ip_count;
     address_rules_put(rules, &s->rules, &wish);
