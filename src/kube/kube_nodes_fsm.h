@@ -11,6 +11,10 @@
  * An entry does not show what its write has removed. That is why a Node with NetworkUnavailable is
  * always read in full. A write that removes all addresses of one type, and also sets another field,
  * is missed until the Node is next read in full.
+ *
+ * Every write of a kubelet touches the condition Ready, so its entry says nothing about that. When
+ * Ready becomes Unknown, Kubernetes also taints the Node. That write is read in full, and so is the
+ * Node until its kubelet reports again.
  */
 #pragma once
 
@@ -21,7 +25,7 @@
 /* The latest entry of metadata.managedFields. */
 struct kube_node_write {
     int64_t time_ns;      /* since 1970 UTC, in whole seconds; 0: there is no entry */
-    bool may_have_status; /* it may have set the addresses or NetworkUnavailable */
+    bool may_have_status; /* it may have set the addresses, NetworkUnavailable or taints */
 };
 
 /* `doc`: a Node or its metadata, as kube_proto reads them. */

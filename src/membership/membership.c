@@ -496,20 +496,17 @@ bool membership_has_resumed(const struct membership *m, int64_t ns)
     return mono_is_set(ended) && mono_sub(now, ended) < ns;
 }
 
-bool membership_any_is_dead(const struct membership *m)
+bool membership_any_is_dead(const struct membership *m, size_t confirmed)
 {
     const struct self_evidence kernels = {.heard = m->states.peers.count - m->states.dead,
-                                          .lost = m->states.dead};
+                                          .lost = m->states.dead - confirmed};
 
     return kernels.lost > 0 && !self_evidence_isolates(kernels);
 }
 
-bool membership_is_dead(const struct membership *m, const char *node)
+bool membership_peer_state(const struct membership *m, const char *node, enum peer_state *ret)
 {
-    enum peer_state state;
-
-    return membership_any_is_dead(m) && peer_states_find(&m->states, node, &state) &&
-           state == PEER_DEAD;
+    return peer_states_find(&m->states, node, ret);
 }
 
 void membership_set_node_check(struct membership *m, bool (*exists)(void *arg, const char *node),

@@ -78,10 +78,12 @@ struct self_health membership_self(const struct membership *m);
 /* A stall of this process ended less than `ns` ago. It may not have read yet what it missed. */
 bool membership_has_resumed(const struct membership *m, int64_t ns);
 
-/* Whether neither the speaker nor the kernel of a node answers. A node whose speaker this one has
- * never heard is not dead. None is while most seem dead, since the fault is then probably ours. */
-bool membership_is_dead(const struct membership *m, const char *node);
-bool membership_any_is_dead(const struct membership *m);
+/* Returns false for this node, and for one whose speaker it has never heard. */
+bool membership_peer_state(const struct membership *m, const char *node, enum peer_state *ret);
+/* Whether a peer is PEER_DEAD, apart from `confirmed` ones whose death is known from another
+ * source. False while most of the remaining nodes seem dead, since the fault is then probably ours.
+ */
+bool membership_any_is_dead(const struct membership *m, size_t confirmed);
 /* A node without a speaker is probed until `exists` says that it has left the cluster. */
 void membership_set_node_check(struct membership *m, bool (*exists)(void *arg, const char *node),
                                void *arg);

@@ -199,6 +199,13 @@ static bool lacks_network(const struct node_details *d)
     return c != NULL && str_eq(c->status, "True");
 }
 
+static bool is_silent(const struct node_details *d)
+{
+    const struct status_condition *c = find_condition(d->conditions, d->condition_count, "Ready");
+
+    return c != NULL && str_eq(c->status, "Unknown");
+}
+
 static struct ip first_address(const struct node_details *d, const char *type,
                                enum ip_family family)
 {
@@ -238,6 +245,7 @@ static void finish_node(struct reader *r, const struct value *doc, struct object
 
     read_scratch(r, scratch, doc, &node_scratch_table, &d);
     o->node.network_unavailable = lacks_network(&d);
+    o->node.is_silent = is_silent(&d);
     /* any value of the label counts */
     o->node.exclude_from_lb = label_find(&o->meta.labels, LABEL_EXCLUDE_FROM_LB) != NULL;
     o->node.drain = drain_of(&o->meta);

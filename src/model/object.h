@@ -221,6 +221,7 @@ enum node_drain {
 /* A member that comes from the status needs its place in kube/kube_nodes_fsm.c. */
 struct node {
     bool network_unavailable; /* condition NetworkUnavailable is True */
+    bool is_silent;           /* condition Ready is Unknown: its kubelet has stopped reporting */
     bool exclude_from_lb;     /* label node.kubernetes.io/exclude-from-external-load-balancers, any
                                  value */
     enum node_drain drain;

@@ -98,7 +98,8 @@ static void on_edited(void *arg, const struct announced *s, struct text *to)
 /*
  * The labels of a Node decide which advertisements apply, the exclude label and the condition
  * NetworkUnavailable whether it is a candidate, and annotations whether it is drained, and how much
- * traffic it gets. Heartbeats, taints, Ready and schedulability do not matter, as in MetalLB.
+ * traffic it gets. Heartbeats, taints, Ready and schedulability do not affect the election, as in
+ * MetalLB.
  */
 
 /* Next hops are taken from them, and the proxy is asked there. */
@@ -123,6 +124,10 @@ static void on_node(struct speaker *sp, const struct kube_change *c)
     struct membership *members = announcer_membership(sp->announcer);
     unsigned todo = (relabelled ? TODO_CONFIG : 0u) | (other_availability ? TODO_NODES : 0u);
 
+    if (c->after != NULL)
+        speaker_rules_on_node(sp, c->after->meta.name, c->after->node.is_silent);
+    else if (c->before != NULL)
+        speaker_rules_on_node(sp, c->before->meta.name, false);
     if (todo == 0)
         return;
     note_edit(sp, c);

@@ -208,6 +208,7 @@ struct speaker {
     struct edits edits;
 
     const struct membership *dead_nodes; /* says which nodes to avoid; NULL: none are */
+    struct map silent_nodes;             /* name -> the same, owned: others with node.is_silent */
     struct timer linger;                 /* runs while diversions linger */
     size_t diversion_total;              /* the sum of diversion_size */
 
@@ -258,6 +259,7 @@ void speaker_feed_done(struct speaker *sp);
 
 void speaker_rules_start(struct speaker *sp); /* before the first object is read */
 void speaker_rules_done(struct speaker *sp);
+void speaker_rules_on_node(struct speaker *sp, const char *name, bool is_silent);
 void speaker_rules_put(struct speaker *sp, struct speaker_service *s, struct arena *a);
 
 /* --- Events on Services: speaker_events.c --- */

@@ -5,6 +5,8 @@
 #include "speaker/diversion.h"
 #include "speaker/speaker_int.h"
 
+#include <stdlib.h>
+
 /* A diversion outlasts the dead endpoints by this long: the proxy learns of their removal at the
  * same time as this process, and needs longer to act. */
 #define LINGER_NS (5 * NS_PER_SEC)
@@ -25,9 +27,48 @@ static bool node_exists(void *arg, const char *node)
            (sp->config.is_partial || snapshot_node_index(sp->config.cfg, node) >= 0);
 }
 
+void speaker_rules_on_node(struct speaker *sp, const char *name, bool is_silent)
+{
+    if (sp->dead_nodes == NULL || str_eq(name, sp->options->node) ||
+        is_silent == (map_find_str(&sp->silent_nodes, name) != NULL))
+        return;
+    if (is_silent) {
+        char *copy = xstrdup(name);
+
+        (void)map_put_str(&sp->silent_nodes, copy, copy); /* it is new */
+    } else {
+        free(map_del_str(&sp->silent_nodes, name));
+    }
+    speaker_schedule(sp, TODO_EVALUATE);
+}
+
+/* What this speaker and Kubernetes know about dead nodes. */
+struct deaths {
+    const struct speaker *sp;
+    bool trusts_probes; /* a node can be dead before Kubernetes notices */
+};
+
+static struct deaths deaths_now(const struct speaker *sp)
+{
+    enum peer_state state;
+    size_t confirmed = 0;
+
+    MAP_EACH (&sp->silent_nodes, e)
+        confirmed += membership_peer_state(sp->dead_nodes, e->value, &state) && state == PEER_DEAD;
+    return (struct deaths){sp, sp->dead_nodes != NULL &&
+                                   membership_any_is_dead(sp->dead_nodes, confirmed)};
+}
+
+/* A node that answers is alive whatever Kubernetes says, because Pods run without a kubelet. */
 static bool is_dead(const void *arg, const char *node)
 {
-    return membership_is_dead(arg, node);
+    const struct deaths *d = arg;
+    const bool is_silent = map_find_str(&d->sp->silent_nodes, node) != NULL;
+    enum peer_state state;
+
+    if (!membership_peer_state(d->sp->dead_nodes, node, &state))
+        return is_silent;
+    return state == PEER_DEAD && (is_silent || d->trusts_probes);
 }
 
 void speaker_rules_start(struct speaker *sp)
@@ -45,6 +86,9 @@ void speaker_rules_start(struct speaker *sp)
 void speaker_rules_done(struct speaker *sp)
 {
     timer_stop(&sp->linger);
+    MAP_EACH (&sp->silent_nodes, e)
+        free(e->value);
+    map_done(&sp->silent_nodes);
 }
 
 /* `q` NULL: nothing is to be diverted, whatever the endpoints are. */
@@ -85,14 +129,15 @@ static void set_state(struct speaker *sp, struct speaker_service *s,
 /* Sets the state, and returns the ports of the Service at all its addresses. */
 static struct address_wish ports_of(struct speaker *sp, struct speaker_service *s, struct arena *a)
 {
+    const struct deaths deaths = deaths_now(sp);
     struct diversion_question q = {
         .service = service_record_read_ports(s->record, a),
         .is_dead = is_dead,
-        .arg = sp->dead_nodes,
+        .arg = &deaths,
     };
     const struct service *service = &q.service->service;
     const bool may_divert = s->announced.protocols != 0 && !s->record->is_local &&
-                            sp->dead_nodes != NULL && membership_any_is_dead(sp->dead_nodes);
+                            (deaths.trusts_probes || sp->silent_nodes.count > 0);
     struct address_port *ports =
         arena_calloc(a, service->ingress_count * service->port_count, sizeof(*ports));
     size_t count = 0;
