@@ -3,6 +3,7 @@
 #include "net/interface_wire.h"
 
 #include "base/wire.h"
+#include "net/attribute_wire.h"
 
 #include <errno.h>
 #include <linux/if_addr.h>
@@ -17,39 +18,6 @@ enum {
 };
 
 /* --- attributes --- */
-
-struct attribute {
-    uint16_t type;
-    struct rd value;
-};
-
-/* False at the end, and at an attribute with a wrong length. */
-static bool attribute_next(struct rd *r, struct attribute *ret)
-{
-    struct nlattr head;
-    size_t padding;
-
-    rd_copy(r, &head, sizeof(head));
-    if (r->bad || head.nla_len < sizeof(head))
-        return false;
-    ret->type = head.nla_type & NLA_TYPE_MASK;
-    ret->value = rd_sub(r, head.nla_len - sizeof(head));
-    padding = (size_t)(NLA_ALIGN(head.nla_len) - head.nla_len);
-    rd_skip(r, padding < r->left ? padding : r->left);
-    return !r->bad;
-}
-
-/* The value of the first attribute of that type; without one, it is empty. */
-static struct rd attribute_find(struct rd r, uint16_t type)
-{
-    struct attribute a;
-
-    while (attribute_next(&r, &a)) {
-        if (a.type == type)
-            return a.value;
-    }
-    return rd_from("", 0);
-}
 
 /* 0 if it has another size. */
 static uint32_t value_u32(struct rd value)

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "net/attribute_wire.h"
+
+#include <linux/netlink.h>
+
+bool attribute_next(struct rd *r, struct attribute *ret)
+{
+    struct nlattr head;
+    size_t padding;
+
+    rd_copy(r, &head, sizeof(head));
+    if (r->bad || head.nla_len < sizeof(head))
+        return false;
+    ret->type = head.nla_type & NLA_TYPE_MASK;
+    ret->value = rd_sub(r, head.nla_len - sizeof(head));
+    padding = (size_t)(NLA_ALIGN(head.nla_len) - head.nla_len);
+    rd_skip(r, padding < r->left ? padding : r->left);
+    return !r->bad;
+}
+
+struct rd attribute_find(struct rd r, uint16_t type)
+{
+    struct attribute a;
+
+    while (attribute_next(&r, &a)) {
+        if (a.type == type)
+            return a.value;
+    }
+    return rd_from("", 0);
+}

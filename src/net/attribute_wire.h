@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the attributes of a netlink message. Pure. */
+#pragma once
+
+#include "base/wire.h"
+
+struct attribute {
+    uint16_t type;
+    struct rd value;
+};
+
+/* False at the end, and at an attribute with a wrong length. */
+bool attribute_next(struct rd *r, struct attribute *ret);
+/* The value of the first attribute of that type; without one, it is empty. */
+struct rd attribute_find(struct rd r, uint16_t type);
