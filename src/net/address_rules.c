@@ -14,6 +14,7 @@
 #include "base/wire.h"
 #include "net/nft.h"
 #include "net/privileges.h"
+#include "net/stale_flows.h"
 #include "net/worker.h"
 
 #include <errno.h>
@@ -60,6 +61,7 @@ struct address_rules {
     int failure;    /* -errno of the last transaction; the table is to be made anew */
     struct timer retry;
     int64_t retry_ns;
+    struct stale_flows *stale;
     struct worker *worker; /* NULL at the end */
 
     /* These belong to the thread while it runs. */
@@ -297,6 +299,23 @@ static void keep_features(struct address_rules *r, unsigned supported)
                  F_S("op", "addressRules"));
 }
 
+/* A flow may be ended only after the kernel has the rules that give it another endpoint. */
+static void note_stale_path(const struct address_rules *r, const struct address_change *c)
+{
+    struct rd key = rd_from(c->bytes, c->key_len);
+    struct flow_path path;
+
+    if (c->set != SET_DEAD)
+        return;
+    path.ip = flow_read_ip(&key, c->family);
+    path.protocol = rd_u8(&key);
+    rd_skip(&key, 3);
+    path.port = rd_u16(&key);
+    rd_skip(&key, 2);
+    path.endpoint = flow_read_ip(&key, c->family);
+    stale_flows_set(r->stale, &path, !c->deletes);
+}
+
 static void on_ended(void *arg)
 {
     struct address_rules *r = arg;
@@ -310,6 +329,8 @@ static void on_ended(void *arg)
         on_failure(r, r->result);
     } else if (changes != NULL) {
         r->retry_ns = RETRY_FIRST_NS;
+        for (size_t i = 0; i < r->change_count; i++)
+            note_stale_path(r, &changes[i]);
     } else if (r->failure < 0) {
         log_info("the rules for announced addresses are in effect", F_S("op", "addressRules"));
         r->failure = 0;
@@ -472,6 +493,8 @@ int address_rules_new(struct address_rules **ret, const struct address_rules_opt
         result = err_set(err, -errno, "no socket for nftables: %s", strerror(errno));
     else
         result = worker_new(&r->worker, options->base, err);
+    if (result >= 0)
+        result = stale_flows_new(&r->stale, options->base, err);
     if (result < 0) {
         address_rules_free(r);
         return result;
@@ -493,6 +516,7 @@ struct address_rules *address_rules_free(struct address_rules *r)
     if (r == NULL)
         return NULL;
     worker_free(TAKE(r->worker));
+    stale_flows_free(r->stale);
     timer_stop(&r->retry);
     if (r->nl != NULL) {
         address_table_delete(r->nl, r->table); /* before Linux 5.12 it outlives the socket */

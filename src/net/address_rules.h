@@ -47,7 +47,7 @@ struct address_port {
     /* All connections are diverted, at random. Else only those of a client that the proxy has sent
      * to one of `dead`, always to the same endpoint; that first packet is dropped. */
     bool is_direct;
-    const struct ip *dead;
+    const struct ip *dead; /* their flows are ended: stale_flows.h */
     size_t dead_count;
 };
 

@@ -27,6 +27,7 @@
 #include "base/mem.h"
 #include "net/nft.h"
 #include "net/privileges.h"
+#include "net/stale_flows.h"
 #include "net/stray_packets.h"
 
 #include <netinet/in.h> /* before the kernel's headers */
@@ -50,6 +51,9 @@ enum {
 struct forward_rules {
     struct mnl_socket *nl;
     char table[NAME_ROOM], stray[NAME_ROOM]; /* names of tables */
+    struct stale_flows *stale;
+    struct flow_path *paths; /* of the rules in the kernel; owned */
+    size_t path_count;
 };
 
 struct content {
@@ -191,7 +195,8 @@ static int replace(const struct forward_rules *f, const struct forward *all, siz
     return nft_replace_table(f->nl, f->table, NFPROTO_INET, room, count > 0 ? fill : NULL, &c);
 }
 
-int forward_rules_new(struct forward_rules **ret, const char *owner, struct err *err)
+int forward_rules_new(struct forward_rules **ret, struct event_base *base, const char *owner,
+                      struct err *err)
 {
     CLEANUP(forward_rules_freep) struct forward_rules *f = xcalloc(1, sizeof(*f));
     const uint32_t hash = (uint32_t)hash_text(HASH_START, owner);
@@ -211,6 +216,9 @@ int forward_rules_new(struct forward_rules **ret, const char *owner, struct err 
         return err_set(err, r, "forwarding needs the capability NET_ADMIN");
     if (r < 0)
         return err_set(err, r, "forwarding needs nftables in the kernel: %s", strerror(-r));
+    r = stale_flows_new(&f->stale, base, err);
+    if (r < 0)
+        return r;
     *ret = TAKE(f);
     return 0;
 }
@@ -223,8 +231,34 @@ struct forward_rules *forward_rules_free(struct forward_rules *f)
         (void)replace(f, NULL, 0); /* closing the socket also deletes the table */
         mnl_socket_close(f->nl);
     }
+    stale_flows_free(f->stale);
+    free(f->paths);
     free(f);
     return NULL;
+}
+
+static void follow_paths(struct forward_rules *f, const struct forward *all, size_t count)
+{
+    size_t room = 1;
+
+    for (size_t i = 0; i < f->path_count; i++)
+        stale_flows_set(f->stale, &f->paths[i], true);
+    for (size_t i = 0; i < count; i++)
+        room += all[i].count;
+    f->paths = xreallocarray(f->paths, room, sizeof(*f->paths));
+    f->path_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        struct flow_path path = {all[i].ip, all[i].protocol, all[i].port, all[i].ip};
+
+        /* A flow that began while the port had no rule is not translated at all. */
+        if (path.protocol == IPPROTO_UDP)
+            stale_flows_set(f->stale, &path, true);
+        for (size_t k = 0; k < all[i].count; k++) {
+            path.endpoint = all[i].endpoints[k].ip;
+            stale_flows_set(f->stale, &path, false);
+            f->paths[f->path_count++] = path;
+        }
+    }
 }
 
 int forward_rules_set(struct forward_rules *f, const struct forward *all, size_t count,
@@ -232,6 +266,8 @@ int forward_rules_set(struct forward_rules *f, const struct forward *all, size_t
 {
     int r = replace(f, all, count);
 
+    if (r >= 0)
+        follow_paths(f, all, count);
     return r < 0 ? err_set(err, r, "nftables rejected the forwarding rules: %s", strerror(-r)) : 0;
 }
 

@@ -8,6 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <event2/event.h>
+
 #include "base/err.h"
 #include "base/ip.h"
 #include "base/macro.h"
@@ -40,12 +42,14 @@ struct forward_rules;
  * across restarts, and unique per process on this host. -EPERM without the capability NET_ADMIN,
  * -EBUSY when another process with this owner runs.
  */
-NODISCARD int forward_rules_new(struct forward_rules **ret, const char *owner, struct err *err);
+NODISCARD int forward_rules_new(struct forward_rules **ret, struct event_base *base,
+                                const char *owner, struct err *err);
 /* Removes all rules; connections that exist go on. Accepts and returns NULL. */
 struct forward_rules *forward_rules_free(struct forward_rules *f);
 DEFINE_CLEANUP(struct forward_rules, forward_rules_free);
 
-/* Replaces all rules in one step. 0 or -errno, with the reason. */
+/* Replaces all rules in one step. Flows to endpoints that it removes are ended: stale_flows.h.
+ * 0 or -errno, with the reason. */
 NODISCARD int forward_rules_set(struct forward_rules *f, const struct forward *all, size_t count,
                                 struct err *err);
 

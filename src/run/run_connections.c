@@ -270,9 +270,9 @@ int run_connections_keep(struct run *run, struct err *err)
     const struct run_options *o = run->options;
     CLEANUP(xfreep) char *folder = realpath(o->folder, NULL);
 
-    return o->forward == FORWARD_NO
-               ? 0
-               : forward_rules_new(&run->forward, folder != NULL ? folder : o->folder, err);
+    return o->forward == FORWARD_NO ? 0
+                                    : forward_rules_new(&run->forward, run->base,
+                                                        folder != NULL ? folder : o->folder, err);
 }
 
 int run_connections_open(struct run *run, struct err *err)

@@ -129,5 +129,5 @@ void diversion_fill(const struct diversion_question *q, const struct service_por
     ret->live = live;
     ret->live_count = live_count < ADDRESS_SLOTS_MAX ? live_count : ADDRESS_SLOTS_MAX;
     ret->dead = dead;
-    ret->dead_count = ret->is_direct ? 0 : dead_count;
+    ret->dead_count = dead_count;
 }

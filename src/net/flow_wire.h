@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decodes the conntrack entries that ctnetlink lists. Pure. */
+#pragma once
+
+#include "base/ip.h"
+#include "base/wire.h"
+
+/* Where a client sends to, and the endpoint that gets its packets. */
+struct flow_path {
+    struct ip ip;
+    uint8_t protocol;
+    uint16_t port;
+    struct ip endpoint; /* the same as `ip` without destination NAT */
+};
+
+struct flow {
+    struct flow_path path;
+    bool is_answered;
+};
+
+/* `payload` follows the netlink header. Returns false if it is malformed or has no ports. */
+bool flow_decode(struct flow *ret, struct rd payload);
+
+/* Reads an address of that family, in network order. */
+struct ip flow_read_ip(struct rd *r, enum ip_family family);

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "net/stale_flows.h"
+
+#include "base/log.h"
+#include "base/map.h"
+#include "base/mem.h"
+#include "base/timer.h"
+#include "net/nft.h"
+#include "net/worker.h"
+
+#include <errno.h>
+#include <linux/netfilter/nfnetlink_conntrack.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The pause between two sweeps. The first one is in time for a SYN that is repeated after 1 s. */
+#define PAUSE_NS (200 * NS_PER_MS)
+/* A UDP flow may have state in its Pod, as with QUIC. A node that is briefly silent keeps it. */
+#define UDP_DELAY_NS (2 * NS_PER_SEC)
+
+enum { DUMP_ROOM = 32768, DUE_MAX = 20000 /* paths of one sweep */ };
+
+struct key {
+    uint8_t bytes[2 * 16 + 4];
+};
+
+struct stale_path {
+    struct key key;
+    struct mono due;
+};
+
+struct stale_flows {
+    struct map waiting; /* key -> struct stale_path, owned */
+    struct timer timer;
+    struct worker *worker;
+
+    /* These belong to the thread while it runs. */
+    struct map due; /* like `waiting` */
+    int result;
+};
+
+static struct key key_of(const struct flow_path *p)
+{
+    struct key k = {
+        {(uint8_t)p->ip.family, p->protocol, (uint8_t)(p->port >> 8), (uint8_t)p->port}};
+
+    (void)netlink_write_ip(k.bytes + 4, p->ip); /* the rest stays zero */
+    (void)netlink_write_ip(k.bytes + 4 + 16, p->endpoint);
+    return k;
+}
+
+static void paths_done(struct map *paths)
+{
+    MAP_EACH (paths, e)
+        free(e->value);
+    map_done(paths);
+}
+
+/* --- in the thread, because a large conntrack table takes seconds to list --- */
+
+struct sweep {
+    const struct map *paths;
+    struct mnl_socket *lister, *deleter;
+};
+
+/* The entry itself is the request: it has the tuple, the zone, and an ID that protects a successor.
+ */
+static void delete_entry(struct mnl_socket *nl, const struct nlmsghdr *entry)
+{
+    CLEANUP(xfreep) struct nlmsghdr *request = xcalloc(1, entry->nlmsg_len);
+
+    memcpy(request, entry, entry->nlmsg_len);
+    request->nlmsg_type = NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE;
+    request->nlmsg_flags = NLM_F_REQUEST;
+    (void)netlink_exchange(nl, request, request->nlmsg_len); /* it may have expired */
+}
+
+static int on_entry(const struct nlmsghdr *entry, void *arg)
+{
+    const struct sweep *w = arg;
+    struct flow f;
+    struct key k;
+
+    if (!flow_decode(&f, rd_from(mnl_nlmsg_get_payload(entry), mnl_nlmsg_get_payload_len(entry))) ||
+        (f.is_answered && f.path.protocol != IPPROTO_UDP))
+        return MNL_CB_OK;
+    k = key_of(&f.path);
+    if (map_find(w->paths, &k, sizeof(k)) != NULL)
+        delete_entry(w->deleter, entry);
+    return MNL_CB_OK;
+}
+
+/* The kernel queues each part of the list while the previous one is read. */
+static int list_entries(struct sweep *w)
+{
+    CLEANUP(xfreep) void *bytes = xcalloc(1, DUMP_ROOM);
+    struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
+    int r = MNL_CB_OK;
+
+    request->nlmsg_type = NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET;
+    request->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
+    mnl_nlmsg_put_extra_header(request, sizeof(struct nfgenmsg)); /* zeroed: both families */
+    if (mnl_socket_sendto(w->lister, request, request->nlmsg_len) < 0)
+        return -errno;
+    while (r == MNL_CB_OK) {
+        const ssize_t n = mnl_socket_recvfrom(w->lister, bytes, DUMP_ROOM);
+
+        r = n < 0 ? MNL_CB_ERROR : mnl_cb_run(bytes, (size_t)n, 0, 0, on_entry, w);
+    }
+    return r == MNL_CB_ERROR ? -errno : 0;
+}
+
+static void sweep(void *arg)
+{
+    struct stale_flows *s = arg;
+    struct sweep w = {
+        .paths = &s->due,
+        .lister = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK),
+        .deleter = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK),
+    };
+
+    s->result = w.lister != NULL && w.deleter != NULL ? list_entries(&w) : -errno;
+    if (w.lister != NULL)
+        mnl_socket_close(w.lister);
+    if (w.deleter != NULL)
+        mnl_socket_close(w.deleter);
+    paths_done(&s->due);
+}
+
+/* --- in the loop --- */
+
+static void schedule(struct stale_flows *s)
+{
+    if (s->waiting.count > 0 && !timer_is_pending(&s->timer) && !worker_is_busy(s->worker))
+        timer_in(&s->timer, PAUSE_NS);
+}
+
+static void on_swept(void *arg)
+{
+    struct stale_flows *s = arg;
+
+    if (s->result < 0)
+        log_warn("UDP flows stay on endpoints that are gone: check that the kernel has "
+                 "nf_conntrack_netlink",
+                 F_S("op", "staleFlows"), F_S("error", strerror(-s->result)));
+    schedule(s);
+}
+
+static void on_timer(void *arg)
+{
+    struct stale_flows *s = arg;
+    const struct mono now = mono_now();
+
+    MAP_EACH (&s->waiting, e) {
+        struct stale_path *p = e->value;
+
+        if (s->due.count < DUE_MAX && mono_is_due(p->due, now)) {
+            (void)map_del(&s->waiting, &p->key, sizeof(p->key)); /* it is `p` */
+            (void)map_put(&s->due, &p->key, sizeof(p->key), p);  /* it is new */
+        }
+    }
+    if (s->due.count > 0)
+        worker_do(s->worker, sweep, on_swept, s);
+    schedule(s);
+}
+
+void stale_flows_set(struct stale_flows *s, const struct flow_path *path, bool is_stale)
+{
+    const struct key k = key_of(path);
+    struct stale_path *p;
+
+    free(map_del(&s->waiting, &k, sizeof(k)));
+    if (!is_stale)
+        return;
+    p = xcalloc(1, sizeof(*p));
+    p->key = k;
+    p->due = mono_add(mono_now(), path->protocol == IPPROTO_UDP ? UDP_DELAY_NS : 0);
+    (void)map_put(&s->waiting, &p->key, sizeof(p->key), p); /* it is new */
+    schedule(s);
+}
+
+int stale_flows_new(struct stale_flows **ret, struct event_base *base, struct err *err)
+{
+    CLEANUP(xfreep) struct stale_flows *s = xcalloc(1, sizeof(*s));
+    const int r = worker_new(&s->worker, base, err);
+
+    if (r < 0)
+        return r;
+    timer_init(&s->timer, base, LOOP_PRIORITY_USUAL, on_timer, s);
+    *ret = TAKE(s);
+    return 0;
+}
+
+struct stale_flows *stale_flows_free(struct stale_flows *s)
+{
+    if (s == NULL)
+        return NULL;
+    paths_done(&s->waiting);
+    worker_free(s->worker);
+    timer_stop(&s->timer);
+    free(s);
+    return NULL;
+}
