@@ -125,7 +125,6 @@ static void sweep(void *arg)
         mnl_socket_close(w.lister);
     if (w.deleter != NULL)
         mnl_socket_close(w.deleter);
-    paths_done(&s->due);
 }
 
 /* --- in the loop --- */
@@ -140,6 +139,7 @@ static void on_swept(void *arg)
 {
     struct stale_flows *s = arg;
 
+    paths_done(&s->due);
     if (s->result < 0)
         log_warn("UDP flows stay on endpoints that are gone: check that the kernel has "
                  "nf_conntrack_netlink",

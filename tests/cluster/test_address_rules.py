@@ -20,6 +20,7 @@ from lab.netns import InNamespace, until
 from lab.objects import NAMESPACE, l2_advertisement, node_at, pool, service
 from lab.plane import MANAGEMENT, PLANE, build_lab
 from lab.programs import PATIENCE
+from lab.saved_rules import tables_after_boot
 from lab.speakers import Speakers, natural_owner
 
 OWNER, OTHERS = "oak", ("elm", "fir")
@@ -169,6 +170,10 @@ class Site:
         self.net.run("lan", "ip", "link", "set", name, state)
         self.net.run("plane", "ip", "link", "set", name, state)
 
+    def set_ready(self, name, status):
+        node = self.plane.admin.get("Node", name)
+        self.plane.admin.set_status(node, {**node["status"], "conditions": [{"type": "Ready", "status": status}]})
+
     def kill_owner(self):
         self.set_links(OWNER, "down")
         self.speakers.until_owned(WEB, "elm")
@@ -208,6 +213,9 @@ def test_connections_avoid_a_dead_node(site):
             if ip == STICKY:
                 assert [set(site.pods(ip, 4, source=c)) for c in CLIENTS] == [{name} for name in first]
     assert set(site.pods(GUARDED, 5, source=STRANGER, timeout=0.2)) == {"TimeoutError"}
+
+    table = next(word for word in site.net.run("elm", "nft", "list", "tables").split() if word.startswith("steellb"))
+    assert tables_after_boot(site.net.run("elm", "nft", "list", "table", "inet", table)) == []
 
     # Kubernetes notices. No connection is lost until the proxy has followed, and then the diversion ends.
     before = site.diverted()
@@ -275,6 +283,69 @@ def test_nothing_is_diverted_while_most_nodes_seem_dead(site):
     until(lambda: site.diverted() == 0, PATIENCE, "the end of the diversion")
 
 
+def test_a_node_that_reboots_is_avoided(site):
+    site.start(FLAGS[1:])
+    site.speakers.stop(OWNER)
+    site.kill_owner()
+    until(site.diverted, PATIENCE, "the diversion")
+    assert set(site.pods(WEB)) == set(OTHERS)
+
+
+def test_kubernetes_confirms_that_a_node_is_dead(site):
+    """Its endpoints stay ready, as with publishNotReadyAddresses."""
+    def until_served_by(*nodes):
+        until(lambda: set(site.pods(STAYING, 30, timeout=0.1)) == set(nodes), PATIENCE, f"answers from {nodes}")
+
+    site.set_ready(OWNER, "Unknown")
+    try:
+        site.start()
+        until_served_by(*NODES)  # only its kubelet is down
+        site.kill_owner()
+        site.set_links("fir", "down")
+        until_served_by("elm")
+        site.set_links("fir", "up")
+        for name in OTHERS:
+            site.speakers.stop(name)
+        for name in OTHERS:
+            site.speakers.start(name, "--control-socket=" + site.socket_path(name), *FLAGS)
+        site.speakers.until_owned(STAYING, "elm")
+        until_served_by(*OTHERS)
+    finally:
+        site.set_ready(OWNER, "True")
+    until(lambda: site.diverted() == 0, PATIENCE, "the end of the diversion")
+
+
+def test_only_udp_flows_to_a_dead_node_move(site):
+    def pod_of(flow):
+        with contextlib.suppress(TimeoutError):
+            flow.send(b"?")
+            return flow.recv(64).decode().split()[0]
+
+    site.start(FLAGS[1:])
+    with contextlib.ExitStack() as stack:
+        flows = {}
+        for ip in (STAYING, WEB, WEB6, GUARDED) * 25:
+            with InNamespace(site.net._name("client")):
+                flow = stack.enter_context(socket.socket(socket.AF_INET6 if ":" in ip else socket.AF_INET, socket.SOCK_DGRAM))
+            flow.settimeout(PATIENCE)
+            flow.bind(("::" if ":" in ip else CLIENTS[0], 0))
+            flow.connect((ip, 53))
+            flows[flow] = pod_of(flow)
+        assert set(flows.values()) == set(NODES)
+        site.set_links("fir", "down")  # it announces none of these IPs
+        for flow in (f for f, pod in flows.items() if pod == "fir"):
+            flow.settimeout(0.1)
+            until(lambda flow=flow: pod_of(flow), PATIENCE, "an answer from another Pod")
+        assert all(pod_of(flow) == pod for flow, pod in flows.items() if pod != "fir")
+
+
+def test_a_repeated_syn_avoids_a_dead_node(site):
+    site.start(FLAGS[1:])
+    site.set_links(OWNER, "down")
+    with ThreadPoolExecutor(len(CLIENTS)) as threads:
+        assert set(threads.map(lambda c: site.ask(STAYING, source=c, timeout=PATIENCE)[0], CLIENTS)) == set(OTHERS)
+
+
 def test_ping_and_other_ports(site):
     site.start()
     for ip in (WEB, WEB6):
@@ -283,6 +354,8 @@ def test_ping_and_other_ports(site):
     site.net.run(OWNER, "nft", f"table ip other {{ chain c {{ type nat hook prerouting priority -90; "
                                f"ip daddr {WEB} tcp dport 82 dnat to {PODS[OWNER][0]}:8080; }}; }}")
     assert site.ask(WEB, 82)[0] == OWNER, "the translation of another program"
+    site.net.run(OWNER, "nft", f"add rule ip other c ip daddr {WEB} tcp dport 83 dnat to {STICKY}:6443")
+    assert site.ask(WEB, 83, timeout=0.3)[0] == "TimeoutError", "a translation to an announced IP is not refused"
     site.net.run(OWNER, "nft", "delete table ip other")
 
 

@@ -18,6 +18,7 @@ fuzz_targets = {
   'handover': [announce],
   'history': [announce],
   'holdings': [plan],
+  'flow': [net],
   'interface_message': [net],
   'kept': [ipam],
   'kube_h1': [kube],

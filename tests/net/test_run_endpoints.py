@@ -2,6 +2,7 @@
 """`steellb run --forward` and the annotation steellb.io/probe: connections reach an endpoint that is ready, on whichever node."""
 import collections
 import http.server
+import select
 import signal
 import socket
 import threading
@@ -13,6 +14,7 @@ from test_run_members import VIP, Nodes
 from lab import netns
 from lab.folder import NODES, PATIENCE, binary, endpoints, l2_advertisement, pool, service
 from lab.netns import InNamespace, until
+from lab.saved_rules import tables_after_boot
 from lab.site import http_get
 
 pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
@@ -169,4 +171,38 @@ def test_all_endpoints_share_the_connections(net):
     gone = next(n for n in web.names if n != web.owner())
     web.servers[gone].status = 503
     until(lambda: {web.ask(source=s) for s in sources} == set(web.names) - {gone}, PATIENCE, "the other two")
+    web.end()
+
+
+def test_a_saved_ruleset_loads(net):
+    web = Web(net, "--forward", "all", "--answer-ping", families=("IPv4", "IPv6"))
+    for name in web.names:
+        net.run(name, "sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1")
+    until(web.ask, PATIENCE, "an answer")
+    web.processes[web.owner()].signal(signal.SIGTERM)
+    saved = until(lambda: [rules for n in web.names if "ip6 steellb_stray" in (rules := net.run(n, "nft", "list", "ruleset", check=False))],
+                  PATIENCE, "the table for open connections")
+    assert "steellb_forward" in saved[0] and tables_after_boot(saved[0]) == []
+    web.end()
+
+
+def test_a_udp_flow_follows_the_endpoints(net):
+    """It begins before its port has a rule."""
+    def receivers():
+        flow.sendto(b"?", (VIP, 53))
+        return [servers[s] for s in select.select(list(servers), [], [], 0.1)[0] if s.recv(1)]
+
+    web = Web(net, "--forward", "all")
+    servers = {net.socket(n, "eth0", socket.AF_INET, socket.SOCK_DGRAM, 0): n for n in web.names}
+    for server, name in servers.items():
+        net.run(name, "sysctl", "-qw", "net.ipv4.ip_forward=1")
+        server.bind(("", 53))
+    flow = net.socket("client", "eth0", socket.AF_INET, socket.SOCK_DGRAM, 0)
+    until(web.ask, PATIENCE, "an answer")
+    assert not receivers()
+    for name in web.names[:2]:
+        only = web.endpoint_slice("IPv4")
+        only["endpoints"] = [e for e in only["endpoints"] if e["nodeName"] == name]
+        web.folder.put("web.yaml", only, service("web", ports=[{"port": 53, "protocol": "UDP"}]))
+        until(lambda name=name: receivers() == [name], PATIENCE, f"a datagram on {name}")
     web.end()

@@ -227,6 +227,8 @@ foreach name, deps : {
   'model/value': [model],
   'model/yaml': [model],
   'net/addr_filter': [net],
+  'net/address_table': [net],
+  'net/stale_flows': [fake_clock, net],
   'net/worker': [net],
   'net/caps': [net],
   'net/endpoint': [net],

@@ -59,6 +59,7 @@ static void test_which_writes_keep_the_status(void **state)
         {"the condition, by a server whose clock is behind", {{9, NETWORK}, {10, READY}}, false},
         {"two entries of one second", {{11, NETWORK}, {11, READY}}, false},
         {"addresses", {{11, "{\"f:status\":{\"f:addresses\":{}}}"}}, false},
+        {"taints", {{11, "{\"f:spec\":{\"f:taints\":{}}}"}}, false},
         {"all conditions", {{11, "{\"f:status\":{\"f:conditions\":{}}}"}}, false},
         {"fields of an unknown type", {{11, NULL}}, false},
         {"no entries", {{0, NULL}}, false},
@@ -76,11 +77,13 @@ static void test_which_nodes_are_always_read_in_full(void **state)
 {
     const struct kube_node_write heartbeat = {.time_ns = 11 * NS_PER_SEC};
     const struct node unavailable = {.written_ns = 10 * NS_PER_SEC, .network_unavailable = true};
+    const struct node silent = {.written_ns = 10 * NS_PER_SEC, .is_silent = true};
 
     (void)state;
     assert_false(kube_node_keeps_status(NULL, heartbeat));
     assert_false(kube_node_keeps_status(&(struct node){0}, heartbeat));
     assert_false(kube_node_keeps_status(&unavailable, heartbeat));
+    assert_false(kube_node_keeps_status(&silent, heartbeat));
 }
 
 static void test_a_list_without_managed_fields_is_followed_in_full(void **state)
