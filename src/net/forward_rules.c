@@ -56,8 +56,15 @@ struct forward_rules {
     size_t path_count;
 };
 
+/* Consecutive ports share their rules if the same endpoints serve them under the same numbers.
+ * Rules for each of thousands of ports would stall the process for seconds. */
+struct port_range {
+    const struct forward *first;
+    uint16_t last;
+};
+
 struct content {
-    const struct forward *all;
+    const struct port_range *all;
     size_t count;
 };
 
@@ -98,7 +105,33 @@ static void put_is_share(struct nlmsghdr *nlh, enum ip_family family, uint32_t l
     nft_put_equals(nlh, &first, sizeof(first));
 }
 
-static void put_dnat(struct nlmsghdr *nlh, const struct forward_endpoint *to)
+static void put_port_bound(struct nlmsghdr *nlh, uint32_t op, uint16_t port)
+{
+    const uint16_t bytes = htons(port);
+    struct nft_expression e = nft_open(nlh, "cmp");
+
+    nft_put_number(nlh, NFTA_CMP_SREG, NFT_REGISTER);
+    nft_put_number(nlh, NFTA_CMP_OP, op);
+    nft_put_value(nlh, NFTA_CMP_DATA, &bytes, sizeof(bytes));
+    nft_close(nlh, e);
+}
+
+static void put_is_to_range(struct nlmsghdr *nlh, const struct port_range *range)
+{
+    const struct forward *f = range->first;
+
+    if (range->last == f->port) {
+        nft_put_is_to_port(nlh, f->protocol, f->port);
+        return;
+    }
+    nft_put_meta(nlh, NFT_META_L4PROTO, false);
+    nft_put_equals(nlh, &f->protocol, sizeof(f->protocol));
+    nft_put_payload(nlh, NFT_PAYLOAD_TRANSPORT_HEADER, 2, sizeof(f->port));
+    put_port_bound(nlh, NFT_CMP_GTE, f->port);
+    put_port_bound(nlh, NFT_CMP_LTE, range->last);
+}
+
+static void put_dnat(struct nlmsghdr *nlh, const struct forward_endpoint *to, bool sets_port)
 {
     const uint8_t port[2] = {(uint8_t)(to->port >> 8), (uint8_t)to->port};
     struct nft_expression e;
@@ -106,19 +139,22 @@ static void put_dnat(struct nlmsghdr *nlh, const struct forward_endpoint *to)
     size_t len = netlink_write_ip(bytes, to->ip);
 
     nft_put_load(nlh, NFT_REGISTER, bytes, len);
-    nft_put_load(nlh, NFT_REGISTER_2, port, sizeof(port));
+    if (sets_port)
+        nft_put_load(nlh, NFT_REGISTER_2, port, sizeof(port));
     e = nft_open(nlh, "nat");
     nft_put_number(nlh, NFTA_NAT_TYPE, NFT_NAT_DNAT);
     nft_put_number(nlh, NFTA_NAT_FAMILY, to->ip.family == IP_V4 ? NFPROTO_IPV4 : NFPROTO_IPV6);
     nft_put_number(nlh, NFTA_NAT_REG_ADDR_MIN, NFT_REGISTER);
-    nft_put_number(nlh, NFTA_NAT_REG_PROTO_MIN, NFT_REGISTER_2);
+    if (sets_port)
+        nft_put_number(nlh, NFTA_NAT_REG_PROTO_MIN, NFT_REGISTER_2);
     nft_close(nlh, e);
 }
 
 /* --- chains --- */
 
-static void put_destinations(struct nft_batch *b, const char *chain, const struct forward *f)
+static void put_destinations(struct nft_batch *b, const char *chain, const struct port_range *range)
 {
+    const struct forward *f = range->first;
     uint32_t left = 0;
 
     for (size_t i = 0; i < f->count; i++)
@@ -131,10 +167,10 @@ static void put_destinations(struct nft_batch *b, const char *chain, const struc
         list = nft_begin_rule(b, chain);
         put_is_family(b->last, f->ip.family);
         nft_put_is_to(b->last, f->ip);
-        nft_put_is_to_port(b->last, f->protocol, f->port);
+        put_is_to_range(b->last, range);
         if (left > 1)
             put_is_share(b->last, f->ip.family, left);
-        put_dnat(b->last, &f->endpoints[i]);
+        put_dnat(b->last, &f->endpoints[i], range->last == f->port);
         mnl_attr_nest_end(b->last, list);
         left--;
     }
@@ -179,19 +215,67 @@ static void fill(struct nft_batch *b, const void *arg)
     for (size_t i = 0; i < c->count; i++) {
         put_destinations(b, "arriving", &c->all[i]);
         put_destinations(b, "local", &c->all[i]);
-        put_sources(b, &c->all[i]);
+        put_sources(b, c->all[i].first);
     }
+}
+
+/* --- port ranges --- */
+
+static int compare_ranges(const void *a, const void *b)
+{
+    const struct forward *x = ((const struct port_range *)a)->first;
+    const struct forward *y = ((const struct port_range *)b)->first;
+    const int order = ip_cmp(x->ip, y->ip);
+
+    if (order != 0)
+        return order;
+    return x->protocol != y->protocol ? x->protocol - y->protocol : x->port - y->port;
+}
+
+static bool extends(const struct port_range *range, const struct forward *next)
+{
+    const struct forward *f = range->first;
+
+    if (!ip_eq(f->ip, next->ip) || f->protocol != next->protocol || next->port != range->last + 1 ||
+        f->count != next->count)
+        return false;
+    for (size_t i = 0; i < f->count; i++) {
+        const struct forward_endpoint *x = &f->endpoints[i], *y = &next->endpoints[i];
+
+        if (!ip_eq(x->ip, y->ip) || x->is_remote != y->is_remote || x->port != f->port ||
+            y->port != next->port)
+            return false;
+    }
+    return true;
+}
+
+/* `ret` has room for `count` ranges. Returns their number. */
+static size_t find_ranges(struct port_range *ret, const struct forward *all, size_t count)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < count; i++)
+        ret[i] = (struct port_range){&all[i], all[i].port};
+    qsort(ret, count, sizeof(*ret), compare_ranges);
+    for (size_t i = 0; i < count; i++) {
+        if (n > 0 && extends(&ret[n - 1], ret[i].first))
+            ret[n - 1].last++;
+        else
+            ret[n++] = ret[i];
+    }
+    return n;
 }
 
 /* --- the table --- */
 
 static int replace(const struct forward_rules *f, const struct forward *all, size_t count)
 {
-    const struct content c = {all, count};
+    CLEANUP(xfreep) struct port_range *ranges = xcalloc(count + 1, sizeof(*ranges));
+    const struct content c = {ranges, find_ranges(ranges, all, count)};
     size_t room = FIXED_ROOM;
 
-    for (size_t i = 0; i < count; i++)
-        room += all[i].count * RULES_OF_ENDPOINT * RULE_ROOM;
+    for (size_t i = 0; i < c.count; i++)
+        room += ranges[i].first->count * RULES_OF_ENDPOINT * RULE_ROOM;
     return nft_replace_table(f->nl, f->table, NFPROTO_INET, room, count > 0 ? fill : NULL, &c);
 }
 
@@ -280,7 +364,7 @@ int forward_rules_check(enum ip_family family, bool spreads, struct err *err)
     int r = nl == NULL ? -errno
                        : nft_try_table(nl, "steellb_check", NFPROTO_INET,
                                        FIXED_ROOM + f.count * RULES_OF_ENDPOINT * RULE_ROOM, fill,
-                                       &(struct content){&f, 1});
+                                       &(struct content){&(struct port_range){&f, f.port}, 1});
 
     if (nl != NULL)
         mnl_socket_close(nl);

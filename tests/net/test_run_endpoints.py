@@ -206,3 +206,17 @@ def test_a_udp_flow_follows_the_endpoints(net):
         web.folder.put("web.yaml", only, service("web", ports=[{"port": 53, "protocol": "UDP"}]))
         until(lambda name=name: receivers() == [name], PATIENCE, f"a datagram on {name}")
     web.end()
+
+
+def test_a_port_range_shares_its_rules(net):
+    def ask(port):
+        return http_get(net, "client", (VIP, port), 1)
+
+    web = Web(net, "--forward", "local")
+    ports = [{"name": f"{protocol.lower()}{n}", "port": n, "protocol": protocol} for n in range(8000, 8100) for protocol in ("TCP", "UDP")]
+    web.folder.put("web.yaml", web.endpoint_slice("IPv4"), service("web", ports=[*ports, {"name": "x", "port": 8100, "targetPort": 8080}]))
+    until(lambda: ask(8080) and ask(8100), PATIENCE, "answers inside and after the range")
+    assert ask(8081) is None
+    saved = net.run(web.owner(), "nft", "list", "ruleset")
+    assert saved.count(" dnat ") == 2 * 3 and tables_after_boot(saved) == []
+    web.end()
