@@ -279,8 +279,7 @@ static int replace(const struct forward_rules *f, const struct forward *all, siz
     return nft_replace_table(f->nl, f->table, NFPROTO_INET, room, count > 0 ? fill : NULL, &c);
 }
 
-int forward_rules_new(struct forward_rules **ret, struct event_base *base, const char *owner,
-                      struct err *err)
+int forward_rules_new(struct forward_rules **ret, const char *owner, struct err *err)
 {
     CLEANUP(forward_rules_freep) struct forward_rules *f = xcalloc(1, sizeof(*f));
     const uint32_t hash = (uint32_t)hash_text(HASH_START, owner);
@@ -300,11 +299,13 @@ int forward_rules_new(struct forward_rules **ret, struct event_base *base, const
         return err_set(err, r, "forwarding needs the capability NET_ADMIN");
     if (r < 0)
         return err_set(err, r, "forwarding needs nftables in the kernel: %s", strerror(-r));
-    r = stale_flows_new(&f->stale, base, err);
-    if (r < 0)
-        return r;
     *ret = TAKE(f);
     return 0;
+}
+
+int forward_rules_start(struct forward_rules *f, struct event_base *base, struct err *err)
+{
+    return stale_flows_new(&f->stale, base, err);
 }
 
 struct forward_rules *forward_rules_free(struct forward_rules *f)

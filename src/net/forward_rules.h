@@ -42,8 +42,10 @@ struct forward_rules;
  * across restarts, and unique per process on this host. -EPERM without the capability NET_ADMIN,
  * -EBUSY when another process with this owner runs.
  */
-NODISCARD int forward_rules_new(struct forward_rules **ret, struct event_base *base,
-                                const char *owner, struct err *err);
+NODISCARD int forward_rules_new(struct forward_rules **ret, const char *owner, struct err *err);
+/* Call it before forward_rules_set, in the process that has the loop. That may be a child. */
+NODISCARD int forward_rules_start(struct forward_rules *f, struct event_base *base,
+                                  struct err *err);
 /* Removes all rules; connections that exist go on. Accepts and returns NULL. */
 struct forward_rules *forward_rules_free(struct forward_rules *f);
 DEFINE_CLEANUP(struct forward_rules, forward_rules_free);

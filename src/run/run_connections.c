@@ -270,23 +270,25 @@ int run_connections_keep(struct run *run, struct err *err)
     const struct run_options *o = run->options;
     CLEANUP(xfreep) char *folder = realpath(o->folder, NULL);
 
-    return o->forward == FORWARD_NO ? 0
-                                    : forward_rules_new(&run->forward, run->base,
-                                                        folder != NULL ? folder : o->folder, err);
+    return o->forward == FORWARD_NO
+               ? 0
+               : forward_rules_new(&run->forward, folder != NULL ? folder : o->folder, err);
 }
 
 int run_connections_open(struct run *run, struct err *err)
 {
+    int r = 0;
+
     if (run->options->forward == FORWARD_NO)
         return 0;
     run->held = held_addresses_new();
     run->servers = run_servers_new(run->base, on_server_changed, run);
     timer_init(&run->passed_on, run->base, LOOP_PRIORITY_USUAL, on_passed_on, run);
     if (run->forward == NULL)
-        return run_connections_keep(run, err);
-    /* The previous child process may have been killed while it was relaying packets. */
-    (void)forward_rules_pass_on(run->forward, NULL, 0, (struct relay_target){0});
-    return 0;
+        r = run_connections_keep(run, err);
+    else /* The previous child process may have been killed while it was relaying packets. */
+        (void)forward_rules_pass_on(run->forward, NULL, 0, (struct relay_target){0});
+    return r < 0 ? r : forward_rules_start(run->forward, run->base, err);
 }
 
 /* Delays the exit. The next owner relays packets of connections established here; our rules
