@@ -335,7 +335,7 @@ def test_only_udp_flows_to_a_dead_node_move(site):
         site.set_links("fir", "down")  # it announces none of these IPs
         for flow in (f for f, pod in flows.items() if pod == "fir"):
             flow.settimeout(0.1)
-            until(lambda flow=flow: pod_of(flow), PATIENCE, "an answer from another Pod")
+            until(lambda flow=flow: pod_of(flow), 20, "an answer from another Pod")
         assert all(pod_of(flow) == pod for flow, pod in flows.items() if pod != "fir")
 
 
@@ -343,7 +343,7 @@ def test_a_repeated_syn_avoids_a_dead_node(site):
     site.start(FLAGS[1:])
     site.set_links(OWNER, "down")
     with ThreadPoolExecutor(len(CLIENTS)) as threads:
-        assert set(threads.map(lambda c: site.ask(STAYING, source=c, timeout=PATIENCE)[0], CLIENTS)) == set(OTHERS)
+        assert set(threads.map(lambda c: site.ask(STAYING, source=c, timeout=20)[0], CLIENTS)) == set(OTHERS)
 
 
 def test_ping_and_other_ports(site):
