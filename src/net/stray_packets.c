@@ -48,6 +48,23 @@ static void put_has_bits(struct nlmsghdr *nlh, uint32_t mask)
     nft_close(nlh, e);
 }
 
+/* The mask has the size of the field. Otherwise nft lists a rule that it cannot load. */
+static void put_is_not_syn(struct nlmsghdr *nlh)
+{
+    const uint8_t syn = TCP_SYN, none = 0;
+    struct nft_expression e;
+
+    nft_put_payload(nlh, NFT_PAYLOAD_TRANSPORT_HEADER, TCP_FLAGS, sizeof(syn));
+    e = nft_open(nlh, "bitwise");
+    nft_put_number(nlh, NFTA_BITWISE_SREG, NFT_REGISTER);
+    nft_put_number(nlh, NFTA_BITWISE_DREG, NFT_REGISTER);
+    nft_put_number(nlh, NFTA_BITWISE_LEN, sizeof(syn));
+    nft_put_value(nlh, NFTA_BITWISE_MASK, &syn, sizeof(syn));
+    nft_put_value(nlh, NFTA_BITWISE_XOR, &none, sizeof(none));
+    nft_close(nlh, e);
+    nft_put_equals(nlh, &none, sizeof(none));
+}
+
 static void put_copy_to(struct nlmsghdr *nlh, struct ip to)
 {
     struct nft_expression e;
@@ -67,9 +84,7 @@ static void put_rule(struct nft_batch *b, const struct forward *f, struct ip to)
 
     nft_put_is_to(nlh, f->ip);
     nft_put_is_to_port(nlh, PROTOCOL_TCP, f->port);
-    nft_put_payload(nlh, NFT_PAYLOAD_TRANSPORT_HEADER, TCP_FLAGS, 1);
-    nft_put_bitwise(nlh, TCP_SYN, 0);
-    nft_put_equals(nlh, &(uint32_t){0}, sizeof(uint32_t));
+    put_is_not_syn(nlh);
     nft_put_ct(nlh, NFT_CT_STATE, false);
     put_has_bits(nlh, CT_STATES);
     put_copy_to(nlh, to);
