@@ -23,6 +23,7 @@ if is_whole
   subdir('heartbeat')
   subdir('membership')
   subdir('monitor')
+  subdir('relay')
   subdir('announce')
   subdir('status')
   subdir('http')

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/privileges.h"
+#include "relay/relay.h"
 
 #include <linux/capability.h>
 #include <stdlib.h>
@@ -266,19 +267,21 @@ static void tell_members(struct announcer *a, bool interfaces_changed)
     if (a->membership == NULL || a->shutdown.is_leaving)
         return;
     pool_links_update(&a->pool_links, a->l2, a->cfg);
-    node_report_send(a->membership, a->l2, a->cfg,
-                     &(struct node_report_addresses){
-                         .gossip = membership_address(a->membership),
-                         .links = &a->pool_links,
-                         .held = a->held,
-                         .held_count = a->held_count,
-                         .unserved = a->unserved,
-                         .unserved_count = a->unserved_count,
-                         .reachability = a->reachability,
-                         .has_proxy_port = proxy_startup_has_port(a->proxy_startup),
-                         .awaits_proxy = announcer_awaits_proxy(a),
-                     },
-                     interfaces_changed);
+    node_report_send(
+        a->membership, a->l2, a->cfg,
+        &(struct node_report_addresses){
+            .gossip = membership_address(a->membership),
+            .links = &a->pool_links,
+            .held = a->held,
+            .held_count = a->held_count,
+            .unserved = a->unserved,
+            .unserved_count = a->unserved_count,
+            .reachability = a->reachability,
+            .forwards_connections = a->relay != NULL && relay_obstacle(a->relay) == NULL,
+            .has_proxy_port = proxy_startup_has_port(a->proxy_startup),
+            .awaits_proxy = announcer_awaits_proxy(a),
+        },
+        interfaces_changed);
 }
 
 static void on_asked(void *arg, struct ip ip, const char *interface)
@@ -324,6 +327,7 @@ void announcer_configure(struct announcer *a, struct snapshot *cfg, const struct
         tell_members(a, false);
     link_warnings_log(&a->links_told, a->l2, cfg, a->options.node);
     snapshot_unref(old);
+    relay_start(a->relay);
 }
 
 static void decide_again(const struct announcer *a)
@@ -344,6 +348,7 @@ static void on_members(void *arg)
         reachability_on_members(a->reachability);
     handover_on_members(a->handover);
     announcer_guard_on_members(a);
+    relay_on_members(a->relay);
     decide_again(a);
 }
 
@@ -384,6 +389,7 @@ static void on_message(void *arg, const uint8_t *bytes, size_t len)
     struct announcer *a = arg;
 
     if (handover_heard(a->handover, bytes, len) || path_mtu_heard(a->path_mtu, bytes, len) ||
+        relay_heard(a->relay, bytes, len) ||
         (a->reachability != NULL && reachability_heard(a->reachability, bytes, len)))
         return;
     moves_heard(&a->moves, bytes, len);
@@ -593,6 +599,51 @@ NODISCARD static int open_address_rules(struct announcer *a, struct err *err)
     return r;
 }
 
+struct router_walk {
+    relay_ip_fn fn;
+    void *arg;
+};
+
+static void tell_router(void *arg, const struct peering_peer_view *v)
+{
+    const struct router_walk *w = arg;
+
+    w->fn(w->arg, v->bgp.key.address);
+}
+
+static void each_router(void *arg, relay_ip_fn fn, void *fn_arg)
+{
+    const struct announcer *a = arg;
+
+    peering_each_peer(a->peering, tell_router, &(struct router_walk){fn, fn_arg});
+}
+
+static void on_relay(void *arg)
+{
+    tell_members(arg, false);
+    on_address_rules(arg);
+}
+
+NODISCARD static int open_relay(struct announcer *a, struct err *err)
+{
+    const struct relay_options how = {
+        .base = a->options.base,
+        .node = a->options.node,
+        .owner = a->options.table_owner,
+        .membership = a->membership,
+        .interfaces = l2_interfaces(a->l2),
+        .routes = a->pool_links.routes,
+        .each_address = each_address,
+        .each_router = each_router,
+        .changed = on_relay,
+        .arg = a,
+    };
+
+    return a->options.forwards_connections && a->membership != NULL
+               ? relay_new(&a->relay, &how, err)
+               : 0;
+}
+
 static struct handover *new_handover(struct announcer *a)
 {
     const struct handover_options how = {
@@ -636,6 +687,8 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
         r = open_path_mtu(a, err);
     if (r == 0)
         r = open_address_rules(a, err);
+    if (r == 0)
+        r = open_relay(a, err);
     a->options.membership = NULL; /* owned by the caller */
     a->options.exclude = (struct string_list){0};
     if (r < 0) {
@@ -654,12 +707,15 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
 
 uint64_t announcer_privileges(const struct announcer *a)
 {
+    const bool has_rules = a->address_rules != NULL || a->relay != NULL;
+
     return peering_privileges(a->options.bgp_listen_port, a->options.return_path) |
-           (a->address_rules != NULL && caps_has(CAP_NET_ADMIN) ? CAPS_BIT(CAP_NET_ADMIN) : 0);
+           (has_rules && caps_has(CAP_NET_ADMIN) ? CAPS_BIT(CAP_NET_ADMIN) : 0);
 }
 
 void announcer_stop(struct announcer *a)
 {
+    a->relay = relay_free(a->relay);
     a->path_mtu = path_mtu_free(a->path_mtu);
     a->handover = handover_free(a->handover);
     a->proxies = proxy_health_free(a->proxies);
@@ -767,6 +823,16 @@ struct membership *announcer_membership(const struct announcer *a)
 const struct monitor *announcer_monitor(const struct announcer *a)
 {
     return a->monitor;
+}
+
+const struct relay *announcer_relay(const struct announcer *a)
+{
+    return a->relay;
+}
+
+const char *announcer_forwarding_obstacle(const struct announcer *a)
+{
+    return a->relay != NULL ? relay_obstacle(a->relay) : "memberlist is disabled";
 }
 
 const struct path_mtu *announcer_path_mtu(const struct announcer *a)

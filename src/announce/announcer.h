@@ -90,6 +90,7 @@ struct announcer_options {
     bool shares_path_mtu;  /* path_mtu.h */
     unsigned address_features;        /* enum address_feature; 0: no table of nftables */
     const char *table_owner;          /* address_rules_options.owner */
+    bool forwards_connections;        /* relay/relay.h; needs the membership */
     bool skips_host_addresses;        /* skips addresses that other processes of this host serve:
                                    net/held_addresses.h */
     const struct announce_feed *feed; /* outlives the core */
@@ -155,6 +156,7 @@ const struct l2 *announcer_l2(const struct announcer *a);
 const struct peering *announcer_peering(const struct announcer *a);
 struct membership *announcer_membership(const struct announcer *a); /* NULL: off */
 const struct monitor *announcer_monitor(const struct announcer *a); /* NULL: off */
+const struct relay *announcer_relay(const struct announcer *a);     /* NULL: off */
 const struct history *announcer_history(const struct announcer *a);
 const struct moves *announcer_moves(const struct announcer *a);
 /* Each Service (struct announced) that is announced once the proxy of this node forwards it. */
@@ -170,5 +172,7 @@ struct string_list announcer_proxies(const struct announcer *a, struct arena *to
 const struct path_mtu *announcer_path_mtu(const struct announcer *a); /* NULL: off */
 /* NULL: off. The feed puts its Services there; announcer_flush sends them. */
 struct address_rules *announcer_address_rules(const struct announcer *a);
+/* With `forwards_connections`: why forwarding is not active, or NULL. */
+const char *announcer_forwarding_obstacle(const struct announcer *a);
 bool announcer_is_draining(const struct announcer *a);
 const struct announcer_options *announcer_options(const struct announcer *a);

@@ -51,6 +51,7 @@ struct announcer {
     struct pool_links pool_links;
     struct path_mtu *path_mtu;           /* NULL: off */
     struct address_rules *address_rules; /* NULL: off */
+    struct relay *relay;                 /* NULL: off */
     bool is_complete;                    /* every Service was evaluated once */
     struct mono started; /* since then it is complete, and has heard the other speakers */
     struct ip held[HELD_ADDRESSES_MAX]; /* by other processes of this host */

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "relay/relay.h"
 
 #include <stdlib.h>
 
@@ -544,6 +545,7 @@ void announcer_flush(struct announcer *a, bool settles)
     if (a->address_rules != NULL)
         address_rules_flush(a->address_rules); /* before clients are told */
     l2_flush(a->l2);
+    relay_on_addresses(a->relay);
 }
 
 void announcer_settle_one(struct announcer *a)

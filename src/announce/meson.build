@@ -26,6 +26,6 @@ lib_announce = static_library('announce',
     'shutdown.c',
     'subnet_list.c',
   ),
-  dependencies: [decide, l2, monitor, peering, membership, libevent_extra],
+  dependencies: [decide, l2, monitor, relay, peering, membership, libevent_extra],
   include_directories: src_inc)
-announce = declare_dependency(link_with: lib_announce, dependencies: [decide, l2, monitor, peering, membership, libevent_extra], include_directories: src_inc)
+announce = declare_dependency(link_with: lib_announce, dependencies: [decide, l2, monitor, relay, peering, membership, libevent_extra], include_directories: src_inc)

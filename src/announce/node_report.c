@@ -147,6 +147,8 @@ void node_report_send(struct membership *m, const struct l2 *a, const struct sna
     l.report.awaits_proxy = more->awaits_proxy;
     l.report.is_witness = more->reachability != NULL;
     l.report.capabilities = own_capabilities(l.report.is_witness);
+    if (more->forwards_connections)
+        l.report.capabilities |= CAPABILITY_FORWARDING;
     if (more->reachability != NULL)
         l.unreachable.count = reachability_list(more->reachability, l.unreachable.items);
     node_survey(&l, a, cfg, more);

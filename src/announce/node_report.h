@@ -29,6 +29,7 @@ struct node_report_addresses {
     struct ip gossip; /* at which the other members reach this node */
     const struct pool_links *links;
     const struct reachability *reachability; /* NULL: this node takes no part */
+    bool forwards_connections;               /* CAPABILITY_FORWARDING */
     bool has_proxy_port, awaits_proxy;       /* as in struct member_report */
 };
 

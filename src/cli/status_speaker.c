@@ -655,6 +655,15 @@ static void add_rules(struct text *out, const json_t *rules)
     }
 }
 
+static void add_connection_forwarding(struct text *out, const json_t *forwarding)
+{
+    if (json_is_true(json_object_get(forwarding, "active")))
+        text_add(out, "connection forwarding is active\n");
+    else if (forwarding != NULL)
+        text_printf(out, "connection forwarding is not active: %s\n",
+                    json_member_text(forwarding, "reason"));
+}
+
 static void add_all(struct text *out, const json_t *status)
 {
     const json_t *bgp = json_object_get(status, "bgp");
@@ -670,6 +679,7 @@ static void add_all(struct text *out, const json_t *status)
     add_taken(out, json_object_get(status, "answeredElsewhere"));
     add_asked(out, json_object_get(status, "asking"));
     add_rules(out, json_object_get(status, "rules"));
+    add_connection_forwarding(out, json_object_get(status, "connectionForwarding"));
     if (json_object_get(status, "services") != NULL) {
         text_add(out, "services\n");
         add_services(out, json_object_get(status, "services"));

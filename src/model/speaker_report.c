@@ -102,6 +102,9 @@ char *speaker_report_encode(const struct speaker_report *r)
         text_add(&t, ",\"avoidsDeadNodes\":true");
     if (r->rules_obstacle != NULL)
         (void)add_take(&t, ",\"rulesObstacle\":", json_text(r->rules_obstacle), t.len + TEXT_ROOM);
+    if (r->forwarding_obstacle != NULL)
+        (void)add_take(&t, ",\"forwarding\":", json_text(r->forwarding_obstacle),
+                       t.len + TEXT_ROOM);
     if (r->is_kept_out)
         text_add(&t, ",\"keptOut\":true");
     if (r->has_gossip)
@@ -225,6 +228,7 @@ bool speaker_report_decode(struct speaker_report *ret, const char *text, struct 
         .fast_obstacle = copy_of(json_object_get(o, "fastDetection"), NULL, a),
         .answers_ping = json_is_true(json_object_get(o, "answersPing")),
         .avoids_dead_nodes = json_is_true(json_object_get(o, "avoidsDeadNodes")),
+        .forwarding_obstacle = copy_of(json_object_get(o, "forwarding"), NULL, a),
         .rules_obstacle = copy_of(json_object_get(o, "rulesObstacle"), NULL, a),
     };
     decode_lists(ret, o, a);

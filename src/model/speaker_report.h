@@ -8,7 +8,7 @@
  *      "proxyArp": ["02:00:00:00:00:01"], "sessionsDown": [{"peer": "tor", "why": "..."}],
  *      "unreachable": [{"network": "192.0.2.240/32", "port": 80}], "keptOut": true,
  *      "lastResort": ["eth1"],
- *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...",
+ *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...", "forwarding": "",
  *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
  *                    "cause": "refused", "text": "...", "since": 1797861727}],
  *      "history": [as `status history -o json`]}
@@ -48,6 +48,7 @@ struct speaker_report {
     const char *fast_obstacle;            /* NULL: no fast detection; "": it is in effect */
     bool answers_ping, avoids_dead_nodes; /* it was started with these options */
     const char *rules_obstacle;           /* why they have no effect; NULL: they have */
+    const char *forwarding_obstacle;      /* of --forward-connections; "": active; NULL: off */
     /* Networks of pools, and interfaces that L2Advertisements name, whose link is down. */
     struct string_list no_carrier;
     struct string_list last_resort;        /* those of them where some clients may still reach it */

@@ -39,36 +39,47 @@ static bool has_table(enum ip_family family)
     return found;
 }
 
-/* The policy is the target of the last rule of the chain, which has no matches. */
-static bool read_policy(int fd, enum ip_family family, struct xt_standard_target *ret)
+/* Returns the rules, which the caller frees, or NULL. `info` names the table, and is filled in. */
+static struct ipt_get_entries *read_rules(enum ip_family family, struct ipt_getinfo *info)
 {
     const int level = family == IP_V4 ? IPPROTO_IP : IPPROTO_IPV6;
-    struct ipt_getinfo info = {.name = TABLE};
     CLEANUP(xfreep) struct ipt_get_entries *rules = NULL;
-    socklen_t len = sizeof(info);
-    size_t at;
-
-    if (getsockopt(fd, level, IPT_SO_GET_INFO, &info, &len) < 0 || info.size > TABLE_MAX)
-        return false;
-    len = (socklen_t)(sizeof(*rules) + info.size);
-    rules = xcalloc(len, 1);
-    memcpy(rules->name, TABLE, sizeof(TABLE));
-    rules->size = info.size;
-    at = sizeof(*rules) + info.underflow[NF_INET_FORWARD] +
-         (family == IP_V4 ? sizeof(struct ipt_entry) : sizeof(struct ip6t_entry));
-    if (at + sizeof(*ret) > len || getsockopt(fd, level, IPT_SO_GET_ENTRIES, rules, &len) < 0)
-        return false;
-    memcpy(ret, (const char *)rules + at, sizeof(*ret));
-    return true;
-}
-
-bool legacy_filter_drops_forwarded(enum ip_family family)
-{
     CLEANUP(fd_closep) int fd = -1;
-    struct xt_standard_target policy;
+    socklen_t len = sizeof(*info);
 
     if (!has_table(family))
-        return false;
+        return NULL;
     fd = socket(family == IP_V4 ? AF_INET : AF_INET6, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
-    return fd >= 0 && read_policy(fd, family, &policy) && policy.verdict == -NF_DROP - 1;
+    if (fd < 0 || getsockopt(fd, level, IPT_SO_GET_INFO, info, &len) < 0 || info->size > TABLE_MAX)
+        return NULL;
+    len = (socklen_t)(sizeof(*rules) + info->size);
+    rules = xcalloc(len, 1);
+    memcpy(rules->name, TABLE, sizeof(TABLE));
+    rules->size = info->size;
+    return getsockopt(fd, level, IPT_SO_GET_ENTRIES, rules, &len) < 0 ? NULL : TAKE(rules);
+}
+
+/* The policy is the target of the last rule of the chain, which has no matches. */
+bool legacy_filter_drops_forwarded(enum ip_family family)
+{
+    struct ipt_getinfo info = {.name = TABLE};
+    CLEANUP(xfreep) struct ipt_get_entries *rules = read_rules(family, &info);
+    const size_t at = info.underflow[NF_INET_FORWARD] +
+                      (family == IP_V4 ? sizeof(struct ipt_entry) : sizeof(struct ip6t_entry));
+    struct xt_standard_target policy;
+
+    if (rules == NULL || at + sizeof(policy) > info.size)
+        return false;
+    memcpy(&policy, (const char *)rules + sizeof(*rules) + at, sizeof(policy));
+    return policy.verdict == -NF_DROP - 1;
+}
+
+/* Each such chain begins with a rule that contains its name. */
+bool legacy_filter_has_chain(enum ip_family family, const char *chain)
+{
+    struct ipt_getinfo info = {.name = TABLE};
+    CLEANUP(xfreep) struct ipt_get_entries *rules = read_rules(family, &info);
+
+    return rules != NULL &&
+           memmem(rules, sizeof(*rules) + info.size, chain, strlen(chain) + 1) != NULL;
 }

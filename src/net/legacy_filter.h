@@ -9,3 +9,6 @@
 /* Whether the policy of the chain FORWARD is DROP. False if that cannot be read, which needs root
  * with NET_RAW and NET_ADMIN. */
 bool legacy_filter_drops_forwarded(enum ip_family family);
+
+/* Whether that table has a user-defined chain of this name. */
+bool legacy_filter_has_chain(enum ip_family family, const char *chain);

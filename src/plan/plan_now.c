@@ -230,6 +230,28 @@ static void explain_rules(struct plan_steps *h, const struct view *v, struct str
                       texts[first->answers_ping][first->avoids_dead_nodes]);
 }
 
+static void explain_forwarding(struct plan_steps *h, const struct view *v, struct string_list nodes)
+{
+    bool is_active = false;
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        const struct speaker_report *r = node_reports_of(&v->plan->reports, nodes.items[i]);
+
+        if (r == NULL || r->forwarding_obstacle == NULL)
+            continue;
+        if (!str_empty(r->forwarding_obstacle)) {
+            plan_step_add(h, "forwarding", MARK_ATTENTION,
+                          "connection forwarding is not active on %s: %s", nodes.items[i],
+                          r->forwarding_obstacle);
+            return;
+        }
+        is_active = true;
+    }
+    if (is_active)
+        plan_step_add(h, "forwarding", MARK_OK,
+                      "open TCP connections survive when traffic moves to another node");
+}
+
 /* From here, a node that is down looks like one whose port of gossip is closed. */
 static void blame_lost(struct plan_steps *h, const struct meta *service, const struct comparison *c)
 {
@@ -284,6 +306,8 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
         correct_verdict(h, m, &l2, &bgp);
     blame_lost(h, m, l2.lost.count > 0 ? &l2 : &bgp);
     explain_sessions(h, v, m);
-    if (h->announced && !h->is_brief)
+    if (h->announced && !h->is_brief) {
         explain_rules(h, v, l2.reported.count > 0 ? l2.reported : bgp.reported);
+        explain_forwarding(h, v, l2.reported.count > 0 ? l2.reported : bgp.reported);
+    }
 }

@@ -207,6 +207,7 @@ static int open_announcer(struct speaker *sp, struct err *err)
         .shares_path_mtu = o->shares_path_mtu,
         .address_features = (o->answers_ping ? ADDRESS_PING | ADDRESS_REFUSE : 0u) |
                             (o->avoids_dead_nodes ? ADDRESS_DIVERT : 0u),
+        .forwards_connections = o->forwards_connections,
         .table_owner = o->lb_class,
         .skips_host_addresses = true,
         .proxy_wait_ns = o->proxy_wait_ns,

@@ -173,6 +173,11 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
     peering_each_peer(announcer_peering(sp->announcer), add_session, c);
     r->sessions_down = c->sessions;
     r->session_down_count = c->session_count;
+    if (sp->options->forwards_connections) {
+        const char *obstacle = announcer_forwarding_obstacle(sp->announcer);
+
+        r->forwarding_obstacle = obstacle != NULL ? obstacle : "";
+    }
     r->proxies = announcer_proxies(sp->announcer, c->arena);
     r->answers_ping = sp->options->answers_ping;
     r->avoids_dead_nodes = sp->dead_nodes != NULL;

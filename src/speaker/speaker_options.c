@@ -143,6 +143,8 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
          "announce every address again at this interval, in seconds; 0: only on changes"},
         {"gratuitous-arp-rate", FLAG_INT, &o->gratuitous_rate, NULL,
          "gratuitous ARP frames a second on each interface; 0: no limit"},
+        {"forward-connections", FLAG_BOOL, &o->forwards_connections, NULL,
+         "keep TCP connections open when their traffic moves to another node; needs NET_ADMIN"},
         {"health-probe-port", FLAG_INT, &o->health_port, NULL,
          "port of /healthz and /readyz on 127.0.0.1"},
         {"host", FLAG_STRING, &s->host, "METALLB_HOST", UNUSED_FLAG_HELP},

@@ -19,7 +19,7 @@ struct speaker_options {
     bool realtime;        /* run at a real-time priority, for BFD */
     bool shares_path_mtu; /* --share-path-mtu */
     bool return_path;     /* peering_options */
-    bool answers_ping, avoids_dead_nodes;
+    bool answers_ping, avoids_dead_nodes, forwards_connections;
     int64_t port, health_port;
     struct tls_identity_options tls; /* of the metrics */
     const char *bgp_listen, *drain_delay, *probe_interval, *proxy_wait;

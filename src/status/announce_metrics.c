@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/service_parts.h"
+#include "status/relay_status.h"
 
 #include <stdio.h>
 
@@ -671,5 +672,7 @@ size_t announcer_metrics(const struct announcer *a, struct metric_group ret[ANNO
     if (announcer_path_mtu(a) != NULL)
         ret[n++] = (struct metric_group){path_mtu_families, ARRAY_SIZE(path_mtu_families),
                                          announcer_path_mtu(a)};
+    if (announcer_relay(a) != NULL)
+        ret[n++] = relay_metrics_group(announcer_relay(a));
     return n;
 }

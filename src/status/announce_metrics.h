@@ -8,7 +8,7 @@
 #include "announce/announcer.h"
 #include "base/metrics.h"
 
-enum { ANNOUNCER_METRICS_MAX = 6 };
+enum { ANNOUNCER_METRICS_MAX = 7 };
 
 /* Returns the number of groups. */
 size_t announcer_metrics(const struct announcer *a, struct metric_group ret[ANNOUNCER_METRICS_MAX]);

@@ -9,6 +9,7 @@
 #include "membership/member_features.h"
 #include "model/json_text.h"
 #include "status/history_reply.h"
+#include "status/relay_status.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -541,6 +542,8 @@ json_t *announcer_status(const struct announcer *a, struct mono started)
     json_object_set_new(root, "linkWarnings", link_report(a));
     if (announcer_address_rules(a) != NULL)
         json_object_set_new(root, "rules", rules_report(a));
+    if (announcer_options(a)->forwards_connections)
+        json_object_set_new(root, "connectionForwarding", relay_status(a));
     if (announcer_membership(a) != NULL)
         json_object_set_new(root, "answeredElsewhere", taken_report(a));
     json_object_set_new(root, "waiting", waiting_report(a));

@@ -4,6 +4,7 @@ lib_status = static_library('status',
     'announce_status.c',
     'control.c',
     'history_reply.c',
+    'relay_status.c',
   ),
   dependencies: [announce],
   include_directories: src_inc)

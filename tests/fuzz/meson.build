@@ -32,6 +32,7 @@ fuzz_targets = {
   'owner': [l2],
   'path_mtu': [announce],
   'reachability': [monitor],
+  'relay': [relay],
   'probe': [probe],
   'heartbeat': [membership],
   'ring': [membership],

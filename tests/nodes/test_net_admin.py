@@ -26,6 +26,7 @@ def test_a_node_dies(lab):
         assert "refused" in lab.net.run("client", "curl", "-sv", "--max-time", "2", f"http://{VIP}:81/", check=False)
         until(lambda: "ping is answered, and new connections avoid dead nodes" in lab.kubectl("steellb", "explain", "web"), PATIENCE,
               "the report of the speaker", step=0.5)
+        until(lambda: "open TCP connections survive" in lab.kubectl("steellb", "explain", "web"), PATIENCE, "forwarding", step=0.5)
         dead = owner()
         lab.net.run("lan", "ip", "link", "set", dead, "down")
         try:

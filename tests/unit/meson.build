@@ -56,6 +56,8 @@ foreach name, deps : {
   'monitor/monitor': [fake_hosts, monitor],
   'monitor/reachability_fsm': [monitor],
   'monitor/reachability_wire': [monitor],
+  'relay/relay_fsm': [relay],
+  'relay/relay_wire': [relay],
   'monitor/service_sample': [monitor],
   'status/bgp_reply': [peering_bench, decide_fixture, status],
   'monitor/conflict_probes': [fake_hosts, monitor],

@@ -83,6 +83,7 @@ spec:
             {{- if $own.netAdmin }}
             - --answer-ping
             - --avoid-dead-nodes
+            - --forward-connections
             {{- end }}
             {{- if or $own.drainDelay (eq (toString $own.drainDelay) "0") }}
             - --drain-delay={{ $own.drainDelay }}

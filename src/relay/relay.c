@@ -1,0 +1,421 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "relay/relay.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/timer.h"
+#include "net/worker.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { LINKS_MAX = 16 };
+
+#define START_WAIT_NS (500 * NS_PER_MS) /* for each of two rounds */
+#define FAST_ROUND_NS (50 * NS_PER_MS)  /* while a peer is unverified after a change... */
+#define HURRY_NS (1 * NS_PER_SEC)       /* ...for this long */
+#define HELLO_NS (2 * NS_PER_SEC)
+#define SURVEY_NS (10 * NS_PER_SEC)
+#define UNNEEDED_NS (60 * NS_PER_SEC) /* a link loses its routes while it is down */
+#define GRACE_NS (5 * NS_PER_SEC)     /* relay_obstacle */
+
+struct ip_list {
+    struct ip *items;
+    size_t count, cap;
+};
+
+struct relay {
+    struct relay_options options;
+    int packet_fd;
+    struct worker *worker;
+    struct timer next_round;
+    bool is_started;
+
+    /* Neither list changes while the worker is busy. */
+    struct ip_list addresses; /* sorted */
+    struct relay_link *links[LINKS_MAX];
+    size_t link_count;
+
+    bool needs_survey;
+    struct mono surveyed, hello_at, hurry_until;
+    const char *other_proxy; /* why no link is used; NULL: none was found */
+    char *obstacle;
+    struct mono grace_until;
+};
+
+/* --- which links --- */
+
+/* These proxies keep connections outside of conntrack, and kube-proxy's rules may exist too. */
+static void find_other_proxy(const struct interface *i, void *arg)
+{
+    static const struct {
+        const char *interface, *reason;
+    } proxies[] = {
+        {"kube-ipvs0", "IPVS is not supported (found the interface kube-ipvs0)"},
+        {"kube-dummy-if", "IPVS is not supported (found the interface kube-dummy-if)"},
+        {"cilium_host", "Cilium is not supported (found the interface cilium_host)"},
+        {"bpfin.cali", "Calico's eBPF mode is not supported (found the interface bpfin.cali)"},
+    };
+    struct relay *r = arg;
+
+    for (size_t k = 0; k < ARRAY_SIZE(proxies); k++) {
+        if (str_eq(i->name, proxies[k].interface))
+            r->other_proxy = proxies[k].reason;
+    }
+}
+
+struct need {
+    struct relay *relay;
+    uint32_t ifindex;
+    enum ip_family family;
+};
+
+static void need_interface(const struct interface *i, void *arg)
+{
+    const struct need *n = arg;
+    struct relay *r = n->relay;
+    size_t k = 0;
+
+    if (i->ifindex != n->ifindex)
+        return;
+    while (k < r->link_count &&
+           (r->links[k]->family != n->family || !str_eq(r->links[k]->name, i->name)))
+        k++;
+    if (k == LINKS_MAX)
+        return;
+    if (k == r->link_count)
+        r->links[r->link_count++] = relay_link_new(i->name, n->family, r->options.owner);
+    r->links[k]->needed = r->surveyed;
+}
+
+/* Clients arrive on the link that leads to a LoadBalancer IP or to a router. Returns false for an
+ * address of this host, which says nothing about its neighbors. */
+static bool need_link_to(struct relay *r, struct ip to, enum ip_family family)
+{
+    struct route_reply route;
+
+    if (!routes_ask(r->options.routes, &(struct route_question){.to = to}, &route))
+        return true;
+    if (!route.local)
+        interfaces_each(r->options.interfaces, need_interface,
+                        &(struct need){r, route.ifindex, family});
+    return !route.local;
+}
+
+/* One BGP session can carry both families. */
+static void need_router(void *arg, struct ip router)
+{
+    struct relay *r = arg;
+
+    if (r->addresses.count == 0 || router.family == IP_NONE || ip_is_link_local(router))
+        return;
+    need_link_to(r, router, r->addresses.items[0].family);
+    need_link_to(r, router, r->addresses.items[r->addresses.count - 1].family);
+}
+
+static void add_address(void *arg, struct ip ip)
+{
+    struct ip_list *l = arg;
+
+    l->items = array_grow(l->items, &l->cap, l->count + 1, sizeof(*l->items));
+    l->items[l->count++] = ip;
+}
+
+static void read_addresses(struct relay *r)
+{
+    struct ip_list now = {0};
+    bool is_same;
+
+    r->options.each_address(r->options.arg, add_address, &now);
+    if (now.count > 0)
+        qsort(now.items, now.count, sizeof(*now.items), ip_cmp_ptr);
+    is_same = now.count == r->addresses.count;
+    for (size_t i = 0; is_same && i < now.count; i++)
+        is_same = ip_eq(now.items[i], r->addresses.items[i]);
+    for (size_t i = 0; !is_same && i < r->link_count; i++)
+        r->links[i]->renew_at = (struct mono){0};
+    free(r->addresses.items);
+    r->addresses = now;
+}
+
+static void find_links(struct relay *r)
+{
+    struct prefix done = {0}; /* neighboring addresses share one route lookup */
+
+    for (size_t i = 0; i < r->addresses.count; i++) {
+        const struct ip ip = r->addresses.items[i];
+
+        if (!prefix_contains(done, ip) && need_link_to(r, ip, ip.family))
+            done = prefix_of(ip, ip.family == IP_V4 ? 27 : 64);
+    }
+    r->options.each_router(r->options.arg, need_router, r);
+}
+
+/* The table of a link that is dropped expires by itself. */
+static void survey(struct relay *r, struct mono now)
+{
+    r->needs_survey = false;
+    r->surveyed = now;
+    r->other_proxy = NULL;
+    interfaces_each(r->options.interfaces, find_other_proxy, r);
+    read_addresses(r);
+    if (r->other_proxy == NULL)
+        find_links(r);
+    for (size_t i = r->link_count; i-- > 0;) {
+        if (r->other_proxy == NULL && mono_sub(now, r->links[i]->needed) < UNNEEDED_NS)
+            continue;
+        free(r->links[i]);
+        r->links[i] = r->links[--r->link_count];
+    }
+}
+
+/* --- the other speakers --- */
+
+static void send_hello(const struct relay *r, const struct relay_link *l, const char *node,
+                       bool wants_reply)
+{
+    struct relay_hello hello = {.wants_reply = wants_reply, .host = l->self};
+    uint8_t bytes[RELAY_HELLO_MAX];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+
+    (void)snprintf(hello.node, sizeof(hello.node), "%s", r->options.node);
+    relay_hello_write(&w, &hello);
+    membership_note(r->options.membership, node, bytes, w.len);
+}
+
+struct census {
+    struct relay *relay;
+    struct relay_link *link;
+    bool greets;
+    char *obstacle; /* the first one */
+};
+
+static void note_obstacle(struct census *c, const char *node, const char *reason)
+{
+    if (c->obstacle == NULL)
+        c->obstacle =
+            xasprintf("IPv%d on %s: %s%s", (int)c->link->family, c->link->name, node, reason);
+}
+
+static void check_member(const struct membership_peer *m, void *arg)
+{
+    struct census *c = arg;
+    const struct relay_options *o = &c->relay->options;
+    struct relay_peer *p = relay_fsm_find(&c->link->fsm, m->node);
+
+    if (p != NULL)
+        p->is_dead = m->state == PEER_DEAD;
+    if (str_eq(m->node, o->node) || (p != NULL && p->is_verified) || (!m->alive && !m->is_kept_out))
+        return;
+    if (c->greets && membership_interfaces(o->membership, m->node)->report.capabilities != 0)
+        send_hello(c->relay, c->link, m->node, true);
+    note_obstacle(c, m->node,
+                  p == NULL ? " does not forward connections in this subnet"
+                            : " does not return test packets; check for a switch or firewall "
+                              "that filters source IPs");
+}
+
+/* Compares the members with the peers of each link. Returns the first obstacle, or NULL. */
+static char *take_census(struct relay *r, struct mono now)
+{
+    struct census c = {.relay = r, .greets = !mono_before(now, r->hello_at)};
+
+    if (r->other_proxy != NULL)
+        return xstrdup(r->other_proxy);
+    if (r->link_count == 0)
+        return xstrdup("this node has no route to a LoadBalancer IP");
+    if (c.greets)
+        r->hello_at = mono_add(now, mono_before(now, r->hurry_until) ? HURRY_NS / 4 : HELLO_NS);
+    for (size_t i = 0; i < r->link_count; i++) {
+        const char *reason = relay_link_obstacle(r->links[i]);
+
+        c.link = r->links[i];
+        if (reason != NULL)
+            note_obstacle(&c, "", reason);
+        else
+            membership_each(r->options.membership, check_member, &c);
+    }
+    if (c.obstacle == NULL && membership_is_unsure(r->options.membership))
+        return xstrdup("this node has not heard the other speakers yet");
+    return c.obstacle;
+}
+
+static void report(struct relay *r, struct mono now, const char *obstacle)
+{
+    if (obstacle == NULL)
+        r->grace_until = mono_add(now, GRACE_NS);
+    if (obstacle == NULL ? r->obstacle == NULL
+                         : mono_before(now, r->grace_until) ||
+                               (r->obstacle != NULL && str_eq(obstacle, r->obstacle)))
+        return;
+    free(r->obstacle);
+    r->obstacle = obstacle != NULL ? xstrdup(obstacle) : NULL;
+    if (obstacle == NULL)
+        log_info("connection forwarding is active", F_S("op", "forwarding"));
+    else
+        log_info("connection forwarding is not active", F_S("op", "forwarding"),
+                 F_S("reason", obstacle));
+    r->options.changed(r->options.arg);
+}
+
+/* --- rounds --- */
+
+static void hurry(struct relay *r)
+{
+    r->hurry_until = mono_add(mono_now(), HURRY_NS);
+    timer_in(&r->next_round, 0);
+}
+
+/* In the thread. */
+static void run_round(void *arg)
+{
+    struct relay *r = arg;
+
+    for (size_t i = 0; i < r->link_count; i++) {
+        if (r->links[i]->is_running)
+            relay_round_run(&r->links[i]->round, r->packet_fd);
+    }
+}
+
+static void end_round(void *arg)
+{
+    CLEANUP(xfreep) char *obstacle = NULL;
+    const struct mono now = mono_now();
+    struct relay *r = arg;
+    int64_t pause_ns;
+
+    if (!r->is_started)
+        return;
+    for (size_t i = 0; i < r->link_count; i++) {
+        const bool had_table = r->links[i]->has_table;
+
+        relay_link_end_round(r->links[i], now);
+        if (r->links[i]->has_table && !had_table)
+            relay_on_members(r);
+    }
+    obstacle = take_census(r, now);
+    pause_ns =
+        obstacle != NULL && mono_before(now, r->hurry_until) ? FAST_ROUND_NS : RELAY_ROUND_NS;
+    for (size_t i = 0; i < r->link_count; i++) {
+        if (relay_link_must_write(r->links[i], now))
+            pause_ns = NS_PER_MS;
+    }
+    timer_in(&r->next_round, pause_ns);
+    report(r, now, obstacle);
+}
+
+static void begin_round(void *arg)
+{
+    const struct mono now = mono_now();
+    struct relay *r = arg;
+
+    if (worker_is_busy(r->worker))
+        return;
+    if (mono_sub(now, r->surveyed) >= (r->needs_survey ? RELAY_ROUND_NS / 2 : SURVEY_NS))
+        survey(r, now);
+    for (size_t i = 0; i < r->link_count; i++) {
+        relay_link_refresh(r->links[i], r->options.interfaces,
+                           membership_address(r->options.membership));
+        relay_link_begin_round(r->links[i], now, r->addresses.items, r->addresses.count);
+    }
+    worker_do(r->worker, run_round, end_round, r);
+}
+
+/* --- events --- */
+
+void relay_start(struct relay *r)
+{
+    if (r == NULL || r->is_started)
+        return;
+    r->is_started = true;
+    survey(r, mono_now());
+    for (int i = 0; i < 2; i++) { /* the first round reads, and the second one writes */
+        begin_round(r);
+        (void)worker_finish_one(r->worker, START_WAIT_NS);
+    }
+}
+
+void relay_on_addresses(struct relay *r)
+{
+    if (r != NULL)
+        r->needs_survey = true;
+}
+
+void relay_on_members(struct relay *r)
+{
+    if (r == NULL || !r->is_started)
+        return;
+    r->hello_at = (struct mono){0};
+    hurry(r);
+}
+
+bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len)
+{
+    struct rd rd = rd_from(bytes, len);
+    struct relay_hello hello;
+    const int result = relay_hello_read(&hello, &rd);
+
+    for (size_t i = 0; r != NULL && result == 0 && i < r->link_count; i++) {
+        struct relay_link *l = r->links[i];
+
+        if (!l->has_table || !relay_link_reaches(l, r->options.interfaces, &hello.host))
+            continue;
+        if (relay_fsm_on_hello(&l->fsm, mono_now(), &hello))
+            hurry(r);
+        if (hello.wants_reply)
+            send_hello(r, l, hello.node, false);
+    }
+    return result != -ENOMSG;
+}
+
+const char *relay_obstacle(const struct relay *r)
+{
+    return r->obstacle;
+}
+
+const struct relay_link *relay_link_at(const struct relay *r, size_t i)
+{
+    return i < r->link_count ? r->links[i] : NULL;
+}
+
+int relay_new(struct relay **ret, const struct relay_options *options, struct err *err)
+{
+    const int fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    struct relay *r;
+    int result;
+
+    if (fd < 0)
+        return err_set(err, -errno, "--forward-connections needs NET_RAW: %s", strerror(errno));
+    r = xcalloc(1, sizeof(*r));
+    r->options = *options;
+    r->packet_fd = fd;
+    r->obstacle = xstrdup("the speaker has no configuration yet");
+    timer_init(&r->next_round, options->base, LOOP_PRIORITY_USUAL, begin_round, r);
+    result = worker_new(&r->worker, options->base, err);
+    if (result < 0) {
+        relay_free(r);
+        return result;
+    }
+    *ret = r;
+    return 0;
+}
+
+struct relay *relay_free(struct relay *r)
+{
+    if (r == NULL)
+        return NULL;
+    r->is_started = false;
+    worker_free(r->worker);
+    timer_stop(&r->next_round);
+    close(r->packet_fd);
+    for (size_t i = 0; i < r->link_count; i++)
+        free(r->links[i]);
+    free(r->addresses.items);
+    free(r->obstacle);
+    free(r);
+    return NULL;
+}

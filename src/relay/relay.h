@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Connection forwarding. A node that receives a packet of a TCP connection that it does not know
+ * passes it to the node that does. The kernel does that on its own (relay_table.h). This file
+ * chooses the links, exchanges hellos with the other speakers, and schedules the rounds of tests.
+ */
+#pragma once
+
+#include "membership/membership.h"
+#include "net/routes.h"
+#include "relay/relay_link.h"
+
+struct relay;
+
+typedef void (*relay_ip_fn)(void *fn_arg, struct ip ip);
+
+/* All pointers are borrowed, and must outlive the object. */
+struct relay_options {
+    struct event_base *base;
+    const char *node;  /* ours */
+    const char *owner; /* relay_link_new */
+    struct membership *membership;
+    const struct interfaces *interfaces;
+    struct routes *routes;
+    void (*each_address)(void *arg, relay_ip_fn fn, void *fn_arg); /* of all Services */
+    void (*each_router)(void *arg, relay_ip_fn fn, void *fn_arg);  /* this node's BGP peers */
+    void (*changed)(void *arg);                                    /* relay_obstacle */
+    void *arg;
+};
+
+NODISCARD int relay_new(struct relay **ret, const struct relay_options *options, struct err *err);
+
+/* The next five functions accept NULL. */
+
+/* Leaves the tables in the kernel, where they work until their lease expires. */
+struct relay *relay_free(struct relay *r);
+/* Call it once all Services are known, and before this node attracts traffic. The first call waits
+ * up to a second for the tables. */
+void relay_start(struct relay *r);
+void relay_on_addresses(struct relay *r); /* those of the Services may have changed */
+void relay_on_members(struct relay *r);
+/* Handles a member's message. Returns false if it is not a hello. */
+bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len);
+
+/*
+ * NULL while this node forwards to every live speaker on every link. Otherwise the first reason why
+ * it does not; it still forwards to verified peers. A reason must last a few seconds to replace
+ * NULL, so a joining node does not cause one.
+ */
+const char *relay_obstacle(const struct relay *r);
+const struct relay_link *relay_link_at(const struct relay *r, size_t i); /* NULL after the last */

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The peers of one link, and which of them this node asks about unknown connections.
+ *
+ * A peer is verified while its kernel returns our test packets, with or without a speaker. A peer
+ * that falls silent is asked last for a few seconds. Packets that no other node knows are then lost
+ * there instead of causing a reset, so its connections survive if it returns.
+ */
+#pragma once
+
+#include "base/mono.h"
+#include "relay/relay_wire.h"
+
+enum {
+    RELAY_PEERS_MAX = 127,
+    RELAY_LEASE_MS = 300000, /* the rules and the test results outlive the speaker by this long */
+};
+#define RELAY_ROUND_NS NS_PER_SEC /* between tests */
+
+struct relay_peer {
+    struct relay_host host;
+    char node[RELAY_NAME_SIZE]; /* "": known only from the table of the previous speaker */
+    bool is_verified;
+    bool is_dead;      /* according to the membership, which notices it before the tests do */
+    int64_t silent_ns; /* how long its tests have failed */
+};
+
+/* Start with zeros. */
+struct relay_fsm {
+    struct relay_peer peers[RELAY_PEERS_MAX];
+    size_t count;
+    struct mono tested;     /* the last round */
+    struct mono hold_until; /* a node with connections may be missing from the verified peers */
+};
+
+/* What the rules need to know about the peers. */
+struct relay_order {
+    struct relay_host hosts[RELAY_PEERS_MAX]; /* all get replies; no IP or MAC appears twice */
+    size_t count;
+    size_t asked; /* so many of the first hosts are asked, in this order */
+};
+
+/* Returns whether the peer is new. */
+bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay_hello *h);
+/* Takes the kernel's test results, which were read at `now`, just before new tests were sent. The
+ * first call adopts the peers of the previous speaker. */
+void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay_echo *echoes,
+                        size_t count);
+struct relay_peer *relay_fsm_find(struct relay_fsm *f, const char *node); /* or NULL */
+
+void relay_fsm_order(const struct relay_fsm *f, struct relay_order *ret);
+bool relay_order_eq(const struct relay_order *a, const struct relay_order *b);
+/* How long new rules drop the TCP packets that no node knows, so that the client repeats them. */
+uint32_t relay_fsm_hold_ms(const struct relay_fsm *f, struct mono now);

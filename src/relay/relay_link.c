@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "relay/relay_link.h"
+
+#include "base/hash.h"
+#include "base/log.h"
+#include "base/mem.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#define RENEW_NS (30 * NS_PER_SEC)
+#define RETRY_NS (30 * NS_PER_SEC)
+
+struct relay_link *relay_link_new(const char *name, enum ip_family family, const char *owner)
+{
+    struct relay_link *l = xcalloc(1, sizeof(*l));
+    struct relay_table *t = &l->round.table;
+
+    l->family = t->family = family;
+    (void)snprintf(l->name, sizeof(l->name), "%s", name);
+    memcpy(t->interface, l->name, sizeof(t->interface));
+    (void)snprintf(t->name, sizeof(t->name), "steellb_relay_%08x",
+                   (uint32_t)hash_text(hash_text(HASH_START, owner), name));
+    return l;
+}
+
+/* --- the interface --- */
+
+static void take_interface(const struct interface *i, void *arg)
+{
+    struct relay_link *l = arg;
+
+    if (strcmp(i->name, l->name) != 0 || !i->ethernet)
+        return;
+    l->ifindex = i->ifindex;
+    memcpy(l->self.mac, i->mac, MAC_LEN);
+}
+
+struct address_search {
+    const struct relay_link *link;
+    struct ip preferred, found;
+};
+
+static void take_address(const struct host_address *a, void *arg)
+{
+    struct address_search *s = arg;
+
+    if (a->ifindex != s->link->ifindex || a->ip.family != s->link->family || !a->usable ||
+        ip_is_link_local(a->ip) || a->prefix_len == ip_bits(a->ip.family))
+        return;
+    if (s->found.family == IP_NONE || ip_eq(a->ip, s->preferred))
+        s->found = a->ip;
+}
+
+void relay_link_refresh(struct relay_link *l, const struct interfaces *all, struct ip preferred)
+{
+    struct address_search s = {.link = l, .preferred = preferred};
+
+    l->ifindex = 0;
+    interfaces_each(all, take_interface, l);
+    interfaces_each_host_address(all, take_address, &s);
+    l->self.ip = s.found;
+}
+
+struct subnet_search {
+    struct ip ip;
+    bool is_found;
+};
+
+static void check_subnet(struct prefix subnet, void *arg)
+{
+    struct subnet_search *s = arg;
+
+    s->is_found = s->is_found || prefix_contains(subnet, s->ip);
+}
+
+bool relay_link_reaches(const struct relay_link *l, const struct interfaces *all,
+                        const struct relay_host *host)
+{
+    struct subnet_search s = {.ip = host->ip};
+
+    if (host->ip.family != l->self.ip.family || ip_eq(host->ip, l->self.ip) ||
+        memcmp(host->mac, l->self.mac, MAC_LEN) == 0)
+        return false;
+    interfaces_each_network(all, l->ifindex, check_subnet, &s);
+    return s.is_found;
+}
+
+const char *relay_link_obstacle(const struct relay_link *l)
+{
+    if (l->ifindex == 0)
+        return "it is not an Ethernet interface";
+    if (l->self.ip.family == IP_NONE)
+        return "this node has no address in a subnet there";
+    if (l->error == -EPERM)
+        return "the speaker lacks the NET_ADMIN capability";
+    if (l->error < 0)
+        return "the kernel rejects the rules; it needs nftables with ct, dup and limit";
+    if (!l->has_proxy)
+        return "kube-proxy does not run here in iptables or nftables mode";
+    return l->has_table ? NULL : "the rules are not written yet";
+}
+
+/* --- rounds --- */
+
+static bool can_run(const struct relay_link *l, struct mono now)
+{
+    return l->self.ip.family != IP_NONE && !mono_before(now, l->retry_at);
+}
+
+/* The first round only reads, to learn the peers of the previous speaker. */
+bool relay_link_must_write(const struct relay_link *l, struct mono now)
+{
+    const struct relay_table *t = &l->round.table;
+    struct relay_order peers;
+
+    if (!can_run(l, now) || !mono_is_set(l->fsm.tested))
+        return false;
+    relay_fsm_order(&l->fsm, &peers);
+    return !l->has_table || !mono_before(now, l->renew_at) || !relay_order_eq(&peers, &t->peers) ||
+           memcmp(t->mac, l->self.mac, MAC_LEN) != 0;
+}
+
+void relay_link_begin_round(struct relay_link *l, struct mono now, const struct ip *addresses,
+                            size_t count)
+{
+    struct relay_table *t = &l->round.table;
+
+    l->is_running = can_run(l, now);
+    l->round.ifindex = l->ifindex;
+    l->round.writes = relay_link_must_write(l, now);
+    if (!l->round.writes)
+        return;
+    memcpy(t->mac, l->self.mac, MAC_LEN);
+    t->addresses = addresses;
+    t->address_count = count;
+    t->hold_ms = relay_fsm_hold_ms(&l->fsm, now);
+    relay_fsm_order(&l->fsm, &t->peers);
+    l->renew_at = mono_add(now, RENEW_NS);
+}
+
+void relay_link_end_round(struct relay_link *l, struct mono now)
+{
+    const struct relay_round *round = &l->round;
+
+    if (!l->is_running)
+        return;
+    l->is_running = false;
+    if (round->error < 0 && l->error == 0)
+        log_warn("cannot write the rules for connection forwarding", F_S("op", "forwarding"),
+                 F_S("interface", l->name), F_S("error", strerror(-round->error)));
+    else if (round->error < 0) /* the first retry comes at once, and starts without a table */
+        l->retry_at = mono_add(now, RETRY_NS);
+    l->error = round->error;
+    l->has_proxy = round->has_proxy;
+    l->has_table = round->error == 0 && round->has_table;
+    memcpy(l->counters, round->counters, sizeof(l->counters));
+    if (round->error == 0 && round->has_proxy)
+        relay_fsm_on_round(&l->fsm, round->read_at, round->echoes, round->echo_count);
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Connection forwarding on one interface, for one address family: its peers and its table. */
+#pragma once
+
+#include "net/interfaces.h"
+#include "relay/relay_socket.h"
+
+struct relay_link {
+    char name[IFNAMSIZ];
+    enum ip_family family;
+    struct mono needed; /* when clients could last arrive here */
+
+    uint32_t ifindex;       /* 0: it is gone, or not Ethernet */
+    struct relay_host self; /* IP_NONE: it has no address in a subnet */
+    struct relay_fsm fsm;
+
+    struct mono renew_at; /* unset: the table must be written now */
+    struct mono retry_at; /* after an error */
+    int error;
+    bool has_proxy, has_table;
+    uint64_t counters[RELAY_COUNTERS];
+
+    bool is_running; /* `round` belongs to the thread */
+    struct relay_round round;
+};
+
+/* `owner` tells the tables of several installations apart. Release the link with free(). */
+struct relay_link *relay_link_new(const char *name, enum ip_family family, const char *owner);
+
+/* Reads the interface's index and addresses. Uses `preferred` if the interface has that address. */
+void relay_link_refresh(struct relay_link *l, const struct interfaces *all, struct ip preferred);
+/* Whether the host is another one in a subnet of this link. */
+bool relay_link_reaches(const struct relay_link *l, const struct interfaces *all,
+                        const struct relay_host *host);
+/* Why this node cannot forward here, as a constant; NULL if it can. */
+const char *relay_link_obstacle(const struct relay_link *l);
+bool relay_link_must_write(const struct relay_link *l, struct mono now);
+
+/* Prepares `round` and sets `is_running`, unless there is nothing to do. Borrows the addresses. */
+void relay_link_begin_round(struct relay_link *l, struct mono now, const struct ip *addresses,
+                            size_t count);
+void relay_link_end_round(struct relay_link *l, struct mono now);

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "relay/relay_wire.h"
+
+#include "base/ip_wire.h"
+
+#include <errno.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netlink.h>
+#include <string.h>
+
+enum { MAGIC = 0x534c4246, WANTS_REPLY = 1 };
+enum { PROTOCOL_TCP = 6, IP_LEN = 20, TCP_LEN = 20, TCP_RST = 4, DISCARD_PORT = 9 };
+
+void relay_hello_write(struct wr *w, const struct relay_hello *h)
+{
+    wr_u32(w, MAGIC);
+    wr_u8(w, h->wants_reply ? WANTS_REPLY : 0);
+    wr_u8(w, (uint8_t)h->host.ip.family);
+    wr_ip(w, h->host.ip);
+    wr_bytes(w, h->host.mac, MAC_LEN);
+    wr_u8(w, (uint8_t)strlen(h->node));
+    wr_bytes(w, h->node, strlen(h->node));
+}
+
+int relay_hello_read(struct relay_hello *ret, struct rd *r)
+{
+    struct relay_hello h = {0};
+    uint8_t family, len;
+
+    if (rd_u32(r) != MAGIC)
+        return -ENOMSG;
+    h.wants_reply = (rd_u8(r) & WANTS_REPLY) != 0;
+    family = rd_u8(r);
+    if (family != IP_V4 && family != IP_V6)
+        return -EBADMSG;
+    h.host.ip = rd_ip(r, (enum ip_family)family);
+    rd_copy(r, h.host.mac, MAC_LEN);
+    len = rd_u8(r);
+    rd_copy(r, h.node, len);
+    if (r->bad || len == 0 || strlen(h.node) != len || (h.host.mac[0] & 1) != 0) /* multicast */
+        return -EBADMSG;
+    *ret = h;
+    return 0;
+}
+
+/* --- test packets --- */
+
+/* 203.0.113.253 (RFC 5737) and 2001:db8:ffff:ffff::fd (RFC 3849). */
+struct ip relay_test_source(enum ip_family family)
+{
+    return family == IP_V4 ? ip_v4(0xcb0071fd)
+                           : (struct ip){UINT64_C(0x20010db8ffffffff), 0xfd, IP_V6};
+}
+
+/* Writes the header up to the addresses. Returns the position of the checksum. */
+static size_t write_v4_header(struct wr *w)
+{
+    wr_u16(w, 0x4500);
+    wr_u16(w, IP_LEN + TCP_LEN);
+    wr_u32(w, 0x4000); /* don't fragment */
+    wr_u8(w, RELAY_TTL_ASK);
+    wr_u8(w, PROTOCOL_TCP);
+    return wr_hole16(w);
+}
+
+static void write_v6_header(struct wr *w)
+{
+    wr_u32(w, 0x60000000);
+    wr_u16(w, TCP_LEN);
+    wr_u8(w, PROTOCOL_TCP);
+    wr_u8(w, RELAY_TTL_ASK);
+}
+
+static uint32_t sum_since(const struct wr *w, size_t at)
+{
+    return rd_sum(rd_from(w->start + at, w->len - at));
+}
+
+void relay_test_write(struct wr *w, struct ip to)
+{
+    size_t start = w->len, checksum = 0, addresses;
+
+    if (to.family == IP_V4)
+        checksum = write_v4_header(w);
+    else
+        write_v6_header(w);
+    addresses = w->len;
+    wr_ip(w, relay_test_source(to.family));
+    wr_ip(w, to);
+    if (to.family == IP_V4)
+        wr_fill16(w, checksum, sum_to_checksum(sum_since(w, start)));
+    wr_u16(w, DISCARD_PORT);
+    wr_u16(w, DISCARD_PORT);
+    wr_zeros(w, 8); /* sequence and acknowledgment numbers */
+    wr_u8(w, (TCP_LEN / 4) << 4);
+    wr_u8(w, TCP_RST);
+    wr_u16(w, 0); /* window */
+    checksum = wr_hole16(w);
+    wr_u16(w, 0); /* urgent pointer */
+    wr_fill16(w, checksum, sum_to_checksum(sum_since(w, addresses) + PROTOCOL_TCP + TCP_LEN));
+}
+
+/* --- replies of the kernel --- */
+
+/* Advances past the next attribute of that type, and returns its value; `bad` if there is none. */
+static struct rd next_attribute(struct rd *r, uint16_t type)
+{
+    while (r->left > 0) {
+        struct nlattr head;
+        struct rd value;
+
+        rd_copy(r, &head, sizeof(head));
+        if (head.nla_len < sizeof(head))
+            break;
+        value = rd_sub(r, head.nla_len - sizeof(head));
+        rd_skip(r, (4u - head.nla_len % 4u) % 4u);
+        if ((head.nla_type & NLA_TYPE_MASK) == type)
+            return value;
+    }
+    return (struct rd){.bad = true};
+}
+
+static struct rd attribute(struct rd r, uint16_t type)
+{
+    return next_attribute(&r, type);
+}
+
+size_t relay_echoes_read(struct relay_echo *ret, size_t room, struct rd r, enum ip_family family)
+{
+    struct rd list = attribute(r, NFTA_SET_ELEM_LIST_ELEMENTS);
+    size_t count = 0;
+
+    while (list.left > 0 && count < room) {
+        const struct rd element = next_attribute(&list, NFTA_LIST_ELEM);
+        struct rd key = attribute(attribute(element, NFTA_SET_ELEM_KEY), NFTA_DATA_VALUE);
+        struct rd expires = attribute(element, NFTA_SET_ELEM_EXPIRATION);
+        struct relay_echo e = {.expires_ms = (uint32_t)rd_u64(&expires)};
+
+        rd_copy(&key, e.host.mac, MAC_LEN);
+        rd_skip(&key, 2); /* each field of a key is padded to four bytes */
+        e.host.ip = rd_ip(&key, family);
+        if (rd_done(&key) && rd_done(&expires))
+            ret[count++] = e;
+    }
+    return count;
+}
+
+uint64_t relay_counter_read(struct rd r)
+{
+    struct rd packets = attribute(attribute(r, NFTA_OBJ_DATA), NFTA_COUNTER_PACKETS);
+
+    return rd_u64(&packets);
+}

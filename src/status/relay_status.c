@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "status/relay_status.h"
+
+#include "relay/relay.h"
+
+static const char *family_of(const struct relay_link *l)
+{
+    return l->family == IP_V4 ? "IPv4" : "IPv6";
+}
+
+static json_t *link_status(const struct relay_link *l)
+{
+    json_t *peers = json_array(), *packets = json_object();
+
+    for (size_t i = 0; i < l->fsm.count; i++) {
+        const struct relay_peer *p = &l->fsm.peers[i];
+
+        json_array_append_new(peers,
+                              json_pack("{s:s, s:s, s:b}", "node", p->node, "address",
+                                        ip_format(p->host.ip).s, "verified", p->is_verified));
+    }
+    for (enum relay_counter c = 0; (int)c < RELAY_COUNTERS; c++)
+        json_object_set_new(packets, relay_counter_name(c),
+                            json_integer((json_int_t)l->counters[c]));
+    return json_pack("{s:s, s:s, s:s*, s:o, s:o}", "interface", l->name, "family", family_of(l),
+                     "reason", relay_link_obstacle(l), "peers", peers, "packets", packets);
+}
+
+json_t *relay_status(const struct announcer *a)
+{
+    const char *reason = announcer_forwarding_obstacle(a);
+    const struct relay *r = announcer_relay(a);
+    json_t *links = json_array();
+
+    for (size_t i = 0; r != NULL && relay_link_at(r, i) != NULL; i++)
+        json_array_append_new(links, link_status(relay_link_at(r, i)));
+    return json_pack("{s:b, s:s*, s:o}", "active", reason == NULL, "reason", reason, "links",
+                     links);
+}
+
+static void emit_active(struct exposition *x, unsigned which, const void *owner)
+{
+    (void)which;
+    exposition_uint(x, relay_obstacle(owner) == NULL);
+}
+
+static void emit_packets(struct exposition *x, unsigned which, const void *owner)
+{
+    const struct relay_link *l;
+
+    (void)which;
+    for (size_t i = 0; (l = relay_link_at(owner, i)) != NULL; i++) {
+        for (enum relay_counter c = 0; (int)c < RELAY_COUNTERS; c++)
+            exposition_uint(x, l->counters[c], {"family", family_of(l)}, {"interface", l->name},
+                            {"result", relay_counter_name(c)});
+    }
+}
+
+static const struct metric_family families[] = {
+    {"steellb_forwarding_active", METRIC_GAUGE,
+     "1 if this node can forward connections to all other live speakers.", emit_active, 0},
+    {"steellb_forwarding_packets_total", METRIC_COUNTER,
+     "Packets of connections that this node does not know: forwarded, unknown to all nodes, or "
+     "dropped.",
+     emit_packets, 0},
+};
+
+struct metric_group relay_metrics_group(const struct relay *r)
+{
+    return (struct metric_group){families, ARRAY_SIZE(families), r};
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Input: a hello of another speaker, or the attributes of a reply of the kernel. */
+#include "relay/relay_wire.h"
+
+#include "fuzz.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { AFTER_FLAGS = 5 }; /* unknown flags are not written back */
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
+{
+    uint8_t out[RELAY_HELLO_MAX];
+    struct wr w = wr_to(out, sizeof(out));
+    struct rd r = rd_from(bytes, len);
+    struct relay_echo echoes[2];
+    struct relay_hello h;
+
+    (void)relay_counter_read(r);
+    (void)relay_echoes_read(echoes, ARRAY_SIZE(echoes), r, IP_V4);
+    (void)relay_echoes_read(echoes, ARRAY_SIZE(echoes), r, IP_V6);
+    if (relay_hello_read(&h, &r) < 0)
+        return 0;
+    relay_hello_write(&w, &h);
+    if (w.bad || w.len != len - r.left ||
+        memcmp(out + AFTER_FLAGS, bytes + AFTER_FLAGS, w.len - AFTER_FLAGS) != 0)
+        abort();
+    return 0;
+}

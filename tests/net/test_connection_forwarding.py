@@ -1,0 +1,229 @@
+# SPDX-License-Identifier: Apache-2.0
+"""--forward-connections, with a few rules in place of kube-proxy. tests/cluster/test_open_connections.py has the real one."""
+import re
+import socket
+import struct
+import time
+
+import pytest
+
+from lab import lan, netns
+from lab.folder import NODES, PATIENCE, ask, steellb
+from lab.forwarding import RST, SYN, VIPS, Counter, Site, broken, ip_packet, segment, verified, with_checksum
+from lab.netns import until
+from lab.saved_rules import tables_after_boot
+
+TCP = socket.IPPROTO_TCP
+SEARCH = 2 * (len(NODES) - 1)  # packets between nodes, if none has the connection
+TO_SERVICE = f"ip daddr {VIPS[0]}"
+
+
+@pytest.fixture
+def idle(net):
+    if reason := netns.missing(("ip", "nft")):
+        pytest.skip(reason)
+    with Site(net, NODES) as made:
+        yield made
+
+
+@pytest.fixture
+def site(idle):
+    idle.start()
+    idle.until_active()
+    return idle
+
+
+def ruleset(site, name):
+    return site.net.run(name, "nft", "list", "ruleset")
+
+
+def end_hold(site, name):
+    """Saves the wait for its end. The speaker must not run."""
+    site.net.run(name, "nft", "flush", "set", "ip", re.search(r"steellb_relay_\w+", ruleset(site, name))[0], "hold")
+
+
+def test_a_move_resets_connections_without_the_flag(idle):
+    idle.start(flags=())
+    connections = idle.open_through("oak")
+    idle.steer("elm")
+    assert broken(connections) == len(connections)
+    until(lambda: steellb("status", "--control-socket", idle.socket_path("elm")).returncode == 0, PATIENCE, "the speaker")
+    assert "forwarding" not in str(ask(idle.socket_path("elm"))).lower()
+    assert "steellb" not in ruleset(idle, "elm")
+
+
+@pytest.mark.parametrize("loose", [0, 1])
+def test_connections_survive_several_moves(site, loose):
+    for name in NODES:
+        site.net.run(name, "sysctl", "-qw", f"net.netfilter.nf_conntrack_tcp_loose={loose}", "net.ipv4.conf.all.rp_filter=1")
+    quiet = site.open_through("oak")
+    busy = [c for name in NODES for c in site.open_through(name)]
+    for name in (*NODES, "oak", "elm"):
+        site.steer(name)
+        assert broken(busy, 10000) == 0
+    assert broken(quiet) == 0
+    questions = Counter(site.net, NODES, TO_SERVICE + " ip ttl 15-22")
+    assert broken(busy) == 0
+    assert questions() == 0, "a learned flow takes one hop"
+    site.until_status("elm", lambda s: all(link["packets"]["forwarded"] > 0 for link in s["links"]))
+
+
+def test_forwarding_outlives_the_speakers(site):
+    first, second = site.open_through("oak"), site.open_through("oak")
+    site.kill()
+    site.steer("elm")
+    assert broken(first) == 0
+    site.start("elm")
+    site.until_status("elm", lambda s: verified(s) == 4)
+    assert broken(first + second) == 0
+
+
+def test_a_new_node_resets_nothing_when_it_takes_traffic(idle):
+    idle.start("oak", "fir")
+    idle.until_status("oak", lambda s: verified(s) == 2)
+    connections = idle.open_through("oak")
+    idle.start("elm")
+    until(lambda: ruleset(idle, "elm").count("steellb_relay") == 2, PATIENCE, "the tables")
+    idle.steer("elm")
+    assert broken(connections) == 0
+
+
+def test_a_silent_node_keeps_its_connections_and_a_dead_one_does_not(site):
+    def plug_in():
+        time.sleep(1)  # the length of the outage
+        site.net.run("lan", "ip", "link", "set", "oak", "master", "br0")
+    at_oak, at_fir = site.open_through("oak"), site.open_through("fir")
+    site.steer("elm")
+    site.net.run("lan", "ip", "link", "set", "oak", "nomaster")
+    assert broken(at_oak, meanwhile=plug_in) == 0
+    site.net.run("lan", "ip", "link", "set", "oak", "nomaster")
+    assert broken(site.open_through("elm")) == 0
+    assert broken(at_oak) == len(at_oak)
+    assert broken(at_fir) == 0
+
+
+def test_a_connection_that_its_node_has_lost_is_reset(site):
+    connections = site.open_through("oak")
+    site.steer("elm")
+    assert broken(connections[::2]) == 0
+    # In another zone, conntrack finds none of its entries.
+    site.net.run("oak", "nft", "add table inet z; add chain inet z c { type filter hook prerouting priority raw; }; "
+                 "add rule inet z c tcp dport 80 ct zone set 1")
+    assert broken(connections) == len(connections)
+
+
+def test_an_invalid_packet_does_not_end_a_forwarded_connection(site):
+    connections = site.open_through("oak", 1)
+    site.steer("elm")
+    assert broken(connections) == 0
+    denials = Counter(site.net, ["elm"], TO_SERVICE + " ip ttl 18-20")
+    site.send("elm", TCP, [segment(connections[0][0].getsockname()[1], flags=0)])
+    assert broken(connections) == 0
+    assert denials() == 0
+
+
+def test_no_ttl_causes_more_than_one_search(site):
+    site.kill()
+    end_hold(site, "elm")
+    between = Counter(site.net, NODES, f"{TO_SERVICE} ether saddr != {site.net.mac('client', 'eth0')}")
+    resets = Counter(site.net, ["client"], "tcp sport 80 tcp flags rst")
+    ttls = (*range(10, 26), 64, 128, 255)
+    for ttl in ttls:
+        site.send("elm", TCP, [segment(1000 + ttl), segment(2000 + ttl, SYN)], ttl)
+    until(lambda: resets() == len(ttls), PATIENCE, "a reset for each stray packet")
+    assert between() == SEARCH * sum(ttl > 22 for ttl in ttls)
+
+
+def test_a_routing_loop_ends(site):
+    """The proxy does not translate an invalid packet, so the node sends it back to the router."""
+    site.kill()
+    end_hold(site, "elm")
+    lan.forward(site.net, "client")
+    site.steer("elm")
+    site.net.run("elm", "ip", "route", "add", VIPS[0], "via", lan.CLIENT4)
+    others, last = Counter(site.net, ["oak", "fir"], TO_SERVICE), Counter(site.net, ["client", "elm"], TO_SERVICE + " ip ttl 1")
+    site.send("elm", TCP, [segment(1000, RST, source="198.18.9.9")], 255, "198.18.9.9")
+    until(last, PATIENCE, "the end of the TTL")
+    assert others() == 2
+
+
+def test_a_flood_is_limited_and_spares_learned_flows(site):
+    learned = site.open_through("oak")
+    site.kill()
+    # With a low limit, the result does not depend on the speed of this machine.
+    saved, changes = re.subn(r"over 10000/second burst 10000", "over 1/hour burst 100", ruleset(site, "elm"))
+    assert changes == 2
+    site.net.run("elm", "nft", "-f", "-", stdin="flush ruleset\n" + saved)
+    site.steer("elm")
+    assert broken(learned) == 0
+    asked = Counter(site.net, ["fir"], TO_SERVICE)
+    site.send("elm", TCP, [segment(port) for port in range(1000, 1500)])
+    assert broken(learned + site.open_through("elm")) == 0
+    assert 0 < asked() < 100
+
+
+def test_icmp_errors_reach_the_pod(site):
+    v4, v6 = (client.getsockname()[1] for client, _ in site.open_through("oak", 1))
+    errors = Counter(site.net, ["pod-oak"], "meta l4proto { icmp, ipv6-icmp } @th,0,8 { 2, 3 }")
+    quoted = ip_packet(VIPS[0], lan.CLIENT4, TCP, segment(80, to_port=v4))
+    site.send("elm", socket.IPPROTO_ICMP, [with_checksum(struct.pack("!BBHI", 3, 4, 0, 1300) + quoted, 2)])
+    quoted = struct.pack("!IHBB", 6 << 28, 20, TCP, 64) + b"".join(socket.inet_pton(socket.AF_INET6, ip) for ip in (VIPS[1], lan.CLIENT6))
+    site.steer("elm")
+    with netns.InNamespace(site.net._name("client")), socket.socket(socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_ICMPV6) as s:
+        s.sendto(struct.pack("!BBHI", 2, 0, 0, 1300) + quoted + segment(80, to_port=v6), (VIPS[1], 0))
+    until(lambda: errors() == 2, PATIENCE, "both errors")
+
+
+def test_a_saved_ruleset_loads_and_expires(site):
+    connections, later = site.open_through("oak"), site.open_through("oak")
+    site.steer("elm")
+    assert broken(connections) == 0
+    for name in NODES:
+        saved = ruleset(site, name)
+        assert "kube-proxy" in tables_after_boot(saved)
+        site.net.run(name, "nft", "-f", "-", stdin="flush ruleset\n" + saved)
+        site.net.run(name, "nft", "-f", "-", stdin=saved)
+    assert broken(connections + later) == 0
+    site.net.run("elm", "nft", "flush", "ruleset")
+    site.add_proxy("elm")
+    until(lambda: ruleset(site, "elm").count("steellb_relay") == 2, PATIENCE, "new tables")
+    assert broken(connections) == 0
+
+    site.kill("elm")
+    saved = re.sub(r"expires \w+", "expires 10ms", ruleset(site, "elm"))
+    site.net.run("elm", "nft", "-f", "-", stdin="flush ruleset\n" + saved)
+    site.until_status("oak", lambda s: verified(s) == 2)
+    assert broken(connections) == len(connections)
+
+
+@pytest.mark.parametrize(("where", "family", "hook", "port"), [("lan", "bridge", "prerouting", "iifname elm"),
+                                                               ("elm", "inet", "output", "oifname eth0")])
+def test_a_filter_of_source_ips_keeps_it_off(idle, where, family, hook, port):
+    idle.net.run(where, "nft", "-f", "-", stdin=f"""table {family} guard {{
+        chain c {{
+            type filter hook {hook} priority 0
+            {port} meta l4proto tcp ip saddr != {{ {idle.at["elm"][0]}, {VIPS[0]} }} drop
+            {port} meta l4proto tcp ip6 saddr != {{ {idle.at["elm"][1]}, {VIPS[1]} }} drop
+        }}
+    }}""")
+    idle.start()
+    idle.until_status("oak", lambda s: "elm does not return test packets" in s.get("reason", "") and verified(s) == 2)
+    assert verified(idle.status("elm")) == 0
+    connections = idle.open_through("oak")
+    idle.steer("fir")
+    assert broken(connections) == 0
+    idle.steer("elm")
+    assert broken(connections) == len(connections)
+
+
+def test_status_says_why_it_is_off(idle):
+    idle.net.run("oak", "nft", "flush", "ruleset")
+    idle.net.run("elm", "ip", "link", "add", "kube-ipvs0", "type", "bridge")
+    idle.start("oak", "elm")
+    idle.start("fir", prefix=("setpriv", "--bounding-set=-net_admin"))
+    for name, reason in ("oak", "kube-proxy does not run here"), ("elm", "IPVS is not supported"), ("fir", "lacks the NET_ADMIN"):
+        idle.until_status(name, lambda s, reason=reason: reason in s.get("reason", ""))
+        assert reason in steellb("status", "--control-socket", idle.socket_path(name)).stdout
+        assert "steellb" not in ruleset(idle, name)
+    idle.add_proxy("oak")
+    idle.until_status("oak", lambda s: "does not forward connections in this subnet" in s.get("reason", ""))
