@@ -131,6 +131,7 @@ class Site(Wires):
     def kill(self, *names):
         for name in names or self.names:
             self.processes[name].kill()
+        for name in names or self.names:
             self.processes[name].wait()
 
 
