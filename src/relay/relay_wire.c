@@ -2,10 +2,10 @@
 #include "relay/relay_wire.h"
 
 #include "base/ip_wire.h"
+#include "net/attribute_wire.h"
 
 #include <errno.h>
 #include <linux/netfilter/nf_tables.h>
-#include <linux/netlink.h>
 #include <string.h>
 
 enum { MAGIC = 0x534c4246, WANTS_REPLY = 1 };
@@ -102,38 +102,16 @@ void relay_test_write(struct wr *w, struct ip to)
 
 /* --- replies of the kernel --- */
 
-/* Advances past the next attribute of that type, and returns its value; `bad` if there is none. */
-static struct rd next_attribute(struct rd *r, uint16_t type)
-{
-    while (r->left > 0) {
-        struct nlattr head;
-        struct rd value;
-
-        rd_copy(r, &head, sizeof(head));
-        if (head.nla_len < sizeof(head))
-            break;
-        value = rd_sub(r, head.nla_len - sizeof(head));
-        rd_skip(r, (4u - head.nla_len % 4u) % 4u);
-        if ((head.nla_type & NLA_TYPE_MASK) == type)
-            return value;
-    }
-    return (struct rd){.bad = true};
-}
-
-static struct rd attribute(struct rd r, uint16_t type)
-{
-    return next_attribute(&r, type);
-}
-
 size_t relay_echoes_read(struct relay_echo *ret, size_t room, struct rd r, enum ip_family family)
 {
-    struct rd list = attribute(r, NFTA_SET_ELEM_LIST_ELEMENTS);
+    struct rd list = attribute_find(r, NFTA_SET_ELEM_LIST_ELEMENTS);
+    struct attribute element;
     size_t count = 0;
 
-    while (list.left > 0 && count < room) {
-        const struct rd element = next_attribute(&list, NFTA_LIST_ELEM);
-        struct rd key = attribute(attribute(element, NFTA_SET_ELEM_KEY), NFTA_DATA_VALUE);
-        struct rd expires = attribute(element, NFTA_SET_ELEM_EXPIRATION);
+    while (count < room && attribute_next(&list, &element)) {
+        struct rd key =
+            attribute_find(attribute_find(element.value, NFTA_SET_ELEM_KEY), NFTA_DATA_VALUE);
+        struct rd expires = attribute_find(element.value, NFTA_SET_ELEM_EXPIRATION);
         struct relay_echo e = {.expires_ms = (uint32_t)rd_u64(&expires)};
 
         rd_copy(&key, e.host.mac, MAC_LEN);
@@ -147,7 +125,7 @@ size_t relay_echoes_read(struct relay_echo *ret, size_t room, struct rd r, enum 
 
 uint64_t relay_counter_read(struct rd r)
 {
-    struct rd packets = attribute(attribute(r, NFTA_OBJ_DATA), NFTA_COUNTER_PACKETS);
+    struct rd packets = attribute_find(attribute_find(r, NFTA_OBJ_DATA), NFTA_COUNTER_PACKETS);
 
     return rd_u64(&packets);
 }
