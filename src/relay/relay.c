@@ -19,6 +19,7 @@ enum { LINKS_MAX = 16 };
 #define FAST_ROUND_NS (50 * NS_PER_MS)  /* while a peer is unverified after a change... */
 #define HURRY_NS (1 * NS_PER_SEC)       /* ...for this long */
 #define HELLO_NS (2 * NS_PER_SEC)
+#define HELLO_COST_NS (10 * NS_PER_MS) /* speakers in other subnets never reply */
 #define SURVEY_NS (10 * NS_PER_SEC)
 #define UNNEEDED_NS (60 * NS_PER_SEC) /* a link loses its routes while it is down */
 #define GRACE_NS (5 * NS_PER_SEC)     /* relay_obstacle */
@@ -42,6 +43,7 @@ struct relay {
 
     bool needs_survey;
     struct mono surveyed, hello_at, hurry_until;
+    struct mono hellos_paid; /* no greeting starts before this */
     const char *other_proxy; /* why no link is used; NULL: none was found */
     char *obstacle;
     struct mono grace_until;
@@ -211,8 +213,10 @@ static void check_member(const struct membership_peer *m, void *arg)
         p->is_dead = m->state == PEER_DEAD;
     if (str_eq(m->node, o->node) || (p != NULL && p->is_verified) || (!m->alive && !m->is_kept_out))
         return;
-    if (c->greets && membership_interfaces(o->membership, m->node)->report.capabilities != 0)
+    if (c->greets && membership_interfaces(o->membership, m->node)->report.capabilities != 0) {
         send_hello(c->relay, c->link, m->node, true);
+        c->relay->hellos_paid = mono_add(c->relay->hellos_paid, HELLO_COST_NS);
+    }
     note_obstacle(c, m->node,
                   p == NULL ? " does not forward connections in this subnet"
                             : " does not return test packets; check for a switch or firewall "
@@ -222,14 +226,17 @@ static void check_member(const struct membership_peer *m, void *arg)
 /* Compares the members with the peers of each link. Returns the first obstacle, or NULL. */
 static char *take_census(struct relay *r, struct mono now)
 {
-    struct census c = {.relay = r, .greets = !mono_before(now, r->hello_at)};
+    struct census c = {
+        .relay = r, .greets = !mono_before(now, r->hello_at) && !mono_before(now, r->hellos_paid)};
 
     if (r->other_proxy != NULL)
         return xstrdup(r->other_proxy);
     if (r->link_count == 0)
         return xstrdup("this node has no route to a LoadBalancer IP");
-    if (c.greets)
+    if (c.greets) {
+        r->hellos_paid = now;
         r->hello_at = mono_add(now, mono_before(now, r->hurry_until) ? HURRY_NS / 4 : HELLO_NS);
+    }
     for (size_t i = 0; i < r->link_count; i++) {
         const char *reason = relay_link_obstacle(r->links[i]);
 
