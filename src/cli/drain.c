@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `steellb drain`: sets the annotation that drains a node (decide/decide_node.h). */
+#include "base/mono.h"
 #include "base/text.h"
 #include "cli/cli.h"
+#include "cli/drain_count.h"
 #include "cli/print.h"
 #include "cli/sync_api.h"
 #include "kube/kube_api.h"
@@ -21,7 +23,9 @@ static const char drain_help[] =
     "other node announces stays. Layer 2 is not affected.\n"
     "\n"
     "      --undo              end the drain: the node announces as before\n"
-    "      --force             also withdraw addresses that no other node announces\n" HELP_ACCESS
+    "      --force             also withdraw addresses that no other node announces\n"
+    "      --wait              wait until no TCP connection enters through the node; needs speaker.netAdmin\n"
+    "      --timeout=DURATION  how long --wait waits (10m)\n" HELP_ACCESS
     "  -n, --namespace=NS      ignored, as by kubectl for a Node\n"
     "  -o, --output=FORM       text or json (text)\n"
     "  -h, --help\n"
@@ -30,12 +34,14 @@ static const char drain_help[] =
     " of the Node to \"true\" or \"force\", or removes it. With\n"
     "`steellb run`, write it into the Node's manifest in the folder.\n"
     "\n"
-    "Exit status: 0 when the annotation is set, 1 when the API server refused, 2 when it was not reached.\n";
+    "Exit status: 0 when the annotation is set, 1 when the API server refused or --wait timed out,\n"
+    "2 when the server was not reached or --wait cannot count the connections.\n";
 
 struct drain_options {
     const char *node, *output;
     struct cluster_access access;
-    bool undo, force;
+    bool undo, force, waits;
+    int64_t timeout_ns;
 };
 
 /* --- the request --- */
@@ -53,10 +59,12 @@ static void print_success(const struct drain_options *o)
                o->node);
 }
 
-static void print_json(const struct drain_options *o, json_t *value)
+static void print_json(const struct drain_options *o, json_t *value, int connections)
 {
-    report_json_dump_take(stdout, json_pack("{s:s, s:i, s:s, s:O}", "kind", "Drain", "version", 1,
-                                            "node", o->node, "drain", value));
+    report_json_dump_take(stdout,
+                          json_pack("{s:s, s:i, s:s, s:O, s:o*}", "kind", "Drain", "version", 1,
+                                    "node", o->node, "drain", value, "connections",
+                                    connections >= 0 ? json_integer(connections) : NULL));
     fputs("\n", stdout);
 }
 
@@ -70,6 +78,37 @@ static int write_annotation(struct sync_api *api, const char *node, json_t *valu
     json_decref(written);
     json_decref(patch);
     return r;
+}
+
+/* Prints the result, with the connections that still depend on the node. Returns the exit status.
+ */
+static int report(struct sync_api *api, const struct drain_options *o, json_t *value)
+{
+    CLEANUP(err_done) struct err err = {0};
+    const bool is_json = str_eq(o->output, "json");
+    const struct drain_count_options how = {
+        .api = api,
+        .access = &o->access,
+        .node = o->node,
+        .wait_ns = o->waits ? o->timeout_ns : 0,
+        .progress = is_json ? stderr : stdout,
+    };
+    int left;
+
+    if (!is_json)
+        print_success(o);
+    left = o->undo ? -ENOTSUP : drain_count(&how, &err);
+    if (is_json)
+        print_json(o, value, left);
+    if (left < 0 && (o->waits || left != -ENOTSUP))
+        fprintf(stderr, "steellb drain: cannot count the connections of node %s: %s\n", o->node,
+                err_text(&err));
+    if (!o->waits || left == 0)
+        return CLI_OK;
+    if (left < 0)
+        return CLI_UNREADABLE;
+    fprintf(stderr, "steellb drain: timed out; node %s stays drained\n", o->node);
+    return CLI_FAULTS;
 }
 
 static int drain(const struct drain_options *o)
@@ -88,14 +127,12 @@ static int drain(const struct drain_options *o)
     r = write_annotation(api, o->node, value, &err);
     if (r < 0)
         fprintf(stderr, "steellb drain: node %s: %s\n", o->node, err_text(&err));
-    else if (str_eq(o->output, "json"))
-        print_json(o, value);
     else
-        print_success(o);
+        r = report(api, o, value);
     json_decref(value);
     if (r == -ENOENT || r == -ESTALE || r == -EACCES)
         return CLI_FAULTS;
-    return r < 0 ? CLI_UNREADABLE : CLI_OK;
+    return r < 0 ? CLI_UNREADABLE : r;
 }
 
 /* --- the command line --- */
@@ -110,15 +147,19 @@ static const char *problem_of(const struct drain_options *o, int operands)
         return "that is not a valid name of a node";
     if (!str_eq(o->output, "text") && !str_eq(o->output, "json"))
         return "-o must be text or json";
+    if (o->undo && o->waits)
+        return "--undo and --wait exclude each other";
     return o->undo && o->force ? "--undo and --force exclude each other" : NULL;
 }
 
 int cli_drain(int argc, char **argv)
 {
-    struct drain_options o = {.output = "text"};
+    struct drain_options o = {.output = "text", .timeout_ns = 600 * NS_PER_SEC};
     const struct flag flags[] = {
         {"undo", FLAG_BOOL, .value = &o.undo},
         {"force", FLAG_BOOL, .value = &o.force},
+        {"wait", FLAG_BOOL, .value = &o.waits},
+        {"timeout", FLAG_DURATION, .value = &o.timeout_ns},
         {"output,o", FLAG_STRING, .value = &o.output},
         CLUSTER_FLAGS(&o.access, &o.access.namespace),
         {"help,h", FLAG_HELP, .help = drain_help},

@@ -24,6 +24,7 @@ lib_cli_cluster = static_library('cli_cluster',
   files(
     'complete.c',
     'drain.c',
+    'drain_count.c',
     'explain_ask.c',
     'input_cluster.c',
     'libraries.c',

@@ -4,6 +4,7 @@
 #include "net/attribute_wire.h"
 
 #include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
 struct ip flow_read_ip(struct rd *r, enum ip_family family)
@@ -28,7 +29,7 @@ static bool read_address(struct ip *ret, struct rd tuple, uint16_t type_v4, uint
 
 bool flow_decode(struct flow *ret, struct rd payload)
 {
-    struct rd original, protocol, port, status;
+    struct rd original, protocol, port, status, state;
     struct flow f = {0};
 
     rd_skip(&payload, sizeof(struct nfgenmsg));
@@ -36,9 +37,13 @@ bool flow_decode(struct flow *ret, struct rd payload)
     protocol = attribute_find(attribute_find(original, CTA_TUPLE_PROTO), CTA_PROTO_NUM);
     port = attribute_find(attribute_find(original, CTA_TUPLE_PROTO), CTA_PROTO_DST_PORT);
     status = attribute_find(payload, CTA_STATUS);
+    state =
+        attribute_find(attribute_find(attribute_find(payload, CTA_PROTOINFO), CTA_PROTOINFO_TCP),
+                       CTA_PROTOINFO_TCP_STATE);
     f.path.protocol = rd_u8(&protocol);
     f.path.port = rd_u16(&port);
     f.is_answered = (rd_u32(&status) & IPS_SEEN_REPLY) != 0;
+    f.is_established = f.is_answered && rd_u8(&state) == TCP_CONNTRACK_ESTABLISHED;
     if (!rd_done(&protocol) || !rd_done(&port) || !rd_done(&status) ||
         !read_address(&f.path.ip, original, CTA_IP_V4_DST, CTA_IP_V6_DST) ||
         !read_address(&f.path.endpoint, attribute_find(payload, CTA_TUPLE_REPLY), CTA_IP_V4_SRC,

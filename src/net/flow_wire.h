@@ -16,6 +16,7 @@ struct flow_path {
 struct flow {
     struct flow_path path;
     bool is_answered;
+    bool is_established; /* a TCP connection that neither side has closed */
 };
 
 /* `payload` follows the netlink header. Returns false if it is malformed or has no ports. */

@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/timer.h"
+#include "net/flow_list.h"
 #include "net/nft.h"
 #include "net/worker.h"
 
@@ -19,7 +20,7 @@
 /* A UDP flow may have state in its Pod, as with QUIC. A node that is briefly silent keeps it. */
 #define UDP_DELAY_NS (2 * NS_PER_SEC)
 
-enum { DUMP_ROOM = 32768, DUE_MAX = 20000 /* paths of one sweep */ };
+enum { DUE_MAX = 20000 /* paths of one sweep */ };
 
 struct key {
     uint8_t bytes[2 * 16 + 4];
@@ -61,7 +62,7 @@ static void paths_done(struct map *paths)
 
 struct sweep {
     const struct map *paths;
-    struct mnl_socket *lister, *deleter;
+    struct mnl_socket *deleter;
 };
 
 /* The entry itself is the request: it has the tuple, the zone, and an ID that protects a successor.
@@ -91,38 +92,15 @@ static int on_entry(const struct nlmsghdr *entry, void *arg)
     return MNL_CB_OK;
 }
 
-/* The kernel queues each part of the list while the previous one is read. */
-static int list_entries(struct sweep *w)
-{
-    CLEANUP(xfreep) void *bytes = xcalloc(1, DUMP_ROOM);
-    struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
-    int r = MNL_CB_OK;
-
-    request->nlmsg_type = NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET;
-    request->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
-    mnl_nlmsg_put_extra_header(request, sizeof(struct nfgenmsg)); /* zeroed: both families */
-    if (mnl_socket_sendto(w->lister, request, request->nlmsg_len) < 0)
-        return -errno;
-    while (r == MNL_CB_OK) {
-        const ssize_t n = mnl_socket_recvfrom(w->lister, bytes, DUMP_ROOM);
-
-        r = n < 0 ? MNL_CB_ERROR : mnl_cb_run(bytes, (size_t)n, 0, 0, on_entry, w);
-    }
-    return r == MNL_CB_ERROR ? -errno : 0;
-}
-
 static void sweep(void *arg)
 {
     struct stale_flows *s = arg;
     struct sweep w = {
         .paths = &s->due,
-        .lister = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK),
         .deleter = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK),
     };
 
-    s->result = w.lister != NULL && w.deleter != NULL ? list_entries(&w) : -errno;
-    if (w.lister != NULL)
-        mnl_socket_close(w.lister);
+    s->result = w.deleter != NULL ? flow_list(on_entry, &w) : -errno;
     if (w.deleter != NULL)
         mnl_socket_close(w.deleter);
 }

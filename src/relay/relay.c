@@ -389,6 +389,12 @@ const struct relay_link *relay_link_at(const struct relay *r, size_t i)
     return i < r->link_count ? r->links[i] : NULL;
 }
 
+bool relay_has_address(const struct relay *r, struct ip ip)
+{
+    return r->addresses.count > 0 &&
+           bsearch(&ip, r->addresses.items, r->addresses.count, sizeof(ip), ip_cmp_ptr) != NULL;
+}
+
 int relay_new(struct relay **ret, const struct relay_options *options, struct err *err)
 {
     const int fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);

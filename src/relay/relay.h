@@ -49,3 +49,4 @@ bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len);
  */
 const char *relay_obstacle(const struct relay *r);
 const struct relay_link *relay_link_at(const struct relay *r, size_t i); /* NULL after the last */
+bool relay_has_address(const struct relay *r, struct ip ip);             /* of a Service */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "status/relay_status.h"
 
+#include "net/flow_list.h"
+#include "net/flow_wire.h"
 #include "relay/relay.h"
 
 static const char *family_of(const struct relay_link *l)
@@ -26,6 +28,32 @@ static json_t *link_status(const struct relay_link *l)
                      "reason", relay_link_obstacle(l), "peers", peers, "packets", packets);
 }
 
+struct tally {
+    const struct relay *relay;
+    json_int_t count;
+};
+
+static int count_entry(const struct nlmsghdr *entry, void *arg)
+{
+    struct tally *t = arg;
+    struct flow f;
+
+    if (flow_decode(&f, rd_from(mnl_nlmsg_get_payload(entry), mnl_nlmsg_get_payload_len(entry))) &&
+        f.is_established && relay_has_address(t->relay, f.path.ip))
+        t->count++;
+    return MNL_CB_OK;
+}
+
+/* The connections that have entered through this node; NULL where conntrack may not have them. */
+static json_t *count_connections(const struct relay *r)
+{
+    struct tally t = {.relay = r};
+
+    if (r == NULL || relay_link_at(r, 0) == NULL || !relay_link_at(r, 0)->has_proxy)
+        return NULL;
+    return flow_list(count_entry, &t) == 0 ? json_integer(t.count) : NULL;
+}
+
 json_t *relay_status(const struct announcer *a)
 {
     const char *reason = announcer_forwarding_obstacle(a);
@@ -34,8 +62,8 @@ json_t *relay_status(const struct announcer *a)
 
     for (size_t i = 0; r != NULL && relay_link_at(r, i) != NULL; i++)
         json_array_append_new(links, link_status(relay_link_at(r, i)));
-    return json_pack("{s:b, s:s*, s:o}", "active", reason == NULL, "reason", reason, "links",
-                     links);
+    return json_pack("{s:b, s:s*, s:o, s:o*}", "active", reason == NULL, "reason", reason, "links",
+                     links, "connections", announcer_is_draining(a) ? count_connections(r) : NULL);
 }
 
 static void emit_active(struct exposition *x, unsigned which, const void *owner)

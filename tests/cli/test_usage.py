@@ -200,6 +200,7 @@ def test_the_reader_may_go_away(binary, write):
     ([], "which node?"),
     (["n1", "n2"], "one node at a time"),
     (["N1"], "that is not a valid name of a node"),
+    (["n1", "--undo", "--wait"], "--undo and --wait exclude each other"),
     (["n1", "--undo", "--force"], "--undo and --force exclude each other"),
 ])
 def test_drain_is_used_wrongly(steellb, words, says):

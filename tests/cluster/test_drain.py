@@ -67,6 +67,12 @@ def test_finds_the_server_as_kubectl_does(plane, admin, tmp_path, where):
     assert r.returncode == 0 and annotations(admin) == {**OTHERS, KEY: "true"}, r
 
 
+def test_wait_needs_connection_forwarding(plane, admin):
+    r = drain(NODE, "--wait", kubeconfig=plane.kubeconfig("admin"))
+    assert r.returncode == 2 and "speaker.netAdmin" in r.stderr, r
+    assert annotations(admin)[KEY] == "true"
+
+
 def test_unknown_node(plane):
     r = drain("nobody", kubeconfig=plane.kubeconfig("admin"))
     assert (r.returncode, r.stdout) == (1, "")

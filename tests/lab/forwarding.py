@@ -106,9 +106,10 @@ class Site(Wires):
         api.put("nodes", *map(node, names))
         api.put("ipaddresspools", pool("home", "198.18.64.0/18", VIPS[1] + "/128"))
         api.put("l2advertisements", l2_advertisement())
-        api.put("pods", *({"apiVersion": "v1", "kind": "Pod", "spec": {"nodeName": name}, "status": {"podIP": at[0], "phase": "Running"},
-                           "metadata": {"name": f"speaker-{name}", "namespace": NAMESPACE, "labels": {"component": "speaker"}}}
-                          for name, at in self.at.items()))
+        api.put("pods", *({"apiVersion": "v1", "kind": "Pod", "status": {"podIP": at[0], "phase": "Running"},
+                           "spec": {"nodeName": name, "containers": [{"name": "speaker", "args": ["--forward-connections"]}]},
+                           "metadata": {"name": f"speaker-{name}", "namespace": NAMESPACE,
+                                        "labels": {"app": "metallb", "component": "speaker"}}} for name, at in self.at.items()))
         api.put("services", {**service("web", ports=[{"port": 80}]), "status": {"loadBalancer": {"ingress": [{"ip": ip} for ip in VIPS]}}})
         api.put("endpointslices", endpoints("web", list(names)))
         for name in names:

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """--forward-connections, with a few rules in place of kube-proxy. tests/cluster/test_open_connections.py has the real one."""
+import json
 import re
 import socket
 import struct
+import subprocess
 import time
 
 import pytest
 
 from lab import lan, netns
-from lab.folder import NODES, PATIENCE, ask, steellb
+from lab.folder import NODES, PATIENCE, ask, binary, node, steellb
 from lab.forwarding import RST, SYN, VIPS, Counter, Site, broken, ip_packet, segment, verified, with_checksum
 from lab.netns import until
 from lab.saved_rules import tables_after_boot
@@ -227,3 +229,25 @@ def test_status_says_why_it_is_off(idle):
         assert "steellb" not in ruleset(idle, name)
     idle.add_proxy("oak")
     idle.until_status("oak", lambda s: "does not forward connections in this subnet" in s.get("reason", ""))
+
+
+def test_drain_waits_for_the_connections_of_the_node(site, tmp_path):
+    def drain(*flags):
+        return site.net.popen("client", binary(), "drain", "oak", "--kubeconfig", f"{site.net.folder}/kubeconfig", *flags,
+                              env={**netns.ENV, "PATH": f"{tmp_path}:{netns.ENV['PATH']}"}, stdout=subprocess.PIPE, text=True)
+    (tmp_path / "kubectl").write_text(f"#!/bin/sh\nexec {binary()} status -o json --control-socket {site.socket_path('oak')}\n")
+    (tmp_path / "kubectl").chmod(0o755)
+    connections = site.open_through("oak", 2)
+    site.open_through("elm")
+    drained = node("oak")
+    drained["metadata"]["annotations"] = {"steellb.io/drain": "true"}
+    site.api.put("nodes", drained)
+    for flags, status in ((), 0), (("--wait", "--timeout=1ms"), 1):
+        with drain("-o", "json", *flags) as command:
+            assert (json.load(command.stdout)["connections"], command.wait()) == (4, status)
+    with drain("--wait", "--timeout=30s") as command:
+        assert "is being drained" in command.stdout.readline()
+        assert command.stdout.readline() == "open connections through node oak: 4\n"
+        for client, _ in connections:
+            client.close()
+        assert command.stdout.read().endswith(": 0\n") and command.wait() == 0

@@ -28,6 +28,10 @@ def test_a_node_dies(lab):
               "the report of the speaker", step=0.5)
         until(lambda: "open TCP connections survive" in lab.kubectl("steellb", "explain", "web"), PATIENCE, "forwarding", step=0.5)
         dead = owner()
+        try:
+            assert f"open connections through node {dead}: " in lab.kubectl("steellb", "drain", dead)
+        finally:
+            lab.kubectl("steellb", "drain", dead, "--undo")
         lab.net.run("lan", "ip", "link", "set", dead, "down")
         try:
             until(lambda: owner() not in (dead, None), PATIENCE, "the gratuitous frame of the successor")
