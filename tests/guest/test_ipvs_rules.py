@@ -33,7 +33,8 @@ def test_connections_avoid_a_dead_node(net):
             for name, ip in ADDRESSES.items()))
         pair.put({"web": ADDRESSES["web"]})
         pair.put({"sticky": ADDRESSES["sticky"]}, sessionAffinity="ClientIP")
-        pair.start(*RULES, "--fast-detect=500msx4")
+        pair.start(*RULES, "--forward-connections", "--fast-detect=500msx4")
+        pair.until_status(lambda s: "IPVS is not supported" in s["connectionForwarding"]["reason"], "forwarding stays off")
         pair.kill_elm()
         pair.until_status(lambda s: s["rules"]["divertedPorts"] == 2, "the diversion")
         with InNamespace(net._name("pod")):

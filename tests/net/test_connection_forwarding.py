@@ -54,9 +54,8 @@ def test_a_move_resets_connections_without_the_flag(idle):
     assert "steellb" not in ruleset(idle, "elm")
 
 
-@pytest.mark.parametrize("loose", [0, 1])
-def test_connections_survive_several_moves(site, loose):
-    for name in NODES:
+def test_connections_survive_several_moves(site):
+    for name, loose in zip(NODES, (0, 1, 0), strict=True):
         site.net.run(name, "sysctl", "-qw", f"net.netfilter.nf_conntrack_tcp_loose={loose}", "net.ipv4.conf.all.rp_filter=1")
     quiet = site.open_through("oak")
     busy = [c for name in NODES for c in site.open_through(name)]

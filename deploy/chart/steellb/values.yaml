@@ -192,8 +192,8 @@ speaker:
   # [steellb] Let replies leave the way their requests came, for BGPPeers with the annotation steellb.io/return. The speaker gets the
   # capability NET_ADMIN for that.
   returnPath: false
-  # [steellb] Give the speaker the capability NET_ADMIN, for one table of nftables: new connections avoid the endpoints of a dead node,
-  # announced addresses answer ping, and their other ports are refused.
+  # [steellb] Give the speaker the capability NET_ADMIN. Open TCP connections then survive a move to another node, new connections avoid
+  # the endpoints of a dead node, announced addresses answer ping, and their other ports are refused.
   netAdmin: false
   # [steellb] How long a drained node announces its routes as the least preferred before it withdraws them; empty: 30s.
   drainDelay: ""
