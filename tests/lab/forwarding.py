@@ -126,7 +126,7 @@ class Site(Wires):
             self.processes[name] = self.net.popen(
                 name, *prefix, binary(), "speaker", "--kubeconfig", f"{self.net.folder}/kubeconfig", "--namespace", NAMESPACE,
                 "--node-name", name, "--control-socket=" + self.socket_path(name), "--ml-bindaddr", self.at[name][0], "--ml-labels",
-                "component=speaker", "--port=0", "--probe-interval=0", "--log-level=warn", *flags, stdin=subprocess.DEVNULL, env=ENV)
+                "component=speaker", "--port=9120", "--probe-interval=0", "--log-level=warn", *flags, stdin=subprocess.DEVNULL, env=ENV)
             self.stack.callback(self.processes[name].kill)
 
     def kill(self, *names):

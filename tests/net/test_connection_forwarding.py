@@ -22,7 +22,7 @@ TO_SERVICE = f"ip daddr {VIPS[0]}"
 
 @pytest.fixture
 def idle(net):
-    if reason := netns.missing(("ip", "nft")):
+    if reason := netns.missing(("ip", "nft", "curl")):
         pytest.skip(reason)
     with Site(net, NODES) as made:
         yield made
@@ -67,6 +67,9 @@ def test_connections_survive_several_moves(site):
     assert broken(busy) == 0
     assert questions() == 0, "a learned flow takes one hop"
     site.until_status("elm", lambda s: all(link["packets"]["forwarded"] > 0 for link in s["links"]))
+    metrics = site.net.run("elm", "curl", "-sk", "-H", "Authorization: Bearer any", "https://127.0.0.1:9120/metrics")
+    assert "\nsteellb_forwarding_active 1\n" in metrics
+    assert re.search(r'steellb_forwarding_packets_total{family="IPv6",interface="eth0",result="forwarded"} [1-9]', metrics)
 
 
 def test_forwarding_outlives_the_speakers(site):
