@@ -150,6 +150,12 @@ def test_fast_detect(value, flags):
     assert ("SYS_NICE" in made["securityContext"]["capabilities"]["add"]) == (value == "1sx2")
 
 
+@pytest.mark.parametrize("speaker, is_on", [
+    ({}, False), ({"netAdmin": True}, True), ({"netAdmin": True, "forwardConnections": False}, False)])
+def test_connection_forwarding(speaker, is_on):
+    assert ("--forward-connections" in container(one(chart(OURS, {"speaker": speaker}), "DaemonSet"))["args"]) == is_on
+
+
 # --- permissions ---
 
 # What the controller may do beyond MetalLB's: place, group, resource, verbs, name.

@@ -195,6 +195,8 @@ speaker:
   # [steellb] Give the speaker the capability NET_ADMIN. Open TCP connections then survive a move to another node, new connections avoid
   # the endpoints of a dead node, announced addresses answer ping, and their other ports are refused.
   netAdmin: false
+  # [steellb] Set it to false to use netAdmin without connection forwarding.
+  forwardConnections: true
   # [steellb] How long a drained node announces its routes as the least preferred before it withdraws them; empty: 30s.
   drainDelay: ""
   # [steellb] How often to ask whether addresses that other nodes announce answer; "0": never; empty: 30s.

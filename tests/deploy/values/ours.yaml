@@ -8,6 +8,7 @@ speaker:
   bgpListenPort: 179
   returnPath: true
   netAdmin: true
+  forwardConnections: false
   drainDelay: 1m
   waitForProxy: 5s
   sharePathMTU: true

@@ -83,6 +83,8 @@ spec:
             {{- if $own.netAdmin }}
             - --answer-ping
             - --avoid-dead-nodes
+            {{- end }}
+            {{- if and $own.netAdmin (ne (toString $own.forwardConnections) "false") }}
             - --forward-connections
             {{- end }}
             {{- if or $own.drainDelay (eq (toString $own.drainDelay) "0") }}

@@ -154,6 +154,7 @@ exports:
       bgpListenPort: 0
       returnPath: false
       netAdmin: false
+      forwardConnections: true
       drainDelay: ""
       probeInterval: ""
       waitForProxy: ""
