@@ -353,6 +353,7 @@ static void put_arriving(struct writer *w)
             netlink_write_ip(test_source, relay_test_source(w->t->family)));
     load_source(w, KEY);
     look_up(w, IS_IN, "addresses");
+    nft_put_is_to_port(rule(w), IPPROTO_TCP, RELAY_TEST_PORT); /* a real host may have that IP */
     if_ct(w, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
     go(w, NFT_GOTO, "test");
 

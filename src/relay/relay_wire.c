@@ -9,7 +9,7 @@
 #include <string.h>
 
 enum { MAGIC = 0x534c4246, WANTS_REPLY = 1 };
-enum { PROTOCOL_TCP = 6, IP_LEN = 20, TCP_LEN = 20, TCP_RST = 4, DISCARD_PORT = 9 };
+enum { PROTOCOL_TCP = 6, IP_LEN = 20, TCP_LEN = 20, TCP_RST = 4 };
 
 void relay_hello_write(struct wr *w, const struct relay_hello *h)
 {
@@ -89,8 +89,8 @@ void relay_test_write(struct wr *w, struct ip to)
     wr_ip(w, to);
     if (to.family == IP_V4)
         wr_fill16(w, checksum, sum_to_checksum(sum_since(w, start)));
-    wr_u16(w, DISCARD_PORT);
-    wr_u16(w, DISCARD_PORT);
+    wr_u16(w, RELAY_TEST_PORT);
+    wr_u16(w, RELAY_TEST_PORT);
     wr_zeros(w, 8); /* sequence and acknowledgment numbers */
     wr_u8(w, (TCP_LEN / 4) << 4);
     wr_u8(w, TCP_RST);

@@ -31,6 +31,7 @@ enum relay_ttl {
 };
 
 enum { RELAY_NAME_SIZE = 256, RELAY_HELLO_MAX = 32 + RELAY_NAME_SIZE, RELAY_TEST_MAX = 60 };
+enum { RELAY_TEST_PORT = 9 }; /* discard */
 
 /* A node on one link. */
 struct relay_host {
