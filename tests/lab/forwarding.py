@@ -69,7 +69,7 @@ class Wires:
     def status(self, name):
         try:
             return ask(self.socket_path(name))["connectionForwarding"]
-        except OSError:
+        except (OSError, ValueError):  # it is starting
             return {"active": False, "links": []}
 
     def until_status(self, name, check):

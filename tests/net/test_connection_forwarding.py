@@ -39,9 +39,24 @@ def ruleset(site, name):
     return site.net.run(name, "nft", "list", "ruleset")
 
 
-def end_hold(site, name):
-    """Saves the wait for its end. The speaker must not run."""
-    site.net.run(name, "nft", "flush", "set", "ip", re.search(r"steellb_relay_\w+", ruleset(site, name))[0], "hold")
+@pytest.fixture(scope="module")
+def without_speakers():
+    if reason := netns.missing(("ip", "nft")):
+        pytest.skip(reason)
+    with netns.Net() as net, Site(net, NODES) as made:
+        made.start()
+        made.until_active()
+        made.kill()
+        yield made, {name: re.sub(r"elements = { tcp .*", "", ruleset(made, name)) for name in NODES}
+
+
+@pytest.fixture
+def rules(without_speakers):
+    """A shared site that has only the rules of its speakers, without a hold."""
+    made, saved = without_speakers
+    for name in NODES:
+        made.net.run(name, "nft", "-f", "-", stdin="flush ruleset\n" + saved[name])
+    return made
 
 
 def test_a_move_resets_connections_without_the_flag(idle):
@@ -106,74 +121,75 @@ def test_a_silent_node_keeps_its_connections_and_a_dead_one_does_not(site):
     assert broken(at_fir) == 0
 
 
-def test_a_connection_that_its_node_has_lost_is_reset(site):
-    connections = site.open_through("oak")
-    site.steer("elm")
+def test_a_connection_that_its_node_has_lost_is_reset(rules):
+    connections = rules.open_through("oak")
+    rules.steer("elm")
     assert broken(connections[::2]) == 0
     # In another zone, conntrack finds none of its entries.
-    site.net.run("oak", "nft", "add table inet z; add chain inet z c { type filter hook prerouting priority raw; }; "
+    rules.net.run("oak", "nft", "add table inet z; add chain inet z c { type filter hook prerouting priority raw; }; "
                  "add rule inet z c tcp dport 80 ct zone set 1")
     assert broken(connections) == len(connections)
 
 
-def test_an_invalid_packet_does_not_end_a_forwarded_connection(site):
-    connections = site.open_through("oak", 1)
-    site.steer("elm")
+def test_an_invalid_packet_does_not_end_a_forwarded_connection(rules):
+    connections = rules.open_through("oak", 1)
+    rules.steer("elm")
     assert broken(connections) == 0
-    denials = Counter(site.net, ["elm"], TO_SERVICE + " ip ttl 18-20")
-    site.send("elm", TCP, [segment(connections[0][0].getsockname()[1], flags=0)])
+    denials = Counter(rules.net, ["elm"], TO_SERVICE + " ip ttl 18-20")
+    rules.send("elm", TCP, [segment(connections[0][0].getsockname()[1], flags=0)])
     assert broken(connections) == 0
     assert denials() == 0
 
 
-def test_no_ttl_causes_more_than_one_search(site):
-    site.kill()
-    end_hold(site, "elm")
-    between = Counter(site.net, NODES, f"{TO_SERVICE} ether saddr != {site.net.mac('client', 'eth0')}")
-    resets = Counter(site.net, ["client"], "tcp sport 80 tcp flags rst")
+def test_no_ttl_causes_more_than_one_search(rules):
+    between = Counter(rules.net, NODES, f"{TO_SERVICE} ether saddr != {rules.net.mac('client', 'eth0')}")
+    resets = Counter(rules.net, ["client"], "tcp sport 80 tcp flags rst")
     ttls = (*range(10, 26), 64, 128, 255)
     for ttl in ttls:
-        site.send("elm", TCP, [segment(1000 + ttl), segment(2000 + ttl, SYN)], ttl)
+        rules.send("elm", TCP, [segment(1000 + ttl), segment(2000 + ttl, SYN)], ttl)
     until(lambda: resets() == len(ttls), PATIENCE, "a reset for each stray packet")
     assert between() == SEARCH * sum(ttl > 22 for ttl in ttls)
 
 
-def test_a_routing_loop_ends(site):
+def test_a_client_may_have_the_source_ip_of_the_tests(rules):
+    asked = Counter(rules.net, ["oak", "fir"], TO_SERVICE + " ip ttl 16")
+    rules.send("elm", TCP, [segment(1000, RST, source="203.0.113.253")], source="203.0.113.253")
+    until(lambda: asked() == 2, PATIENCE, "a search")
+
+
+def test_a_routing_loop_ends(rules):
     """The proxy does not translate an invalid packet, so the node sends it back to the router."""
-    site.kill()
-    end_hold(site, "elm")
-    lan.forward(site.net, "client")
-    site.steer("elm")
-    site.net.run("elm", "ip", "route", "add", VIPS[0], "via", lan.CLIENT4)
-    others, last = Counter(site.net, ["oak", "fir"], TO_SERVICE), Counter(site.net, ["client", "elm"], TO_SERVICE + " ip ttl 1")
-    site.send("elm", TCP, [segment(1000, RST, source="198.18.9.9")], 255, "198.18.9.9")
+    lan.forward(rules.net, "client")
+    rules.steer("elm")
+    rules.net.run("elm", "ip", "route", "add", VIPS[0], "via", lan.CLIENT4)
+    others, last = Counter(rules.net, ["oak", "fir"], TO_SERVICE), Counter(rules.net, ["client", "elm"], TO_SERVICE + " ip ttl 1")
+    rules.send("elm", TCP, [segment(1000, RST, source="198.18.9.9")], 255, "198.18.9.9")
     until(last, PATIENCE, "the end of the TTL")
     assert others() == 2
 
 
-def test_a_flood_is_limited_and_spares_learned_flows(site):
-    learned = site.open_through("oak")
-    site.kill()
+def test_a_flood_is_limited_and_spares_learned_flows(rules):
+    learned = rules.open_through("oak")
     # With a low limit, the result does not depend on the speed of this machine.
-    saved, changes = re.subn(r"over 10000/second burst 10000", "over 1/hour burst 100", ruleset(site, "elm"))
+    saved, changes = re.subn(r"over 10000/second burst 10000", "over 1/hour burst 100", ruleset(rules, "elm"))
     assert changes == 2
-    site.net.run("elm", "nft", "-f", "-", stdin="flush ruleset\n" + saved)
-    site.steer("elm")
+    rules.net.run("elm", "nft", "-f", "-", stdin="flush ruleset\n" + saved)
+    rules.steer("elm")
     assert broken(learned) == 0
-    asked = Counter(site.net, ["fir"], TO_SERVICE)
-    site.send("elm", TCP, [segment(port) for port in range(1000, 1500)])
-    assert broken(learned + site.open_through("elm")) == 0
+    asked = Counter(rules.net, ["fir"], TO_SERVICE)
+    rules.send("elm", TCP, [segment(port) for port in range(3000, 3500)])
+    assert broken(learned + rules.open_through("elm")) == 0
     assert 0 < asked() < 100
 
 
-def test_icmp_errors_reach_the_pod(site):
-    v4, v6 = (client.getsockname()[1] for client, _ in site.open_through("oak", 1))
-    errors = Counter(site.net, ["pod-oak"], "meta l4proto { icmp, ipv6-icmp } @th,0,8 { 2, 3 }")
+def test_icmp_errors_reach_the_pod(rules):
+    v4, v6 = (client.getsockname()[1] for client, _ in rules.open_through("oak", 1))
+    errors = Counter(rules.net, ["pod-oak"], "meta l4proto { icmp, ipv6-icmp } @th,0,8 { 2, 3 }")
     quoted = ip_packet(VIPS[0], lan.CLIENT4, TCP, segment(80, to_port=v4))
-    site.send("elm", socket.IPPROTO_ICMP, [with_checksum(struct.pack("!BBHI", 3, 4, 0, 1300) + quoted, 2)])
+    rules.send("elm", socket.IPPROTO_ICMP, [with_checksum(struct.pack("!BBHI", 3, 4, 0, 1300) + quoted, 2)])
     quoted = struct.pack("!IHBB", 6 << 28, 20, TCP, 64) + b"".join(socket.inet_pton(socket.AF_INET6, ip) for ip in (VIPS[1], lan.CLIENT6))
-    site.steer("elm")
-    with netns.InNamespace(site.net._name("client")), socket.socket(socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_ICMPV6) as s:
+    rules.steer("elm")
+    with netns.InNamespace(rules.net._name("client")), socket.socket(socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_ICMPV6) as s:
         s.sendto(struct.pack("!BBHI", 2, 0, 0, 1300) + quoted + segment(80, to_port=v6), (VIPS[1], 0))
     until(lambda: errors() == 2, PATIENCE, "both errors")
 
@@ -200,16 +216,16 @@ def test_a_saved_ruleset_loads_and_expires(site):
     assert broken(connections) == len(connections)
 
 
-@pytest.mark.parametrize(("where", "family", "hook", "port"), [("lan", "bridge", "prerouting", "iifname elm"),
-                                                               ("elm", "inet", "output", "oifname eth0")])
-def test_a_filter_of_source_ips_keeps_it_off(idle, where, family, hook, port):
-    idle.net.run(where, "nft", "-f", "-", stdin=f"""table {family} guard {{
-        chain c {{
-            type filter hook {hook} priority 0
-            {port} meta l4proto tcp ip saddr != {{ {idle.at["elm"][0]}, {VIPS[0]} }} drop
-            {port} meta l4proto tcp ip6 saddr != {{ {idle.at["elm"][1]}, {VIPS[1]} }} drop
-        }}
-    }}""")
+def test_a_filter_of_source_ips_keeps_it_off(idle):
+    """The switch filters IPv4, and the node's own firewall filters IPv6."""
+    for i, (where, family, hook, match) in enumerate((("lan", "bridge", "prerouting", "iifname elm ip"),
+                                                      ("elm", "inet", "output", "oifname eth0 ip6"))):
+        idle.net.run(where, "nft", "-f", "-", stdin=f"""table {family} guard {{
+            chain c {{
+                type filter hook {hook} priority 0
+                {match} saddr != {{ {idle.at["elm"][i]}, {VIPS[i]} }} meta l4proto tcp drop
+            }}
+        }}""")
     idle.start()
     idle.until_status("oak", lambda s: "elm does not return test packets" in s.get("reason", "") and verified(s) == 2)
     assert verified(idle.status("elm")) == 0
