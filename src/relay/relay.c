@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 enum { LINKS_MAX = 16 };
+enum { SEND_BUFFER = LINKS_MAX * RELAY_PEERS_MAX * RELAY_TEST_MAX }; /* the tests of one round */
 
 #define START_WAIT_NS (500 * NS_PER_MS) /* for each of two rounds */
 #define FAST_ROUND_NS (50 * NS_PER_MS)  /* while a peer is unverified after a change... */
@@ -220,7 +221,7 @@ static void check_member(const struct membership_peer *m, void *arg)
     note_obstacle(c, m->node,
                   p == NULL ? " does not forward connections in this subnet"
                             : " does not return test packets; check for a switch or firewall "
-                              "that filters source IPs");
+                              "that filters source IPs, and for a smaller MTU");
 }
 
 /* Compares the members with the peers of each link. Returns the first obstacle, or NULL. */
@@ -403,6 +404,8 @@ int relay_new(struct relay **ret, const struct relay_options *options, struct er
 
     if (fd < 0)
         return err_set(err, -errno, "--forward-connections needs NET_RAW: %s", strerror(errno));
+    /* It fails only without NET_ADMIN, and then no tests are sent. */
+    (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &(int){SEND_BUFFER}, sizeof(int));
     r = xcalloc(1, sizeof(*r));
     r->options = *options;
     r->packet_fd = fd;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "relay/relay_socket.h"
 
+#include "base/fd.h"
 #include "base/mem.h"
 #include "net/legacy_filter.h"
 
@@ -108,6 +109,31 @@ static void read_table(struct mnl_socket *nl, struct relay_round *round)
     }
 }
 
+/* A peer with a smaller MTU must fail the test, or searches with full-size packets would end there.
+ * The route has the MTU that counts, since a router advertisement can lower that of the interface.
+ */
+static size_t test_size(struct ip peer)
+{
+    const bool is_v4 = peer.family == IP_V4;
+    CLEANUP(fd_closep) int fd = socket(is_v4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    union {
+        struct sockaddr any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+    } to = {.v6 = {.sin6_family = AF_INET6}};
+    int mtu = 0;
+
+    if (is_v4)
+        to.v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(ip_to_v4(peer))}};
+    else
+        ip_to_v6(peer, to.v6.sin6_addr.s6_addr);
+    if (fd < 0 || connect(fd, &to.any, sizeof(to)) < 0 ||
+        getsockopt(fd, is_v4 ? IPPROTO_IP : IPPROTO_IPV6, is_v4 ? IP_MTU : IPV6_MTU, &mtu,
+                   &(socklen_t){sizeof(mtu)}) < 0)
+        return RELAY_TEST_MAX;
+    return mtu >= RELAY_TEST_MIN && mtu < RELAY_TEST_MAX ? (size_t)mtu : RELAY_TEST_MAX;
+}
+
 /* A packet that cannot be sent is a failed test. */
 static void send_test(int fd, uint32_t ifindex, const struct relay_host *peer)
 {
@@ -121,7 +147,7 @@ static void send_test(int fd, uint32_t ifindex, const struct relay_host *peer)
     };
 
     memcpy(to.sll_addr, peer->mac, MAC_LEN);
-    relay_test_write(&w, peer->ip);
+    relay_test_write(&w, peer->ip, test_size(peer->ip));
     (void)sendto(fd, bytes, w.len, 0, (const struct sockaddr *)&to, sizeof(to));
 }
 

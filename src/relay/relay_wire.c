@@ -9,7 +9,7 @@
 #include <string.h>
 
 enum { MAGIC = 0x534c4246, WANTS_REPLY = 1 };
-enum { PROTOCOL_TCP = 6, IP_LEN = 20, TCP_LEN = 20, TCP_RST = 4 };
+enum { PROTOCOL_TCP = 6, IP_LEN = 20, IPV6_LEN = 40, TCP_LEN = 20, TCP_RST = 4 };
 
 void relay_hello_write(struct wr *w, const struct relay_hello *h)
 {
@@ -53,20 +53,20 @@ struct ip relay_test_source(enum ip_family family)
 }
 
 /* Writes the header up to the addresses. Returns the position of the checksum. */
-static size_t write_v4_header(struct wr *w)
+static size_t write_v4_header(struct wr *w, uint16_t tcp_len)
 {
     wr_u16(w, 0x4500);
-    wr_u16(w, IP_LEN + TCP_LEN);
+    wr_u16(w, (uint16_t)(IP_LEN + tcp_len));
     wr_u32(w, 0x4000); /* don't fragment */
     wr_u8(w, RELAY_TTL_ASK);
     wr_u8(w, PROTOCOL_TCP);
     return wr_hole16(w);
 }
 
-static void write_v6_header(struct wr *w)
+static void write_v6_header(struct wr *w, uint16_t tcp_len)
 {
     wr_u32(w, 0x60000000);
-    wr_u16(w, TCP_LEN);
+    wr_u16(w, tcp_len);
     wr_u8(w, PROTOCOL_TCP);
     wr_u8(w, RELAY_TTL_ASK);
 }
@@ -76,14 +76,15 @@ static uint32_t sum_since(const struct wr *w, size_t at)
     return rd_sum(rd_from(w->start + at, w->len - at));
 }
 
-void relay_test_write(struct wr *w, struct ip to)
+void relay_test_write(struct wr *w, struct ip to, size_t len)
 {
+    const uint16_t tcp_len = (uint16_t)(len - (to.family == IP_V4 ? IP_LEN : IPV6_LEN));
     size_t start = w->len, checksum = 0, addresses;
 
     if (to.family == IP_V4)
-        checksum = write_v4_header(w);
+        checksum = write_v4_header(w, tcp_len);
     else
-        write_v6_header(w);
+        write_v6_header(w, tcp_len);
     addresses = w->len;
     wr_ip(w, relay_test_source(to.family));
     wr_ip(w, to);
@@ -97,7 +98,8 @@ void relay_test_write(struct wr *w, struct ip to)
     wr_u16(w, 0); /* window */
     checksum = wr_hole16(w);
     wr_u16(w, 0); /* urgent pointer */
-    wr_fill16(w, checksum, sum_to_checksum(sum_since(w, addresses) + PROTOCOL_TCP + TCP_LEN));
+    wr_zeros(w, tcp_len - TCP_LEN);
+    wr_fill16(w, checksum, sum_to_checksum(sum_since(w, addresses) + PROTOCOL_TCP + tcp_len));
 }
 
 /* --- replies of the kernel --- */

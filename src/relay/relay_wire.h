@@ -30,8 +30,9 @@ enum relay_ttl {
     RELAY_TTL_MAX = RELAY_TTL_FOUND,
 };
 
-enum { RELAY_NAME_SIZE = 256, RELAY_HELLO_MAX = 32 + RELAY_NAME_SIZE, RELAY_TEST_MAX = 60 };
-enum { RELAY_TEST_PORT = 9 }; /* discard */
+enum { RELAY_NAME_SIZE = 256, RELAY_HELLO_MAX = 32 + RELAY_NAME_SIZE };
+enum { RELAY_TEST_MIN = 60, RELAY_TEST_MAX = 1500 }; /* bytes */
+enum { RELAY_TEST_PORT = 9 };                        /* discard */
 
 /* A node on one link. */
 struct relay_host {
@@ -51,8 +52,8 @@ NODISCARD int relay_hello_read(struct relay_hello *ret, struct rd *r);
 
 /* The source IP of test packets. Like that of a client, it belongs to no node. */
 struct ip relay_test_source(enum ip_family family);
-/* Writes an IP packet with a TCP reset, which a host without the rules ignores. */
-void relay_test_write(struct wr *w, struct ip to);
+/* Writes an IP packet of `len` bytes with a TCP reset, which a host without the rules ignores. */
+void relay_test_write(struct wr *w, struct ip to, size_t len);
 
 /* An element of the kernel's set of peers that have passed a test. */
 struct relay_echo {

@@ -236,6 +236,13 @@ def test_a_filter_of_source_ips_keeps_it_off(idle):
     assert broken(connections) == len(connections)
 
 
+def test_a_node_with_a_smaller_mtu_is_not_asked(idle):
+    idle.net.run("elm", "ip", "link", "set", "eth0", "mtu", "1400")
+    idle.start()
+    idle.until_active("elm")
+    idle.until_status("fir", lambda s: "elm does not return test packets" in s.get("reason", "") and verified(s) == 2)
+
+
 def test_status_says_why_it_is_off(idle):
     idle.net.run("oak", "nft", "flush", "ruleset")
     idle.net.run("elm", "ip", "link", "add", "kube-ipvs0", "type", "bridge")
