@@ -348,7 +348,7 @@ static void on_members(void *arg)
         reachability_on_members(a->reachability);
     handover_on_members(a->handover);
     announcer_guard_on_members(a);
-    relay_on_members(a->relay);
+    relay_on_network(a->relay);
     decide_again(a);
 }
 
@@ -407,6 +407,7 @@ static void on_interfaces(void *arg)
         address_rules_set_host(a->address_rules, l2_interfaces(a->l2));
     if (a->reachability != NULL)
         reachability_on_interfaces(a->reachability);
+    relay_on_network(a->relay);
     tell_members(a, true);
     link_warnings_log(&a->links_told, a->l2, a->cfg, a->options.node);
     if (a->feed->interfaces != NULL)

@@ -303,7 +303,7 @@ static void end_round(void *arg)
 
         relay_link_end_round(r->links[i], now);
         if (r->links[i]->has_table && !had_table)
-            relay_on_members(r);
+            relay_on_network(r);
     }
     obstacle = take_census(r, now);
     pause_ns =
@@ -353,7 +353,7 @@ void relay_on_addresses(struct relay *r)
         r->needs_survey = true;
 }
 
-void relay_on_members(struct relay *r)
+void relay_on_network(struct relay *r)
 {
     if (r == NULL || !r->is_started)
         return;

@@ -38,7 +38,7 @@ struct relay *relay_free(struct relay *r);
  * up to a second for the tables. */
 void relay_start(struct relay *r);
 void relay_on_addresses(struct relay *r); /* those of the Services may have changed */
-void relay_on_members(struct relay *r);
+void relay_on_network(struct relay *r);   /* members or interfaces have changed */
 /* Handles a member's message. Returns false if it is not a hello. */
 bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len);
 

@@ -19,7 +19,7 @@ enum {
 
 struct relay_peer {
     struct relay_host host;
-    char node[RELAY_NAME_SIZE]; /* "": known only from the table of the previous speaker */
+    char node[RELAY_NAME_SIZE]; /* "": no hello since our start, or our new address */
     bool is_verified;
     bool is_dead;      /* according to the membership, which notices it before the tests do */
     int64_t silent_ns; /* how long its tests have failed */

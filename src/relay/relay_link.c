@@ -56,11 +56,17 @@ static void take_address(const struct host_address *a, void *arg)
 void relay_link_refresh(struct relay_link *l, const struct interfaces *all, struct ip preferred)
 {
     struct address_search s = {.link = l, .preferred = preferred};
+    const struct relay_host before = l->self;
 
     l->ifindex = 0;
     interfaces_each(all, take_interface, l);
     interfaces_each_host_address(all, take_address, &s);
     l->self.ip = s.found;
+    if (ip_eq(before.ip, l->self.ip) && memcmp(before.mac, l->self.mac, MAC_LEN) == 0)
+        return;
+    /* The peers need our new address. A speaker is greeted until its reply names its peer again. */
+    for (size_t i = 0; i < l->fsm.count; i++)
+        l->fsm.peers[i].node[0] = '\0';
 }
 
 struct subnet_search {

@@ -107,6 +107,20 @@ def test_a_new_node_resets_nothing_when_it_takes_traffic(idle):
     assert broken(connections) == 0
 
 
+def test_the_entry_node_may_change_its_mac_address(site):
+    connections = site.open_through("oak")
+    site.steer("elm")
+    assert broken(connections) == 0
+    site.net.run("oak", "sysctl", "-qw", "net.ipv6.conf.eth0.ndisc_notify=1")  # or its neighbors keep the old address
+    site.net.run("oak", "ip", "link", "set", "eth0", "address", "02:00:00:00:00:77")
+
+    def is_known():
+        assert broken(connections) == 0
+        return ruleset(site, "elm").count("02:00:00:00:00:77 . ") == 2
+    until(is_known, PATIENCE, "a test with the new address")
+    assert broken(connections) == 0
+
+
 def test_a_silent_node_keeps_its_connections_and_a_dead_one_does_not(site):
     def plug_in():
         time.sleep(1)  # the length of the outage
