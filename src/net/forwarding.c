@@ -128,6 +128,11 @@ static bool is_off(const char *path)
     return fd >= 0 && read(fd, &digit, 1) == 1 && digit == '0';
 }
 
+bool forwarding_adopts_connections(void)
+{
+    return !is_off("/proc/sys/net/netfilter/nf_conntrack_tcp_loose");
+}
+
 int forwarding_check(enum ip_family family, bool firewall_accepts, struct err *err)
 {
     if (family == IP_V4 && is_off("/proc/sys/net/ipv4/ip_forward"))

@@ -16,6 +16,9 @@
  */
 NODISCARD int forwarding_check(enum ip_family family, bool firewall_accepts, struct err *err);
 
+/* Whether conntrack treats an ACK of an unknown TCP connection as new, rather than as invalid. */
+bool forwarding_adopts_connections(void);
+
 struct forwarding_watch;
 
 /*

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "net/forwarding.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -125,7 +126,8 @@ bool relay_link_must_write(const struct relay_link *l, struct mono now)
         return false;
     relay_fsm_order(&l->fsm, &peers);
     return !l->has_table || !mono_before(now, l->renew_at) || !relay_order_eq(&peers, &t->peers) ||
-           memcmp(t->mac, l->self.mac, MAC_LEN) != 0;
+           memcmp(t->mac, l->self.mac, MAC_LEN) != 0 ||
+           t->adopts_connections != forwarding_adopts_connections();
 }
 
 void relay_link_begin_round(struct relay_link *l, struct mono now, const struct ip *addresses,
@@ -141,6 +143,7 @@ void relay_link_begin_round(struct relay_link *l, struct mono now, const struct 
     memcpy(t->mac, l->self.mac, MAC_LEN);
     t->addresses = addresses;
     t->address_count = count;
+    t->adopts_connections = forwarding_adopts_connections();
     t->hold_ms = relay_fsm_hold_ms(&l->fsm, now);
     relay_fsm_order(&l->fsm, &t->peers);
     l->renew_at = mono_add(now, RENEW_NS);

@@ -24,11 +24,13 @@ enum {
     ADDRESS_ROOM = 160,
     FLOWS_MAX = 263168, /* the kernel sizes the empty set by the low 16 bits */
     FLOW_IDLE_MS = 900000,
-    SERVED_MS = 60000,
     TEST_LEASE_MS = RELAY_LEASE_MS - 10000, /* peers must stop asking before the rules expire */
     ASKS_PER_SECOND = 20000,
     TCP_FLAGS = 13, /* offset in the header */
+    TCP_FIN = 1,
     TCP_SYN = 2,
+    TCP_RST = 4,
+    TCP_ACK = 16,
     KEY = NFT_REG32_00, /* the same as NFT_REGISTER */
 };
 
@@ -165,9 +167,9 @@ static void if_ct(struct writer *w, uint32_t key, uint32_t bit)
     compare(w, NFT_CMP_NEQ, &(uint32_t){0}, sizeof(uint32_t));
 }
 
-static void if_no_syn(struct writer *w)
+static void if_flags(struct writer *w, uint8_t mask, uint8_t value)
 {
-    const uint8_t syn = TCP_SYN, none = 0;
+    const uint8_t none = 0;
     struct nft_expression e;
 
     if_protocol(w, IPPROTO_TCP);
@@ -176,10 +178,10 @@ static void if_no_syn(struct writer *w)
     nft_put_number(rule(w), NFTA_BITWISE_SREG, KEY);
     nft_put_number(rule(w), NFTA_BITWISE_DREG, KEY);
     nft_put_number(rule(w), NFTA_BITWISE_LEN, 1);
-    nft_put_value(rule(w), NFTA_BITWISE_MASK, &syn, 1);
+    nft_put_value(rule(w), NFTA_BITWISE_MASK, &mask, 1);
     nft_put_value(rule(w), NFTA_BITWISE_XOR, &none, 1);
     nft_close(rule(w), e);
-    compare(w, NFT_CMP_EQ, &none, 1);
+    compare(w, NFT_CMP_EQ, &value, 1);
 }
 
 enum lookup { IS_IN, IS_NOT_IN };
@@ -361,7 +363,7 @@ static void put_arriving(struct writer *w)
     look_up(w, IS_NOT_IN, "addresses");
     verdict(w, NF_ACCEPT);
 
-    if_no_syn(w);
+    if_flags(w, TCP_SYN, 0);
     go(w, NFT_GOTO, "classify");
 
     /* IPv4's "destination unreachable"; IPv6's, and its "packet too big". */
@@ -402,6 +404,13 @@ static void put_classify(struct writer *w)
     load_flow(w);
     look_up(w, IS_IN, "served");
     verdict(w, NF_DROP);
+
+    /* The same for the first packet after a move. An ACK of an unknown connection would be new. */
+    if (w->t->adopts_connections) {
+        if_ct(w, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
+        if_flags(w, TCP_FIN | TCP_RST | TCP_ACK, TCP_ACK);
+        verdict(w, NF_DROP);
+    }
 
     bounce(w, RELAY_TTL_ASK, RELAY_TTL_MISS);
     bounce(w, RELAY_TTL_DIRECT, RELAY_TTL_GONE);
@@ -591,7 +600,7 @@ static void put_sets(const struct writer *w)
         {"peers", MAC, MAC_LEN, 0},
         {"hold", PROTOCOL, 1, 0},
         {"flows", flow << BITS | MARK, 2 * len + 12, FLOW_IDLE_MS},
-        {"served", flow, 2 * len + 8, SERVED_MS},
+        {"served", flow, 2 * len + 8, FLOW_IDLE_MS},
         {RELAY_ECHO_SET, MAC << BITS | ip, 8 + len, RELAY_LEASE_MS},
     };
 

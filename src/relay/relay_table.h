@@ -26,7 +26,8 @@ struct relay_table {
     const struct ip *addresses; /* the LoadBalancer IPs; those of the other family are skipped */
     size_t address_count;
     struct relay_order peers;
-    uint32_t hold_ms; /* relay_fsm_hold_ms; not 0 */
+    uint32_t hold_ms;        /* relay_fsm_hold_ms; not 0 */
+    bool adopts_connections; /* forwarding_adopts_connections */
 };
 
 uint8_t relay_table_protocol(enum ip_family family); /* NFPROTO_IPV4 or NFPROTO_IPV6 */

@@ -155,6 +155,16 @@ def test_an_invalid_packet_does_not_end_a_forwarded_connection(rules):
     assert denials() == 0
 
 
+def test_the_first_packet_after_a_move_may_be_outside_the_window(rules):
+    """Only a sequence number above the window is invalid on every kernel. That is true for about half of these."""
+    connections = [c for c in rules.open_through("oak", 16) if c[0].family == socket.AF_INET]
+    assert broken(connections) == 0
+    denials = Counter(rules.net, ["elm"], f"{TO_SERVICE} ether saddr {rules.net.mac('oak', 'eth0')} ip ttl 18-20")
+    rules.send("elm", TCP, [segment(client.getsockname()[1]) for client, _ in connections])
+    rules.steer("elm")
+    assert (broken(connections), denials()) == (0, 0)
+
+
 def test_no_ttl_causes_more_than_one_search(rules):
     between = Counter(rules.net, NODES, f"{TO_SERVICE} ether saddr != {rules.net.mac('client', 'eth0')}")
     resets = Counter(rules.net, ["client"], "tcp sport 80 tcp flags rst")
