@@ -7,6 +7,7 @@
 #include "net/address_rules.h"
 
 #include "base/hash.h"
+#include "base/ip_wire.h"
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mem.h"
@@ -307,12 +308,12 @@ static void note_stale_path(const struct address_rules *r, const struct address_
 
     if (c->set != SET_DEAD)
         return;
-    path.ip = flow_read_ip(&key, c->family);
+    path.ip = rd_ip(&key, c->family);
     path.protocol = rd_u8(&key);
     rd_skip(&key, 3);
     path.port = rd_u16(&key);
     rd_skip(&key, 2);
-    path.endpoint = flow_read_ip(&key, c->family);
+    path.endpoint = rd_ip(&key, c->family);
     stale_flows_set(r->stale, &path, !c->deletes);
 }
 

@@ -385,11 +385,7 @@ static void put_is_not_local(const struct rule_writer *w)
     nft_put_number(w->nlh, NFTA_FIB_RESULT, NFT_FIB_RESULT_ADDRTYPE);
     nft_put_number(w->nlh, NFTA_FIB_FLAGS, NFTA_FIB_F_DADDR);
     nft_close(w->nlh, e);
-    e = nft_open(w->nlh, "cmp");
-    nft_put_number(w->nlh, NFTA_CMP_SREG, NFT_REGISTER);
-    nft_put_number(w->nlh, NFTA_CMP_OP, NFT_CMP_NEQ);
-    nft_put_value(w->nlh, NFTA_CMP_DATA, &local, sizeof(local));
-    nft_close(w->nlh, e);
+    nft_put_compare(w->nlh, NFT_CMP_NEQ, &local, sizeof(local));
 }
 
 static void put_refusal(struct nft_batch *b, const char *chain, enum ip_family family)

@@ -1,21 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "net/flow_wire.h"
 
+#include "base/ip_wire.h"
 #include "net/attribute_wire.h"
 
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
-
-struct ip flow_read_ip(struct rd *r, enum ip_family family)
-{
-    uint8_t bytes[16];
-
-    if (family == IP_V4)
-        return ip_v4(rd_u32(r));
-    rd_copy(r, bytes, sizeof(bytes));
-    return ip_v6(bytes);
-}
 
 static bool read_address(struct ip *ret, struct rd tuple, uint16_t type_v4, uint16_t type_v6)
 {
@@ -23,7 +14,7 @@ static bool read_address(struct ip *ret, struct rd tuple, uint16_t type_v4, uint
     const bool is_v4 = attribute_find(addresses, type_v4).left > 0;
     struct rd value = attribute_find(addresses, is_v4 ? type_v4 : type_v6);
 
-    *ret = flow_read_ip(&value, is_v4 ? IP_V4 : IP_V6);
+    *ret = rd_ip(&value, is_v4 ? IP_V4 : IP_V6);
     return rd_done(&value);
 }
 

@@ -21,6 +21,3 @@ struct flow {
 
 /* `payload` follows the netlink header. Returns false if it is malformed or has no ports. */
 bool flow_decode(struct flow *ret, struct rd payload);
-
-/* Reads an address of that family, in network order. */
-struct ip flow_read_ip(struct rd *r, enum ip_family family);

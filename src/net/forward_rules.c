@@ -108,12 +108,8 @@ static void put_is_share(struct nlmsghdr *nlh, enum ip_family family, uint32_t l
 static void put_port_bound(struct nlmsghdr *nlh, uint32_t op, uint16_t port)
 {
     const uint16_t bytes = htons(port);
-    struct nft_expression e = nft_open(nlh, "cmp");
 
-    nft_put_number(nlh, NFTA_CMP_SREG, NFT_REGISTER);
-    nft_put_number(nlh, NFTA_CMP_OP, op);
-    nft_put_value(nlh, NFTA_CMP_DATA, &bytes, sizeof(bytes));
-    nft_close(nlh, e);
+    nft_put_compare(nlh, op, &bytes, sizeof(bytes));
 }
 
 static void put_is_to_range(struct nlmsghdr *nlh, const struct port_range *range)

@@ -132,14 +132,19 @@ void nft_put_ct(struct nlmsghdr *nlh, uint32_t key, bool writes)
     nft_close(nlh, e);
 }
 
-void nft_put_equals(struct nlmsghdr *nlh, const void *value, size_t len)
+void nft_put_compare(struct nlmsghdr *nlh, uint32_t op, const void *value, size_t len)
 {
     struct nft_expression e = nft_open(nlh, "cmp");
 
     nft_put_number(nlh, NFTA_CMP_SREG, NFT_REGISTER);
-    nft_put_number(nlh, NFTA_CMP_OP, NFT_CMP_EQ);
+    nft_put_number(nlh, NFTA_CMP_OP, op);
     nft_put_value(nlh, NFTA_CMP_DATA, value, len);
     nft_close(nlh, e);
+}
+
+void nft_put_equals(struct nlmsghdr *nlh, const void *value, size_t len)
+{
+    nft_put_compare(nlh, NFT_CMP_EQ, value, len);
 }
 
 void nft_put_payload(struct nlmsghdr *nlh, uint32_t base, uint32_t offset, uint32_t len)
@@ -153,16 +158,31 @@ void nft_put_payload(struct nlmsghdr *nlh, uint32_t base, uint32_t offset, uint3
     nft_close(nlh, e);
 }
 
-void nft_put_bitwise(struct nlmsghdr *nlh, uint32_t mask, uint32_t flip)
+static void put_bitwise(struct nlmsghdr *nlh, const void *mask, const void *flip, uint32_t len)
 {
     struct nft_expression e = nft_open(nlh, "bitwise");
 
     nft_put_number(nlh, NFTA_BITWISE_SREG, NFT_REGISTER);
     nft_put_number(nlh, NFTA_BITWISE_DREG, NFT_REGISTER);
-    nft_put_number(nlh, NFTA_BITWISE_LEN, sizeof(mask));
-    nft_put_value(nlh, NFTA_BITWISE_MASK, &mask, sizeof(mask));
-    nft_put_value(nlh, NFTA_BITWISE_XOR, &flip, sizeof(flip));
+    nft_put_number(nlh, NFTA_BITWISE_LEN, len);
+    nft_put_value(nlh, NFTA_BITWISE_MASK, mask, len);
+    nft_put_value(nlh, NFTA_BITWISE_XOR, flip, len);
     nft_close(nlh, e);
+}
+
+void nft_put_bitwise(struct nlmsghdr *nlh, uint32_t mask, uint32_t flip)
+{
+    put_bitwise(nlh, &mask, &flip, sizeof(mask));
+}
+
+/* The mask has the size of the field. Otherwise nft lists a rule that it cannot load. */
+void nft_put_tcp_flags(struct nlmsghdr *nlh, uint8_t mask, uint8_t value)
+{
+    enum { FLAGS_OFFSET = 13 };
+
+    nft_put_payload(nlh, NFT_PAYLOAD_TRANSPORT_HEADER, FLAGS_OFFSET, sizeof(mask));
+    put_bitwise(nlh, &mask, &(uint8_t){0}, sizeof(mask));
+    nft_put_equals(nlh, &value, sizeof(value));
 }
 
 void nft_put_is_to(struct nlmsghdr *nlh, struct ip ip)

@@ -43,10 +43,13 @@ void nft_close(struct nlmsghdr *nlh, struct nft_expression e);
 /* Each uses NFT_REGISTER. "meta" and "ct" read a value into it, or write it. */
 void nft_put_meta(struct nlmsghdr *nlh, uint32_t key, bool writes);
 void nft_put_ct(struct nlmsghdr *nlh, uint32_t key, bool writes);
+void nft_put_compare(struct nlmsghdr *nlh, uint32_t op, const void *value, size_t len);
 void nft_put_equals(struct nlmsghdr *nlh, const void *value, size_t len);
 void nft_put_payload(struct nlmsghdr *nlh, uint32_t base, uint32_t offset, uint32_t len);
 /* The register becomes (register & mask) ^ flip. */
 void nft_put_bitwise(struct nlmsghdr *nlh, uint32_t mask, uint32_t flip);
+/* Matches if (TCP flags & mask) == value. The rule must already have matched TCP. */
+void nft_put_tcp_flags(struct nlmsghdr *nlh, uint8_t mask, uint8_t value);
 /* Match the destination address, or the protocol and destination port. */
 void nft_put_is_to(struct nlmsghdr *nlh, struct ip ip);
 void nft_put_is_to_port(struct nlmsghdr *nlh, uint8_t protocol, uint16_t port);

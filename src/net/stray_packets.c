@@ -23,7 +23,6 @@ enum {
     FIXED_ROOM = 1024,
     RULE_ROOM = 1024, /* bytes */
     PROTOCOL_TCP = 6,
-    TCP_FLAGS = 13, /* offset in the header */
     TCP_SYN = 2,
     CT_STATES = 1 | 8, /* NF_CT_STATE_INVALID_BIT and that of IP_CT_NEW */
 };
@@ -37,32 +36,8 @@ struct content {
 /* The register and the mask have bits in common. */
 static void put_has_bits(struct nlmsghdr *nlh, uint32_t mask)
 {
-    const uint32_t none = 0;
-    struct nft_expression e;
-
     nft_put_bitwise(nlh, mask, 0);
-    e = nft_open(nlh, "cmp");
-    nft_put_number(nlh, NFTA_CMP_SREG, NFT_REGISTER);
-    nft_put_number(nlh, NFTA_CMP_OP, NFT_CMP_NEQ);
-    nft_put_value(nlh, NFTA_CMP_DATA, &none, sizeof(none));
-    nft_close(nlh, e);
-}
-
-/* The mask has the size of the field. Otherwise nft lists a rule that it cannot load. */
-static void put_is_not_syn(struct nlmsghdr *nlh)
-{
-    const uint8_t syn = TCP_SYN, none = 0;
-    struct nft_expression e;
-
-    nft_put_payload(nlh, NFT_PAYLOAD_TRANSPORT_HEADER, TCP_FLAGS, sizeof(syn));
-    e = nft_open(nlh, "bitwise");
-    nft_put_number(nlh, NFTA_BITWISE_SREG, NFT_REGISTER);
-    nft_put_number(nlh, NFTA_BITWISE_DREG, NFT_REGISTER);
-    nft_put_number(nlh, NFTA_BITWISE_LEN, sizeof(syn));
-    nft_put_value(nlh, NFTA_BITWISE_MASK, &syn, sizeof(syn));
-    nft_put_value(nlh, NFTA_BITWISE_XOR, &none, sizeof(none));
-    nft_close(nlh, e);
-    nft_put_equals(nlh, &none, sizeof(none));
+    nft_put_compare(nlh, NFT_CMP_NEQ, &(uint32_t){0}, sizeof(uint32_t));
 }
 
 static void put_copy_to(struct nlmsghdr *nlh, struct ip to)
@@ -84,7 +59,7 @@ static void put_rule(struct nft_batch *b, const struct forward *f, struct ip to)
 
     nft_put_is_to(nlh, f->ip);
     nft_put_is_to_port(nlh, PROTOCOL_TCP, f->port);
-    put_is_not_syn(nlh);
+    nft_put_tcp_flags(nlh, TCP_SYN, 0);
     nft_put_ct(nlh, NFT_CT_STATE, false);
     put_has_bits(nlh, CT_STATES);
     put_copy_to(nlh, to);

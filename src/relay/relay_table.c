@@ -26,7 +26,6 @@ enum {
     FLOW_IDLE_MS = 900000,
     TEST_LEASE_MS = RELAY_LEASE_MS - 10000, /* peers must stop asking before the rules expire */
     ASKS_PER_SECOND = 20000,
-    TCP_FLAGS = 13, /* offset in the header */
     TCP_FIN = 1,
     TCP_SYN = 2,
     TCP_RST = 4,
@@ -86,12 +85,7 @@ static void go(struct writer *w, int32_t how, const char *chain)
 
 static void compare(struct writer *w, uint32_t op, const void *value, size_t len)
 {
-    struct nft_expression e = nft_open(rule(w), "cmp");
-
-    nft_put_number(rule(w), NFTA_CMP_SREG, KEY);
-    nft_put_number(rule(w), NFTA_CMP_OP, op);
-    nft_put_value(rule(w), NFTA_CMP_DATA, value, len);
-    nft_close(rule(w), e);
+    nft_put_compare(rule(w), op, value, len);
 }
 
 /* Returns the next free register. */
@@ -169,19 +163,8 @@ static void if_ct(struct writer *w, uint32_t key, uint32_t bit)
 
 static void if_flags(struct writer *w, uint8_t mask, uint8_t value)
 {
-    const uint8_t none = 0;
-    struct nft_expression e;
-
     if_protocol(w, IPPROTO_TCP);
-    load(w, KEY, NFT_PAYLOAD_TRANSPORT_HEADER, TCP_FLAGS, 1);
-    e = nft_open(rule(w), "bitwise");
-    nft_put_number(rule(w), NFTA_BITWISE_SREG, KEY);
-    nft_put_number(rule(w), NFTA_BITWISE_DREG, KEY);
-    nft_put_number(rule(w), NFTA_BITWISE_LEN, 1);
-    nft_put_value(rule(w), NFTA_BITWISE_MASK, &mask, 1);
-    nft_put_value(rule(w), NFTA_BITWISE_XOR, &none, 1);
-    nft_close(rule(w), e);
-    compare(w, NFT_CMP_EQ, &value, 1);
+    nft_put_tcp_flags(rule(w), mask, value);
 }
 
 enum lookup { IS_IN, IS_NOT_IN };
