@@ -48,7 +48,7 @@ struct peering_peer {
     struct ip address; /* IP_NONE: unnumbered, found by its router advertisements */
     uint32_t ifindex;  /* the interface to the peer, if directly connected; else 0 */
     struct peering_way way;
-    struct mono carrier_until; /* the session outlasts a lost carrier until then */
+    struct mono carrier_until; /* when the session ends, unless the carrier returns */
     struct ip source;     /* our address that the kernel chooses for the peer; IP_NONE: unknown */
     struct ip link_local; /* our link-local address, for a peer configured by its interface */
     bool on_link, vrf_there;
