@@ -8,7 +8,7 @@ import common
 from lab import earlier, images
 from lab.programs import folder_of
 
-TITLES = {"steellb": "SteelLB", "netadmin": "SteelLB, `speaker.netAdmin`", "metallb": "MetalLB",
+TITLES = {"steellb": "SteelLB", "no-netadmin": "SteelLB, `speaker.netAdmin: false`", "metallb": "MetalLB",
           **{commit: "SteelLB " + commit for commit in earlier.COMMITS}}
 ROLES = ("controller", "speaker")
 OUR_IMAGE = "steellb:" + images.VERSION
@@ -33,7 +33,7 @@ def product(name: str, values: list[str]) -> Product:
         return Product(name, folder_of("metallb-chart") / "chart", flags)
     if name in earlier.COMMITS:
         return Product(name, earlier.deploy_of(name) / "chart" / "steellb", (_image_flag("image", "steellb-" + name),))
-    own = ["speaker.netAdmin=true"] if name == "netadmin" else []
+    own = ["speaker.netAdmin=false"] if name == "no-netadmin" else []
     return Product(name, common.ROOT / "deploy" / "chart" / "steellb", tuple("--set=" + value for value in own + values))
 
 

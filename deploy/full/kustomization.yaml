@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The base layer2, with webhooks that validate new objects, and a real-time priority for the speakers, which short BFD intervals need.
+# It also enables connection forwarding and dead-node avoidance.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -12,3 +12,17 @@
   value:
     name: METALLB_BGP_TYPE
     value: frr-k8s
+# Dead-node avoidance and connection forwarding need NET_ADMIN. Without it, they stay off.
+- op: add
+  path: /spec/template/spec/containers/0/securityContext/capabilities/add/-
+  value: NET_ADMIN
+- op: add
+  path: /spec/template/spec/containers/0/env/-
+  value:
+    name: STEELLB_AVOID_DEAD_NODES
+    value: "true"
+- op: add
+  path: /spec/template/spec/containers/0/env/-
+  value:
+    name: STEELLB_FORWARD_CONNECTIONS
+    value: "true"

@@ -257,6 +257,8 @@ static void take_environment(const struct flag *flags, size_t count)
 
         if (flags[i].kind == FLAG_STRING && !str_empty(value))
             *(const char **)flags[i].value = value;
+        else if (flags[i].kind == FLAG_BOOL && !str_empty(value))
+            *(bool *)flags[i].value = str_eq(value, "true");
     }
 }
 

@@ -32,7 +32,7 @@ struct flag {
     const char *name; /* without dashes; for flags_getopt, "file,f" also has the letter -f */
     enum flag_kind kind;
     void *value;     /* its value is the default */
-    const char *env; /* of FLAG_STRING in flags_parse: the variable with its default; or NULL */
+    const char *env; /* flags_parse: the variable with the default of a string or bool; or NULL */
     /* flags_parse shows it in the usage; flags_getopt when the value, "%s" in it, is refused. */
     const char *help;
 };

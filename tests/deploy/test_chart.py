@@ -10,6 +10,7 @@ ROLES = {"Deployment": "controller", "DaemonSet": "speaker"}
 # Flags and variables that only concern FRR; METALLB_HOST is unused.
 FLAGS_OF_FRR = ("--bgp-debounce-timeout", "--frrk8s-namespace", "--frrk8s-secret-passthrough")
 ENV_OF_FRR = ("FRR_CONFIG_FILE", "FRR_RELOADER_PID_FILE", "METALLB_HOST")
+AVOID, FORWARD = "STEELLB_AVOID_DEAD_NODES", "STEELLB_FORWARD_CONNECTIONS"
 CERTIFICATE = "/tmp/k8s-webhook-server/serving-certs"
 VERBS = ("create", "delete", "deletecollection", "get", "list", "patch", "update", "watch")
 
@@ -53,7 +54,8 @@ def process(workload):
     """How it is started: (flags, variables)."""
     main = container(workload)
     env = {e["name"]: e for e in main["env"] if e["name"] not in ENV_OF_FRR}
-    env.pop("STEELLB_LABEL_NAMESPACE", None)
+    for name in "STEELLB_LABEL_NAMESPACE", AVOID, FORWARD:
+        env.pop(name, None)
     env.setdefault("METALLB_BGP_TYPE", {"name": "METALLB_BGP_TYPE", "value": "native"})
     return {f for f in main["args"] if not f.startswith(FLAGS_OF_FRR)}, env
 
@@ -137,7 +139,7 @@ def test_pods_have_time_to_end(source):
     ({"netAdmin": True}, ["NET_RAW", "NET_ADMIN"]),
     ({"fastDetect": "50msx3", "bgpListenPort": 179}, ["NET_RAW", "SYS_NICE", "NET_BIND_SERVICE"])])
 def test_capabilities(speaker, capabilities):
-    made = one(chart(OURS, {"speaker": speaker}), "DaemonSet")
+    made = one(chart(OURS, {"speaker": {"netAdmin": False, **speaker}}), "DaemonSet")
     assert container(made)["securityContext"]["capabilities"]["add"] == capabilities
 
 
@@ -150,10 +152,27 @@ def test_fast_detect(value, flags):
     assert ("SYS_NICE" in made["securityContext"]["capabilities"]["add"]) == (value == "1sx2")
 
 
-@pytest.mark.parametrize("speaker, is_on", [
-    ({}, False), ({"netAdmin": True}, True), ({"netAdmin": True, "forwardConnections": False}, False)])
-def test_connection_forwarding(speaker, is_on):
-    assert ("--forward-connections" in container(one(chart(OURS, {"speaker": speaker}), "DaemonSet"))["args"]) == is_on
+def net_admin_features(made):
+    main = container(one(made, "DaemonSet"))
+    found = {*main["args"], *main["securityContext"]["capabilities"]["add"], *(e["name"] for e in main["env"] if e.get("value") == "true")}
+    return found & {"NET_ADMIN", AVOID, FORWARD, "--answer-ping"}
+
+
+@pytest.mark.parametrize("values, features", [
+    ({}, {"NET_ADMIN", AVOID, FORWARD}),
+    ({"speaker": {"netAdmin": None}}, {"NET_ADMIN", AVOID, FORWARD}),
+    ({"speaker": {"netAdmin": True}}, {"NET_ADMIN", AVOID, FORWARD, "--answer-ping"}),
+    ({"speaker": {"netAdmin": False}}, set()),
+    ({"speaker": {"forwardConnections": False}}, {"NET_ADMIN", AVOID}),
+    ({"openshift": True}, set()),
+    ({"openshift": True, "speaker": {"netAdmin": True}}, {"NET_ADMIN", AVOID, FORWARD, "--answer-ping"})])
+def test_net_admin(values, features):
+    assert net_admin_features(chart(OURS, values)) == features
+
+
+def test_net_admin_in_the_manifests():
+    assert net_admin_features(kustomize("full")) == {"NET_ADMIN", AVOID, FORWARD}
+    assert not net_admin_features(kustomize("layer2"))
 
 
 # --- permissions ---

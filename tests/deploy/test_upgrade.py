@@ -53,6 +53,11 @@ def check_upgrade(where, chart, values, given):
     return made
 
 
+def reused(commit, values):
+    """Helm also reuses the old chart's defaults, and a template cannot tell them from explicit values."""
+    return merged({"speaker": {"netAdmin": False}}, values) if commit == "50a9457" else values
+
+
 def speaker(made):
     return container(one(made, "DaemonSet", "-speaker"))
 
@@ -60,7 +65,8 @@ def speaker(made):
 @pytest.mark.parametrize("where, commit", [*(("helm-3", commit) for commit in COMMITS), ("helm-4", COMMITS[0])], indirect=["where"])
 def test_from_a_release(where, commit, new):
     helm("install", deploy_of(commit) / "chart" / "steellb", CHOSEN, **where)
-    made = check_upgrade(where, new, CHOSEN, {})
+    made = check_upgrade(where, new, reused(commit, CHOSEN), {})
+    assert ("NET_ADMIN" in speaker(made)["securityContext"]["capabilities"]["add"]) == (commit != "50a9457")
     assert speaker(made)["image"] == "registry.example/steellb:" + VERSION
     [group] = one(made, "PrometheusRule")["spec"]["groups"]
     assert {"SteelLBAddressSilent", "SteelLBAddressConflict"} <= {rule["alert"] for rule in group["rules"]}
@@ -79,7 +85,7 @@ def test_to_a_later_chart(where, new, tmp_path):
 def test_a_chosen_image_stays(where, commit, new):
     values = merged(CHOSEN, {"image": {"repository": "registry.example/mine"}})
     helm("install", deploy_of(commit) / "chart" / "steellb", values, **where)
-    assert speaker(check_upgrade(where, new, values, {}))["image"] == "registry.example/mine:" + VERSION
+    assert speaker(check_upgrade(where, new, reused(commit, values), {}))["image"] == "registry.example/mine:" + VERSION
 
 
 @pytest.mark.parametrize("where", HELMS, indirect=True)

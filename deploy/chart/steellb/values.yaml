@@ -192,10 +192,12 @@ speaker:
   # [steellb] Let replies leave the way their requests came, for BGPPeers with the annotation steellb.io/return. The speaker gets the
   # capability NET_ADMIN for that.
   returnPath: false
-  # [steellb] Give the speaker the capability NET_ADMIN. Open TCP connections then survive a move to another node, new connections avoid
-  # the endpoints of a dead node, announced addresses answer ping, and their other ports are refused.
-  netAdmin: false
-  # [steellb] Set it to false to use netAdmin without connection forwarding.
+  # [steellb] Whether the speaker gets the NET_ADMIN capability.
+  # null: yes, except on OpenShift. Open TCP connections survive a move to another node, and new connections avoid the Pods of a dead node.
+  # true: yes. In addition, LoadBalancer IPs answer ping, and their unused ports are refused.
+  # false: no, and all of these features are off.
+  netAdmin: null
+  # [steellb] Set it to false to turn off only connection forwarding.
   forwardConnections: true
   # [steellb] How long a drained node announces its routes as the least preferred before it withdraws them; empty: 30s.
   drainDelay: ""

@@ -7,6 +7,7 @@
 {{- /* YAML reads off as false. Images of earlier releases know neither auto nor off, but an empty flag. */}}
 {{- $fast := toString $own.fastDetect }}
 {{- $fastIsFixed := contains "x" $fast }}
+{{- $netAdmin := kindIs "bool" $own.netAdmin | ternary $own.netAdmin (not (include "steellb.isOpenshift" .)) }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -84,9 +85,6 @@ spec:
             - --answer-ping
             - --avoid-dead-nodes
             {{- end }}
-            {{- if and $own.netAdmin (ne (toString $own.forwardConnections) "false") }}
-            - --forward-connections
-            {{- end }}
             {{- if or $own.drainDelay (eq (toString $own.drainDelay) "0") }}
             - --drain-delay={{ $own.drainDelay }}
             {{- end }}
@@ -126,6 +124,13 @@ spec:
             {{- end }}
             - name: METALLB_BGP_TYPE
               value: {{ include "steellb.bgpType" . }}
+            {{- /* These are variables because image.tag may name an earlier release, which would exit on an unknown flag. */}}
+            {{- if $netAdmin }}
+            - name: STEELLB_AVOID_DEAD_NODES
+              value: "true"
+            - name: STEELLB_FORWARD_CONNECTIONS
+              value: {{ ne (toString $own.forwardConnections) "false" | quote }}
+            {{- end }}
           ports:
             {{- with int .Values.prometheus.metricsPort }}
             - name: metricshttps
@@ -156,7 +161,7 @@ spec:
                 {{- if $listensLow }}
                 - NET_BIND_SERVICE
                 {{- end }}
-                {{- if or $own.returnPath $own.netAdmin }}
+                {{- if or $own.returnPath $netAdmin }}
                 - NET_ADMIN
                 {{- end }}
           volumeMounts:

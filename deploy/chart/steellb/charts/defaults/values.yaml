@@ -153,7 +153,7 @@ exports:
       realtime: false
       bgpListenPort: 0
       returnPath: false
-      netAdmin: false
+      netAdmin: null
       forwardConnections: true
       drainDelay: ""
       probeInterval: ""
