@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "membership/member_features.h"
 #include "net/privileges.h"
 #include "relay/relay.h"
 
@@ -267,21 +268,20 @@ static void tell_members(struct announcer *a, bool interfaces_changed)
     if (a->membership == NULL || a->shutdown.is_leaving)
         return;
     pool_links_update(&a->pool_links, a->l2, a->cfg);
-    node_report_send(
-        a->membership, a->l2, a->cfg,
-        &(struct node_report_addresses){
-            .gossip = membership_address(a->membership),
-            .links = &a->pool_links,
-            .held = a->held,
-            .held_count = a->held_count,
-            .unserved = a->unserved,
-            .unserved_count = a->unserved_count,
-            .reachability = a->reachability,
-            .forwards_connections = a->relay != NULL && relay_obstacle(a->relay) == NULL,
-            .has_proxy_port = proxy_startup_has_port(a->proxy_startup),
-            .awaits_proxy = announcer_awaits_proxy(a),
-        },
-        interfaces_changed);
+    node_report_send(a->membership, a->l2, a->cfg,
+                     &(struct node_report_addresses){
+                         .gossip = membership_address(a->membership),
+                         .links = &a->pool_links,
+                         .held = a->held,
+                         .held_count = a->held_count,
+                         .unserved = a->unserved,
+                         .unserved_count = a->unserved_count,
+                         .reachability = a->reachability,
+                         .forwards_connections = announcer_forwards(a),
+                         .has_proxy_port = proxy_startup_has_port(a->proxy_startup),
+                         .awaits_proxy = announcer_awaits_proxy(a),
+                     },
+                     interfaces_changed);
 }
 
 static void on_asked(void *arg, struct ip ip, const char *interface)
@@ -341,6 +341,8 @@ static void on_members(void *arg)
     struct announcer *a = arg;
 
     announcer_note_start(a);
+    membership_set_forwarding(
+        a->membership, feature_is_active(member_features(a->membership), FEATURE_FORWARDING));
     proxy_startup_on_members(a->proxy_startup);
     if (a->mac_owners != NULL)
         mac_owners_on_members(a->mac_owners);
@@ -829,6 +831,11 @@ const struct monitor *announcer_monitor(const struct announcer *a)
 const struct relay *announcer_relay(const struct announcer *a)
 {
     return a->relay;
+}
+
+bool announcer_forwards(const struct announcer *a)
+{
+    return a->relay != NULL && relay_is_advertised(a->relay);
 }
 
 const char *announcer_forwarding_obstacle(const struct announcer *a)

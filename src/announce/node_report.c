@@ -46,9 +46,10 @@ void node_report_received(struct decide_node *ret, const struct membership *m, c
         arena_memdup(a, l->unreachable.items, l->unreachable.count * sizeof(*ret->unreachable));
 }
 
-static uint32_t own_capabilities(bool is_witness)
+static uint32_t own_capabilities(bool is_witness, bool forwards)
 {
-    return CAPABILITIES_ALL & ~(is_witness ? 0 : CAPABILITY(FEATURE_REACHABILITY));
+    return CAPABILITIES_ALL & ~(is_witness ? 0 : CAPABILITY(FEATURE_REACHABILITY)) &
+           ~(forwards ? 0 : CAPABILITY(FEATURE_FORWARDING));
 }
 
 /* --- the report in the ConfigurationState --- */
@@ -112,7 +113,7 @@ static void report_absent(struct reporting *r, const struct l2 *a, const struct 
 }
 
 char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const char *pod_name,
-                       bool is_witness, bool awaits_proxy)
+                       bool is_witness, bool forwards, bool awaits_proxy)
 {
     struct reporting r = {.cfg = cfg};
     char *text;
@@ -125,7 +126,7 @@ char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const cha
         text_add(&r.text, "\n...");
     text_add(&r.text, "\n" DECIDE_CAPABILITIES);
     for (int f = 0; f < FEATURES; f++) {
-        if ((own_capabilities(is_witness) & CAPABILITY(f)) != 0)
+        if ((own_capabilities(is_witness, forwards) & CAPABILITY(f)) != 0)
             text_printf(&r.text, " %s", feature_name((enum feature)f));
     }
     text_add(&r.text, awaits_proxy ? " " DECIDE_AWAITS_PROXY : "");
@@ -146,9 +147,7 @@ void node_report_send(struct membership *m, const struct l2 *a, const struct sna
     l.report.has_proxy_port = more->has_proxy_port;
     l.report.awaits_proxy = more->awaits_proxy;
     l.report.is_witness = more->reachability != NULL;
-    l.report.capabilities = own_capabilities(l.report.is_witness);
-    if (more->forwards_connections)
-        l.report.capabilities |= CAPABILITY_FORWARDING;
+    l.report.capabilities = own_capabilities(l.report.is_witness, more->forwards_connections);
     if (more->reachability != NULL)
         l.unreachable.count = reachability_list(more->reachability, l.unreachable.items);
     node_survey(&l, a, cfg, more);

@@ -59,6 +59,16 @@ bool decide_is_unready(const struct decide_node *n, const struct object *service
     return false;
 }
 
+/* With publishNotReadyAddresses, a terminating endpoint is still ready. Earlier releases do not
+ * yield for it. */
+static bool is_ending(const struct decide_world *w, const struct endpoint *e)
+{
+    return e->ready == TRI_FALSE ||
+           (e->terminating == TRI_TRUE &&
+            (feature_is_active(decide_features(w), FEATURE_ADAPTIVE_YIELD) ||
+             decide_l2_rules(w) == L2_RULES_PLAIN));
+}
+
 static void sum_slice(struct endpoint_sum *sum, const struct decide_world *w,
                       const struct object *service, const struct endpoint_slice *slice,
                       enum endpoint_need need, bool by_node)
@@ -80,7 +90,7 @@ static void sum_slice(struct endpoint_sum *sum, const struct decide_world *w,
         if (decide_is_unready(&w->nodes[node], service))
             continue;
         bitset_add(&sum->nodes, (size_t)node);
-        if (e->ready == TRI_FALSE)
+        if (is_ending(w, e))
             continue;
         bitset_add(&sum->ready, (size_t)node);
         sum->any_ready = true;

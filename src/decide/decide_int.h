@@ -10,7 +10,7 @@ struct endpoint_sum {
     bool any;     /* an endpoint counts, on whatever node */
     /* With policy Local only: */
     struct bitset nodes; /* nodes with an endpoint that counts */
-    struct bitset ready; /* nodes with one that is ready */
+    struct bitset ready; /* nodes with one that is ready and not terminating */
     bool any_ready;      /* `ready` is not empty */
 };
 
@@ -22,9 +22,10 @@ void decide_endpoints(struct endpoint_sum *ret, const struct decide_world *w,
 
 /*
  * With policy Local, returns true if a node whose endpoints are all terminating yields to nodes
- * with ready ones. New connections then reach Pods that outlive the local ones, but long-lived
- * connections break, so a Service can choose (ANNOTATION_YIELD). The default is to yield if every
- * live speaker implements this rule: MetalLB and earlier releases would elect a different node.
+ * with ready ones. New connections then reach Pods that outlive the local ones, but open
+ * connections break unless they are forwarded. So the default is to yield while forwarding is
+ * active, and a Service can choose (ANNOTATION_YIELD). Beside MetalLB or an earlier release, their
+ * rule applies, because all speakers must elect the same node.
  */
 bool decide_yields(const struct decide_world *w, const struct decide_service *s);
 

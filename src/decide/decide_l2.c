@@ -15,47 +15,9 @@
 
 /* --- rules --- */
 
-struct features decide_features(const struct decide_world *w)
-{
-    struct features all = {0};
-    bool any = false;
-
-    if (w->facts != NULL)
-        return w->facts->features;
-    for (size_t i = 0; i < w->cfg->nodes.count; i++) {
-        const struct decide_node *n = &w->nodes[i];
-        uint32_t implied = n->report == REPORT_RECEIVED ? CAPABILITY(FEATURE_INTERFACES) : 0;
-
-        if (n->liveness != NODE_ALIVE)
-            continue;
-        features_add_speaker(&all, w->cfg->nodes.items[i], n->capabilities | implied);
-        any = true;
-    }
-    return any ? all : (struct features){.inactive = CAPABILITIES_ALL};
-}
-
 static bool is_active(const struct decide_world *w, enum feature f)
 {
     return feature_is_active(decide_features(w), f);
-}
-
-/* All speakers must come to the same result, so this uses only what each has reported to all
- * others.
- */
-enum l2_rules decide_l2_rules(const struct decide_world *w)
-{
-    bool any = false;
-
-    if (w->facts != NULL)
-        return w->facts->rules;
-    for (size_t i = 0; i < w->cfg->nodes.count; i++) {
-        const struct decide_node *n = &w->nodes[i];
-
-        if (n->liveness == NODE_ALIVE && n->report == REPORT_MISSING)
-            return L2_RULES_METALLB;
-        any = any || n->report == REPORT_RECEIVED;
-    }
-    return any && is_active(w, FEATURE_INTERFACES) ? L2_RULES_REACH : L2_RULES_PLAIN;
 }
 
 bool decide_all_are_ours(const struct decide_world *w, enum l2_rules rules)
@@ -94,8 +56,9 @@ bool decide_yields(const struct decide_world *w, const struct decide_service *s)
 
     if (!decide_is_local(s) || str_eq(choice, "late"))
         return false;
-    return is_active(w, FEATURE_YIELD) ||
-           (str_eq(choice, "early") && decide_l2_rules(w) == L2_RULES_PLAIN);
+    if (str_eq(choice, "early"))
+        return is_active(w, FEATURE_YIELD) || decide_l2_rules(w) == L2_RULES_PLAIN;
+    return is_active(w, is_active(w, FEATURE_ADAPTIVE_YIELD) ? FEATURE_FORWARDING : FEATURE_YIELD);
 }
 
 /* --- lost carriers --- */

@@ -7,6 +7,7 @@
 #include "heartbeat/detector.h"
 
 #include "base/mem.h"
+#include "heartbeat/fast_detect.h"
 #include "heartbeat/heartbeat_fsm.h"
 #include "heartbeat/ring_fsm.h"
 
@@ -26,6 +27,7 @@ struct detector {
 
     struct heartbeat_options options; /* without the name */
     uint64_t id;
+    int64_t timeout_ns; /* detector_request_timeout */
     bool is_blocked;
     bool has_answer; /* it is to be sent */
     struct heartbeat_question answer;
@@ -40,6 +42,7 @@ struct detector *detector_new(const struct heartbeat_options *options, struct mo
     d->options = *options;
     d->options.name = NULL;
     d->id = heartbeat_id(options->name);
+    d->timeout_ns = FAST_AUTO_TIMEOUT_NS;
     d->kind = KIND_MESH;
     d->mesh = heartbeat_new(options, now);
     d->ring = ring_new(options, now);
@@ -209,14 +212,26 @@ void detector_set_no_carrier(struct detector *d, bool no_carrier)
 }
 
 /* The others wait for `count` and a half of the intervals that we name. */
-void detector_announce_restart(struct detector *d)
+static void name_timeout(struct detector *d, int64_t timeout_ns)
 {
-    int64_t interval_ns = 2 * PATIENCE_MAX_NS / (2 * d->options.count + 1);
+    int64_t interval_ns = 2 * timeout_ns / (2 * d->options.count + 1);
 
     if (!d->options.is_auto)
         return;
+    d->timeout_ns = timeout_ns;
     heartbeat_name_interval(d->mesh, interval_ns);
     ring_name_interval(d->ring, interval_ns);
+}
+
+void detector_request_timeout(struct detector *d, int64_t timeout_ns)
+{
+    if (timeout_ns != d->timeout_ns && d->timeout_ns != PATIENCE_MAX_NS)
+        name_timeout(d, timeout_ns);
+}
+
+void detector_announce_restart(struct detector *d)
+{
+    name_timeout(d, PATIENCE_MAX_NS);
 }
 
 /* --- the clock --- */

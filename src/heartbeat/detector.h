@@ -37,6 +37,9 @@ void detector_on_kernel(struct detector *d, struct mono now, uint64_t id);
 void detector_set_ignored(struct detector *d, bool is_ignored);    /* heartbeat_set_ignored */
 void detector_set_no_carrier(struct detector *d, bool no_carrier); /* heartbeat_set_no_carrier */
 
+/* With --fast-detect=auto: asks the others to wait at least that long before they miss this node.
+ * PATIENCE_MAX_NS is final, so this does not undo the announcement of a restart. */
+void detector_request_timeout(struct detector *d, int64_t timeout_ns);
 /* With --fast-detect=auto: asks the others to wait PATIENCE_MAX_NS for our next process. */
 void detector_announce_restart(struct detector *d);
 

@@ -18,6 +18,9 @@ struct fast_detect {
 
 #define FAST_AUTO_INTERVAL_NS (100 * NS_PER_MS)
 enum { FAST_AUTO_COUNT = 3 };
+#define FAST_AUTO_TIMEOUT_NS ((2 * FAST_AUTO_COUNT + 1) * FAST_AUTO_INTERVAL_NS / 2)
+/* Where a needless failover breaks connections. It outlasts a VM snapshot, and beats gossip. */
+#define FAST_AUTO_CAUTIOUS_NS (3 * NS_PER_SEC)
 #define FAST_DETECT_AUTO                                                                           \
     {                                                                                              \
         FAST_AUTO_INTERVAL_NS, FAST_AUTO_COUNT, true                                               \

@@ -272,6 +272,12 @@ void heartbeat_session_set_no_carrier(struct heartbeat_session *s, bool no_carri
     detector_set_no_carrier(s->fsm, no_carrier);
 }
 
+/* The next heartbeat carries the request. */
+void heartbeat_session_request_timeout(struct heartbeat_session *s, int64_t timeout_ns)
+{
+    detector_request_timeout(s->fsm, timeout_ns);
+}
+
 /* The process may end before the next interval, so the heartbeats are repeated against loss. */
 void heartbeat_session_announce_restart(struct heartbeat_session *s)
 {

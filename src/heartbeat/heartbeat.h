@@ -43,6 +43,7 @@ bool heartbeat_session_take_note(struct heartbeat_session *s, const uint8_t *byt
 void heartbeat_session_on_kernel(struct heartbeat_session *s, uint64_t id);
 void heartbeat_session_set_ignored(struct heartbeat_session *s, bool is_ignored);
 void heartbeat_session_set_no_carrier(struct heartbeat_session *s, bool no_carrier);
+void heartbeat_session_request_timeout(struct heartbeat_session *s, int64_t timeout_ns);
 void heartbeat_session_announce_restart(struct heartbeat_session *s);
 
 const struct detector *heartbeat_session_state(const struct heartbeat_session *s);

@@ -5,7 +5,6 @@
 
 enum { MARGIN = 3, HALVINGS_MAX = 8 };
 
-#define LEAST_NS ((2 * FAST_AUTO_COUNT + 1) * FAST_AUTO_INTERVAL_NS / 2)
 #define OUTAGE_NS (2 * NS_PER_SEC)
 #define HALF_LIFE_NS (30 * NS_PER_SEC)
 #define HALF_LIFE_MAX_NS (600 * NS_PER_SEC)
@@ -29,7 +28,7 @@ void patience_note(struct patience *p, struct mono now, int64_t delay_ns)
 {
     int64_t distance_ns;
 
-    if (timeout_for(delay_ns) <= LEAST_NS || delay_ns <= recent_delay_ns(p, now) ||
+    if (timeout_for(delay_ns) <= FAST_AUTO_TIMEOUT_NS || delay_ns <= recent_delay_ns(p, now) ||
         (delay_ns > OUTAGE_NS && delay_ns > patience_ns(p, now)))
         return;
     distance_ns = mono_sub(now, p->at);
@@ -45,5 +44,7 @@ int64_t patience_ns(const struct patience *p, struct mono now)
 {
     int64_t ns = timeout_for(recent_delay_ns(p, now));
 
-    return ns < LEAST_NS ? LEAST_NS : ns < PATIENCE_MAX_NS ? ns : PATIENCE_MAX_NS;
+    return ns < FAST_AUTO_TIMEOUT_NS ? FAST_AUTO_TIMEOUT_NS
+           : ns < PATIENCE_MAX_NS    ? ns
+                                     : PATIENCE_MAX_NS;
 }

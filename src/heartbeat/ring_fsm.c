@@ -270,7 +270,10 @@ static enum majority count_votes(const struct ring *r, struct mono now, const st
  */
 static struct mono majority_at(const struct ring *r, const struct contact *n)
 {
-    return mono_add(n->c.heard, contact_timeout_ns(&n->c, r->options.count) + n->c.interval_ns);
+    /* With `auto`, the interval that a peer names only sets its timeout. */
+    int64_t interval_ns = r->options.is_auto ? r->options.interval_ns : n->c.interval_ns;
+
+    return mono_add(n->c.heard, contact_timeout_ns(&n->c, r->options.count) + interval_ns);
 }
 
 static int64_t hold_ns(const struct ring *r, uint64_t id)

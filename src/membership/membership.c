@@ -161,6 +161,17 @@ static void update_fast(struct membership *m)
     report(m);
 }
 
+void membership_set_forwarding(struct membership *m, bool is_active)
+{
+    const struct membership_options *o = &m->options;
+    int64_t default_ns =
+        is_active || !o->outlives_speaker ? FAST_AUTO_TIMEOUT_NS : FAST_AUTO_CAUTIOUS_NS;
+
+    if (m->heartbeat != NULL)
+        heartbeat_session_request_timeout(m->heartbeat,
+                                          o->min_timeout_ns > 0 ? o->min_timeout_ns : default_ns);
+}
+
 /* --- the health of this node and of its peers --- */
 
 /* Whether the network of the gossip has no carrier. */

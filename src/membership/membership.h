@@ -23,6 +23,9 @@ struct membership_options {
     const uint8_t *secret;   /* the unchanged bytes of the file; copied */
     size_t secret_len;       /* 0: no encryption */
     struct fast_detect fast; /* heartbeats use the port after that of gossip */
+    /* With --fast-detect=auto, this node may be silent for at least this long. 0: the time depends
+     * on connection forwarding if `outlives_speaker`, and is the shortest one otherwise. */
+    int64_t min_timeout_ns;
     /* Nodes go on forwarding when their speaker exits, as with kube-proxy. So a speaker that has
      * crashed gets as much time to restart as gossip allows. */
     bool outlives_speaker;
@@ -120,6 +123,8 @@ void membership_hand_on(struct membership *m, const uint8_t *bytes, size_t len);
 /* The same for one speaker of ours, in one datagram: at most GOSSIP_NOTE_MAX. */
 void membership_note(struct membership *m, const char *node, const uint8_t *bytes, size_t len);
 
+/* Tells whether FEATURE_FORWARDING is active, for membership_options.min_timeout_ns. */
+void membership_set_forwarding(struct membership *m, bool is_active);
 /* With --fast-detect=auto: the others wait for our next process about as long as gossip does. */
 void membership_announce_restart(struct membership *m);
 

@@ -19,15 +19,13 @@ enum feature {
     FEATURE_HANDOVER,       /* announce/handover_wire.h */
     FEATURE_REACHABILITY,   /* monitor/reachability.h */
     FEATURE_LAST_RESORT,    /* weak evidence only lowers the rank of a node */
+    FEATURE_FORWARDING,     /* a move breaks no TCP connection: relay/relay.h */
+    FEATURE_ADAPTIVE_YIELD, /* the default yield follows forwarding, and `terminating` is used */
 };
-enum { FEATURES = FEATURE_LAST_RESORT + 1 };
+enum { FEATURES = FEATURE_ADAPTIVE_YIELD + 1 };
 
 #define CAPABILITY(feature) (UINT32_C(1) << (feature))
 #define CAPABILITIES_ALL (CAPABILITY(FEATURES) - 1)
-
-/* The speaker forwards connections to all others (relay/relay.h). No feature depends on it yet. */
-#define CAPABILITY_FORWARDING CAPABILITY(8)
-_Static_assert((CAPABILITIES_ALL & CAPABILITY_FORWARDING) == 0, "the bit is taken");
 
 const char *feature_name(enum feature f);    /* "conflict-detection" */
 uint32_t capability_named(const char *name); /* 0 if this release does not know the name */

@@ -48,6 +48,7 @@ struct relay {
     const char *other_proxy; /* why no link is used; NULL: none was found */
     char *obstacle;
     struct mono grace_until;
+    struct mono trusted_until; /* relay_is_advertised; unset afterwards */
 };
 
 /* --- which links --- */
@@ -254,6 +255,10 @@ static char *take_census(struct relay *r, struct mono now)
 
 static void report(struct relay *r, struct mono now, const char *obstacle)
 {
+    if (mono_is_due(r->trusted_until, now)) {
+        r->trusted_until = (struct mono){0};
+        r->options.changed(r->options.arg);
+    }
     if (obstacle == NULL)
         r->grace_until = mono_add(now, GRACE_NS);
     if (obstacle == NULL ? r->obstacle == NULL
@@ -340,6 +345,7 @@ void relay_start(struct relay *r)
     if (r == NULL || r->is_started)
         return;
     r->is_started = true;
+    r->trusted_until = mono_add(mono_now(), GRACE_NS);
     survey(r, mono_now());
     for (int i = 0; i < 2; i++) { /* the first round reads, and the second one writes */
         begin_round(r);
@@ -383,6 +389,12 @@ bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len)
 const char *relay_obstacle(const struct relay *r)
 {
     return r->obstacle;
+}
+
+bool relay_is_advertised(const struct relay *r)
+{
+    return r->obstacle == NULL ||
+           (r->other_proxy == NULL && (!r->is_started || mono_is_set(r->trusted_until)));
 }
 
 const struct relay_link *relay_link_at(const struct relay *r, size_t i)

@@ -48,5 +48,8 @@ bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len);
  * NULL, so a joining node does not cause one.
  */
 const char *relay_obstacle(const struct relay *r);
+/* Whether this speaker has the capability FEATURE_FORWARDING. A new speaker has it for its first
+ * seconds, so that a restart does not change the timeouts and elections of the whole cluster. */
+bool relay_is_advertised(const struct relay *r);
 const struct relay_link *relay_link_at(const struct relay *r, size_t i); /* NULL after the last */
 bool relay_has_address(const struct relay *r, struct ip ip);             /* of a Service */

@@ -173,7 +173,10 @@ static int read_membership(struct membership_options *ret, struct membership_sec
     };
     int r;
 
-    *ret = (struct membership_options){.bind = o->bind, .fast = o->fast, .outlives_speaker = true};
+    *ret = (struct membership_options){.bind = o->bind,
+                                       .fast = o->fast,
+                                       .min_timeout_ns = o->min_timeout_ns,
+                                       .outlives_speaker = true};
     r = membership_files_read(ret, secret, &files, err);
     if (r < 0)
         return err_wrap(err, "failed to read memberlist %s",

@@ -142,9 +142,10 @@ void speaker_report_interfaces(const struct speaker *sp)
 
     if (sp->config_state == NULL)
         return; /* not yet */
-    text = node_report_text(announcer_l2(sp->announcer), sp->config.cfg, sp->cluster.pod_name,
-                            announcer_options(sp->announcer)->probe_interval_ns > 0,
-                            announcer_awaits_proxy(sp->announcer));
+    text =
+        node_report_text(announcer_l2(sp->announcer), sp->config.cfg, sp->cluster.pod_name,
+                         announcer_options(sp->announcer)->probe_interval_ns > 0,
+                         announcer_forwards(sp->announcer), announcer_awaits_proxy(sp->announcer));
     config_state_annotate(sp->config_state, ANNOTATION_INTERFACES, text);
 }
 

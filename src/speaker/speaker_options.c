@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "heartbeat/heartbeat_patience.h"
 #include "l2/l2_interfaces.h"
 #include "membership/membership_options.h"
 #include "model/yaml_json.h"
@@ -133,8 +134,11 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
          "delay before a drained node withdraws its routes, which are the least preferred until then"},
         {"enable-pprof", FLAG_BOOL, &s->enable_pprof, NULL, UNUSED_FLAG_HELP},
         {"fast-detect", FLAG_STRING, &o->fast_detect, NULL,
-         "heartbeats between the speakers. auto: a node has failed after 0.35 s, or longer after delays; "
+         "heartbeats between the speakers. auto: a node has failed after --fast-detect-min-timeout, or longer after delays; "
          "50msx3: when 3 in a row are missing, 50 ms apart; off or empty: only gossip detects failures"},
+        {"fast-detect-min-timeout", FLAG_STRING, &o->min_timeout, NULL,
+         "how long this node may be silent with --fast-detect=auto, from 350ms to 5s; "
+         "empty: 350ms while connection forwarding is active, and 3s otherwise"},
         {"frrk8s-namespace", FLAG_STRING, &s->frrk8s_namespace, "FRRK8S_NAMESPACE",
          UNUSED_FLAG_HELP},
         {"frrk8s-secret-passthrough", FLAG_BOOL, &s->frrk8s_secret_passthrough, NULL,
@@ -304,6 +308,17 @@ static bool check_port(const char *flag, int64_t port)
     return false;
 }
 
+static bool check_min_timeout(struct speaker_options *o)
+{
+    if (str_empty(o->min_timeout) ||
+        (duration_parse(&o->min_timeout_ns, o->min_timeout) &&
+         o->min_timeout_ns >= FAST_AUTO_TIMEOUT_NS && o->min_timeout_ns <= PATIENCE_MAX_NS))
+        return true;
+    log_error("invalid --fast-detect-min-timeout, must be a duration from 350ms to 5s",
+              F_S("op", "startup"), F_S("provided", o->min_timeout));
+    return false;
+}
+
 static bool check_membership(struct speaker_options *o)
 {
     CLEANUP(err_done) struct err err = {0};
@@ -341,7 +356,7 @@ static bool check_node(const struct speaker_options *o)
 static bool check(struct speaker_options *o, const struct side_flags *s)
 {
     if (!check_tls(o) || !check_bgp(o, s) || !check_listen(o) || !check_drain(o) ||
-        !check_probes(o) || !check_interval(o, s) || !check_node(o) ||
+        !check_min_timeout(o) || !check_probes(o) || !check_interval(o, s) || !check_node(o) ||
         !check_port("--port", o->port) || !check_port("--health-probe-port", o->health_port) ||
         !check_membership(o))
         return false;
@@ -362,6 +377,7 @@ int speaker_options_parse(struct speaker_options *ret, int argc, char **argv, in
         .ml_labels = "",
         .ml_secret_dir = "",
         .fast_detect = "auto",
+        .min_timeout = "",
         .bgp_listen = "0",
         .drain_delay = "30s",
         .probe_interval = "30s",

@@ -15,7 +15,7 @@ struct speaker_options {
     bool ignore_exclude_lb;
     const char *ml_bind_addr, *ml_bind_port, *ml_labels, *ml_secret_dir;
     bool ml_wan;
-    const char *fast_detect;
+    const char *fast_detect, *min_timeout;
     bool realtime;        /* run at a real-time priority, for BFD */
     bool shares_path_mtu; /* --share-path-mtu */
     bool return_path;     /* peering_options */
@@ -31,6 +31,7 @@ struct speaker_options {
     int64_t gratuitous_rate;
     struct gossip_addr bind; /* without an address: membership is off */
     struct fast_detect fast;
+    int64_t min_timeout_ns;      /* 0: not given */
     struct peering_defaults bgp; /* of METALLB_BGP_TYPE */
     uint16_t bgp_listen_port;    /* 0: does not listen */
     int64_t proxy_wait_ns;       /* --wait-for-proxy; 0: off */

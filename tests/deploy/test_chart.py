@@ -245,6 +245,11 @@ def test_the_role_for_viewers():
     assert ours["rules"] == applied["rules"]
 
 
+def test_minimum_timeout():
+    speaker = container(one(chart(OURS, {"speaker": {"fastDetectMinTimeout": "2s"}}), "DaemonSet"))
+    assert "--fast-detect-min-timeout=2s" in speaker["args"]
+
+
 @pytest.mark.parametrize("zero", [0, "0"])
 @pytest.mark.parametrize("key, flag", [("probeInterval", "probe-interval"), ("waitForProxy", "wait-for-proxy"),
                                        ("drainDelay", "drain-delay")])

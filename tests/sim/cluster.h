@@ -15,6 +15,7 @@ struct cluster_shape {
     uint64_t seed;
     int nodes, controllers;
     enum fast_mode fast;
+    bool no_forwarding; /* the speakers lack --forward-connections */
     struct topology topology;
 };
 

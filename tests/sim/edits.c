@@ -96,10 +96,11 @@ static json_t *endpoints_of(int service, char family)
             continue;
         address = family == '4' ? json_sprintf("203.0.113.%d", 10 * (n + 1) + service % APPS)
                                 : json_sprintf("2001:db8:d::%d:%d", n + 1, service % APPS + 1);
-        json_array_append_new(endpoints, json_pack("{s:[o], s:s, s:{s:b, s:b, s:b}}", "addresses",
-                                                   address, "nodeName", host_name(n), "conditions",
-                                                   "ready", pods[n] == 'R', "serving",
-                                                   pods[n] != 'S', "terminating", pods[n] == 'T'));
+        json_array_append_new(endpoints,
+                              json_pack("{s:[o], s:s, s:{s:b, s:b, s:b}}", "addresses", address,
+                                        "nodeName", host_name(n), "conditions", "ready",
+                                        pods[n] == 'R' || pods[n] == 'P', "serving", pods[n] != 'S',
+                                        "terminating", pods[n] == 'T' || pods[n] == 'P'));
     }
     return endpoints;
 }

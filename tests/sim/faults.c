@@ -6,6 +6,7 @@
 #include "cluster.h"
 #include "facts.h"
 #include "fake_host.h"
+#include "forwarding.h"
 #include "judge.h"
 #include "proxy.h"
 
@@ -148,6 +149,11 @@ static void disturb_proxy(const struct fault *f)
                   MS(step_number(f->step, "lag", 1000)), f->duration);
 }
 
+static void break_forwarding(const struct fault *f)
+{
+    forwarding_break(f->host, f->duration);
+}
+
 static void disturb_api(const struct fault *f)
 {
     struct api_faults *a = api_faults_of(f->host);
@@ -196,6 +202,7 @@ static const struct verb {
     {"partition", partition, true, true},
     {"degrade", degrade, true, true},
     {"proxy", disturb_proxy, true, false},
+    {"forwarding", break_forwarding, true, false},
     {"api", disturb_api, false, false},
     {"lag", lag, false, false},
     {"writes", disturb_writes, false, false},

@@ -56,8 +56,11 @@ enum kind {
     MINUTES,
     SINGLE,
     CALM,
+    FORWARDING,
+    UNFORWARDED,
+    PUBLISHED,
 };
-enum { KINDS = CALM + 1, UNDOS_MAX = 8, CHOICES_MAX = 90 };
+enum { KINDS = PUBLISHED + 1, UNDOS_MAX = 8, CHOICES_MAX = 90 };
 
 struct generator {
     struct script *script;
@@ -330,28 +333,53 @@ static const struct {
     const char *name;
     int percent; /* of the histories that use it */
 } kinds[KINDS] = {
-    [SERVICE] = {"service", 100},    [REQUEST] = {"request", 50},
-    [SHARING] = {"sharing", 50},     [SEVERAL] = {"several", 40},
-    [FAMILIES] = {"families", 50},   [LOCAL] = {"local", 60},
-    [ENDPOINTS] = {"endpoints", 70}, [YIELD] = {"yield", 30},
-    [GATEWAY] = {"gateway", 25},     [GITOPS] = {"gitops", 60},
-    [INVALID] = {"invalid", 25},     [POOL] = {"pool", 35},
-    [RESERVE] = {"reserve", 40},     [KEEP] = {"keep", 50},
-    [PREFIX] = {"prefix", 25},       [LAYER_2] = {"layer2", 85},
-    [STEADY] = {"steady", 45},       [BY_BGP] = {"bgp", 40},
-    [DRAIN] = {"drain", 40},         [NODE] = {"node", 50},
-    [DELETION] = {"deletion", 25},   [TERM] = {"term", 40},
-    [KILL] = {"kill", 35},           [PAUSE] = {"pause", 15},
-    [RENUMBER] = {"renumber", 15},   [LINK] = {"link", 30},
-    [FILTER] = {"filter", 20},       [NETWORK] = {"network", 25},
-    [PROXY] = {"proxy", 35},         [CONTROLLER] = {"controller", 35},
-    [WATCH] = {"watch", 30},         [WRITES] = {"writes", 25},
-    [FAST] = {"fast", 80},           [FIXED] = {"fixed", 20},
-    [PORT] = {"port", 25},           [PAIR] = {"pair", 12},
-    [LARGE] = {"large", 3},          [UNEVEN] = {"uneven", 15},
-    [SEPARATE] = {"separate", 20},   [FREEZE] = {"freeze", 15},
-    [REBOOT] = {"reboot", 15},       [MINUTES] = {"minutes", 12},
-    [SINGLE] = {"single", 20},       [CALM] = {"calm", 20},
+    [SERVICE] = {"service", 100},
+    [REQUEST] = {"request", 50},
+    [SHARING] = {"sharing", 50},
+    [SEVERAL] = {"several", 40},
+    [FAMILIES] = {"families", 50},
+    [LOCAL] = {"local", 60},
+    [ENDPOINTS] = {"endpoints", 70},
+    [YIELD] = {"yield", 30},
+    [GATEWAY] = {"gateway", 25},
+    [GITOPS] = {"gitops", 60},
+    [INVALID] = {"invalid", 25},
+    [POOL] = {"pool", 35},
+    [RESERVE] = {"reserve", 40},
+    [KEEP] = {"keep", 50},
+    [PREFIX] = {"prefix", 25},
+    [LAYER_2] = {"layer2", 85},
+    [STEADY] = {"steady", 45},
+    [BY_BGP] = {"bgp", 40},
+    [DRAIN] = {"drain", 40},
+    [NODE] = {"node", 50},
+    [DELETION] = {"deletion", 25},
+    [TERM] = {"term", 40},
+    [KILL] = {"kill", 35},
+    [PAUSE] = {"pause", 15},
+    [RENUMBER] = {"renumber", 15},
+    [LINK] = {"link", 30},
+    [FILTER] = {"filter", 20},
+    [NETWORK] = {"network", 25},
+    [PROXY] = {"proxy", 35},
+    [CONTROLLER] = {"controller", 35},
+    [WATCH] = {"watch", 30},
+    [WRITES] = {"writes", 25},
+    [FAST] = {"fast", 80},
+    [FIXED] = {"fixed", 20},
+    [PORT] = {"port", 25},
+    [PAIR] = {"pair", 12},
+    [LARGE] = {"large", 3},
+    [UNEVEN] = {"uneven", 15},
+    [SEPARATE] = {"separate", 20},
+    [FREEZE] = {"freeze", 15},
+    [REBOOT] = {"reboot", 15},
+    [MINUTES] = {"minutes", 12},
+    [SINGLE] = {"single", 20},
+    [CALM] = {"calm", 20},
+    [FORWARDING] = {"forwarding", 20},
+    [UNFORWARDED] = {"unforwarded", 25},
+    [PUBLISHED] = {"published", 20},
 };
 
 /* A step is used if both its kinds are. `undo` follows a few steps later. */
@@ -448,6 +476,8 @@ static const struct choice {
     {FREEZE, SERVICE, 3, .pattern = "stop n$N how=freeze for=$D"},
     {REBOOT, SERVICE, 2, .pattern = "stop n$N how=crash for=$D proxy=<2000|8000|20000>"},
     {SINGLE, LAYER_2, 3, .fn = add_single_fault},
+    {FORWARDING, SERVICE, 4, .pattern = "forwarding n$N for=<1500|4000|15000>"},
+    {PUBLISHED, ENDPOINTS, 4, .pattern = "pods a<0|1|2> on=<R|P|-><R|P|-><R|P|T>"},
 };
 
 /* --- a history --- */
@@ -550,6 +580,7 @@ static void set_world(struct generator *g)
         shape->nodes = NODES_MAX - below(g, 4); /* with 17, one failure ends the rings */
     else if (g->uses[PAIR])
         shape->nodes = 2;
+    shape->no_forwarding = g->uses[UNFORWARDED];
     t->is_separate = g->uses[SEPARATE];
     for (int n = 0; n < shape->nodes && g->uses[UNEVEN]; n++) {
         t->crowded |= percent(g, 35) ? NODE_BIT(n) : 0;

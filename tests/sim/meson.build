@@ -22,6 +22,7 @@ sim = executable('sim',
     'fake_libc.c',
     'fast_json.c',
     'faults.c',
+    'forwarding.c',
     'generate.c',
     'judge.c',
     'judge_addresses.c',
@@ -49,7 +50,7 @@ sim = executable('sim',
 # A history takes twenty times as long with sanitizers.
 test('sim/addresses', sim, args: ['--count', sanitized ? '4' : '40', '--checks', 'A'], suite: 'sim', timeout: 300)
 test('sim/all_rules', sim, args: ['--seed', '101', '--count', sanitized ? '4' : '50',
-  '--kinds', '-pair,large,uneven,separate,freeze,reboot,minutes,single,calm'], suite: 'sim', timeout: 300)
+  '--kinds', '-pair,large,uneven,separate,freeze,reboot,minutes,single,calm,forwarding,unforwarded,published'], suite: 'sim', timeout: 300)
 test('sim/same_twice', sim, args: ['--seed', '35', '--count', sanitized ? '1' : '6', '--checks', 'process', '--twice'], suite: 'sim',
   timeout: 300)
 test('sim/histories', sim, args: [meson.current_source_dir() / 'histories'], suite: 'sim', timeout: 300)

@@ -181,10 +181,13 @@ speaker:
   logLevel: info
   # command: /speaker
   tolerateMaster: true # also run on control plane nodes
-  # [steellb] Fast failure detection by heartbeats, on the UDP port after memberlist.mlBindPort. auto: a node has failed after 0.35 s,
-  # or longer where heartbeats have been late. 50msx3: one is sent every 50 ms, and a node has failed after 3 missed ones.
-  # off or empty: detection by gossip, which takes several seconds.
+  # [steellb] Fast failure detection by heartbeats, on the UDP port after memberlist.mlBindPort. auto: a node has failed after
+  # fastDetectMinTimeout, or longer where heartbeats have been late. 50msx3: one is sent every 50 ms, and a node has failed after
+  # 3 missed ones. off or empty: detection by gossip, which takes several seconds.
   fastDetect: auto
+  # [steellb] How long a node may be silent with fastDetect: auto, from 350ms to 5s. If empty, it is 350ms while connection forwarding
+  # is active, and 3s otherwise.
+  fastDetectMinTimeout: ""
   # [steellb] Run with a real-time priority, for BFD intervals below 100 ms. An interval in fastDetect implies it.
   realtime: false
   # [steellb] Accept connections from BGP peers on this port, such as 179. 0: only the speakers open connections.

@@ -267,8 +267,9 @@ static void the_text_has_interfaces_of_pods_only_if_named(void **state)
     advertise(n, "one", "eth9 veth2");
     advertise(n, "two", "eth9");
     (void)heard(n);
-    text = node_report_text(announcer_l2(n->a), &n->f.cfg, "speaker-1", false, false);
-    assert_non_null(strstr(text, " yield steady-placement handover last-resort"));
+    text = node_report_text(announcer_l2(n->a), &n->f.cfg, "speaker-1", false, true, false);
+    assert_non_null(
+        strstr(text, " yield steady-placement handover last-resort connection-forwarding"));
     *strstr(text, "\n! ") = '\0';
     assert_string_equal(text, "speaker-1\n"
                               "eth0 02:00:00:00:00:02 198.18.0.1/24 homes no-ipv6\n"

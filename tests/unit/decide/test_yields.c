@@ -30,6 +30,7 @@ static const struct row {
     {"the node with the ready Pod has no speaker", "a/s b/r", "", "Local", "a b c", "b", "a"},
     {"a speaker that is gone does not count", "a/s b/r", "", "Local", "a b", "c", "b"},
     {"any node takes the traffic", "a/s b/r", "", "Cluster", "a b c", "", "a,b,c"},
+    {"earlier releases ignore `terminating`", "a/rt b/r", "", "Local", "a b c", "", "a,b"},
     {"a node with both kinds", "a/s|a/r b/r", "", "Local", "a b c", "", "a,b"},
 };
 
@@ -91,6 +92,51 @@ static void test_who_may_announce(void **state)
     }
 }
 
+static void test_the_default_follows_forwarding(void **state)
+{
+    const uint32_t forwarding = CAPABILITY(FEATURE_FORWARDING);
+    const uint32_t earlier = forwarding | CAPABILITY(FEATURE_ADAPTIVE_YIELD);
+    const struct {
+        const char *endpoints, *annotation;
+        uint32_t lacks; /* capabilities that node c lacks */
+        bool stays;     /* node a may announce */
+    } cases[] = {
+        {"a/s b/r", "", 0, false},
+        {"a/s b/r", LATE, 0, true},
+        {"a/s b/r", "", forwarding, true},
+        {"a/s b/r", EARLY, forwarding, false},
+        {"a/s b/r", "", earlier, false},
+        {"a/xt b/x", "", 0, false},
+        {"a/at b/x", EARLY, forwarding, false},
+        {"a/xt b/x", EARLY, earlier, true},
+        {"a/xt b/xt", "", 0, true},
+        {"a/xt b/n", "", 0, true},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        CLEANUP(fixture_done) struct fixture f;
+        struct decide_service s;
+        struct l2_verdict l2;
+        struct bgp_verdict bgp;
+
+        fixture_init(&f, "a b c");
+        fixture_l2(&f, "lan", NULL);
+        fixture_bgp(&f, "routes", NULL);
+        set_speakers(&f, &rows[0]);
+        for (size_t k = 0; k < f.cfg.nodes.count; k++)
+            f.nodes[k].capabilities = CAPABILITIES_ALL & ~(k == 2 ? cases[i].lacks : 0);
+        s = fixture_service(&f, &(struct service_spec){.annotations = cases[i].annotation,
+                                                       .policy = "Local",
+                                                       .endpoints = cases[i].endpoints});
+        decide_l2(&f.world, &s, f.arena, &l2);
+        decide_bgp(&f.world, &s, f.arena, &bgp);
+        if ((decide_l2_reason(&f.world, &s, &l2, 0) == L2_OK) != cases[i].stays ||
+            (bgp.nodes[0].reason == BGP_OK) != cases[i].stays)
+            fail_msg("case %zu: %s", i, cases[i].endpoints);
+    }
+}
+
 static void test_the_reason_names_the_annotation(void **state)
 {
     CLEANUP(fixture_done) struct fixture f;
@@ -113,6 +159,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_who_may_announce),
+        cmocka_unit_test(test_the_default_follows_forwarding),
         cmocka_unit_test(test_the_reason_names_the_annotation),
     };
 

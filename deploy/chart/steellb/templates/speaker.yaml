@@ -94,6 +94,9 @@ spec:
             {{- if or $own.waitForProxy (eq (toString $own.waitForProxy) "0") }}
             - --wait-for-proxy={{ $own.waitForProxy }}
             {{- end }}
+            {{- with $own.fastDetectMinTimeout }}
+            - --fast-detect-min-timeout={{ . }}
+            {{- end }}
             {{- if $own.sharePathMTU }}
             - --share-path-mtu
             {{- end }}

@@ -150,6 +150,7 @@ exports:
       logLevel: info
       tolerateMaster: true # also run on control plane nodes
       fastDetect: auto
+      fastDetectMinTimeout: ""
       realtime: false
       bgpListenPort: 0
       returnPath: false

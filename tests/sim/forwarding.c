@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "forwarding.h"
+
+#include "base/mem.h"
+#include "base/timer.h"
+#include "cluster.h"
+#include "relay/relay.h"
+
+#include <stdlib.h>
+
+static int64_t broken_until[NODES_MAX];
+
+void forwarding_break(int node, int64_t duration)
+{
+    broken_until[node] = later_of(broken_until[node], clock_now() + duration);
+}
+
+bool forwarding_was_off(int64_t since)
+{
+    for (int n = 0; n < NODES_MAX; n++) {
+        if (broken_until[n] > 0 && broken_until[n] + FORWARDING_LOOK_NS >= since)
+            return true;
+    }
+    return cluster_shape()->no_forwarding;
+}
+
+struct relay {
+    struct relay_options options;
+    struct timer look;
+    bool is_broken;
+};
+
+static void look(void *arg)
+{
+    struct relay *r = arg;
+    bool was_broken = r->is_broken;
+
+    timer_in(&r->look, FORWARDING_LOOK_NS);
+    r->is_broken = clock_now() < broken_until[process_current()->options.host];
+    if (r->is_broken != was_broken)
+        r->options.changed(r->options.arg);
+}
+
+int relay_new(struct relay **ret, const struct relay_options *options, struct err *err)
+{
+    struct relay *r = xcalloc(1, sizeof(*r));
+
+    (void)err;
+    r->options = *options;
+    timer_init(&r->look, options->base, LOOP_PRIORITY_USUAL, look, r);
+    *ret = r;
+    return 0;
+}
+
+struct relay *relay_free(struct relay *r)
+{
+    if (r != NULL)
+        timer_stop(&r->look);
+    free(r);
+    return NULL;
+}
+
+void relay_start(struct relay *r)
+{
+    if (r != NULL && !timer_is_pending(&r->look))
+        timer_in(&r->look, FORWARDING_LOOK_NS);
+}
+
+const char *relay_obstacle(const struct relay *r)
+{
+    return r->is_broken ? "a step has broken it" : NULL;
+}
+
+bool relay_is_advertised(const struct relay *r)
+{
+    return !r->is_broken;
+}
+
+/* --- there are no links, addresses or hellos --- */
+
+void relay_on_addresses(struct relay *r)
+{
+    (void)r;
+}
+
+void relay_on_network(struct relay *r)
+{
+    (void)r;
+}
+
+bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len)
+{
+    (void)r;
+    (void)bytes;
+    (void)len;
+    return false;
+}
+
+const struct relay_link *relay_link_at(const struct relay *r, size_t i)
+{
+    (void)r;
+    (void)i;
+    return NULL;
+}
+
+bool relay_has_address(const struct relay *r, struct ip ip)
+{
+    (void)r;
+    (void)ip;
+    return false;
+}
