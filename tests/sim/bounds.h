@@ -107,6 +107,9 @@
  *                                                               The controller has recorded Y as
  *                                                               the home, and Y has stopped, both
  *                                                               while a cause would last.
+ *                                                               It has terminating and ready
+ *                                                               endpoints during a step
+ *                                                               `forwarding`.
  *   N3-not-back     At the step `owners same`, an address is
  *                   not where it was at `owners note`.
  *   N3-unfit        A node begins to announce while it is not   Unclear; it is behind. For going
@@ -121,6 +124,8 @@
  *   L1-stall        After QUIET_NS without a step or fault, a   Fixed heartbeat intervals. A node
  *                   speaker is paused or killed for at most     was not healthy, was doubted or
  *                   STALL_NS, and any IP moves.                 behind. Another step has followed.
+ *                   With forwarding=0, also a node that is
+ *                   frozen or silently unplugged for that long.
  *   L1-bystander    The same for any failure or isolation of    The same. The Service has several
  *                   one node, and an IP of another node.        addresses.
  *   L2-no-proxy     A node whose proxy has not started takes    Split, unclear. A node is behind.
@@ -185,6 +190,9 @@ enum { RECOVERY_DOUBLINGS = 5 };
  * that confirm the suspicion, as when several fail together, that takes 24 s. By default, these
  * times also apply to a node whose speaker is down while its kernel answers. */
 #define DETECT_FAST_NS MS(500)
+#define DETECT_CAUTIOUS_NS                                                                         \
+    MS(3150)                 /* with the default, while a node does not forward connections */
+#define SPREAD_NS SECONDS(1) /* until all speakers know of a changed capability */
 #define DETECT_PATIENT_NS SECONDS(6) /* with the default, after its own split or short outage */
 #define DELAY_HALF_NS SECONDS(30)
 enum { DELAY_HALVINGS = 5 }; /* until a delay is forgotten */

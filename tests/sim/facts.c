@@ -146,7 +146,10 @@ static struct endpoint_facts read_endpoints(int service)
         {
             unsigned node = node_named(json_text_at(item, "nodeName"));
 
-            e.ready |= json_is_true(json_at(item, "conditions.ready")) ? node : 0;
+            e.ready |= json_is_true(json_at(item, "conditions.ready")) &&
+                               !json_is_true(json_at(item, "conditions.terminating"))
+                           ? node
+                           : 0;
             e.serving |= json_is_true(json_at(item, "conditions.serving")) ? node : 0;
         }
     }

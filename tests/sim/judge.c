@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keeps track of the circumstances, and calls the parts of the judge. */
+#include "forwarding.h"
 #include "judge_int.h"
 
 #include "api_client.h"
@@ -55,6 +56,8 @@ static int64_t detection_time(int node)
         now > judge.now.gossip_until)
         return cluster_shape()->fast == FAST_AUTO && now < judge.nodes[node].patient_until
                    ? DETECT_PATIENT_NS
+               : cluster_shape()->fast == FAST_AUTO && forwarding_was_off(now - SPREAD_NS)
+                   ? DETECT_CAUTIOUS_NS
                    : DETECT_FAST_NS;
     return is_alone && are_noticed ? DETECT_NS : DETECT_SLOW_NS;
 }

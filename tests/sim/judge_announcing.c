@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The rules N1 to N4 of bounds.h. */
+#include "forwarding.h"
 #include "judge_int.h"
 
 #include "base/text.h"
@@ -479,6 +480,9 @@ static bool has_cause(const struct look *l, int from, int to)
         return true;
     if (is_in_a_prefix(l->address->ip) && l->c->renumbered_at >= since)
         return true;
+    if (r->objects.ready != r->objects.serving && !cluster_shape()->no_forwarding &&
+        forwarding_was_off(since))
+        return true; /* the default yield may have changed */
     if (r->is_several && later_of(state.kind_changed_at[OBJ_NODE],
                                   state.kind_changed_at[OBJ_L2_ADVERTISEMENT]) >= since)
         return true;

@@ -53,10 +53,12 @@ static unsigned keepers_in(const struct step *s)
     bool is_stop = str_eq(s->verb, "stop");
     bool is_full_cut = str_eq(s->verb, "cut") && step_nodes(s, "from") == 0 &&
                        step_choice(s, "way", "both|out|in") == 0;
+    bool is_stall = is_stop && (str_eq(how, "pause") || str_eq(how, "kill"));
+    bool is_silence = str_eq(how, "freeze") || (str_eq(s->verb, "unplug") && str_eq(how, "silent"));
 
     if (node < 0 || cluster_shape()->fast == FAST_FIXED)
         return 0;
-    if (is_stop && (str_eq(how, "pause") || str_eq(how, "kill")) &&
+    if ((is_stall || (is_silence && cluster_shape()->no_forwarding)) &&
         MS(step_number(s, "for", 1000)) <= STALL_NS)
         return all_nodes();
     return is_stop || is_full_cut || str_eq(s->verb, "unplug") ? all_nodes() & ~NODE_BIT(node) : 0;
