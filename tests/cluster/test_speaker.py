@@ -379,6 +379,7 @@ BASE = {"METALLB_NODE_NAME": "oak", "METALLB_POD_NAME": "speaker-oak", "METALLB_
     ([], {"METALLB_NODE_NAME": ""}, 1, "must specify --node-name or METALLB_NODE_NAME"),
     (["--ml-bindport=http"], {}, 1, "unable to parse ml-bindport"),
     (["--ml-secret-key-path=/nonexistent"], {}, 1, "failed to read memberlist secret key"),
+    (["--fast-detect-min-timeout=100ms"], {}, 1, "must be a duration from 350ms to 5s"),
     (["--fast-detect=soon"], {}, 1, "invalid --fast-detect"),
     ([], {"EXCLUDE": "announcedInterfacesToExclude: ['(']"}, 1, "failed to parse announcedInterfacesToExclude from configMap"),
     ([], {"EXCLUDE": "announcedInterfacesToExclude: {"}, 1, "failed to parse announcedInterfacesToExclude from configMap"),
