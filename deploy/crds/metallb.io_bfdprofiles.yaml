@@ -11,7 +11,6 @@ spec:
     listKind: BFDProfileList
     plural: bfdprofiles
     singular: bfdprofile
-  preserveUnknownFields: false
   versions:
   - name: v1beta1
     served: true

@@ -11,7 +11,6 @@ spec:
     listKind: CommunityList
     plural: communities
     singular: community
-  preserveUnknownFields: false
   versions:
   - name: v1beta1
     served: true

@@ -11,7 +11,6 @@ spec:
     listKind: ConfigurationStateList
     plural: configurationstates
     singular: configurationstate
-  preserveUnknownFields: false
   versions:
   - name: v1beta1
     served: true

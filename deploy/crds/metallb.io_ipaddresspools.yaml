@@ -11,7 +11,6 @@ spec:
     listKind: IPAddressPoolList
     plural: ipaddresspools
     singular: ipaddresspool
-  preserveUnknownFields: false
   versions:
   - name: v1beta1
     served: true

@@ -11,7 +11,6 @@ spec:
     listKind: L2AdvertisementList
     plural: l2advertisements
     singular: l2advertisement
-  preserveUnknownFields: false
   versions:
   - name: v1beta1
     served: true

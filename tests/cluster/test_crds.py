@@ -136,7 +136,6 @@ def test_server_keeps_what_is_written(api, kind):
     crd = CRDS[kind]
     stored = api.call("GET", DEFINITIONS + "/" + crd["metadata"]["name"]).body
     want = {"conversion": {"strategy": "None"}, **crd["spec"]}
-    del want["preserveUnknownFields"]  # false is not shown
     if api.version < (1, 25):
         want = without(want, CEL)
     assert stored["spec"] == want

@@ -27,7 +27,6 @@ def test_identity(kind):
         "group": "metallb.io",
         "scope": "Namespaced",
         "names": {"kind": kind, "listKind": kind + "List", "plural": plural, "singular": kind.lower()},
-        "preserveUnknownFields": False,
     }
     assert all(version["subresources"] == {"status": {}} for version in crd["spec"]["versions"])
 

@@ -2,6 +2,7 @@
 """A real API server accepts all our manifests, on an empty cluster and over MetalLB, using the commands in docs/."""
 import base64
 import contextlib
+import json
 import re
 import shutil
 
@@ -47,13 +48,24 @@ def kubectl(plane, *args, **more):
     return run("kubectl", *args, config=plane.kubeconfig("admin"), **more)
 
 
+def drift(wanted, live, path):
+    """The paths of the fields that the server has dropped or changed. Like Argo CD, it ignores added fields and empty collections."""
+    if isinstance(wanted, dict):
+        return [found for key in wanted for found in drift(wanted[key], (live or {}).get(key), f"{path}.{key}")]
+    if isinstance(wanted, list) and len(wanted) == len(live or []):
+        return [found for pair in zip(wanted, live or [], strict=True) for found in drift(*pair, path + "[]")]
+    return [] if wanted in (None, live) else [path]
+
+
 @pytest.mark.parametrize("name", SETS)
-def test_accepted(shared_plane, name):
-    """Each object, and no field that the server does not know."""
+def test_accepted_without_drift(shared_plane, name):
+    """The server knows every field, and returns it as it was applied."""
     made = SETS[name]()
-    told = kubectl(shared_plane, "apply", "--dry-run=server", "--server-side", "--force-conflicts", "--validate=strict",
-                   "--filename=-", stdin=yaml.safe_dump_all(made))
-    assert len(told.splitlines()) == len(made), told
+    live = json.loads(kubectl(shared_plane, "apply", "--dry-run=server", "--server-side", "--force-conflicts", "--validate=strict",
+                              "--output=json", "--filename=-", stdin=yaml.safe_dump_all(made)))["items"]
+    changed = [found for a, b in zip(made, live, strict=True) for found in drift(a, b, f"{a['kind']}/{a['metadata']['name']}")]
+    # These values set a threshold of 0, which the server replaces with its default.
+    assert [path for path in changed if not (name == "chart-loose" and path.endswith(".failureThreshold"))] == []
 
 
 def test_notes(shared_plane):

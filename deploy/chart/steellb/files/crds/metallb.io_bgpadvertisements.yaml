@@ -11,7 +11,6 @@ spec:
     listKind: BGPAdvertisementList
     plural: bgpadvertisements
     singular: bgpadvertisement
-  preserveUnknownFields: false
   versions:
   - name: v1beta1
     served: true

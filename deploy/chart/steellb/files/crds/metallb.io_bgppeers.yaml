@@ -11,7 +11,6 @@ spec:
     listKind: BGPPeerList
     plural: bgppeers
     singular: bgppeer
-  preserveUnknownFields: false
   # Both versions name their common fields alike, so the API server converts alone, as it does when nothing is said, and
   # no webhook has to run. `strategy: None` is left out since it is often refused over a definition of MetalLB, into which
   # its controller has put the certificate of a webhook. What v1beta1 lacks is lost when an object is written in it.

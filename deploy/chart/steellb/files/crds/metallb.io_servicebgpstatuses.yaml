@@ -11,7 +11,6 @@ spec:
     listKind: ServiceBGPStatusList
     plural: servicebgpstatuses
     singular: servicebgpstatus
-  preserveUnknownFields: false
   versions:
   - name: v1beta1
     served: true

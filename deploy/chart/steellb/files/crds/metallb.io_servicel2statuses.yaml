@@ -11,7 +11,6 @@ spec:
     listKind: ServiceL2StatusList
     plural: servicel2statuses
     singular: servicel2status
-  preserveUnknownFields: false
   versions:
   - name: v1beta1
     served: true
