@@ -10,16 +10,19 @@
 #include <string.h>
 
 enum {
-    FREE_CHANGES = 2, /* manual edits are reverted without delay */
+    MANUAL_CHANGES = 2, /* these are not reported */
+    FREE_REPLIES = 20,  /* a rollout can cause a burst of writes that look like replies */
     DOUBLINGS = 8,
     SWEEP_AT_FIRST = 64,
 };
 #define FIRST_PAUSE_NS NS_PER_SEC
+#define REPLY_NS (250 * NS_PER_MS) /* a change this soon after our write is a reply to it */
 #define QUIET_NS (60 * NS_PER_SEC)
 
 struct rival {
     struct service_rivals *owner;
     unsigned changes; /* since the last quiet period */
+    unsigned replies; /* changes in a row that have followed our write at once */
     struct mono last;
     bool is_asking;        /* reading the Service for the manager's name */
     char *namespace, *uid; /* owned */
@@ -68,9 +71,9 @@ static int64_t pause_of(const struct rival *v)
 {
     unsigned doublings;
 
-    if (v->changes <= FREE_CHANGES)
+    if (v->replies <= FREE_REPLIES)
         return 0;
-    doublings = v->changes - FREE_CHANGES - 1;
+    doublings = v->replies - FREE_REPLIES - 1;
     return FIRST_PAUSE_NS << (doublings < DOUBLINGS ? doublings : DOUBLINGS);
 }
 
@@ -134,8 +137,8 @@ static void report(const struct rival *v, const char *who)
     log_warn("another controller writes the addresses of a service", F_S("service", v->key),
              F_S("manager", who != NULL ? who : "unknown"));
     kube_event(o->events, service, KUBE_EVENT_WARNING, "StatusConflict",
-               "%s also writes the addresses of this Service; ours are restored after growing "
-               "pauses. Assign the Service to one of them with spec.loadBalancerClass",
+               "%s also writes the addresses of this Service. Turn it off (on k3s, with "
+               "--disable=servicelb), or select one controller with spec.loadBalancerClass",
                other != NULL ? other : "Another controller");
 }
 
@@ -209,8 +212,12 @@ void service_rivals_note(struct service_rivals *r, const struct object *service,
     }
     if (v->changes > 0 && is_quiet(v, now))
         v->changes = 0;
+    if (v->changes > 0 && mono_sub(now, v->last) <= pause_of(v) + REPLY_NS)
+        v->replies++;
+    else
+        v->replies = 0;
     v->changes++;
     v->last = now;
-    if (v->changes == FREE_CHANGES + 1 && !v->is_asking)
+    if (v->changes == MANUAL_CHANGES + 1 && !v->is_asking)
         ask(v);
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Handles Services whose addresses another controller also writes: another load balancer, or a
- * second installation. Both would overwrite each other's address immediately. So our writes of such
- * a Service are delayed, each time twice as long, and one Event names the other controller.
+ * second installation. One Event names the other controller. If it keeps reverting our writes at
+ * once, they are delayed, each time twice as long. ServiceLB of k3s only writes when endpoints
+ * change, so it causes no delay.
  */
 #pragma once
 
@@ -26,7 +27,7 @@ DEFINE_CLEANUP(struct service_rivals, service_rivals_free);
 /* To be called when another controller has changed the addresses that we had written. */
 void service_rivals_note(struct service_rivals *r, const struct object *service, struct mono now);
 
-/* How long to delay the next write of the Service: 0 unless it was overwritten several times. */
+/* How long to delay the next write of the Service: 0 unless our writes keep being reverted. */
 int64_t service_rivals_pause(const struct service_rivals *r, const struct object *service);
 
 /* The manager that wrote the addresses in the status, from managedFields; borrowed from the

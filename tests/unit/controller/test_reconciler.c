@@ -380,8 +380,8 @@ static void test_rival(void **state)
     (void)state;
     begin_with(&w, TWO, "a");
     w.manager = "klipper-lb";
-    for (int i = 0; i < 3; i++) {
-        assert_int_equal(count_told("Warning StatusConflict"), 0);
+    for (int i = 0; i < 22; i++) {
+        assert_int_equal(count_told("Warning StatusConflict"), i >= 3);
         begin = mono_now();
         world_put(&w, FOREIGN(INGRESS("203.0.113.9")));
         world_settle(&w);
@@ -390,7 +390,7 @@ static void test_rival(void **state)
     /* one second; timers start at the beginning of a turn of the loop */
     assert_true(mono_sub(mono_now(), begin) >= NS_PER_SEC * 9 / 10);
     assert_int_equal(count_told("Warning StatusConflict: \"klipper-lb\" also writes"), 1);
-    assert_int_equal(w.service_puts, 4);
+    assert_int_equal(w.service_puts, 23);
     world_done(&w);
 }
 

@@ -126,16 +126,31 @@ static int64_t change(struct fixture *f)
 
 static void pauses_grow_and_end(void **state)
 {
-    static const int64_t want[] = {0, 0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 256, 256};
+    static const int64_t want[] = {1, 2, 4, 8, 16, 32, 64, 128, 256, 256, 256};
     struct fixture *f = *state;
 
     assert_int_equal(service_rivals_pause(f->r, f->web), 0);
+    for (int i = 0; i <= 20; i++)
+        assert_int_equal(change(f), 0);
     for (size_t i = 0; i < ARRAY_SIZE(want); i++)
         assert_int_equal(change(f), want[i]);
     assert_int_equal(seen.asked, 1);
     answer("{}");
     f->now = mono_add(f->now, 600 * NS_PER_SEC); /* not overwritten since */
     assert_int_equal(change(f), 0);
+}
+
+/* ServiceLB writes a few times for each Pod of a rollout, and does not reply to our writes. */
+static void a_rollout_causes_no_pause(void **state)
+{
+    struct fixture *f = *state;
+
+    for (int pod = 0; pod < 100; pod++) {
+        f->now = mono_add(f->now, 300 * NS_PER_MS);
+        for (int i = 0; i < 5; i++)
+            assert_int_equal(change(f), 0);
+    }
+    assert_int_equal(seen.asked, 1);
 }
 
 static void another_of_the_same_name_starts_anew(void **state)
@@ -223,6 +238,7 @@ int main(void)
 #define RIVALS_TEST(fn) cmocka_unit_test_setup_teardown(fn, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         RIVALS_TEST(pauses_grow_and_end),
+        RIVALS_TEST(a_rollout_causes_no_pause),
         RIVALS_TEST(another_of_the_same_name_starts_anew),
         RIVALS_TEST(forgets),
         RIVALS_TEST(names_the_writer),
