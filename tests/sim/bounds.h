@@ -62,6 +62,9 @@
  *   A4-plan         At rest, `plan` gives other addresses.      They are in no pool, and this
  *                                                               controller did not see the removal
  *                                                               of the annotation with their pool.
+ *                                                               Or it started without pools, and
+ *                                                               there are none, or one was edited
+ *                                                               within NEXT_POOL_NS.
  *   N1-two-owners   Two attached nodes answer for OVERLAP_NS.   Split.
  *   N1-neighbour    One answers, and for NEIGHBOUR_NS the       Split; the other one has failed
  *                   client's cache has another.                 during it. The owner was unplugged,
@@ -204,3 +207,5 @@ enum { DELAY_HALVINGS = 5 }; /* until a delay is forgotten */
 #define HOLD_MAX_NS SECONDS(60)
 /* A suspicion from the time of a split can still take effect. It does not excuse N1 or N4. */
 #define AFTER_SPLIT_NS SECONDS(6)
+
+#define NEXT_POOL_NS SECONDS(30) /* the wait for further pools after a reinstallation */

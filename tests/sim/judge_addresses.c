@@ -30,6 +30,8 @@ static struct {
     const struct process *rested;    /* the controller at the last rest */
     const struct api_object *lease;  /* at the last look */
     int64_t renewed_at;
+    const struct process *poolless; /* the last controller that found no pool at its start */
+    int64_t pools_awaited_until;
 } state;
 
 /* The holder of the Lease, if it runs and watches Services. */
@@ -376,8 +378,14 @@ static void check_all_sharing(void)
     }
 }
 
-/* Nothing tells this controller that the addresses are not of another load balancer. */
-static bool looks_foreign(int service)
+static bool has_pools(void)
+{
+    return api_at(OBJ_IP_ADDRESS_POOL, 0) != NULL;
+}
+
+/* The addresses are in no pool. They look like those of another load balancer, or the controller
+ * waits for the pools after a reinstallation. */
+static bool is_left_alone(int service, size_t planned)
 {
     const struct service_facts *s = &facts()->services[service];
 
@@ -385,8 +393,10 @@ static bool looks_foreign(int service)
         if (pool_of_address(s->ips[i]) >= 0)
             return false;
     }
-    return s->ip_count > 0 && !is_marked(s->object) &&
-           state.witnesses[service] != acting_controller();
+    if (s->ip_count > 0 && is_marked(s->object))
+        return state.poolless == acting_controller() &&
+               (!has_pools() || clock_now() < state.pools_awaited_until);
+    return planned == 0 && s->ip_count > 0 && state.witnesses[service] != acting_controller();
 }
 
 static void compare_with_plan(int service, const struct plan *p, struct arena *a)
@@ -407,7 +417,7 @@ static void compare_with_plan(int service, const struct plan *p, struct arena *a
             found += service_has(s, v.verdict->addrs[k]);
         }
     }
-    if ((count != s->ip_count || found != count) && !(count == 0 && looks_foreign(service)))
+    if ((count != s->ip_count || found != count) && !is_left_alone(service, count))
         verdict_fail("A4-plan", "s%d has %s, and by `plan` %s", service,
                      ips_text(&status, s->ips, s->ip_count), ips_text(&planned, ips, count));
 }
@@ -445,6 +455,11 @@ static bool has_able_controller(void)
 
 bool addresses_look(void)
 {
+    if (!has_pools() && api_at(OBJ_SERVICE, 0) != NULL && acting_controller() != NULL &&
+        acting_controller() != state.rested)
+        state.poolless = acting_controller();
+    if (state.edited_pools != 0)
+        state.pools_awaited_until = clock_now() + NEXT_POOL_NS;
     if (!has_able_controller() || !facts()->is_valid || clock_now() < state.retries_until)
         state.busy_at = clock_now();
     if (clock_now() < state.busy_at + REST_NS)
