@@ -176,7 +176,7 @@ static void conclude(struct allocator *a, const struct object *o, const struct i
 static bool is_ours(const struct allocator *a, const struct object *o, struct arena *scratch)
 {
     if (ipam_class_is_ours(&o->service, a->options.lb_class))
-        return true;
+        return a->options.skips == NULL || !a->options.skips(a->options.arg, o);
     return !str_eq(o->service.type, "LoadBalancer") &&
            ipam_held_by(a->ipam, &o->meta, scratch).count > 0;
 }

@@ -26,6 +26,8 @@ struct allocator_options {
     /* True while an earlier decision is being written: the status in the store is out of date, and
      * *ret replaces it. */
     bool (*held)(void *arg, const struct object *service, struct arena *a, struct ipam_held *ret);
+    /* True for a Service that gets no verdict now, because it waits for its pool. May be NULL. */
+    bool (*skips)(void *arg, const struct object *service);
     void *arg;
 };
 

@@ -3,10 +3,10 @@
  * The process around the reconciler: options, metrics, startup in MetalLB's order, leader election
  * and shutdown.
  *
- * An inactive replica watches nothing. When it becomes active it reads all objects, so that it
- * starts from the last state that its predecessor has written. A replica that cannot renew its
- * Lease stops writing until it holds the Lease again, and exits if another replica held it
- * meanwhile. Without permission for Leases every replica is active, as in MetalLB.
+ * An inactive replica watches only the gossip Secret. When it becomes active it reads all objects,
+ * so that it starts from the last state that its predecessor has written. A replica that cannot
+ * renew its Lease stops writing until it holds the Lease again, and exits if another replica held
+ * it meanwhile. Without permission for Leases every replica is active, as in MetalLB.
  */
 #include "controller/controller.h"
 
@@ -16,7 +16,7 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "controller/memberlist_secret.h"
+#include "controller/memberlist_watch.h"
 #include "controller/node_lists.h"
 #include "controller/pod_security.h"
 #include "controller/reconciler.h"
@@ -186,6 +186,7 @@ struct controller {
     struct config_metrics config_metrics;
     struct metrics_server *metrics;
     struct kube_lease *lease;
+    struct memberlist_watch *secret;   /* NULL: no --ml-secret-name */
     struct pod_security *pod_security; /* NULL: not asked for */
     struct reconciler *reconciler;     /* NULL: the cluster is not open yet */
     struct node_lists *nodes;          /* NULL: not active yet */
@@ -464,6 +465,8 @@ static int make_secret(struct controller *c)
     if (r < 0)
         log_error("failed to create memberlist secret", F_S("op", "startup"),
                   F_S("error", err_text(&err)));
+    else
+        c->secret = memberlist_watch_new(&options);
     return r;
 }
 
@@ -536,6 +539,7 @@ static void controller_close(struct controller *c)
     event_del(&c->on_int);
     timer_stop(&c->leaving);
     kube_lease_free(c->lease);
+    memberlist_watch_free(c->secret);
     pod_security_free(c->pod_security);
     metrics_server_free(c->metrics);
     health_free(c->health);

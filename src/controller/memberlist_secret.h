@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The Secret with the encryption key of the speakers' gossip, as in MetalLB: created if it does not
- * exist; never read or changed.
+ * exist; never changed.
  */
 #pragma once
 

@@ -21,6 +21,7 @@
 #include "controller/kept_addresses.h"
 #include "controller/outsiders.h"
 #include "controller/pool_status.h"
+#include "controller/pool_wait.h"
 #include "controller/prefixes.h"
 #include "controller/service_writer.h"
 #include "ipam/kept_wire.h"
@@ -46,6 +47,7 @@ struct reconciler {
     struct service_rivals *rivals;
     struct service_writer *writer;
     struct pool_status *pool_status;
+    struct pool_wait *pool_wait;
     struct config_state *config_state;
     struct snapshot *cfg;   /* the configuration in use; NULL: none yet */
     uint64_t reported_lint; /* hash of the invalid annotations that were reported */
@@ -402,6 +404,21 @@ static bool held_under_way(void *arg, const struct object *service, struct arena
     return service_writer_held(r->writer, service, a, ret);
 }
 
+static bool awaits_pool(void *arg, const struct object *service)
+{
+    struct reconciler *r = arg;
+
+    return pool_wait_keeps(r->pool_wait, r->cfg, service);
+}
+
+static void on_pool_wait(void *arg)
+{
+    struct reconciler *r = arg;
+
+    allocator_postpone(r->allocator);
+    schedule_work(r);
+}
+
 static void on_released(void *arg)
 {
     struct reconciler *r = arg;
@@ -463,7 +480,7 @@ static void before_decision(struct reconciler *r, const struct object *service, 
 {
     if (!r->config_due || r->cfg == NULL || !str_eq(service->service.type, "LoadBalancer"))
         return;
-    if (r->is_stopped || is_replaced)
+    if (r->is_stopped || is_replaced || pool_wait_is_asking(r->pool_wait))
         allocator_postpone(r->allocator);
     else
         read_config(r);
@@ -534,6 +551,8 @@ static void on_change(void *arg, const struct kube_change *change)
     }
     if (change->kind == OBJ_IP_ADDRESS_POOL)
         prefixes_on_pools(r->prefixes);
+    if (change->kind == OBJ_IP_ADDRESS_POOL && change->after == NULL)
+        pool_wait_on_deletion(r->pool_wait);
     if (!concerns_config(r, change))
         return;
     r->config_due = true;
@@ -582,6 +601,7 @@ static void use_config(struct reconciler *r, struct snapshot *cfg_take)
     CLEANUP(snapshot_unrefp) struct snapshot *before = r->cfg;
 
     r->cfg = cfg_take;
+    pool_wait_on_snapshot(r->pool_wait, before, cfg_take);
     allocator_set_snapshot(r->allocator, cfg_take);
     kept_addresses_on_snapshot(r->kept, before);
     report_lacks(r);
@@ -683,7 +703,8 @@ static bool awaits_prefix(struct reconciler *r, const struct snapshot *next)
 {
     bool awaits =
         next != NULL && !r->is_impatient &&
-        (r->cfg != NULL ? loses_prefix(r->cfg, next) : has_lost_prefix(r->cluster->store, next));
+        (r->cfg != NULL && r->cfg->pool_count > 0 ? loses_prefix(r->cfg, next)
+                                                  : has_lost_prefix(r->cluster->store, next));
 
     r->is_impatient = false;
     if (!awaits)
@@ -725,7 +746,7 @@ static void on_work(void *arg)
     struct reconciler *r = arg;
     enum allocator_step step;
 
-    if (r->is_stopped || !r->is_synced)
+    if (r->is_stopped || !r->is_synced || pool_wait_is_asking(r->pool_wait))
         return;
     if (r->config_due)
         read_config(r);
@@ -751,6 +772,7 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
         .lb_class = options->lb_class,
         .decided = on_decided,
         .held = held_under_way,
+        .skips = awaits_pool,
         .arg = r,
     };
     struct kept_addresses_options kept = {
@@ -792,6 +814,7 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
     r->rivals = writer.rivals = service_rivals_new(&rivals);
     r->writer = service_writer_new(&writer);
     r->pool_status = pool_status_new(cluster->base, cluster->writer, allocator_ipam(r->allocator));
+    r->pool_wait = pool_wait_new(cluster, on_pool_wait, r);
     r->config_state = config_state_new(cluster, CONFIG_STATE_CONTROLLER, "");
     timer_init(&r->work, cluster->base, LOOP_PRIORITY_WORK, on_work, r);
     timer_init(&r->patience, cluster->base, LOOP_PRIORITY_USUAL, on_patience_over, r);
@@ -805,6 +828,7 @@ struct reconciler *reconciler_free(struct reconciler *r)
     timer_stop(&r->work);
     timer_stop(&r->patience);
     config_state_free(r->config_state);
+    pool_wait_free(r->pool_wait);
     pool_status_free(r->pool_status);
     service_writer_free(r->writer);
     service_rivals_free(r->rivals);
