@@ -120,6 +120,23 @@ const char *announcer_node_with(const struct announcer *a, const uint8_t mac[MAC
 
 /* --- who has sent a frame --- */
 
+static void note_missing(void *arg, struct gossip_addr addr, bool has_left)
+{
+    (void)addr, (void)has_left;
+    *(bool *)arg = true;
+}
+
+/* During a key rotation, both groups can believe that they have the majority. The old group has
+ * seen the others shut down gracefully, so it does not count them. */
+static bool is_split_by_key(const struct membership *m)
+{
+    bool any_missing = false;
+
+    if (membership_hears_other_key(m))
+        membership_each_missing(m, note_missing, &any_missing);
+    return any_missing;
+}
+
 static enum l2_standing standing(void *arg)
 {
     const struct announcer *a = arg;
@@ -129,7 +146,7 @@ static enum l2_standing standing(void *arg)
         membership_has_resumed(a->membership, L2_RESUMED_NS))
         return L2_RESUMED;
     if (self.state == SELF_CONNECTED)
-        return self.has_majority ? L2_MAJORITY : L2_NO_MAJORITY;
+        return self.has_majority && !is_split_by_key(a->membership) ? L2_MAJORITY : L2_NO_MAJORITY;
     return self.state == SELF_ISOLATED ? L2_ISOLATED : L2_JUST_BACK;
 }
 

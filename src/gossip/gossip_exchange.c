@@ -623,6 +623,7 @@ void gossip_on_reply(struct gossip *g, struct mono now, uint32_t stream, struct 
         return; /* the reply is an error; ignore it */
     o = gossip_frame_open(&m, &u, frame);
     if (o != GOSSIP_OPENED) {
+        gossip_count_unopened(g, o);
         exchange_failed(g, &e, gossip_opened_text(o));
         return;
     }
