@@ -3,6 +3,8 @@
 
 #include "base/flags.h"
 #include "base/text.h"
+#include "config/config.h"
+#include "model/annotations.h"
 #include "plan/assume.h"
 
 #include <stdlib.h>
@@ -121,12 +123,59 @@ static struct plan_options options_of_cluster(const struct input *in,
     return how;
 }
 
-void input_evaluate_cluster(struct input *in, const struct plan_options *options)
+/* What a speaker reports about the Secret of the peer, or NULL. A dead node's report may be old. */
+static const char *reported_secret_error(struct store *s, const struct object *peer)
+{
+    struct object_list states = store_list(s, OBJ_CONFIGURATION_STATE);
+    CLEANUP(xfreep) char *mark = xasprintf(CONFIG_SECRET_ERROR, peer->meta.name);
+
+    for (size_t i = 0; i < states.count; i++) {
+        const char *error = states.items[i]->configuration_state.error_summary;
+        const char *name = label_find(&states.items[i]->meta.labels, LABEL_STATE_NODE);
+        const struct object *node = name != NULL ? store_find(s, OBJ_NODE, "", name) : NULL;
+
+        if (!str_empty(error) && strstr(error, mark) != NULL &&
+            (node == NULL || !node->node.is_silent))
+            return error;
+    }
+    return NULL;
+}
+
+/* Only speakers read Secrets. Their errors count, unless files replace the Secret or its name. */
+static void add_secret_errors(struct manifest *m, struct store *cluster)
+{
+    struct object_list peers = store_list(cluster, OBJ_BGP_PEER);
+
+    for (size_t i = 0; i < peers.count; i++) {
+        const struct object *live = peers.items[i];
+        const char *namespace = live->meta.namespace, *secret = live->peer.secret_name;
+        const struct object *peer = store_find(m->store, OBJ_BGP_PEER, namespace, live->meta.name);
+        const char *error = str_empty(secret) ? NULL : reported_secret_error(cluster, live);
+
+        if (error != NULL && peer != NULL && str_eq(peer->peer.secret_name, secret) &&
+            store_find(m->store, OBJ_SECRET, namespace, secret) ==
+                store_find(cluster, OBJ_SECRET, namespace, secret))
+            fault_add(
+                &m->faults, peer,
+                "spec.passwordSecret: create Secret %s/%s with the type kubernetes.io/basic-auth and the key password. The speakers report: %s",
+                namespace, secret, error);
+    }
+}
+
+/* `cluster` has the objects of `in` without those from files. */
+static void evaluate_over(struct input *in, struct store *cluster,
+                          const struct plan_options *options)
 {
     struct plan_options how = options_of_cluster(in, options);
 
+    add_secret_errors(&in->manifest, cluster);
     assume_secrets(&in->manifest, false);
     in->plan = plan_new(in->manifest.store, &how, &in->manifest.faults, &in->manifest.warnings);
+}
+
+void input_evaluate_cluster(struct input *in, const struct plan_options *options)
+{
+    evaluate_over(in, in->manifest.store, options);
 }
 
 static void evaluate_files(struct input *in, const struct plan_options *options,
@@ -222,7 +271,7 @@ int input_read_over(struct input *ret, const struct input *below, const struct p
     copy_read_warnings(&in.manifest.warnings, below->plan);
     complete_services(&in.manifest, below->manifest.store);
     store_lay_over(in.manifest.store, below->manifest.store);
-    input_evaluate_cluster(&in, options);
+    evaluate_over(&in, below->manifest.store, options);
     *ret = TAKE_STRUCT(in);
     return 0;
 }

@@ -20,6 +20,9 @@
 NODISCARD int config_build_from_store(struct snapshot **ret, struct store *s, const char *namespace,
                                       struct fault_list *faults, struct fault_list *warnings);
 
+/* Ends each error about the Secret of the named BGPPeer, as in MetalLB. */
+#define CONFIG_SECRET_ERROR "failed to parse peer %s password secret"
+
 /* --- building from selected objects --- */
 
 struct config_input {
@@ -30,6 +33,7 @@ struct config_input {
     struct object_list services;              /* all, if there are Gateways */
     const struct unrendered_list *unrendered; /* what files have beside the objects, or NULL */
     bool pools_await_advs;                    /* do not warn about pools without advertisement */
+    bool blames_newer_pool;                   /* for an overlap; otherwise the names decide */
 };
 
 /* Collects the relevant objects of a store. The lists are borrowed from the store. */

@@ -218,7 +218,7 @@ static const struct object *find_secret(const struct config_input *in, const cha
 
 static void refuse_secret(struct subject *s, const char *error)
 {
-    subject_fault(s, "%s\nfailed to parse peer %s password secret", error, s->o->meta.name);
+    subject_fault(s, "%s\n" CONFIG_SECRET_ERROR, error, s->o->meta.name);
 }
 
 /* "<namespace>"/"<name>" */
