@@ -273,6 +273,8 @@ static void report_overlap(struct builder *b, const struct range *new, const str
     struct prefix p = prefix_within(new->entry, old->first, old->last);
     struct prefix q = prefix_within(old->entry, prefix_first(p), prefix_last(p));
 
+    if (b->in.blames_newer_pool && old->o->meta.created_ns > new->o->meta.created_ns)
+        s.o = old->o;
     subject_fault(&s, "CIDR \"%s\" in pool \"%s\" overlaps with already defined CIDR \"%s\"",
                   prefix_format(p).s, new->o->meta.name, prefix_format(q).s);
     if (are_in_different_folders(new->o->origin, old->o->origin))

@@ -8,6 +8,7 @@ lib_config = static_library('config',
     'config_peer.c',
     'config_pool.c',
     'config_print.c',
+    'config_usable.c',
   ),
   dependencies: [model],
   include_directories: src_inc)

@@ -110,6 +110,8 @@ struct l2_address_status {
     struct string_list interfaces;
 };
 
+#define L2_REASON_NO_SOCKET "cannot open a socket"
+
 struct l2_interface_status {
     const char *name;
     uint32_t ifindex;

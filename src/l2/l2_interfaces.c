@@ -408,7 +408,7 @@ static void open_failed(struct l2_interface *i, const char *protocol, struct err
         log_error("failed to create responder", F_S("protocol", protocol),
                   F_S("interface", i->iface.name), F_S("cause", err_text(err)));
     err_done(err);
-    i->reason = "cannot open a socket";
+    i->reason = L2_REASON_NO_SOCKET;
     l2->reopen_at = mono_earlier(l2->reopen_at, mono_add(now, REOPEN_NS));
 }
 

@@ -193,6 +193,16 @@ static const char *who_reports(const struct object *state)
     return node != NULL ? node : "the controller";
 }
 
+/* A speaker that has once had a valid configuration stays ready. */
+static bool any_is_unready(const struct cluster_status *s, const struct string_list *nodes)
+{
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (s->nodes[i].speaker == SPEAKER_NOT_READY && string_list_has(nodes, s->nodes[i].name))
+            return true;
+    }
+    return false;
+}
+
 /* Reports all components that reject the configuration for the same reason in one sentence. */
 static void add_refusals(struct cluster_status *s, struct object_list states, size_t first)
 {
@@ -209,9 +219,16 @@ static void add_refusals(struct cluster_status *s, struct object_list states, si
             return; /* reported already */
         who.list.items[who.list.count++] = who_reports(states.items[i]);
     }
-    text_add(&refuse, "refuse the configuration, and keep the last good one: ");
+    if (any_is_unready(s, &who.list)) {
+        text_add(
+            &refuse,
+            "refuse the configuration; speakers that are not ready use only its valid objects: ");
+        text_add(&refuses, "refuses the configuration, and uses only its valid objects: ");
+    } else {
+        text_add(&refuse, "refuse the configuration, and keep the last good one: ");
+        text_add(&refuses, "refuses the configuration, and keeps the last good one: ");
+    }
     text_add_one_line(&refuse, reason);
-    text_add(&refuses, "refuses the configuration, and keeps the last good one: ");
     text_add_one_line(&refuses, reason);
     report_names(s, &who, text_str(&refuses), text_str(&refuse));
 }

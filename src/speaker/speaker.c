@@ -27,7 +27,7 @@ static void read_config_facts(const void *arg, struct config_facts *ret)
 
     ret->updates = cluster_updates(&sp->cluster);
     ret->errors = cluster_undecodable(&sp->cluster) + sp->config.refusals;
-    ret->is_loaded = sp->config.cfg != NULL;
+    ret->is_loaded = sp->config.cfg != NULL && sp->config.skipped.count == 0;
     ret->is_stale = sp->config.is_stale;
 }
 
@@ -277,13 +277,14 @@ static int open_cluster(struct speaker *sp)
     if (r < 0)
         return r;
     sp->cluster_open = true;
-    health_require(sp->health, &(struct health_check){0});
     r = speaker_metrics_open(sp, &err);
     if (r < 0) {
         log_error("cannot serve the metrics", F_S("op", "startup"), F_S("error", err_text(&err)));
         return r;
     }
     speaker_feed_start(sp);
+    if (sp->health != NULL)
+        sp->readiness = speaker_readiness_new(sp);
     return 0;
 }
 
@@ -307,6 +308,7 @@ static void speaker_close(struct speaker *sp)
     discovery_free(sp->discovery);
     config_state_free(sp->config_state);
     health_free(sp->health);
+    speaker_readiness_free(sp->readiness);
     if (sp->cluster_open)
         cluster_close(&sp->cluster);
     statuses_done(sp);

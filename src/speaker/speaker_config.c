@@ -2,7 +2,7 @@
 /*
  * The configuration of a speaker, built of everything in the namespace whenever any of it changes.
  * A set with faults, or one that would leave an announced Service without a pool, is reported and
- * not used.
+ * not used. A speaker that has never had a valid set uses the objects that have no faults.
  *
  * MetalLB leaves out BGPPeers and BGPAdvertisements whose nodeSelectors do not match this node, so
  * that a fault there affects only the nodes that they select. The whole set also tells what other
@@ -12,7 +12,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "config/config.h"
+#include "config/config_usable.h"
 #include "decide/ranking.h"
 #include "model/selector.h"
 #include "speaker/speaker_int.h"
@@ -54,9 +54,10 @@ static struct object_list keep_ours(const struct object_list *all, const struct 
 /* --- building --- */
 
 struct reading {
-    struct snapshot *cfg; /* NULL when there are faults */
+    struct snapshot *cfg; /* NULL: the one in use stays */
     bool is_partial;
     struct fault_list faults, warnings;
+    struct fault_list skipped; /* the objects that `cfg` lacks because of `faults` */
 };
 
 static void reading_done(struct reading *r)
@@ -64,6 +65,20 @@ static void reading_done(struct reading *r)
     snapshot_unref(r->cfg);
     fault_list_done(&r->faults);
     fault_list_done(&r->warnings);
+    fault_list_done(&r->skipped);
+}
+
+/* A bad edit must not remove what already works, so only the first set may skip further objects. */
+static void read_usable(const struct speaker_config *c, const struct config_input *in,
+                        struct reading *r)
+{
+    if (c->cfg != NULL && c->skipped.count == 0)
+        return;
+    r->cfg = config_build_usable(in, &r->skipped);
+    for (size_t i = 0; c->cfg != NULL && i < r->skipped.count; i++) {
+        if (!config_has_fault_of(&c->skipped, r->skipped.items[i].kind, r->skipped.items[i].name))
+            snapshot_unref(TAKE(r->cfg));
+    }
 }
 
 static void read_ours(struct speaker *sp, struct reading *r)
@@ -79,7 +94,7 @@ static void read_ours(struct speaker *sp, struct reading *r)
     in.bgp_advs = keep_ours(&in.bgp_advs, labels, a);
     r->is_partial = true;
     if (config_build(&r->cfg, &in, &r->faults, &r->warnings) < 0)
-        r->cfg = NULL;
+        read_usable(&sp->config, &in, r);
 }
 
 static void read_config(struct speaker *sp, struct reading *r)
@@ -129,11 +144,9 @@ static void log_warnings(const struct fault_list *warnings)
 static void refuse(struct speaker *sp, const struct speaker_service *s)
 {
     sp->config.is_refused = true;
-    sp->config.is_stale = true;
     sp->config.refusals++;
     log_error("new configuration rejected", F_S("op", "setConfig"), F_S("service", s->key),
               F_S("error", "service has no configuration under new config"));
-    config_state_report(sp->config_state, "general handler sync state error");
 }
 
 void speaker_report_interfaces(const struct speaker *sp)
@@ -233,32 +246,50 @@ static const struct speaker_service *service_without_pool(const struct speaker *
     return NULL;
 }
 
-bool speaker_config_rebuild(struct speaker *sp)
+static void log_skipped(const struct fault_list *skipped)
 {
-    CLEANUP(reading_done) struct reading r = {0};
-    const struct speaker_service *orphan;
-    uint64_t hash;
+    for (size_t i = 0; i < skipped->count; i++)
+        log_warn("skipping an invalid object, because there is no earlier valid configuration",
+                 F_S("controller", "ConfigReconciler"), F_S("kind", skipped->items[i].kind),
+                 F_S("name", skipped->items[i].name));
+}
 
-    read_config(sp, &r);
-    if (r.cfg == NULL) {
-        log_faults(&r.faults);
-        sp->config.is_stale = true;
-        config_state_report(sp->config_state, r.faults.items[0].message);
-        return false;
-    }
-    sp->config.is_refused = false;
-    sp->config.is_stale = false;
-    hash = config_hash(&r);
-    if (sp->config.cfg != NULL && hash == sp->config.hash) {
-        config_state_report(sp->config_state, NULL);
-        return false;
-    }
-    orphan = service_without_pool(sp, r.cfg);
+/* Returns whether the configuration in use has changed. */
+static bool apply(struct speaker *sp, struct reading *r)
+{
+    struct speaker_config *c = &sp->config;
+    uint64_t hash = config_hash(r);
+    bool differs = c->cfg == NULL || hash != c->hash;
+    const struct speaker_service *orphan = differs ? service_without_pool(sp, r->cfg) : NULL;
+
     if (orphan != NULL) {
         refuse(sp, orphan);
         return false;
     }
-    adopt(sp, &r, hash);
-    config_state_report(sp->config_state, NULL);
-    return true;
+    c->is_refused = false;
+    fault_list_done(&c->skipped);
+    c->skipped = TAKE_STRUCT(r->skipped);
+    if (differs) {
+        log_skipped(&c->skipped);
+        adopt(sp, r, hash);
+    }
+    return differs;
+}
+
+bool speaker_config_rebuild(struct speaker *sp)
+{
+    CLEANUP(reading_done) struct reading r = {0};
+    const char *error = NULL;
+    bool has_changed;
+
+    read_config(sp, &r);
+    log_faults(&r.faults);
+    has_changed = r.cfg != NULL && apply(sp, &r);
+    if (r.faults.count > 0)
+        error = r.faults.items[0].message;
+    else if (sp->config.is_refused)
+        error = "general handler sync state error";
+    sp->config.is_stale = error != NULL;
+    config_state_report(sp->config_state, error);
+    return has_changed;
 }

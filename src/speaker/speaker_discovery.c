@@ -9,7 +9,7 @@
  * speakers together list no more often than a hundred would. An isolated speaker returns to five
  * minutes.
  *
- * The speaker joins only after it has read everything and has a valid configuration: from then on
+ * The speaker joins only after it has read everything and has a usable configuration: from then on
  * the others leave to it the addresses that it wins, and it must be able to answer for them.
  * Services wait until all Pods have joined, or for half a second: a speaker that considers itself
  * alone would announce every address. A Pod that refuses the connection may be starting, too.
@@ -197,6 +197,11 @@ void discovery_on_configured(struct discovery *d)
         timer_in(&d->settle_timer, SETTLE_NS);
     join(d);
     discovery_on_members(d);
+}
+
+bool discovery_has_peers(const struct discovery *d)
+{
+    return d->peers != NULL;
 }
 
 struct discovery *discovery_free(struct discovery *d)

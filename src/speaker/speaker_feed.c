@@ -669,6 +669,7 @@ void speaker_feed_done(struct speaker *sp)
     timer_stop(&sp->work);
     speaker_rules_done(sp);
     snapshot_unref(sp->config.cfg);
+    fault_list_done(&sp->config.skipped);
     ranking_free(sp->config.ranking);
     free(sp->config.nodes);
     arena_free(sp->config.heard);

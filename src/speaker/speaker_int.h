@@ -18,6 +18,7 @@
 #include "http/metrics_server.h"
 #include "kube/kube_cluster.h"
 #include "kube/kube_config_state.h"
+#include "model/fault.h"
 #include "speaker/service_table.h"
 #include "speaker/session_errors.h"
 #include "speaker/speaker_options.h"
@@ -142,6 +143,8 @@ struct speaker_config {
     uint64_t refusals;    /* how often `is_refused` became true */
     bool is_refused;      /* the newest set would leave an announced Service without a pool */
 
+    struct fault_list skipped; /* invalid objects that `cfg` lacks; empty after a valid set */
+
     struct decide_node *nodes; /* of cfg->nodes, as they are now */
     struct arena *heard;       /* memory that `nodes` point to */
     bool drain_delay_over;     /* announcer_drain_delay_over */
@@ -189,7 +192,8 @@ struct speaker {
     struct mono started;
     struct discovery *discovery; /* NULL: off, or not yet */
     struct health *health;
-    struct metrics_server *metrics; /* NULL: off */
+    struct speaker_readiness *readiness; /* NULL: there are no probes */
+    struct metrics_server *metrics;      /* NULL: off */
     struct config_metrics config_metrics;
     struct config_state *config_state;
 
@@ -248,6 +252,11 @@ void service_decide(const struct speaker *sp, const struct speaker_service *s, s
 bool speaker_config_rebuild(struct speaker *sp);
 void speaker_config_refresh_nodes(struct speaker *sp);
 void speaker_report_interfaces(const struct speaker *sp); /* in this node's ConfigurationState */
+
+/* --- /readyz: speaker_readiness.c --- */
+
+struct speaker_readiness *speaker_readiness_new(const struct speaker *sp); /* after the feed */
+void speaker_readiness_free(struct speaker_readiness *r);
 
 /* --- the feed: speaker_feed.c --- */
 
@@ -315,5 +324,6 @@ void peer_event(void *arg, enum bgp_event event, const char *peer, const char *t
 struct discovery *discovery_new(struct speaker *sp, void (*settled)(struct speaker *sp));
 struct discovery *discovery_free(struct discovery *d);
 DEFINE_CLEANUP(struct discovery, discovery_free);
-void discovery_on_members(struct discovery *d);    /* members joined or left */
-void discovery_on_configured(struct discovery *d); /* it can announce, and may join */
+void discovery_on_members(struct discovery *d);      /* members joined or left */
+void discovery_on_configured(struct discovery *d);   /* it can announce, and may join */
+bool discovery_has_peers(const struct discovery *d); /* a list of the Pods has succeeded */

@@ -53,8 +53,8 @@ class Speakers:
 
     # --- processes ---
 
-    def start(self, node, *flags, gossip=True, files=None, env=None):
-        """`files` are those of /etc/metallb."""
+    def start(self, node, *flags, gossip=True, files=None, env=None, wrapper=()):
+        """`files` are those of /etc/metallb. `wrapper` is a command that executes its arguments."""
         name = f"speaker-{node}"
         if self.plane.admin.find("Pod", name, NAMESPACE) is None:
             self.plane.create_pod(pod(name, node), MANAGEMENT[node])
@@ -69,7 +69,7 @@ class Speakers:
                     "METALLB_NODE_NAME": node, "METALLB_HOST": MANAGEMENT[node], "STEELLB_CONFIG_DIR": folder}
         if gossip:
             settings.update(METALLB_ML_BIND_ADDR=MANAGEMENT[node], METALLB_ML_LABELS="app=metallb,component=speaker")
-        argv = [binary(), "speaker", "--port=0", "--log-level=debug", *flags]
+        argv = [*wrapper, binary(), "speaker", "--port=0", "--log-level=debug", *flags]
         self.programs[node] = self.plane.run(f"{name}-{next(Speakers._serial)}", argv, self.net, node, dict(settings, **(env or {})))
         return self.programs[node]
 
@@ -81,13 +81,18 @@ class Speakers:
 
     def owners(self, ip):
         """The names of all that answer one ARP request."""
+        return self.owners_of_all([ip])[ip]
+
+    def owners_of_all(self, ips):
         self.ear.frames()
-        self.ear.socket.send(lan.request(self.mac, ip))
-        found, deadline = set(), time.monotonic() + SETTLED
+        for ip in ips:
+            self.ear.socket.send(lan.request(self.mac, ip))
+        found, deadline = {ip: set() for ip in ips}, time.monotonic() + SETTLED
         while time.monotonic() < deadline:
             select.select([self.ear.socket], [], [], max(0, deadline - time.monotonic()))
-            found |= {self.names.get(source, source.hex()) for to, source, op, sender, _ in map(lan.arp_fields, self.ear.frames())
-                      if op == 2 and sender == ip and to == self.mac}
+            for to, source, op, sender, _ in map(lan.arp_fields, self.ear.frames()):
+                if op == 2 and sender in found and to == self.mac:
+                    found[sender].add(self.names.get(source, source.hex()))
         return found
 
     def until_owned(self, ip, *names, timeout=PATIENCE):

@@ -202,10 +202,12 @@ static json_t *build_advertisement(int index, const json_t *settings)
 
 static json_t *build_peer(int index, const json_t *settings)
 {
-    (void)index, (void)settings;
-    return json_pack("{s:{s:i, s:i, s:s, s:b}}", "spec", "myASN", NODES_ASN, "peerASN", ROUTER_ASN,
-                     "peerAddress", ip_format(network_host(HOST_ROUTER)->v4).s,
-                     "dualStackAddressFamily", true);
+    json_t *secret = has(settings, "dangling") ? json_pack("{s:s}", "name", "absent") : NULL;
+
+    (void)index;
+    return json_pack("{s:{s:o*, s:i, s:i, s:s, s:b}}", "spec", "passwordSecret", secret, "myASN",
+                     NODES_ASN, "peerASN", ROUTER_ASN, "peerAddress",
+                     ip_format(network_host(HOST_ROUTER)->v4).s, "dualStackAddressFamily", true);
 }
 
 static json_t *build_node(int index, const json_t *settings)
