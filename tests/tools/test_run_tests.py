@@ -271,7 +271,7 @@ def test_every_suite_has_a_name_of_its_own(which):
 
 
 def run_by(suites):
-    """Each test function that the suites run, with its program; or the command, for a suite that is not pytest's."""
+    """Each test function that the suites run, with its program and datastore; or the command, for a suite that is not pytest's."""
     found = []
     for one in suites:
         if "pytest" not in one.command:
@@ -284,7 +284,8 @@ def run_by(suites):
                      for name in re.findall(r"^def (test_\w+)", path.read_text(), re.MULTILINE)]
             tests = [test for test in tests if test == word or "::" not in word]
             assert tests, word
-            found += ["%s %s" % (one.env["STEELLB"], test) for test in tests if not test.startswith(left_out)]
+            found += ["%s %s %s" % (one.env["STEELLB"], one.env.get("DATASTORE", "etcd"), test)
+                      for test in tests if not test.startswith(left_out)]
     return found
 
 
