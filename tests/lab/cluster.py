@@ -6,7 +6,8 @@
         plane.admin.create(service("web"))
         path = plane.kubeconfig("controller")          # of the service account of that name
 
-Several can run at the same time. Each keeps its files in plane.folder, on tmpfs if possible.
+Several can run at the same time. Each keeps its files in plane.folder, on tmpfs if possible. With DATASTORE=kine in the
+environment, kine with SQLite replaces etcd, as in k3s.
 """
 import atexit
 import base64
@@ -84,7 +85,7 @@ class ControlPlane:
         self.accounts = {}  # (namespace, name) -> token
         self.clients = []  # programs started by run()
         self.proxies = {}  # run_proxy() by node, if the lab has them
-        self.etcd = self._program("etcd", self._etcd_flags())
+        self.etcd = self._datastore()
         self.apiserver = self._program("kube-apiserver", [*self._apiserver_flags(), *args], module)
         self.manager = None
         if manager:
@@ -184,6 +185,12 @@ class ControlPlane:
 
     def _program(self, name, flags, module="kube"):
         return Program(name, [*kube_command(name, module), *flags], self._path(name + ".log"), self.net, self.ns)
+
+    def _datastore(self):
+        if os.environ.get("DATASTORE") != "kine":
+            return self._program("etcd", self._etcd_flags())
+        argv = [folder_or_skip("kine") / "kine", self._path("etcd"), f"127.0.0.1:{self.ports['etcd'].number}"]
+        return Program("kine", argv, self._path("kine.log"), self.net, self.ns)
 
     def _certificates(self):
         authority = Authority(self._path("pki"))
