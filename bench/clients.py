@@ -5,6 +5,7 @@
     bench/clients.py                                                    the events of the group `health`, with SteelLB and MetalLB
     bench/clients.py --only stall2,crash --products steellb --rounds 3
     bench/clients.py --only upgrade --products 50a9457,metallb --fail-on-loss
+    bench/clients.py --cilium --only outages,pods                       with Cilium in place of kube-proxy
 
 It counts broken TCP connections, lost new connections and the longest gap of a UDP flow, for Layer 2 and BGP and for both traffic
 policies. docs/measurements.md describes the events and the method. A Markdown table goes to stdout, and progress goes to stderr.
@@ -27,7 +28,7 @@ import common
 from clients_cluster import Cluster
 from clients_events import EVENTS, GROUPS
 from clients_meter import Meter, say
-from clients_network import Layout
+from clients_network import BRIDGE, Layout
 from clients_results import Result, table
 from lab import runtime
 from lab.client import ApiError
@@ -49,15 +50,26 @@ def plan(options: argparse.Namespace) -> dict[Layout, list[Step]]:
         for turn in range(options.rounds):
             for i, name in enumerate(names):
                 event = EVENTS[name]
-                if product in event.products:
+                if product in event.products and not (options.cilium and event.needs_kube_proxy):
                     steps[event.layout].append(Step(product, name, NODES[(turn + i) % event.layout.nodes]))
     return steps
 
 
+def make_lab(layout: Layout, images: str, options: argparse.Namespace) -> Lab:
+    shared: dict[str, typing.Any] = {"pack": lambda folder: shutil.copytree(images, folder, dirs_exist_ok=True),
+                                     "nodes": NODES[:layout.nodes], "with_ours": False}
+    if not options.cilium:
+        return Lab(proxy_mode=options.proxy_mode, dual_stack=options.ipv6, **shared)
+    from lab.plugin_labs import CiliumLab  # the import needs the modules that main() fetches
+    if reason := CiliumLab.missing():
+        print(f"skipped: {reason}")
+        sys.exit(common.SKIPPED)
+    return CiliumLab(None, {"devices": ["eth0", BRIDGE]}, **shared)  # Cilium does not select a bridge by itself
+
+
 def play(layout: Layout, steps: list[Step], images: str, options: argparse.Namespace, results: list[Result]) -> Step | None:
     """Takes steps from the list and plays them on a new cluster. Stops at a step that fails, and returns it."""
-    with Lab(lambda folder: shutil.copytree(images, folder, dirs_exist_ok=True), NODES[:layout.nodes], options.proxy_mode,
-             dual_stack=options.ipv6, with_ours=False) as lab:
+    with make_lab(layout, images, options) as lab:
         cluster = Cluster(lab, layout, options)
         while steps:
             step = steps.pop(0)
@@ -108,6 +120,7 @@ def parse_options() -> argparse.Namespace:
     ap.add_argument("--services", type=int, default=0, help="additional Services, which slow kube-proxy down")
     ap.add_argument("--ipv6", action="store_true", help="dual-stack nodes and IPv6 Services")
     ap.add_argument("--proxy-mode", default="nftables", choices=("nftables", "iptables"))
+    ap.add_argument("--cilium", action="store_true", help="use Cilium in place of kube-proxy; leaves out the event reboot")
     ap.add_argument("--image", type=pathlib.Path, help="an archive from `make image`; by default the nodes run the program of `make build`")
     ap.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="a value for the chart of this tree")
     ap.add_argument("--annotation", action="append", default=[], type=lambda text: text.partition("=")[::2], metavar="KEY=VALUE",
@@ -125,6 +138,7 @@ def main() -> int:
     options = parse_options()
     os.environ.update(STEELLB=options.steellb, OPTIMIZED_PEERS="")  # no CPU time is measured, so the builds of the tests are enough
     modules = ["kube", "kubectl", *(["metallb", "metallb-chart"] if "metallb" in options.products else [])]
+    modules += ["metallb-chart", "cilium-agent"] if options.cilium else []
     if reason := runtime.missing() or runtime.fetch(modules):
         print(f"skipped: {reason}")
         return common.SKIPPED

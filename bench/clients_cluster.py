@@ -41,7 +41,7 @@ def service_name(ip: str) -> str:
 class Cluster:
     def __init__(self, lab: typing.Any, layout: Layout, options: argparse.Namespace):
         self.lab, self.admin, self.options = lab, lab.plane.admin, options
-        self.network = Network(lab, layout)
+        self.network = Network(lab, layout, options.ipv6)
         self.nodes = self.network.nodes
         self.installed: str | None = None
         lab.plane.create_namespace(NAMESPACE, {"pod-security.kubernetes.io/enforce": "privileged"})

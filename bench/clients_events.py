@@ -315,6 +315,7 @@ class Event:
     layout: Layout = Layout(3)
     repeats: int = 1
     products: tuple[str, ...] = tuple(TITLES)
+    needs_kube_proxy: bool = False
 
 
 SPLIT = Layout(3, is_split=True)
@@ -326,7 +327,7 @@ GROUPS = {
                "crash": Event(crash, repeats=2),
                "in-turn": Event(in_turn),
                "busy": Event(busy),
-               "reboot": Event(reboot),
+               "reboot": Event(reboot, needs_kube_proxy=True),
                "interfaces": Event(many_interfaces, SPLIT),
                "no-interface": Event(no_interface, SPLIT),
                "addresses": Event(many_addresses, SPLIT),

@@ -27,8 +27,8 @@ class Layout:
 
 
 class Network:
-    def __init__(self, lab: typing.Any, layout: Layout):
-        self.net, self.nodes, self.is_ipv6 = lab.net, tuple(lab.names), lab.dual_stack
+    def __init__(self, lab: typing.Any, layout: Layout, is_ipv6: bool):
+        self.net, self.nodes, self.is_ipv6 = lab.net, tuple(lab.names), is_ipv6
         self.family = "IPv6" if self.is_ipv6 else "IPv4"
         self.length, self.host_length = ("/64", "/128") if self.is_ipv6 else ("/24", "/32")
         self.prefix = (("192.0.2.", "203.0.113."), ("2001:db8::", "2001:db8:c::"))[self.is_ipv6][layout.is_split]

@@ -40,6 +40,7 @@ class Counts:
     gap: float = 0
     first_loss: float | None = None  # seconds after the start
     last_loss: float | None = None
+    longest_hang: float = 0  # how long an open connection waited for an answer before it broke
 
 
 class Connection:
@@ -65,6 +66,7 @@ class Connection:
             self.target.count_loss(self.asked)
         elif self.was_answered:
             self.target.counts.broken += 1
+            self.target.counts.longest_hang = max(self.target.counts.longest_hang, round(time.monotonic() - self.asked, 2))
         self.close()
 
     def send(self) -> None:

@@ -28,7 +28,7 @@ def pytest_sessionstart():
 
 @pytest.fixture(scope="session", params=CLUSTERS)
 def served(request):
-    import plugin_labs  # only now: it needs MODULES
+    from lab import plugin_labs  # only now: it needs MODULES
     from served import Served
 
     name, proxy_mode, values = CLUSTERS[request.param]

@@ -31,9 +31,9 @@ class PluginLab(Lab):
     module = ""  # of tools/build-cluster
     tools = ()
 
-    def __init__(self, proxy_mode, values):
-        """`values` are for the plugin's chart."""
-        super().__init__(proxy_mode=proxy_mode, dual_stack=True)
+    def __init__(self, proxy_mode, values, **more):
+        """`values` are for the plugin's chart. `more` are arguments of Lab."""
+        super().__init__(proxy_mode=proxy_mode, dual_stack=True, **more)
         self.built, self.values, self.daemons = folder_of(self.module), values, {}
 
     @classmethod
