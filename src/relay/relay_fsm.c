@@ -87,6 +87,16 @@ static int64_t age_ns(const struct relay_echo *e)
     return (RELAY_LEASE_MS - (int64_t)e->expires_ms) * NS_PER_MS;
 }
 
+bool relay_has_echo(const struct relay_echo *echoes, size_t count, const struct relay_host *host,
+                    int64_t within_ns)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (host_eq(&echoes[i].host, host))
+            return age_ns(&echoes[i]) <= within_ns + JIFFIES_NS;
+    }
+    return false;
+}
+
 /* Adopts the peers that were verified when the previous speaker ran its last test. */
 static void adopt(struct relay_fsm *f, const struct relay_echo *echoes, size_t count)
 {
@@ -120,10 +130,10 @@ void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay
     /* However long this process has stalled, only one test was lost. */
     for (size_t i = 0; i < f->count; i++)
         f->peers[i].silent_ns += elapsed_ns < RELAY_ROUND_NS ? elapsed_ns : RELAY_ROUND_NS;
-    for (size_t i = 0; i < count; i++) {
-        struct relay_peer *p = find_host(f, &echoes[i].host);
+    for (size_t i = 0; i < f->count; i++) {
+        struct relay_peer *p = &f->peers[i];
 
-        if (p != NULL && age_ns(&echoes[i]) <= elapsed_ns + JIFFIES_NS) {
+        if (relay_has_echo(echoes, count, &p->host, elapsed_ns)) {
             p->is_verified = true;
             p->silent_ns = 0;
         }
@@ -133,6 +143,30 @@ void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay
             f->peers[i].is_verified = false;
         if (f->peers[i].silent_ns >= FORGET_NS)
             remove_peer(f, i);
+    }
+}
+
+static bool hears_a_peer(const struct relay_fsm *f)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        if (f->peers[i].is_verified && f->peers[i].silent_ns == 0)
+            return true;
+    }
+    return false;
+}
+
+void relay_fsm_on_arrivals(struct relay_fsm *f, uint64_t arrivals)
+{
+    if (hears_a_peer(f))
+        f->contact = RELAY_HEARS_PEERS;
+    else if (f->contact == RELAY_HEARS_PEERS) /* its arrivals may be older than the silence */
+        f->contact = RELAY_HEARS_NOTHING;
+    else if (arrivals != f->arrivals)
+        f->contact = RELAY_HEARS_CLIENTS;
+    f->arrivals = arrivals;
+    for (size_t i = 0; f->contact == RELAY_HEARS_NOTHING && i < f->count; i++) {
+        if (f->peers[i].is_verified && f->peers[i].silent_ns > RELAY_ROUND_NS)
+            f->peers[i].silent_ns = RELAY_ROUND_NS;
     }
 }
 

@@ -25,12 +25,21 @@ struct relay_peer {
     int64_t silent_ns; /* how long its tests have failed */
 };
 
+/* If no peer returns its tests, either they have failed or this node is cut off. */
+enum relay_contact {
+    RELAY_HEARS_PEERS,
+    RELAY_HEARS_NOTHING, /* the peers stay verified, so that nothing is reset on our return */
+    RELAY_HEARS_CLIENTS,
+};
+
 /* Start with zeros. */
 struct relay_fsm {
     struct relay_peer peers[RELAY_PEERS_MAX];
     size_t count;
     struct mono tested;     /* the last round */
     struct mono hold_until; /* a node with connections may be missing from the verified peers */
+    enum relay_contact contact;
+    uint64_t arrivals; /* at the last round */
 };
 
 /* What the rules need to know about the peers. */
@@ -46,6 +55,11 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
  * first call adopts the peers of the previous speaker. */
 void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay_echo *echoes,
                         size_t count);
+/* Call it after each round, with a counter of the packets from clients. */
+void relay_fsm_on_arrivals(struct relay_fsm *f, uint64_t arrivals);
+/* Whether the host has returned a test within that time. */
+bool relay_has_echo(const struct relay_echo *echoes, size_t count, const struct relay_host *host,
+                    int64_t within_ns);
 struct relay_peer *relay_fsm_find(struct relay_fsm *f, const char *node); /* or NULL */
 
 void relay_fsm_order(const struct relay_fsm *f, struct relay_order *ret);

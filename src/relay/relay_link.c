@@ -126,8 +126,7 @@ bool relay_link_must_write(const struct relay_link *l, struct mono now)
         return false;
     relay_fsm_order(&l->fsm, &peers);
     return !l->has_table || !mono_before(now, l->renew_at) || !relay_order_eq(&peers, &t->peers) ||
-           memcmp(t->mac, l->self.mac, MAC_LEN) != 0 ||
-           t->adopts_connections != forwarding_adopts_connections();
+           memcmp(t->mac, l->self.mac, MAC_LEN) != 0;
 }
 
 void relay_link_begin_round(struct relay_link *l, struct mono now, const struct ip *addresses,
@@ -165,6 +164,8 @@ void relay_link_end_round(struct relay_link *l, struct mono now)
     l->has_proxy = round->has_proxy;
     l->has_table = round->error == 0 && round->has_table;
     memcpy(l->counters, round->counters, sizeof(l->counters));
-    if (round->error == 0 && round->has_proxy)
-        relay_fsm_on_round(&l->fsm, round->read_at, round->echoes, round->echo_count);
+    if (round->error < 0 || !round->has_proxy)
+        return;
+    relay_fsm_on_round(&l->fsm, round->read_at, round->echoes, round->echo_count);
+    relay_fsm_on_arrivals(&l->fsm, round->arrivals);
 }

@@ -90,10 +90,20 @@ static int on_counter(const struct nlmsghdr *nlh, void *arg)
     return MNL_CB_OK;
 }
 
+static void read_counter(struct mnl_socket *nl, struct query *q, const struct relay_table *t,
+                         const char *name, uint64_t *packets)
+{
+    query_begin(q, t->name, t->family, NFT_MSG_GETOBJ, 0);
+    mnl_attr_put_strz(q->request, NFTA_OBJ_NAME, name);
+    nft_put_number(q->request, NFTA_OBJ_TYPE, NFT_OBJECT_COUNTER);
+    (void)query_run(nl, q, on_counter, packets);
+}
+
 /* A failed read counts as one lost test, and leaves the counters as they were. */
 static void read_table(struct mnl_socket *nl, struct relay_round *round)
 {
     const struct relay_table *t = &round->table;
+    const uint64_t arrivals = round->arrivals;
     CLEANUP(xfreep) struct query *q = xmalloc(sizeof(*q));
 
     round->echo_count = 0;
@@ -101,18 +111,15 @@ static void read_table(struct mnl_socket *nl, struct relay_round *round)
     mnl_attr_put_strz(q->request, NFTA_SET_ELEM_LIST_SET, RELAY_ECHO_SET);
     round->has_table = query_run(nl, q, on_echoes, round) != -ENOENT;
     round->read_at = mono_now();
-    for (int c = 0; c < RELAY_COUNTERS; c++) {
-        query_begin(q, t->name, t->family, NFT_MSG_GETOBJ, 0);
-        mnl_attr_put_strz(q->request, NFTA_OBJ_NAME, relay_counter_name((enum relay_counter)c));
-        nft_put_number(q->request, NFTA_OBJ_TYPE, NFT_OBJECT_COUNTER);
-        (void)query_run(nl, q, on_counter, &round->counters[c]);
-    }
+    read_counter(nl, q, t, RELAY_ARRIVALS, &round->arrivals);
+    for (int c = 0; round->arrivals != arrivals && c < RELAY_COUNTERS; c++)
+        read_counter(nl, q, t, relay_counter_name((enum relay_counter)c), &round->counters[c]);
 }
 
 /* A peer with a smaller MTU must fail the test, or searches with full-size packets would end there.
  * The route has the MTU that counts, since a router advertisement can lower that of the interface.
  */
-static size_t test_size(struct ip peer)
+static size_t full_size(const char *interface, struct ip peer)
 {
     const bool is_v4 = peer.family == IP_V4;
     CLEANUP(fd_closep) int fd = socket(is_v4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -127,18 +134,19 @@ static size_t test_size(struct ip peer)
         to.v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(ip_to_v4(peer))}};
     else
         ip_to_v6(peer, to.v6.sin6_addr.s6_addr);
-    if (fd < 0 || connect(fd, &to.any, sizeof(to)) < 0 ||
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, interface, IFNAMSIZ) < 0 ||
+        connect(fd, &to.any, sizeof(to)) < 0 ||
         getsockopt(fd, is_v4 ? IPPROTO_IP : IPPROTO_IPV6, is_v4 ? IP_MTU : IPV6_MTU, &mtu,
                    &(socklen_t){sizeof(mtu)}) < 0)
-        return RELAY_TEST_MAX;
+        return ETH_DATA_LEN;
     return mtu >= RELAY_TEST_MIN && mtu < RELAY_TEST_MAX ? (size_t)mtu : RELAY_TEST_MAX;
 }
 
 /* A packet that cannot be sent is a failed test. */
-static void send_test(int fd, uint32_t ifindex, const struct relay_host *peer)
+static void send_test(int fd, uint32_t ifindex, const struct relay_host *peer, size_t size)
 {
-    uint8_t bytes[RELAY_TEST_MAX];
-    struct wr w = wr_to(bytes, sizeof(bytes));
+    CLEANUP(xfreep) uint8_t *bytes = xmalloc(size);
+    struct wr w = wr_to(bytes, size);
     struct sockaddr_ll to = {
         .sll_family = AF_PACKET,
         .sll_protocol = htons(peer->ip.family == IP_V4 ? ETH_P_IP : ETH_P_IPV6),
@@ -147,12 +155,26 @@ static void send_test(int fd, uint32_t ifindex, const struct relay_host *peer)
     };
 
     memcpy(to.sll_addr, peer->mac, MAC_LEN);
-    relay_test_write(&w, peer->ip, test_size(peer->ip));
+    relay_test_write(&w, peer->ip, size);
     (void)sendto(fd, bytes, w.len, 0, (const struct sockaddr *)&to, sizeof(to));
+}
+
+/* Tests are small while they pass. Each write of the table checks the MTU again. */
+static void send_tests(int fd, const struct relay_round *round, int64_t since_last_ns)
+{
+    for (size_t i = 0; i < round->table.peers.count; i++) {
+        const struct relay_host *peer = &round->table.peers.hosts[i];
+        const bool is_small =
+            !round->writes && relay_has_echo(round->echoes, round->echo_count, peer, since_last_ns);
+
+        send_test(fd, round->ifindex, peer,
+                  is_small ? RELAY_TEST_MIN : full_size(round->table.interface, peer->ip));
+    }
 }
 
 static int run(struct mnl_socket *nl, struct relay_round *round, int packet_fd)
 {
+    const struct mono last = round->read_at;
     int r = round->has_proxy ? 0 : find_proxy(nl, round->table.family);
 
     if (r < 0)
@@ -162,8 +184,8 @@ static int run(struct mnl_socket *nl, struct relay_round *round, int packet_fd)
     if (r < 0)
         return r;
     read_table(nl, round);
-    for (size_t i = 0; round->has_table && i < round->table.peers.count; i++)
-        send_test(packet_fd, round->ifindex, &round->table.peers.hosts[i]);
+    if (round->has_table)
+        send_tests(packet_fd, round, mono_sub(round->read_at, last));
     return 0;
 }
 

@@ -17,6 +17,7 @@ struct relay_round {
     struct mono read_at;
     struct relay_echo echoes[4 * RELAY_PEERS_MAX]; /* also of former peers */
     size_t echo_count;
+    uint64_t arrivals; /* RELAY_ARRIVALS */
     uint64_t counters[RELAY_COUNTERS];
 };
 

@@ -101,6 +101,15 @@ static uint32_t load(struct writer *w, uint32_t reg, uint32_t base, uint32_t off
     return reg + (len + 3) / 4;
 }
 
+static void load_meta(struct writer *w, uint32_t reg, uint32_t key)
+{
+    struct nft_expression e = nft_open(rule(w), "meta");
+
+    nft_put_number(rule(w), NFTA_META_KEY, key);
+    nft_put_number(rule(w), NFTA_META_DREG, reg);
+    nft_close(rule(w), e);
+}
+
 static uint32_t load_source(struct writer *w, uint32_t reg)
 {
     return load(w, reg, NFT_PAYLOAD_NETWORK_HEADER, w->is_v4 ? 12 : 8, w->address_len);
@@ -181,13 +190,18 @@ static void look_up(struct writer *w, enum lookup how, const char *set)
 
 /* --- actions --- */
 
-static void count(struct writer *w, enum relay_counter c)
+static void count_in(struct writer *w, const char *counter)
 {
     struct nft_expression e = nft_open(rule(w), "objref");
 
     nft_put_number(rule(w), NFTA_OBJREF_IMM_TYPE, NFT_OBJECT_COUNTER);
-    mnl_attr_put_strz(rule(w), NFTA_OBJREF_IMM_NAME, relay_counter_name(c));
+    mnl_attr_put_strz(rule(w), NFTA_OBJREF_IMM_NAME, counter);
     nft_close(rule(w), e);
+}
+
+static void count(struct writer *w, enum relay_counter c)
+{
+    count_in(w, relay_counter_name(c));
 }
 
 static void drop_above(struct writer *w, uint32_t per_second)
@@ -226,13 +240,16 @@ static void say(struct writer *w, enum relay_ttl meaning)
     set_ttl(w, (uint8_t)(meaning + 1));
 }
 
+/* The copy leaves where the packet arrived, even if the best route to the peer is another one. */
 static void copy_to(struct writer *w, const struct relay_host *peer)
 {
     struct nft_expression e;
     uint8_t bytes[16];
 
     nft_put_load(rule(w), KEY, bytes, netlink_write_ip(bytes, peer->ip));
+    load_meta(w, NFT_REG_2, NFT_META_IIF);
     e = nft_open(rule(w), "dup");
+    nft_put_number(rule(w), NFTA_DUP_SREG_DEV, NFT_REG_2);
     nft_put_number(rule(w), NFTA_DUP_SREG_ADDR, KEY);
     nft_close(rule(w), e);
 }
@@ -282,18 +299,12 @@ static void change(struct writer *w, uint32_t op, const char *set)
     nft_close(rule(w), e);
 }
 
-/* Loads a key of @flows. The mark carries the peer, because nft cannot list a constant in a key. */
+/* Loads a key of @flows. The mark carries the peer, because nft cannot list a constant in a key.
+ * Use it only on a packet that will be dropped, so that no delivered packet loses its mark. */
 static void load_flow_at(struct writer *w, const struct relay_host *peer)
 {
-    struct nft_expression e;
-    uint32_t reg;
-
     set_mark(w, mark_of(peer));
-    reg = load_flow(w);
-    e = nft_open(rule(w), "meta");
-    nft_put_number(rule(w), NFTA_META_KEY, NFT_META_MARK);
-    nft_put_number(rule(w), NFTA_META_DREG, reg);
-    nft_close(rule(w), e);
+    load_meta(w, load_flow(w), NFT_META_MARK);
 }
 
 /* Adds or deletes the fact that the sender has this flow. */
@@ -342,6 +353,7 @@ static void put_arriving(struct writer *w)
     if_ct(w, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
     go(w, NFT_GOTO, "test");
 
+    count_in(w, RELAY_ARRIVALS);
     load_destination(w, KEY);
     look_up(w, IS_NOT_IN, "addresses");
     verdict(w, NF_ACCEPT);
@@ -599,11 +611,11 @@ static void put_sets(const struct writer *w)
 
 /* --- the table --- */
 
-static void put_counter(struct nft_batch *b, enum relay_counter c)
+static void put_counter(struct nft_batch *b, const char *name)
 {
     struct nlmsghdr *nlh = nft_begin(b, NFT_MSG_NEWOBJ, NLM_F_CREATE);
 
-    mnl_attr_put_strz(nlh, NFTA_OBJ_NAME, relay_counter_name(c));
+    mnl_attr_put_strz(nlh, NFTA_OBJ_NAME, name);
     nft_put_number(nlh, NFTA_OBJ_TYPE, NFT_OBJECT_COUNTER);
     mnl_attr_nest_end(nlh, mnl_attr_nest_start(nlh, NFTA_OBJ_DATA));
 }
@@ -628,7 +640,8 @@ static void fill(struct nft_batch *b, const void *arg)
     nft_begin(b, NFT_MSG_NEWTABLE, NLM_F_CREATE);
     nft_begin(b, NFT_MSG_DELRULE, 0); /* all rules of the table */
     for (int c = 0; c < RELAY_COUNTERS; c++)
-        put_counter(b, (enum relay_counter)c);
+        put_counter(b, relay_counter_name((enum relay_counter)c));
+    put_counter(b, RELAY_ARRIVALS);
     put_sets(&w);
     for (size_t i = 0; i < ARRAY_SIZE(chains); i++) {
         w.chain = chains[i].name;

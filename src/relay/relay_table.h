@@ -8,6 +8,8 @@
 #include "relay/relay_fsm.h"
 
 #define RELAY_ECHO_SET "verified" /* has the elements of struct relay_echo */
+/* Counts the packets for this node that belong to no known connection, except for tests. */
+#define RELAY_ARRIVALS "arrived"
 
 enum relay_counter {
     RELAY_FORWARDED, /* passed to the node that has the connection */

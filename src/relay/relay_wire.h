@@ -31,7 +31,7 @@ enum relay_ttl {
 };
 
 enum { RELAY_NAME_SIZE = 256, RELAY_HELLO_MAX = 32 + RELAY_NAME_SIZE };
-enum { RELAY_TEST_MIN = 60, RELAY_TEST_MAX = 1500 }; /* bytes */
+enum { RELAY_TEST_MIN = 60, RELAY_TEST_MAX = 9216 }; /* bytes */
 enum { RELAY_TEST_PORT = 9 };                        /* discard */
 
 /* A node on one link. */

@@ -69,9 +69,12 @@ def test_a_move_resets_connections_without_the_flag(idle):
     assert "steellb" not in ruleset(idle, "elm")
 
 
-def test_connections_survive_several_moves(site):
+def test_connections_survive_several_moves(idle):
+    site = idle
     for name, loose in zip(NODES, (0, 1, 0), strict=True):
         site.net.run(name, "sysctl", "-qw", f"net.netfilter.nf_conntrack_tcp_loose={loose}", "net.ipv4.conf.all.rp_filter=1")
+    site.start()
+    site.until_active()
     quiet = site.open_through("oak")
     busy = [c for name in NODES for c in site.open_through(name)]
     for name in (*NODES, "oak", "elm"):
@@ -133,6 +136,41 @@ def test_a_silent_node_keeps_its_connections_and_a_dead_one_does_not(site):
     assert broken(site.open_through("elm")) == 0
     assert broken(at_oak) == len(at_oak)
     assert broken(at_fir) == 0
+
+
+def test_a_node_that_was_cut_off_resets_nothing_on_its_return(site):
+    connections = site.open_through("oak")
+    site.steer("elm")
+    assert broken(connections) == 0
+    site.net.run("lan", "ip", "link", "set", "elm", "nomaster")
+    site.until_status("oak", lambda s: verified(s) == 2)
+    time.sleep(1.5)  # the rounds of elm may be a second behind
+    site.kill("elm")  # so that the client is faster than the next test
+    site.net.run("lan", "ip", "link", "set", "elm", "master", "br0")
+    assert broken(connections) == 0
+
+
+def test_the_route_to_a_peer_may_use_another_link(rules):
+    connections = rules.open_through("oak")
+    rules.net.run("elm", "ip", "-batch", "-", stdin="link add vpn0 up type veth peer vpn1\nlink set vpn1 up\n" +
+                  "".join(f"route add {ip} dev vpn0\n" for ip in rules.at["oak"]))
+    try:
+        rules.steer("elm")
+        assert broken(connections) == 0
+    finally:
+        rules.net.run("elm", "ip", "link", "del", "vpn0")
+
+
+def test_delivered_packets_keep_their_mark(rules):
+    for name in NODES:
+        rules.net.run(name, "nft", "table inet marks { chain a { type filter hook prerouting priority raw; meta mark set 7; }; "
+                      "chain b { type filter hook forward priority 0; meta mark != 7 drop; }; }")
+    connections = rules.open_through("oak")
+    rules.steer("elm")
+    assert broken(connections) == broken(connections) == 0
+    resets = Counter(rules.net, ["client"], "tcp dport 1000 tcp flags rst")
+    rules.send("elm", TCP, [segment(1000)])
+    until(resets, PATIENCE, "the Pod's reset for an unknown connection")
 
 
 def test_a_connection_that_its_node_has_lost_is_reset(rules):
@@ -260,8 +298,11 @@ def test_a_filter_of_source_ips_keeps_it_off(idle):
     assert broken(connections) == len(connections)
 
 
-def test_a_node_with_a_smaller_mtu_is_not_asked(idle):
-    idle.net.run("elm", "ip", "link", "set", "eth0", "mtu", "1400")
+@pytest.mark.parametrize(("small", "large"), [("1400", "1500"), ("1500", "9000")])
+def test_a_node_with_a_smaller_mtu_is_not_asked(idle, small, large):
+    for name in NODES:
+        idle.net.run("lan", "ip", "link", "set", name, "mtu", large)
+        idle.net.run(name, "ip", "link", "set", "eth0", "mtu", small if name == "elm" else large)
     idle.start()
     idle.until_active("elm")
     idle.until_status("fir", lambda s: "elm does not return test packets" in s.get("reason", "") and verified(s) == 2)
@@ -278,6 +319,14 @@ def test_status_says_why_it_is_off(idle):
         assert "steellb" not in ruleset(idle, name)
     idle.add_proxy("oak")
     idle.until_status("oak", lambda s: "does not forward connections in this subnet" in s.get("reason", ""))
+
+
+@pytest.mark.parametrize("interface", ["cilium_host", "bpfin.cali"])
+def test_rules_of_kube_proxy_do_not_count_beside_an_ebpf_proxy(idle, interface):
+    idle.net.run("oak", "ip", "link", "add", interface, "type", "bridge")
+    idle.start("oak")
+    idle.until_status("oak", lambda s: interface in s.get("reason", ""))
+    assert "steellb" not in ruleset(idle, "oak")
 
 
 def test_drain_waits_for_the_connections_of_the_node(site, tmp_path):

@@ -77,6 +77,40 @@ static void a_silent_peer_is_asked_last_and_then_not_at_all(void **state)
     assert_null(relay_fsm_find(f, "a"));
 }
 
+static void a_node_that_hears_nothing_keeps_its_peers(void **state)
+{
+    CLEANUP(xfreep) struct relay_fsm *f = with_three_peers();
+
+    (void)state;
+    for (int i = 0; i < 60; i++) {
+        round_after(f, 1000, "");
+        relay_fsm_on_arrivals(f, 7);
+    }
+    for (int i = 0; i < 3; i++) { /* one packet shows that the link works */
+        assert_asked(f, "abc");
+        round_after(f, 1000, "");
+        relay_fsm_on_arrivals(f, 8);
+    }
+    assert_asked(f, "");
+}
+
+static void a_peer_or_a_client_shows_that_the_others_have_failed(void **state)
+{
+    CLEANUP(xfreep) struct relay_fsm *f = with_three_peers();
+
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        round_after(f, 1000, "c");
+        relay_fsm_on_arrivals(f, 0);
+    }
+    for (uint64_t i = 0; i < 4; i++) {
+        assert_asked(f, "c");
+        round_after(f, 1000, "");
+        relay_fsm_on_arrivals(f, i);
+    }
+    assert_asked(f, "");
+}
+
 static void a_stall_counts_as_one_lost_test(void **state)
 {
     CLEANUP(xfreep) struct relay_fsm *f = with_three_peers();
@@ -140,6 +174,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_peer_is_asked_last_and_then_not_at_all),
+        cmocka_unit_test(a_node_that_hears_nothing_keeps_its_peers),
+        cmocka_unit_test(a_peer_or_a_client_shows_that_the_others_have_failed),
         cmocka_unit_test(a_stall_counts_as_one_lost_test),
         cmocka_unit_test(an_old_result_is_no_answer),
         cmocka_unit_test(a_restart_keeps_the_peers_that_were_verified),

@@ -54,7 +54,7 @@ static void accepts_extensions_and_rejects_bad_fields(void **state)
 static void test_packets_have_valid_checksums(void **state)
 {
     enum { TCP = 6 }; /* the pseudo-header also has the length */
-    uint8_t bytes[RELAY_TEST_MAX];
+    uint8_t bytes[1500];
     struct wr w = wr_to(bytes, sizeof(bytes));
 
     (void)state;
