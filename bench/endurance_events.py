@@ -78,8 +78,9 @@ class Events:
         """As during a VM snapshot, neither the speaker nor the kernel answers."""
         seconds = self.random.uniform(0.3, 2.5)
         with self._stopped_speaker(node), self.cluster.network.silenced(node):
-            say(f"stall the node {node} for {seconds:.1f} s")
+            began = time.monotonic()
             time.sleep(seconds)
+        say(f"stalled the node {node} for {time.monotonic() - began:.1f} s")  # longer than planned if this machine is overloaded
 
     def withdraw_or_return(self, node: str) -> None:
         """One node with a Pod always stays in service."""
