@@ -18,8 +18,6 @@
 
 #define PATIENCE_NS (20 * NS_PER_SEC)
 
-enum { OUTPUT_MAX = 1 << 20 };
-
 const struct object *pod_exec_find(struct store *store, const char *node)
 {
     struct object_list pods = store_list(store, OBJ_POD);
@@ -99,7 +97,7 @@ static bool read_both(const int fds[2], struct text *const texts[2])
             n = read(fds[i], chunk, sizeof(chunk));
             if (n <= 0)
                 polled[i].fd = -1; /* poll ignores it */
-            else if (texts[i]->len < OUTPUT_MAX)
+            else
                 text_add_n(texts[i], chunk, (size_t)n);
         }
     }

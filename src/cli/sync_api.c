@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "kube/kube_api.h"
 #include "kube/kube_read.h"
+#include "kube/kube_repair.h"
 
 #include <errno.h>
 #include <event2/event.h>
@@ -122,7 +123,7 @@ NODISCARD static int ask(struct sync_api *a, struct kube_request request, const 
 
     if (r < 0)
         return r;
-    *ret = json_loads(text, 0, &problem);
+    *ret = kube_repair_load(text, strlen(text), 0, &problem);
     if (*ret == NULL)
         return err_set(err, -EPROTO, "the API server answered no JSON: %s", problem.text);
     return 0;

@@ -145,7 +145,7 @@ static void give_inflated(struct kube_call *call, const char *bytes, size_t len)
         if (r == 0)
             return;
         if (r < 0) {
-            call_end(call, -EPROTO, r == -EMSGSIZE ? "response too large" : "invalid gzip data");
+            call_end(call, -EPROTO, "invalid gzip data");
             return;
         }
         give_data(call, bytes, len);

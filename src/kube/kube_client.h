@@ -105,8 +105,6 @@ struct kube_reply {
 
 typedef void (*kube_reply_fn)(void *arg, const struct kube_reply *reply);
 
-enum { KUBE_BODY_MAX = 16 << 20 };
-
 /*
  * Collects the response and then calls `done`. As in client-go, a 429 or 5xx response with
  * Retry-After is retried after that time, up to ten times; every other result is reported as it is.

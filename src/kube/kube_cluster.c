@@ -440,10 +440,19 @@ void cluster_close(struct cluster *c)
     *c = (struct cluster){0};
 }
 
+static void warn_about(void *arg, const struct object *about, const char *message)
+{
+    const struct cluster *c = arg;
+
+    kube_event(c->events, about, KUBE_EVENT_WARNING, "InvalidObject", "%s", message);
+}
+
 void cluster_watch(struct cluster *c, struct kube_watch_options options)
 {
     options.base = c->base;
     options.client = c->client;
     options.store = c->store;
+    options.warn = warn_about;
+    options.warn_arg = c;
     c->watch = kube_watch_new(&options);
 }

@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 enum { KUBE_GROUPS_MAX = 32, KUBE_EXTRAS_MAX = 32 }; /* of impersonation */
-enum { KUBE_FILE_MAX = 1 << 20 };
+enum { KUBE_FILE_MAX = 64 << 20 }; /* ends the reading of a device or an endless pipe */
 
 /* A named entry of a kubeconfig, and where it is, for error messages. */
 struct kubeconfig_entry {
@@ -283,8 +283,6 @@ NODISCARD static int kubeconfig_material(const struct kubeconfig_entry *e, const
 
 #define EXEC_V1 "client.authentication.k8s.io/v1"
 #define EXEC_V1BETA1 "client.authentication.k8s.io/v1beta1"
-
-enum { KUBECONFIG_FILES_MAX = 64 };
 
 static int read_proxy_url(const struct kubeconfig_entry *e, struct kube_config *c, struct err *err)
 {
@@ -735,7 +733,7 @@ int kubeconfig_read(struct kube_config *c, const char *context, const struct kub
     CLEANUP(kubeconfig_docs_done) struct kubeconfig_docs docs = {0};
     int r;
 
-    if (count == 0 || count > KUBECONFIG_FILES_MAX)
+    if (count == 0)
         return err_set(err, -EINVAL, "%zu kubeconfig files", count);
     c->username = c->password = c->as = c->as_uid = c->namespace = c->proxy_url = "";
     r = kubeconfig_docs_read(&docs, texts, count, err);
@@ -746,12 +744,10 @@ int kubeconfig_read(struct kube_config *c, const char *context, const struct kub
 
 #define SERVICE_ACCOUNT_DIR "/var/run/secrets/kubernetes.io/serviceaccount"
 
-enum { FILES_MAX = 32 };
-
 /* The files of KUBECONFIG that exist, and their texts. */
 struct files {
-    struct kubeconfig_text items[FILES_MAX];
-    char *texts[FILES_MAX]; /* owned */
+    struct kubeconfig_text *items;
+    char **texts; /* owned */
     size_t count;
 };
 
@@ -759,6 +755,8 @@ static void files_done(struct files *f)
 {
     for (size_t i = 0; i < f->count; i++)
         free(f->texts[i]);
+    free(f->texts);
+    free(f->items);
 }
 
 static const char *first_set(const char *a, const char *b)
@@ -793,8 +791,8 @@ static int files_add(struct files *f, const char *path, struct err *err)
 {
     int r;
 
-    if (f->count == FILES_MAX)
-        return err_set(err, -EINVAL, "KUBECONFIG: more than %d files", FILES_MAX);
+    f->items = xreallocarray(f->items, f->count + 1, sizeof(*f->items));
+    f->texts = xreallocarray(f->texts, f->count + 1, sizeof(*f->texts));
     r = kube_file_read(&f->texts[f->count], path, err);
     if (r < 0)
         return r;

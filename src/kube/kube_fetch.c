@@ -7,7 +7,6 @@
 #include "base/timer.h"
 #include "kube/kube_api.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
 enum { TRIES_MAX = 10, TOO_MANY_REQUESTS = 429 };
@@ -86,13 +85,7 @@ static void on_data(void *arg, const char *bytes, size_t len)
         }
         return;
     }
-    if (len <= KUBE_BODY_MAX - f->body.len) {
-        text_add_n(&f->body, bytes, len);
-        return;
-    }
-    kube_call_cancel(f->call);
-    text_done(&f->body);
-    fetch_finish(f, -EMSGSIZE, "response too large");
+    text_add_n(&f->body, bytes, len);
 }
 
 static bool is_to_wait(unsigned status, int64_t retry_after_ns, unsigned tries)

@@ -11,9 +11,6 @@
 #include <time.h>
 #include <zlib.h>
 
-/* Larger than any response of an API server. */
-#define KUBE_INFLATE_MAX (UINT64_C(1) << 30)
-
 enum { VALUE_MAX = 1024, WARN_CODE_LEN = 3 };
 
 struct kube_head kube_head_new(void)
@@ -98,7 +95,6 @@ enum {
 
 struct kube_inflate {
     z_stream z;
-    uint64_t total;
     bool is_complete;
     unsigned char output[OUTPUT_SIZE];
 };
@@ -153,9 +149,6 @@ int kube_inflate_next(struct kube_inflate *i, const char **ret, size_t *ret_len)
     } while (i->is_complete && i->z.avail_out == OUTPUT_SIZE);
     if (i->z.avail_out == OUTPUT_SIZE)
         return 0;
-    i->total += OUTPUT_SIZE - i->z.avail_out;
-    if (i->total > KUBE_INFLATE_MAX)
-        return -EMSGSIZE;
     *ret = (const char *)i->output;
     *ret_len = OUTPUT_SIZE - i->z.avail_out;
     return 1;

@@ -51,8 +51,7 @@ DEFINE_CLEANUP(struct kube_inflate, kube_inflate_free);
 /* Passes the next input, which is borrowed until kube_inflate_next returns 0. */
 void kube_inflate_feed(struct kube_inflate *i, const char *bytes, size_t len);
 
-/* 1: `ret` has output, valid until the next call; 0: more input is needed; -EBADMSG: invalid gzip;
- * -EMSGSIZE: the output exceeds KUBE_INFLATE_MAX. */
+/* 1: `ret` has output, valid until the next call; 0: needs more input; -EBADMSG: invalid gzip. */
 NODISCARD int kube_inflate_next(struct kube_inflate *i, const char **ret, size_t *ret_len);
 
 bool kube_inflate_is_complete(const struct kube_inflate *i);

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "kube/kube_api.h"
+#include "kube/kube_repair.h"
 
 #include <errno.h>
 #include <jansson.h>
@@ -93,7 +94,7 @@ int kube_pods_read(struct kube_pods *ret, const struct kube_reply *reply, struct
 
     if (reply->code != 0 || reply->status != 200)
         return err_set(err, reply->code != 0 ? reply->code : -EBADMSG, "%s", reply->text);
-    root = json_loadb(reply->bytes, reply->len, 0, NULL);
+    root = kube_repair_load(reply->bytes, reply->len, 0, NULL);
     if (root == NULL)
         return err_set(err, -EBADMSG, "the response is not JSON");
     count = json_array_size(json_object_get(root, "rows")) +

@@ -9,6 +9,7 @@
 
 #include "base/mono.h"
 #include "base/wire.h"
+#include "kube/kube_repair.h"
 
 #include <errno.h>
 #include <string.h>
@@ -208,10 +209,10 @@ static struct value *time_of(struct arena *a, struct rd r)
     return NULL;
 }
 
-/* NULL when it is not valid UTF-8. */
+/* The server does not check that the strings of a protobuf client are UTF-8. */
 static struct value *text_of(struct arena *a, const struct rd *bytes)
 {
-    return value_new_text(a, chars_of(bytes), bytes->left);
+    return kube_repair_text(a, chars_of(bytes), bytes->left);
 }
 
 /* Does not check for duplicate keys: the server encodes a Go map. */
@@ -228,8 +229,6 @@ static bool add_entry(struct arena *a, struct value *map, struct rd r)
     }
     key = text_of(a, &key_bytes);
     text = text_of(a, &text_bytes);
-    if (key == NULL || text == NULL)
-        return false;
     value_add(map, key->text.chars, key->text.len, text);
     return true;
 }
@@ -272,7 +271,7 @@ static bool put_bytes(struct arena *a, struct value *object, const struct field 
     case FORM_TEXTS:
         return append(all_of(a, object, f, VALUE_LIST), text_of(a, &bytes));
     case FORM_BYTES:
-        (void)set(object, f, text_of(a, &bytes)); /* may be omitted */
+        (void)set(object, f, value_new_text(a, chars_of(&bytes), bytes.left)); /* may be omitted */
         return true;
     case FORM_TIME:
         time = time_of(a, bytes);

@@ -158,7 +158,7 @@ static void ask(struct kube_list *l, const char *continue_token)
         kube_path_add(&path, "continue", continue_token);
     request.path = text_str(&path);
     kube_scan_free(l->scan);
-    l->scan = kube_scan_new(KUBE_SCAN_LIST, KUBE_OBJECT_MAX);
+    l->scan = kube_scan_new(KUBE_SCAN_LIST, SIZE_MAX);
     l->fetch = kube_fetch_start(l->client, &request, list_on_reply, l);
     kube_fetch_stream(l->fetch, list_on_body);
 }

@@ -2,9 +2,10 @@
 /*
  * An object that lies within one piece of the body is returned in place; only one that spans
  * several pieces is copied together. In a watch, JSON and length-prefixed protobuf are
- * distinguished by the first byte: the big-endian length of a frame is always below 16 MiB and so
- * begins with a zero byte. Of a JSON list everything but the items is kept, since it is small: the
- * scanner follows it byte by byte to find the key "items" at the first level.
+ * distinguished by the first byte: the big-endian length of a frame is always below 144 MiB and so
+ * begins with a byte that JSON does not have. Of a JSON list everything but the items is kept,
+ * since it is small: the scanner follows it byte by byte to find the key "items" at the first
+ * level.
  *
  * A protobuf list is field 2 of a runtime.Unknown, after four bytes of magic. Field 1 of the list
  * is its metadata, field 2 its items.
@@ -136,7 +137,7 @@ static void begin_number(struct kube_scan *s, enum place place)
 
 static int begin_event(struct kube_scan *s, struct err *err)
 {
-    if (*s->pos != '\0')
+    if ((uint8_t)*s->pos >= '\t')
         return begin_value(s, err);
     begin_number(s, PLACE_FRAME_LEN);
     return 0;

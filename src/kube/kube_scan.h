@@ -5,8 +5,6 @@
 
 #include "kube/kube_wire.h"
 
-enum { KUBE_OBJECT_MAX = 8 << 20 }; /* etcd's limit is 1.5 MiB a request */
-
 enum kube_scan_kind {
     KUBE_SCAN_WATCH, /* one JSON value per line, or protobuf messages with a length prefix */
     KUBE_SCAN_LIST,  /* one list object, as JSON or protobuf; returns its items one by one */
@@ -14,7 +12,8 @@ enum kube_scan_kind {
 
 struct kube_scan;
 
-/* An object larger than `max` is an error: -EMSGSIZE. */
+/* An object larger than `max` is an error: -EMSGSIZE. Pass SIZE_MAX for an API server: the size
+ * of its objects is a setting, and an error would hide all objects after the large one. */
 struct kube_scan *kube_scan_new(enum kube_scan_kind kind, size_t max);
 struct kube_scan *kube_scan_free(struct kube_scan *s);
 DEFINE_CLEANUP(struct kube_scan, kube_scan_free);

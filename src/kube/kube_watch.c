@@ -162,12 +162,43 @@ static bool is_known(const struct subscription *s, const struct kube_item *item)
            strcmp(known->meta.resource_version, item->resource_version) == 0;
 }
 
+/* Every speaker reads every Service and Node. To avoid an Event from each, the controller reports
+ * Services, and each speaker reports its own Node. */
+static void record_event(const struct subscription *s, const struct kube_item *item,
+                         const char *error, const char *effect)
+{
+    const struct kube_watch_options *o = &s->watch->options;
+    const struct object about = {
+        .kind = s->selection.kind,
+        .meta = {.namespace = item->namespace,
+                 .name = item->name,
+                 .uid = value_get_chars(value_get(item->doc, "metadata"), "uid"),
+                 .resource_version = ""},
+    };
+
+    if (o->warn == NULL || (about.kind == OBJ_SERVICE && s->selection.is_unstored) ||
+        (about.kind == OBJ_NODE && !str_eq(item->name, s->selection.whole)))
+        return;
+    o->warn(o->warn_arg, &about, arena_printf(s->watch->scratch, "%s. %s", error, effect));
+}
+
+static void log_repaired(const struct subscription *s, const struct kube_item *item)
+{
+    if (item->repaired == NULL)
+        return;
+    log_warn("replaced a NUL character in an object", F_S("kind", kind_name(s)),
+             F_S("namespace", item->namespace), F_S("name", item->name),
+             F_S("error", item->repaired));
+    record_event(s, item, item->repaired, "It is read as U+FFFD. Remove the character.");
+}
+
 static void log_undecodable(struct subscription *s, const struct kube_item *item,
                             const struct err *err)
 {
     s->undecodable++;
     log_warn("cannot decode object", F_S("kind", kind_name(s)), F_S("namespace", item->namespace),
              F_S("name", item->name), F_S("error", err_text(err)));
+    record_event(s, item, err_text(err), "Changes to this object are ignored until you fix it.");
 }
 
 static void put_unstored(struct subscription *s, struct kube_item *item)
@@ -175,10 +206,12 @@ static void put_unstored(struct subscription *s, struct kube_item *item)
     CLEANUP(err_done) struct err err = {0};
     const struct object *new;
 
-    if (kube_item_view(&new, s->watch->scratch, item, s->selection.kind, &err) < 0)
+    if (kube_item_view(&new, s->watch->scratch, item, s->selection.kind, &err) < 0) {
         log_undecodable(s, item, &err);
-    else
-        report_change(s, NULL, new, item);
+        return;
+    }
+    log_repaired(s, item);
+    report_change(s, NULL, new, item);
 }
 
 /* --- the one object that is read in full --- */
@@ -198,6 +231,7 @@ static void whole_take(struct subscription *s, const struct kube_reply *reply)
         kube_item_decode(&new, scratch, &item, s->selection.kind, &err) < 0) {
         log_undecodable(s, &item, &err);
     } else {
+        log_repaired(s, &item);
         old = store_swap(s->watch->options.store, new);
         report_change(s, old, new, &item);
     }
@@ -311,6 +345,12 @@ static void complete_node(const struct subscription *s, struct node *new,
 
 /* --- the store: changes --- */
 
+static bool is_new_service(const struct subscription *s, const struct kube_item *item)
+{
+    return s->selection.kind == OBJ_SERVICE &&
+           store_find(s->watch->options.store, OBJ_SERVICE, item->namespace, item->name) == NULL;
+}
+
 static void put_stored(struct subscription *s, struct kube_item *item)
 {
     CLEANUP(object_freep) struct object *old = NULL;
@@ -321,7 +361,11 @@ static void put_stored(struct subscription *s, struct kube_item *item)
         return;
     if (kube_item_decode(&new, s->watch->scratch, item, s->selection.kind, &err) < 0) {
         log_undecodable(s, item, &err);
-        return;
+        new = is_new_service(s, item) ? kube_item_salvage_service(s->watch->scratch, item) : NULL;
+        if (new == NULL)
+            return;
+    } else {
+        log_repaired(s, item);
     }
     if (prefers_metadata(s))
         complete_node(s, &new->node, item);
@@ -493,7 +537,7 @@ static void start(struct subscription *s, const struct reflect_action *a)
     stream->is_watch = a->is_watch;
     stream->is_metadata = wants_metadata(s, a->is_watch);
     stream->serial++;
-    stream->scan = kube_scan_new(a->is_watch ? KUBE_SCAN_WATCH : KUBE_SCAN_LIST, KUBE_OBJECT_MAX);
+    stream->scan = kube_scan_new(a->is_watch ? KUBE_SCAN_WATCH : KUBE_SCAN_LIST, SIZE_MAX);
     *(a->is_watch ? &s->watches : &s->lists) += 1;
     stream->call = kube_call_start(s->watch->options.client, &request, &handlers, s);
 }

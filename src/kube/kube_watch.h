@@ -4,7 +4,8 @@
  * at a time.
  *
  * An object that cannot be decoded is logged with its name and the field; the store keeps its last
- * good version. Values outside the schema are ignored, since the server validates objects.
+ * good version. A Service without one is stored without that field. Values outside the schema are
+ * ignored, since the server validates objects.
  */
 #pragma once
 
@@ -85,6 +86,10 @@ struct kube_watch_options {
      */
     bool (*is_selected)(void *arg, const struct kube_change *change);
     void *arg;
+    /* Records an Event about an object that was not read as it is. `about` has only its kind and
+     * identity. May be NULL. */
+    void (*warn)(void *warn_arg, const struct object *about, const char *message);
+    void *warn_arg;
 };
 
 struct kube_watch;

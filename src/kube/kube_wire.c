@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "kube/kube_api.h"
 #include "kube/kube_proto.h"
+#include "kube/kube_repair.h"
 #include "model/foreign.h"
 #include "model/json_skip.h"
 
@@ -20,8 +21,10 @@ NODISCARD static int parse(struct value **ret, struct arena *a, const char *byte
                            struct err *err)
 {
     json_error_t error;
-    struct value *doc = value_parse_json(a, bytes, len, JSON_ALLOW_NUL, &error);
+    json_t *json = kube_repair_load(bytes, len, JSON_ALLOW_NUL, &error);
+    struct value *doc = value_of_json(a, json);
 
+    json_decref(json);
     if (doc == NULL)
         return err_set(err, -EBADMSG, "invalid JSON: %s", error.text);
     if (doc->type != VALUE_MAPPING)
@@ -310,9 +313,9 @@ static bool is_annotation_kept(const char *key)
     return foreign_is_key(key);
 }
 
-static bool is_not_uid(const char *key)
+static bool is_kept_of_slice(const char *key)
 {
-    return strcmp(key, "uid") != 0;
+    return strcmp(key, "uid") != 0 && strcmp(key, "annotations") != 0;
 }
 
 static void trim(struct value *doc, enum object_kind kind)
@@ -321,27 +324,39 @@ static void trim(struct value *doc, enum object_kind kind)
 
     value_keep(value_get(meta, "annotations"), is_annotation_kept);
     if (kind == OBJ_ENDPOINT_SLICE)
-        value_keep(meta, is_not_uid);
+        value_keep(meta, is_kept_of_slice);
 }
 
 typedef enum decode_result decode_fn(struct object **ret, const struct value *doc, struct arena *a,
                                      struct fault_list *faults, struct err *err);
 
+static const char *first_fault(const struct fault_list *faults)
+{
+    return faults->count > 0 ? faults->items[0].message : "a field has the wrong type";
+}
+
 NODISCARD static int decode(struct object **ret, struct arena *a, struct kube_item *o,
                             enum object_kind kind, decode_fn *fn, struct err *err)
 {
     CLEANUP(fault_list_done) struct fault_list faults = {0};
+    enum decode_result result;
 
     set_type(a, o->doc, kind);
     trim(o->doc, kind);
-    switch (fn(ret, o->doc, a, &faults, err)) {
+    result = fn(ret, o->doc, a, &faults, err);
+    if (result == DECODE_INVALID) {
+        o->repaired = arena_strdup(a, first_fault(&faults));
+        fault_list_done(&faults);
+        kube_repair_nuls(a, o->doc);
+        result = fn(ret, o->doc, a, &faults, err);
+    }
+    switch (result) {
     case DECODE_OK:
         if ((*ret)->kind == kind)
             return 0;
         break;
     case DECODE_INVALID:
-        return err_set(err, -EINVAL, "%s",
-                       faults.count > 0 ? faults.items[0].message : "a field has the wrong type");
+        return err_set(err, -EINVAL, "%s", first_fault(&faults));
     case DECODE_IGNORED:
     case DECODE_NOT_OBJECT:
         break;
@@ -369,6 +384,38 @@ int kube_item_view(const struct object **ret, struct arena *a, struct kube_item 
     if (r == 0)
         *ret = object;
     return r;
+}
+
+/* Whether a Service that has only this member in that section can be decoded. */
+static bool is_decodable(struct arena *a, const char *section, const struct value *member)
+{
+    CLEANUP(err_done) struct err err = {0};
+    struct kube_item alone = {.doc = value_new(a, VALUE_MAPPING)};
+    const struct object *view;
+
+    value_set(alone.doc, "metadata", value_new(a, VALUE_MAPPING));
+    value_set(alone.doc, section, value_new(a, VALUE_MAPPING));
+    value_set(value_get(alone.doc, "metadata"), "name", value_new_constant(a, "any"));
+    value_set(value_get(alone.doc, section), member->key, arena_memdup(a, member, sizeof(*member)));
+    return kube_item_view(&view, a, &alone, OBJ_SERVICE, &err) == 0;
+}
+
+struct object *kube_item_salvage_service(struct arena *a, struct kube_item *o)
+{
+    static const char *const sections[] = {"metadata", "spec"};
+    CLEANUP(err_done) struct err err = {0};
+    struct object *service;
+
+    for (size_t i = 0; i < ARRAY_SIZE(sections); i++) {
+        struct value *kept = value_new(a, VALUE_MAPPING);
+
+        VALUE_EACH (value_get(o->doc, sections[i]), v) {
+            if (v->key != NULL && is_decodable(a, sections[i], v))
+                value_add(kept, v->key, v->key_len, arena_memdup(a, v, sizeof(*v)));
+        }
+        value_set(o->doc, sections[i], kept);
+    }
+    return kube_item_decode(&service, a, o, OBJ_SERVICE, &err) == 0 ? service : NULL;
 }
 
 uint64_t kube_version_number(const char *version)

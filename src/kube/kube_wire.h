@@ -19,6 +19,7 @@ struct kube_item {
                           server uses; NUL-terminated. NULL: received as protobuf */
     size_t len;
     const char *namespace, *name, *resource_version; /* "" when absent */
+    const char *repaired; /* after decoding: the first field in which a NUL was replaced, or NULL */
 };
 
 /* -EBADMSG */
@@ -72,10 +73,14 @@ NODISCARD int kube_list_meta_read(struct kube_list_meta *ret, struct arena *a, c
  * with the field.
  *
  * Omits annotations other than those of metallb.io, metallb.universe.tf and steellb.io (the last
- * applied configuration would double the size of an object), and the uid of an EndpointSlice.
+ * applied configuration would double the size of an object), and the uid and annotations of an
+ * EndpointSlice.
  */
 NODISCARD int kube_item_decode(struct object **ret, struct arena *a, struct kube_item *o,
                                enum object_kind kind, struct err *err);
 /* The same within the arena; must not be freed. Cheaper for objects that are not kept. */
 NODISCARD int kube_item_view(const struct object **ret, struct arena *a, struct kube_item *o,
                              enum object_kind kind, struct err *err);
+/* Decodes a Service that kube_item_decode has refused, without the fields that have an error. Its
+ * IPs would otherwise be assigned again. NULL if that fails, too. */
+struct object *kube_item_salvage_service(struct arena *a, struct kube_item *o);

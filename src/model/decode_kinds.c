@@ -335,7 +335,8 @@ static void finish_pod(struct reader *r, const struct value *doc, struct object 
 
     read_scratch(r, scratch, doc, &pod_scratch_table, &d);
     ready = find_condition(d.conditions, d.condition_count, "Ready");
-    o->pod.image = reader_keep(r, d.container_count > 0 ? d.containers[0].image : "");
+    o->pod.image =
+        reader_keep(r, d.container_count > 0 && !r->invalid ? d.containers[0].image : "");
     keep_args(r, &o->pod, &d);
     if (ready != NULL) {
         o->pod.ready = str_eq(ready->status, "True") ? TRI_TRUE : TRI_FALSE;

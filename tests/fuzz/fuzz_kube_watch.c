@@ -52,6 +52,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     check_event(&e, len - 1);
     can_view = kube_item_view(&view, a, &e.object, kind, &err) == 0;
     assert((kube_item_decode(&o, a, &e.object, kind, &err) == 0) == can_view);
+    if (!can_view && kind == OBJ_SERVICE)
+        object_free(kube_item_salvage_service(a, &e.object));
     if (!can_view)
         return 0;
     assert(o->kind == kind && o->arena == NULL);

@@ -556,6 +556,23 @@ static void test_proxy_of_environment(void **state)
     }
 }
 
+static void test_many_and_large_files(void **state)
+{
+    CLEANUP(xfreep)
+    char *large = xasprintf("#%*s\n%s", 2 << 20, "", SERVER("server: 'https://last'"));
+    CLEANUP(kube_config_freep) struct kube_config *c = NULL;
+    CLEANUP(text_done) struct text list = {0};
+
+    (void)state;
+    write_file("a", "kind: Config\n");
+    write_file("b", large);
+    for (int i = 0; i < 100; i++)
+        text_printf(&list, "%s/a:", folder);
+    text_printf(&list, "%s/b", folder);
+    c = load(&(struct kube_environment){.kubeconfig = text_str(&list)});
+    assert_string_equal(c->host, "last");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -570,6 +587,7 @@ int main(void)
         cmocka_unit_test(test_in_cluster_hosts),
         cmocka_unit_test(test_failures),
         cmocka_unit_test(test_proxy_of_environment),
+        cmocka_unit_test(test_many_and_large_files),
     };
 
     return cmocka_run_group_tests(tests, make_folder, remove_folder);

@@ -184,12 +184,30 @@ static void ends_with_requests_under_way(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void cuts_a_message_at_8_kib(void **state)
+{
+    struct fixture *f = *state;
+    const struct object o = about(OBJ_SERVICE, "ns");
+
+    for (int len = 8191; len <= 8193; len++) {
+        json_t *body;
+
+        kube_event(f->e, &o, KUBE_EVENT_NORMAL, "long", "%-*d", len, len);
+        turn(f);
+        body = json_loads(fake_first()->body, 0, NULL);
+        assert_int_equal(json_string_length(json_object_get(body, "message")),
+                         len < 8192 ? len : 8192);
+        json_decref(body);
+        fake_answer(fake_first(), 201, "{}");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(creates_and_counts),           TEST(cluster_scoped_objects_are_in_default),
         TEST(cuts_long_messages),           TEST(escapes_control_characters),
-        TEST(ends_with_requests_under_way),
+        TEST(ends_with_requests_under_way), TEST(cuts_a_message_at_8_kib),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

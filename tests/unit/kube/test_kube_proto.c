@@ -175,7 +175,7 @@ static const struct {
     {"a number without end", BYTES("\060\377\377\377\377\377\377\377\377\377\377\001"), NULL},
     {"a text as a number", BYTES("\030\001"), NULL},
     {"a number as a text", BYTES("\062\0011"), NULL},
-    {"no UTF-8", BYTES("\032\001\377"), NULL},
+    {"no UTF-8", BYTES("\032\001\377"), "{'message': '\357\277\275'}"},
     {"a group", BYTES("\033\034"), NULL},
     {"a length beyond the end", BYTES("\032\002a"), NULL},
     {"a length beyond all", BYTES("\032\377\377\377\377\377\377\377\377\377\001"), NULL},

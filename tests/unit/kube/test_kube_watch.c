@@ -606,6 +606,45 @@ static void test_position_ignores_objects_outside_the_selector(void **state)
     world_done(&w);
 }
 
+/* Without a last good version, the IP in its status would be assigned again. */
+static void test_undecodable_service(void **state)
+{
+    const struct kube_selection all = {.kind = OBJ_SERVICE};
+    const struct object *o;
+    struct world w;
+
+    (void)state;
+    world_init(&w, &all);
+    say_head(&w, 200);
+    say(&w, EVENT("ADDED", "{\"metadata\":{\"name\":\"a\",\"namespace\":\"n\",\"labels\":7},"
+                           "\"spec\":{\"type\":\"LoadBalancer\",\"ports\":7},"
+                           "\"status\":{\"loadBalancer\":{\"ingress\":[{\"ip\":\"192.0.2.1\"}]}}}")
+                END);
+    o = store_find(w.store, OBJ_SERVICE, "n", "a");
+    assert_non_null(o);
+    assert_string_equal(o->service.type, "LoadBalancer");
+    assert_true(service_status_has(&o->service, ip_v4(0xc0000201)));
+    assert_int_equal(kube_watch_stats(w.watch, 0, mono_now()).undecodable, 1);
+    world_done(&w);
+}
+
+static void test_large_object(void **state)
+{
+    CLEANUP(xfreep)
+    char *large = xasprintf(
+        EVENT("ADDED", "{\"metadata\":{\"name\":\"a\",\"namespace\":\"n\"},\"x\":\"%*s\"}") END,
+        20 << 20, "");
+    struct world w;
+
+    (void)state;
+    world_init(&w, &pods);
+    say_head(&w, 200);
+    say(&w, large);
+    assert_true(kube_watch_is_synced(w.watch));
+    assert_non_null(store_find(w.store, OBJ_POD, "n", "a"));
+    world_done(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -624,6 +663,8 @@ int main(void)
         cmocka_unit_test(test_one_object_is_read_in_full),
         cmocka_unit_test(test_all_are_read_in_full_when_get_is_refused),
         cmocka_unit_test(test_all_are_read_in_full_when_they_are_wanted),
+        cmocka_unit_test(test_undecodable_service),
+        cmocka_unit_test(test_large_object),
     };
 
     log_set_silent();

@@ -232,8 +232,9 @@ static void test_trim(void **state)
         "\"addressType\":\"IPv4\"}";
     static const struct {
         enum object_kind kind;
-        const char *uid;
-    } rows[] = {{OBJ_SERVICE, "u"}, {OBJ_ENDPOINT_SLICE, ""}};
+        const char *uid, *b;
+        size_t annotations;
+    } rows[] = {{OBJ_SERVICE, "u", "2", 3}, {OBJ_ENDPOINT_SLICE, "", NULL, 0}};
 
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         CLEANUP(arena_freep) struct arena *a = arena_new();
@@ -243,8 +244,8 @@ static void test_trim(void **state)
 
         assert_int_equal(kube_item_read(&item, a, json, strlen(json), &err), 0);
         assert_int_equal(kube_item_decode(&o, a, &item, rows[i].kind, &err), 0);
-        assert_int_equal(o->meta.annotations.count, 3);
-        assert_string_equal(annotation_find(&o->meta, "b"), "2");
+        assert_int_equal(o->meta.annotations.count, rows[i].annotations);
+        assert_true(str_eq(annotation_find(&o->meta, "b"), rows[i].b));
         assert_int_equal(o->meta.labels.count, 1);
         assert_string_equal(o->meta.uid, rows[i].uid);
     }
