@@ -130,14 +130,35 @@ static void shared_del(const struct ipam *m, struct ip a, const struct holder *h
         ip_set_del(&h->ports[i]->shared, serial);
 }
 
+/* The index that the holder has, or would get, in the sorted list. */
+static size_t holder_place(struct ip_use *s, const struct holder *h)
+{
+    size_t low = 0, high = s->count;
+
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+
+        if (strcmp(holder_key(ip_use_holders(s)[middle]), holder_key(h)) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 static void ip_use_add(struct ipam *m, struct ip a, struct holder *h)
 {
     struct ip_use *s = ip_use_find(m, a);
+    struct holder **holders;
+    size_t at;
 
     if (s == NULL)
         s = ip_use_new(m, a);
     ip_use_grow(s);
-    ip_use_holders(s)[s->count++] = h;
+    holders = ip_use_holders(s);
+    at = holder_place(s, h);
+    memmove(holders + at + 1, holders + at, (s->count++ - at) * sizeof(*holders));
+    holders[at] = h;
     shared_add(m, a, h);
 }
 
@@ -153,15 +174,11 @@ static void ip_use_del(struct ipam *m, struct ip a, const struct holder *h)
 {
     struct ip_use *s = ip_use_find(m, a);
     struct holder **holders = ip_use_holders(s);
+    const size_t at = holder_place(s, h);
 
     if (h->group != NULL && s->is_used)
         shared_del(m, a, h, s->count == 1);
-    for (size_t i = 0; i < s->count; i++) {
-        if (holders[i] == h) {
-            holders[i] = holders[--s->count];
-            break;
-        }
-    }
+    memmove(holders + at, holders + at + 1, (--s->count - at) * sizeof(*holders));
     if (s->count > 0)
         return;
     if (s->is_used)

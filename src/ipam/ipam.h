@@ -80,7 +80,7 @@ struct ipam_tried {
     enum ip_family family; /* IP_NONE: either would suffice */
 };
 
-enum { IPAM_TRIED_MAX = 5 };
+enum { IPAM_TRIED_MAX = 5, IPAM_NAMES_MAX = 10 }; /* in one message */
 
 /* Why two Services cannot share an address. */
 enum ipam_sharing_rule {
@@ -100,6 +100,7 @@ struct ipam_reason {
     const struct ip *addrs; /* the addresses in question; IP_NONE prints as "<nil>" */
     size_t addr_count;
     struct string_list names;       /* cluster IPs as written, other Services (sorted) */
+    size_t names_more;              /* other Services beyond the first IPAM_NAMES_MAX */
     const char *family;             /* "ipv4", "ipv6", "dual": what the Service needs */
     const char *held_family;        /* IPAM_HELD_FAMILY_DIFFERS */
     const char *protocol;           /* IPAM_PORT_IN_USE */

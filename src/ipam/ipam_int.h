@@ -82,7 +82,7 @@ struct span {
     size_t before[FAMILIES]; /* the number of earlier spans in `by_serial` */
 };
 
-/* An address in use. It has at least one holder; several are all of one group. */
+/* An address in use. It has at least one holder; several are all of one group, sorted by key. */
 struct ip_use {
     struct ip_key key;
     bool is_used; /* counted in its pool; false while a new snapshot is being installed */
@@ -282,13 +282,11 @@ NODISCARD enum ipam_code claim_second_family(struct ipam *m, const struct claim 
                                              struct arena *a, struct ipam_reason *why);
 
 /* ipam_reserve.c */
-enum { RESERVED_MAX = 16 }; /* per Service, over all pools; further ones are ignored */
-
 void reserves_set_snapshot(struct ipam *m); /* after the spans were set */
 void reserves_drop_snapshot(struct reserves *r);
 void reserves_done(struct reserves *r);
 /* The addresses that are reserved for the Service, listed ones first. Returns their number. */
-size_t reserve_of(const struct ipam *m, const char *service, struct ip *ret, size_t max);
+size_t reserve_of(const struct ipam *m, const char *service, struct arena *a, struct ip **ret);
 /* Does a pool's annotation reserve the address for this Service, or only for others? */
 enum listed { LISTED_NOT, LISTED_FOR_IT, LISTED_FOR_OTHERS };
 enum listed reserve_listed(const struct ipam *m, struct ip ip, const char *service,

@@ -444,8 +444,8 @@ enum ipam_code claim_from_any(struct ipam *m, struct claim *c, struct arena *a,
 static struct found search_reserved(const struct ipam *m, struct claim *c, enum stack wanted,
                                     struct arena *a)
 {
-    struct ip own[RESERVED_MAX];
-    size_t count = reserve_of(m, c->owner, own, RESERVED_MAX);
+    struct ip *own;
+    size_t count = reserve_of(m, c->owner, a, &own);
     struct ipam_reason why;
     struct found f = {0};
 

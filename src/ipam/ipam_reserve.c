@@ -293,17 +293,22 @@ bool reserve_is_kept_for(const struct ipam *m, struct ip ip, const char *service
 
 /* --- listed and kept addresses --- */
 
-size_t reserve_of(const struct ipam *m, const char *service, struct ip *ret, size_t max)
+size_t reserve_of(const struct ipam *m, const char *service, struct arena *a, struct ip **ret)
 {
     const struct reserves *r = &m->reserves;
     const struct kept *k = map_find_str(&r->kept, service);
-    size_t n = 0;
+    const size_t first = first_listed(r, service);
+    size_t end = first, n = 0;
+    struct ip *ips;
 
-    for (size_t i = first_listed(r, service);
-         i < r->listed_count && n < max && str_eq(r->by_service[i]->service, service); i++)
-        ret[n++] = r->by_service[i]->ip;
-    for (size_t i = 0; k != NULL && i < k->count && n < max; i++)
-        ret[n++] = k->links[i].address->ip;
+    while (end < r->listed_count && str_eq(r->by_service[end]->service, service))
+        end++;
+    ips = arena_calloc(a, end - first + (k != NULL ? k->count : 0), sizeof(*ips));
+    for (size_t i = first; i < end; i++)
+        ips[n++] = r->by_service[i]->ip;
+    for (size_t i = 0; k != NULL && i < k->count; i++)
+        ips[n++] = k->links[i].address->ip;
+    *ret = ips;
     return n;
 }
 

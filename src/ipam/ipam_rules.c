@@ -17,8 +17,6 @@
 #include "base/text.h"
 #include "ipam/ipam_int.h"
 
-#include <stdlib.h>
-
 /* --- sharing --- */
 
 static enum ipam_sharing_rule broken_rule(const struct claim *c, const struct group *theirs)
@@ -36,20 +34,24 @@ static const struct ip *copy_ips(struct arena *a, const struct ip *ips, size_t c
     return count > 0 ? arena_memdup(a, ips, count * sizeof(*ips)) : NULL;
 }
 
-static enum ipam_code refuse_identity(const struct claim *c, struct ip_use *s, struct arena *a,
-                                      struct ipam_reason *why)
+static enum ipam_code refuse_identity(const struct ipam *m, const struct claim *c, struct ip ip,
+                                      struct arena *a, struct ipam_reason *why)
 {
-    struct string_list others = {.items = arena_calloc(a, s->count, sizeof(*others.items))};
+    struct ip_use *s = ip_use_find(m, ip);
+    const struct holder *own = holder_find(m, c->key);
+    const size_t count = s->count - (own != NULL && ips_have(own->ips, own->ip_count, ip) ? 1 : 0);
+    const size_t named = count < IPAM_NAMES_MAX ? count : IPAM_NAMES_MAX;
+    struct string_list others = {.items = arena_calloc(a, named, sizeof(*others.items))};
     struct holder **holders = ip_use_holders(s);
 
-    for (size_t i = 0; i < s->count; i++) {
-        if (!str_eq(holder_key(holders[i]), c->key))
+    for (size_t i = 0; others.count < named; i++) {
+        if (holders[i] != own)
             others.items[others.count++] = arena_strdup(a, holder_key(holders[i]));
     }
-    qsort(others.items, others.count, sizeof(*others.items), str_cmp_ptr);
     return ipam_refuse(why, (struct ipam_reason){.code = IPAM_SHARING_KEY_IN_USE,
                                                  .text = c->owner,
                                                  .names = others,
+                                                 .names_more = count - named,
                                                  .rule = broken_rule(c, holders[0]->group)});
 }
 
@@ -100,7 +102,7 @@ static enum ipam_code check_sharing(const struct ipam *m, const struct claim *c,
     if (s == NULL || (s->count == 1 && str_eq(holder_key(ip_use_holders(s)[0]), c->key)))
         return IPAM_OK;
     if (c->group == NULL || ip_use_holders(s)[0]->group != c->group)
-        return refuse_identity(c, s, a, why);
+        return refuse_identity(m, c, ip, a, why);
     p = port_in_use(m, c, ip);
     by = p != NULL ? port_holder(s, p->use) : NULL;
     if (by == NULL)

@@ -5,8 +5,7 @@
  */
 #include "ipam/ipam.h"
 
-/* The API limits an Event's message to 1,024 bytes. */
-enum { MAX_NAMES = 10 };
+#include "base/excerpt.h"
 
 /* --- lists as Go prints them --- */
 
@@ -14,11 +13,13 @@ enum { MAX_NAMES = 10 };
 static void add_quoted_ips(struct text *t, const struct ip *ips, size_t count)
 {
     text_add(t, "[");
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && i < IPAM_NAMES_MAX; i++) {
         if (i > 0)
             text_add(t, " ");
         text_quote(t, ip_format(ips[i]).s);
     }
+    if (count > IPAM_NAMES_MAX)
+        text_printf(t, " and %zu more", count - IPAM_NAMES_MAX);
     text_add(t, "]");
 }
 
@@ -47,14 +48,12 @@ static size_t subject_count(const struct ipam_reason *r)
     return r->names.count > 0 ? r->names.count : r->addr_count;
 }
 
-static void add_joined(struct text *t, const struct string_list *list, const char *separator)
+static void add_names(struct text *t, const struct ipam_reason *r, const char *separator)
 {
-    size_t shown = list->count > MAX_NAMES ? MAX_NAMES : list->count;
-
-    for (size_t i = 0; i < shown; i++)
-        text_printf(t, "%s%s", i > 0 ? separator : "", list->items[i]);
-    if (shown < list->count)
-        text_printf(t, " and %zu more", list->count - shown);
+    for (size_t i = 0; i < r->names.count; i++)
+        text_printf(t, "%s%s", i > 0 ? separator : "", r->names.items[i]);
+    if (r->names_more > 0)
+        text_printf(t, " and %zu more", r->names_more);
 }
 
 static void add_first_ip(struct text *t, const struct ipam_reason *r)
@@ -153,7 +152,7 @@ static void add_sharing(struct text *t, const struct ipam_reason *r)
     text_add(t, "can't change sharing key for ");
     text_quote(t, r->text);
     text_add(t, ", address also in use by ");
-    add_joined(t, &r->names, ",");
+    add_names(t, r, ",");
     text_printf(t, ": %s", rule_text(r->rule));
 }
 
@@ -171,16 +170,16 @@ static void add_sentence(struct text *t, const struct ipam_reason *r)
         return;
     case IPAM_NOT_ENOUGH_CLUSTER_IPS:
         text_add(t, "Service requires dual stack but not enough clusterips [");
-        add_joined(t, &r->names, " ");
+        add_names(t, r, " ");
         text_add(t, "]");
         return;
     case IPAM_BAD_LB_IP_FIELD:
         text_add(t, "invalid spec.loadBalancerIP ");
-        text_quote(t, r->text);
+        text_quote(t, excerpt_of(r->text).s);
         return;
     case IPAM_BAD_LB_IPS_ANNOTATION:
         text_add(t, "invalid metallb.io/loadBalancerIPs: ");
-        text_quote(t, r->text);
+        text_quote(t, excerpt_of(r->text).s);
         return;
     case IPAM_BOTH_REQUESTS:
         text_add(t, "service can not have both metallb.io/loadBalancerIPs and "
@@ -204,7 +203,7 @@ static void add_sentence(struct text *t, const struct ipam_reason *r)
         return;
     case IPAM_NOT_IN_REQUESTED_POOL:
         add_request(t, r);
-        text_printf(t, " is not compatible with requested address pool %s", r->text);
+        text_printf(t, " is not compatible with requested address pool %s", excerpt_of(r->text).s);
         return;
     case IPAM_RESERVED:
         add_quoted_ips(t, r->addrs, r->addr_count);
@@ -255,7 +254,7 @@ static void add_sentence(struct text *t, const struct ipam_reason *r)
         return;
     case IPAM_UNKNOWN_POOL:
         text_add(t, "unknown pool ");
-        text_quote(t, r->text);
+        text_quote(t, excerpt_of(r->text).s);
         return;
     case IPAM_POOL_EXHAUSTED:
         text_printf(t, "no available IPs in pool %s", r->pool);

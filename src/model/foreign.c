@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "model/foreign.h"
 
+#include "base/excerpt.h"
 #include "base/text.h"
 
 #include <string.h>
@@ -65,11 +66,11 @@ void foreign_warn(const struct object *service, struct fault_list *warnings)
             fault_add(warnings, service,
                       NO_EFFECT "to share an address, add metallb.io/" ANNOTATION_SHARING
                                 " with the value %s",
-                      keys[i].key, value);
+                      keys[i].key, excerpt_of(value).s);
         else if (!str_eq(value, field))
             fault_add(warnings, service,
                       NO_EFFECT "to get %s, add metallb.io/" ANNOTATION_IPS " with that value%s",
-                      keys[i].key, value,
+                      keys[i].key, excerpt_of(value).s,
                       str_empty(field) ? "" : ", and remove spec.loadBalancerIP");
     }
 }

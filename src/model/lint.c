@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "model/lint.h"
 
+#include "base/excerpt.h"
 #include "base/similar.h"
 #include "base/text.h"
 #include "model/decode_int.h"
@@ -370,7 +371,7 @@ static void check_yield(const struct object *o, struct fault_list *warnings)
         fault_add(warnings, o,
                   "annotation " ANNOTATION_YIELD
                   " is \"%s\", which has no effect; use early or late",
-                  value);
+                  excerpt_of(value).s);
 }
 
 static void check_monitor(const struct object *o, struct fault_list *warnings)
@@ -382,7 +383,7 @@ static void check_monitor(const struct object *o, struct fault_list *warnings)
         fault_add(warnings, o,
                   "annotation " ANNOTATION_MONITOR
                   " is \"%s\", which has no effect; use \"off\" or \"on\", in quotes, or move",
-                  value);
+                  excerpt_of(value).s);
 }
 
 static void check_addresses(const struct object *o, struct fault_list *warnings)
@@ -393,7 +394,7 @@ static void check_addresses(const struct object *o, struct fault_list *warnings)
     if (o->kind == OBJ_SERVICE && !service_parts_read(&count, o, &why))
         fault_add(warnings, o,
                   "annotation " ANNOTATION_ADDRESSES " is \"%s\", which has no effect; %s",
-                  label_find(&o->meta.annotations, ANNOTATION_ADDRESSES), why);
+                  excerpt_of(label_find(&o->meta.annotations, ANNOTATION_ADDRESSES)).s, why);
 }
 
 static void check_probe(const struct object *o, struct fault_list *warnings)
@@ -419,7 +420,7 @@ static void check_weight(const struct object *o, struct fault_list *warnings)
         fault_add(warnings, o,
                   "annotation " ANNOTATION_WEIGHT
                   " is \"%s\", and has no effect; use a number from 1 to %d",
-                  value, NODE_WEIGHT_MAX);
+                  excerpt_of(value).s, NODE_WEIGHT_MAX);
 }
 
 void lint_values(const struct object *o, struct fault_list *warnings)

@@ -2,6 +2,7 @@
 #include "model/readiness.h"
 
 #include "base/duration.h"
+#include "base/excerpt.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/mono.h"
@@ -28,7 +29,7 @@ static int read_interval(int64_t *ret_ns, const char *text, struct err *err)
         return err_set(err, -EINVAL,
                        "annotation " ANNOTATION_PROBE_INTERVAL
                        " is \"%s\"; use a duration from 50ms to 1h, such as 200ms",
-                       text);
+                       excerpt_of(text).s);
     *ret_ns = ns;
     return 0;
 }
@@ -93,7 +94,7 @@ int readiness_probe_of(struct readiness_probe *ret, const struct object *service
         return err_set(err, -EINVAL,
                        "annotation " ANNOTATION_PROBE
                        " is \"%s\"; use https:PORT/PATH, http:PORT/PATH or tcp:PORT",
-                       target);
+                       excerpt_of(target).s);
     r = read_interval(&p.interval_ns,
                       label_find(&service->meta.annotations, ANNOTATION_PROBE_INTERVAL), err);
     if (r == 0)

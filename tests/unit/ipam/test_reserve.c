@@ -326,6 +326,19 @@ static void withheld_addresses_stay_so_with_another_configuration(void **state)
     EXPECT(m, "1.2.3.1", .name = "second");
 }
 
+static void all_reservations_of_a_service_count(void **state)
+{
+    CLEANUP(ipam_freep) struct ipam *m = ipam_new();
+    CLEANUP(text_done) struct text list = {0};
+
+    (void)state;
+    for (int i = 0; i < 16; i++)
+        text_printf(&list, "%s1.2.3.%d=default/web", i > 0 ? "," : "", i);
+    use_snapshot(m, POOLS(POOL("a", "1.2.3.0/24", .reserved = text_str(&list)),
+                          POOL("b", "1.2.4.0/24", .reserved = "1.2.4.9=default/web")));
+    EXPECT(m, "1.2.4.9", .name = "web", .pool = "b");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -347,6 +360,7 @@ int main(void)
         cmocka_unit_test(an_address_is_kept_for_the_service_that_is_gone),
         cmocka_unit_test(a_repeated_or_invalid_entry_of_the_status_is_no_address),
         cmocka_unit_test(withheld_addresses_stay_so_with_another_configuration),
+        cmocka_unit_test(all_reservations_of_a_service_count),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,8 @@
 /* Messages of events, each produced by a Service that causes it. */
 #include "builder.h"
 
+#include "base/excerpt.h"
+
 #include "base/text.h"
 
 struct text_row {
@@ -192,15 +194,35 @@ static void test_many_sharers(void **state)
     (void)state;
     use_snapshot(m, POOLS(POOL("a", "1.2.3.0/30")));
     for (int i = 0; i < 15; i++)
-        assign(m, &(struct service_row){.name = arena_printf(a, "x%02d", i), .share = "k"},
+        assign(m, &(struct service_row){.name = arena_printf(a, "x%02d", i * 7 % 15), .share = "k"},
                "1.2.3.0");
     assert_int_equal(ipam_assign(m, o, &ip, 1, a, &why), IPAM_SHARING_KEY_IN_USE);
-    assert_int_equal(why.names.count, 15);
+    assert_int_equal(why.names.count, IPAM_NAMES_MAX); /* each waiting Service has a copy */
     check_text("sharers", reason_text(a, &why),
                "can't change sharing key for \"default/s1\", address also in use by "
                "default/x00,default/x01,default/x02,default/x03,default/x04,default/x05,"
                "default/x06,default/x07,default/x08,default/x09 and 5 more: this Service has no "
                "allow-shared-ip annotation");
+}
+
+static void test_long_values(void **state)
+{
+    static const char *const ends[][2] = {{"x", "x"}, {"xy", "x..."}, {"\xc3\xa4", "..."}};
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct ip ips[IPAM_NAMES_MAX + 1] = {{0}};
+    struct ipam_reason why = {.code = IPAM_UNKNOWN_POOL};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
+        why.text = arena_printf(a, "%*s%s", EXCERPT_MAX - 1, "", ends[i][0]);
+        check_text("pool", reason_text(a, &why),
+                   arena_printf(a, "unknown pool \"%*s%s\"", EXCERPT_MAX - 1, "", ends[i][1]));
+    }
+    why = (struct ipam_reason){
+        .code = IPAM_NOT_IN_ANY_POOL, .addrs = ips, .addr_count = IPAM_NAMES_MAX};
+    assert_null(strstr(reason_text(a, &why), "more"));
+    why.addr_count++;
+    assert_non_null(strstr(reason_text(a, &why), " and 1 more]"));
 }
 
 int main(void)
@@ -209,6 +231,7 @@ int main(void)
         cmocka_unit_test(test_texts),
         cmocka_unit_test(test_no_pools),
         cmocka_unit_test(test_many_sharers),
+        cmocka_unit_test(test_long_values),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
