@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "kube/kube_api.h"
+#include "kube/kube_repair.h"
 
 #include <stdlib.h>
 
@@ -292,7 +293,7 @@ bool pool_status_on_change(struct pool_status *p, const struct kube_change *chan
         return true;
     }
     k = known_get(p, change->after);
-    document = json_loadb(change->json, change->json_len, 0, NULL);
+    document = kube_repair_load(change->json, change->json_len, 0, NULL);
     generation =
         json_integer_value(json_object_get(json_object_get(document, "metadata"), "generation"));
     k->has_status = read_status(&k->says, document);

@@ -248,13 +248,15 @@ static void service_report_verdict(const struct reconciler *r, const struct obje
 /* As MetalLB, warns about annotations with the old prefix when the Service is written. */
 static void service_report_deprecated(struct kube_events *events, const struct object *service)
 {
+    enum { REPORTED_MAX = 8 }; /* thousands would fill the queue of Events */
     const struct label_set *set = &service->meta.annotations;
 
-    for (size_t i = 0; i < set->count; i++) {
+    for (size_t i = 0, reported = 0; i < set->count && reported < REPORTED_MAX; i++) {
         const char *key = set->items[i].key;
 
         if (!service_annotation_is_deprecated(key))
             continue;
+        reported++;
         log_warn("Service uses deprecated annotation", F_S("event", "deprecatedAnnotation"),
                  F_S("service", service->meta.name), F_S("namespace", service->meta.namespace),
                  F_S("annotation", key));
@@ -796,6 +798,7 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
     struct service_writer_options writer = {
         .base = cluster->base,
         .writer = cluster->writer,
+        .events = cluster->events,
         .store = cluster->store,
         .overtaken = on_overtaken,
         .again = on_again,

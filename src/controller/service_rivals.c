@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "base/text.h"
 #include "kube/kube_api.h"
+#include "kube/kube_repair.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -145,7 +146,7 @@ static void report(const struct rival *v, const char *who)
 static void on_read(void *arg, const struct kube_reply *reply)
 {
     struct rival *v = arg;
-    json_t *document = json_loadb(reply->bytes, reply->len, 0, NULL);
+    json_t *document = kube_repair_load(reply->bytes, reply->len, 0, NULL);
 
     v->is_asking = false;
     report(v, service_status_writer(document));

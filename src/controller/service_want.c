@@ -101,8 +101,11 @@ json_t *document_ingress(const json_t *document)
 const char *document_annotation(const json_t *document, const char *key)
 {
     const json_t *metadata = json_object_get(document, "metadata");
+    const json_t *value = json_object_get(json_object_get(metadata, "annotations"), key);
+    const char *text = json_string_value(value);
 
-    return json_string_value(json_object_get(json_object_get(metadata, "annotations"), key));
+    /* The text before a NUL must not pass for the name of a pool or a node. */
+    return text != NULL && strlen(text) != json_string_length(value) ? "" : text;
 }
 
 static bool document_says(const json_t *document, const struct service_want *want)

@@ -23,9 +23,6 @@ enum { WRITING_MAX = 128 };
 #define STUCK_PAUSE_NS NS_PER_SEC /* from this pause on, no other Service waits for the write */
 #define LONGEST_PAUSE_NS (1000 * NS_PER_SEC)
 
-/* Addresses that are read from a status; only another client writes more than SERVICE_MAX_ADDRS. */
-enum { STATUS_READ_MAX = 2 * SERVICE_MAX_ADDRS };
-
 /* An address that the status on the server may have. */
 struct trace {
     struct ip ip;
@@ -51,10 +48,10 @@ struct unwritten {
     char *pool, *home; /* owned: those of `want` */
     char *old_home;    /* owned: ANNOTATION_HOME when `want` was decided; NULL: none */
     enum stage stage;
-    bool is_gone;    /* the Service was deleted; freed at the end of the write */
-    bool is_stuck;   /* it was paused for long, and has not succeeded since */
-    bool is_partial; /* the last edit has left out a new address */
-    struct trace *traces;
+    bool is_gone;         /* the Service was deleted; freed at the end of the write */
+    bool is_stuck;        /* it was paused for long, and has not succeeded since */
+    bool is_partial;      /* the last edit has left out a new address */
+    struct trace *traces; /* sorted, because another client can write thousands of addresses */
     size_t trace_count;
     unsigned asked, edited; /* `asked`: number of changes of `want`; `edited`: its value at the
                                last edit */
@@ -188,39 +185,69 @@ static void waiting_del(struct service_writer *w, struct unwritten *u)
 
 /* --- the addresses that the status may have --- */
 
-static struct trace *trace_find(const struct unwritten *u, struct ip ip)
+/* Also compares traces, whose first member is the address. */
+static int compare_ips(const void *a, const void *b)
 {
-    for (size_t i = 0; i < u->trace_count; i++) {
-        if (ip_eq(u->traces[i].ip, ip))
-            return &u->traces[i];
-    }
-    return NULL;
+    return ip_cmp(*(const struct ip *)a, *(const struct ip *)b);
 }
 
-static void trace_add(struct unwritten *u, struct ip ip, bool is_certain)
+static struct trace *trace_find(const struct unwritten *u, struct ip ip)
 {
-    struct trace *t = trace_find(u, ip);
+    if (u->trace_count == 0)
+        return NULL;
+    return bsearch(&ip, u->traces, u->trace_count, sizeof(*u->traces), compare_ips);
+}
 
-    if (t == NULL) {
-        u->traces = xreallocarray(u->traces, u->trace_count + 1, sizeof(*u->traces));
-        t = &u->traces[u->trace_count++];
-        *t = (struct trace){.ip = ip};
+/* Sorts `ips`, which may have duplicates. */
+static void traces_add(struct unwritten *u, struct ip *ips, size_t count, bool is_certain)
+{
+    size_t total = u->trace_count;
+
+    if (count == 0)
+        return;
+    qsort(ips, count, sizeof(*ips), compare_ips);
+    u->traces = xreallocarray(u->traces, total + count, sizeof(*u->traces));
+    for (size_t i = 0; i < count; i++) {
+        struct trace *t = trace_find(u, ips[i]);
+
+        if (i > 0 && ip_eq(ips[i], ips[i - 1]))
+            continue;
+        if (t == NULL) {
+            t = &u->traces[total++];
+            *t = (struct trace){.ip = ips[i]};
+        }
+        t->is_certain |= is_certain;
+        t->stays = true;
     }
-    t->is_certain |= is_certain;
-    t->stays = true;
+    u->trace_count = total;
+    qsort(u->traces, total, sizeof(*u->traces), compare_ips);
 }
 
 static void trace_document(struct unwritten *u, const json_t *document)
 {
     const json_t *ingress = document_ingress(document);
-    struct ip ip;
+    CLEANUP(xfreep) struct ip *ips = xcalloc(json_array_size(ingress) + 1, sizeof(*ips));
+    size_t count = 0;
 
-    for (size_t i = 0; i < json_array_size(ingress) && i < STATUS_READ_MAX; i++) {
+    for (size_t i = 0; i < json_array_size(ingress); i++) {
         const char *text = json_string_value(json_object_get(json_array_get(ingress, i), "ip"));
 
-        if (text != NULL && ip_parse(&ip, text))
-            trace_add(u, ip, true);
+        if (text != NULL && ip_parse(&ips[count], text))
+            count++;
     }
+    traces_add(u, ips, count, true);
+}
+
+static void trace_status(struct unwritten *u, const struct service *s)
+{
+    CLEANUP(xfreep) struct ip *ips = xcalloc(s->ingress_count + 1, sizeof(*ips));
+    size_t count = 0;
+
+    for (size_t i = 0; i < s->ingress_count; i++) {
+        if (ip_parse(&ips[count], s->ingress[i].ip))
+            count++;
+    }
+    traces_add(u, ips, count, true);
 }
 
 static void trace_tell(struct unwritten *u, struct trace *t, enum vacancy state)
@@ -251,7 +278,7 @@ static void traces_drop(struct unwritten *u, bool all)
             u->traces[i].is_certain = true;
             continue;
         }
-        u->traces[i] = u->traces[--u->trace_count];
+        memmove(u->traces + i, u->traces + i + 1, (--u->trace_count - i) * sizeof(gone));
         trace_tell(u, &gone, VACANCY_FREE);
     }
 }
@@ -372,7 +399,7 @@ static bool has_newer_home(const struct unwritten *u, const json_t *document)
 {
     const char *home = document_annotation(document, ANNOTATION_HOME);
 
-    return u->home != NULL && home != NULL && !str_eq(home, u->old_home);
+    return u->home != NULL && !str_empty(home) && !str_eq(home, u->old_home);
 }
 
 /* The decision rests on addresses that the Service has lost since, and they may be reserved for
@@ -399,8 +426,7 @@ static enum kube_edit edit_permitted(struct unwritten *u, json_t *document)
         return KUBE_EDIT_NOTHING;
     for (size_t i = 0; i < u->trace_count; i++)
         u->traces[i].stays = false;
-    for (size_t i = 0; i < now.count; i++)
-        trace_add(u, now.ips[i], false);
+    traces_add(u, now.ips, now.count, false);
     return KUBE_EDIT_WRITE;
 }
 
@@ -486,9 +512,20 @@ static void on_vacancy(void *arg, const char *service)
         start_write(u);
 }
 
+/* Whether the object is the cause. The size limits of etcd and its client arrive as status 500. */
+static bool is_refused_object(const struct kube_reply *reply)
+{
+    return reply->status == 413 || reply->status == 422 ||
+           (reply->status == 500 && strstr(reply->text, "large") != NULL);
+}
+
 static void on_failure(struct service_writer *w, struct unwritten *u,
                        const struct kube_reply *reply)
 {
+    if (u->pause_ns == 0 && is_refused_object(reply) && service_of(u) != NULL)
+        kube_event(w->options.events, service_of(u), KUBE_EVENT_WARNING, "InvalidObject",
+                   "The status cannot be updated until you fix the Service or make it smaller: %s",
+                   reply->text);
     w->failures++;
     log_error("failed to update service", F_S("op", "updateServiceStatus"), F_S("service", u->key),
               F_S("error", reply->text));
@@ -620,12 +657,7 @@ static struct unwritten *unwritten_new(struct service_writer *w, const struct ob
     u->name = key + namespace_len + 1;
     u->uid = uid;
     map_put_str(&w->by_key, u->key, u);
-    for (size_t i = 0; i < o->service.ingress_count && i < STATUS_READ_MAX; i++) {
-        struct ip ip;
-
-        if (ip_parse(&ip, o->service.ingress[i].ip))
-            trace_add(u, ip, true);
-    }
+    trace_status(u, &o->service);
     return u;
 }
 

@@ -26,6 +26,7 @@ struct service_writer;
 struct service_writer_options {
     struct event_base *base; /* all members are borrowed */
     struct kube_writer *writer;
+    struct kube_events *events;
     const struct store *store;
     struct service_rivals *rivals;
     struct ipam *ipam;

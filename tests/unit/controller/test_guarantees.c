@@ -735,6 +735,47 @@ static void many_homes_go_with_steady_placement(void **state)
     }
 }
 
+/* --- large Services --- */
+
+static void every_address_of_a_long_status_stays_taken(void **state)
+{
+    CLEANUP(text_done) struct text t = {0};
+    struct world *w = *state;
+
+    world_pool(w, "home", "\"192.0.2.100-192.0.2.199\"");
+    text_add(&t, "{\"apiVersion\":\"v1\",\"kind\":\"Service\","
+                 "\"metadata\":{\"name\":\"a\",\"namespace\":\"default\"},"
+                 "\"spec\":{\"type\":\"LoadBalancer\",\"clusterIP\":\"198.18.0.1\"},"
+                 "\"status\":{\"loadBalancer\":{\"ingress\":[{\"ip\":\"192.0.2.107\"}");
+    for (int i = 139; i >= 100; i--)
+        text_printf(&t, ",{\"ip\":\"192.0.2.%d\"}", i);
+    text_add(&t, "]}}}");
+    world_put(w, text_str(&t));
+    world_service(w, "b", "{}");
+    pass_while_a_fails(w, 2000);
+    check_ips("b", "192.0.2.140");
+    world_pass(w, 2000);
+    world_settle(w);
+    put(w, "c", "{}", "{}");
+    check_ips("c", "192.0.2.101");
+}
+
+static void only_eight_deprecated_annotations_are_reported(void **state)
+{
+    CLEANUP(text_done) struct text t = {0};
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    for (int i = 1; i <= 9; i++)
+        text_printf(&t, "%s\"metallb.universe.tf/k%d\":\"\"", i > 1 ? "," : "{\"annotations\":{",
+                    i);
+    text_add(&t, "}}");
+    world_service_meta(w, "a", text_str(&t), "{}");
+    world_settle(w);
+    assert_true(was_told("metallb.universe.tf/k8"));
+    assert_false(was_told("metallb.universe.tf/k9"));
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -774,6 +815,8 @@ int main(void)
         TEST(the_list_is_cut_at_its_limit),
         TEST(writes_are_retried_however_long_they_fail),
         TEST(many_homes_go_with_steady_placement),
+        TEST(every_address_of_a_long_status_stays_taken),
+        TEST(only_eight_deprecated_annotations_are_reported),
     };
 
     log_set_silent();
