@@ -2,6 +2,7 @@
 #include "speaker/service_table.h"
 
 #include "base/hash.h"
+#include "base/log.h"
 #include "base/text.h"
 #include "model/annotations.h"
 #include "model/service_parts.h"
@@ -54,12 +55,27 @@ static uint8_t index_of(const struct object *o, const char *key, const char *con
     return i;
 }
 
+/* The controller assigns at most six IPs, and replaces a status with more. Announcing such a status
+ * would take time and memory for each IP times each port, so it counts as empty. */
+static size_t usable_ingress_count(const struct object *o)
+{
+    enum { INGRESS_MAX = 16 };
+
+    if (o->service.ingress_count <= INGRESS_MAX)
+        return o->service.ingress_count;
+    log_warn("too many entries in status.loadBalancer.ingress; the Service is not announced",
+             F_S("namespace", o->meta.namespace), F_S("name", o->meta.name),
+             F_U("limit", INGRESS_MAX));
+    return 0;
+}
+
 struct service_record *service_record_new(const struct object *o, bool with_ports)
 {
     CLEANUP(text_done) struct text t = {0};
     const struct service *s = &o->service;
     uint16_t ports[DECIDE_PORTS_MAX];
     size_t port_count = decide_asked_ports(ports, s);
+    const size_t ingress_count = usable_ingress_count(o);
     struct service_record *r;
 
     put(&t, o->meta.uid);
@@ -70,14 +86,14 @@ struct service_record *service_record_new(const struct object *o, bool with_port
         put(&t, o->meta.labels.items[i].key);
         put(&t, o->meta.labels.items[i].value);
     }
-    for (size_t i = 0; i < s->ingress_count; i++)
+    for (size_t i = 0; i < ingress_count; i++)
         put(&t, s->ingress[i].ip);
     text_add_n(&t, (const char *)ports, port_count * sizeof(*ports));
     if (with_ports)
         port_record_write_service(&t, s);
     r = record_new(offsetof(struct service_record, strings), &t);
     r->label_count = (uint32_t)o->meta.labels.count;
-    r->ingress_count = (uint32_t)s->ingress_count;
+    r->ingress_count = (uint32_t)ingress_count;
     r->is_load_balancer = str_eq(s->type, "LoadBalancer");
     r->is_local = str_eq(s->external_traffic_policy, "Local");
     r->has_class = s->load_balancer_class != NULL;

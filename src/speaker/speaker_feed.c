@@ -211,8 +211,6 @@ static void on_slice(struct speaker *sp, const struct kube_change *c)
 
 /* --- evaluating --- */
 
-enum { BATCH = 16 }; /* items between clock checks */
-
 /* Half of a turn of the loop; the first frames of what is announced are sent in the other half. */
 #define EVALUATION_NS (LOOP_SLICE_NS / 2)
 
@@ -251,22 +249,21 @@ static void service_evaluate(struct speaker *sp, struct speaker_service *s)
     service_note_missing(sp, s, verdict.is_reporter ? verdict.missing : NULL);
 }
 
-static void evaluate_batch(struct speaker *sp)
+/* One large Service can use up a turn, so the caller checks the clock after each. */
+static void evaluate_next(struct speaker *sp)
 {
-    for (int i = 0; i < BATCH && sp->dirty.head != NULL; i++) {
-        struct speaker_service *s = sp->dirty.head;
+    struct speaker_service *s = sp->dirty.head;
 
-        sp->dirty.head = s->next_dirty;
-        if (sp->dirty.head == NULL)
-            sp->dirty.tail = &sp->dirty.head;
-        s->is_dirty = false;
-        service_evaluate(sp, s);
-        s->is_edited = false;
-        if (s->record == NULL)
-            service_table_release(&sp->services, s);
-        else if (s->diversion_size > 0)
-            return; /* that may have taken long, so the caller checks the clock */
-    }
+    if (s == NULL)
+        return;
+    sp->dirty.head = s->next_dirty;
+    if (sp->dirty.head == NULL)
+        sp->dirty.tail = &sp->dirty.head;
+    s->is_dirty = false;
+    service_evaluate(sp, s);
+    s->is_edited = false;
+    if (s->record == NULL)
+        service_table_release(&sp->services, s);
 }
 
 static struct handover_view view_now(const struct speaker *sp)
@@ -291,7 +288,7 @@ static bool evaluate(struct speaker *sp)
 
     sp->is_evaluating = true;
     do
-        evaluate_batch(sp);
+        evaluate_next(sp);
     while (sp->dirty.head != NULL && mono_sub(mono_now(), begin) < EVALUATION_NS);
     sp->is_evaluating = false;
     if (sp->dirty.head == NULL)

@@ -173,6 +173,38 @@ static void equal_rules_are_one(void **state)
     map_done(&set);
 }
 
+static void ignores_a_status_with_more_than_16_entries(void **state)
+{
+    struct ingress ingress[17];
+    struct object from = {.kind = OBJ_SERVICE,
+                          .meta = {.namespace = "n", .name = "a"},
+                          .service = {.type = "LoadBalancer", .ingress = ingress}};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(ingress); i++) {
+        CLEANUP(xfreep) struct service_record *r = NULL;
+
+        ingress[from.service.ingress_count++] = (struct ingress){.ip = "192.0.2.1"};
+        r = service_record_new(&from, false);
+        assert_int_equal(r->ingress_count, i < 16 ? i + 1 : 0);
+    }
+}
+
+static void keeps_the_first_64_ports_for_probes(void **state)
+{
+    struct service_port ports[65];
+    struct object from = {.kind = OBJ_SERVICE, .service = {.type = "LoadBalancer", .ports = ports}};
+
+    (void)state;
+    for (uint16_t port = 1; port <= 65; port++) {
+        CLEANUP(xfreep) struct service_record *r = NULL;
+
+        ports[from.service.port_count++] = (struct service_port){.protocol = "TCP", .port = port};
+        r = service_record_new(&from, false);
+        assert_int_equal(r->port_count, port < 64 ? port : 64);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -182,6 +214,8 @@ int main(void)
         cmocka_unit_test(knows_a_version_again),
         cmocka_unit_test(knows_an_equal_slice),
         cmocka_unit_test(equal_rules_are_one),
+        cmocka_unit_test(ignores_a_status_with_more_than_16_entries),
+        cmocka_unit_test(keeps_the_first_64_ports_for_probes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -115,7 +115,7 @@ static void forgets_what_is_gone(void)
 
 /* --- in steps --- */
 
-enum { SERVICES = 1000, BATCH = 16, TURNS = (SERVICES + BATCH - 1) / BATCH };
+enum { SERVICES = 1000 };
 
 static struct {
     unsigned answered, turns; /* turns in which it changed */
@@ -132,7 +132,7 @@ static void count_progress(void)
 }
 
 /* Evaluation runs in steps, so that it never blocks the loop for long. The fake clock advances by a
- * millisecond after each batch, which is enough to end a step. */
+ * millisecond after each Service, which is enough to end a step. */
 static void works_in_steps(void)
 {
     put_pool("many", "10.21.0.0/16");
@@ -149,12 +149,12 @@ static void works_in_steps(void)
     fake_server.each_turn = count_progress;
     speaker_run();
     assert_int_equal(progress.answered, SERVICES);
-    assert_int_equal(progress.turns, TURNS);
+    assert_int_equal(progress.turns, SERVICES);
     progress.turns = 0;
     put_node("iris1", EXCLUDED, NULL, NULL);
     speaker_run();
     assert_int_equal(progress.answered, 0);
-    assert_int_equal(progress.turns, TURNS);
+    assert_int_equal(progress.turns, SERVICES);
 }
 
 /* --- conditions that prevent announcing --- */
