@@ -10,7 +10,8 @@
 /* After its leave message, a speaker answers until it sees its successor (shutdown.h). */
 #define LEAVING_NS (2 * NS_PER_SEC)
 
-enum { KNOWN_MAX = 4096, UNUSED_TRIES = 16 };
+enum { KNOWN_MAX = 8192 }; /* Kubernetes supports 5,000 nodes */
+enum { UNUSED_TRIES = 16 };
 enum { TRUNCATED_FROM = 8 }; /* earlier releases report no more MAC addresses than this */
 
 /* --- the MAC addresses of other nodes --- */

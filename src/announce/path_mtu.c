@@ -17,8 +17,8 @@
 #include <unistd.h>
 
 enum {
-    PER_SECOND = 100, /* limit for forwarded reports, and for accepted ones */
-    NODES_MAX = 128,  /* recipients of a report: more than a router's next hops per route */
+    PER_SECOND = 100,       /* limit for forwarded reports, and for accepted ones */
+    NODES_PER_REPORT = 128, /* a report with more recipients counts as several */
     FAMILIES = 2,
 };
 
@@ -121,7 +121,7 @@ static const struct announced *holder_of(const struct path_mtu *p, struct ip ip)
 /* --- to the other nodes --- */
 
 struct passing {
-    const struct path_mtu *owner;
+    struct path_mtu *owner;
     struct wr message;
     unsigned count;
 };
@@ -130,9 +130,10 @@ static void pass_to(void *arg, const char *node)
 {
     struct passing *p = arg;
 
-    if (str_eq(node, p->owner->options.node) || p->count == NODES_MAX)
+    if (str_eq(node, p->owner->options.node))
         return;
-    p->count++;
+    if (++p->count % NODES_PER_REPORT == 0)
+        p->owner->passing.used++;
     membership_note(p->owner->options.membership, node, p->message.start, p->message.len);
 }
 

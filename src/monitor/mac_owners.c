@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "monitor/mac_owners.h"
 
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
@@ -12,7 +13,7 @@
 
 enum {
     SUSPECTS_MAX = 16, /* forged frames can only evict other entries */
-    LOST_MAX = 16,
+    FORMER_MAX = 16,   /* nodes that were lost, and that gossip no longer lists as such */
 };
 #define REMEMBERED_NS (600 * NS_PER_SEC) /* cache lifetime: a router may be reconfigured */
 
@@ -26,19 +27,19 @@ struct suspect {
 
 /* A node that has ceased to be a member without a farewell. */
 struct lost {
-    char *node; /* owned; NULL: none */
     struct gossip_addr addr;
     size_t mac_count;
     uint8_t macs[MEMBER_MACS_MAX][ETH_ALEN];
+    char node[];
 };
 
 struct mac_owners {
     struct mac_owners_options options;
     struct suspect suspects[SUSPECTS_MAX];
-    size_t next;    /* to be overwritten */
-    bool is_asking; /* one probe at a time */
-    struct lost lost[LOST_MAX];
-    size_t next_lost;
+    size_t next;     /* to be overwritten */
+    bool is_asking;  /* one probe at a time */
+    struct map lost; /* by node, owned; the oldest first */
+    size_t lost_now; /* those that gossip lists as lost; they come last */
     bool is_alone;
 };
 
@@ -287,20 +288,20 @@ static void note_lost(const struct membership_peer *p, void *arg)
 {
     struct mac_owners *m = arg;
     const struct member_interfaces *told = membership_interfaces(m->options.membership, p->node);
-    struct lost *l = m->lost;
+    const size_t size = strlen(p->node) + 1;
+    struct lost *l;
     int64_t silent_ns;
     bool has_left;
 
     if (p->alive || told == NULL || str_eq(p->node, m->options.node) ||
         !membership_loss(m->options.membership, p->node, &has_left, &silent_ns) || has_left)
         return;
-    while (l < m->lost + LOST_MAX && !str_eq(l->node, p->node))
-        l++;
-    if (l == m->lost + LOST_MAX) {
-        l = &m->lost[m->next_lost++ % LOST_MAX];
-        free(l->node);
-        l->node = xstrdup(p->node);
-    }
+    l = map_del_str(&m->lost, p->node);
+    if (l == NULL)
+        l = xmalloc(sizeof(*l) + size);
+    memcpy(l->node, p->node, size);
+    (void)map_put_str(&m->lost, l->node, l); /* it is new */
+    m->lost_now++;
     l->addr = p->addr;
     l->mac_count = told->report.mac_count;
     memcpy(l->macs, told->report.macs, sizeof(l->macs));
@@ -308,12 +309,17 @@ static void note_lost(const struct membership_peer *p, void *arg)
 
 void mac_owners_on_members(struct mac_owners *m)
 {
+    m->lost_now = 0;
     membership_each(m->options.membership, note_lost, m);
+    while (m->lost.count > m->lost_now + FORMER_MAX)
+        free(map_del_str(&m->lost, map_next(&m->lost, NULL)->key));
 }
 
 static const struct lost *find_lost(const struct mac_owners *m, const uint8_t mac[ETH_ALEN])
 {
-    for (const struct lost *l = m->lost; l < m->lost + LOST_MAX; l++) {
+    MAP_EACH (&m->lost, e) {
+        const struct lost *l = e->value;
+
         for (size_t i = 0; i < l->mac_count; i++) {
             if (memcmp(l->macs[i], mac, ETH_ALEN) == 0)
                 return l;
@@ -331,7 +337,9 @@ static void find_unmet(void *arg, struct gossip_addr addr, bool has_left)
 {
     struct unmet *u = arg;
 
-    for (const struct lost *l = u->mac_owners->lost; l < u->mac_owners->lost + LOST_MAX; l++) {
+    MAP_EACH (&u->mac_owners->lost, e) {
+        const struct lost *l = e->value;
+
         if (l->mac_count > 0 && gossip_addr_eq(l->addr, addr))
             return;
     }
@@ -396,8 +404,9 @@ struct mac_owners *mac_owners_free(struct mac_owners *m)
     if (m == NULL)
         return NULL;
     prober_cancel(m->options.tools->prober, m);
-    for (size_t i = 0; i < LOST_MAX; i++)
-        free(m->lost[i].node);
+    MAP_EACH (&m->lost, e)
+        free(e->value);
+    map_done(&m->lost);
     free(m);
     return NULL;
 }

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { NODES_MAX = 256 }; /* those that never return stay in the table */
+enum { ABSENT_MAX = 256 }; /* entries beyond the number of members; some nodes never return */
 
 struct remembered {
     struct member_unreachable list;
@@ -27,7 +27,7 @@ static void remember(struct reminders *r, const char *node, const struct member_
     size_t size = strlen(node) + 1;
     struct remembered *e;
 
-    if (list->count == 0 || r->by_node.count == NODES_MAX)
+    if (list->count == 0)
         return;
     e = xmalloc(sizeof(*e) + size);
     e->list = *list;
@@ -56,6 +56,10 @@ void reminders_update(struct reminders *r, const struct membership *m, const cha
                       reminder_fn fn, void *arg)
 {
     membership_each(m, update_member, &(struct update){r, m, self, fn, arg});
+    /* The entries of live members were just added again, so the first is the longest absent. */
+    while (r->by_node.count > ABSENT_MAX &&
+           r->by_node.count - ABSENT_MAX > membership_peer_count(m))
+        free(map_del_str(&r->by_node, map_next(&r->by_node, NULL)->key));
 }
 
 void reminders_done(struct reminders *r)
