@@ -366,6 +366,11 @@ static void build(struct built *b, const struct repository *r, int folder, unsig
 
     for (size_t i = 0; i < f->below_count && depth < DEPTH_MAX; i++)
         build(b, r, f->below[i], depth + 1);
+    if (f->below_count > 0 && depth == DEPTH_MAX)
+        fault_add(b->warnings, NULL,
+                  "%s: the folders that it names are ignored, because kustomizations are nested "
+                  "more than %d deep; check the output of `kustomize build` instead",
+                  f->path, DEPTH_MAX);
     own = b->count;
     for (size_t i = 0; i < r->document_count; i++) {
         const struct document *d = &r->documents[i];

@@ -279,6 +279,16 @@ def test_folders_that_name_each_other(steellb, tmp_path):
         w["message"] for w in plan["warnings"]]
 
 
+@pytest.mark.parametrize("depth", [10, 11])
+def test_deeply_nested_kustomizations(steellb, tmp_path, depth):
+    kustomized(tmp_path, {**{f"d{i}/kustomization.yaml": {"resources": [f"../d{i + 1}"]} for i in range(depth)},
+                          f"d{depth}/kustomization.yaml": {"resources": ["all.yaml"]},
+                          f"d{depth}/all.yaml": pool("deep", "192.0.2.0/29"), "top.yaml": pool("top", "192.0.2.8/29")})
+    plan = steellb("plan", "-f", tmp_path / "d0", tmp_path / "top.yaml", "-o", "json").json
+    assert [p["name"] for p in plan["pools"]] == (["deep", "top"] if depth == 10 else ["top"])
+    assert any("more than 10 deep" in w["message"] for w in plan["warnings"]) == (depth == 11)
+
+
 def test_a_base_named_beside_its_overlay(steellb, two_clusters):
     two_clusters("main", "192.0.2.0/28")
     plan = steellb("plan", "-f", "main/clusters/staging", "main/base", "-o", "json").json
