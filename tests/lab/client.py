@@ -96,7 +96,7 @@ class Client:
 
     def request(self, method, path, body=None, content_type=JSON):
         """The decoded answer; bytes when it is not JSON. A connection that the server closed while idle is made anew."""
-        data = None if body is None else json.dumps(body).encode()
+        data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         headers = dict(self.headers, **({"Content-Type": content_type} if data else {}))
         fresh = self.connection is None
         if fresh:

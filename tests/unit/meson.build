@@ -53,6 +53,7 @@ endif
 
 foreach name, deps : {
   'announce/announcer': [announce_node, status],
+  'monitor/absent_nodes': [fake_hosts, monitor],
   'monitor/monitor': [fake_hosts, monitor],
   'monitor/reachability_fsm': [monitor],
   'monitor/reachability_wire': [monitor],
@@ -175,6 +176,7 @@ foreach name, deps : {
   'kube/kube_pods': [fake_client],
   'kube/kube_proto': [kube],
   'kube/kube_reflector': [kube],
+  'kube/kube_repair': [kube],
   'kube/kube_scan': [kube],
   'kube/kube_socks': [kube],
   'kube/kube_texts': [kube],
@@ -277,6 +279,7 @@ foreach name, deps : {
   'speaker/speaker_nodes': [speaker_bench, speaker],
   'speaker/speaker_reports': [speaker_bench, speaker_router, speaker],
   'webhook/admission': [config_world, webhook],
+  'web/web_wire': [web],
   'webhook/admission_wire': [webhook],
   'webhook/conversion_wire': [webhook],
   'webhook/webhook_certs': [webhook],

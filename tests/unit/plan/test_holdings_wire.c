@@ -84,12 +84,32 @@ static void one_side_yields(void **state)
     }
 }
 
+static void at_most_65536_services_are_read(void **state)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    struct holding *many = arena_calloc(a, HOLDINGS_MAX + 1, sizeof(*many));
+
+    (void)state;
+    for (uint32_t i = 0; i <= HOLDINGS_MAX; i++)
+        many[i] = (struct holding){arena_printf(a, "n/s%05u", i), {ip_v4(0xc6120000 + i)}, 1};
+    for (size_t count = HOLDINGS_MAX; count <= HOLDINGS_MAX + 1; count++) {
+        struct holdings h = {.items = many, .count = count};
+        struct wr w = wr_to(arena_alloc(a, holdings_size(&h)), holdings_size(&h));
+        struct rd r;
+
+        holdings_write(&w, &h);
+        r = rd_from(w.start, w.len);
+        assert_int_equal(holdings_read(&h, &r, a) == 0, count == HOLDINGS_MAX);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(is_read_as_written),
         cmocka_unit_test(refuses_what_is_not_sorted),
         cmocka_unit_test(one_side_yields),
+        cmocka_unit_test(at_most_65536_services_are_read),
     };
 
     return cmocka_run_group_tests_name("holdings_wire", tests, NULL, NULL);
