@@ -14,6 +14,7 @@ from lab.pages import PAGES, ROOT, blocks
 from lab.programs import PATIENCE
 
 ELSEWHERE = "in another test"
+OFFLINE = "in test_offline_examples.py"
 # By page and section: a world and a machine in it. A command in a section that is not here fails.
 PLACES = {
     "README.md": {
@@ -72,6 +73,8 @@ PLACES = {
         "On the router": "installed router",
         "Drain a node": "installed desk",
     },
+    "docs/bgp-recipes.md": dict.fromkeys(("Passwords", "Communities", "VRFs", "Peers per rack"), OFFLINE),
+    "docs/readiness.md": {"Check a Service": OFFLINE},
     "docs/without-a-cluster.md": {
         **dict.fromkeys(("The folder", "One node", "Where the traffic goes", "Keep addresses where they are", "Several nodes"),
                         "alone oak"),
@@ -148,7 +151,7 @@ def test_page(page, world):
         if not block.commands():
             continue
         assert block.section in PLACES.get(block.page, {}), f"{block.place}: where do the commands of \"{block.section}\" run?"
-        if PLACES[block.page][block.section] == ELSEWHERE:
+        if PLACES[block.page][block.section] in (ELSEWHERE, OFFLINE):
             continue
         where, name = PLACES[block.page][block.section].split()
         machine = world(where).on(name)
