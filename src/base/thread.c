@@ -2,6 +2,7 @@
 #include "base/thread.h"
 
 #include <signal.h>
+#include <sys/stat.h>
 
 #if defined(__SANITIZE_ADDRESS__)
 #    define HAS_ADDRESS_SANITIZER
@@ -39,5 +40,17 @@ void thread_done(struct thread *t)
     pthread_join(t->id, NULL);
 #else
     pthread_detach(t->id);
+#endif
+}
+
+bool thread_prevents_fork(void)
+{
+#ifdef HAS_ADDRESS_SANITIZER
+    enum { LINKS_WITH_ONE_THREAD = 3 };
+    struct stat tasks;
+
+    return stat("/proc/self/task", &tasks) == 0 && tasks.st_nlink > LINKS_WITH_ONE_THREAD;
+#else
+    return false;
 #endif
 }

@@ -18,3 +18,7 @@ struct thread {
 void thread_start(struct thread *t, void *(*job)(void *arg), void *arg);
 /* Call once the job has reported its end. */
 void thread_done(struct thread *t);
+
+/* Whether a child that is forked now could block on a lock that another thread holds. The C library
+ * keeps its allocator usable in the child. AddressSanitizer's replacement does not. */
+bool thread_prevents_fork(void);

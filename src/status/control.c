@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "base/timer.h"
 #include "net/local_socket.h"
 
@@ -163,6 +164,7 @@ static const struct timeval request_timeout = {.tv_usec = 200000};
 /* How long a client may stop reading: a user may be viewing the listing in a pager. */
 static const struct timeval read_timeout = {.tv_sec = 30};
 #define ACCEPT_PAUSE_NS NS_PER_SEC
+#define FORK_RETRY_NS (5 * NS_PER_MS)
 
 struct control {
     struct event_base *base;
@@ -182,7 +184,7 @@ struct client {
     struct bufferevent *stream;
     bool has_asked, waits;
     struct control_reply *reply; /* owned; NULL: no request yet, or the reply is complete */
-    struct timer turn;           /* continues a reply that produced no portion */
+    struct timer turn;           /* retries a fork, or continues a reply that produced no portion */
 };
 
 /* --- replies of one portion --- */
@@ -265,17 +267,18 @@ static void client_go_on(struct client *k)
         client_free(k);
 }
 
-static void on_turn(void *arg)
-{
-    client_go_on(arg);
-}
-
 /* Forks for the whole status. The client waits while there are too many children, or a hold. */
 static void client_hand_over(struct client *k)
 {
     struct control *c = k->control;
-    int r = control_children_reply(&c->children, bufferevent_getfd(k->stream), c->reply, c->arg);
+    int r;
 
+    if (thread_prevents_fork()) {
+        timer_in(&k->turn, FORK_RETRY_NS);
+        return;
+    }
+    timer_stop(&k->turn);
+    r = control_children_reply(&c->children, bufferevent_getfd(k->stream), c->reply, c->arg);
     k->waits = r == -EBUSY;
     if (k->waits)
         return;
@@ -285,6 +288,16 @@ static void client_hand_over(struct client *k)
     }
     k->reply = control_refusal("no process can be started for the answer");
     client_go_on(k);
+}
+
+static void on_turn(void *arg)
+{
+    struct client *k = arg;
+
+    if (k->reply != NULL)
+        client_go_on(k);
+    else
+        client_hand_over(k);
 }
 
 static void on_room(void *arg)

@@ -56,8 +56,8 @@ struct control_options {
 
 NODISCARD int control_open(struct control **ret, const struct control_options *options,
                            struct err *err);
-/* While held, requests for the whole status wait: the process must not fork while another of its
- * threads works. Accepts NULL. */
+/* While held, requests for the whole status wait. Hold while a thread changes data that `reply`
+ * reads, because the child would get an inconsistent copy. Accepts NULL. */
 void control_hold(struct control *c, bool held);
 /* Also disconnects all clients. Accepts NULL, returns NULL. */
 struct control *control_close(struct control *c);

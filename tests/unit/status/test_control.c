@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/thread.h"
 #include "net/local_socket.h"
 #include "net/loop.h"
 
@@ -326,6 +327,26 @@ static void waits_while_held(void **state)
     }
 }
 
+static unsigned busy_checks; /* how many more times a thread is running */
+
+bool thread_prevents_fork(void)
+{
+    return busy_checks > 0 && busy_checks-- > 0;
+}
+
+static void waits_for_a_thread_that_prevents_a_fork(void **state)
+{
+    const struct server *s = *state;
+    CLEANUP(fd_closep) int fd = client(s);
+    CLEANUP(text_done) struct text got = {0};
+
+    busy_checks = 3;
+    say(fd, "\n");
+    got = answer_to(s, fd);
+    assert_string_equal(text_str(&got), "{\n  \"asked\": \"\"\n}\n");
+    assert_int_equal(busy_checks, 0);
+}
+
 static void drops_endless_lines(void **state)
 {
     struct server *s = *state;
@@ -454,6 +475,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(goes_on_meanwhile, set_up, tear_down),
         cmocka_unit_test_setup_teardown(answers_a_queue, set_up, tear_down),
         cmocka_unit_test_setup_teardown(waits_while_held, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(waits_for_a_thread_that_prevents_a_fork, set_up, tear_down),
         cmocka_unit_test_setup_teardown(drops_endless_lines, set_up, tear_down),
         cmocka_unit_test(refuses),
         cmocka_unit_test_setup_teardown(leaves_in_portions, set_up, tear_down),
