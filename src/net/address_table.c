@@ -298,14 +298,8 @@ static void draw_by_client(struct rule_writer *w, uint32_t count)
 /* The rule goes on if the key is in the set, or with NFT_LOOKUP_F_INV if it is not. */
 static void look_up(struct rule_writer *w, enum address_set set, uint32_t flags)
 {
-    struct nft_expression e = nft_open(w->nlh, "lookup");
-
-    mnl_attr_put_strz(w->nlh, NFTA_LOOKUP_SET, set_name(set, w->family, w->slot).s);
-    nft_put_number(w->nlh, NFTA_LOOKUP_SREG, FIRST);
-    nft_put_number(w->nlh, NFTA_LOOKUP_FLAGS, flags);
-    if (sets[set].value != NULL)
-        nft_put_number(w->nlh, NFTA_LOOKUP_DREG, RESULT);
-    nft_close(w->nlh, e);
+    nft_put_lookup(w->nlh, set_name(set, w->family, w->slot).s, FIRST, flags,
+                   sets[set].value != NULL ? RESULT : 0);
     w->next = FIRST;
 }
 
@@ -606,6 +600,6 @@ static void fill_changes(struct nft_batch *b, const void *arg)
 int address_table_change(struct mnl_socket *nl, const char *table,
                          const struct address_change *changes, size_t count)
 {
-    return nft_change_table(nl, table, NFPROTO_INET, count * CHANGE_ROOM, fill_changes,
-                            &(struct changes){changes, count});
+    return nft_change_table(nl, nft_owned_name(table).s, NFPROTO_INET, count * CHANGE_ROOM,
+                            fill_changes, &(struct changes){changes, count});
 }

@@ -7,6 +7,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/netfilter/nfnetlink.h>
+#include <stdio.h>
 #include <sys/socket.h>
 
 enum { EDGE_ROOM = 1024 }; /* bytes for the batch begin and end messages, and for tables */
@@ -25,7 +26,7 @@ size_t netlink_write_ip(uint8_t ret[16], struct ip a)
 int netlink_exchange(struct mnl_socket *nl, const void *bytes, size_t len)
 {
     _Alignas(struct nlmsghdr) uint8_t reply[4096];
-    int result = 0;
+    int result = 0, lost = 0;
 
     if (mnl_socket_sendto(nl, bytes, len) < 0)
         return -errno;
@@ -34,10 +35,13 @@ int netlink_exchange(struct mnl_socket *nl, const void *bytes, size_t len)
         const struct nlmsghdr *nlh = (const struct nlmsghdr *)(const void *)reply;
         const struct nlmsgerr *e = mnl_nlmsg_get_payload(nlh);
 
-        if (n < 0 && errno == EINTR)
+        /* After an overflow the first errors are still queued, and must not reach the next call. */
+        if (n < 0 && errno == ENOBUFS)
+            lost = -ENOBUFS;
+        if (n < 0 && (errno == EINTR || errno == ENOBUFS))
             continue;
         if (n < 0)
-            return errno == EAGAIN ? result : -errno;
+            return errno != EAGAIN ? -errno : result < 0 ? result : lost;
         if (mnl_nlmsg_ok(nlh, (int)n) && nlh->nlmsg_type == NLMSG_ERROR &&
             mnl_nlmsg_get_payload_len(nlh) >= sizeof(*e) && result == 0)
             result = e->error;
@@ -185,6 +189,19 @@ void nft_put_tcp_flags(struct nlmsghdr *nlh, uint8_t mask, uint8_t value)
     nft_put_equals(nlh, &value, sizeof(value));
 }
 
+void nft_put_lookup(struct nlmsghdr *nlh, const char *set, uint32_t key, uint32_t flags,
+                    uint32_t result)
+{
+    struct nft_expression e = nft_open(nlh, "lookup");
+
+    mnl_attr_put_strz(nlh, NFTA_LOOKUP_SET, set);
+    nft_put_number(nlh, NFTA_LOOKUP_SREG, key);
+    nft_put_number(nlh, NFTA_LOOKUP_FLAGS, flags);
+    if (result != 0)
+        nft_put_number(nlh, NFTA_LOOKUP_DREG, result);
+    nft_close(nlh, e);
+}
+
 void nft_put_is_to(struct nlmsghdr *nlh, struct ip ip)
 {
     uint8_t bytes[16];
@@ -265,16 +282,32 @@ static int send_batch(struct mnl_socket *nl, struct nft_batch *b, size_t room)
                             (size_t)((uint8_t *)mnl_nlmsg_get_payload_tail(b->last) - b->bytes));
 }
 
+struct nft_name nft_owned_name(const char *table)
+{
+    struct nft_name name;
+
+    (void)snprintf(name.s, sizeof(name.s), "%s ", table);
+    return name;
+}
+
 /* A table can only be deleted if it exists, so it is made first. */
+static void put_deletion(struct nft_batch *b, uint32_t flags)
+{
+    put_table(b, flags);
+    nft_begin(b, NFT_MSG_DELTABLE, 0);
+}
+
 static int replace_table(struct mnl_socket *nl, struct nft_batch b, size_t room, uint32_t flags,
                          void (*fill)(struct nft_batch *b, const void *arg), const void *arg)
 {
     CLEANUP(xfreep) uint8_t *bytes = xcalloc(room, 1);
+    const struct nft_name owned = nft_owned_name(b.table);
 
     b.bytes = bytes;
     put_edge(&b, NFNL_MSG_BATCH_BEGIN);
-    put_table(&b, flags);
-    nft_begin(&b, NFT_MSG_DELTABLE, 0);
+    put_deletion(&b, 0); /* a saved copy stays if nft or the kernel does not know owners */
+    b.table = owned.s;
+    put_deletion(&b, flags);
     if (fill != NULL) {
         put_table(&b, flags);
         fill(&b, arg);

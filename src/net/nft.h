@@ -50,6 +50,10 @@ void nft_put_payload(struct nlmsghdr *nlh, uint32_t base, uint32_t offset, uint3
 void nft_put_bitwise(struct nlmsghdr *nlh, uint32_t mask, uint32_t flip);
 /* Matches if (TCP flags & mask) == value. The rule must already have matched TCP. */
 void nft_put_tcp_flags(struct nlmsghdr *nlh, uint8_t mask, uint8_t value);
+/* Matches if the key in register `key` is in the set, or with NFT_LOOKUP_F_INV if it is not. A map
+ * writes its value to register `result`; pass 0 for a plain set. */
+void nft_put_lookup(struct nlmsghdr *nlh, const char *set, uint32_t key, uint32_t flags,
+                    uint32_t result);
 /* Match the destination address, or the protocol and destination port. */
 void nft_put_is_to(struct nlmsghdr *nlh, struct ip ip);
 void nft_put_is_to_port(struct nlmsghdr *nlh, uint8_t protocol, uint16_t port);
@@ -60,10 +64,22 @@ void nft_put_verdict(struct nlmsghdr *nlh, int32_t code, const char *chain);
 /* Writes a value into that register. */
 void nft_put_load(struct nlmsghdr *nlh, uint32_t reg, const void *bytes, size_t len);
 
+struct nft_name {
+    char s[64];
+};
+
+/*
+ * Appends a space. The kernel rejects a whole ruleset that names a table of another process, so a
+ * firewall that was saved with "nft list ruleset" could not be reloaded. nft drops the space when
+ * it reads the file. It then creates a separate table, which the kernel deletes when nft exits.
+ */
+struct nft_name nft_owned_name(const char *table);
+
 /*
  * Atomically replaces the table with the content that `fill` writes; NULL deletes it. `room`: the
  * maximum size of that content in bytes. Only `nl`, a NETLINK_NETFILTER socket, can change the
- * table, and closing it deletes the table (Linux 5.12). 0 or -errno.
+ * table, and closing it deletes the table (Linux 5.12). Its name in the kernel is
+ * nft_owned_name(table). 0 or -errno.
  */
 int nft_replace_table(struct mnl_socket *nl, const char *table, uint8_t family, size_t room,
                       void (*fill)(struct nft_batch *b, const void *arg), const void *arg);

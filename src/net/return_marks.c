@@ -99,15 +99,9 @@ static void put_prefix(struct nft_batch *b, struct prefix p)
 
 static void put_is_to_addresses(struct nlmsghdr *nlh, enum ip_family family)
 {
-    struct nft_expression e;
-
     nft_put_payload(nlh, NFT_PAYLOAD_NETWORK_HEADER, family == IP_V4 ? 16 : 24, /* destination */
                     ip_bits(family) / 8);
-    e = nft_open(nlh, "lookup");
-    mnl_attr_put_strz(nlh, NFTA_LOOKUP_SET, SET);
-    nft_put_number(nlh, NFTA_LOOKUP_SET_ID, SET_ID);
-    nft_put_number(nlh, NFTA_LOOKUP_SREG, NFT_REGISTER);
-    nft_close(nlh, e);
+    nft_put_lookup(nlh, SET, NFT_REGISTER, 0, 0);
 }
 
 static void put_is_direction(struct nlmsghdr *nlh, uint8_t direction)

@@ -19,7 +19,7 @@ from lab.folder import PATIENCE, endpoints, pool, service
 from lab.lan import address, forward, namespaces
 from lab.netns import InNamespace, Net, until
 from lab.peers import Frr, Neighbor
-from lab.saved_rules import tables_after_boot
+from lab.saved_rules import check_reload, own_tables, tables_after_boot
 
 VIP, VIP6 = "198.18.100.10", "2001:db8:100::10"
 CLIENT, CLIENT6 = "203.0.113.9", "2001:db8:9::9"
@@ -150,7 +150,8 @@ def test_answers(net):
         s.put(*SERVICE, *peers())
         until_answered(net)
         assert {p.get("return") for p in s.bgp().values()} == {"same-way"}
-        assert tables_after_boot(net.run("node", "nft", "list", "table", "ip", "steellb_return")) == []
+        assert tables_after_boot(own_tables(net, "node")) == []
+        check_reload(net, "node")
         client_uses(net, "east")  # each router gets the replies to its own requests
         assert answered(net) == ALL
         s.put(*SERVICE, *peers(value=None))

@@ -14,7 +14,7 @@ from test_run_members import VIP, Nodes
 from lab import netns
 from lab.folder import NODES, PATIENCE, binary, endpoints, l2_advertisement, pool, service
 from lab.netns import InNamespace, until
-from lab.saved_rules import tables_after_boot
+from lab.saved_rules import check_reload, tables_after_boot
 from lab.site import http_get
 
 pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
@@ -219,4 +219,6 @@ def test_a_port_range_shares_its_rules(net):
     assert ask(8081) is None
     saved = net.run(web.owner(), "nft", "list", "ruleset")
     assert saved.count(" dnat ") == 2 * 3 and tables_after_boot(saved) == []
+    check_reload(net, web.owner())
+    until(lambda: ask(8100), PATIENCE, "an answer after the reload")
     web.end()

@@ -96,7 +96,6 @@ def test_no_long_turns_with_rules(net):
         pair.until_status(lambda s: len(s["announcing"]) > COUNT * 0.4, "half of the addresses")
         pair.kill_elm()
         pair.until_status(lambda s: s["rules"]["divertedPorts"] == COUNT, "the diversions")
-        table = net.run("oak", "nft", "list", "tables").split()[-1]
-        until(lambda: net.run("oak", "nft", "list", "map", "inet", table, "live4").count(": 198.18.254.1 . 80") == COUNT, PATIENCE,
+        until(lambda: net.run("oak", "nft", "list", "ruleset").count(": 198.18.254.1 . 80") == COUNT, PATIENCE,
               "all are in the kernel", step=0.5)
         Turns(metrics_in(net._name("oak"))).check()
