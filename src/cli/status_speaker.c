@@ -641,7 +641,11 @@ static void add_peers(struct text *out, const json_t *bgp)
 static void add_rules(struct text *out, const json_t *rules)
 {
     if (json_object_get(rules, "obstacle") != NULL) {
-        text_printf(out, "NO RULES IN NFTABLES: %s\n", json_member_text(rules, "obstacle"));
+        text_printf(out, "%s: %s\n",
+                    json_is_true(json_object_get(rules, "answersPing"))
+                        ? "NO RULES IN NFTABLES"
+                        : "dead-node avoidance is not active",
+                    json_member_text(rules, "obstacle"));
         return;
     }
     if (json_is_true(json_object_get(rules, "answersPing")))

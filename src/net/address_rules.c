@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/timer.h"
 #include "base/wire.h"
 #include "net/nft.h"
@@ -57,6 +58,7 @@ struct address_rules {
     struct element *queue, **queue_end;
     struct address_entry *host;
     size_t diverted;
+    bool has_ipvs;
     bool is_urgent; /* a diversion is in the queue, or being sent */
     bool is_slow;   /* a wait for the current transaction has timed out */
     int failure;    /* -errno of the last transaction; the table is to be made anew */
@@ -187,7 +189,8 @@ static void add_diversion(struct address_rules *r, struct address_entry *entry,
         draft_number(&d, p->live[i].port);
         entry_add(r, entry, &d);
     }
-    if (p->is_direct) {
+    /* With IPVS, the host's input chains filter the clients. A diversion would bypass them. */
+    if (p->is_direct && !r->has_ipvs) {
         draft_begin_port(&d, SET_DIRECT, p);
         entry_add(r, entry, &d);
     }
@@ -243,6 +246,12 @@ static void transact(void *arg)
 {
     struct address_rules *r = arg;
 
+    if (r->nl == NULL)
+        r->nl = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    if (r->nl == NULL) {
+        r->result = -errno;
+        return;
+    }
     r->result = r->has_table ? 0 : address_table_create(r->nl, r->table, r->features);
     if (r->result < 0)
         return;
@@ -274,7 +283,8 @@ static void on_failure(struct address_rules *r, int failure)
     r->failure = failure;
     if (is_news)
         log_warn(
-            (r->features & ADDRESS_DIVERT) == 0
+            r->features == ADDRESS_DIVERT ? "dead-node avoidance is not active"
+            : (r->features & ADDRESS_DIVERT) == 0
                 ? "no rules for announced addresses: --answer-ping has no effect"
                 : "no rules for announced addresses: --answer-ping and --avoid-dead-nodes have no effect",
             F_S("op", "addressRules"), F_S("error", address_rules_obstacle(r)));
@@ -415,7 +425,7 @@ static void create_table(void *arg)
     worker_do(r->worker, transact, on_ended, r);
 }
 
-/* --- the address that answers ping --- */
+/* --- the host: its proxy, and the address that answers ping --- */
 
 struct host_search {
     const struct interfaces *interfaces;
@@ -451,6 +461,14 @@ static void consider(const struct host_address *a, void *arg)
         *best = *a;
 }
 
+static void find_ipvs(const struct interface *i, void *arg)
+{
+    struct address_rules *r = arg;
+
+    if (str_eq(i->name, "kube-ipvs0") || str_eq(i->name, "kube-dummy-if"))
+        r->has_ipvs = true;
+}
+
 void address_rules_set_host(struct address_rules *r, const struct interfaces *interfaces)
 {
     struct address_entry *before = r->host;
@@ -458,6 +476,8 @@ void address_rules_set_host(struct address_rules *r, const struct interfaces *in
     const struct host_address *best = search.best;
     struct draft d;
 
+    r->has_ipvs = false;
+    interfaces_each(interfaces, find_ipvs, r);
     interfaces_each_host_address(interfaces, consider, &search);
     r->host = entry_new(ARRAY_SIZE(search.best));
     for (size_t i = 0; i < ARRAY_SIZE(search.best); i++) {
@@ -489,11 +509,7 @@ int address_rules_new(struct address_rules **ret, const struct address_rules_opt
     r->arg = options->arg;
     r->queue_end = &r->queue;
     r->retry_ns = RETRY_FIRST_NS;
-    r->nl = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    if (r->nl == NULL || mnl_socket_bind(r->nl, 0, MNL_SOCKET_AUTOPID) < 0)
-        result = err_set(err, -errno, "no socket for nftables: %s", strerror(errno));
-    else
-        result = worker_new(&r->worker, options->base, err);
+    result = worker_new(&r->worker, options->base, err);
     if (result >= 0)
         result = stale_flows_new(&r->stale, options->base, err);
     if (result < 0) {
@@ -539,6 +555,8 @@ const char *address_rules_obstacle(const struct address_rules *r)
     case EPERM:
         return caps_has(CAP_NET_ADMIN) ? "another process owns the table of nftables"
                                        : "the capability NET_ADMIN is missing";
+    case EPROTONOSUPPORT:
+        return "the kernel has no nftables";
     case ENOENT:
     case EOPNOTSUPP:
         return "the kernel lacks a part of nftables, or the table was deleted";

@@ -217,6 +217,12 @@ static void explain_rules(struct plan_steps *h, const struct view *v, struct str
     for (size_t i = 0; i < nodes.count; i++) {
         const struct speaker_report *r = node_reports_of(&v->plan->reports, nodes.items[i]);
 
+        /* It is on by default, so a node that cannot support it has no fault. */
+        if (r != NULL && r->rules_obstacle != NULL && !r->answers_ping) {
+            plan_step_add(h, "rules", MARK_OK, "dead-node avoidance is not active on %s: %s",
+                          nodes.items[i], r->rules_obstacle);
+            return;
+        }
         if (r != NULL && r->rules_obstacle != NULL) {
             plan_step_add(h, "rules", MARK_ATTENTION,
                           "%s has no rules for ping and for dead nodes: %s", nodes.items[i],
@@ -240,9 +246,8 @@ static void explain_forwarding(struct plan_steps *h, const struct view *v, struc
         if (r == NULL || r->forwarding_obstacle == NULL)
             continue;
         if (!str_empty(r->forwarding_obstacle)) {
-            plan_step_add(h, "forwarding", MARK_ATTENTION,
-                          "connection forwarding is not active on %s: %s", nodes.items[i],
-                          r->forwarding_obstacle);
+            plan_step_add(h, "forwarding", MARK_OK, "connection forwarding is not active on %s: %s",
+                          nodes.items[i], r->forwarding_obstacle);
             return;
         }
         is_active = true;

@@ -20,7 +20,7 @@ from lab.netns import InNamespace, until
 from lab.objects import NAMESPACE, l2_advertisement, node_at, pool, service
 from lab.plane import MANAGEMENT, PLANE, build_lab
 from lab.programs import PATIENCE
-from lab.saved_rules import tables_after_boot
+from lab.saved_rules import own_tables, tables_after_boot
 from lab.speakers import Speakers, natural_owner
 
 OWNER, OTHERS = "oak", ("elm", "fir")
@@ -214,8 +214,7 @@ def test_connections_avoid_a_dead_node(site):
                 assert [set(site.pods(ip, 4, source=c)) for c in CLIENTS] == [{name} for name in first]
     assert set(site.pods(GUARDED, 5, source=STRANGER, timeout=0.2)) == {"TimeoutError"}
 
-    table = next(word for word in site.net.run("elm", "nft", "list", "tables").split() if word.startswith("steellb"))
-    assert tables_after_boot(site.net.run("elm", "nft", "list", "table", "inet", table)) == []
+    assert tables_after_boot(own_tables(site.net, "elm")) == []
 
     # Kubernetes notices. No connection is lost until the proxy has followed, and then the diversion ends.
     before = site.diverted()
@@ -398,3 +397,11 @@ def test_nothing_changes_without_the_options(site):
     assert not site.pings(WEB)
     assert "steellb" not in site.net.run(OWNER, "nft", "list", "tables")
     assert "rules" not in site.status(OWNER)
+
+
+def test_defaults_without_support_are_no_fault(site):
+    """The nodes have no address on the LAN, so connection forwarding is not active."""
+    site.start((*FLAGS[1:], "--forward-connections"))
+    explain = (binary(), "explain", "default/web", "--kubeconfig", site.plane.kubeconfig("admin"))
+    text = "ok observed forwarding connection forwarding is not active on oak"
+    until(lambda: text in " ".join(site.net.run("plane", *explain, check=False).split()), PATIENCE, text, step=0.3)

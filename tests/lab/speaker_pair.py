@@ -48,11 +48,12 @@ class SpeakerPair:
                                    for name, ip in addresses.items()))
         self.api.put("endpointslices", *({**endpoints(name, list(AT)), "ports": [{"port": 80}]} for name in addresses))
 
-    def start(self, *flags):
-        """On return they know each other."""
+    def start(self, *flags, program=()):
+        """On return they know each other. `program` replaces the path of the binary."""
         for name, address in AT.items():
             self.processes[name] = self.net.popen(
-                name, binary(), "speaker", "--kubeconfig", f"{self.net.folder}/kubeconfig", "--namespace", NAMESPACE, "--node-name", name,
+                name, *(program or [binary()]), "speaker", "--kubeconfig", f"{self.net.folder}/kubeconfig",
+                "--namespace", NAMESPACE, "--node-name", name,
                 f"--control-socket={self.net.folder}/{name}.sock", "--ml-bindaddr", address, "--ml-labels", "component=speaker",
                 "--probe-interval=0", "--log-level=warn", *flags, stdin=subprocess.DEVNULL, env=ENV)
         self.until_status(lambda s: sum(m["alive"] for m in s["members"]) == len(AT), "both members")

@@ -1,17 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 """The speaker's nftables table, without kube-proxy. tests/cluster/test_address_rules.py has the tests with traffic."""
+import pathlib
+import socket
+import sys
+
 import pytest
 
-from lab import netns
-from lab.folder import PATIENCE, endpoints, service
-from lab.netns import until
-from lab.saved_rules import tables_after_boot
-from lab.speaker_pair import AT, RULES, SpeakerPair
+from lab import netns, without_netfilter
+from lab.folder import PATIENCE, binary, endpoints, service, steellb
+from lab.netns import InNamespace, until
+from lab.saved_rules import check_reload, tables_after_boot
+from lab.speaker_pair import AT, PODS, RULES, SpeakerPair
 
 pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
 
 
-def test_the_firewall_reloads_while_no_node_is_dead(net):
+def test_the_firewall_reloads(net):
     with SpeakerPair(net) as pair:
         pair.put({"web": "198.18.64.1"})
         pair.start("--avoid-dead-nodes")
@@ -22,6 +26,7 @@ def test_the_firewall_reloads_while_no_node_is_dead(net):
             pair.put({"web": "198.18.64.1"})
             until(lambda: "198.18.254.1 . 80" in net.run("oak", "nft", "list", "ruleset", check=False), PATIENCE, "the diversion")
             assert tables_after_boot(net.run("oak", "nft", "list", "ruleset")) == ["firewall"]
+            check_reload(net, "oak")
             pair.put({"web": "198.18.64.1"}, externalTrafficPolicy="Local")
             until(lambda: "steellb" not in net.run("oak", "nft", "list", "tables"), PATIENCE, "the end of the table")
 
@@ -36,3 +41,51 @@ def test_a_service_beyond_the_size_limit_is_left_to_the_proxy(net):
         pair.start(*RULES)
         pair.kill_elm()
         pair.until_status(lambda s: len(s["announcing"]) == 2 and s["rules"]["divertedPorts"] == 1000, "only the smaller Service")
+
+
+def without_expression(folder, name):
+    """A copy of the program that misspells an expression. The kernel rejects it like one whose module is missing."""
+    copy = folder / "steellb"
+    copy.write_bytes(pathlib.Path(binary()).read_bytes().replace(f"\0{name}\0".encode(), f"\0{name.upper()}\0".encode()))
+    copy.chmod(0o755)
+    return [str(copy)]
+
+
+@pytest.mark.parametrize("missing, chains", [("numgen", {"ping", "refuse"}), ("fib", {"ping", "divert"})])
+def test_a_missing_module_disables_only_its_feature(net, tmp_path, missing, chains):
+    with SpeakerPair(net) as pair:
+        pair.start(*RULES, program=without_expression(tmp_path, missing))
+        listed = net.run("oak", "nft", "list", "chains")
+        assert {name for name in ("ping", "refuse", "divert") if f"chain {name} " in listed} == chains
+
+
+@pytest.mark.parametrize("missing, reason", [
+    ("capability", "the capability NET_ADMIN is missing"), ("netfilter", "the kernel has no nftables"),
+    ("lookup", "the kernel lacks a part of nftables")])
+def test_the_defaults_of_the_chart_are_optional(net, tmp_path, capfd, missing, reason):
+    program = {"capability": ["setpriv", "--bounding-set=-net_admin", "--inh-caps=-net_admin", binary()],
+               "netfilter": [sys.executable, "-B", without_netfilter.__file__, binary()]}.get(missing)
+    variables = ("env", "STEELLB_AVOID_DEAD_NODES=true", "STEELLB_FORWARD_CONNECTIONS=true")
+    with SpeakerPair(net) as pair:
+        pair.put({f"s{i}": f"198.18.64.{i}" for i in range(1, 9)})
+        pair.start(program=[*variables, *(program or without_expression(tmp_path, missing))])
+        pair.until_status(lambda s: s["announcing"] and s["connectionForwarding"]["reason"], "announcements")
+        status = steellb("status", "--control-socket", f"{net.folder}/oak.sock")
+        assert status.returncode == 0 and "dead-node avoidance is not active: " + reason in status.stdout
+    assert "".join(capfd.readouterr()).count("dead-node avoidance is not active") == len(AT)
+
+
+@pytest.mark.parametrize("interface, is_admitted", [("kube-ipvs0", False), ("other0", True)])
+def test_a_diversion_keeps_the_input_filter_of_an_ipvs_node(net, interface, is_admitted):
+    ip = "198.18.64.1"
+    with SpeakerPair(net) as pair:
+        net.run("oak", "sh", "-ec", f"ip link add {interface} type bridge; ip addr add {ip}/32 dev {interface}; "
+                                    f"ip addr add {PODS['oak']}/32 dev lo")
+        net.run("oak", "nft", f"table ip firewall {{ chain c {{ type filter hook input priority 0; ip daddr {ip} reject; }}; }}")
+        pair.put({"web": ip})
+        pair.start("--avoid-dead-nodes", "--fast-detect=100msx5")
+        pair.kill_elm()
+        until(lambda: PODS["elm"] in net.run("oak", "nft", "list", "ruleset", check=False), PATIENCE, "the diversion")
+        with InNamespace(net._name("oak")), socket.create_server(("", 80)), InNamespace(net._name("client")), socket.socket() as client:
+            client.settimeout(PATIENCE)
+            assert (client.connect_ex((ip, 80)) == 0) == is_admitted
