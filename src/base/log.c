@@ -2,6 +2,7 @@
 #include "base/log.h"
 
 #include "base/fd.h"
+#include "base/log_filter.h"
 #include "base/macro.h"
 #include "base/text.h"
 
@@ -25,9 +26,12 @@ static struct {
     bool silent;
     log_output_fn output; /* NULL: write_line writes them itself and may block */
     void *output_arg;
+    log_filter_fn filter;
+    void *filter_arg;
 } sink = {.level = LOG_INFO};
 
 enum { JSON_FIELDS_MAX = 24 };
+enum { HEAD_KEPT = 1536, TAIL_KEPT = 512 }; /* bytes of a long message or value */
 
 void log_set_format(enum log_format format)
 {
@@ -66,6 +70,34 @@ void log_set_output(log_output_fn fn, void *arg)
     sink.output_arg = arg;
 }
 
+void log_set_filter(log_filter_fn fn, void *arg)
+{
+    sink.filter = fn;
+    sink.filter_arg = arg;
+}
+
+/* Moves back to the first byte of a UTF-8 character. */
+static size_t character_start(const char *s, size_t at)
+{
+    for (int i = 0; i < 3 && ((unsigned char)s[at] & 0xc0) == 0x80; i++)
+        at--;
+    return at;
+}
+
+/* Omits the middle of a long text, because an error message often ends with the cause. */
+static const char *shorten(struct text *room, const char *s)
+{
+    size_t len = strlen(s), head, tail;
+
+    if (len <= HEAD_KEPT + TAIL_KEPT)
+        return s;
+    head = character_start(s, HEAD_KEPT);
+    tail = character_start(s, len - TAIL_KEPT);
+    text_add_n(room, s, head);
+    text_printf(room, "[%zu bytes omitted]%s", tail - head, s + tail);
+    return text_str(room);
+}
+
 static void write_line(enum log_level level, struct text *line)
 {
     text_add(line, "\n");
@@ -88,7 +120,8 @@ static bool needs_quotes(const char *s)
 
 static void add_value(struct text *line, const struct log_field *f)
 {
-    const char *s = f->s != NULL ? f->s : "-";
+    CLEANUP(text_done) struct text room = {0};
+    const char *s = f->s != NULL ? shorten(&room, f->s) : "-";
 
     switch (f->kind) {
     case LOG_FIELD_STRING:
@@ -126,10 +159,12 @@ static size_t utf8_len(const char *s)
 static void add_text_line(struct text *line, enum log_level level, const char *stamp,
                           const char *message, const struct log_field *fields)
 {
+    CLEANUP(text_done) struct text room = {0};
+
     text_printf(line, "%s %s", stamp, level_names[level]);
     if (*message != '\0')
         text_add(line, " ");
-    text_add_printable(line, message);
+    text_add_printable(line, shorten(&room, message));
     for (const struct log_field *f = fields; f->kind != LOG_FIELD_END; f++) {
         text_printf(line, " %s=", f->name);
         add_value(line, f);
@@ -140,6 +175,9 @@ static void add_text_line(struct text *line, enum log_level level, const char *s
  * U+FFFD, so that the line is valid JSON whatever a peer sent. */
 static void add_json_string(struct text *line, const char *s)
 {
+    CLEANUP(text_done) struct text room = {0};
+
+    s = shorten(&room, s);
     text_add(line, "\"");
     while (*s != '\0') {
         unsigned char c = (unsigned char)*s;
@@ -225,6 +263,8 @@ void log_write(enum log_level level, const char *caller, const char *message,
     struct tm tm;
 
     if (sink.silent || level > sink.level)
+        return;
+    if (sink.filter != NULL && !sink.filter(sink.filter_arg, level, message, fields))
         return;
     if (gmtime_r(&now, &tm) != NULL)
         strftime(stamp, sizeof(stamp), "%Y-%m-%dT%H:%M:%SZ", &tm);

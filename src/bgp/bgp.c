@@ -20,10 +20,6 @@ DEFINE_CLEANUP(struct bgp, bgp_free);
 
 /* --- connections that peers open --- */
 
-enum {
-    ACCEPT_BATCH = 16,
-    PAUSE_S = 1, /* after a failed accept; the connection stays in the backlog */
-};
 #define STRANGER_INTERVAL_NS (10 * NS_PER_SEC)
 
 /* The peer has a password, but the kernel lacks its key: signatures would not be checked. */
@@ -75,47 +71,22 @@ static void refuse_stranger(struct bgp *b, int fd_take, struct endpoint from)
                   F_S("from", endpoint_format(from).s), F_U("so_far", b->strangers));
 }
 
-static void on_pause_over(evutil_socket_t fd, short what, void *arg)
+static int accept_one(void *arg, int listener)
 {
     struct bgp_listener *l = arg;
+    struct endpoint from;
+    struct bgp_session *s;
+    uint32_t scope;
+    int fd = tcp_accept(listener, &from, &scope);
 
-    (void)fd;
-    (void)what;
-    event_add(&l->readable, NULL);
-}
-
-static void listener_pause(struct bgp_listener *l, int error)
-{
-    const struct timeval pause = {.tv_sec = PAUSE_S};
-
-    log_warn("cannot accept BGP connections", F_S("error", strerror(error)));
-    event_del(&l->readable);
-    event_add(&l->pause, &pause);
-}
-
-static void on_connection(evutil_socket_t listener, short what, void *arg)
-{
-    struct bgp_listener *l = arg;
-
-    (void)what;
-    for (int i = 0; i < ACCEPT_BATCH; i++) {
-        struct endpoint from;
-        struct bgp_session *s;
-        uint32_t scope;
-        int fd = tcp_accept(listener, &from, &scope);
-
-        if (fd == -EAGAIN)
-            return;
-        if (fd < 0) {
-            listener_pause(l, -fd);
-            return;
-        }
-        s = find_peer(l, fd, from.ip, scope);
-        if (s == NULL)
-            refuse_stranger(l->engine, fd, from);
-        else
-            bgp_session_accept(s, fd);
-    }
+    if (fd < 0)
+        return fd;
+    s = find_peer(l, fd, from.ip, scope);
+    if (s == NULL)
+        refuse_stranger(l->engine, fd, from);
+    else
+        bgp_session_accept(s, fd);
+    return 0;
 }
 
 /* --- listeners and their keys --- */
@@ -145,10 +116,14 @@ NODISCARD static int listener_add(struct bgp *b, const char *vrf, uint32_t vrf_i
     l->family = family;
     l->vrf_ifindex = vrf_ifindex;
     (void)snprintf(l->vrf, sizeof(l->vrf), "%s", vrf); /* an interface of that name was found */
-    event_assign(&l->readable, b->options.base, fd, EV_READ | EV_PERSIST, on_connection, l);
-    event_priority_set(&l->readable, PRIORITY_WORK);
-    evtimer_assign(&l->pause, b->options.base, on_pause_over, l);
-    event_add(&l->readable, NULL);
+    listener_start(&l->accepts, &(struct listener_options){
+                                    .base = b->options.base,
+                                    .priority = LOOP_PRIORITY_WORK,
+                                    .fd = fd,
+                                    .what = "BGP",
+                                    .accept = accept_one,
+                                    .arg = l,
+                                });
     l->next = b->listeners;
     b->listeners = l;
     return 0;
@@ -173,8 +148,7 @@ NODISCARD static int bgp_listener_open(struct bgp *b, struct err *err)
 
 static void listener_free(struct bgp_listener *l)
 {
-    event_del(&l->readable);
-    event_del(&l->pause);
+    listener_stop(&l->accepts);
     close(l->fd);
     free(l);
 }

@@ -17,6 +17,7 @@
 
 #include "base/log.h"
 #include "bgp/bgp.h"
+#include "net/listener.h"
 #include "net/tcp.h"
 
 enum {
@@ -103,7 +104,7 @@ struct bgp_listener {
     uint32_t vrf_ifindex;
     enum ip_family family;
     int fd;
-    struct event readable, pause;
+    struct listener accepts;
 };
 
 /* Callbacks from a connection to its session. */

@@ -11,6 +11,7 @@
 #include "base/mono.h"
 #include "base/stall.h"
 #include "base/timer.h"
+#include "net/listener.h"
 #include "net/tcp.h"
 
 #include <errno.h>
@@ -32,7 +33,19 @@ enum { CHUNK = 4096, CHUNKS_MAX = 16 /* in one callback */ };
 enum {
     GOSSIP_ACCEPTED_MAX = 128, /* connections that peers opened; as in memberlist */
 };
-#define GOSSIP_BUFFERED_MAX ((size_t)64 << 20) /* bytes of incomplete frames, in total */
+
+/* A frame cannot be authenticated until it is complete. The incomplete frames of each origin share
+ * an allowance, so that strangers cannot use up that of the peers. */
+enum origin {
+    ORIGIN_OWN,  /* this node opened the connection */
+    ORIGIN_PEER, /* the IP of a member or a seed, which the Pods of that node may use, too */
+    ORIGIN_STRANGER,
+};
+enum { ORIGINS = ORIGIN_STRANGER + 1 };
+#define ALLOWANCE_MAX ((size_t)64 << 20)
+#define ALLOWANCE_MIN ((size_t)256 << 10)
+#define NODE_BYTES ((size_t)512) /* a generous size of a node in a compressed member list */
+enum { FRAMES_AT_ONCE = 4 };
 
 /* Events of connections, handled by the session. They must not free the connection. */
 struct gossip_conn_ops {
@@ -45,6 +58,7 @@ struct gossip_conn_ops {
     void (*connected)(void *arg, uint32_t stream, struct gossip_blob *request);
     void (*reply)(void *arg, uint32_t stream, struct gossip_part frame);
     void (*lost)(void *arg, uint32_t stream);
+    size_t (*allowance)(void *arg, enum origin origin); /* in bytes */
 };
 
 struct gossip_conn {
@@ -54,9 +68,10 @@ struct gossip_conn {
     struct timer timer; /* for the whole exchange */
     struct gossip_reader reader;
     struct gossip_blob request; /* to send when a connection of ours is open */
-    struct gossip_addr from;    /* of an accepted connection */
+    struct gossip_addr from;    /* the other end */
     uint32_t stream;            /* of a connection of ours; 0: accepted */
-    bool answering;             /* the answer is being sent; then it closes */
+    enum origin origin;
+    bool answering; /* the answer is being sent; then it closes */
 };
 
 struct gossip_conns {
@@ -67,7 +82,8 @@ struct gossip_conns {
     struct gossip_conn *open, *closed; /* lists; `closed` is freed after the round of the loop */
     struct timer reap;
     size_t accepted;
-    size_t buffered;
+    size_t buffered[ORIGINS];
+    struct log_limit limit_bytes;
 };
 
 static void list_add(struct gossip_conn **list, struct gossip_conn *c)
@@ -118,7 +134,7 @@ static void conn_close(struct gossip_conn *c)
     (void)bufferevent_disable(c->stream_events, EV_READ | EV_WRITE); /* closed anyway */
     timer_stop(&c->timer);
     all->accepted -= c->stream == 0 ? 1 : 0;
-    all->buffered -= c->reader.len;
+    all->buffered[c->origin] -= c->reader.len;
     list_del(&all->open, c);
     list_add(&all->closed, c);
     timer_soon(&all->reap);
@@ -138,6 +154,8 @@ static void conn_fail(struct gossip_conn *c)
 static void conn_answer(struct gossip_conn *c, struct gossip_blob *answer)
 {
     c->answering = true;
+    c->all->buffered[c->origin] -= c->reader.len;
+    gossip_reader_done(&c->reader);
     (void)bufferevent_disable(c->stream_events, EV_READ); /* ignore the end of its side */
     if (answer->len == 0 || bufferevent_write(c->stream_events, answer->bytes, answer->len) < 0)
         conn_close(c);
@@ -171,6 +189,27 @@ static void conn_bad(struct gossip_conn *c, enum gossip_reading why)
     conn_answer(c, &answer);
 }
 
+/* Beyond the allowance, refuses the largest frame of the same origin. Returns false if that is the
+ * frame of `c`. */
+static bool conn_make_room(struct gossip_conn *c)
+{
+    struct gossip_conns *all = c->all;
+    const size_t allowance = all->ops->allowance(all->arg, c->origin);
+    struct gossip_conn *largest = c;
+
+    if (all->buffered[c->origin] <= allowance)
+        return true;
+    for (struct gossip_conn *k = all->open; k != NULL && c->origin != ORIGIN_OWN; k = k->next) {
+        if (k->origin == c->origin && k->reader.len > largest->reader.len)
+            largest = k;
+    }
+    if (log_limit_pass(&all->limit_bytes, mono_now().ns, 10 * NS_PER_SEC))
+        log_warn("incomplete gossip messages have too many bytes together, refusing one",
+                 F_S("peer", ip_format(largest->from.ip).s), F_U("limit", allowance));
+    conn_bad(largest, GOSSIP_READ_TOO_LARGE);
+    return largest != c;
+}
+
 static void conn_on_readable(struct bufferevent *b, void *arg)
 {
     struct gossip_conn *c = arg;
@@ -181,12 +220,12 @@ static void conn_on_readable(struct bufferevent *b, void *arg)
         size_t n = bufferevent_read(b, chunk, sizeof(chunk)), before = c->reader.len;
         enum gossip_reading reading;
 
-        if (n == 0)
+        if (n == 0 || c->answering)
             return;
         reading = gossip_reader_feed(&c->reader, chunk, n);
-        all->buffered += c->reader.len - before; /* not n: the frame may have ended before */
-        if (reading == GOSSIP_READ_MORE && all->buffered > GOSSIP_BUFFERED_MAX)
-            reading = GOSSIP_READ_TOO_LARGE;
+        all->buffered[c->origin] += c->reader.len - before; /* the frame may end before n */
+        if (reading == GOSSIP_READ_MORE && !conn_make_room(c))
+            return;
         if (reading == GOSSIP_READ_MORE)
             continue;
         if (reading == GOSSIP_READ_WHOLE)
@@ -274,22 +313,34 @@ static struct gossip_conns *conns_free(struct gossip_conns *all)
     return NULL;
 }
 
-/* Takes the descriptor. False if there are too many connections; then closes it. */
-static bool conns_accept(struct gossip_conns *all, int fd_take, struct gossip_addr from)
+static void conns_accept(struct gossip_conns *all, int fd_take, struct gossip_addr from,
+                         enum origin origin)
 {
-    struct gossip_conn *c;
+    struct gossip_conn *c = conn_new(all, fd_take);
 
-    if (all->accepted == GOSSIP_ACCEPTED_MAX) {
-        close(fd_take);
-        return false;
-    }
-    c = conn_new(all, fd_take);
     if (c == NULL)
-        return false;
+        return;
     all->accepted++;
     c->from = from;
+    c->origin = origin;
     (void)bufferevent_enable(c->stream_events, EV_READ | EV_WRITE); /* else it times out */
-    return true;
+}
+
+static int conn_worth(const struct gossip_conn *c)
+{
+    return c->answering ? 2 : c->origin == ORIGIN_PEER ? 1 : 0;
+}
+
+/* The oldest of the accepted connections that are worth least; NULL if there is none. */
+static struct gossip_conn *conns_least_useful(const struct gossip_conns *all)
+{
+    struct gossip_conn *found = NULL;
+
+    for (struct gossip_conn *c = all->open; c != NULL; c = c->next) {
+        if (c->origin != ORIGIN_OWN && (found == NULL || conn_worth(c) <= conn_worth(found)))
+            found = c;
+    }
+    return found;
 }
 
 /* Opens a connection and sends `bytes`. After a failure `lost` is called, but not from this
@@ -304,6 +355,7 @@ static void conns_open(struct gossip_conns *all, uint32_t stream, struct gossip_
     if (c == NULL)
         return; /* the state machine has its own deadline */
     c->stream = stream;
+    c->from = to;
     if (bufferevent_socket_connect(c->stream_events, (struct sockaddr *)&at, (int)len) < 0) {
         timer_soon(&c->timer);
         return;
@@ -327,7 +379,6 @@ static void conns_close(struct gossip_conns *all, uint32_t stream)
 
 enum {
     PACKET_BATCH = 16, /* datagrams in one callback */
-    ACCEPT_BATCH = 16,
     /* While this process is stalled, its peers probe the kernel with empty connections. These stay
      * in the queue, and a kernel whose queue is full looks dead. net.core.somaxconn caps this. */
     BACKLOG = 4096,
@@ -344,7 +395,9 @@ struct gossip_session {
     int udp, listener;
     bool events_ready, is_admitted;
     bool is_acting; /* session_act is running */
-    struct event udp_event, listener_event;
+    struct event udp_event;
+    struct listener accepts;
+    size_t shared_len; /* of the state that this node shares */
     struct timer timer;
     struct stall_watch stalls;
     uint8_t *packet; /* GOSSIP_PACKET_MAX bytes to receive into */
@@ -583,22 +636,55 @@ static void session_on_packet(evutil_socket_t fd, short what, void *arg)
     session_act(s);
 }
 
-static void session_on_connection(evutil_socket_t fd, short what, void *arg)
+static int session_accept(void *arg, int listener)
 {
     struct gossip_session *s = arg;
+    struct sockaddr_storage from = {0};
+    socklen_t from_len = sizeof(from);
+    int fd = accept4(listener, (struct sockaddr *)&from, &from_len, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
-    (void)what;
-    for (int i = 0; i < ACCEPT_BATCH; i++) {
-        struct sockaddr_storage from = {0};
-        socklen_t from_len = sizeof(from);
-        int c = accept4(fd, (struct sockaddr *)&from, &from_len, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (fd < 0)
+        return -errno;
+    conns_accept(s->conns, fd, addr_of(&from),
+                 gossip_knows_ip(s->fsm, addr_of(&from).ip) ? ORIGIN_PEER : ORIGIN_STRANGER);
+    return 0;
+}
 
-        if (c < 0)
-            return;
-        if (!conns_accept(s->conns, c, addr_of(&from)) &&
-            log_limit_pass(&s->limit_peer, mono_now().ns, LOG_INTERVAL_NS))
-            log_warn("too many gossip connections", F_S("peer", addr_format(addr_of(&from)).s));
+static size_t session_accepted(void *arg)
+{
+    const struct gossip_session *s = arg;
+
+    return s->conns->accepted;
+}
+
+static void session_evict(void *arg)
+{
+    struct gossip_session *s = arg;
+    struct gossip_conn *c = conns_least_useful(s->conns);
+
+    if (c == NULL)
+        return;
+    if (log_limit_pass(&s->limit_peer, mono_now().ns, LOG_INTERVAL_NS))
+        log_warn("too many gossip connections", F_S("peer", addr_format(c->from).s));
+    conn_close(c);
+}
+
+/* A stranger may be a peer that uses another source IP, so there is room for one frame like ours.
+ * A node that knows much less than its peers gets their state on the connections that it opens. */
+static size_t session_allowance(void *arg, enum origin origin)
+{
+    const struct gossip_session *s = arg;
+    const size_t frame = gossip_member_count(s->fsm) * NODE_BYTES + 2 * s->shared_len;
+
+    switch (origin) {
+    case ORIGIN_STRANGER:
+        return ALLOWANCE_MIN + frame;
+    case ORIGIN_PEER:
+        return ALLOWANCE_MIN + FRAMES_AT_ONCE * frame;
+    case ORIGIN_OWN:
+        break;
     }
+    return ALLOWANCE_MAX;
 }
 
 static void session_request(void *arg, struct gossip_addr from, struct gossip_part frame,
@@ -647,6 +733,7 @@ static const struct gossip_conn_ops conn_ops = {
     .connected = session_connected,
     .reply = session_reply,
     .lost = session_lost,
+    .allowance = session_allowance,
 };
 
 /* --- the session: creation --- */
@@ -687,8 +774,6 @@ static void session_watch(struct gossip_session *s)
     struct event_base *base = s->options.base;
 
     event_assign(&s->udp_event, base, s->udp, EV_READ | EV_PERSIST, session_on_packet, s);
-    event_assign(&s->listener_event, base, s->listener, EV_READ | EV_PERSIST, session_on_connection,
-                 s);
     timer_init(&s->timer, base, LOOP_PRIORITY_USUAL, session_on_timer, s);
     s->events_ready = true;
 }
@@ -700,8 +785,19 @@ int gossip_session_admit(struct gossip_session *s, struct err *err)
     if (listen(s->listener, BACKLOG) < 0)
         return err_set(err, -errno, "gossip on TCP %s: %s", addr_format(s->options.bind).s,
                        strerror(errno));
-    if (event_add(&s->udp_event, NULL) < 0 || event_add(&s->listener_event, NULL) < 0)
+    if (event_add(&s->udp_event, NULL) < 0)
         return err_set(err, -EINVAL, "gossip: event loop");
+    listener_start(&s->accepts, &(struct listener_options){
+                                    .base = s->options.base,
+                                    .priority = LOOP_PRIORITY_USUAL,
+                                    .fd = s->listener,
+                                    .what = "gossip",
+                                    .accept = session_accept,
+                                    .max = GOSSIP_ACCEPTED_MAX,
+                                    .count = session_accepted,
+                                    .evict = session_evict,
+                                    .arg = s,
+                                });
     s->is_admitted = true;
     return 0;
 }
@@ -760,7 +856,7 @@ struct gossip_session *gossip_session_free(struct gossip_session *s)
         return NULL;
     if (s->events_ready) {
         event_del(&s->udp_event);
-        event_del(&s->listener_event);
+        listener_stop(&s->accepts);
         timer_stop(&s->timer);
     }
     conns_free(s->conns);
@@ -798,6 +894,7 @@ void gossip_session_seek(struct gossip_session *s)
 
 void gossip_session_set_shared(struct gossip_session *s, struct gossip_part bytes)
 {
+    s->shared_len = bytes.len;
     gossip_set_shared(s->fsm, mono_now(), bytes);
 }
 

@@ -176,6 +176,12 @@ static const struct seed *seed_at(const struct gossip *g, struct gossip_addr add
     return NULL;
 }
 
+bool gossip_knows_ip(const struct gossip *g, struct ip ip)
+{
+    return gossip_next_at(g, NULL, ip) != NULL ||
+           seed_at(g, (struct gossip_addr){ip, g->me->addr.port}) != NULL;
+}
+
 void gossip_set_seeds(struct gossip *g, struct mono now, const struct gossip_addr *addrs,
                       size_t count)
 {

@@ -173,6 +173,8 @@ size_t gossip_member_count(const struct gossip *g);
 struct gossip_member gossip_member_at(const struct gossip *g, size_t i);
 /* The best state of a member at that address; GOSSIP_IS_DEAD if none is known. */
 enum gossip_state gossip_state_at(const struct gossip *g, struct gossip_addr addr);
+/* Whether a seed or a member in any state has that IP. */
+bool gossip_knows_ip(const struct gossip *g, struct ip ip);
 /* False: unknown. */
 bool gossip_member_find(const struct gossip *g, const char *name, struct gossip_member *ret);
 

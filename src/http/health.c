@@ -3,22 +3,17 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "net/tcp.h"
+#include "http/http_server.h"
 
 #include <event2/buffer.h>
 #include <event2/http.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-enum {
-    HEAD_MAX = 8192,
-    BODY_MAX = 4096,
-    PATIENCE_S = 10, /* timeout of an idle client */
-};
+enum { BODY_MAX = 4096, BODIES_MAX = 128 << 10 };
 
 struct health {
-    struct evhttp *http;
+    struct http_server *http;
     struct health_check required; /* zero: none */
 };
 
@@ -97,7 +92,7 @@ static void respond_one(struct evhttp_request *request, const struct health_chec
 }
 
 /* Handles "/readyz" and "/readyz/", and below it each check by its name. */
-static void on_request(struct evhttp_request *request, void *arg)
+static void on_request(void *arg, struct evhttp_request *request)
 {
     const struct health *h = arg;
     const struct health_check none = {0};
@@ -136,25 +131,27 @@ int health_new(struct health **ret, struct event_base *base, const char *address
                struct err *err)
 {
     CLEANUP(health_freep) struct health *h = NULL;
-    int fd;
+    int r;
 
     if (port == 0) {
         *ret = NULL;
         return 0;
     }
-    fd = listen_open(address, port);
-    if (fd < 0)
-        return err_set(err, fd, "probes on %s:%u: %s", address, port, strerror(-fd));
     h = xcalloc(1, sizeof(*h));
-    h->http = evhttp_new(base);
-    if (h->http == NULL || evhttp_accept_socket(h->http, fd) < 0) {
-        close(fd);
-        return err_set(err, -ENOMEM, "probes on %s:%u: no memory", address, port);
-    }
-    evhttp_set_max_headers_size(h->http, HEAD_MAX);
-    evhttp_set_max_body_size(h->http, BODY_MAX);
-    evhttp_set_timeout(h->http, PATIENCE_S);
-    evhttp_set_gencb(h->http, on_request, h);
+    r = http_server_new(&h->http,
+                        &(struct http_server_options){
+                            .base = base,
+                            .address = address,
+                            .port = port,
+                            .what = "probes",
+                            .body_max = BODY_MAX,
+                            .bodies_max = BODIES_MAX,
+                            .request = on_request,
+                            .arg = h,
+                        },
+                        err);
+    if (r < 0)
+        return r;
     *ret = TAKE(h);
     return 0;
 }
@@ -163,8 +160,7 @@ struct health *health_free(struct health *h)
 {
     if (h == NULL)
         return NULL;
-    if (h->http != NULL)
-        evhttp_free(h->http);
+    http_server_free(h->http);
     free(h);
     return NULL;
 }

@@ -4,6 +4,9 @@
  * timeouts with every byte. So we keep a reference to each connection. Once a second, a sweep
  * releases the connections that evhttp has freed, and shuts down the sockets of those that have
  * exceeded their time, upon which evhttp closes them.
+ *
+ * evhttp also calls accept itself. Its acceptor is enabled for one connection at a time, when
+ * net/listener allows it.
  */
 #include "http/http_server.h"
 
@@ -12,8 +15,10 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "base/timer.h"
+#include "net/listener.h"
 #include "net/tcp.h"
 
+#include <errno.h>
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
 #include <event2/bufferevent_ssl.h>
@@ -33,7 +38,8 @@ enum {
     RESPONSE_S = 60,  /* until the client has received the response */
     IDLE_S = 150,     /* until the end of the next request's headers */
     SWEEP_S = 1,
-    ROOM_US = 2000, /* until a replaced connection has closed */
+    GAP_US = 100,    /* between two new connections */
+    LINE_COST = 128, /* bytes that evhttp allocates for a header, however short it is */
 };
 #define LOG_INTERVAL_NS (60 * NS_PER_SEC)
 
@@ -42,7 +48,8 @@ struct connection {
     struct bufferevent *bev; /* a reference; NULL: this entry is free */
     struct mono since;       /* last change of its state */
     struct mono deadline;
-    size_t received;    /* bytes of the unanswered request */
+    size_t received;    /* bytes of memory for the unanswered request */
+    size_t lines;       /* of that request, up to the number that can be headers */
     bool is_responding; /* its request is being answered */
     bool is_leaving;    /* being closed; further input is discarded */
     bool has_no_tls;    /* TLS is required but failed to start: requests are rejected */
@@ -51,7 +58,8 @@ struct connection {
 struct http_server {
     struct http_server_options options;
     struct evhttp *http;
-    struct evconnlistener *listener; /* owned by evhttp; NULL before the start */
+    struct evconnlistener *acceptor; /* owned by evhttp; NULL before the start */
+    struct listener listener;
     struct connection connections[HTTP_CONNECTIONS_MAX];
     size_t received; /* total of all connections */
     struct timer sweep;
@@ -77,7 +85,7 @@ static void shut_down(struct connection *c)
 static void forget_received(struct connection *c)
 {
     c->server->received -= c->received;
-    c->received = 0;
+    c->received = c->lines = 0;
 }
 
 static void shut_down_largest(struct http_server *s)
@@ -96,23 +104,39 @@ static void shut_down_largest(struct http_server *s)
     shut_down(largest);
 }
 
+/* The memory that evhttp needs for the last `added` bytes of the input. */
+static size_t charge(struct connection *c, struct evbuffer *input, size_t added)
+{
+    const size_t len = evbuffer_get_length(input), before = c->lines;
+    struct evbuffer_ptr at;
+    int r = evbuffer_ptr_set(input, &at, len > added ? len - added : 0, EVBUFFER_PTR_SET);
+
+    while (r == 0 && c->lines < HEAD_MAX) {
+        at = evbuffer_search(input, "\n", 1, &at);
+        if (at.pos < 0)
+            break;
+        c->lines++;
+        r = evbuffer_ptr_set(input, &at, 1, EVBUFFER_PTR_ADD);
+    }
+    return added + (c->lines - before) * LINE_COST;
+}
+
 /* Counts received bytes here, since evhttp removes those of a chunked body from the buffer piece by
  * piece. */
 static void on_received(struct evbuffer *input, const struct evbuffer_cb_info *info, void *arg)
 {
     struct connection *c = arg;
+    size_t cost;
 
     if (info->n_added == 0)
         return;
-    if (c->is_leaving) {
-        (void)evbuffer_drain(input, evbuffer_get_length(input)); /* calls this function again,
-                                                                    with n_added 0 */
-        return;
-    }
-    c->received += info->n_added;
-    c->server->received += info->n_added;
-    if (c->server->received > c->server->options.bodies_max)
+    cost = c->is_leaving ? 0 : charge(c, input, info->n_added);
+    c->received += cost;
+    c->server->received += cost;
+    while (c->server->received > c->server->options.bodies_max)
         shut_down_largest(c->server);
+    if (c->is_leaving) /* this calls the function again, with n_added 0 */
+        (void)evbuffer_drain(input, evbuffer_get_length(input));
 }
 
 /* evhttp removes its callbacks when it frees a connection. */
@@ -156,10 +180,11 @@ static void check_connection(struct connection *c, struct mono now)
 }
 
 /* Checks all connections. Returns the number of open ones. */
-static unsigned sweep(struct http_server *s)
+static size_t sweep(void *arg)
 {
+    struct http_server *s = arg;
     struct mono now = mono_now();
-    unsigned count = 0;
+    size_t count = 0;
 
     for (size_t i = 0; i < HTTP_CONNECTIONS_MAX; i++) {
         struct connection *c = &s->connections[i];
@@ -172,8 +197,9 @@ static unsigned sweep(struct http_server *s)
 }
 
 /* Shuts down the connection that has been idle longest, unless one is being closed already. */
-static void make_room(struct http_server *s)
+static void make_room(void *arg)
 {
+    struct http_server *s = arg;
     struct connection *idle = NULL;
 
     for (size_t i = 0; i < HTTP_CONNECTIONS_MAX; i++) {
@@ -181,33 +207,41 @@ static void make_room(struct http_server *s)
 
         if (c->is_leaving)
             return;
-        if (!c->is_responding && (idle == NULL || mono_before(c->since, idle->since)))
+        if (c->bev != NULL && !c->is_responding &&
+            (idle == NULL || mono_before(c->since, idle->since)))
             idle = c;
     }
     if (idle != NULL)
         shut_down(idle);
 }
 
-static void sweep_again(struct http_server *s, unsigned count)
-{
-    if (count > 0)
-        timer_in(&s->sweep,
-                 count < HTTP_CONNECTIONS_MAX ? SWEEP_S * NS_PER_SEC : ROOM_US * NS_PER_US);
-    if (count == HTTP_CONNECTIONS_MAX)
-        make_room(s);
-}
-
 static void on_sweep(void *arg)
 {
     struct http_server *s = arg;
-    unsigned count = sweep(s);
 
-    sweep_again(s, count);
-    if (count < HTTP_CONNECTIONS_MAX)
-        (void)evconnlistener_enable(s->listener); /* cannot fail: it was enabled before */
+    if (sweep(s) > 0)
+        timer_in(&s->sweep, SWEEP_S * NS_PER_SEC);
 }
 
-/* Always finds one: the listener is disabled when all are in use. */
+/* on_accept ends the pause early. After an error, the whole pause applies. */
+static int admit_one(void *arg, int fd)
+{
+    struct http_server *s = arg;
+
+    (void)fd;
+    (void)evconnlistener_enable(s->acceptor); /* if this fails, it is repeated after the pause */
+    listener_pause(&s->listener, LISTENER_RETRY_NS);
+    return -EAGAIN;
+}
+
+static void on_accept_error(struct evconnlistener *acceptor, void *evhttp)
+{
+    (void)evhttp;
+    listener_log_error("HTTP", errno);
+    (void)evconnlistener_disable(acceptor); /* cannot fail for a socket */
+}
+
+/* Always finds one: the listener admits no connection while all are in use. */
 static struct connection *free_entry(struct http_server *s)
 {
     struct connection *c = s->connections;
@@ -241,7 +275,6 @@ static struct bufferevent *new_tls(struct http_server *s)
 static struct bufferevent *on_accept(struct event_base *base, void *arg)
 {
     struct http_server *s = arg;
-    unsigned others = sweep(s); /* first, since the new connection has no callbacks yet */
     struct connection *c = free_entry(s);
 
     *c = (struct connection){.server = s};
@@ -256,10 +289,10 @@ static struct bufferevent *on_accept(struct event_base *base, void *arg)
     (void)evbuffer_add_cb(bufferevent_get_input(c->bev), on_received,
                           c); /* fails only without memory */
     set_deadline(c, c->has_no_tls ? 0 : REQUEST_S);
-    if (others == 0 || others + 1 == HTTP_CONNECTIONS_MAX)
-        sweep_again(s, others + 1);
-    if (others + 1 == HTTP_CONNECTIONS_MAX)
-        (void)evconnlistener_disable(s->listener); /* cannot fail for a socket listener */
+    if (!timer_is_pending(&s->sweep))
+        timer_in(&s->sweep, SWEEP_S * NS_PER_SEC);
+    (void)evconnlistener_disable(s->acceptor); /* cannot fail for a socket */
+    listener_pause(&s->listener, GAP_US * NS_PER_US);
     return c->bev;
 }
 
@@ -281,7 +314,8 @@ static void on_responded(struct evhttp_request *request, void *arg)
     struct connection *c = connection_of(arg, request);
 
     c->is_responding = false;
-    forget_received(c);
+    if (evbuffer_get_length(bufferevent_get_input(c->bev)) == 0) /* else more requests wait */
+        forget_received(c);
     set_deadline(c, IDLE_S);
 }
 
@@ -340,7 +374,21 @@ NODISCARD static int start_listening(struct http_server *s, struct err *err)
         close(fd);
         return err_set(err, -ENOMEM, "%s on %s:%u: no memory", o->what, o->address, o->port);
     }
-    s->listener = evhttp_bound_socket_get_listener(bound);
+    s->acceptor = evhttp_bound_socket_get_listener(bound);
+    evconnlistener_set_error_cb(s->acceptor, on_accept_error);
+    (void)evconnlistener_disable(s->acceptor); /* cannot fail for a socket */
+    listener_start(&s->listener,
+                   &(struct listener_options){
+                       .base = o->base,
+                       .priority = LOOP_PRIORITY_USUAL,
+                       .fd = fd,
+                       .what = "HTTP",
+                       .accept = admit_one,
+                       .max = o->connections_max > 0 ? o->connections_max : HTTP_CONNECTIONS_MAX,
+                       .count = sweep,
+                       .evict = make_room,
+                       .arg = s,
+                   });
     return 0;
 }
 
@@ -372,6 +420,7 @@ struct http_server *http_server_free(struct http_server *s)
 {
     if (s == NULL)
         return NULL;
+    listener_stop(&s->listener);
     if (s->http != NULL)
         evhttp_free(s->http);
     for (size_t i = 0; i < HTTP_CONNECTIONS_MAX; i++)

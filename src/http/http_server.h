@@ -23,6 +23,7 @@ struct http_server_options {
     uint16_t port;
     struct tls_identity *tls; /* must outlive the server; NULL: without TLS */
     const char *what;         /* for errors: "metrics" */
+    size_t connections_max;   /* a lower limit than HTTP_CONNECTIONS_MAX; 0: none */
     size_t body_max;          /* size limit of a request's body */
     size_t bodies_max;        /* limit of the total size of unanswered requests; beyond it the
                                  largest is dropped */

@@ -390,10 +390,11 @@ struct metric_group build_metrics_group(void)
 
 enum {
     BODY_MAX = 4096, /* bodies are ignored */
-    BODIES_MAX = 1 << 20,
-    SCRAPES_MAX = 4,     /* responses in progress */
-    PIECE_LEN = 16384,   /* a piece ends with the family that exceeds this size */
-    REASON_LEN_MAX = 512 /* includes a user name */
+    BODIES_MAX = 256 << 10,
+    CONNECTIONS_MAX = 20, /* anybody can make OpenSSL allocate 200 KiB for a handshake */
+    SCRAPES_MAX = 4,      /* responses in progress */
+    PIECE_LEN = 16384,    /* a piece ends with the family that exceeds this size */
+    REASON_LEN_MAX = 512  /* includes a user name */
 };
 
 struct metrics_server {
@@ -606,6 +607,7 @@ int metrics_server_new(struct metrics_server **ret, const struct metrics_server_
         .address = o->address,
         .port = o->port,
         .what = "metrics",
+        .connections_max = CONNECTIONS_MAX,
         .body_max = BODY_MAX,
         .bodies_max = BODIES_MAX,
         .request = on_request,

@@ -634,6 +634,7 @@ void l2_each_interface_status(const struct l2 *l2, l2_interface_status_fn fn, vo
             .arp = i->arp != NULL,
             .ndp = i->ndp != NULL,
             .reason = i->reason,
+            .is_transient = i->is_late && i->iface.leads_elsewhere,
             .dropped = i->dropped + (i->arp != NULL ? arp_session_dropped(i->arp) : 0) +
                        (i->ndp != NULL ? ndp_session_dropped(i->ndp) : 0),
             .failed = i->failed,

@@ -118,6 +118,7 @@ struct l2_interface_status {
     bool arp, ndp;      /* has a session of that kind */
     const char *reason; /* why a session is missing, a constant ("down", "no link-local
                            address"); NULL: both exist */
+    bool is_transient;  /* it was added for a Pod while this process was running */
     uint64_t dropped;   /* received frames that were not answered */
     uint64_t failed;    /* gratuitous frames that could not be sent in time */
 };

@@ -45,6 +45,7 @@ struct l2_interface {
     struct l2 *l2;
     struct interface iface; /* as of the last refresh */
     bool seen, excluded;
+    bool is_late;       /* it appeared after the start of this process */
     const char *reason; /* why a session is missing; a constant, or NULL */
     struct arp_session *arp;
     struct ndp_session *ndp;

@@ -575,6 +575,7 @@ static void l2_interface_update(struct l2_interface *i, const struct interface *
 struct refresh {
     struct l2 *l2;
     struct mono now;
+    bool is_first;
 };
 
 static void refresh_interface(const struct interface *iface, void *arg)
@@ -586,6 +587,7 @@ static void refresh_interface(const struct interface *iface, void *arg)
     if (i == NULL) {
         i = xcalloc(1, sizeof(*i));
         i->l2 = l2;
+        i->is_late = !f->is_first;
         i->iface.ifindex = iface->ifindex;
         map_put(&l2->interfaces, &i->iface.ifindex, sizeof(i->iface.ifindex), i);
     }
@@ -595,7 +597,7 @@ static void refresh_interface(const struct interface *iface, void *arg)
 
 void l2_interfaces_refresh(struct l2 *l2, struct mono now)
 {
-    struct refresh f = {.l2 = l2, .now = now};
+    struct refresh f = {.l2 = l2, .now = now, .is_first = l2->interfaces.count == 0};
 
     l2->reopen_at = (struct mono){0};
     MAP_EACH (&l2->interfaces, e)

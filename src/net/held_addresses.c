@@ -3,6 +3,7 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
+#include "net/socket_owners.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -10,6 +11,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 #define NAME "steellb/address/"
 
@@ -19,11 +21,15 @@ struct held_addresses {
         int fd;
     } items[HELD_ADDRESSES_MAX];
     size_t count;
+    int proof; /* a packet socket, which makes our user trusted: see net/socket_owners.h */
 };
 
 struct held_addresses *held_addresses_new(void)
 {
-    return xcalloc(1, sizeof(struct held_addresses));
+    struct held_addresses *h = xcalloc(1, sizeof(*h));
+
+    h->proof = -1;
+    return h;
 }
 
 static void drop(struct held_addresses *h, size_t i)
@@ -34,8 +40,11 @@ static void drop(struct held_addresses *h, size_t i)
 
 struct held_addresses *held_addresses_free(struct held_addresses *h)
 {
-    while (h != NULL && h->count > 0)
+    if (h == NULL)
+        return NULL;
+    while (h->count > 0)
         drop(h, 0);
+    fd_closep(&h->proof);
     free(h);
     return NULL;
 }
@@ -81,6 +90,8 @@ struct ip held_addresses_set(struct held_addresses *h, const struct ip *ips, siz
 {
     struct ip other = {0};
 
+    if (h->proof < 0 && geteuid() != 0)
+        h->proof = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0); /* it receives nothing */
     for (size_t i = h->count; i > 0; i--) {
         if (!has(ips, count, h->items[i - 1].ip))
             drop(h, i - 1);
@@ -92,7 +103,7 @@ struct ip held_addresses_set(struct held_addresses *h, const struct ip *ips, siz
     return other;
 }
 
-size_t held_addresses_list(struct ip ret[HELD_ADDRESSES_MAX])
+static size_t list_of_all_users(struct ip ret[HELD_ADDRESSES_MAX])
 {
     FILE *f = fopen("/proc/self/net/unix", "re");
     char line[512];
@@ -111,4 +122,30 @@ size_t held_addresses_list(struct ip ret[HELD_ADDRESSES_MAX])
     if (f != NULL)
         (void)fclose(f); /* it was only read */
     return count;
+}
+
+struct found {
+    struct ip ips[HELD_ADDRESSES_MAX];
+    size_t count;
+};
+
+static void add_found(void *arg, const char *text)
+{
+    struct found *f = arg;
+
+    if (f->count < HELD_ADDRESSES_MAX && ip_parse(&f->ips[f->count], text))
+        f->count++;
+}
+
+/* Any user can bind an abstract name. If the kernel does not report the owners, all names count,
+ * because a second owner for the IP of the API servers is the greater risk. */
+size_t held_addresses_list(struct ip ret[HELD_ADDRESSES_MAX])
+{
+    const size_t count = list_of_all_users(ret);
+    struct found trusted = {0};
+
+    if (count == 0 || socket_owners_each_trusted(NAME, add_found, &trusted) < 0)
+        return count;
+    memcpy(ret, trusted.ips, sizeof(trusted.ips));
+    return trusted.count;
 }

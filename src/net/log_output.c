@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
+#include "net/log_repeats.h"
 
 #include <errno.h>
 #include <event2/event_struct.h>
@@ -47,6 +48,7 @@ struct log_output {
     size_t at;                /* bytes of it that were written */
     uint64_t dropped[LEVELS]; /* lines by level, since the buffer was full */
     bool drops;
+    struct log_repeats repeats;
 };
 
 /* --- writing --- */
@@ -212,6 +214,7 @@ struct log_output *log_output_new(struct event_base *base)
     choose_method(o, log_fd());
     event_assign(&o->writable, base, o->fd, EV_WRITE, on_writable, o);
     log_set_output(on_line, o);
+    log_repeats_start(&o->repeats, base);
     return o;
 }
 
@@ -233,6 +236,7 @@ struct log_output *log_output_free(struct log_output *o)
 {
     if (o == NULL)
         return NULL;
+    log_repeats_stop(&o->repeats);
     write_last(o);
     log_set_output(NULL, NULL);
     (void)event_del(&o->writable);

@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 #include <sys/epoll.h>
+#include <sys/resource.h>
 
 /*
  * To measure how long the loop is busy, we must know when libevent starts and stops waiting.
@@ -56,11 +57,23 @@ __attribute__((visibility("default"))) int epoll_wait(int fd, struct epoll_event
  * activates itself runs again at once. */
 static const struct timeval poll_after = {.tv_usec = 1000};
 
+/* The usual soft limit of 1,024 exists for programs that use select. This loop uses epoll. */
+static void raise_descriptor_limit(void)
+{
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_NOFILE, &limit) < 0)
+        return;
+    limit.rlim_cur = limit.rlim_max;
+    (void)setrlimit(RLIMIT_NOFILE, &limit); /* if this fails, the old limit stays */
+}
+
 struct event_base *loop_new(void)
 {
     struct event_config *cfg = event_config_new();
     struct event_base *base;
 
+    raise_descriptor_limit();
     event_config_set_flag(cfg, EVENT_BASE_FLAG_PRECISE_TIMER);
     event_config_set_max_dispatch_interval(cfg, &poll_after, -1, LOOP_PRIORITY_URGENT);
     base = event_base_new_with_config(cfg);

@@ -119,7 +119,7 @@ struct endpoint endpoint_local(int fd)
 
 /* --- TCP for HTTP servers --- */
 
-enum { LISTEN_BACKLOG = 16 };
+enum { LISTEN_BACKLOG = 256 };
 
 /* -EAFNOSUPPORT when the kernel lacks the address family. */
 NODISCARD static int listen_on(const char *address, uint16_t port)

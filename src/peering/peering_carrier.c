@@ -32,20 +32,19 @@ static struct share_link *find_room(struct share *s)
     return found;
 }
 
-static void on_accept(evutil_socket_t listener, short what, void *arg)
+static int accept_one(void *arg, int listener)
 {
     struct peering *peering = arg;
     struct share_link *l = find_room(&peering->share);
     int fd = l != NULL ? accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK) : -1;
 
-    (void)what;
-    if (fd < 0) {
-        event_del(&peering->share.accept); /* the client stays in the queue until the next turn */
-        share_schedule(peering);
-        return;
-    }
+    if (fd < 0)
+        return l != NULL ? -errno : -EUSERS;
     share_link_close(l);
     share_link_open(l, peering, fd);
+    /* The client's first message is read before another client can replace it. */
+    listener_pause(&peering->share.accept, 0);
+    return -EAGAIN;
 }
 
 /* If a process of this host holds addresses, it may be a lender. The first dial then waits until
@@ -66,7 +65,14 @@ static void start_listening(struct peering *peering)
         s->has_warned = true;
         return;
     }
-    event_assign(&s->accept, peering->options.base, fd, EV_READ | EV_PERSIST, on_accept, peering);
+    listener_start(&s->accept, &(struct listener_options){
+                                   .base = peering->options.base,
+                                   .priority = LOOP_PRIORITY_WORK,
+                                   .fd = fd,
+                                   .what = "@" SHARE_SOCKET,
+                                   .accept = accept_one,
+                                   .arg = peering,
+                               });
     s->is_listening = true;
     if (!s->has_warned && held_addresses_list(held) > 0) /* else it has dialled already */
         s->expects_until = mono_add(mono_now(), EXPECT_NS);
@@ -216,8 +222,6 @@ void carrier_turn(void *arg)
         serve(peering, &s->links[i], now);
         is_busy = is_busy || s->links[i].is_open;
     }
-    if (s->is_listening)
-        (void)event_add(&s->accept, NULL); /* fails only without memory */
     if (is_busy)
         share_schedule(peering);
 }

@@ -21,6 +21,7 @@
 
 #include "base/log.h"
 #include "base/timer.h"
+#include "net/listener.h"
 #include "peering/share_fsm.h"
 
 #define SHARE_SOCKET "steellb/bgp" /* an abstract name */
@@ -66,7 +67,7 @@ struct share {
     struct share_link links[SHARE_LINKS];   /* a lender uses the first */
     struct timer turn;                      /* at every tick, and after changes */
     void (*place)(struct peering *peering); /* that of the role */
-    struct event accept;                    /* of a carrier */
+    struct listener accept;                 /* of a carrier */
     bool is_listening, has_warned, has_ended;
     struct log_limit refusals;
     struct mono connects_at;   /* a lender that has lost its connection */

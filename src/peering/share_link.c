@@ -185,7 +185,7 @@ void share_stop(struct peering *peering)
             event_del(&s->links[i].readable);
     }
     if (s->is_listening)
-        event_del(&s->accept);
+        listener_stop(&s->accept);
 }
 
 void share_end(struct peering *peering)
@@ -196,6 +196,6 @@ void share_end(struct peering *peering)
     for (size_t i = 0; i < SHARE_LINKS; i++)
         share_link_close(&s->links[i]);
     if (s->is_listening)
-        close(event_get_fd(&s->accept));
+        close(s->accept.options.fd);
     s->is_listening = false;
 }

@@ -162,12 +162,17 @@ static void hold_addresses(const struct run *run)
 {
     const struct plan *p = run->state->plan;
     struct ip ips[HELD_ADDRESSES_MAX], other;
-    size_t count = 0;
+    size_t count = 0, total = 0;
 
     for (size_t i = 0; i < p->count; i++) {
         for (size_t k = 0; k < p->services[i].addr_count && count < HELD_ADDRESSES_MAX; k++)
             ips[count++] = p->services[i].addrs[k];
+        total += p->services[i].addr_count;
     }
+    if (total > count)
+        log_info(
+            "a speaker on this host learns only the first IPs of this process; keep the others out of its pools",
+            F_U("ips", total), F_U("limit", HELD_ADDRESSES_MAX));
     other = held_addresses_set(run->held, ips, count);
     if (other.family != IP_NONE)
         log_warn("another process on this host serves the address, too",

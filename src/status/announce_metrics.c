@@ -160,6 +160,8 @@ static void emit_interface(const struct l2_interface_status *s, void *arg)
 {
     const struct l2_metrics_walk *w = arg;
 
+    if ((!s->arp && !s->ndp) || s->is_transient)
+        return; /* each new Pod would add series */
     exposition_uint(w->x, interface_value(s, (enum interface_fact)w->which),
                     {"interface", s->name});
 }

@@ -268,6 +268,29 @@ static void test_json(void **state)
     }
 }
 
+static void test_long_texts_are_shortened(void **state)
+{
+    char value[3002] = "";
+    struct capture c;
+
+    (void)state;
+    for (size_t len = 2048; len <= 2049; len++) {
+        memset(value, 'x', len);
+        capture_start(&c);
+        log_warn("refused", F_S("value", value));
+        capture_stop(&c);
+        assert_non_null(strstr(c.text, len == 2048 ? value : "x[1 bytes omitted]x"));
+    }
+    for (size_t at = 1; at + 3 < sizeof(value); at += 3)
+        memcpy(value + at, "\u20ac", 4);
+    log_set_format(LOG_FORMAT_JSON);
+    capture_start_of(&c, STDOUT_FILENO);
+    log_warn(value);
+    capture_stop(&c);
+    log_set_format(LOG_FORMAT_TEXT);
+    assert_non_null(strstr(c.text, "\u20ac[954 bytes omitted]\u20ac"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +302,7 @@ int main(void)
         cmocka_unit_test_teardown(test_levels, restore_level),
         cmocka_unit_test(test_parse_level),
         cmocka_unit_test(test_limit),
+        cmocka_unit_test(test_long_texts_are_shortened),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
