@@ -19,6 +19,8 @@ enum {
     TOLD_AT_ONCE = 200, /* Services per turn of the loop */
 };
 #define BETWEEN_WRITES_NS (100 * NS_PER_MS)
+/* etcd keeps every version of the ConfigMap until it is compacted. This allows 200 kB a second. */
+#define PAUSE_PER_BYTE_NS (5 * NS_PER_US)
 #define LATER_NS NS_PER_SEC /* for a change that no Service waits for */
 #define LONGEST_PAUSE_NS (1000 * NS_PER_SEC)
 #define LOOK_NS NS_PER_SEC /* minimum delay before a scan for expired entries */
@@ -181,6 +183,7 @@ static void store_all(struct kept_addresses *k)
     json_decref(document);
     k->is_writing = true;
     k->sent = k->changes;
+    k->not_before = mono_add(mono_now(), (int64_t)request.body_len * PAUSE_PER_BYTE_NS);
     kube_writer_send(k->options.writer, KEPT_CONFIG_MAP, &request, on_written, k);
 }
 
@@ -227,7 +230,8 @@ static void on_written(void *arg, const struct kube_reply *reply)
     bool was_missing = k->is_missing;
 
     k->is_writing = false;
-    k->not_before = mono_add(mono_now(), BETWEEN_WRITES_NS);
+    if (mono_sub(k->not_before, mono_now()) < BETWEEN_WRITES_NS)
+        k->not_before = mono_add(mono_now(), BETWEEN_WRITES_NS);
     k->is_missing = reply->status == 404 && !was_missing;
     if (reply->code == 0 && reply->status < 300) {
         k->stored = k->sent;

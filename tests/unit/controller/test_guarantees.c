@@ -322,6 +322,35 @@ static void a_second_family_comes_to_rest(void **state)
     assert_int_equal(fake_server.count, requests);
 }
 
+/* Creates one Service after the other, and measures the bytes per second of all requests. */
+static void a_large_list_is_stored_less_often(void **state)
+{
+    struct world *w = *state;
+    size_t bytes = 0, first;
+    struct mono began;
+    char name[64];
+
+    world_pool_with(w, "home", "\"198.18.0.0/20\"", KEEP);
+    for (int i = 0; i < 1000; i++) {
+        snprintf(name, sizeof(name), "s%060d", i);
+        world_service(w, name, "{}");
+    }
+    world_settle(w);
+    store_kept(w);
+    first = fake_server.count;
+    began = mono_now();
+    for (int i = 0; i < 20; i++) {
+        snprintf(name, sizeof(name), "new%d", i);
+        world_service(w, name, "{}");
+        world_settle(w);
+    }
+    for (size_t i = first; i < fake_server.count; i++)
+        bytes += strlen(fake_server.requests[i].line);
+    assert_in_range((int64_t)bytes * NS_PER_SEC / mono_sub(mono_now(), began), 100000, 220000);
+    store_kept(w);
+    check_ips("new19", "198.18.3.251");
+}
+
 static void a_shared_address_stays_kept(void **state)
 {
     struct world *w = *state;
@@ -792,6 +821,7 @@ int main(void)
         TEST(a_replaced_manifest_keeps_the_first_address),
         TEST(a_home_goes_with_steady_placement),
         TEST(a_second_family_comes_to_rest),
+        TEST(a_large_list_is_stored_less_often),
         TEST(a_shared_address_stays_kept),
         TEST(only_the_requested_address_is_taken),
         TEST(kept_addresses_follow_the_prefix),
