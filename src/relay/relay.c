@@ -13,8 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { LINKS_MAX = 16 };
-enum { SEND_BUFFER = LINKS_MAX * RELAY_PEERS_MAX * RELAY_TEST_MAX }; /* the tests of one round */
+enum { SEND_BUFFER = 16 * RELAY_PEERS_MAX * RELAY_TEST_MAX }; /* one round on 16 full links */
 
 #define START_WAIT_NS (500 * NS_PER_MS) /* for each of two rounds */
 #define FAST_ROUND_NS (50 * NS_PER_MS)  /* while a peer is unverified after a change... */
@@ -39,8 +38,8 @@ struct relay {
 
     /* Neither list changes while the worker is busy. */
     struct ip_list addresses; /* sorted */
-    struct relay_link *links[LINKS_MAX];
-    size_t link_count;
+    struct relay_link **links;
+    size_t link_count, link_cap;
 
     bool needs_survey;
     struct mono surveyed, hello_at, hurry_until;
@@ -89,8 +88,7 @@ static void need_interface(const struct interface *i, void *arg)
     while (k < r->link_count &&
            (r->links[k]->family != n->family || !str_eq(r->links[k]->name, i->name)))
         k++;
-    if (k == LINKS_MAX)
-        return;
+    r->links = array_grow(r->links, &r->link_cap, k + 1, sizeof(struct relay_link *));
     if (k == r->link_count)
         r->links[r->link_count++] = relay_link_new(i->name, n->family, r->options.owner);
     r->links[k]->needed = r->surveyed;
@@ -442,6 +440,7 @@ struct relay *relay_free(struct relay *r)
     close(r->packet_fd);
     for (size_t i = 0; i < r->link_count; i++)
         free(r->links[i]);
+    free(r->links);
     free(r->addresses.items);
     free(r->obstacle);
     free(r);

@@ -390,3 +390,17 @@ def test_credentials_with_talos(steellb):
 def test_bad_credentials(steellb, args):
     result = steellb("control-plane", "192.0.2.10", NODES, "--probe-credentials" + args[0], *args[1:])
     assert (result.status, result.out) == (2, "") and "steellb control-plane: --probe-credentials " in result.err
+
+
+@pytest.mark.parametrize(("limit", "option", "others"), [
+    (64, "--nodes=cp{0}=192.0.2.{0}", ()),
+    (8, "--port=700{0}", (NODES,)),
+    (16, "--interface=eth{0}", (NODES,)),
+    (16, "--bgp-peer=64513@198.51.100.{0}", (NODES, "--local-as=64512")),
+])
+def test_the_limits_of_the_lists(steellb, tmp_path, limit, option, others):
+    def run(count):
+        return steellb("control-plane", "192.0.2.100", f"--write={tmp_path}", *others, *(option.format(i + 1) for i in range(count)))
+    assert run(limit).status == 0
+    refused = run(limit + 1)
+    assert refused.status != 0 and f"more than {limit}" in refused.err

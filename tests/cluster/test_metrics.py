@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The metrics of both roles over HTTPS, with authorization by a real API server."""
+import concurrent.futures
 import os
 import shutil
 import socket
@@ -160,6 +161,18 @@ def test_api_server_away(plane, controller, tokens):
         assert controller.get(token) == (500, "Authentication failed\n")
     finally:
         plane.apiserver.resume()
+
+
+def test_reviews_at_a_time(plane, controller):
+    """Of 17 unknown tokens, 16 wait for the API server and one is refused at once."""
+    with concurrent.futures.ThreadPoolExecutor(17) as threads:
+        plane.apiserver.pause()
+        try:
+            answers = [threads.submit(controller.get, f"unknown-{i}") for i in range(17)]
+            assert next(concurrent.futures.as_completed(answers)).result()[0] == 500
+            assert sum(answer.done() for answer in answers) == 1
+        finally:
+            plane.apiserver.resume()
 
 
 def test_certificates(plane, controller, tokens, certificates):

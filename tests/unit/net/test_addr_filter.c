@@ -177,12 +177,36 @@ static void serves_several_sockets(void **state)
     addr_filter_free(f);
 }
 
+/* Without the right to call bpf(2), the filter is inexact much earlier. */
+static void passes_all_beyond_the_size_of_the_map(void **state)
+{
+    enum { LIMIT = 65536 };
+    struct addr_filter *f = addr_filter_new(FILTER_ND);
+    uint32_t count = 0;
+    int fds[2];
+
+    (void)state;
+    assert_int_equal(socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0, fds), 0);
+    assert_int_equal(addr_filter_attach(f, fds[0]), 0);
+    while (count <= LIMIT && addr_filter_mode(f) != ADDR_FILTER_COVER)
+        addr_filter_add(f, address(FILTER_ND, count++));
+    assert_int_equal(addr_filter_mode(f), ADDR_FILTER_COVER);
+    assert_true(count == LIMIT + 1 || count < MANY);
+    assert_true(passes(fds, FILTER_ND, address(FILTER_ND, 0)));
+    assert_true(passes(fds, FILTER_ND, address(FILTER_ND, count - 1)));
+    addr_filter_detach(f, fds[0]);
+    close(fds[0]);
+    close(fds[1]);
+    addr_filter_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(follows_the_set),
         cmocka_unit_test(follows_one_by_one),
         cmocka_unit_test(serves_several_sockets),
+        cmocka_unit_test(passes_all_beyond_the_size_of_the_map),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,102 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The network limits of docs/limits.md, at the limit and just beyond it."""
+import pytest
+
+from lab import lan, netns
+from lab.bgp import bgp_advertisement, bgp_peer
+from lab.folder import Folder, Process, endpoints, node, pool, service
+from lab.speaker_pair import AT, SpeakerPair
+
+pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
+
+
+def make_folder(net, name):
+    made = Folder(f"{net.folder}/{name}")
+    made.put("base.yaml", node("oak"), pool("home", "198.18.64.0/24"), bgp_advertisement())
+    return made
+
+
+@pytest.fixture
+def folder(net):
+    lan.build_lan(net, ("oak",))
+    return make_folder(net, "manifests")
+
+
+def add_subnets(net, count):
+    """Connects oak to 198.18.N.0/24, each on an interface of its own, for N from 64."""
+    for n in range(64, 64 + count):
+        net.veth("oak", f"vlan{n}", "client", f"vlan{n}")
+        lan.address(net, "oak", f"vlan{n}", f"198.18.{n}.254/24")
+
+
+def test_diversions_of_one_node(net):
+    def put(number, port_count, pairs):
+        ports = [{"name": f"p{k}", "port": 10000 + k, "protocol": "UDP"} for k in range(port_count)]
+        status = {"loadBalancer": {"ingress": [{"ip": f"198.18.64.{number}"}]}}
+        pair.api.put("endpointslices", {**endpoints(f"media{number}", list(AT) * pairs), "ports": ports})
+        pair.api.put("services", {**service(f"media{number}", ports=ports), "status": status})
+
+    def until_diverted(services, ports):
+        pair.until_status(lambda s: (len(s["announcing"]), s["rules"]["divertedPorts"]) == (services, ports), f"{ports} diverted ports")
+
+    with SpeakerPair(net) as pair:
+        for number in range(1, 21):
+            put(number, 100, 100)
+        pair.start("--avoid-dead-nodes")
+        pair.kill_elm()
+        until_diverted(20, 2000)
+        put(21, 1, 1)
+        until_diverted(21, 2000)
+        pair.api.delete("services", "media1", "default")
+        until_diverted(20, 1900)
+        put(22, 2, 1)
+        until_diverted(21, 1902)
+
+
+def test_connection_forwarding_has_no_limit_of_interfaces(net):
+    with SpeakerPair(net) as pair:
+        add_subnets(net, 17)
+        pair.put({f"web{n}": f"198.18.{n}.1" for n in range(64, 81)})
+        pair.start("--forward-connections")
+        pair.until_status(lambda s: len(s["connectionForwarding"]["links"]) == 17, "all interfaces")
+
+
+def test_bgp_peers_of_one_node(net, folder):
+    peers = [bgp_peer(f"tor{i:04}", f"2001:db8:1::{i + 1:x}", routerID="192.0.2.1") for i in range(1025)]
+    folder.put("peers.yaml", *peers[:1024])
+    oak = Process(net, "oak", folder.path).ready()
+    oak.until_status(lambda s: len(s["bgp"]["peers"]) == 1024)
+    assert "too many peers" not in oak.log()
+    folder.put("peers.yaml", *peers)
+    oak.until_log("too many peers for one node", "tor1024")
+    assert len(oak.status()["bgp"]["peers"]) == 1024
+    oak.stop()
+
+
+def test_routes_in_a_shared_session(net, folder):
+    lan.address(net, "oak", "eth0", "198.18.0.21/24")
+    other = make_folder(net, "other")
+    for one in (folder, other):
+        one.put("peer.yaml", bgp_peer("tor", "198.18.0.22"))
+    services = [make(f"web{i}") for i in range(65) for make in (service, endpoints)]
+    folder.put("services.yaml", *services[:-2])
+    carrier = Process(net, "oak", other.path).ready()
+    lender = Process(net, "oak", folder.path, "--forward=local").ready()
+    carrier.until_status(lambda s: s["bgp"]["prefixes"] == 64)
+    assert "more than 64 routes" not in lender.log()
+    folder.put("services.yaml", *services)
+    lender.until_log("more than 64 routes")
+    lender.until_status(lambda s: s["bgp"]["prefixes"] == 65)
+    lender.stop()
+    carrier.stop()
+
+
+def test_interfaces_with_a_return_path(net, folder):
+    add_subnets(net, 4)
+    peers = [bgp_peer(f"tor{n}", f"198.18.{n}.253") for n in range(64, 68)]
+    for peer in peers:
+        peer["metadata"]["annotations"] = {"steellb.io/return": "same-way"}
+    folder.put("peers.yaml", *peers)
+    oak = Process(net, "oak", folder.path, "--return-path").ready()
+    oak.until_status(lambda s: sum("which is the limit" in p.get("returnObstacle", "") for p in s["bgp"]["peers"]) == 1)
+    oak.stop()
