@@ -130,9 +130,9 @@ def memory_and_start(setting, role, counts, start, rows):
     for count in counts:
         show("%s, %s, memory" % (role, services(count)), setting.compare(measures.memory, role, count), [
             Row("PSS", "PSS", "MiB", 6, PSS_LIMITS.get(count)), Row("anonymous", "anonymous memory", "MiB"),
-            Row("RSS", "RSS", "MiB"), Row("writes", "writes to the API server", "")])
+            Row("RSS", "RSS", "MiB"), Row("peak", "peak RSS", "MiB"), Row("writes", "writes to the API server", "")])
     for count in started(counts):
-        show("%s, %s, start" % (role, services(count)), setting.compare(start, count), rows)
+        show("%s, %s, start" % (role, services(count)), setting.compare(start, count), [*rows, Row("peak", "peak RSS", "MiB")])
 
 
 def controller(setting, args):

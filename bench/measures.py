@@ -59,7 +59,8 @@ class Stage:
     def speaker(self, node=worlds.ANNOUNCER):
         at = worlds.NODES[node]
         env = {"METALLB_NODE_NAME": node, "METALLB_HOST": at, "METALLB_ML_BIND_ADDR": at,
-               "METALLB_ML_LABELS": "app=metallb,component=speaker", "METALLB_ML_SECRET_KEY_PATH": self.worlds.key_folder}
+               "METALLB_ML_LABELS": "app=metallb,component=speaker", "METALLB_ML_SECRET_KEY_PATH": self.worlds.key_folder,
+               "STEELLB_FORWARD_CONNECTIONS": "true", "STEELLB_AVOID_DEAD_NODES": "true"}  # as in the chart
         return self._run("speaker", "speaker-" + node, [], env, ns=node)
 
     def neighbour(self):
@@ -110,6 +111,11 @@ def with_node(obj):
 
 # --- memory ---
 
+def peak_mib(pid: int) -> float:
+    with open(f"/proc/{pid}/status", encoding="ascii") as f:
+        return int(f.read().split("VmHWM:")[1].split()[0]) / 1024
+
+
 def memory(setting, contestant, role, count):
     with Stage(setting, contestant, "settled", count) as stage:
         before = witness.writes(stage.plane.admin)
@@ -120,6 +126,7 @@ def memory(setting, contestant, role, count):
         quiet = stage.until_quiet(time.monotonic() + MEMORY_S)
         found = common.memory([program.pid()])
         return {"PSS": found["Pss"] / 1024, "anonymous": found["Pss_Anon"] / 1024, "RSS": found["Rss"] / 1024,
+                "peak": peak_mib(program.pid()),
                 "writes": bound(witness.writes(stage.plane.admin) - before, quiet)}
 
 
@@ -134,7 +141,7 @@ def start_controller(setting, contestant, count):
         assigned = max(tail.first.values()) if complete else witness.now()
         quiet = complete and stage.until_quiet(deadline)
         return {"time": bound(seconds(assigned - started), complete),
-                "CPU": bound(seconds(witness.cpu_ns(program.pid())), quiet),
+                "CPU": bound(seconds(witness.cpu_ns(program.pid())), quiet), "peak": peak_mib(program.pid()),
                 "writes": bound(witness.writes(stage.plane.admin) - before, quiet)}
 
 
@@ -155,7 +162,7 @@ def start_speaker(setting, contestant, count):
         return {"first frame": bound(seconds(frames[0] - started), ear.first),
                 "last frame": bound(seconds((frames[-1] if announced else ended) - started), announced),
                 "statuses": bound(seconds((statuses if complete else ended) - started), complete),
-                "CPU": bound(seconds(witness.cpu_ns(program.pid())), quiet),
+                "CPU": bound(seconds(witness.cpu_ns(program.pid())), quiet), "peak": peak_mib(program.pid()),
                 "writes": bound(witness.writes(stage.plane.admin) - before, quiet)}
 
 
