@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Shows whether the memory of the controller and the speakers reaches a plateau while objects come and go.
 
-    bench/churn.py [--steellb build/src/steellb] [--minutes 60] [--period 4]
+    bench/churn.py [--steellb build/src/steellb] [--minutes 60] [--period 2]
 
 A controller and three speakers run with a real API server. In each period, a tenant with new names replaces the oldest one. A tenant
 has a namespace, a pool, a BGPPeer, a Node, Services with EndpointSlices, and a Pod interface on each node. Once a minute, a fourth
@@ -11,7 +11,7 @@ speaker starts on a node with a new name, and is killed 20 seconds later. The BG
 Before that, only Pod interfaces and endpoints change for two minutes, and the writes to the API server are counted.
 
 The exit status is 1 if Pod churn causes writes, or if a process grows between the last two quarters of the run. The caches of Events
-and the history have fixed sizes, but a short run may end before they are full.
+and the history grow until about 600 tenants have passed. The result is valid only if that happens in the first half of the run.
 """
 import contextlib
 import os
@@ -202,7 +202,7 @@ def is_level(name: str, samples: list[Sample]) -> bool:
 def main() -> int:
     ap = common.parser(__doc__)
     ap.add_argument("--minutes", type=int, default=60)
-    ap.add_argument("--period", type=float, default=4, help="seconds between two tenants")
+    ap.add_argument("--period", type=float, default=2, help="seconds between two tenants")
     args = ap.parse_args()
     if args.minutes < 4:
         ap.error("--minutes must be at least 4")

@@ -22,7 +22,7 @@ struct listener_options {
     /* Accepts one connection. Returns 0, -EAGAIN if none is waiting, or another -errno. */
     int (*accept)(void *arg, int fd);
 
-    /* The limit of open connections. It is 0 if `accept` closes those of strangers at once. */
+    /* The limit of open connections. It is 0 if `accept` decides by the client's identity. */
     size_t max;
     size_t (*count)(void *arg);
     /* Closes the least useful connection, if there is one. It may count for a while longer. */

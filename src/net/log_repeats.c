@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-enum { LINES_KEPT = 1024 };
+enum { WARNINGS_KEPT = 1024, INFOS_KEPT = 64 };
 
 struct line {
     struct mono period_ends;
@@ -45,7 +45,7 @@ static bool admits(void *arg, enum log_level level, const char *message,
 
     if (level == LOG_DEBUG)
         return true;
-    line = lru_get(&r->lines, hash_line(message, fields));
+    line = lru_get(level == LOG_INFO ? &r->infos : &r->warnings, hash_line(message, fields));
     if (line->written == 0 || !mono_before(now, line->period_ends))
         *line = (struct line){.period_ends = mono_add(now, LOG_REPEATS_PERIOD_NS)};
     if (line->written < max) {
@@ -72,7 +72,8 @@ static void report(void *arg)
 void log_repeats_start(struct log_repeats *r, struct event_base *base)
 {
     *r = (struct log_repeats){0};
-    lru_init(&r->lines, LINES_KEPT, sizeof(struct line));
+    lru_init(&r->warnings, WARNINGS_KEPT, sizeof(struct line));
+    lru_init(&r->infos, INFOS_KEPT, sizeof(struct line));
     timer_init(&r->report, base, LOOP_PRIORITY_USUAL, report, r);
     log_set_filter(admits, r);
 }
@@ -82,5 +83,6 @@ void log_repeats_stop(struct log_repeats *r)
     log_set_filter(NULL, NULL);
     report(r);
     timer_stop(&r->report);
-    lru_done(&r->lines);
+    lru_done(&r->warnings);
+    lru_done(&r->infos);
 }

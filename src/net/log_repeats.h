@@ -12,7 +12,7 @@
 enum { LOG_REPEATS_MAX = 20, LOG_REPEATS_INFO_MAX = 100 }; /* in one period */
 
 struct log_repeats {
-    struct lru lines;
+    struct lru warnings, infos; /* recent lines; errors count as warnings */
     struct timer report;
     uint64_t dropped;
     char *first; /* owned; the message of the first dropped line */

@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "status/control.h"
 
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "base/timer.h"
+#include "net/listener.h"
 #include "net/local_socket.h"
 
 #include <errno.h>
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
-#include <event2/listener.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
@@ -163,7 +162,6 @@ enum { CLIENTS_MAX = 64 };
 static const struct timeval request_timeout = {.tv_usec = 200000};
 /* How long a client may stop reading: a user may be viewing the listing in a pager. */
 static const struct timeval read_timeout = {.tv_sec = 30};
-#define ACCEPT_PAUSE_NS NS_PER_SEC
 #define FORK_RETRY_NS (5 * NS_PER_MS)
 
 struct control {
@@ -171,8 +169,7 @@ struct control {
     struct control_reply *(*ask)(void *arg, const char *request);
     json_t *(*reply)(void *arg);
     void *arg;
-    struct evconnlistener *listener;
-    struct timer resume;                 /* the listener */
+    struct listener listener;
     char *path;                          /* owned; the socket file is ours to remove */
     struct client *clients[CLIENTS_MAX]; /* the oldest first */
     size_t client_count;
@@ -382,16 +379,11 @@ static void on_client_event(struct bufferevent *stream, short what, void *arg)
         client_free(k); /* failed, or the client does not read */
 }
 
-static void on_client(struct evconnlistener *listener, evutil_socket_t fd, struct sockaddr *peer,
-                      int peer_len, void *arg)
+static void add_client(struct control *c, int fd)
 {
-    struct control *c = arg;
     struct bufferevent *stream = NULL;
     struct client *k;
 
-    (void)listener;
-    (void)peer;
-    (void)peer_len;
     if (*c->path != '@' || local_socket_trusts(fd))
         stream = bufferevent_socket_new(c->base, fd, BEV_OPT_CLOSE_ON_FREE);
     if (stream == NULL) {
@@ -412,22 +404,14 @@ static void on_client(struct evconnlistener *listener, evutil_socket_t fd, struc
     bufferevent_enable(stream, EV_READ);
 }
 
-/* Usually no descriptor is free. The client stays in the queue, so the loop would call again at
- * once: pause. */
-static void on_accept_error(struct evconnlistener *listener, void *arg)
+static int accept_one(void *arg, int listener)
 {
-    struct control *c = arg;
+    int fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
-    log_warn("control socket cannot accept, trying again", F_S("cause", strerror(errno)));
-    evconnlistener_disable(listener);
-    timer_in(&c->resume, ACCEPT_PAUSE_NS);
-}
-
-static void on_resume(void *arg)
-{
-    struct control *c = arg;
-
-    evconnlistener_enable(c->listener);
+    if (fd < 0)
+        return -errno;
+    add_client(arg, fd);
+    return 0;
 }
 
 static bool is_socket(const char *path)
@@ -501,16 +485,15 @@ int control_open(struct control **ret, const struct control_options *options, st
     c->reply = options->reply;
     c->arg = options->arg;
     c->path = xstrdup(path);
-    timer_init(&c->resume, c->base, LOOP_PRIORITY_USUAL, on_resume, c);
     control_children_init(&c->children, c->base, on_room, c);
-    c->listener = evconnlistener_new(c->base, on_client, c,
-                                     LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC, 0, fd);
-    if (c->listener == NULL) {
-        close(fd);
-        control_close(c);
-        return err_set(err, -ENOMEM, "control socket %s: cannot listen", path);
-    }
-    evconnlistener_set_error_cb(c->listener, on_accept_error);
+    listener_start(&c->listener, &(struct listener_options){
+                                     .base = c->base,
+                                     .priority = LOOP_PRIORITY_USUAL,
+                                     .fd = fd,
+                                     .what = "control socket",
+                                     .accept = accept_one,
+                                     .arg = c,
+                                 });
     *ret = c;
     return 0;
 }
@@ -527,12 +510,11 @@ struct control *control_close(struct control *c)
 {
     if (c == NULL)
         return NULL;
-    timer_stop(&c->resume);
+    listener_stop(&c->listener);
     control_children_done(&c->children);
     while (c->client_count > 0)
         client_free(c->clients[0]);
-    if (c->listener != NULL)
-        evconnlistener_free(c->listener);
+    close(c->listener.options.fd);
     if (*c->path != '@')
         (void)unlink(c->path); /* after a switch of user the folder may refuse the removal; the next
                                   start finds a stale file */

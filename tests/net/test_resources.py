@@ -5,6 +5,7 @@ import http.client
 import os
 import pathlib
 import resource
+import select
 import socket
 import struct
 
@@ -108,6 +109,16 @@ def test_idle_connections_give_way_to_new_ones(site):
     assert idle[0].recv(1) == b""
     peer.sendall(frame(64, 64))
     assert peer.recv(1), "the connection of a peer outlasts those of strangers"
+
+
+def test_unanswered_requests_share_an_allowance(site):
+    head = b"GET /healthz HTTP/1.1\r\nFiller: " + b"x" * 15000
+    waiting = [site.connect(HEALTH, head) for _ in range(8)]
+    assert site.is_healthy() and not site.logged("requests have too many bytes")
+    waiting.append(site.connect(HEALTH, head))
+    until(lambda: site.logged("requests have too many bytes"), PATIENCE, "the warning")
+    assert site.is_healthy()
+    assert len(select.select(waiting, [], [], PATIENCE)[0]) == 1
 
 
 def test_hosts_without_credentials_add_less_than_8_mib(site):
