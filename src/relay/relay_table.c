@@ -180,12 +180,7 @@ enum lookup { IS_IN, IS_NOT_IN };
 
 static void look_up(struct writer *w, enum lookup how, const char *set)
 {
-    struct nft_expression e = nft_open(rule(w), "lookup");
-
-    mnl_attr_put_strz(rule(w), NFTA_LOOKUP_SET, set);
-    nft_put_number(rule(w), NFTA_LOOKUP_SREG, KEY);
-    nft_put_number(rule(w), NFTA_LOOKUP_FLAGS, how == IS_NOT_IN ? NFT_LOOKUP_F_INV : 0);
-    nft_close(rule(w), e);
+    nft_put_lookup(rule(w), set, KEY, how == IS_NOT_IN ? NFT_LOOKUP_F_INV : 0, 0);
 }
 
 /* --- actions --- */
