@@ -7,6 +7,7 @@ import pytest
 from installation import Installation
 from lab.folder import NODES
 from lab.helm import OURS, THEIRS, VALUES, VERSION, chart, kustomize, merged
+from lab.netns import until
 from lab.objects import NAMESPACE
 from lab.programs import PATIENCE, folder_or_skip
 
@@ -41,6 +42,9 @@ def test_an_address_is_given_and_answered(lab, source):
         for pod in pods:
             check_status(lab, pod)
             check_log(lab, pod, source)
+        if source in ("ours", "full"):
+            texts = ("open TCP connections survive", "new connections avoid dead nodes", "ping gets no answer")
+            until(lambda: all(text in lab.kubectl("steellb", "explain", "web") for text in texts), PATIENCE, "the defaults", step=0.5)
 
 
 def test_speakers_are_replaced_at_once(lab):
