@@ -279,7 +279,8 @@ static void tell_members(struct announcer *a, bool interfaces_changed)
                          .reachability = a->reachability,
                          .forwards_connections = announcer_forwards(a),
                          .has_proxy_port = proxy_startup_has_port(a->proxy_startup),
-                         .awaits_proxy = announcer_awaits_proxy(a),
+                         .awaits_proxy = proxy_startup_is_late(a->proxy_startup),
+                         .lacks_config = a->lacks_config,
                      },
                      interfaces_changed);
 }
@@ -308,6 +309,16 @@ void announcer_set_unserved(struct announcer *a, const struct ip *ips, size_t co
     a->unserved_count = count;
     if (!is_same)
         tell_members(a, false);
+}
+
+void announcer_set_lacks_config(struct announcer *a, bool lacks_config)
+{
+    if (a->lacks_config == lacks_config)
+        return;
+    a->lacks_config = lacks_config;
+    tell_members(a, false);
+    if (a->feed->interfaces != NULL)
+        a->feed->interfaces(a->feed->arg);
 }
 
 void announcer_configure(struct announcer *a, struct snapshot *cfg, const struct object *me)
@@ -783,9 +794,9 @@ void announcer_leave_routes(struct announcer *a)
 
 /* --- queries --- */
 
-bool announcer_awaits_proxy(const struct announcer *a)
+bool announcer_ranks_last(const struct announcer *a)
 {
-    return proxy_startup_is_late(a->proxy_startup);
+    return proxy_startup_is_late(a->proxy_startup) || a->lacks_config;
 }
 
 bool announcer_is_leaving(const struct announcer *a)

@@ -117,6 +117,9 @@ void announcer_know(const struct announcer *a, const char *node, struct decide_n
 /* Tells the members that this node does not reach these addresses, like those of a network whose
  * carrier is lost. At most MEMBER_CUT_OFF_MAX. */
 void announcer_set_unserved(struct announcer *a, const struct ip *ips, size_t count);
+/* This speaker has skipped invalid Layer 2 objects. It then ranks last, because the others may
+ * still use an earlier version of them, and would elect it for IPs that it does not announce. */
+void announcer_set_lacks_config(struct announcer *a, bool lacks_config);
 /* True once the drain delay has passed: routes may be withdrawn (struct announce_question). */
 bool announcer_drain_delay_over(const struct announcer *a);
 
@@ -147,8 +150,8 @@ void announcer_leave(struct announcer *a);
  * only if they consider this node failed.
  */
 void announcer_leave_routes(struct announcer *a);
-bool announcer_awaits_proxy(const struct announcer *a); /* proxy_startup_is_late */
-bool announcer_is_leaving(const struct announcer *a);   /* accepts NULL: false */
+bool announcer_ranks_last(const struct announcer *a); /* decide_node.ranks_last */
+bool announcer_is_leaving(const struct announcer *a); /* accepts NULL: false */
 
 /* Accessors, for queries and member discovery. */
 const struct snapshot *announcer_config(const struct announcer *a); /* NULL before the first */

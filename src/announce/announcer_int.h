@@ -58,6 +58,7 @@ struct announcer {
     size_t held_count;
     struct ip unserved[MEMBER_CUT_OFF_MAX]; /* announcer_set_unserved */
     size_t unserved_count;
+    bool lacks_config; /* announcer_set_lacks_config */
 };
 
 void announcer_tell_feed(const struct announcer *a, struct announced *s,

@@ -35,7 +35,7 @@ void node_report_received(struct decide_node *ret, const struct membership *m, c
     ret->weak_no_carrier = l->weak_no_carrier;
     ret->answers_v4 = r->v4;
     ret->answers_v6 = r->v6;
-    ret->awaits_proxy = r->awaits_proxy;
+    ret->ranks_last = r->awaits_proxy || r->lacks_config;
     ret->has_more = r->has_more;
     ret->addresses = arena_memdup(a, r->addresses, r->count * sizeof(*r->addresses));
     ret->address_count = r->count;
@@ -113,7 +113,7 @@ static void report_absent(struct reporting *r, const struct l2 *a, const struct 
 }
 
 char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const char *pod_name,
-                       bool is_witness, bool forwards, bool awaits_proxy)
+                       bool is_witness, bool forwards, bool ranks_last)
 {
     struct reporting r = {.cfg = cfg};
     char *text;
@@ -129,7 +129,7 @@ char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const cha
         if ((own_capabilities(is_witness, forwards) & CAPABILITY(f)) != 0)
             text_printf(&r.text, " %s", feature_name((enum feature)f));
     }
-    text_add(&r.text, awaits_proxy ? " " DECIDE_AWAITS_PROXY : "");
+    text_add(&r.text, ranks_last ? " " DECIDE_RANKS_LAST : "");
     text = xstrdup(text_str(&r.text));
     text_done(&r.text);
     free(r.absent.items);
@@ -146,6 +146,7 @@ void node_report_send(struct membership *m, const struct l2 *a, const struct sna
 
     l.report.has_proxy_port = more->has_proxy_port;
     l.report.awaits_proxy = more->awaits_proxy;
+    l.report.lacks_config = more->lacks_config;
     l.report.is_witness = more->reachability != NULL;
     l.report.capabilities = own_capabilities(l.report.is_witness, more->forwards_connections);
     if (more->reachability != NULL)

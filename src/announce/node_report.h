@@ -18,7 +18,7 @@ void node_report_received(struct decide_node *ret, const struct membership *m, c
 /* The same as text for the ConfigurationState, where commands read it (decide/decide_world.c); the
  * caller frees it. */
 char *node_report_text(const struct l2 *a, const struct snapshot *cfg, const char *pod_name,
-                       bool is_witness, bool forwards, bool awaits_proxy);
+                       bool is_witness, bool forwards, bool ranks_last);
 
 /* Addresses of which the interfaces tell nothing. */
 struct node_report_addresses {
@@ -28,9 +28,9 @@ struct node_report_addresses {
     size_t unserved_count;
     struct ip gossip; /* at which the other members reach this node */
     const struct pool_links *links;
-    const struct reachability *reachability; /* NULL: this node takes no part */
-    bool forwards_connections;               /* FEATURE_FORWARDING */
-    bool has_proxy_port, awaits_proxy;       /* as in struct member_report */
+    const struct reachability *reachability;         /* NULL: this node takes no part */
+    bool forwards_connections;                       /* FEATURE_FORWARDING */
+    bool has_proxy_port, awaits_proxy, lacks_config; /* as in struct member_report */
 };
 
 /* Call it when interfaces have changed, or the configuration, which names some; `cfg` is NULL

@@ -67,8 +67,8 @@ struct decide_node {
     enum node_drain drain;              /* see decide/decide_node.h */
     uint16_t weight;                    /* copied from struct node */
     uint32_t capabilities;              /* of its speaker: model/feature.h */
-    bool awaits_proxy; /* its service proxy has probably not started: it ranks last in Layer 2 */
-    bool is_legacy;    /* they are guessed, since its release does not advertise them */
+    bool ranks_last; /* in Layer 2: it waits for its proxy, or has skipped invalid objects */
+    bool is_legacy;  /* they are guessed, since its release does not advertise them */
     /* readiness_id of each Service whose endpoints on this node are not ready; overrides the
      * slices. */
     const uint32_t *unready;
@@ -103,9 +103,9 @@ void decide_remember(struct decide_world *w, struct arena *a);
 struct features decide_features(const struct decide_world *w);
 
 #define DECIDE_CAPABILITIES "!" /* begins their line; earlier releases ignore the rest of it */
-#define DECIDE_AWAITS_PROXY "awaits-proxy" /* flag on that line */
-#define DECIDE_KNOWS_HOMES "homes"         /* flag on each interface line, for earlier releases */
-#define DECIDE_PREFIX "prefix=" /* precedes the interface's prefix, if a pool follows it */
+#define DECIDE_RANKS_LAST "ranks-last" /* flag on that line */
+#define DECIDE_KNOWS_HOMES "homes"     /* flag on each interface line, for earlier releases */
+#define DECIDE_PREFIX "prefix="        /* precedes the interface's prefix, if a pool follows it */
 
 /*
  * Reads the state of the nodes from the store; ignore_exclude_lb stays false. Every node is assumed
@@ -171,7 +171,7 @@ struct l2_candidate {
     enum l2_reason reason;
     bool is_near;     /* with L2_RULES_REACH: it has an address in the first address's network */
     bool may_be_near; /* not known, since its list of addresses is incomplete */
-    bool awaits_proxy;
+    bool ranks_last;
     bool is_home; /* it is the address's home node (placement.h) */
     int64_t score;
     uint8_t rank[32]; /* SHA-256 of NODE#IP, lowest wins; set if several are L2_OK */
@@ -180,7 +180,7 @@ struct l2_candidate {
 static inline bool l2_equally_fit(const struct l2_candidate *a, const struct l2_candidate *b)
 {
     return a->is_near == b->is_near && a->may_be_near == b->may_be_near &&
-           a->awaits_proxy == b->awaits_proxy;
+           a->ranks_last == b->ranks_last;
 }
 
 /*

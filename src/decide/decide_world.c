@@ -99,7 +99,7 @@ static void read_lines(struct decide_node *n, struct report *r, const char *text
         } else if (str_eq(name, DECIDE_CAPABILITIES)) {
             while ((name = cut(&line, " ")) != NULL) {
                 n->capabilities |= capability_named(name);
-                n->awaits_proxy = n->awaits_proxy || str_eq(name, DECIDE_AWAITS_PROXY);
+                n->ranks_last = n->ranks_last || str_eq(name, DECIDE_RANKS_LAST);
             }
         } else if (*name == '!') {
             r->missing.items[r->missing.count++] = name + 1;

@@ -155,10 +155,9 @@ void speaker_report_interfaces(const struct speaker *sp)
 
     if (sp->config_state == NULL)
         return; /* not yet */
-    text =
-        node_report_text(announcer_l2(sp->announcer), sp->config.cfg, sp->cluster.pod_name,
-                         announcer_options(sp->announcer)->probe_interval_ns > 0,
-                         announcer_forwards(sp->announcer), announcer_awaits_proxy(sp->announcer));
+    text = node_report_text(announcer_l2(sp->announcer), sp->config.cfg, sp->cluster.pod_name,
+                            announcer_options(sp->announcer)->probe_interval_ns > 0,
+                            announcer_forwards(sp->announcer), announcer_ranks_last(sp->announcer));
     config_state_annotate(sp->config_state, ANNOTATION_INTERFACES, text);
 }
 
@@ -254,6 +253,16 @@ static void log_skipped(const struct fault_list *skipped)
                  F_S("name", skipped->items[i].name));
 }
 
+static bool concerns_layer2(const struct fault_list *skipped)
+{
+    for (size_t i = 0; i < skipped->count; i++) {
+        if (str_eq(skipped->items[i].kind, object_kind_name(OBJ_IP_ADDRESS_POOL)) ||
+            str_eq(skipped->items[i].kind, object_kind_name(OBJ_L2_ADVERTISEMENT)))
+            return true;
+    }
+    return false;
+}
+
 /* Returns whether the configuration in use has changed. */
 static bool apply(struct speaker *sp, struct reading *r)
 {
@@ -269,6 +278,7 @@ static bool apply(struct speaker *sp, struct reading *r)
     c->is_refused = false;
     fault_list_done(&c->skipped);
     c->skipped = TAKE_STRUCT(r->skipped);
+    announcer_set_lacks_config(sp->announcer, concerns_layer2(&c->skipped));
     if (differs) {
         log_skipped(&c->skipped);
         adopt(sp, r, hash);

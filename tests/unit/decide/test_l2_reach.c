@@ -40,7 +40,7 @@ static void tell(struct fixture *f, struct decide_node *n, const char *text)
         } else if (str_eq(w, "new")) {
             n->capabilities = CAPABILITIES_ALL;
         } else if (str_eq(w, "proxy")) {
-            n->awaits_proxy = true;
+            n->ranks_last = true;
         } else if (str_eq(w, "cut")) {
             struct prefix lost = prefix_of(fixture_ip("10.20.30.0"), 24);
 

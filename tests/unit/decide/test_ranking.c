@@ -93,7 +93,7 @@ static void random_nodes(struct world *w, struct fixture *f)
             .address_count = is_told && roll(w, 3) > 0,
             .weight = roll(w, 100) == 0 ? 7 : 0,
             .capabilities = CAPABILITY(FEATURE_YIELD) | CAPABILITY(FEATURE_LAST_RESORT),
-            .awaits_proxy = roll(w, 8) == 0,
+            .ranks_last = roll(w, 8) == 0,
             .has_more = is_told && roll(w, 8) == 0,
         };
     }
