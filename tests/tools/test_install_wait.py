@@ -1,0 +1,31 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`make install` names the cause of a rollout that has stopped."""
+import json
+import os
+import pathlib
+import subprocess
+import sys
+
+TOOLS = pathlib.Path(__file__).resolve().parents[2] / "tools"
+WAIT = """import importlib.machinery
+install = importlib.machinery.SourceFileLoader("install", "install").load_module()
+install.PATIENCE_S = 0
+install.Cluster("metallb-system").wait_for("daemonset/speaker")"""
+
+
+def test_names_the_cause_of_each_pod_that_is_not_ready(tmp_path):
+    pods = [{"metadata": {"name": name}, "status": {"containerStatuses": [{"ready": name == "fir"}]}} for name in ("oak", "elm", "fir")]
+    (tmp_path / "kubectl").write_text(f"""#!/bin/sh
+case "$*" in
+*"get pods"*json) echo '{json.dumps({"items": pods})}' ;;
+*"logs oak"*) echo '{{"error":"a bad peer","event":"notReady","level":"warn","msg":"not ready"}}'; echo '{{"level":"error","msg":"x"}}' ;;
+*logs*) echo '{{"error":"port in use","level":"error","msg":"cannot start"}}' ;;
+*) echo waiting ;;
+esac
+""")
+    (tmp_path / "kubectl").chmod(0o755)
+    (tmp_path / "helm").symlink_to("kubectl")
+    done = subprocess.run([sys.executable, "-Bc", WAIT], cwd=TOOLS, env={**os.environ, "PATH": str(tmp_path)}, capture_output=True,
+                          text=True)
+    assert done.returncode != 0
+    assert "for 0 s\noak: not ready: a bad peer\nelm: cannot start: port in use\nFix that" in done.stderr
