@@ -166,8 +166,17 @@ struct string_list reported_nodes(const struct node_reports *r, enum object_kind
 
 /* --- the condition of SteelLB --- */
 
+/* A speaker that has started with an invalid configuration serves, although it is not Ready. */
+static bool serves_unready(struct store *s, const struct object *state, const char *name)
+{
+    const struct object *node = store_find(s, OBJ_NODE, "", name);
+
+    return !str_empty(state->configuration_state.error_summary) && node != NULL &&
+           !node->node.is_silent;
+}
+
 /* The object may have outlived the Pod that wrote the report. True if the store has no Pods. */
-static bool runs(struct store *s, const char *node, const char *uid)
+static bool runs(struct store *s, const char *node, const char *uid, bool may_be_unready)
 {
     struct object_list pods = store_list(s, OBJ_POD);
 
@@ -176,7 +185,7 @@ static bool runs(struct store *s, const char *node, const char *uid)
 
         if (str_eq(o->pod.node, node) && decide_pod_runs(o, o->meta.namespace, "speaker") &&
             (*uid == '\0' || str_eq(o->meta.uid, uid)))
-            return !decide_pod_has_ended(&o->pod) && o->pod.ready != TRI_FALSE;
+            return !decide_pod_has_ended(&o->pod) && (may_be_unready || o->pod.ready != TRI_FALSE);
     }
     return pods.count == 0;
 }
@@ -213,7 +222,8 @@ static void add_earlier(struct node_reports *all, struct store *s, const struct 
     const char *node = label_find(&state->labels, LABEL_STATE_NODE);
     const char *silent = label_find(&state->annotations, ANNOTATION_SILENT);
 
-    if (node != NULL && node_reports_of(all, node) == NULL && silent != NULL && runs(s, node, ""))
+    if (node != NULL && node_reports_of(all, node) == NULL && silent != NULL &&
+        runs(s, node, "", false))
         all->items[all->count++] =
             (struct node_report){.node = node, .report = speaker_report_of_silent(silent, a)};
 }
@@ -366,8 +376,9 @@ struct node_reports node_reports_read(struct store *s, struct arena *a)
         struct node_report *r = &all.items[all.count];
 
         r->node = label_find(&states.items[i]->meta.labels, LABEL_STATE_NODE);
-        all.count += r->node != NULL && decode_report(&r->report, states.items[i], a) &&
-                     runs(s, r->node, r->report.pod_uid);
+        all.count +=
+            r->node != NULL && decode_report(&r->report, states.items[i], a) &&
+            runs(s, r->node, r->report.pod_uid, serves_unready(s, states.items[i], r->node));
     }
     all.whole_count = all.count;
     for (size_t i = all.count; i-- > 0;) /* the first one of a node counts */

@@ -63,6 +63,9 @@ def test_missing_secret_costs_one_peer(lab_plane, speakers, tmp_path):
     speakers.until_owned(VIP, "oak")
     until_unready(speakers, "oak", "BGPPeer metallb-system/signed")
     assert sessions() == {"plain"}
+    admin.patch("Pod", "speaker-oak", {"status": {"conditions": [{"type": "Ready", "status": "False"}]}}, NAMESPACE, sub="status")
+    until(lambda: "1 of version" in steellb(speakers, "status", "--kubeconfig", lab_plane.kubeconfig("admin")).stdout, PATIENCE,
+          "status uses the report of the speaker")
 
     until(lambda: check().returncode == 1, PATIENCE, "check finds the error")
     assert "create Secret metallb-system/md5" in check(signed).stdout
