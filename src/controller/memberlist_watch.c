@@ -20,7 +20,7 @@ struct memberlist_watch {
     char *selector; /* owned */
     struct store *store;
     struct kube_watch *watch;
-    json_t *data; /* of the last Secret; NULL: none was seen */
+    json_t *data; /* of the last Secret; NULL: there is nothing to restore */
     struct timer timer;
     struct kube_fetch *fetch; /* NULL: none is running */
 };
@@ -96,6 +96,17 @@ static void cancel(struct memberlist_watch *m)
         kube_fetch_cancel(TAKE(m->fetch));
 }
 
+/* Helm, Argo CD and secret operators mark their Secrets, and would not take back a copy. */
+static bool is_managed_elsewhere(const struct memberlist_watch *m, const json_t *secret)
+{
+    const json_t *meta = json_object_get(secret, "metadata");
+    const json_t *owner = json_array_get(json_object_get(meta, "ownerReferences"), 0);
+
+    if (owner != NULL)
+        return !str_eq(json_string_value(json_object_get(owner, "name")), m->options.deployment);
+    return json_object_get(meta, "labels") != NULL || json_object_get(meta, "annotations") != NULL;
+}
+
 static void on_change(void *arg, const struct kube_change *change)
 {
     struct memberlist_watch *m = arg;
@@ -105,7 +116,8 @@ static void on_change(void *arg, const struct kube_change *change)
         json_t *secret = json_loadb(change->json, change->json_len, 0, NULL);
 
         json_decref(m->data);
-        m->data = json_incref(json_object_get(secret, "data"));
+        m->data =
+            is_managed_elsewhere(m, secret) ? NULL : json_incref(json_object_get(secret, "data"));
         json_decref(secret);
     } else if (m->data != NULL) {
         timer_in(&m->timer, RESTORE_NS);

@@ -25,6 +25,7 @@ struct rival {
     unsigned changes; /* since the last quiet period */
     unsigned replies; /* changes in a row that have followed our write at once */
     struct mono last;
+    bool is_servicelb;     /* it writes when endpoints change, and never in reply to us */
     bool is_asking;        /* reading the Service for the manager's name */
     char *namespace, *uid; /* owned */
     const char *name;
@@ -74,6 +75,8 @@ static int64_t pause_of(const struct rival *v)
 
     if (v->replies <= FREE_REPLIES)
         return 0;
+    if (v->is_servicelb)
+        return REPLY_NS;
     doublings = v->replies - FREE_REPLIES - 1;
     return FIRST_PAUSE_NS << (doublings < DOUBLINGS ? doublings : DOUBLINGS);
 }
@@ -138,8 +141,8 @@ static void report(const struct rival *v, const char *who)
     log_warn("another controller writes the addresses of a service", F_S("service", v->key),
              F_S("manager", who != NULL ? who : "unknown"));
     kube_event(o->events, service, KUBE_EVENT_WARNING, "StatusConflict",
-               "%s also writes the addresses of this Service. Turn it off (on k3s, with "
-               "--disable=servicelb), or select one controller with spec.loadBalancerClass",
+               "%s also writes the addresses of this Service. On k3s, use --disable=servicelb. "
+               "Otherwise turn it off, or select one controller with spec.loadBalancerClass",
                other != NULL ? other : "Another controller");
 }
 
@@ -147,9 +150,11 @@ static void on_read(void *arg, const struct kube_reply *reply)
 {
     struct rival *v = arg;
     json_t *document = kube_repair_load(reply->bytes, reply->len, 0, NULL);
+    const char *who = service_status_writer(document);
 
     v->is_asking = false;
-    report(v, service_status_writer(document));
+    v->is_servicelb = who != NULL && (strncmp(who, "k3s", 3) == 0 || strncmp(who, "rke2", 4) == 0);
+    report(v, who);
     json_decref(document);
 }
 

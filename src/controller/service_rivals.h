@@ -3,7 +3,7 @@
  * Handles Services whose addresses another controller also writes: another load balancer, or a
  * second installation. One Event names the other controller. If it keeps reverting our writes at
  * once, they are delayed, each time twice as long. ServiceLB of k3s only writes when endpoints
- * change, so it causes no delay.
+ * change, so its delay does not grow.
  */
 #pragma once
 

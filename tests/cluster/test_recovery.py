@@ -3,6 +3,7 @@
 import contextlib
 import pathlib
 import shutil
+import time
 
 from lab.client import ApiError
 from lab.cluster import NAMESPACE, ControlPlane
@@ -51,6 +52,12 @@ def test_deleted_gossip_secret_returns_with_its_key(lab):
     restored = until(lambda: lab.admin.find("Secret", "memberlist", NAMESPACE), PATIENCE, "the Secret is back")
     assert restored["data"] == rotated["data"]
     assert restored["metadata"]["ownerReferences"] == rotated["metadata"]["ownerReferences"]
+
+    sealed = {"apiVersion": "bitnami.com/v1alpha1", "kind": "SealedSecret", "name": "memberlist", "uid": "1"}
+    lab.admin.patch("Secret", "memberlist", {"metadata": {"ownerReferences": [sealed]}}, NAMESPACE)
+    lab.admin.delete("Secret", "memberlist", NAMESPACE)
+    time.sleep(3)
+    assert lab.admin.find("Secret", "memberlist", NAMESPACE) is None, "its own operator restores it"
 
 
 @contextlib.contextmanager

@@ -153,6 +153,18 @@ static void a_rollout_causes_no_pause(void **state)
     assert_int_equal(seen.asked, 1);
 }
 
+static void pauses_for_servicelb_do_not_grow(void **state)
+{
+    struct fixture *f = *state;
+
+    while (seen.asked == 0)
+        assert_int_equal(change(f), 0);
+    answer("{\"metadata\":{\"managedFields\":[{\"manager\":\"k3s\",\"fieldsV1\":"
+           "{\"f:status\":{\"f:loadBalancer\":{\"f:ingress\":{}}}}}]}}");
+    for (int i = 0; i < 100; i++)
+        assert_int_equal(change(f), 0);
+}
+
 static void another_of_the_same_name_starts_anew(void **state)
 {
     struct fixture *f = *state;
@@ -239,6 +251,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         RIVALS_TEST(pauses_grow_and_end),
         RIVALS_TEST(a_rollout_causes_no_pause),
+        RIVALS_TEST(pauses_for_servicelb_do_not_grow),
         RIVALS_TEST(another_of_the_same_name_starts_anew),
         RIVALS_TEST(forgets),
         RIVALS_TEST(names_the_writer),
