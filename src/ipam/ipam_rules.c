@@ -45,7 +45,7 @@ static enum ipam_code refuse_identity(const struct ipam *m, const struct claim *
     struct holder **holders = ip_use_holders(s);
 
     for (size_t i = 0; others.count < named; i++) {
-        if (holders[i] != own)
+        if (!str_eq(holder_key(holders[i]), c->key))
             others.items[others.count++] = arena_strdup(a, holder_key(holders[i]));
     }
     return ipam_refuse(why, (struct ipam_reason){.code = IPAM_SHARING_KEY_IN_USE,
