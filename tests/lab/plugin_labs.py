@@ -12,8 +12,8 @@ import signal
 
 import yaml
 
-from lab import cgroups, helm
-from lab.kubelets import ADDRESSES6, PLANE, PODS, Lab, first_process
+from lab import cgroups, helm, images
+from lab.kubelets import ADDRESSES6, PLANE, PODS, Lab, first_process, is_ready
 from lab.netns import ENV, until
 from lab.programs import PATIENCE, folder_of, only_child
 
@@ -110,6 +110,19 @@ class CiliumLab(PluginLab):
     @classmethod
     def missing(cls):
         return super().missing() if cgroups.version_2() else "there is no cgroup hierarchy of version 2"
+
+    def start(self):
+        """Runs a Pod on each node first, because Cilium compiles programs for it. That can take minutes."""
+        super().start()
+        admin = self.plane.admin
+        until(lambda: admin.find("ServiceAccount", "default", "default"), PATIENCE, "the service account", 0.5)
+        for name in self.names:
+            admin.create({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "namespace": "default"},
+                          "spec": {"nodeName": name, "containers": [{"name": "web", "image": images.name_of("web")}]}})
+        for name in self.names:
+            until(lambda: is_ready(admin.get("Pod", name, "default")), 5 * PATIENCE, f"a Pod runs on {name}", 1)
+            admin.delete("Pod", name, "default")
+        return self
 
     def _start_plugin(self):
         self.plane.apply(*sorted((self.built / "crds").iterdir()))
