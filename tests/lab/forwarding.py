@@ -95,8 +95,8 @@ class Wires:
 class Site(Wires):
     """With the API server of api_server.py, and a few rules in place of kube-proxy."""
 
-    def __init__(self, net, names):
-        lan.build_lan(net, names)
+    def __init__(self, net, names, build_lan=lan.build_lan):
+        build_lan(net, names)
         super().__init__(net, names)
         self.processes = {}
         with InNamespace(net._name("client")):

@@ -78,6 +78,14 @@ def metallb(kind, name, version="v1beta1", **spec):
     return {"apiVersion": "metallb.io/" + version, "kind": kind, "metadata": {"name": name, "namespace": NAMESPACE}, "spec": spec}
 
 
+def request(connection):
+    """Returns the name of the Pod that answers, or an empty string."""
+    with contextlib.suppress(OSError), connection.makefile("rb") as answer:
+        connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        return answer.read().decode().partition("\r\n\r\n")[2].strip()
+    return ""
+
+
 class Served:
     def __init__(self, lab):
         """All Services answer on return."""
@@ -131,6 +139,10 @@ class Served:
         values.write_text(yaml.safe_dump(helm.merged(VALUES, {"speaker": speaker})))
         self.lab.run("plane", "helm", "upgrade", "--install", "metallb", helm.OURS, "--namespace", NAMESPACE, "--values", values)
         until_rolled_out(self.lab, "metallb-")
+
+    def restart_speakers(self):
+        self.lab.kubectl("rollout", "restart", "-n", NAMESPACE, "daemonset/metallb-speaker")
+        self.lab.kubectl("rollout", "status", "-n", NAMESPACE, "daemonset/metallb-speaker", f"--timeout={PATIENCE}s")
 
     def place_single(self, node):
         """A rolling update, which moves the Pod. The old one has ended on return."""
@@ -194,19 +206,20 @@ class Served:
         """Their names and counts, and the messages."""
         return {(e["metadata"]["name"], e.get("count"), e["message"]) for e in self.admin.list("Event", "default") if e["reason"] == reason}
 
+    def connect(self, s, address):
+        with InNamespace(self.net._name(CLIENTS[s.protocol])):
+            return socket.create_connection((address, 80), ANSWER_S)
+
     def fetch(self, s, address, if_cut=None):
         """The name of the Pod that answers a new connection; None if there is no connection; `if_cut` if it ends without an answer."""
-        with InNamespace(self.net._name(CLIENTS[s.protocol])):
-            try:
-                connection = socket.create_connection((address, 80), ANSWER_S)
-            except ConnectionResetError:  # after the handshake; a reset before it is ConnectionRefusedError
-                return if_cut
-            except OSError:
-                return None
-        with connection, contextlib.suppress(OSError), connection.makefile("rb") as answer:
-            connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
-            return answer.read().decode().partition("\r\n\r\n")[2].strip() or if_cut
-        return if_cut
+        try:
+            connection = self.connect(s, address)
+        except ConnectionResetError:  # after the handshake; a reset before it is ConnectionRefusedError
+            return if_cut
+        except OSError:
+            return None
+        with connection:
+            return request(connection) or if_cut
 
     def fetch_many(self, s, count):
         """fetch() for so many connections to each address, at the same time."""
@@ -221,6 +234,11 @@ class Served:
         port = self.admin.get("Service", s.name, "default")["spec"]["healthCheckNodePort"]
         return int(self.net.run(node, "curl", "-s", "-o", os.devnull, "-w", "%{http_code}", f"http://{ADDRESSES[node]}:{port}/healthz",
                                 check=False))
+
+    def until_forwarding(self, reason):
+        """Waits until each speaker gives this reason for not forwarding connections. None means that it forwards them."""
+        for node in NODES:
+            until(lambda: self.status(node)["connectionForwarding"].get("reason") == reason, PATIENCE, f"{node} reports {reason}", 0.5)
 
     def until_settled(self):
         """Every address answers."""

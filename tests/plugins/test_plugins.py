@@ -9,9 +9,8 @@ import pytest
 
 from lab.folder import NODES, binary
 from lab.netns import InNamespace, until
-from lab.objects import NAMESPACE
 from lab.programs import PATIENCE
-from served import ANSWER_S, CLIENTS, POOLS, Traffic, services
+from served import ANSWER_S, CLIENTS, POOLS, Traffic, request, services
 
 by_protocol = pytest.mark.parametrize("protocol", POOLS)
 
@@ -64,8 +63,7 @@ def test_rolling_update(served):
 def test_rolling_update_of_the_speakers(served):
     """Without graceful restart a router moves connections to other nodes, so this is for Layer 2."""
     with Traffic(served, services(protocol="layer2", pods="everywhere")) as traffic:
-        served.lab.kubectl("rollout", "restart", "-n", NAMESPACE, "daemonset/metallb-speaker")
-        served.lab.kubectl("rollout", "status", "-n", NAMESPACE, "daemonset/metallb-speaker", f"--timeout={PATIENCE}s")
+        served.restart_speakers()
     traffic.check(moves=len(NODES))
     served.until_settled()
 
@@ -92,6 +90,39 @@ def test_a_node_waits_for_its_proxy(served):
         traffic.check(moves=1)
     finally:
         served.choose(*NODES)
+
+
+# --- connection forwarding ---
+
+
+def test_status_and_explain_say_whether_connections_are_forwarded(served):
+    reason = None if served.lab.proxy_mode else "Cilium is not supported (found the interface cilium_host)"
+    served.until_forwarding(reason)
+    for node in NODES:
+        assert ("steellb_relay" in served.net.run(node, "nft", "list", "tables")) == (reason is None)
+    for s in services(policy="Cluster", pods="everywhere"):
+        until(lambda: (reason or "open TCP connections survive") in served.lab.kubectl("steellb", "explain", s.name), PATIENCE,
+              "explain agrees", 1)
+        assert None not in served.fetch_many(s, 10)
+
+
+def test_open_connections_survive_moves(served):
+    """Each node is excluded in turn. The connections are older than the speakers, and send their request only after the move."""
+    if not served.lab.proxy_mode:
+        pytest.skip("connections are not forwarded with Cilium")
+    served.until_forwarding(None)
+    chosen, label = services(pods="everywhere"), "node.kubernetes.io/exclude-from-external-load-balancers"
+    with contextlib.ExitStack() as stack:
+        batches = [[stack.enter_context(served.connect(s, address)) for s in chosen for address in s.addresses * 10] for _ in NODES]
+        served.restart_speakers()
+        for node, connections in zip(NODES, batches, strict=True):
+            served.lab.kubectl("label", "node", node, label + "=")
+            try:
+                until(lambda: all(node not in served.owners(s) for s in chosen), PATIENCE, f"the traffic has left {node}", 0.2)
+                assert [connection for connection in connections if not request(connection)] == []
+            finally:
+                served.lab.kubectl("label", "node", node, label + "-")
+    served.until_settled()
 
 
 # --- probes ---
