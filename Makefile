@@ -95,7 +95,7 @@ test-release: deps build-all
 	@tools/run-tests release
 
 test-plugins:
-	@tools/deps build suites peers image plugins
+	@tools/deps build suites peers image guest plugins
 	@tools/run-tests plugins
 
 test-command:
