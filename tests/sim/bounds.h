@@ -62,7 +62,8 @@
  *   A4-plan         At rest, `plan` gives other addresses.      They are in no pool, and this
  *                                                               controller did not see the removal
  *                                                               of the annotation with their pool.
- *                                                               Or it started without pools, and
+ *                                                               Or it started with only pools
+ *                                                               newer than a Service, and
  *                                                               there are none, or one was edited
  *                                                               within NEXT_POOL_NS.
  *   N1-two-owners   Two attached nodes answer for OVERLAP_NS.   Split.

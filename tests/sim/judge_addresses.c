@@ -30,7 +30,7 @@ static struct {
     const struct process *rested;    /* the controller at the last rest */
     const struct api_object *lease;  /* at the last look */
     int64_t renewed_at;
-    const struct process *poolless; /* the last controller that found no pool at its start */
+    const struct process *poolless; /* the last controller that found no older pool at its start */
     int64_t pools_awaited_until;
 } state;
 
@@ -453,13 +453,34 @@ static bool has_able_controller(void)
            api_client_can_write(p);
 }
 
+static const char *created(const struct api_object *o)
+{
+    return json_string_value(json_at(o->json, "metadata.creationTimestamp"));
+}
+
+static bool has_service_older_than_pools(void)
+{
+    const struct api_object *service, *pool;
+
+    for (size_t i = 0; (service = api_at(OBJ_SERVICE, i)) != NULL; i++) {
+        size_t k = 0;
+
+        while ((pool = api_at(OBJ_IP_ADDRESS_POOL, k)) != NULL &&
+               strcmp(created(service), created(pool)) < 0)
+            k++;
+        if (pool == NULL)
+            return true;
+    }
+    return false;
+}
+
 bool addresses_look(void)
 {
-    if (!has_pools() && api_at(OBJ_SERVICE, 0) != NULL && acting_controller() != NULL &&
-        acting_controller() != state.rested)
+    if (acting_controller() != NULL && acting_controller() != state.rested &&
+        has_service_older_than_pools())
         state.poolless = acting_controller();
     if (state.edited_pools != 0)
-        state.pools_awaited_until = clock_now() + NEXT_POOL_NS;
+        state.pools_awaited_until = clock_now() + NEXT_POOL_NS + SECONDS(1); /* timestamps */
     if (!has_able_controller() || !facts()->is_valid || clock_now() < state.retries_until)
         state.busy_at = clock_now();
     if (clock_now() < state.busy_at + REST_NS)
