@@ -9,6 +9,7 @@
 
 #include <jansson.h>
 #include <stdlib.h>
+#include <time.h>
 
 #define NEXT_POOL_NS (30 * NS_PER_SEC)
 #define POOL_CRD "ipaddresspools.metallb.io"
@@ -37,14 +38,16 @@ static void forget_services(struct pool_wait *w)
     map_done(&w->services);
 }
 
-static void begin(struct pool_wait *w)
+/* For the Services that were created before that time. */
+static void begin(struct pool_wait *w, int64_t before_ns)
 {
     struct object_list all = store_list(w->cluster->store, OBJ_SERVICE);
 
     for (size_t i = 0; i < all.count; i++) {
         const struct object *o = all.items[i];
 
-        if (pool_name_of(o) != NULL && map_find_str(&w->services, o->meta.uid) == NULL) {
+        if (o->meta.created_ns < before_ns && pool_name_of(o) != NULL &&
+            map_find_str(&w->services, o->meta.uid) == NULL) {
             char *uid = xstrdup(o->meta.uid);
 
             (void)map_put_str(&w->services, uid, uid); /* it is new */
@@ -99,7 +102,7 @@ static void on_crd(void *arg, const struct kube_reply *reply)
     w->fetch = NULL;
     if (text_at(document, "metadata", "deletionTimestamp") != NULL ||
         (reply->status == 404 && str_eq(text_at(document, "details", "name"), POOL_CRD)))
-        begin(w);
+        begin(w, INT64_MAX);
     json_decref(document);
     w->again(w->arg);
 }
@@ -121,14 +124,35 @@ bool pool_wait_is_asking(const struct pool_wait *w)
     return w->fetch != NULL;
 }
 
+/* The first pools of a reinstallation can arrive before the controller has the Lease. */
+static void begin_with_pools(struct pool_wait *w)
+{
+    struct object_list pools = store_list(w->cluster->store, OBJ_IP_ADDRESS_POOL);
+    int64_t oldest_ns = INT64_MAX, newest_ns = 0, age_ns;
+
+    for (size_t i = 0; i < pools.count; i++) {
+        const int64_t ns = pools.items[i]->meta.created_ns;
+
+        oldest_ns = ns < oldest_ns ? ns : oldest_ns;
+        newest_ns = ns > newest_ns ? ns : newest_ns;
+    }
+    age_ns = (int64_t)time(NULL) * NS_PER_SEC - newest_ns;
+    if (age_ns >= NEXT_POOL_NS)
+        return;
+    begin(w, oldest_ns);
+    timer_in(&w->end, NEXT_POOL_NS - (age_ns > 0 ? age_ns : 0));
+}
+
 void pool_wait_on_snapshot(struct pool_wait *w, const struct snapshot *before,
                            const struct snapshot *cfg)
 {
     if (before == NULL && cfg->pool_count == 0)
-        begin(w);
+        begin(w, INT64_MAX);
+    else if (before == NULL)
+        begin_with_pools(w);
     if (cfg->pool_count == 0 || w->services.count == 0)
         timer_stop(&w->end);
-    else if (before == NULL || cfg->pool_count != before->pool_count)
+    else if (before == NULL ? !timer_is_pending(&w->end) : cfg->pool_count != before->pool_count)
         timer_in(&w->end, NEXT_POOL_NS);
 }
 

@@ -2,9 +2,9 @@
 /*
  * Lets Services keep their IPs while a reinstallation has removed their pools.
  *
- * The wait begins when the controller starts without any pool, or when a pool is deleted together
- * with its CRD. It ends for a Service when its pool is back. Pools are applied one by one, so the
- * other Services wait until no pool has been added for 30 seconds.
+ * The wait begins when the controller starts with no pool or only new ones, or when a pool is
+ * deleted together with its CRD. It ends for a Service when its pool is back. Pools are applied one
+ * by one, so the other Services wait until no pool has been added for 30 seconds.
  */
 #pragma once
 
