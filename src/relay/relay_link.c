@@ -125,8 +125,8 @@ bool relay_link_must_write(const struct relay_link *l, struct mono now)
     if (!can_run(l, now) || !mono_is_set(l->fsm.tested))
         return false;
     relay_fsm_order(&l->fsm, &peers);
-    return !l->has_table || !mono_before(now, l->renew_at) || !relay_order_eq(&peers, &t->peers) ||
-           memcmp(t->mac, l->self.mac, MAC_LEN) != 0;
+    return !l->has_table || l->round.is_replaced || !mono_before(now, l->renew_at) ||
+           !relay_order_eq(&peers, &t->peers) || memcmp(t->mac, l->self.mac, MAC_LEN) != 0;
 }
 
 void relay_link_begin_round(struct relay_link *l, struct mono now, const struct ip *addresses,

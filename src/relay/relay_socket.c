@@ -99,6 +99,16 @@ static void read_counter(struct mnl_socket *nl, struct query *q, const struct re
     (void)query_run(nl, q, on_counter, packets);
 }
 
+static int on_table(const struct nlmsghdr *nlh, void *arg)
+{
+    struct relay_round *round = arg;
+    const uint64_t handle = relay_handle_read(attributes_of(nlh));
+
+    round->is_replaced = !round->writes && handle != round->handle;
+    round->handle = handle;
+    return MNL_CB_OK;
+}
+
 /* A failed read counts as one lost test, and leaves the counters as they were. */
 static void read_table(struct mnl_socket *nl, struct relay_round *round)
 {
@@ -106,6 +116,9 @@ static void read_table(struct mnl_socket *nl, struct relay_round *round)
     const uint64_t arrivals = round->arrivals;
     CLEANUP(xfreep) struct query *q = xmalloc(sizeof(*q));
 
+    query_begin(q, t->name, t->family, NFT_MSG_GETTABLE, 0);
+    round->is_replaced = false;
+    (void)query_run(nl, q, on_table, round);
     round->echo_count = 0;
     query_begin(q, t->name, t->family, NFT_MSG_GETSETELEM, NLM_F_DUMP);
     mnl_attr_put_strz(q->request, NFTA_SET_ELEM_LIST_SET, RELAY_ECHO_SET);

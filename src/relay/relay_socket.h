@@ -14,6 +14,8 @@ struct relay_round {
     int error;      /* 0 or -errno */
     bool has_proxy; /* kube-proxy's rules were seen, in this round or an earlier one */
     bool has_table;
+    uint64_t handle; /* of the table; it changes when a saved ruleset replaces the table */
+    bool is_replaced;
     struct mono read_at;
     struct relay_echo echoes[4 * RELAY_PEERS_MAX]; /* also of former peers */
     size_t echo_count;

@@ -131,3 +131,10 @@ uint64_t relay_counter_read(struct rd r)
 
     return rd_u64(&packets);
 }
+
+uint64_t relay_handle_read(struct rd r)
+{
+    struct rd handle = attribute_find(r, NFTA_TABLE_HANDLE);
+
+    return rd_u64(&handle);
+}

@@ -65,3 +65,4 @@ struct relay_echo {
  * elements, at most `room`. NFT_MSG_NEWOBJ: returns the packets of a counter, or 0. */
 size_t relay_echoes_read(struct relay_echo *ret, size_t room, struct rd r, enum ip_family family);
 uint64_t relay_counter_read(struct rd r);
+uint64_t relay_handle_read(struct rd r); /* of NFT_MSG_NEWTABLE, or 0 */

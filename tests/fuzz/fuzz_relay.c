@@ -18,6 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     struct relay_hello h;
 
     (void)relay_counter_read(r);
+    (void)relay_handle_read(r);
     (void)relay_echoes_read(echoes, ARRAY_SIZE(echoes), r, IP_V4);
     (void)relay_echoes_read(echoes, ARRAY_SIZE(echoes), r, IP_V6);
     if (relay_hello_read(&h, &r) < 0)

@@ -278,6 +278,18 @@ def test_a_saved_ruleset_loads_and_expires(site):
     assert broken(connections) == len(connections)
 
 
+def test_an_outdated_ruleset_is_replaced(site):
+    """It was saved before the Service existed. The tests of the peers still pass with it."""
+    connections = site.open_through("oak")
+    outdated = ruleset(site, "elm").replace(f"{VIPS[0]} timeout", "198.18.9.9 timeout")
+    assert "198.18.9.9" in outdated
+    for _ in range(2):  # one periodic renewal must not pass for a reaction
+        site.net.run("elm", "nft", "-f", "-", stdin="flush ruleset\n" + outdated)
+        until(lambda: "198.18.9.9" not in ruleset(site, "elm"), 15, "the current rules", step=0.2)
+    site.steer("elm")
+    assert broken(connections) == 0
+
+
 def test_a_filter_of_source_ips_keeps_it_off(idle):
     """The switch filters IPv4, and the node's own firewall filters IPv6."""
     for i, (where, family, hook, match) in enumerate((("lan", "bridge", "prerouting", "iifname elm ip"),
