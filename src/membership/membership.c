@@ -511,8 +511,11 @@ bool membership_any_is_dead(const struct membership *m, size_t confirmed)
 {
     const struct self_evidence kernels = {.heard = m->states.peers.count - m->states.dead,
                                           .lost = m->states.dead - confirmed};
+    /* The detector knows whether the nodes fell silent together, or one after the other. */
+    const bool died_in_turn = roster_obstacle(m->roster) == NULL &&
+                              !detector_is_isolated(heartbeat_session_state(m->heartbeat));
 
-    return kernels.lost > 0 && !self_evidence_isolates(kernels);
+    return kernels.lost > 0 && (died_in_turn || !self_evidence_isolates(kernels));
 }
 
 bool membership_peer_state(const struct membership *m, const char *node, enum peer_state *ret)
