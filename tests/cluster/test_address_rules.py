@@ -274,12 +274,21 @@ def test_a_node_lives_without_its_speaker(site, signum):
     until(lambda: "steellb" not in site.net.run(OWNER, "nft", "list", "tables"), 5, "the end of the table")
 
 
-def test_nothing_is_diverted_while_most_nodes_seem_dead(site):
+def test_nothing_is_diverted_if_most_nodes_fall_silent_together(site):
+    site.start()
+    site.net.run("plane", "ip", "-batch", "-", stdin=f"link set {OWNER} down\nlink set fir down\n")
+    until(lambda: sum(m["alive"] for m in site.status("elm")["members"]) == 1, PATIENCE, "the loss of both", step=0.2)
+    assert site.diverted() == 0
+
+
+def test_nodes_that_die_in_turn_are_avoided(site):
     site.start()
     site.kill_owner()
-    assert site.diverted() > 0
+    assert set(site.pods(WEB)) == set(OTHERS)
     site.set_links("fir", "down")
-    until(lambda: site.diverted() == 0, PATIENCE, "the end of the diversion")
+    until(lambda: set(site.pods(WEB, 20, timeout=0.1)) == {"elm"}, PATIENCE, "answers from the last node")
+    site.speakers.programs["elm"].until_log("NodeLeave")
+    assert set(site.pods(WEB)) == {"elm"}
 
 
 def test_a_node_that_reboots_is_avoided(site):
