@@ -238,6 +238,7 @@ static void explain_rules(struct plan_steps *h, const struct view *v, struct str
 
 static void explain_forwarding(struct plan_steps *h, const struct view *v, struct string_list nodes)
 {
+    const char *blocker;
     bool is_active = false;
 
     for (size_t i = 0; i < nodes.count; i++) {
@@ -252,7 +253,16 @@ static void explain_forwarding(struct plan_steps *h, const struct view *v, struc
         }
         is_active = true;
     }
-    if (is_active)
+    if (!is_active)
+        return;
+    /* The rules of a previous speaker answer test packets for some minutes. */
+    blocker = decide_features(&v->plan->world).blockers[FEATURE_FORWARDING];
+    if (blocker != NULL)
+        plan_step_add(
+            h, "forwarding", MARK_OK,
+            "connection forwarding is not active on %s: `kubectl steellb status --node %s` has details",
+            blocker, blocker);
+    else
         plan_step_add(h, "forwarding", MARK_OK,
                       "open TCP connections survive when traffic moves to another node");
 }

@@ -7,7 +7,7 @@ import pytest
 
 from lab import netns
 from lab.cluster import ControlPlane
-from lab.folder import ask
+from lab.folder import ask, binary
 from lab.forwarding import Wires
 from lab.netns import until
 from lab.objects import l2_advertisement, node_at, pool, service
@@ -85,3 +85,7 @@ def test_yield_and_timeout_follow_forwarding(net):
         until(lambda: timeout_ms("elm") > 2900 and timeout_ms("fir") > 3900, PATIENCE, "the long timeouts")
         for case in cases:
             case.check(wires, speakers, is_early=False)
+        name = next(case.name for case in cases if case.counts and case.first != "fir")
+        explain = (binary(), "explain", name, "--kubeconfig", plane.kubeconfig("admin"))
+        until(lambda: "forwarding is not active on fir" in " ".join(net.run("plane", *explain, check=False).split()), PATIENCE,
+              "explain names the node", step=0.5)
