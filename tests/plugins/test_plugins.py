@@ -51,6 +51,9 @@ def test_policy_local(served, protocol):
 
 def test_rolling_update(served):
     """The only Pod moves to another node, and with the policy Local its addresses follow."""
+    if not served.lab.proxy_mode:  # without connection forwarding, the default keeps open connections and can lose new ones
+        for s in services(pods="single", policy="Local"):
+            served.lab.kubectl("annotate", "service", s.name, "steellb.io/yield=early")
     [old] = served.pods("single").values()
     new = next(node for node in NODES if node != old)
     with Traffic(served, services(pods="single")) as traffic:
