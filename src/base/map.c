@@ -2,10 +2,13 @@
 #include "base/map.h"
 
 #include "base/mem.h"
+#include "base/siphash.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
 
 #define MAP_EMPTY UINT32_MAX
 #define MAP_MIN_INDEX 8u
@@ -17,16 +20,25 @@ void map_done(struct map *m)
     *m = (struct map){0};
 }
 
-/* FNV-1a. Keys come from objects of the cluster, not from the network, so flooding with collisions
- * is not a concern. */
+/* Tenants choose keys such as names and external IPs, so they must not be able to predict
+ * collisions. The secret affects only the index, never the order of iteration. */
+static uint64_t secret[2];
+
+/* This runs before any thread starts. If a sandbox denies the call, randomized addresses are the
+ * next best source. */
+__attribute__((constructor)) static void choose_secret(void)
+{
+    int r = getentropy(secret, sizeof(secret));
+
+    if (r < 0) {
+        secret[0] = siphash(secret, &(uintptr_t){(uintptr_t)&r}, sizeof(uintptr_t));
+        secret[1] = (uintptr_t)secret;
+    }
+}
+
 static uint32_t map_hash(const void *key, size_t len)
 {
-    const uint8_t *p = key;
-    uint32_t h = 2166136261u;
-
-    for (size_t i = 0; i < len; i++)
-        h = (h ^ p[i]) * 16777619u;
-    return h;
+    return (uint32_t)siphash(secret, key, len);
 }
 
 static bool entry_is(const struct map_entry *e, uint32_t hash, const void *key, size_t len)

@@ -2,6 +2,7 @@
 #include "base/map.h"
 
 #include "base/macro.h"
+#include "base/siphash.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -208,6 +209,33 @@ static void test_put_again_goes_to_the_end(void **state)
     assert_int_equal(at, 3);
 }
 
+/* The expected values are from `openssl mac` with c-rounds:1 and d-rounds:3. */
+static void test_siphash(void **state)
+{
+    const uint64_t key[2] = {1, 2};
+    const char *text = "default/a-service-name";
+
+    (void)state;
+    assert_true(siphash(key, text, 0) == UINT64_C(0x6bb1f8f8805663a0));
+    assert_true(siphash(key, text, 7) == UINT64_C(0x41f3731a64f5f8c3));
+    assert_true(siphash(key, text, 8) == UINT64_C(0xa509738e3d8ea713));
+    assert_true(siphash(key, text, 22) == UINT64_C(0x03f2b53e76a28a11));
+}
+
+static void test_hashes_depend_on_a_secret(void **state)
+{
+    const uint64_t unset[2] = {0};
+    CLEANUP(map_done) struct map m = {0};
+    int value;
+
+    (void)state;
+    assert_null(map_put_str(&m, "costarring", &value)); /* these two collide with FNV-1a */
+    assert_null(map_put_str(&m, "liquid", &value));
+    assert_int_not_equal(m.entries[0].hash, m.entries[1].hash);
+    MAP_EACH (&m, e)
+        assert_int_not_equal(e->hash, (uint32_t)siphash(unset, e->key, e->key_len));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -217,6 +245,8 @@ int main(void)
         cmocka_unit_test(test_deleting_while_walking),
         cmocka_unit_test(test_put_again_goes_to_the_end),
         cmocka_unit_test(test_against_model),
+        cmocka_unit_test(test_siphash),
+        cmocka_unit_test(test_hashes_depend_on_a_secret),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
