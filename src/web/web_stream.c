@@ -26,7 +26,8 @@ static struct evhttp_request *take_page(struct web_stream *s, size_t i)
 {
     struct evhttp_request *request = s->pages[i];
 
-    s->pages[i] = s->pages[--s->count];
+    for (s->count--; i < s->count; i++) /* the oldest stays first */
+        s->pages[i] = s->pages[i + 1];
     return request;
 }
 

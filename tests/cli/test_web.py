@@ -153,6 +153,19 @@ def test_bad_requests_end_nothing(page):
 
 # --- the documents ---
 
+def test_the_oldest_pages_give_way(page, manifests, write):
+    streams = [page.open("events") for _ in range(32)]
+    for oldest in streams[:2]:
+        streams.append(page.open("events"))
+        deadline = time.monotonic() + 20
+        with pytest.raises(http.client.IncompleteRead):
+            while time.monotonic() < deadline:
+                oldest.read1()
+    replace(manifests, write("new.yaml", *objects(), service("latest")).read_text())
+    for stream in streams[2:]:
+        assert any(b"default/latest" in line for line in stream)
+
+
 def test_rows_are_those_of_plan_and_explain(page, steellb, manifests):
     rows = {row["key"]: row for row in next_round(page.open("events"))["services"]["put"]}
     assert {key: row["state"] for key, row in rows.items()} == {"default/web": "announced", "default/zz-idle": "broken"}
