@@ -660,6 +660,10 @@ NODISCARD static int prepare(struct adopt_change *c, struct err *err)
         r = adopt_progress_read(&progress, c, err);
     if (r == 0 && elected != NULL)
         c->unreported = adopt_find_unreported(elected, &progress);
+    if (json_object_size(c->unreported) > UNREPORTED_MAX)
+        adopt_say("MetalLB does not report %zu announcements; at most %d can be exempted, so each "
+                  "new speaker must report all of its own (--force continues without them)",
+                  json_object_size(c->unreported), UNREPORTED_MAX);
     if (r == 0 && elected != NULL && c->has_frr)
         r = adopt_pods_read(&pods, c, speaker, err);
     if (r == 0 && pods.count > 0)

@@ -114,6 +114,8 @@ char *workload_bgp_type(const json_t *workload);
 /* Is it a release before 0.16, whose probes request the metrics over plain HTTP? */
 bool workload_is_before_0_16(const json_t *workload, enum adopt_role role);
 
+enum { UNREPORTED_MAX = 1000 }; /* limited by the size of annotations */
+
 /* Returns {key: null} for everything that should have been announced before the first change, but
  * that no speaker reported. A new reference. */
 json_t *workload_unreported(const json_t *workload);

@@ -12,9 +12,8 @@
 #define GRACE "terminationGracePeriodSeconds"
 
 enum {
-    HEALTH_PORT = 17472,   /* default of --health-probe-port, which releases before 0.16 lack */
-    UNREPORTED_MAX = 1000, /* limited by the size of annotations */
-    GRACE_S = 5,           /* least termination grace period, as in our manifests */
+    HEALTH_PORT = 17472, /* default of --health-probe-port, which releases before 0.16 lack */
+    GRACE_S = 5,         /* least termination grace period, as in our manifests */
 };
 
 static const struct {

@@ -88,7 +88,7 @@ int status_ask_within(json_t **ret, const char *path, const char *request, int s
 
     if (r < 0)
         return r;
-    while (n > 0 && answer.len < ANSWER_MAX)
+    while (n > 0 && answer.len <= ANSWER_MAX)
         n = read_some(fd, &answer);
     if (n != 0)
         return err_set(err, n < 0 ? (int)n : -EMSGSIZE, "the answer: %s",

@@ -273,8 +273,9 @@ NODISCARD static int include_file(struct parser *p, const struct source *s, cons
     }
     p->included += file.len;
     if (p->file_depth == DEPTH_MAX)
-        return err_set(err, -ELOOP, "%s:%u: files include each other in a circle", s->name,
-                       s->line);
+        return err_set(err, -ELOOP,
+                       "%s:%u: files include each other in a circle, or more than %d levels deep",
+                       s->name, s->line, DEPTH_MAX - 1);
     return read_file(p, &file, err);
 }
 

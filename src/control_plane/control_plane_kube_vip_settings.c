@@ -177,6 +177,12 @@ static void read_env_from(struct kube_vip *k, const json_t *list, const json_t *
             continue;
         }
         k->is_incomplete = true;
+        if (object != NULL) {
+            change_note(k->ch, "envFrom", CHANGE_LOST,
+                        "only the first %d sources are read; merge the others into them",
+                        SOURCES_MAX);
+            return;
+        }
         change_note(k->ch, "envFrom", CHANGE_LOST,
                     "the %s %s is not in this file; append it as another document", kind,
                     name != NULL ? name : "without a name");

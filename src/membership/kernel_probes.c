@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "membership/kernel_probes.h"
 
+#include "base/log.h"
 #include "base/mem.h"
+#include "base/mono.h"
 #include "base/timer.h"
 
 #include <errno.h>
@@ -29,6 +31,7 @@ struct kernel_probes {
     void *arg;
     TAILQ_HEAD(, kernel_probe) pending;
     size_t count;
+    struct log_limit full_logged;
 };
 
 static void probe_free(struct kernel_probes *k, struct kernel_probe *p)
@@ -75,8 +78,12 @@ void kernel_probes_send(struct kernel_probes *k, const char *node, struct endpoi
     event_priority_set(&p->connected, LOOP_PRIORITY_URGENT); /* like the heartbeat timeout */
     event_add(&p->connected, &timeout);
     TAILQ_INSERT_TAIL(&k->pending, p, entry);
-    if (++k->count > PROBES_MAX)
+    if (++k->count > PROBES_MAX) {
+        if (log_limit_pass(&k->full_logged, mono_now().ns, 60 * NS_PER_SEC))
+            log_info("too many silent nodes to probe at once, ending the oldest probes",
+                     F_U("limit", PROBES_MAX));
         probe_free(k, TAILQ_FIRST(&k->pending));
+    }
 }
 
 struct kernel_probes *kernel_probes_new(struct event_base *base, kernel_answer_fn answered,

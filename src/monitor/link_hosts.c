@@ -56,10 +56,13 @@ static void add_subnet(const struct host_address *a, void *arg)
     struct link_subnets *s = arg;
     struct prefix subnet = prefix_of(a->ip, a->prefix_len);
 
-    if (a->ifindex == s->ifindex && a->ip.family == s->family && !ip_is_link_local(a->ip) &&
-        a->prefix_len < ip_bits(s->family) && s->count < LINK_SUBNETS_MAX &&
-        !link_subnets_has(s, subnet))
+    if (a->ifindex != s->ifindex || a->ip.family != s->family || ip_is_link_local(a->ip) ||
+        a->prefix_len >= ip_bits(s->family) || link_subnets_has(s, subnet))
+        return;
+    if (s->count < LINK_SUBNETS_MAX)
         s->items[s->count++] = subnet;
+    else
+        s->has_more = true;
 }
 
 struct link_subnets link_subnets_of(const struct interfaces *interfaces, uint32_t ifindex,

@@ -43,6 +43,7 @@ struct link_subnets {
     enum ip_family family;
     struct prefix items[LINK_SUBNETS_MAX];
     size_t count;
+    bool has_more; /* than fit into `items` */
 };
 
 struct link_subnets link_subnets_of(const struct interfaces *interfaces, uint32_t ifindex,

@@ -196,11 +196,22 @@ static void accept_complaint(struct subject *s, const struct reachability_messag
     reachability_fsm_on_complaint(&s->fsm, mono_now());
 }
 
+static void read_subnets(const struct reachability *r, struct subject *s, uint32_t ifindex,
+                         enum ip_family family)
+{
+    bool had_more = s->subnets.has_more;
+
+    s->subnets = link_subnets_of(r->options.tools->interfaces, ifindex, family);
+    if (s->subnets.has_more && !had_more)
+        log_warn("too many subnets on one interface: new ones count as reachable until probed",
+                 F_S("ip", ip_format(s->ip).s), F_U("limit", LINK_SUBNETS_MAX));
+}
+
 static void extend_to_new_subnets(struct reachability *r, struct subject *s)
 {
     const struct link_subnets before = s->subnets;
 
-    s->subnets = link_subnets_of(r->options.tools->interfaces, before.ifindex, before.family);
+    read_subnets(r, s, before.ifindex, before.family);
     for (size_t i = 0; i < s->subnets.count; i++) {
         const struct unreachable where = {.prefix = s->subnets.items[i]};
         struct subject *heir =
@@ -380,7 +391,7 @@ static void begin_round(struct reachability *r, struct subject *s, struct mono n
         return;
     }
     if (!is_link_down || s->subnets.ifindex != hosts.ifindex)
-        s->subnets = link_subnets_of(r->options.tools->interfaces, hosts.ifindex, s->ip.family);
+        read_subnets(r, s, hosts.ifindex, s->ip.family);
     if (s->fsm.is_filter)
         begin_filter_round(r, s, &hosts, now);
     else

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "probe/probe.h"
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/random.h"
 #include "base/timer.h"
@@ -40,6 +41,7 @@ struct run {
 
 struct prober {
     struct event_base *base;
+    struct log_limit full_logged;
     struct timer timer;
     struct listener *listeners;
     struct run *runs;
@@ -254,8 +256,12 @@ int prober_ask(struct prober *p, const struct probe_path *path, const struct pro
     struct run *run;
     int r;
 
-    if (p->run_count == RUNS_MAX)
+    if (p->run_count == RUNS_MAX) {
+        if (log_limit_pass(&p->full_logged, now.ns, 60 * NS_PER_SEC))
+            log_info("too many probes at once, skipping some", F_S("ip", ip_format(q->ip).s),
+                     F_U("limit", RUNS_MAX));
         return -EAGAIN;
+    }
     r = listener_for(p, path, &at);
     if (r >= 0 && q->port != 0)
         r = probe_socket_tap(at->sock);

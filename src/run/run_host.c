@@ -30,6 +30,7 @@ struct run_host {
     struct host_kernel kernel;
     struct host_kernel next; /* belongs to the thread while `is_reading` */
     bool is_reading, reads_again, tries_rules;
+    size_t omitted;                 /* as in struct checking, at the last check */
     struct forwarding_watch *watch; /* NULL without --forward=all */
     struct event poll;
     struct timer changed;
@@ -116,6 +117,7 @@ struct checking {
     unsigned *effects; /* of that Service */
     struct ip unserved[MEMBER_CUT_OFF_MAX];
     size_t unserved_count;
+    size_t omitted; /* IPs that did not fit into `unserved` */
 };
 
 static void on_fault(void *arg, enum host_effect effect, const char *text)
@@ -159,8 +161,12 @@ static void check_service(struct checking *c, size_t i, size_t node)
     if ((decide_is_local(s) && run_endpoints_set_host(run->endpoints, c->service, worst)) ||
         worst < HOST_LAST_RESORT)
         return;
-    for (size_t k = 0; k < s->addr_count && c->unserved_count < MEMBER_CUT_OFF_MAX; k++)
-        c->unserved[c->unserved_count++] = s->addrs[k];
+    for (size_t k = 0; k < s->addr_count; k++) {
+        if (c->unserved_count < MEMBER_CUT_OFF_MAX)
+            c->unserved[c->unserved_count++] = s->addrs[k];
+        else
+            c->omitted++;
+    }
 }
 
 bool run_host_check(struct run_host *h)
@@ -178,6 +184,11 @@ bool run_host_check(struct run_host *h)
         check_service(&c, i, (size_t)node);
     host_view_done(&c.view);
     announcer_set_unserved(run->announcer, c.unserved, c.unserved_count);
+    if (c.omitted > h->omitted)
+        log_warn("too many IPs that this host cannot serve: it can still be elected for some",
+                 F_U("count", c.unserved_count + c.omitted), F_U("limit", MEMBER_CUT_OFF_MAX),
+                 F_S("remedy", "fix the faults of this host, or stop SteelLB on it"));
+    h->omitted = c.omitted;
 
     MAP_EACH (&h->faults.texts, e) {
         if (map_find_str(&c.found.texts, e->value) == NULL)

@@ -7,6 +7,7 @@
 #include "speaker/speaker_int.h"
 
 #include "base/build.h"
+#include "base/log.h"
 #include "model/service_parts.h"
 #include "model/speaker_report.h"
 #include "monitor/monitor.h"
@@ -111,15 +112,21 @@ static int by_severity(const void *x, const void *y)
 static void annotate_silent(const struct speaker *sp, const struct collected *c)
 {
     CLEANUP(text_done) struct text t = {0};
+    size_t failing = 0;
 
-    for (size_t i = 0; i < c->count && i < SILENT_MAX; i++) {
+    if (!sp->findings.had_silent)
+        return;
+    for (size_t i = 0; i < c->count; i++) {
         const struct finding *f = &c->findings[i];
 
-        if (cause_outcome(f->cause) == OUTCOME_FAILS && f->cause != CAUSE_HELD)
+        if (cause_outcome(f->cause) == OUTCOME_FAILS && f->cause != CAUSE_HELD &&
+            ++failing <= SILENT_MAX)
             text_printf(&t, "%s%s %s", t.len > 0 ? "\n" : "", f->service, ip_format(f->ip).s);
     }
-    if (sp->findings.had_silent)
-        config_state_annotate(sp->config_state, ANNOTATION_SILENT, text_str(&t));
+    if (failing > SILENT_MAX)
+        log_info("too many failing IPs for the annotation that earlier releases read",
+                 F_U("count", failing), F_U("limit", SILENT_MAX));
+    config_state_annotate(sp->config_state, ANNOTATION_SILENT, text_str(&t));
 }
 
 static bool has_pool_in(const struct snapshot *cfg, struct prefix network)
