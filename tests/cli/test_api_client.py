@@ -110,6 +110,14 @@ def test_acts_as_another_user(steellb, kubeconfig):
                                         ("impersonate-group", "dev"), ("impersonate-group", "ops"), ("impersonate-user", "jane"))}
 
 
+@pytest.mark.parametrize("groups, extras, said", [(32, 32, ""), (33, 32, "as-groups"), (32, 33, "as-user-extra")])
+def test_limits_of_impersonation(steellb, kubeconfig, groups, extras, said):
+    user = {"as": "jane", "as-groups": [f"g{i}" for i in range(groups)], "as-user-extra": {"scopes": [f"s{i}" for i in range(extras)]}}
+    with Server() as server:
+        result = steellb("check", "--cluster", "--kubeconfig", kubeconfig(f"http://127.0.0.1:{server.server_port}", user))
+        assert f"{said}: more than 32" in result.err if said else [len(headers) for headers in server.impersonated] == [65]
+
+
 def test_plugin_that_asks_a_person(binary, kubeconfig, tmp_path):
     """An exec plugin can read from the terminal, as with kubectl."""
     key, cert = tmp_path / "key.pem", tmp_path / "cert.pem"

@@ -470,3 +470,39 @@ def test_work_is_linear(read, make):
     before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime
     assert read(make(), "192.0.2.10", "--force").status == 0
     assert resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime - before < 10
+
+
+# --- the limits in docs/limits.md ---
+
+
+def with_sources(count):
+    return [pod(ARP, envFrom=[{"configMapRef": {"name": "c"}}] * count), {"kind": "ConfigMap", "metadata": {"name": "c"}, "data": {}}]
+
+
+def embedded(levels):
+    return {"content": yaml.safe_dump(embedded(levels - 1))} if levels else pod(ARP)
+
+
+@pytest.mark.parametrize("limit, make, said", [
+    (64, lambda n: instance("word " * n), "more than 64 words"),
+    (15, lambda n: instance() + "a {\n" * n + "}\n" * n, "nested too deep"),
+    (4096, lambda n: instance() + "include *.none\n" * n, "more than 4096 files"),
+    (256, lambda n: "$A=192.0.2.10" + "dev eth0".rjust(n - 10) + "\n" + instance(address="$A"), "has no virtual_ipaddress"),
+    (32, lambda n: "$A1=192.0.2.10\n" + "".join(f"$A{i + 1}=$A{i}\n" for i in range(1, n)) + instance(address=f"$A{n}"),
+     "has no virtual_ipaddress"),
+    (16, lambda n: [pod(ARP)] * n, "more than 16 Pods"),
+    (16, with_sources, "only the first 16 sources"),
+    (4096, lambda n: pod({**BGP, "bgp_peers": BGP["bgp_peers"].ljust(n, ",")}), "no router that can be read"),
+    (3, embedded, "has no container of kube-vip"),
+])
+def test_limits(read, limit, make, said):
+    at, beyond = read(make(limit)), read(make(limit + 1))
+    assert at.status in (0, LOST) and said not in at.out + at.err
+    assert beyond.status != 0 and said in beyond.out + beyond.err
+
+
+def test_depth_of_includes(read, tmp_path):
+    for i in range(1, 17):
+        (tmp_path / f"level{i}").write_text(f"include level{i - 1}\n" if i > 1 else instance())
+    assert read("include level15\n").status == 0
+    assert "more than 15 levels deep" in read("include level16\n").err

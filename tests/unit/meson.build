@@ -209,6 +209,7 @@ foreach name, deps : {
   'gossip/gossip_seek': [gossip_sim],
   'gossip/gossip_session': [gossip],
   'gossip/gossip_wire': [gossip],
+  'membership/kernel_probes': [fake_clock, membership],
   'membership/member_wire': [membership],
   'membership/membership': [membership],
   'membership/membership_options': [membership],

@@ -234,6 +234,28 @@ static void test_unreported(void **state)
     json_decref(w);
 }
 
+static void test_limit_of_unreported(void **state)
+{
+    (void)state;
+    for (size_t count = 1000; count <= 1001; count++) {
+        const struct workload_wish wish = {.image = IMAGE, .unreported = json_object()};
+        json_t *w = parse(daemon_set), *found;
+
+        for (size_t i = 0; i < count; i++) {
+            CLEANUP(xfreep) char *key = xasprintf("layer 2, default/web-%zu", i);
+
+            json_object_set_new(wish.unreported, key, json_null());
+        }
+        merge_take(w, workload_adopt(w, ADOPT_SPEAKER, &wish));
+        assert_true(workload_is_adopted(w));
+        found = workload_unreported(w);
+        assert_int_equal(json_object_size(found), count == 1000 ? count : 0);
+        json_decref(found);
+        json_decref(wish.unreported);
+        json_decref(w);
+    }
+}
+
 static const char *last_arg(const json_t *workload, size_t from_end)
 {
     const json_t *args = json_object_get(workload_container(workload, ADOPT_CONTROLLER), "args");
@@ -488,6 +510,7 @@ int main(void)
         cmocka_unit_test(test_keeps_the_first_state),
         cmocka_unit_test(test_annotation_of_an_older_release),
         cmocka_unit_test(test_unreported),
+        cmocka_unit_test(test_limit_of_unreported),
         cmocka_unit_test(test_names_of_the_webhooks),
         cmocka_unit_test(test_name_of_the_pod),
         cmocka_unit_test(test_damaged_annotation),

@@ -571,6 +571,31 @@ static const char *kept_lines(void)
     return lines != NULL ? lines : "";
 }
 
+static void a_full_list_omits_only_the_last_service(void **state)
+{
+    struct world *w = *state;
+    CLEANUP(text_done) struct text lines = {0};
+
+    world_pool_with(w, "home", "\"198.18.0.0/16\"", KEEP);
+    world_settle(w);
+    for (int i = 0; i < 10000; i++) /* 100 bytes each, but one less in the first line */
+        text_printf(&lines, "default/s%0*d 198.18.%d.%d" DELETED "\\n", i > 0 ? 54 : 53, i,
+                    100 + i / 100, 100 + i % 100);
+    edit_kept(w, text_str(&lines));
+    world_settle(w);
+    for (const char *name = "zz"; *name != '\0'; name++) {
+        CLEANUP(xfreep) char *line = xasprintf("default/%s ", name);
+
+        put(w, name, "{}", "{}");
+        world_pass(w, 6000);
+        store_kept(w);
+        assert_non_null(strstr(kept_lines(), line));
+    }
+    assert_null(strstr(kept_lines(), "default/zz "));
+    check_ips("zz", "198.18.0.0");
+    check_ips("z", "198.18.0.1");
+}
+
 static void a_removed_line_frees_the_address(void **state)
 {
     struct world *w = *state;
@@ -835,6 +860,7 @@ int main(void)
         TEST(a_new_controller_waits_for_the_prefix),
         TEST(a_host_part_is_taken_from_the_pool_that_reserves_it),
         TEST(a_host_part_is_taken_from_the_pool_of_another_request),
+        TEST(a_full_list_omits_only_the_last_service),
         TEST(a_removed_line_frees_the_address),
         TEST(the_line_of_an_existing_service_is_written_again),
         TEST(the_first_line_of_a_service_counts),

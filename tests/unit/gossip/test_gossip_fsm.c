@@ -468,10 +468,11 @@ static void helps_others(void **state)
     hear(f, 1, &w);
     run(f, 600 * MS);
     assert_int_equal(f->sent[GOSSIP_NACK], 1);
-    for (int i = 0; i < 300; i++)
+    for (int i = 0; i < 256; i++) /* the limit for relayed pings */
         hear(f, 1, &w);
-    assert_true(gossip_dropped(f->g, GOSSIP_DROP_FULL) >
-                0); /* the number of relayed pings is limited */
+    assert_int_equal(gossip_dropped(f->g, GOSSIP_DROP_FULL), 0);
+    hear(f, 1, &w);
+    assert_int_equal(gossip_dropped(f->g, GOSSIP_DROP_FULL), 1);
     tear_down(f);
 }
 

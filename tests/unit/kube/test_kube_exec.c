@@ -219,6 +219,8 @@ static const struct {
     {"kill -9 $$", "exec plugin sh: killed by signal 9"},
     {"echo hello", "exec plugin sh: not JSON"},
     {"yes | head -c 3000000", "exec plugin sh: output too long"},
+    {"yes | head -c 1048576", "exec plugin sh: not JSON"},
+    {"yes | head -c 1048577", "exec plugin sh: output too long"},
 };
 
 static void test_failures(void **state)

@@ -8,8 +8,10 @@
 #include "../net/fake_packet.h"
 #include "../probe/fake_hosts.h"
 #include "base/text.h"
+#include "monitor/link_hosts.h"
 #include "net/loop.h"
 
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -273,6 +275,46 @@ static void forged_stations_are_bounded(void **state)
     assert_string_equal(told(f), "");
 }
 
+static void on_unexpected_end(void *arg, const struct probe_fsm *f)
+{
+    (void)arg;
+    fail_msg("the probe of %s has ended", ip_format(f->question.ip).s);
+}
+
+static void concurrent_probes_are_bounded(void **state)
+{
+    struct fixture *f = *state;
+    const struct probe_question q = {.ip = ip(V4), .via = ip(V4)};
+    struct probe_path path;
+
+    prober_set_gap(f->tools.prober, NS_PER_SEC);
+    assert_true(probe_path_find(&path, f->interfaces, f->routes, q.ip));
+    for (int i = 1; i <= 257; i++)
+        assert_int_equal(prober_ask(f->tools.prober, &path, &q, on_unexpected_end, f),
+                         i <= 256 ? 0 : -EAGAIN);
+    prober_cancel(f->tools.prober, f);
+    pass(f, 2000);
+    assert_int_equal(prober_ask(f->tools.prober, &path, &q, on_unexpected_end, f), 0);
+}
+
+static void subnets_of_a_link_are_bounded(void **state)
+{
+    const struct fixture *f = *state;
+    CLEANUP(text_done) struct text addresses = {0};
+
+    for (unsigned count = 1; count <= 9; count++) {
+        struct link_subnets found;
+
+        text_printf(&addresses, "%s198.18.%u.1/24 198.18.%u.2/24", count > 1 ? " " : "", count,
+                    count);
+        fake_interface_put("eth1", 3, text_str(&addresses));
+        found = link_subnets_of(f->interfaces, 3, IP_V4);
+        assert_int_equal(found.count, count <= 8 ? count : 8);
+        assert_int_equal(found.has_more, count > 8);
+        fake_interface_del("eth1");
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -285,6 +327,8 @@ int main(void)
         TEST(a_router_is_tested_on_its_own_interface),
         TEST(the_holder_goes_meanwhile),
         TEST(forged_stations_are_bounded),
+        TEST(concurrent_probes_are_bounded),
+        TEST(subnets_of_a_link_are_bounded),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The report in the speaker's ConfigurationState: why a BGP session is down. */
+/* The report in the speaker's ConfigurationState: why a BGP session is down. Also the limit for
+ * Events about BGP. */
 #include "../kube/fake_writes.h"
 #include "../net/fake_tcp.h"
 #include "base/mem.h"
@@ -124,11 +125,42 @@ static void test_alternating_errors(void **state)
     speaker_live(rests_while_errors_alternate, "");
 }
 
+/* With 1,000 nodes, each may send 100 of the 100,000 Events of an hour. */
+static void limits_events(void)
+{
+    for (int i = 1; i < 1000; i++) {
+        CLEANUP(xfreep) char *name = xasprintf("other%d", i);
+
+        put_node(name, NULL, NULL, "{}");
+    }
+    put_router();
+    put_pool("many", "198.51.100.0/24");
+    put_advertisement("bgpadvertisements", "all", "{\"aggregationLength\":24}");
+    speaker_pass(5000);
+    for (unsigned i = 1; i <= 101; i++) {
+        CLEANUP(xfreep) char *name = xasprintf("web%u", i);
+        CLEANUP(xfreep) char *address = xasprintf("198.51.100.%u", i);
+
+        put_slice(name, name, "iris1", true);
+        put_service(name, address, NULL);
+        speaker_pass(500);
+    }
+    speaker_pass(5000);
+    assert_int_equal(events_with("nodeAssigned"), 100);
+}
+
+static void test_budget_of_events(void **state)
+{
+    (void)state;
+    speaker_live(limits_events, "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_new_error, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_alternating_errors, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_budget_of_events, set_up, tear_down),
     };
 
     speaker_serve(serve);
