@@ -102,7 +102,7 @@ class Churn:
         self.admin.create(node_at(name, MANAGEMENT[host]))
         self.plane.create_pod(pod(f"speaker-{host}", name), MANAGEMENT[host])
         excluded = documents(common.ROOT / "deploy/layer2/excluded-interfaces.yaml")[0]["data"]
-        return self.speakers.start(host, *FLAGS, "--forward-connections", "--avoid-dead-nodes", files=excluded,
+        return self.speakers.start(host, *FLAGS, "--forward-connections", "--avoid-dead-nodes", "--control-socket=", files=excluded,
                                    env={"METALLB_ML_SECRET_KEY_PATH": self.net.folder, "METALLB_NODE_NAME": name})
 
     def remove(self, kind: str, meta: Object) -> None:

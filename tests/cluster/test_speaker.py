@@ -341,7 +341,7 @@ def test_leaves_at_sigterm(plane, speakers):
 def test_waits_for_the_end_of_the_last_speaker(plane, speakers):
     """With the termination grace period of MetalLB's chart, 0, Kubernetes starts the new Pod while the old one still ends."""
     def start_second():
-        second = speakers.start("oak")
+        second = speakers.start("oak", socket)
         until(lambda: "waiting until the other process exits" in second.log(), PATIENCE, "log line")
         return second
 
@@ -350,7 +350,8 @@ def test_waits_for_the_end_of_the_last_speaker(plane, speakers):
         plane.clients.remove(speaker)
     configure(plane)
     assign(plane)
-    old = speakers.start("oak")
+    socket = f"--control-socket={plane.folder}/oak.sock"  # speakers of other tests can hold the default path
+    old = speakers.start("oak", socket)
     speakers.until_owned(VIP, "oak")
     stop(start_second())
     new = start_second()
