@@ -65,7 +65,9 @@ def test_a_move_resets_connections_without_the_flag(idle):
     idle.steer("elm")
     assert broken(connections) == len(connections)
     until(lambda: steellb("status", "--control-socket", idle.socket_path("elm")).returncode == 0, PATIENCE, "the speaker")
-    assert "forwarding" not in str(ask(idle.socket_path("elm"))).lower()
+    assert "connectionForwarding" not in ask(idle.socket_path("elm"))
+    until(lambda: any(f["name"] == "connection-forwarding" and not f["active"] for f in ask(idle.socket_path("elm"))["features"]),
+          PATIENCE, "the feature is inactive")
     assert "steellb" not in ruleset(idle, "elm")
 
 
