@@ -142,14 +142,19 @@ def explain(net, plane, name):
 
 
 def test_sessions_that_are_down(cluster):
-    """The speakers report the routes all the same. Uses the Service that the preceding tests created."""
+    """The speakers report the routes all the same."""
     net, plane, _ = cluster
+    if plane.admin.find("Service", "bgp", "default") is None:
+        advertise(plane, "bgp")
+        publish(plane, "bgp", ADDRESSES["bgp"][0])
+    until(lambda: explain(net, plane, "bgp").endswith(", and answers"), PATIENCE, "it works", step=0.2)
     down = "the BGP session with peer router is not established on elm, fir, oak ("
     plane.admin.patch("BGPPeer", "router", {"spec": {"peerASN": ROUTER_AS + 7}}, NAMESPACE)
     try:
         until(lambda: explain(net, plane, "bgp").startswith("default/bgp is not announced: " + down), PATIENCE, "explain names the session")
         until(lambda: down in status(net, plane), PATIENCE, "status names it, once all nodes have the same error")
     finally:
+        print(explain(net, plane, "bgp"))
         plane.admin.patch("BGPPeer", "router", {"spec": {"peerASN": ROUTER_AS}}, NAMESPACE)
     until(lambda: explain(net, plane, "bgp").endswith(", and answers"), PATIENCE, "it is back")
 
