@@ -4,6 +4,7 @@
 #include "base/mono.h"
 #include "cli/input.h"
 #include "cli/pod_exec.h"
+#include "plan/plan_reports.h"
 
 #include <errno.h>
 
@@ -30,6 +31,24 @@ static int ask(const struct drain_count_options *o, char **argv, struct err *err
                    o->node);
 }
 
+/* The chart enables forwarding with a variable, also where it cannot work. A speaker on which it is
+ * not active may have no count, so only --wait asks it. */
+static bool reports_forwarding(const struct drain_count_options *o, const struct object *pod,
+                               struct arena *a)
+{
+    CLEANUP(err_done) struct err err = {0};
+    CLEANUP(input_done) struct input in = {0};
+    const struct speaker_report *r;
+    struct node_reports all;
+
+    if (input_read_kind(&in, o->access, OBJ_CONFIGURATION_STATE, pod->meta.namespace, &err) < 0)
+        return o->wait_ns > 0;
+    all = node_reports_read(in.manifest.store, a);
+    r = node_reports_of(&all, o->node);
+    return r != NULL && r->forwarding_obstacle != NULL &&
+           (str_empty(r->forwarding_obstacle) || o->wait_ns > 0);
+}
+
 int drain_count(const struct drain_count_options *o, struct err *err)
 {
     static const char *const words[] = {"status", "--output=json"};
@@ -42,10 +61,11 @@ int drain_count(const struct drain_count_options *o, struct err *err)
     if (input_read_kind(&in, o->access, OBJ_POD, "", err) < 0)
         return -ENOTSUP;
     pod = pod_exec_find(in.manifest.store, o->node);
-    if (pod == NULL || !string_list_has(&pod->pod.args, "--forward-connections"))
+    if (pod == NULL || !(string_list_has(&pod->pod.args, "--forward-connections") ||
+                         reports_forwarding(o, pod, a)))
         return err_set(err, -ENOTSUP,
-                       "found no speaker Pod with --forward-connections there; set the chart "
-                       "value speaker.netAdmin, and check that you may list Pods");
+                       "found no speaker Pod with connection forwarding there; check the chart "
+                       "value speaker.netAdmin, and that you may list Pods");
     argv = pod_exec_argv(pod, o->access, words, ARRAY_SIZE(words), a);
     for (int before = -1;;) {
         const int count = ask(o, argv, err);
