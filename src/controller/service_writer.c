@@ -185,17 +185,12 @@ static void waiting_del(struct service_writer *w, struct unwritten *u)
 
 /* --- the addresses that the status may have --- */
 
-/* Also compares traces, whose first member is the address. */
-static int compare_ips(const void *a, const void *b)
-{
-    return ip_cmp(*(const struct ip *)a, *(const struct ip *)b);
-}
-
+/* A trace begins with its IP, so ip_cmp_ptr compares traces too. */
 static struct trace *trace_find(const struct unwritten *u, struct ip ip)
 {
     if (u->trace_count == 0)
         return NULL;
-    return bsearch(&ip, u->traces, u->trace_count, sizeof(*u->traces), compare_ips);
+    return bsearch(&ip, u->traces, u->trace_count, sizeof(*u->traces), ip_cmp_ptr);
 }
 
 /* Sorts `ips`, which may have duplicates. */
@@ -205,7 +200,7 @@ static void traces_add(struct unwritten *u, struct ip *ips, size_t count, bool i
 
     if (count == 0)
         return;
-    qsort(ips, count, sizeof(*ips), compare_ips);
+    qsort(ips, count, sizeof(*ips), ip_cmp_ptr);
     u->traces = xreallocarray(u->traces, total + count, sizeof(*u->traces));
     for (size_t i = 0; i < count; i++) {
         struct trace *t = trace_find(u, ips[i]);
@@ -220,7 +215,7 @@ static void traces_add(struct unwritten *u, struct ip *ips, size_t count, bool i
         t->stays = true;
     }
     u->trace_count = total;
-    qsort(u->traces, total, sizeof(*u->traces), compare_ips);
+    qsort(u->traces, total, sizeof(*u->traces), ip_cmp_ptr);
 }
 
 static void trace_document(struct unwritten *u, const json_t *document)

@@ -3,6 +3,7 @@
  * Service. */
 #include "ipam/ipam.h"
 
+#include "base/search.h"
 #include "ipam/ipam_int.h"
 
 #include <stdlib.h>
@@ -130,20 +131,16 @@ static void shared_del(const struct ipam *m, struct ip a, const struct holder *h
         ip_set_del(&h->ports[i]->shared, serial);
 }
 
+static int holder_key_cmp(const void *key, const void *item)
+{
+    return strcmp(key, holder_key(*(struct holder *const *)item));
+}
+
 /* The index that the holder has, or would get, in the sorted list. */
 static size_t holder_place(struct ip_use *s, const struct holder *h)
 {
-    size_t low = 0, high = s->count;
-
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-
-        if (strcmp(holder_key(ip_use_holders(s)[middle]), holder_key(h)) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return lower_bound(holder_key(h), ip_use_holders(s), s->count, sizeof(struct holder *),
+                       holder_key_cmp);
 }
 
 static void ip_use_add(struct ipam *m, struct ip a, struct holder *h)
