@@ -38,7 +38,7 @@ static void forget_services(struct pool_wait *w)
     map_done(&w->services);
 }
 
-/* For the Services that were created before that time. */
+/* Starts the wait for each Service that has IPs and was created before `before_ns`. */
 static void begin(struct pool_wait *w, int64_t before_ns)
 {
     struct object_list all = store_list(w->cluster->store, OBJ_SERVICE);

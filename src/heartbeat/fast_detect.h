@@ -19,7 +19,8 @@ struct fast_detect {
 #define FAST_AUTO_INTERVAL_NS (100 * NS_PER_MS)
 enum { FAST_AUTO_COUNT = 3 };
 #define FAST_AUTO_TIMEOUT_NS ((2 * FAST_AUTO_COUNT + 1) * FAST_AUTO_INTERVAL_NS / 2)
-/* Where a needless failover breaks connections. It outlasts a VM snapshot, and beats gossip. */
+/* The timeout without connection forwarding, where a needless failover breaks connections. It is
+ * longer than a VM snapshot, and shorter than the time that gossip needs. */
 #define FAST_AUTO_CAUTIOUS_NS (3 * NS_PER_SEC)
 #define FAST_DETECT_AUTO                                                                           \
     {                                                                                              \
