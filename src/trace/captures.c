@@ -10,7 +10,7 @@
 
 enum { REQUESTS_MAX = 16 }; /* at a time; further ones get no answer, and count as not tested */
 
-#define ABANDONED_NS (10 * NS_PER_SEC)
+#define ABANDONED_NS (20 * NS_PER_SEC) /* longer than the slowest hop test */
 #define REPEAT_NS NS_PER_SEC /* the summary is kept so long, in case its message is lost */
 
 struct request {

@@ -2,7 +2,7 @@
 /*
  *   step        what is sent                          it ends
  *   starting    START; ARP or NDP for each way        when all have answered, or after 1 s and 5 s
- *   probing     one probe every 10 ms                 after 3 s, once all probes have ended
+ *   probing     one probe every 40 or 100 ms          after 3 s, once all probes have ended
  *   finishing   FINISH                                when all have answered, or after 1 s
  *
  * A node that needs more time to judge its clients answers FINISH with STARTED.
@@ -22,6 +22,9 @@ enum {
 };
 
 #define TICK_NS (10 * NS_PER_MS)
+/* A firewall may limit the rate of SYNs. Probes would then compete with clients for it. */
+#define GAP_NS (40 * NS_PER_MS)
+#define SLOW_GAP_NS (100 * NS_PER_MS)
 #define RESEND_NS (200 * NS_PER_MS)
 #define ANSWER_NS NS_PER_SEC
 #define RESOLVE_NS (5 * NS_PER_SEC)
@@ -211,7 +214,10 @@ static void on_tick(void *arg)
         t->step_began = t->resend_at = now;
         t->deadline = mono_add(now, ANSWER_NS);
     }
-    timer_in(&t->timer, TICK_NS);
+    if (t->step == STEP_PROBING)
+        timer_in(&t->timer, t->options.is_slow ? SLOW_GAP_NS : GAP_NS);
+    else
+        timer_in(&t->timer, TICK_NS);
 }
 
 struct hop_test *hop_test_new(const struct hop_test_options *options)

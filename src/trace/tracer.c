@@ -198,6 +198,8 @@ static void start_background(struct tracer *t, struct traced *s)
     t->options.prepare(t->options.arg, s->subject, s->port, &test);
     if (retest_is_passive(&s->retest))
         test.path = (struct probe_path){0};
+    /* The previous test may have caused its own loss by exceeding a SYN rate limit. */
+    test.is_slow = s->retest.cause == CAUSE_DEGRADED;
     t->background = tracer_query(t, s, &test);
 }
 

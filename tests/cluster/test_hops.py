@@ -69,6 +69,8 @@ CASES = {
     "return-path": Case("broken", ["The replies leave node {owner}"], "router passes ip saddr {ip} drop", True),
     "mtu": Case("broken", ["Check the MTU"], "router passes ip saddr {ip} meta length > 1000 drop", True),
     "hung-application": Case("broken", ["requests get no response from Pod web-{owner}"], "", True, LOCAL),
+    "syn-rate-limit": Case("healthy", [", and answers"],
+                           "{owner} arrives ip daddr {ip} tcp flags syn limit rate over 60/second burst 20 packets drop", True),
 }
 
 
@@ -210,6 +212,20 @@ def test_a_next_hop_that_the_router_never_picks_for_probes(lab):
         lab.net.run("fir", "nft", "flush chain inet t arrives")
         lab.net.run("router", "ip", "route", "del", ip, "via", routed.AT["oak"])
     until_event(lab.plane, "addressAnswers", ip, "healthy-bgp")
+
+
+def test_hop_tests_do_not_keep_a_service_degraded(lab):
+    """The loss ends, but a SYN rate limit remains that the first hop test exceeds."""
+    name = "syn-rate-limit"
+    ip, owner = facts(name)["ip"], facts(name)["owner"]
+    syns = f"add rule inet t arrives ip daddr {ip} tcp flags syn"
+    lab.net.run(owner, "nft", f"{syns} numgen inc mod 2 0 drop")
+    try:
+        until_event(lab.plane, "addressDegraded", ip, name)
+        lab.net.run(owner, "nft", f"flush chain inet t arrives; {syns} limit rate over 12/second burst 5 packets drop")
+        until_event(lab.plane, "addressAnswers", ip, name)
+    finally:
+        lab.net.run(owner, "nft", "flush chain inet t arrives")
 
 
 @pytest.fixture(scope="module")

@@ -24,6 +24,7 @@ static struct scene {
     struct hop_test *test;
     struct probe_tally front;
     bool has_summary;
+    unsigned syns_in_first_second;
 } scene;
 
 static void on_send(void *arg, const char *node, const struct trace_message *m)
@@ -54,7 +55,7 @@ static void on_done(void *arg, const struct path_evidence *e)
 }
 
 /* Returns the duration in ms. */
-static unsigned run(uint16_t open_port, unsigned lost_messages, unsigned extensions)
+static unsigned run(uint16_t open_port, unsigned lost_messages, unsigned extensions, bool is_slow)
 {
     const struct ip vip = ip_v4(0xc00002f0);
     static struct hop_test_options o = {.node = "elm",
@@ -63,6 +64,7 @@ static unsigned run(uint16_t open_port, unsigned lost_messages, unsigned extensi
                                         .evidence = {.nodes[0].name = "oak", .node_count = 1}};
     unsigned ms = 0;
 
+    o.is_slow = is_slow;
     o.base = loop_new();
     o.prober = prober_new(o.base);
     o.evidence.target = (struct capture_target){.ip = vip, .ports = {80}, .port_count = 1};
@@ -76,6 +78,8 @@ static unsigned run(uint16_t open_port, unsigned lost_messages, unsigned extensi
             event_base_loop(o.base, EVLOOP_NONBLOCK);
             (void)fake_hosts_serve(&scene.oak, 1);
         }
+        if (ms < 1000)
+            scene.syns_in_first_second = scene.oak.syns;
     }
     prober_free(o.prober);
     event_base_free(o.base);
@@ -86,23 +90,33 @@ static unsigned run(uint16_t open_port, unsigned lost_messages, unsigned extensi
 static void lost_requests_are_repeated(void **state)
 {
     (void)state;
-    assert_in_range(run(80, 2, 0), 3400, 3600);
+    assert_in_range(run(80, 2, 0, false), 3400, 3600);
     assert_true(scene.has_summary && scene.front.passed == 64 && scene.oak.resets == 64);
 }
 
 static void a_silent_node_gets_each_syn_once(void **state)
 {
     (void)state;
-    assert_in_range(run(0, 1000, 0), 4000, 4200);
+    assert_in_range(run(0, 1000, 0, false), 5000, 5200);
     assert_true(!scene.has_summary && scene.front.failed == 64 && scene.oak.syns == 64);
 }
 
 static void a_node_may_extend_the_test_within_limits(void **state)
 {
     (void)state;
-    assert_in_range(run(80, 0, 15), 6000, 6400);
+    assert_in_range(run(80, 0, 15, false), 6000, 6400);
     assert_true(scene.has_summary);
-    assert_in_range(run(80, 0, 1000), 9000, 9400);
+    assert_in_range(run(80, 0, 1000, false), 9000, 9400);
+}
+
+static void probes_are_paced(void **state)
+{
+    (void)state;
+    run(80, 0, 0, false);
+    assert_in_range(scene.syns_in_first_second, 20, 25);
+    run(80, 0, 0, true);
+    assert_in_range(scene.syns_in_first_second, 8, 10);
+    assert_true(scene.has_summary && scene.front.passed == 64);
 }
 
 int main(void)
@@ -111,6 +125,7 @@ int main(void)
         cmocka_unit_test(lost_requests_are_repeated),
         cmocka_unit_test(a_silent_node_gets_each_syn_once),
         cmocka_unit_test(a_node_may_extend_the_test_within_limits),
+        cmocka_unit_test(probes_are_paced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
