@@ -45,13 +45,6 @@ json_t *finding_json(const struct finding *f)
     return o;
 }
 
-static unsigned number_of(const json_t *o, const char *key, unsigned max)
-{
-    json_int_t n = json_integer_value(json_object_get(o, key));
-
-    return n >= 0 && n <= max ? (unsigned)n : 0;
-}
-
 static bool decode_edge(struct path_edge *ret, const json_t *o, struct arena *a)
 {
     size_t hop = 0;
@@ -62,9 +55,9 @@ static bool decode_edge(struct path_edge *ret, const json_t *o, struct arena *a)
         return false;
     *ret = (struct path_edge){.hop = (enum hop)hop,
                               .node = arena_strdup(a, json_member_text(o, "node")),
-                              .port = (uint16_t)number_of(o, "port", UINT16_MAX),
-                              .tried = number_of(o, "tried", UINT16_MAX)};
-    ret->passed = number_of(o, "passed", ret->tried);
+                              .port = (uint16_t)json_member_number(o, "port", UINT16_MAX),
+                              .tried = json_member_number(o, "tried", UINT16_MAX)};
+    ret->passed = json_member_number(o, "passed", ret->tried);
     return ret->tried > 0 &&
            (hop != HOP_ENDPOINT || ip_parse(&ret->endpoint, json_member_text(o, "endpoint")));
 }
@@ -76,13 +69,13 @@ bool finding_decode(struct finding *ret, const json_t *o, struct arena *a)
 
     *ret = (struct finding){.service = arena_strdup(a, json_member_text(o, "service")),
                             .text = arena_strdup(a, json_member_text(o, "text")),
-                            .port = (uint16_t)number_of(o, "port", UINT16_MAX),
-                            .since_s = number_of(o, "since", UINT32_MAX),
-                            .tried = number_of(o, "tried", UINT16_MAX),
-                            .clients_served = number_of(o, "clientsServed", UINT16_MAX),
-                            .clients_waiting = number_of(o, "clientsWaiting", UINT16_MAX),
+                            .port = (uint16_t)json_member_number(o, "port", UINT16_MAX),
+                            .since_s = json_member_number(o, "since", UINT32_MAX),
+                            .tried = json_member_number(o, "tried", UINT16_MAX),
+                            .clients_served = json_member_number(o, "clientsServed", UINT16_MAX),
+                            .clients_waiting = json_member_number(o, "clientsWaiting", UINT16_MAX),
                             .edges = edges};
-    ret->passed = number_of(o, "passed", ret->tried);
+    ret->passed = json_member_number(o, "passed", ret->tried);
     for (size_t i = 0; i < json_array_size(list); i++)
         ret->edge_count += decode_edge(&edges[ret->edge_count], json_array_get(list, i), a);
     return ip_parse(&ret->ip, json_member_text(o, "address")) &&

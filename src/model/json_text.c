@@ -24,3 +24,10 @@ const char *json_member_text(const json_t *object, const char *key)
 
     return s != NULL ? s : "";
 }
+
+unsigned json_member_number(const json_t *object, const char *key, unsigned max)
+{
+    json_int_t n = json_integer_value(json_object_get(object, key));
+
+    return n >= 0 && n <= max ? (unsigned)n : 0;
+}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* JSON strings of names that may contain any bytes: files, folders, interfaces. */
+/* Builds JSON strings from arbitrary bytes, and reads members that may be missing or invalid. */
 #pragma once
 
 #include <jansson.h>
@@ -7,3 +7,5 @@
 /* A new reference. In text that is not UTF-8, every byte above 0x7f becomes '?'. */
 json_t *json_text(const char *s);
 const char *json_member_text(const json_t *object, const char *key); /* "" if it is no string */
+/* Returns 0 unless the member is an integer from 0 to `max`. */
+unsigned json_member_number(const json_t *object, const char *key, unsigned max);

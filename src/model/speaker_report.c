@@ -135,13 +135,6 @@ static const char *copy_of(const json_t *string, const char *otherwise, struct a
     return json_is_string(string) ? arena_strdup(a, json_string_value(string)) : otherwise;
 }
 
-static int64_t number_of(const json_t *o, const char *key, int64_t max)
-{
-    json_int_t n = json_integer_value(json_object_get(o, key));
-
-    return n >= 0 && n <= max ? n : 0;
-}
-
 static struct string_list strings_of(const json_t *o, const char *key, struct arena *a)
 {
     const json_t *array = json_object_get(o, key), *item;
@@ -176,7 +169,7 @@ static void decode_unreachable(struct speaker_report *r, const json_t *list, str
         const json_t *item = json_array_get(list, i);
         struct unreachable *u = &all[r->unreachable_count];
 
-        u->port = (uint16_t)number_of(item, "port", UINT16_MAX);
+        u->port = (uint16_t)json_member_number(item, "port", UINT16_MAX);
         r->unreachable_count +=
             prefix_parse(&u->prefix, copy_of(json_object_get(item, "network"), "", a));
     }
@@ -213,7 +206,7 @@ bool speaker_report_decode(struct speaker_report *ret, const char *text, struct 
     *ret = (struct speaker_report){
         .pod_uid = copy_of(json_object_get(o, "pod"), "", a),
         .version = copy_of(json_object_get(o, "version"), "", a),
-        .probe_interval_ms = number_of(o, "probeIntervalMs", UINT32_MAX),
+        .probe_interval_ms = json_member_number(o, "probeIntervalMs", UINT32_MAX),
         .hears_other_key = json_is_true(json_object_get(o, "otherKey")),
         .left = strings_of(o, "left", a),
         .is_kept_out = json_is_true(json_object_get(o, "keptOut")),

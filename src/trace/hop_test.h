@@ -20,7 +20,7 @@ struct hop_test_options {
     struct probe_path path;        /* towards the IP; zeroed: send no probes */
     struct ip next_hops[PATH_NODES_MAX]; /* the IPs of the nodes on that link, or IP_NONE */
     struct ip control; /* the IP of any other node there, to test evidence.gateways */
-    bool is_slow; /* send 10 probes per second instead of 25 */
+    bool is_slow;      /* send 10 probes per second instead of 25 */
     trace_send_fn send;
     void (*done)(void *arg, const struct path_evidence *e); /* may free the test */
     void *arg;
