@@ -119,17 +119,17 @@ prometheus:
       enabled: true
       labels:
         severity: critical
-    # [steellb] Some connections to an IP succeed and others fail.
+    # [steellb] Alert when some connections to an IP succeed and others fail.
     serviceDegraded:
       enabled: true
       labels:
         severity: warning
-    # [steellb] A Service has ready endpoints, but no node announces it.
+    # [steellb] Alert when a Service has ready endpoints, but no node announces it.
     serviceNotAnnounced:
       enabled: true
       labels:
         severity: critical
-    # [steellb] The other speakers cannot reach the speaker of a node.
+    # [steellb] Alert when the other speakers cannot reach the speaker of a node.
     speakerLost:
       enabled: true
       labels:
@@ -227,14 +227,15 @@ speaker:
   # [steellb] How often each LoadBalancer IP is probed from another node. The default is 30s. "0" turns the probes off. It also turns off
   # failover from nodes that fail their probes, and the check for IP conflicts, including steellb.io/in-use: hold.
   probeInterval: ""
-  # [steellb] With externalTrafficPolicy: Local, a node waits for kube-proxy's rules before it announces a Service. This is the longest
-  # wait when no other node can announce the Service. The default is 2s, and "0" turns the wait off.
+  # [steellb] With externalTrafficPolicy: Local, a node waits for kube-proxy's rules before it announces a Service. This is the timeout
+  # of that wait, which can grow to 10s while another node serves the Service. The default is 2s. "0" turns the wait off, and also the
+  # wait for kube-proxy to start after a reboot.
   waitForProxy: ""
   # [steellb] Relay ICMP "packet too big" errors to the other nodes that announce the IP over BGP. Enable this if downloads hang because
   # an ECMP router sends these errors to the wrong node.
   sharePathMTU: false
   memberlist:
-    enabled: true # Gossip detects dead nodes. Without it, every node with a speaker Pod counts as alive.
+    enabled: true # Gossip detects dead nodes. Without it, every node counts as alive, even one without a speaker.
     mlBindPort: 7946
     mlBindAddrOverride: ""
     mlSecretKeyPath: /etc/ml_secret_key
@@ -244,7 +245,7 @@ speaker:
     enabled: true # Do not announce on container bridges and Pod interfaces.
   ignoreExcludeLB: false # If true, nodes labeled node.kubernetes.io/exclude-from-external-load-balancers still announce.
   gratuitousARPInterval: null # Repeat gratuitous ARP at this interval, in seconds. By default, it is sent only after changes.
-  gratuitousARPRate: null # Maximum frames per second on each interface, for Dynamic ARP Inspection. Unlimited by default.
+  gratuitousARPRate: null # [steellb] Maximum frames per second on each interface, for Dynamic ARP Inspection. Unlimited by default.
   image:
     repository: null
     tag: null

@@ -174,7 +174,7 @@ exports:
       waitForProxy: ""
       sharePathMTU: false
       memberlist:
-        enabled: true # Gossip detects dead nodes. Without it, every node with a speaker Pod counts as alive.
+        enabled: true # Gossip detects dead nodes. Without it, every node counts as alive, even one without a speaker.
         mlBindPort: 7946
         mlBindAddrOverride: ""
         mlSecretKeyPath: /etc/ml_secret_key
@@ -182,7 +182,7 @@ exports:
         enabled: true # Do not announce on container bridges and Pod interfaces.
       ignoreExcludeLB: false # If true, nodes labeled node.kubernetes.io/exclude-from-external-load-balancers still announce.
       gratuitousARPInterval: null # Repeat gratuitous ARP at this interval, in seconds. By default, it is sent only after changes.
-      gratuitousARPRate: null # Maximum frames per second on each interface, for Dynamic ARP Inspection. Unlimited by default.
+      gratuitousARPRate: null # [steellb] Maximum frames per second on each interface, for Dynamic ARP Inspection. Unlimited by default.
       image:
         repository: null
         tag: null
