@@ -353,7 +353,8 @@ def test_the_address_of_the_api_servers_moves_with_the_sessions(server):
 @pytest.mark.parametrize("source, row, objects", [("kube-vip", "kube-vip", [kube_vip(), RANGE, WEB]),
                                                   ("cilium", "Cilium", [CILIUM, LAN, cilium_bgp(SERVICES)])])
 def test_the_rights_in_the_manual_suffice(server, source, row, objects):
-    manual = (pathlib.Path(__file__).parents[2] / "docs/move-in.md").read_text().partition("## Rights")[2].partition("##")[0]
+    manual = (pathlib.Path(__file__).parents[2] / "docs/move-in.md").read_text()
+    manual = manual.partition("## RBAC permissions")[2].partition("##")[0]
     cells = "".join(re.findall(rf"^\| (?:all|{row})[^|]*\|(.*)", manual, re.MULTILINE))
     rules = [{"resources": [name], "apiGroups": [group], "verbs": ["get", "list"]}
              for name, group in re.findall(r"`([^.`]+)\.?([^`]*)`", cells)]

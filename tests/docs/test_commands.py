@@ -84,7 +84,7 @@ PLACES = {
     "docs/bgp-recipes.md": dict.fromkeys(("Passwords", "Communities", "VRFs", "Peers per rack"), OFFLINE),
     "docs/readiness.md": {"Check a Service": OFFLINE},
     "docs/without-a-cluster.md": {
-        **dict.fromkeys(("The folder", "One node", "Where the traffic goes", "Keep addresses where they are", "Several nodes"),
+        **dict.fromkeys(("The manifest directory", "One node", "Where the traffic goes", "Pin the assigned IPs", "Several nodes"),
                         "alone oak"),
         "As a service": ELSEWHERE,  # tests/image/test_systemd.py
     },

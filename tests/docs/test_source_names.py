@@ -15,7 +15,7 @@ def test_files_in_dependencies():
 
 
 def test_messages_of_limits():
-    messages = [message for row in rows(ROOT / "docs" / "limits.md", "Numbers") for message in quoted(row["message"])]
+    messages = [message for row in rows(ROOT / "docs" / "limits.md", "Size and rate limits") for message in quoted(row["message"])]
     assert messages and [message for message in messages if message not in SOURCE] == []
 
 
