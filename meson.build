@@ -98,6 +98,10 @@ subdir('src')
 install_subdir('man', install_dir: get_option('mandir') / 'man1', strip_directory: true, install_tag: 'man')
 if get_option('tests') and is_whole
   cmocka = dependency('cmocka')
+  if cmocka.version().version_compare('>=2')
+    # cmocka 2 deprecates assert_in_range(), and cmocka 1 lacks the replacement.
+    cmocka = declare_dependency(dependencies: cmocka, compile_args: '-DCMOCKA_DISABLE_DEPRECATION_WARNINGS')
+  endif
   subdir('tests')
   subdir('bench')
 endif

@@ -109,7 +109,7 @@ static bool is_writing(const struct world *w, const char *name)
                                  store_find(w->cluster.store, OBJ_SERVICE, "default", name));
 }
 
-static void stop(evutil_socket_t fd, short what, void *base)
+static void stop_loop(evutil_socket_t fd, short what, void *base)
 {
     (void)fd;
     (void)what;
@@ -119,7 +119,7 @@ static void stop(evutil_socket_t fd, short what, void *base)
 /* Runs the work that is due now, but not the work that it schedules. */
 static void one_turn(const struct world *w)
 {
-    struct event *end = event_new(w->cluster.base, -1, 0, stop, w->cluster.base);
+    struct event *end = event_new(w->cluster.base, -1, 0, stop_loop, w->cluster.base);
 
     event_priority_set(end, LOOP_PRIORITY_WORK);
     event_active(end, 0, 0);

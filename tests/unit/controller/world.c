@@ -34,7 +34,7 @@ static void start(struct world *w)
     reconciler_start(w->reconciler);
 }
 
-static void stop(struct world *w)
+static void stop_controller(struct world *w)
 {
     struct event_base *base = w->cluster.base;
 
@@ -57,7 +57,7 @@ void world_init(struct world *w, const char *lb_class)
 
 void world_done(struct world *w)
 {
-    stop(w);
+    stop_controller(w);
     server_reset();
 }
 
@@ -65,7 +65,7 @@ void world_restart(struct world *w)
 {
     size_t answered = fake_server.count;
 
-    stop(w);
+    stop_controller(w);
     text_done(&fake_server.events);
     *w = (struct world){.options = w->options, .answered = answered, .written = w->written};
     start(w);
