@@ -151,10 +151,12 @@ int kube_url_parse(struct kube_url *ret, struct arena *a, const char *text, stru
     url.scheme = lower(copy);
     path = strchr(authority, '/');
     if (path != NULL) {
-        url.path = arena_strdup(a, path);
+        char *trimmed = arena_strdup(a, path);
+
+        url.path = trimmed;
         *path = '\0';
-        for (char *end = strrchr(url.path, '/'); end != NULL && end[1] == '\0';
-             end = strrchr(url.path, '/'))
+        for (char *end = strrchr(trimmed, '/'); end != NULL && end[1] == '\0';
+             end = strrchr(trimmed, '/'))
             *end = '\0';
     }
     if (!parse_authority(&url, authority))

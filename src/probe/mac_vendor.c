@@ -15,7 +15,7 @@ enum {
 
 struct line {
     char text[2 * LINE_MAX_LEN + 1];
-    const char *start;
+    char *start;
 };
 
 /* The first line that begins at `at` or later; false at the end of the file. */

@@ -290,7 +290,7 @@ static void scatter_pods(struct generator *g)
 /* The only Pod is replaced by one on another node. */
 static void roll_pod(struct generator *g)
 {
-    static const char states[][2] = {"R-", "RS", "RR", "TR", "-R"};
+    static const char states[][3] = {"R-", "RS", "RR", "TR", "-R"};
     int nodes = g->script->shape.nodes, app = below(g, 3);
     int from = below(g, nodes), to = (from + 1 + below(g, nodes - 1)) % nodes;
     char on[NODES_MAX + 1] = "";
