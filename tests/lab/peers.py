@@ -404,6 +404,7 @@ class Bird(Daemon):
     @staticmethod
     def _attribute(route, line):
         key, _, value = line.partition(": ")
+        key = key.replace("bgp_path", "BGP.as_path").replace("bgp_", "BGP.")  # BIRD 3 renamed the attributes
         if key == "BGP.next_hop":
             route.next_hops = tuple(value.split())
         elif key == "BGP.as_path":

@@ -36,7 +36,7 @@ def web(cluster):
 def test_one_node_answers(web):
     owner = owner_of(web)
     web.until_answered(VIP, owner)
-    out = web.net.run("client", "arping", "-c", "3", "-w", "10", "-I", "eth0", VIP)
+    out = web.net.run("client", "arping", "-c", "3", "-w", "10", "-I", "eth0", VIP).lower()  # iputils prints MACs in uppercase
     assert set(re.findall(r"(?:[0-9a-f]{2}:){5}[0-9a-f]{2}", out)) == {web.net.mac(owner, "eth0")}
     for name, p in web.processes.items():
         status = p.status()
