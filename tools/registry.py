@@ -78,7 +78,9 @@ class Registry:
 
     def push_image(self, layout: pathlib.Path, reference: str) -> None:
         """`reference` is `:TAG` or `@DIGEST`."""
-        commands.output("skopeo", "--insecure-policy", "copy", "--quiet", "--all", "--preserve-digests",
+        # The skopeo of Ubuntu 22.04 lacks this option.
+        preserve = ["--preserve-digests"] if "--preserve-digests" in commands.output("skopeo", "copy", "--help") else []
+        commands.output("skopeo", "--insecure-policy", "copy", "--quiet", "--all", *preserve,
                         *(["--dest-tls-verify=false"] if self.is_plain else []), "oci:%s" % layout,
                         "docker://" + self.repository(IMAGE) + reference, env=self.environment())
 
