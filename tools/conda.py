@@ -13,7 +13,7 @@ import tempfile
 import pypi
 from source import CACHE, Cannot
 
-RATTLER = "py-rattler==0.28.0"
+RATTLER = "py-rattler==0.25.0"  # the last release for Python 3.9, which `make install` supports
 CHANNEL = "conda-forge"
 
 

@@ -59,3 +59,16 @@ def test_unit_tests(meson):
 
 def test_plan_cases(meson):
     output(sys.executable, "tests/cases/check.py", BUILD / "src/steellb", "tests/cases/plan")
+
+
+def test_the_oldest_python_can_install_the_conda_client(tmp_path):
+    """`make install` needs it to download helm and kubectl."""
+    python = conda.install(releases.OLDEST_PYTHON) / "bin" / "python3"
+    output(sys.executable, "-m", "pip", "--python", python, "install", "--only-binary=:all:", "--target", tmp_path, conda.RATTLER)
+    output(python, "-c", "import rattler", PYTHONPATH=str(tmp_path))
+
+
+def test_pytest_6_finds_the_shared_modules():
+    package = pypi.install("pytest==6.2.5")
+    output(sys.executable, "-m", "pytest", "--collect-only", "--assert=plain", "-p", "no:cacheprovider", "tests/cluster/test_speaker.py",
+           PYTHONPATH=str(package), PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
