@@ -27,7 +27,14 @@ jobs:
     container:
       image: debian:12
       options: --privileged --cgroupns=host --volume /tmp --shm-size=4g --init
+      volumes:
+        - /usr/local/lib/android:/unused/android
+        - /usr/share/dotnet:/unused/dotnet
     steps:
+      # GitHub guarantees only 14 GB of free disk space. The packages, the Go caches and the builds can need more.
+      - name: Delete the runner's Android and .NET SDKs
+        if: runner.environment == 'github-hosted'
+        run: rm -rf /unused/android/* /unused/dotnet/*
       # Without git, actions/checkout downloads an archive. The checkout belongs to the runner's user, not to root.
       - name: Install git and make
         run: |
