@@ -20,7 +20,7 @@ from lab.client import ApiError
 from lab.folder import NODES
 from lab.kubelets import ADDRESSES, CLIENT, Lab
 from lab.metallb_installed import until_rolled_out
-from lab.netns import until
+from lab.netns import InNamespace, until
 from lab.objects import NAMESPACE, ips, l2_advertisement, pool
 from lab.pages import ROOT, blocks
 from lab.peers import Frr, Neighbor
@@ -31,6 +31,7 @@ from lab.registry import Registry
 BY_LAYER_2 = [f"192.0.2.{240 + i}" for i in range(4)]  # each node is elected for one at least
 BY_BGP = "198.18.200.1"
 MY_AS, ROUTER_AS = 64512, 64513
+RTMGRP_NEIGH, RTMGRP_IPV4_ROUTE = 0x4, 0x40
 
 
 def metallb(kind, version, **spec):
@@ -38,14 +39,35 @@ def metallb(kind, version, **spec):
 
 
 class ConnectionCounter(HttpProber):
-    """`lost` has the time of day and the error of each connection without an answer."""
+    """`lost` has the time of day and the error of each connection without an answer.
+
+    The earlier releases do not forward connections. A connection that is open at the moment when the client's route or ARP entry
+    changes therefore breaks. Those connections are in `moved` instead.
+    """
     PATIENCE_S = 0.9  # the kernel repeats a SYN after 1 s
 
     def __enter__(self):
-        self.lost = []
+        self.lost, self.moved = [], []
+        with InNamespace(self.namespace):
+            self.changes = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE)
+        self.changes.bind((0, RTMGRP_NEIGH | RTMGRP_IPV4_ROUTE))
         return super().__enter__()
 
+    def __exit__(self, *_):
+        super().__exit__()
+        self.changes.close()
+
+    def _has_path_changed(self):
+        """Returns whether the kernel has reported a route or ARP entry for the IP since the last call."""
+        messages = b""
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                messages += self.changes.recv(65536, socket.MSG_DONTWAIT)
+        return socket.inet_aton(self.at[0]) in messages
+
     def _ask(self):
+        self._has_path_changed()
+        connection = None
         try:
             with socket.create_connection(self.at, self.PATIENCE_S) as connection:
                 # Ends with a reset: a Pod with the connection in TIME_WAIT can drop a later SYN to which kube-proxy gives the same port.
@@ -55,7 +77,8 @@ class ConnectionCounter(HttpProber):
                     return answer
                 raise ConnectionAbortedError("closed without an answer")
         except OSError as error:
-            self.lost.append((time.strftime("%T"), str(error)))
+            has_moved = connection is not None and self._has_path_changed()
+            (self.moved if has_moved else self.lost).append((time.strftime("%T"), str(error)))
             return None
 
 
@@ -126,14 +149,15 @@ class Site:
 
     @contextlib.contextmanager
     def traffic(self, what):
-        """No connection is lost during the block, and no Service gets another address."""
+        """No new connection is lost during the block, and no Service gets another address."""
         before = self.addresses()
         with contextlib.ExitStack() as stack:
             clients = {a: stack.enter_context(ConnectionCounter(self.lab.net, "client", a)) for a in (*BY_LAYER_2, BY_BGP)}
             yield
             until(lambda: self.announcers() == set(NODES), PATIENCE, "each node announces by Layer 2 again")
         for address, client in clients.items():
-            print(f"{what}, {address}: {len(client.answers)} answers, at most {client.longest_silence():.2f} s apart; lost: {client.lost}")
+            print(f"{what}, {address}: {len(client.answers)} answers, at most {client.longest_silence():.2f} s apart; lost: {client.lost}; "
+                  f"open during a move: {client.moved}")
         assert all(client.answers and not client.lost for client in clients.values())
         assert self.addresses() == before
 
