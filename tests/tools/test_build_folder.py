@@ -23,3 +23,9 @@ def test_the_compiler_comes_from_cc(tmp_path):
     for compiler in ("gcc-11", "ccache clang"):
         subprocess.run([tmp_path / "tools" / "build"], env={"PATH": "%s:/usr/bin:/bin" % tmp_path, "CC": compiler}, check=True)
         assert (tmp_path / "build/build.ninja").read_text() == compiler + "\n"
+
+
+def test_a_directory_that_the_user_configured_is_kept(tmp_path):
+    write(tmp_path, {"tools/build": (ROOT / "tools" / "build").read_text(), "meson.build": "project('empty')\n"})
+    subprocess.run(["sh", "-ec", "meson setup build --prefix=/mine; bash tools/build"], cwd=tmp_path, check=True)
+    assert "/mine" in subprocess.check_output(["meson", "introspect", "--buildoptions", tmp_path / "build"], text=True)
