@@ -177,6 +177,19 @@ static bool is_uncertain(const struct plan *p, enum feature f, const char *block
            p->world.nodes[snapshot_node_index(p->cfg, blocker)].is_legacy;
 }
 
+/* The cause is often on another node than the one that reports it. */
+static void add_forwarding_obstacle(struct text *t, const struct speaker_report *r)
+{
+    if (r == NULL)
+        return;
+    if (r->forwarding_obstacle == NULL) {
+        text_add(t, ", where it is not enabled");
+    } else if (*r->forwarding_obstacle != '\0') {
+        text_add(t, ", which reports: ");
+        text_add_one_line(t, r->forwarding_obstacle);
+    }
+}
+
 /* Fast detection has its own line. */
 static const char *features_text(const struct plan *p, struct arena *a)
 {
@@ -194,6 +207,8 @@ static const char *features_text(const struct plan *p, struct arena *a)
         if (all.blockers[f] != NULL)
             text_printf(&t, "%s%s %s blocked by %s", t.len > 0 ? "; " : "", feature_name(f),
                         is_uncertain(p, f, all.blockers[f]) ? "may be" : "is", all.blockers[f]);
+        if (all.blockers[f] != NULL && f == FEATURE_FORWARDING)
+            add_forwarding_obstacle(&t, node_reports_of(&p->reports, all.blockers[f]));
     }
     return t.len > 0 ? arena_strdup(a, text_str(&t)) : "supported by all speakers";
 }
