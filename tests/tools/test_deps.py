@@ -46,3 +46,8 @@ def test_goes_on_without_packages_that_pacman_cannot_install(tmp_path):
 def test_names_the_remedy_for_forbidden_user_namespaces(tmp_path, setting, value, remedy):
     done = run(tmp_path, {"unshare": "echo refused >&2; exit 1", "sysctl": f'[ "$2" = {setting} ] && echo {value}'}, "rootless", "true")
     assert done.returncode == 77 and "(refused)" in done.stderr and remedy in done.stderr
+
+
+def test_names_the_package_of_unshare(tmp_path):
+    done = run(tmp_path, {}, "rootless", "true")
+    assert done.returncode == 77 and "Install util-linux" in done.stderr
