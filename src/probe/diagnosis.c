@@ -237,11 +237,11 @@ static void add_silent_port(struct text *t, const struct observation *o)
                     ip_format(q->via).s);
     }
     if (!o->has_answered)
-        text_add(
-            t, o->probe->result == PROBE_REJECTED
-                   ? ". A policy that admits only clients looks the same, so try it from a client"
-                   : ", and never has. A policy or tunnel that concerns only nodes looks the same, "
-                     "so try it from a client");
+        text_add(t,
+                 o->probe->result == PROBE_REJECTED
+                     ? ". A policy that admits only clients looks the same, so try it from a client"
+                     : ". No probe has ever succeeded. A policy or tunnel that concerns only nodes "
+                       "looks the same, so try it from a client");
     text_printf(t, FINDING_GUESS "%skube-proxy, the network plugin and firewalls on %s",
                 is_on_link(o) ? "" : "whether the router has the route, and ",
                 is_on_link(o) ? "that node" : "the nodes");
