@@ -177,16 +177,21 @@ static bool is_uncertain(const struct plan *p, enum feature f, const char *block
            p->world.nodes[snapshot_node_index(p->cfg, blocker)].is_legacy;
 }
 
-/* The cause is often on another node than the one that reports it. */
-static void add_forwarding_obstacle(struct text *t, const struct speaker_report *r)
+static void add_blocker(struct text *t, const struct plan *p, enum feature f, const char *node)
 {
-    if (r == NULL)
-        return;
-    if (r->forwarding_obstacle == NULL) {
-        text_add(t, ", where it is not enabled");
-    } else if (*r->forwarding_obstacle != '\0') {
-        text_add(t, ", which reports: ");
+    const struct speaker_report *r =
+        f == FEATURE_FORWARDING ? node_reports_of(&p->reports, node) : NULL;
+
+    text_printf(t, "%s%s ", t->len > 0 ? "; " : "", feature_name(f));
+    if (r != NULL && r->forwarding_obstacle == NULL) {
+        text_printf(t, "is not enabled on %s", node);
+    } else if (r != NULL && *r->forwarding_obstacle != '\0') {
+        /* The cause is often on another node than the one that reports it. */
+        text_add(t, "is not active: ");
         text_add_one_line(t, r->forwarding_obstacle);
+        text_printf(t, " (reported by %s)", node);
+    } else {
+        text_printf(t, "%s blocked by %s", is_uncertain(p, f, node) ? "may be" : "is", node);
     }
 }
 
@@ -205,10 +210,7 @@ static const char *features_text(const struct plan *p, struct arena *a)
     all = decide_features(&p->world);
     for (enum feature f = FEATURE_INTERFACES; (int)f < FEATURES; f++) {
         if (all.blockers[f] != NULL)
-            text_printf(&t, "%s%s %s blocked by %s", t.len > 0 ? "; " : "", feature_name(f),
-                        is_uncertain(p, f, all.blockers[f]) ? "may be" : "is", all.blockers[f]);
-        if (all.blockers[f] != NULL && f == FEATURE_FORWARDING)
-            add_forwarding_obstacle(&t, node_reports_of(&p->reports, all.blockers[f]));
+            add_blocker(&t, p, f, all.blockers[f]);
     }
     return t.len > 0 ? arena_strdup(a, text_str(&t)) : "supported by all speakers";
 }

@@ -270,7 +270,7 @@ def test_status(running, viewer):
     assert lines[5:11] == ["controller      1 ready, none.invalid/none", f"speakers        3 of version {version}",
                            "gossip          all speakers see each other", "fast detection  in effect",
                            "pool            home: 1 of 16 addresses in use",
-                           "features        connection-forwarding is blocked by elm, where it is not enabled"]
+                           "features        connection-forwarding is not enabled on elm"]
     assert [line.split()[:2] for line in lines[1:4]] == [[n, "ready"] for n in sorted(NODES)]
     assert max(len(line) for line in lines if not line.startswith("note: ")) <= WIDTH
     found = running.ask("status", "-o", "json", config=viewer).json
