@@ -162,7 +162,7 @@ static void set_record(struct speaker *sp, struct speaker_service *s, const stru
     s->record = new != NULL ? service_record_new(new, sp->services.keeps_ports) : NULL;
     if (sp->passed && service_record_gains_address(s->record, before, part_index(s->key)))
         s->announced.is_given = true;
-    s->is_edited = true;
+    s->is_edited = sp->synced; /* the initial list is not an edit */
     mark(sp, s);
 }
 

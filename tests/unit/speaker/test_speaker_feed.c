@@ -472,6 +472,20 @@ static void test_notes_what_was_edited(void **state)
     speaker_live(notes_what_was_edited, "--control-socket=" CONTROL);
 }
 
+static void notes_no_edit_at_startup(void)
+{
+    speaker_run();
+    expect_newest("began", "joined", "");
+}
+
+static void test_notes_no_edit_at_startup(void **state)
+{
+    (void)state;
+    put_slice("web-a", "web", "iris1", true);
+    put_service("web", "10.20.30.1", "Local");
+    speaker_live(notes_no_edit_at_startup, "--control-socket=" CONTROL);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(test_##name, set_up, tear_down)
@@ -486,6 +500,7 @@ int main(void)
         TEST(sends_few_events_among_many_nodes),
         TEST(drains_in_steps),
         TEST(notes_what_was_edited),
+        TEST(notes_no_edit_at_startup),
         TEST(weighs_its_routes),
         cmocka_unit_test(depends_on_the_state_only),
     };
