@@ -115,5 +115,5 @@ def test_dev_container(desk, tmp_path):
     desk.output("podman", "build", "-t", "dev", "-f", folder / build["dockerfile"], "--target", build["target"], folder / build["context"])
     (tmp_path / "Dockerfile").write_text("FROM localhost/dev\nCOPY . /src\nWORKDIR /src\n"
                                          "RUN runuser -u nobody tools/deps build suites peers\n"
-                                         "RUN meson setup build && meson test -C build base_ip\n")
+                                         "RUN meson setup build && meson test -C build base/ip | grep 'base/ip  *OK'\n")
     desk.output("podman", "build", "--layers=false", "-f", tmp_path / "Dockerfile", ".")
