@@ -140,6 +140,9 @@ class Site:
         for address in (*BY_LAYER_2, BY_BGP):
             until(lambda address=address: web.ask(self.lab, address), PATIENCE, f"an answer from {address}")
         until(lambda: self.announcers() == set(NODES), PATIENCE, "each node announces by Layer 2")
+        # A request that arrived before kube-proxy had its rules has left a conntrack entry without NAT. For two minutes, that entry
+        # would swallow a later connection from the same port.
+        self.lab.net.run("client", "sysctl", "-qw", "net.ipv4.ip_local_port_range=4000 32000")
 
     def announcers(self):
         return {status["metadata"]["labels"]["metallb.io/node"] for status in self.admin.list("ServiceL2Status", NAMESPACE)}
