@@ -20,6 +20,7 @@ NODES6 = {"oak": "2001:db8::11", "elm": "2001:db8::12"}
 VIP, SERVERS = {4: "198.18.0.10", 6: "2001:db8:ff00::10"}, {4: "198.18.254.1", 6: "2001:db8:fe::1"}
 PORT, LENGTH = 80, 10_000_000
 CONNECTIONS = 8  # each node gets some: the router chooses by the client's port
+TRIES = 32  # to reach both nodes; the router's hash has a random seed
 SILENCE_S = 3  # a node that gets the ICMP error retransmits after 0.2 s, then after twice that
 CLIENT_PORT = 40000
 
@@ -116,8 +117,10 @@ def test_downloads_behind_a_smaller_link(net, version):
             return own
 
         with run():
-            without = [download(net, version, CLIENT_PORT + i) for i in range(CONNECTIONS)]
+            without = []
+            while len({count == LENGTH for count in without}) < 2 and len(without) < TRIES:
+                without.append(download(net, version, CLIENT_PORT + len(without)))
             assert LENGTH in without and min(without) < LENGTH, without  # without the option, some downloads stall
         forget(net)
         with run("--share-path-mtu"):
-            assert [download(net, version, CLIENT_PORT + CONNECTIONS + i) for i in range(CONNECTIONS)] == [LENGTH] * CONNECTIONS
+            assert [download(net, version, CLIENT_PORT + TRIES + i) for i in range(CONNECTIONS)] == [LENGTH] * CONNECTIONS
