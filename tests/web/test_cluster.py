@@ -173,7 +173,7 @@ def test_by_keyboard_alone(page, web):
     page.press(Keys.ESCAPE)
     page.until(lambda: not page.all("#readout"), "Escape hides the description")
     page.press(Keys.ENTER)
-    page.until(lambda: page.driver.switch_to.active_element.text == second, "the heading of the Service has the focus")
+    page.until(lambda: page.script("return document.activeElement.innerText") == second, "the heading of the Service has the focus")
     page.driver.back()
     page.find(".filters")
     page.press("/", "wiki")
