@@ -72,7 +72,10 @@ def test_a_move_resets_connections_without_the_flag(idle):
 
 
 def test_status_while_another_node_blocks_forwarding(idle):
-    idle.start("oak", "elm")
+    """The rules of fir's previous speaker still answer the test packets."""
+    idle.start()
+    idle.until_active()
+    idle.kill("fir")
     idle.start("fir", flags=())
 
     def status():
