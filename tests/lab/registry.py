@@ -4,8 +4,10 @@
     with Registry(folder) as registry:                 # Registry(folder, port, net, ns) serves the same data in a namespace
         registry.host                                  # "127.0.0.1:41234"
 """
+import contextlib
 import json
 import pathlib
+import random
 import socket
 import tempfile
 
@@ -26,8 +28,11 @@ def program():
 
 
 def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
+    """The port must also be free in other namespaces, so it is below the ephemeral ports and the node ports."""
+    for port in random.sample(range(20000, 30000), 100):
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            return port
+    raise OSError("found no free port on 127.0.0.1")
 
 
 class Registry:
