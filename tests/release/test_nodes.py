@@ -31,7 +31,8 @@ from lab.registry import Registry
 BY_LAYER_2 = [f"192.0.2.{240 + i}" for i in range(4)]  # each node is elected for one at least
 BY_BGP = "198.18.200.1"
 MY_AS, ROUTER_AS = 64512, 64513
-RTMGRP_NEIGH, RTMGRP_IPV4_ROUTE = 0x4, 0x40
+RTMGRP_IPV4_ROUTE = 0x40
+MOVES_PER_ROLLOUT = 2 * len(NODES)  # each speaker leaves and returns once
 
 
 def metallb(kind, version, **spec):
@@ -47,10 +48,10 @@ class ConnectionCounter(HttpProber):
     PATIENCE_S = 0.9  # the kernel repeats a SYN after 1 s
 
     def __enter__(self):
-        self.lost, self.moved = [], []
+        self.lost, self.moved, self.mac = [], [], None
         with InNamespace(self.namespace):
             self.changes = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE)
-        self.changes.bind((0, RTMGRP_NEIGH | RTMGRP_IPV4_ROUTE))
+        self.changes.bind((0, RTMGRP_IPV4_ROUTE))
         return super().__enter__()
 
     def __exit__(self, *_):
@@ -58,12 +59,15 @@ class ConnectionCounter(HttpProber):
         self.changes.close()
 
     def _has_path_changed(self):
-        """Returns whether the kernel has reported a route or ARP entry for the IP since the last call."""
+        """Returns whether the route to the IP or its MAC address has changed since the last call."""
+        previous = self.mac
+        with open("/proc/thread-self/net/arp", encoding="ascii") as table:
+            self.mac = next((row[3] for row in map(str.split, table) if row[0] == self.at[0]), None)
         messages = b""
         with contextlib.suppress(BlockingIOError):
             while True:
                 messages += self.changes.recv(65536, socket.MSG_DONTWAIT)
-        return socket.inet_aton(self.at[0]) in messages
+        return previous not in (None, self.mac) or socket.inet_aton(self.at[0]) in messages
 
     def _ask(self):
         self._has_path_changed()
@@ -162,6 +166,7 @@ class Site:
             print(f"{what}, {address}: {len(client.answers)} answers, at most {client.longest_silence():.2f} s apart; lost: {client.lost}; "
                   f"open during a move: {client.moved}")
         assert all(client.answers and not client.lost for client in clients.values())
+        assert all(len(client.moved) <= MOVES_PER_ROLLOUT for client in clients.values())
         assert self.addresses() == before
 
 
