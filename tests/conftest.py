@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Sets the import path for pytest 6 (Ubuntu 22.04), which ignores `pythonpath` in pyproject.toml."""
+"""Lets tests write `from lab import netns`. The `pythonpath` setting would do the same, but pytest 6 (Ubuntu 22.04) lacks it."""
 import pathlib
 import sys
 
