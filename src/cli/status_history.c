@@ -146,7 +146,7 @@ static const struct {
     {"joined", "", "to", " has joined"},
     {"elected", "", "to", " was elected"},
     {"notOwner", "", "to", " was elected"},
-    {"notOwner", "no advertisement selects ", "from", ""}, /* by BGP */
+    {"notOwner", "", "from", " left the IP to another node"},
     {"noMatchingAdvertisement", "no advertisement selects ", "from", ""},
     {"nodeNetworkUnavailable", "the network of ", "from", " is unavailable"},
     {"nodeLabeledExcludeBalancers", "", "from", " is excluded from load balancers"},
@@ -175,6 +175,9 @@ static void add_reason(struct text *out, const json_t *change)
     CLEANUP(text_done) struct text t = {0};
     const char *reason = json_member_text(change, "reason");
 
+    /* BGP has no election. MetalLB logs "notOwner" there for a node without an advertisement. */
+    if (str_eq(reason, "notOwner") && str_eq(json_member_text(change, "protocol"), "bgp"))
+        reason = "not-selected";
     for (size_t i = 0; i < ARRAY_SIZE(sentences); i++) {
         const char *whom =
             sentences[i].whom != NULL ? json_member_text(change, sentences[i].whom) : "";

@@ -99,6 +99,15 @@ def test_with_an_explanation(cluster):
     assert len(cluster("explain", "web", "--history", "-o", "json").json["history"]) == len(LINES.splitlines())
 
 
+@pytest.mark.parametrize("protocol, cause", [("layer2", "elm left the IP to another node"),
+                                             ("bgp", "by BGP; no advertisement selects elm")])
+def test_an_end_without_a_known_successor(cluster, tmp_path, protocol, cause):
+    """A node that returns from a partition can still elect itself, and withdraw because another node answers ARP."""
+    ended = change("ended", 200000, "elm", protocol=protocol, **{"from": "elm"}, reason="notOwner")
+    (tmp_path / "speaker-elm" / "history").write_text(json.dumps([ended]))
+    assert cluster("status", "history").out.endswith(f"  elm ->  {cause}\n")
+
+
 def test_nobody_tells(cluster, tmp_path):
     for name in TOLD:
         (tmp_path / f"speaker-{name}" / "history").unlink()
