@@ -225,6 +225,18 @@ static void explain_rules(struct plan_steps *h, const struct view *v, struct str
                       texts[first->answers_ping][first->avoids_dead_nodes]);
 }
 
+static void explain_inactive_forwarding(struct plan_steps *h, const struct view *v,
+                                        const char *node)
+{
+    const struct speaker_report *r = node_reports_of(&v->plan->reports, node);
+    const char *reason = r != NULL ? r->forwarding_obstacle : NULL;
+
+    if (str_empty(reason))
+        reason = arena_printf(h->arena, "`kubectl steellb status --node %s` has details", node);
+    plan_step_add(h, "forwarding", MARK_INFO, "connection forwarding is not active on %s: %s", node,
+                  reason);
+}
+
 static void explain_forwarding(struct plan_steps *h, const struct view *v, struct string_list nodes)
 {
     const char *blocker;
@@ -236,9 +248,7 @@ static void explain_forwarding(struct plan_steps *h, const struct view *v, struc
         if (r == NULL || r->forwarding_obstacle == NULL)
             continue;
         if (!str_empty(r->forwarding_obstacle)) {
-            plan_step_add(h, "forwarding", MARK_INFO,
-                          "connection forwarding is not active on %s: %s", nodes.items[i],
-                          r->forwarding_obstacle);
+            explain_inactive_forwarding(h, v, nodes.items[i]);
             return;
         }
         is_active = true;
@@ -248,10 +258,7 @@ static void explain_forwarding(struct plan_steps *h, const struct view *v, struc
     /* The rules of a previous speaker answer test packets for some minutes. */
     blocker = decide_features(&v->plan->world).blockers[FEATURE_FORWARDING];
     if (blocker != NULL)
-        plan_step_add(
-            h, "forwarding", MARK_INFO,
-            "connection forwarding is not active on %s: `kubectl steellb status --node %s` has details",
-            blocker, blocker);
+        explain_inactive_forwarding(h, v, blocker);
     else
         plan_step_add(h, "forwarding", MARK_OK,
                       "open TCP connections survive when traffic moves to another node");

@@ -52,12 +52,13 @@ class Cluster:
         self.api.put("nodes", {**node(name), "status": ready("Unknown")})
         self.speaker(name, "False")
 
-    def report(self, name, cause=None, misses=(), finding=None, error="", **more):
+    def report(self, name, cause=None, misses=(), finding=None, error="", annotations=(), **more):
         found = [{"service": "default/web", "address": VIP, "port": 80, "cause": cause, "text": "RESULT", **(finding or {})}]
         report = {"probeIntervalMs": 1000, "unreached": [IPS[n] for n in misses], "findings": found if cause else [], **more}
         self.api.put("configurationstates", {
             "apiVersion": "metallb.io/v1beta1", "kind": "ConfigurationState",
-            "metadata": {"name": f"speaker-{name}", "namespace": NAMESPACE, "labels": {"metallb.io/node-name": name}},
+            "metadata": {"name": f"speaker-{name}", "namespace": NAMESPACE, "labels": {"metallb.io/node-name": name},
+                         "annotations": dict(annotations)},
             "status": {"result": "Invalid" if error else "Valid", "errorSummary": error,
                        "conditions": [{"type": "steellb.io/Report", "status": "True", "message": json.dumps(report)}]}})
 
@@ -268,3 +269,13 @@ def test_one_failed_hop_is_reported_once(cluster):
     cluster.report(cluster.third, "degraded", finding={"edges": edges, "service": "default/wiki", "address": "192.0.2.241"})
     assert cluster.ask("status", "-o", "json").json["causes"] == [
         {"text": "connections from node oak to Pods on fir fail", "services": ["default/web", "default/wiki"]}]
+
+
+def test_forwarding_that_fails_on_another_node(cluster):
+    """An owner with a smaller MTU can forward to its peers, but they cannot forward to it."""
+    reason = f"{cluster.owner} does not return test packets"
+    for name in IPS:
+        obstacle, capability = (reason, "") if name == cluster.third else ("", " connection-forwarding")
+        cluster.report(name, forwarding=obstacle,
+                       annotations={"steellb.io/interfaces": f"speaker-{name}\neth0 192.0.2.0/24\n!{capability}"})
+    assert f"forwarding is not active on {cluster.third}: {reason}" in " ".join(cluster.ask("explain", "web").out.split())
