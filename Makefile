@@ -10,7 +10,10 @@
 CONTAINER_TOOL ?= $(shell command -v apt-get >/dev/null || command -v docker || command -v podman || echo docker)
 export CONTAINER_TOOL
 SYSTEM = $(shell uname -s | tr A-Z a-z)
-MACHINE = $(or $(ARCH),$(shell uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/; s/armv7l/armv7/'))
+HOST = $(shell uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/; s/armv7l/armv7/')
+MACHINE = $(or $(ARCH),$(HOST))
+# A plain build goes on without the packages, because the compiler or a library may have been installed in another way.
+TRY_DEPS = tools/deps build || true
 
 help:
 	@echo 'make deps          install the Debian packages of test-all (as root; otherwise says which)'
@@ -43,12 +46,14 @@ deps:
 
 build:
 ifndef NO_BUILD
+	@$(TRY_DEPS)
 	@tools/build release src/steellb
 endif
 
 # The program with those of the tests and benchmarks.
 build-all:
 ifndef NO_BUILD
+	@$(TRY_DEPS)
 	@tools/build release
 endif
 
@@ -67,7 +72,7 @@ endif
 	@$(if $(CONTAINER_TOOL),python3) tools/install --registry="$$REGISTRY" --import="$$IMPORT" --namespace="$${NAMESPACE:-metallb-system}" -- $(HELM_FLAGS)
 
 release:
-	@tools/deps build image install amd64 arm64 armv7 portable
+	@tools/deps build image install amd64 arm64 armv7 emulator portable
 	@tools/release --registry="$$REGISTRY" --downloads="$$DOWNLOADS"
 
 publish:
@@ -88,7 +93,7 @@ endif
 
 # With ARCH, of the static program of a release; without, of the ordinary build.
 deb $(if $(CONTAINER_TOOL),,image):
-	@tools/deps build image $(ARCH)
+	@tools/deps build image $(ARCH) $(and $(filter deb,$@),$(filter-out $(HOST),$(ARCH)),emulator)
 ifndef NO_BUILD
 	@tools/build $(if $(ARCH),linux-$(ARCH),release) src/steellb
 endif
@@ -114,7 +119,7 @@ test-all test-rest: deps build-all
 	@tools/run-tests $(@:test-%=%)
 
 test-release: deps build
-	@tools/deps amd64 arm64 armv7 portable release
+	@tools/deps amd64 arm64 armv7 emulator portable release
 	@tools/run-tests release
 
 test-plugins:
@@ -130,12 +135,14 @@ coverage:
 
 fuzz:
 ifndef NO_BUILD
+	@tools/deps build sanitizers
 	@tools/build fuzz
 endif
 	@tools/fuzz
 
 soak:
 ifndef NO_BUILD
+	@$(TRY_DEPS)
 	@tools/build release tests/sim/sim
 endif
 	@build/tests/sim/sim --seed $(or $(SOAK_SEED),1) --jobs $(or $(SOAK_JOBS),1) \

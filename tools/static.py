@@ -113,7 +113,7 @@ def emulator(arch: Arch) -> list[str]:
         return []
     command = "qemu-" + arch.cpu_family
     if shutil.which(command) is None:
-        raise Cannot("%s is not installed; run `tools/deps release`" % command)
+        raise Cannot("%s is not installed; run `tools/deps emulator`" % command)
     return [command]
 
 
