@@ -64,6 +64,7 @@ def lab_of_module():
 def lab(lab_of_module):
     lab_of_module.reset()
     yield lab_of_module
+    programs.finish(lab_of_module.controllers)
     for c in lab_of_module.controllers:
         if c.process:
             print(c.tail())

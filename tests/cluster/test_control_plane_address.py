@@ -16,7 +16,7 @@ from lab import netns
 from lab.api_servers import ADDRESSES, NODES, ApiServers
 from lab.folder import ask, binary, steellb
 from lab.netns import until
-from lab.programs import PATIENCE, Program, only_child
+from lab.programs import PATIENCE, Program, finish, only_child
 from lab.readyz import Readyz
 
 VIP = ADDRESSES[0]
@@ -55,7 +55,7 @@ class Announcers:
         for program in self.programs.values():
             if error:
                 print(program.tail())
-            program.kill()
+        finish(self.programs.values())
 
     def socket(self, node):
         return f"{self.folder}/{node}.sock"

@@ -23,7 +23,7 @@ import yaml
 from lab.certificates import Authority
 from lab.client import ApiError, Client
 from lab.netns import InNamespace, until
-from lab.programs import PATIENCE, ROOT, Program, folder_or_skip, kube_command, remove_leftovers, tmpfs
+from lab.programs import PATIENCE, ROOT, Program, finish, folder_or_skip, kube_command, remove_leftovers, tmpfs
 
 PREFIX = "steellb-plane-"
 NAMESPACE = "metallb-system"
@@ -164,8 +164,7 @@ class ControlPlane:
         self.apiserver.resume()
 
     def close(self):
-        for program in reversed(self.clients):
-            program.kill()
+        finish(reversed(self.clients))
         self.kill()
         for port in self.ports.values():
             port.close()

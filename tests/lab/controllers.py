@@ -7,7 +7,7 @@ from lab.cluster import NAMESPACE
 from lab.folder import binary
 from lab.netns import until
 from lab.objects import ips, service
-from lab.programs import PATIENCE
+from lab.programs import PATIENCE, finish
 
 
 class Controllers:
@@ -25,9 +25,8 @@ class Controllers:
         return self.controllers[-1]
 
     def reset(self):
-        """Kills all controllers and deletes the objects that they work on."""
-        for c in self.controllers:
-            c.kill()
+        """Ends all controllers and deletes the objects that they work on."""
+        finish(self.controllers)
         self.controllers.clear()
         for kind, namespace in (("Service", None), ("IPAddressPool", NAMESPACE), ("Community", NAMESPACE),
                                 ("ConfigurationState", NAMESPACE), ("Event", None), ("Secret", NAMESPACE), ("ConfigMap", NAMESPACE),

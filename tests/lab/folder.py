@@ -7,6 +7,7 @@ import re
 import socket
 import subprocess
 
+from lab import sanitizers
 from lab.netns import ENV, until
 
 NODES = ("oak", "elm", "fir")
@@ -23,8 +24,7 @@ def binary():
 
 
 def is_sanitizer_build():
-    with open(binary(), "rb") as f:
-        return b"__asan_init" in f.read()
+    return sanitizers.is_instrumented(binary())
 
 
 # --- objects, as short as the tests need them ---

@@ -25,13 +25,12 @@ import sys
 import tempfile
 import time
 
-from lab import sysctls
+from lab import sanitizers, sysctls
 
 PREFIX = "steellb-"
 ENV = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "HOME": "/"}
 # Pass on the sanitizer options; otherwise a sanitizer may only print its error, and the test passes.
-ENV.update((name, os.environ[name]) for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", "ASAN_SYMBOLIZER_PATH")
-           if name in os.environ)
+ENV.update((name, os.environ[name]) for name in (*sanitizers.VARIABLES, "ASAN_SYMBOLIZER_PATH") if name in os.environ)
 if "PEER_GOMAXPROCS" in os.environ:  # set by tools/run-tests
     ENV["GOMAXPROCS"] = os.environ["PEER_GOMAXPROCS"]
 TIMEOUT = 30

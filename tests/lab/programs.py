@@ -15,11 +15,13 @@ import tempfile
 
 import pytest
 
+from lab import sanitizers
 from lab.netns import ENV, tell_crash, until
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 
 PATIENCE = 180  # seconds; a machine with two cores runs other suites beside this one
+LEAK_CHECK_PATIENCE = 30  # seconds
 LOG_LINES = 40  # of a process that failed
 SHARED_MEMORY, ROOM = "/dev/shm", 1 << 30
 CANNOT = 77  # exit status of tools/build-cluster
@@ -166,6 +168,20 @@ class Program:
         def found():
             return next((x for x in self.log().splitlines() if all(w in x for w in words)), None)
         return self.until(found, f"a log line with {words}", timeout)
+
+
+def finish(programs):
+    """Ends programs after a test. A sanitizer looks for leaks only at a normal exit, so a build with one gets SIGTERM first."""
+    programs = list(programs)
+    checked = [program for program in programs if program.running() and sanitizers.checks_leaks(program.pid())]
+    for program in checked:
+        program.signal(signal.SIGTERM)
+        program.resume()
+    for program in checked:
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            program.process.wait(LEAK_CHECK_PATIENCE)
+    for program in programs:
+        program.kill()
 
 
 def _kill_all():

@@ -19,7 +19,7 @@ from lab.folder import binary
 from lab.netns import mac_bytes, until
 from lab.objects import endpoints, l2_advertisement, node, pod, pool, service
 from lab.plane import MANAGEMENT
-from lab.programs import PATIENCE
+from lab.programs import PATIENCE, finish
 
 VIP = "198.18.0.10"  # of the Service that assign() makes
 SETTLED = 0.3  # seconds to wait for all ARP replies
@@ -47,8 +47,8 @@ class Speakers:
 
     def __exit__(self, *_):
         self.ear.socket.close()
+        finish(self.programs.values())
         for program in self.programs.values():
-            program.kill()
             self.plane.clients.remove(program)
 
     # --- processes ---
