@@ -563,10 +563,12 @@ def test_graceful_restart(site, bfd):
         assert site.speakers.stop("oak") == 0
         until(lambda: any(r.stale for r in site.router.routes("ipv4").get(VIP + "/32", ())), PATIENCE, "the route is stale")
         time.sleep(1)  # the speaker's downtime
+        asking.until_count(15)
         assert site.hops() == {"oak"}
         site.start("oak")
         site.router.until_routes("ipv4", [VIP + "/32"])  # fresh ones
         time.sleep(0.5)  # the client goes on for a moment
+        asking.until_count(asking.count + 10)
     assert asking.count > 20 and not asking.unanswered
 
 

@@ -17,10 +17,11 @@ import time
 from lab.cluster import ControlPlane
 from lab.folder import NODES
 from lab.lan import address, forward, namespaces
-from lab.netns import InNamespace, Net
+from lab.netns import InNamespace, Net, until
 from lab.objects import node_at
 from lab.peers import Frr, Neighbor
 from lab.plane import MANAGEMENT, PLANE
+from lab.programs import PATIENCE
 
 MY_AS, ROUTER_AS = 64512, 64513
 ROUTER, CLIENT = "203.0.113.1", "198.18.1.2"
@@ -133,6 +134,9 @@ class Asking:
     def __exit__(self, *_):
         self.stopped.set()
         self.thread.join()
+
+    def until_count(self, count):
+        until(lambda: self.count >= count, PATIENCE, f"{count} requests")
 
     def _run(self):
         with InNamespace(self.namespace):
