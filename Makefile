@@ -2,7 +2,7 @@
 #
 # Entry points. The work is done by meson and by the scripts in tools/, which can also be run directly.
 
-.PHONY: help deps build build-all demo install image cli deb release publish check test test-all test-rest test-release test-plugins test-command coverage fuzz soak bench clean
+.PHONY: help deps build build-all demo install image cli deb release publish check test test-all test-rest test-slow test-release test-plugins test-command coverage fuzz soak bench clean
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
@@ -28,9 +28,10 @@ help:
 	@echo 'make publish       attach build/release to the tag on GitHub'
 	@echo 'make check         quick tests without root: unit tests, plan cases, command line, style'
 	@echo 'make test          the main tests, with real routers and a real API server; up to ten minutes'
-	@echo 'make test-all      every test: also clang, sanitizers, MetalLB, kubelets, fuzzing; up to an hour (root)'
+	@echo 'make test-all      what CI runs: also sanitizers, MetalLB, kubelets; up to an hour (root)'
 	@echo 'make test-rest     test-all without the tests of make test'
-	@echo 'make test-release  makes a release of the last commit, and tests and installs it (root)'
+	@echo 'make test-slow     Debian 13, arm64, control-flow integrity, kine, older Kubernetes and MetalLB, fuzzing (root)'
+	@echo 'make test-release  test-slow; then makes, tests and installs a release of the last commit, and builds on a bare Debian (root)'
 	@echo 'make test-plugins  the chart on real kubelets with flannel and with Cilium, which it compiles once (root)'
 	@echo 'make test-command  the command-line tests with the program STEELLB=PATH, also on macOS'
 	@echo 'make coverage      the lines that no test reaches; SUITES="net bgp gossip cluster" counts those, too (root)'
@@ -110,7 +111,7 @@ test:
 	@echo '  - run the unit tests, the plan cases, the simulation and the tests of the command line'
 	@echo '  - test Layer 2, BGP and BFD in network namespaces, and controller and speakers on a real API server'
 	@echo 'Without root, the network tests run in a user namespace, and tests that need root are listed as skipped.'
-	@echo 'The output of each suite is kept in build/test-logs. make test-all runs every test.'
+	@echo 'The output of each suite is kept in build/test-logs. make test-all runs what CI runs.'
 	@tools/deps build suites peers
 	@tools/run-tests test
 
@@ -118,8 +119,12 @@ test:
 test-all test-rest: deps build-all
 	@tools/run-tests $(@:test-%=%)
 
-test-release: deps build
-	@tools/deps amd64 arm64 armv7 emulator portable release
+test-slow: deps build-all
+	@tools/deps arm64 slow
+	@tools/run-tests slow
+
+test-release: deps build-all
+	@tools/deps install amd64 arm64 armv7 emulator portable slow release
 	@tools/run-tests release
 
 test-plugins:

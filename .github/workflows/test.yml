@@ -20,7 +20,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 300
     # A container, not sudo on the runner: the tests are written for the compilers and routers of Debian, and the image takes its
     # libraries from there. They need namespaces and mounts (--privileged), cgroups for kubelets (--cgroupns), a /tmp that is no
     # overlay for containerd, memory for etcd's files, and a first process that reaps orphans.
@@ -45,6 +45,13 @@ jobs:
         with:
           fetch-depth: 0 # the tests build earlier commits
           persist-credentials: false
+      # tools/build-cluster names each directory by a hash of its inputs, so an older cache is safe to start from.
+      - name: Cache Kubernetes, MetalLB and the other Go programs
+        uses: actions/cache@v4
+        with:
+          path: ~/.cache/steellb-tests/cluster-*
+          key: go-${{ inputs.target || 'test-all' }}-${{ hashFiles('tools/build-cluster', 'tests/**/go.*', 'tests/**/*.go') }}
+          restore-keys: go-
       - run: make "$TARGET"
         env:
           TARGET: ${{ inputs.target || 'test-all' }}
@@ -52,5 +59,7 @@ jobs:
         if: failure()
         with:
           name: logs-${{ inputs.target || 'test-all' }}
-          path: build/test-logs
+          path: |
+            build/test-logs
+            build-fuzz/findings
           if-no-files-found: ignore

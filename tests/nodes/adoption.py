@@ -29,9 +29,9 @@ POOL = f"{ADDRESSES[0]}-{ADDRESSES[-1]}"
 LOOK_S = 0.05
 
 
-def pack_all(folder):
-    """Images for the nodes: those of all releases, and the silent one."""
-    pack_images(folder, *(release for release in RELEASES.values() if not release.missing))
+def pack_all(folder, versions=RELEASES):
+    """Images for the nodes: those of these MetalLB releases, and the silent one."""
+    pack_images(folder, *(RELEASES[version] for version in versions if not RELEASES[version].missing))
     images.pack(folder / "silent.tar", SILENT, {"speaker": images.compiled("flags", folder)},
                 {"PROGRAM": "/steellb", "WITH": "--lb-class=example.org/none"}, base=folder / images.OURS)
 

@@ -10,7 +10,7 @@ import pytest
 
 from adoption import ADDRESSES, BROKEN, OURS, POOL, SERVICES, SILENT, Adoption, Clients, pack_all
 from lab.client import ApiError
-from lab.cluster import NAMESPACE
+from lab.cluster import METALLB, NAMESPACE
 from lab.folder import NODES
 from lab.kubelets import Lab
 from lab.metallb_installed import RELEASES
@@ -26,8 +26,9 @@ REPORTED = {"servicel2statuses.metallb.io", "servicebgpstatuses.metallb.io", "co
 
 
 @pytest.fixture(scope="module")
-def cluster():
-    with Lab(pack_all) as lab:
+def cluster(request):
+    with_old = any(test.get_closest_marker("old_versions") for test in request.session.items)
+    with Lab(lambda folder: pack_all(folder, RELEASES if with_old else [METALLB])) as lab:
         yield Adoption(lab)
 
 
@@ -41,7 +42,7 @@ def all_of(image):
     return {**dict.fromkeys(NODES, image), "controller": image}
 
 
-@pytest.mark.parametrize("version", RELEASES)
+@pytest.mark.parametrize("version", [v if v == METALLB else pytest.param(v, marks=pytest.mark.old_versions) for v in RELEASES])
 def test_there_and_back_under_traffic(cluster, version):
     if RELEASES[version].missing:
         pytest.skip(RELEASES[version].missing)

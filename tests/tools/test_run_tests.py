@@ -170,7 +170,7 @@ def test_a_failure_stays_a_failure(fails_once, capsys, name, message):
 
 def test_only_suites_with_real_peers_are_repeated():
     assert not any(suite.has_peers for suite in run_tests.check_suites())
-    repeated = {suite.name for suite in run_tests.all_suites() if suite.has_peers}
+    repeated = {suite.name for suite in run_tests.all_suites() + run_tests.slow_suites() if suite.has_peers}
     assert {"net", "bgp-asan", "cluster-1", "gossip"} <= repeated and not {"cli-asan", "cli-cfi", "fuzz"} & repeated
 
 
@@ -249,6 +249,12 @@ def test_what_may_begin(waiting, running, want):
     assert (got.name if got else None) == want
 
 
+def test_a_suite_may_need_the_machine_for_itself():
+    alone = run_tests.Suite("release", [], run_tests.read_pytest, is_alone=True)
+    assert run_tests.take_next([alone], [suite("net", "")], at_once=4) is None
+    assert run_tests.take_next([alone], [], at_once=4) is alone
+
+
 def is_dead(pid):
     try:
         return open("/proc/%d/stat" % pid).read().split()[2] == "Z"  # a zombie, not yet reaped
@@ -263,7 +269,7 @@ def test_a_hanging_suite_ends_with_all_it_started(logs):
     until(lambda: is_dead(pid), 30, "its end")
 
 
-@pytest.mark.parametrize("which", ["check", "test", "all", "rest"])
+@pytest.mark.parametrize("which", ["check", "test", "all", "rest", "slow", "release"])
 def test_every_suite_has_a_name_of_its_own(which):
     names = subprocess.run([ROOT / "tools" / "run-tests", which, "--list"], capture_output=True, text=True,
                            check=True).stdout.split()
@@ -300,6 +306,19 @@ def test_every_file_of_tests_is_in_a_suite():
     files = {str(path.relative_to(ROOT)) for path in ROOT.glob("tests/*/test_*.py") if path.parent.name != "sim"}
     tests = run_by(run_tests.all_suites() + run_tests.release_suites() + run_tests.plugin_suites())
     assert {test.split()[-1].split("::")[0] for test in tests if "::" in test} == files
+
+
+def test_all_cluster_tests_run_with_the_sanitizers():
+    found = run_by(run_tests.rest_suites())
+    files = {test.split()[-1].split("::")[0] for test in found if "/build-asan/" in test}
+    assert set(run_tests.files_of("cluster")) <= files
+
+
+def test_the_slow_suites_have_the_old_versions_that_ci_leaves_out():
+    marked = {str(path.relative_to(ROOT)) for path in ROOT.glob("tests/*/test_*.py")
+              if path.parent.name != "tools" and "mark.old_versions" in path.read_text()}
+    assert marked == {word for one in run_tests.slow_suites() if "old_versions" in one.command for word in one.command if ".py" in word}
+    assert {one.name for one in run_tests.slow_suites()} < {one.name for one in run_tests.release_suites()}
 
 
 MAKE = """#!/bin/sh
