@@ -166,6 +166,8 @@ def with_routers(cluster):
     net.run("lan", "ip", "link", "set", "other", "master", "br0")
     lan.address(net, "other", "eth0", "198.18.2.100/24")
     lan.forward(net, "client", "other")
+    # By default, Linux hashes only the addresses, with a seed that it picks at boot. Some seeds return every probe to its sender.
+    net.run("client", "sysctl", "-qw", "net.ipv4.fib_multipath_hash_policy=1")
     if Frr.missing():
         pytest.skip(Frr.missing())
     neighbors = [Neighbor(ip, asn=64512, passive=True) for ip in AT.values()]
