@@ -187,6 +187,25 @@ def test_healthy_networks(cluster, set_up):
     assert [line for p in cluster.processes.values() for line in p.log().splitlines() if "warn" in line and "event=address" in line] == []
 
 
+def test_a_router_returns_every_probe(cluster):
+    """A router that hashes only addresses can do that. It is no failure, and direct probes still find a broken next hop."""
+    with_routers(cluster)
+    for table, ip in enumerate(AT.values(), 100):
+        cluster.net.run("client", "ip", "route", "add", VIP, "via", ip, "table", str(table))
+        cluster.net.run("client", "ip", "rule", "add", "from", ip, "lookup", str(table))
+    start_nodes(cluster)
+
+    def probing():
+        return {name: a["cause"] for name, p in cluster.processes.items() for a in p.status()["asking"] if a["address"] == VIP}
+    until(lambda: list(probing().values()) == ["returned"] * 2, PATIENCE, "both nodes get their probes back")
+    time.sleep(5)  # a Warning takes three probes
+    assert not any("event=address" in p.log() for p in cluster.processes.values())
+    [broken] = set(NODES) - set(probing())
+    cluster.net.run(broken, "nft", "table ip t { chain c { type filter hook input priority 0; tcp dport 8080 drop;};}")
+    until(lambda: any("event=address" in line and broken in line for p in cluster.processes.values() for line in p.log().splitlines()),
+          PATIENCE, "a Warning that names the node")
+
+
 def test_replies_that_only_some_probes_see(cluster):
     """With direct server return, the endpoint on the probing node answers unseen. Here that is so for each new source port."""
     owner, asker = start(cluster)
