@@ -421,20 +421,20 @@ static bool lay_over(struct built *b, size_t from, size_t until, const struct do
 static void build(struct built *b, const struct repository *r, int folder, unsigned depth)
 {
     const struct repository_folder *f = &r->folders[folder];
+    const bool is_too_deep = f->below_count > 0 && depth == DEPTH_MAX;
     size_t from = b->count, own;
 
     for (size_t i = 0; i < f->below_count && depth < DEPTH_MAX; i++)
         build(b, r, f->below[i], depth + 1);
-    if (f->below_count > 0 && depth == DEPTH_MAX)
+    if (is_too_deep)
         fault_add(b->warnings, NULL,
                   "%s: the folders that it names are ignored, because kustomizations are nested "
                   "more than %d deep; check the output of `kustomize build` instead",
                   f->path, DEPTH_MAX);
     b->current = f;
-    note_unsupported(b, f->below_count > 0 && depth == DEPTH_MAX ? "deeply nested bases"
-                                                                 : f->unsupported);
+    note_unsupported(b, is_too_deep ? "deeply nested bases" : f->unsupported);
     note_unsupported(b, kustomize_unsupported_field(&f->kustomization));
-    b->has_unknown_objects |= f->unsupported != NULL || depth == DEPTH_MAX ||
+    b->has_unknown_objects |= f->unsupported != NULL || is_too_deep ||
                               json_object_get(f->kustomization.json, "helmCharts") != NULL ||
                               json_object_get(f->kustomization.json, "generators") != NULL;
     own = b->count;

@@ -289,6 +289,15 @@ def test_deeply_nested_kustomizations(steellb, tmp_path, depth):
     assert any("more than 10 deep" in w["message"] for w in plan["warnings"]) == (depth == 11)
 
 
+@pytest.mark.parametrize("depth, is_evaluated", [(9, True), (10, True), (11, False)])
+def test_depth_decides_whether_an_unrelated_feature_matters(steellb, tmp_path, depth, is_evaluated):
+    """The kustomization deploys nothing that SteelLB reads, unless a directory that is too deep hides something."""
+    files = {f"d{i}/kustomization.yaml": {"resources": [f"../d{i + 1}"]} for i in range(depth)}
+    files["d0/kustomization.yaml"]["replacements"] = [{"path": "r"}]
+    kustomized(tmp_path, {**files, f"d{depth}/kustomization.yaml": {"resources": []}, "top.yaml": pool("top", "192.0.2.8/29")})
+    assert steellb("plan", "-f", tmp_path / "d0", tmp_path / "top.yaml").status == (0 if is_evaluated else 4)
+
+
 def test_a_base_named_beside_its_overlay(steellb, two_clusters):
     two_clusters("main", "192.0.2.0/28")
     plan = steellb("plan", "-f", "main/clusters/staging", "main/base", "-o", "json").json
