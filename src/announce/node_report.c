@@ -2,6 +2,7 @@
 #include "announce/node_report.h"
 
 #include "announce/node_survey.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -143,6 +144,7 @@ void node_report_send(struct membership *m, const struct l2 *a, const struct sna
 {
     struct member_interfaces l = {
         .report = {.is_told = true, .knows_homes = true, .knows_handover = true}};
+    size_t unserved_told;
 
     l.report.has_proxy_port = more->has_proxy_port;
     l.report.awaits_proxy = more->awaits_proxy;
@@ -151,6 +153,10 @@ void node_report_send(struct membership *m, const struct l2 *a, const struct sna
     l.report.capabilities = own_capabilities(l.report.is_witness, more->forwards_connections);
     if (more->reachability != NULL)
         l.unreachable.count = reachability_list(more->reachability, l.unreachable.items);
-    node_survey(&l, a, cfg, more);
+    unserved_told = node_survey(&l, a, cfg, more);
+    if (unserved_told < more->unserved_count)
+        log_warn("too many IPs that this host cannot serve: it can still be elected for some",
+                 F_U("limit", unserved_told), F_S("cause", "its gossip metadata is full"),
+                 F_S("remedy", "fix the faults of this host, or stop SteelLB on it"));
     membership_set_interfaces(m, &l, interfaces_changed);
 }

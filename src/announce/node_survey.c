@@ -326,8 +326,8 @@ static void fit(struct survey *s)
         continue;
 }
 
-void node_survey(struct member_interfaces *l, const struct l2 *l2, const struct snapshot *cfg,
-                 const struct node_report_addresses *more)
+size_t node_survey(struct member_interfaces *l, const struct l2 *l2, const struct snapshot *cfg,
+                   const struct node_report_addresses *more)
 {
     CLEANUP(survey_done)
     struct survey s = {
@@ -340,4 +340,5 @@ void node_survey(struct member_interfaces *l, const struct l2 *l2, const struct 
         add_pool(&s, &cfg->pools[i]);
     add_addresses(&s);
     fit(&s);
+    return s.unserved_count;
 }

@@ -3,6 +3,8 @@
 #include "announce/node_report.h"
 
 #include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
 #include "node.h"
 
 #include <setjmp.h>
@@ -278,6 +280,69 @@ static void the_text_has_interfaces_of_pods_only_if_named(void **state)
                               "...");
 }
 
+static void at_most_48_macs_are_reported(void **state)
+{
+    struct node_under_test *n = *state;
+
+    for (unsigned count = 2; count <= 49; count++) {
+        fake_interface_put(arena_printf(n->f.arena, "a%u", count), 10 + count, "");
+        if (count < 48)
+            continue;
+        (void)heard(n);
+        assert_int_equal(membership_interfaces(n->elm, "oak")->report.mac_count, 48);
+    }
+}
+
+static void on_log(void *arg, enum log_level level, const char *line, size_t len)
+{
+    (void)level;
+    text_add_n(arg, line, len);
+}
+
+/* Returns how many of `count` unserved IPs, from `first` on, elm learns. oak must warn exactly if
+ * that is not all of them. */
+static size_t unserved_heard(struct node_under_test *n, const char *first, size_t count)
+{
+    CLEANUP(text_done) struct text log = {0};
+    struct ip ips[MEMBER_CUT_OFF_MAX];
+    struct decide_node oak;
+
+    for (size_t i = 0; i < count; i++) {
+        ips[i] = fixture_ip(first);
+        ips[i].lo += i;
+    }
+    log_set_level(LOG_WARN);
+    log_set_output(on_log, &log);
+    announcer_set_unserved(n->a, ips, count);
+    oak = heard(n);
+    log_set_output(NULL, NULL);
+    log_set_level(LOG_ERROR);
+    assert_int_equal(strstr(text_str(&log), "too many IPs that this host cannot serve") != NULL,
+                     oak.cut_off_count < count);
+    for (size_t i = 0; i < oak.cut_off_count; i++)
+        assert_true(is_cut_off(&oak, ips[i]));
+    return oak.cut_off_count;
+}
+
+static void fewer_unserved_addresses_fit_with_ipv6(void **state)
+{
+    struct node_under_test *n = *state;
+
+    assert_int_equal(unserved_heard(n, "192.0.2.1", 24), 24);
+    assert_int_equal(unserved_heard(n, "2001:db8::1", 19), 19);
+    assert_int_equal(unserved_heard(n, "2001:db8::1", 20), 19);
+}
+
+/* Unserved IPs fill the metadata. */
+static void eight_macs_fit_into_full_metadata(void **state)
+{
+    struct node_under_test *n = *state;
+
+    add_vlans(n, true);
+    assert_in_range(unserved_heard(n, "2001:db8::1", 24), 10, 18);
+    assert_int_equal(membership_interfaces(n->elm, "oak")->report.mac_count, 8);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -292,9 +357,12 @@ int main(void)
         TEST(a_request_shows_the_link_of_a_pool),
         TEST(an_unserved_address_counts_as_cut_off),
         TEST(the_ports_of_a_bond_are_ours),
+        TEST(at_most_48_macs_are_reported),
+        TEST(fewer_unserved_addresses_fit_with_ipv6),
+        TEST(eight_macs_fit_into_full_metadata),
         TEST(the_text_has_interfaces_of_pods_only_if_named),
     };
 
-    log_set_silent();
+    log_set_level(LOG_ERROR);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
