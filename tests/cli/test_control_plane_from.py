@@ -506,3 +506,19 @@ def test_depth_of_includes(read, tmp_path):
         (tmp_path / f"level{i}").write_text(f"include level{i - 1}\n" if i > 1 else instance())
     assert read("include level15\n").status == 0
     assert "more than 15 levels deep" in read("include level16\n").err
+
+
+@pytest.mark.parametrize("excess", [0, 1])
+def test_size_of_includes(read, tmp_path, excess):
+    (tmp_path / "comment").write_text("#".ljust((1 << 20) - 1) + "\n")
+    (tmp_path / "rest").write_text("\n" * excess)
+    result = read(instance() + "include comment\n" * 64 + "include rest\n")
+    assert "64 MiB are included" in result.err if excess else result.status == 0
+
+
+@pytest.mark.parametrize("excess", [0, 1])
+def test_size_of_embedded_manifests(read, excess):
+    """The strings before the Pod have 16 MiB together."""
+    strings = ["# kube-vip containers".ljust(size, "x") for size in [1 << 20] * 15 + [(1 << 20) + excess]]
+    result = read("".join(f"---\n{json.dumps({'content': text})}\n" for text in (*strings, yaml.safe_dump(pod(ARP)))))
+    assert "has no container of kube-vip" in result.err if excess else result.status == 0

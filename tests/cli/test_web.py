@@ -138,6 +138,12 @@ def test_a_browser_that_fails_is_reported(web, manifests):
     assert b"false has not opened the link" in page.process.stderr.readline()
 
 
+def test_size_of_an_upload(page):
+    """The upload includes the name of the file, and four bytes for each of the two lengths."""
+    assert "error" not in page.what_if(a="#".ljust((32 << 20) - 9))
+    assert page.open("what-if", b"", **{"Content-Length": str((32 << 20) + 1)}).status == 413
+
+
 def test_bad_requests_end_nothing(page):
     assert page.open("what-if", b"\0\0\0\1a\xff\xff\xff\xff").status == 400
     assert page.open("what-if", b"\0\0\0\1a\0\0\0\0" * 5000).status == 400

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The network limits of docs/limits.md, at the limit and just beyond it."""
 import pytest
+from test_run_members import Nodes
 
 from lab import lan, netns
 from lab.bgp import bgp_advertisement, bgp_peer
-from lab.folder import Folder, Process, endpoints, node, pool, service
+from lab.folder import PATIENCE, Folder, Process, endpoints, l2_advertisement, node, pool, service
+from lab.netns import until
 from lab.speaker_pair import AT, SpeakerPair
 
 pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
@@ -100,3 +102,75 @@ def test_interfaces_with_a_return_path(net, folder):
     oak = Process(net, "oak", folder.path, "--return-path").ready()
     oak.until_status(lambda s: sum("which is the limit" in p.get("returnObstacle", "") for p in s["bgp"]["peers"]) == 1)
     oak.stop()
+
+
+def test_processes_that_share_a_session(net, folder):
+    lan.address(net, "oak", "eth0", "198.18.0.21/24")
+    peer = bgp_peer("tor", "198.18.0.22")
+    folder.put("peer.yaml", peer)
+    carrier = Process(net, "oak", folder.path).ready()
+
+    def lend(number):
+        own = make_folder(net, f"lender{number}")
+        own.put("all.yaml", peer, service("web", loadBalancerIP=f"198.18.64.{number}"), endpoints("web"))
+        return Process(net, "oak", own.path, "--forward=local").ready()
+
+    lenders = [lend(number) for number in range(1, 9)]
+    carrier.until_status(lambda s: s["bgp"]["prefixes"] == 8)
+    assert "cannot accept connections" not in carrier.log()
+    lenders.append(lend(9))
+    carrier.until_log("cannot accept connections")
+    assert carrier.status()["bgp"]["prefixes"] == 8
+    for lender in lenders[:8]:
+        lender.stop()
+    carrier.until_status(lambda s: s["bgp"]["prefixes"] == 1)
+    lenders[8].stop()
+    carrier.stop()
+
+
+@pytest.fixture
+def hosts(net):
+    """Two hosts of `steellb run --peers` that have not started yet."""
+    made = Nodes(net, ["oak", "elm"])
+    made.folder.remove("web.yaml")
+    made.folder.put("cluster.yaml", pool("home", "198.18.0.128/25"), l2_advertisement())
+    yield made
+    for process in made.processes.values():
+        process.stop()
+
+
+def announced(process):
+    return len(process.status()["announcing"])
+
+
+def test_addresses_that_a_host_cannot_serve(net, hosts):
+    """oak cannot serve an IP that is also on one of its interfaces."""
+    def put(count):
+        hosts.folder.put("web.yaml", *(make(f"web{i:02}") for i in range(count) for make in (service, endpoints)))
+
+    lan.address(net, "oak", "lo", *(f"198.18.0.{128 + i}/32" for i in range(25)))
+    net.run("oak", "sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1")
+    put(24)
+    oak, elm = hosts.start_all("--forward=local").processes.values()
+    until(lambda: (announced(oak), announced(elm)) == (0, 24), PATIENCE, "all IPs on elm")
+    assert "too many IPs that this host cannot serve" not in oak.log()
+    put(25)
+    oak.until_log("too many IPs that this host cannot serve", "count=25")
+    until(lambda: announced(oak) + announced(elm) == 25 and announced(elm) >= 24, PATIENCE, "24 IPs on elm")
+
+
+@pytest.mark.parametrize("count, namespace, length", [(65536, "default", 7), (32768, "n" * 44, 63)], ids=["count", "size"])
+def test_services_without_pins(hosts, count, namespace, length):
+    """A Service takes 21 bytes besides its namespace and name. The first 16 names are shorter, to make room for the header."""
+    def write(file, names):
+        spec = {"type": "LoadBalancer", "ports": [{"port": 80}]}
+        hosts.folder.put(file, *({"apiVersion": "v1", "kind": "Service", "metadata": {"namespace": namespace, "name": name}, "spec": spec}
+                                 for name in names))
+
+    hosts.folder.put("cluster.yaml", pool("home", "2001:db8::/64"))
+    write("many.yaml", (f"s{i:05}".ljust(length - (i < 16), "x") for i in range(count)))
+    hosts.start("oak")
+    oak = hosts.processes["oak"].ready()
+    assert "too many addresses without pins" not in oak.log()
+    write("more.yaml", ["z"])
+    oak.until_log("too many addresses without pins", f"services={count + 1}")

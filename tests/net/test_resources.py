@@ -7,20 +7,30 @@ import pathlib
 import resource
 import select
 import socket
+import ssl
 import struct
 
 import pytest
 
 from lab import lan, netns
 from lab.api_server import ApiServer
+from lab.certificates import Authority
 from lab.crowd import PLANE, Crowd
-from lab.folder import PATIENCE, Folder, Process, is_sanitizer_build, l2_advertisement, node, pool
+from lab.folder import PATIENCE, Folder, Process, binary, is_sanitizer_build, l2_advertisement, node, pool
 from lab.netns import InNamespace, until
 
-pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip",))), reason=str(netns.missing(tools=("ip",))))
+pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "ss"))), reason=str(netns.missing(tools=("ip", "ss"))))
 
 FIRST, SECOND = "node-000", "node-001"
-GOSSIP, METRICS, HEALTH = 7946, 9120, 17472
+GOSSIP, METRICS, HEALTH, WEBHOOKS = 7946, 9120, 17472, 9443
+
+
+def until_read(net, places, port):
+    """Waits until all bytes that were sent to the port have been read."""
+    def queued(place):
+        lines = net.run(place, "ss", "-Htn", "state", "established", f"( sport = :{port} or dport = :{port} )").splitlines()
+        return sum(int(line.split()[0 if line.split()[2].endswith(f":{port}") else 1]) for line in lines)
+    until(lambda: not any(map(queued, reversed(places))), PATIENCE, "empty queues")
 
 
 class Site(Crowd, contextlib.ExitStack):
@@ -65,6 +75,9 @@ class Site(Crowd, contextlib.ExitStack):
 
     def peak_kib(self):
         return int(pathlib.Path(f"/proc/{self.pid}/status").read_text().split("VmHWM:")[1].split()[0])
+
+    def until_read(self, port):
+        until_read(self.net, (FIRST, SECOND, "client"), port)
 
     def logged(self, words):
         return [line for line in self.log(FIRST) if words in line.get("msg", "")]
@@ -121,6 +134,18 @@ def test_unanswered_requests_share_an_allowance(site):
     assert len(select.select(waiting, [], [], PATIENCE)[0]) == 1
 
 
+@pytest.mark.parametrize("source, per_node", [("client", 512), (SECOND, 2048)])
+def test_incomplete_gossip_messages_share_an_allowance(site, source, per_node):
+    """The speaker knows one node, which is its own."""
+    allowance, smaller = (256 << 10) + per_node, 100 << 10
+    small, large = (site.connect(GOSSIP, frame(1 << 20, size)[:size], source) for size in (smaller, allowance - smaller))
+    site.until_read(GOSSIP)
+    assert site.is_healthy() and not site.logged("gossip messages have too many bytes")
+    small.sendall(b"x")
+    assert large.recv(1), "the largest message gets an error message"
+    assert site.logged("gossip messages have too many bytes") and not select.select([small], [], [], 0)[0]
+
+
 def test_hosts_without_credentials_add_less_than_8_mib(site):
     before = site.peak_kib()
     for size, is_refused in ((255 << 10, False), (264 << 10, True)):
@@ -141,6 +166,82 @@ def test_hosts_without_credentials_add_less_than_8_mib(site):
     assert site.is_healthy()
     print("grown by", site.peak_kib() - before, "KiB")
     assert is_sanitizer_build() or site.peak_kib() - before < 8 << 10
+
+
+class Webhooks(contextlib.ExitStack):
+    """A controller that serves only the webhooks."""
+
+    def __init__(self, net):
+        super().__init__()
+        self.net, self.log = net, pathlib.Path(net.folder, "log")
+        net.add_ns("oak")
+        with InNamespace(net._name("oak")):
+            api = ApiServer(("127.0.0.1", 8001))
+        self.callback(api.shutdown)
+        api.write_kubeconfig(f"{net.folder}/kubeconfig")
+        authority = Authority(f"{net.folder}/certificates")
+        authority.server("tls", ["127.0.0.1"])
+        self.tls = ssl.create_default_context(cafile=authority.path("ca.crt"))
+        self.tls.verify_flags &= ~ssl.VERIFY_X509_STRICT
+        with self.log.open("wb") as log:
+            self.process = net.popen("oak", binary(), "controller", f"--kubeconfig={net.folder}/kubeconfig", "--namespace=metallb-system",
+                                     "--webhook-mode=onlywebhook", f"--webhook-port={WEBHOOKS}", "--disable-cert-rotation",
+                                     f"--cert-dir={authority.folder}", stdout=log, stderr=log, env=netns.ENV)
+        until(lambda: net.run("oak", "ss", "-Hltn", f"sport = :{WEBHOOKS}"), PATIENCE, "the webhooks")
+
+    def connect(self):
+        """After one complete request, the server lets a connection be idle for minutes."""
+        client = http.client.HTTPSConnection("127.0.0.1", WEBHOOKS, timeout=PATIENCE, context=self.tls)
+        self.callback(client.close)
+        with InNamespace(self.net._name("oak")):
+            client.connect()
+        assert convert(client) == 200
+        return client
+
+
+def convert(client, size=0):
+    review = b'{"apiVersion": "apiextensions.k8s.io/v1", "kind": "ConversionReview", "request": {"uid": "u", "objects": []}}'
+    client.request("POST", "/convert", review.ljust(size), {"Content-Type": "application/json"})
+    with client.getresponse() as response:
+        response.read()
+        return response.status
+
+
+@pytest.fixture
+def webhooks(net):
+    with Webhooks(net) as made:
+        yield made
+        made.process.terminate()
+        assert made.process.wait(PATIENCE) == 0, made.log.read_text()
+
+
+def test_webhooks_keep_32_connections(webhooks):
+    clients = [webhooks.connect() for _ in range(32)]
+    assert [convert(client) for client in clients] == [200] * 32
+    webhooks.connect()
+    with pytest.raises(OSError):
+        convert(clients[0])
+    assert [convert(client) for client in clients[1:]] == [200] * 31
+
+
+def test_size_of_a_webhook_request(webhooks):
+    client = webhooks.connect()
+    assert convert(client, 7 << 20) == 200
+    client.request("POST", "/convert", headers={"Content-Length": str((7 << 20) + 1)})
+    assert client.getresponse().status == 413
+
+
+def test_webhook_requests_share_28_mib(net, webhooks):
+    """Each of the three lines of a request counts as 128 more bytes."""
+    head = f"POST /convert HTTP/1.1\r\nContent-Length: {7 << 20}\r\n\r\n".encode()
+    sockets = [webhooks.connect().sock for _ in range(4)]
+    for s, deviation in zip(sockets, (-1, 1, 0, 0), strict=True):
+        s.sendall(head.ljust((7 << 20) + deviation - 3 * 128))
+    until_read(net, ["oak"], WEBHOOKS)
+    assert "requests have too many bytes" not in webhooks.log.read_text()
+    sockets[0].sendall(b" ")
+    assert sockets[1].recv(1) == b""
+    assert "requests have too many bytes" in webhooks.log.read_text() and select.select(sockets, [], [], 0)[0] == [sockets[1]]
 
 
 def run_alone(net, *args, prefix=()):

@@ -726,6 +726,28 @@ static void the_list_is_cut_at_its_limit(void **state)
     assert_in_range(strlen(kept_lines()), 900000, 1 << 20);
 }
 
+/* A list of 500 kB is written at most every 2.5 s, and a new Service waits for that. */
+static void the_list_is_written_at_200_kb_per_second(void **state)
+{
+    CLEANUP(text_done) struct text lines = {0};
+    struct world *w = *state;
+    int64_t start_ns;
+
+    world_pool_with(w, "home", "\"198.18.0.0/16\"", KEEP);
+    world_settle(w);
+    for (int i = 0; i < 4950; i++) /* 101 bytes each in JSON */
+        text_printf(&lines, "default/s%054d 198.18.%d.%d" DELETED "\\n", i, 100 + i / 100,
+                    100 + i % 100);
+    edit_kept(w, text_str(&lines));
+    world_settle(w);
+    put(w, "a", "{}", "{}");
+    check_ips("a", "198.18.0.0");
+    start_ns = fake_clock.ns;
+    put(w, "b", "{}", "{}");
+    check_ips("b", "198.18.0.1");
+    assert_in_range((fake_clock.ns - start_ns) / NS_PER_MS, 2480, 2520);
+}
+
 /* --- long failures --- */
 
 /* Fails the requests about that collection, and answers all others. Returns how many failed. */
@@ -869,6 +891,7 @@ int main(void)
         TEST(a_deletion_is_stored_when_the_lease_is_back),
         TEST(many_services_wait_for_the_list),
         TEST(the_list_is_cut_at_its_limit),
+        TEST(the_list_is_written_at_200_kb_per_second),
         TEST(writes_are_retried_however_long_they_fail),
         TEST(many_homes_go_with_steady_placement),
         TEST(every_address_of_a_long_status_stays_taken),

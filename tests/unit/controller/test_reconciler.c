@@ -880,6 +880,27 @@ static void test_pool_renamed_between_turns(void **state)
     world_done(&w);
 }
 
+static void test_twenty_faults_are_listed(void **state)
+{
+    struct world w;
+
+    (void)state;
+    begin(&w, TWO);
+    for (int i = 1; i <= 21; i++) {
+        CLEANUP(xfreep) char *name = xasprintf("p%02d", i);
+
+        world_pool(&w, name, "\"nonsense\"");
+        if (i < 20)
+            continue;
+        world_pass(&w, 60000);
+        world_settle(&w);
+        assert_non_null(strstr(world_fault(), "p20"));
+        assert_null(strstr(world_fault(), "p21"));
+        assert_int_equal(strstr(world_fault(), "\nand 1 more") != NULL, i == 21);
+    }
+    world_done(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -910,6 +931,7 @@ int main(void)
         cmocka_unit_test(test_stops_and_resumes),
         cmocka_unit_test(test_unusable_cluster_ips),
         cmocka_unit_test(test_many_faults_are_counted),
+        cmocka_unit_test(test_twenty_faults_are_listed),
         cmocka_unit_test(test_envoy_gateway_moves),
         cmocka_unit_test(test_deleted_during_writes),
         cmocka_unit_test(test_pool_renamed_between_turns),

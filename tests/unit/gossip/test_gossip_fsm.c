@@ -832,12 +832,38 @@ static void says_farewell_to_all(void **state)
     tear_down(f);
 }
 
+/* The buffer for the state has a computed size, and peers limit the size of a frame. */
+static void sends_the_largest_state(void **state)
+{
+    struct fixture *f = set_up();
+    CLEANUP(gossip_blob_done) struct gossip_blob request = push_pull(NULL, 0);
+    CLEANUP(gossip_blob_done) struct gossip_blob answer = {0};
+    struct gossip_record a = record(1, UINT32_MAX);
+
+    (void)state;
+    assert_true(ip_parse(&a.addr.ip, "2001:db8::"));
+    a.addr.port = UINT16_MAX;
+    a.meta.len = GOSSIP_META_MAX;
+    for (unsigned i = 1; i < GOSSIP_KNOWN_MAX; i++) {
+        snprintf(a.name.s, sizeof(a.name.s), "%0*u", GOSSIP_NAME_MAX, i);
+        a.addr.ip.lo = i;
+        hear_alive(f, &a);
+    }
+    assert_int_equal(exchange(f, NULL, 0), 16384);
+    gossip_on_request(f->g, f->now, addr(1), (struct gossip_part){request.bytes, request.len},
+                      &answer);
+    assert_in_range(answer.len, 16383 * (GOSSIP_NAME_MAX + GOSSIP_META_MAX),
+                    GOSSIP_FRAME_MAX - GOSSIP_SHARED_MAX);
+    tear_down(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(tells_its_metadata),
         cmocka_unit_test(hears_metadata),
         cmocka_unit_test(tells_of_one_node_too_many),
+        cmocka_unit_test(sends_the_largest_state),
         cmocka_unit_test(refutes_old_metadata),
         cmocka_unit_test(says_farewell_to_all),
         cmocka_unit_test(sleeps_when_all_is_said),

@@ -232,6 +232,22 @@ static void a_partition_heals(void **state)
     }
 }
 
+static void older_releases_do_not_obstruct_a_full_mesh(void **state)
+{
+    struct crowd_options o = options(1, 96);
+    struct crowd *c;
+
+    (void)state;
+    skip_if_small();
+    o.later = o.old = 1;
+    o.gossip_ns = SEC / 2;
+    c = crowd_new(&o);
+    crowd_join(c);
+    expect_calm(c, "the mesh is full");
+    assert_int_equal(crowd_obstructed(c), 0);
+    crowd_free(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -243,6 +259,7 @@ int main(void)
         cmocka_unit_test(members_come_and_go),
         cmocka_unit_test(outgrows_the_mesh),
         cmocka_unit_test(older_releases_obstruct_rings_only),
+        cmocka_unit_test(older_releases_do_not_obstruct_a_full_mesh),
         cmocka_unit_test(a_partition_heals),
     };
 

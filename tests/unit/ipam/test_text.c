@@ -225,12 +225,30 @@ static void test_long_values(void **state)
     assert_non_null(strstr(reason_text(a, &why), " and 1 more]"));
 }
 
+static void test_ten_sharers_are_named(void **state)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    CLEANUP(ipam_freep) struct ipam *m = ipam_new();
+    CLEANUP(object_freep) struct object *o = build_service(&(struct service_row){0});
+    const struct ip ip = ip_of("192.0.2.0");
+    struct ipam_reason why;
+
+    (void)state;
+    use_snapshot(m, POOLS(POOL("a", "192.0.2.0/30")));
+    for (int i = 1; i <= 11; i++) {
+        assign(m, &(struct service_row){.name = arena_printf(a, "x%02d", i), .share = "k"},
+               "192.0.2.0");
+        assert_int_equal(ipam_assign(m, o, &ip, 1, a, &why), IPAM_SHARING_KEY_IN_USE);
+        if (i >= 10)
+            assert_non_null(strstr(reason_text(a, &why), i == 10 ? "/x10: " : "/x10 and 1 more: "));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_texts),
-        cmocka_unit_test(test_no_pools),
-        cmocka_unit_test(test_many_sharers),
+        cmocka_unit_test(test_texts),        cmocka_unit_test(test_no_pools),
+        cmocka_unit_test(test_many_sharers), cmocka_unit_test(test_ten_sharers_are_named),
         cmocka_unit_test(test_long_values),
     };
 

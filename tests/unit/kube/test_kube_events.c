@@ -2,6 +2,7 @@
 /* The requests for Events. Their correlation is tested in test_kube_events_fsm.c. */
 #include "kube/kube_events.h"
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "fake_client.h"
 
@@ -202,12 +203,63 @@ static void cuts_a_message_at_8_kib(void **state)
     }
 }
 
+static void on_log(void *arg, enum log_level level, const char *line, size_t len)
+{
+    unsigned *warnings = arg;
+
+    (void)level;
+    *warnings += memmem(line, len, "the queue is full", strlen("the queue is full")) != NULL;
+}
+
+/* Accepts all requests, and returns their number. */
+static unsigned accept_all(struct fixture *f)
+{
+    unsigned count = 0;
+
+    for (turn(f); fake_first() != NULL; turn(f), count++)
+        fake_answer(fake_first(), 201, "{}");
+    return count;
+}
+
+static void queues_1000_events(void **state)
+{
+    struct fixture *f = *state;
+    struct object o = about(OBJ_SERVICE, "ns");
+
+    for (unsigned excess = 0; excess <= 1; excess++) {
+        unsigned warnings = 0;
+
+        log_set_output(on_log, &warnings);
+        for (unsigned i = 0; i < 1000 + excess; i++) {
+            CLEANUP(xfreep) char *name = xasprintf("web-%u-%u", excess, i);
+
+            o.meta.name = name;
+            kube_event(f->e, &o, KUBE_EVENT_NORMAL, "nodeAssigned", "announcing");
+        }
+        log_set_output(NULL, NULL);
+        assert_int_equal(warnings, excess);
+        assert_int_equal(accept_all(f), 1000);
+    }
+}
+
+static void sends_25_events_about_one_object(void **state)
+{
+    struct fixture *f = *state;
+    const struct object o = about(OBJ_SERVICE, "ns");
+
+    for (unsigned i = 1; i <= 26; i++) {
+        kube_event(f->e, &o, KUBE_EVENT_NORMAL, "nodeAssigned", "announcing");
+        assert_int_equal(accept_all(f), i <= 25);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(creates_and_counts),           TEST(cluster_scoped_objects_are_in_default),
         TEST(cuts_long_messages),           TEST(escapes_control_characters),
         TEST(ends_with_requests_under_way), TEST(cuts_a_message_at_8_kib),
+        TEST(queues_1000_events),           TEST(sends_25_events_about_one_object),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -408,6 +408,31 @@ static void test_depth(void **state)
     }
 }
 
+/* The outer list holds 2,001 lists of 1,998 numbers, which makes exactly 4 million values. */
+static void test_number_of_values(void **state)
+{
+    CLEANUP(text_done) struct text yaml = {0};
+
+    (void)state;
+    text_add(&yaml, "- &a [0");
+    for (int i = 1; i < 1998; i++)
+        text_add(&yaml, ",0");
+    text_add(&yaml, "]\n");
+    for (int i = 1; i < 2001; i++)
+        text_add(&yaml, "- *a\n");
+    for (int excess = 0; excess <= 1; excess++) {
+        CLEANUP(yaml_reader_freep)
+        struct yaml_reader *r = yaml_reader_new("f.yaml", yaml.chars, yaml.len);
+        CLEANUP(yaml_doc_done) struct yaml_doc d = {0};
+        CLEANUP(err_done) struct err err = {0};
+
+        assert_int_equal(yaml_reader_next(r, &d, &err), excess == 0 ? 1 : -EBADMSG);
+        if (excess > 0)
+            assert_non_null(strstr(err_text(&err), "f.yaml:2002: the document is too large"));
+        text_add(&yaml, "- 0\n");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -420,6 +445,7 @@ int main(void)
         cmocka_unit_test(test_lines),
         cmocka_unit_test(test_billion_laughs),
         cmocka_unit_test(test_long_string_by_aliases),
+        cmocka_unit_test(test_number_of_values),
         cmocka_unit_test(test_depth_by_aliases),
         cmocka_unit_test(test_depth),
     };

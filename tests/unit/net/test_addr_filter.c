@@ -178,26 +178,32 @@ static void serves_several_sockets(void **state)
 }
 
 /* Without the right to call bpf(2), the filter is inexact much earlier. */
-static void passes_all_beyond_the_size_of_the_map(void **state)
+static void check_size_of_the_map(enum filter_kind kind)
 {
     enum { LIMIT = 65536 };
-    struct addr_filter *f = addr_filter_new(FILTER_ND);
+    struct addr_filter *f = addr_filter_new(kind);
     uint32_t count = 0;
     int fds[2];
 
-    (void)state;
     assert_int_equal(socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0, fds), 0);
     assert_int_equal(addr_filter_attach(f, fds[0]), 0);
     while (count <= LIMIT && addr_filter_mode(f) != ADDR_FILTER_COVER)
-        addr_filter_add(f, address(FILTER_ND, count++));
+        addr_filter_add(f, address(kind, count++));
     assert_int_equal(addr_filter_mode(f), ADDR_FILTER_COVER);
     assert_true(count == LIMIT + 1 || count < MANY);
-    assert_true(passes(fds, FILTER_ND, address(FILTER_ND, 0)));
-    assert_true(passes(fds, FILTER_ND, address(FILTER_ND, count - 1)));
+    assert_true(passes(fds, kind, address(kind, 0)));
+    assert_true(passes(fds, kind, address(kind, count - 1)));
     addr_filter_detach(f, fds[0]);
     close(fds[0]);
     close(fds[1]);
     addr_filter_free(f);
+}
+
+static void passes_all_beyond_the_size_of_the_map(void **state)
+{
+    (void)state;
+    check_size_of_the_map(FILTER_ARP);
+    check_size_of_the_map(FILTER_ND);
 }
 
 int main(void)

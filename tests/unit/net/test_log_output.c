@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdarg.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -190,12 +191,55 @@ static void reader_that_is_gone(void **state)
     end(&f);
 }
 
+/* Logs a line whose length depends only on the filler. */
+static void write_even_line(const struct fixture *f, unsigned i)
+{
+    log_info("line", F_U("id", 10000 + i), F_S("filler", f->filler));
+}
+
+/* Makes the pipe full, so that every further line is buffered. Returns its size. */
+static size_t fill_pipe(const struct fixture *f)
+{
+    int size = fcntl(f->to, F_GETPIPE_SZ);
+
+    assert_int_equal(dprintf(f->to, "%*s", size, ""), size);
+    return (size_t)size;
+}
+
+static void buffers_4_mib(void **state)
+{
+    enum { LIMIT = 4 << 20, LINE = 512 };
+
+    (void)state;
+    for (unsigned excess = 0; excess <= 1; excess++) {
+        struct fixture f = {0};
+        size_t before;
+        int ends[2];
+
+        assert_int_equal(pipe(ends), 0);
+        begin(&f, ends);
+        write_even_line(&f, 0);
+        flow(&f);
+        f.filler[strlen(f.filler) - (f.got.len - LINE)] = '\0';
+        before = f.got.len + fill_pipe(&f);
+        for (unsigned i = 0; i < LIMIT / LINE + excess; i++)
+            write_even_line(&f, i);
+        flow(&f);
+        assert_true(f.got.len >= before + LIMIT);
+        if (excess == 0)
+            assert_int_equal(f.got.len, before + LIMIT);
+        else
+            assert_non_null(strstr(f.got.chars + before + LIMIT, "too slow lines=1 "));
+        end(&f);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pipe_that_nobody_reads), cmocka_unit_test(socket_that_nobody_reads),
         cmocka_unit_test(tells_what_was_dropped), cmocka_unit_test(ends_without_a_reader),
-        cmocka_unit_test(reader_that_is_gone),
+        cmocka_unit_test(reader_that_is_gone),    cmocka_unit_test(buffers_4_mib),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -219,12 +219,27 @@ static void test_view(void **state)
     assert_string_equal(text_str(&t), "10.20.30.2/32=4 ");
 }
 
+static void test_sum_is_capped(void **state)
+{
+    struct world *w = *state;
+
+    put_endpoints(w, 0, 29999);
+    expect(w, TOLD, "10.20.30.1/32 ext weight=29999");
+    put_endpoints(w, 1, 1);
+    bench_pass(&w->b, 1000);
+    expect(w, TOLD, "10.20.30.1/32 ext weight=30000");
+    put_endpoints(w, 2, 1);
+    bench_pass(&w->b, 1000);
+    expect(w, "", "10.20.30.1/32 ext weight=30000");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        TEST(test_sum),  TEST(test_once_a_second), TEST(test_back_in_time), TEST(test_urgent),
-        TEST(test_many), TEST(test_one_of_two),    TEST(test_view),
+        TEST(test_sum),          TEST(test_sum_is_capped), TEST(test_once_a_second),
+        TEST(test_back_in_time), TEST(test_urgent),        TEST(test_many),
+        TEST(test_one_of_two),   TEST(test_view),
     };
 
     log_set_silent();

@@ -3,6 +3,7 @@
  * Events about BGP. */
 #include "../kube/fake_writes.h"
 #include "../net/fake_tcp.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "bench.h"
 #include "router.h"
@@ -125,8 +126,7 @@ static void test_alternating_errors(void **state)
     speaker_live(rests_while_errors_alternate, "");
 }
 
-/* With 1,000 nodes, each may send 100 of the 100,000 Events of an hour. */
-static void limits_events(void)
+static void put_large_cluster(void)
 {
     for (int i = 1; i < 1000; i++) {
         CLEANUP(xfreep) char *name = xasprintf("other%d", i);
@@ -137,14 +137,24 @@ static void limits_events(void)
     put_pool("many", "198.51.100.0/24");
     put_advertisement("bgpadvertisements", "all", "{\"aggregationLength\":24}");
     speaker_pass(5000);
-    for (unsigned i = 1; i <= 101; i++) {
-        CLEANUP(xfreep) char *name = xasprintf("web%u", i);
-        CLEANUP(xfreep) char *address = xasprintf("198.51.100.%u", i);
+}
 
-        put_slice(name, name, "iris1", true);
-        put_service(name, address, NULL);
-        speaker_pass(500);
-    }
+static void announce_numbered(unsigned i)
+{
+    CLEANUP(xfreep) char *name = xasprintf("web%u", i);
+    CLEANUP(xfreep) char *address = xasprintf("198.51.100.%u", i);
+
+    put_slice(name, name, "iris1", true);
+    put_service(name, address, NULL);
+    speaker_pass(500);
+}
+
+/* With 1,000 nodes, each may send 100 of the 100,000 Events of an hour. */
+static void limits_events(void)
+{
+    put_large_cluster();
+    for (unsigned i = 1; i <= 101; i++)
+        announce_numbered(i);
     speaker_pass(5000);
     assert_int_equal(events_with("nodeAssigned"), 100);
 }
@@ -155,9 +165,55 @@ static void test_budget_of_events(void **state)
     speaker_live(limits_events, "");
 }
 
+static void on_log(void *arg, enum log_level level, const char *line, size_t len)
+{
+    (void)level;
+    text_add_n(arg, line, len);
+}
+
+/* Adds the ServiceBGPStatus that this node has written for a Service. */
+static void put_bgp_status(unsigned i)
+{
+    CLEANUP(xfreep)
+    char *path = xasprintf(
+        "/apis/metallb.io/v1beta1/namespaces/metallb-system/servicebgpstatuses/bgp-%u", i);
+    CLEANUP(xfreep)
+    char *json = xasprintf("{\"metadata\":{\"namespace\":\"metallb-system\",\"name\":\"bgp-%u\","
+                           "\"labels\":{\"metallb.io/node\":\"iris1\","
+                           "\"metallb.io/service-name\":\"web%u\","
+                           "\"metallb.io/service-namespace\":\"default\"}},\"status\":{}}",
+                           i, i);
+
+    server_put(path, json);
+}
+
+/* With 1,000 nodes, the cluster has 100,000 statuses when each node has 100. */
+static void warns_about_statuses(void)
+{
+    CLEANUP(text_done) struct text log = {0};
+
+    put_large_cluster();
+    log_set_output(on_log, &log);
+    for (unsigned i = 1; i <= 100; i++) {
+        announce_numbered(i);
+        put_bgp_status(i);
+        speaker_pass(500);
+        assert_int_equal(strstr(text_str(&log), "each node writes a status") != NULL, i == 100);
+    }
+    log_set_output(NULL, NULL);
+}
+
+static void test_warning_about_statuses(void **state)
+{
+    (void)state;
+    speaker_live(warns_about_statuses, "--log-level=warn");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        /* It comes first, because the others silence the log of the process for good. */
+        cmocka_unit_test_setup_teardown(test_warning_about_statuses, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_new_error, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_alternating_errors, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_budget_of_events, set_up, tear_down),
