@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/timer.h"
 #include "membership/member_features.h"
 #include "model/readiness.h"
 #include "probe/endpoint_probe.h"
@@ -42,6 +43,7 @@ struct probed {
 struct run_endpoints {
     struct run_endpoints_options options;
     struct map services; /* by key: struct probed */
+    struct timer gone;   /* an endpoint that was not ready has gone */
 };
 
 /* --- readiness reported by the nodes --- */
@@ -118,6 +120,11 @@ static void report(struct run_endpoints *e)
     if (e->options.membership != NULL)
         membership_set_unready(e->options.membership, &u);
     e->options.changed(e->options.arg);
+}
+
+static void on_gone(void *arg)
+{
+    report(arg);
 }
 
 static uint16_t next_order(const struct run_endpoints *e, const struct probed *s)
@@ -263,46 +270,54 @@ static void begin_probe(struct run_endpoints *e, struct probed *s, const char *a
     s->probe = endpoint_probe_new(&o);
 }
 
-static void follow_one(struct run_endpoints *e, const struct object *service, struct store *store)
+/* Returns true if an endpoint that was not ready has gone. */
+static bool follow_one(struct run_endpoints *e, const struct object *service, struct store *store)
 {
     CLEANUP(err_done) struct err err = {0};
     struct readiness_probe how;
     CLEANUP(xfreep) char *target = NULL;
     const char *address;
     struct probed *s;
+    bool was_unready;
 
     if (readiness_probe_of(&how, service, &err) <= 0)
-        return; /* `check` and the log of the folder warn about faults */
+        return false; /* `check` and the log of the folder warn about faults */
     s = probed_get(e, service);
     s->is_seen = true;
     address = take_slices(e, s, store_slices(store, service->meta.namespace, service->meta.name));
     if (address != NULL)
         target = readiness_probe_key(&how, address);
     if (str_eq(target, s->target))
-        return;
+        return false;
+    was_unready = s->is_unready;
     end_probe(s);
     s->is_unready = false;
     if (address != NULL)
         begin_probe(e, s, address, &how);
     s->target = TAKE(target);
+    return was_unready && !s->is_unready;
 }
 
 void run_endpoints_follow(struct run_endpoints *e, struct store *store)
 {
     struct object_list services = store_list(store, OBJ_SERVICE);
+    bool has_fewer_unready = false;
 
     MAP_EACH (&e->services, entry)
         ((struct probed *)entry->value)->is_seen = false;
     for (size_t i = 0; i < services.count; i++)
-        follow_one(e, services.items[i], store);
+        has_fewer_unready |= follow_one(e, services.items[i], store);
     MAP_EACH (&e->services, entry) {
         struct probed *s = entry->value;
 
         if (s->is_seen)
             continue;
+        has_fewer_unready |= s->is_unready;
         (void)map_del_str(&e->services, s->key); /* it is `s` */
         probed_free(s);
     }
+    if (has_fewer_unready) /* not at once: the caller has yet to apply its plan */
+        timer_soon(&e->gone);
 }
 
 /* NULL unless it has a probe of a local endpoint. */
@@ -373,6 +388,7 @@ struct run_endpoints *run_endpoints_new(const struct run_endpoints_options *opti
     struct run_endpoints *e = xcalloc(1, sizeof(*e));
 
     e->options = *options;
+    timer_init(&e->gone, options->base, LOOP_PRIORITY_USUAL, on_gone, e);
     return e;
 }
 
@@ -380,6 +396,7 @@ struct run_endpoints *run_endpoints_free(struct run_endpoints *e)
 {
     if (e == NULL)
         return NULL;
+    timer_stop(&e->gone);
     MAP_EACH (&e->services, entry)
         probed_free(entry->value);
     map_done(&e->services);

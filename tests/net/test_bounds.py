@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The network limits of docs/limits.md, at the limit and just beyond it."""
+import contextlib
+import socket
+
 import pytest
 from test_run_members import Nodes
 
@@ -157,6 +160,38 @@ def test_addresses_that_a_host_cannot_serve(net, hosts):
     put(25)
     oak.until_log("too many IPs that this host cannot serve", "count=25")
     until(lambda: announced(oak) + announced(elm) == 25 and announced(elm) >= 24, PATIENCE, "24 IPs on elm")
+
+
+def test_failing_probes_of_one_host(net, hosts):
+    """Port 8080 is open on both hosts, and port 8081 only on elm."""
+    def probed(name, port, nodes):
+        annotations = {"steellb.io/probe": f"tcp:{port}", "steellb.io/probe-interval": "1s"}
+        made = endpoints(name, nodes)
+        for i, endpoint in enumerate(made["endpoints"]):
+            endpoint["addresses"] = [f"198.18.0.{100 + hosts.names.index(nodes[i])}"]
+        return service(name, annotations=annotations, externalTrafficPolicy="Local"), made
+
+    def put(failing, only_on_elm=0):
+        kinds = [(8080, hosts.names)] * 8 + [(8081, hosts.names)] * failing + [(8081, ["elm"])] * only_on_elm
+        hosts.folder.put("web.yaml", *(o for i, kind in enumerate(kinds) for o in probed(f"web{i:02}", *kind)))
+
+    def is_settled(total=24):
+        on_oak = {entry["address"] for entry in oak.status()["announcing"]}
+        return on_oak and on_oak <= {f"198.18.0.{128 + i}" for i in range(8)} and len(on_oak) + announced(elm) == total
+
+    with contextlib.ExitStack() as servers:
+        for place, port in (("oak", 8080), ("elm", 8080), ("elm", 8081)):
+            s = servers.enter_context(net.socket(place, None, socket.AF_INET, socket.SOCK_STREAM))
+            s.bind(("", port))
+            s.listen(4096)
+        put(16)
+        oak, elm = hosts.start_all().processes.values()
+        until(lambda: oak.log().count("is not ready") >= 16 and is_settled(), PATIENCE, "only working Services on oak")
+        for only_on_elm in (0, 1):  # the 17th Service is deleted, or loses its endpoint on oak
+            put(17)
+            until(lambda: (announced(oak), announced(elm)) == (0, 25), PATIENCE, "all Services on elm")
+            put(16, only_on_elm)
+            until(lambda: is_settled(24 + only_on_elm), PATIENCE, "working Services back on oak")
 
 
 @pytest.mark.parametrize("count, namespace, length", [(65536, "default", 7), (32768, "n" * 44, 63)], ids=["count", "size"])
