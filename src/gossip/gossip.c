@@ -833,6 +833,9 @@ int gossip_session_new(struct gossip_session **ret, const struct gossip_session_
 
     s->options = *options;
     s->udp = s->listener = -1;
+    if (strlen(options->name) > GOSSIP_NAME_MAX)
+        return err_set(err, -ENAMETOOLONG, "gossip: the node name is longer than %d bytes",
+                       GOSSIP_NAME_MAX);
     s->packet = xmalloc(GOSSIP_PACKET_MAX);
     s->conns = conns_new(options->base, options->profile.tcp_timeout_ns, &conn_ops, s);
     r = session_open(s, err);

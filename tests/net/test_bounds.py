@@ -146,6 +146,18 @@ def announced(process):
     return len(process.status()["announcing"])
 
 
+@pytest.mark.parametrize("length", [255, 256])
+def test_length_of_a_node_name(net, hosts, length):
+    name = "n" * length
+    hosts.folder.put("node-long.yaml", node(name))
+    oak = Process(net, "oak", hosts.folder.path, "--peers", hosts.address("elm"), "--bind", hosts.address("oak"),
+                  "--secret-file", hosts.secret, name=name)
+    if length == 255:
+        oak.ready().stop()
+    else:
+        assert oak.process.wait(PATIENCE) == 1 and "the node name is longer than 255 bytes" in oak.log()
+
+
 def test_addresses_that_a_host_cannot_serve(net, hosts):
     """oak cannot serve an IP that is also on one of its interfaces."""
     def put(count):
