@@ -2,7 +2,9 @@
 #include "base/wire.h"
 
 #include "base/byte_order.h"
+#include "base/mem.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* Replaces a NULL that a library returned for "no bytes": `pos` is NULL only in a cursor that is
@@ -106,10 +108,24 @@ struct wr wr_to(void *bytes, size_t cap)
     return (struct wr){.start = bytes, .cap = cap};
 }
 
+struct wr wr_growing(void)
+{
+    return (struct wr){.grows = true};
+}
+
+void wr_done(struct wr *w)
+{
+    if (w->grows)
+        free(w->start);
+    *w = wr_growing();
+}
+
 static uint8_t *wr_take(struct wr *w, size_t n)
 {
     uint8_t *p;
 
+    if (n >= w->cap - w->len && w->grows && !w->bad && n < SIZE_MAX - w->len)
+        w->start = array_grow(w->start, &w->cap, w->len + n + 1, 1);
     if (w->bad || n > w->cap - w->len) {
         w->bad = true;
         return NULL;
@@ -174,8 +190,12 @@ size_t wr_hole16(struct wr *w)
 
 void wr_fill16(struct wr *w, size_t at, uint16_t v)
 {
-    if (w->bad)
-        return;
-    w->start[at] = (uint8_t)(v >> 8);
-    w->start[at + 1] = (uint8_t)v;
+    wr_replace(w, at, (const uint8_t[]){(uint8_t)(v >> 8), (uint8_t)v}, sizeof(v));
+}
+
+void wr_replace(struct wr *w, size_t at, const void *bytes, size_t n)
+{
+    w->bad = w->bad || at > w->len || n > w->len - at;
+    if (!w->bad)
+        memcpy(w->start + at, bytes, n);
 }

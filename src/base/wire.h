@@ -37,10 +37,14 @@ uint16_t sum_to_checksum(uint32_t sum);
 struct wr {
     uint8_t *start;
     size_t len, cap;
-    bool bad; /* capacity exceeded; nothing more is written */
+    bool bad;   /* capacity exceeded; nothing more is written */
+    bool grows; /* `start` is owned, and moves when the capacity is raised */
 };
 
 struct wr wr_to(void *bytes, size_t cap);
+/* For a message whose size depends on its content. Release it with wr_done. */
+struct wr wr_growing(void);
+void wr_done(struct wr *w); /* leaves an empty cursor that can be used again */
 
 void wr_u8(struct wr *w, uint8_t v);
 void wr_u16(struct wr *w, uint16_t v);
@@ -53,3 +57,5 @@ void wr_zeros(struct wr *w, size_t n);
  * wr_hole16. */
 size_t wr_hole16(struct wr *w);
 void wr_fill16(struct wr *w, size_t at, uint16_t v);
+/* Overwrites `n` of the written bytes, from the offset `at`. */
+void wr_replace(struct wr *w, size_t at, const void *bytes, size_t n);

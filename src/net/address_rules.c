@@ -14,7 +14,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "base/wire.h"
-#include "net/nft.h"
+#include "net/netlink_socket.h"
 #include "net/privileges.h"
 #include "net/stale_flows.h"
 #include "net/worker.h"
@@ -154,13 +154,6 @@ static void draft_begin(struct draft *d, enum address_set set, enum ip_family fa
     wr_u8(&d->w, 0);
 }
 
-static void draft_ip(struct draft *d, struct ip ip)
-{
-    uint8_t bytes[16];
-
-    wr_bytes(&d->w, bytes, netlink_write_ip(bytes, ip));
-}
-
 static void draft_number(struct draft *d, uint16_t port)
 {
     wr_u16(&d->w, port);
@@ -170,7 +163,7 @@ static void draft_number(struct draft *d, uint16_t port)
 static void draft_begin_port(struct draft *d, enum address_set set, const struct address_port *p)
 {
     draft_begin(d, set, p->ip.family);
-    draft_ip(d, p->ip);
+    wr_ip(&d->w, p->ip);
     wr_u8(&d->w, p->protocol);
     wr_zeros(&d->w, 3);
     draft_number(d, p->port);
@@ -185,7 +178,7 @@ static void add_diversion(struct address_rules *r, struct address_entry *entry,
         draft_begin_port(&d, SET_LIVE, p);
         d.bytes[2] = (uint8_t)i;
         d.key_end = d.w.len;
-        draft_ip(&d, p->live[i].ip);
+        wr_ip(&d.w, p->live[i].ip);
         draft_number(&d, p->live[i].port);
         entry_add(r, entry, &d);
     }
@@ -198,7 +191,7 @@ static void add_diversion(struct address_rules *r, struct address_entry *entry,
     entry_add(r, entry, &d);
     for (size_t i = 0; i < p->dead_count; i++) {
         draft_begin_port(&d, SET_DEAD, p);
-        draft_ip(&d, p->dead[i]);
+        wr_ip(&d.w, p->dead[i]);
         entry_add(r, entry, &d);
     }
 }
@@ -224,7 +217,7 @@ void address_rules_put(struct address_rules *r, struct address_entry **entry,
     }
     for (size_t i = 0; i < wish->ip_count; i++) {
         draft_begin(&d, SET_ADDRESSES, wish->ips[i].family);
-        draft_ip(&d, wish->ips[i]);
+        wr_ip(&d.w, wish->ips[i]);
         entry_add(r, *entry, &d);
     }
     entry_release(r, before);
@@ -247,7 +240,7 @@ static void transact(void *arg)
     struct address_rules *r = arg;
 
     if (r->nl == NULL)
-        r->nl = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK);
+        r->nl = netlink_socket_new(NETLINK_NETFILTER);
     if (r->nl == NULL) {
         r->result = -errno;
         return;
@@ -486,7 +479,7 @@ void address_rules_set_host(struct address_rules *r, const struct interfaces *in
         draft_begin(&d, SET_HOST, best[i].ip.family);
         wr_u8(&d.w, best[i].ip.family == IP_V4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
         d.key_end = d.w.len;
-        draft_ip(&d, best[i].ip);
+        wr_ip(&d.w, best[i].ip);
         entry_add(r, r->host, &d);
     }
     entry_release(r, before);

@@ -25,7 +25,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
-#include "net/nft.h"
+#include "net/nft_rule.h"
 #include "net/privileges.h"
 #include "net/stale_flows.h"
 #include "net/stray_packets.h"
@@ -41,9 +41,6 @@
 #include <string.h>
 
 enum {
-    FIXED_ROOM = 4096,
-    RULE_ROOM = 1024, /* bytes */
-    RULES_OF_ENDPOINT = 3,
     BEFORE_PROXY = -10, /* added to the usual priority */
     NAME_ROOM = 32,
 };
@@ -75,80 +72,47 @@ static bool fits(const struct forward *f, size_t i)
     return f->endpoints[i].ip.family == f->ip.family;
 }
 
-static void put_is_family(struct nlmsghdr *nlh, enum ip_family family)
-{
-    uint8_t protocol = family == IP_V4 ? NFPROTO_IPV4 : NFPROTO_IPV6;
-
-    nft_put_meta(nlh, NFT_META_NFPROTO, false);
-    nft_put_equals(nlh, &protocol, sizeof(protocol));
-}
-
 /*
  * Matches one in `left` clients, by a hash of the source address. Each rule needs its own seed: the
  * kernel scales the hash to the modulus, so with one seed a rule would mostly select clients that
  * the previous rule has taken. All nodes use the same seeds, so that a client keeps its endpoint.
  */
-static void put_is_share(struct nlmsghdr *nlh, enum ip_family family, uint32_t left)
+static void if_share(struct nft_batch *b, enum ip_family family, uint32_t left)
 {
-    const uint32_t first = 0, len = ip_bits(family) / 8;
-    struct nft_expression e;
+    const uint32_t first = 0;
 
-    nft_put_payload(nlh, NFT_PAYLOAD_NETWORK_HEADER, family == IP_V4 ? 12 : 8, len);
-    e = nft_open(nlh, "hash");
-    nft_put_number(nlh, NFTA_HASH_SREG, NFT_REGISTER);
-    nft_put_number(nlh, NFTA_HASH_DREG, NFT_REGISTER);
-    nft_put_number(nlh, NFTA_HASH_LEN, len);
-    nft_put_number(nlh, NFTA_HASH_MODULUS, left);
-    nft_put_number(nlh, NFTA_HASH_SEED, left - 2); /* 0 for two endpoints, in all releases */
-    nft_put_number(nlh, NFTA_HASH_TYPE, NFT_HASH_JENKINS);
-    nft_close(nlh, e);
-    nft_put_equals(nlh, &first, sizeof(first));
+    nft_hash_source(b, family, left,
+                    left - 2); /* the seed is 0 for two endpoints, in all releases */
+    nft_if_equal(b, &first, sizeof(first));
 }
 
-static void put_port_bound(struct nlmsghdr *nlh, uint32_t op, uint16_t port)
-{
-    const uint16_t bytes = htons(port);
-
-    nft_put_compare(nlh, op, &bytes, sizeof(bytes));
-}
-
-static void put_is_to_range(struct nlmsghdr *nlh, const struct port_range *range)
+static void if_to_range(struct nft_batch *b, const struct port_range *range)
 {
     const struct forward *f = range->first;
 
     if (range->last == f->port) {
-        nft_put_is_to_port(nlh, f->protocol, f->port);
+        nft_if_to_port(b, f->protocol, f->port);
         return;
     }
-    nft_put_meta(nlh, NFT_META_L4PROTO, false);
-    nft_put_equals(nlh, &f->protocol, sizeof(f->protocol));
-    nft_put_payload(nlh, NFT_PAYLOAD_TRANSPORT_HEADER, 2, sizeof(f->port));
-    put_port_bound(nlh, NFT_CMP_GTE, f->port);
-    put_port_bound(nlh, NFT_CMP_LTE, range->last);
+    nft_if_protocol(b, f->protocol);
+    nft_load_destination_port(b, NFT_KEY);
+    nft_if_port(b, NFT_CMP_GTE, f->port);
+    nft_if_port(b, NFT_CMP_LTE, range->last);
 }
 
-static void put_dnat(struct nlmsghdr *nlh, const struct forward_endpoint *to, bool sets_port)
+static void put_dnat(struct nft_batch *b, const struct forward_endpoint *to, bool sets_port)
 {
-    const uint8_t port[2] = {(uint8_t)(to->port >> 8), (uint8_t)to->port};
-    struct nft_expression e;
-    uint8_t bytes[16];
-    size_t len = netlink_write_ip(bytes, to->ip);
+    const uint16_t port = htons(to->port);
 
-    nft_put_load(nlh, NFT_REGISTER, bytes, len);
+    nft_load_ip(b, NFT_KEY, to->ip);
     if (sets_port)
-        nft_put_load(nlh, NFT_REGISTER_2, port, sizeof(port));
-    e = nft_open(nlh, "nat");
-    nft_put_number(nlh, NFTA_NAT_TYPE, NFT_NAT_DNAT);
-    nft_put_number(nlh, NFTA_NAT_FAMILY, to->ip.family == IP_V4 ? NFPROTO_IPV4 : NFPROTO_IPV6);
-    nft_put_number(nlh, NFTA_NAT_REG_ADDR_MIN, NFT_REGISTER);
-    if (sets_port)
-        nft_put_number(nlh, NFTA_NAT_REG_PROTO_MIN, NFT_REGISTER_2);
-    nft_close(nlh, e);
+        nft_load(b, NFT_RESULT, &port, sizeof(port));
+    nft_dnat(b, to->ip.family, NFT_KEY, sets_port ? NFT_RESULT : 0);
 }
 
 /* --- chains --- */
 
-static void put_destinations(struct nft_batch *b, const char *chain, const struct port_range *range)
+static void put_destinations(struct nft_batch *b, const struct port_range *range)
 {
     const struct forward *f = range->first;
     uint32_t left = 0;
@@ -156,48 +120,31 @@ static void put_destinations(struct nft_batch *b, const char *chain, const struc
     for (size_t i = 0; i < f->count; i++)
         left += fits(f, i) ? 1 : 0;
     for (size_t i = 0; i < f->count; i++) {
-        struct nlattr *list;
-
         if (!fits(f, i))
             continue;
-        list = nft_begin_rule(b, chain);
-        put_is_family(b->last, f->ip.family);
-        nft_put_is_to(b->last, f->ip);
-        put_is_to_range(b->last, range);
+        nft_if_family(b, f->ip.family);
+        nft_if_to(b, f->ip);
+        if_to_range(b, range);
         if (left > 1)
-            put_is_share(b->last, f->ip.family, left);
-        put_dnat(b->last, &f->endpoints[i], range->last == f->port);
-        mnl_attr_nest_end(b->last, list);
+            if_share(b, f->ip.family, left);
+        put_dnat(b, &f->endpoints[i], range->last == f->port);
+        nft_end(b);
         left--;
     }
-}
-
-static void put_is_originally_to(struct nlmsghdr *nlh, struct ip ip)
-{
-    struct nft_expression e = nft_open(nlh, "ct");
-    uint8_t bytes[16];
-    size_t len = netlink_write_ip(bytes, ip);
-
-    nft_put_number(nlh, NFTA_CT_KEY, ip.family == IP_V4 ? NFT_CT_DST_IP : NFT_CT_DST_IP6);
-    mnl_attr_put_u8(nlh, NFTA_CT_DIRECTION, 0); /* original */
-    nft_put_number(nlh, NFTA_CT_DREG, NFT_REGISTER);
-    nft_close(nlh, e);
-    nft_put_equals(nlh, bytes, len);
 }
 
 static void put_sources(struct nft_batch *b, const struct forward *f)
 {
     for (size_t i = 0; i < f->count; i++) {
-        struct nlattr *list;
-
         if (!f->endpoints[i].is_remote || !fits(f, i))
             continue;
-        list = nft_begin_rule(b, "leaving");
-        put_is_family(b->last, f->ip.family);
-        put_is_originally_to(b->last, f->ip);
-        nft_put_is_to(b->last, f->endpoints[i].ip);
-        nft_close(b->last, nft_open(b->last, "masq"));
-        mnl_attr_nest_end(b->last, list);
+        nft_if_family(b, f->ip.family);
+        nft_load_original_destination(b, NFT_KEY, f->ip.family);
+        nft_if_ip(b, f->ip);
+        nft_if_to(b, f->endpoints[i].ip);
+        nft_open(b, "masq");
+        nft_close(b);
+        nft_end(b);
     }
 }
 
@@ -205,14 +152,15 @@ static void fill(struct nft_batch *b, const void *arg)
 {
     const struct content *c = arg;
 
-    nft_put_chain(b, "arriving", "nat", NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST + BEFORE_PROXY);
-    nft_put_chain(b, "local", "nat", NF_INET_LOCAL_OUT, NF_IP_PRI_NAT_DST + BEFORE_PROXY);
-    nft_put_chain(b, "leaving", "nat", NF_INET_POST_ROUTING, NF_IP_PRI_NAT_SRC + BEFORE_PROXY);
-    for (size_t i = 0; i < c->count; i++) {
-        put_destinations(b, "arriving", &c->all[i]);
-        put_destinations(b, "local", &c->all[i]);
+    nft_add_base_chain(b, "arriving", "nat", NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST + BEFORE_PROXY);
+    for (size_t i = 0; i < c->count; i++)
+        put_destinations(b, &c->all[i]);
+    nft_add_base_chain(b, "local", "nat", NF_INET_LOCAL_OUT, NF_IP_PRI_NAT_DST + BEFORE_PROXY);
+    for (size_t i = 0; i < c->count; i++)
+        put_destinations(b, &c->all[i]);
+    nft_add_base_chain(b, "leaving", "nat", NF_INET_POST_ROUTING, NF_IP_PRI_NAT_SRC + BEFORE_PROXY);
+    for (size_t i = 0; i < c->count; i++)
         put_sources(b, c->all[i].first);
-    }
 }
 
 /* --- port ranges --- */
@@ -268,11 +216,8 @@ static int replace(const struct forward_rules *f, const struct forward *all, siz
 {
     CLEANUP(xfreep) struct port_range *ranges = xcalloc(count + 1, sizeof(*ranges));
     const struct content c = {ranges, find_ranges(ranges, all, count)};
-    size_t room = FIXED_ROOM;
 
-    for (size_t i = 0; i < c.count; i++)
-        room += ranges[i].first->count * RULES_OF_ENDPOINT * RULE_ROOM;
-    return nft_replace_table(f->nl, f->table, NFPROTO_INET, room, count > 0 ? fill : NULL, &c);
+    return nft_replace_table(f->nl, f->table, NFPROTO_INET, count > 0 ? fill : NULL, &c);
 }
 
 int forward_rules_new(struct forward_rules **ret, const char *owner, struct err *err)
@@ -283,7 +228,7 @@ int forward_rules_new(struct forward_rules **ret, const char *owner, struct err 
 
     (void)snprintf(f->table, sizeof(f->table), "steellb_forward_%08x", hash);
     (void)snprintf(f->stray, sizeof(f->stray), "steellb_stray_%08x", hash);
-    f->nl = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    f->nl = netlink_socket_new(NETLINK_NETFILTER);
     if (f->nl == NULL)
         return err_set(err, -errno, "no socket for nftables: %s", strerror(errno));
     if (mnl_socket_bind(f->nl, 0, MNL_SOCKET_AUTOPID) < 0)
@@ -357,10 +302,9 @@ int forward_rules_check(enum ip_family family, bool spreads, struct err *err)
     const struct forward_endpoint any = {.ip = {.family = family}, .port = 1, .is_remote = spreads};
     const struct forward_endpoint endpoints[] = {any, any};
     const struct forward f = {any.ip, 1, IPPROTO_TCP, endpoints, spreads ? 2 : 1};
-    struct mnl_socket *nl = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
     int r = nl == NULL ? -errno
-                       : nft_try_table(nl, "steellb_check", NFPROTO_INET,
-                                       FIXED_ROOM + f.count * RULES_OF_ENDPOINT * RULE_ROOM, fill,
+                       : nft_try_table(nl, "steellb_check", NFPROTO_INET, fill,
                                        &(struct content){&(struct port_range){&f, f.port}, 1});
 
     if (nl != NULL)

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { NETLINK_ROOM = 32768, READ_BATCH = 16 };
+enum { READ_BATCH = 16 };
 
 #define OR_BY_RULE ", or add --firewall-accepts if a rule accepts the connections"
 
@@ -77,44 +77,33 @@ struct search {
     int result;
 };
 
-static int find_dropping_chain(const struct nlmsghdr *nlh, void *arg)
+static void find_dropping_chain(void *arg, const struct nlmsghdr *nlh)
 {
     struct search *s = arg;
     const char *family = s->family == NFPROTO_IPV4 ? "ip" : "ip6";
     struct chain c;
 
-    if (!read_dropping_chain(&c, nlh) || (c.family != s->family && c.family != NFPROTO_INET))
-        return MNL_CB_OK;
+    if (s->result < 0 || !read_dropping_chain(&c, nlh) ||
+        (c.family != s->family && c.family != NFPROTO_INET))
+        return;
     s->result = err_set(s->err, -ENETUNREACH,
                         "the chain %s of the table %s %s has the policy drop, as Docker and ufw "
                         "set it; make it accept" OR_BY_RULE,
                         c.name, c.family == NFPROTO_INET ? "inet" : family, c.table);
-    return MNL_CB_STOP;
 }
 
 static int check_chains(enum ip_family family, struct err *err)
 {
-    struct search s = {.family = family == IP_V4 ? NFPROTO_IPV4 : NFPROTO_IPV6, .err = err};
-    CLEANUP(xfreep) uint8_t *bytes = xcalloc(NETLINK_ROOM, 1);
-    struct mnl_socket *nl = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    struct nlmsghdr *nlh = mnl_nlmsg_put_header(bytes);
-    ssize_t n;
+    CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+    struct search s = {.family = nft_family(family), .err = err};
+    const struct nfgenmsg all_families = {0};
 
     if (nl == NULL)
         return 0;
-    nlh->nlmsg_type = NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN;
-    nlh->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
-    (void)mnl_nlmsg_put_extra_header(nlh, sizeof(struct nfgenmsg)); /* zeros: all families */
-    n = mnl_socket_sendto(nl, nlh, nlh->nlmsg_len);
-    /* Not mnl_cb_run, which gives up when another program changes a table meanwhile. */
-    while (n > 0 && s.result == 0 && (n = mnl_socket_recvfrom(nl, bytes, NETLINK_ROOM)) > 0) {
-        int left = (int)n;
-
-        nlh = (struct nlmsghdr *)(void *)bytes;
-        while (mnl_nlmsg_ok(nlh, left) && find_dropping_chain(nlh, &s) == MNL_CB_OK)
-            nlh = mnl_nlmsg_next(nlh, &left);
-    }
-    mnl_socket_close(nl);
+    netlink_begin(&w, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN, NLM_F_DUMP, &all_families,
+                  sizeof(all_families));
+    (void)netlink_exchange(nl, &w, find_dropping_chain, &s); /* no firewall is seen then */
     return s.result;
 }
 
@@ -155,6 +144,7 @@ struct source {
     struct forwarding_watch *watch;
     struct mnl_socket *nl; /* NULL: not available */
     bool is_nftables;
+    bool matters; /* an event of this batch does */
     struct event readable;
 };
 
@@ -164,39 +154,28 @@ struct forwarding_watch {
     struct source sysctls, nftables;
 };
 
-static bool has_dropping_chain(const uint8_t *bytes, int len)
+static void on_event(void *arg, const struct nlmsghdr *nlh)
 {
-    const struct nlmsghdr *nlh = (const struct nlmsghdr *)(const void *)bytes;
+    struct source *s = arg;
     struct chain c;
 
-    while (mnl_nlmsg_ok(nlh, len) && !read_dropping_chain(&c, nlh))
-        nlh = mnl_nlmsg_next(nlh, &len);
-    return mnl_nlmsg_ok(nlh, len);
+    s->matters = s->matters || !s->is_nftables || read_dropping_chain(&c, nlh);
 }
 
 static void on_readable(evutil_socket_t fd, short what, void *arg)
 {
-    CLEANUP(xfreep) uint8_t *bytes = xmalloc(NETLINK_ROOM);
-    const struct source *s = arg;
-    bool matters = false;
+    struct source *s = arg;
 
     (void)fd;
     (void)what;
-    for (int i = 0; i < READ_BATCH; i++) {
-        ssize_t n = mnl_socket_recvfrom(s->nl, bytes, NETLINK_ROOM);
-
-        if (n < 0 && errno == EAGAIN)
-            break;
-        /* After another error, messages are lost. */
-        matters = matters || n < 0 || !s->is_nftables || has_dropping_chain(bytes, (int)n);
-    }
-    if (matters)
+    s->matters = false;
+    if (netlink_receive(s->nl, READ_BATCH, on_event, s) < 0 || s->matters) /* lost events may too */
         s->watch->fn(s->watch->arg);
 }
 
 static void source_open(struct source *s, struct event_base *base, int bus, unsigned groups)
 {
-    s->nl = mnl_socket_open2(bus, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    s->nl = netlink_socket_new(bus);
     if (s->nl != NULL && mnl_socket_bind(s->nl, groups, MNL_SOCKET_AUTOPID) < 0)
         mnl_socket_close(TAKE(s->nl));
     if (s->nl == NULL)

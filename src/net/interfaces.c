@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/timer.h"
+#include "net/netlink_socket.h"
 #include "net/uplinks.h"
 
 #include <errno.h>
@@ -396,20 +397,15 @@ static int interfaces_receive(struct interfaces *l)
 
 static int interfaces_dump(struct interfaces *l, uint16_t type)
 {
-    _Alignas(struct nlmsghdr) uint8_t request[MNL_NLMSG_HDRLEN + sizeof(struct ifinfomsg)] = {0};
-    struct nlmsghdr *nlh = mnl_nlmsg_put_header(request);
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+    const struct ifinfomsg all = {0};
     int r = 0;
 
-    nlh->nlmsg_type = type;
-    nlh->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
-    nlh->nlmsg_seq = ++l->sequence;
-    if (type == RTM_GETLINK) {
-        (void)mnl_nlmsg_put_extra_header(nlh, sizeof(struct ifinfomsg)); /* zeros: all interfaces */
-    } else {
-        (void)mnl_nlmsg_put_extra_header(nlh, sizeof(struct ifaddrmsg)); /* zeros: all families */
-    }
+    netlink_begin(&w, type, NLM_F_DUMP, &all,
+                  type == RTM_GETLINK ? sizeof(all) : sizeof(struct ifaddrmsg));
+    netlink_set_sequence(&w, ++l->sequence);
     l->dump_void = false;
-    if (mnl_socket_sendto(l->nl, nlh, nlh->nlmsg_len) < 0)
+    if (mnl_socket_sendto(l->nl, w.out.start, w.out.len) < 0)
         return -errno;
 
     while (r != 1) { /* even when it is invalid: the kernel refuses a second dump before its end */
@@ -537,7 +533,7 @@ static void interfaces_set_buffer(int fd)
 
 static int interfaces_open(struct interfaces *l, struct event_base *base)
 {
-    l->nl = mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    l->nl = netlink_socket_new(NETLINK_ROUTE);
     if (l->nl == NULL)
         return -errno;
     interfaces_set_buffer(mnl_socket_get_fd(l->nl));

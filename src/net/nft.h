@@ -1,68 +1,67 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * Writes a table of nftables: the messages of one transaction, for the modules that have a table of
- * their own. Each function that begins a message ends the one before.
- */
+/* Writes and sends transactions of nftables: tables, chains and sets. nft_rule.h adds the rules. */
 #pragma once
 
-#include <libmnl/libmnl.h>
 #include <linux/netfilter/nf_tables.h>
 
-#include "base/ip.h"
-#include "base/macro.h"
+#include "net/netlink_socket.h"
 
-enum { NFT_REGISTER = NFT_REG_1, NFT_REGISTER_2 = NFT_REG_2 };
-
+/* The messages about one table. For a query, set the first two fields and leave the rest zero. */
 struct nft_batch {
     const char *table;
     uint8_t family; /* NFPROTO_IPV4 ... */
-    uint8_t *bytes;
-    struct nlmsghdr *last; /* being written */
-    bool is_trial;         /* nft_try_table */
+    struct netlink_writer w;
+    const char *chain; /* borrowed; new rules are appended to it */
+    size_t rule;       /* the open list of expressions; 0 between rules */
+    size_t expression, expression_data;
+    uint32_t set_count;
 };
+
+void nft_batch_done(struct nft_batch *b);
+
+uint8_t nft_family(enum ip_family family); /* NFPROTO_IPV4 or NFPROTO_IPV6 */
 
 /* Begins a message that names the table. */
-struct nlmsghdr *nft_begin(struct nft_batch *b, uint16_t type, uint16_t flags);
+void nft_begin(struct nft_batch *b, uint16_t type, uint16_t flags);
 
-void nft_put_number(struct nlmsghdr *nlh, uint16_t type, uint32_t v);
-void nft_put_value(struct nlmsghdr *nlh, uint16_t type, const void *bytes, size_t len);
+/* Each appends an attribute. Numbers are converted to network order. */
+void nft_put_u8(struct nft_batch *b, uint16_t type, uint8_t v);
+void nft_put_u32(struct nft_batch *b, uint16_t type, uint32_t v);
+void nft_put_u64(struct nft_batch *b, uint16_t type, uint64_t v);
+void nft_put_text(struct nft_batch *b, uint16_t type, const char *text);
+void nft_put_value(struct nft_batch *b, uint16_t type, const void *bytes, size_t len);
 
-void nft_put_chain(struct nft_batch *b, const char *name, const char *type, uint32_t hook,
-                   int32_t priority);
+/* Both also select the chain for the following rules. */
+void nft_add_chain(struct nft_batch *b, const char *name);
+void nft_add_base_chain(struct nft_batch *b, const char *name, const char *type, uint32_t hook,
+                        int32_t priority);
 
-/* The expressions of a rule follow, then mnl_attr_nest_end with the result. */
-struct nlattr *nft_begin_rule(struct nft_batch *b, const char *chain);
-
-struct nft_expression {
-    struct nlattr *element, *data;
+/*
+ * Keys and values have one letter for each field: 'a' is an IP address, 'e' an Ethernet address,
+ * 't' a transport protocol, 'p' a port and 'm' a mark.
+ */
+struct nft_set {
+    const char *name;
+    const char *key, *value;       /* only a map has a value */
+    uint32_t flags;                /* NFT_SET_TIMEOUT ... */
+    uint32_t timeout_ms, size_max; /* both for a set that the rules fill; otherwise 0 */
 };
 
-struct nft_expression nft_open(struct nlmsghdr *nlh, const char *name);
-void nft_close(struct nlmsghdr *nlh, struct nft_expression e);
+void nft_add_set(struct nft_batch *b, const struct nft_set *s, enum ip_family family);
+/* The length of a key or value in bytes. If it has several fields, each is padded to 4 bytes. */
+uint32_t nft_fields_len(const char *fields, enum ip_family family);
 
-/* Each uses NFT_REGISTER. "meta" and "ct" read a value into it, or write it. */
-void nft_put_meta(struct nlmsghdr *nlh, uint32_t key, bool writes);
-void nft_put_ct(struct nlmsghdr *nlh, uint32_t key, bool writes);
-void nft_put_compare(struct nlmsghdr *nlh, uint32_t op, const void *value, size_t len);
-void nft_put_equals(struct nlmsghdr *nlh, const void *value, size_t len);
-void nft_put_payload(struct nlmsghdr *nlh, uint32_t base, uint32_t offset, uint32_t len);
-/* The register becomes (register & mask) ^ flip. */
-void nft_put_bitwise(struct nlmsghdr *nlh, uint32_t mask, uint32_t flip);
-/* Matches if (TCP flags & mask) == value. The rule must already have matched TCP. */
-void nft_put_tcp_flags(struct nlmsghdr *nlh, uint8_t mask, uint8_t value);
-/* Matches if the key in register `key` is in the set, or with NFT_LOOKUP_F_INV if it is not. A map
- * writes its value to register `result`; pass 0 for a plain set. */
-void nft_put_lookup(struct nlmsghdr *nlh, const char *set, uint32_t key, uint32_t flags,
-                    uint32_t result);
-/* Match the destination address, or the protocol and destination port. */
-void nft_put_is_to(struct nlmsghdr *nlh, struct ip ip);
-void nft_put_is_to_port(struct nlmsghdr *nlh, uint8_t protocol, uint16_t port);
+struct nft_element {
+    const void *key, *value;
+    size_t key_len, value_len;
+    uint32_t timeout_ms; /* 0: it does not expire */
+    uint32_t flags;      /* NFT_SET_ELEM_INTERVAL_END */
+};
 
-/* NF_DROP ..., or NFT_JUMP with a chain. */
-void nft_put_verdict(struct nlmsghdr *nlh, int32_t code, const char *chain);
-
-/* Writes a value into that register. */
-void nft_put_load(struct nlmsghdr *nlh, uint32_t reg, const void *bytes, size_t len);
+void nft_add_elements(struct nft_batch *b, const char *set, const struct nft_element *all,
+                      size_t count);
+/* NULL deletes all elements. */
+void nft_delete_element(struct nft_batch *b, const char *set, const struct nft_element *e);
 
 struct nft_name {
     char s[64];
@@ -75,26 +74,26 @@ struct nft_name {
  */
 struct nft_name nft_owned_name(const char *table);
 
+typedef void (*nft_fill_fn)(struct nft_batch *b, const void *arg);
+
 /*
- * Atomically replaces the table with the content that `fill` writes; NULL deletes it. `room`: the
- * maximum size of that content in bytes. Only `nl`, a NETLINK_NETFILTER socket, can change the
- * table, and closing it deletes the table (Linux 5.12). Its name in the kernel is
- * nft_owned_name(table). 0 or -errno.
+ * Atomically replaces the table with the content that `fill` writes; NULL deletes it. Only `nl`, a
+ * NETLINK_NETFILTER socket, can change the table, and closing it deletes the table (Linux 5.12).
+ * Its name in the kernel is nft_owned_name(table). 0 or -errno.
  */
-int nft_replace_table(struct mnl_socket *nl, const char *table, uint8_t family, size_t room,
-                      void (*fill)(struct nft_batch *b, const void *arg), const void *arg);
+int nft_replace_table(struct mnl_socket *nl, const char *table, uint8_t family, nft_fill_fn fill,
+                      const void *arg);
 
 /* The same, but the kernel only checks the transaction, and changes nothing. */
-int nft_try_table(struct mnl_socket *nl, const char *table, uint8_t family, size_t room,
-                  void (*fill)(struct nft_batch *b, const void *arg), const void *arg);
+int nft_try_table(struct mnl_socket *nl, const char *table, uint8_t family, nft_fill_fn fill,
+                  const void *arg);
 
 /* Changes an existing table by what `fill` writes, in one transaction. 0 or -errno. */
-int nft_change_table(struct mnl_socket *nl, const char *table, uint8_t family, size_t room,
-                     void (*fill)(struct nft_batch *b, const void *arg), const void *arg);
+int nft_change_table(struct mnl_socket *nl, const char *table, uint8_t family, nft_fill_fn fill,
+                     const void *arg);
 
-/* The address in network order; returns its length, 4 or 16. */
-size_t netlink_write_ip(uint8_t ret[16], struct ip a);
-
-/* Sends messages and reads the responses, which the kernel queues before `send` returns. Returns
- * the first error as -errno, or 0. */
-int netlink_exchange(struct mnl_socket *nl, const void *bytes, size_t len);
+/* Sends the message that nft_begin has begun, such as NFT_MSG_GETCHAIN, and empties the batch. A
+ * query does not wait for transactions. Returns like netlink_exchange. */
+int nft_query(struct mnl_socket *nl, struct nft_batch *b, netlink_fn fn, void *arg);
+/* The attributes of a reply. */
+struct rd nft_attributes(const struct nlmsghdr *reply);

@@ -23,7 +23,7 @@
  */
 #include "net/return_marks.h"
 
-#include "net/nft.h"
+#include "net/nft_rule.h"
 
 #include <net/if.h> /* before the kernel's headers */
 
@@ -33,41 +33,12 @@
 #define TABLE "steellb_return"
 #define SET "addresses"
 
-enum {
-    FIXED_ROOM = 8192, /* bytes for all messages but those of addresses */
-    ADDRESS_ROOM = 256,
-    SET_ID = 1,
-    /* Data types of the nft program, so that it prints the keys as addresses. */
-    NFT_TYPE_IPADDR = 7,
-    NFT_TYPE_IP6ADDR = 8,
-};
-
 uint32_t return_mark(size_t i)
 {
     return (uint32_t)(i + 1) << 12;
 }
 
 /* --- the set of addresses --- */
-
-static void put_set(struct nft_batch *b, enum ip_family family)
-{
-    struct nlmsghdr *nlh = nft_begin(b, NFT_MSG_NEWSET, NLM_F_CREATE);
-
-    mnl_attr_put_strz(nlh, NFTA_SET_NAME, SET);
-    nft_put_number(nlh, NFTA_SET_ID, SET_ID);
-    nft_put_number(nlh, NFTA_SET_FLAGS, NFT_SET_INTERVAL);
-    nft_put_number(nlh, NFTA_SET_KEY_TYPE, family == IP_V4 ? NFT_TYPE_IPADDR : NFT_TYPE_IP6ADDR);
-    nft_put_number(nlh, NFTA_SET_KEY_LEN, ip_bits(family) / 8);
-}
-
-static void put_element(struct nlmsghdr *nlh, const uint8_t bytes[16], size_t len, uint32_t flags)
-{
-    struct nlattr *nest = mnl_attr_nest_start(nlh, NFTA_LIST_ELEM);
-
-    nft_put_value(nlh, NFTA_SET_ELEM_KEY, bytes, len);
-    nft_put_number(nlh, NFTA_SET_ELEM_FLAGS, flags);
-    mnl_attr_nest_end(nlh, nest);
-}
 
 /* Increments the address; false on overflow. */
 static bool step(uint8_t bytes[16], size_t len)
@@ -80,74 +51,59 @@ static bool step(uint8_t bytes[16], size_t len)
 /* An interval is two elements: its first address, and the one after its last with an end flag. */
 static void put_prefix(struct nft_batch *b, struct prefix p)
 {
-    struct nlmsghdr *nlh = nft_begin(b, NFT_MSG_NEWSETELEM, NLM_F_CREATE);
-    struct nlattr *list;
-    uint8_t bytes[16];
-    size_t len;
+    uint8_t first[16], end[16];
+    const size_t len = netlink_write_ip(first, prefix_first(p));
+    const struct nft_element interval[] = {
+        {.key = first, .key_len = len},
+        {.key = end, .key_len = len, .flags = NFT_SET_ELEM_INTERVAL_END},
+    };
 
-    mnl_attr_put_strz(nlh, NFTA_SET_ELEM_LIST_SET, SET);
-    list = mnl_attr_nest_start(nlh, NFTA_SET_ELEM_LIST_ELEMENTS);
-    len = netlink_write_ip(bytes, prefix_first(p));
-    put_element(nlh, bytes, len, 0);
-    (void)netlink_write_ip(bytes, prefix_last(p)); /* same length */
-    if (step(bytes, len))
-        put_element(nlh, bytes, len, NFT_SET_ELEM_INTERVAL_END);
-    mnl_attr_nest_end(nlh, list);
+    (void)netlink_write_ip(end, prefix_last(p)); /* same length */
+    nft_add_elements(b, SET, interval, step(end, len) ? 2 : 1);
 }
 
 /* --- rules --- */
 
-static void put_is_to_addresses(struct nlmsghdr *nlh, enum ip_family family)
-{
-    nft_put_payload(nlh, NFT_PAYLOAD_NETWORK_HEADER, family == IP_V4 ? 16 : 24, /* destination */
-                    ip_bits(family) / 8);
-    nft_put_lookup(nlh, SET, NFT_REGISTER, 0, 0);
-}
-
-static void put_is_direction(struct nlmsghdr *nlh, uint8_t direction)
-{
-    nft_put_ct(nlh, NFT_CT_DIRECTION, false);
-    nft_put_equals(nlh, &direction, sizeof(direction));
-}
-
 enum { ORIGINAL, REPLY }; /* enum ip_conntrack_dir, which is not for user space */
+
+static void if_direction(struct nft_batch *b, uint8_t direction)
+{
+    nft_load_ct(b, NFT_KEY, NFT_CT_DIRECTION);
+    nft_if_equal(b, &direction, sizeof(direction));
+}
 
 static void put_request_rule(struct nft_batch *b, enum ip_family family, uint32_t ifindex,
                              uint32_t mark)
 {
-    struct nlattr *list = nft_begin_rule(b, "requests");
-    struct nlmsghdr *nlh = b->last;
     char name[IF_NAMESIZE] = "";
 
+    b->chain = "requests";
     /* A saved ruleset with "iif" does not load before the interface exists. */
     if (if_indextoname(ifindex, name) != NULL) {
-        nft_put_meta(nlh, NFT_META_IIFNAME, false);
-        nft_put_equals(nlh, name, sizeof(name));
+        nft_load_meta(b, NFT_KEY, NFT_META_IIFNAME);
+        nft_if_equal(b, name, sizeof(name));
     } else {
-        nft_put_meta(nlh, NFT_META_IIF, false);
-        nft_put_equals(nlh, &ifindex, sizeof(ifindex));
+        nft_load_meta(b, NFT_KEY, NFT_META_IIF);
+        nft_if_equal(b, &ifindex, sizeof(ifindex));
     }
-    put_is_direction(nlh, ORIGINAL);
-    put_is_to_addresses(nlh, family);
-    nft_put_ct(nlh, NFT_CT_MARK, false);
-    nft_put_bitwise(nlh, ~RETURN_MARKS, mark);
-    nft_put_ct(nlh, NFT_CT_MARK, true);
-    mnl_attr_nest_end(nlh, list);
+    if_direction(b, ORIGINAL);
+    nft_load_destination(b, NFT_KEY, family);
+    nft_if_in(b, SET);
+    nft_load_ct(b, NFT_KEY, NFT_CT_MARK);
+    nft_bitwise(b, ~RETURN_MARKS, mark);
+    nft_store_ct(b, NFT_CT_MARK);
+    nft_end(b);
 }
 
 static void put_reply_rule(struct nft_batch *b, const char *chain, uint32_t mark)
 {
-    struct nlattr *list = nft_begin_rule(b, chain);
-    struct nlmsghdr *nlh = b->last;
-
-    put_is_direction(nlh, REPLY);
-    nft_put_ct(nlh, NFT_CT_MARK, false);
-    nft_put_bitwise(nlh, RETURN_MARKS, 0);
-    nft_put_equals(nlh, &mark, sizeof(mark));
-    nft_put_meta(nlh, NFT_META_MARK, false);
-    nft_put_bitwise(nlh, ~RETURN_MARKS, mark);
-    nft_put_meta(nlh, NFT_META_MARK, true);
-    mnl_attr_nest_end(nlh, list);
+    b->chain = chain;
+    if_direction(b, REPLY);
+    nft_if_ct_bits(b, NFT_CT_MARK, RETURN_MARKS, mark);
+    nft_load_meta(b, NFT_KEY, NFT_META_MARK);
+    nft_bitwise(b, ~RETURN_MARKS, mark);
+    nft_store_meta(b, NFT_META_MARK);
+    nft_end(b);
 }
 
 /* --- the table --- */
@@ -163,13 +119,14 @@ static void fill(struct nft_batch *b, const void *arg)
 {
     const struct content *c = arg;
 
-    put_set(b, c->family);
+    nft_add_set(b, &(struct nft_set){.name = SET, .key = "a", .flags = NFT_SET_INTERVAL},
+                c->family);
     for (size_t i = 0; i < c->count; i++) {
         if (c->addresses[i].addr.family == c->family)
             put_prefix(b, c->addresses[i]);
     }
-    nft_put_chain(b, "requests", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_MANGLE);
-    nft_put_chain(b, "replies", "route", NF_INET_LOCAL_OUT, NF_IP_PRI_MANGLE);
+    nft_add_base_chain(b, "requests", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_MANGLE);
+    nft_add_base_chain(b, "replies", "route", NF_INET_LOCAL_OUT, NF_IP_PRI_MANGLE);
     for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++) {
         if (c->ifindexes[i] == 0)
             continue;
@@ -194,7 +151,5 @@ int return_marks_set(struct mnl_socket *nl, enum ip_family family,
 {
     const struct content c = {family, ifindexes, addresses, count};
 
-    return nft_replace_table(nl, TABLE, family == IP_V4 ? NFPROTO_IPV4 : NFPROTO_IPV6,
-                             FIXED_ROOM + count * ADDRESS_ROOM, is_any(ifindexes) ? fill : NULL,
-                             &c);
+    return nft_replace_table(nl, TABLE, nft_family(family), is_any(ifindexes) ? fill : NULL, &c);
 }

@@ -5,7 +5,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "net/nft.h"
+#include "net/netlink_socket.h"
 #include "net/return_marks.h"
 
 #include <errno.h>
@@ -26,9 +26,6 @@ enum {
     WAY_PRIORITY,
     TABLE = 17900, /* of the first interface */
     FAMILIES = 2,
-    ROUTE_ROOM = 256,
-    DUMP_ROOM = 32768, /* the largest part of a dump */
-    ROUTER_ROOM = 64,  /* bytes for each router of a route */
 };
 
 static const enum ip_family families[FAMILIES] = {IP_V4, IP_V6};
@@ -56,64 +53,52 @@ static uint8_t protocol_family(enum ip_family family)
 static int change_rule(const struct return_path *p, uint16_t type, size_t i, enum ip_family family,
                        uint32_t priority)
 {
-    _Alignas(struct nlmsghdr) uint8_t bytes[256] = {0};
-    struct nlmsghdr *nlh = mnl_nlmsg_put_header(bytes);
-    struct fib_rule_hdr *rule;
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+    const struct fib_rule_hdr rule = {.family = protocol_family(family), .action = FR_ACT_TO_TBL};
     bool is_main = priority == MAIN_PRIORITY;
 
-    nlh->nlmsg_type = type;
-    nlh->nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK;
-    if (type == RTM_NEWRULE)
-        nlh->nlmsg_flags |= NLM_F_CREATE | NLM_F_EXCL;
-    rule = mnl_nlmsg_put_extra_header(nlh, sizeof(*rule));
-    rule->family = protocol_family(family);
-    rule->action = FR_ACT_TO_TBL;
-    mnl_attr_put_u32(nlh, FRA_PRIORITY, priority);
-    mnl_attr_put_u32(nlh, FRA_FWMARK, return_mark(i));
-    mnl_attr_put_u32(nlh, FRA_FWMASK, RETURN_MARKS);
-    mnl_attr_put_u32(nlh, FRA_TABLE, is_main ? RT_TABLE_MAIN : TABLE + (uint32_t)i);
+    netlink_begin(&w, type, type == RTM_NEWRULE ? NLM_F_CREATE | NLM_F_EXCL : 0, &rule,
+                  sizeof(rule));
+    netlink_put_u32(&w, FRA_PRIORITY, priority);
+    netlink_put_u32(&w, FRA_FWMARK, return_mark(i));
+    netlink_put_u32(&w, FRA_FWMASK, RETURN_MARKS);
+    netlink_put_u32(&w, FRA_TABLE, is_main ? RT_TABLE_MAIN : TABLE + (uint32_t)i);
     if (is_main)
-        mnl_attr_put_u32(nlh, FRA_SUPPRESS_PREFIXLEN, 0);
-    return netlink_exchange(p->routing, nlh, nlh->nlmsg_len);
+        netlink_put_u32(&w, FRA_SUPPRESS_PREFIXLEN, 0);
+    return netlink_exchange(p->routing, &w, NULL, NULL);
 }
 
-static struct nlmsghdr *begin_route(void *buffer, uint16_t type, uint16_t flags, size_t i,
-                                    enum ip_family family)
+static void begin_route(struct netlink_writer *w, uint16_t type, uint16_t flags, size_t i,
+                        enum ip_family family)
 {
-    struct nlmsghdr *nlh = mnl_nlmsg_put_header(buffer);
-    struct rtmsg *route;
+    struct rtmsg route = {.rtm_family = protocol_family(family)};
 
-    nlh->nlmsg_type = type;
-    nlh->nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK | flags;
-    route = mnl_nlmsg_put_extra_header(nlh, sizeof(*route));
-    route->rtm_family = protocol_family(family);
     if (type == RTM_NEWROUTE) {
-        route->rtm_protocol = RTPROT_STATIC;
-        route->rtm_type = RTN_UNICAST;
+        route.rtm_protocol = RTPROT_STATIC;
+        route.rtm_type = RTN_UNICAST;
     } else {
-        route->rtm_scope = RT_SCOPE_NOWHERE; /* any */
+        route.rtm_scope = RT_SCOPE_NOWHERE; /* any */
     }
-    mnl_attr_put_u32(nlh, RTA_TABLE, TABLE + (uint32_t)i);
-    return nlh;
+    netlink_begin(w, type, flags, &route, sizeof(route));
+    netlink_put_u32(w, RTA_TABLE, TABLE + (uint32_t)i);
 }
 
 /* An IPv4 route can have an IPv6 router, in RTA_VIA: struct rtvia, with the family in front. */
-static void put_router(struct nlmsghdr *nlh, const struct return_route *r)
+static void put_router(struct netlink_writer *w, const struct return_route *r)
 {
-    struct rtnexthop *hop = mnl_nlmsg_get_payload_tail(nlh);
+    const struct rtnexthop head = {.rtnh_ifindex = (int)r->ifindex};
+    const size_t hop = netlink_open_head(w, &head, sizeof(head));
     struct {
         uint16_t family;
         uint8_t bytes[16];
     } via = {.family = protocol_family(r->router.family)};
     size_t len = netlink_write_ip(via.bytes, r->router);
 
-    hop->rtnh_ifindex = (int)r->ifindex;
-    nlh->nlmsg_len += MNL_ALIGN(sizeof(*hop));
     if (r->router.family == r->family)
-        mnl_attr_put(nlh, RTA_GATEWAY, len, via.bytes);
+        netlink_put(w, RTA_GATEWAY, via.bytes, len);
     else
-        mnl_attr_put(nlh, RTA_VIA, sizeof(via.family) + len, &via);
-    hop->rtnh_len = (uint16_t)((uint8_t *)mnl_nlmsg_get_payload_tail(nlh) - (uint8_t *)hop);
+        netlink_put(w, RTA_VIA, &via, sizeof(via.family) + len);
+    netlink_close(w, hop);
 }
 
 /* --- the route and rules of one interface and family --- */
@@ -135,16 +120,17 @@ static bool has_way(const struct return_path *p, size_t i, enum ip_family family
 /* `flags`: NLM_F_REPLACE, or NLM_F_EXCL, which keeps an existing route and causes no event. */
 static int put_route(const struct return_path *p, size_t i, enum ip_family family, uint16_t flags)
 {
-    CLEANUP(xfreep) void *buffer = xcalloc(ROUTE_ROOM + p->route_count * ROUTER_ROOM, 1);
-    struct nlmsghdr *nlh = begin_route(buffer, RTM_NEWROUTE, NLM_F_CREATE | flags, i, family);
-    struct nlattr *routers = mnl_attr_nest_start(nlh, RTA_MULTIPATH);
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+    size_t routers;
 
+    begin_route(&w, RTM_NEWROUTE, NLM_F_CREATE | flags, i, family);
+    routers = netlink_open(&w, RTA_MULTIPATH);
     for (size_t k = 0; k < p->route_count; k++) {
         if (is_of(&p->routes[k], p->ifindexes[i], family))
-            put_router(nlh, &p->routes[k]);
+            put_router(&w, &p->routes[k]);
     }
-    mnl_attr_nest_end(nlh, routers);
-    return netlink_exchange(p->routing, nlh, nlh->nlmsg_len);
+    netlink_close(&w, routers);
+    return netlink_exchange(p->routing, &w, NULL, NULL);
 }
 
 static int put_way(const struct return_path *p, size_t i, enum ip_family family, uint16_t flags)
@@ -161,13 +147,13 @@ static int put_way(const struct return_path *p, size_t i, enum ip_family family,
 /* Returns -EPERM without permission; a missing rule or route is not an error. */
 static int remove_way(const struct return_path *p, size_t i, enum ip_family family)
 {
-    _Alignas(struct nlmsghdr) uint8_t bytes[ROUTE_ROOM] = {0};
-    const struct nlmsghdr *nlh = begin_route(bytes, RTM_DELROUTE, 0, i, family);
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
 
     if (change_rule(p, RTM_DELRULE, i, family, WAY_PRIORITY) == -EPERM)
         return -EPERM;
     (void)change_rule(p, RTM_DELRULE, i, family, MAIN_PRIORITY);
-    (void)netlink_exchange(p->routing, nlh, nlh->nlmsg_len);
+    begin_route(&w, RTM_DELROUTE, 0, i, family);
+    (void)netlink_exchange(p->routing, &w, NULL, NULL);
     return 0;
 }
 
@@ -290,35 +276,27 @@ static int read_rule_attr(const struct nlattr *attr, void *arg)
 }
 
 /* Notes whether a rule of another program selects packets by one of our marks. */
-static int read_rule(const struct nlmsghdr *nlh, void *arg)
+static void read_rule(void *arg, const struct nlmsghdr *nlh)
 {
     struct policy_rule rule = {.mask = UINT32_MAX};
     bool *ret_used = arg;
 
     if (mnl_nlmsg_get_payload_len(nlh) < sizeof(struct fib_rule_hdr))
-        return MNL_CB_OK;
+        return;
     (void)mnl_attr_parse(nlh, sizeof(struct fib_rule_hdr), read_rule_attr, &rule);
     if (rule.priority != MAIN_PRIORITY && rule.priority != WAY_PRIORITY &&
         (rule.mark & rule.mask & RETURN_MARKS) != 0)
         *ret_used = true;
-    return MNL_CB_OK;
 }
 
 static bool is_mark_used(const struct return_path *p)
 {
-    CLEANUP(xfreep) void *bytes = xcalloc(DUMP_ROOM, 1);
-    struct nlmsghdr *nlh = mnl_nlmsg_put_header(bytes);
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+    const struct fib_rule_hdr all_families = {0};
     bool is_used = false;
-    ssize_t n;
 
-    nlh->nlmsg_type = RTM_GETRULE;
-    nlh->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
-    (void)mnl_nlmsg_put_extra_header(nlh, sizeof(struct fib_rule_hdr)); /* all families */
-    if (mnl_socket_sendto(p->routing, nlh, nlh->nlmsg_len) < 0)
-        return false;
-    do
-        n = mnl_socket_recvfrom(p->routing, bytes, DUMP_ROOM);
-    while (n > 0 && mnl_cb_run(bytes, (size_t)n, 0, 0, read_rule, &is_used) > MNL_CB_STOP);
+    netlink_begin(&w, RTM_GETRULE, NLM_F_DUMP, &all_families, sizeof(all_families));
+    (void)netlink_exchange(p->routing, &w, read_rule, &is_used);
     return is_used;
 }
 
@@ -429,11 +407,9 @@ int return_path_new(struct return_path **ret, struct err *err)
     CLEANUP(return_path_freep) struct return_path *p = xcalloc(1, sizeof(*p));
     int r;
 
-    p->routing = mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    p->filter = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    if (p->routing == NULL || p->filter == NULL ||
-        mnl_socket_bind(p->routing, 0, MNL_SOCKET_AUTOPID) < 0 ||
-        mnl_socket_bind(p->filter, 0, MNL_SOCKET_AUTOPID) < 0)
+    p->routing = netlink_socket_new(NETLINK_ROUTE);
+    p->filter = netlink_socket_new(NETLINK_NETFILTER);
+    if (p->routing == NULL || p->filter == NULL)
         return err_set(err, -errno, "netlink socket: %s", strerror(errno));
     r = remove_all(p);
     if (r < 0)
@@ -448,10 +424,8 @@ struct return_path *return_path_free(struct return_path *p)
         return NULL;
     if (p->routing != NULL && p->filter != NULL)
         (void)remove_all(p);
-    if (p->routing != NULL)
-        mnl_socket_close(p->routing);
-    if (p->filter != NULL)
-        mnl_socket_close(p->filter);
+    netlink_socket_free(p->routing);
+    netlink_socket_free(p->filter);
     free(p->routes);
     free(p->addresses);
     free(p);

@@ -7,11 +7,10 @@
 
 #include "base/mem.h"
 #include "base/timer.h"
-#include "base/wire.h"
+#include "net/netlink_socket.h"
 
 #include <errno.h>
 #include <event2/event_struct.h>
-#include <libmnl/libmnl.h>
 #include <linux/rtnetlink.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,26 +27,11 @@ struct routes {
     struct event readable;
     struct timer pause;
     bool events_ready;
-    uint32_t sequence;
     routes_fn fn;
     void *arg;
 };
 
 /* --- queries --- */
-
-static void put_ip(struct nlmsghdr *nlh, uint16_t type, struct ip a)
-{
-    uint8_t bytes[16];
-    struct wr w = wr_to(bytes, sizeof(bytes));
-
-    if (a.family == IP_V4) {
-        wr_u32(&w, ip_to_v4(a));
-        mnl_attr_put(nlh, type, 4, bytes);
-    } else if (a.family == IP_V6) {
-        ip_to_v6(a, bytes);
-        mnl_attr_put(nlh, type, sizeof(bytes), bytes);
-    }
-}
 
 /* The address in an attribute of 4 or 16 bytes; IP_NONE for any other length. */
 static struct ip netlink_ip(const struct nlattr *attr)
@@ -85,64 +69,42 @@ static int read_attr(const struct nlattr *attr, void *arg)
     return MNL_CB_OK;
 }
 
-static bool read_reply(struct route_reply *ret, const struct nlmsghdr *nlh)
+/* Leaves the result zeroed unless the reply is a usable route. */
+static void read_reply(void *arg, const struct nlmsghdr *nlh)
 {
     const struct rtmsg *route = mnl_nlmsg_get_payload(nlh);
-    struct route_reply a = {.on_link = true};
+    struct route_reply *a = arg;
 
     if (nlh->nlmsg_type != RTM_NEWROUTE || mnl_nlmsg_get_payload_len(nlh) < sizeof(*route))
-        return false;
+        return;
     if (route->rtm_type != RTN_UNICAST && route->rtm_type != RTN_LOCAL)
-        return false;
-    (void)mnl_attr_parse(nlh, sizeof(*route), read_attr, &a); /* cannot fail: the callback never
-                                                                 stops it */
-    if (a.ifindex == 0)
-        return false;
-    a.local = route->rtm_type == RTN_LOCAL;
-    *ret = a;
-    return true;
-}
-
-static struct nlmsghdr *write_question(void *buffer, const struct route_question *q, uint32_t seq)
-{
-    struct nlmsghdr *nlh = mnl_nlmsg_put_header(buffer);
-    struct rtmsg *route;
-
-    nlh->nlmsg_type = RTM_GETROUTE;
-    nlh->nlmsg_flags = NLM_F_REQUEST;
-    nlh->nlmsg_seq = seq;
-    route = mnl_nlmsg_put_extra_header(nlh, sizeof(*route));
-    route->rtm_family = q->to.family == IP_V4 ? AF_INET : AF_INET6;
-    route->rtm_dst_len = ip_bits(q->to.family);
-    put_ip(nlh, RTA_DST, q->to);
-    if (q->from.family == q->to.family) {
-        route->rtm_src_len = ip_bits(q->from.family);
-        put_ip(nlh, RTA_SRC, q->from);
-    }
-    if (q->device != 0)
-        mnl_attr_put_u32(nlh, RTA_OIF, q->device);
-    return nlh;
+        return;
+    *a = (struct route_reply){.on_link = true, .local = route->rtm_type == RTN_LOCAL};
+    (void)mnl_attr_parse(nlh, sizeof(*route), read_attr, a); /* the callback never stops it */
 }
 
 /* Does not block: the kernel queues the response before `send` returns. */
 bool routes_ask(struct routes *r, const struct route_question *q, struct route_reply *ret)
 {
-    _Alignas(struct nlmsghdr) uint8_t bytes[4096] = {0};
-    const struct nlmsghdr *nlh = write_question(bytes, q, ++r->sequence);
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+    const bool has_source = q->from.family == q->to.family;
+    const struct rtmsg route = {
+        .rtm_family = q->to.family == IP_V4 ? AF_INET : AF_INET6,
+        .rtm_dst_len = ip_bits(q->to.family),
+        .rtm_src_len = has_source ? ip_bits(q->from.family) : 0,
+    };
+    struct route_reply a = {0};
 
-    if (mnl_socket_sendto(r->ask, nlh, nlh->nlmsg_len) < 0)
+    netlink_begin(&w, RTM_GETROUTE, 0, &route, sizeof(route));
+    netlink_put_ip(&w, RTA_DST, q->to);
+    if (has_source)
+        netlink_put_ip(&w, RTA_SRC, q->from);
+    if (q->device != 0)
+        netlink_put_u32(&w, RTA_OIF, q->device);
+    if (netlink_exchange(r->ask, &w, read_reply, &a) < 0 || a.ifindex == 0)
         return false;
-    for (;;) {
-        ssize_t n = mnl_socket_recvfrom(r->ask, bytes, sizeof(bytes));
-        const struct nlmsghdr *reply = (const struct nlmsghdr *)(const void *)bytes;
-
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0 || !mnl_nlmsg_ok(reply, (int)n))
-            return false;
-        if (reply->nlmsg_seq == r->sequence)
-            return read_reply(ret, reply);
-    }
+    *ret = a;
+    return true;
 }
 
 struct neighbour {
@@ -168,7 +130,7 @@ struct neighbour_walk {
     void *arg;
 };
 
-static int read_neighbour(const struct nlmsghdr *nlh, void *arg)
+static void read_neighbour(void *arg, const struct nlmsghdr *nlh)
 {
     const struct neighbour_walk *w = arg;
     const struct ndmsg *head = mnl_nlmsg_get_payload(nlh);
@@ -179,31 +141,18 @@ static int read_neighbour(const struct nlmsghdr *nlh, void *arg)
         (void)mnl_attr_parse(nlh, sizeof(*head), read_neighbour_attr, &n); /* it never stops */
     if (n.ip.family != IP_NONE)
         w->fn(w->arg, n.ip, n.times.ndm_confirmed);
-    return MNL_CB_OK;
 }
 
 /* Does not block: the kernel writes the next part of a dump while the last one is read. */
 void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
                            neighbour_fn fn, void *arg)
 {
-    enum { ROOM = 32768 }; /* the largest part of a dump */
-    CLEANUP(xfreep) void *bytes = xcalloc(1, ROOM);
-    struct neighbour_walk walk = {ifindex, fn, arg};
-    struct nlmsghdr *nlh = mnl_nlmsg_put_header(bytes);
-    struct ndmsg *n = mnl_nlmsg_put_extra_header(nlh, sizeof(*n));
-    ssize_t len;
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+    const struct ndmsg head = {.ndm_family = family == IP_V4 ? AF_INET : AF_INET6};
 
-    nlh->nlmsg_type = RTM_GETNEIGH;
-    nlh->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
-    nlh->nlmsg_seq = ++r->sequence;
-    n->ndm_family = family == IP_V4 ? AF_INET : AF_INET6;
-    mnl_attr_put_u32(nlh, NDA_IFINDEX, ifindex);
-    if (mnl_socket_sendto(r->ask, nlh, nlh->nlmsg_len) < 0)
-        return;
-    do
-        len = mnl_socket_recvfrom(r->ask, bytes, ROOM);
-    while (len > 0 &&
-           mnl_cb_run(bytes, (size_t)len, r->sequence, 0, read_neighbour, &walk) == MNL_CB_OK);
+    netlink_begin(&w, RTM_GETNEIGH, NLM_F_DUMP, &head, sizeof(head));
+    netlink_put_u32(&w, NDA_IFINDEX, ifindex);
+    (void)netlink_exchange(r->ask, &w, read_neighbour, &(struct neighbour_walk){ifindex, fn, arg});
 }
 
 /* --- events --- */
@@ -249,7 +198,7 @@ static void join_groups(struct mnl_socket *nl)
 
 static int open_socket(struct mnl_socket **ret)
 {
-    *ret = mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    *ret = netlink_socket_new(NETLINK_ROUTE);
     if (*ret == NULL || mnl_socket_bind(*ret, 0, MNL_SOCKET_AUTOPID) < 0)
         return -errno;
     return 0;

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "net/socket_owners.h"
 
-#include "base/fd.h"
 #include "base/mem.h"
+#include "net/netlink_socket.h"
 
 #include <errno.h>
-#include <libmnl/libmnl.h>
 #include <linux/sock_diag.h>
 #include <linux/unix_diag.h>
 #include <stdio.h>
@@ -14,7 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-enum { DUMP_ROOM = 32768, PACKET_USER_COLUMN = 7 };
+enum { PACKET_USER_COLUMN = 7 };
 
 struct search {
     const char *prefix;
@@ -22,6 +21,7 @@ struct search {
     void *arg;
     uint32_t *users; /* owned; the trusted ones */
     size_t user_count, user_cap;
+    bool lacks_users; /* the kernel does not report them */
 };
 
 struct entry {
@@ -83,45 +83,33 @@ static int on_attribute(const struct nlattr *a, void *arg)
     return MNL_CB_OK;
 }
 
-static int on_socket(const struct nlmsghdr *h, void *arg)
+static void on_socket(void *arg, const struct nlmsghdr *h)
 {
-    const struct search *s = arg;
+    struct search *s = arg;
     struct entry e = {0};
 
-    if (mnl_attr_parse(h, sizeof(struct unix_diag_msg), on_attribute, &e) < 0 || !e.has_user) {
-        errno = EOPNOTSUPP;
-        return MNL_CB_ERROR;
-    }
-    if (strncmp(e.name, s->prefix, strlen(s->prefix)) == 0 && is_trusted(s, e.user))
+    if (mnl_attr_parse(h, sizeof(struct unix_diag_msg), on_attribute, &e) < 0 || !e.has_user)
+        s->lacks_users = true;
+    else if (strncmp(e.name, s->prefix, strlen(s->prefix)) == 0 && is_trusted(s, e.user))
         s->fn(s->arg, e.name + strlen(s->prefix));
-    return MNL_CB_OK;
 }
 
 int socket_owners_each_trusted(const char *prefix, socket_name_fn fn, void *arg)
 {
-    const struct {
-        struct nlmsghdr head;
-        struct unix_diag_req body;
-    } request = {
-        {.nlmsg_len = sizeof(request),
-         .nlmsg_type = SOCK_DIAG_BY_FAMILY,
-         .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
-        {.sdiag_family = AF_UNIX,
-         .udiag_states = UINT32_MAX,
-         .udiag_show = UDIAG_SHOW_NAME | UDIAG_SHOW_UID},
+    const struct unix_diag_req request = {
+        .sdiag_family = AF_UNIX,
+        .udiag_states = UINT32_MAX,
+        .udiag_show = UDIAG_SHOW_NAME | UDIAG_SHOW_UID,
     };
     CLEANUP(search_done) struct search s = {.prefix = prefix, .fn = fn, .arg = arg};
-    CLEANUP(xfreep) char *room = xmalloc(DUMP_ROOM);
-    CLEANUP(fd_closep) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    int r = MNL_CB_OK;
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+    CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_SOCK_DIAG);
+    int r;
 
-    if (fd < 0 || send(fd, &request, sizeof(request), 0) < 0)
+    if (nl == NULL)
         return -errno;
     trust_packet_users(&s);
-    while (r == MNL_CB_OK) {
-        const ssize_t len = recv(fd, room, DUMP_ROOM, MSG_DONTWAIT);
-
-        r = len < 0 ? MNL_CB_ERROR : mnl_cb_run(room, (size_t)len, 0, 0, on_socket, &s);
-    }
-    return r == MNL_CB_ERROR ? -errno : 0;
+    netlink_begin(&w, SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &request, sizeof(request));
+    r = netlink_exchange(nl, &w, on_socket, &s);
+    return r == 0 && s.lacks_users ? -EOPNOTSUPP : r;
 }

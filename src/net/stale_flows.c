@@ -6,7 +6,6 @@
 #include "base/mem.h"
 #include "base/timer.h"
 #include "net/flow_list.h"
-#include "net/nft.h"
 #include "net/worker.h"
 
 #include <errno.h>
@@ -69,40 +68,35 @@ struct sweep {
  */
 static void delete_entry(struct mnl_socket *nl, const struct nlmsghdr *entry)
 {
-    CLEANUP(xfreep) struct nlmsghdr *request = xcalloc(1, entry->nlmsg_len);
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+    const struct rd payload = netlink_payload(entry, 0);
 
-    memcpy(request, entry, entry->nlmsg_len);
-    request->nlmsg_type = NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE;
-    request->nlmsg_flags = NLM_F_REQUEST;
-    (void)netlink_exchange(nl, request, request->nlmsg_len); /* it may have expired */
+    netlink_begin(&w, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE, 0, payload.pos,
+                  payload.left);
+    (void)netlink_exchange(nl, &w, NULL, NULL); /* it may have expired */
 }
 
-static int on_entry(const struct nlmsghdr *entry, void *arg)
+static void on_entry(void *arg, const struct nlmsghdr *entry)
 {
     const struct sweep *w = arg;
     struct flow f;
     struct key k;
 
-    if (!flow_decode(&f, rd_from(mnl_nlmsg_get_payload(entry), mnl_nlmsg_get_payload_len(entry))) ||
+    if (!flow_decode(&f, netlink_payload(entry, 0)) ||
         (f.is_answered && f.path.protocol != IPPROTO_UDP))
-        return MNL_CB_OK;
+        return;
     k = key_of(&f.path);
     if (map_find(w->paths, &k, sizeof(k)) != NULL)
         delete_entry(w->deleter, entry);
-    return MNL_CB_OK;
 }
 
 static void sweep(void *arg)
 {
     struct stale_flows *s = arg;
-    struct sweep w = {
-        .paths = &s->due,
-        .deleter = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK),
-    };
+    struct sweep w = {.paths = &s->due, .deleter = netlink_socket_new(NETLINK_NETFILTER)};
 
     s->result = w.deleter != NULL ? flow_list(on_entry, &w) : -errno;
-    if (w.deleter != NULL)
-        mnl_socket_close(w.deleter);
+    netlink_socket_free(w.deleter);
 }
 
 /* --- in the loop --- */

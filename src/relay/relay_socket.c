@@ -9,57 +9,18 @@
 #include <errno.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
-#include <linux/netfilter/nfnetlink.h>
 #include <string.h>
 
 #define IPTABLES_CHAIN "KUBE-EXTERNAL-SERVICES" /* the IPVS mode does not have it */
 
-struct query {
-    _Alignas(struct nlmsghdr) uint8_t bytes[8192]; /* the request, then each reply */
-    struct nlmsghdr *request;
-};
-
-static void query_begin(struct query *q, const char *table, enum ip_family family, uint16_t type,
-                        uint16_t flags)
-{
-    struct nft_batch b = {
-        .table = table, .family = relay_table_protocol(family), .bytes = q->bytes};
-
-    memset(q->bytes, 0, sizeof(q->bytes));
-    q->request = nft_begin(&b, type, flags);
-}
-
-/* Calls `fn`, unless it is NULL, with each reply. Returns 0 or -errno. */
-static int query_run(struct mnl_socket *nl, struct query *q, mnl_cb_t fn, void *arg)
-{
-    int result = 0;
-    ssize_t n;
-
-    if (mnl_socket_sendto(nl, q->request, q->request->nlmsg_len) < 0)
-        return -errno;
-    while ((n = mnl_socket_recvfrom(nl, q->bytes, sizeof(q->bytes))) > 0) {
-        if (mnl_cb_run(q->bytes, (size_t)n, 0, 0, fn, arg) < 0)
-            result = -errno;
-    }
-    return result;
-}
-
-static struct rd attributes_of(const struct nlmsghdr *nlh)
-{
-    struct rd r = rd_from(mnl_nlmsg_get_payload(nlh), mnl_nlmsg_get_payload_len(nlh));
-
-    rd_skip(&r, sizeof(struct nfgenmsg));
-    return r;
-}
-
 static int find_chain(struct mnl_socket *nl, enum ip_family family, const char *table,
                       const char *chain)
 {
-    CLEANUP(xfreep) struct query *q = xmalloc(sizeof(*q));
+    struct nft_batch b = {.table = table, .family = nft_family(family)};
 
-    query_begin(q, table, family, NFT_MSG_GETCHAIN, 0);
-    mnl_attr_put_strz(q->request, NFTA_CHAIN_NAME, chain);
-    return query_run(nl, q, NULL, NULL);
+    nft_begin(&b, NFT_MSG_GETCHAIN, 0);
+    nft_put_text(&b, NFTA_CHAIN_NAME, chain);
+    return nft_query(nl, &b, NULL, NULL);
 }
 
 /* Returns 0 if kube-proxy translates with conntrack here, -ENOENT if not, or another -errno. */
@@ -72,41 +33,38 @@ static int find_proxy(struct mnl_socket *nl, enum ip_family family)
     return r == -ENOENT && legacy_filter_has_chain(family, IPTABLES_CHAIN) ? 0 : r;
 }
 
-static int on_echoes(const struct nlmsghdr *nlh, void *arg)
+static void on_echoes(void *arg, const struct nlmsghdr *nlh)
 {
     struct relay_round *round = arg;
 
     round->echo_count += relay_echoes_read(round->echoes + round->echo_count,
                                            ARRAY_SIZE(round->echoes) - round->echo_count,
-                                           attributes_of(nlh), round->table.family);
-    return MNL_CB_OK;
+                                           nft_attributes(nlh), round->table.family);
 }
 
-static int on_counter(const struct nlmsghdr *nlh, void *arg)
+static void on_counter(void *arg, const struct nlmsghdr *nlh)
 {
     uint64_t *packets = arg;
 
-    *packets = relay_counter_read(attributes_of(nlh));
-    return MNL_CB_OK;
+    *packets = relay_counter_read(nft_attributes(nlh));
 }
 
-static void read_counter(struct mnl_socket *nl, struct query *q, const struct relay_table *t,
-                         const char *name, uint64_t *packets)
+static void read_counter(struct mnl_socket *nl, struct nft_batch *b, const char *name,
+                         uint64_t *packets)
 {
-    query_begin(q, t->name, t->family, NFT_MSG_GETOBJ, 0);
-    mnl_attr_put_strz(q->request, NFTA_OBJ_NAME, name);
-    nft_put_number(q->request, NFTA_OBJ_TYPE, NFT_OBJECT_COUNTER);
-    (void)query_run(nl, q, on_counter, packets);
+    nft_begin(b, NFT_MSG_GETOBJ, 0);
+    nft_put_text(b, NFTA_OBJ_NAME, name);
+    nft_put_u32(b, NFTA_OBJ_TYPE, NFT_OBJECT_COUNTER);
+    (void)nft_query(nl, b, on_counter, packets);
 }
 
-static int on_table(const struct nlmsghdr *nlh, void *arg)
+static void on_table(void *arg, const struct nlmsghdr *nlh)
 {
     struct relay_round *round = arg;
-    const uint64_t handle = relay_handle_read(attributes_of(nlh));
+    const uint64_t handle = relay_handle_read(nft_attributes(nlh));
 
     round->is_replaced = !round->writes && handle != round->handle;
     round->handle = handle;
-    return MNL_CB_OK;
 }
 
 /* A failed read counts as one lost test, and leaves the counters as they were. */
@@ -114,19 +72,19 @@ static void read_table(struct mnl_socket *nl, struct relay_round *round)
 {
     const struct relay_table *t = &round->table;
     const uint64_t arrivals = round->arrivals;
-    CLEANUP(xfreep) struct query *q = xmalloc(sizeof(*q));
+    struct nft_batch b = {.table = t->name, .family = nft_family(t->family)};
 
-    query_begin(q, t->name, t->family, NFT_MSG_GETTABLE, 0);
+    nft_begin(&b, NFT_MSG_GETTABLE, 0);
     round->is_replaced = false;
-    (void)query_run(nl, q, on_table, round);
+    (void)nft_query(nl, &b, on_table, round);
     round->echo_count = 0;
-    query_begin(q, t->name, t->family, NFT_MSG_GETSETELEM, NLM_F_DUMP);
-    mnl_attr_put_strz(q->request, NFTA_SET_ELEM_LIST_SET, RELAY_ECHO_SET);
-    round->has_table = query_run(nl, q, on_echoes, round) != -ENOENT;
+    nft_begin(&b, NFT_MSG_GETSETELEM, NLM_F_DUMP);
+    nft_put_text(&b, NFTA_SET_ELEM_LIST_SET, RELAY_ECHO_SET);
+    round->has_table = nft_query(nl, &b, on_echoes, round) != -ENOENT;
     round->read_at = mono_now();
-    read_counter(nl, q, t, RELAY_ARRIVALS, &round->arrivals);
+    read_counter(nl, &b, RELAY_ARRIVALS, &round->arrivals);
     for (int c = 0; round->arrivals != arrivals && c < RELAY_COUNTERS; c++)
-        read_counter(nl, q, t, relay_counter_name((enum relay_counter)c), &round->counters[c]);
+        read_counter(nl, &b, relay_counter_name((enum relay_counter)c), &round->counters[c]);
 }
 
 /* A peer with a smaller MTU must fail the test, or searches with full-size packets would end there.
@@ -205,12 +163,7 @@ static int run(struct mnl_socket *nl, struct relay_round *round, int packet_fd)
 /* Each round has its own socket, so it never reads the leftovers of a failed transaction. */
 void relay_round_run(struct relay_round *round, int packet_fd)
 {
-    struct mnl_socket *nl = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
 
-    if (nl == NULL) {
-        round->error = -errno;
-        return;
-    }
-    round->error = run(nl, round, packet_fd);
-    mnl_socket_close(nl);
+    round->error = nl == NULL ? -errno : run(nl, round, packet_fd);
 }

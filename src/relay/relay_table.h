@@ -32,8 +32,6 @@ struct relay_table {
     bool adopts_connections; /* forwarding_adopts_connections */
 };
 
-uint8_t relay_table_protocol(enum ip_family family); /* NFPROTO_IPV4 or NFPROTO_IPV6 */
-
 /*
  * Creates the table or replaces its rules, in one transaction, and renews the lease. Learned flows,
  * test results and counters stay. Returns 0, or -errno after it has deleted the table.

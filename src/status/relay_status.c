@@ -33,15 +33,14 @@ struct tally {
     json_int_t count;
 };
 
-static int count_entry(const struct nlmsghdr *entry, void *arg)
+static void count_entry(void *arg, const struct nlmsghdr *entry)
 {
     struct tally *t = arg;
     struct flow f;
 
-    if (flow_decode(&f, rd_from(mnl_nlmsg_get_payload(entry), mnl_nlmsg_get_payload_len(entry))) &&
-        f.is_established && relay_has_address(t->relay, f.path.ip))
+    if (flow_decode(&f, netlink_payload(entry, 0)) && f.is_established &&
+        relay_has_address(t->relay, f.path.ip))
         t->count++;
-    return MNL_CB_OK;
 }
 
 /* The connections that have entered through this node; NULL where conntrack may not have them. */

@@ -22,6 +22,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     CLEANUP(xfreep) struct nlmsghdr *h = netlink_input(bytes, len);
 
-    (void)read_neighbour(h, &(struct neighbour_walk){IFINDEX, check, h});
+    read_neighbour(&(struct neighbour_walk){IFINDEX, check, h}, h);
     return 0;
 }

@@ -20,6 +20,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     CLEANUP(xfreep) struct nlmsghdr *h = netlink_input(bytes, len);
 
-    (void)on_socket(h, &(struct search){.prefix = "steellb/", .fn = check, .arg = h});
+    on_socket(&(struct search){.prefix = "steellb/", .fn = check, .arg = h}, h);
     return 0;
 }

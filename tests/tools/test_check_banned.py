@@ -10,6 +10,8 @@ from tree import check, write
     ("getaddrinfo(a, b, c, d);", "getaddrinfo"), ("gethostbyname(a);", "gethostbyname"),
     ("pthread_create(a, b, c, d);", "thread"), ("thread_start(t, f, a);", "thread"),
     ("htons(1);", "htons"), ("ntohl(1);", "ntohl"),
+    ("mnl_attr_put_u32(h, 1, 2);", "netlink_writer"), ("mnl_attr_nest_start(h, 1);", "netlink_writer"),
+    ("mnl_nlmsg_put_header(bytes);", "netlink_writer"), ("mnl_nlmsg_get_payload_tail(h);", "netlink_writer"),
     ("const char *a = ip_format(b).s;", "temporary"), ("return ip_format(b).s;", "temporary"),
 ])
 def test_found(tmp_path, call, word):

@@ -245,6 +245,7 @@ foreach name, deps : {
   'net/listener': [fake_clock, net],
   'net/log_output': [net],
   'net/log_repeats': [fake_clock, net],
+  'net/netlink_wire': [net],
   'net/loop': [net],
   'net/routes': [net],
   'net/tcp': [net],
