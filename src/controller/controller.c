@@ -25,6 +25,7 @@
 #include "kube/kube_lease.h"
 #include "net/log_output.h"
 #include "net/loop.h"
+#include "net/syscall_filter.h"
 #include "webhook/webhook.h"
 
 #include <errno.h>
@@ -51,6 +52,7 @@ static const struct controller_options defaults = {
     .cert_dir = "/tmp/k8s-webhook-server/serving-certs",
     .cert_service_name = "metallb-webhook-service",
     .pprof_bind_address = "",
+    .seccomp = SYSCALL_FILTER_DEFAULT,
     .tls = {.folder = "", .flags = {.min_version = "", .cipher_suites = "", .curves = ""}},
 };
 
@@ -88,6 +90,7 @@ static int parse_flags(struct controller_options *o, int argc, char **argv, int 
         {"port", FLAG_INT, &o->port, NULL,
          "Serve metrics over HTTPS on this port. 0 disables them."},
         {"pprof-bind-address", FLAG_STRING, &o->pprof_bind_address, NULL, PPROF_FLAG_HELP},
+        {"seccomp", FLAG_BOOL, &o->seccomp, NULL, SECCOMP_FLAG_HELP},
         {"tls-cipher-suites", FLAG_STRING, &o->tls.flags.cipher_suites, NULL,
          "Allow these comma-separated cipher suites for TLS 1.2 and earlier."},
         {"tls-curve-preferences", FLAG_STRING, &o->tls.flags.curves, NULL,
@@ -429,6 +432,12 @@ static void on_signal(evutil_socket_t signal, short what, void *arg)
 
 /* --- the process: startup --- */
 
+static void confine(void)
+{
+    syscall_filter_install_or_warn(
+        &(struct syscall_filter_options){.role = SYSCALL_ROLE_CONTROLLER});
+}
+
 static int open_cluster(struct controller *c)
 {
     const struct controller_options *o = &c->options;
@@ -439,6 +448,7 @@ static int open_cluster(struct controller *c)
         .component = "metallb-controller",
         .host = "",
         .user_agent = "steellb-controller",
+        .confine = o->seccomp ? confine : NULL,
     };
     int r = cluster_open(&c->cluster, c->base, &options);
 

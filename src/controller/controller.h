@@ -20,6 +20,7 @@ struct controller_options {
     const char *lb_class;
     const char *webhook_mode, *webhook_secret, *cert_dir, *cert_service_name;
     bool disable_cert_rotation, webhook_http2;
+    bool seccomp;                        /* only in SteelLB: install net/syscall_filter */
     bool disable_epslices, enable_pprof; /* flags of MetalLB before 0.16, ignored */
     const char *pprof_bind_address;
     struct tls_identity_options tls; /* of the metrics server; `flags` also apply to the webhooks */

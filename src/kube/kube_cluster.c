@@ -383,6 +383,8 @@ NODISCARD static int connect_client(struct cluster *c, const struct kube_environ
     int r;
 
     r = kube_config_load(&c->config, env, &err);
+    if (r == 0 && o->confine != NULL && c->config->exec == NULL)
+        o->confine(); /* a credential plugin would inherit the filter */
     if (r == 0) {
         options.config = c->config;
         r = kube_client_new(&c->client, &options, &err);

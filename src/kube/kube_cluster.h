@@ -24,6 +24,9 @@ struct cluster_options {
      * returns after a random delay of up to 20 seconds, so that not all read the cluster at
      * once. */
     const char *pod_labels;
+    /* Installs the seccomp filter; NULL: none. cluster_open calls it after it has read the
+     * kubeconfig, and before it runs the loop. */
+    void (*confine)(void);
 };
 
 struct cluster {

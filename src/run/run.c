@@ -16,6 +16,7 @@
 #include "model/json_text.h"
 #include "net/loop.h"
 #include "net/privileges.h"
+#include "net/syscall_filter.h"
 #include "run/pin.h"
 #include "run/respawn.h"
 #include "run/run_int.h"
@@ -436,7 +437,11 @@ static int run_open(struct run *run, struct err *err)
         return r;
     if (fast_detect_is_fixed(&run->options->fast) || run->options->realtime)
         realtime_begin();
-    return drop_privileges(run, err);
+    r = drop_privileges(run, err);
+    if (r == 0 && run->options->seccomp)
+        syscall_filter_install_or_warn(&(struct syscall_filter_options){
+            .role = SYSCALL_ROLE_RUN, .writes_files = run->options->pin});
+    return r;
 }
 
 static void run_close(struct run *run)

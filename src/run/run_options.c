@@ -7,6 +7,7 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "membership/membership_options.h"
+#include "net/syscall_filter.h"
 #include "status/control.h"
 
 #include <limits.h>
@@ -60,6 +61,7 @@ static const char run_help[] =
     "      --forward=local|all   Forward connections to local endpoints, or to all endpoints.\n"
     "      --firewall-accepts    Assume that the firewall allows forwarded connections.\n"
     "      --respawn             Run in a child process, and restart it after a crash.\n"
+    "      --seccomp=true|false  Restrict the system calls of this process with a seccomp filter.\n"
     "      --metrics-listen=ADDR[:PORT]\n"
     "                            Serve Prometheus metrics over HTTP (default port: 9120).\n"
     "      --log-level=LEVEL     Set the log level to error, warn, info (default) or debug.\n"
@@ -152,6 +154,12 @@ static bool take_forward(void *ret, const char *text)
     return str_eq(text, "local") || str_eq(text, "all");
 }
 
+static bool take_bool(void *ret, const char *text)
+{
+    *(bool *)ret = str_eq(text, "true");
+    return str_eq(text, "true") || str_eq(text, "false");
+}
+
 static bool take_log_level(void *unused, const char *text)
 {
     enum log_level level;
@@ -202,6 +210,7 @@ static const struct run_options run_defaults = {
     .namespace = DEFAULT_NAMESPACE,
     .lb_class = "",
     .fast = FAST_DETECT_AUTO,
+    .seccomp = SYSCALL_FILTER_DEFAULT,
     .control_socket = DEFAULT_CONTROL_SOCKET,
     .drain_delay_ns = 30 * NS_PER_SEC,
     .probe_interval_ns = 30 * NS_PER_SEC,
@@ -243,6 +252,8 @@ int run_options_parse(struct run_options *ret, int argc, char **argv, int *ret_e
          .help = "--forward must be local or all"},
         {"firewall-accepts", FLAG_BOOL, .value = &o.firewall_accepts},
         {"respawn", FLAG_BOOL, .value = &o.respawn},
+        {"seccomp", FLAG_CALL, FLAG_TAKE(take_bool, &o.seccomp),
+         .help = "--seccomp must be true or false"},
         {"metrics-listen", FLAG_CALL, FLAG_TAKE(take_metrics_listen, &o.metrics_listen),
          .help = "--metrics-listen must be an IP address, or one with :PORT"},
         /* An abbreviation that --metallb-namespace would make ambiguous. */
@@ -254,6 +265,9 @@ int run_options_parse(struct run_options *ret, int argc, char **argv, int *ret_e
         {"bind", FLAG_CALL, FLAG_TAKE(take_bind, &o.bind),
          .help = "--bind must be an IP address, or one with :PORT"},
         {"secret-file", FLAG_STRING, .value = &o.secret_file},
+        /* Abbreviations that --seccomp would make ambiguous. */
+        {"se", FLAG_STRING, .value = &o.secret_file},
+        {"sec", FLAG_STRING, .value = &o.secret_file},
         {"fast-detect", FLAG_CALL, FLAG_TAKE(take_fast_detect, &o.fast),
          .help =
              "--fast-detect must be auto, off or INTERVALxCOUNT, such as 50msx3, with 1ms to 10s and 1 to 100"},

@@ -28,6 +28,7 @@ struct run_options {
     bool return_path;     /* peering_options */
     bool answers_ping;
     bool respawn;
+    bool seccomp;             /* install net/syscall_filter */
     bool firewall_accepts;    /* forwarded connections, whatever its policy */
     uint16_t bgp_listen_port; /* 0: does not listen */
     enum forward_mode forward;

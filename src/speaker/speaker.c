@@ -9,6 +9,7 @@
 #include "net/log_output.h"
 #include "net/loop.h"
 #include "net/privileges.h"
+#include "net/syscall_filter.h"
 #include "speaker/speaker_int.h"
 #include "status/announce_metrics.h"
 #include "status/announce_status.h"
@@ -251,6 +252,11 @@ static const char *api_server_fault(void *arg)
     return "the speaker has not read its Pod from the API server yet";
 }
 
+static void confine(void)
+{
+    syscall_filter_install_or_warn(&(struct syscall_filter_options){.role = SYSCALL_ROLE_SPEAKER});
+}
+
 /* The probes start first, so that the kubelet does not restart a speaker that is retrying.
  * Logs the error when it fails. */
 static int open_cluster(struct speaker *sp)
@@ -264,6 +270,7 @@ static int open_cluster(struct speaker *sp)
         .host = "",
         .user_agent = "steellb-speaker",
         .pod_labels = speaker_options_has_membership(sp->options) ? sp->options->ml_labels : NULL,
+        .confine = sp->options->seccomp ? confine : NULL,
     };
     int r =
         health_new(&sp->health, sp->base, "127.0.0.1", (uint16_t)sp->options->health_port, &err);

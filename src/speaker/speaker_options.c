@@ -13,6 +13,7 @@
 #include "l2/l2_interfaces.h"
 #include "membership/membership_options.h"
 #include "model/yaml_json.h"
+#include "net/syscall_filter.h"
 #include "status/control.h"
 
 #include <errno.h>
@@ -178,6 +179,7 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
         {"pprof-bind-address", FLAG_STRING, &s->pprof, NULL, PPROF_FLAG_HELP},
         {"probe-interval", FLAG_STRING, &o->probe_interval, NULL,
          "Probe the IPs of other nodes at this interval. 0 disables probes and IP conflict detection."},
+        {"seccomp", FLAG_BOOL, &o->seccomp, NULL, SECCOMP_FLAG_HELP},
         {"tls-cipher-suites", FLAG_STRING, &o->tls.flags.cipher_suites, NULL,
          "Allow these comma-separated cipher suites for TLS 1.2 and earlier."},
         {"tls-curve-preferences", FLAG_STRING, &o->tls.flags.curves, NULL,
@@ -381,6 +383,7 @@ int speaker_options_parse(struct speaker_options *ret, int argc, char **argv, in
         .drain_delay = "30s",
         .probe_interval = "30s",
         .proxy_wait = "2s",
+        .seccomp = SYSCALL_FILTER_DEFAULT,
         .port = DEFAULT_METRICS_PORT,
         .health_port = DEFAULT_HEALTH_PORT,
         .tls = {.folder = "", .flags = {.min_version = "", .cipher_suites = "", .curves = ""}},

@@ -47,6 +47,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.wfile.write(b"%x\r\n%s\r\n" % (len(line), line))
 
     def do_GET(self):
+        self.server.authorizations.add(self.headers.get("Authorization"))
         url = urllib.parse.urlparse(self.path)
         query = dict(urllib.parse.parse_qsl(url.query))
         found = PATH.fullmatch(url.path)
@@ -86,6 +87,7 @@ class ApiServer(Server):
         super().__init__(address, Handler)
         self.changed = threading.Condition()
         self.objects, self.log, self.version = {}, [], 1
+        self.authorizations = set()  # of all GET requests; None stands for a missing header
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def handle_error(self, request, client_address):

@@ -31,6 +31,8 @@ PREFIX = "steellb-"
 ENV = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "HOME": "/"}
 # Pass on the sanitizer options; otherwise a sanitizer may only print its error, and the test passes.
 ENV.update((name, os.environ[name]) for name in (*sanitizers.VARIABLES, "ASAN_SYMBOLIZER_PATH") if name in os.environ)
+# A system call that a daemon's seccomp filter refuses kills the daemon, so that no test can miss it. `dmesg` shows its number.
+ENV["STEELLB_SECCOMP_KILL"] = os.environ.get("STEELLB_SECCOMP_KILL", "true")
 if "PEER_GOMAXPROCS" in os.environ:  # set by tools/run-tests
     ENV["GOMAXPROCS"] = os.environ["PEER_GOMAXPROCS"]
 TIMEOUT = 30

@@ -338,7 +338,7 @@ int __wrap_kube_config_load(struct kube_config **ret, const struct kube_environm
                             struct err *err)
 {
     (void)env, (void)err;
-    *ret = NULL;
+    *ret = xcalloc(1, sizeof(**ret));
     return 0;
 }
 

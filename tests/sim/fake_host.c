@@ -10,6 +10,7 @@
 #include "net/log_output.h"
 #include "net/privileges.h"
 #include "net/routes.h"
+#include "net/syscall_filter.h"
 #include "network.h"
 
 #include <stdio.h>
@@ -281,6 +282,11 @@ bool caps_has(unsigned cap)
 
 void realtime_begin(void)
 {
+}
+
+void syscall_filter_install_or_warn(const struct syscall_filter_options *options)
+{
+    (void)options;
 }
 
 size_t __wrap_held_addresses_list(struct ip ret[HELD_ADDRESSES_MAX]);

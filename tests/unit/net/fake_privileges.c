@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Replaces net/privileges.c: a test keeps its privileges, and may have none. */
+/* Replaces net/privileges.c and net/syscall_filter.c: a test keeps its privileges, if it has any.
+ */
 #include "net/privileges.h"
+#include "net/syscall_filter.h"
 
 int caps_drop(uint64_t keep, const struct caps_user *user, struct err *err)
 {
@@ -18,4 +20,9 @@ bool caps_has(unsigned cap)
 
 void realtime_begin(void)
 {
+}
+
+void syscall_filter_install_or_warn(const struct syscall_filter_options *options)
+{
+    (void)options;
 }
