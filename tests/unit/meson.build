@@ -248,6 +248,7 @@ foreach name, deps : {
   'net/netlink_wire': [net],
   'net/loop': [net],
   'net/routes': [net],
+  'net/syscall_filter': [net],
   'net/tcp': [net],
   'net/uplinks': [net],
   'peering/bgp_rows': [bgp_stage, peering],
