@@ -1,13 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Root file systems of other distributions, in which the static program runs, and a DNS server for them."""
+"""Root file systems of other distributions, in which the static program runs."""
 import pathlib
 import shutil
-import socket
-import struct
 import subprocess
 import sys
 import tempfile
-import threading
 
 import conda
 from lab.programs import ROOT, SHARED_MEMORY
@@ -56,23 +53,3 @@ class Root:
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_bytes(content if isinstance(content, bytes) else content.encode())
         return file
-
-
-class NameServer:
-    """Knows one name and its IPv4 address. Listens in the namespace in which it is made."""
-
-    def __init__(self, listen, name, address):
-        self.socket = socket.socket(type=socket.SOCK_DGRAM)
-        self.socket.bind((listen, 53))
-        self.question = b"".join(bytes([len(label)]) + label.encode() for label in name.split(".")) + b"\0"
-        self.record = struct.pack("!HHHIH", 0xc00c, 1, 1, 60, 4) + socket.inet_aton(address)
-        threading.Thread(target=self.serve, daemon=True).start()
-
-    def serve(self):
-        while True:
-            query, client = self.socket.recvfrom(512)
-            end = query.index(b"\0", 12) + 1
-            is_known = query[12:end].lower() == self.question
-            answer = self.record if is_known and query[end:end + 2] == b"\0\1" else b""
-            head = query[:2] + struct.pack("!5H", 0x8180 if is_known else 0x8183, 1, bool(answer), 0, 0)
-            self.socket.sendto(head + query[12:end + 4] + answer, client)

@@ -17,6 +17,7 @@ import roots
 import static
 from lab import certificates, folder, lan, netns, releases
 from lab.api_server import ApiServer
+from lab.name_server import NameServer
 from lab.objects import endpoints, l2_advertisement, node, pool
 from lab.programs import ROOT, Program
 
@@ -123,7 +124,7 @@ def authority(net, tmp_path, monkeypatch):
         net.run("oak", "ip", "address", "add", address, "dev", "lo")
     with netns.InNamespace(net._name("oak")):
         api = ApiServer((API, 6443))
-        roots.NameServer(DNS, "served.example", API)
+        NameServer(DNS, "served.example", API)
     api.socket = tls.wrap_socket(api.socket, server_side=True)
     api.put("services", folder.service("from-the-server"))
     yield made
