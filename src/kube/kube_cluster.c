@@ -375,6 +375,18 @@ NODISCARD static int identify(struct cluster *c, const char *pod_labels)
 
 /* --- the cluster --- */
 
+/* A credential plugin would inherit the filter, and it may be any program. */
+static void confine(const struct kube_config *config, const struct cluster_options *o)
+{
+    if (o->confine == NULL)
+        return;
+    if (config->exec == NULL)
+        o->confine();
+    else
+        log_warn("the seccomp filter is off, because the kubeconfig uses a credential plugin",
+                 F_S("op", "startup"), F_S("plugin", config->exec->command));
+}
+
 NODISCARD static int connect_client(struct cluster *c, const struct kube_environment *env,
                                     const struct cluster_options *o)
 {
@@ -383,9 +395,8 @@ NODISCARD static int connect_client(struct cluster *c, const struct kube_environ
     int r;
 
     r = kube_config_load(&c->config, env, &err);
-    if (r == 0 && o->confine != NULL && c->config->exec == NULL)
-        o->confine(); /* a credential plugin would inherit the filter */
     if (r == 0) {
+        confine(c->config, o);
         options.config = c->config;
         r = kube_client_new(&c->client, &options, &err);
     }

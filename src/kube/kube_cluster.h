@@ -25,7 +25,8 @@ struct cluster_options {
      * once. */
     const char *pod_labels;
     /* Installs the seccomp filter; NULL: none. cluster_open calls it after it has read the
-     * kubeconfig, and before it runs the loop. */
+     * kubeconfig, and before it runs the loop. With a credential plugin, it logs a warning
+     * instead. */
     void (*confine)(void);
 };
 
