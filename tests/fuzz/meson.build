@@ -1,5 +1,9 @@
 # One target per decoder. With -Dfuzzing=true (clang) each is a libFuzzer program; otherwise a plain driver replays the
 # saved corpus, tests/fuzz/corpus/NAME, in every test run and with both compilers.
+fake_reviews = declare_dependency(sources: '../unit/kube/fake_client.c', include_directories: include_directories('../unit/kube'),
+  # The metrics of the watches also link kube_fetch.c. The first definition takes precedence.
+  link_args: '-Wl,--allow-multiple-definition')
+wrapped_listener = declare_dependency(link_args: '-Wl,--wrap=listen_open')
 fuzz_targets = {
   'admission_review': [webhook],
   'adopt_from': [migrate, jansson],
@@ -28,6 +32,7 @@ fuzz_targets = {
   'kubeconfig': [kube],
   'kustomize': [manifest, jansson],
   'member_meta': [membership],
+  'metrics_server': [fake_reviews, wrapped_listener, http, jansson],
   'ndp': [l2],
   'neighbour': [net],
   'socket_owners': [net],
