@@ -37,6 +37,9 @@ hardening = ['-fno-common', '-fvisibility=hidden', '-fstack-protector-strong',
   '-fstack-clash-protection',
   # clang 14 gives CFI jump tables half the room that they need together with branch protection.
   get_option('cfi') ? '-fcf-protection=return' : '-fcf-protection=full']
+if host_machine.system() == 'linux' and host_machine.cpu_family() == 'aarch64'
+  hardening += '-mbranch-protection=standard'
+endif
 link_hardening = []
 if get_option('optimization') != '0' and not sanitized
   # Level 3 needs gcc 12. With an older one, glibc prints a warning for every file.

@@ -51,6 +51,8 @@ def test_static_and_hardened(release, arch):
     assert not re.search(r"INTERP|\(NEEDED\)|\(R(UN)?PATH\)", told)
     assert "GNU_RELRO" in told and re.search(r"GNU_STACK.* RW ", told) and " RWE " not in told
     assert ("Position-Independent" in told) == (arch.name != "armv7")
+    if arch.name == "arm64":
+        assert program_of(release, arch).read_bytes().count(b"\x3f\x23\x03\xd5") > 1000  # paciasp: signs the return address
 
 
 @ARCHES

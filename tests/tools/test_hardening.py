@@ -52,10 +52,13 @@ def test_stack_protector_and_fortify():
 
 
 def test_branch_protection():
-    if "X86-64" not in readelf("--file-header"):
-        pytest.skip("x86-64 only")
+    instructions = {"X86-64": b"\xf3\x0f\x1e\xfa",  # endbr64: where an indirect branch may land
+                    "AArch64": b"\x3f\x23\x03\xd5"}  # paciasp: signs the return address
+    machine = re.search(r"Machine:.* (\S+)", readelf("--file-header"))[1]
+    if machine not in instructions:
+        pytest.skip("amd64 and arm64 only")
     with open(BINARY, "rb") as file:
-        assert file.read().count(b"\xf3\x0f\x1e\xfa") > 100  # endbr64: where an indirect branch may land
+        assert file.read().count(instructions[machine]) > 100
 
 
 def test_no_search_path():
