@@ -13,6 +13,7 @@ if has_sockets
 endif
 if is_whole
   subdir('net')
+  subdir('netfilter')
   subdir('l2')
   subdir('probe')
   subdir('trace')

@@ -19,7 +19,7 @@
 #include "l2/l2_rule.h"
 #include "membership/membership.h"
 #include "monitor/monitor.h"
-#include "net/address_rules.h"
+#include "netfilter/address_rules.h"
 #include "peering/peering.h"
 
 struct announcer; /* one per process */

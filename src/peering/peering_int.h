@@ -17,8 +17,8 @@
 
 #include "base/map.h"
 #include "base/timer.h"
-#include "net/return_path.h"
 #include "net/routes.h"
+#include "netfilter/return_path.h"
 #include "peering/peering.h"
 #include "peering/peering_routes.h"
 #include "peering/peering_share.h"

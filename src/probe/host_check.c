@@ -2,8 +2,8 @@
 #include "probe/host_check.h"
 
 #include "base/text.h"
-#include "net/forward_rules.h"
-#include "net/forwarding.h"
+#include "netfilter/dnat_rules.h"
+#include "netfilter/ip_forward_check.h"
 
 #include <stdlib.h>
 
@@ -20,16 +20,16 @@ void host_kernel_try_rules(struct host_kernel *k, bool spreads)
 {
     struct err err = {0};
 
-    set_limit(&k->v4.rules, forward_rules_check(IP_V4, spreads, &err), &err);
-    set_limit(&k->v6.rules, forward_rules_check(IP_V6, spreads, &err), &err);
+    set_limit(&k->v4.rules, dnat_rules_check(IP_V4, spreads, &err), &err);
+    set_limit(&k->v6.rules, dnat_rules_check(IP_V6, spreads, &err), &err);
 }
 
 void host_kernel_read_forwarding(struct host_kernel *k, bool firewall_accepts)
 {
     struct err err = {0};
 
-    set_limit(&k->v4.forwarding, forwarding_check(IP_V4, firewall_accepts, &err), &err);
-    set_limit(&k->v6.forwarding, forwarding_check(IP_V6, firewall_accepts, &err), &err);
+    set_limit(&k->v4.forwarding, ip_forward_check(IP_V4, firewall_accepts, &err), &err);
+    set_limit(&k->v6.forwarding, ip_forward_check(IP_V6, firewall_accepts, &err), &err);
 }
 
 void host_kernel_done(struct host_kernel *k)

@@ -12,8 +12,8 @@
 
 /* What the kernel cannot do, for one address family: texts, owned, or NULL. */
 struct host_limits {
-    char *rules;      /* net/forward_rules.h */
-    char *forwarding; /* net/forwarding.h */
+    char *rules;      /* netfilter/dnat_rules.h */
+    char *forwarding; /* netfilter/ip_forward_check.h */
 };
 
 /* Starts zeroed. */

@@ -3,10 +3,8 @@ lib_relay = static_library('relay',
     'relay.c',
     'relay_fsm.c',
     'relay_link.c',
-    'relay_socket.c',
-    'relay_table.c',
     'relay_wire.c',
   ),
-  dependencies: [net, membership],
+  dependencies: [netfilter, membership],
   include_directories: src_inc)
-relay = declare_dependency(link_with: lib_relay, dependencies: [net, membership], include_directories: src_inc)
+relay = declare_dependency(link_with: lib_relay, dependencies: [netfilter, membership], include_directories: src_inc)

@@ -6,7 +6,6 @@
 #define SUSPECT_NS (RELAY_ROUND_NS / 2)
 #define GIVE_UP_NS (7 * RELAY_ROUND_NS / 2)
 #define FORGET_NS (RELAY_LEASE_MS * NS_PER_MS)
-#define JIFFIES_NS (20 * NS_PER_MS)    /* the kernel's times are this coarse */
 #define HOLD_START_NS (3 * NS_PER_SEC) /* to join the other speakers and test them */
 #define HOLD_PEER_NS (1 * NS_PER_SEC)  /* to test a new peer */
 #define HOLD_MIN_NS (100 * NS_PER_MS)  /* a search skips peers if their order changes under it */
@@ -14,11 +13,6 @@
 static bool has_same_mac(const struct relay_host *a, const struct relay_host *b)
 {
     return memcmp(a->mac, b->mac, MAC_LEN) == 0;
-}
-
-static bool host_eq(const struct relay_host *a, const struct relay_host *b)
-{
-    return ip_eq(a->ip, b->ip) && has_same_mac(a, b);
 }
 
 static void hold(struct relay_fsm *f, struct mono until)
@@ -35,7 +29,7 @@ static void remove_peer(struct relay_fsm *f, size_t i)
 static struct relay_peer *find_host(struct relay_fsm *f, const struct relay_host *host)
 {
     for (size_t i = 0; i < f->count; i++) {
-        if (host_eq(&f->peers[i].host, host))
+        if (relay_host_eq(&f->peers[i].host, host))
             return &f->peers[i];
     }
     return NULL;
@@ -68,7 +62,7 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
     struct relay_peer *p = relay_fsm_find(f, h->node);
     bool is_new;
 
-    if (p != NULL && !host_eq(&p->host, &h->host))
+    if (p != NULL && !relay_host_eq(&p->host, &h->host))
         remove_peer(f, (size_t)(p - f->peers));
     p = find_host(f, &h->host);
     is_new = p == NULL;
@@ -82,33 +76,19 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
     return is_new;
 }
 
-static int64_t age_ns(const struct relay_echo *e)
-{
-    return (RELAY_LEASE_MS - (int64_t)e->expires_ms) * NS_PER_MS;
-}
-
-bool relay_has_echo(const struct relay_echo *echoes, size_t count, const struct relay_host *host,
-                    int64_t within_ns)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (host_eq(&echoes[i].host, host))
-            return age_ns(&echoes[i]) <= within_ns + JIFFIES_NS;
-    }
-    return false;
-}
-
 /* Adopts the peers that were verified when the previous speaker ran its last test. */
 static void adopt(struct relay_fsm *f, const struct relay_echo *echoes, size_t count)
 {
     int64_t newest_ns = FORGET_NS;
 
     for (size_t i = 0; i < count; i++) {
-        if (age_ns(&echoes[i]) < newest_ns)
-            newest_ns = age_ns(&echoes[i]);
+        if (relay_echo_age_ns(&echoes[i]) < newest_ns)
+            newest_ns = relay_echo_age_ns(&echoes[i]);
     }
     for (size_t i = 0; i < count; i++) {
-        struct relay_peer *p =
-            age_ns(&echoes[i]) < newest_ns + GIVE_UP_NS ? add_host(f, &echoes[i].host) : NULL;
+        struct relay_peer *p = relay_echo_age_ns(&echoes[i]) < newest_ns + GIVE_UP_NS
+                                   ? add_host(f, &echoes[i].host)
+                                   : NULL;
 
         if (p != NULL)
             p->is_verified = true;
@@ -201,7 +181,7 @@ bool relay_order_eq(const struct relay_order *a, const struct relay_order *b)
     bool is_same = a->count == b->count && a->asked == b->asked;
 
     for (size_t i = 0; is_same && i < a->count; i++)
-        is_same = host_eq(&a->hosts[i], &b->hosts[i]);
+        is_same = relay_host_eq(&a->hosts[i], &b->hosts[i]);
     return is_same;
 }
 

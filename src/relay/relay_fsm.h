@@ -11,10 +11,6 @@
 #include "base/mono.h"
 #include "relay/relay_wire.h"
 
-enum {
-    RELAY_PEERS_MAX = 127,
-    RELAY_LEASE_MS = 300000, /* the rules and the test results outlive the speaker by this long */
-};
 #define RELAY_ROUND_NS NS_PER_SEC /* between tests */
 
 struct relay_peer {
@@ -42,13 +38,6 @@ struct relay_fsm {
     uint64_t arrivals; /* at the last round */
 };
 
-/* What the rules need to know about the peers. */
-struct relay_order {
-    struct relay_host hosts[RELAY_PEERS_MAX]; /* all get replies; no IP or MAC appears twice */
-    size_t count;
-    size_t asked; /* so many of the first hosts are asked, in this order */
-};
-
 /* Returns whether the peer is new. */
 bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay_hello *h);
 /* Takes the kernel's test results, which were read at `now`, just before new tests were sent. The
@@ -57,9 +46,6 @@ void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay
                         size_t count);
 /* Call it after each round, with a counter of the packets from clients. */
 void relay_fsm_on_arrivals(struct relay_fsm *f, uint64_t arrivals);
-/* Whether the host has returned a test within that time. */
-bool relay_has_echo(const struct relay_echo *echoes, size_t count, const struct relay_host *host,
-                    int64_t within_ns);
 struct relay_peer *relay_fsm_find(struct relay_fsm *f, const char *node); /* or NULL */
 
 void relay_fsm_order(const struct relay_fsm *f, struct relay_order *ret);

@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "net/forwarding.h"
+#include "netfilter/conntrack.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -142,7 +142,7 @@ void relay_link_begin_round(struct relay_link *l, struct mono now, const struct 
     memcpy(t->mac, l->self.mac, MAC_LEN);
     t->addresses = addresses;
     t->address_count = count;
-    t->adopts_connections = forwarding_adopts_connections();
+    t->adopts_connections = conntrack_adopts_connections();
     t->hold_ms = relay_fsm_hold_ms(&l->fsm, now);
     relay_fsm_order(&l->fsm, &t->peers);
     l->renew_at = mono_add(now, RENEW_NS);

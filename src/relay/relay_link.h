@@ -3,7 +3,8 @@
 #pragma once
 
 #include "net/interfaces.h"
-#include "relay/relay_socket.h"
+#include "netfilter/relay_round.h"
+#include "relay/relay_fsm.h"
 
 struct relay_link {
     char name[IFNAMSIZ];

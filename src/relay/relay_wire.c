@@ -2,14 +2,11 @@
 #include "relay/relay_wire.h"
 
 #include "base/ip_wire.h"
-#include "net/attribute_wire.h"
 
 #include <errno.h>
-#include <linux/netfilter/nf_tables.h>
 #include <string.h>
 
 enum { MAGIC = 0x534c4246, WANTS_REPLY = 1 };
-enum { PROTOCOL_TCP = 6, IP_LEN = 20, IPV6_LEN = 40, TCP_LEN = 20, TCP_RST = 4 };
 
 void relay_hello_write(struct wr *w, const struct relay_hello *h)
 {
@@ -41,100 +38,4 @@ int relay_hello_read(struct relay_hello *ret, struct rd *r)
         return -EBADMSG;
     *ret = h;
     return 0;
-}
-
-/* --- test packets --- */
-
-/* 203.0.113.253 (RFC 5737) and 2001:db8:ffff:ffff::fd (RFC 3849). */
-struct ip relay_test_source(enum ip_family family)
-{
-    return family == IP_V4 ? ip_v4(0xcb0071fd)
-                           : (struct ip){UINT64_C(0x20010db8ffffffff), 0xfd, IP_V6};
-}
-
-/* Writes the header up to the addresses. Returns the position of the checksum. */
-static size_t write_v4_header(struct wr *w, uint16_t tcp_len)
-{
-    wr_u16(w, 0x4500);
-    wr_u16(w, (uint16_t)(IP_LEN + tcp_len));
-    wr_u32(w, 0x4000); /* don't fragment */
-    wr_u8(w, RELAY_TTL_ASK);
-    wr_u8(w, PROTOCOL_TCP);
-    return wr_hole16(w);
-}
-
-static void write_v6_header(struct wr *w, uint16_t tcp_len)
-{
-    wr_u32(w, 0x60000000);
-    wr_u16(w, tcp_len);
-    wr_u8(w, PROTOCOL_TCP);
-    wr_u8(w, RELAY_TTL_ASK);
-}
-
-static uint32_t sum_since(const struct wr *w, size_t at)
-{
-    return rd_sum(rd_from(w->start + at, w->len - at));
-}
-
-void relay_test_write(struct wr *w, struct ip to, size_t len)
-{
-    const uint16_t tcp_len = (uint16_t)(len - (to.family == IP_V4 ? IP_LEN : IPV6_LEN));
-    size_t start = w->len, checksum = 0, addresses;
-
-    if (to.family == IP_V4)
-        checksum = write_v4_header(w, tcp_len);
-    else
-        write_v6_header(w, tcp_len);
-    addresses = w->len;
-    wr_ip(w, relay_test_source(to.family));
-    wr_ip(w, to);
-    if (to.family == IP_V4)
-        wr_fill16(w, checksum, sum_to_checksum(sum_since(w, start)));
-    wr_u16(w, RELAY_TEST_PORT);
-    wr_u16(w, RELAY_TEST_PORT);
-    wr_zeros(w, 8); /* sequence and acknowledgment numbers */
-    wr_u8(w, (TCP_LEN / 4) << 4);
-    wr_u8(w, TCP_RST);
-    wr_u16(w, 0); /* window */
-    checksum = wr_hole16(w);
-    wr_u16(w, 0); /* urgent pointer */
-    wr_zeros(w, tcp_len - TCP_LEN);
-    wr_fill16(w, checksum, sum_to_checksum(sum_since(w, addresses) + PROTOCOL_TCP + tcp_len));
-}
-
-/* --- replies of the kernel --- */
-
-size_t relay_echoes_read(struct relay_echo *ret, size_t room, struct rd r, enum ip_family family)
-{
-    struct rd list = attribute_find(r, NFTA_SET_ELEM_LIST_ELEMENTS);
-    struct attribute element;
-    size_t count = 0;
-
-    while (count < room && attribute_next(&list, &element)) {
-        struct rd key =
-            attribute_find(attribute_find(element.value, NFTA_SET_ELEM_KEY), NFTA_DATA_VALUE);
-        struct rd expires = attribute_find(element.value, NFTA_SET_ELEM_EXPIRATION);
-        struct relay_echo e = {.expires_ms = (uint32_t)rd_u64(&expires)};
-
-        rd_copy(&key, e.host.mac, MAC_LEN);
-        rd_skip(&key, 2); /* each field of a key is padded to four bytes */
-        e.host.ip = rd_ip(&key, family);
-        if (rd_done(&key) && rd_done(&expires))
-            ret[count++] = e;
-    }
-    return count;
-}
-
-uint64_t relay_counter_read(struct rd r)
-{
-    struct rd packets = attribute_find(attribute_find(r, NFTA_OBJ_DATA), NFTA_COUNTER_PACKETS);
-
-    return rd_u64(&packets);
-}
-
-uint64_t relay_handle_read(struct rd r)
-{
-    struct rd handle = attribute_find(r, NFTA_TABLE_HANDLE);
-
-    return rd_u64(&handle);
 }

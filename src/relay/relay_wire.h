@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The formats of connection forwarding. docs/protocol.md describes how they are used.
+ * The hello of connection forwarding. docs/protocol.md describes how it is used.
  *
  * A hello is a gossip user message. It tells a speaker where the sender is on one link:
  *
@@ -11,34 +11,9 @@
  */
 #pragma once
 
-#include "base/ip.h"
-#include "base/wire.h"
-
-/*
- * Nodes exchange the client's own packet, and its TTL on the wire says what it means. Only a packet
- * that arrives above RELAY_TTL_MAX is forwarded, and no rule raises a TTL that high, so a routing
- * loop cannot feed a packet in twice. The values are even, so that a node without the rules does
- * not turn one into another by routing the packet.
- */
-enum relay_ttl {
-    RELAY_TTL_DONE = 12,   /* the rules have finished with this packet */
-    RELAY_TTL_DIRECT = 14, /* "you have this connection" */
-    RELAY_TTL_ASK = 16,    /* "do you have this connection?" */
-    RELAY_TTL_MISS = 18,   /* "no", in reply to ASK */
-    RELAY_TTL_GONE = 20,   /* "no", in reply to DIRECT */
-    RELAY_TTL_FOUND = 22,  /* "yes", in reply to ASK; the packet was also delivered */
-    RELAY_TTL_MAX = RELAY_TTL_FOUND,
-};
+#include "netfilter/relay_table_wire.h"
 
 enum { RELAY_NAME_SIZE = 256, RELAY_HELLO_MAX = 32 + RELAY_NAME_SIZE };
-enum { RELAY_TEST_MIN = 60, RELAY_TEST_MAX = 9216 }; /* bytes */
-enum { RELAY_TEST_PORT = 9 };                        /* discard */
-
-/* A node on one link. */
-struct relay_host {
-    struct ip ip;
-    uint8_t mac[MAC_LEN];
-};
 
 struct relay_hello {
     bool wants_reply;
@@ -49,20 +24,3 @@ struct relay_hello {
 void relay_hello_write(struct wr *w, const struct relay_hello *h);
 /* Returns 0, -ENOMSG for another kind of message, or -EBADMSG. */
 NODISCARD int relay_hello_read(struct relay_hello *ret, struct rd *r);
-
-/* The source IP of test packets. Like that of a client, it belongs to no node. */
-struct ip relay_test_source(enum ip_family family);
-/* Writes an IP packet of `len` bytes with a TCP reset, which a host without the rules ignores. */
-void relay_test_write(struct wr *w, struct ip to, size_t len);
-
-/* An element of the kernel's set of peers that have passed a test. */
-struct relay_echo {
-    struct relay_host host;
-    uint32_t expires_ms;
-};
-
-/* Both read the attributes of a netlink message. NFT_MSG_NEWSETELEM: returns the number of valid
- * elements, at most `room`. NFT_MSG_NEWOBJ: returns the packets of a counter, or 0. */
-size_t relay_echoes_read(struct relay_echo *ret, size_t room, struct rd r, enum ip_family family);
-uint64_t relay_counter_read(struct rd r);
-uint64_t relay_handle_read(struct rd r); /* of NFT_MSG_NEWTABLE, or 0 */

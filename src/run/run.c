@@ -484,7 +484,7 @@ int run_main(int argc, char **argv)
     if (options.respawn) {
         r = run_connections_keep(&run, &err);
         if (r == 0 && !respawn(&run.passed_signals, &exit_status)) {
-            run.forward = forward_rules_free(run.forward);
+            run.forward = dnat_rules_free(run.forward);
             return exit_status;
         }
         run.started = mono_now();

@@ -6,8 +6,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "net/forward_rules.h"
 #include "net/loop.h"
+#include "netfilter/dnat_rules.h"
 #include "plan/plan.h"
 #include "run/run_int.h"
 
@@ -24,7 +24,7 @@ struct collector {
     enum forward_mode mode;
     bool is_local_only, is_unfit;
     struct arena *arena;
-    struct forward *all;
+    struct dnat_rule *all;
     size_t count;
 };
 
@@ -66,7 +66,7 @@ static size_t endpoint_count(struct object_list slices)
 
 /* Keeps the local endpoints alone, if there are any and the host cannot forward. If it may be
  * listed with the address of another, replies must come back through it. */
-static void fit_to_host(const struct collector *c, struct forward_endpoint *all, size_t *count)
+static void fit_to_host(const struct collector *c, struct dnat_endpoint *all, size_t *count)
 {
     size_t local = 0;
 
@@ -81,9 +81,9 @@ static void fit_to_host(const struct collector *c, struct forward_endpoint *all,
 }
 
 static void add_endpoints(const struct collector *c, const struct decide_service *s,
-                          const struct service_port *port, struct forward *f)
+                          const struct service_port *port, struct dnat_rule *f)
 {
-    struct forward_endpoint *to = arena_calloc(c->arena, endpoint_count(s->slices), sizeof(*to));
+    struct dnat_endpoint *to = arena_calloc(c->arena, endpoint_count(s->slices), sizeof(*to));
 
     f->endpoints = to;
     for (size_t i = 0; i < s->slices.count; i++) {
@@ -97,9 +97,9 @@ static void add_endpoints(const struct collector *c, const struct decide_service
                 !ip_parse(&ip, e->addresses.items[0]) || ip.family != f->ip.family)
                 continue;
             to[f->count++] =
-                (struct forward_endpoint){.ip = ip,
-                                          .port = port->target != 0 ? port->target : port->port,
-                                          .is_remote = !str_eq(e->node, c->node)};
+                (struct dnat_endpoint){.ip = ip,
+                                       .port = port->target != 0 ? port->target : port->port,
+                                       .is_remote = !str_eq(e->node, c->node)};
         }
     }
     f->count = run_servers_select(c->run->servers, s->service, to, f->count);
@@ -112,9 +112,9 @@ static void add_service(struct collector *c, const struct decide_service *s)
 
     for (size_t i = 0; i < s->addr_count; i++) {
         for (size_t k = 0; k < service->port_count; k++) {
-            struct forward f = {.ip = s->addrs[i],
-                                .port = service->ports[k].port,
-                                .protocol = protocol_of(&service->ports[k])};
+            struct dnat_rule f = {.ip = s->addrs[i],
+                                  .port = service->ports[k].port,
+                                  .protocol = protocol_of(&service->ports[k])};
 
             if (f.protocol == 0)
                 continue; /* SCTP */
@@ -137,7 +137,7 @@ static enum forward_mode mode_for(const struct run *run, size_t i)
 }
 
 /* The result is in the arena; *ret_count is its length. */
-static struct forward *run_forward_of(const struct run *run, struct arena *a, size_t *ret_count)
+static struct dnat_rule *run_forward_of(const struct run *run, struct arena *a, size_t *ret_count)
 {
     const struct plan *p = run->state->plan;
     struct collector c = {.run = run, .plan = p, .node = run->options->node_name, .arena = a};
@@ -185,7 +185,7 @@ static void hold_addresses(const struct run *run)
 #define PASS_ON_NS (5 * NS_PER_SEC)
 
 /* Fills the families that `to` lacks with the Service's endpoints on the node. */
-static void complete_target(struct relay_target *to, const struct decide_service *s,
+static void complete_target(struct handover_target *to, const struct decide_service *s,
                             const char *node)
 {
     for (size_t i = 0; i < s->slices.count; i++) {
@@ -207,11 +207,11 @@ static void complete_target(struct relay_target *to, const struct decide_service
 
 /* If addresses have just moved here because their owner shut down gracefully, returns endpoints of
  * their Services on that node. */
-static struct relay_target last_owner(const struct run *run, const struct plan *old)
+static struct handover_target last_owner(const struct run *run, const struct plan *old)
 {
     const struct plan *new = run->state->plan;
     const struct membership *members = announcer_membership(run->announcer);
-    struct relay_target to = {0};
+    struct handover_target to = {0};
 
     for (size_t i = 0; members != NULL && old != NULL && i < new->count; i++) {
         const struct meta *m = &new->services[i].service->meta;
@@ -232,17 +232,17 @@ static void on_passed_on(void *arg)
     const struct run *run = arg;
 
     /* On failure, the rules stay until the process exits. */
-    (void)forward_rules_pass_on(run->forward, NULL, 0, (struct relay_target){0});
+    (void)dnat_rules_pass_on(run->forward, NULL, 0, (struct handover_target){0});
 }
 
-static void pass_on(struct run *run, const struct plan *old, const struct forward *all,
+static void pass_on(struct run *run, const struct plan *old, const struct dnat_rule *all,
                     size_t count)
 {
-    struct relay_target to = last_owner(run, old);
+    struct handover_target to = last_owner(run, old);
 
     if (to.v4.family == IP_NONE && to.v6.family == IP_NONE)
         return;
-    if (forward_rules_pass_on(run->forward, all, count, to) < 0)
+    if (dnat_rules_pass_on(run->forward, all, count, to) < 0)
         log_info("open connections to the previous owner are lost: the kernel cannot relay them");
     else
         timer_in(&run->passed_on, PASS_ON_NS);
@@ -252,14 +252,14 @@ void run_connections_follow(struct run *run, const struct plan *old)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     CLEANUP(err_done) struct err err = {0};
-    const struct forward *all;
+    const struct dnat_rule *all;
     size_t count;
 
     if (run->forward == NULL)
         return;
     (void)run_host_check(run->host); /* the rules are made in any case */
     all = run_forward_of(run, a, &count);
-    if (forward_rules_set(run->forward, all, count, &err) < 0)
+    if (dnat_rules_set(run->forward, all, count, &err) < 0)
         log_error("connections are not forwarded", F_S("error", err_text(&err)));
     hold_addresses(run);
     pass_on(run, old, all, count);
@@ -277,7 +277,7 @@ int run_connections_keep(struct run *run, struct err *err)
 
     return o->forward == FORWARD_NO
                ? 0
-               : forward_rules_new(&run->forward, folder != NULL ? folder : o->folder, err);
+               : dnat_rules_new(&run->forward, folder != NULL ? folder : o->folder, err);
 }
 
 int run_connections_open(struct run *run, struct err *err)
@@ -292,8 +292,8 @@ int run_connections_open(struct run *run, struct err *err)
     if (run->forward == NULL)
         r = run_connections_keep(run, err);
     else /* The previous child process may have been killed while it was relaying packets. */
-        (void)forward_rules_pass_on(run->forward, NULL, 0, (struct relay_target){0});
-    return r < 0 ? r : forward_rules_start(run->forward, run->base, err);
+        (void)dnat_rules_pass_on(run->forward, NULL, 0, (struct handover_target){0});
+    return r < 0 ? r : dnat_rules_start(run->forward, run->base, err);
 }
 
 /* Delays the exit. The next owner relays packets of connections established here; our rules
@@ -318,6 +318,6 @@ void run_connections_close(struct run *run)
         if (announcer_is_leaving(run->announcer) && !run->is_restarting)
             let_connections_end();
     }
-    run->forward = forward_rules_free(run->forward);
+    run->forward = dnat_rules_free(run->forward);
     run->held = held_addresses_free(run->held);
 }

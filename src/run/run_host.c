@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "model/json_text.h"
-#include "net/forwarding.h"
+#include "netfilter/ip_forward_check.h"
 #include "probe/host_check.h"
 #include "run/run_int.h"
 
@@ -31,7 +31,7 @@ struct run_host {
     struct host_kernel next; /* belongs to the thread while `is_reading` */
     bool is_reading, reads_again, tries_rules;
     size_t omitted;                 /* as in struct checking, at the last check */
-    struct forwarding_watch *watch; /* NULL without --forward=all */
+    struct ip_forward_watch *watch; /* NULL without --forward=all */
     struct event poll;
     struct timer changed;
     struct fault_set faults;
@@ -369,7 +369,7 @@ struct run_host *run_host_new(struct run *run)
     (void)event_add(&h->poll, &poll_interval); /* fails only without memory */
     host_kernel_try_rules(&h->kernel, spreads(h));
     if (spreads(h)) {
-        h->watch = forwarding_watch_new(run->base, on_forwarding, h);
+        h->watch = ip_forward_watch_new(run->base, on_forwarding, h);
         host_kernel_read_forwarding(&h->kernel, run->options->firewall_accepts);
     }
     return h;
@@ -381,7 +381,7 @@ struct run_host *run_host_free(struct run_host *h)
         return NULL;
     event_del(&h->poll);
     timer_stop(&h->changed);
-    forwarding_watch_free(h->watch);
+    ip_forward_watch_free(h->watch);
     host_kernel_done(&h->kernel);
     fault_set_done(&h->faults);
     free(h->effects);

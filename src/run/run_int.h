@@ -23,10 +23,10 @@
 #include "base/timer.h"
 #include "http/metrics_server.h"
 #include "manifest/manifest_watch.h"
-#include "net/forward_rules.h"
 #include "net/held_addresses.h"
 #include "net/log_output.h"
 #include "net/worker.h"
+#include "netfilter/dnat_rules.h"
 #include "plan/holdings_wire.h"
 #include "run/folder_reader.h"
 #include "run/pin.h"
@@ -84,7 +84,7 @@ struct run {
     struct run_endpoints *endpoints;
     struct gossip_addr *peers; /* owned: --peers */
     size_t peer_count;
-    struct forward_rules *forward; /* NULL without --forward, like the next two */
+    struct dnat_rules *forward; /* NULL without --forward, like the next two */
     struct run_host *host;
     struct held_addresses *held; /* for the speaker of a cluster on this node */
     struct timer passed_on;      /* stops relaying packets to the previous owner */

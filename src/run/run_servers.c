@@ -84,7 +84,7 @@ static struct server *server_get(struct run_servers *s, struct ip ip,
 }
 
 size_t run_servers_select(struct run_servers *s, const struct object *service,
-                          struct forward_endpoint *endpoints, size_t count)
+                          struct dnat_endpoint *endpoints, size_t count)
 {
     CLEANUP(err_done) struct err err = {0};
     struct readiness_probe how;

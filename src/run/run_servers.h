@@ -8,7 +8,7 @@
 #include <event2/event.h>
 
 #include "model/object.h"
-#include "net/forward_rules.h"
+#include "netfilter/dnat_rules.h"
 
 struct run_servers;
 
@@ -19,6 +19,6 @@ struct run_servers *run_servers_free(struct run_servers *s); /* accepts NULL */
 /* Moves the endpoints that have not failed to the front, and returns their number; `count` if all
  * have failed, since the probe itself may be wrong. Starts the probes that are missing. */
 size_t run_servers_select(struct run_servers *s, const struct object *service,
-                          struct forward_endpoint *endpoints, size_t count);
+                          struct dnat_endpoint *endpoints, size_t count);
 /* Ends the probes that run_servers_select has not used since the last call. */
 void run_servers_sweep(struct run_servers *s);

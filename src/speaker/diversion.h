@@ -3,7 +3,7 @@
 #pragma once
 
 #include "model/object.h"
-#include "net/address_rules.h"
+#include "netfilter/address_rules.h"
 
 struct diversion_question {
     const struct object *service;

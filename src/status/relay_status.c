@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "status/relay_status.h"
 
-#include "net/flow_list.h"
-#include "net/flow_wire.h"
+#include "netfilter/conntrack.h"
+#include "netfilter/conntrack_wire.h"
 #include "relay/relay.h"
 
 static const char *family_of(const struct relay_link *l)
@@ -50,7 +50,7 @@ static json_t *count_connections(const struct relay *r)
 
     if (r == NULL || relay_link_at(r, 0) == NULL || !relay_link_at(r, 0)->has_proxy)
         return NULL;
-    return flow_list(count_entry, &t) == 0 ? json_integer(t.count) : NULL;
+    return conntrack_list(count_entry, &t) == 0 ? json_integer(t.count) : NULL;
 }
 
 json_t *relay_status(const struct announcer *a)

@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "base/timer.h"
-#include "net/forwarding.h"
+#include "netfilter/ip_forward_check.h"
 #include "trace/capture_socket.h"
 
 #include <stdlib.h>
@@ -77,7 +77,7 @@ static void finish(struct request *r)
 
     *s = capture_end(TAKE(r->capture), r->all->closer);
     s->is_next_hop = o->role_of(o->arg, r->ip) == CAPTURE_NEXT_HOP;
-    s->cannot_forward = forwarding_check(r->ip.family, true, &err) < 0;
+    s->cannot_forward = ip_forward_check(r->ip.family, true, &err) < 0;
     s->lacks_route = s->client.family != IP_NONE &&
                      !routes_ask(o->routes, &(struct route_question){.to = s->client}, &route);
     timer_in(&r->expiry, REPEAT_NS);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Input: the payload of a ctnetlink message. A decoded flow has both of its addresses. */
-#include "net/flow_wire.h"
+#include "netfilter/conntrack_wire.h"
 
 #include "fuzz.h"
 

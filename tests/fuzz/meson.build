@@ -22,7 +22,7 @@ fuzz_targets = {
   'handover': [announce],
   'history': [announce],
   'holdings': [plan],
-  'flow': [net],
+  'flow': [netfilter],
   'interface_message': [net],
   'kept': [ipam],
   'kube_h1': [kube],

@@ -10,7 +10,7 @@ whole = {}
 foreach file : ['announce/node', 'bfd/fake_bfd_socket', 'bgp/bgp_fsm_script', 'bgp/bgp_loopback', 'bgp/fake_routers', 'config/world',
     'controller/world', 'decide/fixture', 'ipam/builder', 'kube/fake_client', 'kube/fake_server', 'kube/fake_writes',
     'l2/fake_responders', 'gossip/gossip_sim', 'heartbeat/heartbeat_sim', 'net/fake_addr_filter', 'net/fake_clock',
-    'net/fake_interfaces', 'net/fake_packet', 'net/fake_privileges', 'net/fake_return_path', 'net/fake_tcp', 'peering/bench',
+    'net/fake_interfaces', 'net/fake_packet', 'net/fake_privileges', 'netfilter/fake_return_path', 'net/fake_tcp', 'peering/bench',
     'peering/bgp_stage', 'peering/fake_ra_socket', 'probe/fake_hosts', 'speaker/bench', 'speaker/owner_sim', 'speaker/router']
   whole += {file: declare_dependency(link_whole: static_library(file.underscorify(), file + '.c', dependencies: headers))}
 endforeach
@@ -25,7 +25,7 @@ gossip_sim = [whole['gossip/gossip_sim'], membership]
 heartbeat_sim = [whole['heartbeat/heartbeat_sim'], heartbeat]
 fake_clock = whole['net/fake_clock']
 fake_ra_socket = whole['peering/fake_ra_socket']
-fake_return_path = whole['net/fake_return_path']
+fake_return_path = whole['netfilter/fake_return_path']
 owner_sim = whole['speaker/owner_sim']
 fake_link = [fake_clock, whole['net/fake_interfaces'], whole['net/fake_packet']]
 fake_hosts = [fake_link, whole['probe/fake_hosts']]
@@ -235,8 +235,6 @@ foreach name, deps : {
   'model/value': [model],
   'model/yaml': [model],
   'net/addr_filter': [net],
-  'net/address_table': [net],
-  'net/stale_flows': [fake_clock, net],
   'net/worker': [net],
   'net/caps': [net],
   'net/endpoint': [net],
@@ -251,6 +249,8 @@ foreach name, deps : {
   'net/syscall_filter': [net],
   'net/tcp': [net],
   'net/uplinks': [net],
+  'netfilter/address_table': [netfilter],
+  'netfilter/stale_flows': [fake_clock, netfilter],
   'peering/bgp_rows': [bgp_stage, peering],
   'peering/bgp_tables': [bgp_stage, peering],
   'peering/ra': [fake_ra_socket, peering],

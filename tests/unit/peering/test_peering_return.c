@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Selection of the routers for reply traffic. tests/bgp/test_return.py tests with the kernel. */
 #include "../decide/fixture.h"
-#include "../net/fake_return_path.h"
+#include "../netfilter/fake_return_path.h"
 #include "base/mem.h"
 #include "bench.h"
 

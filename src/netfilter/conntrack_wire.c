@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "netfilter/conntrack_wire.h"
+
+#include "base/ip_wire.h"
+#include "net/attribute_wire.h"
+
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
+#include <linux/netfilter/nfnetlink_conntrack.h>
+
+static bool read_address(struct ip *ret, struct rd tuple, uint16_t type_v4, uint16_t type_v6)
+{
+    const struct rd addresses = attribute_find(tuple, CTA_TUPLE_IP);
+    const bool is_v4 = attribute_find(addresses, type_v4).left > 0;
+    struct rd value = attribute_find(addresses, is_v4 ? type_v4 : type_v6);
+
+    *ret = rd_ip(&value, is_v4 ? IP_V4 : IP_V6);
+    return rd_done(&value);
+}
+
+bool flow_decode(struct flow *ret, struct rd payload)
+{
+    struct rd original, protocol, port, status, state;
+    struct flow f = {0};
+
+    rd_skip(&payload, sizeof(struct nfgenmsg));
+    original = attribute_find(payload, CTA_TUPLE_ORIG);
+    protocol = attribute_find(attribute_find(original, CTA_TUPLE_PROTO), CTA_PROTO_NUM);
+    port = attribute_find(attribute_find(original, CTA_TUPLE_PROTO), CTA_PROTO_DST_PORT);
+    status = attribute_find(payload, CTA_STATUS);
+    state =
+        attribute_find(attribute_find(attribute_find(payload, CTA_PROTOINFO), CTA_PROTOINFO_TCP),
+                       CTA_PROTOINFO_TCP_STATE);
+    f.path.protocol = rd_u8(&protocol);
+    f.path.port = rd_u16(&port);
+    f.is_answered = (rd_u32(&status) & IPS_SEEN_REPLY) != 0;
+    f.is_established = f.is_answered && rd_u8(&state) == TCP_CONNTRACK_ESTABLISHED;
+    if (!rd_done(&protocol) || !rd_done(&port) || !rd_done(&status) ||
+        !read_address(&f.path.ip, original, CTA_IP_V4_DST, CTA_IP_V6_DST) ||
+        !read_address(&f.path.endpoint, attribute_find(payload, CTA_TUPLE_REPLY), CTA_IP_V4_SRC,
+                      CTA_IP_V6_SRC))
+        return false;
+    *ret = f;
+    return true;
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The table "filter" of iptables-legacy, which nftables does not show. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "base/ip.h"
+
+/* Whether the policy of the chain FORWARD is DROP. False if that cannot be read, which needs root
+ * with NET_RAW and NET_ADMIN. */
+bool iptables_legacy_drops_forwarded(enum ip_family family);
+
+/* Whether that table has a user-defined chain of this name. */
+bool iptables_legacy_has_chain(enum ip_family family, const char *chain);

@@ -1,0 +1,22 @@
+lib_netfilter = static_library('netfilter',
+  files(
+    'address_rules.c',
+    'address_table.c',
+    'conntrack.c',
+    'conntrack_wire.c',
+    'dnat_rules.c',
+    'handover_table.c',
+    'ip_forward_check.c',
+    'iptables_legacy.c',
+    'nft.c',
+    'nft_rule.c',
+    'relay_round.c',
+    'relay_table.c',
+    'relay_table_wire.c',
+    'return_path.c',
+    'return_table.c',
+    'stale_flows.c',
+  ),
+  dependencies: [net],
+  include_directories: src_inc)
+netfilter = declare_dependency(link_with: lib_netfilter, dependencies: [net], include_directories: src_inc)

@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "netfilter/relay_round.h"
+
+#include "base/fd.h"
+#include "base/mem.h"
+#include "netfilter/iptables_legacy.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <linux/if_ether.h>
+#include <linux/if_packet.h>
+#include <string.h>
+
+#define IPTABLES_CHAIN "KUBE-EXTERNAL-SERVICES" /* the IPVS mode does not have it */
+
+static int find_chain(struct mnl_socket *nl, enum ip_family family, const char *table,
+                      const char *chain)
+{
+    struct nft_batch b = {.table = table, .family = nft_family(family)};
+
+    nft_begin(&b, NFT_MSG_GETCHAIN, 0);
+    nft_put_text(&b, NFTA_CHAIN_NAME, chain);
+    return nft_query(nl, &b, NULL, NULL);
+}
+
+/* Returns 0 if kube-proxy translates with conntrack here, -ENOENT if not, or another -errno. */
+static int find_proxy(struct mnl_socket *nl, enum ip_family family)
+{
+    int r = find_chain(nl, family, "kube-proxy", "services");
+
+    if (r == -ENOENT)
+        r = find_chain(nl, family, "filter", IPTABLES_CHAIN);
+    return r == -ENOENT && iptables_legacy_has_chain(family, IPTABLES_CHAIN) ? 0 : r;
+}
+
+static void on_echoes(void *arg, const struct nlmsghdr *nlh)
+{
+    struct relay_round *round = arg;
+
+    round->echo_count += relay_echoes_read(round->echoes + round->echo_count,
+                                           ARRAY_SIZE(round->echoes) - round->echo_count,
+                                           nft_attributes(nlh), round->table.family);
+}
+
+static void on_counter(void *arg, const struct nlmsghdr *nlh)
+{
+    uint64_t *packets = arg;
+
+    *packets = relay_counter_read(nft_attributes(nlh));
+}
+
+static void read_counter(struct mnl_socket *nl, struct nft_batch *b, const char *name,
+                         uint64_t *packets)
+{
+    nft_begin(b, NFT_MSG_GETOBJ, 0);
+    nft_put_text(b, NFTA_OBJ_NAME, name);
+    nft_put_u32(b, NFTA_OBJ_TYPE, NFT_OBJECT_COUNTER);
+    (void)nft_query(nl, b, on_counter, packets);
+}
+
+static void on_table(void *arg, const struct nlmsghdr *nlh)
+{
+    struct relay_round *round = arg;
+    const uint64_t handle = relay_handle_read(nft_attributes(nlh));
+
+    round->is_replaced = !round->writes && handle != round->handle;
+    round->handle = handle;
+}
+
+/* A failed read counts as one lost test, and leaves the counters as they were. */
+static void read_table(struct mnl_socket *nl, struct relay_round *round)
+{
+    const struct relay_table *t = &round->table;
+    const uint64_t arrivals = round->arrivals;
+    struct nft_batch b = {.table = t->name, .family = nft_family(t->family)};
+
+    nft_begin(&b, NFT_MSG_GETTABLE, 0);
+    round->is_replaced = false;
+    (void)nft_query(nl, &b, on_table, round);
+    round->echo_count = 0;
+    nft_begin(&b, NFT_MSG_GETSETELEM, NLM_F_DUMP);
+    nft_put_text(&b, NFTA_SET_ELEM_LIST_SET, RELAY_ECHO_SET);
+    round->has_table = nft_query(nl, &b, on_echoes, round) != -ENOENT;
+    round->read_at = mono_now();
+    read_counter(nl, &b, RELAY_ARRIVALS, &round->arrivals);
+    for (int c = 0; round->arrivals != arrivals && c < RELAY_COUNTERS; c++)
+        read_counter(nl, &b, relay_counter_name((enum relay_counter)c), &round->counters[c]);
+}
+
+/* A peer with a smaller MTU must fail the test, or searches with full-size packets would end there.
+ * The route has the MTU that counts, since a router advertisement can lower that of the interface.
+ */
+static size_t full_size(const char *interface, struct ip peer)
+{
+    const bool is_v4 = peer.family == IP_V4;
+    CLEANUP(fd_closep) int fd = socket(is_v4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    union {
+        struct sockaddr any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+    } to = {.v6 = {.sin6_family = AF_INET6}};
+    int mtu = 0;
+
+    if (is_v4)
+        to.v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(ip_to_v4(peer))}};
+    else
+        ip_to_v6(peer, to.v6.sin6_addr.s6_addr);
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, interface, IFNAMSIZ) < 0 ||
+        connect(fd, &to.any, sizeof(to)) < 0 ||
+        getsockopt(fd, is_v4 ? IPPROTO_IP : IPPROTO_IPV6, is_v4 ? IP_MTU : IPV6_MTU, &mtu,
+                   &(socklen_t){sizeof(mtu)}) < 0)
+        return ETH_DATA_LEN;
+    return mtu >= RELAY_TEST_MIN && mtu < RELAY_TEST_MAX ? (size_t)mtu : RELAY_TEST_MAX;
+}
+
+/* A packet that cannot be sent is a failed test. */
+static void send_test(int fd, uint32_t ifindex, const struct relay_host *peer, size_t size)
+{
+    CLEANUP(xfreep) uint8_t *bytes = xmalloc(size);
+    struct wr w = wr_to(bytes, size);
+    struct sockaddr_ll to = {
+        .sll_family = AF_PACKET,
+        .sll_protocol = htons(peer->ip.family == IP_V4 ? ETH_P_IP : ETH_P_IPV6),
+        .sll_ifindex = (int)ifindex,
+        .sll_halen = MAC_LEN,
+    };
+
+    memcpy(to.sll_addr, peer->mac, MAC_LEN);
+    relay_test_write(&w, peer->ip, size);
+    (void)sendto(fd, bytes, w.len, 0, (const struct sockaddr *)&to, sizeof(to));
+}
+
+/* Tests are small while they pass. Each write of the table checks the MTU again. */
+static void send_tests(int fd, const struct relay_round *round, int64_t since_last_ns)
+{
+    for (size_t i = 0; i < round->table.peers.count; i++) {
+        const struct relay_host *peer = &round->table.peers.hosts[i];
+        const bool is_small =
+            !round->writes && relay_has_echo(round->echoes, round->echo_count, peer, since_last_ns);
+
+        send_test(fd, round->ifindex, peer,
+                  is_small ? RELAY_TEST_MIN : full_size(round->table.interface, peer->ip));
+    }
+}
+
+static int run(struct mnl_socket *nl, struct relay_round *round, int packet_fd)
+{
+    const struct mono last = round->read_at;
+    int r = round->has_proxy ? 0 : find_proxy(nl, round->table.family);
+
+    if (r < 0)
+        return r == -ENOENT ? 0 : r;
+    round->has_proxy = true;
+    r = round->writes ? relay_table_write(nl, &round->table) : 0;
+    if (r < 0)
+        return r;
+    read_table(nl, round);
+    if (round->has_table)
+        send_tests(packet_fd, round, mono_sub(round->read_at, last));
+    return 0;
+}
+
+/* Each round has its own socket, so it never reads the leftovers of a failed transaction. */
+void relay_round_run(struct relay_round *round, int packet_fd)
+{
+    CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
+
+    round->error = nl == NULL ? -errno : run(nl, round, packet_fd);
+}

@@ -1,0 +1,510 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Start reading at put_arriving. Each paragraph of a chain's function is one rule.
+ *
+ * The table has no owner, so it outlives the speaker. No packet gets past the first chain once the
+ * elements of @addresses have expired.
+ *
+ * The output of `nft list ruleset` must load again, even early in a boot. So interfaces appear only
+ * as strings, and there are no maps: nft 1.0.6 aborts on a map whose key is an IPv6 flow.
+ */
+#include "netfilter/relay_table.h"
+
+#include "netfilter/nft_rule.h"
+
+#include <netinet/in.h> /* before the kernel's headers */
+
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter_ipv4.h>
+#include <net/if_arp.h>
+
+enum {
+    FLOWS_MAX = 263168, /* the kernel sizes the empty set by the low 16 bits */
+    FLOW_IDLE_MS = 900000,
+    TEST_LEASE_MS = RELAY_LEASE_MS - 10000, /* peers must stop asking before the rules expire */
+    ASKS_PER_SECOND = 20000,
+    TCP_FIN = 1,
+    TCP_SYN = 2,
+    TCP_RST = 4,
+    TCP_ACK = 16,
+};
+
+const char *relay_counter_name(enum relay_counter c)
+{
+    static const char *const names[RELAY_COUNTERS] = {"forwarded", "unknown", "dropped"};
+
+    return names[c];
+}
+
+/* --- matches --- */
+
+enum mac_offset { RECEIVER = 0, SENDER = MAC_LEN };
+
+static void load_mac(struct nft_batch *b, enum mac_offset which)
+{
+    nft_load_meta(b, NFT_KEY, NFT_META_IIFTYPE);
+    nft_if_equal(b, &(uint16_t){ARPHRD_ETHER}, sizeof(uint16_t));
+    nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_LL_HEADER, which, MAC_LEN);
+}
+
+static void if_from(struct nft_batch *b, const struct relay_host *peer)
+{
+    load_mac(b, SENDER);
+    nft_if_equal(b, peer->mac, MAC_LEN);
+}
+
+/* Matches only TCP. Returns the next free register. */
+static uint32_t load_flow(struct nft_batch *b, const struct relay_table *t)
+{
+    uint32_t reg;
+
+    nft_if_protocol(b, IPPROTO_TCP);
+    reg = nft_load_destination(b, nft_load_source(b, NFT_KEY, t->family), t->family);
+    return nft_load_destination_port(b, nft_load_source_port(b, reg));
+}
+
+static uint32_t ttl_offset(const struct nft_batch *b)
+{
+    return b->family == NFPROTO_IPV4 ? 8 : 7;
+}
+
+static void if_ttl(struct nft_batch *b, uint32_t op, uint8_t ttl)
+{
+    nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, ttl_offset(b), 1);
+    nft_if(b, op, &ttl, 1);
+}
+
+static void if_flags(struct nft_batch *b, uint8_t mask, uint8_t value)
+{
+    nft_if_protocol(b, IPPROTO_TCP);
+    nft_if_tcp_flags(b, mask, value);
+}
+
+/* --- actions --- */
+
+static void count_in(struct nft_batch *b, const char *counter)
+{
+    nft_open(b, "objref");
+    nft_put_u32(b, NFTA_OBJREF_IMM_TYPE, NFT_OBJECT_COUNTER);
+    nft_put_text(b, NFTA_OBJREF_IMM_NAME, counter);
+    nft_close(b);
+}
+
+static void count(struct nft_batch *b, enum relay_counter c)
+{
+    count_in(b, relay_counter_name(c));
+}
+
+static void drop_above(struct nft_batch *b, uint32_t per_second)
+{
+    nft_open(b, "limit");
+    nft_put_u64(b, NFTA_LIMIT_RATE, per_second);
+    nft_put_u64(b, NFTA_LIMIT_UNIT, 1);
+    nft_put_u32(b, NFTA_LIMIT_BURST, per_second);
+    nft_put_u32(b, NFTA_LIMIT_FLAGS, NFT_LIMIT_F_INV);
+    nft_close(b);
+    count(b, RELAY_DROPPED);
+    nft_verdict(b, NF_DROP);
+}
+
+static void set_ttl(struct nft_batch *b, uint8_t ttl)
+{
+    nft_load(b, NFT_KEY, &ttl, 1);
+    nft_open(b, "payload");
+    nft_put_u32(b, NFTA_PAYLOAD_SREG, NFT_KEY);
+    nft_put_u32(b, NFTA_PAYLOAD_BASE, NFT_PAYLOAD_NETWORK_HEADER);
+    nft_put_u32(b, NFTA_PAYLOAD_OFFSET, ttl_offset(b));
+    nft_put_u32(b, NFTA_PAYLOAD_LEN, 1);
+    if (b->family == NFPROTO_IPV4) {
+        nft_put_u32(b, NFTA_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET);
+        nft_put_u32(b, NFTA_PAYLOAD_CSUM_OFFSET, 10);
+    }
+    nft_close(b);
+}
+
+/* Sets the meaning of the next copy. "dup" subtracts one from the TTL. */
+static void say(struct nft_batch *b, enum relay_ttl meaning)
+{
+    set_ttl(b, (uint8_t)(meaning + 1));
+}
+
+/* The copy leaves where the packet arrived, even if the best route to the peer is another one. */
+static void copy_to(struct nft_batch *b, const struct relay_host *peer)
+{
+    nft_load_ip(b, NFT_KEY, peer->ip);
+    nft_load_meta(b, NFT_RESULT, NFT_META_IIF);
+    nft_open(b, "dup");
+    nft_put_u32(b, NFTA_DUP_SREG_DEV, NFT_RESULT);
+    nft_put_u32(b, NFTA_DUP_SREG_ADDR, NFT_KEY);
+    nft_close(b);
+}
+
+static void ask(struct nft_batch *b, const struct relay_host *peer)
+{
+    say(b, RELAY_TTL_ASK);
+    copy_to(b, peer);
+    nft_verdict(b, NF_DROP);
+}
+
+static void bounce(struct nft_batch *b, enum relay_ttl question, enum relay_ttl answer)
+{
+    if_ttl(b, NFT_CMP_EQ, (uint8_t)question);
+    say(b, answer);
+    nft_go(b, NFT_GOTO, "bounce");
+}
+
+static void finish(struct nft_batch *b)
+{
+    set_ttl(b, RELAY_TTL_DONE);
+    nft_verdict(b, NF_ACCEPT);
+}
+
+/* Does not depend on the order of the peers, so that learned flows stay valid. */
+static uint32_t mark_of(const struct relay_host *peer)
+{
+    const uint64_t spread = UINT64_C(0x9e3779b97f4a7c15);
+
+    return (uint32_t)(((peer->ip.hi * spread + (peer->ip.lo >> 32)) * spread >> 32) + peer->ip.lo);
+}
+
+static void set_mark(struct nft_batch *b, uint32_t mark)
+{
+    nft_load(b, NFT_KEY, &mark, sizeof(mark));
+    nft_store_meta(b, NFT_META_MARK);
+}
+
+/* Loads a key of @flows. The mark carries the peer, because nft cannot list a constant in a key.
+ * Use it only on a packet that will be dropped, so that no delivered packet loses its mark. */
+static void load_flow_at(struct nft_batch *b, const struct relay_table *t,
+                         const struct relay_host *peer)
+{
+    set_mark(b, mark_of(peer));
+    nft_load_meta(b, load_flow(b, t), NFT_META_MARK);
+}
+
+/* Adds or deletes the fact that the sender has this flow. */
+static void change_flow_of_sender(struct nft_batch *b, const struct relay_table *t, uint32_t op)
+{
+    for (size_t i = 0; i < t->peers.asked; i++) {
+        if_from(b, &t->peers.hosts[i]);
+        load_flow_at(b, t, &t->peers.hosts[i]);
+        nft_change_set(b, op, "flows");
+        nft_end(b);
+    }
+}
+
+/* --- chains that classify a packet --- */
+
+/* Runs after connection tracking and before destination NAT. */
+static void put_arriving(struct nft_batch *b, const struct relay_table *t)
+{
+    const bool is_v4 = t->family == IP_V4;
+
+    /* Ordinary traffic sees only this rule. */
+    nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
+    if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
+    nft_verdict(b, NF_ACCEPT);
+
+    /* A packet stays on its link, so it meets the same firewall zone, MTU and reverse path. */
+    nft_load_meta(b, NFT_KEY, NFT_META_IIFNAME);
+    nft_if(b, NFT_CMP_NEQ, t->interface, IFNAMSIZ);
+    nft_verdict(b, NF_ACCEPT);
+
+    /* Broadcasts, and frames that only cross a bridge, are not ours to forward. */
+    load_mac(b, RECEIVER);
+    nft_if(b, NFT_CMP_NEQ, t->mac, MAC_LEN);
+    nft_verdict(b, NF_ACCEPT);
+
+    nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_UNTRACKED_BIT);
+    nft_verdict(b, NF_ACCEPT);
+
+    /* The test source is in @addresses, so tests fail when the lease has expired. */
+    nft_load_source(b, NFT_KEY, t->family);
+    nft_if_ip(b, relay_test_source(t->family));
+    nft_load_source(b, NFT_KEY, t->family);
+    nft_if_in(b, "addresses");
+    nft_if_to_port(b, IPPROTO_TCP, RELAY_TEST_PORT); /* a real host may have that IP */
+    nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
+    nft_go(b, NFT_GOTO, "test");
+
+    count_in(b, RELAY_ARRIVALS);
+    nft_load_destination(b, NFT_KEY, t->family);
+    nft_if_not_in(b, "addresses");
+    nft_verdict(b, NF_ACCEPT);
+
+    if_flags(b, TCP_SYN, 0);
+    nft_go(b, NFT_GOTO, "classify");
+
+    /* IPv4's "destination unreachable"; IPv6's, and its "packet too big". */
+    nft_if_protocol(b, is_v4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
+    nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_TRANSPORT_HEADER, 0, 1);
+    nft_if(b, is_v4 ? NFT_CMP_EQ : NFT_CMP_LTE, &(uint8_t){is_v4 ? 3 : 2}, 1);
+    nft_go(b, NFT_GOTO, "classify");
+}
+
+static void put_classify(struct nft_batch *b, const struct relay_table *t)
+{
+    if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
+    nft_go(b, NFT_GOTO, "stray");
+
+    if_ttl(b, NFT_CMP_LTE, RELAY_TTL_DONE);
+    nft_verdict(b, NF_ACCEPT);
+
+    /* Clients can choose their TTL, so it has a meaning only in a frame from a peer. */
+    load_mac(b, SENDER);
+    nft_if_not_in(b, "peers");
+    finish(b);
+
+    nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
+    nft_go(b, NFT_GOTO, "deliver");
+
+    if_ttl(b, NFT_CMP_EQ, RELAY_TTL_FOUND);
+    nft_go(b, NFT_GOTO, "learn");
+
+    if_ttl(b, NFT_CMP_EQ, RELAY_TTL_MISS);
+    nft_go(b, NFT_GOTO, "ask_next");
+
+    if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
+    nft_go(b, NFT_GOTO, "forget");
+
+    /* A packet outside the TCP window looks unknown. If we said so, the asking node would reset a
+     * healthy connection. */
+    nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
+    load_flow(b, t);
+    nft_if_in(b, "served");
+    nft_verdict(b, NF_DROP);
+
+    /* The same for the first packet after a move. An ACK of an unknown connection would be new. */
+    if (t->adopts_connections) {
+        nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
+        if_flags(b, TCP_FIN | TCP_RST | TCP_ACK, TCP_ACK);
+        nft_verdict(b, NF_DROP);
+    }
+
+    bounce(b, RELAY_TTL_ASK, RELAY_TTL_MISS);
+    bounce(b, RELAY_TTL_DIRECT, RELAY_TTL_GONE);
+    finish(b);
+}
+
+/* A test packet makes two round trips, so that the rules of both nodes send and receive it. */
+static void put_test(struct nft_batch *b, const struct relay_table *t)
+{
+    bounce(b, RELAY_TTL_ASK, RELAY_TTL_MISS);
+    bounce(b, RELAY_TTL_MISS, RELAY_TTL_DIRECT);
+    bounce(b, RELAY_TTL_DIRECT, RELAY_TTL_GONE);
+    for (size_t i = 0; i < t->peers.count; i++) {
+        nft_if_to(b, t->peers.hosts[i].ip);
+        if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
+        if_from(b, &t->peers.hosts[i]);
+        nft_load_destination(
+            b, nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_LL_HEADER, SENDER, MAC_LEN), t->family);
+        nft_change_set(b, NFT_DYNSET_OP_UPDATE, RELAY_ECHO_SET);
+        nft_end(b);
+    }
+    nft_verdict(b, NF_DROP);
+}
+
+/* --- chains of the node that receives a packet from the client --- */
+
+/* A learned flow takes one hop, and no rate limit applies. */
+static void put_stray(struct nft_batch *b, const struct relay_table *t)
+{
+    for (size_t i = 0; i < t->peers.asked; i++) {
+        const struct relay_host *peer = &t->peers.hosts[i];
+
+        load_flow_at(b, t, peer);
+        nft_if_in(b, "flows");
+        load_flow_at(b, t, peer);
+        nft_change_set(b, NFT_DYNSET_OP_UPDATE, "flows");
+        set_mark(b, 0);
+        say(b, RELAY_TTL_DIRECT);
+        copy_to(b, peer);
+        count(b, RELAY_FORWARDED);
+        nft_verdict(b, NF_DROP);
+    }
+    nft_go(b, NFT_GOTO, "ask_first");
+}
+
+static void put_forget(struct nft_batch *b, const struct relay_table *t)
+{
+    change_flow_of_sender(b, t, NFT_DYNSET_OP_DELETE);
+    nft_go(b, NFT_GOTO, "ask_first");
+}
+
+/* A packet above the limit is dropped. The proxy would reset its connection, which may be alive. */
+static void put_ask_first(struct nft_batch *b, const struct relay_table *t)
+{
+    if (t->peers.asked == 0) {
+        nft_go(b, NFT_GOTO, "nobody");
+        return;
+    }
+    drop_above(b, ASKS_PER_SECOND / (uint32_t)t->peers.asked);
+
+    set_mark(b, 0); /* after load_flow_at */
+    ask(b, &t->peers.hosts[0]);
+}
+
+/* Only a loop can reach this limit, as when two peers have swapped their IPs. */
+static void put_ask_next(struct nft_batch *b, const struct relay_table *t)
+{
+    const struct relay_order *peers = &t->peers;
+
+    drop_above(b, 2 * ASKS_PER_SECOND);
+    for (size_t i = 1; i < peers->asked; i++) {
+        if_from(b, &peers->hosts[i - 1]);
+        ask(b, &peers->hosts[i]);
+    }
+    set_ttl(b, RELAY_TTL_DONE);
+    nft_go(b, NFT_GOTO, "nobody");
+}
+
+static void put_nobody(struct nft_batch *b, const struct relay_table *t)
+{
+    (void)t;
+    nft_load_meta(b, NFT_KEY, NFT_META_L4PROTO);
+    nft_if_in(b, "hold");
+    count(b, RELAY_DROPPED);
+    nft_verdict(b, NF_DROP);
+
+    count(b, RELAY_UNKNOWN);
+    nft_verdict(b, NF_ACCEPT);
+}
+
+static void put_learn(struct nft_batch *b, const struct relay_table *t)
+{
+    change_flow_of_sender(b, t, NFT_DYNSET_OP_UPDATE);
+
+    count(b, RELAY_FORWARDED);
+    nft_verdict(b, NF_DROP);
+}
+
+/* --- chains of the node that is asked --- */
+
+static void put_deliver(struct nft_batch *b, const struct relay_table *t)
+{
+    load_flow(b, t);
+    nft_change_set(b, NFT_DYNSET_OP_UPDATE, "served");
+    nft_end(b);
+
+    if_ttl(b, NFT_CMP_EQ, RELAY_TTL_ASK);
+    say(b, RELAY_TTL_FOUND);
+    nft_go(b, NFT_JUMP, "copy_back");
+
+    finish(b);
+}
+
+static void put_bounce(struct nft_batch *b, const struct relay_table *t)
+{
+    (void)t;
+    nft_go(b, NFT_JUMP, "copy_back");
+    nft_verdict(b, NF_DROP);
+}
+
+/* "return" prevents a second copy if a saved ruleset was loaded on top of these rules. */
+static void put_copy_back(struct nft_batch *b, const struct relay_table *t)
+{
+    for (size_t i = 0; i < t->peers.count; i++) {
+        if_from(b, &t->peers.hosts[i]);
+        copy_to(b, &t->peers.hosts[i]);
+        nft_verdict(b, NFT_RETURN);
+    }
+}
+
+/* --- sets --- */
+
+static void put_element(struct nft_batch *b, const char *set, const void *key, size_t len,
+                        uint32_t timeout_ms)
+{
+    nft_add_elements(
+        b, set, &(struct nft_element){.key = key, .key_len = len, .timeout_ms = timeout_ms}, 1);
+}
+
+static void put_address(struct nft_batch *b, struct ip ip, uint32_t timeout_ms)
+{
+    uint8_t bytes[16];
+
+    if (nft_family(ip.family) == b->family)
+        put_element(b, "addresses", bytes, netlink_write_ip(bytes, ip), timeout_ms);
+}
+
+static void put_sets(struct nft_batch *b, const struct relay_table *t)
+{
+    enum { DYNAMIC = NFT_SET_TIMEOUT | NFT_SET_EVAL };
+    static const struct nft_set sets[] = {
+        {"addresses", "a", NULL, NFT_SET_TIMEOUT, 0, 0},
+        {"peers", "e", NULL, NFT_SET_TIMEOUT, 0, 0},
+        {"hold", "t", NULL, NFT_SET_TIMEOUT, 0, 0},
+        {"flows", "aappm", NULL, DYNAMIC, FLOW_IDLE_MS, FLOWS_MAX},
+        {"served", "aapp", NULL, DYNAMIC, FLOW_IDLE_MS, FLOWS_MAX},
+        {RELAY_ECHO_SET, "ea", NULL, DYNAMIC, RELAY_LEASE_MS, FLOWS_MAX},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(sets); i++) {
+        nft_add_set(b, &sets[i], t->family);
+        if (sets[i].flags != DYNAMIC)
+            nft_delete_element(b, sets[i].name, NULL);
+    }
+    put_address(b, relay_test_source(t->family), TEST_LEASE_MS);
+    for (size_t i = 0; i < t->address_count; i++)
+        put_address(b, t->addresses[i], RELAY_LEASE_MS);
+    for (size_t i = 0; i < t->peers.count; i++)
+        put_element(b, "peers", t->peers.hosts[i].mac, MAC_LEN, RELAY_LEASE_MS);
+    put_element(b, "hold", &(uint8_t){IPPROTO_TCP}, 1, t->hold_ms);
+}
+
+/* --- the table --- */
+
+static void put_counter(struct nft_batch *b, const char *name)
+{
+    nft_begin(b, NFT_MSG_NEWOBJ, NLM_F_CREATE);
+    nft_put_text(b, NFTA_OBJ_NAME, name);
+    nft_put_u32(b, NFTA_OBJ_TYPE, NFT_OBJECT_COUNTER);
+    netlink_close(&b->w, netlink_open(&b->w, NFTA_OBJ_DATA));
+}
+
+/* Each chain leads only to those before it. */
+static const struct {
+    const char *name;
+    void (*put)(struct nft_batch *b, const struct relay_table *t);
+} chains[] = {
+    {"copy_back", put_copy_back}, {"bounce", put_bounce},     {"deliver", put_deliver},
+    {"learn", put_learn},         {"nobody", put_nobody},     {"ask_next", put_ask_next},
+    {"ask_first", put_ask_first}, {"forget", put_forget},     {"stray", put_stray},
+    {"test", put_test},           {"classify", put_classify},
+};
+
+static void fill(struct nft_batch *b, const void *arg)
+{
+    const struct relay_table *t = arg;
+
+    nft_begin(b, NFT_MSG_NEWTABLE, NLM_F_CREATE);
+    nft_begin(b, NFT_MSG_DELRULE, 0); /* all rules of the table */
+    for (int c = 0; c < RELAY_COUNTERS; c++)
+        put_counter(b, relay_counter_name((enum relay_counter)c));
+    put_counter(b, RELAY_ARRIVALS);
+    put_sets(b, t);
+    for (size_t i = 0; i < ARRAY_SIZE(chains); i++) {
+        nft_add_chain(b, chains[i].name);
+        chains[i].put(b, t);
+    }
+    nft_add_base_chain(b, "arriving", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_MANGLE - 5);
+    put_arriving(b, t);
+}
+
+static void delete_table(struct nft_batch *b, const void *arg)
+{
+    (void)arg;
+    nft_begin(b, NFT_MSG_DELTABLE, 0);
+}
+
+int relay_table_write(struct mnl_socket *nl, const struct relay_table *t)
+{
+    const uint8_t protocol = nft_family(t->family);
+    int r = nft_change_table(nl, t->name, protocol, fill, t);
+
+    /* Outdated rules must not stay. This also removes a table that has another layout. */
+    if (r < 0)
+        (void)nft_change_table(nl, t->name, protocol, delete_table, NULL);
+    return r;
+}

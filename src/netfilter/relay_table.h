@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The nftables table that forwards connections, for one link and one address family. */
+#pragma once
+
+#include <net/if.h>
+
+#include "netfilter/nft.h"
+#include "netfilter/relay_table_wire.h"
+
+#define RELAY_ECHO_SET "verified" /* has the elements of struct relay_echo */
+/* Counts the packets for this node that belong to no known connection, except for tests. */
+#define RELAY_ARRIVALS "arrived"
+
+enum relay_counter {
+    RELAY_FORWARDED, /* passed to the node that has the connection */
+    RELAY_UNKNOWN,   /* left to the local proxy, because no node has the connection */
+    RELAY_DROPPED,   /* by the rate limit, or during a hold */
+};
+enum { RELAY_COUNTERS = RELAY_DROPPED + 1 };
+
+const char *relay_counter_name(enum relay_counter c);
+
+struct relay_table {
+    char name[32];
+    enum ip_family family;
+    char interface[IFNAMSIZ];
+    uint8_t mac[MAC_LEN];       /* of the interface */
+    const struct ip *addresses; /* the LoadBalancer IPs; those of the other family are skipped */
+    size_t address_count;
+    struct relay_order peers;
+    uint32_t hold_ms;        /* relay_fsm_hold_ms; not 0 */
+    bool adopts_connections; /* conntrack_adopts_connections */
+};
+
+/*
+ * Creates the table or replaces its rules, in one transaction, and renews the lease. Learned flows,
+ * test results and counters stay. Returns 0, or -errno after it has deleted the table.
+ */
+int relay_table_write(struct mnl_socket *nl, const struct relay_table *t);
