@@ -9,10 +9,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "membership/member_features.h"
-#include "net/privileges.h"
 #include "relay/relay.h"
 
-#include <linux/capability.h>
 #include <stdlib.h>
 
 #define RIVAL_NS                                                                                   \
@@ -630,20 +628,19 @@ static void on_address_rules(void *arg)
         a->feed->interfaces(a->feed->arg);
 }
 
-NODISCARD static int open_address_rules(struct announcer *a, struct err *err)
+static void open_address_rules(struct announcer *a)
 {
     const struct address_rules_options how = {
         .base = a->options.base,
-        .owner = a->options.table_owner,
         .features = a->options.address_features,
         .changed = on_address_rules,
         .arg = a,
     };
-    int r = how.features != 0 ? address_rules_new(&a->address_rules, &how, err) : 0;
 
-    if (a->address_rules != NULL)
-        address_rules_set_host(a->address_rules, l2_interfaces(a->l2));
-    return r;
+    if (how.features == 0)
+        return;
+    a->address_rules = address_rules_new(&how);
+    address_rules_set_host(a->address_rules, l2_interfaces(a->l2));
 }
 
 struct router_walk {
@@ -671,12 +668,11 @@ static void on_relay(void *arg)
     on_address_rules(arg);
 }
 
-NODISCARD static int open_relay(struct announcer *a, struct err *err)
+static void open_relay(struct announcer *a)
 {
     const struct relay_options how = {
         .base = a->options.base,
         .node = a->options.node,
-        .owner = a->options.table_owner,
         .membership = a->membership,
         .interfaces = l2_interfaces(a->l2),
         .routes = a->pool_links.routes,
@@ -686,9 +682,8 @@ NODISCARD static int open_relay(struct announcer *a, struct err *err)
         .arg = a,
     };
 
-    return a->options.forwards_connections && a->membership != NULL
-               ? relay_new(&a->relay, &how, err)
-               : 0;
+    if (a->options.forwards_connections && a->membership != NULL)
+        a->relay = relay_new(&how);
 }
 
 static struct handover *new_handover(struct announcer *a)
@@ -732,16 +727,14 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
         r = open_monitor(a, err);
     if (r == 0)
         r = open_path_mtu(a, err);
-    if (r == 0)
-        r = open_address_rules(a, err);
-    if (r == 0)
-        r = open_relay(a, err);
     a->options.membership = NULL; /* owned by the caller */
     a->options.exclude = (struct string_list){0};
     if (r < 0) {
         announcer_free(a);
         return r;
     }
+    open_address_rules(a);
+    open_relay(a);
     a->handover = new_handover(a);
     if (a->proxies != NULL && a->membership != NULL)
         a->proxy_startup = proxy_startup_new(&(struct proxy_startup_options){
@@ -754,10 +747,7 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
 
 uint64_t announcer_privileges(const struct announcer *a)
 {
-    const bool has_rules = a->address_rules != NULL || a->relay != NULL;
-
-    return peering_privileges(a->options.bgp_listen_port, a->options.return_path) |
-           (has_rules && caps_has(CAP_NET_ADMIN) ? CAPS_BIT(CAP_NET_ADMIN) : 0);
+    return peering_privileges(a->options.bgp_listen_port);
 }
 
 void announcer_stop(struct announcer *a)
@@ -872,7 +862,7 @@ struct monitor *announcer_monitor(const struct announcer *a)
     return a->monitor;
 }
 
-const struct relay *announcer_relay(const struct announcer *a)
+struct relay *announcer_relay(const struct announcer *a)
 {
     return a->relay;
 }

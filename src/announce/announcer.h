@@ -89,7 +89,6 @@ struct announcer_options {
                               no other node serves it (handover_fsm.h); 0: not at all */
     bool shares_path_mtu;  /* path_mtu.h */
     unsigned address_features; /* enum address_feature; 0: no table of nftables */
-    const char *table_owner;   /* address_rules_options.owner */
     bool forwards_connections; /* relay/relay.h; needs the membership */
     bool skips_host_addresses; /* skips addresses that other processes of this host serve:
                             net/held_addresses.h */
@@ -97,7 +96,7 @@ struct announcer_options {
     const struct announce_feed *feed; /* outlives the core */
 };
 
-/* Opens all sockets: call it before privileges are dropped. */
+/* Opens all sockets: call it after rules_process_start, and before privileges are dropped. */
 NODISCARD int announcer_new(struct announcer **ret, const struct announcer_options *options,
                             struct err *err);
 uint64_t announcer_privileges(const struct announcer *a); /* the capabilities to keep: caps_drop */
@@ -161,7 +160,7 @@ const struct peering *announcer_peering(const struct announcer *a);
 struct membership *announcer_membership(const struct announcer *a); /* NULL: off */
 struct monitor *announcer_monitor(const struct announcer *a);       /* NULL: off */
 bool announcer_forwards(const struct announcer *a);                 /* relay_is_advertised */
-const struct relay *announcer_relay(const struct announcer *a);     /* NULL: off */
+struct relay *announcer_relay(const struct announcer *a);           /* NULL: off */
 const struct history *announcer_history(const struct announcer *a);
 const struct moves *announcer_moves(const struct announcer *a);
 /* Each Service (struct announced) that is announced once the proxy of this node forwards it. */

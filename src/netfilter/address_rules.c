@@ -6,7 +6,6 @@
  */
 #include "netfilter/address_rules.h"
 
-#include "base/hash.h"
 #include "base/ip_wire.h"
 #include "base/log.h"
 #include "base/map.h"
@@ -14,22 +13,16 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "base/wire.h"
-#include "net/netlink_socket.h"
-#include "net/privileges.h"
-#include "net/worker.h"
+#include "netfilter/rules_process.h"
 #include "netfilter/stale_flows.h"
 
 #include <errno.h>
-#include <linux/capability.h>
 #include <netinet/in.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum {
-    CHANGES_MAX = 1000, /* of a transaction: it fits into a socket buffer of the default size */
-    HEAD = 3,           /* bytes before the key of an element: its set, family and slot */
-};
+enum { HEAD = 3 }; /* bytes before the key of an element: its set, family and slot */
+#define START_WAIT_NS (2 * NS_PER_SEC)
 #define WAIT_NS (20 * NS_PER_MS)
 #define RETRY_FIRST_NS NS_PER_SEC
 #define RETRY_LAST_NS (64 * NS_PER_SEC)
@@ -50,7 +43,6 @@ struct address_entry {
 };
 
 struct address_rules {
-    char table[32];
     unsigned features;
     void (*changed)(void *arg);
     void *arg;
@@ -65,15 +57,13 @@ struct address_rules {
     struct timer retry;
     int64_t retry_ns;
     struct stale_flows *stale;
-    struct worker *worker; /* NULL at the end */
+    struct rules_channel *channel;
 
-    /* These belong to the thread while it runs. */
-    struct mnl_socket *nl;
+    /* The current transaction */
     struct address_change *changes; /* NULL: it creates the table */
     size_t change_count;
-    bool has_table;
-    bool ends_idle; /* the table is deleted after this transaction */
-    int result;
+    bool ends_idle; /* the table is deleted after it */
+    bool has_table; /* after the last one */
 };
 
 /* --- elements --- */
@@ -226,6 +216,7 @@ void address_rules_put(struct address_rules *r, struct address_entry **entry,
 /* --- transactions --- */
 
 static void send_next(struct address_rules *r);
+static void on_ended(void *arg, int result, struct rd rest);
 
 /* Without ping and refusal, the table exists only during a diversion. It then costs nothing in a
  * healthy cluster, and is not saved with the firewall of the host. */
@@ -234,25 +225,14 @@ static bool is_idle(const struct address_rules *r)
     return r->features == ADDRESS_DIVERT && r->elements.count == 0;
 }
 
-/* In the thread. A table that has missed changes could divert to endpoints that are gone. */
-static void transact(void *arg)
+static void transact(struct address_rules *r)
 {
-    struct address_rules *r = arg;
+    CLEANUP(wr_done) struct wr w = wr_growing();
 
-    if (r->nl == NULL)
-        r->nl = netlink_socket_new(NETLINK_NETFILTER);
-    if (r->nl == NULL) {
-        r->result = -errno;
-        return;
-    }
-    r->result = r->has_table ? 0 : address_table_create(r->nl, r->table, r->features);
-    if (r->result < 0)
-        return;
-    if (r->changes != NULL)
-        r->result = address_table_change(r->nl, r->table, r->changes, r->change_count);
-    r->has_table = r->result >= 0 && !r->ends_idle;
-    if (!r->has_table)
-        address_table_delete(r->nl, r->table);
+    address_request_write(&w, &(struct address_request){r->changes,
+                                                        r->changes != NULL ? r->change_count : 0,
+                                                        r->ends_idle});
+    rules_channel_ask(r->channel, &w, on_ended, r);
 }
 
 static void send_all_again(struct address_rules *r)
@@ -320,17 +300,17 @@ static void note_stale_path(const struct address_rules *r, const struct address_
     stale_flows_set(r->stale, &path, !c->deletes);
 }
 
-static void on_ended(void *arg)
+static void on_ended(void *arg, int result, struct rd rest)
 {
     struct address_rules *r = arg;
     CLEANUP(xfreep) struct address_change *changes = TAKE(r->changes);
     const int before = r->failure;
 
+    (void)rest;
     r->is_slow = false;
-    if (r->worker == NULL)
-        return;
-    if (r->result < 0) {
-        on_failure(r, r->result);
+    r->has_table = result >= 0 && !r->ends_idle;
+    if (result < 0) {
+        on_failure(r, result);
     } else if (changes != NULL) {
         r->retry_ns = RETRY_FIRST_NS;
         for (size_t i = 0; i < r->change_count; i++)
@@ -338,11 +318,13 @@ static void on_ended(void *arg)
     } else if (r->failure < 0) {
         log_info("the rules for announced addresses are in effect", F_S("op", "addressRules"));
         r->failure = 0;
-        keep_features(r, (unsigned)r->result);
+        keep_features(r, (unsigned)result);
         send_all_again(r);
+    } else {
+        keep_features(r, (unsigned)result);
     }
     send_next(r);
-    if (r->failure != before)
+    if (r->failure != before && r->changed != NULL)
         r->changed(r->arg);
 }
 
@@ -382,18 +364,18 @@ static void take_from_queue(struct address_rules *r)
 
 static void send_next(struct address_rules *r)
 {
-    if (worker_is_busy(r->worker))
+    if (rules_channel_is_busy(r->channel))
         return;
     r->is_urgent = r->is_urgent && r->queue != NULL;
     if (r->queue == NULL)
         return;
-    r->changes = xreallocarray(NULL, CHANGES_MAX, sizeof(*r->changes));
+    r->changes = xreallocarray(NULL, ADDRESS_CHANGES_MAX, sizeof(*r->changes));
     r->change_count = 0;
-    while (r->queue != NULL && r->change_count + 2 <= CHANGES_MAX)
+    while (r->queue != NULL && r->change_count + 2 <= ADDRESS_CHANGES_MAX)
         take_from_queue(r);
     r->ends_idle = is_idle(r);
     if (r->change_count > 0 || (r->ends_idle && r->has_table))
-        worker_do(r->worker, transact, on_ended, r);
+        transact(r);
     else
         free(TAKE(r->changes));
 }
@@ -403,11 +385,8 @@ void address_rules_flush(struct address_rules *r)
     const struct mono end = mono_add(mono_now(), WAIT_NS);
 
     send_next(r);
-    while (r->is_urgent && !r->is_slow && worker_is_busy(r->worker)) {
-        const int64_t left_ns = mono_sub(end, mono_now());
-
-        r->is_slow = left_ns <= 0 || !worker_finish_one(r->worker, left_ns);
-    }
+    while (r->is_urgent && !r->is_slow && rules_channel_is_busy(r->channel))
+        r->is_slow = !rules_channel_wait_one(r->channel, end);
 }
 
 static void create_table(void *arg)
@@ -415,7 +394,7 @@ static void create_table(void *arg)
     struct address_rules *r = arg;
 
     r->ends_idle = is_idle(r);
-    worker_do(r->worker, transact, on_ended, r);
+    transact(r);
 }
 
 /* --- the host: its proxy, and the address that answers ping --- */
@@ -483,55 +462,37 @@ void address_rules_set_host(struct address_rules *r, const struct interfaces *in
         entry_add(r, r->host, &d);
     }
     entry_release(r, before);
-    if (before != NULL) /* else privileges are yet to be dropped, and a flush follows */
+    if (before != NULL) /* else a flush follows */
         send_next(r);
 }
 
 /* --- start and end --- */
 
-int address_rules_new(struct address_rules **ret, const struct address_rules_options *options,
-                      struct err *err)
+struct address_rules *address_rules_new(const struct address_rules_options *options)
 {
     struct address_rules *r = xcalloc(1, sizeof(*r));
-    int result;
 
-    (void)snprintf(r->table, sizeof(r->table), "steellb_addresses_%08x",
-                   (uint32_t)hash_text(HASH_START, options->owner));
     r->features = options->features;
-    r->changed = options->changed;
-    r->arg = options->arg;
     r->queue_end = &r->queue;
     r->retry_ns = RETRY_FIRST_NS;
-    result = worker_new(&r->worker, options->base, err);
-    if (result >= 0)
-        result = stale_flows_new(&r->stale, options->base, err);
-    if (result < 0) {
-        address_rules_free(r);
-        return result;
-    }
+    r->channel = rules_process_channel(RULES_ADDRESSES);
+    r->stale = (r->features & ADDRESS_DIVERT) != 0 ? stale_flows_new(options->base) : NULL;
     timer_init(&r->retry, options->base, LOOP_PRIORITY_USUAL, create_table, r);
-    /* Not in the thread, which would keep the privileges that the process is about to drop. */
-    r->ends_idle = is_idle(r);
-    transact(r);
-    if (r->result < 0)
-        on_failure(r, r->result);
-    else
-        keep_features(r, (unsigned)r->result);
-    *ret = r;
-    return 0;
+    create_table(r);
+    (void)rules_channel_wait(r->channel, mono_add(mono_now(), START_WAIT_NS));
+    r->changed = options->changed;
+    r->arg = options->arg;
+    return r;
 }
 
 struct address_rules *address_rules_free(struct address_rules *r)
 {
     if (r == NULL)
         return NULL;
-    worker_free(TAKE(r->worker));
+    rules_channel_end(r->channel);
     stale_flows_free(r->stale);
     timer_stop(&r->retry);
-    if (r->nl != NULL) {
-        address_table_delete(r->nl, r->table); /* before Linux 5.12 it outlives the socket */
-        mnl_socket_close(r->nl);
-    }
+    free(r->changes);
     MAP_EACH (&r->elements, e)
         free(e->value);
     map_done(&r->elements);
@@ -546,8 +507,8 @@ const char *address_rules_obstacle(const struct address_rules *r)
     case 0:
         return NULL;
     case EPERM:
-        return caps_has(CAP_NET_ADMIN) ? "another process owns the table of nftables"
-                                       : "the capability NET_ADMIN is missing";
+        return rules_process_has_net_admin() ? "another process owns the table of nftables"
+                                             : "the capability NET_ADMIN is missing";
     case EPROTONOSUPPORT:
         return "the kernel has no nftables";
     case ENOENT:

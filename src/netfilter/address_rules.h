@@ -2,16 +2,15 @@
 /*
  * Keeps the table of address_table.h in step with what this node announces: ping, refusal of other
  * ports, and diversion of new connections from endpoints on dead nodes. The table ends with the
- * process. It needs the capability NET_ADMIN.
+ * process.
  *
- * A transaction waits for those of other programs, which can take seconds with kube-proxy, so a
- * thread sends it. After a failure, which is logged, the table is made anew.
+ * A transaction waits for those of other programs, which can take seconds with kube-proxy, so the
+ * rules process sends it. After a failure, which is logged, the table is made anew.
  */
 #pragma once
 
 #include <event2/event.h>
 
-#include "base/err.h"
 #include "net/interfaces.h"
 #include "netfilter/address_table.h"
 
@@ -19,14 +18,13 @@ struct address_rules;
 
 struct address_rules_options {
     struct event_base *base;
-    const char *owner; /* names the table: stable across restarts, and unique on this host */
-    unsigned features; /* enum address_feature */
+    unsigned features;          /* the address_features of the rules process */
     void (*changed)(void *arg); /* address_rules_obstacle; not called from address_rules_new */
     void *arg;
 };
 
-NODISCARD int address_rules_new(struct address_rules **ret,
-                                const struct address_rules_options *options, struct err *err);
+/* Waits for the table, for up to two seconds. */
+struct address_rules *address_rules_new(const struct address_rules_options *options);
 /* Connections that exist go on. Accepts and returns NULL. */
 struct address_rules *address_rules_free(struct address_rules *r);
 

@@ -119,6 +119,14 @@ bool address_table_has_set(unsigned features, enum address_set set)
     return (features & sets[set].users) != 0;
 }
 
+void address_change_set_lengths(struct address_change *c)
+{
+    const char *value = sets[c->set].value;
+
+    c->key_len = (uint8_t)nft_fields_len(sets[c->set].key, c->family);
+    c->value_len = value != NULL ? (uint8_t)nft_fields_len(value, c->family) : 0;
+}
+
 static struct name set_name(enum address_set set, enum ip_family family, uint8_t slot)
 {
     struct name n = name_of(sets[set].name, family);

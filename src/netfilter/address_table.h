@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The table of nftables behind address_rules.h. Its rules never change; all that depends on
- * Services is in sets. These functions wait for the kernel, and may be called in a thread.
+ * Services is in sets. The functions that take a socket wait for the kernel, and run in the rules
+ * process.
  */
 #pragma once
 
-#include <libmnl/libmnl.h>
-
 #include "base/ip.h"
+
+struct mnl_socket;
 
 enum address_feature {
     ADDRESS_PING = 1 << 0,   /* announced addresses answer echo requests */
@@ -33,7 +34,8 @@ enum { ADDRESS_SLOTS_MAX = 32 }; /* endpoints of a port in SET_LIVE */
 
 bool address_table_has_set(unsigned features, enum address_set set);
 
-enum { ADDRESS_ELEMENT_MAX = 48 }; /* bytes of key and value */
+enum { ADDRESS_ELEMENT_MAX = 48 };   /* bytes of key and value */
+enum { ADDRESS_CHANGES_MAX = 1000 }; /* of a transaction; they fit into a default socket buffer */
 
 struct address_change {
     enum address_set set;
@@ -43,6 +45,8 @@ struct address_change {
     uint8_t key_len, value_len;
     uint8_t bytes[ADDRESS_ELEMENT_MAX]; /* key, then value; each field padded to 4 bytes */
 };
+
+void address_change_set_lengths(struct address_change *c); /* from its set and family */
 
 /* Replaces the table with one whose sets are empty. `features`: enum address_feature. Those that
  * the kernel does not support are left out. Returns the others, or -errno. */

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "netfilter/conntrack.h"
 
+#include "net/netlink_socket.h"
 #include "net/sysctl.h"
 
 #include <errno.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
 
-int conntrack_list(netlink_fn fn, void *arg)
+static int list_entries(netlink_fn fn, void *arg)
 {
     CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
     CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
@@ -17,6 +21,83 @@ int conntrack_list(netlink_fn fn, void *arg)
     netlink_begin(&w, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET, NLM_F_DUMP, &both_families,
                   sizeof(both_families));
     return netlink_exchange(nl, &w, fn, arg);
+}
+
+/* --- deleting --- */
+
+struct sweep {
+    const struct flow_key *paths;
+    size_t count;
+    struct mnl_socket *deleter;
+};
+
+static int compare_keys(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct flow_key));
+}
+
+/* The entry itself is the request: it has the tuple, the zone, and an ID that protects a successor.
+ */
+static void delete_entry(struct mnl_socket *nl, const struct nlmsghdr *entry)
+{
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+    const struct rd payload = netlink_payload(entry, 0);
+
+    netlink_begin(&w, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE, 0, payload.pos,
+                  payload.left);
+    (void)netlink_exchange(nl, &w, NULL, NULL); /* it may have expired */
+}
+
+static void delete_if_stale(void *arg, const struct nlmsghdr *entry)
+{
+    const struct sweep *s = arg;
+    struct flow_key k;
+    struct flow f;
+
+    if (!flow_decode(&f, netlink_payload(entry, 0)) ||
+        (f.is_answered && f.path.protocol != IPPROTO_UDP))
+        return;
+    k = flow_key_of(&f.path);
+    if (bsearch(&k, s->paths, s->count, sizeof(k), compare_keys) != NULL)
+        delete_entry(s->deleter, entry);
+}
+
+int conntrack_delete_stale(struct flow_key *paths, size_t count)
+{
+    CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
+
+    if (nl == NULL)
+        return -errno;
+    qsort(paths, count, sizeof(*paths), compare_keys);
+    return list_entries(delete_if_stale, &(struct sweep){paths, count, nl});
+}
+
+/* --- counting --- */
+
+struct tally {
+    const struct ip *ips;
+    size_t ip_count;
+    int connections;
+};
+
+static void count_entry(void *arg, const struct nlmsghdr *entry)
+{
+    struct tally *t = arg;
+    struct flow f;
+
+    if (flow_decode(&f, netlink_payload(entry, 0)) && f.is_established &&
+        bsearch(&f.path.ip, t->ips, t->ip_count, sizeof(*t->ips), ip_cmp_ptr) != NULL)
+        t->connections++;
+}
+
+int conntrack_count(struct ip *ips, size_t count)
+{
+    struct tally t = {.ips = ips, .ip_count = count};
+    int r;
+
+    qsort(ips, count, sizeof(*ips), ip_cmp_ptr);
+    r = list_entries(count_entry, &t);
+    return r < 0 ? r : t.connections;
 }
 
 bool conntrack_adopts_connections(void)

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists the conntrack table. That can take seconds, so the event loop must not call it. */
+/* The conntrack table. Listing it needs NET_ADMIN, and can take seconds. */
 #pragma once
 
-#include "net/netlink_socket.h"
+#include "netfilter/conntrack_wire.h"
 
-/* Calls `fn` with each entry, for flow_decode. Needs NET_ADMIN. Returns 0 or -errno. */
-int conntrack_list(netlink_fn fn, void *arg);
+/* Deletes the UDP flows and the unanswered connection attempts on these paths. Sorts the array.
+ * Returns 0 or -errno. */
+int conntrack_delete_stale(struct flow_key *paths, size_t count);
+/* Returns the number of established TCP connections to these IPs, or -errno. Sorts the array. */
+int conntrack_count(struct ip *ips, size_t count);
 
 /* Whether conntrack treats an ACK of an unknown TCP connection as new, rather than as invalid. */
 bool conntrack_adopts_connections(void);

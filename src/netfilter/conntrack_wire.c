@@ -8,6 +8,18 @@
 #include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
+struct flow_key flow_key_of(const struct flow_path *path)
+{
+    struct flow_key k = {0};
+    struct wr w = wr_to(k.bytes, sizeof(k.bytes));
+
+    wr_u8(&w, path->protocol);
+    wr_u16(&w, path->port);
+    wr_tagged_ip(&w, path->ip);
+    wr_ip(&w, path->endpoint);
+    return k;
+}
+
 static bool read_address(struct ip *ret, struct rd tuple, uint16_t type_v4, uint16_t type_v6)
 {
     const struct rd addresses = attribute_find(tuple, CTA_TUPLE_IP);

@@ -13,6 +13,13 @@ struct flow_path {
     struct ip endpoint; /* the same as `ip` without destination NAT */
 };
 
+/* A path without padding, for maps and memcmp. */
+struct flow_key {
+    uint8_t bytes[4 + 2 * 16];
+};
+
+struct flow_key flow_key_of(const struct flow_path *path);
+
 struct flow {
     struct flow_path path;
     bool is_answered;

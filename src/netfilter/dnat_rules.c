@@ -1,325 +1,176 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * The table, for an address with an endpoint on this node and one on another:
- *
- *     table inet steellb_forward_HASH {
- *         chain arriving {
- *             type nat hook prerouting priority dstnat - 10;
- *             ip daddr 192.0.2.10 tcp dport 6443 jhash ip saddr mod 2 == 0 dnat to 192.0.2.1:6443
- *             ip daddr 192.0.2.10 tcp dport 6443 dnat to 192.0.2.2:6443
- *         }
- *         chain local {
- *             type nat hook output priority dstnat - 10;
- *             (the same rules)
- *         }
- *         chain leaving {
- *             type nat hook postrouting priority srcnat - 10;
- *             ct original ip daddr 192.0.2.10 ip daddr 192.0.2.2 masquerade
- *         }
- *     }
- *
- * The hash is that of the owner. Its chains come before those of kube-proxy, which does not know
- * these addresses.
- */
 #include "netfilter/dnat_rules.h"
 
-#include "base/hash.h"
-#include "base/mem.h"
-#include "net/privileges.h"
-#include "netfilter/handover_table.h"
-#include "netfilter/nft_rule.h"
+#include "base/log.h"
+#include "netfilter/rules_process.h"
 #include "netfilter/stale_flows.h"
 
-#include <netinet/in.h> /* before the kernel's headers */
-
-#include <errno.h>
-#include <linux/capability.h>
-#include <linux/netfilter.h>
-#include <linux/netfilter_ipv4.h>
-#include <stdio.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum {
-    BEFORE_PROXY = -10, /* added to the usual priority */
-    NAME_ROOM = 32,
+/* The previous owner exits sooner than this: see let_connections_end in run_connections.c. */
+#define HANDOVER_NS (5 * NS_PER_SEC)
+
+/* The paths that one version of the rules uses. */
+struct path_list {
+    struct path_list *next; /* the version that was requested after it */
+    size_t count;
+    struct flow_path items[];
 };
 
 struct dnat_rules {
-    struct mnl_socket *nl;
-    char table[NAME_ROOM], stray[NAME_ROOM]; /* names of tables */
+    struct rules_channel *channel;
     struct stale_flows *stale;
-    struct flow_path *paths; /* of the rules in the kernel; owned */
-    size_t path_count;
+    struct path_list *paths; /* of the rules in the kernel; the others await their replies */
+    struct timer handover_ends;
+    void (*settled)(void *arg);
+    void *arg;
 };
 
-/* Consecutive ports share their rules if the same endpoints serve them under the same numbers.
- * Rules for each of thousands of ports would stall the process for seconds. */
-struct port_range {
-    const struct dnat_rule *first;
-    uint16_t last;
-};
-
-struct content {
-    const struct port_range *all;
-    size_t count;
-};
-
-/* --- one rule --- */
-
-static bool fits(const struct dnat_rule *f, size_t i)
+static void ask(struct dnat_rules *d, const struct dnat_request *q, rules_reply_fn fn)
 {
-    return f->endpoints[i].ip.family == f->ip.family;
+    CLEANUP(wr_done) struct wr w = wr_growing();
+
+    dnat_request_write(&w, q);
+    rules_channel_ask(d->channel, &w, fn, d);
 }
 
-/*
- * Matches one in `left` clients, by a hash of the source address. Each rule needs its own seed: the
- * kernel scales the hash to the modulus, so with one seed a rule would mostly select clients that
- * the previous rule has taken. All nodes use the same seeds, so that a client keeps its endpoint.
- */
-static void if_share(struct nft_batch *b, enum ip_family family, uint32_t left)
+bool dnat_rules_is_settled(const struct dnat_rules *d)
 {
-    const uint32_t first = 0;
-
-    nft_hash_source(b, family, left,
-                    left - 2); /* the seed is 0 for two endpoints, in all releases */
-    nft_if_equal(b, &first, sizeof(first));
+    return !rules_channel_is_busy(d->channel);
 }
 
-static void if_to_range(struct nft_batch *b, const struct port_range *range)
+static void on_reply(void *arg, int result, struct rd rest)
 {
-    const struct dnat_rule *f = range->first;
+    const struct dnat_rules *d = arg;
 
-    if (range->last == f->port) {
-        nft_if_to_port(b, f->protocol, f->port);
-        return;
-    }
-    nft_if_protocol(b, f->protocol);
-    nft_load_destination_port(b, NFT_KEY);
-    nft_if_port(b, NFT_CMP_GTE, f->port);
-    nft_if_port(b, NFT_CMP_LTE, range->last);
+    (void)result;
+    (void)rest;
+    if (dnat_rules_is_settled(d))
+        d->settled(d->arg);
 }
 
-static void put_dnat(struct nft_batch *b, const struct dnat_endpoint *to, bool sets_port)
+/* --- destination NAT --- */
+
+static struct path_list *paths_of(const struct dnat_rule *all, size_t count)
 {
-    const uint16_t port = htons(to->port);
-
-    nft_load_ip(b, NFT_KEY, to->ip);
-    if (sets_port)
-        nft_load(b, NFT_RESULT, &port, sizeof(port));
-    nft_dnat(b, to->ip.family, NFT_KEY, sets_port ? NFT_RESULT : 0);
-}
-
-/* --- chains --- */
-
-static void put_destinations(struct nft_batch *b, const struct port_range *range)
-{
-    const struct dnat_rule *f = range->first;
-    uint32_t left = 0;
-
-    for (size_t i = 0; i < f->count; i++)
-        left += fits(f, i) ? 1 : 0;
-    for (size_t i = 0; i < f->count; i++) {
-        if (!fits(f, i))
-            continue;
-        nft_if_family(b, f->ip.family);
-        nft_if_to(b, f->ip);
-        if_to_range(b, range);
-        if (left > 1)
-            if_share(b, f->ip.family, left);
-        put_dnat(b, &f->endpoints[i], range->last == f->port);
-        nft_end(b);
-        left--;
-    }
-}
-
-static void put_sources(struct nft_batch *b, const struct dnat_rule *f)
-{
-    for (size_t i = 0; i < f->count; i++) {
-        if (!f->endpoints[i].is_remote || !fits(f, i))
-            continue;
-        nft_if_family(b, f->ip.family);
-        nft_load_original_destination(b, NFT_KEY, f->ip.family);
-        nft_if_ip(b, f->ip);
-        nft_if_to(b, f->endpoints[i].ip);
-        nft_open(b, "masq");
-        nft_close(b);
-        nft_end(b);
-    }
-}
-
-static void fill(struct nft_batch *b, const void *arg)
-{
-    const struct content *c = arg;
-
-    nft_add_base_chain(b, "arriving", "nat", NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST + BEFORE_PROXY);
-    for (size_t i = 0; i < c->count; i++)
-        put_destinations(b, &c->all[i]);
-    nft_add_base_chain(b, "local", "nat", NF_INET_LOCAL_OUT, NF_IP_PRI_NAT_DST + BEFORE_PROXY);
-    for (size_t i = 0; i < c->count; i++)
-        put_destinations(b, &c->all[i]);
-    nft_add_base_chain(b, "leaving", "nat", NF_INET_POST_ROUTING, NF_IP_PRI_NAT_SRC + BEFORE_PROXY);
-    for (size_t i = 0; i < c->count; i++)
-        put_sources(b, c->all[i].first);
-}
-
-/* --- port ranges --- */
-
-static int compare_ranges(const void *a, const void *b)
-{
-    const struct dnat_rule *x = ((const struct port_range *)a)->first;
-    const struct dnat_rule *y = ((const struct port_range *)b)->first;
-    const int order = ip_cmp(x->ip, y->ip);
-
-    if (order != 0)
-        return order;
-    return x->protocol != y->protocol ? x->protocol - y->protocol : x->port - y->port;
-}
-
-static bool extends(const struct port_range *range, const struct dnat_rule *next)
-{
-    const struct dnat_rule *f = range->first;
-
-    if (!ip_eq(f->ip, next->ip) || f->protocol != next->protocol || next->port != range->last + 1 ||
-        f->count != next->count)
-        return false;
-    for (size_t i = 0; i < f->count; i++) {
-        const struct dnat_endpoint *x = &f->endpoints[i], *y = &next->endpoints[i];
-
-        if (!ip_eq(x->ip, y->ip) || x->is_remote != y->is_remote || x->port != f->port ||
-            y->port != next->port)
-            return false;
-    }
-    return true;
-}
-
-/* `ret` has room for `count` ranges. Returns their number. */
-static size_t find_ranges(struct port_range *ret, const struct dnat_rule *all, size_t count)
-{
-    size_t n = 0;
+    struct path_list *l;
+    size_t total = 0;
 
     for (size_t i = 0; i < count; i++)
-        ret[i] = (struct port_range){&all[i], all[i].port};
-    qsort(ret, count, sizeof(*ret), compare_ranges);
+        total += all[i].count;
+    l = xcalloc(1, sizeof(*l) + total * sizeof(*l->items));
     for (size_t i = 0; i < count; i++) {
-        if (n > 0 && extends(&ret[n - 1], ret[i].first))
-            ret[n - 1].last++;
-        else
-            ret[n++] = ret[i];
+        for (size_t k = 0; k < all[i].count; k++)
+            l->items[l->count++] =
+                (struct flow_path){all[i].ip, all[i].protocol, all[i].port, all[i].endpoints[k].ip};
     }
-    return n;
+    return l;
 }
 
-/* --- the table --- */
-
-static int replace(const struct dnat_rules *f, const struct dnat_rule *all, size_t count)
+static void mark_stale(struct stale_flows *stale, const struct path_list *old,
+                       const struct path_list *new)
 {
-    CLEANUP(xfreep) struct port_range *ranges = xcalloc(count + 1, sizeof(*ranges));
-    const struct content c = {ranges, find_ranges(ranges, all, count)};
-
-    return nft_replace_table(f->nl, f->table, NFPROTO_INET, count > 0 ? fill : NULL, &c);
-}
-
-int dnat_rules_new(struct dnat_rules **ret, const char *owner, struct err *err)
-{
-    CLEANUP(dnat_rules_freep) struct dnat_rules *f = xcalloc(1, sizeof(*f));
-    const uint32_t hash = (uint32_t)hash_text(HASH_START, owner);
-    int r;
-
-    (void)snprintf(f->table, sizeof(f->table), "steellb_forward_%08x", hash);
-    (void)snprintf(f->stray, sizeof(f->stray), "steellb_stray_%08x", hash);
-    f->nl = netlink_socket_new(NETLINK_NETFILTER);
-    if (f->nl == NULL)
-        return err_set(err, -errno, "no socket for nftables: %s", strerror(errno));
-    if (mnl_socket_bind(f->nl, 0, MNL_SOCKET_AUTOPID) < 0)
-        return err_set(err, -errno, "no socket for nftables: %s", strerror(errno));
-    r = replace(f, NULL, 0);
-    if (r == -EPERM && caps_has(CAP_NET_ADMIN))
-        return err_set(err, -EBUSY, "another process forwards connections for %s", owner);
-    if (r == -EPERM)
-        return err_set(err, r, "forwarding needs the capability NET_ADMIN");
-    if (r < 0)
-        return err_set(err, r, "forwarding needs nftables in the kernel: %s", strerror(-r));
-    *ret = TAKE(f);
-    return 0;
-}
-
-int dnat_rules_start(struct dnat_rules *f, struct event_base *base, struct err *err)
-{
-    return stale_flows_new(&f->stale, base, err);
-}
-
-struct dnat_rules *dnat_rules_free(struct dnat_rules *f)
-{
-    if (f == NULL)
-        return NULL;
-    if (f->nl != NULL) {
-        (void)replace(f, NULL, 0); /* closing the socket also deletes the table */
-        mnl_socket_close(f->nl);
-    }
-    stale_flows_free(f->stale);
-    free(f->paths);
-    free(f);
-    return NULL;
-}
-
-static void follow_paths(struct dnat_rules *f, const struct dnat_rule *all, size_t count)
-{
-    size_t room = 1;
-
-    for (size_t i = 0; i < f->path_count; i++)
-        stale_flows_set(f->stale, &f->paths[i], true);
-    for (size_t i = 0; i < count; i++)
-        room += all[i].count;
-    f->paths = xreallocarray(f->paths, room, sizeof(*f->paths));
-    f->path_count = 0;
-    for (size_t i = 0; i < count; i++) {
-        struct flow_path path = {all[i].ip, all[i].protocol, all[i].port, all[i].ip};
+    for (size_t i = 0; i < old->count; i++)
+        stale_flows_set(stale, &old->items[i], true);
+    for (size_t i = 0; i < new->count; i++) {
+        struct flow_path untranslated = new->items[i];
 
         /* A flow that began while the port had no rule is not translated at all. */
-        if (path.protocol == IPPROTO_UDP)
-            stale_flows_set(f->stale, &path, true);
-        for (size_t k = 0; k < all[i].count; k++) {
-            path.endpoint = all[i].endpoints[k].ip;
-            stale_flows_set(f->stale, &path, false);
-            f->paths[f->path_count++] = path;
-        }
+        untranslated.endpoint = untranslated.ip;
+        if (untranslated.protocol == IPPROTO_UDP)
+            stale_flows_set(stale, &untranslated, true);
     }
+    for (size_t i = 0; i < new->count; i++)
+        stale_flows_set(stale, &new->items[i], false);
 }
 
-int dnat_rules_set(struct dnat_rules *f, const struct dnat_rule *all, size_t count, struct err *err)
+static void on_set(void *arg, int result, struct rd rest)
 {
-    int r = replace(f, all, count);
+    struct dnat_rules *d = arg;
+    struct path_list *old = d->paths, *new = old->next;
 
-    if (r >= 0)
-        follow_paths(f, all, count);
-    return r < 0 ? err_set(err, r, "nftables rejected the forwarding rules: %s", strerror(-r)) : 0;
+    if (result < 0) {
+        CLEANUP(xfreep)
+        char *why = xasprintf("nftables rejected the forwarding rules: %s", strerror(-result));
+
+        log_error("connections are not forwarded", F_S("error", why));
+        old->next = new->next;
+        free(new);
+    } else {
+        mark_stale(d->stale, old, new);
+        d->paths = new;
+        free(old);
+    }
+    on_reply(d, result, rest);
 }
 
-int dnat_rules_check(enum ip_family family, bool spreads, struct err *err)
+void dnat_rules_set(struct dnat_rules *d, const struct dnat_rule *all, size_t count)
 {
-    const struct dnat_endpoint any = {.ip = {.family = family}, .port = 1, .is_remote = spreads};
-    const struct dnat_endpoint endpoints[] = {any, any};
-    const struct dnat_rule f = {any.ip, 1, IPPROTO_TCP, endpoints, spreads ? 2 : 1};
-    struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
-    int r = nl == NULL ? -errno
-                       : nft_try_table(nl, "steellb_check", NFPROTO_INET, fill,
-                                       &(struct content){&(struct port_range){&f, f.port}, 1});
+    struct path_list *last = d->paths;
 
-    if (nl != NULL)
-        mnl_socket_close(nl);
-    if (r == -EPERM)
-        return err_set(err, r, "forwarding needs root, or the capability NET_ADMIN");
-    if (r < 0)
-        return err_set(err, r,
-                       "nftables rejects the forwarding rules (%s); the kernel needs nf_tables, "
-                       "nft_chain_nat and nft_nat%s",
-                       strerror(-r), spreads ? ", with nft_ct, nft_hash and nft_masq" : "");
-    return 0;
+    while (last->next != NULL)
+        last = last->next;
+    last->next = paths_of(all, count);
+    ask(d, &(struct dnat_request){.rules = all, .count = count}, on_set);
 }
 
-int dnat_rules_pass_on(struct dnat_rules *f, const struct dnat_rule *all, size_t count,
-                       struct handover_target to)
+/* --- connections established through the previous owner --- */
+
+/* On failure, the rules stay until the process exits. */
+static void end_handover(void *arg)
 {
-    return handover_table_write(f->nl, f->stray, all, count, to);
+    ask(arg, &(struct dnat_request){.is_handover = true}, on_reply);
+}
+
+static void on_handed_over(void *arg, int result, struct rd rest)
+{
+    struct dnat_rules *d = arg;
+
+    if (result < 0)
+        log_info("open connections to the previous owner are lost: the kernel cannot relay them");
+    else
+        timer_in(&d->handover_ends, HANDOVER_NS);
+    on_reply(d, result, rest);
+}
+
+void dnat_rules_hand_over(struct dnat_rules *d, const struct dnat_rule *all, size_t count,
+                          struct handover_target to)
+{
+    timer_in(&d->handover_ends, HANDOVER_NS); /* an earlier end would remove these rules */
+    ask(d, &(struct dnat_request){all, count, true, to}, on_handed_over);
+}
+
+/* --- start and end --- */
+
+struct dnat_rules *dnat_rules_new(struct event_base *base, void (*settled)(void *arg), void *arg)
+{
+    struct dnat_rules *d = xcalloc(1, sizeof(*d));
+
+    d->channel = rules_process_channel(RULES_DNAT);
+    d->stale = stale_flows_new(base);
+    d->paths = paths_of(NULL, 0);
+    d->settled = settled;
+    d->arg = arg;
+    timer_init(&d->handover_ends, base, LOOP_PRIORITY_USUAL, end_handover, d);
+    end_handover(d); /* with --respawn, the previous process may have been killed during one */
+    return d;
+}
+
+struct dnat_rules *dnat_rules_free(struct dnat_rules *d)
+{
+    if (d == NULL)
+        return NULL;
+    rules_channel_end(d->channel);
+    stale_flows_free(d->stale);
+    timer_stop(&d->handover_ends);
+    while (d->paths != NULL) {
+        struct path_list *l = d->paths;
+
+        d->paths = l->next;
+        free(l);
+    }
+    free(d);
+    return NULL;
 }

@@ -6,9 +6,7 @@
  */
 #pragma once
 
-#include <libmnl/libmnl.h>
-
-#include "netfilter/dnat_rules.h"
+#include "netfilter/dnat_table.h"
 
 /*
  * Replaces a table. Packets of TCP connections to these addresses that did not

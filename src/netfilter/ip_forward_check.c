@@ -2,11 +2,11 @@
 #include "netfilter/ip_forward_check.h"
 
 #include "base/mem.h"
+#include "net/attribute_wire.h"
 #include "net/sysctl.h"
 #include "netfilter/iptables_legacy.h"
 #include "netfilter/nft.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <event2/event_struct.h>
 #include <linux/netfilter.h>
@@ -21,52 +21,30 @@ enum { READ_BATCH = 16 };
 /* --- chains of nftables --- */
 
 struct chain {
-    const char *table, *name; /* in the message */
+    struct rd table, name; /* in the message */
     uint8_t family;
-    bool is_forward, drops;
 };
 
-static bool is_number(const struct nlattr *a, uint16_t type, uint32_t value)
+static bool has_number(struct rd attributes, uint16_t type, uint32_t number)
 {
-    return mnl_attr_get_type(a) == type && mnl_attr_validate(a, MNL_TYPE_U32) == 0 &&
-           ntohl(mnl_attr_get_u32(a)) == value;
-}
+    struct rd value = attribute_find(attributes, type);
 
-static int take_hook(const struct nlattr *a, void *arg)
-{
-    struct chain *c = arg;
-
-    c->is_forward = c->is_forward || is_number(a, NFTA_HOOK_HOOKNUM, NF_INET_FORWARD);
-    return MNL_CB_OK;
-}
-
-static int take_attribute(const struct nlattr *a, void *arg)
-{
-    struct chain *c = arg;
-    uint16_t type = mnl_attr_get_type(a);
-
-    if (type == NFTA_CHAIN_TABLE && mnl_attr_validate(a, MNL_TYPE_NUL_STRING) == 0)
-        c->table = mnl_attr_get_str(a);
-    if (type == NFTA_CHAIN_NAME && mnl_attr_validate(a, MNL_TYPE_NUL_STRING) == 0)
-        c->name = mnl_attr_get_str(a);
-    c->drops = c->drops || is_number(a, NFTA_CHAIN_POLICY, NF_DROP);
-    return type == NFTA_CHAIN_HOOK ? mnl_attr_parse_nested(a, take_hook, c) : MNL_CB_OK;
+    return rd_u32(&value) == number && rd_done(&value);
 }
 
 /* Whether the message describes a chain that drops forwarded packets by default. */
 static bool read_dropping_chain(struct chain *ret, const struct nlmsghdr *nlh)
 {
-    const struct nfgenmsg *g = mnl_nlmsg_get_payload(nlh);
-    struct chain c = {0};
+    const struct rd attributes = nft_attributes(nlh);
+    struct rd head = netlink_payload(nlh, 0);
 
-    if (nlh->nlmsg_type != (NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_NEWCHAIN) ||
-        mnl_nlmsg_get_payload_len(nlh) < sizeof(*g) ||
-        mnl_attr_parse(nlh, sizeof(*g), take_attribute, &c) < 0 || !c.is_forward || !c.drops ||
-        c.table == NULL || c.name == NULL)
-        return false;
-    c.family = g->nfgen_family;
-    *ret = c;
-    return true;
+    *ret = (struct chain){attribute_find(attributes, NFTA_CHAIN_TABLE),
+                          attribute_find(attributes, NFTA_CHAIN_NAME), rd_u8(&head)};
+    return nlh->nlmsg_type == (NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_NEWCHAIN) &&
+           has_number(attribute_find(attributes, NFTA_CHAIN_HOOK), NFTA_HOOK_HOOKNUM,
+                      NF_INET_FORWARD) &&
+           has_number(attributes, NFTA_CHAIN_POLICY, NF_DROP) && ret->table.left > 0 &&
+           ret->name.left > 0;
 }
 
 struct search {
@@ -84,10 +62,12 @@ static void find_dropping_chain(void *arg, const struct nlmsghdr *nlh)
     if (s->result < 0 || !read_dropping_chain(&c, nlh) ||
         (c.family != s->family && c.family != NFPROTO_INET))
         return;
-    s->result = err_set(s->err, -ENETUNREACH,
-                        "the chain %s of the table %s %s has the policy drop, as Docker and ufw "
-                        "set it; make it accept" OR_BY_RULE,
-                        c.name, c.family == NFPROTO_INET ? "inet" : family, c.table);
+    s->result = err_set(
+        s->err, -ENETUNREACH,
+        "the chain %.*s of the table %s %.*s has the policy drop, as Docker and ufw "
+        "set it; make it accept" OR_BY_RULE,
+        (int)c.name.left, (const char *)c.name.pos, c.family == NFPROTO_INET ? "inet" : family,
+        (int)c.table.left, (const char *)c.table.pos);
 }
 
 static int check_chains(enum ip_family family, struct err *err)

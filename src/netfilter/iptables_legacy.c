@@ -49,7 +49,7 @@ static struct ipt_get_entries *read_rules(enum ip_family family, struct ipt_geti
 
     if (!has_table(family))
         return NULL;
-    fd = socket(family == IP_V4 ? AF_INET : AF_INET6, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
+    fd = socket(family == IP_V4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || getsockopt(fd, level, IPT_SO_GET_INFO, info, &len) < 0 || info->size > TABLE_MAX)
         return NULL;
     len = (socklen_t)(sizeof(*rules) + info->size);

@@ -7,7 +7,7 @@
 #include "base/ip.h"
 
 /* Whether the policy of the chain FORWARD is DROP. False if that cannot be read, which needs root
- * with NET_RAW and NET_ADMIN. */
+ * with NET_ADMIN. */
 bool iptables_legacy_drops_forwarded(enum ip_family family);
 
 /* Whether that table has a user-defined chain of this name. */

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "netfilter/nft.h"
 
+#include "net/privileges.h"
+
 #include <netinet/in.h> /* before the kernel's headers */
 
 #include <assert.h>
 #include <endian.h>
 #include <errno.h>
+#include <linux/capability.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nfnetlink.h>
+#include <poll.h>
 #include <stdio.h>
 
 /* --- messages and attributes --- */
@@ -260,6 +264,18 @@ int nft_replace_table(struct mnl_socket *nl, const char *table, uint8_t family, 
         return r;
     how.flags = 0; /* before Linux 5.12 */
     return nft_change_table(nl, table, family, fill_replacement, &how);
+}
+
+int nft_take_over_table(struct mnl_socket *nl, const char *table, uint8_t family)
+{
+    enum { TRIES = 50, PAUSE_MS = 20 };
+    int r = nft_replace_table(nl, table, family, NULL, NULL);
+
+    for (int i = 0; i < TRIES && r == -EPERM && caps_has(CAP_NET_ADMIN); i++) {
+        (void)poll(NULL, 0, PAUSE_MS);
+        r = nft_replace_table(nl, table, family, NULL, NULL);
+    }
+    return r;
 }
 
 /* The kernel aborts a transaction that has no end. */

@@ -84,7 +84,11 @@ typedef void (*nft_fill_fn)(struct nft_batch *b, const void *arg);
 int nft_replace_table(struct mnl_socket *nl, const char *table, uint8_t family, nft_fill_fn fill,
                       const void *arg);
 
-/* The same, but the kernel only checks the transaction, and changes nothing. */
+/* Deletes the table. If another socket owns it, this waits up to a second: the rules process of a
+ * killed predecessor ends a moment after its parent. 0 or -errno. */
+int nft_take_over_table(struct mnl_socket *nl, const char *table, uint8_t family);
+
+/* Like nft_replace_table, but the kernel only checks the transaction, and changes nothing. */
 int nft_try_table(struct mnl_socket *nl, const char *table, uint8_t family, nft_fill_fn fill,
                   const void *arg);
 

@@ -2,14 +2,18 @@
 #include "netfilter/relay_round.h"
 
 #include "base/fd.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "netfilter/iptables_legacy.h"
+#include "netfilter/nft.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <string.h>
+
+enum { SEND_BUFFER = 16 * RELAY_PEERS_MAX * RELAY_TEST_MAX }; /* one round on 16 full links */
 
 #define IPTABLES_CHAIN "KUBE-EXTERNAL-SERVICES" /* the IPVS mode does not have it */
 
@@ -31,6 +35,42 @@ static int find_proxy(struct mnl_socket *nl, enum ip_family family)
     if (r == -ENOENT)
         r = find_chain(nl, family, "filter", IPTABLES_CHAIN);
     return r == -ENOENT && iptables_legacy_has_chain(family, IPTABLES_CHAIN) ? 0 : r;
+}
+
+static void on_rule(void *arg, const struct nlmsghdr *nlh)
+{
+    const struct rd rule = nft_attributes(nlh);
+    uint64_t *hash = arg;
+
+    *hash = hash_bytes(*hash, rule.pos, rule.left);
+}
+
+/* It changes when another program adds, replaces or deletes a rule. 0: the rules cannot be read. */
+static uint64_t hash_rules(struct mnl_socket *nl, const struct relay_table *t)
+{
+    struct nft_batch b = {.table = t->name, .family = nft_family(t->family)};
+    uint64_t hash = HASH_START;
+
+    nft_begin(&b, NFT_MSG_GETRULE, NLM_F_DUMP);
+    return nft_query(nl, &b, on_rule, &hash) < 0 || hash == HASH_START ? 0 : hash;
+}
+
+/* Rules that are up to date stay, because the kernel validates each new rule under a global lock.
+ */
+static int write_table(struct mnl_socket *nl, struct relay_round *round)
+{
+    const struct relay_table *t = &round->table;
+    struct relay_memory *m = &round->memory;
+    const uint64_t inputs = relay_table_hash(t);
+    int r;
+
+    if (m->inputs_hash == inputs && m->rules_hash != 0 && m->rules_hash == hash_rules(nl, t) &&
+        relay_table_renew(nl, t) == 0)
+        return 0;
+    r = relay_table_write(nl, t);
+    m->inputs_hash = inputs;
+    m->rules_hash = r < 0 ? 0 : hash_rules(nl, t);
+    return r;
 }
 
 static void on_echoes(void *arg, const struct nlmsghdr *nlh)
@@ -63,15 +103,15 @@ static void on_table(void *arg, const struct nlmsghdr *nlh)
     struct relay_round *round = arg;
     const uint64_t handle = relay_handle_read(nft_attributes(nlh));
 
-    round->is_replaced = !round->writes && handle != round->handle;
-    round->handle = handle;
+    round->is_replaced = !round->writes && handle != round->memory.handle;
+    round->memory.handle = handle;
 }
 
 /* A failed read counts as one lost test, and leaves the counters as they were. */
 static void read_table(struct mnl_socket *nl, struct relay_round *round)
 {
     const struct relay_table *t = &round->table;
-    const uint64_t arrivals = round->arrivals;
+    const uint64_t arrivals = round->memory.arrivals;
     struct nft_batch b = {.table = t->name, .family = nft_family(t->family)};
 
     nft_begin(&b, NFT_MSG_GETTABLE, 0);
@@ -81,10 +121,10 @@ static void read_table(struct mnl_socket *nl, struct relay_round *round)
     nft_begin(&b, NFT_MSG_GETSETELEM, NLM_F_DUMP);
     nft_put_text(&b, NFTA_SET_ELEM_LIST_SET, RELAY_ECHO_SET);
     round->has_table = nft_query(nl, &b, on_echoes, round) != -ENOENT;
-    round->read_at = mono_now();
-    read_counter(nl, &b, RELAY_ARRIVALS, &round->arrivals);
-    for (int c = 0; round->arrivals != arrivals && c < RELAY_COUNTERS; c++)
-        read_counter(nl, &b, relay_counter_name((enum relay_counter)c), &round->counters[c]);
+    round->memory.read_at = mono_now();
+    read_counter(nl, &b, RELAY_ARRIVALS, &round->memory.arrivals);
+    for (int c = 0; round->memory.arrivals != arrivals && c < RELAY_COUNTERS; c++)
+        read_counter(nl, &b, relay_counter_name((enum relay_counter)c), &round->memory.counters[c]);
 }
 
 /* A peer with a smaller MTU must fail the test, or searches with full-size packets would end there.
@@ -143,27 +183,29 @@ static void send_tests(int fd, const struct relay_round *round, int64_t since_la
     }
 }
 
-static int run(struct mnl_socket *nl, struct relay_round *round, int packet_fd)
+int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet_fd)
 {
-    const struct mono last = round->read_at;
-    int r = round->has_proxy ? 0 : find_proxy(nl, round->table.family);
+    const struct mono last = round->memory.read_at;
+    int r = round->memory.has_proxy ? 0 : find_proxy(nl, round->table.family);
 
     if (r < 0)
         return r == -ENOENT ? 0 : r;
-    round->has_proxy = true;
-    r = round->writes ? relay_table_write(nl, &round->table) : 0;
+    round->memory.has_proxy = true;
+    r = round->writes ? write_table(nl, round) : 0;
     if (r < 0)
         return r;
     read_table(nl, round);
     if (round->has_table)
-        send_tests(packet_fd, round, mono_sub(round->read_at, last));
+        send_tests(packet_fd, round, mono_sub(round->memory.read_at, last));
     return 0;
 }
 
-/* Each round has its own socket, so it never reads the leftovers of a failed transaction. */
-void relay_round_run(struct relay_round *round, int packet_fd)
+int relay_round_open_socket(void)
 {
-    CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
+    const int fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
-    round->error = nl == NULL ? -errno : run(nl, round, packet_fd);
+    /* It fails only without NET_ADMIN, and then no tests are sent. */
+    if (fd >= 0)
+        (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &(int){SEND_BUFFER}, sizeof(int));
+    return fd;
 }

@@ -1,9 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One round of work in the kernel, for one link. It can block, so it runs in a thread. */
+/* One round of work in the kernel, for one link. It can block, so the rules process runs it. */
 #pragma once
 
 #include "base/mono.h"
 #include "netfilter/relay_table.h"
+
+/* What one round leaves for the next. Start with zeros. */
+struct relay_memory {
+    bool has_proxy;       /* kube-proxy's rules were seen */
+    uint64_t handle;      /* of the table; it changes when a saved ruleset replaces the table */
+    uint64_t inputs_hash; /* relay_table_hash of the last write */
+    uint64_t rules_hash;  /* of those rules, as the kernel lists them */
+    struct mono read_at;
+    uint64_t arrivals; /* RELAY_ARRIVALS */
+    uint64_t counters[RELAY_COUNTERS];
+};
 
 struct relay_round {
     /* input */
@@ -11,19 +22,18 @@ struct relay_round {
     uint32_t ifindex;
     bool writes;
 
+    struct relay_memory memory;
+
     /* output */
-    int error;      /* 0 or -errno */
-    bool has_proxy; /* kube-proxy's rules were seen, in this round or an earlier one */
     bool has_table;
-    uint64_t handle; /* of the table; it changes when a saved ruleset replaces the table */
     bool is_replaced;
-    struct mono read_at;
     struct relay_echo echoes[4 * RELAY_PEERS_MAX]; /* also of former peers */
     size_t echo_count;
-    uint64_t arrivals; /* RELAY_ARRIVALS */
-    uint64_t counters[RELAY_COUNTERS];
 };
 
-/* Looks for kube-proxy, writes the table, reads the results of earlier tests, and sends new tests
- * through `packet_fd`, an AF_PACKET datagram socket. Without kube-proxy it changes nothing. */
-void relay_round_run(struct relay_round *round, int packet_fd);
+/* Opens the socket for the tests, which receives nothing. Needs NET_RAW. Returns -1 on failure. */
+int relay_round_open_socket(void);
+
+/* Looks for kube-proxy, writes the table, reads the results of earlier tests, and sends new tests.
+ * Without kube-proxy it changes nothing. Returns 0 or -errno. */
+int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet_fd);

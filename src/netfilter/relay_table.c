@@ -10,6 +10,7 @@
  */
 #include "netfilter/relay_table.h"
 
+#include "base/hash.h"
 #include "netfilter/nft_rule.h"
 
 #include <netinet/in.h> /* before the kernel's headers */
@@ -507,4 +508,28 @@ int relay_table_write(struct mnl_socket *nl, const struct relay_table *t)
     if (r < 0)
         (void)nft_change_table(nl, t->name, protocol, delete_table, NULL);
     return r;
+}
+
+static void fill_sets(struct nft_batch *b, const void *arg)
+{
+    put_sets(b, arg);
+}
+
+int relay_table_renew(struct mnl_socket *nl, const struct relay_table *t)
+{
+    return nft_change_table(nl, t->name, nft_family(t->family), fill_sets, t);
+}
+
+/* The name of the table already depends on the interface. */
+uint64_t relay_table_hash(const struct relay_table *t)
+{
+    const uint8_t numbers[] = {t->adopts_connections, (uint8_t)t->peers.asked};
+    uint64_t hash = hash_bytes(hash_bytes(HASH_START, numbers, sizeof(numbers)), t->mac, MAC_LEN);
+
+    for (size_t i = 0; i < t->peers.count; i++) {
+        const struct ip_key ip = ip_key(t->peers.hosts[i].ip);
+
+        hash = hash_bytes(hash_bytes(hash, ip.bytes, IP_KEY_LEN), t->peers.hosts[i].mac, MAC_LEN);
+    }
+    return hash;
 }

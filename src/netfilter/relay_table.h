@@ -4,8 +4,9 @@
 
 #include <net/if.h>
 
-#include "netfilter/nft.h"
 #include "netfilter/relay_table_wire.h"
+
+struct mnl_socket;
 
 #define RELAY_ECHO_SET "verified" /* has the elements of struct relay_echo */
 /* Counts the packets for this node that belong to no known connection, except for tests. */
@@ -21,7 +22,7 @@ enum { RELAY_COUNTERS = RELAY_DROPPED + 1 };
 const char *relay_counter_name(enum relay_counter c);
 
 struct relay_table {
-    char name[32];
+    char name[32]; /* the rules process sets it */
     enum ip_family family;
     char interface[IFNAMSIZ];
     uint8_t mac[MAC_LEN];       /* of the interface */
@@ -29,7 +30,7 @@ struct relay_table {
     size_t address_count;
     struct relay_order peers;
     uint32_t hold_ms;        /* relay_fsm_hold_ms; not 0 */
-    bool adopts_connections; /* conntrack_adopts_connections */
+    bool adopts_connections; /* conntrack_adopts_connections; also set there */
 };
 
 /*
@@ -37,3 +38,7 @@ struct relay_table {
  * test results and counters stay. Returns 0, or -errno after it has deleted the table.
  */
 int relay_table_write(struct mnl_socket *nl, const struct relay_table *t);
+/* The same for a table whose rules are up to date. It only replaces the elements of the sets. */
+int relay_table_renew(struct mnl_socket *nl, const struct relay_table *t);
+/* Changes whenever relay_table_write would write different rules. */
+uint64_t relay_table_hash(const struct relay_table *t);

@@ -1,302 +1,61 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Policy routing rules and tables; return_table.c sets the marks that select them. */
 #include "netfilter/return_path.h"
 
 #include "base/log.h"
-#include "base/mem.h"
-#include "net/netlink_socket.h"
 #include "net/sysctl.h"
-#include "netfilter/return_table.h"
+#include "netfilter/rules_process.h"
 
-#include <errno.h>
-#include <libmnl/libmnl.h>
-#include <linux/fib_rules.h>
-#include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
-enum {
-    /* After the VRF rule (1000), and before the priorities that `ip rule` assigns. */
-    MAIN_PRIORITY = 1790,
-    WAY_PRIORITY,
-    TABLE = 17900, /* of the first interface */
-    FAMILIES = 2,
-};
-
-static const enum ip_family families[FAMILIES] = {IP_V4, IP_V6};
+#define START_WAIT_NS (2 * NS_PER_SEC)
 
 struct return_path {
-    struct mnl_socket *routing, *filter;
-    uint32_t ifindexes[RETURN_INTERFACES_MAX];        /* of the marks; 0: free */
-    uint32_t marked[FAMILIES][RETURN_INTERFACES_MAX]; /* those in nftables */
-    struct return_route *routes;                      /* in force */
-    size_t route_count;
-    struct prefix *addresses;
-    size_t address_count;
-    int error; /* of the last return_path_set; logged */
-    bool is_mark_used;
+    struct rules_channel *channel;
+    struct wr next; /* the latest request, while an earlier one is under way */
+    struct return_state state;
+    void (*changed)(void *arg); /* NULL during the start */
+    void *arg;
 };
 
-/* --- messages --- */
+/* --- requests --- */
 
-static uint8_t protocol_family(enum ip_family family)
+static void on_reply(void *arg, int result, struct rd rest);
+
+static void send_next(struct return_path *p)
 {
-    return family == IP_V4 ? AF_INET : AF_INET6;
+    if (p->next.len == 0 || rules_channel_is_busy(p->channel))
+        return;
+    rules_channel_ask(p->channel, &p->next, on_reply, p);
+    wr_done(&p->next);
 }
 
-/* `priority` says which of the two rules for a mark. */
-static int change_rule(const struct return_path *p, uint16_t type, size_t i, enum ip_family family,
-                       uint32_t priority)
+static void on_reply(void *arg, int result, struct rd rest)
 {
-    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
-    const struct fib_rule_hdr rule = {.family = protocol_family(family), .action = FR_ACT_TO_TBL};
-    bool is_main = priority == MAIN_PRIORITY;
+    struct return_path *p = arg;
+    const int before = p->state.error;
 
-    netlink_begin(&w, type, type == RTM_NEWRULE ? NLM_F_CREATE | NLM_F_EXCL : 0, &rule,
-                  sizeof(rule));
-    netlink_put_u32(&w, FRA_PRIORITY, priority);
-    netlink_put_u32(&w, FRA_FWMARK, return_mark(i));
-    netlink_put_u32(&w, FRA_FWMASK, RETURN_MARKS);
-    netlink_put_u32(&w, FRA_TABLE, is_main ? RT_TABLE_MAIN : TABLE + (uint32_t)i);
-    if (is_main)
-        netlink_put_u32(&w, FRA_SUPPRESS_PREFIXLEN, 0);
-    return netlink_exchange(p->routing, &w, NULL, NULL);
+    p->state = result < 0 ? (struct return_state){.error = result} : return_reply_read(rest);
+    send_next(p);
+    if (p->changed == NULL)
+        return;
+    if (p->state.error < 0 && p->state.error != before)
+        log_warn("replies may not leave the way their requests came",
+                 F_S("error", strerror(-p->state.error)));
+    p->changed(p->arg);
 }
 
-static void begin_route(struct netlink_writer *w, uint16_t type, uint16_t flags, size_t i,
-                        enum ip_family family)
+void return_path_set(struct return_path *p, const struct return_route *routes, size_t count,
+                     const struct prefix *addresses, size_t address_count)
 {
-    struct rtmsg route = {.rtm_family = protocol_family(family)};
-
-    if (type == RTM_NEWROUTE) {
-        route.rtm_protocol = RTPROT_STATIC;
-        route.rtm_type = RTN_UNICAST;
-    } else {
-        route.rtm_scope = RT_SCOPE_NOWHERE; /* any */
-    }
-    netlink_begin(w, type, flags, &route, sizeof(route));
-    netlink_put_u32(w, RTA_TABLE, TABLE + (uint32_t)i);
-}
-
-/* An IPv4 route can have an IPv6 router, in RTA_VIA: struct rtvia, with the family in front. */
-static void put_router(struct netlink_writer *w, const struct return_route *r)
-{
-    const struct rtnexthop head = {.rtnh_ifindex = (int)r->ifindex};
-    const size_t hop = netlink_open_head(w, &head, sizeof(head));
-    struct {
-        uint16_t family;
-        uint8_t bytes[16];
-    } via = {.family = protocol_family(r->router.family)};
-    size_t len = netlink_write_ip(via.bytes, r->router);
-
-    if (r->router.family == r->family)
-        netlink_put(w, RTA_GATEWAY, via.bytes, len);
-    else
-        netlink_put(w, RTA_VIA, &via, sizeof(via.family) + len);
-    netlink_close(w, hop);
-}
-
-/* --- the route and rules of one interface and family --- */
-
-static bool is_of(const struct return_route *r, uint32_t ifindex, enum ip_family family)
-{
-    return r->ifindex == ifindex && r->family == family;
-}
-
-static bool has_way(const struct return_path *p, size_t i, enum ip_family family)
-{
-    for (size_t k = 0; k < p->route_count; k++) {
-        if (is_of(&p->routes[k], p->ifindexes[i], family))
-            return true;
-    }
-    return false;
-}
-
-/* `flags`: NLM_F_REPLACE, or NLM_F_EXCL, which keeps an existing route and causes no event. */
-static int put_route(const struct return_path *p, size_t i, enum ip_family family, uint16_t flags)
-{
-    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
-    size_t routers;
-
-    begin_route(&w, RTM_NEWROUTE, NLM_F_CREATE | flags, i, family);
-    routers = netlink_open(&w, RTA_MULTIPATH);
-    for (size_t k = 0; k < p->route_count; k++) {
-        if (is_of(&p->routes[k], p->ifindexes[i], family))
-            put_router(&w, &p->routes[k]);
-    }
-    netlink_close(&w, routers);
-    return netlink_exchange(p->routing, &w, NULL, NULL);
-}
-
-static int put_way(const struct return_path *p, size_t i, enum ip_family family, uint16_t flags)
-{
-    int r = put_route(p, i, family, flags);
-
-    if (r == 0 || r == -EEXIST)
-        r = change_rule(p, RTM_NEWRULE, i, family, MAIN_PRIORITY);
-    if (r == 0 || r == -EEXIST)
-        r = change_rule(p, RTM_NEWRULE, i, family, WAY_PRIORITY);
-    return r == -EEXIST ? 0 : r;
-}
-
-/* Returns -EPERM without permission; a missing rule or route is not an error. */
-static int remove_way(const struct return_path *p, size_t i, enum ip_family family)
-{
-    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
-
-    if (change_rule(p, RTM_DELRULE, i, family, WAY_PRIORITY) == -EPERM)
-        return -EPERM;
-    (void)change_rule(p, RTM_DELRULE, i, family, MAIN_PRIORITY);
-    begin_route(&w, RTM_DELROUTE, 0, i, family);
-    (void)netlink_exchange(p->routing, &w, NULL, NULL);
-    return 0;
-}
-
-/* --- all interfaces --- */
-
-static int remove_all(const struct return_path *p)
-{
-    static const uint32_t none[RETURN_INTERFACES_MAX];
-
-    for (size_t f = 0; f < FAMILIES; f++) {
-        /* Fails on a kernel without nftables or IPv6, which has no such table. */
-        (void)return_table_write(p->filter, families[f], none, NULL, 0);
-        for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++) {
-            int r = remove_way(p, i, families[f]);
-
-            if (r < 0)
-                return r;
-        }
-    }
-    return 0;
-}
-
-static bool is_routed(const struct return_path *p, uint32_t ifindex)
-{
-    for (size_t k = 0; k < p->route_count; k++) {
-        if (p->routes[k].ifindex == ifindex)
-            return true;
-    }
-    return false;
-}
-
-static size_t place_of(const struct return_path *p, uint32_t ifindex)
-{
-    size_t i = 0;
-
-    while (i < RETURN_INTERFACES_MAX && p->ifindexes[i] != ifindex)
-        i++;
-    return i;
-}
-
-/* An interface keeps its mark, because established connections carry it. */
-static void give_marks(struct return_path *p)
-{
-    for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++) {
-        if (!is_routed(p, p->ifindexes[i]))
-            p->ifindexes[i] = 0;
-    }
-    for (size_t k = 0; k < p->route_count; k++) {
-        size_t free_place = place_of(p, 0);
-
-        if (place_of(p, p->routes[k].ifindex) == RETURN_INTERFACES_MAX &&
-            free_place < RETURN_INTERFACES_MAX)
-            p->ifindexes[free_place] = p->routes[k].ifindex;
-    }
-}
-
-/* The parts to rewrite, because they changed or the last attempt failed. */
-struct news {
-    bool routes, addresses;
-};
-
-/* A router that is not reachable yet, as when an interface has just come up, has no session either.
- * The route is added after the next change of the interface. */
-static bool is_passing(int error)
-{
-    return error == -EHOSTUNREACH || error == -ENETUNREACH || error == -ENETDOWN;
-}
-
-/* Selects the error to keep: a permanent one takes precedence over a transient one. */
-static int worse(int a, int b)
-{
-    return a == 0 || (b < 0 && is_passing(a)) ? b : a;
-}
-
-/* Leaves nftables alone when only routers have changed: a change there waits for those of
- * kube-proxy. */
-static int put_family(struct return_path *p, size_t f, struct news news)
-{
-    uint32_t marked[RETURN_INTERFACES_MAX] = {0};
-    bool any = false;
-    int result = 0, r;
-
-    for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++) {
-        if (p->ifindexes[i] == 0 || !has_way(p, i, families[f])) {
-            if (news.routes)
-                (void)remove_way(p, i, families[f]);
-            continue;
-        }
-        any = true;
-        marked[i] = p->ifindexes[i];
-        r = put_way(p, i, families[f], news.routes ? NLM_F_REPLACE : NLM_F_EXCL);
-        result = worse(result, r);
-    }
-    if (!news.addresses && memcmp(marked, p->marked[f], sizeof(marked)) == 0)
-        return result;
-    memcpy(p->marked[f], marked, sizeof(marked));
-    r = return_table_write(p->filter, families[f], marked, p->addresses, p->address_count);
-    return any ? worse(result, r) : result; /* a kernel without IPv6 has no table to remove */
+    wr_done(&p->next);
+    return_request_write(&p->next, &(struct return_wish){routes, count, addresses, address_count});
+    send_next(p);
 }
 
 /* --- diagnostics --- */
-
-struct policy_rule {
-    uint32_t mark, mask, priority;
-};
-
-static int read_rule_attr(const struct nlattr *attr, void *arg)
-{
-    struct policy_rule *rule = arg;
-
-    if (mnl_attr_validate(attr, MNL_TYPE_U32) < 0)
-        return MNL_CB_OK;
-    if (mnl_attr_get_type(attr) == FRA_FWMARK)
-        rule->mark = mnl_attr_get_u32(attr);
-    else if (mnl_attr_get_type(attr) == FRA_FWMASK)
-        rule->mask = mnl_attr_get_u32(attr);
-    else if (mnl_attr_get_type(attr) == FRA_PRIORITY)
-        rule->priority = mnl_attr_get_u32(attr);
-    return MNL_CB_OK;
-}
-
-/* Notes whether a rule of another program selects packets by one of our marks. */
-static void read_rule(void *arg, const struct nlmsghdr *nlh)
-{
-    struct policy_rule rule = {.mask = UINT32_MAX};
-    bool *ret_used = arg;
-
-    if (mnl_nlmsg_get_payload_len(nlh) < sizeof(struct fib_rule_hdr))
-        return;
-    (void)mnl_attr_parse(nlh, sizeof(struct fib_rule_hdr), read_rule_attr, &rule);
-    if (rule.priority != MAIN_PRIORITY && rule.priority != WAY_PRIORITY &&
-        (rule.mark & rule.mask & RETURN_MARKS) != 0)
-        *ret_used = true;
-}
-
-static bool is_mark_used(const struct return_path *p)
-{
-    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
-    const struct fib_rule_hdr all_families = {0};
-    bool is_used = false;
-
-    netlink_begin(&w, RTM_GETRULE, NLM_F_DUMP, &all_families, sizeof(all_families));
-    (void)netlink_exchange(p->routing, &w, read_rule, &is_used);
-    return is_used;
-}
 
 static char rp_filter(const char *interface)
 {
@@ -317,13 +76,22 @@ static bool is_strict(uint32_t ifindex)
     return (all > own ? all : own) == '1';
 }
 
+static bool lacks_mark(const struct return_path *p, uint32_t ifindex)
+{
+    for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++) {
+        if (p->state.ifindexes[i] == ifindex || p->state.ifindexes[i] == 0)
+            return false;
+    }
+    return true;
+}
+
 const char *return_path_obstacle(const struct return_path *p, uint32_t ifindex)
 {
-    if (place_of(p, ifindex) == RETURN_INTERFACES_MAX)
+    if (lacks_mark(p, ifindex))
         return "there are peers with steellb.io/return on 3 other interfaces, which is the limit";
-    if (p->error < 0 && !is_passing(p->error))
+    if (p->state.error < 0)
         return "the kernel refuses a route, a rule or a mark, see the log";
-    if (p->is_mark_used)
+    if (p->state.is_mark_used)
         return "an ip rule of another program selects packets by the marks 0x1000 or 0x2000";
     if (is_strict(ifindex))
         return "rp_filter of the interface is 1, so the kernel drops requests from networks to "
@@ -331,85 +99,25 @@ const char *return_path_obstacle(const struct return_path *p, uint32_t ifindex)
     return NULL;
 }
 
-/* --- the object --- */
+/* --- start and end --- */
 
-static bool has_routes(const struct return_path *p, const struct return_route *routes, size_t count)
+int return_path_new(struct return_path **ret, void (*changed)(void *arg), void *arg,
+                    struct err *err)
 {
-    if (p->route_count != count)
-        return false;
-    for (size_t i = 0; i < count; i++) {
-        if (!is_of(&p->routes[i], routes[i].ifindex, routes[i].family) ||
-            !ip_eq(p->routes[i].router, routes[i].router))
-            return false;
-    }
-    return true;
-}
-
-static void take_routes(struct return_path *p, const struct return_route *routes, size_t count)
-{
-    free(p->routes);
-    p->routes = xcalloc(count + 1, sizeof(*routes));
-    for (size_t i = 0; i < count; i++)
-        p->routes[i] = routes[i];
-    p->route_count = count;
-    give_marks(p);
-    p->is_mark_used = is_mark_used(p);
-}
-
-static bool has_addresses(const struct return_path *p, const struct prefix *addresses, size_t count)
-{
-    if (p->address_count != count)
-        return false;
-    for (size_t i = 0; i < count; i++) {
-        if (!prefix_eq(p->addresses[i], addresses[i]))
-            return false;
-    }
-    return true;
-}
-
-static void take_addresses(struct return_path *p, const struct prefix *addresses, size_t count)
-{
-    free(p->addresses);
-    p->addresses = xcalloc(count + 1, sizeof(*addresses));
-    for (size_t i = 0; i < count; i++)
-        p->addresses[i] = addresses[i];
-    p->address_count = count;
-}
-
-void return_path_set(struct return_path *p, const struct return_route *routes, size_t count,
-                     const struct prefix *addresses, size_t address_count)
-{
-    struct news news = {
-        .routes = p->error < 0 || !has_routes(p, routes, count),
-        .addresses = p->error < 0 || !has_addresses(p, addresses, address_count),
-    };
-    int error = 0;
-
-    if (news.routes)
-        take_routes(p, routes, count);
-    if (news.addresses)
-        take_addresses(p, addresses, address_count);
-    for (size_t f = 0; f < FAMILIES; f++)
-        error = worse(error, put_family(p, f, news));
-    if (error < 0 && error != p->error && !is_passing(error))
-        log_warn("replies may not leave the way their requests came",
-                 F_S("error", strerror(-error)));
-    p->error = error;
-}
-
-int return_path_new(struct return_path **ret, struct err *err)
-{
-    CLEANUP(return_path_freep) struct return_path *p = xcalloc(1, sizeof(*p));
+    struct return_path *p = xcalloc(1, sizeof(*p));
     int r;
 
-    p->routing = netlink_socket_new(NETLINK_ROUTE);
-    p->filter = netlink_socket_new(NETLINK_NETFILTER);
-    if (p->routing == NULL || p->filter == NULL)
-        return err_set(err, -errno, "netlink socket: %s", strerror(errno));
-    r = remove_all(p);
-    if (r < 0)
+    p->channel = rules_process_channel(RULES_RETURN);
+    return_path_set(p, NULL, 0, NULL, 0);
+    (void)rules_channel_wait(p->channel, mono_add(mono_now(), START_WAIT_NS));
+    r = p->state.error;
+    if (r < 0) {
+        return_path_free(p);
         return err_set(err, r, "%s", strerror(-r));
-    *ret = TAKE(p);
+    }
+    p->changed = changed;
+    p->arg = arg;
+    *ret = p;
     return 0;
 }
 
@@ -417,12 +125,8 @@ struct return_path *return_path_free(struct return_path *p)
 {
     if (p == NULL)
         return NULL;
-    if (p->routing != NULL && p->filter != NULL)
-        (void)remove_all(p);
-    netlink_socket_free(p->routing);
-    netlink_socket_free(p->filter);
-    free(p->routes);
-    free(p->addresses);
+    rules_channel_end(p->channel);
+    wr_done(&p->next);
     free(p);
     return NULL;
 }

@@ -22,36 +22,22 @@
  */
 #pragma once
 
-#include <stddef.h>
-#include <stdint.h>
-
 #include "base/err.h"
-#include "base/ip.h"
-#include "base/macro.h"
+#include "netfilter/return_routes.h"
 
 struct return_path;
 
-enum { RETURN_INTERFACES_MAX = 3 };
-
-/*
- * Replies to requests that arrive on the interface go through this router. If there are several,
- * the kernel distributes the connections.
- */
-struct return_route {
-    uint32_t ifindex;
-    enum ip_family family; /* of the replies */
-    struct ip router;      /* IPv4 replies may have an IPv6 router */
-};
-
-/* Removes the state left by a killed process. -EPERM without the capability NET_ADMIN. */
-NODISCARD int return_path_new(struct return_path **ret, struct err *err);
+/* Removes the state left by a killed process. -EPERM without the capability NET_ADMIN. `changed`
+ * is called from the loop when the rules process has applied a change. */
+NODISCARD int return_path_new(struct return_path **ret, void (*changed)(void *arg), void *arg,
+                              struct err *err);
 /* Removes all routes, rules and marks. Accepts and returns NULL. */
 struct return_path *return_path_free(struct return_path *p);
-DEFINE_CLEANUP(struct return_path, return_path_free);
 
 /*
  * Replaces all routes, and the addresses whose replies take them; copies both. Restores entries
- * that other programs have removed, so call it after changes of routes and rules. Logs errors.
+ * that other programs have removed, so call it after changes of routes and rules. Returns at once,
+ * and logs errors later.
  */
 void return_path_set(struct return_path *p, const struct return_route *routes, size_t count,
                      const struct prefix *addresses, size_t address_count);

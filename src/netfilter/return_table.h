@@ -4,7 +4,7 @@
 
 #include <libmnl/libmnl.h>
 
-#include "netfilter/return_path.h"
+#include "netfilter/return_routes.h"
 
 #define RETURN_MARKS 0x3000u /* the bits of a mark that are ours */
 

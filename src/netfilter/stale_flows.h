@@ -4,19 +4,18 @@
  * the first packet of a flow, and an entry does not expire while its client keeps sending.
  *
  * That concerns UDP flows, and connection attempts that have had no answer. An established
- * connection is left alone, because no other endpoint could continue it. It needs the capability
- * NET_ADMIN.
+ * connection is left alone, because no other endpoint could continue it. The rules process
+ * does the work.
  */
 #pragma once
 
 #include <event2/event.h>
 
-#include "base/err.h"
 #include "netfilter/conntrack_wire.h"
 
 struct stale_flows;
 
-NODISCARD int stale_flows_new(struct stale_flows **ret, struct event_base *base, struct err *err);
+struct stale_flows *stale_flows_new(struct event_base *base);
 struct stale_flows *stale_flows_free(struct stale_flows *s); /* accepts and returns NULL */
 
 /* Call it when the rules have stopped or resumed using a path. The entries of a stale path are

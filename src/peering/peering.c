@@ -87,12 +87,11 @@ static void on_routes(void *arg)
 
 /* --- creation --- */
 
-uint64_t peering_privileges(uint16_t listen_port, bool return_path)
+uint64_t peering_privileges(uint16_t listen_port)
 {
     bool listens_low = listen_port > 0 && listen_port < IPPORT_RESERVED;
 
-    return CAPS_BIT(CAP_NET_RAW) | (listens_low ? CAPS_BIT(CAP_NET_BIND_SERVICE) : 0) |
-           (return_path && caps_has(CAP_NET_ADMIN) ? CAPS_BIT(CAP_NET_ADMIN) : 0);
+    return CAPS_BIT(CAP_NET_RAW) | (listens_low ? CAPS_BIT(CAP_NET_BIND_SERVICE) : 0);
 }
 
 /*

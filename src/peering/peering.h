@@ -64,10 +64,9 @@ void peering_set_config(struct peering *peering, struct snapshot *cfg, int node,
                         struct ip node_v6);
 void peering_on_interfaces(struct peering *peering);
 
-/* The privileges to keep (net/privileges.h): raw sockets for interfaces that appear later,
- * listening on a port below 1024, and routes for replies, if this process may make them. TCP MD5
- * needs none. */
-uint64_t peering_privileges(uint16_t listen_port, bool return_path);
+/* The privileges to keep (net/privileges.h): raw sockets for interfaces that appear later, and
+ * listening on a port below 1024. TCP MD5 needs none. */
+uint64_t peering_privileges(uint16_t listen_port);
 
 /* Sets the advertisements of a holder, as decide_bgp_ads returns them; copies them. `draining`:
  * with the community GRACEFUL_SHUTDOWN (RFC 8326) and local preference 0, so that routers prefer

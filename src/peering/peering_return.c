@@ -158,6 +158,11 @@ void returns_renew(struct peering *peering)
     tell_obstacles(peering);
 }
 
+static void on_applied(void *arg)
+{
+    tell_obstacles(arg);
+}
+
 static void on_due(void *arg)
 {
     returns_renew(arg);
@@ -175,7 +180,8 @@ void returns_init(struct peering *peering)
 
     timer_init(&peering->returns.due, peering->options.base, LOOP_PRIORITY_USUAL, on_due, peering);
     peering->returns.missing = no_flag;
-    if (!peering->options.return_path || return_path_new(&peering->returns.path, &err) == 0)
+    if (!peering->options.return_path ||
+        return_path_new(&peering->returns.path, on_applied, peering, &err) == 0)
         return;
     peering->returns.missing = err.code == -EPERM ? no_capability : no_netlink;
     log_warn("--return-path has no effect", F_S("reason", peering->returns.missing),

@@ -2,44 +2,8 @@
 #include "probe/host_check.h"
 
 #include "base/text.h"
-#include "netfilter/dnat_rules.h"
-#include "netfilter/ip_forward_check.h"
 
 #include <stdlib.h>
-
-/* --- the kernel --- */
-
-static void set_limit(char **limit, int result, struct err *err)
-{
-    free(*limit);
-    *limit = result < 0 ? xstrdup(err_text(err)) : NULL;
-    err_done(err);
-}
-
-void host_kernel_try_rules(struct host_kernel *k, bool spreads)
-{
-    struct err err = {0};
-
-    set_limit(&k->v4.rules, dnat_rules_check(IP_V4, spreads, &err), &err);
-    set_limit(&k->v6.rules, dnat_rules_check(IP_V6, spreads, &err), &err);
-}
-
-void host_kernel_read_forwarding(struct host_kernel *k, bool firewall_accepts)
-{
-    struct err err = {0};
-
-    set_limit(&k->v4.forwarding, ip_forward_check(IP_V4, firewall_accepts, &err), &err);
-    set_limit(&k->v6.forwarding, ip_forward_check(IP_V6, firewall_accepts, &err), &err);
-}
-
-void host_kernel_done(struct host_kernel *k)
-{
-    free(k->v4.rules);
-    free(k->v4.forwarding);
-    free(k->v6.rules);
-    free(k->v6.forwarding);
-    *k = (struct host_kernel){0};
-}
 
 /* --- interfaces and addresses --- */
 

@@ -9,22 +9,7 @@
 #include "base/mem.h"
 #include "model/object.h"
 #include "net/interfaces.h"
-
-/* What the kernel cannot do, for one address family: texts, owned, or NULL. */
-struct host_limits {
-    char *rules;      /* netfilter/dnat_rules.h */
-    char *forwarding; /* netfilter/ip_forward_check.h */
-};
-
-/* Starts zeroed. */
-struct host_kernel {
-    struct host_limits v4, v6;
-};
-
-/* Each may take long, and may be called in a thread. `spreads`: as with --forward=all. */
-void host_kernel_try_rules(struct host_kernel *k, bool spreads);
-void host_kernel_read_forwarding(struct host_kernel *k, bool firewall_accepts);
-void host_kernel_done(struct host_kernel *k);
+#include "netfilter/host_kernel.h"
 
 /* The interfaces and addresses at one moment. */
 struct host_view {

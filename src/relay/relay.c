@@ -5,15 +5,13 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "net/worker.h"
+#include "netfilter/connection_count.h"
+#include "netfilter/rules_process.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
-
-enum { SEND_BUFFER = 16 * RELAY_PEERS_MAX * RELAY_TEST_MAX }; /* one round on 16 full links */
 
 #define START_WAIT_NS (500 * NS_PER_MS) /* for each of two rounds */
 #define FAST_ROUND_NS (50 * NS_PER_MS)  /* while a peer is unverified after a change... */
@@ -31,12 +29,12 @@ struct ip_list {
 
 struct relay {
     struct relay_options options;
-    int packet_fd;
-    struct worker *worker;
+    struct rules_channel *channel;
+    struct connection_count connections;
     struct timer next_round;
     bool is_started;
 
-    /* Neither list changes while the worker is busy. */
+    /* Neither list changes during a round. */
     struct ip_list addresses; /* sorted */
     struct relay_link **links;
     size_t link_count, link_cap;
@@ -90,7 +88,7 @@ static void need_interface(const struct interface *i, void *arg)
         k++;
     r->links = array_grow(r->links, &r->link_cap, k + 1, sizeof(struct relay_link *));
     if (k == r->link_count)
-        r->links[r->link_count++] = relay_link_new(i->name, n->family, r->options.owner);
+        r->links[r->link_count++] = relay_link_new(i->name, n->family);
     r->links[k]->needed = r->surveyed;
 }
 
@@ -203,6 +201,16 @@ static void note_obstacle(struct census *c, const char *node, const char *reason
             xasprintf("IPv%d on %s: %s%s", (int)c->link->family, c->link->name, node, reason);
 }
 
+static const char *why_not_verified(const struct relay_link *l, const struct relay_peer *p)
+{
+    _Static_assert(RELAY_PEERS_MAX == 127, "the number in the message");
+    if (p != NULL)
+        return " does not return test packets; check for a switch or firewall that filters source "
+               "IPs, and for a smaller MTU";
+    return l->fsm.count == RELAY_PEERS_MAX ? " is beyond the limit of 127 peers in one subnet"
+                                           : " does not forward connections in this subnet";
+}
+
 static void check_member(const struct membership_peer *m, void *arg)
 {
     struct census *c = arg;
@@ -217,10 +225,7 @@ static void check_member(const struct membership_peer *m, void *arg)
         send_hello(c->relay, c->link, m->node, true);
         c->relay->hellos_paid = mono_add(c->relay->hellos_paid, HELLO_COST_NS);
     }
-    note_obstacle(c, m->node,
-                  p == NULL ? " does not forward connections in this subnet"
-                            : " does not return test packets; check for a switch or firewall "
-                              "that filters source IPs, and for a smaller MTU");
+    note_obstacle(c, m->node, why_not_verified(c->link, p));
 }
 
 /* Compares the members with the peers of each link. Returns the first obstacle, or NULL. */
@@ -281,33 +286,12 @@ static void hurry(struct relay *r)
     timer_in(&r->next_round, 0);
 }
 
-/* In the thread. */
-static void run_round(void *arg)
-{
-    struct relay *r = arg;
-
-    for (size_t i = 0; i < r->link_count; i++) {
-        if (r->links[i]->is_running)
-            relay_round_run(&r->links[i]->round, r->packet_fd);
-    }
-}
-
-static void end_round(void *arg)
+static void end_round(struct relay *r)
 {
     CLEANUP(xfreep) char *obstacle = NULL;
     const struct mono now = mono_now();
-    struct relay *r = arg;
     int64_t pause_ns;
 
-    if (!r->is_started)
-        return;
-    for (size_t i = 0; i < r->link_count; i++) {
-        const bool had_table = r->links[i]->has_table;
-
-        relay_link_end_round(r->links[i], now);
-        if (r->links[i]->has_table && !had_table)
-            relay_on_network(r);
-    }
     obstacle = take_census(r, now);
     pause_ns =
         obstacle != NULL && mono_before(now, r->hurry_until) ? FAST_ROUND_NS : RELAY_ROUND_NS;
@@ -319,21 +303,43 @@ static void end_round(void *arg)
     report(r, now, obstacle);
 }
 
+/* The replies come in the order of the links. */
+static void on_reply(void *arg, int result, struct rd rest)
+{
+    struct relay *r = arg;
+    struct relay_link **l = r->links;
+    bool had_table;
+
+    while (!(*l)->is_running)
+        l++;
+    had_table = (*l)->has_table;
+    relay_link_end_round(*l, mono_now(), result, rest);
+    if ((*l)->has_table && !had_table)
+        relay_on_network(r);
+    if (!rules_channel_is_busy(r->channel))
+        end_round(r);
+}
+
 static void begin_round(void *arg)
 {
     const struct mono now = mono_now();
     struct relay *r = arg;
 
-    if (worker_is_busy(r->worker))
+    if (rules_channel_is_busy(r->channel))
         return;
     if (mono_sub(now, r->surveyed) >= (r->needs_survey ? RELAY_ROUND_NS / 2 : SURVEY_NS))
         survey(r, now);
     for (size_t i = 0; i < r->link_count; i++) {
+        CLEANUP(wr_done) struct wr request = wr_growing();
+
         relay_link_refresh(r->links[i], r->options.interfaces,
                            membership_address(r->options.membership));
-        relay_link_begin_round(r->links[i], now, r->addresses.items, r->addresses.count);
+        relay_link_begin_round(r->links[i], now, r->addresses.items, r->addresses.count, &request);
+        if (r->links[i]->is_running)
+            rules_channel_ask(r->channel, &request, on_reply, r);
     }
-    worker_do(r->worker, run_round, end_round, r);
+    if (!rules_channel_is_busy(r->channel))
+        end_round(r);
 }
 
 /* --- events --- */
@@ -347,7 +353,7 @@ void relay_start(struct relay *r)
     survey(r, mono_now());
     for (int i = 0; i < 2; i++) { /* the first round reads, and the second one writes */
         begin_round(r);
-        (void)worker_finish_one(r->worker, START_WAIT_NS);
+        (void)rules_channel_wait(r->channel, mono_add(mono_now(), START_WAIT_NS));
     }
 }
 
@@ -400,44 +406,42 @@ const struct relay_link *relay_link_at(const struct relay *r, size_t i)
     return i < r->link_count ? r->links[i] : NULL;
 }
 
-bool relay_has_address(const struct relay *r, struct ip ip)
+static bool can_count(const struct relay *r)
 {
-    return r->addresses.count > 0 &&
-           bsearch(&ip, r->addresses.items, r->addresses.count, sizeof(ip), ip_cmp_ptr) != NULL;
+    return r->link_count > 0 && r->links[0]->has_proxy;
 }
 
-int relay_new(struct relay **ret, const struct relay_options *options, struct err *err)
+bool relay_count_connections(struct relay *r, void (*done)(void *arg), void *arg)
 {
-    const int fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    struct relay *r;
-    int result;
+    if (can_count(r))
+        connection_count_ask(&r->connections, r->addresses.items, r->addresses.count, done, arg);
+    return can_count(r);
+}
 
-    if (fd < 0)
-        return err_set(err, -errno, "--forward-connections needs NET_RAW: %s", strerror(errno));
-    /* It fails only without NET_ADMIN, and then no tests are sent. */
-    (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &(int){SEND_BUFFER}, sizeof(int));
-    r = xcalloc(1, sizeof(*r));
+int relay_connections(const struct relay *r)
+{
+    return can_count(r) ? r->connections.last : -1;
+}
+
+struct relay *relay_new(const struct relay_options *options)
+{
+    struct relay *r = xcalloc(1, sizeof(*r));
+
     r->options = *options;
-    r->packet_fd = fd;
+    r->channel = rules_process_channel(RULES_RELAY);
     r->obstacle = xstrdup("the speaker has no configuration yet");
+    connection_count_init(&r->connections, options->base);
     timer_init(&r->next_round, options->base, LOOP_PRIORITY_USUAL, begin_round, r);
-    result = worker_new(&r->worker, options->base, err);
-    if (result < 0) {
-        relay_free(r);
-        return result;
-    }
-    *ret = r;
-    return 0;
+    return r;
 }
 
 struct relay *relay_free(struct relay *r)
 {
     if (r == NULL)
         return NULL;
-    r->is_started = false;
-    worker_free(r->worker);
+    rules_channel_end(r->channel);
+    connection_count_done(&r->connections);
     timer_stop(&r->next_round);
-    close(r->packet_fd);
     for (size_t i = 0; i < r->link_count; i++)
         free(r->links[i]);
     free(r->links);

@@ -17,8 +17,7 @@ typedef void (*relay_ip_fn)(void *fn_arg, struct ip ip);
 /* All pointers are borrowed, and must outlive the object. */
 struct relay_options {
     struct event_base *base;
-    const char *node;  /* ours */
-    const char *owner; /* relay_link_new */
+    const char *node; /* ours */
     struct membership *membership;
     const struct interfaces *interfaces;
     struct routes *routes;
@@ -28,7 +27,7 @@ struct relay_options {
     void *arg;
 };
 
-NODISCARD int relay_new(struct relay **ret, const struct relay_options *options, struct err *err);
+struct relay *relay_new(const struct relay_options *options);
 
 /* The next five functions accept NULL. */
 
@@ -52,4 +51,8 @@ const char *relay_obstacle(const struct relay *r);
  * seconds, so that a restart does not change the timeouts and elections of the whole cluster. */
 bool relay_is_advertised(const struct relay *r);
 const struct relay_link *relay_link_at(const struct relay *r, size_t i); /* NULL after the last */
-bool relay_has_address(const struct relay *r, struct ip ip);             /* of a Service */
+
+/* Starts to count the connections that have entered through this node, and calls `done` later.
+ * Returns false instead where conntrack may not have them. */
+bool relay_count_connections(struct relay *r, void (*done)(void *arg), void *arg);
+int relay_connections(const struct relay *r); /* the latest count; negative: unknown */

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "relay/relay_link.h"
 
-#include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "netfilter/conntrack.h"
+#include "netfilter/rules_wire.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -13,7 +12,7 @@
 #define RENEW_NS (30 * NS_PER_SEC)
 #define RETRY_NS (30 * NS_PER_SEC)
 
-struct relay_link *relay_link_new(const char *name, enum ip_family family, const char *owner)
+struct relay_link *relay_link_new(const char *name, enum ip_family family)
 {
     struct relay_link *l = xcalloc(1, sizeof(*l));
     struct relay_table *t = &l->round.table;
@@ -21,8 +20,6 @@ struct relay_link *relay_link_new(const char *name, enum ip_family family, const
     l->family = t->family = family;
     (void)snprintf(l->name, sizeof(l->name), "%s", name);
     memcpy(t->interface, l->name, sizeof(t->interface));
-    (void)snprintf(t->name, sizeof(t->name), "steellb_relay_%08x",
-                   (uint32_t)hash_text(hash_text(HASH_START, owner), name));
     return l;
 }
 
@@ -130,42 +127,43 @@ bool relay_link_must_write(const struct relay_link *l, struct mono now)
 }
 
 void relay_link_begin_round(struct relay_link *l, struct mono now, const struct ip *addresses,
-                            size_t count)
+                            size_t count, struct wr *request)
 {
     struct relay_table *t = &l->round.table;
 
     l->is_running = can_run(l, now);
     l->round.ifindex = l->ifindex;
     l->round.writes = relay_link_must_write(l, now);
-    if (!l->round.writes)
-        return;
-    memcpy(t->mac, l->self.mac, MAC_LEN);
-    t->addresses = addresses;
-    t->address_count = count;
-    t->adopts_connections = conntrack_adopts_connections();
-    t->hold_ms = relay_fsm_hold_ms(&l->fsm, now);
-    relay_fsm_order(&l->fsm, &t->peers);
-    l->renew_at = mono_add(now, RENEW_NS);
+    if (l->round.writes) {
+        memcpy(t->mac, l->self.mac, MAC_LEN);
+        t->addresses = addresses;
+        t->address_count = count;
+        t->hold_ms = relay_fsm_hold_ms(&l->fsm, now);
+        relay_fsm_order(&l->fsm, &t->peers);
+        l->renew_at = mono_add(now, RENEW_NS);
+    }
+    if (l->is_running)
+        relay_request_write(request, &l->round);
 }
 
-void relay_link_end_round(struct relay_link *l, struct mono now)
+void relay_link_end_round(struct relay_link *l, struct mono now, int result, struct rd reply)
 {
     const struct relay_round *round = &l->round;
+    const struct relay_memory *m = &round->memory;
 
-    if (!l->is_running)
-        return;
     l->is_running = false;
-    if (round->error < 0 && l->error == 0)
+    relay_reply_read(&l->round, reply);
+    if (result < 0 && l->error == 0)
         log_warn("cannot write the rules for connection forwarding", F_S("op", "forwarding"),
-                 F_S("interface", l->name), F_S("error", strerror(-round->error)));
-    else if (round->error < 0) /* the first retry comes at once, and starts without a table */
+                 F_S("interface", l->name), F_S("error", strerror(-result)));
+    else if (result < 0) /* the first retry comes at once, and starts without a table */
         l->retry_at = mono_add(now, RETRY_NS);
-    l->error = round->error;
-    l->has_proxy = round->has_proxy;
-    l->has_table = round->error == 0 && round->has_table;
-    memcpy(l->counters, round->counters, sizeof(l->counters));
-    if (round->error < 0 || !round->has_proxy)
+    l->error = result;
+    l->has_proxy = m->has_proxy;
+    l->has_table = result == 0 && round->has_table;
+    memcpy(l->counters, m->counters, sizeof(l->counters));
+    if (result < 0 || !m->has_proxy)
         return;
-    relay_fsm_on_round(&l->fsm, round->read_at, round->echoes, round->echo_count);
-    relay_fsm_on_arrivals(&l->fsm, round->arrivals);
+    relay_fsm_on_round(&l->fsm, m->read_at, round->echoes, round->echo_count);
+    relay_fsm_on_arrivals(&l->fsm, m->arrivals);
 }

@@ -21,12 +21,12 @@ struct relay_link {
     bool has_proxy, has_table;
     uint64_t counters[RELAY_COUNTERS];
 
-    bool is_running; /* `round` belongs to the thread */
+    bool is_running; /* the rules process has not answered yet */
     struct relay_round round;
 };
 
-/* `owner` tells the tables of several installations apart. Release the link with free(). */
-struct relay_link *relay_link_new(const char *name, enum ip_family family, const char *owner);
+/* Release the link with free(). */
+struct relay_link *relay_link_new(const char *name, enum ip_family family);
 
 /* Reads the interface's index and addresses. Uses `preferred` if the interface has that address. */
 void relay_link_refresh(struct relay_link *l, const struct interfaces *all, struct ip preferred);
@@ -37,7 +37,7 @@ bool relay_link_reaches(const struct relay_link *l, const struct interfaces *all
 const char *relay_link_obstacle(const struct relay_link *l);
 bool relay_link_must_write(const struct relay_link *l, struct mono now);
 
-/* Prepares `round` and sets `is_running`, unless there is nothing to do. Borrows the addresses. */
+/* Writes the request for a round and sets `is_running`, unless there is nothing to do. */
 void relay_link_begin_round(struct relay_link *l, struct mono now, const struct ip *addresses,
-                            size_t count);
-void relay_link_end_round(struct relay_link *l, struct mono now);
+                            size_t count, struct wr *request);
+void relay_link_end_round(struct relay_link *l, struct mono now, int result, struct rd reply);

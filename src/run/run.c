@@ -17,6 +17,7 @@
 #include "net/loop.h"
 #include "net/privileges.h"
 #include "net/syscall_filter.h"
+#include "netfilter/rules_process.h"
 #include "run/pin.h"
 #include "run/respawn.h"
 #include "run/run_int.h"
@@ -24,7 +25,6 @@
 #include "status/announce_status.h"
 
 #include <errno.h>
-#include <linux/capability.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -267,23 +267,63 @@ static void remove_signals(struct run *run)
     }
 }
 
-static int drop_privileges(const struct run *run, struct err *err)
+/* --- privileges --- */
+
+static int find_user(struct run *run, struct err *err)
+{
+    const char *name = run->options->user;
+    const struct passwd *entry = name != NULL ? getpwnam(name) : NULL;
+
+    if (entry != NULL)
+        run->user = (struct caps_user){.uid = entry->pw_uid, .gid = entry->pw_gid};
+    else if (name != NULL)
+        return err_set(err, -ENOENT, "--user %s: there is no such user", name);
+    return 0;
+}
+
+static const struct caps_user *user_of(const struct run *run)
+{
+    return run->options->user != NULL ? &run->user : NULL;
+}
+
+/* The parent of --respawn restarts a process that a signal has killed, and keeps the DNAT rules. */
+static void on_rules_died(void *arg)
+{
+    struct run *run = arg;
+
+    if (run_is_ending(run))
+        return;
+    if (run->options->respawn)
+        (void)raise(SIGKILL);
+    announcer_leave(run->announcer);
+}
+
+static unsigned address_features(const struct run_options *o)
+{
+    return o->answers_ping ? ADDRESS_PING : 0;
+}
+
+static int start_rules_process(struct run *run, struct err *err)
 {
     const struct run_options *o = run->options;
-    const char *name = o->user;
-    uint64_t keep = announcer_privileges(run->announcer) |
-                    (o->forward != FORWARD_NO ? CAPS_BIT(CAP_NET_ADMIN) : 0);
-    const struct passwd *entry;
-    struct caps_user user;
+    const struct rules_options how = {
+        .owner = o->folder,
+        .address_features = address_features(o),
+        .return_path = o->return_path,
+        .dnat = o->forward != FORWARD_NO ? &run->dnat_socket : NULL,
+        .spreads = o->forward == FORWARD_ALL,
+        .firewall_accepts = o->firewall_accepts,
+        .user = user_of(run),
+        .seccomp = o->seccomp,
+    };
+    int r = find_user(run, err);
 
-    if (name == NULL)
-        return caps_drop(keep, NULL, err);
-    entry = getpwnam(name);
-    if (entry == NULL)
-        return err_set(err, -ENOENT, "--user %s: there is no such user", name);
-    user = (struct caps_user){.uid = entry->pw_uid, .gid = entry->pw_gid};
-    return caps_drop(keep, &user, err);
+    if (r == 0)
+        r = run_connections_keep(run, err);
+    return r < 0 ? r : rules_process_start(&how, run->base, on_rules_died, run, err);
 }
+
+/* --- start and end --- */
 
 static json_t *on_question(void *arg)
 {
@@ -352,8 +392,7 @@ static int open_announcer(struct run *run, struct err *err)
         .drain_delay_ns = o->drain_delay_ns,
         .probe_interval_ns = o->probe_interval_ns,
         .shares_path_mtu = o->shares_path_mtu,
-        .address_features = o->answers_ping ? ADDRESS_PING : 0,
-        .table_owner = o->folder,
+        .address_features = address_features(o),
         .feed = &run->feed,
     };
     int r = 0;
@@ -392,7 +431,7 @@ static int open_announcer(struct run *run, struct err *err)
     return 0;
 }
 
-static int open_endpoints(struct run *run, struct err *err)
+static void open_endpoints(struct run *run)
 {
     const struct run_endpoints_options how = {
         .base = run->base,
@@ -405,7 +444,7 @@ static int open_endpoints(struct run *run, struct err *err)
     run->endpoints = run_endpoints_new(&how);
     if (run->options->forward != FORWARD_NO)
         run->host = run_host_new(run);
-    return run_connections_open(run, err);
+    run_connections_open(run, run_apply_on_rules);
 }
 
 static int run_open(struct run *run, struct err *err)
@@ -419,6 +458,8 @@ static int run_open(struct run *run, struct err *err)
     r = manifest_watch_new(&run->watch, run->base, run->options->folder, on_folder_change, run,
                            err);
     if (r == 0)
+        r = start_rules_process(run, err);
+    if (r == 0)
         r = folder_reader_new(&run->reader, run->base, run->options->folder,
                               run->options->namespace, on_read, run, err);
     if (r == 0)
@@ -428,7 +469,7 @@ static int run_open(struct run *run, struct err *err)
     if (r == 0)
         r = open_announcer(run, err);
     if (r == 0)
-        r = open_endpoints(run, err);
+        open_endpoints(run);
     if (r == 0)
         r = open_control(run, err);
     if (r == 0)
@@ -437,15 +478,18 @@ static int run_open(struct run *run, struct err *err)
         return r;
     if (fast_detect_is_fixed(&run->options->fast) || run->options->realtime)
         realtime_begin();
-    r = drop_privileges(run, err);
+    r = caps_drop(announcer_privileges(run->announcer), user_of(run), err);
     if (r == 0 && run->options->seccomp)
         syscall_filter_install_or_warn(&(struct syscall_filter_options){
             .role = SYSCALL_ROLE_RUN, .writes_files = run->options->pin});
     return r;
 }
 
-static void run_close(struct run *run)
+/* Returns false if the rules process has died. */
+static bool run_close(struct run *run)
 {
+    bool has_rules;
+
     run->is_closing = true; /* results of running threads are dropped */
     metrics_server_free(run->metrics);
     run->control = control_close(run->control);
@@ -463,12 +507,15 @@ static void run_close(struct run *run)
     run_services_done(run);
     run_connections_close(run);
     announcer_free(run->announcer);
+    has_rules = rules_process_stop();
+    dnat_socket_close(&run->dnat_socket);
     folder_state_free(run->state);
     free(run->refused);
     free(run->peers);
     log_output_free(run->log);
     if (run->base != NULL)
         event_base_free(run->base);
+    return has_rules;
 }
 
 int run_main(int argc, char **argv)
@@ -484,7 +531,7 @@ int run_main(int argc, char **argv)
     if (options.respawn) {
         r = run_connections_keep(&run, &err);
         if (r == 0 && !respawn(&run.passed_signals, &exit_status)) {
-            run.forward = dnat_rules_free(run.forward);
+            dnat_socket_close(&run.dnat_socket);
             return exit_status;
         }
         run.started = mono_now();
@@ -492,7 +539,7 @@ int run_main(int argc, char **argv)
     if (r < 0 || run_open(&run, &err) < 0) {
         log_error("cannot start", F_S("error", err_text(&err)));
         exit_status = run.base != NULL && run.watch == NULL ? 2 : 1; /* 2: no such folder */
-        run_close(&run);
+        (void)run_close(&run);
         return exit_status;
     }
     add_signals(&run);
@@ -501,6 +548,5 @@ int run_main(int argc, char **argv)
     read_folder(&run);
     exit_status = event_base_dispatch(run.base) < 0 ? 1 : 0;
     remove_signals(&run);
-    run_close(&run);
-    return exit_status;
+    return run_close(&run) ? exit_status : 1;
 }

@@ -15,6 +15,8 @@
 #include <string.h>
 
 enum { BATCH = 8 }; /* items between clock checks */
+/* If another program keeps nftables busy for longer, announcing with the old rules is better. */
+#define RULES_WAIT_NS (2 * NS_PER_SEC)
 
 struct applying {
     struct run *run;
@@ -24,6 +26,7 @@ struct applying {
     struct announce_question question; /* about each Service */
     struct decide_world alive;         /* the same, with our node alive, for BGP */
     bool has_node;                     /* the folder has our Node */
+    bool awaits_rules;
     struct report report;
     struct timer work;
     size_t step, at;
@@ -421,6 +424,7 @@ static void on_work(void *arg)
     struct applying *a = arg;
     struct run *run = a->run;
 
+    a->awaits_rules = false;
     if (!run_is_ending(run)) { /* else the process is ending */
         if (take_turn(a)) {
             plan_turn(a);
@@ -472,7 +476,20 @@ void run_apply(struct run *run, struct folder_state *old_take)
     run->applying = a;
     run_connections_follow(run, a->report.old);
     begin_announcing(a);
-    plan_turn(a);
+    a->awaits_rules = run->forward != NULL && !dnat_rules_is_settled(run->forward);
+    timer_init(&a->work, run->base, LOOP_PRIORITY_USUAL, on_work, a);
+    if (a->awaits_rules)
+        timer_in(&a->work, RULES_WAIT_NS);
+    else
+        timer_soon(&a->work);
+}
+
+void run_apply_on_rules(void *arg)
+{
+    const struct run *run = arg;
+
+    if (run->applying != NULL && run->applying->awaits_rules)
+        timer_soon(&run->applying->work);
 }
 
 void applying_free(struct applying *a)

@@ -181,9 +181,6 @@ static void hold_addresses(const struct run *run)
 
 /* --- connections established through the previous owner --- */
 
-/* How long packets are relayed to the previous owner. It exits sooner: see let_connections_end. */
-#define PASS_ON_NS (5 * NS_PER_SEC)
-
 /* Fills the families that `to` lacks with the Service's endpoints on the node. */
 static void complete_target(struct handover_target *to, const struct decide_service *s,
                             const char *node)
@@ -227,31 +224,18 @@ static struct handover_target last_owner(const struct run *run, const struct pla
     return to;
 }
 
-static void on_passed_on(void *arg)
-{
-    const struct run *run = arg;
-
-    /* On failure, the rules stay until the process exits. */
-    (void)dnat_rules_pass_on(run->forward, NULL, 0, (struct handover_target){0});
-}
-
 static void pass_on(struct run *run, const struct plan *old, const struct dnat_rule *all,
                     size_t count)
 {
     struct handover_target to = last_owner(run, old);
 
-    if (to.v4.family == IP_NONE && to.v6.family == IP_NONE)
-        return;
-    if (dnat_rules_pass_on(run->forward, all, count, to) < 0)
-        log_info("open connections to the previous owner are lost: the kernel cannot relay them");
-    else
-        timer_in(&run->passed_on, PASS_ON_NS);
+    if (to.v4.family != IP_NONE || to.v6.family != IP_NONE)
+        dnat_rules_hand_over(run->forward, all, count, to);
 }
 
 void run_connections_follow(struct run *run, const struct plan *old)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    CLEANUP(err_done) struct err err = {0};
     const struct dnat_rule *all;
     size_t count;
 
@@ -259,8 +243,7 @@ void run_connections_follow(struct run *run, const struct plan *old)
         return;
     (void)run_host_check(run->host); /* the rules are made in any case */
     all = run_forward_of(run, a, &count);
-    if (dnat_rules_set(run->forward, all, count, &err) < 0)
-        log_error("connections are not forwarded", F_S("error", err_text(&err)));
+    dnat_rules_set(run->forward, all, count);
     hold_addresses(run);
     pass_on(run, old, all, count);
 }
@@ -275,25 +258,18 @@ int run_connections_keep(struct run *run, struct err *err)
     const struct run_options *o = run->options;
     CLEANUP(xfreep) char *folder = realpath(o->folder, NULL);
 
-    return o->forward == FORWARD_NO
+    return o->forward == FORWARD_NO || run->dnat_socket.nl != NULL
                ? 0
-               : dnat_rules_new(&run->forward, folder != NULL ? folder : o->folder, err);
+               : dnat_socket_open(&run->dnat_socket, folder != NULL ? folder : o->folder, err);
 }
 
-int run_connections_open(struct run *run, struct err *err)
+void run_connections_open(struct run *run, void (*settled)(void *run))
 {
-    int r = 0;
-
     if (run->options->forward == FORWARD_NO)
-        return 0;
+        return;
     run->held = held_addresses_new();
     run->servers = run_servers_new(run->base, on_server_changed, run);
-    timer_init(&run->passed_on, run->base, LOOP_PRIORITY_USUAL, on_passed_on, run);
-    if (run->forward == NULL)
-        r = run_connections_keep(run, err);
-    else /* The previous child process may have been killed while it was relaying packets. */
-        (void)dnat_rules_pass_on(run->forward, NULL, 0, (struct handover_target){0});
-    return r < 0 ? r : dnat_rules_start(run->forward, run->base, err);
+    run->forward = dnat_rules_new(run->base, settled, run);
 }
 
 /* Delays the exit. The next owner relays packets of connections established here; our rules
@@ -313,11 +289,8 @@ static void let_connections_end(void)
 void run_connections_close(struct run *run)
 {
     run->servers = run_servers_free(run->servers);
-    if (run->forward != NULL) {
-        timer_stop(&run->passed_on);
-        if (announcer_is_leaving(run->announcer) && !run->is_restarting)
-            let_connections_end();
-    }
+    if (run->forward != NULL && announcer_is_leaving(run->announcer) && !run->is_restarting)
+        let_connections_end();
     run->forward = dnat_rules_free(run->forward);
     run->held = held_addresses_free(run->held);
 }

@@ -11,6 +11,7 @@
 #include "base/timer.h"
 #include "model/json_text.h"
 #include "netfilter/ip_forward_check.h"
+#include "netfilter/rules_process.h"
 #include "probe/host_check.h"
 #include "run/run_int.h"
 
@@ -18,6 +19,7 @@
 
 /* For what the kernel does not report. */
 static const struct timeval poll_interval = {.tv_sec = 2};
+#define START_WAIT_NS (10 * NS_PER_SEC)
 
 struct fault_set {
     struct arena *arena; /* owned */
@@ -28,8 +30,8 @@ struct fault_set {
 struct run_host {
     struct run *run;
     struct host_kernel kernel;
-    struct host_kernel next; /* belongs to the thread while `is_reading` */
-    bool is_reading, reads_again, tries_rules;
+    struct rules_channel *channel;
+    bool reads_again;
     size_t omitted;                 /* as in struct checking, at the last check */
     struct ip_forward_watch *watch; /* NULL without --forward=all */
     struct event poll;
@@ -291,29 +293,26 @@ static bool is_same(const struct host_limits *a, const struct host_limits *b)
     return str_eq(a->rules, b->rules) && str_eq(a->forwarding, b->forwarding);
 }
 
-static void read_kernel(void *arg)
+static void on_kernel_read(void *arg, int result, struct rd rest)
 {
+    const struct host_kernel next = host_reply_read(rest);
     struct run_host *h = arg;
 
-    if (h->tries_rules)
-        host_kernel_try_rules(&h->next, spreads(h));
-    if (spreads(h))
-        host_kernel_read_forwarding(&h->next, h->run->options->firewall_accepts);
-}
-
-static void on_kernel_read(void *arg)
-{
-    struct run_host *h = arg;
-
-    if (!is_same(&h->kernel.v4, &h->next.v4) || !is_same(&h->kernel.v6, &h->next.v6))
+    (void)result; /* the faults are in the reply */
+    if (!is_same(&h->kernel.v4, &next.v4) || !is_same(&h->kernel.v6, &next.v6))
         run_host_on_interfaces(h);
     host_kernel_done(&h->kernel);
-    h->kernel = h->next;
-    h->next = (struct host_kernel){0};
-    h->is_reading = false;
+    h->kernel = next;
     if (h->reads_again)
         event_active(&h->poll, EV_TIMEOUT, 0);
-    run_go_on(h->run);
+}
+
+static void read_kernel(struct run_host *h, bool tries_rules)
+{
+    CLEANUP(wr_done) struct wr w = wr_growing();
+
+    host_request_write(&w, tries_rules);
+    rules_channel_ask(h->channel, &w, on_kernel_read, h);
 }
 
 /* Rules that the kernel has accepted once are not tried again. */
@@ -323,17 +322,13 @@ static void on_poll(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    h->reads_again = h->is_reading;
-    if (h->is_reading || run_is_ending(h->run))
+    h->reads_again = rules_channel_is_busy(h->channel);
+    if (h->reads_again || run_is_ending(h->run))
         return;
-    h->tries_rules = lacks_rules(&h->kernel);
-    if (!h->tries_rules && !spreads(h)) {
+    if (lacks_rules(&h->kernel) || spreads(h))
+        read_kernel(h, lacks_rules(&h->kernel));
+    else
         event_del(&h->poll);
-        return;
-    }
-    h->is_reading = true;
-    worker_do(h->run->chores, read_kernel, on_kernel_read, h);
-    run_go_on(h->run); /* no fork while the thread works */
 }
 
 static void on_forwarding(void *arg)
@@ -367,11 +362,11 @@ struct run_host *run_host_new(struct run *run)
     timer_init(&h->changed, run->base, LOOP_PRIORITY_USUAL, on_changed, h);
     event_assign(&h->poll, run->base, -1, EV_PERSIST, on_poll, h);
     (void)event_add(&h->poll, &poll_interval); /* fails only without memory */
-    host_kernel_try_rules(&h->kernel, spreads(h));
-    if (spreads(h)) {
+    if (spreads(h))
         h->watch = ip_forward_watch_new(run->base, on_forwarding, h);
-        host_kernel_read_forwarding(&h->kernel, run->options->firewall_accepts);
-    }
+    h->channel = rules_process_channel(RULES_HOST);
+    read_kernel(h, true);
+    (void)rules_channel_wait(h->channel, mono_add(mono_now(), START_WAIT_NS));
     return h;
 }
 
@@ -379,6 +374,7 @@ struct run_host *run_host_free(struct run_host *h)
 {
     if (h == NULL)
         return NULL;
+    rules_channel_end(h->channel);
     event_del(&h->poll);
     timer_stop(&h->changed);
     ip_forward_watch_free(h->watch);

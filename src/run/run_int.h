@@ -25,6 +25,7 @@
 #include "manifest/manifest_watch.h"
 #include "net/held_addresses.h"
 #include "net/log_output.h"
+#include "net/privileges.h"
 #include "net/worker.h"
 #include "netfilter/dnat_rules.h"
 #include "plan/holdings_wire.h"
@@ -87,8 +88,9 @@ struct run {
     struct dnat_rules *forward; /* NULL without --forward, like the next two */
     struct run_host *host;
     struct held_addresses *held; /* for the speaker of a cluster on this node */
-    struct timer passed_on;      /* stops relaying packets to the previous owner */
-    struct map services; /* by key: struct run_service, of Services that are announced here */
+    struct dnat_socket dnat_socket;
+    struct caps_user user; /* --user */
+    struct map services;   /* by key: struct run_service, of Services that are announced here */
     uint32_t round;
     struct manifest_watch *watch;
     struct folder_reader *reader;
@@ -150,6 +152,7 @@ void run_reading_done(struct run_reading *r);
 /* Applies the current state, then calls run_go_on. `old_take` is the replaced state, or NULL; its
  * store is NULL if the new state reuses it. */
 void run_apply(struct run *run, struct folder_state *old_take);
+void run_apply_on_rules(void *arg);     /* the kernel has the rules of the plan; `arg` is the run */
 void applying_free(struct applying *a); /* stops where it is; accepts NULL */
 void run_free_state(struct run *run, struct folder_state *state_take); /* in a thread */
 void run_services_done(struct run *run);
@@ -166,18 +169,19 @@ void run_each_bgp_node(const void *arg, const struct announced *s,
 
 /* --- run_connections.c --- */
 
-/* With --respawn, call it before the fork: the rules then last until the parent exits. */
+/* Opens `dnat_socket`, unless it is open. Call it before any fork: the rules then last until the
+ * first process exits. */
 NODISCARD int run_connections_keep(struct run *run, struct err *err);
-NODISCARD int run_connections_open(struct run *run, struct err *err);
-/* Updates the rules after the plan has replaced `old`, which may be NULL. Call it before
- * announcing: clients connect as soon as they know the owner. */
+void run_connections_open(struct run *run, void (*settled)(void *run)); /* dnat_rules_new */
+/* Updates the rules after the plan has replaced `old`, which may be NULL. Wait for
+ * run_apply_on_rules before announcing: clients connect as soon as they know the owner. */
 void run_connections_follow(struct run *run, const struct plan *old);
 void run_connections_close(struct run *run); /* after the addresses are handed over; may block */
 
 /* --- run_host.c --- */
 
 struct run_host *run_host_new(struct run *run);
-struct run_host *run_host_free(struct run_host *h); /* after `chores`; accepts NULL */
+struct run_host *run_host_free(struct run_host *h); /* accepts NULL */
 /* Checks the plan in force, and logs. True if the faults have changed. */
 bool run_host_check(struct run_host *h);
 void run_host_on_interfaces(struct run_host *h); /* accepts NULL */

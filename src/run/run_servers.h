@@ -8,7 +8,7 @@
 #include <event2/event.h>
 
 #include "model/object.h"
-#include "netfilter/dnat_rules.h"
+#include "netfilter/dnat_table.h"
 
 struct run_servers;
 

@@ -10,10 +10,12 @@
 #include "net/loop.h"
 #include "net/privileges.h"
 #include "net/syscall_filter.h"
+#include "netfilter/rules_process.h"
 #include "speaker/speaker_int.h"
 #include "status/announce_metrics.h"
 #include "status/announce_status.h"
 #include "status/control.h"
+#include "status/relay_status.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -65,11 +67,21 @@ static json_t *on_question(void *arg)
     return announcer_status(sp->announcer, sp->started);
 }
 
-static struct control_reply *on_request(void *arg, const char *request)
+static void on_prepared(void *arg)
 {
     const struct speaker *sp = arg;
 
-    return announcer_reply(sp->announcer, request);
+    control_hold(sp->control, false);
+}
+
+static struct control_reply *on_request(void *arg, const char *request)
+{
+    struct speaker *sp = arg;
+    struct control_reply *reply = announcer_reply(sp->announcer, request);
+
+    if (reply == NULL && relay_status_prepare(sp->announcer, on_prepared, sp))
+        control_hold(sp->control, true);
+    return reply;
 }
 
 /* The folder of the default path may not exist yet. */
@@ -159,6 +171,46 @@ static void wait_for_ports(const struct speaker *sp)
     }
 }
 
+/* --- the rules process --- */
+
+static unsigned address_features(const struct speaker_options *o)
+{
+    return (o->answers_ping ? ADDRESS_PING | ADDRESS_REFUSE : 0u) |
+           (o->avoids_dead_nodes ? ADDRESS_DIVERT : 0u);
+}
+
+static void leave(void *arg)
+{
+    struct speaker *sp = arg;
+
+    sp->is_leaving = true;
+    if (sp->announcer != NULL)
+        announcer_leave(sp->announcer);
+}
+
+/* A second call of `leave` would cut the handover short. */
+static void on_rules_died(void *arg)
+{
+    const struct speaker *sp = arg;
+
+    if (!sp->is_leaving)
+        leave(arg);
+}
+
+static int start_rules_process(struct speaker *sp, struct err *err)
+{
+    const struct speaker_options *o = sp->options;
+    const struct rules_options how = {
+        .owner = o->lb_class,
+        .address_features = address_features(o),
+        .forwards_connections = o->forwards_connections && speaker_options_has_membership(o),
+        .return_path = o->return_path,
+        .seccomp = o->seccomp,
+    };
+
+    return rules_process_start(&how, sp->base, on_rules_died, sp, err);
+}
+
 /* --- the announcing core --- */
 
 /* A secret that cannot be read is an error even when there is no membership, as in MetalLB.
@@ -210,10 +262,8 @@ static int open_announcer(struct speaker *sp, struct err *err)
         .drain_delay_ns = o->drain_delay_ns,
         .probe_interval_ns = o->probe_interval_ns,
         .shares_path_mtu = o->shares_path_mtu,
-        .address_features = (o->answers_ping ? ADDRESS_PING | ADDRESS_REFUSE : 0u) |
-                            (o->avoids_dead_nodes ? ADDRESS_DIVERT : 0u),
+        .address_features = address_features(o),
         .forwards_connections = o->forwards_connections,
-        .table_owner = o->lb_class,
         .skips_host_addresses = true,
         .proxy_wait_ns = o->proxy_wait_ns,
         .probe_memory = speaker_responses(sp),
@@ -235,8 +285,10 @@ static int open_announcer(struct speaker *sp, struct err *err)
 /* The startup steps that need no API server, in MetalLB's order of startup errors. */
 static int open_node(struct speaker *sp, struct err *err)
 {
-    int r = open_announcer(sp, err);
+    int r = start_rules_process(sp, err);
 
+    if (r == 0)
+        r = open_announcer(sp, err);
     if (r == 0)
         r = speaker_control_open(sp, err);
     if (fast_detect_is_fixed(&sp->options->fast) || sp->options->realtime)
@@ -299,13 +351,9 @@ static int open_cluster(struct speaker *sp)
 
 static void on_signal(evutil_socket_t signal_number, short what, void *arg)
 {
-    struct speaker *sp = arg;
-
     (void)what;
     log_info("starting shutdown", F_S("op", "shutdown"), F_I("signal", signal_number));
-    sp->is_leaving = true;
-    if (sp->announcer != NULL)
-        announcer_leave(sp->announcer);
+    leave(arg);
 }
 
 static void speaker_close(struct speaker *sp)
@@ -372,6 +420,8 @@ int speaker_main(int argc, char **argv)
     statuses_init(&sp);
     status = speaker_run(&sp);
     speaker_close(&sp);
+    if (!rules_process_stop())
+        status = 1;
     for (size_t i = 0; i < ARRAY_SIZE(ends); i++)
         event_del(&signals[i]);
     log_output_free(log);

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "status/relay_status.h"
 
-#include "netfilter/conntrack.h"
-#include "netfilter/conntrack_wire.h"
 #include "relay/relay.h"
 
 static const char *family_of(const struct relay_link *l)
@@ -28,41 +26,23 @@ static json_t *link_status(const struct relay_link *l)
                      "reason", relay_link_obstacle(l), "peers", peers, "packets", packets);
 }
 
-struct tally {
-    const struct relay *relay;
-    json_int_t count;
-};
-
-static void count_entry(void *arg, const struct nlmsghdr *entry)
+bool relay_status_prepare(const struct announcer *a, void (*done)(void *arg), void *arg)
 {
-    struct tally *t = arg;
-    struct flow f;
-
-    if (flow_decode(&f, netlink_payload(entry, 0)) && f.is_established &&
-        relay_has_address(t->relay, f.path.ip))
-        t->count++;
-}
-
-/* The connections that have entered through this node; NULL where conntrack may not have them. */
-static json_t *count_connections(const struct relay *r)
-{
-    struct tally t = {.relay = r};
-
-    if (r == NULL || relay_link_at(r, 0) == NULL || !relay_link_at(r, 0)->has_proxy)
-        return NULL;
-    return conntrack_list(count_entry, &t) == 0 ? json_integer(t.count) : NULL;
+    return announcer_relay(a) != NULL && announcer_is_draining(a) &&
+           relay_count_connections(announcer_relay(a), done, arg);
 }
 
 json_t *relay_status(const struct announcer *a)
 {
     const char *reason = announcer_forwarding_obstacle(a);
     const struct relay *r = announcer_relay(a);
+    const int connections = r != NULL && announcer_is_draining(a) ? relay_connections(r) : -1;
     json_t *links = json_array();
 
     for (size_t i = 0; r != NULL && relay_link_at(r, i) != NULL; i++)
         json_array_append_new(links, link_status(relay_link_at(r, i)));
     return json_pack("{s:b, s:s*, s:o, s:o*}", "active", reason == NULL, "reason", reason, "links",
-                     links, "connections", announcer_is_draining(a) ? count_connections(r) : NULL);
+                     links, "connections", connections >= 0 ? json_integer(connections) : NULL);
 }
 
 static void emit_active(struct exposition *x, unsigned which, const void *owner)

@@ -7,6 +7,8 @@
 #include "announce/announcer.h"
 #include "base/metrics.h"
 
-/* On a drained node it counts connections, which blocks: call it in the status child process. */
+/* A drained node counts its connections for the status. If this returns true, wait for the call of
+ * `done` before calling relay_status. */
+bool relay_status_prepare(const struct announcer *a, void (*done)(void *arg), void *arg);
 json_t *relay_status(const struct announcer *a);
 struct metric_group relay_metrics_group(const struct relay *r);

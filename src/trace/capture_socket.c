@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/timer.h"
 #include "net/packet.h"
+#include "netfilter/rules_process.h"
 #include "trace/capture_fsm.h"
 
 #include <linux/filter.h>
@@ -18,7 +19,6 @@ enum {
     BATCH = 128,
     LINKS_MAX = 64,
     BUDGET = 20000, /* packets at each level */
-    BUFFER_BYTES = 1 << 20,
 };
 
 #define LONGEST_NS (8 * NS_PER_SEC)
@@ -181,13 +181,11 @@ struct capture *capture_begin(struct event_base *base, struct routes *routes,
 {
     struct filter filter = filter_of(target->ip, LEVEL_CONNECTIONS);
     int fd = packet_open_all(ETH_P_ALL, &(struct sock_fprog){ARRAY_SIZE(filter.code), filter.code});
-    const int size = BUFFER_BYTES;
     struct capture *c;
 
     if (fd < 0)
         return NULL;
-    if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size)) < 0)
-        (void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
+    rules_process_enlarge_buffer(fd);
     c = xcalloc(1, sizeof(*c));
     *c = (struct capture){.fsm = capture_fsm_new(target),
                           .routes = routes,

@@ -50,6 +50,7 @@ fuzz_targets = {
   'heartbeat_question': [membership],
   'ra': [peering],
   'share': [peering],
+  'rules_request': [netfilter],
   'manifest_json': [manifest],
   'kube_reflector': [kube],
   'kube_scan': [kube, jansson],

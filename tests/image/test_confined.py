@@ -1,15 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """The roles in containers with only the documented privileges, against a real API server and network."""
 import os
+import subprocess
 
 import pytest
 
+import containers
 from containers import NOBODY
 from lab import folder, lan, netns
 from lab.cluster import NAMESPACE, ControlPlane
 from lab.objects import endpoints, l2_advertisement, node, pod, pool, service
 from lab.plane import MANAGEMENT, PLANE, Asker, build_lab
-from lab.programs import PATIENCE, folder_or_skip
+from lab.programs import PATIENCE, ROOT, folder_or_skip
 
 VIP = "198.18.0.10"
 POOL = pool("home", "198.18.0.10-198.18.0.19")
@@ -51,6 +53,27 @@ def test_run_answers(box, tmp_path):
         container.until(lambda: wire.repliers(VIP) == {netns.mac_bytes(net.mac("oak", "eth0"))}, f"{VIP} is answered")
         check_confined(container, 0, NET_RAW)
         assert container.stop() == 0, container.log()
+
+
+@pytest.mark.parametrize("release", [None, "1023b5d", "a522f3e0"])
+def test_rules_process(box, tmp_path, monkeypatch, release):
+    """A node may still have the seccomp profile of an earlier release."""
+    if release:
+        shown = subprocess.run(["git", "show", f"{release}:deploy/image/seccomp.json"], cwd=ROOT, capture_output=True, check=False)
+        if shown.returncode != 0:
+            pytest.skip(f"this clone lacks the commit {release}")
+        (tmp_path / "seccomp.json").write_bytes(shown.stdout)
+        monkeypatch.setattr(containers, "PROFILE", tmp_path / "seccomp.json")
+    with netns.Net() as net:
+        lan.build_cable(net)
+        state = folder.Folder(str(tmp_path / "etc"))
+        state.put("all.yaml", node("oak"), POOL, l2_advertisement(), folder.service("web"), endpoints("web", ["oak"]))
+        container = box.run("/steellb", "run", "-f", "/etc/steellb", "--node-name", "oak", "--forward=all", "--answer-ping",
+                            "--return-path", user=0, capabilities=["NET_RAW", "NET_ADMIN"], namespace=net._name("oak"),
+                            mounts=[("/etc/steellb", state.path), ("/run", None)])
+        container.until(lambda: "dnat ip to" in net.run("oak", "nft", "list", "ruleset", check=False), "the rules")
+        check_confined(container, 0, NET_RAW)
+        assert container.stop() == 0 and "seccomp" not in container.log(), container.log()
 
 
 # --- in a cluster ---

@@ -66,9 +66,18 @@ class Wires:
     def socket_path(self, name):
         return f"{self.net.folder}/{name}.sock"
 
+    def whole_status(self, name):
+        return ask(self.socket_path(name))
+
+    def until_members(self, name):
+        def knows_all():
+            with contextlib.suppress(OSError, ValueError):  # it is starting
+                return sum(member["alive"] for member in self.whole_status(name)["members"]) == len(self.names)
+        until(knows_all, 2 * PATIENCE, f"all members on {name}", step=0.1)
+
     def status(self, name):
         try:
-            return ask(self.socket_path(name))["connectionForwarding"]
+            return self.whole_status(name)["connectionForwarding"]
         except (OSError, ValueError):  # it is starting
             return {"active": False, "links": []}
 

@@ -68,6 +68,15 @@ def prioritize(pid):
         os.sched_setscheduler(pid, os.SCHED_RR | os.SCHED_RESET_ON_FORK, os.sched_param(1))
 
 
+def rules_process(pid):
+    """The child of a speaker or of `steellb run` that writes the kernel's rules."""
+    def find():
+        with contextlib.suppress(OSError):  # another child has just ended
+            return next((int(child) for child in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+                         if pathlib.Path(f"/proc/{child}/comm").read_text() == "steellb-rules\n"), None)
+    return until(find, PATIENCE, "the rules process")
+
+
 def only_child(pid):
     """Waits until the process has a child, which must be the only one; returns its PID."""
     def found():

@@ -11,6 +11,7 @@
 #include "net/privileges.h"
 #include "net/routes.h"
 #include "net/syscall_filter.h"
+#include "netfilter/rules_process.h"
 #include "network.h"
 
 #include <stdio.h>
@@ -284,9 +285,29 @@ void realtime_begin(void)
 {
 }
 
+int syscall_filter_install(const struct syscall_filter_options *options, struct err *err)
+{
+    (void)options;
+    (void)err;
+    return 0;
+}
+
 void syscall_filter_install_or_warn(const struct syscall_filter_options *options)
 {
     (void)options;
+}
+
+/* forwarding.c replaces the only user of the rules process. */
+__typeof__(rules_process_start) __wrap_rules_process_start;
+int __wrap_rules_process_start(const struct rules_options *options, struct event_base *base,
+                               void (*died)(void *arg), void *arg, struct err *err)
+{
+    (void)options;
+    (void)base;
+    (void)died;
+    (void)arg;
+    (void)err;
+    return 0;
 }
 
 size_t __wrap_held_addresses_list(struct ip ret[HELD_ADDRESSES_MAX]);

@@ -41,15 +41,13 @@ static void look(void *arg)
         r->options.changed(r->options.arg);
 }
 
-int relay_new(struct relay **ret, const struct relay_options *options, struct err *err)
+struct relay *relay_new(const struct relay_options *options)
 {
     struct relay *r = xcalloc(1, sizeof(*r));
 
-    (void)err;
     r->options = *options;
     timer_init(&r->look, options->base, LOOP_PRIORITY_USUAL, look, r);
-    *ret = r;
-    return 0;
+    return r;
 }
 
 struct relay *relay_free(struct relay *r)
@@ -103,9 +101,16 @@ const struct relay_link *relay_link_at(const struct relay *r, size_t i)
     return NULL;
 }
 
-bool relay_has_address(const struct relay *r, struct ip ip)
+bool relay_count_connections(struct relay *r, void (*done)(void *arg), void *arg)
 {
     (void)r;
-    (void)ip;
+    (void)done;
+    (void)arg;
     return false;
+}
+
+int relay_connections(const struct relay *r)
+{
+    (void)r;
+    return -1;
 }

@@ -2,7 +2,7 @@
 # directs these calls to its own functions.
 sim_wrapped = ['accept4', 'bind', 'clock_gettime', 'close', 'connect', 'exit', 'getrandom', 'getsockname', 'getsockopt', 'listen',
   'malloc_trim', 'recv', '__recv_chk', 'recvfrom', '__recvfrom_chk', 'sendmsg', 'sendto', 'setsockopt', 'shutdown', 'socket', 'time',
-  'held_addresses_list', 'http_port_is_taken', 'kube_config_load', 'json_deep_copy', 'json_dumps', 'json_loadb',
+  'held_addresses_list', 'http_port_is_taken', 'kube_config_load', 'rules_process_start', 'json_deep_copy', 'json_dumps', 'json_loadb',
   'value_parse_json']
 
 sim = executable('sim',

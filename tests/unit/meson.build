@@ -250,6 +250,8 @@ foreach name, deps : {
   'net/tcp': [net],
   'net/uplinks': [net],
   'netfilter/address_table': [netfilter],
+  'netfilter/rules_process': [fake_clock, netfilter],
+  'netfilter/rules_wire': [netfilter],
   'netfilter/stale_flows': [fake_clock, netfilter],
   'peering/bgp_rows': [bgp_stage, peering],
   'peering/bgp_tables': [bgp_stage, peering],

@@ -22,6 +22,13 @@ void realtime_begin(void)
 {
 }
 
+int syscall_filter_install(const struct syscall_filter_options *options, struct err *err)
+{
+    (void)options;
+    (void)err;
+    return 0;
+}
+
 void syscall_filter_install_or_warn(const struct syscall_filter_options *options)
 {
     (void)options;

@@ -70,7 +70,6 @@ static const struct call {
     unsigned allowed;
     int error; /* of a refusal */
     long number, arguments[6];
-    unsigned unchecked; /* roles */
 } calls[] = {
 #define CALL(name_, allowed_, error_, number_, ...) \
     {.name = (name_), .allowed = (allowed_), .error = (error_), .number = (number_), .arguments = {__VA_ARGS__}}
@@ -131,13 +130,13 @@ static const struct call {
     CALL("TCP", DAEMONS, EAFNOSUPPORT, SYS_socket, AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK),
     CALL("TCP by number", DAEMONS, EAFNOSUPPORT, SYS_socket, AF_INET6, SOCK_STREAM, IPPROTO_TCP),
     CALL("SCTP", NOBODY, EAFNOSUPPORT, SYS_socket, AF_INET, SOCK_STREAM, IPPROTO_SCTP),
-    CALL("raw socket", NODES | RULES, EAFNOSUPPORT, SYS_socket, AF_INET6, SOCK_RAW, IPPROTO_ICMPV6),
+    CALL("raw socket", NODES, EAFNOSUPPORT, SYS_socket, AF_INET6, SOCK_RAW, IPPROTO_ICMPV6),
     CALL("packet socket", NODES, EAFNOSUPPORT, SYS_socket, AF_PACKET, SOCK_RAW),
     CALL("AF_ALG", NOBODY, EAFNOSUPPORT, SYS_socket, AF_ALG, SOCK_SEQPACKET),
     CALL("NETLINK_ROUTE", ALL, 0, SYS_socket, AF_NETLINK, SOCK_RAW, NETLINK_ROUTE),
     CALL("NETLINK_SOCK_DIAG", NODES, EAFNOSUPPORT, SYS_socket, AF_NETLINK, SOCK_RAW, NETLINK_SOCK_DIAG),
     CALL("NETLINK_XFRM", NOBODY, EAFNOSUPPORT, SYS_socket, AF_NETLINK, SOCK_RAW, NETLINK_XFRM),
-    {"NETLINK_NETFILTER", RULES, EAFNOSUPPORT, SYS_socket, {AF_NETLINK, SOCK_RAW, NETLINK_NETFILTER}, .unchecked = NODES},
+    CALL("NETLINK_NETFILTER", RULES, EAFNOSUPPORT, SYS_socket, AF_NETLINK, SOCK_RAW, NETLINK_NETFILTER),
 
     /* Other parts of the kernel */
     CALL("load a socket filter", NODES, EPERM, SYS_bpf, BPF_PROG_LOAD),
@@ -238,7 +237,7 @@ static void each_role_has_its_calls(void **state)
     skip_without_seccomp();
     for (const struct role *role = roles; role < roles + ARRAY_SIZE(roles); role++) {
         for (const struct call *call = calls; call < calls + ARRAY_SIZE(calls); call++) {
-            if ((call->unchecked & role->bit) != 0 || is_as_listed(role, call))
+            if (is_as_listed(role, call))
                 continue;
             print_error("%s: \"%s\" must %s\n", role->name, call->name,
                         is_allowed(call, role) ? "be allowed" : "be refused with its error");

@@ -10,8 +10,11 @@
 struct fake_return_path fake_return_path;
 static struct text shown;
 
-int return_path_new(struct return_path **ret, struct err *err)
+int return_path_new(struct return_path **ret, void (*changed)(void *arg), void *arg,
+                    struct err *err)
 {
+    (void)changed;
+    (void)arg;
     if (fake_return_path.is_forbidden)
         return err_set(err, -EPERM, "not permitted");
     *ret = xcalloc(1, 1);

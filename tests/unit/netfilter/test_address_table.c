@@ -3,6 +3,7 @@
 #include "netfilter/address_table.h"
 
 #include <errno.h>
+#include <libmnl/libmnl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* When the conntrack table is swept. The worker is replaced, so nothing reaches the kernel. */
+/* When the conntrack table is swept. The rules process is replaced, so nothing reaches the kernel.
+ */
 #include "netfilter/stale_flows.h"
 
 #include "../net/fake_clock.h"
 #include "base/timer.h"
-#include "net/worker.h"
+#include "netfilter/rules_process.h"
 
 #include <netinet/in.h>
 #include <setjmp.h>
@@ -16,30 +17,29 @@
 
 static int sweeps;
 
-int worker_new(struct worker **ret, struct event_base *base, struct err *err)
+struct rules_channel *rules_process_channel(enum rules_job job)
 {
-    (void)base;
-    (void)err;
-    *ret = NULL;
-    return 0;
+    (void)job;
+    return NULL;
 }
 
-struct worker *worker_free(struct worker *w)
+void rules_channel_end(struct rules_channel *c)
 {
-    return w;
+    (void)c;
 }
 
-bool worker_is_busy(const struct worker *w)
+bool rules_channel_is_busy(const struct rules_channel *c)
 {
-    return w != NULL;
+    return c != NULL;
 }
 
-void worker_do(struct worker *w, worker_fn work, worker_fn ended, void *arg)
+void rules_channel_ask(struct rules_channel *c, const struct wr *request, rules_reply_fn fn,
+                       void *arg)
 {
-    (void)w;
-    (void)work;
+    (void)c;
+    (void)request;
     sweeps++;
-    ended(arg);
+    fn(arg, 0, rd_from(NULL, 0));
 }
 
 static int sweeps_within(struct event_base *base, int ms)
@@ -61,7 +61,7 @@ static void udp_flows_outlast_a_short_silence(void **state)
 
     (void)state;
     event_base_priority_init(base, LOOP_PRIORITIES);
-    assert_int_equal(stale_flows_new(&s, base, NULL), 0);
+    s = stale_flows_new(base);
     stale_flows_set(s, &udp, true);
     assert_int_equal(sweeps_within(base, 1900), 0);
     stale_flows_set(s, &udp, false);

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "netfilter/connection_count.h"
+
+#include "netfilter/rules_process.h"
+
+#define PATIENCE_NS (4 * NS_PER_SEC)
+
+static void end_wait(void *arg)
+{
+    struct connection_count *c = arg;
+    void (*done)(void *arg) = c->done;
+
+    timer_stop(&c->patience);
+    c->done = NULL;
+    if (done != NULL)
+        done(c->arg);
+}
+
+static void on_reply(void *arg, int result, struct rd rest)
+{
+    struct connection_count *c = arg;
+
+    (void)rest;
+    c->last = result;
+    end_wait(c);
+}
+
+void connection_count_ask(struct connection_count *c, const struct ip *ips, size_t count,
+                          void (*done)(void *arg), void *arg)
+{
+    struct rules_channel *channel = rules_process_channel(RULES_COUNT);
+    CLEANUP(wr_done) struct wr w = wr_growing();
+
+    if (c->done == NULL)
+        timer_in(&c->patience, PATIENCE_NS);
+    c->done = done;
+    c->arg = arg;
+    if (rules_channel_is_busy(channel))
+        return;
+    count_request_write(&w, ips, count);
+    rules_channel_ask(channel, &w, on_reply, c);
+}
+
+void connection_count_init(struct connection_count *c, struct event_base *base)
+{
+    *c = (struct connection_count){.last = -1};
+    timer_init(&c->patience, base, LOOP_PRIORITY_USUAL, end_wait, c);
+}
+
+void connection_count_done(struct connection_count *c)
+{
+    timer_stop(&c->patience);
+    rules_channel_end(rules_process_channel(RULES_COUNT));
+}

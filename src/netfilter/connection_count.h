@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Asks the rules process how many established TCP connections have entered through this node. */
+#pragma once
+
+#include "base/ip.h"
+#include "base/timer.h"
+
+/* It must not move after connection_count_init. */
+struct connection_count {
+    int last; /* the latest result; negative: unknown */
+    struct timer patience;
+    void (*done)(void *arg); /* NULL: nobody waits */
+    void *arg;
+};
+
+void connection_count_init(struct connection_count *c, struct event_base *base);
+void connection_count_done(struct connection_count *c);
+
+/* Counts the connections to these IPs, unless a count is under way. `done` is called from the loop
+ * when `last` has the result, or after a few seconds. It replaces an earlier function. */
+void connection_count_ask(struct connection_count *c, const struct ip *ips, size_t count,
+                          void (*done)(void *arg), void *arg);

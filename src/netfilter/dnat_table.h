@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The table that sends connections for addresses that no interface has to their endpoints, by
+ * destination NAT. Clients may be other hosts or local processes. All functions wait for the
+ * kernel.
+ */
+#pragma once
+
+#include "base/err.h"
+#include "base/ip.h"
+
+struct mnl_socket;
+
+struct dnat_endpoint {
+    struct ip ip;
+    uint16_t port;
+    bool is_remote; /* on another node: it must answer through this one, so the client's address is
+                       replaced by ours */
+};
+
+/* Endpoints of the other family than the address are ignored. */
+struct dnat_rule {
+    struct ip ip;
+    uint16_t port;
+    uint8_t protocol; /* IPPROTO_TCP or _UDP */
+    const struct dnat_endpoint *endpoints;
+    size_t count; /* several: chosen by client address; 0: as if there were no rule */
+};
+
+/* The addresses of the node to which packets are relayed. IP_NONE: none of that family. */
+struct handover_target {
+    struct ip v4, v6;
+};
+
+/*
+ * The kernel deletes the tables when the last copy of this socket is closed. It is opened before
+ * any fork, so the rules outlive the rules process, and with --respawn also its parent. Without
+ * NET_ADMIN, a process cannot send anything through its copy.
+ */
+struct dnat_socket {
+    struct mnl_socket *nl; /* NULL: not open */
+    char table[32], handover_table[32];
+};
+
+/*
+ * Removes the table left by a killed process. `owner` identifies the table: it must be stable
+ * across restarts, and unique per process on this host. -EPERM without the capability NET_ADMIN,
+ * -EBUSY when another process with this owner runs.
+ */
+NODISCARD int dnat_socket_open(struct dnat_socket *ret, const char *owner, struct err *err);
+void dnat_socket_close(struct dnat_socket *s); /* connections that exist go on */
+
+/* Replaces all rules in one step; without rules, it deletes the table. Returns 0 or -errno. */
+int dnat_table_write(const struct dnat_socket *s, const struct dnat_rule *all, size_t count);
+bool dnat_table_exists(const struct dnat_socket *s);
+
+/*
+ * Whether the kernel would accept rules for an address of that family; changes nothing. `spreads`:
+ * with several endpoints, on other nodes. 0 or -errno, with the reason.
+ */
+NODISCARD int dnat_table_check(enum ip_family family, bool spreads, struct err *err);

@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "netfilter/rules_server.h"
+
+#include "base/fd.h"
+#include "base/hash.h"
+#include "netfilter/conntrack.h"
+#include "netfilter/handover_table.h"
+#include "netfilter/nft.h"
+
+#include <errno.h>
+#include <linux/netfilter.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct rules_server {
+    const struct rules_options *options;
+    enum rules_job job;
+
+    /* It stays open, because closing it deletes its tables, and waits for all transactions. */
+    struct mnl_socket *nl;
+
+    /* RULES_ADDRESSES */
+    char table[32];
+    unsigned features; /* without those that the kernel does not support */
+    bool has_table;
+
+    int packet_fd;                /* RULES_RELAY */
+    struct wr last_dnat;          /* RULES_DNAT: the request whose rules are in the kernel */
+    struct return_routes *routes; /* RULES_RETURN; NULL before the first request */
+};
+
+bool rules_has_job(const struct rules_options *o, enum rules_job job)
+{
+    switch (job) {
+    case RULES_ADDRESSES:
+        return o->address_features != 0;
+    case RULES_RELAY:
+    case RULES_COUNT:
+        return o->forwards_connections;
+    case RULES_DNAT:
+    case RULES_HOST:
+        return o->dnat != NULL;
+    case RULES_RETURN:
+        return o->return_path;
+    case RULES_SWEEP:
+        return o->dnat != NULL || (o->address_features & ADDRESS_DIVERT) != 0;
+    }
+    return false;
+}
+
+/* --- the jobs --- */
+
+static int open_netlink(struct rules_server *s)
+{
+    if (s->nl == NULL)
+        s->nl = netlink_socket_new(NETLINK_NETFILTER);
+    return s->nl == NULL ? -errno : 0;
+}
+
+static int create_address_table(struct rules_server *s)
+{
+    int r = open_netlink(s);
+
+    if (r < 0)
+        return r;
+    r = address_table_create(s->nl, s->table, s->features);
+    if (r == -EPERM && nft_take_over_table(s->nl, s->table, NFPROTO_INET) == 0)
+        r = address_table_create(s->nl, s->table, s->features);
+    if (r >= 0)
+        s->features = (unsigned)r;
+    return r;
+}
+
+/* A table that has missed changes could divert to endpoints that are gone, so it is deleted. */
+static int change_addresses(struct rules_server *s, struct rd request, struct arena *a)
+{
+    struct address_request q;
+    int r;
+
+    if (!address_request_read(&q, request, a))
+        return -EINVAL;
+    r = s->has_table ? (int)s->features : create_address_table(s);
+    if (r < 0)
+        return r;
+    if (q.count > 0)
+        r = address_table_change(s->nl, s->table, q.changes, q.count);
+    s->has_table = r >= 0 && !q.deletes_table;
+    if (!s->has_table)
+        address_table_delete(s->nl, s->table);
+    return r;
+}
+
+static int run_round(struct rules_server *s, struct rd request, struct wr *reply, struct arena *a)
+{
+    struct relay_round *round = arena_alloc(a, sizeof(*round));
+    struct relay_table *t = &round->table;
+    int r;
+
+    if (!relay_request_read(round, request, a))
+        return -EINVAL;
+    (void)snprintf(t->name, sizeof(t->name), "steellb_relay_%08x",
+                   (uint32_t)hash_text(hash_text(HASH_START, s->options->owner), t->interface));
+    t->adopts_connections = round->writes && conntrack_adopts_connections();
+    r = open_netlink(s);
+    if (r == 0)
+        r = relay_round_run(s->nl, round, s->packet_fd);
+    relay_reply_write(reply, round);
+    return r;
+}
+
+/* Before Linux 5.12, another program can delete the table. Looking for it waits for nobody. */
+static bool has_same_dnat(const struct rules_server *s, struct rd request, size_t rule_count)
+{
+    return s->last_dnat.len == request.left &&
+           memcmp(s->last_dnat.start, request.pos, request.left) == 0 &&
+           (rule_count == 0 || dnat_table_exists(s->options->dnat));
+}
+
+static int change_dnat(struct rules_server *s, struct rd request, struct arena *a)
+{
+    const struct dnat_socket *d = s->options->dnat;
+    struct dnat_request q;
+    int r;
+
+    if (!dnat_request_read(&q, request, a))
+        return -EINVAL;
+    if (q.is_handover)
+        return handover_table_write(d->nl, d->handover_table, q.rules, q.count, q.to);
+    if (has_same_dnat(s, request, q.count))
+        return 0;
+    wr_done(&s->last_dnat);
+    r = dnat_table_write(d, q.rules, q.count);
+    if (r >= 0)
+        wr_bytes(&s->last_dnat, request.pos, request.left);
+    return r;
+}
+
+static int change_return_path(struct rules_server *s, struct rd request, struct wr *reply,
+                              struct arena *a)
+{
+    struct return_state state;
+    struct return_wish q;
+    int r;
+
+    if (!return_request_read(&q, request, a))
+        return -EINVAL;
+    r = s->routes == NULL ? return_routes_new(&s->routes) : 0;
+    if (r < 0)
+        return r;
+    state = return_routes_set(s->routes, &q);
+    return_reply_write(reply, &state);
+    return 0;
+}
+
+static int read_host(const struct rules_server *s, struct rd request, struct wr *reply)
+{
+    CLEANUP(host_kernel_done) struct host_kernel k = {0};
+    bool tries_rules;
+
+    if (!host_request_read(&tries_rules, request))
+        return -EINVAL;
+    if (tries_rules)
+        host_kernel_try_rules(&k, s->options->spreads);
+    if (s->options->spreads)
+        host_kernel_read_forwarding(&k, s->options->firewall_accepts);
+    host_reply_write(reply, &k);
+    return 0;
+}
+
+static int sweep(struct rd request, struct arena *a)
+{
+    struct sweep_request q;
+
+    return sweep_request_read(&q, request, a) ? conntrack_delete_stale(q.paths, q.count) : -EINVAL;
+}
+
+static int count(struct rd request, struct arena *a)
+{
+    struct ip *ips;
+    size_t n;
+
+    return count_request_read(&ips, &n, request, a) ? conntrack_count(ips, n) : -EINVAL;
+}
+
+int rules_server_do(struct rules_server *s, struct rd request, struct wr *reply)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+
+    switch (s->job) {
+    case RULES_ADDRESSES:
+        return change_addresses(s, request, a);
+    case RULES_RELAY:
+        return run_round(s, request, reply, a);
+    case RULES_DNAT:
+        return change_dnat(s, request, a);
+    case RULES_RETURN:
+        return change_return_path(s, request, reply, a);
+    case RULES_HOST:
+        return read_host(s, request, reply);
+    case RULES_SWEEP:
+        return sweep(request, a);
+    case RULES_COUNT:
+        return count(request, a);
+    }
+    return -EINVAL;
+}
+
+/* --- start and end --- */
+
+struct rules_server *rules_server_new(const struct rules_options *o, enum rules_job job)
+{
+    struct rules_server *s = xcalloc(1, sizeof(*s));
+
+    s->options = o;
+    s->job = job;
+    (void)snprintf(s->table, sizeof(s->table), "steellb_addresses_%08x",
+                   (uint32_t)hash_text(HASH_START, o->owner));
+    s->features = o->address_features;
+    s->packet_fd = job == RULES_RELAY ? relay_round_open_socket() : -1;
+    s->last_dnat = wr_growing();
+    return s;
+}
+
+/* Before Linux 5.12, a table outlives its socket. */
+void rules_server_free(struct rules_server *s)
+{
+    if (s->has_table)
+        address_table_delete(s->nl, s->table);
+    if (s->job == RULES_DNAT)
+        (void)dnat_table_write(s->options->dnat, NULL, 0);
+    netlink_socket_free(s->nl);
+    return_routes_free(s->routes);
+    fd_closep(&s->packet_fd);
+    wr_done(&s->last_dnat);
+    free(s);
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Carries out the requests of one job in the rules process. Every call can wait for the kernel. */
+#pragma once
+
+#include "net/privileges.h"
+#include "netfilter/rules_wire.h"
+
+/* What the rules process may do. This is fixed when it starts, so its parent cannot widen it. */
+struct rules_options {
+    const char *owner;         /* names the tables: stable across restarts, unique on this host */
+    unsigned address_features; /* enum address_feature */
+    bool forwards_connections; /* relay_round.h */
+    bool return_path;          /* return_routes.h */
+    const struct dnat_socket *dnat; /* NULL: no `run --forward` */
+    bool spreads, firewall_accepts; /* host_kernel.h */
+    const struct caps_user *user;   /* NULL: the user stays the same */
+    bool seccomp;
+};
+
+bool rules_has_job(const struct rules_options *o, enum rules_job job);
+
+struct rules_server;
+
+/* Borrows the options. Call it before privileges are dropped. */
+struct rules_server *rules_server_new(const struct rules_options *o, enum rules_job job);
+/* Removes the job's rules, except for the relay tables, which outlive the speaker. */
+void rules_server_free(struct rules_server *s);
+
+/* Appends the further bytes of the reply, and returns its result. -EINVAL: a malformed request. */
+int rules_server_do(struct rules_server *s, struct rd request, struct wr *reply);

@@ -1,0 +1,427 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "netfilter/rules_wire.h"
+
+#include "base/ip_wire.h"
+
+#include <netinet/in.h>
+#include <string.h>
+
+enum { IP_MIN = 5 }; /* bytes of a tagged IPv4 address */
+
+/* --- fields --- */
+
+static void require(struct rd *r, bool holds)
+{
+    if (!holds)
+        *r = (struct rd){.bad = true};
+}
+
+static bool read_bool(struct rd *r)
+{
+    const uint8_t v = rd_u8(r);
+
+    require(r, v <= 1);
+    return v == 1;
+}
+
+static enum ip_family read_family(struct rd *r)
+{
+    const uint8_t v = rd_u8(r);
+
+    require(r, v == IP_V4 || v == IP_V6);
+    return v == IP_V6 ? IP_V6 : IP_V4;
+}
+
+static struct ip read_ip(struct rd *r)
+{
+    return rd_ip(r, read_family(r));
+}
+
+/* Each item takes at least `item_min` bytes, which bounds the memory for the array. */
+static size_t read_count(struct rd *r, size_t item_min)
+{
+    const uint32_t count = rd_u32(r);
+
+    require(r, count <= r->left / item_min);
+    return r->bad ? 0 : count;
+}
+
+static void write_ips(struct wr *w, const struct ip *ips, size_t count)
+{
+    wr_u32(w, (uint32_t)count);
+    for (size_t i = 0; i < count; i++)
+        wr_tagged_ip(w, ips[i]);
+}
+
+static struct ip *read_ips(struct rd *r, size_t *ret_count, struct arena *a)
+{
+    const size_t count = read_count(r, IP_MIN);
+    struct ip *ips = arena_calloc(a, count, sizeof(*ips));
+
+    for (size_t i = 0; i < count; i++)
+        ips[i] = read_ip(r);
+    *ret_count = count;
+    return ips;
+}
+
+/* --- announced addresses --- */
+
+void address_request_write(struct wr *w, const struct address_request *q)
+{
+    wr_u8(w, q->deletes_table);
+    wr_u32(w, (uint32_t)q->count);
+    for (size_t i = 0; i < q->count; i++) {
+        const struct address_change *c = &q->changes[i];
+
+        wr_u8(w, (uint8_t)c->set);
+        wr_u8(w, (uint8_t)c->family);
+        wr_u8(w, c->slot);
+        wr_u8(w, c->deletes);
+        wr_bytes(w, c->bytes, c->key_len + c->value_len);
+    }
+}
+
+/* The set determines the lengths. Only the kernel fills SET_CLIENTS. */
+static void read_change(struct address_change *c, struct rd *r)
+{
+    const uint8_t set = rd_u8(r);
+
+    require(r, set < SET_CLIENTS);
+    c->set = r->bad ? SET_HOST : (enum address_set)set;
+    c->family = read_family(r);
+    c->slot = rd_u8(r);
+    require(r, c->slot < (c->set == SET_LIVE ? ADDRESS_SLOTS_MAX : 1));
+    c->deletes = read_bool(r);
+    address_change_set_lengths(c);
+    rd_copy(r, c->bytes, c->key_len + c->value_len);
+}
+
+bool address_request_read(struct address_request *ret, struct rd r, struct arena *a)
+{
+    const bool deletes_table = read_bool(&r);
+    const size_t count = read_count(&r, 1);
+    struct address_change *changes;
+
+    if (count > ADDRESS_CHANGES_MAX)
+        return false;
+    changes = arena_calloc(a, count, sizeof(*changes));
+    for (size_t i = 0; i < count; i++)
+        read_change(&changes[i], &r);
+    *ret = (struct address_request){changes, count, deletes_table};
+    return rd_done(&r);
+}
+
+/* --- connection forwarding --- */
+
+static void write_host(struct wr *w, const struct relay_host *h)
+{
+    wr_ip(w, h->ip);
+    wr_bytes(w, h->mac, MAC_LEN);
+}
+
+static void read_host(struct relay_host *ret, struct rd *r, enum ip_family family)
+{
+    ret->ip = rd_ip(r, family);
+    rd_copy(r, ret->mac, MAC_LEN);
+}
+
+static void write_memory(struct wr *w, const struct relay_memory *m)
+{
+    wr_u8(w, m->has_proxy);
+    wr_u64(w, m->handle);
+    wr_u64(w, m->inputs_hash);
+    wr_u64(w, m->rules_hash);
+    wr_u64(w, (uint64_t)m->read_at.ns);
+    wr_u64(w, m->arrivals);
+    for (size_t i = 0; i < RELAY_COUNTERS; i++)
+        wr_u64(w, m->counters[i]);
+}
+
+static void read_memory(struct relay_memory *ret, struct rd *r)
+{
+    ret->has_proxy = read_bool(r);
+    ret->handle = rd_u64(r);
+    ret->inputs_hash = rd_u64(r);
+    ret->rules_hash = rd_u64(r);
+    ret->read_at.ns = (int64_t)rd_u64(r);
+    require(r, ret->read_at.ns >= 0);
+    ret->arrivals = rd_u64(r);
+    for (size_t i = 0; i < RELAY_COUNTERS; i++)
+        ret->counters[i] = rd_u64(r);
+}
+
+void relay_request_write(struct wr *w, const struct relay_round *round)
+{
+    const struct relay_table *t = &round->table;
+
+    wr_u8(w, (uint8_t)t->family);
+    wr_u8(w, (uint8_t)strlen(t->interface));
+    wr_bytes(w, t->interface, strlen(t->interface));
+    wr_u32(w, round->ifindex);
+    wr_u8(w, (uint8_t)t->peers.count);
+    wr_u8(w, (uint8_t)t->peers.asked);
+    for (size_t i = 0; i < t->peers.count; i++)
+        write_host(w, &t->peers.hosts[i]);
+    write_memory(w, &round->memory);
+    wr_u8(w, round->writes);
+    if (!round->writes)
+        return;
+    wr_bytes(w, t->mac, MAC_LEN);
+    wr_u32(w, t->hold_ms);
+    write_ips(w, t->addresses, t->address_count);
+}
+
+static void read_interface(char ret[IFNAMSIZ], struct rd *r)
+{
+    const uint8_t len = rd_u8(r);
+
+    require(r, len > 0 && len < IFNAMSIZ);
+    memset(ret, 0, IFNAMSIZ);
+    rd_copy(r, ret, r->bad ? 0 : len);
+    require(r, strlen(ret) == len);
+}
+
+static void read_order(struct relay_order *ret, struct rd *r, enum ip_family family)
+{
+    ret->count = rd_u8(r);
+    ret->asked = rd_u8(r);
+    require(r, ret->count <= RELAY_PEERS_MAX && ret->asked <= ret->count);
+    for (size_t i = 0; i < ret->count && !r->bad; i++)
+        read_host(&ret->hosts[i], r, family);
+}
+
+bool relay_request_read(struct relay_round *ret, struct rd r, struct arena *a)
+{
+    struct relay_table *t = &ret->table;
+
+    t->family = read_family(&r);
+    read_interface(t->interface, &r);
+    ret->ifindex = rd_u32(&r);
+    read_order(&t->peers, &r, t->family);
+    read_memory(&ret->memory, &r);
+    ret->writes = read_bool(&r);
+    if (ret->writes) {
+        rd_copy(&r, t->mac, MAC_LEN);
+        t->hold_ms = rd_u32(&r);
+        require(&r, t->hold_ms > 0 && t->hold_ms <= RELAY_LEASE_MS); /* 0 would never expire */
+        t->addresses = read_ips(&r, &t->address_count, a);
+    }
+    return rd_done(&r);
+}
+
+void relay_reply_write(struct wr *w, const struct relay_round *round)
+{
+    write_memory(w, &round->memory);
+    wr_u8(w, round->has_table);
+    wr_u8(w, round->is_replaced);
+    for (size_t i = 0; i < round->echo_count; i++) {
+        write_host(w, &round->echoes[i].host);
+        wr_u32(w, round->echoes[i].expires_ms);
+    }
+}
+
+void relay_reply_read(struct relay_round *round, struct rd r)
+{
+    read_memory(&round->memory, &r);
+    round->has_table = read_bool(&r);
+    round->is_replaced = read_bool(&r);
+    round->echo_count = 0;
+    while (r.left > 0 && round->echo_count < ARRAY_SIZE(round->echoes)) {
+        struct relay_echo *e = &round->echoes[round->echo_count++];
+
+        read_host(&e->host, &r, round->table.family);
+        e->expires_ms = rd_u32(&r);
+    }
+}
+
+/* --- destination NAT --- */
+
+void dnat_request_write(struct wr *w, const struct dnat_request *q)
+{
+    wr_u8(w, q->is_handover);
+    wr_tagged_ip(w, q->to.v4);
+    wr_tagged_ip(w, q->to.v6);
+    wr_u32(w, (uint32_t)q->count);
+    for (size_t i = 0; i < q->count; i++) {
+        const struct dnat_rule *rule = &q->rules[i];
+
+        wr_tagged_ip(w, rule->ip);
+        wr_u16(w, rule->port);
+        wr_u8(w, rule->protocol);
+        wr_u32(w, (uint32_t)rule->count);
+        for (size_t k = 0; k < rule->count; k++) {
+            wr_tagged_ip(w, rule->endpoints[k].ip);
+            wr_u16(w, rule->endpoints[k].port);
+            wr_u8(w, rule->endpoints[k].is_remote);
+        }
+    }
+}
+
+static void read_rule(struct dnat_rule *ret, struct rd *r, struct arena *a)
+{
+    struct dnat_endpoint *endpoints;
+
+    ret->ip = read_ip(r);
+    ret->port = rd_u16(r);
+    ret->protocol = rd_u8(r);
+    require(r, ret->protocol == IPPROTO_TCP || ret->protocol == IPPROTO_UDP);
+    ret->count = read_count(r, IP_MIN + 3);
+    ret->endpoints = endpoints = arena_calloc(a, ret->count, sizeof(*endpoints));
+    for (size_t i = 0; i < ret->count; i++) {
+        endpoints[i].ip = read_ip(r);
+        endpoints[i].port = rd_u16(r);
+        endpoints[i].is_remote = read_bool(r);
+    }
+}
+
+bool dnat_request_read(struct dnat_request *ret, struct rd r, struct arena *a)
+{
+    struct dnat_rule *rules;
+
+    ret->is_handover = read_bool(&r);
+    ret->to.v4 = rd_tagged_ip(&r);
+    ret->to.v6 = rd_tagged_ip(&r);
+    require(&r, ret->to.v4.family != IP_V6 && ret->to.v6.family != IP_V4);
+    ret->count = read_count(&r, IP_MIN + 7);
+    ret->rules = rules = arena_calloc(a, ret->count, sizeof(*rules));
+    for (size_t i = 0; i < ret->count && !r.bad; i++)
+        read_rule(&rules[i], &r, a);
+    return rd_done(&r);
+}
+
+/* --- the return path --- */
+
+void return_request_write(struct wr *w, const struct return_wish *q)
+{
+    wr_u32(w, (uint32_t)q->route_count);
+    for (size_t i = 0; i < q->route_count; i++) {
+        wr_u32(w, q->routes[i].ifindex);
+        wr_u8(w, (uint8_t)q->routes[i].family);
+        wr_tagged_ip(w, q->routes[i].router);
+    }
+    wr_u32(w, (uint32_t)q->address_count);
+    for (size_t i = 0; i < q->address_count; i++) {
+        wr_tagged_ip(w, q->addresses[i].addr);
+        wr_u8(w, q->addresses[i].len);
+    }
+}
+
+bool return_request_read(struct return_wish *ret, struct rd r, struct arena *a)
+{
+    struct return_route *routes;
+    struct prefix *addresses;
+
+    ret->route_count = read_count(&r, 5 + IP_MIN);
+    ret->routes = routes = arena_calloc(a, ret->route_count, sizeof(*routes));
+    for (size_t i = 0; i < ret->route_count; i++) {
+        routes[i].ifindex = rd_u32(&r);
+        routes[i].family = read_family(&r);
+        routes[i].router = read_ip(&r);
+        require(&r, routes[i].ifindex > 0 && routes[i].ifindex <= INT32_MAX);
+    }
+    ret->address_count = read_count(&r, IP_MIN + 1);
+    ret->addresses = addresses = arena_calloc(a, ret->address_count, sizeof(*addresses));
+    for (size_t i = 0; i < ret->address_count; i++) {
+        struct prefix *p = &addresses[i];
+
+        p->addr = read_ip(&r);
+        p->len = rd_u8(&r);
+        require(&r, p->len <= ip_bits(p->addr.family) && prefix_eq(*p, prefix_of(p->addr, p->len)));
+    }
+    return rd_done(&r);
+}
+
+void return_reply_write(struct wr *w, const struct return_state *s)
+{
+    for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++)
+        wr_u32(w, s->ifindexes[i]);
+    wr_u32(w, (uint32_t)s->error);
+    wr_u8(w, s->is_mark_used);
+}
+
+struct return_state return_reply_read(struct rd r)
+{
+    struct return_state s = {0};
+
+    for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++)
+        s.ifindexes[i] = rd_u32(&r);
+    s.error = (int32_t)rd_u32(&r);
+    s.is_mark_used = read_bool(&r);
+    return s;
+}
+
+/* --- the limits of the host --- */
+
+void host_request_write(struct wr *w, bool tries_rules)
+{
+    wr_u8(w, tries_rules);
+}
+
+bool host_request_read(bool *ret_tries_rules, struct rd r)
+{
+    *ret_tries_rules = read_bool(&r);
+    return rd_done(&r);
+}
+
+static void write_text(struct wr *w, const char *text)
+{
+    wr_u32(w, text != NULL ? (uint32_t)strlen(text) : 0);
+    if (text != NULL)
+        wr_bytes(w, text, strlen(text));
+}
+
+static char *read_text(struct rd *r)
+{
+    const struct rd text = rd_sub(r, rd_u32(r));
+
+    return text.left > 0 ? xstrndup((const char *)text.pos, text.left) : NULL;
+}
+
+void host_reply_write(struct wr *w, const struct host_kernel *k)
+{
+    write_text(w, k->v4.rules);
+    write_text(w, k->v4.forwarding);
+    write_text(w, k->v6.rules);
+    write_text(w, k->v6.forwarding);
+}
+
+struct host_kernel host_reply_read(struct rd r)
+{
+    struct host_kernel k;
+
+    k.v4.rules = read_text(&r);
+    k.v4.forwarding = read_text(&r);
+    k.v6.rules = read_text(&r);
+    k.v6.forwarding = read_text(&r);
+    return k;
+}
+
+/* --- conntrack --- */
+
+void sweep_request_write(struct wr *w, const struct sweep_request *q)
+{
+    wr_u32(w, (uint32_t)q->count);
+    for (size_t i = 0; i < q->count; i++)
+        wr_bytes(w, q->paths[i].bytes, sizeof(q->paths[i].bytes));
+}
+
+/* A key is only compared with those of conntrack entries, so any bytes are harmless. */
+bool sweep_request_read(struct sweep_request *ret, struct rd r, struct arena *a)
+{
+    ret->count = read_count(&r, sizeof(*ret->paths));
+    ret->paths = arena_calloc(a, ret->count, sizeof(*ret->paths));
+    for (size_t i = 0; i < ret->count; i++)
+        rd_copy(&r, ret->paths[i].bytes, sizeof(ret->paths[i].bytes));
+    return rd_done(&r);
+}
+
+void count_request_write(struct wr *w, const struct ip *ips, size_t count)
+{
+    write_ips(w, ips, count);
+}
+
+bool count_request_read(struct ip **ret, size_t *ret_count, struct rd r, struct arena *a)
+{
+    *ret = read_ips(&r, ret_count, a);
+    return rd_done(&r);
+}
