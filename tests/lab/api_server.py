@@ -82,6 +82,7 @@ class Server(http.server.ThreadingHTTPServer):
 class ApiServer(Server):
     """Listens in the namespace in which it is made."""
     daemon_threads = True
+    request_queue_size = 2048  # a hundred speakers open their watches at once
 
     def __init__(self, address):
         super().__init__(address, Handler)

@@ -149,6 +149,15 @@ def verified(status):
     return sum(peer["verified"] for link in status["links"] for peer in link["peers"])
 
 
+def readable(sockets, timeout):
+    """Like select(), which cannot take descriptors above 1023."""
+    poll = select.poll()
+    for s in sockets:
+        poll.register(s, select.POLLIN)
+    ready = dict(poll.poll(timeout * 1000))
+    return [s for s in sockets if s.fileno() in ready]
+
+
 def broken(connections, size=1, meanwhile=None):
     """Sends a message in each direction, and returns the number of connections that were reset. Silence is an error."""
     for client, _ in connections:
@@ -157,7 +166,7 @@ def broken(connections, size=1, meanwhile=None):
         meanwhile()
     resets, deadline = 0, time.monotonic() + 2 * PATIENCE
     for client, server in connections:
-        ready = select.select([client, server], [], [], max(0, deadline - time.monotonic()))[0]
+        ready = readable([client, server], max(0, deadline - time.monotonic()))
         assert ready, f"no data and no reset: {client}"
         try:
             if client not in ready:

@@ -1,0 +1,143 @@
+# SPDX-License-Identifier: Apache-2.0
+"""130 real speakers with the chart's default features in one subnet. Connection forwarding is limited to 128 of them.
+
+The test needs both cores of a small machine for several minutes.
+"""
+import contextlib
+import socket
+import time
+
+import pytest
+
+from lab import netns
+from lab.api_server import ApiServer
+from lab.crowd import PATIENCE, PLANE, Crowd
+from lab.folder import ask
+from lab.forwarding import broken, readable, verified
+from lab.netns import InNamespace, until
+
+pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
+
+FIRST, LIMIT, NODES, SERVICES = 100, 128, 130, 130
+UNAVAILABLE = NODES // 10  # at a time, during the rolling restart
+PROXY = "table ip kube-proxy { chain services { type nat hook prerouting priority dstnat; tcp dport 80 dnat to %s:8080; }; }"
+
+
+class Cluster(Crowd):
+    """Each node is its own endpoint."""
+
+    def __init__(self, net, stack):
+        super().__init__(net, NODES)
+        self.stack, self.listeners, self.began = stack, [], time.monotonic()
+        net.run("lan", "sysctl", "-qew", "net.bridge.bridge-nf-call-iptables=0")
+        with InNamespace(net._name("plane")):
+            self.api = ApiServer((str(PLANE), 8001))
+        stack.callback(self.api.shutdown)
+        self.api.write_kubeconfig(f"{net.folder}/kubeconfig")
+        for resource, items in self.objects(SERVICES).items():
+            self.api.put(resource, *items)
+        # All namespaces share one limit for learned neighbors.
+        neighbors = {name: f"neigh replace {self.nodes[name]} lladdr {mac.hex(':')} dev eth0 nud permanent\n"
+                     for mac, name in self.names.items() if name in self.nodes}
+        for name, address in self.nodes.items():
+            net.run(name, "ip", "-batch", "-", stdin="".join(line for other, line in neighbors.items() if other != name))
+            net.run(name, "sh", "-ec", f"sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.eth0.disable_ipv6=1; nft '{PROXY % address}'")
+            with InNamespace(net._name(name)):
+                self.listeners.append(stack.enter_context(socket.create_server((address, 8080))))
+
+    def tell(self, what):
+        print(f"{time.monotonic() - self.began:4.0f} s: {what}", flush=True)
+
+    def status(self, name):
+        assert self.programs[name].poll() is None, self.log(name)[-3:]
+        with contextlib.suppress(OSError, ValueError):  # it is starting
+            return ask(self.path(name, "sock"))
+
+    def add(self, *names):
+        for name in names:
+            self.start(name, "--kubeconfig", f"{self.net.folder}/kubeconfig", "--forward-connections", "--avoid-dead-nodes")
+        for name in names:
+            until(lambda name=name: self.members(name) >= set(self.programs), PATIENCE, f"{name} has joined", step=0.1)
+
+    def grow_to(self, count):
+        self.add(*list(self.nodes)[len(self.programs):count])
+        self.until_met()
+        self.tell(f"{count} speakers")
+
+    def restart(self, *names):
+        for name in names:
+            self.programs[name].terminate()
+        assert [self.programs.pop(name).wait(PATIENCE) for name in names] == [0] * len(names)
+        self.add(*names)
+
+    def until_forwarding(self):
+        for name in self.programs:
+            until(lambda name=name: (s := self.status(name)) and s["connectionForwarding"]["active"] and
+                  verified(s["connectionForwarding"]) == len(self.programs) - 1, PATIENCE, f"{name} forwards to all others", step=0.5)
+        self.tell("all forward")
+
+    def until_served(self):
+        """Returns the owner of each IP. On a busy machine, it need not be the first choice."""
+        owners = until(lambda: (found := self.owners(1)) and all(len(names) == 1 for names in found.values()) and found, PATIENCE,
+                       "one owner for each IP")
+        return {ip: name for ip, (name,) in owners.items()}
+
+    def connect(self, ip):
+        with InNamespace(self.net._name("client")):
+            client = socket.create_connection((ip, 80), PATIENCE)
+        while True:  # an earlier client may have left a connection behind
+            server, source = readable(self.listeners, PATIENCE)[0].accept()
+            if source == client.getsockname():
+                server.settimeout(PATIENCE)
+                return client, server
+            server.close()
+
+    def check_new_connections(self, ips):
+        for ip in ips:
+            client, server = self.connect(ip)
+            with client, server:
+                assert broken([(client, server)]) == 0
+
+
+def test_scale_up_failover_and_rolling_restart():
+    with netns.Net() as net, contextlib.ExitStack() as stack:
+        cluster = Cluster(net, stack)
+        cluster.grow_to(FIRST)
+        cluster.until_forwarding()
+        before = cluster.until_served()
+        connections = [tuple(map(stack.enter_context, cluster.connect(ip))) for ip in cluster.addresses]
+
+        cluster.grow_to(LIMIT)
+        cluster.until_forwarding()
+        owners = cluster.until_served()
+        moved = sum(owners[ip] != before[ip] for ip in owners)
+        cluster.tell(f"{moved} IPs have moved")
+        assert moved > 0 and broken(connections) == 0
+        for name in sorted(set(before.values()))[:5]:
+            cluster.restart(name)
+            assert broken(connections) == 0
+        cluster.tell("five restarts have broken no connection")
+
+        cluster.grow_to(NODES)
+        owners = cluster.until_served()
+        cluster.check_new_connections(cluster.addresses)
+        until(lambda: "beyond the limit" in cluster.status("node-000")["connectionForwarding"].get("reason", ""), PATIENCE, "the reason")
+
+        victim = owners[cluster.addresses[0]]
+        port = f"p{list(cluster.names.values()).index(victim)}"
+        net.run("lan", "ip", "link", "set", port, "down")
+        cluster.kill(victim)
+        cluster.tell(f"{victim} has failed")
+        cluster.until_served()
+        cluster.tell("its IPs have moved")
+        cluster.check_new_connections(cluster.addresses)
+        net.run("lan", "ip", "link", "set", port, "up")
+        cluster.add(victim)
+
+        for at in range(0, NODES, UNAVAILABLE):
+            cluster.restart(*list(cluster.nodes)[at:at + UNAVAILABLE])
+            cluster.check_new_connections(cluster.addresses)
+            cluster.tell(f"{at + UNAVAILABLE} have restarted")
+        cluster.until_met()
+        cluster.until_served()
+        cluster.check_new_connections(cluster.addresses)
