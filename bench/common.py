@@ -255,6 +255,15 @@ class Keepalived:
 
 # --- /proc ---
 
+def with_rules_process(pid: int) -> list[int]:
+    """The process, and its rules process if it has one."""
+    found = [pid]
+    for child in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split():
+        with contextlib.suppress(OSError):  # another child has just ended
+            found += [int(child)] if pathlib.Path(f"/proc/{child}/comm").read_text() == "steellb-rules\n" else []
+    return found
+
+
 def memory(pids):
     """KiB of all processes together, by the names of smaps_rollup (proc(5)): Pss, Pss_Anon, Rss and so on."""
     total: dict[str, int] = {}

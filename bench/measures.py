@@ -116,6 +116,10 @@ def peak_mib(pid: int) -> float:
         return int(f.read().split("VmHWM:")[1].split()[0]) / 1024
 
 
+def cpu_ns(program) -> int:
+    return sum(map(witness.cpu_ns, common.with_rules_process(program.pid())))
+
+
 def memory(setting, contestant, role, count):
     with Stage(setting, contestant, "settled", count) as stage:
         before = witness.writes(stage.plane.admin)
@@ -124,7 +128,7 @@ def memory(setting, contestant, role, count):
             if role == "speaker":
                 stage.until_announced(ear, count)
         quiet = stage.until_quiet(time.monotonic() + MEMORY_S)
-        found = common.memory([program.pid()])
+        found = common.memory(common.with_rules_process(program.pid()))
         return {"PSS": found["Pss"] / 1024, "anonymous": found["Pss_Anon"] / 1024, "RSS": found["Rss"] / 1024,
                 "peak": peak_mib(program.pid()),
                 "writes": bound(witness.writes(stage.plane.admin) - before, quiet)}
@@ -141,7 +145,7 @@ def start_controller(setting, contestant, count):
         assigned = max(tail.first.values()) if complete else witness.now()
         quiet = complete and stage.until_quiet(deadline)
         return {"time": bound(seconds(assigned - started), complete),
-                "CPU": bound(seconds(witness.cpu_ns(program.pid())), quiet), "peak": peak_mib(program.pid()),
+                "CPU": bound(seconds(cpu_ns(program)), quiet), "peak": peak_mib(program.pid()),
                 "writes": bound(witness.writes(stage.plane.admin) - before, quiet)}
 
 
@@ -162,7 +166,7 @@ def start_speaker(setting, contestant, count):
         return {"first frame": bound(seconds(frames[0] - started), ear.first),
                 "last frame": bound(seconds((frames[-1] if announced else ended) - started), announced),
                 "statuses": bound(seconds((statuses if complete else ended) - started), complete),
-                "CPU": bound(seconds(witness.cpu_ns(program.pid())), quiet), "peak": peak_mib(program.pid()),
+                "CPU": bound(seconds(cpu_ns(program)), quiet), "peak": peak_mib(program.pid()),
                 "writes": bound(witness.writes(stage.plane.admin) - before, quiet)}
 
 
@@ -239,12 +243,13 @@ def idle(setting, contestant, count, length):
     """CPU seconds and wake-ups per minute of the controller and of the announcing speaker."""
     with Stage(setting, contestant, "settled", count) as stage, stage.ear() as ear:
         stage.neighbour()
-        pids = [stage.controller().pid(), stage.speaker().pid()]
+        programs = [stage.controller(), stage.speaker()]
         stage.until_announced(ear, count)
         quiet = stage.until_quiet(stage.deadline())
-        before = [(witness.cpu_ns(pid), common.switches([pid])) for pid in pids]
+        groups = [common.with_rules_process(program.pid()) for program in programs]
+        before = [(sum(map(witness.cpu_ns, pids)), common.switches(pids)) for pids in groups]
         time.sleep(length)
-        after = [(witness.cpu_ns(pid), common.switches([pid])) for pid in pids]
+        after = [(sum(map(witness.cpu_ns, pids)), common.switches(pids)) for pids in groups]
         stage.check()
     assert quiet, "%s did not become quiet" % contestant.name
     cpu = [seconds(a[0] - b[0]) * 60 / length for a, b in zip(after, before, strict=True)]

@@ -242,7 +242,7 @@ def frames_until_quiet(contest: Contest) -> dict[str, float]:
 
 def costs(contest: Contest) -> dict[str, float]:
     pid = contest.process.pid
-    found = {"CPU s": spent_s(pid), "API's CPU s": contest.api_s(), "PSS MiB": common.memory([pid])["Pss"] / 1024}
+    found = {"CPU s": spent_s(pid), "API's CPU s": contest.api_s(), "PSS MiB": common.memory(common.with_rules_process(pid))["Pss"] / 1024}
     return {**found, "peak MiB": peak_mib(pid), "turns above 5 ms": contest.long_turns()}
 
 
