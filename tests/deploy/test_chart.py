@@ -143,6 +143,12 @@ def test_capabilities(speaker, capabilities):
     assert container(made)["securityContext"]["capabilities"]["add"] == capabilities
 
 
+@pytest.mark.parametrize("value, flags", [(None, []), (False, ["--seccomp=false"]), (True, ["--seccomp=true"])])
+def test_seccomp(value, flags):
+    made = [o for o in chart(OURS, {"seccomp": value}) if o["kind"] in ROLES]
+    assert [[arg for arg in container(o)["args"] if "seccomp" in arg] for o in made] == [flags, flags]
+
+
 @pytest.mark.parametrize("value, flags", [
     (None, []), ("auto", []), ("", ["--fast-detect="]), ("off", ["--fast-detect="]), (False, ["--fast-detect="]),
     ("1sx2", ["--fast-detect=1sx2"])])

@@ -28,6 +28,9 @@ labelNamespace: null
 # speakers may use the `privileged` SecurityContextConstraints. If this is null, the chart looks for security.openshift.io/v1.
 openshift: null
 
+# [steellb] Whether the controller and the speakers install their own seccomp filter. If this is null, the filter is on for amd64 only.
+seccomp: null
+
 # TLS settings for the metrics servers and the webhooks. minVersion is VersionTLS12 or VersionTLS13. The two lists are comma-separated.
 # Specify curves by their numeric IDs.
 tls:

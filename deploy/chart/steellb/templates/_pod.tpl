@@ -102,6 +102,9 @@ imagePullSecrets:
 {{- with $root.Values.loadBalancerClass }}
 - {{ printf "--lb-class=%s" . | quote }}
 {{- end }}
+{{- if kindIs "bool" $root.Values.seccomp }}
+- --seccomp={{ $root.Values.seccomp }}
+{{- end }}
 {{- with $tls.minVersion }}
 - {{ printf "--tls-min-version=%s" . | quote }}
 {{- end }}

@@ -13,6 +13,7 @@ exports:
       create: true
     labelNamespace: null
     openshift: null
+    seccomp: null
     tls:
       cipherSuites: ""
       curvePreferences: ""
