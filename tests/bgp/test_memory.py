@@ -34,7 +34,7 @@ def test_end_with_state_left(net):
                pool("all", "198.18.0.0/24"), l2_advertisement(),
                *(bgp_advertisement(tier, peers=[tier], serviceSelectors=[{"matchLabels": {"tier": tier}}]) for tier in TIERS),
                *(o for address in ADDRESSES for tier in TIERS for o in shared(address, tier))]
-    with speaker(net, *objects, prefix=VALGRIND) as s:
+    with speaker(net, *objects, args=("--seccomp=false",), prefix=VALGRIND) as s:  # valgrind writes its own code
         router.until_routes("ipv4", [a + "/32" for a in ADDRESSES])
         s.until_peer("front", lambda p: p["state"] == "Established" and p["bfd"]["state"] == "up")
         s.until_status(lambda x: len(x["announcing"]) == len(ADDRESSES))
