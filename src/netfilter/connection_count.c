@@ -3,14 +3,16 @@
 
 #include "netfilter/rules_process.h"
 
-#define PATIENCE_NS (4 * NS_PER_SEC)
+#include <errno.h>
 
-static void end_wait(void *arg)
+#define PATIENCE_NS (8 * NS_PER_SEC) /* `steellb status` waits for 10 s */
+
+static void end_wait(struct connection_count *c, int result)
 {
-    struct connection_count *c = arg;
     void (*done)(void *arg) = c->done;
 
     timer_stop(&c->patience);
+    c->last = result;
     c->done = NULL;
     if (done != NULL)
         done(c->arg);
@@ -18,11 +20,14 @@ static void end_wait(void *arg)
 
 static void on_reply(void *arg, int result, struct rd rest)
 {
-    struct connection_count *c = arg;
-
     (void)rest;
-    c->last = result;
-    end_wait(c);
+    end_wait(arg, result);
+}
+
+/* An old count of 0 would tell an operator that the node can be rebooted. */
+static void on_timeout(void *arg)
+{
+    end_wait(arg, -ETIMEDOUT);
 }
 
 void connection_count_ask(struct connection_count *c, const struct ip *ips, size_t count,
@@ -44,7 +49,7 @@ void connection_count_ask(struct connection_count *c, const struct ip *ips, size
 void connection_count_init(struct connection_count *c, struct event_base *base)
 {
     *c = (struct connection_count){.last = -1};
-    timer_init(&c->patience, base, LOOP_PRIORITY_USUAL, end_wait, c);
+    timer_init(&c->patience, base, LOOP_PRIORITY_USUAL, on_timeout, c);
 }
 
 void connection_count_done(struct connection_count *c)

@@ -17,6 +17,7 @@ void connection_count_init(struct connection_count *c, struct event_base *base);
 void connection_count_done(struct connection_count *c);
 
 /* Counts the connections to these IPs, unless a count is under way. `done` is called from the loop
- * when `last` has the result, or after a few seconds. It replaces an earlier function. */
+ * when `last` has the result, which is unknown after 8 s without a reply. It replaces an earlier
+ * function. */
 void connection_count_ask(struct connection_count *c, const struct ip *ips, size_t count,
                           void (*done)(void *arg), void *arg);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "netfilter/dnat_rules.h"
 
+#include "base/hash.h"
 #include "base/log.h"
 #include "netfilter/rules_process.h"
 #include "netfilter/stale_flows.h"
@@ -11,44 +12,74 @@
 
 /* The previous owner exits sooner than this: see let_connections_end in run_connections.c. */
 #define HANDOVER_NS (5 * NS_PER_SEC)
+#define LATE_NS NS_PER_SEC
+#define VERY_LATE_NS (10 * NS_PER_SEC)
 
 /* The paths that one version of the rules uses. */
 struct path_list {
     struct path_list *next; /* the version that was requested after it */
     size_t count;
-    struct flow_path items[];
+    struct flow_path items[]; /* sorted by `ip` */
 };
 
 struct dnat_rules {
     struct rules_channel *channel;
     struct stale_flows *stale;
     struct path_list *paths; /* of the rules in the kernel; the others await their replies */
-    struct timer handover_ends;
-    void (*settled)(void *arg);
+    uint64_t last_hash;      /* of the latest request for rules; 0 after a failure */
+    size_t changes;          /* requests under way that change what clients see */
+    struct mono waits_since; /* for the oldest of those */
+    struct timer lateness, handover_ends;
+    void (*changed)(void *arg);
     void *arg;
 };
 
-static void ask(struct dnat_rules *d, const struct dnat_request *q, rules_reply_fn fn)
-{
-    CLEANUP(wr_done) struct wr w = wr_growing();
+/* --- changes under way --- */
 
-    dnat_request_write(&w, q);
-    rules_channel_ask(d->channel, &w, fn, d);
+static void on_lateness(void *arg)
+{
+    struct dnat_rules *d = arg;
+    const int64_t waited_ns = mono_sub(mono_now(), d->waits_since);
+
+    if (waited_ns < VERY_LATE_NS)
+        timer_in(&d->lateness, (waited_ns < LATE_NS ? LATE_NS : VERY_LATE_NS) - waited_ns);
+    d->changed(d->arg);
 }
 
-bool dnat_rules_is_settled(const struct dnat_rules *d)
+static void wait_anew(struct dnat_rules *d)
 {
-    return !rules_channel_is_busy(d->channel);
+    d->waits_since = mono_now();
+    timer_in(&d->lateness, LATE_NS);
 }
 
-static void on_reply(void *arg, int result, struct rd rest)
+static void begin_change(struct dnat_rules *d)
 {
-    const struct dnat_rules *d = arg;
+    if (d->changes++ == 0)
+        wait_anew(d);
+}
 
-    (void)result;
-    (void)rest;
-    if (dnat_rules_is_settled(d))
-        d->settled(d->arg);
+static void end_change(struct dnat_rules *d)
+{
+    if (--d->changes > 0)
+        wait_anew(d);
+    else
+        timer_stop(&d->lateness);
+    d->changed(d->arg);
+}
+
+struct mono dnat_rules_awaited_until(const struct dnat_rules *d)
+{
+    return d->changes > 0 ? mono_add(d->waits_since, LATE_NS) : (struct mono){0};
+}
+
+bool dnat_rules_are_late(const struct dnat_rules *d, struct ip ip)
+{
+    const struct path_list *l = d->paths;
+    const int64_t waited_ns = l->next != NULL ? mono_sub(mono_now(), d->waits_since) : 0;
+
+    return waited_ns >= VERY_LATE_NS ||
+           (waited_ns >= LATE_NS &&
+            bsearch(&ip, l->items, l->count, sizeof(*l->items), ip_cmp_ptr) == NULL);
 }
 
 /* --- destination NAT --- */
@@ -66,6 +97,8 @@ static struct path_list *paths_of(const struct dnat_rule *all, size_t count)
             l->items[l->count++] =
                 (struct flow_path){all[i].ip, all[i].protocol, all[i].port, all[i].endpoints[k].ip};
     }
+    _Static_assert(offsetof(struct flow_path, ip) == 0, "ip_cmp_ptr compares paths");
+    qsort(l->items, l->count, sizeof(*l->items), ip_cmp_ptr);
     return l;
 }
 
@@ -86,16 +119,26 @@ static void mark_stale(struct stale_flows *stale, const struct path_list *old,
         stale_flows_set(stale, &new->items[i], false);
 }
 
+static void on_checked(void *arg, int result, struct rd rest)
+{
+    CLEANUP(xfreep) char *why = NULL;
+    struct dnat_rules *d = arg;
+
+    (void)rest;
+    if (result >= 0)
+        return;
+    why = xasprintf("nftables rejected the forwarding rules: %s", strerror(-result));
+    log_error("connections are not forwarded", F_S("error", why));
+    d->last_hash = 0;
+}
+
 static void on_set(void *arg, int result, struct rd rest)
 {
     struct dnat_rules *d = arg;
     struct path_list *old = d->paths, *new = old->next;
 
+    on_checked(d, result, rest);
     if (result < 0) {
-        CLEANUP(xfreep)
-        char *why = xasprintf("nftables rejected the forwarding rules: %s", strerror(-result));
-
-        log_error("connections are not forwarded", F_S("error", why));
         old->next = new->next;
         free(new);
     } else {
@@ -103,56 +146,75 @@ static void on_set(void *arg, int result, struct rd rest)
         d->paths = new;
         free(old);
     }
-    on_reply(d, result, rest);
+    end_change(d);
 }
 
+/* Nobody waits for rules that have not changed. The rules process only checks that they exist. */
 void dnat_rules_set(struct dnat_rules *d, const struct dnat_rule *all, size_t count)
 {
+    CLEANUP(wr_done) struct wr w = wr_growing();
     struct path_list *last = d->paths;
+    uint64_t hash;
 
+    dnat_request_write(&w, &(struct dnat_request){.rules = all, .count = count});
+    hash = hash_bytes(HASH_START, w.start, w.len);
+    if (hash == d->last_hash) {
+        if (!rules_channel_is_busy(d->channel))
+            rules_channel_ask(d->channel, &w, on_checked, d);
+        return;
+    }
+    d->last_hash = hash;
     while (last->next != NULL)
         last = last->next;
     last->next = paths_of(all, count);
-    ask(d, &(struct dnat_request){.rules = all, .count = count}, on_set);
+    begin_change(d);
+    rules_channel_ask(d->channel, &w, on_set, d);
 }
 
 /* --- connections established through the previous owner --- */
 
+static void ask(struct dnat_rules *d, const struct dnat_request *q, rules_reply_fn fn)
+{
+    CLEANUP(wr_done) struct wr w = wr_growing();
+
+    dnat_request_write(&w, q);
+    rules_channel_ask(d->channel, &w, fn, d);
+}
+
 /* On failure, the rules stay until the process exits. */
 static void end_handover(void *arg)
 {
-    ask(arg, &(struct dnat_request){.is_handover = true}, on_reply);
+    ask(arg, &(struct dnat_request){.is_handover = true}, NULL);
 }
 
 static void on_handed_over(void *arg, int result, struct rd rest)
 {
-    struct dnat_rules *d = arg;
-
+    (void)rest;
     if (result < 0)
         log_info("open connections to the previous owner are lost: the kernel cannot relay them");
-    else
-        timer_in(&d->handover_ends, HANDOVER_NS);
-    on_reply(d, result, rest);
+    end_change(arg);
 }
 
 void dnat_rules_hand_over(struct dnat_rules *d, const struct dnat_rule *all, size_t count,
                           struct handover_target to)
 {
-    timer_in(&d->handover_ends, HANDOVER_NS); /* an earlier end would remove these rules */
+    timer_in(&d->handover_ends, HANDOVER_NS);
+    begin_change(d);
     ask(d, &(struct dnat_request){all, count, true, to}, on_handed_over);
 }
 
 /* --- start and end --- */
 
-struct dnat_rules *dnat_rules_new(struct event_base *base, void (*settled)(void *arg), void *arg)
+struct dnat_rules *dnat_rules_new(struct event_base *base, void (*changed)(void *arg), void *arg)
 {
     struct dnat_rules *d = xcalloc(1, sizeof(*d));
 
     d->channel = rules_process_channel(RULES_DNAT);
     d->stale = stale_flows_new(base);
     d->paths = paths_of(NULL, 0);
-    d->settled = settled;
+    d->changed = changed;
     d->arg = arg;
+    timer_init(&d->lateness, base, LOOP_PRIORITY_USUAL, on_lateness, d);
     timer_init(&d->handover_ends, base, LOOP_PRIORITY_USUAL, end_handover, d);
     end_handover(d); /* with --respawn, the previous process may have been killed during one */
     return d;
@@ -164,6 +226,7 @@ struct dnat_rules *dnat_rules_free(struct dnat_rules *d)
         return NULL;
     rules_channel_end(d->channel);
     stale_flows_free(d->stale);
+    timer_stop(&d->lateness);
     timer_stop(&d->handover_ends);
     while (d->paths != NULL) {
         struct path_list *l = d->paths;

@@ -4,12 +4,13 @@
 
 #include <event2/event.h>
 
+#include "base/mono.h"
 #include "netfilter/dnat_table.h"
 
 struct dnat_rules;
 
-/* `settled` is called when the kernel has answered all changes. */
-struct dnat_rules *dnat_rules_new(struct event_base *base, void (*settled)(void *arg), void *arg);
+/* `changed` is called from the loop when the result of a query below may have changed. */
+struct dnat_rules *dnat_rules_new(struct event_base *base, void (*changed)(void *arg), void *arg);
 /* Removes all rules; connections that exist go on. Accepts and returns NULL. */
 struct dnat_rules *dnat_rules_free(struct dnat_rules *d);
 
@@ -21,4 +22,8 @@ void dnat_rules_set(struct dnat_rules *d, const struct dnat_rule *all, size_t co
 void dnat_rules_hand_over(struct dnat_rules *d, const struct dnat_rule *all, size_t count,
                           struct handover_target to);
 
-bool dnat_rules_is_settled(const struct dnat_rules *d);
+/* Until when the caller should wait for a change that is under way; unset if there is none. */
+struct mono dnat_rules_awaited_until(const struct dnat_rules *d);
+/* Whether a change is so overdue that another node had better serve the IP. That is the case after
+ * a second if the kernel has no rule for the IP, and otherwise after ten seconds. */
+bool dnat_rules_are_late(const struct dnat_rules *d, struct ip ip);

@@ -31,7 +31,8 @@ void rules_channel_init(struct rules_channel *c, struct event_base *base, int to
                         int from_child_take);
 void rules_channel_done(struct rules_channel *c);
 
-/* Copies the request, which must not be empty. `fn` is never called from this function. */
+/* Copies the request, which must not be empty. `fn` may be NULL, and is never called from
+ * this function. */
 void rules_channel_ask(struct rules_channel *c, const struct wr *request, rules_reply_fn fn,
                        void *arg);
 bool rules_channel_is_busy(const struct rules_channel *c); /* false during the last reply's call */

@@ -18,6 +18,7 @@
 #define HURRY_NS (1 * NS_PER_SEC)       /* ...for this long */
 #define HELLO_NS (2 * NS_PER_SEC)
 #define HELLO_COST_NS (10 * NS_PER_MS) /* speakers in other subnets never reply */
+#define STALL_NS (10 * NS_PER_SEC)     /* a round that takes this long is an obstacle */
 #define SURVEY_NS (10 * NS_PER_SEC)
 #define UNNEEDED_NS (60 * NS_PER_SEC) /* a link loses its routes while it is down */
 #define GRACE_NS (5 * NS_PER_SEC)     /* relay_obstacle */
@@ -32,6 +33,7 @@ struct relay {
     struct rules_channel *channel;
     struct connection_count connections;
     struct timer next_round;
+    struct mono round_began;
     bool is_started;
 
     /* Neither list changes during a round. */
@@ -325,8 +327,15 @@ static void begin_round(void *arg)
     const struct mono now = mono_now();
     struct relay *r = arg;
 
-    if (rules_channel_is_busy(r->channel))
+    timer_in(&r->next_round, RELAY_ROUND_NS); /* unless the round ends sooner */
+    if (rules_channel_is_busy(r->channel)) {
+        if (mono_sub(now, r->round_began) >= STALL_NS)
+            report(r, now,
+                   "the rules process does not answer; check whether another program keeps "
+                   "nftables busy, or the process steellb-rules is stopped");
         return;
+    }
+    r->round_began = now;
     if (mono_sub(now, r->surveyed) >= (r->needs_survey ? RELAY_ROUND_NS / 2 : SURVEY_NS))
         survey(r, now);
     for (size_t i = 0; i < r->link_count; i++) {

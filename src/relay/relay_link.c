@@ -94,7 +94,7 @@ bool relay_link_reaches(const struct relay_link *l, const struct interfaces *all
 const char *relay_link_obstacle(const struct relay_link *l)
 {
     if (l->ifindex == 0)
-        return "it is not an Ethernet interface";
+        return "it is gone, or is not an Ethernet interface";
     if (l->self.ip.family == IP_NONE)
         return "this node has no address in a subnet there";
     if (l->error == -EPERM)

@@ -431,6 +431,14 @@ static int open_announcer(struct run *run, struct err *err)
     return 0;
 }
 
+static void on_rules(void *arg)
+{
+    struct run *run = arg;
+
+    run_apply_on_rules(run);
+    run_host_on_rules(run->host);
+}
+
 static void open_endpoints(struct run *run)
 {
     const struct run_endpoints_options how = {
@@ -444,7 +452,7 @@ static void open_endpoints(struct run *run)
     run->endpoints = run_endpoints_new(&how);
     if (run->options->forward != FORWARD_NO)
         run->host = run_host_new(run);
-    run_connections_open(run, run_apply_on_rules);
+    run_connections_open(run, on_rules);
 }
 
 static int run_open(struct run *run, struct err *err)

@@ -15,8 +15,6 @@
 #include <string.h>
 
 enum { BATCH = 8 }; /* items between clock checks */
-/* If another program keeps nftables busy for longer, announcing with the old rules is better. */
-#define RULES_WAIT_NS (2 * NS_PER_SEC)
 
 struct applying {
     struct run *run;
@@ -476,19 +474,22 @@ void run_apply(struct run *run, struct folder_state *old_take)
     run->applying = a;
     run_connections_follow(run, a->report.old);
     begin_announcing(a);
-    a->awaits_rules = run->forward != NULL && !dnat_rules_is_settled(run->forward);
+    a->awaits_rules = true;
     timer_init(&a->work, run->base, LOOP_PRIORITY_USUAL, on_work, a);
-    if (a->awaits_rules)
-        timer_in(&a->work, RULES_WAIT_NS);
-    else
-        timer_soon(&a->work);
+    run_apply_on_rules(run);
 }
 
-void run_apply_on_rules(void *arg)
+void run_apply_on_rules(struct run *run)
 {
-    const struct run *run = arg;
+    struct mono until = {0};
 
-    if (run->applying != NULL && run->applying->awaits_rules)
+    if (run->applying == NULL || !run->applying->awaits_rules)
+        return;
+    if (run->forward != NULL)
+        until = dnat_rules_awaited_until(run->forward);
+    if (mono_is_set(until))
+        timer_at(&run->applying->work, until);
+    else
         timer_soon(&run->applying->work);
 }
 

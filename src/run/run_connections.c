@@ -263,13 +263,13 @@ int run_connections_keep(struct run *run, struct err *err)
                : dnat_socket_open(&run->dnat_socket, folder != NULL ? folder : o->folder, err);
 }
 
-void run_connections_open(struct run *run, void (*settled)(void *run))
+void run_connections_open(struct run *run, void (*changed)(void *run))
 {
     if (run->options->forward == FORWARD_NO)
         return;
     run->held = held_addresses_new();
     run->servers = run_servers_new(run->base, on_server_changed, run);
-    run->forward = dnat_rules_new(run->base, settled, run);
+    run->forward = dnat_rules_new(run->base, changed, run);
 }
 
 /* Delays the exit. The next owner relays packets of connections established here; our rules

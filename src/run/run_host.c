@@ -32,6 +32,7 @@ struct run_host {
     struct host_kernel kernel;
     struct rules_channel *channel;
     bool reads_again;
+    bool has_late_rules;            /* at the last check */
     size_t omitted;                 /* as in struct checking, at the last check */
     struct ip_forward_watch *watch; /* NULL without --forward=all */
     struct event poll;
@@ -122,13 +123,11 @@ struct checking {
     size_t omitted; /* IPs that did not fit into `unserved` */
 };
 
-static void on_fault(void *arg, enum host_effect effect, const char *text)
+static void note_fault(struct checking *c, enum host_effect effect, const char *text)
 {
-    struct checking *c = arg;
     CLEANUP(xfreep) char *service = NULL;
     char *copy;
 
-    *c->effects |= 1u << effect;
     if (map_find_str(&c->found.texts, text) != NULL)
         return;
     copy = arena_strdup(c->found.arena, text);
@@ -140,6 +139,26 @@ static void on_fault(void *arg, enum host_effect effect, const char *text)
     log_warn(effect >= HOST_LAST_RESORT ? "this node is not elected while another one can serve"
                                         : "this host has a fault",
              F_S("event", "hostFault"), F_S("service", service), F_S("reason", text));
+}
+
+static void on_fault(void *arg, enum host_effect effect, const char *text)
+{
+    struct checking *c = arg;
+
+    *c->effects |= 1u << effect;
+    note_fault(c, effect, text);
+}
+
+/* This sets no bit in `effects`. Those change the rules, and a slow kernel would never catch up. */
+static bool check_lateness(struct checking *c, struct ip ip)
+{
+    if (!dnat_rules_are_late(c->host->run->forward, ip))
+        return false;
+    c->host->has_late_rules = true;
+    note_fault(c, HOST_UNFIT,
+               "the forwarding rules are not written yet; check whether another program keeps "
+               "nftables busy, or the process steellb-rules is stopped");
+    return true;
 }
 
 static void check_service(struct checking *c, size_t i, size_t node)
@@ -159,6 +178,8 @@ static void check_service(struct checking *c, size_t i, size_t node)
         add_interfaces(&needs, &p->l2[i], node, c->view.arena);
         effect = host_check(&needs, &c->view, &c->host->kernel, on_fault, c);
         worst = effect > worst ? effect : worst;
+        if (check_lateness(c, needs.address))
+            worst = HOST_UNFIT;
     }
     if ((decide_is_local(s) && run_endpoints_set_host(run->endpoints, c->service, worst)) ||
         worst < HOST_LAST_RESORT)
@@ -182,6 +203,7 @@ bool run_host_check(struct run_host *h)
     host_view_init(&c.view, l2_interfaces(announcer_l2(run->announcer)));
     free(h->effects);
     h->effects = xcalloc(p->count + 1, sizeof(*h->effects));
+    h->has_late_rules = false;
     for (size_t i = 0; node >= 0 && i < p->count; i++)
         check_service(&c, i, (size_t)node);
     host_view_done(&c.view);
@@ -275,6 +297,12 @@ static void on_changed(void *arg)
 void run_host_on_interfaces(struct run_host *h)
 {
     if (h != NULL)
+        timer_soon(&h->changed);
+}
+
+void run_host_on_rules(struct run_host *h)
+{
+    if (h->has_late_rules || mono_is_set(dnat_rules_awaited_until(h->run->forward)))
         timer_soon(&h->changed);
 }
 

@@ -152,8 +152,8 @@ void run_reading_done(struct run_reading *r);
 /* Applies the current state, then calls run_go_on. `old_take` is the replaced state, or NULL; its
  * store is NULL if the new state reuses it. */
 void run_apply(struct run *run, struct folder_state *old_take);
-void run_apply_on_rules(void *arg);     /* the kernel has the rules of the plan; `arg` is the run */
-void applying_free(struct applying *a); /* stops where it is; accepts NULL */
+void run_apply_on_rules(struct run *run); /* goes on if the kernel has the rules of the plan */
+void applying_free(struct applying *a);   /* stops where it is; accepts NULL */
 void run_free_state(struct run *run, struct folder_state *state_take); /* in a thread */
 void run_services_done(struct run *run);
 /* announce_feed */
@@ -172,7 +172,7 @@ void run_each_bgp_node(const void *arg, const struct announced *s,
 /* Opens `dnat_socket`, unless it is open. Call it before any fork: the rules then last until the
  * first process exits. */
 NODISCARD int run_connections_keep(struct run *run, struct err *err);
-void run_connections_open(struct run *run, void (*settled)(void *run)); /* dnat_rules_new */
+void run_connections_open(struct run *run, void (*changed)(void *run)); /* dnat_rules_new */
 /* Updates the rules after the plan has replaced `old`, which may be NULL. Wait for
  * run_apply_on_rules before announcing: clients connect as soon as they know the owner. */
 void run_connections_follow(struct run *run, const struct plan *old);
@@ -185,6 +185,7 @@ struct run_host *run_host_free(struct run_host *h); /* accepts NULL */
 /* Checks the plan in force, and logs. True if the faults have changed. */
 bool run_host_check(struct run_host *h);
 void run_host_on_interfaces(struct run_host *h); /* accepts NULL */
+void run_host_on_rules(struct run_host *h);      /* dnat_rules_are_late may have changed */
 /* Whether a fault has that effect on the Service with that index in the plan in force. */
 bool run_host_has(const struct run_host *h, size_t service, enum host_effect effect);
 /* `nodes`: struct decide_node by name. An address that no live node can serve is not held against

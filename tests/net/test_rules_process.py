@@ -99,12 +99,15 @@ def test_a_speaker_works_while_its_rules_process_waits(speakers):
     os.kill(rules, signal.SIGSTOP)
     speakers.api.put("services", {**service("new"), "status": {"loadBalancer": {"ingress": [{"ip": "198.18.64.9"}]}}})
     speakers.api.put("nodes", {**node("oak"), "metadata": {"name": "oak", "annotations": {"steellb.io/drain": "true"}}})
-    time.sleep(3)
+    speakers.until_status("oak", lambda s: "the rules process does not answer" in s.get("reason", ""))
     assert all(m["alive"] for name in NODES for m in ask(speakers.socket_path(name))["members"])
     assert "198.18.64.9" not in speakers.net.run("oak", "nft", "list", "ruleset")
     os.kill(rules, signal.SIGCONT)
     until(lambda: "198.18.64.9" in speakers.net.run("oak", "nft", "list", "ruleset"), PATIENCE, "the new IP")
-    speakers.until_status("oak", lambda s: s.get("connections") == 0)
+    speakers.until_status("oak", lambda s: s["active"] and s.get("connections") == 0)
+    os.kill(rules, signal.SIGSTOP)
+    assert "connections" not in speakers.whole_status("oak")["connectionForwarding"], "an old count is not repeated"
+    os.kill(rules, signal.SIGCONT)
 
 
 def test_a_new_ip_leaves_the_relay_rules_alone_unless_they_are_damaged(speakers):
@@ -160,6 +163,41 @@ def test_the_failure_of_another_node_does_not_rewrite_the_dnat_rules(net):
             with pytest.raises(BlockingIOError):
                 events.recv(1)
         assert rule_handles(net, owner) == before
+
+
+def test_a_host_without_its_rules_leaves_the_ip_to_another(net):
+    with site.Site(net) as hosts:
+        first = hosts.write().start().settled()
+        process, others = hosts.processes[first], set(site.NODES) - {first}
+        hosts.servers[first].status = 500
+        hosts.until_owner(*others)
+        until(lambda: "dnat" not in net.run(first, "nft", "list", "ruleset", check=False), PATIENCE, "the end of its rules")
+        rules = rules_process(process.pid())
+        os.kill(rules, signal.SIGSTOP)
+        hosts.servers[first].status = 200
+        process.until_log("the forwarding rules are not written yet")
+        until(lambda: hosts.ask() in others, PATIENCE, "an answer from another host")
+        os.kill(rules, signal.SIGCONT)
+        process.until_status(lambda s: not s["hostFaults"])
+        until(lambda: hosts.ask() == first, PATIENCE, "the return of the IP")
+
+
+def test_a_host_that_has_its_rules_needs_no_rules_process_to_take_over(net):
+    with site.Site(net) as hosts:
+        first = hosts.write().start().settled()
+        others = set(site.NODES) - {first}
+        for name in others:
+            until(lambda name=name: "dnat" in net.run(name, "nft", "list", "ruleset", check=False), PATIENCE, "the rules")
+        time.sleep(0.5)  # the replies are on their way
+        stopped = [rules_process(hosts.processes[name].pid()) for name in others]
+        for pid in stopped:
+            os.kill(pid, signal.SIGSTOP)
+        hosts.servers[first].status = 500
+        until(lambda: hosts.ask() in others, PATIENCE, "an answer from another host")
+        time.sleep(1.5)  # a change would be late by now
+        assert not any(hosts.processes[name].status()["hostFaults"] for name in others)
+        for pid in stopped:
+            os.kill(pid, signal.SIGCONT)
 
 
 def test_run_exits_after_its_rules_process(net):
