@@ -24,7 +24,9 @@ struct endpoint_probe {
     char *path; /* owned */
     struct event tick;
     struct timer limit;
-    SSL_CTX *tls;                   /* NULL: not HTTPS */
+    struct timer answered; /* after libevent's callback, in which `http` must not be freed */
+    int status;            /* of the response; 0: there was none */
+    SSL_CTX *tls;          /* NULL: not HTTPS */
     struct evhttp_connection *http; /* NULL unless a probe is running */
     struct bufferevent *tcp;        /* the same */
     bool is_known;
@@ -72,10 +74,11 @@ static int64_t limit_ns(const struct endpoint_probe *p)
     return ns < LIMIT_MIN_NS ? LIMIT_MIN_NS : ns > LIMIT_NS ? LIMIT_NS : ns;
 }
 
-/* The connection is freed by libevent after its callbacks, and here otherwise. */
+/* evhttp_connection_free_on_completion would leak each connection that the server refuses. */
 static void stop_asking(struct endpoint_probe *p)
 {
     timer_stop(&p->limit);
+    timer_stop(&p->answered);
     if (p->http != NULL)
         evhttp_connection_free(p->http);
     if (p->tcp != NULL)
@@ -95,11 +98,19 @@ static void on_limit(void *arg)
 static void on_response(struct evhttp_request *request, void *arg)
 {
     struct endpoint_probe *p = arg;
-    int status = request != NULL ? evhttp_request_get_response_code(request) : 0;
+
+    p->status = request != NULL ? evhttp_request_get_response_code(request) : 0;
+    timer_stop(&p->limit);
+    timer_soon(&p->answered);
+}
+
+static void on_answered(void *arg)
+{
+    struct endpoint_probe *p = arg;
+    const int status = p->status;
     char why[WHY_MAX];
 
-    p->http = NULL; /* freed by libevent */
-    timer_stop(&p->limit);
+    stop_asking(p);
     p->has_succeeded = status / 100 == 2;
     p->unauthorized = status == 401 ? p->unauthorized + 1 : 0;
     if (p->unauthorized == BAD_STATUSES)
@@ -130,12 +141,10 @@ static void ask_http(struct endpoint_probe *p)
     if (bev != NULL) /* most servers close a connection without close_notify */
         bufferevent_openssl_set_allow_dirty_shutdown(bev, 1);
     p->http = evhttp_connection_base_bufferevent_new(p->options.base, NULL, bev, ip.s, how->port);
-    evhttp_connection_free_on_completion(p->http);
     evhttp_add_header(headers, "Host", ip_format_host(p->options.ip).s);
     evhttp_add_header(headers, "Connection", "close");
     evhttp_add_header(headers, "User-Agent", "steellb");
-    if (evhttp_make_request(p->http, request, EVHTTP_REQ_GET, p->path) < 0)
-        p->http = NULL; /* `limit` counts it as no answer */
+    (void)evhttp_make_request(p->http, request, EVHTTP_REQ_GET, p->path); /* else `limit` ends it */
 }
 
 static void on_tcp(struct bufferevent *bev, short what, void *arg)
@@ -206,6 +215,7 @@ struct endpoint_probe *endpoint_probe_new(const struct endpoint_probe_options *o
             abort(); /* no memory */
     }
     timer_init(&p->limit, options->base, LOOP_PRIORITY_USUAL, on_limit, p);
+    timer_init(&p->answered, options->base, LOOP_PRIORITY_USUAL, on_answered, p);
     event_assign(&p->tick, options->base, -1, EV_PERSIST, on_tick, p);
     (void)event_add(&p->tick, &interval);  /* fails only without memory */
     event_active(&p->tick, EV_TIMEOUT, 0); /* the first one at once */

@@ -2,6 +2,8 @@
 """`steellb run --forward` and the annotation steellb.io/probe: connections reach an endpoint that is ready, on whichever node."""
 import collections
 import http.server
+import pathlib
+import re
 import select
 import signal
 import socket
@@ -12,10 +14,10 @@ import pytest
 from test_run_members import VIP, Nodes
 
 from lab import netns
-from lab.folder import NODES, PATIENCE, binary, endpoints, l2_advertisement, pool, service
+from lab.folder import NODES, PATIENCE, binary, endpoints, is_sanitizer_build, l2_advertisement, pool, service
 from lab.netns import InNamespace, until
 from lab.saved_rules import check_reload, tables_after_boot
-from lab.site import http_get
+from lab.site import Site, http_get
 
 pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
 
@@ -206,6 +208,21 @@ def test_a_udp_flow_follows_the_endpoints(net):
         web.folder.put("web.yaml", only, service("web", ports=[{"port": 53, "protocol": "UDP"}]))
         until(lambda name=name: receivers() == [name], PATIENCE, f"a datagram on {name}")
     web.end()
+
+
+def test_refused_probes_use_no_memory(net):
+    """A sanitizer keeps freed memory, and reports a leak at the exit instead."""
+    def anonymous_kib():
+        return int(re.search(r"RssAnon:\s+(\d+)", pathlib.Path(f"/proc/{process.pid()}/status").read_text())[1])
+
+    with Site(net) as hosts:
+        process = hosts.write("--probe=https:1/readyz", "--probe-interval=100ms").start("cp1").processes["cp1"]
+        process.until_log("it refuses the connection")
+        time.sleep(1)
+        before = anonymous_kib()
+        time.sleep(5)  # 50 probes
+        assert is_sanitizer_build() or anonymous_kib() - before < 200
+        process.stop()
 
 
 def test_a_port_range_shares_its_rules(net):
