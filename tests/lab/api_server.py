@@ -45,6 +45,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         for event in self.server.events(resource, since):
             line = json.dumps(event).encode() + b"\n"
             self.wfile.write(b"%x\r\n%s\r\n" % (len(line), line))
+        self.close_connection = True
 
     def do_GET(self):
         self.server.authorizations.add(self.headers.get("Authorization"))
@@ -87,9 +88,16 @@ class ApiServer(Server):
     def __init__(self, address):
         super().__init__(address, Handler)
         self.changed = threading.Condition()
-        self.objects, self.log, self.version = {}, [], 1
+        self.objects, self.log, self.version, self.has_ended = {}, [], 1, False
         self.authorizations = set()  # of all GET requests; None stands for a missing header
         threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def shutdown(self):
+        """Also ends the watches. Their sockets would pile up, and select() cannot take descriptors above 1023."""
+        super().shutdown()
+        with self.changed:
+            self.has_ended = True
+            self.changed.notify_all()
 
     def handle_error(self, request, client_address):
         """Ignores errors: a role that exits breaks its watch connections."""
@@ -121,11 +129,11 @@ class ApiServer(Server):
                     "metadata": {"resourceVersion": str(self.version)}, "items": items}
 
     def events(self, resource, since):
-        """Yields watch events forever."""
+        """Yields watch events until the server is shut down."""
         at = 0
-        while True:
+        while not self.has_ended:
             with self.changed:
-                self.changed.wait_for(lambda: len(self.log) > at)
+                self.changed.wait_for(lambda: len(self.log) > at or self.has_ended)
                 new, at = self.log[at:], len(self.log)
             for version, of, kind, o in new:
                 if of == resource and version > since:
