@@ -52,10 +52,11 @@ def test_diversions_of_one_node(net):
         until_diverted(20, 2000)
         put(21, 1, 1)
         until_diverted(21, 2000)
-        pair.api.delete("services", "media1", "default")
-        until_diverted(20, 1900)
+        for name in "media21", "media1":  # media21 would get the free room at its next evaluation
+            pair.api.delete("services", name, "default")
+        until_diverted(19, 1900)
         put(22, 2, 1)
-        until_diverted(21, 1902)
+        until_diverted(20, 1902)
 
 
 def test_connection_forwarding_has_no_limit_of_interfaces(net):
