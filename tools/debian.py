@@ -21,13 +21,13 @@ class Archive:
         if arch != subprocess.run(["dpkg", "--print-architecture"], check=True, capture_output=True, text=True).stdout.strip():
             self.options += _foreign(pathlib.Path(folder, "apt"), arch)
 
-    def _name_here(self, name):
-        """Since Debian 13 and Ubuntu 24.04, the names of many libraries end in "t64"."""
-        shown = subprocess.run(["apt-cache", *self.options, "show", name], capture_output=True, text=True).stdout
-        return name if shown else name + TIME_64
+    def _names_here(self, names):
+        """Since Debian 13 and Ubuntu 24.04, the names of many libraries end in "t64". Each call of apt-cache can take a second."""
+        shown = subprocess.run(["apt-cache", *self.options, "show", *names], capture_output=True, text=True).stdout.splitlines()
+        return [name if "Package: " + name in shown else name + TIME_64 for name in names]
 
     def _download(self, names):
-        here = [self._name_here(name) for name in names]
+        here = self._names_here(names)
         subprocess.run(["apt-get", *self.options, "download", *here], cwd=self.debs, check=True, capture_output=True, text=True)
         return {name: next(self.debs.glob(name + "_*.deb")) for name in here}
 
