@@ -89,4 +89,7 @@ def test_system_calls():
     def expand(name):
         return set().union(*(expand(w) if w in groups else {w} for w in groups[name]))
     wanted = {n for rule in json.loads(PROFILE.read_text())["syscalls"] for n in rule["names"]}
-    assert wanted - expand("@system-service") - expand("@default") == {"bpf"}
+    for unit in UNITS:
+        allowed = re.search(r"^SystemCallFilter=(@.*)", (ROOT / "deploy" / "systemd" / f"{unit}.service").read_text(), re.MULTILINE)[1]
+        groups["unit"] = {"@default", *allowed.split()}
+        assert wanted - expand("unit") == {"bpf"}
