@@ -48,4 +48,7 @@ def is_instrumented(program):
 def checks_leaks(pid):
     """Whether the process runs the program under test, and that is built with a sanitizer."""
     program = os.path.realpath(os.environ.get("STEELLB", "/"))
-    return os.path.realpath(f"/proc/{pid}/exe") == program and is_instrumented(program)
+    try:
+        return os.readlink(f"/proc/{pid}/exe") == program and is_instrumented(program)
+    except FileNotFoundError:  # it has just ended
+        return False
