@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "net/loop.h"
 
+#include "base/mem.h"
 #include "base/mono.h"
 
 #include <stddef.h>
@@ -81,4 +82,33 @@ struct event_base *loop_new(void)
     if (base != NULL)
         event_base_priority_init(base, LOOP_PRIORITIES);
     return base;
+}
+
+struct leftovers {
+    struct event **items;
+    size_t count, cap;
+};
+
+static int collect(const struct event_base *base, const struct event *e, void *arg)
+{
+    struct leftovers *l = arg;
+
+    (void)base;
+    l->items = array_grow(l->items, &l->cap, l->count + 1, sizeof(struct event *));
+    l->items[l->count++] = (struct event *)(uintptr_t)e;
+    return 0;
+}
+
+void loop_free(struct event_base *base)
+{
+    struct leftovers left = {0};
+
+    if (base == NULL)
+        return;
+    (void)event_base_foreach_event(base, collect, &left);
+    for (size_t i = 0; i < left.count; i++)
+        event_del(left.items[i]);
+    xfreep(&left.items);
+    (void)event_base_loop(base, EVLOOP_NONBLOCK);
+    event_base_free(base);
 }

@@ -18,6 +18,9 @@
 
 /* The caller frees it with event_base_free. NULL when the system is out of resources. */
 struct event_base *loop_new(void);
+/* Like event_base_free, which leaks a freed bufferevent if its deferred callback has not run yet.
+ * It calls no callback of an event. Accepts NULL. */
+void loop_free(struct event_base *base);
 
 /*
  * Statistics: how long the loop was busy between two polls. During that time no ARP request is

@@ -521,8 +521,7 @@ static bool run_close(struct run *run)
     free(run->refused);
     free(run->peers);
     log_output_free(run->log);
-    if (run->base != NULL)
-        event_base_free(run->base);
+    loop_free(run->base);
     return has_rules;
 }
 

@@ -4,7 +4,9 @@
 #include "base/macro.h"
 #include "base/mono.h"
 
+#include <event2/bufferevent.h>
 #include <event2/event_struct.h>
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -107,11 +109,42 @@ static void long_turns_are_counted(void **state)
     assert_true(loop_busy()->sum_ns - sum >= f.turn_ns);
 }
 
+static void never_read(struct bufferevent *stream, void *arg)
+{
+    (void)stream;
+    (void)arg;
+    fail();
+}
+
+static void never(void *arg)
+{
+    never_read(NULL, arg);
+}
+
+static void a_deferred_callback_is_no_leak(void **state)
+{
+    struct event_base *base = loop_new();
+    const int fd = eventfd(0, EFD_CLOEXEC);
+    struct bufferevent *stream =
+        bufferevent_socket_new(base, fd, BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS);
+    struct timer forgotten;
+
+    (void)state;
+    timer_init(&forgotten, base, LOOP_PRIORITY_URGENT, never, NULL);
+    timer_soon(&forgotten);
+    bufferevent_setcb(stream, never_read, NULL, NULL, NULL);
+    bufferevent_trigger(stream, EV_READ, 0);
+    bufferevent_free(stream);
+    loop_free(base);
+    assert_int_equal(fcntl(fd, F_GETFD), -1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(work_lets_sockets_in),
         cmocka_unit_test(long_turns_are_counted),
+        cmocka_unit_test(a_deferred_callback_is_no_leak),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
