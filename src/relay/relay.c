@@ -417,7 +417,7 @@ const struct relay_link *relay_link_at(const struct relay *r, size_t i)
 
 static bool can_count(const struct relay *r)
 {
-    return r->link_count > 0 && r->links[0]->has_proxy;
+    return r->link_count > 0 && r->links[0]->round.memory.has_proxy;
 }
 
 bool relay_count_connections(struct relay *r, void (*done)(void *arg), void *arg)

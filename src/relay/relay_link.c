@@ -101,7 +101,7 @@ const char *relay_link_obstacle(const struct relay_link *l)
         return "the speaker lacks the NET_ADMIN capability";
     if (l->error < 0)
         return "the kernel rejects the rules; it needs nftables with ct, dup and limit";
-    if (!l->has_proxy)
+    if (!l->round.memory.has_proxy)
         return "kube-proxy does not run here in iptables or nftables mode";
     return l->has_table ? NULL : "the rules are not written yet";
 }
@@ -159,9 +159,7 @@ void relay_link_end_round(struct relay_link *l, struct mono now, int result, str
     else if (result < 0) /* the first retry comes at once, and starts without a table */
         l->retry_at = mono_add(now, RETRY_NS);
     l->error = result;
-    l->has_proxy = m->has_proxy;
     l->has_table = result == 0 && round->has_table;
-    memcpy(l->counters, m->counters, sizeof(l->counters));
     if (result < 0 || !m->has_proxy)
         return;
     relay_fsm_on_round(&l->fsm, m->read_at, round->echoes, round->echo_count);

@@ -18,8 +18,7 @@ struct relay_link {
     struct mono renew_at; /* unset: the table must be written now */
     struct mono retry_at; /* after an error */
     int error;
-    bool has_proxy, has_table;
-    uint64_t counters[RELAY_COUNTERS];
+    bool has_table;
 
     bool is_running; /* the rules process has not answered yet */
     struct relay_round round;

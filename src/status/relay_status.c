@@ -21,7 +21,7 @@ static json_t *link_status(const struct relay_link *l)
     }
     for (enum relay_counter c = 0; (int)c < RELAY_COUNTERS; c++)
         json_object_set_new(packets, relay_counter_name(c),
-                            json_integer((json_int_t)l->counters[c]));
+                            json_integer((json_int_t)l->round.memory.counters[c]));
     return json_pack("{s:s, s:s, s:s*, s:o, s:o}", "interface", l->name, "family", family_of(l),
                      "reason", relay_link_obstacle(l), "peers", peers, "packets", packets);
 }
@@ -58,8 +58,8 @@ static void emit_packets(struct exposition *x, unsigned which, const void *owner
     (void)which;
     for (size_t i = 0; (l = relay_link_at(owner, i)) != NULL; i++) {
         for (enum relay_counter c = 0; (int)c < RELAY_COUNTERS; c++)
-            exposition_uint(x, l->counters[c], {"family", family_of(l)}, {"interface", l->name},
-                            {"result", relay_counter_name(c)});
+            exposition_uint(x, l->round.memory.counters[c], {"family", family_of(l)},
+                            {"interface", l->name}, {"result", relay_counter_name(c)});
     }
 }
 
