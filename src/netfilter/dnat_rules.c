@@ -216,7 +216,8 @@ struct dnat_rules *dnat_rules_new(struct event_base *base, void (*changed)(void 
     d->arg = arg;
     timer_init(&d->lateness, base, LOOP_PRIORITY_USUAL, on_lateness, d);
     timer_init(&d->handover_ends, base, LOOP_PRIORITY_USUAL, end_handover, d);
-    end_handover(d); /* with --respawn, the previous process may have been killed during one */
+    /* With --respawn, a killed predecessor may have left its handover table behind. */
+    end_handover(d);
     return d;
 }
 

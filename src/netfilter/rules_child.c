@@ -121,7 +121,7 @@ static bool take_socket(int captures)
 
 /* --- the start --- */
 
-/* A terminal and systemd signal both processes. The parent needs this one until it has left. */
+/* A terminal and systemd signal both processes. The parent needs this one during its shutdown. */
 static void ignore_signals(void)
 {
     static const int ignored[] = {SIGHUP, SIGINT, SIGPIPE, SIGQUIT, SIGTERM, SIGUSR1};
@@ -149,7 +149,8 @@ static void close_other_descriptors(const struct rules_child *c)
         if (!is_kept)
             close(fd);
     }
-    (void)close_range((unsigned)last + 1, UINT_MAX, 0); /* Linux 5.9; ours are the newest anyway */
+    /* This fails before Linux 5.9. Only inherited descriptors can have such high numbers. */
+    (void)close_range((unsigned)last + 1, UINT_MAX, 0);
 }
 
 static uint64_t if_present(unsigned cap)
@@ -167,7 +168,8 @@ static int confine(const struct rules_child *c, struct err *err)
 
     if (r < 0)
         return r;
-    /* A change of the user would clear this. If the parent has died already, the greeting fails. */
+    /* The kernel clears this setting when the user changes, so it comes after caps_drop. If the
+     * parent has died already, writing the greeting fails and this process exits. */
     if (prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) < 0)
         return err_set(err, -errno, "prctl: %s", strerror(errno));
     return 0;

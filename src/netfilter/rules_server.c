@@ -17,7 +17,8 @@ struct rules_server {
     const struct rules_options *options;
     enum rules_job job;
 
-    /* It stays open, because closing it deletes its tables, and waits for all transactions. */
+    /* The socket stays open between requests. Closing it would delete the tables that it owns, and
+     * would wait for the transactions of other programs. */
     struct mnl_socket *nl;
 
     /* RULES_ADDRESSES */
@@ -109,7 +110,8 @@ static int run_round(struct rules_server *s, struct rd request, struct wr *reply
     return r;
 }
 
-/* Before Linux 5.12, another program can delete the table. Looking for it waits for nobody. */
+/* Before Linux 5.12, another program can delete the table, so this also checks that it exists.
+ * That query does not wait for transactions. */
 static bool has_same_dnat(const struct rules_server *s, struct rd request, size_t rule_count)
 {
     return s->last_dnat.len == request.left &&

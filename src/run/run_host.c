@@ -149,7 +149,8 @@ static void on_fault(void *arg, enum host_effect effect, const char *text)
     note_fault(c, effect, text);
 }
 
-/* This sets no bit in `effects`. Those change the rules, and a slow kernel would never catch up. */
+/* Late rules set no bit in `effects`, because those bits change the DNAT rules. With a slow kernel,
+ * each such change would be late again, and the rules would never settle. */
 static bool check_lateness(struct checking *c, struct ip ip)
 {
     if (!dnat_rules_are_late(c->host->run->forward, ip))
