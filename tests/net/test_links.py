@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The link monitor reports the kernel's addresses after every kind of change."""
+import contextlib
 import json
 import os
 import pathlib
 import select
 import subprocess
+import threading
 
 import pytest
 
@@ -160,16 +162,49 @@ def test_nothing_is_told_without_a_change(wire):
     assert tool.lines == lines + 1
 
 
-def test_starts_while_addresses_change(wire):
+CHANGE = "addr add 203.0.113.1/32 dev eth0\naddr del 203.0.113.1/32 dev eth0\n"
+
+
+@pytest.fixture
+def stable(wire):
+    """So many addresses that a dump takes several datagrams."""
+    addresses = {f"198.19.{i // 250}.{i % 250 + 1}" for i in range(2000)}
+    wire.run("node", "ip", "-batch", "-", stdin="".join(f"addr add {address}/32 dev eth0\n" for address in addresses))
+    return addresses
+
+
+@contextlib.contextmanager
+def changing(net):
+    """Adds and deletes an address every millisecond. A faster pace would overrun a tool with sanitizers: the kernel holds a dump back
+    while the socket is full of events, so the tool would start only after the last change."""
+    other, stopped = net.popen("node", "ip", "-batch", "-", stdin=subprocess.PIPE, bufsize=0), threading.Event()
+
+    def feed():
+        while not stopped.wait(0.001):
+            other.stdin.write(CHANGE.encode())
+    feeder = threading.Thread(target=feed)
+    feeder.start()
+    try:
+        yield
+        assert other.poll() is None
+    finally:
+        stopped.set()
+        feeder.join()
+        net.stop(other)
+
+
+def test_starts_while_addresses_change(wire, stable):
     """The kernel marks a dump as interrupted if the table changes meanwhile, as it does all the time under kube-proxy in IPVS mode."""
-    stable = {f"198.19.{i // 250}.{i % 250 + 1}" for i in range(2000)}
-    wire.run("node", "ip", "-batch", "-", stdin="".join(f"addr add {address}/32 dev eth0\n" for address in stable))
+    with changing(wire):
+        for _ in range(10):
+            tool = Tool(wire, "node", once=True)
+            assert stable <= {a["ip"] for a in tool.state["addresses"]}
+            wire.stop(tool.process)
+
+
+def test_starts_in_a_flood_of_changes(wire, stable):
+    """With sanitizers, the socket overflows during the first dump."""
     batch = pathlib.Path(wire.folder, "batch")
-    batch.write_text("addr add 203.0.113.1/32 dev eth0\naddr del 203.0.113.1/32 dev eth0\n" * 100000)
-    for _ in range(10):
-        ip(wire, "addr", "flush", "dev", "eth0", "to", "203.0.113.1")
-        other = wire.popen("node", "ip", "-batch", batch)
-        tool = Tool(wire, "node", once=True)
-        assert stable <= {a["ip"] for a in tool.state["addresses"]}
-        wire.stop(other)
-        wire.stop(tool.process)
+    batch.write_text(CHANGE * 20000)
+    wire.popen("node", "ip", "-batch", batch)
+    assert stable <= {a["ip"] for a in Tool(wire, "node", once=True).state["addresses"]}
