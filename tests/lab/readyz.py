@@ -4,7 +4,7 @@
     with Readyz(net, "client", "192.0.2.10", ca) as client: ...
     assert client.longest_silence() < 1 and not client.failures()
 
-It is a process of its own, so that the test beside it does not delay it: python3 readyz.py ADDRESS PORT CA AT_ONCE
+It is a process of its own, so that the test beside it does not delay it: python3 readyz.py ADDRESS PORT CA AT_ONCE EVERY
 """
 import asyncio
 import dataclasses
@@ -15,7 +15,7 @@ import subprocess
 import sys
 import time
 
-EVERY = 0.01
+EVERY = 0.01  # seconds; at this rate, the TLS handshakes take most of a processor
 PATIENCE = 5  # request timeout in seconds; a lost SYN is retransmitted after 1 s
 AT_ONCE = 200  # maximum of pending requests
 
@@ -45,7 +45,7 @@ async def record(*where):
     print(begun, time.monotonic(), result, flush=True)
 
 
-async def run(address, port, ca, at_once):
+async def run(address, port, ca, at_once, every):
     context = ssl.create_default_context(cafile=ca)
     open_ones = set()
     while True:
@@ -53,14 +53,14 @@ async def run(address, port, ca, at_once):
             task = asyncio.create_task(record(address, int(port), context))
             open_ones.add(task)
             task.add_done_callback(open_ones.discard)
-        await asyncio.sleep(EVERY)
+        await asyncio.sleep(float(every))
 
 
 class Readyz:
-    def __init__(self, net, ns, address, ca, port=6443, at_once=AT_ONCE):
+    def __init__(self, net, ns, address, ca, port=6443, at_once=AT_ONCE, every=EVERY):
         self.net, self.path = net, os.path.join(net.folder, f"readyz-{address}-{time.monotonic_ns()}")
         with open(self.path, "wb") as f:
-            self.process = net.popen(ns, sys.executable, __file__, address, port, ca, at_once, stdout=f, stderr=subprocess.STDOUT)
+            self.process = net.popen(ns, sys.executable, __file__, address, port, ca, at_once, every, stdout=f, stderr=subprocess.STDOUT)
 
     def __enter__(self):
         return self

@@ -31,6 +31,8 @@ NODES = {"cp1": "192.0.2.1", "cp2": "192.0.2.2", "cp3": "192.0.2.3"}
 HOSTS = {"lb1": "192.0.2.21", "lb2": "192.0.2.22"}
 ADDRESS, ROUTED, ROUTER = "192.0.2.10", "198.51.100.10", "192.0.2.254"
 BUSY = 1.0  # seconds of allowance for other load on the machine
+# Seconds between requests. A gap can appear longer by this much, never shorter. Requests every 10 ms would overload the mock servers.
+EVERY = float(os.environ.get("READYZ_EVERY", "0.05"))
 
 MISSING = netns.missing(("ip", "nft"))
 pytestmark = pytest.mark.skipif(bool(MISSING), reason=str(MISSING))
@@ -228,7 +230,7 @@ def gap(client, what):
 @needs_keepalived
 def test_from_keepalived_on_the_nodes(site):
     steps = site.read_steps("--from", site.start_keepalived(NODES, "cp2"), f"--nodes={listed(NODES)}")
-    with Readyz(site.net, "client", ADDRESS, site.ca) as client:
+    with Readyz(site.net, "client", ADDRESS, site.ca, every=EVERY) as client:
         until_answers(client)
         site.follow_by_layer2(steps, NODES)
         assert gap(client, "from keepalived") < BUSY
@@ -244,7 +246,7 @@ def test_from_keepalived_on_hosts_of_its_own(site):
         site.net.run(ns, "sysctl", "-w", "net.ipv4.ip_forward=0")
     site.relays = [site.program(ns, "relay", sys.executable, "-c", RELAY) for ns in HOSTS]
     steps = site.read_steps("--from", site.start_keepalived(HOSTS, "lb2"), f"--nodes={listed(NODES)}", f"--hosts={listed(HOSTS)}")
-    with Readyz(site.net, "client", ADDRESS, site.ca) as client:
+    with Readyz(site.net, "client", ADDRESS, site.ca, every=EVERY) as client:
         until_answers(client)
         site.follow_by_layer2(steps, HOSTS)
         for relay in site.relays:
@@ -256,7 +258,7 @@ def test_from_keepalived_on_hosts_of_its_own(site):
         return changes[-1:] != ["Not"]
 
     # One request at a time: on a busy machine, a backlog of requests makes the health checks of all servers time out.
-    with Readyz(site.net, "client", ADDRESS, site.ca, at_once=1) as client:
+    with Readyz(site.net, "client", ADDRESS, site.ca, at_once=1, every=EVERY) as client:
         until(lambda: all(is_ready(ns, node) for ns in HOSTS for node in NODES), PATIENCE, "all API servers are ready")
 
         def serving():
@@ -304,7 +306,7 @@ def test_from_kube_vip_by_bgp(site, kind, count):
     steps = site.read_steps("--from", kube_vip(f"{net.folder}/kube-vip.json", f"{ROUTER}:64513::false:{port}"), f"--nodes={listed(nodes)}")
     assert steps[-4][1] == ["kubectl delete daemonset -n kube-system kube-vip-ds --cascade=orphan"]
     start, end, wait = (commands for _, commands in steps[-3:])
-    with Readyz(net, "router", ROUTED, site.ca) as client:
+    with Readyz(net, "router", ROUTED, site.ca, every=EVERY) as client:
         until_answers(client)
         for ns in nodes:
             site.start_steellb(ns)
