@@ -15,6 +15,7 @@ import subprocess
 import tarfile
 import tempfile
 
+from lab.netns import GO_SETTINGS
 from lab.programs import ROOT
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -54,7 +55,8 @@ def pack(path, name, programs, env=(), base=None, links=()):
                                                 "rootfs": {"type": "layers", "diff_ids": []}}, [])
     layers.append(_layer(programs, dict(links)))
     config["rootfs"]["diff_ids"].append("sha256:" + hashlib.sha256(layers[-1]).hexdigest())
-    config["config"].update(Entrypoint=["/" + next(iter(programs))], Env=[f"{key}={value}" for key, value in dict(env).items()])
+    env = {**GO_SETTINGS, **dict(env)}  # a container inherits nothing from the kubelet
+    config["config"].update(Entrypoint=["/" + next(iter(programs))], Env=[f"{key}={value}" for key, value in env.items()])
     config.pop("history", None)  # it would have to name each layer
     files = [f"layer-{i}.tar" for i in range(len(layers))]
     manifest = [{"Config": "config.json", "RepoTags": [name] if isinstance(name, str) else name, "Layers": files}]

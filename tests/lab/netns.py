@@ -33,8 +33,9 @@ ENV = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "HOME": "/"}
 ENV.update((name, os.environ[name]) for name in (*sanitizers.VARIABLES, "ASAN_SYMBOLIZER_PATH") if name in os.environ)
 # A system call that a daemon's seccomp filter refuses kills the daemon, so that no test can miss it. `dmesg` shows its number.
 ENV["STEELLB_SECCOMP_KILL"] = os.environ.get("STEELLB_SECCOMP_KILL", "true")
-if "PEER_GOMAXPROCS" in os.environ:  # set by tools/run-tests
-    ENV["GOMAXPROCS"] = os.environ["PEER_GOMAXPROCS"]
+# Settings of the Go runtime, from tools/run-tests. Benchmarks run without them.
+GO_SETTINGS = {name: os.environ["PEER_" + name] for name in ("GOMAXPROCS", "GOGC") if "PEER_" + name in os.environ}
+ENV.update(GO_SETTINGS)
 TIMEOUT = 30
 CAP_SYS_ADMIN = 21
 SANITIZER_STATUS = 99  # set by tools/run-tests
