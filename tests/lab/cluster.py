@@ -205,7 +205,7 @@ class ControlPlane:
         return ["--name=etcd", "--data-dir=" + self._path("etcd"), "--unsafe-no-fsync",
                 "--listen-client-urls=" + client, "--advertise-client-urls=" + client,
                 "--listen-peer-urls=" + peer, "--initial-advertise-peer-urls=" + peer, "--initial-cluster=etcd=" + peer,
-                "--heartbeat-interval=20", "--election-timeout=200", "--log-level=warn"]
+                "--heartbeat-interval=100", "--election-timeout=500", "--log-level=warn"]
 
     def _apiserver_flags(self):
         pki = self.authority.path
