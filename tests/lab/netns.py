@@ -37,6 +37,7 @@ ENV["STEELLB_SECCOMP_KILL"] = os.environ.get("STEELLB_SECCOMP_KILL", "true")
 GO_SETTINGS = {name: os.environ["PEER_" + name] for name in ("GOMAXPROCS", "GOGC") if "PEER_" + name in os.environ}
 ENV.update(GO_SETTINGS)
 TIMEOUT = 30
+SHORTEST_PAUSE, LONGEST_PAUSE = 0.02, 0.2  # seconds between two checks of until()
 CAP_SYS_ADMIN = 21
 SANITIZER_STATUS = 99  # set by tools/run-tests
 CRASHES = (signal.SIGILL, signal.SIGTRAP, signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGSEGV, signal.SIGSYS)
@@ -69,16 +70,25 @@ def missing(tools=("ip", "tcpdump", "arping", "ndisc6")):
     return None
 
 
-def until(check, timeout=10.0, what=None, step=0.02):
-    """Polls until check() is true and returns its value; fails after the timeout."""
-    deadline = time.monotonic() + timeout
+def pause_after(waited, check_took):
+    """Seconds until the next check. A check that asks a server or starts a process is repeated less often as the wait goes on. One that
+    only reads a file or a socket is not."""
+    return max(SHORTEST_PAUSE, min(waited / 5, check_took * 30, LONGEST_PAUSE))
+
+
+def until(check, timeout=10.0, what=None, step=None):
+    """Polls until check() is true and returns its value; fails after the timeout. To measure a time with a slow check, or to catch a
+    state that passes quickly, give a fixed pause in `step`."""
+    began = time.monotonic()
     while True:
+        asked = time.monotonic()
         value = check()
         if value:
             return value
-        if time.monotonic() > deadline:
+        now = time.monotonic()
+        if now > began + timeout:
             raise AssertionError(f"timed out: {what or getattr(check, '__name__', 'condition')}")
-        time.sleep(step)
+        time.sleep(min(pause_after(now - began, now - asked), began + timeout - now) if step is None else step)
 
 
 def tell_crash(process):

@@ -57,7 +57,7 @@ class Beside:
         """Returns the seconds until the router has just these routes, from all nodes."""
         begun = time.monotonic()
         until(lambda: {a: len(p) for a, p in self.routes().items()} == dict.fromkeys(addresses, len(self.nodes)), PATIENCE,
-              f"routes of {addresses}")
+              f"routes of {addresses}", step=0.02)
         return time.monotonic() - begun
 
 

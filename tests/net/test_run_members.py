@@ -136,7 +136,7 @@ def test_killed_owner(three):
     assert heir != lost
     three.start(lost, "--fast-detect", "50msx3")
     three.processes[lost].ready()
-    until(lambda: lost in three.alive(lost), PATIENCE, "it is back")
+    until(lambda: lost in three.alive(lost), PATIENCE, "it is back", step=0.02)
     assert time.monotonic() - since > 3  # readmitted only after a stable period
     until(three.all_alive, PATIENCE, "all are back")
     assert three.owner() == lost
