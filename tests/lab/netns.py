@@ -206,6 +206,8 @@ class Net:
     # --- running ---
 
     def command(self, ns, *argv):
+        if argv[:1] == ("ip",):  # most commands are, and this starts one program instead of two
+            return ["ip", "-netns", self._name(ns), *map(str, argv[1:])]
         return ["ip", "netns", "exec", self._name(ns), *map(str, argv)]
 
     def run(self, ns, *argv, check=True, timeout=TIMEOUT, stdin=None):
