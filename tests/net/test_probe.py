@@ -4,6 +4,7 @@ import contextlib
 import json
 import re
 import subprocess
+import sys
 
 import pytest
 
@@ -37,7 +38,7 @@ def listening(net, host):
     """A server on port 80 of all addresses, which prints the source of each accepted connection."""
     code = ("import socket; s = socket.create_server(('::', 80), family=socket.AF_INET6, dualstack_ipv6=True); print('on', flush=True)\n"
             "while True: print(s.accept()[1][0], flush=True)")
-    process = subprocess.Popen(net.command(host, "python3", "-c", code), stdout=subprocess.PIPE, text=True)
+    process = subprocess.Popen(net.command(host, sys.executable, "-c", code), stdout=subprocess.PIPE, text=True)
     assert process.stdout.readline() == "on\n"
     try:
         yield process

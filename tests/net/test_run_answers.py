@@ -3,6 +3,7 @@
 import itertools
 import os
 import subprocess
+import sys
 import time
 
 import pytest
@@ -39,7 +40,7 @@ def cluster():
         for name in NODES:
             lan.address(net, name, "eth0", AT[name] + "/15", AT6[name] + "/64")
             set_rules(net, name)
-            servers.append(subprocess.Popen(net.command(name, "python3", "-c", SERVER), stdout=subprocess.PIPE))
+            servers.append(subprocess.Popen(net.command(name, sys.executable, "-c", SERVER), stdout=subprocess.PIPE))
             servers[-1].stdout.readline()
         c = lan.Cluster(net)
         c.folder.put("cluster.yaml", pool("home", VIP + "/32", VIP6 + "/128"), l2_advertisement())

@@ -4,6 +4,7 @@ kube-proxy."""
 import contextlib
 import socket
 import subprocess
+import sys
 import threading
 import time
 
@@ -90,7 +91,7 @@ def site():
             lan.address(net, name, "eth0", AT[name] + "/15", AT6[name] + "/64")
             lan.address(net, name, "eth1", GOSSIP[name] + "/24")
             s.set_rules(name)
-            servers.append(subprocess.Popen(net.command(name, "python3", "-c", SERVER, name), stdout=subprocess.PIPE))
+            servers.append(subprocess.Popen(net.command(name, sys.executable, "-c", SERVER, name), stdout=subprocess.PIPE))
             servers[-1].stdout.readline()
         net.bridge("gossip", "br0", *NODES)
         s.folder.put("cluster.yaml", pool("home", VIP + "/32", VIP6 + "/128"), l2_advertisement())
