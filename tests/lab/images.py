@@ -7,6 +7,7 @@
 
 A node gives the last one the name by which docs/install.md pushes it.
 """
+import functools
 import hashlib
 import io
 import json
@@ -24,13 +25,20 @@ OURS = "steellb.tar"
 VERSION = (ROOT / "VERSION").read_text().strip()  # of the chart and the manifests in the tree
 
 
-def make_ours(folder):
+@functools.cache
+def _ours():
     """Builds our image from the release build, with the tag that the chart and the manifests of the tree expect. Avoids build/image, which
     another run may be writing."""
-    with tempfile.TemporaryDirectory(dir=folder) as scratch:
+    with tempfile.TemporaryDirectory() as scratch:
         subprocess.run([ROOT / "tools" / "image", "--folder", scratch], check=True, stdout=subprocess.DEVNULL)
         subprocess.run(["skopeo", "--insecure-policy", "copy", "--quiet", f"docker-archive:{scratch}/{OURS}",
-                        f"docker-archive:{folder}/{OURS}:steellb:{VERSION}"], check=True)
+                        f"docker-archive:{scratch}/tagged.tar:steellb:{VERSION}"], check=True)
+        return pathlib.Path(scratch, "tagged.tar").read_bytes()
+
+
+def make_ours(folder):
+    """All labs of a test run get the same archive, since it takes seconds to build."""
+    pathlib.Path(folder, OURS).write_bytes(_ours())
 
 
 def name_of(program):
