@@ -255,6 +255,13 @@ def test_a_suite_may_need_the_machine_for_itself():
     assert run_tests.take_next([alone], [], at_once=4) is alone
 
 
+def test_one_idle_suite_runs_beside_the_others():
+    busy, first, second = suite("net", ""), run_tests.idle(suite("gossip", "")), run_tests.idle(suite("gossip-asan", ""))
+    assert run_tests.take_next([first], [busy]) is first
+    assert run_tests.take_next([busy], [first]) is busy
+    assert run_tests.take_next([second], [first], at_once=4) is None
+
+
 def is_dead(pid):
     try:
         return open("/proc/%d/stat" % pid).read().split()[2] == "Z"  # a zombie, not yet reaped
