@@ -1,5 +1,6 @@
 lib_relay = static_library('relay',
   files(
+    'other_proxy.c',
     'relay.c',
     'relay_fsm.c',
     'relay_link.c',

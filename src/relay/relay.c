@@ -7,6 +7,7 @@
 #include "base/timer.h"
 #include "netfilter/connection_count.h"
 #include "netfilter/rules_process.h"
+#include "relay/other_proxy.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -51,25 +52,6 @@ struct relay {
 };
 
 /* --- which links --- */
-
-/* These proxies keep connections outside of conntrack, and kube-proxy's rules may exist too. */
-static void find_other_proxy(const struct interface *i, void *arg)
-{
-    static const struct {
-        const char *interface, *reason;
-    } proxies[] = {
-        {"kube-ipvs0", "IPVS is not supported (found the interface kube-ipvs0)"},
-        {"kube-dummy-if", "IPVS is not supported (found the interface kube-dummy-if)"},
-        {"cilium_host", "Cilium is not supported (found the interface cilium_host)"},
-        {"bpfin.cali", "Calico's eBPF mode is not supported (found the interface bpfin.cali)"},
-    };
-    struct relay *r = arg;
-
-    for (size_t k = 0; k < ARRAY_SIZE(proxies); k++) {
-        if (str_eq(i->name, proxies[k].interface))
-            r->other_proxy = proxies[k].reason;
-    }
-}
 
 struct need {
     struct relay *relay;
@@ -162,8 +144,7 @@ static void survey(struct relay *r, struct mono now)
 {
     r->needs_survey = false;
     r->surveyed = now;
-    r->other_proxy = NULL;
-    interfaces_each(r->options.interfaces, find_other_proxy, r);
+    r->other_proxy = other_proxy_find(r->options.interfaces);
     read_addresses(r);
     if (r->other_proxy == NULL)
         find_links(r);
