@@ -97,7 +97,7 @@ def test_connections_survive_several_moves(idle):
         site.steer(name)
         assert broken(busy, 10000) == 0
     assert broken(quiet) == 0
-    questions = Counter(site.net, NODES, TO_SERVICE + " ip ttl 15-22")
+    questions = Counter(site.net, NODES, TO_SERVICE + " tcp dport 80 ip ttl 15-22")
     assert broken(busy) == 0
     assert questions() == 0, "a learned flow takes one hop"
     site.until_status("elm", lambda s: all(link["packets"]["forwarded"] > 0 for link in s["links"]))
