@@ -315,8 +315,10 @@ static void on_asked(void *arg, struct ip ip, const char *interface)
 {
     struct announcer *a = arg;
 
-    if (pool_links_on_request(&a->pool_links, ip, interface))
-        tell_members(a, false);
+    if (!pool_links_on_request(&a->pool_links, ip, interface))
+        return;
+    tell_members(a, false);
+    relay_on_clients(a->relay);
 }
 
 static void on_reachability(void *arg)
@@ -643,47 +645,10 @@ static void open_address_rules(struct announcer *a)
     address_rules_set_host(a->address_rules, l2_interfaces(a->l2));
 }
 
-struct router_walk {
-    relay_ip_fn fn;
-    void *arg;
-};
-
-static void tell_router(void *arg, const struct peering_peer_view *v)
-{
-    const struct router_walk *w = arg;
-
-    w->fn(w->arg, v->bgp.key.address);
-}
-
-static void each_router(void *arg, relay_ip_fn fn, void *fn_arg)
-{
-    const struct announcer *a = arg;
-
-    peering_each_peer(a->peering, tell_router, &(struct router_walk){fn, fn_arg});
-}
-
 static void on_relay(void *arg)
 {
     tell_members(arg, false);
     on_address_rules(arg);
-}
-
-static void open_relay(struct announcer *a)
-{
-    const struct relay_options how = {
-        .base = a->options.base,
-        .node = a->options.node,
-        .membership = a->membership,
-        .interfaces = l2_interfaces(a->l2),
-        .routes = a->pool_links.routes,
-        .each_address = each_address,
-        .each_router = each_router,
-        .changed = on_relay,
-        .arg = a,
-    };
-
-    if (a->options.forwards_connections && a->membership != NULL)
-        a->relay = relay_new(&how);
 }
 
 static struct handover *new_handover(struct announcer *a)
@@ -734,7 +699,7 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
         return r;
     }
     open_address_rules(a);
-    open_relay(a);
+    announcer_open_relay(a, on_relay);
     a->handover = new_handover(a);
     if (a->proxies != NULL && a->membership != NULL)
         a->proxy_startup = proxy_startup_new(&(struct proxy_startup_options){

@@ -63,6 +63,8 @@ struct announce_feed {
     void (*again_one)(void *arg, struct announced *s);
     /* Every address that a Service has, announced here or not. */
     void (*each_address)(const void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg);
+    /* The same without Services of other classes. Only connection forwarding needs it. */
+    void (*each_own_address)(const void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg);
     /* Every node that announces the Service by BGP, as far as known here. */
     void (*each_bgp_node)(const void *arg, const struct announced *s,
                           void (*fn)(void *fn_arg, const char *node), void *fn_arg);

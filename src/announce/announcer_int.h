@@ -70,5 +70,7 @@ struct l2_guard_options announcer_guard_options(const struct announcer *a);
 bool announcer_may_begin(void *arg, const struct node_verdict *verdict, struct ip ip);
 void announcer_guard_on_members(struct announcer *a);
 void announcer_guard_done(struct announcer *a);
+/* announcer_relay.c: `changed` gets the announcer. */
+void announcer_open_relay(struct announcer *a, void (*changed)(void *arg));
 /* announcer_watch.c: sets the probes of the Service. `verdict` NULL: none. */
 void announcer_watch(struct announcer *a, struct announced *s, const struct node_verdict *verdict);

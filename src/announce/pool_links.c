@@ -67,17 +67,6 @@ static void add_routed(const struct interface *i, void *arg)
         (void)add_link(s->range, i->name); /* it may be known */
 }
 
-static bool is_allowed(const struct pool *pool, const char *interface)
-{
-    for (size_t i = 0; i < pool->l2_count; i++) {
-        const struct string_list *names = &pool->l2[i].adv->interfaces;
-
-        if (names->count == 0 || string_list_has(names, interface))
-            return true;
-    }
-    return false;
-}
-
 /* Forgets interfaces that were deleted, or on which the pool is not announced. */
 static void check_links(struct range *r, const struct l2 *l2, const struct pool *pool)
 {
@@ -88,7 +77,7 @@ static void check_links(struct range *r, const struct l2 *l2, const struct pool 
     for (size_t i = 0; i < known.count; i++) {
         enum l2_interface_use state = l2_interface_state(l2, known.names[i]);
 
-        if (state != L2_INTERFACE_ABSENT && is_allowed(pool, known.names[i]) &&
+        if (state != L2_INTERFACE_ABSENT && pool_allows_interface(pool, known.names[i]) &&
             add_link(r, known.names[i]))
             any_up = any_up || state == L2_INTERFACE_UP;
     }
@@ -174,6 +163,13 @@ bool pool_links_on_request(struct pool_links *p, struct ip ip, const char *inter
     struct range *r = range_of(p, ip);
 
     return r != NULL && add_link(r, interface);
+}
+
+const struct member_names *pool_links_of(const struct pool_links *p, struct ip ip)
+{
+    const struct range *r = range_of(p, ip);
+
+    return r != NULL ? &r->links : NULL;
 }
 
 bool pool_links_has(const struct pool_links *p, const char *interface)

@@ -8,6 +8,7 @@
 
 #include "base/map.h"
 #include "l2/l2.h"
+#include "membership/member_wire.h"
 #include "model/snapshot.h"
 #include "net/routes.h"
 
@@ -24,6 +25,8 @@ void pool_links_update(struct pool_links *p, const struct l2 *l2, const struct s
 /* A request for the address has arrived on the interface. Returns true if that is a new link. */
 bool pool_links_on_request(struct pool_links *p, struct ip ip, const char *interface);
 
+/* The known links to the clients of the address. NULL if this node is in its subnet. */
+const struct member_names *pool_links_of(const struct pool_links *p, struct ip ip);
 bool pool_links_has(const struct pool_links *p, const char *interface);
 
 /* Whether links to a prefix of a pool are known, and none of them has a carrier. */

@@ -59,6 +59,17 @@ bool pool_contains(const struct pool *p, struct ip ip)
     return false;
 }
 
+bool pool_allows_interface(const struct pool *p, const char *interface)
+{
+    for (size_t i = 0; i < p->l2_count; i++) {
+        const struct string_list *names = &p->l2[i].adv->interfaces;
+
+        if (names->count == 0 || string_list_has(names, interface))
+            return true;
+    }
+    return false;
+}
+
 bool pool_spares(const struct pool *p, struct ip ip)
 {
     size_t i = lower_bound(&ip, p->node_addresses, p->node_address_count, sizeof(ip), ip_cmp_ptr);

@@ -174,6 +174,9 @@ bool pool_contains(const struct pool *p, struct ip ip); /* ignores avoidBuggyIPs
 bool pool_has_host_part(const struct pool *p, struct ip ip);
 bool pool_spares(const struct pool *p, struct ip ip); /* is it one of node_addresses? */
 
+/* May one of the pool's L2Advertisements use that interface? */
+bool pool_allows_interface(const struct pool *p, const char *interface);
+
 /* Warning about a pool with the address of a node; arguments: address, node. */
 #define POOL_NODE_ADDRESS_TEXT                                                                     \
     "%s is the address of node %s: no other node announces it, and a Service that has it shares "  \

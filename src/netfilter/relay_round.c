@@ -154,19 +154,20 @@ static size_t full_size(const char *interface, struct ip peer)
 }
 
 /* A packet that cannot be sent is a failed test. */
-static void send_test(int fd, uint32_t ifindex, const struct relay_host *peer, size_t size)
+static void send_test(int fd, const struct relay_round *round, const struct relay_host *peer,
+                      size_t size)
 {
     CLEANUP(xfreep) uint8_t *bytes = xmalloc(size);
     struct wr w = wr_to(bytes, size);
     struct sockaddr_ll to = {
         .sll_family = AF_PACKET,
         .sll_protocol = htons(peer->ip.family == IP_V4 ? ETH_P_IP : ETH_P_IPV6),
-        .sll_ifindex = (int)ifindex,
+        .sll_ifindex = (int)round->ifindex,
         .sll_halen = MAC_LEN,
     };
 
     memcpy(to.sll_addr, peer->mac, MAC_LEN);
-    relay_test_write(&w, peer->ip, size);
+    relay_test_write(&w, round->test_to, size);
     (void)sendto(fd, bytes, w.len, 0, (const struct sockaddr *)&to, sizeof(to));
 }
 
@@ -178,7 +179,7 @@ static void send_tests(int fd, const struct relay_round *round, int64_t since_la
         const bool is_small =
             !round->writes && relay_has_echo(round->echoes, round->echo_count, peer, since_last_ns);
 
-        send_test(fd, round->ifindex, peer,
+        send_test(fd, round, peer,
                   is_small ? RELAY_TEST_MIN : full_size(round->table.interface, peer->ip));
     }
 }

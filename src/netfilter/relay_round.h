@@ -20,6 +20,7 @@ struct relay_round {
     /* input */
     struct relay_table table;
     uint32_t ifindex;
+    struct ip test_to; /* one of the table's IPs, so that tests meet the same firewall rules */
     bool writes;
 
     struct relay_memory memory;

@@ -109,19 +109,32 @@ static void drop_above(struct nft_batch *b, uint32_t per_second)
     nft_verdict(b, NF_DROP);
 }
 
-static void set_ttl(struct nft_batch *b, uint8_t ttl)
+/* Writes NFT_KEY into the packet. Only a change of the IPv4 header needs a new checksum here. */
+static void store(struct nft_batch *b, uint32_t base, uint32_t offset, uint32_t len)
 {
-    nft_load(b, NFT_KEY, &ttl, 1);
     nft_open(b, "payload");
     nft_put_u32(b, NFTA_PAYLOAD_SREG, NFT_KEY);
-    nft_put_u32(b, NFTA_PAYLOAD_BASE, NFT_PAYLOAD_NETWORK_HEADER);
-    nft_put_u32(b, NFTA_PAYLOAD_OFFSET, ttl_offset(b));
-    nft_put_u32(b, NFTA_PAYLOAD_LEN, 1);
-    if (b->family == NFPROTO_IPV4) {
+    nft_put_u32(b, NFTA_PAYLOAD_BASE, base);
+    nft_put_u32(b, NFTA_PAYLOAD_OFFSET, offset);
+    nft_put_u32(b, NFTA_PAYLOAD_LEN, len);
+    if (b->family == NFPROTO_IPV4 && base == NFT_PAYLOAD_NETWORK_HEADER) {
         nft_put_u32(b, NFTA_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET);
         nft_put_u32(b, NFTA_PAYLOAD_CSUM_OFFSET, 10);
     }
     nft_close(b);
+}
+
+static void set_ttl(struct nft_batch *b, uint8_t ttl)
+{
+    nft_load(b, NFT_KEY, &ttl, 1);
+    store(b, NFT_PAYLOAD_NETWORK_HEADER, ttl_offset(b), 1);
+}
+
+/* Leaves the TCP checksum wrong, so the packet must be dropped. */
+static void set_destination(struct nft_batch *b, struct ip ip)
+{
+    nft_load_ip(b, NFT_KEY, ip);
+    store(b, NFT_PAYLOAD_NETWORK_HEADER, ip.family == IP_V4 ? 16 : 24, ip_bits(ip.family) / 8U);
 }
 
 /* Sets the meaning of the next copy. "dup" subtracts one from the TTL. */
@@ -294,10 +307,17 @@ static void put_test(struct nft_batch *b, const struct relay_table *t)
     bounce(b, RELAY_TTL_ASK, RELAY_TTL_MISS);
     bounce(b, RELAY_TTL_MISS, RELAY_TTL_DIRECT);
     bounce(b, RELAY_TTL_DIRECT, RELAY_TTL_GONE);
+
+    /* This test belongs to the table of another installation. */
+    if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
+    nft_load_destination(b, NFT_KEY, t->family);
+    nft_if_not_in(b, "addresses");
+    nft_verdict(b, NF_ACCEPT);
+
     for (size_t i = 0; i < t->peers.count; i++) {
-        nft_if_to(b, t->peers.hosts[i].ip);
         if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
         if_from(b, &t->peers.hosts[i]);
+        set_destination(b, t->peers.hosts[i].ip); /* nft cannot list a constant in a key */
         nft_load_destination(
             b, nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_LL_HEADER, SENDER, MAC_LEN), t->family);
         nft_change_set(b, NFT_DYNSET_OP_UPDATE, RELAY_ECHO_SET);

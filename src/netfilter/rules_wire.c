@@ -162,6 +162,7 @@ void relay_request_write(struct wr *w, const struct relay_round *round)
     wr_u8(w, (uint8_t)t->peers.asked);
     for (size_t i = 0; i < t->peers.count; i++)
         write_host(w, &t->peers.hosts[i]);
+    wr_ip(w, round->test_to);
     write_memory(w, &round->memory);
     wr_u8(w, round->writes);
     if (!round->writes)
@@ -198,6 +199,7 @@ bool relay_request_read(struct relay_round *ret, struct rd r, struct arena *a)
     read_interface(t->interface, &r);
     ret->ifindex = rd_u32(&r);
     read_order(&t->peers, &r, t->family);
+    ret->test_to = rd_ip(&r, t->family);
     read_memory(&ret->memory, &r);
     ret->writes = read_bool(&r);
     if (ret->writes) {

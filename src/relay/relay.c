@@ -24,11 +24,6 @@
 #define UNNEEDED_NS (60 * NS_PER_SEC) /* a link loses its routes while it is down */
 #define GRACE_NS (5 * NS_PER_SEC)     /* relay_obstacle */
 
-struct ip_list {
-    struct ip *items;
-    size_t count, cap;
-};
-
 struct relay {
     struct relay_options options;
     struct rules_channel *channel;
@@ -53,60 +48,27 @@ struct relay {
 
 /* --- which links --- */
 
-struct need {
-    struct relay *relay;
-    uint32_t ifindex;
-    enum ip_family family;
-};
-
-static void need_interface(const struct interface *i, void *arg)
+static void need_link(void *arg, const struct interface *i, struct ip ip)
 {
-    const struct need *n = arg;
-    struct relay *r = n->relay;
+    struct relay *r = arg;
+    struct relay_link *l;
     size_t k = 0;
 
-    if (i->ifindex != n->ifindex)
-        return;
     while (k < r->link_count &&
-           (r->links[k]->family != n->family || !str_eq(r->links[k]->name, i->name)))
+           (r->links[k]->family != ip.family || !str_eq(r->links[k]->name, i->name)))
         k++;
     r->links = array_grow(r->links, &r->link_cap, k + 1, sizeof(struct relay_link *));
     if (k == r->link_count)
-        r->links[r->link_count++] = relay_link_new(i->name, n->family);
-    r->links[k]->needed = r->surveyed;
-}
-
-/* Clients arrive on the link that leads to a LoadBalancer IP or to a router. Returns false for an
- * address of this host, which says nothing about its neighbors. */
-static bool need_link_to(struct relay *r, struct ip to, enum ip_family family)
-{
-    struct route_reply route;
-
-    if (!routes_ask(r->options.routes, &(struct route_question){.to = to}, &route))
-        return true;
-    if (!route.local)
-        interfaces_each(r->options.interfaces, need_interface,
-                        &(struct need){r, route.ifindex, family});
-    return !route.local;
-}
-
-/* One BGP session can carry both families. */
-static void need_router(void *arg, struct ip router)
-{
-    struct relay *r = arg;
-
-    if (r->addresses.count == 0 || router.family == IP_NONE || ip_is_link_local(router))
-        return;
-    need_link_to(r, router, r->addresses.items[0].family);
-    need_link_to(r, router, r->addresses.items[r->addresses.count - 1].family);
+        r->links[r->link_count++] = relay_link_new(i->name, ip.family);
+    l = r->links[k];
+    if (mono_before(l->needed, r->surveyed))
+        l->test_to = ip;
+    l->needed = r->surveyed;
 }
 
 static void add_address(void *arg, struct ip ip)
 {
-    struct ip_list *l = arg;
-
-    l->items = array_grow(l->items, &l->cap, l->count + 1, sizeof(*l->items));
-    l->items[l->count++] = ip;
+    ip_list_add(arg, ip);
 }
 
 static void read_addresses(struct relay *r)
@@ -115,28 +77,12 @@ static void read_addresses(struct relay *r)
     bool is_same;
 
     r->options.each_address(r->options.arg, add_address, &now);
-    if (now.count > 0)
-        qsort(now.items, now.count, sizeof(*now.items), ip_cmp_ptr);
-    is_same = now.count == r->addresses.count;
-    for (size_t i = 0; is_same && i < now.count; i++)
-        is_same = ip_eq(now.items[i], r->addresses.items[i]);
+    ip_list_sort(&now);
+    is_same = ip_list_eq(&now, &r->addresses);
     for (size_t i = 0; !is_same && i < r->link_count; i++)
         r->links[i]->renew_at = (struct mono){0};
-    free(r->addresses.items);
+    ip_list_done(&r->addresses);
     r->addresses = now;
-}
-
-static void find_links(struct relay *r)
-{
-    struct prefix done = {0}; /* neighboring addresses share one route lookup */
-
-    for (size_t i = 0; i < r->addresses.count; i++) {
-        const struct ip ip = r->addresses.items[i];
-
-        if (!prefix_contains(done, ip) && need_link_to(r, ip, ip.family))
-            done = prefix_of(ip, ip.family == IP_V4 ? 27 : 64);
-    }
-    r->options.each_router(r->options.arg, need_router, r);
 }
 
 /* The table of a link that is dropped expires by itself. */
@@ -147,9 +93,10 @@ static void survey(struct relay *r, struct mono now)
     r->other_proxy = other_proxy_find(r->options.interfaces);
     read_addresses(r);
     if (r->other_proxy == NULL)
-        find_links(r);
+        r->options.each_link(r->options.arg, &r->addresses, need_link, r);
     for (size_t i = r->link_count; i-- > 0;) {
-        if (r->other_proxy == NULL && mono_sub(now, r->links[i]->needed) < UNNEEDED_NS)
+        if (r->other_proxy == NULL && mono_sub(now, r->links[i]->needed) < UNNEEDED_NS &&
+            ip_list_has(&r->addresses, r->links[i]->test_to))
             continue;
         free(r->links[i]);
         r->links[i] = r->links[--r->link_count];
@@ -229,6 +176,8 @@ static char *take_census(struct relay *r, struct mono now)
         const char *reason = relay_link_obstacle(r->links[i]);
 
         c.link = r->links[i];
+        if (relay_link_was_never_usable(c.link))
+            r->grace_until = now;
         if (reason != NULL)
             note_obstacle(&c, "", reason);
         else
@@ -279,7 +228,7 @@ static void end_round(struct relay *r)
     pause_ns =
         obstacle != NULL && mono_before(now, r->hurry_until) ? FAST_ROUND_NS : RELAY_ROUND_NS;
     for (size_t i = 0; i < r->link_count; i++) {
-        if (relay_link_must_write(r->links[i], now))
+        if (relay_link_must_write(r->links[i], now) || !mono_is_set(r->surveyed))
             pause_ns = NS_PER_MS;
     }
     timer_in(&r->next_round, pause_ns);
@@ -317,7 +266,8 @@ static void begin_round(void *arg)
         return;
     }
     r->round_began = now;
-    if (mono_sub(now, r->surveyed) >= (r->needs_survey ? RELAY_ROUND_NS / 2 : SURVEY_NS))
+    if (!mono_is_set(r->surveyed) ||
+        mono_sub(now, r->surveyed) >= (r->needs_survey ? RELAY_ROUND_NS / 2 : SURVEY_NS))
         survey(r, now);
     for (size_t i = 0; i < r->link_count; i++) {
         CLEANUP(wr_done) struct wr request = wr_growing();
@@ -351,6 +301,14 @@ void relay_on_addresses(struct relay *r)
 {
     if (r != NULL)
         r->needs_survey = true;
+}
+
+void relay_on_clients(struct relay *r)
+{
+    if (r == NULL || !r->is_started)
+        return;
+    r->surveyed = (struct mono){0};
+    hurry(r);
 }
 
 void relay_on_network(struct relay *r)
@@ -435,7 +393,7 @@ struct relay *relay_free(struct relay *r)
     for (size_t i = 0; i < r->link_count; i++)
         free(r->links[i]);
     free(r->links);
-    free(r->addresses.items);
+    ip_list_done(&r->addresses);
     free(r->obstacle);
     free(r);
     return NULL;

@@ -6,13 +6,14 @@
  */
 #pragma once
 
+#include "base/ip_list.h"
 #include "membership/membership.h"
-#include "net/routes.h"
 #include "relay/relay_link.h"
 
 struct relay;
 
 typedef void (*relay_ip_fn)(void *fn_arg, struct ip ip);
+typedef void (*relay_link_fn)(void *fn_arg, const struct interface *link, struct ip ip);
 
 /* All pointers are borrowed, and must outlive the object. */
 struct relay_options {
@@ -20,16 +21,16 @@ struct relay_options {
     const char *node; /* ours */
     struct membership *membership;
     const struct interfaces *interfaces;
-    struct routes *routes;
-    void (*each_address)(void *arg, relay_ip_fn fn, void *fn_arg); /* of all Services */
-    void (*each_router)(void *arg, relay_ip_fn fn, void *fn_arg);  /* this node's BGP peers */
-    void (*changed)(void *arg);                                    /* relay_obstacle */
+    void (*each_address)(void *arg, relay_ip_fn fn, void *fn_arg); /* that can move */
+    /* Each link on which clients of these IPs arrive, with one of the IPs for each family. */
+    void (*each_link)(void *arg, const struct ip_list *ips, relay_link_fn fn, void *fn_arg);
+    void (*changed)(void *arg); /* relay_obstacle */
     void *arg;
 };
 
 struct relay *relay_new(const struct relay_options *options);
 
-/* The next five functions accept NULL. */
+/* The functions up to relay_heard accept NULL. */
 
 /* Leaves the tables in the kernel, where they work until their lease expires. */
 struct relay *relay_free(struct relay *r);
@@ -37,6 +38,7 @@ struct relay *relay_free(struct relay *r);
  * up to a second for the tables. */
 void relay_start(struct relay *r);
 void relay_on_addresses(struct relay *r); /* those of the Services may have changed */
+void relay_on_clients(struct relay *r);   /* they have appeared on another link */
 void relay_on_network(struct relay *r);   /* members or interfaces have changed */
 /* Handles a member's message. Returns false if it is not a hello. */
 bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len);
@@ -44,7 +46,7 @@ bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len);
 /*
  * NULL while this node forwards to every live speaker on every link. Otherwise the first reason why
  * it does not; it still forwards to verified peers. A reason must last a few seconds to replace
- * NULL, so a joining node does not cause one.
+ * NULL, so a joining node does not cause one. A new link that cannot be used counts at once.
  */
 const char *relay_obstacle(const struct relay *r);
 /* Whether this speaker has the capability FEATURE_FORWARDING. A new speaker has it for its first

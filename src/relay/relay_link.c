@@ -106,6 +106,11 @@ const char *relay_link_obstacle(const struct relay_link *l)
     return l->has_table ? NULL : "the rules are not written yet";
 }
 
+bool relay_link_was_never_usable(const struct relay_link *l)
+{
+    return l->self.ip.family == IP_NONE && !mono_is_set(l->fsm.tested);
+}
+
 /* --- rounds --- */
 
 static bool can_run(const struct relay_link *l, struct mono now)
@@ -133,6 +138,7 @@ void relay_link_begin_round(struct relay_link *l, struct mono now, const struct 
 
     l->is_running = can_run(l, now);
     l->round.ifindex = l->ifindex;
+    l->round.test_to = l->test_to;
     l->round.writes = relay_link_must_write(l, now);
     if (l->round.writes) {
         memcpy(t->mac, l->self.mac, MAC_LEN);

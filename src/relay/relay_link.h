@@ -10,6 +10,7 @@ struct relay_link {
     char name[IFNAMSIZ];
     enum ip_family family;
     struct mono needed; /* when clients could last arrive here */
+    struct ip test_to;  /* one of their LoadBalancer IPs */
 
     uint32_t ifindex;       /* 0: it is gone, or not Ethernet */
     struct relay_host self; /* IP_NONE: it has no address in a subnet */
@@ -34,6 +35,7 @@ bool relay_link_reaches(const struct relay_link *l, const struct interfaces *all
                         const struct relay_host *host);
 /* Why this node cannot forward here, as a constant; NULL if it can. */
 const char *relay_link_obstacle(const struct relay_link *l);
+bool relay_link_was_never_usable(const struct relay_link *l); /* since it has no address */
 bool relay_link_must_write(const struct relay_link *l, struct mono now);
 
 /* Writes the request for a round and sets `is_running`, unless there is nothing to do. */

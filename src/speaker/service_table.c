@@ -251,6 +251,18 @@ struct object *service_record_read_ports(const struct service_record *r, struct 
     return o;
 }
 
+bool service_record_has_class(const struct service_record *r, const char *lb_class)
+{
+    const char *at;
+
+    if (r == NULL || !r->is_load_balancer)
+        return false;
+    at = r->strings;
+    (void)take(&at); /* the UID */
+    (void)take(&at); /* the resource version */
+    return str_eq(take(&at), lb_class);
+}
+
 void service_record_each_address(const struct service_record *r,
                                  void (*fn)(void *arg, struct ip ip), void *arg)
 {

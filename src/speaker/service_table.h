@@ -68,6 +68,8 @@ bool service_record_is_of(const struct service_record *r, const struct object *s
 
 bool slice_record_eq(const struct slice_record *a, const struct slice_record *b);
 
+/* Whether it is a LoadBalancer Service of that class; "" is the default one. `r` may be NULL. */
+bool service_record_has_class(const struct service_record *r, const char *lb_class);
 /* The addresses of a Service; `r` NULL: none. */
 void service_record_each_address(const struct service_record *r,
                                  void (*fn)(void *arg, struct ip ip), void *arg);

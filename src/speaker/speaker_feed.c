@@ -602,6 +602,18 @@ static void each_address(const void *arg, void (*fn)(void *fn_arg, struct ip ip)
     }
 }
 
+static void each_own_address(const void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg)
+{
+    const struct speaker *sp = arg;
+
+    MAP_EACH (&sp->services.by_key, e) {
+        const struct speaker_service *s = e->value;
+
+        if (part_index(s->key) == 0 && service_record_has_class(s->record, sp->options->lb_class))
+            service_record_each_address(s->record, fn, fn_arg);
+    }
+}
+
 /* While Services wait for their evaluation, statements carry the view of the last complete one. */
 static void fill_view(const void *arg, struct handover_view *ret)
 {
@@ -637,6 +649,7 @@ void speaker_feed_init(struct speaker *sp)
         .again_one = on_again_one,
         .view = fill_view,
         .each_address = each_address,
+        .each_own_address = each_own_address,
         .changed = on_announced,
         .edited = on_edited,
         .no_interface = service_event_no_interface,

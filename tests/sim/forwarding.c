@@ -81,6 +81,11 @@ void relay_on_addresses(struct relay *r)
     (void)r;
 }
 
+void relay_on_clients(struct relay *r)
+{
+    (void)r;
+}
+
 void relay_on_network(struct relay *r)
 {
     (void)r;

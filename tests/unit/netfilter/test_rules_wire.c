@@ -56,6 +56,7 @@ static bool takes_round(const char *interface, size_t count, size_t asked, uint3
     const size_t count_at = 2 + strlen(interface) + 4;
 
     round->writes = true;
+    round->test_to = v4;
     t->family = IP_V4;
     t->hold_ms = hold_ms;
     memcpy(t->interface, interface, strlen(interface) + 1);

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tells connection forwarding which IPs and links it is responsible for. */
+#include "announce/announcer_int.h"
+#include "announce/client_links.h"
+
+/* --- IPs --- */
+
+struct address_filter {
+    const struct announcer *announcer;
+    struct ip_list of_nodes; /* sorted */
+    const struct pool *pool; /* of the previous IP */
+    relay_ip_fn fn;
+    void *arg;
+};
+
+static void add_member(const struct membership_peer *p, void *arg)
+{
+    struct address_filter *f = arg;
+    const struct member_report *r =
+        &membership_interfaces(f->announcer->membership, p->node)->report;
+
+    ip_list_add(&f->of_nodes, p->addr.ip);
+    for (size_t i = 0; i < r->count; i++)
+        ip_list_add(&f->of_nodes, r->addresses[i].ip);
+}
+
+/* IPVS gives the host every LoadBalancer IP, as an address without a subnet. */
+static void add_host_address(const struct host_address *a, void *arg)
+{
+    if (a->prefix_len < ip_bits(a->ip.family))
+        ip_list_add(arg, a->ip);
+}
+
+/* A node's IP never moves, and the rules would capture the connections of that host. */
+static void filter_address(void *arg, struct ip ip)
+{
+    struct address_filter *f = arg;
+
+    if (f->pool == NULL || !pool_contains(f->pool, ip))
+        f->pool = snapshot_pool_of(f->announcer->cfg, &ip, 1);
+    if (f->pool != NULL && !pool_spares(f->pool, ip) && !ip_list_has(&f->of_nodes, ip))
+        f->fn(f->arg, ip);
+}
+
+static void each_address(void *arg, relay_ip_fn fn, void *fn_arg)
+{
+    const struct announcer *a = arg;
+    struct address_filter f = {.announcer = a, .fn = fn, .arg = fn_arg};
+    const struct ip own[] = {a->node.internal_v4, a->node.internal_v6};
+
+    for (size_t i = 0; i < ARRAY_SIZE(own); i++)
+        ip_list_add(&f.of_nodes, own[i]);
+    interfaces_each_host_address(l2_interfaces(a->l2), add_host_address, &f.of_nodes);
+    membership_each(a->membership, add_member, &f);
+    ip_list_sort(&f.of_nodes);
+    a->feed->each_own_address(a->feed->arg, filter_address, &f);
+    ip_list_done(&f.of_nodes);
+}
+
+/* --- links --- */
+
+static void each_link(void *arg, const struct ip_list *ips, relay_link_fn fn, void *fn_arg)
+{
+    const struct announcer *a = arg;
+    const struct client_links_question q = {.cfg = a->cfg,
+                                            .interfaces = l2_interfaces(a->l2),
+                                            .pool_links = &a->pool_links,
+                                            .peering = a->peering,
+                                            .ips = ips->items,
+                                            .count = ips->count};
+
+    client_links_each(&q, fn, fn_arg);
+}
+
+void announcer_open_relay(struct announcer *a, void (*changed)(void *arg))
+{
+    const struct relay_options how = {
+        .base = a->options.base,
+        .node = a->options.node,
+        .membership = a->membership,
+        .interfaces = l2_interfaces(a->l2),
+        .each_address = each_address,
+        .each_link = each_link,
+        .changed = changed,
+        .arg = a,
+    };
+
+    if (a->options.forwards_connections && a->membership != NULL)
+        a->relay = relay_new(&how);
+}

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The route to a LoadBalancer IP says little about its clients. It may lead to a management network
+ * or into a VPN, and with IPVS the IP is local. So that route is only the last resort.
+ */
+#include "announce/client_links.h"
+
+#include "base/text.h"
+
+struct search {
+    const struct client_links_question *q;
+    relay_link_fn fn;
+    void *arg;
+
+    const struct pool *pool;
+    struct ip ip;
+    bool is_found; /* a link for `ip` */
+};
+
+static void report(struct search *s, const struct interface *i)
+{
+    if (i == NULL)
+        return;
+    s->is_found = true;
+    s->fn(s->arg, i, s->ip);
+}
+
+/* --- interfaces and routes --- */
+
+struct lookup {
+    uint32_t ifindex;
+    const char *name;
+    const struct interface *found;
+};
+
+static void match_interface(const struct interface *i, void *arg)
+{
+    struct lookup *l = arg;
+
+    if (l->name != NULL ? str_eq(i->name, l->name) : i->ifindex == l->ifindex)
+        l->found = i;
+}
+
+static const struct interface *find_interface(const struct search *s, struct lookup l)
+{
+    interfaces_each(s->q->interfaces, match_interface, &l);
+    return l.found;
+}
+
+static const struct interface *route_to(const struct search *s, struct ip to, uint32_t device)
+{
+    const struct route_question question = {.to = to, .device = device};
+    struct route_reply route;
+
+    if (!routes_ask(s->q->pool_links->routes, &question, &route) || route.local)
+        return NULL;
+    return find_interface(s, (struct lookup){.ifindex = route.ifindex});
+}
+
+static void report_route(struct search *s, struct ip to)
+{
+    const struct interface *i = s->is_found ? NULL : route_to(s, to, 0);
+
+    if (i != NULL && i->ethernet)
+        report(s, i);
+}
+
+/* --- Layer 2 --- */
+
+struct subnet_search {
+    const struct search *search;
+    const struct interface *candidate, *routed, *found;
+};
+
+/* A node is known to its peers by one address in each subnet, so only one link can count. */
+static void match_subnet(struct prefix subnet, void *arg)
+{
+    struct subnet_search *n = arg;
+
+    if (prefix_contains(subnet, n->search->ip) && (n->found == NULL || n->candidate == n->routed))
+        n->found = n->candidate;
+}
+
+static void match_subnets(const struct interface *i, void *arg)
+{
+    struct subnet_search *n = arg;
+
+    n->candidate = i;
+    if (i->ethernet && pool_allows_interface(n->search->pool, i->name))
+        interfaces_each_network(n->search->q->interfaces, i->ifindex, match_subnet, n);
+}
+
+static void report_layer2(struct search *s)
+{
+    struct subnet_search n = {.search = s, .routed = route_to(s, s->ip, 0)};
+    const struct member_names *learned = pool_links_of(s->q->pool_links, s->ip);
+
+    interfaces_each(s->q->interfaces, match_subnets, &n);
+    report(s, n.found);
+    if (s->is_found)
+        return;
+    for (size_t i = 0; learned != NULL && i < learned->count; i++)
+        report(s, find_interface(s, (struct lookup){.name = learned->names[i]}));
+    for (size_t i = 0; i < s->pool->l2_count; i++) {
+        const struct string_list *names = &s->pool->l2[i].adv->interfaces;
+
+        for (size_t k = 0; k < names->count; k++)
+            report(s, find_interface(s, (struct lookup){.name = names->items[k]}));
+    }
+}
+
+/* --- BGP --- */
+
+static void report_session(void *arg, const struct peering_peer_view *v)
+{
+    struct search *s = arg;
+    const struct bgp_peer_key *key = &v->bgp.key;
+    const struct interface *vrf = find_interface(s, (struct lookup){.name = key->vrf});
+
+    if (key->address.family == IP_NONE)
+        report(s, find_interface(s, (struct lookup){.name = key->interface}));
+    else
+        report(s, route_to(s, key->address, vrf != NULL ? vrf->ifindex : 0));
+}
+
+/* One session can carry both families. Returns whether there is a link. */
+static bool report_sessions(struct search *s)
+{
+    s->is_found = false;
+    peering_each_peer(s->q->peering, report_session, s);
+    return s->is_found;
+}
+
+/* --- all IPs --- */
+
+void client_links_each(const struct client_links_question *q, relay_link_fn fn, void *arg)
+{
+    struct search s = {.q = q, .fn = fn, .arg = arg};
+    enum ip_family routed = IP_NONE; /* the sessions' links were reported for this family */
+    struct prefix done = {0};        /* neighboring IPs of a pool share their links */
+
+    for (size_t i = 0; i < q->count; i++) {
+        const struct ip ip = q->ips[i];
+
+        if (s.pool == NULL || !pool_contains(s.pool, ip))
+            s.pool = snapshot_pool_of(q->cfg, &ip, 1);
+        else if (prefix_contains(done, ip))
+            continue;
+        if (s.pool == NULL)
+            continue;
+        done = prefix_of(ip, ip.family == IP_V4 ? 27 : 64);
+        s.ip = ip;
+        if (s.pool->bgp_count > 0 && routed != ip.family && report_sessions(&s))
+            routed = ip.family;
+        s.is_found = false;
+        if (s.pool->l2_count > 0)
+            report_layer2(&s);
+        s.is_found = s.is_found || (s.pool->bgp_count > 0 && routed == ip.family);
+        report_route(&s, ip);
+        report_route(&s, routes_far_address(ip.family));
+    }
+}
