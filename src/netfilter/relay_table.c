@@ -11,14 +11,13 @@
 #include "netfilter/relay_table.h"
 
 #include "base/hash.h"
-#include "netfilter/nft_rule.h"
+#include "netfilter/relay_rule.h"
 
 #include <netinet/in.h> /* before the kernel's headers */
 
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter_ipv4.h>
-#include <net/if_arp.h>
 
 enum {
     FLOWS_MAX = 263168, /* the kernel sizes the empty set by the low 16 bits */
@@ -38,63 +37,11 @@ const char *relay_counter_name(enum relay_counter c)
     return names[c];
 }
 
-/* --- matches --- */
-
-enum mac_offset { RECEIVER = 0, SENDER = MAC_LEN };
-
-static void load_mac(struct nft_batch *b, enum mac_offset which)
-{
-    nft_load_meta(b, NFT_KEY, NFT_META_IIFTYPE);
-    nft_if_equal(b, &(uint16_t){ARPHRD_ETHER}, sizeof(uint16_t));
-    nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_LL_HEADER, which, MAC_LEN);
-}
-
-static void if_from(struct nft_batch *b, const struct relay_host *peer)
-{
-    load_mac(b, SENDER);
-    nft_if_equal(b, peer->mac, MAC_LEN);
-}
-
-/* Matches only TCP. Returns the next free register. */
-static uint32_t load_flow(struct nft_batch *b, const struct relay_table *t)
-{
-    uint32_t reg;
-
-    nft_if_protocol(b, IPPROTO_TCP);
-    reg = nft_load_destination(b, nft_load_source(b, NFT_KEY, t->family), t->family);
-    return nft_load_destination_port(b, nft_load_source_port(b, reg));
-}
-
-static uint32_t ttl_offset(const struct nft_batch *b)
-{
-    return b->family == NFPROTO_IPV4 ? 8 : 7;
-}
-
-static void if_ttl(struct nft_batch *b, uint32_t op, uint8_t ttl)
-{
-    nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, ttl_offset(b), 1);
-    nft_if(b, op, &ttl, 1);
-}
-
-static void if_flags(struct nft_batch *b, uint8_t mask, uint8_t value)
-{
-    nft_if_protocol(b, IPPROTO_TCP);
-    nft_if_tcp_flags(b, mask, value);
-}
-
-/* --- actions --- */
-
-static void count_in(struct nft_batch *b, const char *counter)
-{
-    nft_open(b, "objref");
-    nft_put_u32(b, NFTA_OBJREF_IMM_TYPE, NFT_OBJECT_COUNTER);
-    nft_put_text(b, NFTA_OBJREF_IMM_NAME, counter);
-    nft_close(b);
-}
+/* --- parts of several chains --- */
 
 static void count(struct nft_batch *b, enum relay_counter c)
 {
-    count_in(b, relay_counter_name(c));
+    relay_count_in(b, relay_counter_name(c));
 }
 
 static void drop_above(struct nft_batch *b, uint32_t per_second)
@@ -109,100 +56,32 @@ static void drop_above(struct nft_batch *b, uint32_t per_second)
     nft_verdict(b, NF_DROP);
 }
 
-/* Writes NFT_KEY into the packet. Only a change of the IPv4 header needs a new checksum here. */
-static void store(struct nft_batch *b, uint32_t base, uint32_t offset, uint32_t len)
-{
-    nft_open(b, "payload");
-    nft_put_u32(b, NFTA_PAYLOAD_SREG, NFT_KEY);
-    nft_put_u32(b, NFTA_PAYLOAD_BASE, base);
-    nft_put_u32(b, NFTA_PAYLOAD_OFFSET, offset);
-    nft_put_u32(b, NFTA_PAYLOAD_LEN, len);
-    if (b->family == NFPROTO_IPV4 && base == NFT_PAYLOAD_NETWORK_HEADER) {
-        nft_put_u32(b, NFTA_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET);
-        nft_put_u32(b, NFTA_PAYLOAD_CSUM_OFFSET, 10);
-    }
-    nft_close(b);
-}
-
-static void set_ttl(struct nft_batch *b, uint8_t ttl)
-{
-    nft_load(b, NFT_KEY, &ttl, 1);
-    store(b, NFT_PAYLOAD_NETWORK_HEADER, ttl_offset(b), 1);
-}
-
-/* Leaves the TCP checksum wrong, so the packet must be dropped. */
-static void set_destination(struct nft_batch *b, struct ip ip)
-{
-    nft_load_ip(b, NFT_KEY, ip);
-    store(b, NFT_PAYLOAD_NETWORK_HEADER, ip.family == IP_V4 ? 16 : 24, ip_bits(ip.family) / 8U);
-}
-
-/* Sets the meaning of the next copy. "dup" subtracts one from the TTL. */
-static void say(struct nft_batch *b, enum relay_ttl meaning)
-{
-    set_ttl(b, (uint8_t)(meaning + 1));
-}
-
-/* The copy leaves where the packet arrived, even if the best route to the peer is another one. */
-static void copy_to(struct nft_batch *b, const struct relay_host *peer)
-{
-    nft_load_ip(b, NFT_KEY, peer->ip);
-    nft_load_meta(b, NFT_RESULT, NFT_META_IIF);
-    nft_open(b, "dup");
-    nft_put_u32(b, NFTA_DUP_SREG_DEV, NFT_RESULT);
-    nft_put_u32(b, NFTA_DUP_SREG_ADDR, NFT_KEY);
-    nft_close(b);
-}
-
 static void ask(struct nft_batch *b, const struct relay_host *peer)
 {
-    say(b, RELAY_TTL_ASK);
-    copy_to(b, peer);
+    relay_say(b, RELAY_TTL_ASK);
+    relay_copy_to(b, peer);
     nft_verdict(b, NF_DROP);
 }
 
 static void bounce(struct nft_batch *b, enum relay_ttl question, enum relay_ttl answer)
 {
-    if_ttl(b, NFT_CMP_EQ, (uint8_t)question);
-    say(b, answer);
+    relay_if_ttl(b, NFT_CMP_EQ, (uint8_t)question);
+    relay_say(b, answer);
     nft_go(b, NFT_GOTO, "bounce");
 }
 
 static void finish(struct nft_batch *b)
 {
-    set_ttl(b, RELAY_TTL_DONE);
+    relay_set_ttl(b, RELAY_TTL_DONE);
     nft_verdict(b, NF_ACCEPT);
-}
-
-/* Does not depend on the order of the peers, so that learned flows stay valid. */
-static uint32_t mark_of(const struct relay_host *peer)
-{
-    const uint64_t spread = UINT64_C(0x9e3779b97f4a7c15);
-
-    return (uint32_t)(((peer->ip.hi * spread + (peer->ip.lo >> 32)) * spread >> 32) + peer->ip.lo);
-}
-
-static void set_mark(struct nft_batch *b, uint32_t mark)
-{
-    nft_load(b, NFT_KEY, &mark, sizeof(mark));
-    nft_store_meta(b, NFT_META_MARK);
-}
-
-/* Loads a key of @flows. The mark carries the peer, because nft cannot list a constant in a key.
- * Use it only on a packet that will be dropped, so that no delivered packet loses its mark. */
-static void load_flow_at(struct nft_batch *b, const struct relay_table *t,
-                         const struct relay_host *peer)
-{
-    set_mark(b, mark_of(peer));
-    nft_load_meta(b, load_flow(b, t), NFT_META_MARK);
 }
 
 /* Adds or deletes the fact that the sender has this flow. */
 static void change_flow_of_sender(struct nft_batch *b, const struct relay_table *t, uint32_t op)
 {
     for (size_t i = 0; i < t->peers.asked; i++) {
-        if_from(b, &t->peers.hosts[i]);
-        load_flow_at(b, t, &t->peers.hosts[i]);
+        relay_if_from(b, &t->peers.hosts[i]);
+        relay_load_flow_at(b, t, &t->peers.hosts[i]);
         nft_change_set(b, op, "flows");
         nft_end(b);
     }
@@ -217,7 +96,7 @@ static void put_arriving(struct nft_batch *b, const struct relay_table *t)
 
     /* Ordinary traffic sees only this rule. */
     nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
-    if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
+    relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
     nft_verdict(b, NF_ACCEPT);
 
     /* A packet stays on its link, so it meets the same firewall zone, MTU and reverse path. */
@@ -226,7 +105,7 @@ static void put_arriving(struct nft_batch *b, const struct relay_table *t)
     nft_verdict(b, NF_ACCEPT);
 
     /* Broadcasts, and frames that only cross a bridge, are not ours to forward. */
-    load_mac(b, RECEIVER);
+    relay_load_mac(b, RELAY_RECEIVER);
     nft_if(b, NFT_CMP_NEQ, t->mac, MAC_LEN);
     nft_verdict(b, NF_ACCEPT);
 
@@ -242,12 +121,12 @@ static void put_arriving(struct nft_batch *b, const struct relay_table *t)
     nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
     nft_go(b, NFT_GOTO, "test");
 
-    count_in(b, RELAY_ARRIVALS);
+    relay_count_in(b, RELAY_ARRIVALS);
     nft_load_destination(b, NFT_KEY, t->family);
     nft_if_not_in(b, "addresses");
     nft_verdict(b, NF_ACCEPT);
 
-    if_flags(b, TCP_SYN, 0);
+    relay_if_flags(b, TCP_SYN, 0);
     nft_go(b, NFT_GOTO, "classify");
 
     /* IPv4's "destination unreachable"; IPv6's, and its "packet too big". */
@@ -259,40 +138,40 @@ static void put_arriving(struct nft_batch *b, const struct relay_table *t)
 
 static void put_classify(struct nft_batch *b, const struct relay_table *t)
 {
-    if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
+    relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
     nft_go(b, NFT_GOTO, "stray");
 
-    if_ttl(b, NFT_CMP_LTE, RELAY_TTL_DONE);
+    relay_if_ttl(b, NFT_CMP_LTE, RELAY_TTL_DONE);
     nft_verdict(b, NF_ACCEPT);
 
     /* Clients can choose their TTL, so it has a meaning only in a frame from a peer. */
-    load_mac(b, SENDER);
+    relay_load_mac(b, RELAY_SENDER);
     nft_if_not_in(b, "peers");
     finish(b);
 
     nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
     nft_go(b, NFT_GOTO, "deliver");
 
-    if_ttl(b, NFT_CMP_EQ, RELAY_TTL_FOUND);
+    relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_FOUND);
     nft_go(b, NFT_GOTO, "learn");
 
-    if_ttl(b, NFT_CMP_EQ, RELAY_TTL_MISS);
+    relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_MISS);
     nft_go(b, NFT_GOTO, "ask_next");
 
-    if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
+    relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
     nft_go(b, NFT_GOTO, "forget");
 
     /* A packet outside the TCP window looks unknown. If we said so, the asking node would reset a
      * healthy connection. */
     nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
-    load_flow(b, t);
+    relay_load_flow(b, t);
     nft_if_in(b, "served");
     nft_verdict(b, NF_DROP);
 
     /* The same for the first packet after a move. An ACK of an unknown connection would be new. */
     if (t->adopts_connections) {
         nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
-        if_flags(b, TCP_FIN | TCP_RST | TCP_ACK, TCP_ACK);
+        relay_if_flags(b, TCP_FIN | TCP_RST | TCP_ACK, TCP_ACK);
         nft_verdict(b, NF_DROP);
     }
 
@@ -309,17 +188,18 @@ static void put_test(struct nft_batch *b, const struct relay_table *t)
     bounce(b, RELAY_TTL_DIRECT, RELAY_TTL_GONE);
 
     /* This test belongs to the table of another installation. */
-    if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
+    relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
     nft_load_destination(b, NFT_KEY, t->family);
     nft_if_not_in(b, "addresses");
     nft_verdict(b, NF_ACCEPT);
 
     for (size_t i = 0; i < t->peers.count; i++) {
-        if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
-        if_from(b, &t->peers.hosts[i]);
-        set_destination(b, t->peers.hosts[i].ip); /* nft cannot list a constant in a key */
+        relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
+        relay_if_from(b, &t->peers.hosts[i]);
+        relay_set_destination(b, t->peers.hosts[i].ip); /* nft cannot list a constant in a key */
         nft_load_destination(
-            b, nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_LL_HEADER, SENDER, MAC_LEN), t->family);
+            b, nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_LL_HEADER, RELAY_SENDER, MAC_LEN),
+            t->family);
         nft_change_set(b, NFT_DYNSET_OP_UPDATE, RELAY_ECHO_SET);
         nft_end(b);
     }
@@ -334,13 +214,13 @@ static void put_stray(struct nft_batch *b, const struct relay_table *t)
     for (size_t i = 0; i < t->peers.asked; i++) {
         const struct relay_host *peer = &t->peers.hosts[i];
 
-        load_flow_at(b, t, peer);
+        relay_load_flow_at(b, t, peer);
         nft_if_in(b, "flows");
-        load_flow_at(b, t, peer);
+        relay_load_flow_at(b, t, peer);
         nft_change_set(b, NFT_DYNSET_OP_UPDATE, "flows");
-        set_mark(b, 0);
-        say(b, RELAY_TTL_DIRECT);
-        copy_to(b, peer);
+        relay_set_mark(b, 0);
+        relay_say(b, RELAY_TTL_DIRECT);
+        relay_copy_to(b, peer);
         count(b, RELAY_FORWARDED);
         nft_verdict(b, NF_DROP);
     }
@@ -362,7 +242,7 @@ static void put_ask_first(struct nft_batch *b, const struct relay_table *t)
     }
     drop_above(b, ASKS_PER_SECOND / (uint32_t)t->peers.asked);
 
-    set_mark(b, 0); /* after load_flow_at */
+    relay_set_mark(b, 0); /* after load_flow_at */
     ask(b, &t->peers.hosts[0]);
 }
 
@@ -373,10 +253,10 @@ static void put_ask_next(struct nft_batch *b, const struct relay_table *t)
 
     drop_above(b, 2 * ASKS_PER_SECOND);
     for (size_t i = 1; i < peers->asked; i++) {
-        if_from(b, &peers->hosts[i - 1]);
+        relay_if_from(b, &peers->hosts[i - 1]);
         ask(b, &peers->hosts[i]);
     }
-    set_ttl(b, RELAY_TTL_DONE);
+    relay_set_ttl(b, RELAY_TTL_DONE);
     nft_go(b, NFT_GOTO, "nobody");
 }
 
@@ -404,12 +284,12 @@ static void put_learn(struct nft_batch *b, const struct relay_table *t)
 
 static void put_deliver(struct nft_batch *b, const struct relay_table *t)
 {
-    load_flow(b, t);
+    relay_load_flow(b, t);
     nft_change_set(b, NFT_DYNSET_OP_UPDATE, "served");
     nft_end(b);
 
-    if_ttl(b, NFT_CMP_EQ, RELAY_TTL_ASK);
-    say(b, RELAY_TTL_FOUND);
+    relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_ASK);
+    relay_say(b, RELAY_TTL_FOUND);
     nft_go(b, NFT_JUMP, "copy_back");
 
     finish(b);
@@ -426,8 +306,8 @@ static void put_bounce(struct nft_batch *b, const struct relay_table *t)
 static void put_copy_back(struct nft_batch *b, const struct relay_table *t)
 {
     for (size_t i = 0; i < t->peers.count; i++) {
-        if_from(b, &t->peers.hosts[i]);
-        copy_to(b, &t->peers.hosts[i]);
+        relay_if_from(b, &t->peers.hosts[i]);
+        relay_copy_to(b, &t->peers.hosts[i]);
         nft_verdict(b, NFT_RETURN);
     }
 }

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "netfilter/relay_rule.h"
+
+#include <netinet/in.h> /* before the kernel's headers */
+
+#include <linux/netfilter.h>
+#include <net/if_arp.h>
+
+/* --- matches --- */
+
+void relay_load_mac(struct nft_batch *b, enum relay_mac which)
+{
+    nft_load_meta(b, NFT_KEY, NFT_META_IIFTYPE);
+    nft_if_equal(b, &(uint16_t){ARPHRD_ETHER}, sizeof(uint16_t));
+    nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_LL_HEADER, which, MAC_LEN);
+}
+
+void relay_if_from(struct nft_batch *b, const struct relay_host *peer)
+{
+    relay_load_mac(b, RELAY_SENDER);
+    nft_if_equal(b, peer->mac, MAC_LEN);
+}
+
+uint32_t relay_load_flow(struct nft_batch *b, const struct relay_table *t)
+{
+    uint32_t reg;
+
+    nft_if_protocol(b, IPPROTO_TCP);
+    reg = nft_load_destination(b, nft_load_source(b, NFT_KEY, t->family), t->family);
+    return nft_load_destination_port(b, nft_load_source_port(b, reg));
+}
+
+static uint32_t ttl_offset(const struct nft_batch *b)
+{
+    return b->family == NFPROTO_IPV4 ? 8 : 7;
+}
+
+void relay_if_ttl(struct nft_batch *b, uint32_t op, uint8_t ttl)
+{
+    nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, ttl_offset(b), 1);
+    nft_if(b, op, &ttl, 1);
+}
+
+void relay_if_flags(struct nft_batch *b, uint8_t mask, uint8_t value)
+{
+    nft_if_protocol(b, IPPROTO_TCP);
+    nft_if_tcp_flags(b, mask, value);
+}
+
+/* --- actions --- */
+
+void relay_count_in(struct nft_batch *b, const char *counter)
+{
+    nft_open(b, "objref");
+    nft_put_u32(b, NFTA_OBJREF_IMM_TYPE, NFT_OBJECT_COUNTER);
+    nft_put_text(b, NFTA_OBJREF_IMM_NAME, counter);
+    nft_close(b);
+}
+
+/* Writes NFT_KEY into the packet. Only a change of the IPv4 header needs a new checksum here. */
+static void store(struct nft_batch *b, uint32_t base, uint32_t offset, uint32_t len)
+{
+    nft_open(b, "payload");
+    nft_put_u32(b, NFTA_PAYLOAD_SREG, NFT_KEY);
+    nft_put_u32(b, NFTA_PAYLOAD_BASE, base);
+    nft_put_u32(b, NFTA_PAYLOAD_OFFSET, offset);
+    nft_put_u32(b, NFTA_PAYLOAD_LEN, len);
+    if (b->family == NFPROTO_IPV4 && base == NFT_PAYLOAD_NETWORK_HEADER) {
+        nft_put_u32(b, NFTA_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET);
+        nft_put_u32(b, NFTA_PAYLOAD_CSUM_OFFSET, 10);
+    }
+    nft_close(b);
+}
+
+void relay_set_ttl(struct nft_batch *b, uint8_t ttl)
+{
+    nft_load(b, NFT_KEY, &ttl, 1);
+    store(b, NFT_PAYLOAD_NETWORK_HEADER, ttl_offset(b), 1);
+}
+
+void relay_set_destination(struct nft_batch *b, struct ip ip)
+{
+    nft_load_ip(b, NFT_KEY, ip);
+    store(b, NFT_PAYLOAD_NETWORK_HEADER, ip.family == IP_V4 ? 16 : 24, ip_bits(ip.family) / 8U);
+}
+
+void relay_say(struct nft_batch *b, enum relay_ttl meaning)
+{
+    relay_set_ttl(b, (uint8_t)(meaning + 1));
+}
+
+void relay_copy_to(struct nft_batch *b, const struct relay_host *peer)
+{
+    nft_load_ip(b, NFT_KEY, peer->ip);
+    nft_load_meta(b, NFT_RESULT, NFT_META_IIF);
+    nft_open(b, "dup");
+    nft_put_u32(b, NFTA_DUP_SREG_DEV, NFT_RESULT);
+    nft_put_u32(b, NFTA_DUP_SREG_ADDR, NFT_KEY);
+    nft_close(b);
+}
+
+uint32_t relay_mark_of(const struct relay_host *peer)
+{
+    const uint64_t spread = UINT64_C(0x9e3779b97f4a7c15);
+
+    return (uint32_t)(((peer->ip.hi * spread + (peer->ip.lo >> 32)) * spread >> 32) + peer->ip.lo);
+}
+
+void relay_set_mark(struct nft_batch *b, uint32_t mark)
+{
+    nft_load(b, NFT_KEY, &mark, sizeof(mark));
+    nft_store_meta(b, NFT_META_MARK);
+}
+
+void relay_load_flow_at(struct nft_batch *b, const struct relay_table *t,
+                        const struct relay_host *peer)
+{
+    relay_set_mark(b, relay_mark_of(peer));
+    nft_load_meta(b, relay_load_flow(b, t), NFT_META_MARK);
+}

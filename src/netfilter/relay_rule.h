@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The matches and actions from which relay_table.c builds its rules. */
+#pragma once
+
+#include "netfilter/nft_rule.h"
+#include "netfilter/relay_table.h"
+
+enum relay_mac { RELAY_RECEIVER = 0, RELAY_SENDER = MAC_LEN }; /* offsets in the Ethernet header */
+
+void relay_load_mac(struct nft_batch *b, enum relay_mac which);
+void relay_if_from(struct nft_batch *b, const struct relay_host *peer);
+/* Matches only TCP. Returns the next free register. */
+uint32_t relay_load_flow(struct nft_batch *b, const struct relay_table *t);
+void relay_if_ttl(struct nft_batch *b, uint32_t op, uint8_t ttl);
+void relay_if_flags(struct nft_batch *b, uint8_t mask, uint8_t value);
+
+void relay_count_in(struct nft_batch *b, const char *counter);
+void relay_set_ttl(struct nft_batch *b, uint8_t ttl);
+/* Leaves the TCP checksum wrong, so the packet must be dropped. */
+void relay_set_destination(struct nft_batch *b, struct ip ip);
+/* Sets the meaning of the next copy. "dup" subtracts one from the TTL. */
+void relay_say(struct nft_batch *b, enum relay_ttl meaning);
+/* The copy leaves where the packet arrived, even if the best route to the peer is another one. */
+void relay_copy_to(struct nft_batch *b, const struct relay_host *peer);
+
+/* Does not depend on the order of the peers, so that learned flows stay valid. */
+uint32_t relay_mark_of(const struct relay_host *peer);
+void relay_set_mark(struct nft_batch *b, uint32_t mark);
+/* Loads a key of @flows. The mark carries the peer, because nft cannot list a constant in a key.
+ * Use it only on a packet that will be dropped, so that no delivered packet loses its mark. */
+void relay_load_flow_at(struct nft_batch *b, const struct relay_table *t,
+                        const struct relay_host *peer);
