@@ -4,6 +4,7 @@
 #include "base/fd.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "net/sysctl.h"
 #include "netfilter/iptables_legacy.h"
 #include "netfilter/nft.h"
 
@@ -15,7 +16,10 @@
 
 enum { SEND_BUFFER = 16 * RELAY_PEERS_MAX * RELAY_TEST_MAX }; /* one round on 16 full links */
 
-#define IPTABLES_CHAIN "KUBE-EXTERNAL-SERVICES" /* the IPVS mode does not have it */
+/* Chains of the table "filter" that only one mode of kube-proxy has. */
+#define IPTABLES_CHAIN "KUBE-EXTERNAL-SERVICES"
+#define IPVS_CHAIN "KUBE-IPVS-FILTER"
+#define OLD_IPVS_CHAIN "KUBE-NODE-PORT" /* before Kubernetes 1.25 */
 
 static int find_chain(struct mnl_socket *nl, enum ip_family family, const char *table,
                       const char *chain)
@@ -27,14 +31,28 @@ static int find_chain(struct mnl_socket *nl, enum ip_family family, const char *
     return nft_query(nl, &b, NULL, NULL);
 }
 
-/* Returns 0 if kube-proxy translates with conntrack here, -ENOENT if not, or another -errno. */
-static int find_proxy(struct mnl_socket *nl, enum ip_family family)
+static int find_filter_chain(struct mnl_socket *nl, enum ip_family family, const char *chain)
 {
-    int r = find_chain(nl, family, "kube-proxy", "services");
+    const int r = find_chain(nl, family, "filter", chain);
+
+    return r == -ENOENT && iptables_legacy_has_chain(family, chain) ? 0 : r;
+}
+
+/* Returns 0 if kube-proxy's connections are in conntrack, -ENOENT if not, or another -errno. */
+static int find_proxy(struct mnl_socket *nl, enum ip_family family, struct relay_memory *m)
+{
+    const bool has_ipvs = sysctl_digit("/proc/sys/net/ipv4/vs/conntrack") == '1' &&
+                          (find_filter_chain(nl, family, IPVS_CHAIN) == 0 ||
+                           find_filter_chain(nl, family, OLD_IPVS_CHAIN) == 0);
+    int r = has_ipvs ? 0 : find_chain(nl, family, "kube-proxy", "services");
 
     if (r == -ENOENT)
-        r = find_chain(nl, family, "filter", IPTABLES_CHAIN);
-    return r == -ENOENT && iptables_legacy_has_chain(family, IPTABLES_CHAIN) ? 0 : r;
+        r = find_filter_chain(nl, family, IPTABLES_CHAIN);
+    if (r == 0) {
+        m->has_proxy = true;
+        m->has_ipvs = has_ipvs;
+    }
+    return r;
 }
 
 static void on_rule(void *arg, const struct nlmsghdr *nlh)
@@ -187,11 +205,14 @@ static void send_tests(int fd, const struct relay_round *round, int64_t since_la
 int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet_fd)
 {
     const struct mono last = round->memory.read_at;
-    int r = round->memory.has_proxy ? 0 : find_proxy(nl, round->table.family);
+    int r = 0;
 
-    if (r < 0)
+    /* The proxy's rules are missing for a while after a firewall has reloaded. */
+    if (!round->memory.has_proxy || round->writes)
+        r = find_proxy(nl, round->table.family, &round->memory);
+    if (!round->memory.has_proxy)
         return r == -ENOENT ? 0 : r;
-    round->memory.has_proxy = true;
+    round->table.has_ipvs = round->memory.has_ipvs;
     r = round->writes ? write_table(nl, round) : 0;
     if (r < 0)
         return r;

@@ -4,7 +4,10 @@
 #include <netinet/in.h> /* before the kernel's headers */
 
 #include <linux/netfilter.h>
+#include <linux/netfilter/nf_tables_compat.h>
+#include <linux/netfilter/xt_TEE.h>
 #include <net/if_arp.h>
+#include <string.h>
 
 /* --- matches --- */
 
@@ -84,13 +87,38 @@ void relay_set_destination(struct nft_batch *b, struct ip ip)
     store(b, NFT_PAYLOAD_NETWORK_HEADER, ip.family == IP_V4 ? 16 : 24, ip_bits(ip.family) / 8U);
 }
 
+void relay_invert_port(struct nft_batch *b)
+{
+    nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_TRANSPORT_HEADER, 0, 4);
+    nft_bitwise(b, UINT32_MAX, htonl(0xffff));
+    store(b, NFT_PAYLOAD_TRANSPORT_HEADER, 0, 4);
+}
+
 void relay_say(struct nft_batch *b, enum relay_ttl meaning)
 {
     relay_set_ttl(b, (uint8_t)(meaning + 1));
 }
 
-void relay_copy_to(struct nft_batch *b, const struct relay_host *peer)
+static void tee_to(struct nft_batch *b, const struct relay_table *t, const struct relay_host *peer)
 {
+    struct xt_tee_tginfo info;
+
+    memset(&info, 0, sizeof(info)); /* also its padding */
+    (void)netlink_write_ip((uint8_t *)&info.gw, peer->ip);
+    memcpy(info.oif, t->interface, sizeof(info.oif));
+    nft_open(b, "target");
+    nft_put_text(b, NFTA_TARGET_NAME, "TEE");
+    nft_put_u32(b, NFTA_TARGET_REV, 1);
+    netlink_put(&b->w, NFTA_TARGET_INFO, &info, sizeof(info));
+    nft_close(b);
+}
+
+void relay_copy_to(struct nft_batch *b, const struct relay_table *t, const struct relay_host *peer)
+{
+    if (t->uses_tee) {
+        tee_to(b, t, peer);
+        return;
+    }
     nft_load_ip(b, NFT_KEY, peer->ip);
     nft_load_meta(b, NFT_RESULT, NFT_META_IIF);
     nft_open(b, "dup");

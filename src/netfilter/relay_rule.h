@@ -18,10 +18,12 @@ void relay_count_in(struct nft_batch *b, const char *counter);
 void relay_set_ttl(struct nft_batch *b, uint8_t ttl);
 /* Leaves the TCP checksum wrong, so the packet must be dropped. */
 void relay_set_destination(struct nft_batch *b, struct ip ip);
+/* Doing it twice restores the packet. */
+void relay_invert_port(struct nft_batch *b);
 /* Sets the meaning of the next copy. "dup" subtracts one from the TTL. */
 void relay_say(struct nft_batch *b, enum relay_ttl meaning);
 /* The copy leaves where the packet arrived, even if the best route to the peer is another one. */
-void relay_copy_to(struct nft_batch *b, const struct relay_host *peer);
+void relay_copy_to(struct nft_batch *b, const struct relay_table *t, const struct relay_host *peer);
 
 /* Does not depend on the order of the peers, so that learned flows stay valid. */
 uint32_t relay_mark_of(const struct relay_host *peer);

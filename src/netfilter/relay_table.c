@@ -11,10 +11,12 @@
 #include "netfilter/relay_table.h"
 
 #include "base/hash.h"
+#include "base/mem.h"
 #include "netfilter/relay_rule.h"
 
 #include <netinet/in.h> /* before the kernel's headers */
 
+#include <errno.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter_ipv4.h>
@@ -56,10 +58,10 @@ static void drop_above(struct nft_batch *b, uint32_t per_second)
     nft_verdict(b, NF_DROP);
 }
 
-static void ask(struct nft_batch *b, const struct relay_host *peer)
+static void ask(struct nft_batch *b, const struct relay_table *t, const struct relay_host *peer)
 {
     relay_say(b, RELAY_TTL_ASK);
-    relay_copy_to(b, peer);
+    relay_copy_to(b, t, peer);
     nft_verdict(b, NF_DROP);
 }
 
@@ -204,6 +206,10 @@ static void put_test(struct nft_batch *b, const struct relay_table *t)
         nft_end(b);
     }
     nft_verdict(b, NF_DROP);
+
+    /* No packet gets here. The rule reveals a missing kernel module before there is a peer. */
+    if (t->peers.count == 0)
+        ask(b, t, &(struct relay_host){.ip = relay_test_source(t->family)});
 }
 
 /* --- chains of the node that receives a packet from the client --- */
@@ -220,7 +226,7 @@ static void put_stray(struct nft_batch *b, const struct relay_table *t)
         nft_change_set(b, NFT_DYNSET_OP_UPDATE, "flows");
         relay_set_mark(b, 0);
         relay_say(b, RELAY_TTL_DIRECT);
-        relay_copy_to(b, peer);
+        relay_copy_to(b, t, peer);
         count(b, RELAY_FORWARDED);
         nft_verdict(b, NF_DROP);
     }
@@ -243,7 +249,7 @@ static void put_ask_first(struct nft_batch *b, const struct relay_table *t)
     drop_above(b, ASKS_PER_SECOND / (uint32_t)t->peers.asked);
 
     relay_set_mark(b, 0); /* after load_flow_at */
-    ask(b, &t->peers.hosts[0]);
+    ask(b, t, &t->peers.hosts[0]);
 }
 
 /* Only a loop can reach this limit, as when two peers have swapped their IPs. */
@@ -254,7 +260,7 @@ static void put_ask_next(struct nft_batch *b, const struct relay_table *t)
     drop_above(b, 2 * ASKS_PER_SECOND);
     for (size_t i = 1; i < peers->asked; i++) {
         relay_if_from(b, &peers->hosts[i - 1]);
-        ask(b, &peers->hosts[i]);
+        ask(b, t, &peers->hosts[i]);
     }
     relay_set_ttl(b, RELAY_TTL_DONE);
     nft_go(b, NFT_GOTO, "nobody");
@@ -307,9 +313,26 @@ static void put_copy_back(struct nft_batch *b, const struct relay_table *t)
 {
     for (size_t i = 0; i < t->peers.count; i++) {
         relay_if_from(b, &t->peers.hosts[i]);
-        relay_copy_to(b, &t->peers.hosts[i]);
+        relay_copy_to(b, t, &t->peers.hosts[i]);
         nft_verdict(b, NFT_RETURN);
     }
+}
+
+/* IPVS also inspects outgoing packets, and would send our copies to a Pod. These two chains give
+ * them another destination port while they pass its hook. */
+static void add_ipvs_chain(struct nft_batch *b, const struct relay_table *t, const char *name,
+                           int32_t priority)
+{
+    nft_add_base_chain(b, name, "filter", NF_INET_LOCAL_OUT, priority);
+    nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_UNTRACKED_BIT);
+    relay_if_ttl(b, NFT_CMP_LTE, RELAY_TTL_MAX);
+    nft_load_meta(b, NFT_KEY, NFT_META_OIFNAME);
+    nft_if_equal(b, t->interface, IFNAMSIZ);
+    nft_load_destination(b, NFT_KEY, t->family);
+    nft_if_in(b, "addresses");
+    nft_if_protocol(b, IPPROTO_TCP);
+    relay_invert_port(b);
+    nft_verdict(b, NF_ACCEPT);
 }
 
 /* --- sets --- */
@@ -391,6 +414,10 @@ static void fill(struct nft_batch *b, const void *arg)
     }
     nft_add_base_chain(b, "arriving", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_MANGLE - 5);
     put_arriving(b, t);
+    if (t->has_ipvs) {
+        add_ipvs_chain(b, t, "before_ipvs", NF_IP_PRI_NAT_DST - 1);
+        add_ipvs_chain(b, t, "after_ipvs", NF_IP_PRI_NAT_DST + 3);
+    }
 }
 
 static void delete_table(struct nft_batch *b, const void *arg)
@@ -404,6 +431,14 @@ int relay_table_write(struct mnl_socket *nl, const struct relay_table *t)
     const uint8_t protocol = nft_family(t->family);
     int r = nft_change_table(nl, t->name, protocol, fill, t);
 
+    /* The kernel of Talos has TEE but no "dup". nft cannot load a saved ruleset with TEE. */
+    if (r == -ENOENT) {
+        CLEANUP(xfreep) struct relay_table *other = xmalloc(sizeof(*other));
+
+        *other = *t;
+        other->uses_tee = true;
+        r = nft_change_table(nl, t->name, protocol, fill, other);
+    }
     /* Outdated rules must not stay. This also removes a table that has another layout. */
     if (r < 0)
         (void)nft_change_table(nl, t->name, protocol, delete_table, NULL);
@@ -423,7 +458,7 @@ int relay_table_renew(struct mnl_socket *nl, const struct relay_table *t)
 /* The name of the table already depends on the interface. */
 uint64_t relay_table_hash(const struct relay_table *t)
 {
-    const uint8_t numbers[] = {t->adopts_connections, (uint8_t)t->peers.asked};
+    const uint8_t numbers[] = {t->adopts_connections, t->has_ipvs, (uint8_t)t->peers.asked};
     uint64_t hash = hash_bytes(hash_bytes(HASH_START, numbers, sizeof(numbers)), t->mac, MAC_LEN);
 
     for (size_t i = 0; i < t->peers.count; i++) {

@@ -31,6 +31,8 @@ struct relay_table {
     struct relay_order peers;
     uint32_t hold_ms;        /* relay_fsm_hold_ms; not 0 */
     bool adopts_connections; /* conntrack_adopts_connections; also set there */
+    bool has_ipvs;           /* kube-proxy uses it; also set there */
+    bool uses_tee;           /* in place of "dup"; only relay_table_write sets it */
 };
 
 /*

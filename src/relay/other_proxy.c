@@ -9,7 +9,6 @@ static void find_other_proxy(const struct interface *i, void *arg)
     static const struct {
         const char *interface, *reason;
     } proxies[] = {
-        {"kube-ipvs0", "IPVS is not supported (found the interface kube-ipvs0)"},
         {"kube-dummy-if", "IPVS is not supported (found the interface kube-dummy-if)"},
         {"cilium_host", "Cilium is not supported (found the interface cilium_host)"},
         {"bpfin.cali", "Calico's eBPF mode is not supported (found the interface bpfin.cali)"},

@@ -96,13 +96,15 @@ const char *relay_link_obstacle(const struct relay_link *l)
     if (l->ifindex == 0)
         return "it is gone, or is not an Ethernet interface";
     if (l->self.ip.family == IP_NONE)
-        return "this node has no address in a subnet there";
+        return "this node has no address in a subnet there; give each node one";
     if (l->error == -EPERM)
         return "the speaker lacks the NET_ADMIN capability";
     if (l->error < 0)
-        return "the kernel rejects the rules; it needs nftables with ct, dup and limit";
+        return "the kernel rejects the rules; load the modules nf_tables, nft_ct, nft_limit, "
+               "nft_dup_ipv4 and nft_dup_ipv6 (or nft_compat and xt_TEE in place of the last two), "
+               "and on older kernels nft_counter and nft_objref";
     if (!l->round.memory.has_proxy)
-        return "kube-proxy does not run here in iptables or nftables mode";
+        return "kube-proxy does not run here in iptables, nftables or IPVS mode";
     return l->has_table ? NULL : "the rules are not written yet";
 }
 

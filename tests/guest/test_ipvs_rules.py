@@ -34,7 +34,7 @@ def test_connections_avoid_a_dead_node(net):
         pair.put({"web": ADDRESSES["web"]})
         pair.put({"sticky": ADDRESSES["sticky"]}, sessionAffinity="ClientIP")
         pair.start(*RULES, "--forward-connections", "--fast-detect=500msx4")
-        pair.until_status(lambda s: "IPVS is not supported" in s["connectionForwarding"]["reason"], "forwarding stays off")
+        pair.until_status(lambda s: "kube-proxy does not run here" in s["connectionForwarding"]["reason"], "the lack of its chains")
         pair.kill_elm()
         pair.until_status(lambda s: s["rules"]["divertedPorts"] == 2, "the diversion")
         with InNamespace(net._name("pod")):

@@ -30,6 +30,18 @@ def is_sanitizer_build():
 # --- objects, as short as the tests need them ---
 
 
+def without_expressions(folder, *names):
+    """A copy of the program that misspells nftables expressions. The kernel rejects them like those whose module is missing."""
+    with open(binary(), "rb") as original:
+        code = original.read()
+    for name in names:
+        code = code.replace(f"\0{name}\0".encode(), f"\0{name.swapcase()}\0".encode())
+    copy = folder / "steellb"
+    copy.write_bytes(code)
+    copy.chmod(0o755)
+    return str(copy)
+
+
 def node(name, unavailable=False, labels=None):
     return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": labels or {}},
             "status": {"conditions": [{"type": "NetworkUnavailable",

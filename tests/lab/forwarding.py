@@ -130,10 +130,10 @@ class Site(Wires):
             f"{ip} daddr {vip} tcp dport 80 dnat to {pod}:8080\n}}\n}}\n"
             for ip, vip, pod in (("ip", VIPS[0], self.pods[name][0]), ("ip6", VIPS[1], f"[{self.pods[name][1]}]"))))
 
-    def start(self, *names, flags=("--forward-connections",), prefix=()):
+    def start(self, *names, flags=("--forward-connections",), prefix=(), program=None):
         for name in names or self.names:
             self.processes[name] = self.net.popen(
-                name, *prefix, binary(), "speaker", "--kubeconfig", f"{self.net.folder}/kubeconfig", "--namespace", NAMESPACE,
+                name, *prefix, program or binary(), "speaker", f"--kubeconfig={self.net.folder}/kubeconfig", "--namespace", NAMESPACE,
                 "--node-name", name, "--control-socket=" + self.socket_path(name), "--ml-bindaddr", self.at[name][0], "--ml-labels",
                 "component=speaker", "--port=9120", "--probe-interval=0", "--log-level=warn", *flags, stdin=subprocess.DEVNULL, env=ENV)
             self.stack.callback(self.processes[name].kill)

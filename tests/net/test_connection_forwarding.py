@@ -10,7 +10,7 @@ import time
 import pytest
 
 from lab import lan, netns
-from lab.folder import NODES, PATIENCE, ask, binary, node, steellb
+from lab.folder import NODES, PATIENCE, ask, binary, node, steellb, without_expressions
 from lab.forwarding import RST, SYN, VIPS, Counter, Site, broken, ip_packet, segment, verified, with_checksum
 from lab.netns import until
 from lab.saved_rules import tables_after_boot
@@ -336,9 +336,26 @@ def test_a_node_with_a_smaller_mtu_is_not_asked(idle, small, large):
     idle.until_status("fir", lambda s: "elm does not return test packets" in s.get("reason", "") and verified(s) == 2)
 
 
+def test_a_kernel_without_dup(idle, tmp_path):
+    idle.start("oak", "elm", program=without_expressions(tmp_path, "dup"))
+    idle.start("fir")
+    idle.until_active()
+    assert ["dup to" in ruleset(idle, name) for name in NODES] == [False, False, True]
+    connections = [c for name in NODES for c in idle.open_through(name)]
+    for name in NODES:
+        idle.steer(name)
+        assert broken(connections, 10000) == 0
+
+
+@pytest.mark.parametrize(("missing", "module"), [(["objref"], "nft_objref"), (["dup", "TEE"], "nft_dup_ipv4")])
+def test_a_node_without_peers_names_its_missing_module(idle, tmp_path, missing, module):
+    idle.start("oak", program=without_expressions(tmp_path, *missing))
+    idle.until_status("oak", lambda s: module in s.get("reason", ""))
+
+
 def test_status_says_why_it_is_off(idle):
     idle.net.run("oak", "nft", "flush", "ruleset")
-    idle.net.run("elm", "ip", "link", "add", "kube-ipvs0", "type", "bridge")
+    idle.net.run("elm", "ip", "link", "add", "kube-dummy-if", "type", "bridge")
     idle.start("oak", "elm")
     idle.start("fir", prefix=("setpriv", "--bounding-set=-net_admin"))
     for name, reason in ("oak", "kube-proxy does not run here"), ("elm", "IPVS is not supported"), ("fir", "lacks the NET_ADMIN"):
