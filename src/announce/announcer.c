@@ -8,7 +8,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "membership/member_features.h"
 #include "relay/relay.h"
 
 #include <stdlib.h>
@@ -380,8 +379,7 @@ static void on_members(void *arg)
     struct announcer *a = arg;
 
     announcer_note_start(a);
-    membership_set_forwarding(
-        a->membership, feature_is_active(member_features(a->membership), FEATURE_FORWARDING));
+    announcer_choose_timeout(a);
     proxy_startup_on_members(a->proxy_startup);
     if (a->mac_owners != NULL)
         mac_owners_on_members(a->mac_owners);
@@ -389,7 +387,7 @@ static void on_members(void *arg)
         reachability_on_members(a->reachability);
     handover_on_members(a->handover);
     announcer_guard_on_members(a);
-    relay_on_network(a->relay);
+    relay_on_members(a->relay);
     decide_again(a);
 }
 
@@ -448,7 +446,7 @@ static void on_interfaces(void *arg)
         address_rules_set_host(a->address_rules, l2_interfaces(a->l2));
     if (a->reachability != NULL)
         reachability_on_interfaces(a->reachability);
-    relay_on_network(a->relay);
+    relay_on_interfaces(a->relay);
     tell_members(a, true);
     link_warnings_log(&a->links_told, a->l2, a->cfg, a->options.node);
     if (a->feed->interfaces != NULL)
@@ -648,6 +646,7 @@ static void open_address_rules(struct announcer *a)
 static void on_relay(void *arg)
 {
     tell_members(arg, false);
+    announcer_choose_timeout(arg);
     on_address_rules(arg);
 }
 
@@ -759,6 +758,7 @@ struct announcer *announcer_free(struct announcer *a)
 static void leave(struct announcer *a, struct membership *members)
 {
     handover_freeze(a->handover);
+    relay_on_leave(a->relay);
     shutdown_begin(&a->shutdown, a->options.base,
                    &(struct shutdown_parts){
                        .l2 = a->l2,

@@ -65,6 +65,8 @@ struct announce_feed {
     void (*each_address)(const void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg);
     /* The same without Services of other classes. Only connection forwarding needs it. */
     void (*each_own_address)(const void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg);
+    /* The nodes and the configuration, or NULL if a part is missing. For forwarding, too. */
+    const struct decide_world *(*world)(const void *arg);
     /* Every node that announces the Service by BGP, as far as known here. */
     void (*each_bgp_node)(const void *arg, const struct announced *s,
                           void (*fn)(void *fn_arg, const char *node), void *fn_arg);

@@ -72,5 +72,6 @@ void announcer_guard_on_members(struct announcer *a);
 void announcer_guard_done(struct announcer *a);
 /* announcer_relay.c: `changed` gets the announcer. */
 void announcer_open_relay(struct announcer *a, void (*changed)(void *arg));
+void announcer_choose_timeout(struct announcer *a); /* of the failure detection; needs members */
 /* announcer_watch.c: sets the probes of the Service. `verdict` NULL: none. */
 void announcer_watch(struct announcer *a, struct announced *s, const struct node_verdict *verdict);

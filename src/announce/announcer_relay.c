@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells connection forwarding which IPs and links it is responsible for. */
+/* Tells connection forwarding which IPs, links and nodes it is responsible for. */
 #include "announce/announcer_int.h"
 #include "announce/client_links.h"
+#include "decide/decide_rivals.h"
+#include "membership/member_features.h"
 
 /* --- IPs --- */
 
@@ -72,6 +74,34 @@ static void each_link(void *arg, const struct ip_list *ips, relay_link_fn fn, vo
     client_links_each(&q, fn, fn_arg);
 }
 
+/* --- nodes --- */
+
+static bool is_rival(void *arg, const char *node)
+{
+    const struct announcer *a = arg;
+    const struct decide_world *w = a->feed->world(a->feed->arg);
+
+    return w == NULL || decide_is_rival(w, a->options.node, node);
+}
+
+static bool stands_aside(void *arg)
+{
+    const struct announcer *a = arg;
+    const struct decide_world *w = a->feed->world(a->feed->arg);
+
+    return w != NULL && decide_stands_aside(w, a->options.node);
+}
+
+/* The tests run in both directions, so without an obstacle every rival can forward to this node. A
+ * speaker that has just started has no results yet, and follows the cluster. */
+void announcer_choose_timeout(struct announcer *a)
+{
+    const bool is_safe = (a->relay != NULL && relay_obstacle(a->relay) == NULL) ||
+                         feature_is_active(member_features(a->membership), FEATURE_FORWARDING);
+
+    membership_set_forwarding(a->membership, is_safe);
+}
+
 void announcer_open_relay(struct announcer *a, void (*changed)(void *arg))
 {
     const struct relay_options how = {
@@ -81,6 +111,8 @@ void announcer_open_relay(struct announcer *a, void (*changed)(void *arg))
         .interfaces = l2_interfaces(a->l2),
         .each_address = each_address,
         .each_link = each_link,
+        .is_rival = is_rival,
+        .stands_aside = stands_aside,
         .changed = changed,
         .arg = a,
     };

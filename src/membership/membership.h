@@ -123,7 +123,7 @@ void membership_hand_on(struct membership *m, const uint8_t *bytes, size_t len);
 /* The same for one speaker of ours, in one datagram: at most GOSSIP_NOTE_MAX. */
 void membership_note(struct membership *m, const char *node, const uint8_t *bytes, size_t len);
 
-/* Tells whether FEATURE_FORWARDING is active, for membership_options.min_timeout_ns. */
+/* Tells whether a needless failover would spare our connections, for `min_timeout_ns`. */
 void membership_set_forwarding(struct membership *m, bool is_active);
 /* With --fast-detect=auto: the others wait for our next process about as long as gossip does. */
 void membership_announce_restart(struct membership *m);

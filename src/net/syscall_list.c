@@ -297,6 +297,8 @@ static const struct syscall_checked checked[] = {
     {ANY(socket), FOR_DAEMONS, {IS(AF_INET6), TYPE(SOCK_STREAM), IS(IPPROTO_TCP)}},
     {ANY(socket), FOR_NODES, {IS(AF_INET), TYPE(SOCK_RAW)}},
     {ANY(socket), FOR_NODES, {IS(AF_INET6), TYPE(SOCK_RAW)}},
+    {ANY(socket), FOR_RULES, {IS(AF_INET), TYPE(SOCK_RAW), IS(IPPROTO_RAW)}},
+    {ANY(socket), FOR_RULES, {IS(AF_INET6), TYPE(SOCK_RAW), IS(IPPROTO_RAW)}},
     {ANY(socket), FOR_NODES, {IS(AF_PACKET)}},
     {ANY(socket), FOR_ALL, {IS(AF_NETLINK), [2] = IS(NETLINK_ROUTE)}},
     {ANY(socket), FOR_NODES, {IS(AF_NETLINK), [2] = IS(NETLINK_SOCK_DIAG)}},

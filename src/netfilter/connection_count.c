@@ -42,7 +42,7 @@ void connection_count_ask(struct connection_count *c, const struct ip *ips, size
     c->arg = arg;
     if (rules_channel_is_busy(channel))
         return;
-    count_request_write(&w, ips, count);
+    ips_request_write(&w, ips, count);
     rules_channel_ask(channel, &w, on_reply, c);
 }
 

@@ -72,6 +72,32 @@ int conntrack_delete_stale(struct flow_key *paths, size_t count)
     return list_entries(delete_if_stale, &(struct sweep){paths, count, nl});
 }
 
+struct closed_sweep {
+    const struct ip *ips;
+    size_t count;
+    struct mnl_socket *deleter;
+};
+
+static void delete_if_closed(void *arg, const struct nlmsghdr *entry)
+{
+    const struct closed_sweep *s = arg;
+    struct flow f;
+
+    if (flow_decode(&f, netlink_payload(entry, 0)) && f.is_closed &&
+        bsearch(&f.path.ip, s->ips, s->count, sizeof(*s->ips), ip_cmp_ptr) != NULL)
+        delete_entry(s->deleter, entry);
+}
+
+int conntrack_delete_closed(struct ip *ips, size_t count)
+{
+    CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
+
+    if (nl == NULL)
+        return -errno;
+    qsort(ips, count, sizeof(*ips), ip_cmp_ptr);
+    return list_entries(delete_if_closed, &(struct closed_sweep){ips, count, nl});
+}
+
 /* --- counting --- */
 
 struct tally {

@@ -7,6 +7,8 @@
 /* Deletes the UDP flows and the unanswered connection attempts on these paths. Sorts the array.
  * Returns 0 or -errno. */
 int conntrack_delete_stale(struct flow_key *paths, size_t count);
+/* Deletes the closed TCP connections to these IPs. Sorts the array. Returns 0 or -errno. */
+int conntrack_delete_closed(struct ip *ips, size_t count);
 /* Returns the number of established TCP connections to these IPs, or -errno. Sorts the array. */
 int conntrack_count(struct ip *ips, size_t count);
 

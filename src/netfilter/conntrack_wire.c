@@ -34,6 +34,7 @@ bool flow_decode(struct flow *ret, struct rd payload)
 {
     struct rd original, protocol, port, status, state;
     struct flow f = {0};
+    uint8_t tcp_state;
 
     rd_skip(&payload, sizeof(struct nfgenmsg));
     original = attribute_find(payload, CTA_TUPLE_ORIG);
@@ -46,7 +47,9 @@ bool flow_decode(struct flow *ret, struct rd payload)
     f.path.protocol = rd_u8(&protocol);
     f.path.port = rd_u16(&port);
     f.is_answered = (rd_u32(&status) & IPS_SEEN_REPLY) != 0;
-    f.is_established = f.is_answered && rd_u8(&state) == TCP_CONNTRACK_ESTABLISHED;
+    tcp_state = rd_u8(&state);
+    f.is_established = f.is_answered && tcp_state == TCP_CONNTRACK_ESTABLISHED;
+    f.is_closed = tcp_state == TCP_CONNTRACK_TIME_WAIT || tcp_state == TCP_CONNTRACK_CLOSE;
     if (!rd_done(&protocol) || !rd_done(&port) || !rd_done(&status) ||
         !read_address(&f.path.ip, original, CTA_IP_V4_DST, CTA_IP_V6_DST) ||
         !read_address(&f.path.endpoint, attribute_find(payload, CTA_TUPLE_REPLY), CTA_IP_V4_SRC,

@@ -24,6 +24,7 @@ struct flow {
     struct flow_path path;
     bool is_answered;
     bool is_established; /* a TCP connection that neither side has closed */
+    bool is_closed;      /* one that both sides have closed, or that was reset */
 };
 
 /* `payload` follows the netlink header. Returns false if it is malformed or has no ports. */

@@ -3,10 +3,11 @@
 
 #include "base/fd.h"
 #include "base/hash.h"
+#include "base/ip_wire.h"
 #include "base/mem.h"
 #include "net/sysctl.h"
 #include "netfilter/iptables_legacy.h"
-#include "netfilter/nft.h"
+#include "netfilter/relay_rule.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -91,6 +92,47 @@ static int write_table(struct mnl_socket *nl, struct relay_round *round)
     return r;
 }
 
+struct key_walk {
+    void (*fn)(void *arg, struct rd key);
+    void *arg;
+};
+
+static void on_keys(void *arg, const struct nlmsghdr *nlh)
+{
+    const struct key_walk *w = arg;
+
+    relay_keys_read(nft_attributes(nlh), w->fn, w->arg);
+}
+
+static int read_set(struct mnl_socket *nl, const struct relay_table *t, const char *set,
+                    netlink_fn fn, void *arg)
+{
+    struct nft_batch b = {.table = t->name, .family = nft_family(t->family)};
+
+    nft_begin(&b, NFT_MSG_GETSETELEM, NLM_F_DUMP);
+    nft_put_text(&b, NFTA_SET_ELEM_LIST_SET, set);
+    return nft_query(nl, &b, fn, arg);
+}
+
+static void on_used(void *arg, struct rd key)
+{
+    struct relay_round *round = arg;
+    uint32_t mark = 0;
+
+    rd_copy(&key, &mark, sizeof(mark));
+    for (size_t i = 0; i < round->table.peers.count; i++) {
+        if (relay_mark_of(&round->table.peers.hosts[i]) == mark)
+            round->work[i] |= RELAY_USED;
+    }
+}
+
+static void on_moved(void *arg, struct rd key)
+{
+    struct relay_round *round = arg;
+
+    ip_list_add(&round->moved, rd_ip(&key, round->table.family));
+}
+
 static void on_echoes(void *arg, const struct nlmsghdr *nlh)
 {
     struct relay_round *round = arg;
@@ -129,20 +171,44 @@ static void on_table(void *arg, const struct nlmsghdr *nlh)
 static void read_table(struct mnl_socket *nl, struct relay_round *round)
 {
     const struct relay_table *t = &round->table;
-    const uint64_t arrivals = round->memory.arrivals;
+    struct relay_traffic *traffic = &round->memory.traffic;
+    const uint64_t arrivals = traffic->arrivals;
     struct nft_batch b = {.table = t->name, .family = nft_family(t->family)};
 
     nft_begin(&b, NFT_MSG_GETTABLE, 0);
     round->is_replaced = false;
     (void)nft_query(nl, &b, on_table, round);
     round->echo_count = 0;
-    nft_begin(&b, NFT_MSG_GETSETELEM, NLM_F_DUMP);
-    nft_put_text(&b, NFTA_SET_ELEM_LIST_SET, RELAY_ECHO_SET);
-    round->has_table = nft_query(nl, &b, on_echoes, round) != -ENOENT;
+    round->has_table = read_set(nl, t, RELAY_ECHO_SET, on_echoes, round) != -ENOENT;
     round->memory.read_at = mono_now();
-    read_counter(nl, &b, RELAY_ARRIVALS, &round->memory.arrivals);
-    for (int c = 0; round->memory.arrivals != arrivals && c < RELAY_COUNTERS; c++)
+    read_counter(nl, &b, RELAY_ARRIVALS, &traffic->arrivals);
+    if (traffic->arrivals == arrivals)
+        return;
+    read_counter(nl, &b, RELAY_SEARCHES, &traffic->searches);
+    read_counter(nl, &b, RELAY_RESULTS, &traffic->results);
+    for (int c = 0; c < RELAY_COUNTERS; c++)
         read_counter(nl, &b, relay_counter_name((enum relay_counter)c), &round->memory.counters[c]);
+    (void)read_set(nl, t, RELAY_USED_SET, on_keys, &(struct key_walk){on_used, round});
+    (void)read_set(nl, t, RELAY_MOVED_SET, on_keys, &(struct key_walk){on_moved, round});
+}
+
+/* --- sending --- */
+
+union socket_address {
+    struct sockaddr any;
+    struct sockaddr_in v4;
+    struct sockaddr_in6 v6;
+};
+
+static union socket_address socket_address_of(struct ip ip)
+{
+    union socket_address a = {.v6 = {.sin6_family = AF_INET6}};
+
+    if (ip.family == IP_V4)
+        a.v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(ip_to_v4(ip))}};
+    else
+        ip_to_v6(ip, a.v6.sin6_addr.s6_addr);
+    return a;
 }
 
 /* A peer with a smaller MTU must fail the test, or searches with full-size packets would end there.
@@ -152,17 +218,9 @@ static size_t full_size(const char *interface, struct ip peer)
 {
     const bool is_v4 = peer.family == IP_V4;
     CLEANUP(fd_closep) int fd = socket(is_v4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    union {
-        struct sockaddr any;
-        struct sockaddr_in v4;
-        struct sockaddr_in6 v6;
-    } to = {.v6 = {.sin6_family = AF_INET6}};
+    const union socket_address to = socket_address_of(peer);
     int mtu = 0;
 
-    if (is_v4)
-        to.v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(ip_to_v4(peer))}};
-    else
-        ip_to_v6(peer, to.v6.sin6_addr.s6_addr);
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, interface, IFNAMSIZ) < 0 ||
         connect(fd, &to.any, sizeof(to)) < 0 ||
         getsockopt(fd, is_v4 ? IPPROTO_IP : IPPROTO_IPV6, is_v4 ? IP_MTU : IPV6_MTU, &mtu,
@@ -172,9 +230,9 @@ static size_t full_size(const char *interface, struct ip peer)
 }
 
 /* A packet that cannot be sent is a failed test. */
-static void send_test(int fd, const struct relay_round *round, const struct relay_host *peer,
-                      size_t size)
+static void send_test(int fd, const struct relay_round *round, const struct relay_host *peer)
 {
+    const size_t size = full_size(round->table.interface, peer->ip);
     CLEANUP(xfreep) uint8_t *bytes = xmalloc(size);
     struct wr w = wr_to(bytes, size);
     struct sockaddr_ll to = {
@@ -189,22 +247,56 @@ static void send_test(int fd, const struct relay_round *round, const struct rela
     (void)sendto(fd, bytes, w.len, 0, (const struct sockaddr *)&to, sizeof(to));
 }
 
-/* Tests are small while they pass. Each write of the table checks the MTU again. */
-static void send_tests(int fd, const struct relay_round *round, int64_t since_last_ns)
-{
-    for (size_t i = 0; i < round->table.peers.count; i++) {
-        const struct relay_host *peer = &round->table.peers.hosts[i];
-        const bool is_small =
-            !round->writes && relay_has_echo(round->echoes, round->echo_count, peer, since_last_ns);
+struct nudging {
+    int fd;
+    enum ip_family family;
+    uint32_t marks[RELAY_PEERS_MAX];
+    size_t count;
+};
 
-        send_test(fd, round, peer,
-                  is_small ? RELAY_TEST_MIN : full_size(round->table.interface, peer->ip));
+static void nudge_flow(void *arg, struct rd key)
+{
+    const struct nudging *n = arg;
+    uint8_t bytes[RELAY_TEST_MIN];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+    union socket_address to;
+    struct relay_flow flow;
+    size_t i = 0;
+
+    if (!relay_flow_read(&flow, key, n->family))
+        return;
+    while (i < n->count && n->marks[i] != flow.mark)
+        i++;
+    if (i == n->count)
+        return;
+    to = socket_address_of(flow.client);
+    relay_nudge_write(&w, &flow);
+    (void)sendto(n->fd, bytes, w.len, 0, &to.any, sizeof(to)); /* it is repeated later */
+}
+
+/* The socket does not block, because packets can wait seconds for a neighbor that is gone. */
+static void nudge_clients(struct mnl_socket *nl, const struct relay_round *round)
+{
+    const struct relay_table *t = &round->table;
+    struct nudging n = {.family = t->family};
+    CLEANUP(fd_closep) int fd = -1;
+
+    for (size_t i = 0; i < t->peers.count; i++) {
+        if ((round->work[i] & RELAY_NUDGE) != 0)
+            n.marks[n.count++] = relay_mark_of(&t->peers.hosts[i]);
     }
+    if (n.count == 0)
+        return;
+    n.fd = fd = socket(t->family == IP_V4 ? AF_INET : AF_INET6,
+                       SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_RAW);
+    if (fd < 0)
+        return;
+    (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &(int){SEND_BUFFER}, sizeof(int));
+    (void)read_set(nl, t, RELAY_FLOW_SET, on_keys, &(struct key_walk){nudge_flow, &n});
 }
 
 int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet_fd)
 {
-    const struct mono last = round->memory.read_at;
     int r = 0;
 
     /* The proxy's rules are missing for a while after a firewall has reloaded. */
@@ -217,8 +309,13 @@ int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet
     if (r < 0)
         return r;
     read_table(nl, round);
-    if (round->has_table)
-        send_tests(packet_fd, round, mono_sub(round->memory.read_at, last));
+    if (!round->has_table)
+        return 0;
+    for (size_t i = 0; i < round->table.peers.count; i++) {
+        if ((round->work[i] & RELAY_TEST) != 0)
+            send_test(packet_fd, round, &round->table.peers.hosts[i]);
+    }
+    nudge_clients(nl, round);
     return 0;
 }
 

@@ -2,6 +2,7 @@
 /* One round of work in the kernel, for one link. It can block, so the rules process runs it. */
 #pragma once
 
+#include "base/ip_list.h"
 #include "base/mono.h"
 #include "netfilter/relay_table.h"
 
@@ -13,7 +14,7 @@ struct relay_memory {
     uint64_t inputs_hash; /* relay_table_hash of the last write */
     uint64_t rules_hash;  /* of those rules, as the kernel lists them */
     struct mono read_at;
-    uint64_t arrivals; /* RELAY_ARRIVALS */
+    struct relay_traffic traffic;
     uint64_t counters[RELAY_COUNTERS];
 };
 
@@ -25,17 +26,19 @@ struct relay_round {
     bool writes;
 
     struct relay_memory memory;
+    uint8_t work[RELAY_PEERS_MAX]; /* enum relay_work for each peer; the round adds RELAY_USED */
 
     /* output */
     bool has_table;
     bool is_replaced;
     struct relay_echo echoes[4 * RELAY_PEERS_MAX]; /* also of former peers */
     size_t echo_count;
+    struct ip_list moved; /* RELAY_MOVED_SET; the caller releases it */
 };
 
 /* Opens the socket for the tests, which receives nothing. Needs NET_RAW. Returns -1 on failure. */
 int relay_round_open_socket(void);
 
-/* Looks for kube-proxy, writes the table, reads the results of earlier tests, and sends new tests.
+/* Looks for kube-proxy, writes the table, reads the results of earlier tests, and does the `work`.
  * Without kube-proxy it changes nothing. Returns 0 or -errno. */
 int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet_fd);

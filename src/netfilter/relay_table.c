@@ -24,8 +24,12 @@
 enum {
     FLOWS_MAX = 263168, /* the kernel sizes the empty set by the low 16 bits */
     FLOW_IDLE_MS = 900000,
+    SMALL_SET_MAX = 65540,
+    LIKELY_MS = 10000,
+    NEWS_MS = 3000,                         /* the speaker reads such a set once a second */
     TEST_LEASE_MS = RELAY_LEASE_MS - 10000, /* peers must stop asking before the rules expire */
     ASKS_PER_SECOND = 20000,
+    GUESS_BURST = 5 * ASKS_PER_SECOND,
     TCP_FIN = 1,
     TCP_SYN = 2,
     TCP_RST = 4,
@@ -46,15 +50,49 @@ static void count(struct nft_batch *b, enum relay_counter c)
     relay_count_in(b, relay_counter_name(c));
 }
 
-static void drop_above(struct nft_batch *b, uint32_t per_second)
+static void if_above(struct nft_batch *b, uint32_t per_second, uint32_t burst)
 {
     nft_open(b, "limit");
     nft_put_u64(b, NFTA_LIMIT_RATE, per_second);
     nft_put_u64(b, NFTA_LIMIT_UNIT, 1);
-    nft_put_u32(b, NFTA_LIMIT_BURST, per_second);
+    nft_put_u32(b, NFTA_LIMIT_BURST, burst);
     nft_put_u32(b, NFTA_LIMIT_FLAGS, NFT_LIMIT_F_INV);
     nft_close(b);
+}
+
+static void drop_counted(struct nft_batch *b)
+{
     count(b, RELAY_DROPPED);
+    nft_verdict(b, NF_DROP);
+}
+
+static void note_moved(struct nft_batch *b, const struct relay_table *t)
+{
+    nft_load_destination(b, NFT_KEY, t->family);
+    nft_change_set(b, NFT_DYNSET_OP_UPDATE, RELAY_MOVED_SET);
+}
+
+/* Loads a key of @likely. Like relay_load_flow_at, it changes the mark. */
+static void load_address_at(struct nft_batch *b, const struct relay_table *t,
+                            const struct relay_host *peer)
+{
+    relay_set_mark(b, relay_mark_of(peer));
+    nft_load_meta(b, nft_load_destination(b, NFT_KEY, t->family), NFT_META_MARK);
+}
+
+/* Ends the rule. It sends the packet to the peer, and remembers that the flow is there. */
+static void send_direct(struct nft_batch *b, const struct relay_table *t,
+                        const struct relay_host *peer, bool is_counted)
+{
+    relay_load_flow_at(b, t, peer);
+    nft_change_set(b, NFT_DYNSET_OP_UPDATE, RELAY_FLOW_SET);
+    nft_load_meta(b, NFT_KEY, NFT_META_MARK);
+    nft_change_set(b, NFT_DYNSET_OP_UPDATE, RELAY_USED_SET);
+    relay_set_mark(b, 0);
+    relay_say(b, RELAY_TTL_DIRECT);
+    relay_copy_to(b, t, peer);
+    if (is_counted)
+        count(b, RELAY_FORWARDED);
     nft_verdict(b, NF_DROP);
 }
 
@@ -84,7 +122,7 @@ static void change_flow_of_sender(struct nft_batch *b, const struct relay_table 
     for (size_t i = 0; i < t->peers.asked; i++) {
         relay_if_from(b, &t->peers.hosts[i]);
         relay_load_flow_at(b, t, &t->peers.hosts[i]);
-        nft_change_set(b, op, "flows");
+        nft_change_set(b, op, RELAY_FLOW_SET);
         nft_end(b);
     }
 }
@@ -174,6 +212,7 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
     if (t->adopts_connections) {
         nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
         relay_if_flags(b, TCP_FIN | TCP_RST | TCP_ACK, TCP_ACK);
+        note_moved(b, t); /* the entry may be that of a closed connection with the same ports */
         nft_verdict(b, NF_DROP);
     }
 
@@ -218,38 +257,74 @@ static void put_test(struct nft_batch *b, const struct relay_table *t)
 static void put_stray(struct nft_batch *b, const struct relay_table *t)
 {
     for (size_t i = 0; i < t->peers.asked; i++) {
-        const struct relay_host *peer = &t->peers.hosts[i];
-
-        relay_load_flow_at(b, t, peer);
-        nft_if_in(b, "flows");
-        relay_load_flow_at(b, t, peer);
-        nft_change_set(b, NFT_DYNSET_OP_UPDATE, "flows");
-        relay_set_mark(b, 0);
-        relay_say(b, RELAY_TTL_DIRECT);
-        relay_copy_to(b, t, peer);
-        count(b, RELAY_FORWARDED);
-        nft_verdict(b, NF_DROP);
+        relay_load_flow_at(b, t, &t->peers.hosts[i]);
+        nft_if_in(b, RELAY_FLOW_SET);
+        send_direct(b, t, &t->peers.hosts[i], true);
     }
-    nft_go(b, NFT_GOTO, "ask_first");
+    if (t->peers.asked > 0)
+        relay_say(b, RELAY_TTL_DIRECT);
+    nft_go(b, NFT_GOTO, "guess");
 }
 
 static void put_forget(struct nft_batch *b, const struct relay_table *t)
 {
     change_flow_of_sender(b, t, NFT_DYNSET_OP_DELETE);
+    nft_go(b, NFT_GOTO, "guess");
+}
+
+/*
+ * Tries the peers at which a search has just found a connection of the same IP. A peer that does
+ * not have the flow replies with GONE, and the packet then comes here again with that TTL. It gets
+ * the TTL of a guess only after the rule of that peer, so no peer is tried twice.
+ */
+static void put_guess(struct nft_batch *b, const struct relay_table *t)
+{
+    if_above(b, ASKS_PER_SECOND, GUESS_BURST);
+    nft_go(b, NFT_GOTO, "ask_first");
+
+    for (size_t i = 0; i < t->peers.responsive; i++) {
+        const struct relay_host *peer = &t->peers.hosts[i];
+
+        relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_DIRECT + 1);
+        load_address_at(b, t, peer);
+        nft_if_in(b, "likely");
+        send_direct(b, t, peer, false);
+
+        relay_if_from(b, peer);
+        relay_say(b, RELAY_TTL_DIRECT);
+        nft_end(b);
+    }
     nft_go(b, NFT_GOTO, "ask_first");
 }
 
-/* A packet above the limit is dropped. The proxy would reset its connection, which may be alive. */
 static void put_ask_first(struct nft_batch *b, const struct relay_table *t)
 {
+    uint32_t limit;
+
     if (t->peers.asked == 0) {
         nft_go(b, NFT_GOTO, "nobody");
         return;
     }
-    drop_above(b, ASKS_PER_SECOND / (uint32_t)t->peers.asked);
+    limit = ASKS_PER_SECOND / (uint32_t)t->peers.asked;
+    relay_set_mark(b, 0); /* after relay_load_flow_at */
+    if_above(b, limit, limit);
+    nft_go(b, NFT_GOTO, "excess");
 
-    relay_set_mark(b, 0); /* after load_flow_at */
+    relay_count_in(b, RELAY_SEARCHES);
     ask(b, t, &t->peers.hosts[0]);
+}
+
+/* A packet above the limit is dropped, because its connection may be alive. But just after the loss
+ * of a peer, it is probably one of many whose clients wait for a reset. */
+static void put_excess(struct nft_batch *b, const struct relay_table *t)
+{
+    (void)t;
+    nft_load_meta(b, NFT_KEY, NFT_META_L4PROTO);
+    nft_if_in(b, "after_loss");
+    relay_set_ttl(b, RELAY_TTL_DONE);
+    nft_go(b, NFT_GOTO, "nobody");
+
+    drop_counted(b);
 }
 
 /* Only a loop can reach this limit, as when two peers have swapped their IPs. */
@@ -257,11 +332,14 @@ static void put_ask_next(struct nft_batch *b, const struct relay_table *t)
 {
     const struct relay_order *peers = &t->peers;
 
-    drop_above(b, 2 * ASKS_PER_SECOND);
+    if_above(b, 2 * ASKS_PER_SECOND, 2 * ASKS_PER_SECOND);
+    drop_counted(b);
+
     for (size_t i = 1; i < peers->asked; i++) {
         relay_if_from(b, &peers->hosts[i - 1]);
         ask(b, t, &peers->hosts[i]);
     }
+    relay_count_in(b, RELAY_RESULTS);
     relay_set_ttl(b, RELAY_TTL_DONE);
     nft_go(b, NFT_GOTO, "nobody");
 }
@@ -271,8 +349,7 @@ static void put_nobody(struct nft_batch *b, const struct relay_table *t)
     (void)t;
     nft_load_meta(b, NFT_KEY, NFT_META_L4PROTO);
     nft_if_in(b, "hold");
-    count(b, RELAY_DROPPED);
-    nft_verdict(b, NF_DROP);
+    drop_counted(b);
 
     count(b, RELAY_UNKNOWN);
     nft_verdict(b, NF_ACCEPT);
@@ -282,6 +359,13 @@ static void put_learn(struct nft_batch *b, const struct relay_table *t)
 {
     change_flow_of_sender(b, t, NFT_DYNSET_OP_UPDATE);
 
+    /* The mark is now that of the sender. */
+    nft_if_protocol(b, IPPROTO_TCP);
+    nft_load_meta(b, nft_load_destination(b, NFT_KEY, t->family), NFT_META_MARK);
+    nft_change_set(b, NFT_DYNSET_OP_UPDATE, "likely");
+    nft_end(b);
+
+    relay_count_in(b, RELAY_RESULTS);
     count(b, RELAY_FORWARDED);
     nft_verdict(b, NF_DROP);
 }
@@ -290,8 +374,19 @@ static void put_learn(struct nft_batch *b, const struct relay_table *t)
 
 static void put_deliver(struct nft_batch *b, const struct relay_table *t)
 {
+    static const uint8_t ends[] = {TCP_FIN, TCP_RST};
+
     relay_load_flow(b, t);
     nft_change_set(b, NFT_DYNSET_OP_UPDATE, "served");
+    nft_end(b);
+
+    for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
+        relay_if_flags(b, ends[i], ends[i]);
+        note_moved(b, t);
+        nft_end(b);
+    }
+    relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_ASK);
+    note_moved(b, t);
     nft_end(b);
 
     relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_ASK);
@@ -359,7 +454,11 @@ static void put_sets(struct nft_batch *b, const struct relay_table *t)
         {"addresses", "a", NULL, NFT_SET_TIMEOUT, 0, 0},
         {"peers", "e", NULL, NFT_SET_TIMEOUT, 0, 0},
         {"hold", "t", NULL, NFT_SET_TIMEOUT, 0, 0},
-        {"flows", "aappm", NULL, DYNAMIC, FLOW_IDLE_MS, FLOWS_MAX},
+        {RELAY_FLOW_SET, "aappm", NULL, DYNAMIC, FLOW_IDLE_MS, FLOWS_MAX},
+        {"after_loss", "t", NULL, NFT_SET_TIMEOUT, 0, 0},
+        {"likely", "am", NULL, DYNAMIC, LIKELY_MS, SMALL_SET_MAX},
+        {RELAY_USED_SET, "m", NULL, DYNAMIC, NEWS_MS, SMALL_SET_MAX},
+        {RELAY_MOVED_SET, "a", NULL, DYNAMIC, NEWS_MS, SMALL_SET_MAX},
         {"served", "aapp", NULL, DYNAMIC, FLOW_IDLE_MS, FLOWS_MAX},
         {RELAY_ECHO_SET, "ea", NULL, DYNAMIC, RELAY_LEASE_MS, FLOWS_MAX},
     };
@@ -375,6 +474,8 @@ static void put_sets(struct nft_batch *b, const struct relay_table *t)
     for (size_t i = 0; i < t->peers.count; i++)
         put_element(b, "peers", t->peers.hosts[i].mac, MAC_LEN, RELAY_LEASE_MS);
     put_element(b, "hold", &(uint8_t){IPPROTO_TCP}, 1, t->hold_ms);
+    if (t->reset_ms > 0)
+        put_element(b, "after_loss", &(uint8_t){IPPROTO_TCP}, 1, t->reset_ms);
 }
 
 /* --- the table --- */
@@ -392,10 +493,11 @@ static const struct {
     const char *name;
     void (*put)(struct nft_batch *b, const struct relay_table *t);
 } chains[] = {
-    {"copy_back", put_copy_back}, {"bounce", put_bounce},     {"deliver", put_deliver},
-    {"learn", put_learn},         {"nobody", put_nobody},     {"ask_next", put_ask_next},
-    {"ask_first", put_ask_first}, {"forget", put_forget},     {"stray", put_stray},
-    {"test", put_test},           {"classify", put_classify},
+    {"copy_back", put_copy_back}, {"bounce", put_bounce},       {"deliver", put_deliver},
+    {"learn", put_learn},         {"nobody", put_nobody},       {"ask_next", put_ask_next},
+    {"excess", put_excess},       {"ask_first", put_ask_first}, {"guess", put_guess},
+    {"forget", put_forget},       {"stray", put_stray},         {"test", put_test},
+    {"classify", put_classify},
 };
 
 static void fill(struct nft_batch *b, const void *arg)
@@ -407,6 +509,8 @@ static void fill(struct nft_batch *b, const void *arg)
     for (int c = 0; c < RELAY_COUNTERS; c++)
         put_counter(b, relay_counter_name((enum relay_counter)c));
     put_counter(b, RELAY_ARRIVALS);
+    put_counter(b, RELAY_SEARCHES);
+    put_counter(b, RELAY_RESULTS);
     put_sets(b, t);
     for (size_t i = 0; i < ARRAY_SIZE(chains); i++) {
         nft_add_chain(b, chains[i].name);
@@ -458,7 +562,8 @@ int relay_table_renew(struct mnl_socket *nl, const struct relay_table *t)
 /* The name of the table already depends on the interface. */
 uint64_t relay_table_hash(const struct relay_table *t)
 {
-    const uint8_t numbers[] = {t->adopts_connections, t->has_ipvs, (uint8_t)t->peers.asked};
+    const uint8_t numbers[] = {t->adopts_connections, t->has_ipvs, (uint8_t)t->peers.asked,
+                               (uint8_t)t->peers.responsive};
     uint64_t hash = hash_bytes(hash_bytes(HASH_START, numbers, sizeof(numbers)), t->mac, MAC_LEN);
 
     for (size_t i = 0; i < t->peers.count; i++) {

@@ -9,8 +9,15 @@
 struct mnl_socket;
 
 #define RELAY_ECHO_SET "verified" /* has the elements of struct relay_echo */
-/* Counts the packets for this node that belong to no known connection, except for tests. */
+#define RELAY_FLOW_SET "flows"    /* has those of struct relay_flow */
+#define RELAY_USED_SET "used"     /* the marks of the peers that have just got packets */
+/* The IPs whose connections have just moved away from this node, or have ended after a move. */
+#define RELAY_MOVED_SET "moved"
+
+/* The counters of struct relay_traffic. */
 #define RELAY_ARRIVALS "arrived"
+#define RELAY_SEARCHES "searches"
+#define RELAY_RESULTS "results"
 
 enum relay_counter {
     RELAY_FORWARDED, /* passed to the node that has the connection */
@@ -30,6 +37,7 @@ struct relay_table {
     size_t address_count;
     struct relay_order peers;
     uint32_t hold_ms;        /* relay_fsm_hold_ms; not 0 */
+    uint32_t reset_ms;       /* relay_fsm_reset_ms */
     bool adopts_connections; /* conntrack_adopts_connections; also set there */
     bool has_ipvs;           /* kube-proxy uses it; also set there */
     bool uses_tee;           /* in place of "dup"; only relay_table_write sets it */

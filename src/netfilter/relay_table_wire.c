@@ -8,7 +8,8 @@
 #include <linux/netfilter/nf_tables.h>
 #include <string.h>
 
-enum { PROTOCOL_TCP = 6, IP_LEN = 20, IPV6_LEN = 40, TCP_LEN = 20, TCP_RST = 4 };
+enum { PROTOCOL_TCP = 6, IP_LEN = 20, IPV6_LEN = 40, TCP_LEN = 20, ORDINARY_TTL = 64 };
+enum { TCP_RST = 4, TCP_SYN_ACK = 18 };
 #define JIFFIES_NS (20 * NS_PER_MS) /* the kernel's times are this coarse */
 
 bool relay_host_eq(const struct relay_host *a, const struct relay_host *b)
@@ -16,7 +17,7 @@ bool relay_host_eq(const struct relay_host *a, const struct relay_host *b)
     return ip_eq(a->ip, b->ip) && memcmp(a->mac, b->mac, MAC_LEN) == 0;
 }
 
-/* --- test packets --- */
+/* --- packets --- */
 
 /* 203.0.113.253 (RFC 5737) and 2001:db8:ffff:ffff::fd (RFC 3849). */
 struct ip relay_test_source(enum ip_family family)
@@ -26,22 +27,22 @@ struct ip relay_test_source(enum ip_family family)
 }
 
 /* Writes the header up to the addresses. Returns the position of the checksum. */
-static size_t write_v4_header(struct wr *w, uint16_t tcp_len)
+static size_t write_v4_header(struct wr *w, uint16_t tcp_len, uint8_t ttl)
 {
     wr_u16(w, 0x4500);
     wr_u16(w, (uint16_t)(IP_LEN + tcp_len));
     wr_u32(w, 0x4000); /* don't fragment */
-    wr_u8(w, RELAY_TTL_ASK);
+    wr_u8(w, ttl);
     wr_u8(w, PROTOCOL_TCP);
     return wr_hole16(w);
 }
 
-static void write_v6_header(struct wr *w, uint16_t tcp_len)
+static void write_v6_header(struct wr *w, uint16_t tcp_len, uint8_t ttl)
 {
     wr_u32(w, 0x60000000);
     wr_u16(w, tcp_len);
     wr_u8(w, PROTOCOL_TCP);
-    wr_u8(w, RELAY_TTL_ASK);
+    wr_u8(w, ttl);
 }
 
 static uint32_t sum_since(const struct wr *w, size_t at)
@@ -49,25 +50,32 @@ static uint32_t sum_since(const struct wr *w, size_t at)
     return rd_sum(rd_from(w->start + at, w->len - at));
 }
 
-void relay_test_write(struct wr *w, struct ip to, size_t len)
+struct segment {
+    struct ip from, to;
+    uint16_t from_port, to_port;
+    uint8_t ttl, flags;
+};
+
+static void write_segment(struct wr *w, const struct segment *s, size_t len)
 {
+    const struct ip to = s->to;
     const uint16_t tcp_len = (uint16_t)(len - (to.family == IP_V4 ? IP_LEN : IPV6_LEN));
     size_t start = w->len, checksum = 0, addresses;
 
     if (to.family == IP_V4)
-        checksum = write_v4_header(w, tcp_len);
+        checksum = write_v4_header(w, tcp_len, s->ttl);
     else
-        write_v6_header(w, tcp_len);
+        write_v6_header(w, tcp_len, s->ttl);
     addresses = w->len;
-    wr_ip(w, relay_test_source(to.family));
+    wr_ip(w, s->from);
     wr_ip(w, to);
     if (to.family == IP_V4)
         wr_fill16(w, checksum, sum_to_checksum(sum_since(w, start)));
-    wr_u16(w, RELAY_TEST_PORT);
-    wr_u16(w, RELAY_TEST_PORT);
+    wr_u16(w, s->from_port);
+    wr_u16(w, s->to_port);
     wr_zeros(w, 8); /* sequence and acknowledgment numbers */
     wr_u8(w, (TCP_LEN / 4) << 4);
-    wr_u8(w, TCP_RST);
+    wr_u8(w, s->flags);
     wr_u16(w, 0); /* window */
     checksum = wr_hole16(w);
     wr_u16(w, 0); /* urgent pointer */
@@ -75,7 +83,60 @@ void relay_test_write(struct wr *w, struct ip to, size_t len)
     wr_fill16(w, checksum, sum_to_checksum(sum_since(w, addresses) + PROTOCOL_TCP + tcp_len));
 }
 
+void relay_test_write(struct wr *w, struct ip to, size_t len)
+{
+    const struct segment s = {.from = relay_test_source(to.family),
+                              .to = to,
+                              .from_port = RELAY_TEST_PORT,
+                              .to_port = RELAY_TEST_PORT,
+                              .ttl = RELAY_TTL_ASK,
+                              .flags = TCP_RST};
+
+    write_segment(w, &s, len);
+}
+
+void relay_nudge_write(struct wr *w, const struct relay_flow *flow)
+{
+    const struct segment s = {.from = flow->service,
+                              .to = flow->client,
+                              .from_port = flow->service_port,
+                              .to_port = flow->client_port,
+                              .ttl = ORDINARY_TTL,
+                              .flags = TCP_SYN_ACK};
+
+    write_segment(w, &s, (s.to.family == IP_V4 ? IP_LEN : IPV6_LEN) + TCP_LEN);
+}
+
 /* --- replies of the kernel --- */
+
+static struct rd key_of(const struct attribute *element)
+{
+    return attribute_find(attribute_find(element->value, NFTA_SET_ELEM_KEY), NFTA_DATA_VALUE);
+}
+
+void relay_keys_read(struct rd r, void (*fn)(void *arg, struct rd key), void *arg)
+{
+    struct rd list = attribute_find(r, NFTA_SET_ELEM_LIST_ELEMENTS);
+    struct attribute element;
+
+    while (attribute_next(&list, &element))
+        fn(arg, key_of(&element));
+}
+
+/* Each field of a key is padded to four bytes. A mark is in the byte order of the host. */
+bool relay_flow_read(struct relay_flow *ret, struct rd key, enum ip_family family)
+{
+    struct relay_flow f = {0};
+
+    f.client = rd_ip(&key, family);
+    f.service = rd_ip(&key, family);
+    f.client_port = (uint16_t)(rd_u32(&key) >> 16);
+    f.service_port = (uint16_t)(rd_u32(&key) >> 16);
+    rd_copy(&key, &f.mark, sizeof(f.mark));
+    if (rd_done(&key))
+        *ret = f;
+    return rd_done(&key);
+}
 
 size_t relay_echoes_read(struct relay_echo *ret, size_t room, struct rd r, enum ip_family family)
 {
@@ -84,8 +145,7 @@ size_t relay_echoes_read(struct relay_echo *ret, size_t room, struct rd r, enum 
     size_t count = 0;
 
     while (count < room && attribute_next(&list, &element)) {
-        struct rd key =
-            attribute_find(attribute_find(element.value, NFTA_SET_ELEM_KEY), NFTA_DATA_VALUE);
+        struct rd key = key_of(&element);
         struct rd expires = attribute_find(element.value, NFTA_SET_ELEM_EXPIRATION);
         struct relay_echo e = {.expires_ms = (uint32_t)rd_u64(&expires)};
 

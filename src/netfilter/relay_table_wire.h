@@ -40,13 +40,42 @@ bool relay_host_eq(const struct relay_host *a, const struct relay_host *b);
 struct relay_order {
     struct relay_host hosts[RELAY_PEERS_MAX]; /* all get replies; no IP or MAC appears twice */
     size_t count;
-    size_t asked; /* so many of the first hosts are asked, in this order */
+    size_t asked;      /* so many of the first hosts are asked, in this order */
+    size_t responsive; /* so many of those seem to be alive */
+};
+
+/* Bits that say what a round does for one peer, or has seen of it. */
+enum relay_work {
+    RELAY_TEST = 1,
+    RELAY_NUDGE = 2, /* relay_nudge_write, for each flow that was forwarded to it */
+    RELAY_USED = 4,  /* packets were forwarded to it just now */
+};
+
+/* Counters of the table that tell when peers must be tested. */
+struct relay_traffic {
+    uint64_t arrivals; /* packets for this node that belong to no known connection, except tests */
+    uint64_t searches, results; /* the difference was lost at a peer */
 };
 
 /* The source IP of test packets. Like that of a client, it belongs to no node. */
 struct ip relay_test_source(enum ip_family family);
 /* Writes an IP packet of `len` bytes with a TCP reset, which a host without the rules ignores. */
 void relay_test_write(struct wr *w, struct ip to, size_t len);
+
+/* An element of the kernel's set of forwarded connections. */
+struct relay_flow {
+    struct ip client, service;
+    uint16_t client_port, service_port;
+    uint32_t mark; /* of the peer */
+};
+
+/*
+ * Writes a SYN-ACK for the client, of RELAY_TEST_MIN bytes at most. A client with that connection
+ * replies with an ACK (RFC 9293 section 3.10.7.4), and gets a reset if no node has the connection.
+ * Unlike a bare ACK with guessed numbers, it passes a Linux firewall that tracks the connection,
+ * and creates no conntrack entry here.
+ */
+void relay_nudge_write(struct wr *w, const struct relay_flow *flow);
 
 /* An element of the kernel's set of peers that have passed a test. */
 struct relay_echo {
@@ -58,6 +87,10 @@ int64_t relay_echo_age_ns(const struct relay_echo *e);
 /* Whether the host has returned a test within that time. */
 bool relay_has_echo(const struct relay_echo *echoes, size_t count, const struct relay_host *host,
                     int64_t within_ns);
+
+/* Calls `fn` with the key of each element in the attributes of NFT_MSG_NEWSETELEM. */
+void relay_keys_read(struct rd r, void (*fn)(void *arg, struct rd key), void *arg);
+bool relay_flow_read(struct relay_flow *ret, struct rd key, enum ip_family family);
 
 /* Both read the attributes of a netlink message. NFT_MSG_NEWSETELEM: returns the number of valid
  * elements, at most `room`. NFT_MSG_NEWOBJ: returns the packets of a counter, or 0. */

@@ -38,6 +38,7 @@ bool rules_has_job(const struct rules_options *o, enum rules_job job)
         return o->address_features != 0;
     case RULES_RELAY:
     case RULES_COUNT:
+    case RULES_CLOSED:
         return o->forwards_connections;
     case RULES_DNAT:
     case RULES_HOST:
@@ -107,6 +108,7 @@ static int run_round(struct rules_server *s, struct rd request, struct wr *reply
     if (r == 0)
         r = relay_round_run(s->nl, round, s->packet_fd);
     relay_reply_write(reply, round);
+    ip_list_done(&round->moved);
     return r;
 }
 
@@ -177,12 +179,12 @@ static int sweep(struct rd request, struct arena *a)
     return sweep_request_read(&q, request, a) ? conntrack_delete_stale(q.paths, q.count) : -EINVAL;
 }
 
-static int count(struct rd request, struct arena *a)
+static int with_ips(int (*fn)(struct ip *ips, size_t count), struct rd request, struct arena *a)
 {
     struct ip *ips;
     size_t n;
 
-    return count_request_read(&ips, &n, request, a) ? conntrack_count(ips, n) : -EINVAL;
+    return ips_request_read(&ips, &n, request, a) ? fn(ips, n) : -EINVAL;
 }
 
 int rules_server_do(struct rules_server *s, struct rd request, struct wr *reply)
@@ -203,7 +205,9 @@ int rules_server_do(struct rules_server *s, struct rd request, struct wr *reply)
     case RULES_SWEEP:
         return sweep(request, a);
     case RULES_COUNT:
-        return count(request, a);
+        return with_ips(conntrack_count, request, a);
+    case RULES_CLOSED:
+        return with_ips(conntrack_delete_closed, request, a);
     }
     return -EINVAL;
 }

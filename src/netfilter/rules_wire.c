@@ -133,7 +133,9 @@ static void write_memory(struct wr *w, const struct relay_memory *m)
     wr_u64(w, m->inputs_hash);
     wr_u64(w, m->rules_hash);
     wr_u64(w, (uint64_t)m->read_at.ns);
-    wr_u64(w, m->arrivals);
+    wr_u64(w, m->traffic.arrivals);
+    wr_u64(w, m->traffic.searches);
+    wr_u64(w, m->traffic.results);
     for (size_t i = 0; i < RELAY_COUNTERS; i++)
         wr_u64(w, m->counters[i]);
 }
@@ -147,7 +149,9 @@ static void read_memory(struct relay_memory *ret, struct rd *r)
     ret->rules_hash = rd_u64(r);
     ret->read_at.ns = (int64_t)rd_u64(r);
     require(r, ret->read_at.ns >= 0);
-    ret->arrivals = rd_u64(r);
+    ret->traffic.arrivals = rd_u64(r);
+    ret->traffic.searches = rd_u64(r);
+    ret->traffic.results = rd_u64(r);
     for (size_t i = 0; i < RELAY_COUNTERS; i++)
         ret->counters[i] = rd_u64(r);
 }
@@ -162,8 +166,10 @@ void relay_request_write(struct wr *w, const struct relay_round *round)
     wr_u32(w, round->ifindex);
     wr_u8(w, (uint8_t)t->peers.count);
     wr_u8(w, (uint8_t)t->peers.asked);
+    wr_u8(w, (uint8_t)t->peers.responsive);
     for (size_t i = 0; i < t->peers.count; i++)
         write_host(w, &t->peers.hosts[i]);
+    wr_bytes(w, round->work, t->peers.count);
     wr_ip(w, round->test_to);
     write_memory(w, &round->memory);
     wr_u8(w, round->writes);
@@ -171,6 +177,7 @@ void relay_request_write(struct wr *w, const struct relay_round *round)
         return;
     wr_bytes(w, t->mac, MAC_LEN);
     wr_u32(w, t->hold_ms);
+    wr_u32(w, t->reset_ms);
     write_ips(w, t->addresses, t->address_count);
 }
 
@@ -188,7 +195,9 @@ static void read_order(struct relay_order *ret, struct rd *r, enum ip_family fam
 {
     ret->count = rd_u8(r);
     ret->asked = rd_u8(r);
-    require(r, ret->count <= RELAY_PEERS_MAX && ret->asked <= ret->count);
+    ret->responsive = rd_u8(r);
+    require(r, ret->count <= RELAY_PEERS_MAX && ret->asked <= ret->count &&
+                   ret->responsive <= ret->asked);
     for (size_t i = 0; i < ret->count && !r->bad; i++)
         read_host(&ret->hosts[i], r, family);
 }
@@ -201,6 +210,7 @@ bool relay_request_read(struct relay_round *ret, struct rd r, struct arena *a)
     read_interface(t->interface, &r);
     ret->ifindex = rd_u32(&r);
     read_order(&t->peers, &r, t->family);
+    rd_copy(&r, ret->work, r.bad ? 0 : t->peers.count);
     ret->test_to = rd_ip(&r, t->family);
     read_memory(&ret->memory, &r);
     ret->writes = read_bool(&r);
@@ -208,6 +218,8 @@ bool relay_request_read(struct relay_round *ret, struct rd r, struct arena *a)
         rd_copy(&r, t->mac, MAC_LEN);
         t->hold_ms = rd_u32(&r);
         require(&r, t->hold_ms > 0 && t->hold_ms <= RELAY_LEASE_MS); /* 0 would never expire */
+        t->reset_ms = rd_u32(&r);
+        require(&r, t->reset_ms <= RELAY_LEASE_MS);
         t->addresses = read_ips(&r, &t->address_count, a);
     }
     return rd_done(&r);
@@ -218,6 +230,10 @@ void relay_reply_write(struct wr *w, const struct relay_round *round)
     write_memory(w, &round->memory);
     wr_u8(w, round->has_table);
     wr_u8(w, round->is_replaced);
+    wr_bytes(w, round->work, round->table.peers.count);
+    wr_u32(w, (uint32_t)round->moved.count);
+    for (size_t i = 0; i < round->moved.count; i++)
+        wr_ip(w, round->moved.items[i]);
     for (size_t i = 0; i < round->echo_count; i++) {
         write_host(w, &round->echoes[i].host);
         wr_u32(w, round->echoes[i].expires_ms);
@@ -229,6 +245,9 @@ void relay_reply_read(struct relay_round *round, struct rd r)
     read_memory(&round->memory, &r);
     round->has_table = read_bool(&r);
     round->is_replaced = read_bool(&r);
+    rd_copy(&r, round->work, round->table.peers.count);
+    for (uint32_t left = rd_u32(&r); left > 0 && !r.bad; left--)
+        ip_list_add(&round->moved, rd_ip(&r, round->table.family));
     round->echo_count = 0;
     while (r.left > 0 && round->echo_count < ARRAY_SIZE(round->echoes)) {
         struct relay_echo *e = &round->echoes[round->echo_count++];
@@ -419,12 +438,12 @@ bool sweep_request_read(struct sweep_request *ret, struct rd r, struct arena *a)
     return rd_done(&r);
 }
 
-void count_request_write(struct wr *w, const struct ip *ips, size_t count)
+void ips_request_write(struct wr *w, const struct ip *ips, size_t count)
 {
     write_ips(w, ips, count);
 }
 
-bool count_request_read(struct ip **ret, size_t *ret_count, struct rd r, struct arena *a)
+bool ips_request_read(struct ip **ret, size_t *ret_count, struct rd r, struct arena *a)
 {
     *ret = read_ips(&r, ret_count, a);
     return rd_done(&r);

@@ -25,8 +25,9 @@ enum rules_job {
     RULES_HOST,      /* host_kernel.h */
     RULES_SWEEP,     /* conntrack_delete_stale */
     RULES_COUNT,     /* conntrack_count */
+    RULES_CLOSED,    /* conntrack_delete_closed */
 };
-enum { RULES_JOBS = RULES_COUNT + 1 };
+enum { RULES_JOBS = RULES_CLOSED + 1 };
 
 /*
  * A request is a length of 32 bits and that many bytes. An empty request ends the job, and removes
@@ -79,6 +80,6 @@ struct sweep_request {
 void sweep_request_write(struct wr *w, const struct sweep_request *q);
 NODISCARD bool sweep_request_read(struct sweep_request *ret, struct rd r, struct arena *a);
 
-/* The result is the number of established connections to these IPs. */
-void count_request_write(struct wr *w, const struct ip *ips, size_t count);
-NODISCARD bool count_request_read(struct ip **ret, size_t *ret_count, struct rd r, struct arena *a);
+/* For RULES_COUNT and RULES_CLOSED. */
+void ips_request_write(struct wr *w, const struct ip *ips, size_t count);
+NODISCARD bool ips_request_read(struct ip **ret, size_t *ret_count, struct rd r, struct arena *a);

@@ -5,21 +5,17 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
+#include "netfilter/closed_flows.h"
 #include "netfilter/connection_count.h"
 #include "netfilter/rules_process.h"
 #include "relay/other_proxy.h"
+#include "relay/relay_members.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define START_WAIT_NS (500 * NS_PER_MS) /* for each of two rounds */
-#define FAST_ROUND_NS (50 * NS_PER_MS)  /* while a peer is unverified after a change... */
-#define HURRY_NS (1 * NS_PER_SEC)       /* ...for this long */
-#define HELLO_NS (2 * NS_PER_SEC)
-#define HELLO_COST_NS (10 * NS_PER_MS) /* speakers in other subnets never reply */
-#define STALL_NS (10 * NS_PER_SEC)     /* a round that takes this long is an obstacle */
+#define STALL_NS (10 * NS_PER_SEC)      /* a round that takes this long is an obstacle */
 #define SURVEY_NS (10 * NS_PER_SEC)
 #define UNNEEDED_NS (60 * NS_PER_SEC) /* a link loses its routes while it is down */
 #define GRACE_NS (5 * NS_PER_SEC)     /* relay_obstacle */
@@ -27,19 +23,20 @@
 struct relay {
     struct relay_options options;
     struct rules_channel *channel;
+    struct relay_members members;
     struct connection_count connections;
+    struct closed_flows closed;
     struct timer next_round;
     struct mono round_began;
     bool is_started;
 
     /* Neither list changes during a round. */
     struct ip_list addresses; /* sorted */
-    struct relay_link **links;
-    size_t link_count, link_cap;
+    struct relay_links links;
 
     bool needs_survey;
-    struct mono surveyed, hello_at, hurry_until;
-    struct mono hellos_paid; /* no greeting starts before this */
+    struct mono surveyed;
+    bool stands_aside;
     const char *other_proxy; /* why no link is used; NULL: none was found */
     char *obstacle;
     struct mono grace_until;
@@ -54,13 +51,13 @@ static void need_link(void *arg, const struct interface *i, struct ip ip)
     struct relay_link *l;
     size_t k = 0;
 
-    while (k < r->link_count &&
-           (r->links[k]->family != ip.family || !str_eq(r->links[k]->name, i->name)))
+    while (k < r->links.count &&
+           (r->links.items[k]->family != ip.family || !str_eq(r->links.items[k]->name, i->name)))
         k++;
-    r->links = array_grow(r->links, &r->link_cap, k + 1, sizeof(struct relay_link *));
-    if (k == r->link_count)
-        r->links[r->link_count++] = relay_link_new(i->name, ip.family);
-    l = r->links[k];
+    r->links.items = array_grow(r->links.items, &r->links.cap, k + 1, sizeof(struct relay_link *));
+    if (k == r->links.count)
+        r->links.items[r->links.count++] = relay_link_new(i->name, ip.family);
+    l = r->links.items[k];
     if (mono_before(l->needed, r->surveyed))
         l->test_to = ip;
     l->needed = r->surveyed;
@@ -79,8 +76,8 @@ static void read_addresses(struct relay *r)
     r->options.each_address(r->options.arg, add_address, &now);
     ip_list_sort(&now);
     is_same = ip_list_eq(&now, &r->addresses);
-    for (size_t i = 0; !is_same && i < r->link_count; i++)
-        r->links[i]->renew_at = (struct mono){0};
+    for (size_t i = 0; !is_same && i < r->links.count; i++)
+        r->links.items[i]->renew_at = (struct mono){0};
     ip_list_done(&r->addresses);
     r->addresses = now;
 }
@@ -94,102 +91,35 @@ static void survey(struct relay *r, struct mono now)
     read_addresses(r);
     if (r->other_proxy == NULL)
         r->options.each_link(r->options.arg, &r->addresses, need_link, r);
-    for (size_t i = r->link_count; i-- > 0;) {
-        if (r->other_proxy == NULL && mono_sub(now, r->links[i]->needed) < UNNEEDED_NS &&
-            ip_list_has(&r->addresses, r->links[i]->test_to))
+    for (size_t i = r->links.count; i-- > 0;) {
+        if (r->other_proxy == NULL && mono_sub(now, r->links.items[i]->needed) < UNNEEDED_NS &&
+            ip_list_has(&r->addresses, r->links.items[i]->test_to))
             continue;
-        free(r->links[i]);
-        r->links[i] = r->links[--r->link_count];
+        free(r->links.items[i]);
+        r->links.items[i] = r->links.items[--r->links.count];
     }
 }
 
-/* --- the other speakers --- */
+/* --- obstacles --- */
 
-static void send_hello(const struct relay *r, const struct relay_link *l, const char *node,
-                       bool wants_reply)
+/* Returns the first obstacle, or NULL. */
+static char *find_obstacle(struct relay *r, struct mono now)
 {
-    struct relay_hello hello = {.wants_reply = wants_reply, .host = l->self};
-    uint8_t bytes[RELAY_HELLO_MAX];
-    struct wr w = wr_to(bytes, sizeof(bytes));
-
-    (void)snprintf(hello.node, sizeof(hello.node), "%s", r->options.node);
-    relay_hello_write(&w, &hello);
-    membership_note(r->options.membership, node, bytes, w.len);
-}
-
-struct census {
-    struct relay *relay;
-    struct relay_link *link;
-    bool greets;
-    char *obstacle; /* the first one */
-};
-
-static void note_obstacle(struct census *c, const char *node, const char *reason)
-{
-    if (c->obstacle == NULL)
-        c->obstacle =
-            xasprintf("IPv%d on %s: %s%s", (int)c->link->family, c->link->name, node, reason);
-}
-
-static const char *why_not_verified(const struct relay_link *l, const struct relay_peer *p)
-{
-    _Static_assert(RELAY_PEERS_MAX == 127, "the number in the message");
-    if (p != NULL)
-        return " does not return test packets; check for a switch or firewall that filters source "
-               "IPs, and for a smaller MTU";
-    return l->fsm.count == RELAY_PEERS_MAX ? " is beyond the limit of 127 peers in one subnet"
-                                           : " does not forward connections in this subnet";
-}
-
-static void check_member(const struct membership_peer *m, void *arg)
-{
-    struct census *c = arg;
-    const struct relay_options *o = &c->relay->options;
-    struct relay_peer *p = relay_fsm_find(&c->link->fsm, m->node);
-
-    if (p != NULL)
-        p->is_dead = m->state == PEER_DEAD;
-    if (str_eq(m->node, o->node) || (p != NULL && p->is_verified) || (!m->alive && !m->is_kept_out))
-        return;
-    if (c->greets && membership_interfaces(o->membership, m->node)->report.capabilities != 0) {
-        send_hello(c->relay, c->link, m->node, true);
-        c->relay->hellos_paid = mono_add(c->relay->hellos_paid, HELLO_COST_NS);
-    }
-    note_obstacle(c, m->node, why_not_verified(c->link, p));
-}
-
-/* Compares the members with the peers of each link. Returns the first obstacle, or NULL. */
-static char *take_census(struct relay *r, struct mono now)
-{
-    struct census c = {
-        .relay = r, .greets = !mono_before(now, r->hello_at) && !mono_before(now, r->hellos_paid)};
-
     if (r->other_proxy != NULL)
         return xstrdup(r->other_proxy);
-    if (r->link_count == 0)
+    if (r->links.count == 0)
         return xstrdup("this node has no route to a LoadBalancer IP");
-    if (c.greets) {
-        r->hellos_paid = now;
-        r->hello_at = mono_add(now, mono_before(now, r->hurry_until) ? HURRY_NS / 4 : HELLO_NS);
-    }
-    for (size_t i = 0; i < r->link_count; i++) {
-        const char *reason = relay_link_obstacle(r->links[i]);
-
-        c.link = r->links[i];
-        if (relay_link_was_never_usable(c.link))
-            r->grace_until = now;
-        if (reason != NULL)
-            note_obstacle(&c, "", reason);
-        else
-            membership_each(r->options.membership, check_member, &c);
-    }
-    if (c.obstacle == NULL && membership_is_unsure(r->options.membership))
-        return xstrdup("this node has not heard the other speakers yet");
-    return c.obstacle;
+    if (relay_links_are_blocked(&r->links))
+        r->grace_until = now;
+    return relay_members_check(&r->members, now);
 }
 
 static void report(struct relay *r, struct mono now, const char *obstacle)
 {
+    if (r->stands_aside != r->options.stands_aside(r->options.arg)) {
+        r->stands_aside = !r->stands_aside;
+        r->options.changed(r->options.arg);
+    }
     if (mono_is_due(r->trusted_until, now)) {
         r->trusted_until = (struct mono){0};
         r->options.changed(r->options.arg);
@@ -212,24 +142,23 @@ static void report(struct relay *r, struct mono now, const char *obstacle)
 
 /* --- rounds --- */
 
+/* A round that is under way schedules the next one when it ends. */
 static void hurry(struct relay *r)
 {
-    r->hurry_until = mono_add(mono_now(), HURRY_NS);
     timer_in(&r->next_round, 0);
 }
 
 static void end_round(struct relay *r)
 {
-    CLEANUP(xfreep) char *obstacle = NULL;
     const struct mono now = mono_now();
-    int64_t pause_ns;
+    CLEANUP(xfreep) char *obstacle = find_obstacle(r, now);
+    int64_t pause_ns = relay_members_pause_ns(&r->members, now);
 
-    obstacle = take_census(r, now);
-    pause_ns =
-        obstacle != NULL && mono_before(now, r->hurry_until) ? FAST_ROUND_NS : RELAY_ROUND_NS;
-    for (size_t i = 0; i < r->link_count; i++) {
-        if (relay_link_must_write(r->links[i], now) || !mono_is_set(r->surveyed))
+    for (size_t i = 0; i < r->links.count && pause_ns > NS_PER_MS; i++) {
+        if (relay_link_has_work(r->links.items[i], now) || !mono_is_set(r->surveyed))
             pause_ns = NS_PER_MS;
+        else if (relay_fsm_is_hurried(&r->links.items[i]->fsm, now))
+            pause_ns = RELAY_FAST_ROUND_NS;
     }
     timer_in(&r->next_round, pause_ns);
     report(r, now, obstacle);
@@ -239,17 +168,33 @@ static void end_round(struct relay *r)
 static void on_reply(void *arg, int result, struct rd rest)
 {
     struct relay *r = arg;
-    struct relay_link **l = r->links;
+    struct relay_link **l = r->links.items;
     bool had_table;
 
     while (!(*l)->is_running)
         l++;
     had_table = (*l)->has_table;
     relay_link_end_round(*l, mono_now(), result, rest);
+    closed_flows_add(&r->closed, (*l)->round.moved.items, (*l)->round.moved.count);
+    ip_list_done(&(*l)->round.moved);
     if ((*l)->has_table && !had_table)
-        relay_on_network(r);
+        relay_members_hurry(&r->members, mono_now());
     if (!rules_channel_is_busy(r->channel))
         end_round(r);
+}
+
+static bool refresh_links(struct relay *r)
+{
+    bool has_changed = false;
+
+    for (size_t i = 0; i < r->links.count; i++) {
+        if (relay_link_refresh(r->links.items[i], r->options.interfaces,
+                               membership_address(r->options.membership)))
+            has_changed = true;
+    }
+    if (has_changed)
+        relay_members_hurry(&r->members, mono_now());
+    return has_changed;
 }
 
 static void begin_round(void *arg)
@@ -269,13 +214,13 @@ static void begin_round(void *arg)
     if (!mono_is_set(r->surveyed) ||
         mono_sub(now, r->surveyed) >= (r->needs_survey ? RELAY_ROUND_NS / 2 : SURVEY_NS))
         survey(r, now);
-    for (size_t i = 0; i < r->link_count; i++) {
+    (void)refresh_links(r);
+    for (size_t i = 0; i < r->links.count; i++) {
         CLEANUP(wr_done) struct wr request = wr_growing();
 
-        relay_link_refresh(r->links[i], r->options.interfaces,
-                           membership_address(r->options.membership));
-        relay_link_begin_round(r->links[i], now, r->addresses.items, r->addresses.count, &request);
-        if (r->links[i]->is_running)
+        relay_link_begin_round(r->links.items[i], now, r->addresses.items, r->addresses.count,
+                               &request);
+        if (r->links.items[i]->is_running)
             rules_channel_ask(r->channel, &request, on_reply, r);
     }
     if (!rules_channel_is_busy(r->channel))
@@ -291,6 +236,8 @@ void relay_start(struct relay *r)
     r->is_started = true;
     r->trusted_until = mono_add(mono_now(), GRACE_NS);
     survey(r, mono_now());
+    closed_flows_add(&r->closed, r->addresses.items, r->links.count > 0 ? r->addresses.count : 0);
+    closed_flows_flush(&r->closed, mono_add(mono_now(), START_WAIT_NS / 2));
     for (int i = 0; i < 2; i++) { /* the first round reads, and the second one writes */
         begin_round(r);
         (void)rules_channel_wait(r->channel, mono_add(mono_now(), START_WAIT_NS));
@@ -311,11 +258,40 @@ void relay_on_clients(struct relay *r)
     hurry(r);
 }
 
-void relay_on_network(struct relay *r)
+void relay_on_members(struct relay *r)
 {
     if (r == NULL || !r->is_started)
         return;
-    r->hello_at = (struct mono){0};
+    relay_members_hurry(&r->members, mono_now());
+    hurry(r);
+}
+
+/* Most changes concern the interfaces of Pods. */
+void relay_on_interfaces(struct relay *r)
+{
+    if (r == NULL || !r->is_started)
+        return;
+    r->needs_survey = true;
+    if (refresh_links(r))
+        hurry(r);
+}
+
+void relay_on_withdrawn(struct relay *r, const struct ip *ips, size_t count)
+{
+    if (r != NULL && r->links.count > 0)
+        closed_flows_add(&r->closed, ips, count);
+}
+
+void relay_on_leave(struct relay *r)
+{
+    if (r == NULL || !r->is_started)
+        return;
+    for (size_t i = 0; i < r->links.count; i++) {
+        struct relay_fsm *fsm = &r->links.items[i]->fsm;
+
+        for (size_t k = 0; k < fsm->count; k++)
+            fsm->peers[k].needs_test = true;
+    }
     hurry(r);
 }
 
@@ -325,16 +301,8 @@ bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len)
     struct relay_hello hello;
     const int result = relay_hello_read(&hello, &rd);
 
-    for (size_t i = 0; r != NULL && result == 0 && i < r->link_count; i++) {
-        struct relay_link *l = r->links[i];
-
-        if (!l->has_table || !relay_link_reaches(l, r->options.interfaces, &hello.host))
-            continue;
-        if (relay_fsm_on_hello(&l->fsm, mono_now(), &hello))
-            hurry(r);
-        if (hello.wants_reply)
-            send_hello(r, l, hello.node, false);
-    }
+    if (r != NULL && result == 0 && relay_members_on_hello(&r->members, mono_now(), &hello))
+        hurry(r);
     return result != -ENOMSG;
 }
 
@@ -345,18 +313,18 @@ const char *relay_obstacle(const struct relay *r)
 
 bool relay_is_advertised(const struct relay *r)
 {
-    return r->obstacle == NULL ||
+    return r->obstacle == NULL || r->stands_aside ||
            (r->other_proxy == NULL && (!r->is_started || mono_is_set(r->trusted_until)));
 }
 
 const struct relay_link *relay_link_at(const struct relay *r, size_t i)
 {
-    return i < r->link_count ? r->links[i] : NULL;
+    return i < r->links.count ? r->links.items[i] : NULL;
 }
 
 static bool can_count(const struct relay *r)
 {
-    return r->link_count > 0 && r->links[0]->round.memory.has_proxy;
+    return r->links.count > 0 && r->links.items[0]->round.memory.has_proxy;
 }
 
 bool relay_count_connections(struct relay *r, void (*done)(void *arg), void *arg)
@@ -378,6 +346,8 @@ struct relay *relay_new(const struct relay_options *options)
     r->options = *options;
     r->channel = rules_process_channel(RULES_RELAY);
     r->obstacle = xstrdup("the speaker has no configuration yet");
+    r->members = (struct relay_members){.options = &r->options, .links = &r->links};
+    closed_flows_init(&r->closed, options->base);
     connection_count_init(&r->connections, options->base);
     timer_init(&r->next_round, options->base, LOOP_PRIORITY_USUAL, begin_round, r);
     return r;
@@ -388,11 +358,12 @@ struct relay *relay_free(struct relay *r)
     if (r == NULL)
         return NULL;
     rules_channel_end(r->channel);
+    closed_flows_done(&r->closed);
     connection_count_done(&r->connections);
     timer_stop(&r->next_round);
-    for (size_t i = 0; i < r->link_count; i++)
-        free(r->links[i]);
-    free(r->links);
+    for (size_t i = 0; i < r->links.count; i++)
+        free(r->links.items[i]);
+    free(r->links.items);
     ip_list_done(&r->addresses);
     free(r->obstacle);
     free(r);

@@ -24,7 +24,10 @@ struct relay_options {
     void (*each_address)(void *arg, relay_ip_fn fn, void *fn_arg); /* that can move */
     /* Each link on which clients of these IPs arrive, with one of the IPs for each family. */
     void (*each_link)(void *arg, const struct ip_list *ips, relay_link_fn fn, void *fn_arg);
-    void (*changed)(void *arg); /* relay_obstacle */
+    /* False if no IP can move between that node and ours, so it need not be a verified peer. */
+    bool (*is_rival)(void *arg, const char *node);
+    bool (*stands_aside)(void *arg); /* other nodes announce IPs, and ours cannot */
+    void (*changed)(void *arg);      /* relay_obstacle or relay_is_advertised */
     void *arg;
 };
 
@@ -39,12 +42,17 @@ struct relay *relay_free(struct relay *r);
 void relay_start(struct relay *r);
 void relay_on_addresses(struct relay *r); /* those of the Services may have changed */
 void relay_on_clients(struct relay *r);   /* they have appeared on another link */
-void relay_on_network(struct relay *r);   /* members or interfaces have changed */
+void relay_on_members(struct relay *r);
+void relay_on_interfaces(struct relay *r);
+void relay_on_withdrawn(struct relay *r, const struct ip *ips, size_t count);
+/* Call it when the speaker begins to shut down. Commit a522f3e0 adopts only the peers that have
+ * passed a test within its predecessor's last seconds. */
+void relay_on_leave(struct relay *r);
 /* Handles a member's message. Returns false if it is not a hello. */
 bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len);
 
 /*
- * NULL while this node forwards to every live speaker on every link. Otherwise the first reason why
+ * NULL while this node forwards to every live rival on every link. Otherwise the first reason why
  * it does not; it still forwards to verified peers. A reason must last a few seconds to replace
  * NULL, so a joining node does not cause one. A new link that cannot be used counts at once.
  */

@@ -9,11 +9,24 @@
 #define HOLD_START_NS (3 * NS_PER_SEC) /* to join the other speakers and test them */
 #define HOLD_PEER_NS (1 * NS_PER_SEC)  /* to test a new peer */
 #define HOLD_MIN_NS (100 * NS_PER_MS)  /* a search skips peers if their order changes under it */
+#define RESET_NS (30 * NS_PER_SEC)     /* each client with data has retransmitted by then */
 
-static bool has_same_mac(const struct relay_host *a, const struct relay_host *b)
-{
-    return memcmp(a->mac, b->mac, MAC_LEN) == 0;
-}
+#define TICK_NS (9 * RELAY_ROUND_NS / 10) /* "in every round", even if one is a little early */
+#define ROUTINE_NS (30 * NS_PER_SEC)      /* with more than 30 peers, it takes a round for each */
+#define ROUTINE_MAX_NS (ROUTINE_NS + RELAY_PEERS_MAX * RELAY_ROUND_NS)
+#define RETEST_NS (3 * RELAY_ROUND_NS) /* while searches get lost */
+#define RECENT_NS (5 * RELAY_ROUND_NS / 2)
+
+/* Without a speaker, a peer's rules expire 260 to 290 s after its last hello, or later. We must
+ * notice that at once, because a search would then end there with a reset. */
+#define RENEW_NS (100 * NS_PER_SEC)
+#define RENEW_AGAIN_NS (10 * NS_PER_SEC)
+#define UNHEARD_NS (230 * NS_PER_SEC)
+
+#define NUDGE_NS (3 * RELAY_ROUND_NS / 2)
+enum { NUDGES = 3 };
+
+/* --- the list of peers --- */
 
 static void hold(struct relay_fsm *f, struct mono until)
 {
@@ -26,25 +39,37 @@ static void remove_peer(struct relay_fsm *f, size_t i)
     f->peers[i] = f->peers[--f->count];
 }
 
+static size_t index_of(const struct relay_fsm *f, const struct relay_host *host)
+{
+    size_t i = 0;
+
+    while (i < f->count && !relay_host_eq(&f->peers[i].host, host))
+        i++;
+    return i;
+}
+
 static struct relay_peer *find_host(struct relay_fsm *f, const struct relay_host *host)
 {
-    for (size_t i = 0; i < f->count; i++) {
-        if (relay_host_eq(&f->peers[i].host, host))
-            return &f->peers[i];
-    }
-    return NULL;
+    const size_t i = index_of(f, host);
+
+    return i < f->count ? &f->peers[i] : NULL;
+}
+
+static bool share_address(const struct relay_host *a, const struct relay_host *b)
+{
+    return ip_eq(a->ip, b->ip) || memcmp(a->mac, b->mac, MAC_LEN) == 0;
 }
 
 /* Replaces peers that share an address with it, because a search would circle between them. */
 static struct relay_peer *add_host(struct relay_fsm *f, const struct relay_host *host)
 {
     for (size_t i = f->count; i-- > 0;) {
-        if (ip_eq(f->peers[i].host.ip, host->ip) || has_same_mac(&f->peers[i].host, host))
+        if (share_address(&f->peers[i].host, host))
             remove_peer(f, i);
     }
     if (f->count == RELAY_PEERS_MAX)
         return NULL;
-    f->peers[f->count] = (struct relay_peer){.host = *host};
+    f->peers[f->count] = (struct relay_peer){.host = *host, .needs_test = true};
     return &f->peers[f->count++];
 }
 
@@ -71,12 +96,56 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
     if (p == NULL)
         return false;
     memcpy(p->node, h->node, sizeof(p->node));
-    if (is_new)
-        hold(f, mono_add(now, HOLD_PEER_NS));
+    p->is_blocked = h->is_blocked;
+    p->heard = now;
+    p->needs_test = p->needs_test || (!p->is_verified && mono_sub(now, p->tested) >= TICK_NS);
+    if (is_new) {
+        p->hurry_until = mono_add(now, HOLD_PEER_NS);
+        hold(f, p->hurry_until);
+    }
     return is_new;
 }
 
-/* Adopts the peers that were verified when the previous speaker ran its last test. */
+void relay_fsm_on_member(struct relay_peer *p, struct mono now, enum relay_member member)
+{
+    if (p->member == member)
+        return;
+    if (p->member == RELAY_MEMBER_ALIVE)
+        p->heard = (struct mono){0};
+    if (member == RELAY_MEMBER_ALIVE)
+        p->hurry_until = mono_add(now, HOLD_PEER_NS);
+    p->member = member;
+    p->member_since = now;
+    p->needs_test = true;
+}
+
+/* A speaker is greeted until its reply names its peer again. */
+void relay_fsm_on_link(struct relay_fsm *f)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        f->peers[i].node[0] = '\0';
+        f->peers[i].needs_test = true;
+    }
+}
+
+bool relay_peer_needs_renewal(const struct relay_peer *p, struct mono now)
+{
+    return mono_sub(now, p->heard) >= RENEW_NS && mono_sub(now, p->greeted) >= RENEW_AGAIN_NS;
+}
+
+/* --- results --- */
+
+/* A peer that has changed an address leaves its earlier result behind. */
+static bool is_outdated(const struct relay_echo *e, const struct relay_echo *all, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].expires_ms > e->expires_ms && share_address(&all[i].host, &e->host))
+            return true;
+    }
+    return false;
+}
+
+/* Adopts the peers that may have been verified when the previous speaker ran its last test. */
 static void adopt(struct relay_fsm *f, const struct relay_echo *echoes, size_t count)
 {
     int64_t newest_ns = FORGET_NS;
@@ -85,70 +154,228 @@ static void adopt(struct relay_fsm *f, const struct relay_echo *echoes, size_t c
         if (relay_echo_age_ns(&echoes[i]) < newest_ns)
             newest_ns = relay_echo_age_ns(&echoes[i]);
     }
-    for (size_t i = 0; i < count; i++) {
-        struct relay_peer *p = relay_echo_age_ns(&echoes[i]) < newest_ns + GIVE_UP_NS
-                                   ? add_host(f, &echoes[i].host)
-                                   : NULL;
+    for (const struct relay_echo *e = echoes; e < echoes + count; e++) {
+        const bool is_current =
+            relay_echo_age_ns(e) < newest_ns + ROUTINE_MAX_NS && !is_outdated(e, echoes, count);
+        struct relay_peer *p = is_current ? add_host(f, &e->host) : NULL;
 
         if (p != NULL)
             p->is_verified = true;
     }
 }
 
+/* The nudges wait for the next table, which no longer has the peer. */
+static void give_up(struct relay_fsm *f, struct relay_peer *p)
+{
+    p->is_verified = false;
+    p->nudges = NUDGES;
+    p->nudge_at = mono_add(f->read, SUSPECT_NS);
+    if (mono_is_set(p->passed)) /* an adopted peer may have failed long ago */
+        f->reset_until = mono_add(f->read, RESET_NS);
+}
+
 void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay_echo *echoes,
                         size_t count)
 {
-    const bool is_first = !mono_is_set(f->tested);
-    const int64_t elapsed_ns = mono_sub(now, f->tested);
+    const bool is_first = !mono_is_set(f->read);
+    const int64_t elapsed_ns = mono_sub(now, f->read);
 
-    f->tested = now;
+    f->read = now;
     if (is_first) {
         adopt(f, echoes, count);
         hold(f, mono_add(now, HOLD_START_NS));
         return;
     }
-    /* However long this process has stalled, only one test was lost. */
-    for (size_t i = 0; i < f->count; i++)
-        f->peers[i].silent_ns += elapsed_ns < RELAY_ROUND_NS ? elapsed_ns : RELAY_ROUND_NS;
-    for (size_t i = 0; i < f->count; i++) {
+    for (size_t i = f->count; i-- > 0;) {
         struct relay_peer *p = &f->peers[i];
 
-        if (relay_has_echo(echoes, count, &p->host, elapsed_ns)) {
+        if (!mono_is_set(p->tested))
+            continue;
+        if (relay_has_echo(echoes, count, &p->host, mono_sub(now, p->tested))) {
             p->is_verified = true;
+            p->passed = p->tested;
             p->silent_ns = 0;
+            p->nudges = 0;
+            continue;
         }
-    }
-    for (size_t i = f->count; i-- > 0;) {
-        if (f->peers[i].silent_ns >= GIVE_UP_NS)
-            f->peers[i].is_verified = false;
-        if (f->peers[i].silent_ns >= FORGET_NS)
+        /* However long this process has stalled, only one test was lost. */
+        p->silent_ns += elapsed_ns < RELAY_ROUND_NS ? elapsed_ns : RELAY_ROUND_NS;
+        if (p->is_verified && relay_peer_has_failed(p))
+            give_up(f, p);
+        if (p->silent_ns >= FORGET_NS)
             remove_peer(f, i);
     }
 }
 
-static bool hears_a_peer(const struct relay_fsm *f)
+bool relay_peer_has_failed(const struct relay_peer *p)
+{
+    return p->silent_ns >= GIVE_UP_NS;
+}
+
+static bool is_suspect(const struct relay_peer *p)
+{
+    return p->is_verified && p->silent_ns >= SUSPECT_NS;
+}
+
+static bool has_suspect(const struct relay_fsm *f)
 {
     for (size_t i = 0; i < f->count; i++) {
-        if (f->peers[i].is_verified && f->peers[i].silent_ns == 0)
+        if (is_suspect(&f->peers[i]))
             return true;
     }
     return false;
 }
 
-void relay_fsm_on_arrivals(struct relay_fsm *f, uint64_t arrivals)
+static bool hears_a_peer(const struct relay_fsm *f)
 {
-    if (hears_a_peer(f))
+    for (const struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
+        if (p->is_verified && !is_suspect(p) && mono_sub(f->read, p->passed) <= RECENT_NS)
+            return true;
+    }
+    return false;
+}
+
+static void judge_contact(struct relay_fsm *f, bool has_arrivals)
+{
+    const enum relay_contact before = f->contact;
+
+    if (!has_suspect(f) || hears_a_peer(f))
         f->contact = RELAY_HEARS_PEERS;
-    else if (f->contact == RELAY_HEARS_PEERS) /* its arrivals may be older than the silence */
+    else if (before == RELAY_HEARS_PEERS) /* its arrivals may be older than the silence */
         f->contact = RELAY_HEARS_NOTHING;
-    else if (arrivals != f->arrivals)
+    else if (has_arrivals)
         f->contact = RELAY_HEARS_CLIENTS;
-    f->arrivals = arrivals;
     for (size_t i = 0; f->contact == RELAY_HEARS_NOTHING && i < f->count; i++) {
-        if (f->peers[i].is_verified && f->peers[i].silent_ns > RELAY_ROUND_NS)
-            f->peers[i].silent_ns = RELAY_ROUND_NS;
+        struct relay_peer *p = &f->peers[i];
+
+        if (!is_suspect(p))
+            continue;
+        if (p->silent_ns > RELAY_ROUND_NS)
+            p->silent_ns = RELAY_ROUND_NS;
+        if (before == RELAY_HEARS_PEERS) /* clients that only receive would never show up */
+            p->nudges = NUDGES;
     }
 }
+
+/* We do not know where a search was lost. Searches that are under way count as lost for a moment,
+ * so only a new maximum is evidence. */
+static void judge_searches(struct relay_fsm *f, struct relay_traffic t)
+{
+    const uint64_t lost = t.searches > t.results ? t.searches - t.results : 0;
+
+    if (t.searches < f->traffic.searches) /* the table is new */
+        f->lost_searches = 0;
+    if (lost <= f->lost_searches)
+        return;
+    f->lost_searches = lost;
+    for (struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
+        if (p->is_verified && mono_sub(f->read, p->tested) >= RETEST_NS)
+            p->needs_test = true;
+    }
+}
+
+void relay_fsm_on_traffic(struct relay_fsm *f, struct relay_traffic traffic)
+{
+    judge_contact(f, traffic.arrivals != f->traffic.arrivals);
+    judge_searches(f, traffic);
+    f->traffic = traffic;
+}
+
+/* --- when to test --- */
+
+static bool is_hurried(const struct relay_peer *p, struct mono now)
+{
+    return !p->is_verified && mono_before(now, p->hurry_until);
+}
+
+static bool is_healthy(const struct relay_peer *p, struct mono now)
+{
+    return p->is_verified && !p->needs_test && p->silent_ns == 0 &&
+           p->member == RELAY_MEMBER_ALIVE && !mono_before(now, p->used_until) &&
+           mono_is_set(p->heard) && mono_sub(now, p->heard) < UNHEARD_NS;
+}
+
+/* For a peer that is not healthy. The longer it has failed, the fewer tests it gets. */
+static bool is_due(const struct relay_peer *p, struct mono now)
+{
+    const int64_t since_ns = mono_sub(now, p->tested);
+
+    if (p->needs_test || (is_hurried(p, now) && since_ns >= RELAY_FAST_ROUND_NS / 2))
+        return true;
+    return since_ns >= TICK_NS &&
+           (p->is_verified || since_ns >= p->silent_ns / 4 || since_ns >= ROUTINE_NS);
+}
+
+/* At most one healthy peer is tested in a round. While another one is silent, that test shows
+ * whether this node is cut off. */
+static const struct relay_peer *routine_peer(const struct relay_fsm *f, struct mono now)
+{
+    const int64_t interval_ns = has_suspect(f) ? TICK_NS : ROUTINE_NS;
+    const struct relay_peer *oldest = NULL;
+
+    if (mono_before(now, f->routine_at))
+        return NULL;
+    for (const struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
+        if (is_healthy(p, now) && (oldest == NULL || mono_before(p->tested, oldest->tested)))
+            oldest = p;
+    }
+    return oldest != NULL && mono_sub(now, oldest->tested) >= interval_ns ? oldest : NULL;
+}
+
+bool relay_fsm_plan(const struct relay_fsm *f, struct mono now, const struct relay_order *order,
+                    uint8_t ret[RELAY_PEERS_MAX])
+{
+    const struct relay_peer *routine = routine_peer(f, now);
+    bool has_work = false;
+
+    for (size_t i = 0; i < order->count; i++) {
+        const size_t k = index_of(f, &order->hosts[i]);
+        const struct relay_peer *p = &f->peers[k];
+
+        ret[i] = 0;
+        if (k == f->count)
+            continue;
+        if (is_healthy(p, now) ? p == routine : is_due(p, now))
+            ret[i] |= RELAY_TEST;
+        if (p->nudges > 0 && !mono_before(now, p->nudge_at))
+            ret[i] |= RELAY_NUDGE;
+        has_work = has_work || ret[i] != 0;
+    }
+    return has_work;
+}
+
+void relay_fsm_on_work(struct relay_fsm *f, const struct relay_order *order, const uint8_t *work)
+{
+    for (size_t i = 0; i < order->count; i++) {
+        struct relay_peer *p = work[i] != 0 ? find_host(f, &order->hosts[i]) : NULL;
+
+        if (p == NULL)
+            continue;
+        if ((work[i] & RELAY_TEST) != 0) {
+            if (is_healthy(p, f->read))
+                f->routine_at = mono_add(f->read, TICK_NS);
+            p->needs_test = false;
+            p->tested = f->read;
+        }
+        if ((work[i] & RELAY_NUDGE) != 0 && p->nudges > 0) {
+            p->nudges--;
+            p->nudge_at = mono_add(f->read, NUDGE_NS);
+        }
+        if ((work[i] & RELAY_USED) != 0)
+            p->used_until = mono_add(f->read, RECENT_NS);
+    }
+}
+
+bool relay_fsm_is_hurried(const struct relay_fsm *f, struct mono now)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        if (is_hurried(&f->peers[i], now))
+            return true;
+    }
+    return false;
+}
+
+/* --- what the rules get --- */
 
 enum rank { ASKED_FIRST, ASKED_LAST, NOT_ASKED };
 
@@ -156,7 +383,7 @@ static enum rank rank_of(const struct relay_peer *p)
 {
     if (!p->is_verified)
         return NOT_ASKED;
-    return p->is_dead || p->silent_ns >= SUSPECT_NS ? ASKED_LAST : ASKED_FIRST;
+    return p->member == RELAY_MEMBER_DEAD || is_suspect(p) ? ASKED_LAST : ASKED_FIRST;
 }
 
 static void append(struct relay_order *order, const struct relay_fsm *f, enum rank rank)
@@ -171,6 +398,7 @@ void relay_fsm_order(const struct relay_fsm *f, struct relay_order *ret)
 {
     ret->count = 0;
     append(ret, f, ASKED_FIRST);
+    ret->responsive = ret->count;
     append(ret, f, ASKED_LAST);
     ret->asked = ret->count;
     append(ret, f, NOT_ASKED);
@@ -178,7 +406,7 @@ void relay_fsm_order(const struct relay_fsm *f, struct relay_order *ret)
 
 bool relay_order_eq(const struct relay_order *a, const struct relay_order *b)
 {
-    bool is_same = a->count == b->count && a->asked == b->asked;
+    bool is_same = a->count == b->count && a->asked == b->asked && a->responsive == b->responsive;
 
     for (size_t i = 0; is_same && i < a->count; i++)
         is_same = relay_host_eq(&a->hosts[i], &b->hosts[i]);
@@ -190,4 +418,10 @@ uint32_t relay_fsm_hold_ms(const struct relay_fsm *f, struct mono now)
     const int64_t left_ns = mono_sub(f->hold_until, now);
 
     return (uint32_t)((left_ns > HOLD_MIN_NS ? left_ns : HOLD_MIN_NS) / NS_PER_MS);
+}
+
+uint32_t relay_fsm_reset_ms(const struct relay_fsm *f, struct mono now)
+{
+    return mono_before(now, f->reset_until) ? (uint32_t)(mono_sub(f->reset_until, now) / NS_PER_MS)
+                                            : 0;
 }

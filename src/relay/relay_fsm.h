@@ -1,24 +1,43 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The peers of one link, and which of them this node asks about unknown connections.
+ * The peers of one link, which of them this node asks about unknown connections, and when it tests
+ * each.
  *
  * A peer is verified while its kernel returns our test packets, with or without a speaker. A peer
  * that falls silent is asked last for a few seconds. Packets that no other node knows are then lost
  * there instead of causing a reset, so its connections survive if it returns.
+ *
+ * The tests have a foreign source IP, so a healthy peer gets few of them. A peer is tested in every
+ * round while packets are forwarded to it, or while there is a reason to doubt it.
  */
 #pragma once
 
 #include "base/mono.h"
 #include "relay/relay_wire.h"
 
-#define RELAY_ROUND_NS NS_PER_SEC /* between tests */
+#define RELAY_ROUND_NS NS_PER_SEC
+#define RELAY_FAST_ROUND_NS (50 * NS_PER_MS) /* while a new peer is unverified */
+
+/* What the membership knows. It notices a failure before the tests do. */
+enum relay_member { RELAY_MEMBER_ALIVE, RELAY_MEMBER_NO_SPEAKER, RELAY_MEMBER_DEAD };
 
 struct relay_peer {
     struct relay_host host;
     char node[RELAY_NAME_SIZE]; /* "": no hello since our start, or our new address */
     bool is_verified;
-    bool is_dead;      /* according to the membership, which notices it before the tests do */
-    int64_t silent_ns; /* how long its tests have failed */
+    bool is_blocked; /* relay_hello */
+    enum relay_member member;
+    struct mono member_since;
+    struct mono heard;   /* its last hello; unset if its speaker has gone since */
+    struct mono greeted; /* our last hello that only renews `heard` */
+
+    bool needs_test;
+    struct mono tested, passed; /* when the last test was sent, and the last one that it returned */
+    int64_t silent_ns;          /* how long its tests have failed */
+    struct mono hurry_until, used_until;
+
+    unsigned nudges; /* RELAY_NUDGE is still due so many times */
+    struct mono nudge_at;
 };
 
 /* If no peer returns its tests, either they have failed or this node is cut off. */
@@ -32,23 +51,43 @@ enum relay_contact {
 struct relay_fsm {
     struct relay_peer peers[RELAY_PEERS_MAX];
     size_t count;
-    struct mono tested;     /* the last round */
-    struct mono hold_until; /* a node with connections may be missing from the verified peers */
+    struct mono read;        /* the last round */
+    struct mono routine_at;  /* no healthy peer is tested before this */
+    struct mono hold_until;  /* a node with connections may be missing from the verified peers */
+    struct mono reset_until; /* relay_fsm_reset_ms */
     enum relay_contact contact;
-    uint64_t arrivals; /* at the last round */
+    struct relay_traffic traffic; /* at the last round */
+    uint64_t lost_searches;       /* the highest number so far */
 };
 
 /* Returns whether the peer is new. */
 bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay_hello *h);
+void relay_fsm_on_member(struct relay_peer *p, struct mono now, enum relay_member member);
+/* Our own interface has changed: all peers must be tested and greeted again. */
+void relay_fsm_on_link(struct relay_fsm *f);
+
 /* Takes the kernel's test results, which were read at `now`, just before new tests were sent. The
  * first call adopts the peers of the previous speaker. */
 void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay_echo *echoes,
                         size_t count);
-/* Call it after each round, with a counter of the packets from clients. */
-void relay_fsm_on_arrivals(struct relay_fsm *f, uint64_t arrivals);
+/* Call both after each round. `work` has what was done or seen for each host of `order`. */
+void relay_fsm_on_traffic(struct relay_fsm *f, struct relay_traffic traffic);
+void relay_fsm_on_work(struct relay_fsm *f, const struct relay_order *order, const uint8_t *work);
+
+/* Writes enum relay_work for each host of `order`. Returns whether there is any. */
+bool relay_fsm_plan(const struct relay_fsm *f, struct mono now, const struct relay_order *order,
+                    uint8_t ret[RELAY_PEERS_MAX]);
+bool relay_fsm_is_hurried(const struct relay_fsm *f, struct mono now); /* RELAY_FAST_ROUND_NS */
+
 struct relay_peer *relay_fsm_find(struct relay_fsm *f, const char *node); /* or NULL */
+bool relay_peer_has_failed(const struct relay_peer *p);                   /* several tests */
+/* Whether a hello should confirm that the peer's speaker still renews its rules. */
+bool relay_peer_needs_renewal(const struct relay_peer *p, struct mono now);
 
 void relay_fsm_order(const struct relay_fsm *f, struct relay_order *ret);
 bool relay_order_eq(const struct relay_order *a, const struct relay_order *b);
 /* How long new rules drop the TCP packets that no node knows, so that the client repeats them. */
 uint32_t relay_fsm_hold_ms(const struct relay_fsm *f, struct mono now);
+/* How long new rules reset the connections for which they cannot search, or 0. After the loss of a
+ * peer, there can be more dead connections than the rate limit lets us search for. */
+uint32_t relay_fsm_reset_ms(const struct relay_fsm *f, struct mono now);

@@ -32,6 +32,7 @@ static void take_interface(const struct interface *i, void *arg)
     if (strcmp(i->name, l->name) != 0 || !i->ethernet)
         return;
     l->ifindex = i->ifindex;
+    l->carrier_ups = i->carrier_ups;
     memcpy(l->self.mac, i->mac, MAC_LEN);
 }
 
@@ -51,20 +52,20 @@ static void take_address(const struct host_address *a, void *arg)
         s->found = a->ip;
 }
 
-void relay_link_refresh(struct relay_link *l, const struct interfaces *all, struct ip preferred)
+bool relay_link_refresh(struct relay_link *l, const struct interfaces *all, struct ip preferred)
 {
     struct address_search s = {.link = l, .preferred = preferred};
     const struct relay_host before = l->self;
+    const uint32_t carrier_ups = l->carrier_ups;
 
     l->ifindex = 0;
     interfaces_each(all, take_interface, l);
     interfaces_each_host_address(all, take_address, &s);
     l->self.ip = s.found;
-    if (ip_eq(before.ip, l->self.ip) && memcmp(before.mac, l->self.mac, MAC_LEN) == 0)
-        return;
-    /* The peers need our new address. A speaker is greeted until its reply names its peer again. */
-    for (size_t i = 0; i < l->fsm.count; i++)
-        l->fsm.peers[i].node[0] = '\0';
+    if (relay_host_eq(&before, &l->self) && carrier_ups == l->carrier_ups)
+        return false;
+    relay_fsm_on_link(&l->fsm);
+    return true;
 }
 
 struct subnet_search {
@@ -110,7 +111,7 @@ const char *relay_link_obstacle(const struct relay_link *l)
 
 bool relay_link_was_never_usable(const struct relay_link *l)
 {
-    return l->self.ip.family == IP_NONE && !mono_is_set(l->fsm.tested);
+    return l->self.ip.family == IP_NONE && !mono_is_set(l->fsm.read);
 }
 
 /* --- rounds --- */
@@ -121,16 +122,24 @@ static bool can_run(const struct relay_link *l, struct mono now)
 }
 
 /* The first round only reads, to learn the peers of the previous speaker. */
-bool relay_link_must_write(const struct relay_link *l, struct mono now)
+static bool must_write(const struct relay_link *l, struct mono now)
 {
     const struct relay_table *t = &l->round.table;
     struct relay_order peers;
 
-    if (!can_run(l, now) || !mono_is_set(l->fsm.tested))
+    if (!can_run(l, now) || !mono_is_set(l->fsm.read))
         return false;
     relay_fsm_order(&l->fsm, &peers);
     return !l->has_table || l->round.is_replaced || !mono_before(now, l->renew_at) ||
            !relay_order_eq(&peers, &t->peers) || memcmp(t->mac, l->self.mac, MAC_LEN) != 0;
+}
+
+bool relay_link_has_work(const struct relay_link *l, struct mono now)
+{
+    uint8_t work[RELAY_PEERS_MAX];
+
+    return must_write(l, now) || (can_run(l, now) && l->has_table &&
+                                  relay_fsm_plan(&l->fsm, now, &l->round.table.peers, work));
 }
 
 void relay_link_begin_round(struct relay_link *l, struct mono now, const struct ip *addresses,
@@ -141,15 +150,17 @@ void relay_link_begin_round(struct relay_link *l, struct mono now, const struct 
     l->is_running = can_run(l, now);
     l->round.ifindex = l->ifindex;
     l->round.test_to = l->test_to;
-    l->round.writes = relay_link_must_write(l, now);
+    l->round.writes = must_write(l, now);
     if (l->round.writes) {
         memcpy(t->mac, l->self.mac, MAC_LEN);
         t->addresses = addresses;
         t->address_count = count;
         t->hold_ms = relay_fsm_hold_ms(&l->fsm, now);
+        t->reset_ms = relay_fsm_reset_ms(&l->fsm, now);
         relay_fsm_order(&l->fsm, &t->peers);
         l->renew_at = mono_add(now, RENEW_NS);
     }
+    (void)relay_fsm_plan(&l->fsm, now, &t->peers, l->round.work);
     if (l->is_running)
         relay_request_write(request, &l->round);
 }
@@ -171,5 +182,7 @@ void relay_link_end_round(struct relay_link *l, struct mono now, int result, str
     if (result < 0 || !m->has_proxy)
         return;
     relay_fsm_on_round(&l->fsm, m->read_at, round->echoes, round->echo_count);
-    relay_fsm_on_arrivals(&l->fsm, m->arrivals);
+    relay_fsm_on_traffic(&l->fsm, m->traffic);
+    if (l->has_table)
+        relay_fsm_on_work(&l->fsm, &round->table.peers, round->work);
 }

@@ -12,7 +12,8 @@ struct relay_link {
     struct mono needed; /* when clients could last arrive here */
     struct ip test_to;  /* one of their LoadBalancer IPs */
 
-    uint32_t ifindex;       /* 0: it is gone, or not Ethernet */
+    uint32_t ifindex; /* 0: it is gone, or not Ethernet */
+    uint32_t carrier_ups;
     struct relay_host self; /* IP_NONE: it has no address in a subnet */
     struct relay_fsm fsm;
 
@@ -28,15 +29,17 @@ struct relay_link {
 /* Release the link with free(). */
 struct relay_link *relay_link_new(const char *name, enum ip_family family);
 
-/* Reads the interface's index and addresses. Uses `preferred` if the interface has that address. */
-void relay_link_refresh(struct relay_link *l, const struct interfaces *all, struct ip preferred);
+/* Reads the interface's index and addresses. Uses `preferred` if the interface has that address.
+ * Returns whether the interface has changed. */
+bool relay_link_refresh(struct relay_link *l, const struct interfaces *all, struct ip preferred);
 /* Whether the host is another one in a subnet of this link. */
 bool relay_link_reaches(const struct relay_link *l, const struct interfaces *all,
                         const struct relay_host *host);
 /* Why this node cannot forward here, as a constant; NULL if it can. */
 const char *relay_link_obstacle(const struct relay_link *l);
 bool relay_link_was_never_usable(const struct relay_link *l); /* since it has no address */
-bool relay_link_must_write(const struct relay_link *l, struct mono now);
+/* Whether a round would write the table or send packets. */
+bool relay_link_has_work(const struct relay_link *l, struct mono now);
 
 /* Writes the request for a round and sets `is_running`, unless there is nothing to do. */
 void relay_link_begin_round(struct relay_link *l, struct mono now, const struct ip *addresses,

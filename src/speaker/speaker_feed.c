@@ -614,6 +614,13 @@ static void each_own_address(const void *arg, void (*fn)(void *fn_arg, struct ip
     }
 }
 
+static const struct decide_world *world_of(const void *arg)
+{
+    const struct speaker *sp = arg;
+
+    return sp->config.cfg != NULL && !sp->config.is_partial ? &sp->config.world : NULL;
+}
+
 /* While Services wait for their evaluation, statements carry the view of the last complete one. */
 static void fill_view(const void *arg, struct handover_view *ret)
 {
@@ -650,6 +657,7 @@ void speaker_feed_init(struct speaker *sp)
         .view = fill_view,
         .each_address = each_address,
         .each_own_address = each_own_address,
+        .world = world_of,
         .changed = on_announced,
         .edited = on_edited,
         .no_interface = service_event_no_interface,

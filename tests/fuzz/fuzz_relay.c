@@ -9,6 +9,19 @@
 
 enum { AFTER_FLAGS = 5 }; /* unknown flags are not written back */
 
+static void read_flow(void *arg, struct rd key)
+{
+    uint8_t out[RELAY_TEST_MIN];
+    struct wr w = wr_to(out, sizeof(out));
+    struct relay_flow flow;
+
+    (void)arg;
+    if (relay_flow_read(&flow, key, IP_V4) || relay_flow_read(&flow, key, IP_V6))
+        relay_nudge_write(&w, &flow);
+    if (w.bad)
+        abort();
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     uint8_t out[RELAY_HELLO_MAX];
@@ -19,6 +32,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 
     (void)relay_counter_read(r);
     (void)relay_handle_read(r);
+    relay_keys_read(r, read_flow, NULL);
     (void)relay_echoes_read(echoes, ARRAY_SIZE(echoes), r, IP_V4);
     (void)relay_echoes_read(echoes, ARRAY_SIZE(echoes), r, IP_V6);
     if (relay_hello_read(&h, &r) < 0)

@@ -77,8 +77,8 @@ static bool write_back(struct wr *w, enum rules_job job, struct rd r, struct are
         host_request_write(w, tries_rules);
     if (job == RULES_SWEEP && sweep_request_read(&sweep, r, a))
         sweep_request_write(w, &sweep);
-    if (job == RULES_COUNT && count_request_read(&ips, &count, r, a))
-        count_request_write(w, ips, count);
+    if ((job == RULES_COUNT || job == RULES_CLOSED) && ips_request_read(&ips, &count, r, a))
+        ips_request_write(w, ips, count);
     return w->len > 0;
 }
 

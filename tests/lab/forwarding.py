@@ -51,10 +51,10 @@ class Wires:
         for vip, via in zip(VIPS, self.at[name], strict=True):
             self.net.run("client", "ip", "route", "replace", vip, "via", via)
 
-    def connect(self, ip, timeout=PATIENCE):
+    def connect(self, ip, timeout=PATIENCE, port=0):
         """Both ends of a new connection."""
         with InNamespace(self.net._name("client")):
-            client = self.stack.enter_context(socket.create_connection((ip, 80), timeout))
+            client = self.stack.enter_context(socket.create_connection((ip, 80), timeout, ("", port)))
         server = self.stack.enter_context(select.select(self.listeners, [], [], PATIENCE)[0][0].accept()[0])
         server.settimeout(PATIENCE)
         return client, server

@@ -82,7 +82,7 @@ def test_status_while_another_node_blocks_forwarding(idle):
         text = steellb("status", "--control-socket", idle.socket_path("elm")).stdout
         return "connection-forwarding: inactive, blocked by fir" in text and "forwarding is not active" not in text and text
 
-    assert "connection forwarding is active" not in until(status, PATIENCE, "elm can forward, and knows that fir cannot")
+    assert "connection forwarding: active" not in until(status, PATIENCE, "elm can forward, and knows that fir cannot")
 
 
 def test_connections_survive_several_moves(idle):
@@ -340,7 +340,7 @@ def test_a_kernel_without_dup(idle, tmp_path):
     idle.start("oak", "elm", program=without_expressions(tmp_path, "dup"))
     idle.start("fir")
     idle.until_active()
-    assert ["dup to" in ruleset(idle, name) for name in NODES] == [False, False, True]
+    assert ["device iif" in ruleset(idle, name) for name in NODES] == [False, False, True]
     connections = [c for name in NODES for c in idle.open_through(name)]
     for name in NODES:
         idle.steer(name)

@@ -27,17 +27,33 @@ bool forwarding_was_off(int64_t since)
 struct relay {
     struct relay_options options;
     struct timer look;
-    bool is_broken;
+    bool is_broken, lacks_rival, stands_aside;
 };
 
+static void check_member(const struct membership_peer *m, void *arg)
+{
+    struct relay *r = arg;
+    const uint32_t has =
+        member_capabilities(&membership_interfaces(r->options.membership, m->node)->report);
+
+    if (m->alive && (has & CAPABILITY(FEATURE_FORWARDING)) == 0 &&
+        r->options.is_rival(r->options.arg, m->node))
+        r->lacks_rival = true;
+}
+
+/* A rival without the capability stands for one that fails its tests. */
 static void look(void *arg)
 {
     struct relay *r = arg;
-    bool was_broken = r->is_broken;
+    const struct relay before = *r;
 
     timer_in(&r->look, FORWARDING_LOOK_NS);
     r->is_broken = clock_now() < broken_until[process_current()->options.host];
-    if (r->is_broken != was_broken)
+    r->stands_aside = r->options.stands_aside(r->options.arg);
+    r->lacks_rival = false;
+    membership_each(r->options.membership, check_member, r);
+    if (r->is_broken != before.is_broken || r->lacks_rival != before.lacks_rival ||
+        r->stands_aside != before.stands_aside)
         r->options.changed(r->options.arg);
 }
 
@@ -66,12 +82,12 @@ void relay_start(struct relay *r)
 
 const char *relay_obstacle(const struct relay *r)
 {
-    return r->is_broken ? "a step has broken it" : NULL;
+    return r->is_broken || r->lacks_rival ? "a step has broken it" : NULL;
 }
 
 bool relay_is_advertised(const struct relay *r)
 {
-    return !r->is_broken;
+    return !r->is_broken || r->stands_aside;
 }
 
 /* --- there are no links, addresses or hellos --- */
@@ -86,7 +102,24 @@ void relay_on_clients(struct relay *r)
     (void)r;
 }
 
-void relay_on_network(struct relay *r)
+void relay_on_members(struct relay *r)
+{
+    (void)r;
+}
+
+void relay_on_interfaces(struct relay *r)
+{
+    (void)r;
+}
+
+void relay_on_withdrawn(struct relay *r, const struct ip *ips, size_t count)
+{
+    (void)r;
+    (void)ips;
+    (void)count;
+}
+
+void relay_on_leave(struct relay *r)
 {
     (void)r;
 }

@@ -127,8 +127,8 @@ static void a_count_cannot_exceed_its_request(void **state)
     size_t count;
 
     (void)state;
-    assert_true(count_request_read(&ips, &count, rd_from("\0\0\0\1\4abcd", 9), a));
-    assert_false(count_request_read(&ips, &count, rd_from("\xff\xff\xff\xff\4abcd", 9), a));
+    assert_true(ips_request_read(&ips, &count, rd_from("\0\0\0\1\4abcd", 9), a));
+    assert_false(ips_request_read(&ips, &count, rd_from("\xff\xff\xff\xff\4abcd", 9), a));
     assert_int_equal(count, 0);
 }
 

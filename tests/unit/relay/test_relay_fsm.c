@@ -5,6 +5,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -14,26 +15,73 @@ static struct relay_host host(int ip, int mac)
     return (struct relay_host){ip_v4(0xc0000200 + (uint32_t)ip), {2, 0, 0, 0, 0, (uint8_t)mac}};
 }
 
-static bool hello(struct relay_fsm *f, int name, int ip, int mac)
+/* The state machine, and the kernel that runs its rounds. */
+struct rig {
+    struct relay_fsm fsm;
+    struct relay_order order;
+    struct mono echoed[UINT8_MAX + 1]; /* by letter, as are the next two */
+    unsigned tests[UINT8_MAX + 1], nudges[UINT8_MAX + 1];
+    struct relay_traffic traffic;
+    int used; /* the peer to which packets are being forwarded */
+};
+
+static bool hello(struct rig *r, int name, int ip, int mac)
 {
     const struct relay_hello h = {.host = host(ip, mac), .node = {(char)name}};
 
-    return relay_fsm_on_hello(f, f->tested, &h);
+    return relay_fsm_on_hello(&r->fsm, r->fsm.read, &h);
 }
 
-/* `peers` have returned the test of the previous round, which was `ms` ago. */
-static void round_after(struct relay_fsm *f, uint32_t ms, const char *peers)
+/* `peers` return the tests of this round; NULL stands for all. */
+static void one_round(struct rig *r, int64_t after_ns, const char *peers)
 {
-    struct relay_echo echoes[4] = {0};
+    const struct mono now = mono_add(r->fsm.read, after_ns);
+    CLEANUP(xfreep) struct relay_echo *echoes = xcalloc(UINT8_MAX, sizeof(*echoes));
+    uint8_t work[RELAY_PEERS_MAX];
     size_t n = 0;
 
-    for (; peers[n] != '\0'; n++)
-        echoes[n] = (struct relay_echo){host(peers[n], peers[n]), RELAY_LEASE_MS - ms};
-    relay_fsm_on_round(f, mono_add(f->tested, ms * NS_PER_MS), echoes, n);
+    relay_fsm_order(&r->fsm, &r->order);
+    (void)relay_fsm_plan(&r->fsm, now, &r->order, work);
+    for (int c = 1; c <= UINT8_MAX; c++) {
+        const int64_t age_ms = mono_sub(now, r->echoed[c]) / NS_PER_MS;
+
+        if (mono_is_set(r->echoed[c]) && age_ms < RELAY_LEASE_MS)
+            echoes[n++] = (struct relay_echo){host(c, c), (uint32_t)(RELAY_LEASE_MS - age_ms)};
+    }
+    for (size_t i = 0; i < r->order.count; i++) {
+        const int c = r->order.hosts[i].mac[5];
+
+        r->tests[c] += (work[i] & RELAY_TEST) != 0;
+        r->nudges[c] += (work[i] & RELAY_NUDGE) != 0;
+        if ((work[i] & RELAY_TEST) != 0 && (peers == NULL || strchr(peers, c) != NULL))
+            r->echoed[c] = now;
+        work[i] |= c == r->used ? RELAY_USED : 0;
+    }
+    relay_fsm_on_round(&r->fsm, now, echoes, n);
+    relay_fsm_on_traffic(&r->fsm, r->traffic);
+    relay_fsm_on_work(&r->fsm, &r->order, work);
 }
 
-static void assert_asked(const struct relay_fsm *f, const char *want)
+/* As in relay.c, another round follows at once if the results call for tests. */
+static void seconds(struct rig *r, int count, const char *peers)
 {
+    uint8_t work[RELAY_PEERS_MAX];
+
+    for (int i = 0; i < count; i++) {
+        one_round(r, RELAY_ROUND_NS, peers);
+        if (relay_fsm_plan(&r->fsm, r->fsm.read, &r->order, work))
+            one_round(r, NS_PER_MS, peers);
+    }
+}
+
+static void set_member(struct rig *r, const char *node, enum relay_member member)
+{
+    relay_fsm_on_member(relay_fsm_find(&r->fsm, node), r->fsm.read, member);
+}
+
+static void assert_asked(const struct rig *r, const char *want)
+{
+    const struct relay_fsm *f = &r->fsm;
     CLEANUP(xfreep) struct relay_order *order = xmalloc(sizeof(*order));
     char got[RELAY_PEERS_MAX + 1] = "";
 
@@ -44,130 +92,203 @@ static void assert_asked(const struct relay_fsm *f, const char *want)
     assert_string_equal(got, want);
 }
 
-static struct relay_fsm *with_three_peers(void)
+static struct rig *with_three_peers(void)
 {
-    struct relay_fsm *f = xcalloc(1, sizeof(*f));
+    struct rig *r = xcalloc(1, sizeof(*r));
 
-    round_after(f, 1000, "");
+    one_round(r, 1000 * NS_PER_SEC, "");
     for (int c = 'a'; c <= 'c'; c++)
-        assert_true(hello(f, c, c, c));
-    assert_asked(f, "");
-    round_after(f, 1000, "abc");
-    assert_asked(f, "abc");
-    return f;
+        assert_true(hello(r, c, c, c));
+    assert_asked(r, "");
+    seconds(r, 2, NULL);
+    assert_asked(r, "abc");
+    memset(r->tests, 0, sizeof(r->tests));
+    return r;
+}
+
+/* The next round finds that the last test of "a" has failed. */
+static struct rig *with_a_silent_peer(const char *others)
+{
+    struct rig *r = with_three_peers();
+
+    r->used = 'a';
+    seconds(r, 3, NULL);
+    seconds(r, 1, others);
+    assert_asked(r, "abc");
+    return r;
 }
 
 static void a_silent_peer_is_asked_last_and_then_not_at_all(void **state)
 {
-    CLEANUP(xfreep) struct relay_fsm *f = with_three_peers();
+    CLEANUP(xfreep) struct rig *r = with_a_silent_peer("bc");
 
     (void)state;
     for (int i = 0; i < 3; i++) {
-        round_after(f, 1000, "bc");
-        assert_asked(f, "bca");
+        seconds(r, 1, "bc");
+        assert_asked(r, "bca");
     }
-    round_after(f, 1000, "bc");
-    assert_asked(f, "bc");
-    round_after(f, 1000, "abc");
-    assert_asked(f, "abc");
-    relay_fsm_find(f, "b")->is_dead = true;
-    assert_asked(f, "acb");
-    for (int i = 0; i < RELAY_LEASE_MS / 1000; i++)
-        round_after(f, 1000, "bc");
-    assert_null(relay_fsm_find(f, "a"));
+    seconds(r, 1, "bc");
+    assert_asked(r, "bc");
+    seconds(r, 3, NULL);
+    assert_asked(r, "abc");
+    set_member(r, "b", RELAY_MEMBER_DEAD);
+    assert_asked(r, "acb");
+    r->tests['a'] = 0;
+    seconds(r, RELAY_LEASE_MS / 1000 + 2, "bc");
+    assert_null(relay_fsm_find(&r->fsm, "a"));
+    assert_in_range(r->tests['a'], 10, 30);
+}
+
+static void the_clients_of_a_lost_peer_get_resets(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_a_silent_peer("bc");
+
+    (void)state;
+    seconds(r, 3, "bc");
+    r->nudges['a'] = 0;
+    assert_int_equal(relay_fsm_reset_ms(&r->fsm, r->fsm.read), 0);
+    seconds(r, 2, "bc");
+    assert_int_equal(r->nudges['a'], 1);
+    assert_in_range(relay_fsm_reset_ms(&r->fsm, r->fsm.read), 28000, 30000);
+    seconds(r, 30, "bc");
+    assert_int_equal(r->nudges['a'], 3);
+    assert_int_equal(r->nudges['b'] + r->nudges['c'], 0);
+    assert_int_equal(relay_fsm_reset_ms(&r->fsm, r->fsm.read), 0);
 }
 
 static void a_node_that_hears_nothing_keeps_its_peers(void **state)
 {
-    CLEANUP(xfreep) struct relay_fsm *f = with_three_peers();
+    CLEANUP(xfreep) struct rig *r = with_a_silent_peer("");
 
     (void)state;
-    for (int i = 0; i < 60; i++) {
-        round_after(f, 1000, "");
-        relay_fsm_on_arrivals(f, 7);
-    }
+    seconds(r, 60, "");
+    assert_true(r->nudges['a'] > 0);
+    r->traffic.arrivals++;
     for (int i = 0; i < 3; i++) { /* one packet shows that the link works */
-        assert_asked(f, "abc");
-        round_after(f, 1000, "");
-        relay_fsm_on_arrivals(f, 8);
+        assert_asked(r, "abc");
+        seconds(r, 1, "");
     }
-    assert_asked(f, "");
+    assert_asked(r, "");
 }
 
 static void a_peer_or_a_client_shows_that_the_others_have_failed(void **state)
 {
-    CLEANUP(xfreep) struct relay_fsm *f = with_three_peers();
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
 
     (void)state;
-    for (int i = 0; i < 4; i++) {
-        round_after(f, 1000, "c");
-        relay_fsm_on_arrivals(f, 0);
+    set_member(r, "a", RELAY_MEMBER_DEAD);
+    set_member(r, "b", RELAY_MEMBER_DEAD);
+    seconds(r, 6, "c");
+    set_member(r, "c", RELAY_MEMBER_DEAD);
+    for (int i = 0; i < 5; i++) {
+        assert_asked(r, "c");
+        r->traffic.arrivals++;
+        seconds(r, 1, "");
     }
-    for (uint64_t i = 0; i < 4; i++) {
-        assert_asked(f, "c");
-        round_after(f, 1000, "");
-        relay_fsm_on_arrivals(f, i);
-    }
-    assert_asked(f, "");
+    assert_asked(r, "");
 }
 
 static void a_stall_counts_as_one_lost_test(void **state)
 {
-    CLEANUP(xfreep) struct relay_fsm *f = with_three_peers();
+    CLEANUP(xfreep) struct rig *r = with_a_silent_peer("bc");
 
     (void)state;
-    round_after(f, 60000, "c");
-    assert_asked(f, "cab");
+    one_round(r, 60 * NS_PER_SEC, "bc");
+    assert_asked(r, "bca");
 }
 
-static void an_old_result_is_no_answer(void **state)
+static void healthy_peers_get_one_test_a_second_in_all(void **state)
 {
-    CLEANUP(xfreep) struct relay_fsm *f = with_three_peers();
-    const struct relay_echo echoes[] = {{host('a', 'a'), RELAY_LEASE_MS - 2000},
-                                        {host('b', 'b'), RELAY_LEASE_MS - 1000}};
+    CLEANUP(xfreep) struct rig *r = xcalloc(1, sizeof(*r));
+    unsigned sum = 0;
 
     (void)state;
-    relay_fsm_on_round(f, mono_add(f->tested, NS_PER_SEC), echoes, 2);
-    assert_asked(f, "bac");
+    one_round(r, 1000 * NS_PER_SEC, "");
+    for (int c = 1; c <= RELAY_PEERS_MAX; c++)
+        hello(r, c, c, c);
+    seconds(r, 2, NULL);
+    memset(r->tests, 0, sizeof(r->tests));
+    seconds(r, 200, NULL);
+    for (int c = 1; c <= RELAY_PEERS_MAX; c++) {
+        assert_in_range(r->tests[c], 1, 2);
+        sum += r->tests[c];
+    }
+    assert_in_range(sum, 165, 175);
 }
 
-static void a_restart_keeps_the_peers_that_were_verified(void **state)
+static void a_peer_is_watched_before_its_rules_can_expire(void **state)
 {
-    CLEANUP(xfreep) struct relay_fsm *f = xcalloc(1, sizeof(*f));
-    const struct relay_echo echoes[] = {
-        {host('a', 'a'), 90000}, {host('b', 'b'), 99000}, {host('c', 'c'), 100000}};
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
 
     (void)state;
-    relay_fsm_on_round(f, (struct mono){NS_PER_SEC}, echoes, 3);
-    assert_false(hello(f, 'b', 'b', 'b'));
-    assert_non_null(relay_fsm_find(f, "b"));
-    assert_asked(f, "bc");
+    seconds(r, 95, NULL);
+    assert_int_equal(r->tests['a'], 3);
+    assert_false(relay_peer_needs_renewal(relay_fsm_find(&r->fsm, "a"), r->fsm.read));
+    seconds(r, 140, NULL);
+    assert_true(relay_peer_needs_renewal(relay_fsm_find(&r->fsm, "a"), r->fsm.read));
+    hello(r, 'b', 'b', 'b');
+    hello(r, 'c', 'c', 'c');
+    set_member(r, "c", RELAY_MEMBER_NO_SPEAKER);
+    set_member(r, "c", RELAY_MEMBER_ALIVE); /* perhaps MetalLB's */
+    memset(r->tests, 0, sizeof(r->tests));
+    seconds(r, 10, NULL);
+    assert_int_equal(r->tests['a'], 10);
+    assert_int_equal(r->tests['b'], 0);
+    assert_int_equal(r->tests['c'], 10);
+}
+
+static void a_lost_search_has_all_peers_tested(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
+
+    (void)state;
+    r->traffic = (struct relay_traffic){.searches = 9, .results = 9};
+    seconds(r, 5, "ac");
+    assert_int_equal(r->tests['a'] + r->tests['b'] + r->tests['c'], 0);
+    r->traffic.searches++;
+    seconds(r, 2, "ac");
+    assert_asked(r, "acb");
+}
+
+static void a_restart_keeps_the_peers_that_may_have_been_verified(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = xcalloc(1, sizeof(*r));
+    const struct relay_echo echoes[] = {{host('a', 'a'), 100000},
+                                        {host('b', 'b'), 150000},
+                                        {host('c', 'c'), 290000},
+                                        {host('c', 'd'), 280000}};
+
+    (void)state;
+    relay_fsm_on_round(&r->fsm, (struct mono){NS_PER_SEC}, echoes, ARRAY_SIZE(echoes));
+    assert_false(hello(r, 'b', 'b', 'b'));
+    assert_non_null(relay_fsm_find(&r->fsm, "b"));
+    assert_asked(r, "bc");
 }
 
 static void no_name_or_address_appears_twice(void **state)
 {
-    CLEANUP(xfreep) struct relay_fsm *f = with_three_peers();
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
 
     (void)state;
-    assert_true(hello(f, 'a', 'b', 'c'));
-    assert_int_equal(f->count, 1);
-    assert_asked(f, "");
+    assert_true(hello(r, 'a', 'b', 'c'));
+    assert_int_equal(r->fsm.count, 1);
+    assert_asked(r, "");
     for (int i = 1; i < 200; i++)
-        hello(f, i, i, i);
-    assert_int_equal(f->count, RELAY_PEERS_MAX);
+        hello(r, i, i, i);
+    assert_int_equal(r->fsm.count, RELAY_PEERS_MAX);
 }
 
 static void resets_are_held_back_while_peers_may_be_missing(void **state)
 {
-    CLEANUP(xfreep) struct relay_fsm *f = with_three_peers();
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
 
     (void)state;
-    assert_int_equal(relay_fsm_hold_ms(f, f->tested), 2000);
-    round_after(f, 5000, "abc");
-    hello(f, 'a', 'a', 'a');
-    assert_int_equal(relay_fsm_hold_ms(f, f->tested), 100);
-    hello(f, 'd', 'd', 'd');
-    assert_int_equal(relay_fsm_hold_ms(f, f->tested), 1000);
+    assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 1000);
+    seconds(r, 5, NULL);
+    hello(r, 'a', 'a', 'a');
+    assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 100);
+    hello(r, 'd', 'd', 'd');
+    assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 1000);
 }
 
 int main(void)
@@ -177,8 +298,11 @@ int main(void)
         cmocka_unit_test(a_node_that_hears_nothing_keeps_its_peers),
         cmocka_unit_test(a_peer_or_a_client_shows_that_the_others_have_failed),
         cmocka_unit_test(a_stall_counts_as_one_lost_test),
-        cmocka_unit_test(an_old_result_is_no_answer),
-        cmocka_unit_test(a_restart_keeps_the_peers_that_were_verified),
+        cmocka_unit_test(the_clients_of_a_lost_peer_get_resets),
+        cmocka_unit_test(healthy_peers_get_one_test_a_second_in_all),
+        cmocka_unit_test(a_peer_is_watched_before_its_rules_can_expire),
+        cmocka_unit_test(a_lost_search_has_all_peers_tested),
+        cmocka_unit_test(a_restart_keeps_the_peers_that_may_have_been_verified),
         cmocka_unit_test(no_name_or_address_appears_twice),
         cmocka_unit_test(resets_are_held_back_while_peers_may_be_missing),
     };

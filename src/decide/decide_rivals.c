@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "decide/decide_rivals.h"
+
+static bool has_bgp_peer(const struct snapshot *cfg, size_t node)
+{
+    for (size_t i = 0; i < cfg->peer_count; i++) {
+        if (bitset_has(&cfg->peers[i].nodes, node))
+            return true;
+    }
+    return false;
+}
+
+static bool may_announce(const struct decide_world *w, const struct pool *p, size_t node)
+{
+    if (w->nodes[node].exclude_from_lb && !w->ignore_exclude_lb)
+        return false;
+    for (size_t i = 0; i < p->l2_count; i++) {
+        if (bitset_has(&p->l2[i].adv->nodes, node))
+            return true;
+    }
+    for (size_t i = 0; i < p->bgp_count; i++) {
+        if (bitset_has(&p->bgp[i]->nodes, node))
+            return has_bgp_peer(w->cfg, node);
+    }
+    return false;
+}
+
+static bool share_a_pool(const struct decide_world *w, size_t a, size_t b)
+{
+    for (size_t i = 0; i < w->cfg->pool_count; i++) {
+        if (may_announce(w, &w->cfg->pools[i], a) && may_announce(w, &w->cfg->pools[i], b))
+            return true;
+    }
+    return false;
+}
+
+static bool has_a_pool(const struct decide_world *w, size_t node)
+{
+    return share_a_pool(w, node, node);
+}
+
+bool decide_is_rival(const struct decide_world *w, const char *ours, const char *other)
+{
+    const int a = snapshot_node_index(w->cfg, ours), b = snapshot_node_index(w->cfg, other);
+
+    return a < 0 || b < 0 || share_a_pool(w, (size_t)a, (size_t)b) || !has_a_pool(w, (size_t)a);
+}
+
+bool decide_stands_aside(const struct decide_world *w, const char *node)
+{
+    const int index = snapshot_node_index(w->cfg, node);
+
+    if (index < 0 || has_a_pool(w, (size_t)index))
+        return false;
+    for (size_t i = 0; i < w->cfg->nodes.count; i++) {
+        if (has_a_pool(w, i))
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "relay/relay_members.h"
+
+#include "base/mem.h"
+#include "base/text.h"
+
+#include <stdio.h>
+
+#define HURRY_NS (1 * NS_PER_SEC)
+#define HURRIED_HELLO_NS (HURRY_NS / 4)
+#define HELLO_NS (2 * NS_PER_SEC)
+
+/* Speakers in other subnets never reply, so each hello delays the next greeting. */
+#define HURRIED_HELLO_COST_NS (10 * NS_PER_MS)
+#define HELLO_COST_NS (250 * NS_PER_MS)
+
+bool relay_links_are_blocked(const struct relay_links *links)
+{
+    for (size_t i = 0; i < links->count; i++) {
+        if (relay_link_was_never_usable(links->items[i]))
+            return true;
+    }
+    return false;
+}
+
+/* --- hellos --- */
+
+static void send_hello(const struct relay_members *m, const struct relay_link *l, const char *node,
+                       bool wants_reply)
+{
+    struct relay_hello hello = {
+        .wants_reply = wants_reply, .is_blocked = m->is_blocked, .host = l->self};
+    uint8_t bytes[RELAY_HELLO_MAX];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+
+    (void)snprintf(hello.node, sizeof(hello.node), "%s", m->options->node);
+    relay_hello_write(&w, &hello);
+    membership_note(m->options->membership, node, bytes, w.len);
+}
+
+bool relay_members_on_hello(struct relay_members *m, struct mono now, const struct relay_hello *h)
+{
+    bool is_new = false;
+
+    for (size_t i = 0; i < m->links->count; i++) {
+        struct relay_link *l = m->links->items[i];
+
+        if (!l->has_table || !relay_link_reaches(l, m->options->interfaces, &h->host))
+            continue;
+        is_new = relay_fsm_on_hello(&l->fsm, now, h) || is_new;
+        if (h->wants_reply)
+            send_hello(m, l, h->node, false);
+    }
+    return is_new;
+}
+
+void relay_members_hurry(struct relay_members *m, struct mono now)
+{
+    m->hello_at = (struct mono){0};
+    m->hurry_until = mono_add(now, HURRY_NS);
+}
+
+int64_t relay_members_pause_ns(const struct relay_members *m, struct mono now)
+{
+    return m->has_missing && mono_before(now, m->hurry_until) ? HURRIED_HELLO_NS : RELAY_ROUND_NS;
+}
+
+/* --- the check --- */
+
+struct census {
+    struct relay_members *members;
+    struct relay_link *link;
+    struct mono now;
+    bool greets, tells_all, renews;
+    int64_t hellos;
+    char *obstacle; /* the first one */
+};
+
+static void greet(struct census *c, const char *node, struct relay_peer *p)
+{
+    const bool is_missing = p == NULL || !p->is_verified || p->is_blocked || !mono_is_set(p->heard);
+
+    c->members->has_missing = c->members->has_missing || is_missing;
+    if (is_missing && c->greets) {
+        c->hellos++;
+    } else if (!is_missing && c->renews && relay_peer_needs_renewal(p, c->now)) {
+        p->greeted = c->now;
+        c->renews = false;
+    } else if (p == NULL || !c->tells_all) {
+        return;
+    }
+    send_hello(c->members, c->link, node, true);
+}
+
+/* Why we cannot rely on that node, or NULL. */
+static char *fault_of(const struct relay_link *l, const struct relay_peer *p)
+{
+    _Static_assert(RELAY_PEERS_MAX == 127, "the number in the message");
+    if (p == NULL)
+        return xstrdup(l->fsm.count == RELAY_PEERS_MAX
+                           ? "is beyond the limit of 127 peers in one subnet"
+                           : "does not forward connections in this subnet");
+    if (p->is_verified)
+        return p->is_blocked ? xstrdup("has clients on another link, but no address there") : NULL;
+    if (!relay_peer_has_failed(p))
+        return xstrdup("is being tested");
+    return xasprintf("does not return test packets; check for a smaller MTU, and for a switch or "
+                     "firewall that drops TCP to %s port 9 from any source (on Proxmox, set "
+                     "nf_conntrack_allow_invalid)",
+                     ip_format(l->test_to).s);
+}
+
+static enum relay_member state_of(const struct membership_peer *m)
+{
+    if (m->state == PEER_DEAD)
+        return RELAY_MEMBER_DEAD;
+    return m->state == PEER_SPEAKER_DOWN ? RELAY_MEMBER_NO_SPEAKER : RELAY_MEMBER_ALIVE;
+}
+
+static void check_member(const struct membership_peer *m, void *arg)
+{
+    struct census *c = arg;
+    const struct relay_options *o = c->members->options;
+    struct relay_peer *p = relay_fsm_find(&c->link->fsm, m->node);
+    CLEANUP(xfreep) char *fault = NULL;
+
+    if (p != NULL)
+        relay_fsm_on_member(p, c->now, state_of(m));
+    if (str_eq(m->node, o->node) || (!m->alive && !m->is_kept_out))
+        return;
+    if (membership_interfaces(o->membership, m->node)->report.capabilities != 0)
+        greet(c, m->node, p);
+    fault = c->obstacle == NULL ? fault_of(c->link, p) : NULL;
+    if (fault != NULL && o->is_rival(o->arg, m->node))
+        c->obstacle =
+            xasprintf("IPv%d on %s: %s %s", (int)c->link->family, c->link->name, m->node, fault);
+}
+
+static void plan_next_greeting(struct relay_members *m, struct mono now, int64_t hellos)
+{
+    const int64_t cost_ns = hellos * HELLO_COST_NS;
+
+    m->hellos_paid = mono_add(now, hellos * HURRIED_HELLO_COST_NS);
+    if (mono_before(now, m->hurry_until))
+        m->hello_at = mono_add(now, HURRIED_HELLO_NS);
+    else
+        m->hello_at = mono_add(now, cost_ns > HELLO_NS ? cost_ns : HELLO_NS);
+}
+
+/* A fault of our own link comes first, because it names the remedy. */
+char *relay_members_check(struct relay_members *m, struct mono now)
+{
+    const bool renews = !mono_before(now, m->renewal_at);
+    struct census c = {
+        .members = m,
+        .now = now,
+        .greets = !mono_before(now, m->hello_at) && !mono_before(now, m->hellos_paid),
+        .tells_all = m->is_blocked != relay_links_are_blocked(m->links),
+    };
+
+    m->is_blocked = m->is_blocked != c.tells_all;
+    m->has_missing = false;
+    for (size_t i = 0; i < m->links->count && c.obstacle == NULL; i++) {
+        const struct relay_link *l = m->links->items[i];
+
+        if (relay_link_obstacle(l) != NULL)
+            c.obstacle =
+                xasprintf("IPv%d on %s: %s", (int)l->family, l->name, relay_link_obstacle(l));
+    }
+    for (size_t i = 0; i < m->links->count; i++) {
+        c.link = m->links->items[i];
+        c.renews = renews;
+        if (relay_link_obstacle(c.link) == NULL)
+            membership_each(m->options->membership, check_member, &c);
+    }
+    if (renews)
+        m->renewal_at = mono_add(now, RELAY_ROUND_NS * 9 / 10);
+    if (c.greets)
+        plan_next_greeting(m, now, c.hellos);
+    if (c.obstacle == NULL && membership_is_unsure(m->options->membership))
+        return xstrdup("this node has not heard the other speakers yet");
+    return c.obstacle;
+}

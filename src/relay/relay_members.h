@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Exchanges hellos with the other speakers, and compares them with the peers of each link. */
+#pragma once
+
+#include "relay/relay.h"
+
+struct relay_links {
+    struct relay_link **items;
+    size_t count, cap;
+};
+
+/* Whether clients arrive on a link on which this node has never had an address. */
+bool relay_links_are_blocked(const struct relay_links *links);
+
+/* Set the first two fields, and leave the rest zero. */
+struct relay_members {
+    const struct relay_options *options;
+    const struct relay_links *links;
+
+    struct mono hello_at, hurry_until;
+    struct mono hellos_paid; /* no greeting starts before this, even in a hurry */
+    struct mono renewal_at;
+    bool has_missing; /* the last check found a speaker to greet */
+    bool is_blocked;  /* as the peers were last told */
+};
+
+/* Members or links have changed, so the missing speakers are greeted sooner. */
+void relay_members_hurry(struct relay_members *m, struct mono now);
+/* Returns whether a peer should be tested now. */
+bool relay_members_on_hello(struct relay_members *m, struct mono now, const struct relay_hello *h);
+
+/* Sends the hellos that are due. Returns the first obstacle, which the caller frees, or NULL. */
+char *relay_members_check(struct relay_members *m, struct mono now);
+int64_t relay_members_pause_ns(const struct relay_members *m, struct mono now); /* until the next */
