@@ -21,6 +21,8 @@
 #include <time.h>
 #include <unistd.h>
 
+enum { PART_WIDTH = 16 };
+
 /* --- all nodes: text --- */
 
 static const char *const speaker_words[] = {
@@ -95,7 +97,10 @@ static void cluster_status_print(const struct term *t, const struct cluster_stat
     for (size_t i = 0; i < s->overview.count; i++) {
         const struct overview_line *line = &s->overview.lines[i];
 
-        term_print(t, TERM_DIM, "%-16s", line->part);
+        if (strlen(line->part) < PART_WIDTH)
+            term_print(t, TERM_DIM, "%-*s", PART_WIDTH, line->part);
+        else
+            term_print(t, TERM_DIM, "%s: ", line->part);
         term_print(t, TERM_PLAIN, "%s\n", line->is_problem ? "see below" : line->text);
     }
     term_print(t, TERM_PLAIN, "\n");

@@ -682,7 +682,7 @@ static void add_connection_forwarding(struct text *out, const json_t *status)
         text_add(
             out,
             is_everywhere
-                ? "connection forwarding is active\n"
+                ? "connection forwarding: active\n"
                 : "this node can forward connections, but the feature is inactive in the cluster\n");
     else if (forwarding != NULL)
         text_printf(out, "connection forwarding is not active: %s\n",

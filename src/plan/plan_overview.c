@@ -3,8 +3,10 @@
 
 #include "base/text.h"
 #include "decide/decide.h"
+#include "decide/decide_rivals.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 static bool is_ready(const struct plan *p, const struct object *pod, const char *component)
 {
@@ -186,10 +188,7 @@ static void add_blocker(struct text *t, const struct plan *p, enum feature f, co
     if (r != NULL && r->forwarding_obstacle == NULL) {
         text_printf(t, "is not enabled on %s", node);
     } else if (r != NULL && *r->forwarding_obstacle != '\0') {
-        /* The cause is often on another node than the one that reports it. */
-        text_add(t, "is not active: ");
-        text_add_one_line(t, r->forwarding_obstacle);
-        text_printf(t, " (reported by %s)", node);
+        text_add(t, "is not active"); /* its own line has the reason */
     } else {
         text_printf(t, "%s blocked by %s", is_uncertain(p, f, node) ? "may be" : "is", node);
     }
@@ -215,6 +214,59 @@ static const char *features_text(const struct plan *p, struct arena *a)
     return t.len > 0 ? arena_strdup(a, text_str(&t)) : "supported by all speakers";
 }
 
+/* Such a reason reads "IPv4 on eth0: NODE ...". */
+static bool blames_a_node(const struct node_reports *reports, const char *reason)
+{
+    const char *rest = strstr(reason, ": ");
+
+    for (size_t i = 0; rest != NULL && i < reports->whole_count; i++) {
+        const size_t len = strlen(reports->items[i].node);
+
+        if (strncmp(rest + 2, reports->items[i].node, len) == 0 && rest[2 + len] == ' ')
+            return true;
+    }
+    return false;
+}
+
+/* One node's fault gives all nodes a reason, but only its own reason has the remedy. */
+static const struct node_report *forwarding_culprit(const struct plan *p)
+{
+    const struct node_reports *reports = &p->reports;
+    const struct node_report *first = NULL;
+
+    for (const struct node_report *r = reports->items; r < reports->items + reports->whole_count;
+         r++) {
+        const char *reason = r->report.forwarding_obstacle;
+
+        if ((reason != NULL && *reason == '\0') || decide_stands_aside(&p->world, r->node))
+            continue;
+        if (reason == NULL || !blames_a_node(reports, reason))
+            return r;
+        first = first != NULL ? first : r;
+    }
+    return first;
+}
+
+static const char *forwarding_text(const struct plan *p, struct arena *a)
+{
+    CLEANUP(text_done) struct text t = {0};
+    const struct node_report *r;
+    const char *blocker;
+
+    if (p->cfg == NULL || p->reports.whole_count == 0 ||
+        decide_l2_rules(&p->world) == L2_RULES_PLAIN)
+        return "not known";
+    r = forwarding_culprit(p);
+    blocker = decide_features(&p->world).blockers[FEATURE_FORWARDING];
+    if (r == NULL)
+        return blocker == NULL ? "active" : arena_printf(a, "blocked by %s", blocker);
+    if (r->report.forwarding_obstacle == NULL)
+        return arena_printf(a, "not enabled on %s; set the chart value speaker.forwardConnections",
+                            r->node);
+    text_add_one_line(&t, r->report.forwarding_obstacle);
+    return arena_printf(a, "not active, as %s reports: %s", r->node, text_str(&t));
+}
+
 static const char *pool_text(const struct plan *plan, const struct pool *p, struct arena *a)
 {
     struct ipam_counters c = ipam_pool_counters(plan->ipam, p);
@@ -234,7 +286,7 @@ struct overview overview_of(const struct plan *p, struct arena *a)
 {
     const struct node_reports *reports = &p->reports;
     size_t pools = p->cfg != NULL ? p->cfg->pool_count : 0;
-    struct overview o = {.lines = arena_calloc(a, 5 + pools, sizeof(*o.lines))};
+    struct overview o = {.lines = arena_calloc(a, 6 + pools, sizeof(*o.lines))};
 
     o.lines[o.count++] = controller_line(p, a);
     o.lines[o.count++] = (struct overview_line){"speakers", versions_text(p, reports, a), false};
@@ -244,5 +296,7 @@ struct overview overview_of(const struct plan *p, struct arena *a)
         o.lines[o.count++] =
             (struct overview_line){"pool", pool_text(p, &p->cfg->pools[i], a), false};
     o.lines[o.count++] = (struct overview_line){"features", features_text(p, a), false};
+    o.lines[o.count++] =
+        (struct overview_line){"connection forwarding", forwarding_text(p, a), false};
     return o;
 }

@@ -419,5 +419,5 @@ def test_defaults_without_support_are_no_fault(site):
     text = "info observed forwarding connection forwarding is not active on oak"
     until(lambda: text in " ".join(site.net.run("plane", *explain, check=False).split()), PATIENCE, text, step=0.3)
     status = (binary(), "status", "--cluster", "--kubeconfig", site.plane.kubeconfig("admin"))
-    reason = "connection-forwarding is not active: IPv4 on eth0: this node has no address in a subnet there (reported by elm)"
+    reason = "connection forwarding: not active, as elm reports: IPv4 on eth0: this node has no address in a subnet there; give"
     until(lambda: reason in " ".join(site.net.run("plane", *status, check=False).split()), PATIENCE, reason, step=0.3)
