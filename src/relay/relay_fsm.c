@@ -11,17 +11,17 @@
 #define HOLD_MIN_NS (100 * NS_PER_MS)  /* a search skips peers if their order changes under it */
 #define RESET_NS (30 * NS_PER_SEC)     /* each client with data has retransmitted by then */
 
-#define TICK_NS (9 * RELAY_ROUND_NS / 10) /* "in every round", even if one is a little early */
-#define ROUTINE_NS (30 * NS_PER_SEC)      /* with more than 30 peers, it takes a round for each */
-#define ROUTINE_MAX_NS (ROUTINE_NS + RELAY_PEERS_MAX * RELAY_ROUND_NS)
+#define TICK_NS (9 * RELAY_ROUND_NS / 10)   /* "in every round", even if one is a little early */
+#define ROUTINE_NS (30 * NS_PER_SEC)        /* between the tests of one healthy peer */
+#define ROUTINE_GAP_NS (3 * NS_PER_SEC / 2) /* between those of any two, on average */
+#define ROUTINE_MAX_NS (ROUTINE_NS + RELAY_PEERS_MAX * ROUTINE_GAP_NS)
 #define RETEST_NS (3 * RELAY_ROUND_NS) /* while searches get lost */
 #define RECENT_NS (5 * RELAY_ROUND_NS / 2)
 
 /* Without a speaker, a peer's rules expire 260 to 290 s after its last hello, or later. We must
  * notice that at once, because a search would then end there with a reset. */
-#define RENEW_NS (100 * NS_PER_SEC)
-#define RENEW_AGAIN_NS (10 * NS_PER_SEC)
-#define UNHEARD_NS (230 * NS_PER_SEC)
+#define UNHEARD_NS (240 * NS_PER_SEC)
+_Static_assert(ROUTINE_MAX_NS < UNHEARD_NS, "a healthy peer is heard in time");
 
 #define NUDGE_NS (3 * RELAY_ROUND_NS / 2)
 enum { NUDGES = 3 };
@@ -128,9 +128,9 @@ void relay_fsm_on_link(struct relay_fsm *f)
     }
 }
 
-bool relay_peer_needs_renewal(const struct relay_peer *p, struct mono now)
+bool relay_peer_is_unheard(const struct relay_peer *p, struct mono now)
 {
-    return mono_sub(now, p->heard) >= RENEW_NS && mono_sub(now, p->greeted) >= RENEW_AGAIN_NS;
+    return !mono_is_set(p->heard) || mono_sub(now, p->heard) >= UNHEARD_NS;
 }
 
 /* --- results --- */
@@ -292,7 +292,7 @@ static bool is_healthy(const struct relay_peer *p, struct mono now)
 {
     return p->is_verified && !p->needs_test && p->silent_ns == 0 &&
            p->member == RELAY_MEMBER_ALIVE && !mono_before(now, p->used_until) &&
-           mono_is_set(p->heard) && mono_sub(now, p->heard) < UNHEARD_NS;
+           !relay_peer_is_unheard(p, now);
 }
 
 /* For a peer that is not healthy. The longer it has failed, the fewer tests it gets. */
@@ -310,10 +310,12 @@ static bool is_due(const struct relay_peer *p, struct mono now)
  * whether this node is cut off. */
 static const struct relay_peer *routine_peer(const struct relay_fsm *f, struct mono now)
 {
-    const int64_t interval_ns = has_suspect(f) ? TICK_NS : ROUTINE_NS;
+    const bool needs_witness = has_suspect(f);
+    const int64_t interval_ns = needs_witness ? TICK_NS : ROUTINE_NS;
     const struct relay_peer *oldest = NULL;
 
-    if (mono_before(now, f->routine_at))
+    if (mono_sub(now, f->routine_sent) < TICK_NS ||
+        (!needs_witness && mono_before(now, f->routine_at)))
         return NULL;
     for (const struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
         if (is_healthy(p, now) && (oldest == NULL || mono_before(p->tested, oldest->tested)))
@@ -344,6 +346,17 @@ bool relay_fsm_plan(const struct relay_fsm *f, struct mono now, const struct rel
     return has_work;
 }
 
+/* A test waits up to a round for its turn. That delay counts towards the next gap. */
+static void note_routine(struct relay_fsm *f, struct relay_peer *p)
+{
+    const int64_t late_ns = mono_sub(f->read, f->routine_at);
+    const bool has_waited = late_ns >= 0 && late_ns <= RELAY_ROUND_NS;
+
+    f->routine_at = mono_add(has_waited ? f->routine_at : f->read, ROUTINE_GAP_NS);
+    f->routine_sent = f->read;
+    p->needs_hello = true;
+}
+
 void relay_fsm_on_work(struct relay_fsm *f, const struct relay_order *order, const uint8_t *work)
 {
     for (size_t i = 0; i < order->count; i++) {
@@ -353,7 +366,7 @@ void relay_fsm_on_work(struct relay_fsm *f, const struct relay_order *order, con
             continue;
         if ((work[i] & RELAY_TEST) != 0) {
             if (is_healthy(p, f->read))
-                f->routine_at = mono_add(f->read, TICK_NS);
+                note_routine(f, p);
             p->needs_test = false;
             p->tested = f->read;
         }

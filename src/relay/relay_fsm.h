@@ -28,8 +28,8 @@ struct relay_peer {
     bool is_blocked; /* relay_hello */
     enum relay_member member;
     struct mono member_since;
-    struct mono heard;   /* its last hello; unset if its speaker has gone since */
-    struct mono greeted; /* our last hello that only renews `heard` */
+    struct mono heard; /* its last hello; unset if its speaker has gone since */
+    bool needs_hello;  /* ours goes with a routine test, so both share one neighbor lookup */
 
     bool needs_test;
     struct mono tested, passed; /* when the last test was sent, and the last one that it returned */
@@ -51,8 +51,9 @@ enum relay_contact {
 struct relay_fsm {
     struct relay_peer peers[RELAY_PEERS_MAX];
     size_t count;
-    struct mono read;        /* the last round */
-    struct mono routine_at;  /* no healthy peer is tested before this */
+    struct mono read;       /* the last round */
+    struct mono routine_at; /* the next routine test is not sent before this */
+    struct mono routine_sent;
     struct mono hold_until;  /* a node with connections may be missing from the verified peers */
     struct mono reset_until; /* relay_fsm_reset_ms */
     enum relay_contact contact;
@@ -81,8 +82,8 @@ bool relay_fsm_is_hurried(const struct relay_fsm *f, struct mono now); /* RELAY_
 
 struct relay_peer *relay_fsm_find(struct relay_fsm *f, const char *node); /* or NULL */
 bool relay_peer_has_failed(const struct relay_peer *p);                   /* several tests */
-/* Whether a hello should confirm that the peer's speaker still renews its rules. */
-bool relay_peer_needs_renewal(const struct relay_peer *p, struct mono now);
+/* Whether no recent hello shows that the peer's speaker still renews its rules. */
+bool relay_peer_is_unheard(const struct relay_peer *p, struct mono now);
 
 void relay_fsm_order(const struct relay_fsm *f, struct relay_order *ret);
 bool relay_order_eq(const struct relay_order *a, const struct relay_order *b);

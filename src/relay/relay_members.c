@@ -71,25 +71,25 @@ struct census {
     struct relay_members *members;
     struct relay_link *link;
     struct mono now;
-    bool greets, tells_all, renews;
+    bool greets, tells_all;
     int64_t hellos;
     char *obstacle; /* the first one */
 };
 
 static void greet(struct census *c, const char *node, struct relay_peer *p)
 {
-    const bool is_missing = p == NULL || !p->is_verified || p->is_blocked || !mono_is_set(p->heard);
+    const bool is_missing =
+        p == NULL || !p->is_verified || p->is_blocked || relay_peer_is_unheard(p, c->now);
 
     c->members->has_missing = c->members->has_missing || is_missing;
     if (is_missing && c->greets) {
         c->hellos++;
-    } else if (!is_missing && c->renews && relay_peer_needs_renewal(p, c->now)) {
-        p->greeted = c->now;
-        c->renews = false;
-    } else if (p == NULL || !c->tells_all) {
-        return;
+        send_hello(c->members, c->link, node, true);
+    } else if (p != NULL && (p->needs_hello || c->tells_all)) {
+        send_hello(c->members, c->link, node, false);
     }
-    send_hello(c->members, c->link, node, true);
+    if (p != NULL)
+        p->needs_hello = false;
 }
 
 /* Why we cannot rely on that node, or NULL. */
@@ -150,7 +150,6 @@ static void plan_next_greeting(struct relay_members *m, struct mono now, int64_t
 /* A fault of our own link comes first, because it names the remedy. */
 char *relay_members_check(struct relay_members *m, struct mono now)
 {
-    const bool renews = !mono_before(now, m->renewal_at);
     struct census c = {
         .members = m,
         .now = now,
@@ -169,12 +168,9 @@ char *relay_members_check(struct relay_members *m, struct mono now)
     }
     for (size_t i = 0; i < m->links->count; i++) {
         c.link = m->links->items[i];
-        c.renews = renews;
         if (relay_link_obstacle(c.link) == NULL)
             membership_each(m->options->membership, check_member, &c);
     }
-    if (renews)
-        m->renewal_at = mono_add(now, RELAY_ROUND_NS * 9 / 10);
     if (c.greets)
         plan_next_greeting(m, now, c.hellos);
     if (c.obstacle == NULL && membership_is_unsure(m->options->membership))

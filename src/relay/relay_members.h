@@ -19,9 +19,8 @@ struct relay_members {
 
     struct mono hello_at, hurry_until;
     struct mono hellos_paid; /* no greeting starts before this, even in a hurry */
-    struct mono renewal_at;
-    bool has_missing; /* the last check found a speaker to greet */
-    bool is_blocked;  /* as the peers were last told */
+    bool has_missing;        /* the last check found a speaker to greet */
+    bool is_blocked;         /* as the peers were last told */
 };
 
 /* Members or links have changed, so the missing speakers are greeted sooner. */

@@ -4,6 +4,7 @@
 The test needs both cores of a small machine for several minutes.
 """
 import contextlib
+import resource
 import socket
 import time
 
@@ -12,7 +13,7 @@ import pytest
 from lab import netns
 from lab.api_server import ApiServer
 from lab.crowd import PATIENCE, PLANE, Crowd
-from lab.folder import ask
+from lab.folder import ask, node
 from lab.forwarding import broken, readable, verified
 from lab.netns import InNamespace, until
 
@@ -26,15 +27,15 @@ PROXY = "table ip kube-proxy { chain services { type nat hook prerouting priorit
 class Cluster(Crowd):
     """Each node is its own endpoint."""
 
-    def __init__(self, net, stack):
-        super().__init__(net, NODES)
+    def __init__(self, net, stack, nodes=NODES, services=SERVICES):
+        super().__init__(net, nodes)
         self.stack, self.listeners, self.began = stack, [], time.monotonic()
         net.run("lan", "sysctl", "-qew", "net.bridge.bridge-nf-call-iptables=0")
         with InNamespace(net._name("plane")):
             self.api = ApiServer((str(PLANE), 8001))
         stack.callback(self.api.shutdown)
         self.api.write_kubeconfig(f"{net.folder}/kubeconfig")
-        for resource, items in self.objects(SERVICES).items():
+        for resource, items in self.objects(services).items():
             self.api.put(resource, *items)
         # All namespaces share one limit for learned neighbors.
         neighbors = {name: f"neigh replace {self.nodes[name]} lladdr {mac.hex(':')} dev eth0 nud permanent\n"
@@ -92,6 +93,13 @@ class Cluster(Crowd):
                 return client, server
             server.close()
 
+    def sent(self):
+        """The number of packets that each node has sent."""
+        def of(pid):
+            with open(f"/proc/{pid}/net/dev", encoding="ascii") as devices:
+                return int(next(line for line in devices if "eth0:" in line).split()[10])
+        return {name: of(process.pid) for name, process in self.programs.items()}
+
     def check_new_connections(self, ips):
         for ip in ips:
             client, server = self.connect(ip)
@@ -141,3 +149,29 @@ def test_scale_up_failover_and_rolling_restart():
         cluster.until_met()
         cluster.until_served()
         cluster.check_new_connections(cluster.addresses)
+
+
+def test_an_idle_cluster_is_quiet_and_a_large_move_is_cheap():
+    count, idle_s = 9000, 45
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with netns.Net() as net, contextlib.ExitStack() as stack:
+        cluster = Cluster(net, stack, FIRST, 1)
+        cluster.grow_to(FIRST)
+        cluster.until_forwarding()
+        [(ip, entry)] = cluster.until_served().items()
+        time.sleep(30)  # until the routine tests have begun
+        before = cluster.sent()
+        time.sleep(idle_s)
+        rates = sorted((sent - before[name]) / idle_s for name, sent in cluster.sent().items())
+        cluster.tell(f"packets per second: {rates[0]:.0f} to {rates[-1]:.0f}, median {rates[len(rates) // 2]:.0f}")
+        assert rates[-1] <= 60
+
+        connections = [tuple(map(stack.enter_context, cluster.connect(ip))) for _ in range(count)]
+        cluster.api.put("nodes", node(entry, labels={"node.kubernetes.io/exclude-from-external-load-balancers": ""}))
+        until(lambda: cluster.until_served()[ip] != entry, PATIENCE, "the move")
+        owner, began = cluster.until_served()[ip], time.monotonic()
+        assert broken(connections) == 0
+        cluster.tell(f"{count} connections have answered in {time.monotonic() - began:.1f} s")
+        packets = until(lambda: (p := cluster.status(owner)["connectionForwarding"]["links"][0]["packets"])["forwarded"] >= count / 2 and p,
+                        PATIENCE, "the counters")
+        assert packets["dropped"] < count / 10

@@ -197,7 +197,7 @@ static void a_stall_counts_as_one_lost_test(void **state)
     assert_asked(r, "bca");
 }
 
-static void healthy_peers_get_one_test_a_second_in_all(void **state)
+static void many_healthy_peers_take_turns(void **state)
 {
     CLEANUP(xfreep) struct rig *r = xcalloc(1, sizeof(*r));
     unsigned sum = 0;
@@ -208,12 +208,13 @@ static void healthy_peers_get_one_test_a_second_in_all(void **state)
         hello(r, c, c, c);
     seconds(r, 2, NULL);
     memset(r->tests, 0, sizeof(r->tests));
-    seconds(r, 200, NULL);
+    seconds(r, 230, NULL);
     for (int c = 1; c <= RELAY_PEERS_MAX; c++) {
         assert_in_range(r->tests[c], 1, 2);
+        assert_true(r->fsm.peers[c - 1].needs_hello);
         sum += r->tests[c];
     }
-    assert_in_range(sum, 165, 175);
+    assert_in_range(sum, 130, 136);
 }
 
 static void a_peer_is_watched_before_its_rules_can_expire(void **state)
@@ -223,9 +224,9 @@ static void a_peer_is_watched_before_its_rules_can_expire(void **state)
     (void)state;
     seconds(r, 95, NULL);
     assert_int_equal(r->tests['a'], 3);
-    assert_false(relay_peer_needs_renewal(relay_fsm_find(&r->fsm, "a"), r->fsm.read));
-    seconds(r, 140, NULL);
-    assert_true(relay_peer_needs_renewal(relay_fsm_find(&r->fsm, "a"), r->fsm.read));
+    assert_false(relay_peer_is_unheard(relay_fsm_find(&r->fsm, "a"), r->fsm.read));
+    seconds(r, 150, NULL);
+    assert_true(relay_peer_is_unheard(relay_fsm_find(&r->fsm, "a"), r->fsm.read));
     hello(r, 'b', 'b', 'b');
     hello(r, 'c', 'c', 'c');
     set_member(r, "c", RELAY_MEMBER_NO_SPEAKER);
@@ -253,8 +254,8 @@ static void a_lost_search_has_all_peers_tested(void **state)
 static void a_restart_keeps_the_peers_that_may_have_been_verified(void **state)
 {
     CLEANUP(xfreep) struct rig *r = xcalloc(1, sizeof(*r));
-    const struct relay_echo echoes[] = {{host('a', 'a'), 100000},
-                                        {host('b', 'b'), 150000},
+    const struct relay_echo echoes[] = {{host('a', 'a'), 60000},
+                                        {host('b', 'b'), 90000},
                                         {host('c', 'c'), 290000},
                                         {host('c', 'd'), 280000}};
 
@@ -299,7 +300,7 @@ int main(void)
         cmocka_unit_test(a_peer_or_a_client_shows_that_the_others_have_failed),
         cmocka_unit_test(a_stall_counts_as_one_lost_test),
         cmocka_unit_test(the_clients_of_a_lost_peer_get_resets),
-        cmocka_unit_test(healthy_peers_get_one_test_a_second_in_all),
+        cmocka_unit_test(many_healthy_peers_take_turns),
         cmocka_unit_test(a_peer_is_watched_before_its_rules_can_expire),
         cmocka_unit_test(a_lost_search_has_all_peers_tested),
         cmocka_unit_test(a_restart_keeps_the_peers_that_may_have_been_verified),
