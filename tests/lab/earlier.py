@@ -3,8 +3,9 @@
 
     deploy_of("e0c7c35") / "chart" / "steellb"
     image_of("e0c7c35")                                an archive, as of `docker save`
+    program_of("a522f3e0")
 
-Both are kept in the cache directory. A test that needs them is skipped in a tree without that history.
+All are kept in the cache directory. A test that needs them is skipped in a tree without that history.
 """
 import contextlib
 import os
@@ -42,13 +43,27 @@ def deploy_of(commit):
     return kept
 
 
+def _run(tree, *command):
+    env = {name: value for name, value in os.environ.items() if name != "CI"}  # a newer compiler may have new warnings
+    subprocess.run(command, cwd=tree, env=env, check=True)
+
+
+def program_of(commit):
+    """The first call takes minutes."""
+    kept = KEPT / commit / "steellb"
+    if not kept.exists():
+        with _checkout(commit) as tree:
+            _run(tree, "tools/build", "release", "src/steellb")
+            (tree / "build" / "src" / "steellb").rename(kept)
+    return kept
+
+
 def image_of(commit):
     """The first call takes minutes."""
     kept = KEPT / commit / "steellb.tar"
     if not kept.exists():
         with _checkout(commit) as tree:
-            env = {name: value for name, value in os.environ.items() if name != "CI"}  # a newer compiler may have new warnings
-            for command in (["tools/build", "release", "src/steellb"], ["tools/image"]):
-                subprocess.run(command, cwd=tree, env=env, check=True)
+            _run(tree, "tools/build", "release", "src/steellb")
+            _run(tree, "tools/image")
             (tree / "build" / "image" / "amd64" / "steellb.tar").rename(kept)
     return kept

@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A rolling upgrade from the first release with connection forwarding, and its rollback."""
+import time
+
+import pytest
+
+from lab import netns
+from lab.earlier import program_of
+from lab.folder import NODES, PATIENCE, binary
+from lab.forwarding import Site, broken
+
+pytestmark = [pytest.mark.old_versions, pytest.mark.skipif(bool(netns.missing(("ip", "nft"))), reason="needs ip, nft and root")]
+
+FOUR = (*NODES, "ash")
+
+
+def test_no_connection_breaks(net):
+    """Each batch is silent until its turn, so no node has learned its flows."""
+    def batch():
+        return [c for name in FOUR for c in site.open_through(name, 2)]
+
+    def check(connections, name):
+        site.steer(name)
+        assert broken(connections, 3000) == 0
+
+    earlier = str(program_of("a522f3e0"))
+    with Site(net, FOUR) as site:
+        site.start(program=earlier)
+        site.until_active()
+        busy = batch()
+        for program in binary(), earlier:
+            for name, other in zip(FOUR, FOUR[1:] + FOUR[:1], strict=True):
+                while_down, at_start, afterwards = batch(), batch(), batch()
+                site.processes[name].terminate()
+                assert site.processes[name].wait(PATIENCE) == 0
+                check(busy + while_down, other)
+                site.start(name, program=program)
+                check(busy + at_start, name)
+                site.until_active()
+                check(busy + afterwards, other)
+
+
+def test_the_earlier_release_finds_all_peers_in_the_kernel(net):
+    """It adopts only those that have passed a test in the last seconds, and no other speaker is there to tell it about the rest."""
+    earlier = str(program_of("a522f3e0"))
+    with Site(net, FOUR) as site:
+        site.start()
+        site.until_active()
+        recent, idle = site.open_through("oak"), site.open_through("ash")
+        site.steer("elm")
+        for _ in range(6):  # elm now tests oak, and no other peer
+            assert broken(recent) == 0
+            time.sleep(1)
+        site.processes["elm"].terminate()
+        assert site.processes["elm"].wait(PATIENCE) == 0
+        site.kill("oak", "fir", "ash")
+        site.start("elm", program=earlier)
+        site.until_status("elm", lambda s: len(s["links"]) == 2 and all(link["peers"] for link in s["links"]))
+        assert broken(recent + idle) == 0
