@@ -172,6 +172,10 @@ static void add_diversion(struct address_rules *r, struct address_entry *entry,
         draft_number(&d, p->live[i].port);
         entry_add(r, entry, &d);
     }
+    if (p->is_sticky) {
+        draft_begin_port(&d, SET_STICKY, p);
+        entry_add(r, entry, &d);
+    }
     /* With IPVS, the host's input chains filter the clients. A diversion would bypass them. */
     if (p->is_direct && !r->has_ipvs) {
         draft_begin_port(&d, SET_DIRECT, p);
@@ -196,7 +200,7 @@ void address_rules_put(struct address_rules *r, struct address_entry **entry,
     for (size_t i = 0; i < wish->port_count; i++) {
         const struct address_port *p = &wish->ports[i];
 
-        room += p->live_count > 0 ? p->live_count + 2 + p->dead_count : 0;
+        room += p->live_count > 0 ? p->live_count + 3 + p->dead_count : 0;
     }
     *entry = wish->ip_count > 0 || wish->port_count > 0 ? entry_new(room) : NULL;
     for (size_t i = 0; i < wish->port_count; i++) {

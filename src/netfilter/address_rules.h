@@ -42,9 +42,10 @@ struct address_port {
      * of `ip`. None: all are left to the proxy. */
     const struct address_endpoint *live;
     size_t live_count;
-    /* All connections are diverted, at random. Else only those of a client that the proxy has sent
-     * to one of `dead`, always to the same endpoint; that first packet is dropped. */
+    /* All connections are diverted. Else only those of a client that the proxy has sent to one of
+     * `dead`; that first packet is dropped. */
     bool is_direct;
+    bool is_sticky;        /* a client always gets the same endpoint; else a random one */
     const struct ip *dead; /* their flows are ended: stale_flows.h */
     size_t dead_count;
 };

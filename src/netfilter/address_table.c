@@ -17,8 +17,8 @@
  *         icmp type echo-request ip daddr @addresses dnat to meta l4proto map @host
  *     }
  *     chain choose {
- *         ip saddr . PORT @clients jump by_client
- *         PORT != @direct return
+ *         PORT != @direct ip saddr . PORT != @clients return
+ *         PORT @sticky goto by_client
  *         numgen random mod 32 == 0 mark set mark | 0x4000 dnat to PORT map @live_31
  *         ...
  *         numgen random mod 1 == 0 mark set mark | 0x4000 dnat to PORT map @live
@@ -108,6 +108,7 @@ static const struct {
     [SET_ADDRESSES] = {"addresses", "a", NULL, ADDRESS_PING | ADDRESS_REFUSE},
     [SET_PORTS] = {"ports", "atp", NULL, ADDRESS_REFUSE},
     [SET_DIVERTED] = {"diverted", "atp", NULL, ADDRESS_DIVERT},
+    [SET_STICKY] = {"sticky", "atp", NULL, ADDRESS_DIVERT},
     [SET_DIRECT] = {"direct", "atp", NULL, ADDRESS_DIVERT},
     [SET_LIVE] = {"live", "atp", "ap", ADDRESS_DIVERT},
     [SET_DEAD] = {"dead", "atpa", NULL, ADDRESS_DIVERT},
@@ -292,14 +293,16 @@ static void put_choosing_chains(struct nft_batch *b, enum ip_family family)
 
     nft_add_chain(b, choose.s);
     nft_if_family(b, family);
+    load_port(b, NFT_KEY, family);
+    nft_if_not_in(b, set_name(SET_DIRECT, family, 0).s);
     load_port(b, nft_load_source(b, NFT_KEY, family), family);
-    nft_if_in(b, set_name(SET_CLIENTS, family, 0).s);
-    nft_go(b, NFT_JUMP, by_client.s);
+    nft_if_not_in(b, set_name(SET_CLIENTS, family, 0).s);
+    nft_verdict(b, NFT_RETURN);
 
     nft_if_family(b, family);
     load_port(b, NFT_KEY, family);
-    nft_if_not_in(b, set_name(SET_DIRECT, family, 0).s);
-    nft_verdict(b, NFT_RETURN);
+    nft_if_in(b, set_name(SET_STICKY, family, 0).s);
+    nft_go(b, NFT_GOTO, by_client.s);
 
     put_choices(b, family, draw_at_random);
     b->chain = NULL;

@@ -216,6 +216,8 @@ def test_connections_avoid_a_dead_node(site):
             assert set(first) == set(OTHERS), ip
             if ip == STICKY:
                 assert [set(site.pods(ip, 4, source=c)) for c in CLIENTS] == [{name} for name in first]
+    site.pods(GUARDED, timeout=2.5)  # by now the proxy has chosen the dead Pod for this client
+    assert set(site.pods(GUARDED)) == set(OTHERS), "a client without affinity is spread"
     assert set(site.pods(GUARDED, 5, source=STRANGER, timeout=0.2)) == {"TimeoutError"}
 
     assert tables_after_boot(own_tables(site.net, "elm")) == []

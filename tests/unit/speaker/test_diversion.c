@@ -149,6 +149,7 @@ static void assert_proxy_goes_first(struct fixture *f, size_t live_count)
     const struct address_port p = diverted(f, "192.0.2.1", 0);
 
     assert_false(p.is_direct);
+    assert_int_equal(p.is_sticky, str_eq(f->service.service.session_affinity, "ClientIP"));
     assert_int_equal(p.live_count, live_count);
     assert_int_equal(p.dead_count, 1);
     assert_string_equal(ip_format(p.dead[0]).s, "198.51.100.1");
