@@ -9,7 +9,7 @@
  *         icmp type echo-request ip daddr @addresses ct original zone set 21324
  *     }
  *     chain divert {
- *         type nat hook prerouting priority dstnat - 5;
+ *         type nat hook prerouting priority dstnat - 1;
  *         PORT @diverted jump choose
  *     }
  *     chain ping {
@@ -52,6 +52,9 @@
  * back makes the whole file fail. So no key contains a random number or a hash, for which nft has
  * no named type. Rules with ORIGINAL exist once for each protocol, from which nft takes the type of
  * the port.
+ *
+ * A translated packet skips the later NAT chains, so `divert` runs as late as it can. At the
+ * priority of kube-proxy, the chain that was created last would run first.
  *
  * A packet that `notice` drops leaves no entry in connection tracking, so its retransmission is
  * translated anew. If @clients is full, the packet passes.
@@ -359,8 +362,8 @@ static const struct {
     {"ping", "nat", NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST + 5, ADDRESS_PING, put_ping},
     {"ping_local", "nat", NF_INET_LOCAL_OUT, NF_IP_PRI_NAT_DST + 5, ADDRESS_PING, put_ping},
     {"refuse", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST + 10, ADDRESS_REFUSE, put_refusal},
-    {"divert", "nat", NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST - 5, ADDRESS_DIVERT, put_diversion},
-    {"divert_local", "nat", NF_INET_LOCAL_OUT, NF_IP_PRI_NAT_DST - 5, ADDRESS_DIVERT,
+    {"divert", "nat", NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST - 1, ADDRESS_DIVERT, put_diversion},
+    {"divert_local", "nat", NF_INET_LOCAL_OUT, NF_IP_PRI_NAT_DST - 1, ADDRESS_DIVERT,
      put_diversion},
     {"notice", "filter", NF_INET_POST_ROUTING, NF_IP_PRI_NAT_SRC - 10, ADDRESS_DIVERT, put_notice},
     {"source", "nat", NF_INET_POST_ROUTING, NF_IP_PRI_NAT_SRC + 5, ADDRESS_DIVERT, put_masquerade},

@@ -75,6 +75,29 @@ def test_the_defaults_of_the_chart_are_optional(net, tmp_path, capfd, missing, r
     assert "".join(capfd.readouterr()).count("dead-node avoidance is not active") == len(AT)
 
 
+def until_diverted(net):
+    until(lambda: PODS["elm"] in net.run("oak", "nft", "list", "ruleset", check=False), PATIENCE, "the diversion")
+
+
+def connects(net, ip, timeout=PATIENCE):
+    """The Pod of oak is an address of that node."""
+    with InNamespace(net._name("oak")), socket.create_server(("", 80)), InNamespace(net._name("client")), socket.socket() as client:
+        client.settimeout(timeout)
+        return client.connect_ex((ip, 80)) == 0
+
+
+def test_nat_rules_ahead_of_the_proxy_still_apply(net):
+    allowed, blocked = "198.18.64.1", "198.18.64.2"
+    with SpeakerPair(net) as pair:
+        net.run("oak", "ip", "addr", "add", PODS["oak"] + "/32", "dev", "lo")
+        net.run("oak", "nft", f"table ip firewall {{ chain c {{ type nat hook prerouting priority -102; ip daddr {blocked} drop; }}; }}")
+        pair.put({"allowed": allowed, "blocked": blocked})
+        pair.start("--avoid-dead-nodes", "--fast-detect=100msx5")
+        pair.kill_elm()
+        pair.until_status(lambda s: s["rules"]["divertedPorts"] == 2, "both diversions")
+        assert connects(net, allowed) and not connects(net, blocked, 0.5)
+
+
 @pytest.mark.parametrize("interface, is_admitted", [("kube-ipvs0", False), ("other0", True)])
 def test_a_diversion_keeps_the_input_filter_of_an_ipvs_node(net, interface, is_admitted):
     ip = "198.18.64.1"
@@ -85,7 +108,5 @@ def test_a_diversion_keeps_the_input_filter_of_an_ipvs_node(net, interface, is_a
         pair.put({"web": ip})
         pair.start("--avoid-dead-nodes", "--fast-detect=100msx5")
         pair.kill_elm()
-        until(lambda: PODS["elm"] in net.run("oak", "nft", "list", "ruleset", check=False), PATIENCE, "the diversion")
-        with InNamespace(net._name("oak")), socket.create_server(("", 80)), InNamespace(net._name("client")), socket.socket() as client:
-            client.settimeout(PATIENCE)
-            assert (client.connect_ex((ip, 80)) == 0) == is_admitted
+        until_diverted(net)
+        assert connects(net, ip) == is_admitted
