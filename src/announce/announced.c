@@ -26,6 +26,19 @@ bool announced_by(const struct announced *s, enum announce_protocol protocol)
     return (s->protocols & (1u << protocol)) != 0;
 }
 
+const struct ip *announced_ips_for_rules(const struct announced *s, const struct decide_world *w,
+                                         struct arena *a, size_t *ret_count)
+{
+    struct ip *ips = arena_calloc(a, s->ip_count, sizeof(*ips));
+
+    *ret_count = 0;
+    for (size_t i = 0; i < s->ip_count; i++) {
+        if (decide_address_owner(w, announced_ips(s)[i]) < 0)
+            ips[(*ret_count)++] = announced_ips(s)[i];
+    }
+    return ips;
+}
+
 void announced_set_ips(struct announced *s, const struct ip *ips, size_t count)
 {
     if (s->ip_count > 1)

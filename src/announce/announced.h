@@ -37,6 +37,9 @@ struct announced {
 const struct ip *announced_ips(const struct announced *s); /* ip_count of them */
 bool announced_has(const struct announced *s, struct ip ip);
 bool announced_by(const struct announced *s, enum announce_protocol protocol);
+/* Its addresses that belong to no node, in the arena. Only these get rules in nftables. */
+const struct ip *announced_ips_for_rules(const struct announced *s, const struct decide_world *w,
+                                         struct arena *a, size_t *ret_count);
 
 /* Without addresses it is not announced. */
 void announced_set_ips(struct announced *s, const struct ip *ips, size_t count);

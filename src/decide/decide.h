@@ -142,6 +142,9 @@ struct decide_service {
 /* True for externalTrafficPolicy Local; any other value means Cluster. */
 bool decide_is_local(const struct decide_service *s);
 
+/* The first node to which the address belongs, or -1. */
+int decide_address_owner(const struct decide_world *w, struct ip address);
+
 /* --- layer 2 --- */
 
 /*

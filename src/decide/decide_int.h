@@ -82,8 +82,6 @@ bool decide_any_unreachable(const struct decide_world *w);
 /* The entry that covers an address of the Service, or NULL. */
 const struct unreachable *decide_unreachable(const struct decide_node *n,
                                              const struct decide_service *s);
-/* The first node to which the address belongs, or -1. */
-int decide_address_owner(const struct decide_world *w, struct ip address);
 
 uint64_t decide_place(const struct decide_world *w, size_t node); /* position on the ring */
 

@@ -45,14 +45,16 @@ static struct run_service *service_get(struct run *run, const char *key)
     return s;
 }
 
-static void put_rules(const struct run *run, struct run_service *s)
+static void put_rules(const struct applying *a, struct run_service *s)
 {
-    struct address_rules *rules = announcer_address_rules(run->announcer);
+    struct address_rules *rules = announcer_address_rules(a->run->announcer);
+    struct address_wish wish = {0};
 
-    if (rules != NULL)
-        address_rules_put(rules, &s->rules,
-                          &(struct address_wish){.ips = announced_ips(&s->announced),
-                                                 .ip_count = s->announced.ip_count});
+    if (rules == NULL)
+        return;
+    wish.ips =
+        announced_ips_for_rules(&s->announced, a->question.world, a->scratch, &wish.ip_count);
+    address_rules_put(rules, &s->rules, &wish);
 }
 
 static void service_end(struct run *run, struct run_service *s)
@@ -214,7 +216,7 @@ static void put_service(struct applying *a, size_t i)
         announcer_put(a->run->announcer, &s->announced, &verdict);
     else
         announcer_drop(a->run->announcer, &s->announced, verdict.reason);
-    put_rules(a->run, s);
+    put_rules(a, s);
     if (is_idle(&s->announced) && s->announced.replaced == 0)
         service_end(a->run, s);
 }
@@ -230,7 +232,7 @@ static void drop_old_service(struct applying *a, size_t i)
         return;
     if (s->round != a->run->round)
         announcer_drop(a->run->announcer, &s->announced, "serviceDeleted");
-    put_rules(a->run, s);
+    put_rules(a, s);
     if (is_idle(&s->announced))
         service_end(a->run, s);
 }

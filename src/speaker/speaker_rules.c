@@ -126,7 +126,7 @@ static void set_state(struct speaker *sp, struct speaker_service *s,
     sp->diversion_total += s->diversion_size;
 }
 
-/* Sets the state, and returns the ports of the Service at all its addresses. */
+/* Sets the state, and returns the ports of the Service at its addresses that no node has. */
 static struct address_wish ports_of(struct speaker *sp, struct speaker_service *s, struct arena *a)
 {
     const struct deaths deaths = deaths_now(sp);
@@ -149,7 +149,8 @@ static struct address_wish ports_of(struct speaker *sp, struct speaker_service *
     if (s->diversion_size > 0)
         q.slices = service_slices_with_ports(&sp->services, s, a);
     for (size_t i = 0; i < service->ingress_count; i++) {
-        if (!ip_parse(&ip, service->ingress[i].ip))
+        if (!ip_parse(&ip, service->ingress[i].ip) ||
+            decide_address_owner(&sp->config.world, ip) >= 0)
             continue;
         for (size_t k = 0; k < service->port_count; k++, count++) {
             ports[count] = diversion_port(ip, &service->ports[k]);
@@ -172,7 +173,6 @@ void speaker_rules_put(struct speaker *sp, struct speaker_service *s, struct are
         wish = ports_of(sp, s, a);
     else
         set_state(sp, s, NULL);
-    wish.ips = announced_ips(&s->announced);
-    wish.ip_count = s->announced.ip_count;
+    wish.ips = announced_ips_for_rules(&s->announced, &sp->config.world, a, &wish.ip_count);
     address_rules_put(rules, &s->rules, &wish);
 }

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The speaker's nftables table, without kube-proxy. tests/cluster/test_address_rules.py has the tests with traffic."""
+import json
 import pathlib
 import socket
 import sys
@@ -7,8 +8,9 @@ import sys
 import pytest
 
 from lab import netns, without_netfilter
-from lab.folder import PATIENCE, binary, endpoints, service, steellb
+from lab.folder import PATIENCE, binary, endpoints, l2_advertisement, pool, service, steellb
 from lab.netns import InNamespace, until
+from lab.objects import node_at
 from lab.saved_rules import check_reload, tables_after_boot
 from lab.speaker_pair import AT, PODS, RULES, SpeakerPair
 
@@ -96,6 +98,23 @@ def test_nat_rules_ahead_of_the_proxy_still_apply(net):
         pair.kill_elm()
         pair.until_status(lambda s: s["rules"]["divertedPorts"] == 2, "both diversions")
         assert connects(net, allowed) and not connects(net, blocked, 0.5)
+
+
+def test_the_rules_leave_out_the_ips_of_nodes_and_of_other_classes(net):
+    """With BGP, each node announces the IP of the other one, too."""
+    ours, foreign = "198.18.64.1", "198.18.64.2"
+    with SpeakerPair(net) as pair:
+        pair.api.put("nodes", *(node_at(name, ip) for name, ip in AT.items()))
+        pair.api.put("ipaddresspools", pool("nodes", *(ip + "/32" for ip in AT.values())))
+        pair.api.put("bgpadvertisements", {**l2_advertisement(), "kind": "BGPAdvertisement"})
+        pair.put({"web": ours, **AT})
+        pair.put({"foreign": foreign}, loadBalancerClass="other")
+        pair.start(*RULES, "--fast-detect=100msx5")
+        pair.kill_elm()
+        until_diverted(net)
+        listed = json.loads(net.run("oak", "nft", "--json", "list", "ruleset"))["nftables"]
+        sets = json.dumps([o for o in listed if "set" in o or o.get("map", {}).get("name", "").startswith("live")])
+        assert {ip for ip in (ours, foreign, *AT.values()) if f'"{ip}"' in sets} == {ours}
 
 
 @pytest.mark.parametrize("interface, is_admitted", [("kube-ipvs0", False), ("other0", True)])
