@@ -663,6 +663,9 @@ static void add_rules(struct text *out, const json_t *rules)
         text_add(out, " avoid dead nodes if kube-proxy forwards them\n");
     } else if (json_is_true(json_object_get(rules, "avoidsDeadNodes"))) {
         text_add(out, "no connections need to avoid a dead node\n");
+    } else if (json_object_get(rules, "diversionObstacle") != NULL) {
+        text_printf(out, "dead-node avoidance is not active: %s\n",
+                    json_member_text(rules, "diversionObstacle"));
     }
 }
 

@@ -98,6 +98,9 @@ char *speaker_report_encode(const struct speaker_report *r)
         text_add(&t, ",\"avoidsDeadNodes\":true");
     if (r->rules_obstacle != NULL)
         (void)add_take(&t, ",\"rulesObstacle\":", json_text(r->rules_obstacle), t.len + TEXT_ROOM);
+    if (r->diversion_obstacle != NULL)
+        (void)add_take(&t, ",\"diversionObstacle\":", json_text(r->diversion_obstacle),
+                       t.len + TEXT_ROOM);
     if (r->forwarding_obstacle != NULL)
         (void)add_take(&t, ",\"forwarding\":", json_text(r->forwarding_obstacle),
                        t.len + TEXT_ROOM);
@@ -215,6 +218,7 @@ bool speaker_report_decode(struct speaker_report *ret, const char *text, struct 
         .avoids_dead_nodes = json_is_true(json_object_get(o, "avoidsDeadNodes")),
         .forwarding_obstacle = copy_of(json_object_get(o, "forwarding"), NULL, a),
         .rules_obstacle = copy_of(json_object_get(o, "rulesObstacle"), NULL, a),
+        .diversion_obstacle = copy_of(json_object_get(o, "diversionObstacle"), NULL, a),
     };
     decode_lists(ret, o, a);
     decode_unreachable(ret, json_object_get(o, "unreachable"), a);

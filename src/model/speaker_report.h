@@ -9,6 +9,7 @@
  *      "unreachable": [{"network": "192.0.2.240/32", "port": 80}], "keptOut": true,
  *      "lastResort": ["eth1"], "left": ["192.0.2.13"], "otherKey": true,
  *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...", "forwarding": "",
+ *      "diversionObstacle": "...",
  *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
  *                    "cause": "refused", "text": "...", "since": 1797861727}],
  *      "history": [as `status history -o json`]}
@@ -50,6 +51,7 @@ struct speaker_report {
     const char *fast_obstacle;            /* NULL: no fast detection; "": it is in effect */
     bool answers_ping, avoids_dead_nodes; /* it was started with these options */
     const char *rules_obstacle;           /* why they have no effect; NULL: they have */
+    const char *diversion_obstacle;       /* why only --avoid-dead-nodes has none; or NULL */
     const char *forwarding_obstacle;      /* of --forward-connections; "": active; NULL: off */
     /* Networks of pools, and interfaces that L2Advertisements name, whose link is down. */
     struct string_list no_carrier;

@@ -22,6 +22,8 @@
 #include <string.h>
 
 enum { HEAD = 3 }; /* bytes before the key of an element: its set, family and slot */
+/* The kernel does not say which one it lacks. */
+#define DIVERT_MODULES "nft_chain_nat, nft_ct, nft_hash, nft_masq, nft_nat and nft_numgen"
 #define START_WAIT_NS (2 * NS_PER_SEC)
 #define WAIT_NS (20 * NS_PER_MS)
 #define RETRY_FIRST_NS NS_PER_SEC
@@ -44,6 +46,7 @@ struct address_entry {
 
 struct address_rules {
     unsigned features;
+    bool cannot_divert; /* the kernel supports only the other features */
     void (*changed)(void *arg);
     void *arg;
     struct map elements; /* HEAD and key -> struct element, owned */
@@ -282,9 +285,11 @@ static void keep_features(struct address_rules *r, unsigned supported)
     if ((lost & ADDRESS_PING) != 0)
         log_warn("ping is not answered: the kernel needs conntrack zones",
                  F_S("op", "addressRules"));
-    if ((lost & ADDRESS_DIVERT) != 0)
-        log_warn("dead nodes are not avoided: the kernel needs nft_numgen, nft_hash and nft_masq",
-                 F_S("op", "addressRules"));
+    if ((lost & ADDRESS_DIVERT) != 0) {
+        r->cannot_divert = true;
+        log_warn("dead-node avoidance is not active", F_S("op", "addressRules"),
+                 F_S("error", address_rules_diversion_obstacle(r)));
+    }
 }
 
 /* A flow may be ended only after the kernel has the rules that give it another endpoint. */
@@ -514,13 +519,22 @@ const char *address_rules_obstacle(const struct address_rules *r)
         return rules_process_has_net_admin() ? "another process owns the table of nftables"
                                              : "the capability NET_ADMIN is missing";
     case EPROTONOSUPPORT:
-        return "the kernel has no nftables";
+        return "the kernel has no nftables; load the modules nf_tables, " DIVERT_MODULES;
     case ENOENT:
     case EOPNOTSUPP:
-        return "the kernel lacks a part of nftables, or the table was deleted";
+        return "the kernel lacks a part of nftables, or the table was deleted; load the modules "
+               "nf_tables, " DIVERT_MODULES;
     default:
         return strerror(-r->failure);
     }
+}
+
+const char *address_rules_diversion_obstacle(const struct address_rules *r)
+{
+    return r->cannot_divert
+               ? "the kernel lacks a part of nftables; load the modules " DIVERT_MODULES
+                 ", and restart the speaker"
+               : NULL;
 }
 
 size_t address_rules_diverted(const struct address_rules *r)

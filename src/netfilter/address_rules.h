@@ -75,4 +75,6 @@ void address_rules_flush(struct address_rules *r);
 unsigned address_rules_features(const struct address_rules *r);
 /* Why the table is not in effect; NULL: it is. */
 const char *address_rules_obstacle(const struct address_rules *r);
+/* Why the table lacks the requested ADDRESS_DIVERT, but has other features; or NULL. */
+const char *address_rules_diversion_obstacle(const struct address_rules *r);
 size_t address_rules_diverted(const struct address_rules *r); /* number of ports */

@@ -205,14 +205,18 @@ static void explain_rules(struct plan_steps *h, const struct view *v, struct str
 
     for (size_t i = 0; i < nodes.count; i++) {
         const struct speaker_report *r = node_reports_of(&v->plan->reports, nodes.items[i]);
+        const char *obstacle;
 
+        if (r == NULL)
+            continue;
+        obstacle = r->answers_ping ? r->diversion_obstacle : r->rules_obstacle;
         /* It is on by default, so a node that cannot support it has no fault. */
-        if (r != NULL && r->rules_obstacle != NULL && !r->answers_ping) {
+        if (obstacle != NULL) {
             plan_step_add(h, "rules", MARK_INFO, "dead-node avoidance is not active on %s: %s",
-                          nodes.items[i], r->rules_obstacle);
+                          nodes.items[i], obstacle);
             return;
         }
-        if (r != NULL && r->rules_obstacle != NULL) {
+        if (r->rules_obstacle != NULL) {
             plan_step_add(h, "rules", MARK_ATTENTION,
                           "%s has no rules for ping and for dead nodes: %s", nodes.items[i],
                           r->rules_obstacle);

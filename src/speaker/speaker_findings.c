@@ -194,6 +194,7 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
         const struct address_rules *rules = announcer_address_rules(sp->announcer);
 
         r->rules_obstacle = address_rules_obstacle(rules);
+        r->diversion_obstacle = address_rules_diversion_obstacle(rules);
         r->answers_ping &= (address_rules_features(rules) & ADDRESS_PING) != 0;
         r->avoids_dead_nodes &= (address_rules_features(rules) & ADDRESS_DIVERT) != 0;
     }

@@ -523,10 +523,11 @@ static json_t *rules_report(const struct announcer *a)
     const struct address_rules *rules = announcer_address_rules(a);
     const unsigned features = address_rules_features(rules);
 
-    return json_pack("{s:b, s:b, s:I, s:s*}", "answersPing", (features & ADDRESS_PING) != 0,
+    return json_pack("{s:b, s:b, s:I, s:s*, s:s*}", "answersPing", (features & ADDRESS_PING) != 0,
                      "avoidsDeadNodes", (features & ADDRESS_DIVERT) != 0, "divertedPorts",
                      (json_int_t)address_rules_diverted(rules), "obstacle",
-                     address_rules_obstacle(rules));
+                     address_rules_obstacle(rules), "diversionObstacle",
+                     address_rules_diversion_obstacle(rules));
 }
 
 json_t *announcer_status(const struct announcer *a, struct mono started)

@@ -2,6 +2,7 @@
 """The speaker's nftables table, without kube-proxy. tests/cluster/test_address_rules.py has the tests with traffic."""
 import json
 import pathlib
+import re
 import socket
 import sys
 
@@ -59,6 +60,14 @@ def test_a_missing_module_disables_only_its_feature(net, tmp_path, missing, chai
         pair.start(*RULES, program=without_expression(tmp_path, missing))
         listed = net.run("oak", "nft", "list", "chains")
         assert {name for name in ("ping", "refuse", "divert") if f"chain {name} " in listed} == chains
+
+
+@pytest.mark.parametrize("flags", [RULES, ("--avoid-dead-nodes",)], ids=["with ping", "alone"])
+def test_the_status_names_a_missing_module(net, tmp_path, flags):
+    with SpeakerPair(net) as pair:
+        pair.start(*flags, program=without_expression(tmp_path, "numgen"))
+        status = steellb("status", "--control-socket", f"{net.folder}/oak.sock").stdout
+        assert re.search("dead-node avoidance is not active: .*load the modules .*nft_numgen", " ".join(status.split()))
 
 
 @pytest.mark.parametrize("missing, reason", [
