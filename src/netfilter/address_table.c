@@ -53,6 +53,9 @@
  * no named type. Rules with ORIGINAL exist once for each protocol, from which nft takes the type of
  * the port.
  *
+ * kube-proxy masquerades packets with the mark. With iptables it also accepts them whatever the
+ * policy of the chain FORWARD. `source` is for nodes on which it has another mark than ours.
+ *
  * A translated packet skips the later NAT chains, so `divert` runs as late as it can. At the
  * priority of kube-proxy, the chain that was created last would run first.
  *
@@ -81,9 +84,6 @@ enum {
     PING_ZONE = 21324,
     CLIENTS_MAX = 65535,
     CLIENT_MS = 60000, /* then the proxy checks the client against the source ranges again */
-    /* kube-proxy masquerades packets with this mark. With iptables it also accepts them whatever
-     * the policy of the chain FORWARD. `source` is for nodes on which it has another mark. */
-    PROXY_MARK = 0x4000,
 };
 
 static const uint8_t protocols[] = {IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP};
@@ -266,7 +266,7 @@ static void put_refusal(struct nft_batch *b, enum ip_family family)
 
 /* --- endpoints on dead nodes --- */
 
-static void put_choices(struct nft_batch *b, enum ip_family family,
+static void put_choices(struct nft_batch *b, enum ip_family family, uint32_t mark,
                         void (*draw)(struct nft_batch *b, enum ip_family family, uint32_t count))
 {
     const uint32_t zero = 0;
@@ -278,21 +278,21 @@ static void put_choices(struct nft_batch *b, enum ip_family family,
         load_port(b, NFT_KEY, family);
         nft_if_in_map(b, set_name(SET_LIVE, family, (uint8_t)(count - 1)).s);
         nft_load_meta(b, NFT_KEY, NFT_META_MARK);
-        nft_bitwise(b, ~(uint32_t)PROXY_MARK, PROXY_MARK);
+        nft_bitwise(b, ~mark, mark);
         nft_store_meta(b, NFT_META_MARK);
         nft_dnat(b, family, NFT_RESULT, NFT_RESULT + nft_fields_len("a", family) / NFT_REG32_SIZE);
         nft_end(b);
     }
 }
 
-static void put_choosing_chains(struct nft_batch *b, enum ip_family family)
+static void put_choosing_chains(struct nft_batch *b, enum ip_family family, uint32_t mark)
 {
     const struct name choose = name_of("choose", family), by_client = name_of("by_client", family);
 
     for (int slot = 1; slot < ADDRESS_SLOTS_MAX; slot++)
         put_set(b, SET_LIVE, family, (uint8_t)slot);
     nft_add_chain(b, by_client.s);
-    put_choices(b, family, draw_by_client);
+    put_choices(b, family, mark, draw_by_client);
 
     nft_add_chain(b, choose.s);
     nft_if_family(b, family);
@@ -307,7 +307,7 @@ static void put_choosing_chains(struct nft_batch *b, enum ip_family family)
     nft_if_in(b, set_name(SET_STICKY, family, 0).s);
     nft_go(b, NFT_GOTO, by_client.s);
 
-    put_choices(b, family, draw_at_random);
+    put_choices(b, family, mark, draw_at_random);
     b->chain = NULL;
 }
 
@@ -369,21 +369,26 @@ static const struct {
     {"source", "nat", NF_INET_POST_ROUTING, NF_IP_PRI_NAT_SRC + 5, ADDRESS_DIVERT, put_masquerade},
 };
 
+struct contents {
+    unsigned features;
+    uint32_t mark;
+};
+
 static void fill_table(struct nft_batch *b, const void *arg)
 {
     static const enum ip_family families[] = {IP_V4, IP_V6};
-    const unsigned *features = arg;
+    const struct contents *c = arg;
 
     for (size_t f = 0; f < ARRAY_SIZE(families); f++) {
         for (int set = 0; set < ADDRESS_SETS; set++) {
-            if (address_table_has_set(*features, (enum address_set)set))
+            if (address_table_has_set(c->features, (enum address_set)set))
                 put_set(b, (enum address_set)set, families[f], 0);
         }
-        if ((*features & ADDRESS_DIVERT) != 0)
-            put_choosing_chains(b, families[f]);
+        if ((c->features & ADDRESS_DIVERT) != 0)
+            put_choosing_chains(b, families[f], c->mark);
     }
     for (size_t i = 0; i < ARRAY_SIZE(chains); i++) {
-        if ((*features & chains[i].needs) == 0)
+        if ((c->features & chains[i].needs) == 0)
             continue;
         nft_add_base_chain(b, chains[i].name, chains[i].type, chains[i].hook, chains[i].priority);
         for (size_t f = 0; f < ARRAY_SIZE(families); f++)
@@ -391,7 +396,7 @@ static void fill_table(struct nft_batch *b, const void *arg)
     }
 }
 
-int address_table_create(struct mnl_socket *nl, const char *table, unsigned features)
+int address_table_create(struct mnl_socket *nl, const char *table, unsigned features, uint32_t mark)
 {
     static const unsigned omissions[] = {0, ADDRESS_REFUSE, ADDRESS_REFUSE | ADDRESS_PING,
                                          ADDRESS_DIVERT, ADDRESS_DIVERT | ADDRESS_REFUSE};
@@ -402,7 +407,7 @@ int address_table_create(struct mnl_socket *nl, const char *table, unsigned feat
 
         if (rest == 0 || (i > 0 && rest == features))
             continue;
-        r = nft_replace_table(nl, table, NFPROTO_INET, fill_table, &rest);
+        r = nft_replace_table(nl, table, NFPROTO_INET, fill_table, &(struct contents){rest, mark});
         if (r != -ENOENT && r != -EOPNOTSUPP && r != -EINVAL)
             return r < 0 ? r : (int)rest;
     }

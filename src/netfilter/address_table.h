@@ -50,8 +50,10 @@ struct address_change {
 void address_change_set_lengths(struct address_change *c); /* from its set and family */
 
 /* Replaces the table with one whose sets are empty. `features`: enum address_feature. Those that
- * the kernel does not support are left out. Returns the others, or -errno. */
-int address_table_create(struct mnl_socket *nl, const char *table, unsigned features);
+ * the kernel does not support are left out. Returns the others, or -errno. Diverted packets get
+ * `mark`, for which kube-proxy masquerades them. */
+int address_table_create(struct mnl_socket *nl, const char *table, unsigned features,
+                         uint32_t mark);
 void address_table_delete(struct mnl_socket *nl, const char *table);
 /* In one transaction. 0 or -errno. */
 int address_table_change(struct mnl_socket *nl, const char *table,

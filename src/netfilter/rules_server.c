@@ -66,9 +66,9 @@ static int create_address_table(struct rules_server *s)
 
     if (r < 0)
         return r;
-    r = address_table_create(s->nl, s->table, s->features);
+    r = address_table_create(s->nl, s->table, s->features, s->options->masquerade_mark);
     if (r == -EPERM && nft_take_over_table(s->nl, s->table, NFPROTO_INET) == 0)
-        r = address_table_create(s->nl, s->table, s->features);
+        r = address_table_create(s->nl, s->table, s->features, s->options->masquerade_mark);
     if (r >= 0)
         s->features = (unsigned)r;
     return r;

@@ -9,6 +9,7 @@
 struct rules_options {
     const char *owner;         /* names the tables: stable across restarts, unique on this host */
     unsigned address_features; /* enum address_feature */
+    uint32_t masquerade_mark;  /* address_table_create */
     bool forwards_connections; /* relay_round.h */
     bool return_path;          /* return_routes.h */
     const struct dnat_socket *dnat; /* NULL: no `run --forward` */

@@ -195,7 +195,7 @@ static void explain_sessions(struct plan_steps *h, const struct view *v)
 static void explain_rules(struct plan_steps *h, const struct view *v, struct string_list nodes)
 {
     static const char *const texts[2][2] = {
-        {"dead-node avoidance is off, so the Pods of a failed node get connections until Kubernetes notices; ping gets no answer (see the chart value speaker.netAdmin)",
+        {"dead-node avoidance is off, so the Pods of a failed node get connections until Kubernetes notices; ping gets no answer (see the chart values speaker.netAdmin and speaker.avoidDeadNodes)",
          "new connections avoid dead nodes if kube-proxy forwards them; ping gets no answer without --answer-ping"},
         {"ping is answered; a dead node's Pods get connections without --avoid-dead-nodes and "
          "gossip",

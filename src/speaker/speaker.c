@@ -203,6 +203,7 @@ static int start_rules_process(struct speaker *sp, struct err *err)
     const struct rules_options how = {
         .owner = o->lb_class,
         .address_features = address_features(o),
+        .masquerade_mark = o->masquerade_mark,
         .forwards_connections = o->forwards_connections && speaker_options_has_membership(o),
         .return_path = o->return_path,
         .seccomp = o->seccomp,

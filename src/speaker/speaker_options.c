@@ -100,7 +100,7 @@ enum { DEFAULT_METRICS_PORT = 9120, DEFAULT_HEALTH_PORT = 17472 };
 struct side_flags {
     const char *host, *log_level, *log_format, *pprof;
     const char *bgp_debounce, *frrk8s_namespace;
-    bool frrk8s_secret_passthrough;
+    bool frrk8s_passthrough;
     bool disable_epslices, enable_pprof; /* of MetalLB before 0.16 */
     int64_t gratuitous_seconds;
 };
@@ -140,8 +140,7 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
          "Set the minimum timeout of the auto mode, from 350ms to 5s. The default is 350ms while connection forwarding is active, and 3s otherwise."},
         {"frrk8s-namespace", FLAG_STRING, &s->frrk8s_namespace, "FRRK8S_NAMESPACE",
          UNUSED_FLAG_HELP},
-        {"frrk8s-secret-passthrough", FLAG_BOOL, &s->frrk8s_secret_passthrough, NULL,
-         UNUSED_FLAG_HELP},
+        {"frrk8s-secret-passthrough", FLAG_BOOL, &s->frrk8s_passthrough, NULL, UNUSED_FLAG_HELP},
         {"gratuitous-arp-interval", FLAG_INT, &s->gratuitous_seconds, NULL,
          "Repeat Layer 2 announcements at this interval, in seconds."},
         {"gratuitous-arp-rate", FLAG_INT, &o->gratuitous_rate, NULL,
@@ -156,6 +155,8 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
         {"log-format", FLAG_STRING, &s->log_format, NULL,
          "Log json to standard output, or text to standard error."},
         {"log-level", FLAG_STRING, &s->log_level, NULL, LOG_LEVEL_FLAG_HELP},
+        {"masquerade-bit", FLAG_STRING, &o->masquerade_bit, "STEELLB_MASQUERADE_BIT",
+         "Set this bit in the mark of packets that avoid a dead node. It must equal kube-proxy's masqueradeBit."},
         {"metrics-cert-dir", FLAG_STRING, &o->tls.folder, NULL,
          "Load tls.crt and tls.key for the metrics server from this directory."},
         {"ml-bindaddr", FLAG_STRING, &o->ml_bind_addr, "METALLB_ML_BIND_ADDR",
@@ -245,6 +246,19 @@ static bool check_listen(struct speaker_options *o)
     return true;
 }
 
+static bool check_mark(struct speaker_options *o)
+{
+    int64_t bit;
+
+    if (!flags_parse_number(&bit, o->masquerade_bit, 10, 31)) {
+        log_error("invalid --masquerade-bit, must be a number from 0 to 31", F_S("op", "startup"),
+                  F_S("provided", o->masquerade_bit));
+        return false;
+    }
+    o->masquerade_mark = UINT32_C(1) << bit;
+    return true;
+}
+
 static bool check_bgp(struct speaker_options *o, const struct side_flags *s)
 {
     const char *type = getenv("METALLB_BGP_TYPE");
@@ -266,12 +280,12 @@ static bool check_bgp(struct speaker_options *o, const struct side_flags *s)
                  "migrate to the frr-k8s mode, which is now the default BGP backend. See "
                  "https://metallb.io/concepts/bgp/#frr-k8s-mode for details.",
                  F_S("op", "startup"));
-    if (s->frrk8s_secret_passthrough && !str_eq(type, "frr-k8s")) {
+    if (s->frrk8s_passthrough && !str_eq(type, "frr-k8s")) {
         log_error("--frrk8s-secret-passthrough requires METALLB_BGP_TYPE=frr-k8s",
                   F_S("op", "startup"));
         return false;
     }
-    if (s->frrk8s_secret_passthrough && str_empty(s->frrk8s_namespace)) {
+    if (s->frrk8s_passthrough && str_empty(s->frrk8s_namespace)) {
         log_error("--frrk8s-secret-passthrough requires --frrk8s-namespace to be set",
                   F_S("op", "startup"));
         return false;
@@ -359,7 +373,7 @@ static bool check(struct speaker_options *o, const struct side_flags *s)
     if (!check_tls(o) || !check_bgp(o, s) || !check_listen(o) || !check_drain(o) ||
         !check_min_timeout(o) || !check_probes(o) || !check_interval(o, s) || !check_node(o) ||
         !check_port("--port", o->port) || !check_port("--health-probe-port", o->health_port) ||
-        !check_membership(o))
+        !check_membership(o) || !check_mark(o))
         return false;
     pprof_flag_tell(s->pprof);
     return true;
@@ -383,6 +397,7 @@ int speaker_options_parse(struct speaker_options *ret, int argc, char **argv, in
         .drain_delay = "30s",
         .probe_interval = "30s",
         .proxy_wait = "2s",
+        .masquerade_bit = "14",
         .seccomp = SYSCALL_FILTER_DEFAULT,
         .port = DEFAULT_METRICS_PORT,
         .health_port = DEFAULT_HEALTH_PORT,

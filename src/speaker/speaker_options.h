@@ -23,7 +23,7 @@ struct speaker_options {
     bool seccomp; /* install net/syscall_filter */
     int64_t port, health_port;
     struct tls_identity_options tls; /* of the metrics */
-    const char *bgp_listen, *drain_delay, *probe_interval, *proxy_wait;
+    const char *bgp_listen, *drain_delay, *probe_interval, *proxy_wait, *masquerade_bit;
     const char *control_socket; /* NULL: not given; "": none */
     const char *config_dir;     /* of excludel2.yaml and memberlist/config.json */
 
@@ -35,6 +35,7 @@ struct speaker_options {
     int64_t min_timeout_ns;      /* 0: not given */
     struct peering_defaults bgp; /* of METALLB_BGP_TYPE */
     uint16_t bgp_listen_port;    /* 0: does not listen */
+    uint32_t masquerade_mark;    /* of --masquerade-bit */
     int64_t proxy_wait_ns;       /* --wait-for-proxy; 0: off */
     int64_t probe_interval_ns;   /* between probes of each address; 0: off */
     int64_t drain_delay_ns;      /* from the start of a drain to the withdrawal */

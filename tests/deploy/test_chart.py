@@ -170,10 +170,24 @@ def net_admin_features(made):
     ({"speaker": {"netAdmin": True}}, {"NET_ADMIN", AVOID, FORWARD, "--answer-ping"}),
     ({"speaker": {"netAdmin": False}}, set()),
     ({"speaker": {"forwardConnections": False}}, {"NET_ADMIN", AVOID}),
+    ({"speaker": {"avoidDeadNodes": False}}, {"NET_ADMIN", FORWARD}),
     ({"openshift": True}, set()),
     ({"openshift": True, "speaker": {"netAdmin": True}}, {"NET_ADMIN", AVOID, FORWARD, "--answer-ping"})])
 def test_net_admin(values, features):
     assert net_admin_features(chart(OURS, values)) == features
+
+
+@pytest.mark.parametrize("avoids", [True, False])
+def test_ping_without_dead_node_avoidance(avoids):
+    made = chart(OURS, {"speaker": {"netAdmin": True, "avoidDeadNodes": avoids}})
+    assert ("--avoid-dead-nodes" in container(one(made, "DaemonSet"))["args"]) == avoids
+    assert net_admin_features(made) == {"NET_ADMIN", FORWARD, "--answer-ping", *[AVOID] * avoids}
+
+
+@pytest.mark.parametrize("bit, variable", [(14, None), (None, None), (0, "0"), (31, "31")])
+def test_masquerade_bit(bit, variable):
+    env = container(one(chart(OURS, {"speaker": {"masqueradeBit": bit}}), "DaemonSet"))["env"]
+    assert {e["name"]: e.get("value") for e in env}.get("STEELLB_MASQUERADE_BIT") == variable
 
 
 def test_net_admin_in_the_manifests():

@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from lab import netns, without_netfilter
+from lab import lan, netns, without_netfilter
 from lab.folder import PATIENCE, binary, endpoints, l2_advertisement, pool, service, steellb
 from lab.netns import InNamespace, until
 from lab.objects import node_at
@@ -107,6 +107,27 @@ def test_nat_rules_ahead_of_the_proxy_still_apply(net):
         pair.kill_elm()
         pair.until_status(lambda s: s["rules"]["divertedPorts"] == 2, "both diversions")
         assert connects(net, allowed) and not connects(net, blocked, 0.5)
+
+
+@pytest.mark.parametrize("setting, mark", [((), 0x4000), (("STEELLB_MASQUERADE_BIT=0",), 1), (("STEELLB_MASQUERADE_BIT=31",), 1 << 31)])
+def test_a_diverted_packet_has_the_mark_of_the_proxy(net, setting, mark):
+    ip = "198.18.64.1"
+    with SpeakerPair(net) as pair:
+        net.run("oak", "ip", "addr", "add", PODS["oak"] + "/32", "dev", "lo")
+        net.run("oak", "nft", "table ip firewall { chain c { type filter hook input priority 0; "
+                              f"tcp dport 80 ct state new meta mark != {mark} reject; }}; }}")
+        pair.put({"web": ip})
+        pair.start("--avoid-dead-nodes", "--fast-detect=100msx5", program=["env", *setting, binary()])
+        pair.kill_elm()
+        until_diverted(net)
+        assert connects(net, ip)
+
+
+@pytest.mark.parametrize("bit", ["32", "-1", "0x4000", ""])
+def test_an_invalid_masquerade_bit(net, bit):
+    lan.namespaces(net, "oak")
+    said = net.run("oak", binary(), "speaker", "--node-name=oak", "--kubeconfig=/dev/null", "--masquerade-bit=" + bit, check=False)
+    assert "invalid --masquerade-bit" in said
 
 
 def test_the_rules_leave_out_the_ips_of_nodes_and_of_other_classes(net):

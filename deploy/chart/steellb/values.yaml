@@ -225,6 +225,10 @@ speaker:
   netAdmin: null
   # [steellb] Set it to false to turn off only connection forwarding.
   forwardConnections: true
+  # [steellb] Set it to false to turn off only dead-node avoidance.
+  avoidDeadNodes: true
+  # [steellb] kube-proxy's masqueradeBit, from 0 to 31. Packets that avoid a dead node get this bit in their mark (14 is the mark 0x4000).
+  masqueradeBit: 14
   # [steellb] How long a drained node advertises its BGP routes with the lowest preference before it withdraws them. The default is 30s.
   drainDelay: ""
   # [steellb] How often each LoadBalancer IP is probed from another node. The default is 30s. "0" turns the probes off. It also turns off

@@ -9,6 +9,8 @@ speaker:
   returnPath: true
   netAdmin: true
   forwardConnections: false
+  avoidDeadNodes: false
+  masqueradeBit: 13
   drainDelay: 1m
   waitForProxy: 5s
   sharePathMTU: true

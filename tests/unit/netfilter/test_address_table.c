@@ -43,7 +43,7 @@ static int create_without(const char *name, int code, unsigned features)
 {
     missing = name;
     error = code;
-    return address_table_create(NULL, "table", features);
+    return address_table_create(NULL, "table", features, 0x4000);
 }
 
 static void only_unsupported_features_are_left_out(void **state)

@@ -8,6 +8,7 @@
 {{- $fast := toString $own.fastDetect }}
 {{- $fastIsFixed := contains "x" $fast }}
 {{- $netAdmin := kindIs "bool" $own.netAdmin | ternary $own.netAdmin (not (include "steellb.isOpenshift" .)) }}
+{{- $avoids := ne (toString $own.avoidDeadNodes) "false" }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -83,7 +84,9 @@ spec:
             {{- end }}
             {{- if $own.netAdmin }}
             - --answer-ping
+            {{- if $avoids }}
             - --avoid-dead-nodes
+            {{- end }}
             {{- end }}
             {{- if or $own.drainDelay (eq (toString $own.drainDelay) "0") }}
             - --drain-delay={{ $own.drainDelay }}
@@ -130,9 +133,13 @@ spec:
             {{- /* These are variables because image.tag may name an earlier release, which would exit on an unknown flag. */}}
             {{- if $netAdmin }}
             - name: STEELLB_AVOID_DEAD_NODES
-              value: "true"
+              value: {{ $avoids | quote }}
             - name: STEELLB_FORWARD_CONNECTIONS
               value: {{ ne (toString $own.forwardConnections) "false" | quote }}
+            {{- if not (has (toString $own.masqueradeBit) (list "14" "<nil>")) }}
+            - name: STEELLB_MASQUERADE_BIT
+              value: {{ int $own.masqueradeBit | quote }}
+            {{- end }}
             {{- end }}
           ports:
             {{- with int .Values.prometheus.metricsPort }}

@@ -170,6 +170,8 @@ exports:
       returnPath: false
       netAdmin: null
       forwardConnections: true
+      avoidDeadNodes: true
+      masqueradeBit: 14
       drainDelay: ""
       probeInterval: ""
       waitForProxy: ""
