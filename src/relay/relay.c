@@ -317,6 +317,18 @@ bool relay_is_advertised(const struct relay *r)
            (r->other_proxy == NULL && (!r->is_started || mono_is_set(r->trusted_until)));
 }
 
+bool relay_is_answering(const struct relay *r, const char *node)
+{
+    for (size_t i = 0; r != NULL && i < r->links.count; i++) {
+        struct relay_link *l = r->links.items[i];
+        const struct relay_peer *p = relay_fsm_find(&l->fsm, node);
+
+        if (p != NULL && l->has_table && relay_peer_only_seems_dead(p))
+            return true;
+    }
+    return false;
+}
+
 const struct relay_link *relay_link_at(const struct relay *r, size_t i)
 {
     return i < r->links.count ? r->links.items[i] : NULL;

@@ -212,6 +212,12 @@ bool relay_peer_has_failed(const struct relay_peer *p)
     return p->silent_ns >= GIVE_UP_NS;
 }
 
+bool relay_peer_only_seems_dead(const struct relay_peer *p)
+{
+    return p->member == RELAY_MEMBER_DEAD && p->silent_ns < SUSPECT_NS &&
+           !mono_before(p->passed, p->member_since);
+}
+
 static bool is_suspect(const struct relay_peer *p)
 {
     return p->is_verified && p->silent_ns >= SUSPECT_NS;

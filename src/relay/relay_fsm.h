@@ -82,6 +82,7 @@ bool relay_fsm_is_hurried(const struct relay_fsm *f, struct mono now); /* RELAY_
 
 struct relay_peer *relay_fsm_find(struct relay_fsm *f, const char *node); /* or NULL */
 bool relay_peer_has_failed(const struct relay_peer *p);                   /* several tests */
+bool relay_peer_only_seems_dead(const struct relay_peer *p);              /* relay_is_answering */
 /* Whether no recent hello shows that the peer's speaker still renews its rules. */
 bool relay_peer_is_unheard(const struct relay_peer *p, struct mono now);
 

@@ -132,6 +132,13 @@ bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len)
     return false;
 }
 
+bool relay_is_answering(const struct relay *r, const char *node)
+{
+    (void)r;
+    (void)node;
+    return false;
+}
+
 const struct relay_link *relay_link_at(const struct relay *r, size_t i)
 {
     (void)r;

@@ -188,6 +188,20 @@ static void a_peer_or_a_client_shows_that_the_others_have_failed(void **state)
     assert_asked(r, "");
 }
 
+static void only_a_later_test_refutes_a_death(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
+    const struct relay_peer *a = relay_fsm_find(&r->fsm, "a");
+
+    (void)state;
+    set_member(r, "a", RELAY_MEMBER_DEAD);
+    assert_false(relay_peer_only_seems_dead(a));
+    seconds(r, 2, NULL);
+    assert_true(relay_peer_only_seems_dead(a));
+    seconds(r, 2, "bc");
+    assert_false(relay_peer_only_seems_dead(a));
+}
+
 static void a_stall_counts_as_one_lost_test(void **state)
 {
     CLEANUP(xfreep) struct rig *r = with_a_silent_peer("bc");
@@ -298,6 +312,7 @@ int main(void)
         cmocka_unit_test(a_silent_peer_is_asked_last_and_then_not_at_all),
         cmocka_unit_test(a_node_that_hears_nothing_keeps_its_peers),
         cmocka_unit_test(a_peer_or_a_client_shows_that_the_others_have_failed),
+        cmocka_unit_test(only_a_later_test_refutes_a_death),
         cmocka_unit_test(a_stall_counts_as_one_lost_test),
         cmocka_unit_test(the_clients_of_a_lost_peer_get_resets),
         cmocka_unit_test(many_healthy_peers_take_turns),
