@@ -580,3 +580,8 @@ void announcer_complete(struct announcer *a)
     a->is_complete = true;
     announcer_note_start(a);
 }
+
+bool announcer_hears_kernel(const struct announcer *a, const char *node)
+{
+    return relay_is_answering(a->relay, node);
+}

@@ -977,6 +977,7 @@ struct kube_watch_stats kube_watch_stats(const struct kube_watch *w, size_t i, s
         .kind = s->selection.kind,
         .synced = kube_reflector_is_synced(s->reflector),
         .is_live = s->is_complete && s->stream.is_watch && is_success(s->stream.status),
+        .only_metadata = s->selection.only_metadata,
         .last_status = s->last_status,
         .refusal = s->lack.status,
         .last_event_age_ns = mono_is_set(last) ? mono_sub(now, last) : -1,

@@ -122,6 +122,7 @@ struct kube_watch_stats {
     enum object_kind kind;
     bool synced;
     bool is_live;              /* the set is complete, and the server reports its changes */
+    bool only_metadata;        /* as in struct kube_selection, until kube_watch_want_all */
     unsigned last_status;      /* of the last response; 0: none yet */
     unsigned refusal;          /* HTTP status, with kube_watch_is_refused; otherwise 0 */
     int64_t last_event_age_ns; /* -1: none yet */

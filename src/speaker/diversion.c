@@ -10,6 +10,19 @@
 
 #define LABEL_PROXY_NAME "service.kubernetes.io/service-proxy-name"
 
+/* The wait begins anew when answers end, since the node may have died only then. It also does
+ * without the API server: if that has died with the node, nobody marks the Node. */
+bool suspect_update(struct suspect *s, struct mono now, struct life_signs signs)
+{
+    const bool was_alive = s->is_alive;
+
+    if (signs.is_answering || signs.is_silent || (!signs.is_watched && !s->stayed_ready))
+        s->since = now;
+    s->stayed_ready = mono_sub(now, s->since) >= SUSPECT_READY_NS;
+    s->is_alive = signs.is_answering || s->stayed_ready;
+    return s->is_alive != was_alive;
+}
+
 static bool is_ready(const struct endpoint *e)
 {
     return e->ready != TRI_FALSE && e->addresses.count > 0;

@@ -2,8 +2,31 @@
 /* Where new connections to a Service go while some of its endpoints are on dead nodes. Pure. */
 #pragma once
 
+#include "base/mono.h"
 #include "model/object.h"
 #include "netfilter/address_rules.h"
+
+/* --- a node that the membership regards as dead, perhaps only because its gossip is blocked --- */
+
+/* Kubernetes notices a death after up to 55 s, and 20 s later if its own leader was on the node. */
+#define SUSPECT_READY_NS (90 * NS_PER_SEC)
+
+struct life_signs {
+    bool is_answering; /* relay_is_answering */
+    bool is_silent;    /* node.is_silent */
+    bool is_watched;   /* a change of that would be seen now */
+};
+
+struct suspect {
+    struct mono since; /* start with the time of the death, and zeros */
+    bool is_alive;
+    bool stayed_ready; /* for SUSPECT_READY_NS */
+};
+
+/* Returns whether `is_alive` has changed. */
+bool suspect_update(struct suspect *s, struct mono now, struct life_signs signs);
+
+/* --- a Service --- */
 
 struct diversion_question {
     const struct object *service;

@@ -636,6 +636,7 @@ static void on_again(void *arg)
     note_view(sp);
     if (sp->discovery != NULL)
         discovery_on_members(sp->discovery);
+    speaker_rules_on_members(sp);
     findings_changed(sp, true);
     speaker_schedule(sp, TODO_NODES);
 }

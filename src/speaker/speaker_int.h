@@ -216,6 +216,8 @@ struct speaker {
 
     const struct membership *dead_nodes; /* says which nodes to avoid; NULL: none are */
     struct map silent_nodes;             /* name -> the same, owned: others with node.is_silent */
+    struct map suspects;                 /* name -> struct dead_peer, owned: speaker_rules.c */
+    struct timer look;                   /* runs while there are any */
     struct timer linger;                 /* runs while diversions linger */
     size_t diversion_total;              /* the sum of diversion_size */
 
@@ -275,6 +277,7 @@ void speaker_feed_done(struct speaker *sp);
 void speaker_rules_start(struct speaker *sp); /* before the first object is read */
 void speaker_rules_done(struct speaker *sp);
 void speaker_rules_on_node(struct speaker *sp, const char *name, bool is_silent);
+void speaker_rules_on_members(struct speaker *sp); /* before all Services are evaluated */
 void speaker_rules_put(struct speaker *sp, struct speaker_service *s, struct arena *a);
 
 /* --- ports that have responded: speaker_responses.c --- */

@@ -6,10 +6,12 @@
 #include "speaker/speaker_int.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 /* A diversion outlasts the dead endpoints by this long: the proxy learns of their removal at the
  * same time as this process, and needs longer to act. */
 #define LINGER_NS (5 * NS_PER_SEC)
+#define LOOK_NS (250 * NS_PER_MS) /* for signs of life */
 
 static void evaluate_all(void *arg)
 {
@@ -42,6 +44,84 @@ void speaker_rules_on_node(struct speaker *sp, const char *name, bool is_silent)
     speaker_schedule(sp, TODO_EVALUATE);
 }
 
+/* --- nodes that only seem dead --- */
+
+struct dead_peer {
+    struct suspect suspect;
+    char node[];
+};
+
+static bool seems_dead(const struct speaker *sp, const char *node)
+{
+    enum peer_state state;
+
+    return membership_peer_state(sp->dead_nodes, node, &state) && state == PEER_DEAD;
+}
+
+static bool watches_ready(const struct kube_watch *watch, struct mono now)
+{
+    for (size_t i = 0; i < kube_watch_count(watch); i++) {
+        const struct kube_watch_stats w = kube_watch_stats(watch, i, now);
+
+        if (w.kind == OBJ_NODE)
+            return w.is_live && !w.only_metadata;
+    }
+    return false;
+}
+
+static void look_for_life(void *arg)
+{
+    struct speaker *sp = arg;
+    const struct mono now = mono_now();
+    bool changes = false;
+
+    if (sp->is_leaving)
+        return;
+    MAP_EACH (&sp->suspects, e) {
+        struct dead_peer *p = e->value;
+        const struct life_signs signs = {
+            .is_answering = announcer_hears_kernel(sp->announcer, p->node),
+            .is_silent = map_find_str(&sp->silent_nodes, p->node) != NULL,
+            .is_watched = watches_ready(sp->cluster.watch, now),
+        };
+
+        changes |= suspect_update(&p->suspect, now, signs);
+    }
+    if (sp->suspects.count > 0)
+        timer_in(&sp->look, LOOK_NS);
+    if (changes)
+        evaluate_all(sp);
+}
+
+void speaker_rules_on_members(struct speaker *sp)
+{
+    const struct snapshot *cfg = sp->config.cfg;
+
+    if (sp->dead_nodes == NULL || cfg == NULL)
+        return;
+    MAP_EACH (&sp->suspects, e) {
+        const struct dead_peer *p = e->value;
+
+        if (!seems_dead(sp, p->node))
+            free(map_del_str(&sp->suspects, p->node));
+    }
+    for (size_t i = 0; i < cfg->nodes.count; i++) {
+        const char *node = cfg->nodes.items[i];
+        struct dead_peer *p;
+
+        if (!seems_dead(sp, node) || map_find_str(&sp->suspects, node) != NULL)
+            continue;
+        p = xcalloc(1, sizeof(*p) + strlen(node) + 1);
+        p->suspect.since = mono_now();
+        memcpy(p->node, node, strlen(node));
+        (void)map_put_str(&sp->suspects, p->node, p); /* it is new */
+    }
+    if (sp->suspects.count > 0 && !timer_is_pending(&sp->look))
+        timer_in(&sp->look, LOOK_NS);
+}
+
+/* --- diversions --- */
+
 /* What this speaker and Kubernetes know about dead nodes. */
 struct deaths {
     const struct speaker *sp;
@@ -50,11 +130,10 @@ struct deaths {
 
 static struct deaths deaths_now(const struct speaker *sp)
 {
-    enum peer_state state;
     size_t confirmed = 0;
 
     MAP_EACH (&sp->silent_nodes, e)
-        confirmed += membership_peer_state(sp->dead_nodes, e->value, &state) && state == PEER_DEAD;
+        confirmed += seems_dead(sp, e->value);
     return (struct deaths){sp, sp->dead_nodes != NULL &&
                                    membership_any_is_dead(sp->dead_nodes, confirmed)};
 }
@@ -64,11 +143,13 @@ static bool is_dead(const void *arg, const char *node)
 {
     const struct deaths *d = arg;
     const bool is_silent = map_find_str(&d->sp->silent_nodes, node) != NULL;
+    const struct dead_peer *p = map_find_str(&d->sp->suspects, node);
     enum peer_state state;
 
     if (!membership_peer_state(d->sp->dead_nodes, node, &state))
         return is_silent;
-    return state == PEER_DEAD && (is_silent || d->trusts_probes);
+    return state == PEER_DEAD && (is_silent || d->trusts_probes) &&
+           (p == NULL || !p->suspect.is_alive);
 }
 
 void speaker_rules_start(struct speaker *sp)
@@ -77,6 +158,7 @@ void speaker_rules_start(struct speaker *sp)
 
     sp->services.keeps_ports = announcer_address_rules(sp->announcer) != NULL;
     timer_init(&sp->linger, sp->base, LOOP_PRIORITY_USUAL, evaluate_all, sp);
+    timer_init(&sp->look, sp->base, LOOP_PRIORITY_USUAL, look_for_life, sp);
     if (members != NULL)
         membership_set_node_check(members, node_exists, sp);
     if (sp->options->avoids_dead_nodes)
@@ -86,6 +168,10 @@ void speaker_rules_start(struct speaker *sp)
 void speaker_rules_done(struct speaker *sp)
 {
     timer_stop(&sp->linger);
+    timer_stop(&sp->look);
+    MAP_EACH (&sp->suspects, e)
+        free(e->value);
+    map_done(&sp->suspects);
     MAP_EACH (&sp->silent_nodes, e)
         free(e->value);
     map_done(&sp->silent_nodes);

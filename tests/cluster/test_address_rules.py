@@ -329,6 +329,20 @@ def test_kubernetes_confirms_that_a_node_is_dead(site):
     until(lambda: site.diverted() == 0, PATIENCE, "the end of the diversion")
 
 
+@pytest.mark.parametrize("wires", ["nftables"], indirect=True)
+def test_a_node_that_stays_ready_is_not_avoided(site):
+    """Its speaker is removed and its gossip port is closed. This takes 100 s."""
+    site.start(FLAGS[1:])
+    site.speakers.stop("fir")
+    site.net.run("fir", "nft", "table inet firewall { chain c { type filter hook input priority 0; th dport 7946 drop; }; }")
+    try:
+        until(site.diverted, PATIENCE, "the diversion")
+        assert set(site.pods(STAYING)) == {OWNER, "elm"}
+        until(lambda: "fir" in site.pods(STAYING, 20), 120, "an answer from fir", step=2)
+    finally:
+        site.net.run("fir", "nft", "delete table inet firewall")
+
+
 def test_only_udp_flows_to_a_dead_node_move(site):
     def pod_of(flow):
         with contextlib.suppress(TimeoutError):

@@ -8,8 +8,8 @@ import sys
 
 import pytest
 
-from lab import lan, netns, without_netfilter
-from lab.folder import PATIENCE, binary, endpoints, l2_advertisement, pool, service, steellb
+from lab import forwarding, lan, netns, without_netfilter
+from lab.folder import PATIENCE, binary, endpoints, l2_advertisement, node, pool, service, steellb
 from lab.netns import InNamespace, until
 from lab.objects import node_at
 from lab.saved_rules import check_reload, tables_after_boot
@@ -128,6 +128,29 @@ def test_an_invalid_masquerade_bit(net, bit):
     lan.namespaces(net, "oak")
     said = net.run("oak", binary(), "speaker", "--node-name=oak", "--kubeconfig=/dev/null", "--masquerade-bit=" + bit, check=False)
     assert "invalid --masquerade-bit" in said
+
+
+def block_gossip(net, name):
+    net.run(name, "nft", "table inet firewall { chain i { type filter hook input priority 0; th dport 7946-7947 drop; }; "
+                         "chain o { type filter hook output priority 0; th dport 7946-7947 drop; }; }")
+
+
+def test_a_node_that_returns_test_packets_is_not_avoided(net):
+    def until_ports(count, what):
+        until(lambda: site.whole_status("oak")["rules"]["divertedPorts"] == count, 30, what, step=0.1)
+
+    with forwarding.Site(net, ("oak", "elm")) as site:
+        site.api.put("endpointslices", {**endpoints("web", site.names), "ports": [{"port": 80}]})
+        site.api.put("nodes", node("oak", labels={"announces": "yes"}))
+        site.api.put("l2advertisements", l2_advertisement(nodeSelectors=[{"matchLabels": {"announces": "yes"}}]))
+        site.start(flags=("--forward-connections", "--avoid-dead-nodes"))
+        site.until_active()
+        block_gossip(net, "elm")
+        until_ports(1, "a diversion at first")
+        until_ports(0, "its end")
+        assert sum(m["alive"] for m in site.whole_status("oak")["members"]) == 1
+        net.run("lan", "ip", "link", "set", "elm", "down")
+        until_ports(1, "a diversion after the real death")
 
 
 def test_the_rules_leave_out_the_ips_of_nodes_and_of_other_classes(net):

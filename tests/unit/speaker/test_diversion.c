@@ -189,6 +189,46 @@ static void a_new_address_of_an_endpoint_is_a_change(void **state)
     assert_false(slice_record_eq(before, after));
 }
 
+/* Whether the node counts as alive after these signs have lasted that long. */
+static bool is_alive_after(struct suspect *s, struct mono *now, int seconds,
+                           struct life_signs signs)
+{
+    for (int i = 0; i < seconds; i++) {
+        const bool before = s->is_alive;
+        bool changes;
+
+        *now = mono_add(*now, NS_PER_SEC);
+        changes = suspect_update(s, *now, signs);
+        assert_int_equal(changes, s->is_alive != before);
+    }
+    return s->is_alive;
+}
+
+static void a_node_that_answers_or_stays_ready_is_alive(void **state)
+{
+    const struct life_signs ready = {.is_watched = true}, unwatched = {0};
+    const struct life_signs silent = {.is_watched = true, .is_silent = true};
+    struct mono now = {NS_PER_SEC};
+    struct suspect s = {.since = now};
+
+    (void)state;
+    assert_false(is_alive_after(&s, &now, 89, ready));
+    assert_true(is_alive_after(&s, &now, 1, ready));
+    assert_true(is_alive_after(&s, &now, 300, unwatched));
+    assert_false(is_alive_after(&s, &now, 1, silent));
+    assert_false(is_alive_after(&s, &now, 300, silent));
+
+    /* The control plane is down, and needs time to notice the death when it is back. */
+    assert_false(is_alive_after(&s, &now, 300, unwatched));
+    assert_false(is_alive_after(&s, &now, 89, ready));
+
+    /* A node with blocked gossip can still die. */
+    assert_true(is_alive_after(&s, &now, 1, (struct life_signs){.is_answering = true}));
+    assert_true(is_alive_after(&s, &now, 300,
+                               (struct life_signs){.is_answering = true, .is_watched = true}));
+    assert_false(is_alive_after(&s, &now, 1, ready));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -198,6 +238,7 @@ int main(void)
         TEST(goes_to_each_ready_endpoint_of_the_family_once),
         TEST(none_without_another_endpoint_for_the_port),
         TEST(the_proxy_goes_first_where_it_knows_more),
+        TEST(a_node_that_answers_or_stays_ready_is_alive),
         TEST(a_new_address_of_an_endpoint_is_a_change),
     };
 
