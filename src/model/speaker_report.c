@@ -112,6 +112,10 @@ char *speaker_report_encode(const struct speaker_report *r)
         add_strings(&t, "unreached", &r->unreached);
     if (r->left.count > 0)
         add_strings(&t, "left", &r->left);
+    if (r->avoided.count > 0)
+        add_strings(&t, "avoided", &r->avoided);
+    if (r->undiverted.count > 0)
+        add_strings(&t, "undiverted", &r->undiverted);
     if (r->no_carrier.count > 0)
         add_strings(&t, "noCarrier", &r->no_carrier);
     if (r->last_resort.count > 0)
@@ -189,6 +193,8 @@ static void decode_lists(struct speaker_report *r, const json_t *o, struct arena
     r->findings = findings;
     r->has_gossip = json_is_array(json_object_get(o, "unreached"));
     r->unreached = strings_of(o, "unreached", a);
+    r->avoided = strings_of(o, "avoided", a);
+    r->undiverted = strings_of(o, "undiverted", a);
     r->no_carrier = strings_of(o, "noCarrier", a);
     r->last_resort = strings_of(o, "lastResort", a);
     r->proxies = strings_of(o, "proxyArp", a);

@@ -9,7 +9,7 @@
  *      "unreachable": [{"network": "192.0.2.240/32", "port": 80}], "keptOut": true,
  *      "lastResort": ["eth1"], "left": ["192.0.2.13"], "otherKey": true,
  *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...", "forwarding": "",
- *      "diversionObstacle": "...",
+ *      "diversionObstacle": "...", "avoided": ["fir"], "undiverted": ["default/media"],
  *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
  *                    "cause": "refused", "text": "...", "since": 1797861727}],
  *      "history": [as `status history -o json`]}
@@ -53,6 +53,8 @@ struct speaker_report {
     const char *rules_obstacle;           /* why they have no effect; NULL: they have */
     const char *diversion_obstacle;       /* why only --avoid-dead-nodes has none; or NULL */
     const char *forwarding_obstacle;      /* of --forward-connections; "": active; NULL: off */
+    struct string_list avoided;           /* nodes whose endpoints get no new connections from it */
+    struct string_list undiverted; /* "namespace/name": Services that are too large for that */
     /* Networks of pools, and interfaces that L2Advertisements name, whose link is down. */
     struct string_list no_carrier;
     struct string_list last_resort;        /* those of them where some clients may still reach it */

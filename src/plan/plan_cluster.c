@@ -188,6 +188,14 @@ static void note_drained(struct cluster_status *s, const struct plan *p)
                              text_str(&who), nodes.count == 1 ? "is" : "are"));
 }
 
+static void note_diversion(struct cluster_status *s, const struct plan *p)
+{
+    const char *text = node_reports_diversion(&p->reports, NULL, NULL, s->arena);
+
+    if (text != NULL)
+        note_add(s, text);
+}
+
 static void check_rights(struct cluster_status *s, const struct plan *p)
 {
     const struct string_list lacks = reported_lacks(p->store, p->namespace, s->arena);
@@ -554,6 +562,7 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
     check_reachability(s, p);
     check_sessions(s, p);
     note_drained(s, p);
+    note_diversion(s, p);
     check_rights(s, p);
     before = s->problem_count;
     check_configuration(s, p);

@@ -229,6 +229,54 @@ static void explain_rules(struct plan_steps *h, const struct view *v, struct str
                       texts[first->answers_ping][first->avoids_dead_nodes]);
 }
 
+struct diverted_service {
+    const struct view *view;
+    const char *name;           /* "namespace/name" */
+    struct string_list l2, bgp; /* the nodes that announce it */
+};
+
+/* As in speaker/diversion.c, that takes a ready endpoint on the node, and one that is left. */
+static bool is_diverted(const void *arg, const struct node_report *by, const char *avoided)
+{
+    const struct diverted_service *s = arg;
+    bool has_dead = false, has_live = false;
+
+    if ((!string_list_has(&s->l2, by->node) && !string_list_has(&s->bgp, by->node)) ||
+        string_list_has(&by->report.undiverted, s->name))
+        return false;
+    for (size_t i = 0; i < s->view->slices.count; i++) {
+        const struct endpoint_slice *slice = &s->view->slices.items[i]->slice;
+
+        for (size_t k = 0; k < slice->endpoint_count; k++) {
+            const struct endpoint *e = &slice->endpoints[k];
+
+            if (e->ready == TRI_FALSE)
+                continue;
+            has_dead = has_dead || str_eq(e->node, avoided);
+            has_live = has_live || !string_list_has(&by->report.avoided, e->node);
+        }
+    }
+    return has_dead && has_live;
+}
+
+static void explain_diversion(struct plan_steps *h, const struct view *v, struct string_list l2,
+                              struct string_list bgp)
+{
+    const struct diverted_service s = {
+        v, arena_printf(h->arena, "%s/%s", v->service->meta.namespace, part_service(v->service)),
+        l2, bgp};
+    bool has_rules = v->plan->cfg == NULL;
+    const char *text;
+
+    for (size_t i = 0; !has_rules && i < v->verdict->addr_count; i++)
+        has_rules = decide_address_owner(&v->plan->world, v->verdict->addrs[i]) < 0;
+    if (!has_rules || str_eq(v->service->service.external_traffic_policy, "Local"))
+        return;
+    text = node_reports_diversion(&v->plan->reports, is_diverted, &s, h->arena);
+    if (text != NULL)
+        plan_step_add(h, "rules", MARK_ATTENTION, "%s", text);
+}
+
 static void explain_inactive_forwarding(struct plan_steps *h, const struct view *v,
                                         const char *node)
 {
@@ -358,6 +406,7 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
     plan_steps_conclude(h);
     if (h->announced && !h->is_brief) {
         explain_rules(h, v, l2.reported.count > 0 ? l2.reported : bgp.reported);
+        explain_diversion(h, v, l2.reported, bgp.reported);
         explain_forwarding(h, v, l2.reported.count > 0 ? l2.reported : bgp.reported);
     }
 }

@@ -319,6 +319,49 @@ const char *node_reports_trouble(const struct node_reports *r, const char *node,
     return NULL;
 }
 
+/* Adds the keys, sorted. */
+static void add_keys(struct text *t, const struct map *set, struct arena *a)
+{
+    const char **names = arena_calloc(a, set->count, sizeof(*names));
+    size_t count = 0;
+
+    MAP_EACH (set, e)
+        names[count++] = e->key;
+    qsort(names, count, sizeof(*names), str_cmp_ptr);
+    text_add_names(t, names, count);
+}
+
+const char *node_reports_diversion(const struct node_reports *r,
+                                   bool (*counts)(const void *arg, const struct node_report *by,
+                                                  const char *avoided),
+                                   const void *arg, struct arena *a)
+{
+    CLEANUP(map_done) struct map through = {0};
+    CLEANUP(map_done) struct map avoided = {0};
+    CLEANUP(text_done) struct text t = {0};
+
+    for (size_t i = 0; i < r->whole_count; i++) {
+        struct node_report *by = &r->items[i];
+
+        for (size_t k = 0; !by->is_lost && k < by->report.avoided.count; k++) {
+            if (counts != NULL && !counts(arg, by, by->report.avoided.items[k]))
+                continue;
+            (void)map_put_str(&through, by->node, by);
+            (void)map_put_str(&avoided, by->report.avoided.items[k], by);
+        }
+    }
+    if (avoided.count == 0)
+        return NULL;
+    text_add(&t, "dead-node avoidance on ");
+    add_keys(&t, &through, a);
+    text_add(&t, " diverts new connections away from the Pods on ");
+    add_keys(&t, &avoided, a);
+    text_add(
+        &t,
+        ". If these Pods are running, open the gossip port (7946 by default, TCP and UDP) between the nodes");
+    return arena_strdup(a, text_str(&t));
+}
+
 static void add_earlier(struct node_reports *all, struct store *s, const struct meta *state,
                         struct arena *a)
 {

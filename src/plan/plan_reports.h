@@ -60,6 +60,13 @@ const struct session_down *node_reports_session_down(const struct node_reports *
  * nodes.items[i]. At least one. Nodes with the same error are named together. */
 void session_down_add_text(struct text *t, const struct session_down *s, struct string_list nodes);
 
+/* The sentence that says which nodes' Pods are avoided by which speakers; NULL if none are. It is
+ * limited to what `counts` accepts, unless that is NULL. */
+const char *node_reports_diversion(const struct node_reports *r,
+                                   bool (*counts)(const void *arg, const struct node_report *by,
+                                                  const char *avoided),
+                                   const void *arg, struct arena *a);
+
 /* Sets the links that are down. Borrows from `r`. */
 void reported_add_links(struct decide_node *n, const struct speaker_report *r, struct arena *a);
 

@@ -188,16 +188,7 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
         r->forwarding_obstacle = obstacle != NULL ? obstacle : "";
     }
     r->proxies = announcer_proxies(sp->announcer, c->arena);
-    r->answers_ping = sp->options->answers_ping;
-    r->avoids_dead_nodes = sp->dead_nodes != NULL;
-    if (announcer_address_rules(sp->announcer) != NULL) {
-        const struct address_rules *rules = announcer_address_rules(sp->announcer);
-
-        r->rules_obstacle = address_rules_obstacle(rules);
-        r->diversion_obstacle = address_rules_diversion_obstacle(rules);
-        r->answers_ping &= (address_rules_features(rules) & ADDRESS_PING) != 0;
-        r->avoids_dead_nodes &= (address_rules_features(rules) & ADDRESS_DIVERT) != 0;
-    }
+    speaker_rules_report(sp, r, c->arena);
     if (m == NULL)
         return;
     c->unreached.items = arena_calloc(c->arena, membership_peer_count(m), sizeof(char *));

@@ -19,6 +19,7 @@
 #include "kube/kube_cluster.h"
 #include "kube/kube_config_state.h"
 #include "model/fault.h"
+#include "model/speaker_report.h"
 #include "speaker/service_table.h"
 #include "speaker/session_errors.h"
 #include "speaker/speaker_options.h"
@@ -279,6 +280,7 @@ void speaker_rules_done(struct speaker *sp);
 void speaker_rules_on_node(struct speaker *sp, const char *name, bool is_silent);
 void speaker_rules_on_members(struct speaker *sp); /* before all Services are evaluated */
 void speaker_rules_put(struct speaker *sp, struct speaker_service *s, struct arena *a);
+void speaker_rules_report(const struct speaker *sp, struct speaker_report *r, struct arena *a);
 
 /* --- ports that have responded: speaker_responses.c --- */
 

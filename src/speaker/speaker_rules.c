@@ -2,6 +2,7 @@
 /* Tells netfilter/address_rules what each Service needs, after each of its evaluations. */
 #include "base/log.h"
 #include "base/mem.h"
+#include "model/service_parts.h"
 #include "speaker/diversion.h"
 #include "speaker/speaker_int.h"
 
@@ -261,4 +262,41 @@ void speaker_rules_put(struct speaker *sp, struct speaker_service *s, struct are
         set_state(sp, s, NULL);
     wish.ips = announced_ips_for_rules(&s->announced, &sp->config.world, a, &wish.ip_count);
     address_rules_put(rules, &s->rules, &wish);
+}
+
+/* --- the report --- */
+
+static void report_diversions(const struct speaker *sp, struct speaker_report *r, struct arena *a)
+{
+    const struct deaths deaths = deaths_now(sp);
+    const struct object_list nodes = store_list(sp->cluster.store, OBJ_NODE);
+
+    r->avoided.items = arena_calloc(a, nodes.count, sizeof(char *));
+    for (size_t i = 0; i < nodes.count; i++) {
+        if (is_dead(&deaths, nodes.items[i]->meta.name))
+            r->avoided.items[r->avoided.count++] = nodes.items[i]->meta.name;
+    }
+    r->undiverted.items = arena_calloc(a, sp->services.by_key.count, sizeof(char *));
+    MAP_EACH (&sp->services.by_key, e) {
+        const struct speaker_service *s = e->value;
+
+        if (s->diversion == DIVERSION_TOO_LARGE)
+            r->undiverted.items[r->undiverted.count++] =
+                arena_strndup(a, s->key, part_service_len(s->key));
+    }
+}
+
+void speaker_rules_report(const struct speaker *sp, struct speaker_report *r, struct arena *a)
+{
+    const struct address_rules *rules = announcer_address_rules(sp->announcer);
+
+    if (rules == NULL)
+        return;
+    r->rules_obstacle = address_rules_obstacle(rules);
+    r->diversion_obstacle = address_rules_diversion_obstacle(rules);
+    r->answers_ping = (address_rules_features(rules) & ADDRESS_PING) != 0;
+    r->avoids_dead_nodes =
+        sp->dead_nodes != NULL && (address_rules_features(rules) & ADDRESS_DIVERT) != 0;
+    if (r->avoids_dead_nodes && address_rules_diverted(rules) > 0)
+        report_diversions(sp, r, a);
 }

@@ -420,6 +420,28 @@ def test_explain_says_why_there_are_no_rules(site):
     until_explained("ok observed failover ping is answered, and new connections avoid dead nodes")
 
 
+def test_explain_and_status_show_a_diversion(site):
+    def says(*command):
+        return " ".join(site.net.run("plane", binary(), *command, "--kubeconfig", site.plane.kubeconfig("admin"), check=False).split())
+
+    site.start(FLAGS[1:])
+    put_endpoints(site.plane, "sticky", [OWNER, "elm"])
+    put_endpoints(site.plane, "guarded", ["fir"])
+    try:
+        site.speakers.stop("fir")
+        site.set_links("fir", "down")
+        text = "dead-node avoidance on {} diverts new connections away from the Pods on fir"
+        until(lambda: text.format("elm, oak") in says("status", "--cluster"), PATIENCE, "the note", step=0.5)
+        assert text.format(OWNER) in says("explain", "default/web")
+        assert "diverts" not in says("explain", "default/sticky") + says("explain", "default/guarded")
+        site.set_links("fir", "up")
+        site.speakers.start("fir", "--control-socket=", *FLAGS[1:])
+        until(lambda: "diverts" not in says("status", "--cluster"), PATIENCE, "the end of the note", step=0.5)
+    finally:
+        for name in ("sticky", "guarded"):
+            put_endpoints(site.plane, name)
+
+
 def test_nothing_changes_without_the_options(site):
     """Though the speakers are started with all capabilities."""
     site.start(FLAGS[2:])
