@@ -136,11 +136,22 @@ struct decide_service {
     const struct pool *pool; /* of its addresses; NULL without, and every verdict is empty */
     const struct ip *addrs;  /* in the order of the status; the first decides the election */
     size_t addr_count;
-    const char *home; /* planned home node, not yet in the annotation; may be NULL */
+    const char *home;  /* planned home node, not yet in the annotation; may be NULL */
+    bool is_held_back; /* plan/plan.c: it shares its address with a Service that does not yield */
 };
 
 /* True for externalTrafficPolicy Local; any other value means Cluster. */
 bool decide_is_local(const struct decide_service *s);
+bool decide_has_datagrams(const struct service *s); /* a UDP or SCTP port */
+
+/*
+ * With policy Local, returns true if a node whose endpoints are all terminating yields to nodes
+ * with ready ones. New connections then reach Pods that outlive the local ones, but open
+ * connections break unless they are forwarded. So the default is to yield while forwarding is
+ * active and the Service has only TCP ports, and a Service can choose (ANNOTATION_YIELD). Beside
+ * MetalLB or an earlier release, their rule applies, because all speakers must elect the same node.
+ */
+bool decide_yields(const struct decide_world *w, const struct decide_service *s);
 
 /* The first node to which the address belongs, or -1. */
 int decide_address_owner(const struct decide_world *w, struct ip address);

@@ -21,15 +21,6 @@ void decide_endpoints(struct endpoint_sum *ret, const struct decide_world *w,
                       const struct decide_service *s, enum endpoint_need need, struct arena *a);
 
 /*
- * With policy Local, returns true if a node whose endpoints are all terminating yields to nodes
- * with ready ones. New connections then reach Pods that outlive the local ones, but open
- * connections break unless they are forwarded. So the default is to yield while forwarding is
- * active, and a Service can choose (ANNOTATION_YIELD). Beside MetalLB or an earlier release, their
- * rule applies, because all speakers must elect the same node.
- */
-bool decide_yields(const struct decide_world *w, const struct decide_service *s);
-
-/*
  * Returns true if the address stays on its home node: an advertisement for the Service is steady,
  * and every live speaker supports that (MetalLB and earlier releases would elect a different node).
  * Services that share an address use its hash instead, since they must elect the same node.

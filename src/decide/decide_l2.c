@@ -50,14 +50,25 @@ static int home_of(const struct decide_world *w, const struct decide_service *s,
     return name != NULL && decide_is_steady(w, s, v) ? snapshot_node_index(w->cfg, name) : -1;
 }
 
+bool decide_has_datagrams(const struct service *s)
+{
+    for (size_t i = 0; i < s->port_count; i++) {
+        if (str_eq(s->ports[i].protocol, "UDP") || str_eq(s->ports[i].protocol, "SCTP"))
+            return true;
+    }
+    return false;
+}
+
 bool decide_yields(const struct decide_world *w, const struct decide_service *s)
 {
     const char *choice = label_find(&s->service->meta.annotations, ANNOTATION_YIELD);
 
-    if (!decide_is_local(s) || str_eq(choice, "late"))
+    if (!decide_is_local(s) || str_eq(choice, "late") || s->is_held_back)
         return false;
     if (str_eq(choice, "early"))
         return is_active(w, FEATURE_YIELD) || decide_l2_rules(w) == L2_RULES_PLAIN;
+    if (is_active(w, FEATURE_DATAGRAM_YIELD) && decide_has_datagrams(&s->service->service))
+        return false;
     return is_active(w, is_active(w, FEATURE_ADAPTIVE_YIELD) ? FEATURE_FORWARDING : FEATURE_YIELD);
 }
 

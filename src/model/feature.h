@@ -21,8 +21,9 @@ enum feature {
     FEATURE_LAST_RESORT,    /* weak evidence only lowers the rank of a node */
     FEATURE_FORWARDING,     /* a move breaks no TCP connection: relay/relay.h */
     FEATURE_ADAPTIVE_YIELD, /* the default yield follows forwarding, and `terminating` is used */
+    FEATURE_DATAGRAM_YIELD, /* the default yield is late with a UDP or SCTP port */
 };
-enum { FEATURES = FEATURE_ADAPTIVE_YIELD + 1 };
+enum { FEATURES = FEATURE_DATAGRAM_YIELD + 1 };
 
 #define CAPABILITY(feature) (UINT32_C(1) << (feature))
 #define CAPABILITIES_ALL (CAPABILITY(FEATURES) - 1)

@@ -268,6 +268,30 @@ static void take_addresses(struct plan *p)
     }
 }
 
+/* A speaker keeps a shared address while any Service on it elects that speaker
+ * (announce/handover.c). So the Services that yield early follow one that does not. */
+static void hold_back_sharers(struct plan *p)
+{
+    struct ip *late = arena_calloc(p->arena, p->count, sizeof(*late));
+    size_t count = 0;
+
+    for (const struct decide_service *s = p->services; s < p->services + p->count; s++) {
+        if (s->addr_count > 0 && decide_is_local(s) && !decide_yields(&p->world, s))
+            late[count++] = s->addrs[0];
+    }
+    if (count == 0)
+        return;
+    qsort(late, count, sizeof(*late), ip_cmp_ptr);
+    for (size_t i = 0; i < p->count; i++) {
+        struct decide_service s = p->services[i];
+
+        s.is_held_back = p->l2[i].has_yielded &&
+                         bsearch(s.addrs, late, count, sizeof(*late), ip_cmp_ptr) != NULL;
+        if (s.is_held_back)
+            decide_l2(&p->world, &s, p->arena, &p->l2[i]);
+    }
+}
+
 static void decide_all(struct plan *p)
 {
     take_addresses(p);
@@ -280,6 +304,8 @@ static void decide_all(struct plan *p)
         decide_l2(&p->world, s, p->arena, &p->l2[i]);
         decide_bgp(&p->world, s, p->arena, &p->bgp[i]);
     }
+    if (feature_is_active(decide_features(&p->world), FEATURE_DATAGRAM_YIELD))
+        hold_back_sharers(p);
     p->routes = route_table_new(&p->world, p->services, p->bgp, p->count, p->arena);
 }
 

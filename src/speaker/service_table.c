@@ -98,6 +98,7 @@ struct service_record *service_record_new(const struct object *o, bool with_port
     r->is_local = str_eq(s->external_traffic_policy, "Local");
     r->has_class = s->load_balancer_class != NULL;
     r->port_count = (uint8_t)port_count;
+    r->has_datagrams = decide_has_datagrams(s);
     r->monitor = index_of(o, ANNOTATION_MONITOR, monitors, ARRAY_SIZE(monitors));
     r->health_port = s->health_check_node_port;
     r->yield = index_of(o, ANNOTATION_YIELD, yields, ARRAY_SIZE(yields));
@@ -196,11 +197,15 @@ static void read_ingress(struct service *ret, size_t count, const char **at, str
         ret->ingress[i] = (struct ingress){.ip = take(at), .hostname = "", .ip_mode = ""};
 }
 
-static void read_ports(struct service *ret, size_t count, const char *at, struct arena *a)
+/* One port without a number stands for those of UDP and SCTP. */
+static void read_ports(struct service *ret, const struct service_record *r, const char *at,
+                       struct arena *a)
 {
-    ret->ports = arena_calloc(a, count, sizeof(*ret->ports));
-    ret->port_count = count;
-    for (size_t i = 0; i < count; i++) {
+    ret->port_count = (size_t)r->port_count + r->has_datagrams;
+    ret->ports = arena_calloc(a, ret->port_count, sizeof(*ret->ports));
+    if (r->has_datagrams)
+        ret->ports[r->port_count] = (struct service_port){.protocol = "UDP", .name = ""};
+    for (size_t i = 0; i < r->port_count; i++) {
         ret->ports[i] = (struct service_port){.protocol = "TCP", .name = ""};
         memcpy(&ret->ports[i].port, at + i * sizeof(uint16_t), sizeof(uint16_t));
     }
@@ -222,7 +227,7 @@ struct object *service_record_read(const struct service_record *r, struct arena 
     o->service.type = r->is_load_balancer ? "LoadBalancer" : "";
     o->service.external_traffic_policy = r->is_local ? "Local" : "Cluster";
     o->service.load_balancer_class = r->has_class ? class : NULL;
-    read_ports(&o->service, r->port_count, at, a);
+    read_ports(&o->service, r, at, a);
     o->service.health_check_node_port = r->health_port;
     o->meta.annotations.items = annotations;
     if (r->may_share)

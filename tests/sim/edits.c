@@ -76,6 +76,9 @@ static json_t *build_service(int index, const json_t *settings)
     add_families(spec, index, setting(settings, "families", "4"));
     if (has(settings, "https"))
         json_array_append_new(ports, json_pack("{s:i, s:s}", "port", 443, "protocol", "TCP"));
+    if (has(settings, "also"))
+        json_array_append_new(ports, json_pack("{s:i, s:s}", "port", 80 + index % 5, "protocol",
+                                               setting(settings, "also", "")));
     if (str_eq(policy, "Local"))
         json_object_set_new(spec, "healthCheckNodePort", json_integer(FIRST_HEALTH_PORT + index));
     if (has(settings, "gateway"))

@@ -258,6 +258,7 @@ static void create_service(struct generator *g)
         {PREFIX, 40, " families=6"},
         {LOCAL, 60, " policy=Local"},
         {YIELD, 30, " steellb.io/yield=<early|late>"},
+        {YIELD, 30, " also=<UDP|SCTP>"},
         {GATEWAY, 30, " gateway=1"},
         {STEADY, 10, " steellb.io/home=n$N"},
     };
@@ -400,6 +401,7 @@ static const struct choice {
     {FAMILIES, SERVICE, 8, .pattern = "apply s$S families=<4|46|46?|46?|6|64|64?>"},
     {LOCAL, SERVICE, 5, .pattern = "apply s$S policy=<Local|Local|>"},
     {YIELD, SERVICE, 4, .pattern = "apply s$S steellb.io/yield=<early|late|>"},
+    {YIELD, SERVICE, 4, .pattern = "apply s$S also=<UDP|SCTP|>"},
     {ENDPOINTS, SERVICE, 12, .fn = scatter_pods},
     {ENDPOINTS, LOCAL, 5, .fn = roll_pod},
     {GATEWAY, SERVICE, 6, .pattern = "apply g$S address=198.18.<1|2>.<1|2|3>"},

@@ -95,27 +95,36 @@ static void test_who_may_announce(void **state)
 static void test_the_default_follows_forwarding(void **state)
 {
     const uint32_t forwarding = CAPABILITY(FEATURE_FORWARDING);
+    const uint32_t datagrams = CAPABILITY(FEATURE_DATAGRAM_YIELD);
     const uint32_t earlier = forwarding | CAPABILITY(FEATURE_ADAPTIVE_YIELD);
     const struct {
         const char *endpoints, *annotation;
-        uint32_t lacks; /* capabilities that node c lacks */
-        bool stays;     /* node a may announce */
+        uint32_t lacks;       /* capabilities that node c lacks */
+        bool stays;           /* node a may announce */
+        const char *protocol; /* of its second port */
     } cases[] = {
-        {"a/s b/r", "", 0, false},
-        {"a/s b/r", LATE, 0, true},
-        {"a/s b/r", "", forwarding, true},
-        {"a/s b/r", EARLY, forwarding, false},
-        {"a/s b/r", "", earlier, false},
-        {"a/xt b/x", "", 0, false},
-        {"a/at b/x", EARLY, forwarding, false},
-        {"a/xt b/x", EARLY, earlier, true},
-        {"a/xt b/xt", "", 0, true},
-        {"a/xt b/n", "", 0, true},
+        {"a/s b/r", "", 0, false, "TCP"},
+        {"a/s b/r", LATE, 0, true, "TCP"},
+        {"a/s b/r", "", forwarding, true, "TCP"},
+        {"a/s b/r", EARLY, forwarding, false, "TCP"},
+        {"a/s b/r", "", earlier, false, "TCP"},
+        {"a/xt b/x", "", 0, false, "TCP"},
+        {"a/at b/x", EARLY, forwarding, false, "TCP"},
+        {"a/xt b/x", EARLY, earlier, true, "TCP"},
+        {"a/xt b/xt", "", 0, true, "TCP"},
+        {"a/xt b/n", "", 0, true, "TCP"},
+        {"a/s b/r", "", 0, true, "UDP"},
+        {"a/s b/r", "", 0, true, "SCTP"},
+        {"a/s b/r", EARLY, 0, false, "UDP"},
+        {"a/s b/r", "", datagrams, false, "UDP"},
+        {"a/s b/r", "", datagrams | forwarding, true, "UDP"},
     };
 
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         CLEANUP(fixture_done) struct fixture f;
+        struct service_port ports[] = {{.protocol = "TCP"}, {.protocol = cases[i].protocol}};
+        struct object with_ports;
         struct decide_service s;
         struct l2_verdict l2;
         struct bgp_verdict bgp;
@@ -129,6 +138,10 @@ static void test_the_default_follows_forwarding(void **state)
         s = fixture_service(&f, &(struct service_spec){.annotations = cases[i].annotation,
                                                        .policy = "Local",
                                                        .endpoints = cases[i].endpoints});
+        with_ports = *s.service;
+        with_ports.service.ports = ports;
+        with_ports.service.port_count = ARRAY_SIZE(ports);
+        s.service = &with_ports;
         decide_l2(&f.world, &s, f.arena, &l2);
         decide_bgp(&f.world, &s, f.arena, &bgp);
         if ((decide_l2_reason(&f.world, &s, &l2, 0) == L2_OK) != cases[i].stays ||
