@@ -37,6 +37,7 @@ struct relay {
     bool needs_survey;
     struct mono surveyed;
     bool stands_aside;
+    struct other_proxy *proxies;
     const char *other_proxy; /* why no link is used; NULL: none was found */
     char *obstacle;
     struct mono grace_until;
@@ -87,7 +88,7 @@ static void survey(struct relay *r, struct mono now)
 {
     r->needs_survey = false;
     r->surveyed = now;
-    r->other_proxy = other_proxy_find(r->options.interfaces);
+    r->other_proxy = other_proxy_find(r->proxies, r->options.interfaces, now);
     read_addresses(r);
     if (r->other_proxy == NULL)
         r->options.each_link(r->options.arg, &r->addresses, need_link, r);
@@ -356,6 +357,7 @@ struct relay *relay_new(const struct relay_options *options)
     struct relay *r = xcalloc(1, sizeof(*r));
 
     r->options = *options;
+    r->proxies = other_proxy_new();
     r->channel = rules_process_channel(RULES_RELAY);
     r->obstacle = xstrdup("the speaker has no configuration yet");
     r->members = (struct relay_members){.options = &r->options, .links = &r->links};
@@ -377,6 +379,7 @@ struct relay *relay_free(struct relay *r)
         free(r->links.items[i]);
     free(r->links.items);
     ip_list_done(&r->addresses);
+    other_proxy_free(r->proxies);
     free(r->obstacle);
     free(r);
     return NULL;

@@ -29,6 +29,7 @@ class PluginLab(Lab):
     """`daemons` are the plugin's Programs, by node."""
 
     module = ""  # of tools/build-cluster
+    more_modules = ()
     tools = ()
 
     def __init__(self, proxy_mode, values, **more):
@@ -124,6 +125,13 @@ class CiliumLab(PluginLab):
             admin.delete("Pod", name, "default")
         return self
 
+    def restart_agent(self, name, *flags):
+        """The flags override the ConfigMap. The agent replaces its programs some time after the return."""
+        agent = self.daemons[name]
+        os.kill(only_child(agent.pid()), signal.SIGTERM)
+        agent.process.wait(PATIENCE)
+        self._start_agent(name, *flags)
+
     def _start_plugin(self):
         self.plane.apply(*sorted((self.built / "crds").iterdir()))
         config, pod = self._install({
@@ -133,13 +141,16 @@ class CiliumLab(PluginLab):
         (self.folder / "cilium-config").mkdir()
         for key, value in config.items():
             (self.folder / "cilium-config" / key).write_text(value or "")
+        self.kubeconfig = self.plane.kubeconfig(pod["serviceAccountName"], NAMESPACE)
         for name in self.names:
-            folder = self.folder / "nodes" / name
-            self._run_daemon(name, [
-                HERE / "cilium-agent", self.built, folder, cgroups.version_2() / self.net.tag / name,
-                f"--config-dir={self.folder}/cilium-config", "--procfs=/run/cilium/proc",
-                f"--write-cni-conf-when-ready={folder}/cni/05-cilium.conflist",
-                "--k8s-kubeconfig-path=" + self.plane.kubeconfig(pod["serviceAccountName"], NAMESPACE),
-            ], {"K8S_NODE_NAME": name, "CILIUM_K8S_NAMESPACE": NAMESPACE})
+            self._start_agent(name)
         for name in self.names:
             self.daemons[name].until((self.folder / "nodes" / name / "cni" / "05-cilium.conflist").exists, "Cilium is ready", 3 * PATIENCE)
+
+    def _start_agent(self, name, *flags):
+        folder = self.folder / "nodes" / name
+        self._run_daemon(name, [
+            HERE / "cilium-agent", self.built, folder, cgroups.version_2() / self.net.tag / name,
+            f"--config-dir={self.folder}/cilium-config", "--procfs=/run/cilium/proc",
+            f"--write-cni-conf-when-ready={folder}/cni/05-cilium.conflist", "--k8s-kubeconfig-path=" + self.kubeconfig, *flags,
+        ], {"K8S_NODE_NAME": name, "CILIUM_K8S_NAMESPACE": NAMESPACE})

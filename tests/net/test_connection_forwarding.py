@@ -374,6 +374,30 @@ def test_rules_of_kube_proxy_do_not_count_beside_an_ebpf_proxy(idle, interface):
     assert "steellb" not in ruleset(idle, "oak")
 
 
+def drop_short_packets(site, interface):
+    """What Cilium's programs do with the speaker's test. tests/plugins has the real ones."""
+    site.net.run("oak", "nft", f"table netdev {interface} {{ chain c {{ type filter hook egress device {interface} priority 0; "
+                               "meta protocol ip6 meta length < 34 drop; }; }")
+
+
+def test_a_change_of_ciliums_mode_is_noticed(idle):
+    """The bridge without a carrier must not look like a drop, and the Pod's link and the bridge's port must not be tested."""
+    idle.net.run("oak", "ip", "-batch", "-", stdin=(
+        "link add cilium_host up type veth peer name cilium_net\nlink set cilium_net up\n"
+        "link add docker0 up type bridge\naddr add 203.0.113.1/28 dev docker0\n"
+        "link add port up master docker0 type veth peer name unplugged\n"
+        f"link add lxc1 up type veth peer name eth1 netns {idle.net._name('pod-oak')}\n"))
+    idle.net.run("pod-oak", "ip", "link", "set", "eth1", "up")
+    for interface in "cilium_host", "port", "lxc1":
+        drop_short_packets(idle, interface)
+    idle.start()
+    idle.until_active()
+    drop_short_packets(idle, "eth0")
+    idle.until_status("oak", lambda s: "Cilium replaces kube-proxy or filters the traffic of eth0" in s.get("reason", ""))
+    idle.net.run("oak", "nft", "delete table netdev eth0")
+    idle.until_active()
+
+
 def test_drain_waits_for_the_connections_of_the_node(site, tmp_path):
     def drain(*flags):
         return site.net.popen("client", binary(), "drain", "oak", "--kubeconfig", f"{site.net.folder}/kubeconfig", *flags,

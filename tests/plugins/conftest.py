@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One cluster for each plugin, which all tests share. EVERY_WAY=1 adds a second one with Cilium in other modes."""
+"""One cluster for each plugin, which the tests of a file share. EVERY_WAY=1 adds a second one with Cilium in other modes."""
+import contextlib
 import os
 
 import pytest
@@ -26,15 +27,28 @@ def pytest_sessionstart():
         pytest.exit(missing, returncode=77)
 
 
-@pytest.fixture(scope="session", params=CLUSTERS)
-def served(request):
+@contextlib.contextmanager
+def cluster(name, proxy_mode, values):
     from lab import plugin_labs  # only now: it needs MODULES
     from served import Served
 
-    name, proxy_mode, values = CLUSTERS[request.param]
     kind = getattr(plugin_labs, name)
     if reason := kind.missing():
         pytest.skip(reason)
-    programs.folder_or_skip(kind.module)
+    for module in kind.module, *kind.more_modules:
+        programs.folder_or_skip(module)
     with kind(proxy_mode, values) as lab:
         yield Served(lab)
+
+
+@pytest.fixture(scope="module", params=CLUSTERS)
+def served(request):
+    with cluster(*CLUSTERS[request.param]) as made:
+        yield made
+
+
+@pytest.fixture(scope="module")
+def beside(request):
+    """The cluster that the file describes in CLUSTER, like an entry of CLUSTERS."""
+    with cluster(*request.module.CLUSTER) as made:
+        yield made

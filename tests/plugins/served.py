@@ -33,6 +33,7 @@ POOLS = {"layer2": ("192.0.2.240/28", "2001:db8::240/124"), "bgp": ("203.0.113.2
 CLIENTS = {"layer2": "client", "bgp": "far"}
 ANSWER_S = 5  # a first packet that is lost is sent again after 1 and 3 s
 HOOK_S = 3
+CILIUM_REPLACES = "Cilium replaces kube-proxy or filters the traffic of eth0, which is not supported"
 QUICKLY_READY = {"readinessProbe": {"initialDelaySeconds": 0, "periodSeconds": 1}}
 # The long wait tells a proxy that has answered from one whose answer was not waited for.
 VALUES = {"controller": QUICKLY_READY, "speaker": {**QUICKLY_READY, "probeInterval": "1s", "waitForProxy": "60s"}}
@@ -235,9 +236,9 @@ class Served:
         return int(self.net.run(node, "curl", "-s", "-o", os.devnull, "-w", "%{http_code}", f"http://{ADDRESSES[node]}:{port}/healthz",
                                 check=False))
 
-    def until_forwarding(self, reason):
+    def until_forwarding(self, reason, nodes=NODES):
         """Waits until each speaker gives this reason for not forwarding connections. None means that it forwards them."""
-        for node in NODES:
+        for node in nodes:
             until(lambda: self.status(node)["connectionForwarding"].get("reason") == reason, PATIENCE, f"{node} reports {reason}", 0.5)
 
     def until_settled(self):
@@ -245,6 +246,22 @@ class Served:
         for s in SERVICES:
             for address in s.addresses:
                 until(lambda: self.fetch(s, address), PATIENCE, f"{s.name} answers at {address}", 0.2)
+
+    def check_moves(self):
+        """Each node is excluded in turn. The connections are older than the speakers, and send their request only after the move."""
+        self.until_forwarding(None)
+        chosen, label = services(pods="everywhere"), "node.kubernetes.io/exclude-from-external-load-balancers"
+        with contextlib.ExitStack() as stack:
+            batches = [[stack.enter_context(self.connect(s, address)) for s in chosen for address in s.addresses * 10] for _ in NODES]
+            self.restart_speakers()
+            for node, connections in zip(NODES, batches, strict=True):
+                self.lab.kubectl("label", "node", node, label + "=")
+                try:
+                    until(lambda: all(node not in self.owners(s) for s in chosen), PATIENCE, f"the traffic has left {node}", 0.2)
+                    assert [connection for connection in connections if not request(connection)] == []
+                finally:
+                    self.lab.kubectl("label", "node", node, label + "-")
+        self.until_settled()
 
 
 class Traffic:

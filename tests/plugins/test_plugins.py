@@ -10,7 +10,7 @@ import pytest
 from lab.folder import NODES, binary
 from lab.netns import InNamespace, until
 from lab.programs import PATIENCE
-from served import ANSWER_S, CLIENTS, POOLS, Traffic, request, services
+from served import ANSWER_S, CILIUM_REPLACES, CLIENTS, POOLS, Traffic, services
 
 by_protocol = pytest.mark.parametrize("protocol", POOLS)
 
@@ -99,7 +99,7 @@ def test_a_node_waits_for_its_proxy(served):
 
 
 def test_status_and_explain_say_whether_connections_are_forwarded(served):
-    reason = None if served.lab.proxy_mode else "Cilium is not supported (found the interface cilium_host)"
+    reason = None if served.lab.proxy_mode else CILIUM_REPLACES
     served.until_forwarding(reason)
     for node in NODES:
         assert ("steellb_relay" in served.net.run(node, "nft", "list", "tables")) == (reason is None)
@@ -110,22 +110,9 @@ def test_status_and_explain_say_whether_connections_are_forwarded(served):
 
 
 def test_open_connections_survive_moves(served):
-    """Each node is excluded in turn. The connections are older than the speakers, and send their request only after the move."""
     if not served.lab.proxy_mode:
         pytest.skip("connections are not forwarded with Cilium")
-    served.until_forwarding(None)
-    chosen, label = services(pods="everywhere"), "node.kubernetes.io/exclude-from-external-load-balancers"
-    with contextlib.ExitStack() as stack:
-        batches = [[stack.enter_context(served.connect(s, address)) for s in chosen for address in s.addresses * 10] for _ in NODES]
-        served.restart_speakers()
-        for node, connections in zip(NODES, batches, strict=True):
-            served.lab.kubectl("label", "node", node, label + "=")
-            try:
-                until(lambda: all(node not in served.owners(s) for s in chosen), PATIENCE, f"the traffic has left {node}", 0.2)
-                assert [connection for connection in connections if not request(connection)] == []
-            finally:
-                served.lab.kubectl("label", "node", node, label + "-")
-    served.until_settled()
+    served.check_moves()
 
 
 # --- probes ---
