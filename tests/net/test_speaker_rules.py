@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The speaker's nftables table, without kube-proxy. tests/cluster/test_address_rules.py has the tests with traffic."""
 import json
-import pathlib
 import re
 import socket
 import sys
@@ -9,7 +8,7 @@ import sys
 import pytest
 
 from lab import forwarding, lan, netns, without_netfilter
-from lab.folder import PATIENCE, binary, endpoints, l2_advertisement, node, pool, service, steellb
+from lab.folder import PATIENCE, binary, endpoints, l2_advertisement, node, pool, service, steellb, without_expressions
 from lab.netns import InNamespace, until
 from lab.objects import node_at
 from lab.saved_rules import check_reload, tables_after_boot
@@ -46,18 +45,10 @@ def test_a_service_beyond_the_size_limit_is_left_to_the_proxy(net):
         pair.until_status(lambda s: len(s["announcing"]) == 2 and s["rules"]["divertedPorts"] == 1000, "only the smaller Service")
 
 
-def without_expression(folder, name):
-    """A copy of the program that misspells an expression. The kernel rejects it like one whose module is missing."""
-    copy = folder / "steellb"
-    copy.write_bytes(pathlib.Path(binary()).read_bytes().replace(f"\0{name}\0".encode(), f"\0{name.upper()}\0".encode()))
-    copy.chmod(0o755)
-    return [str(copy)]
-
-
 @pytest.mark.parametrize("missing, chains", [("numgen", {"ping", "refuse"}), ("fib", {"ping", "divert"})])
 def test_a_missing_module_disables_only_its_feature(net, tmp_path, missing, chains):
     with SpeakerPair(net) as pair:
-        pair.start(*RULES, program=without_expression(tmp_path, missing))
+        pair.start(*RULES, program=[without_expressions(tmp_path, missing)])
         listed = net.run("oak", "nft", "list", "chains")
         assert {name for name in ("ping", "refuse", "divert") if f"chain {name} " in listed} == chains
 
@@ -65,7 +56,7 @@ def test_a_missing_module_disables_only_its_feature(net, tmp_path, missing, chai
 @pytest.mark.parametrize("flags", [RULES, ("--avoid-dead-nodes",)], ids=["with ping", "alone"])
 def test_the_status_names_a_missing_module(net, tmp_path, flags):
     with SpeakerPair(net) as pair:
-        pair.start(*flags, program=without_expression(tmp_path, "numgen"))
+        pair.start(*flags, program=[without_expressions(tmp_path, "numgen")])
         status = steellb("status", "--control-socket", f"{net.folder}/oak.sock").stdout
         assert re.search("dead-node avoidance is not active: .*load the modules .*nft_numgen", " ".join(status.split()))
 
@@ -79,7 +70,7 @@ def test_the_defaults_of_the_chart_are_optional(net, tmp_path, capfd, missing, r
     variables = ("env", "STEELLB_AVOID_DEAD_NODES=true", "STEELLB_FORWARD_CONNECTIONS=true")
     with SpeakerPair(net) as pair:
         pair.put({f"s{i}": f"198.18.64.{i}" for i in range(1, 9)})
-        pair.start(program=[*variables, *(program or without_expression(tmp_path, missing))])
+        pair.start(program=[*variables, *(program or [without_expressions(tmp_path, missing)])])
         pair.until_status(lambda s: s["announcing"] and s["connectionForwarding"]["reason"], "announcements")
         status = steellb("status", "--control-socket", f"{net.folder}/oak.sock")
         assert status.returncode == 0 and "dead-node avoidance is not active: " + reason in status.stdout
