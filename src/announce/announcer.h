@@ -178,7 +178,8 @@ const char *announcer_node_with(const struct announcer *a, const uint8_t mac[MAC
 /* The hardware addresses of routers with proxy ARP. */
 struct string_list announcer_proxies(const struct announcer *a, struct arena *to);
 const struct path_mtu *announcer_path_mtu(const struct announcer *a); /* NULL: off */
-bool announcer_hears_kernel(const struct announcer *a, const char *node); /* relay_is_answering */
+/* relay_is_answering */
+bool announcer_hears_kernel(const struct announcer *a, const char *node);
 /* NULL: off. The feed puts its Services there; announcer_flush sends them. */
 struct address_rules *announcer_address_rules(const struct announcer *a);
 /* With `forwards_connections`: why forwarding is not active, or NULL. */
