@@ -324,7 +324,7 @@ bool relay_is_answering(const struct relay *r, const char *node)
         struct relay_link *l = r->links.items[i];
         const struct relay_peer *p = relay_fsm_find(&l->fsm, node);
 
-        if (p != NULL && l->has_table && relay_peer_only_seems_dead(p))
+        if (p != NULL && l->has_table && l->has_gossip && relay_peer_only_seems_dead(p))
             return true;
     }
     return false;

@@ -60,8 +60,9 @@ const char *relay_obstacle(const struct relay *r);
 /* Whether this speaker has the capability FEATURE_FORWARDING. A new speaker has it for its first
  * seconds, so that a restart does not change the timeouts and elections of the whole cluster. */
 bool relay_is_advertised(const struct relay *r);
-/* Whether the node has returned a test, on any link, that was sent after the membership declared it
- * dead. False again once its tests fail. Accepts NULL. */
+/* Whether the node has returned a test that was sent after the membership declared it dead. False
+ * again once its tests fail. Only the link of the gossip counts, because it leads to the Pods.
+ * Accepts NULL. */
 bool relay_is_answering(const struct relay *r, const char *node);
 const struct relay_link *relay_link_at(const struct relay *r, size_t i); /* NULL after the last */
 

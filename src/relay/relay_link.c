@@ -39,12 +39,15 @@ static void take_interface(const struct interface *i, void *arg)
 struct address_search {
     const struct relay_link *link;
     struct ip preferred, found;
+    bool has_preferred;
 };
 
 static void take_address(const struct host_address *a, void *arg)
 {
     struct address_search *s = arg;
 
+    if (a->ifindex == s->link->ifindex && ip_eq(a->ip, s->preferred))
+        s->has_preferred = true;
     if (a->ifindex != s->link->ifindex || a->ip.family != s->link->family || !a->usable ||
         ip_is_link_local(a->ip) || a->prefix_len == ip_bits(a->ip.family))
         return;
@@ -62,6 +65,7 @@ bool relay_link_refresh(struct relay_link *l, const struct interfaces *all, stru
     interfaces_each(all, take_interface, l);
     interfaces_each_host_address(all, take_address, &s);
     l->self.ip = s.found;
+    l->has_gossip = s.has_preferred;
     if (relay_host_eq(&before, &l->self) && carrier_ups == l->carrier_ups)
         return false;
     relay_fsm_on_link(&l->fsm);

@@ -14,6 +14,7 @@ struct relay_link {
 
     uint32_t ifindex; /* 0: it is gone, or not Ethernet */
     uint32_t carrier_ups;
+    bool has_gossip;        /* the interface has the node's gossip address, of any family */
     struct relay_host self; /* IP_NONE: it has no address in a subnet */
     struct relay_fsm fsm;
 

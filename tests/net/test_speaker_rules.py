@@ -4,6 +4,7 @@ import json
 import re
 import socket
 import sys
+import time
 
 import pytest
 
@@ -142,6 +143,27 @@ def test_a_node_that_returns_test_packets_is_not_avoided(net):
         assert sum(m["alive"] for m in site.whole_status("oak")["members"]) == 1
         net.run("lan", "ip", "link", "set", "elm", "down")
         until_ports(1, "a diversion after the real death")
+
+
+def test_test_packets_on_a_separate_link_are_no_sign_of_life(net):
+    def peer():
+        return site.status("oak")["links"][0]["peers"][0]
+
+    with forwarding.Site(net, ("oak", "elm")) as site:
+        net.veth("oak", "eth1", "elm", "eth1")
+        for i, name in enumerate(site.names, 1):
+            lan.address(net, name, "eth1", f"192.0.2.{i}/24")
+        site.api.put("ipaddresspools", pool("home", "192.0.2.200/32"))
+        site.api.put("services", {**service("web"), "status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.200"}]}}})
+        site.api.put("endpointslices", {**endpoints("web", site.names), "ports": [{"port": 80}]})
+        site.api.put("nodes", node("oak", labels={"announces": "yes"}))
+        site.api.put("l2advertisements", l2_advertisement(nodeSelectors=[{"matchLabels": {"announces": "yes"}}]))
+        site.start(flags=("--forward-connections", "--avoid-dead-nodes"))
+        site.until_status("oak", lambda s: forwarding.verified(s) == 1)
+        net.run("lan", "ip", "link", "set", "elm", "nomaster")
+        until(lambda: site.whole_status("oak")["rules"]["divertedPorts"] == 1, 30, "a diversion", step=0.1)
+        time.sleep(3)  # for the tests that follow a death
+        assert peer()["verified"] and site.whole_status("oak")["rules"]["divertedPorts"] == 1
 
 
 def test_the_rules_leave_out_the_ips_of_nodes_and_of_other_classes(net):
