@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "netfilter/closed_flows.h"
 
+#include "netfilter/conntrack.h"
 #include "netfilter/rules_process.h"
 
 #define DELAY_NS NS_PER_SEC
+#define REST_MIN_NS (CONNTRACK_SILENT_S * NS_PER_SEC)
 #define REST_MAX_NS (15 * NS_PER_SEC)
 enum { WAITING_MAX = 100000 };
 enum { REST_FACTOR = 20 }; /* a sweep reads all of conntrack, so the next one waits for longer */
@@ -17,7 +19,7 @@ static void on_reply(void *arg, int result, struct rd rest)
     (void)result;
     (void)rest;
     c->began = (struct mono){0};
-    timer_in(&c->pause, rest_ns < DELAY_NS      ? DELAY_NS
+    timer_in(&c->pause, rest_ns < REST_MIN_NS   ? REST_MIN_NS
                         : rest_ns < REST_MAX_NS ? rest_ns
                                                 : REST_MAX_NS);
 }
@@ -27,10 +29,14 @@ static void sweep(void *arg)
     CLEANUP(wr_done) struct wr w = wr_growing();
     struct closed_flows *c = arg;
 
-    if (c->waiting.count == 0 || mono_is_set(c->began))
+    if (c->waiting.count + c->again.count == 0 || mono_is_set(c->began))
         return;
-    ips_request_write(&w, c->waiting.items, c->waiting.count);
-    ip_list_done(&c->waiting);
+    for (size_t i = 0; i < c->waiting.count; i++)
+        ip_list_add(&c->again, c->waiting.items[i]);
+    ips_request_write(&w, c->again.items, c->again.count);
+    ip_list_done(&c->again);
+    c->again = c->waiting;
+    c->waiting = (struct ip_list){0};
     c->began = mono_now();
     rules_channel_ask(rules_process_channel(RULES_CLOSED), &w, on_reply, c);
 }
@@ -64,5 +70,6 @@ void closed_flows_done(struct closed_flows *c)
 {
     timer_stop(&c->pause);
     ip_list_done(&c->waiting);
+    ip_list_done(&c->again);
     rules_channel_end(rules_process_channel(RULES_CLOSED));
 }

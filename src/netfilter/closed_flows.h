@@ -12,6 +12,7 @@
 /* It must not move after closed_flows_init. */
 struct closed_flows {
     struct ip_list waiting;
+    struct ip_list again; /* of the last sweep, which has spared their newest entries */
     struct timer pause;
     struct mono began; /* the sweep that is under way; unset: there is none */
 };
@@ -19,7 +20,7 @@ struct closed_flows {
 void closed_flows_init(struct closed_flows *c, struct event_base *base);
 void closed_flows_done(struct closed_flows *c);
 
-/* The sweep follows in about a second, when the last short connections have ended. */
+/* The first of two sweeps follows in about a second. */
 void closed_flows_add(struct closed_flows *c, const struct ip *ips, size_t count);
 /* Starts it now, and blocks until it has ended, but not beyond `end`. */
 void closed_flows_flush(struct closed_flows *c, struct mono end);

@@ -75,15 +75,23 @@ int conntrack_delete_stale(struct flow_key *paths, size_t count)
 struct closed_sweep {
     const struct ip *ips;
     size_t count;
+    uint32_t time_wait_s, close_s; /* each packet sets an entry's timeout to these */
     struct mnl_socket *deleter;
 };
+
+/* After a retransmitted FIN, conntrack takes a half-closed connection for a closed one. */
+static bool has_ended(const struct closed_sweep *s, const struct flow *f)
+{
+    return (f->is_time_wait || f->is_reset) && (uint64_t)f->expires_s + CONNTRACK_SILENT_S <=
+                                                   (f->is_reset ? s->close_s : s->time_wait_s);
+}
 
 static void delete_if_closed(void *arg, const struct nlmsghdr *entry)
 {
     const struct closed_sweep *s = arg;
     struct flow f;
 
-    if (flow_decode(&f, netlink_payload(entry, 0)) && f.is_closed &&
+    if (flow_decode(&f, netlink_payload(entry, 0)) && has_ended(s, &f) &&
         bsearch(&f.path.ip, s->ips, s->count, sizeof(*s->ips), ip_cmp_ptr) != NULL)
         delete_entry(s->deleter, entry);
 }
@@ -91,11 +99,15 @@ static void delete_if_closed(void *arg, const struct nlmsghdr *entry)
 int conntrack_delete_closed(struct ip *ips, size_t count)
 {
     CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
+    struct closed_sweep s = {.ips = ips, .count = count, .deleter = nl};
 
     if (nl == NULL)
         return -errno;
+    s.time_wait_s =
+        sysctl_number("/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_time_wait", 120);
+    s.close_s = sysctl_number("/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_close", 10);
     qsort(ips, count, sizeof(*ips), ip_cmp_ptr);
-    return list_entries(delete_if_closed, &(struct closed_sweep){ips, count, nl});
+    return list_entries(delete_if_closed, &s);
 }
 
 /* --- counting --- */

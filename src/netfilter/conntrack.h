@@ -4,10 +4,13 @@
 
 #include "netfilter/conntrack_wire.h"
 
+enum { CONNTRACK_SILENT_S = 3 };
+
 /* Deletes the UDP flows and the unanswered connection attempts on these paths. Sorts the array.
  * Returns 0 or -errno. */
 int conntrack_delete_stale(struct flow_key *paths, size_t count);
-/* Deletes the closed TCP connections to these IPs. Sorts the array. Returns 0 or -errno. */
+/* Deletes the closed TCP connections to these IPs that have been silent for CONNTRACK_SILENT_S.
+ * Sorts the array. Returns 0 or -errno. */
 int conntrack_delete_closed(struct ip *ips, size_t count);
 /* Returns the number of established TCP connections to these IPs, or -errno. Sorts the array. */
 int conntrack_count(struct ip *ips, size_t count);

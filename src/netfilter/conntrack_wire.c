@@ -32,7 +32,7 @@ static bool read_address(struct ip *ret, struct rd tuple, uint16_t type_v4, uint
 
 bool flow_decode(struct flow *ret, struct rd payload)
 {
-    struct rd original, protocol, port, status, state;
+    struct rd original, protocol, port, status, state, timeout;
     struct flow f = {0};
     uint8_t tcp_state;
 
@@ -49,7 +49,10 @@ bool flow_decode(struct flow *ret, struct rd payload)
     f.is_answered = (rd_u32(&status) & IPS_SEEN_REPLY) != 0;
     tcp_state = rd_u8(&state);
     f.is_established = f.is_answered && tcp_state == TCP_CONNTRACK_ESTABLISHED;
-    f.is_closed = tcp_state == TCP_CONNTRACK_TIME_WAIT || tcp_state == TCP_CONNTRACK_CLOSE;
+    f.is_time_wait = tcp_state == TCP_CONNTRACK_TIME_WAIT;
+    f.is_reset = tcp_state == TCP_CONNTRACK_CLOSE;
+    timeout = attribute_find(payload, CTA_TIMEOUT);
+    f.expires_s = rd_u32(&timeout);
     if (!rd_done(&protocol) || !rd_done(&port) || !rd_done(&status) ||
         !read_address(&f.path.ip, original, CTA_IP_V4_DST, CTA_IP_V6_DST) ||
         !read_address(&f.path.endpoint, attribute_find(payload, CTA_TUPLE_REPLY), CTA_IP_V4_SRC,

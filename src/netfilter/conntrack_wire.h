@@ -24,7 +24,9 @@ struct flow {
     struct flow_path path;
     bool is_answered;
     bool is_established; /* a TCP connection that neither side has closed */
-    bool is_closed;      /* one that both sides have closed, or that was reset */
+    bool is_time_wait;   /* one with two FINs, which may have come from the same side */
+    bool is_reset;
+    uint32_t expires_s;
 };
 
 /* `payload` follows the netlink header. Returns false if it is malformed or has no ports. */

@@ -128,6 +128,23 @@ def test_closed_connections_do_not_block_their_ports_after_a_move(site):
         assert broken(staying + again) == 0
 
 
+def test_a_half_closed_connection_survives_a_repeated_fin(site):
+    """The client gets no ACK for its first FIN. conntrack then has the state TIME_WAIT, although the Pod goes on sending."""
+    start(site)
+    client, server = site.open_through("oak", 1)[0]
+    site.steer("elm")
+    site.net.run("client", "nft", "table ip loss { chain c { type filter hook input priority 0; tcp sport 80 drop; }; }")
+    client.shutdown(socket.SHUT_WR)
+    until(lambda: entries(site, "oak", "LAST_ACK") + entries(site, "oak", "TIME_WAIT"), PATIENCE, "the second FIN")
+    site.net.run("client", "nft", "delete table ip loss")
+    client.settimeout(10)
+    for _ in range(25):
+        server.sendall(b"!")
+        assert client.recv(1) == b"!"
+        time.sleep(0.2)
+    assert entries(site, "oak", "TIME_WAIT") == 1
+
+
 def owner(site):
     return next((name for name in site.names if any(a["address"] == VIPS[0] for a in site.whole_status(name)["announcing"])), None)
 
