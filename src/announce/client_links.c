@@ -5,12 +5,23 @@
  */
 #include "announce/client_links.h"
 
+#include "base/mem.h"
 #include "base/text.h"
+
+#include <stdlib.h>
+
+struct subnet {
+    struct prefix prefix;
+    const struct interface *link;
+};
 
 struct search {
     const struct client_links_question *q;
     relay_link_fn fn;
     void *arg;
+    struct subnet *subnets; /* of all Ethernet links */
+    size_t subnet_count, subnet_cap;
+    const struct interface *link; /* while they are collected */
 
     const struct pool *pool;
     struct ip ip;
@@ -67,36 +78,50 @@ static void report_route(struct search *s, struct ip to)
 
 /* --- Layer 2 --- */
 
-struct subnet_search {
-    const struct search *search;
-    const struct interface *candidate, *routed, *found;
-};
-
-/* A node is known to its peers by one address in each subnet, so only one link can count. */
-static void match_subnet(struct prefix subnet, void *arg)
+static void add_subnet(struct prefix prefix, void *arg)
 {
-    struct subnet_search *n = arg;
+    struct search *s = arg;
 
-    if (prefix_contains(subnet, n->search->ip) && (n->found == NULL || n->candidate == n->routed))
-        n->found = n->candidate;
+    s->subnets = array_grow(s->subnets, &s->subnet_cap, s->subnet_count + 1, sizeof(*s->subnets));
+    s->subnets[s->subnet_count++] = (struct subnet){prefix, s->link};
 }
 
-static void match_subnets(const struct interface *i, void *arg)
+static void add_subnets(const struct interface *i, void *arg)
 {
-    struct subnet_search *n = arg;
+    struct search *s = arg;
 
-    n->candidate = i;
-    if (i->ethernet && pool_allows_interface(n->search->pool, i->name))
-        interfaces_each_network(n->search->q->interfaces, i->ifindex, match_subnet, n);
+    s->link = i;
+    if (i->ethernet)
+        interfaces_each_network(s->q->interfaces, i->ifindex, add_subnet, s);
+}
+
+static bool have_same_subnets(const struct search *s, struct ip a, struct ip b)
+{
+    for (size_t i = 0; i < s->subnet_count; i++) {
+        if (prefix_contains(s->subnets[i].prefix, a) != prefix_contains(s->subnets[i].prefix, b))
+            return false;
+    }
+    return true;
+}
+
+/* A node is known to its peers by one address in each subnet, so only one link can count. */
+static const struct interface *link_with_subnet(const struct search *s)
+{
+    const struct interface *routed = route_to(s, s->ip, 0), *found = NULL;
+
+    for (const struct subnet *n = s->subnets; n != NULL && n < s->subnets + s->subnet_count; n++) {
+        if (prefix_contains(n->prefix, s->ip) && pool_allows_interface(s->pool, n->link->name) &&
+            (found == NULL || n->link == routed))
+            found = n->link;
+    }
+    return found;
 }
 
 static void report_layer2(struct search *s)
 {
-    struct subnet_search n = {.search = s, .routed = route_to(s, s->ip, 0)};
     const struct member_names *learned = pool_links_of(s->q->pool_links, s->ip);
 
-    interfaces_each(s->q->interfaces, match_subnets, &n);
-    report(s, n.found);
+    report(s, link_with_subnet(s));
     if (s->is_found)
         return;
     for (size_t i = 0; learned != NULL && i < learned->count; i++)
@@ -139,12 +164,13 @@ void client_links_each(const struct client_links_question *q, relay_link_fn fn, 
     enum ip_family routed = IP_NONE; /* the sessions' links were reported for this family */
     struct prefix done = {0};        /* neighboring IPs of a pool share their links */
 
+    interfaces_each(q->interfaces, add_subnets, &s);
     for (size_t i = 0; i < q->count; i++) {
         const struct ip ip = q->ips[i];
 
         if (s.pool == NULL || !pool_contains(s.pool, ip))
             s.pool = snapshot_pool_of(q->cfg, &ip, 1);
-        else if (prefix_contains(done, ip))
+        else if (prefix_contains(done, ip) && have_same_subnets(&s, s.ip, ip))
             continue;
         if (s.pool == NULL)
             continue;
@@ -159,4 +185,5 @@ void client_links_each(const struct client_links_question *q, relay_link_fn fn, 
         report_route(&s, ip);
         report_route(&s, routes_far_address(ip.family));
     }
+    free(s.subnets);
 }

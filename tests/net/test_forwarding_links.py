@@ -76,6 +76,19 @@ def test_the_link_of_an_unnumbered_bgp_peer(site):
     site.until_status("oak", lambda s: verified(s) == 4 and NO_ADDRESS in s.get("reason", ""))
 
 
+def test_one_pool_in_two_small_subnets(site):
+    site.api.put("ipaddresspools", pool("small", "192.0.2.10/32", "192.0.2.26/32"))
+    for link, first in (1, 0), (2, 16):
+        for i, name in enumerate(NODES, first + 1):
+            site.net.veth(name, f"eth{link}", "lan", f"{name}{link}")
+            lan.address(site.net, name, f"eth{link}", f"192.0.2.{i}/28")
+        site.net.bridge("lan", f"br{link}", *(f"{name}{link}" for name in NODES))
+        put_service(site, f"small{link}", f"192.0.2.{first + 10}")
+    site.start()
+    site.until_status("oak", lambda s: s["active"])
+    assert {link["interface"] for link in site.status("oak")["links"]} == {"eth0", "eth1", "eth2"}
+
+
 def test_a_firewall_that_lets_nodes_send_only_to_nodes(site):
     site.net.run("elm", "nft", "table inet guard { chain c { type filter hook output priority 0; "
                  f"ip daddr {VIPS[0]} drop; ip6 daddr {VIPS[1]} drop; }}; }}")
