@@ -258,8 +258,11 @@ static void judge_contact(struct relay_fsm *f, bool has_arrivals)
             continue;
         if (p->silent_ns > RELAY_ROUND_NS)
             p->silent_ns = RELAY_ROUND_NS;
-        if (before == RELAY_HEARS_PEERS) /* clients that only receive would never show up */
+        /* Clients that only receive would never show up. One lost test is no reason yet. */
+        if (before == RELAY_HEARS_PEERS) {
             p->nudges = NUDGES;
+            p->nudge_at = mono_add(f->read, NUDGE_NS);
+        }
     }
 }
 
