@@ -20,7 +20,7 @@ enum { SEND_BUFFER = 16 * RELAY_PEERS_MAX * RELAY_TEST_MAX }; /* one round on 16
 /* Chains of the table "filter" that only one mode of kube-proxy has. */
 #define IPTABLES_CHAIN "KUBE-EXTERNAL-SERVICES"
 #define IPVS_CHAIN "KUBE-IPVS-FILTER"
-#define OLD_IPVS_CHAIN "KUBE-NODE-PORT" /* before Kubernetes 1.25 */
+#define OLD_IPVS_CHAIN "KUBE-NODE-PORT" /* older releases lack the other one */
 
 static int find_chain(struct mnl_socket *nl, enum ip_family family, const char *table,
                       const char *chain)

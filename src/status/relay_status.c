@@ -65,7 +65,8 @@ static void emit_packets(struct exposition *x, unsigned which, const void *owner
 
 static const struct metric_family families[] = {
     {"steellb_forwarding_active", METRIC_GAUGE,
-     "1 if this node can forward connections to all live speakers that may announce its pools.", emit_active, 0},
+     "1 if this node can forward connections to all live speakers that may announce its pools.",
+     emit_active, 0},
     {"steellb_forwarding_packets_total", METRIC_COUNTER,
      "Packets of connections that this node does not know: forwarded, unknown to all nodes, or "
      "dropped.",

@@ -162,7 +162,7 @@ def test_test_packets_on_a_separate_link_are_no_sign_of_life(net):
         site.until_status("oak", lambda s: forwarding.verified(s) == 1)
         net.run("lan", "ip", "link", "set", "elm", "nomaster")
         until(lambda: site.whole_status("oak")["rules"]["divertedPorts"] == 1, 30, "a diversion", step=0.1)
-        time.sleep(3)  # for the tests that follow a death
+        time.sleep(9)  # for the tests that follow a death, and for the 5 s by which a diversion outlasts its cause
         assert peer()["verified"] and site.whole_status("oak")["rules"]["divertedPorts"] == 1
 
 

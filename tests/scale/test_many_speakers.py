@@ -35,8 +35,8 @@ class Cluster(Crowd):
             self.api = ApiServer((str(PLANE), 8001))
         stack.callback(self.api.shutdown)
         self.api.write_kubeconfig(f"{net.folder}/kubeconfig")
-        for resource, items in self.objects(services).items():
-            self.api.put(resource, *items)
+        for kind, items in self.objects(services).items():
+            self.api.put(kind, *items)
         # All namespaces share one limit for learned neighbors.
         neighbors = {name: f"neigh replace {self.nodes[name]} lladdr {mac.hex(':')} dev eth0 nud permanent\n"
                      for mac, name in self.names.items() if name in self.nodes}
