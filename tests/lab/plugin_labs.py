@@ -13,7 +13,7 @@ import signal
 import yaml
 
 from lab import cgroups, helm, images
-from lab.kubelets import ADDRESSES6, PLANE, PODS, Lab, first_process, is_ready
+from lab.kubelets import ADDRESSES6, PLANE, PODS, SERVICES, Lab, first_process, is_ready
 from lab.netns import ENV, until
 from lab.programs import PATIENCE, folder_of, only_child
 
@@ -99,6 +99,21 @@ class FlannelLab(PluginLab):
         return {"type": "bridge", "mtu": int(env["FLANNEL_MTU"]), "ipMasq": env["FLANNEL_IPMASQ"] != "true", "isGateway": True,
                 "ipam": {"type": "host-local", "ranges": [[{"subnet": pods[name]}] for pods in (PODS, PODS6)],
                          "routes": [{"dst": env[key]} for key in ("FLANNEL_NETWORK", "FLANNEL_IPV6_NETWORK")]}}
+
+
+class KubeRouterLab(FlannelLab):
+    """flannel, and the NetworkPolicy controller of kube-router. That filters only IPv4, because the IPv6 rules of version 2.1 name
+    sets that do not exist."""
+
+    more_modules = ("kube-router",)
+    tools = ("iptables", "ipset")
+
+    def _start_plugin(self):
+        super()._start_plugin()
+        for name in self.names:
+            self.plane.run("kube-router-" + name, [
+                folder_of("kube-router") / "kube-router", "--kubeconfig=" + self.plane.kubeconfig("admin"), "--hostname-override=" + name,
+                "--service-cluster-ip-range=" + SERVICES], self.net, name)
 
 
 class CiliumLab(PluginLab):
