@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs tests/guest/slow_forwarding.py, which needs both Debian's kernel and the real kube-proxy."""
+"""Runs the files tests/guest/slow_*.py under Debian's kernel, each in its own guest."""
 import os
 import shlex
 import subprocess
@@ -12,9 +12,10 @@ from lab.images import ROOT
 from lab.programs import kube_command
 
 
-def test_forwarding_under_debians_kernel():
+@pytest.mark.parametrize("name", ["forwarding", "without_dup"])
+def test_forwarding_under_debians_kernel(name):
     env = dict(os.environ, KUBE_PROXY=shlex.join(map(str, kube_command("kube-proxy"))), PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
-    done = subprocess.run([guest.__file__, sys.executable, "-m", "pytest", "--tb=short", "tests/guest/slow_forwarding.py"], cwd=ROOT,
+    done = subprocess.run([guest.__file__, sys.executable, "-m", "pytest", "--tb=short", f"tests/guest/slow_{name}.py"], cwd=ROOT,
                           env=env, text=True, stdout=subprocess.PIPE, check=False)
     if done.returncode == guest.SKIPPED:
         pytest.skip(done.stdout)
