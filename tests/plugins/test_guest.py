@@ -12,7 +12,7 @@ from lab.images import ROOT
 from lab.programs import kube_command
 
 
-@pytest.mark.parametrize("name", ["forwarding", "without_dup"])
+@pytest.mark.parametrize("name", ["forwarding", "ipvs", "without_dup"])
 def test_forwarding_under_debians_kernel(name):
     env = dict(os.environ, KUBE_PROXY=shlex.join(map(str, kube_command("kube-proxy"))), PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
     done = subprocess.run([guest.__file__, sys.executable, "-m", "pytest", "--tb=short", f"tests/guest/slow_{name}.py"], cwd=ROOT,
