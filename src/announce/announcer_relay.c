@@ -65,6 +65,7 @@ static void each_link(void *arg, const struct ip_list *ips, relay_link_fn fn, vo
 {
     const struct announcer *a = arg;
     const struct client_links_question q = {.cfg = a->cfg,
+                                            .l2 = a->l2,
                                             .interfaces = l2_interfaces(a->l2),
                                             .pool_links = &a->pool_links,
                                             .peering = a->peering,

@@ -22,6 +22,7 @@ struct search {
     struct subnet *subnets; /* of all Ethernet links */
     size_t subnet_count, subnet_cap;
     const struct interface *link; /* while they are collected */
+    enum ip_family bare_reported;
 
     const struct pool *pool;
     struct ip ip;
@@ -117,6 +118,46 @@ static const struct interface *link_with_subnet(const struct search *s)
     return found;
 }
 
+struct bare_search {
+    const struct search *search;
+    const struct interface *candidate, *found;
+};
+
+static void strike_addressed(const struct host_address *a, void *arg)
+{
+    struct bare_search *b = arg;
+
+    if (b->candidate != NULL && a->ifindex == b->candidate->ifindex && !ip_is_link_local(a->ip))
+        b->candidate = NULL;
+}
+
+static void match_bare(const struct interface *i, void *arg)
+{
+    struct bare_search *b = arg;
+
+    if (b->found != NULL || !i->ethernet || i->noarp || i->master != 0 ||
+        l2_interface_state(b->search->q->l2, i->name) != L2_INTERFACE_UP)
+        return;
+    b->candidate = i;
+    interfaces_each_host_address(b->search->q->interfaces, strike_addressed, b);
+    b->found = b->candidate;
+}
+
+/* A router that has our gratuitous frame may not ask for hours. Until a request arrives, the
+ * clients may therefore be on a link without any address. One such link is enough to show the
+ * obstacle. */
+static void report_bare_link(struct search *s)
+{
+    struct bare_search b = {.search = s};
+
+    if (s->is_found || s->bare_reported == s->ip.family || !pool_allows_interface(s->pool, ""))
+        return;
+    s->bare_reported = s->ip.family;
+    interfaces_each(s->q->interfaces, match_bare, &b);
+    if (b.found != NULL)
+        s->fn(s->arg, b.found, s->ip);
+}
+
 static void report_layer2(struct search *s)
 {
     const struct member_names *learned = pool_links_of(s->q->pool_links, s->ip);
@@ -132,6 +173,7 @@ static void report_layer2(struct search *s)
         for (size_t k = 0; k < names->count; k++)
             report(s, find_interface(s, (struct lookup){.name = names->items[k]}));
     }
+    report_bare_link(s);
 }
 
 /* --- BGP --- */

@@ -8,6 +8,7 @@
 
 struct client_links_question {
     const struct snapshot *cfg;
+    const struct l2 *l2;
     const struct interfaces *interfaces;
     const struct pool_links *pool_links;
     const struct peering *peering;

@@ -101,7 +101,8 @@ const char *relay_link_obstacle(const struct relay_link *l)
     if (l->ifindex == 0)
         return "it is gone, or is not an Ethernet interface";
     if (l->self.ip.family == IP_NONE)
-        return "this node has no address in a subnet there; give each node one";
+        return "this node has no address in a subnet there; give each node one, or list the "
+               "interfaces of the clients in the L2Advertisement";
     if (l->error == -EPERM)
         return "the speaker lacks the NET_ADMIN capability";
     if (l->error < 0)

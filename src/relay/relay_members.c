@@ -97,16 +97,18 @@ static char *fault_of(const struct relay_link *l, const struct relay_peer *p)
 {
     _Static_assert(RELAY_PEERS_MAX == 127, "the number in the message");
     if (p == NULL)
-        return xstrdup(l->fsm.count == RELAY_PEERS_MAX
-                           ? "is beyond the limit of 127 peers in one subnet"
-                           : "does not forward connections in this subnet");
+        return xstrdup(
+            l->fsm.count == RELAY_PEERS_MAX
+                ? "is beyond the limit of 127 peers in one subnet"
+                : "does not forward connections in this subnet; if it is in another one, "
+                  "give the two nodes different pools or exclude one");
     if (p->is_verified)
         return p->is_blocked ? xstrdup("has clients on another link, but no address there") : NULL;
     if (!relay_peer_has_failed(p))
         return xstrdup("is being tested");
-    return xasprintf("does not return test packets; check for a smaller MTU, and for a switch or "
-                     "firewall that drops TCP to %s port 9 from any source (on Proxmox, set "
-                     "nf_conntrack_allow_invalid)",
+    return xasprintf("does not return test packets; check for a dead link, a smaller MTU, and a "
+                     "switch or firewall that drops TCP from any source to %s, on port 9 or the "
+                     "Services' ports (on Proxmox, set nf_conntrack_allow_invalid)",
                      ip_format(l->test_to).s);
 }
 

@@ -47,15 +47,29 @@ def until_reason(site, name, text):
 
 
 def test_a_link_on_which_only_clients_have_addresses(site):
+    """No client has asked for the IP, as after a move."""
+    add_second_link(site)
+    site.start()
+    for name in NODES:
+        site.until_status(name, lambda s: verified(s) == 4 and NO_ADDRESS in s.get("reason", ""))
+    site.api.put("l2advertisements", l2_advertisement(interfaces=["eth0"]))
+    site.until_status("oak", lambda s: s["active"])
+
+
+def test_a_link_that_only_the_requests_of_clients_reveal(site):
     def has_noticed():
         with InNamespace(site.net._name("client")), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
             s.sendto(b"", (OUTSIDE, 9))
         return "REACHABLE" in site.net.run("client", "ip", "neigh", "show", OUTSIDE)
     add_second_link(site)
+    for i, name in enumerate(NODES, 1):
+        lan.address(site.net, name, "eth1", f"203.0.113.{i}/32")
     site.start()
     site.until_active()
     until(has_noticed, PATIENCE, "an ARP reply")
     until(lambda: any(NO_ADDRESS in site.status(name).get("reason", "") for name in NODES), 4, "the reason, without a grace period")
+    for name in NODES:
+        site.until_status(name, lambda s: not s["active"])
 
 
 def test_a_link_that_the_advertisement_names(site):
