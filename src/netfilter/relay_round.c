@@ -192,6 +192,51 @@ static void read_table(struct mnl_socket *nl, struct relay_round *round)
     (void)read_set(nl, t, RELAY_MOVED_SET, on_keys, &(struct key_walk){on_moved, round});
 }
 
+/* --- forgetting --- */
+
+struct forgetting {
+    const struct relay_round *round;
+    struct wr keys; /* all of the same length */
+    size_t key_len;
+};
+
+static void note_withdrawn(void *arg, struct rd key)
+{
+    struct forgetting *f = arg;
+    struct relay_flow flow;
+
+    if (!relay_flow_read(&flow, key, f->round->table.family) ||
+        !ip_list_has(&f->round->withdrawn, flow.service))
+        return;
+    f->key_len = key.left;
+    wr_bytes(&f->keys, key.pos, key.left);
+}
+
+/* Adding each element first makes the deletion succeed, even if it has expired meanwhile. */
+static void delete_flows(struct nft_batch *b, const void *arg)
+{
+    const struct forgetting *f = arg;
+
+    for (size_t at = 0; at < f->keys.len; at += f->key_len) {
+        const struct nft_element e = {.key = f->keys.start + at, .key_len = f->key_len};
+
+        nft_add_elements(b, RELAY_FLOW_SET, &e, 1);
+        nft_delete_element(b, RELAY_FLOW_SET, &e);
+    }
+}
+
+/* A flow that still arrives here is learned again. The others must get no nudge. */
+static void forget_flows(struct mnl_socket *nl, const struct relay_round *round)
+{
+    const struct relay_table *t = &round->table;
+    struct forgetting f = {.round = round, .keys = wr_growing()};
+
+    (void)read_set(nl, t, RELAY_FLOW_SET, on_keys, &(struct key_walk){note_withdrawn, &f});
+    if (f.keys.len > 0)
+        (void)nft_change_table(nl, t->name, nft_family(t->family), delete_flows, &f);
+    wr_done(&f.keys);
+}
+
 /* --- sending --- */
 
 union socket_address {
@@ -315,6 +360,8 @@ int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet
         if ((round->work[i] & RELAY_TEST) != 0)
             send_test(packet_fd, round, &round->table.peers.hosts[i]);
     }
+    if (round->withdrawn.count > 0)
+        forget_flows(nl, round);
     nudge_clients(nl, round);
     return 0;
 }

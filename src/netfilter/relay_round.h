@@ -23,6 +23,7 @@ struct relay_round {
     struct relay_table table;
     uint32_t ifindex;
     struct ip test_to; /* one of the table's IPs, so that tests meet the same firewall rules */
+    struct ip_list withdrawn; /* borrowed and sorted; their learned flows are deleted */
     bool writes;
 
     struct relay_memory memory;

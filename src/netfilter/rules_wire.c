@@ -171,6 +171,7 @@ void relay_request_write(struct wr *w, const struct relay_round *round)
         write_host(w, &t->peers.hosts[i]);
     wr_bytes(w, round->work, t->peers.count);
     wr_ip(w, round->test_to);
+    write_ips(w, round->withdrawn.items, round->withdrawn.count);
     write_memory(w, &round->memory);
     wr_u8(w, round->writes);
     if (!round->writes)
@@ -212,6 +213,7 @@ bool relay_request_read(struct relay_round *ret, struct rd r, struct arena *a)
     read_order(&t->peers, &r, t->family);
     rd_copy(&r, ret->work, r.bad ? 0 : t->peers.count);
     ret->test_to = rd_ip(&r, t->family);
+    ret->withdrawn.items = read_ips(&r, &ret->withdrawn.count, a);
     read_memory(&ret->memory, &r);
     ret->writes = read_bool(&r);
     if (ret->writes) {

@@ -16,6 +16,7 @@
 
 #define START_WAIT_NS (500 * NS_PER_MS) /* for each of two rounds */
 #define STALL_NS (10 * NS_PER_SEC)      /* a round that takes this long is an obstacle */
+#define FORGET_NS NS_PER_SEC            /* until clients have followed an IP that was withdrawn */
 #define SURVEY_NS (10 * NS_PER_SEC)
 #define UNNEEDED_NS (60 * NS_PER_SEC) /* a link loses its routes while it is down */
 #define GRACE_NS (5 * NS_PER_SEC)     /* relay_obstacle */
@@ -33,6 +34,9 @@ struct relay {
     /* Neither list changes during a round. */
     struct ip_list addresses; /* sorted */
     struct relay_links links;
+
+    struct ip_list withdrawn; /* since the last round that has forgotten flows */
+    struct mono forget_at;
 
     bool needs_survey;
     struct mono surveyed;
@@ -200,6 +204,7 @@ static bool refresh_links(struct relay *r)
 
 static void begin_round(void *arg)
 {
+    CLEANUP(ip_list_done) struct ip_list withdrawn = {0};
     const struct mono now = mono_now();
     struct relay *r = arg;
 
@@ -216,11 +221,18 @@ static void begin_round(void *arg)
         mono_sub(now, r->surveyed) >= (r->needs_survey ? RELAY_ROUND_NS / 2 : SURVEY_NS))
         survey(r, now);
     (void)refresh_links(r);
+    if (!mono_before(now, r->forget_at)) {
+        withdrawn = r->withdrawn;
+        r->withdrawn = (struct ip_list){0};
+        ip_list_sort(&withdrawn);
+    }
     for (size_t i = 0; i < r->links.count; i++) {
         CLEANUP(wr_done) struct wr request = wr_growing();
 
+        r->links.items[i]->round.withdrawn = withdrawn;
         relay_link_begin_round(r->links.items[i], now, r->addresses.items, r->addresses.count,
                                &request);
+        r->links.items[i]->round.withdrawn = (struct ip_list){0};
         if (r->links.items[i]->is_running)
             rules_channel_ask(r->channel, &request, on_reply, r);
     }
@@ -279,8 +291,13 @@ void relay_on_interfaces(struct relay *r)
 
 void relay_on_withdrawn(struct relay *r, const struct ip *ips, size_t count)
 {
-    if (r != NULL && r->links.count > 0)
-        closed_flows_add(&r->closed, ips, count);
+    if (r == NULL || r->links.count == 0)
+        return;
+    closed_flows_add(&r->closed, ips, count);
+    if (r->withdrawn.count == 0)
+        r->forget_at = mono_add(mono_now(), FORGET_NS);
+    for (size_t i = 0; i < count && r->withdrawn.count < 2 * r->addresses.count; i++)
+        ip_list_add(&r->withdrawn, ips[i]);
 }
 
 void relay_on_leave(struct relay *r)
@@ -379,6 +396,7 @@ struct relay *relay_free(struct relay *r)
         free(r->links.items[i]);
     free(r->links.items);
     ip_list_done(&r->addresses);
+    ip_list_done(&r->withdrawn);
     other_proxy_free(r->proxies);
     free(r->obstacle);
     free(r);

@@ -149,6 +149,21 @@ def owner(site):
     return next((name for name in site.names if any(a["address"] == VIPS[0] for a in site.whole_status(name)["announcing"])), None)
 
 
+def test_a_withdrawal_forgets_the_flows_of_its_ip(site):
+    """They may have returned to their entry node. A later outage of that node must not reset them from here."""
+    def flows():
+        return site.net.run(name, "nft", "list", "ruleset").count(" . 80 . 0x")
+    start(site)
+    name = until(lambda: owner(site), PATIENCE, "an owner")
+    connections = site.open_through(next(other for other in NODES if other != name), 300)
+    site.steer(name)
+    assert broken(connections) == 0
+    assert flows() == len(connections)
+    site.api.put("nodes", node(name, labels=EXCLUDED))
+    until(lambda: flows() == 0, 20, "the deletion")
+    assert broken(connections) == 0
+
+
 @pytest.mark.parametrize("event", ["withdrawal", "restart"])
 def test_closed_entries_go_without_any_open_connection(site, event):
     start(site)
