@@ -183,7 +183,7 @@ class Served:
 
     def speaker(self, node):
         [pod] = [p for p in self.admin.list("Pod", NAMESPACE, labelSelector="app.kubernetes.io/component=speaker")
-                 if p["spec"]["nodeName"] == node]
+                 if p["spec"]["nodeName"] == node and "deletionTimestamp" not in p["metadata"]]  # a rollout ends before the old Pod is gone
         return pod
 
     def status(self, node):
