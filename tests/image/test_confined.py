@@ -72,6 +72,8 @@ def test_rules_process(box, tmp_path, monkeypatch, release):
                             "--return-path", user=0, capabilities=["NET_RAW", "NET_ADMIN"], namespace=net._name("oak"),
                             mounts=[("/etc/steellb", state.path), ("/run", None)])
         container.until(lambda: "dnat ip to" in net.run("oak", "nft", "list", "ruleset", check=False), "the rules")
+        # The first rules are written before the capability is dropped.
+        container.until(lambda: int(container.init_status()["CapPrm"], 16) == NET_RAW, "the end of the start")
         check_confined(container, 0, NET_RAW)
         assert container.stop() == 0 and "seccomp" not in container.log(), container.log()
 
