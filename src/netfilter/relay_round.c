@@ -6,6 +6,7 @@
 #include "base/ip_wire.h"
 #include "base/mem.h"
 #include "net/sysctl.h"
+#include "net/tcp.h"
 #include "netfilter/iptables_legacy.h"
 #include "netfilter/relay_rule.h"
 
@@ -239,23 +240,6 @@ static void forget_flows(struct mnl_socket *nl, const struct relay_round *round)
 
 /* --- sending --- */
 
-union socket_address {
-    struct sockaddr any;
-    struct sockaddr_in v4;
-    struct sockaddr_in6 v6;
-};
-
-static union socket_address socket_address_of(struct ip ip)
-{
-    union socket_address a = {.v6 = {.sin6_family = AF_INET6}};
-
-    if (ip.family == IP_V4)
-        a.v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(ip_to_v4(ip))}};
-    else
-        ip_to_v6(ip, a.v6.sin6_addr.s6_addr);
-    return a;
-}
-
 /* A peer with a smaller MTU must fail the test, or searches with full-size packets would end there.
  * The route has the MTU that counts, since a router advertisement can lower that of the interface.
  */
@@ -263,11 +247,12 @@ static size_t full_size(const char *interface, struct ip peer)
 {
     const bool is_v4 = peer.family == IP_V4;
     CLEANUP(fd_closep) int fd = socket(is_v4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    const union socket_address to = socket_address_of(peer);
+    socklen_t to_len;
+    const struct sockaddr_storage to = endpoint_to_sockaddr((struct endpoint){.ip = peer}, &to_len);
     int mtu = 0;
 
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, interface, IFNAMSIZ) < 0 ||
-        connect(fd, &to.any, sizeof(to)) < 0 ||
+        connect(fd, (const struct sockaddr *)&to, to_len) < 0 ||
         getsockopt(fd, is_v4 ? IPPROTO_IP : IPPROTO_IPV6, is_v4 ? IP_MTU : IPV6_MTU, &mtu,
                    &(socklen_t){sizeof(mtu)}) < 0)
         return ETH_DATA_LEN;
@@ -304,8 +289,9 @@ static void nudge_flow(void *arg, struct rd key)
     const struct nudging *n = arg;
     uint8_t bytes[RELAY_TEST_MIN];
     struct wr w = wr_to(bytes, sizeof(bytes));
-    union socket_address to;
+    struct sockaddr_storage to;
     struct relay_flow flow;
+    socklen_t to_len;
     size_t i = 0;
 
     if (!relay_flow_read(&flow, key, n->family))
@@ -314,9 +300,10 @@ static void nudge_flow(void *arg, struct rd key)
         i++;
     if (i == n->count)
         return;
-    to = socket_address_of(flow.client);
+    to = endpoint_to_sockaddr((struct endpoint){.ip = flow.client}, &to_len);
     relay_nudge_write(&w, &flow);
-    (void)sendto(n->fd, bytes, w.len, 0, &to.any, sizeof(to)); /* it is repeated later */
+    /* A packet that cannot be sent is repeated with the next nudge. */
+    (void)sendto(n->fd, bytes, w.len, 0, (const struct sockaddr *)&to, to_len);
 }
 
 /* The socket does not block, because packets can wait seconds for a neighbor that is gone. */
