@@ -143,9 +143,9 @@ static void match_bare(const struct interface *i, void *arg)
     b->found = b->candidate;
 }
 
-/* A router that has our gratuitous frame may not ask for hours. Until a request arrives, the
- * clients may therefore be on a link without any address. One such link is enough to show the
- * obstacle. */
+/* After a gratuitous ARP, a router may send no request for hours. Until one arrives, we must assume
+ * that clients use a link on which this node has no address. One such link turns forwarding off, so
+ * the others are not reported. */
 static void report_bare_link(struct search *s)
 {
     struct bare_search b = {.search = s};

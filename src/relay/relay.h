@@ -2,7 +2,7 @@
 /*
  * Connection forwarding. A node that receives a packet of a TCP connection that it does not know
  * passes it to the node that does. The kernel does that on its own (relay_table.h). This file
- * chooses the links, exchanges hellos with the other speakers, and schedules the rounds of tests.
+ * keeps the list of IPs and links, schedules the rounds, and reports whether forwarding is active.
  */
 #pragma once
 
@@ -21,7 +21,7 @@ struct relay_options {
     const char *node; /* ours */
     struct membership *membership;
     const struct interfaces *interfaces;
-    void (*each_address)(void *arg, relay_ip_fn fn, void *fn_arg); /* that can move */
+    void (*each_address)(void *arg, relay_ip_fn fn, void *fn_arg); /* our IPs that no node has */
     /* Each link on which clients of these IPs arrive, with one of the IPs for each family. */
     void (*each_link)(void *arg, const struct ip_list *ips, relay_link_fn fn, void *fn_arg);
     /* False if no IP can move between that node and ours, so it need not be a verified peer. */
@@ -38,10 +38,10 @@ struct relay *relay_new(const struct relay_options *options);
 /* Leaves the tables in the kernel, where they work until their lease expires. */
 struct relay *relay_free(struct relay *r);
 /* Call it once all Services are known, and before this node attracts traffic. The first call waits
- * up to a second for the tables. */
+ * up to a second for the tables, and a little longer for the first conntrack sweep. */
 void relay_start(struct relay *r);
 void relay_on_addresses(struct relay *r); /* those of the Services may have changed */
-void relay_on_clients(struct relay *r);   /* they have appeared on another link */
+void relay_on_clients(struct relay *r);   /* a client has asked for an IP on a new link */
 void relay_on_members(struct relay *r);
 void relay_on_interfaces(struct relay *r);
 void relay_on_withdrawn(struct relay *r, const struct ip *ips, size_t count);

@@ -152,14 +152,15 @@ static void plan_next_greeting(struct relay_members *m, struct mono now, int64_t
 /* A fault of our own link comes first, because it names the remedy. */
 char *relay_members_check(struct relay_members *m, struct mono now)
 {
+    const bool is_blocked = relay_links_are_blocked(m->links);
     struct census c = {
         .members = m,
         .now = now,
         .greets = !mono_before(now, m->hello_at) && !mono_before(now, m->hellos_paid),
-        .tells_all = m->is_blocked != relay_links_are_blocked(m->links),
+        .tells_all = m->is_blocked != is_blocked,
     };
 
-    m->is_blocked = m->is_blocked != c.tells_all;
+    m->is_blocked = is_blocked;
     m->has_missing = false;
     for (size_t i = 0; i < m->links->count && c.obstacle == NULL; i++) {
         const struct relay_link *l = m->links->items[i];
