@@ -547,8 +547,8 @@ static void controller_close(struct controller *c)
 {
     if (c->base == NULL)
         return;
-    event_del(&c->on_term);
-    event_del(&c->on_int);
+    loop_mute_signal(&c->on_term);
+    loop_mute_signal(&c->on_int);
     timer_stop(&c->leaving);
     kube_lease_free(c->lease);
     memberlist_watch_free(c->secret);
@@ -561,7 +561,7 @@ static void controller_close(struct controller *c)
     if (c->is_open)
         cluster_close(&c->cluster);
     log_output_free(c->log);
-    event_base_free(c->base);
+    loop_free(c->base);
 }
 
 static void controller_run(struct controller *c)

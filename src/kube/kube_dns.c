@@ -16,13 +16,14 @@ struct kube_dns {
     struct evdns_base *resolver; /* NULL before the first lookup */
     bool stale;                  /* a lookup has failed: read resolv.conf again, it may have
                                     changed */
+    bool is_closed;              /* it is freed with its last lookup */
     LIST_HEAD(, kube_lookup) lookups;
 };
 
 /* Lives until libevent has called back, even if cancelled. */
 struct kube_lookup {
     LIST_ENTRY(kube_lookup) link;
-    struct kube_dns *dns; /* NULL: freed */
+    struct kube_dns *dns;
     struct evdns_getaddrinfo_request *request;
     kube_dns_fn done; /* NULL: cancelled */
     void *arg;
@@ -46,17 +47,26 @@ struct kube_dns *kube_dns_new(struct event_base *base)
     return d;
 }
 
+/* libevent uses the resolver until it has called back for each cancelled lookup. */
+static void free_if_unused(struct kube_dns *d)
+{
+    if (!d->is_closed || !LIST_EMPTY(&d->lookups))
+        return;
+    if (d->resolver != NULL)
+        evdns_base_free(d->resolver, 0);
+    free(d);
+}
+
 struct kube_dns *kube_dns_free(struct kube_dns *d)
 {
-    struct kube_lookup *l;
-
     if (d == NULL)
         return NULL;
-    LIST_FOREACH(l, &d->lookups, link)
-    l->dns = NULL;
-    if (d->resolver != NULL)
-        evdns_base_free(d->resolver, 1);
-    free(d);
+    for (struct kube_lookup *l = LIST_FIRST(&d->lookups); l != NULL; l = LIST_NEXT(l, link)) {
+        if (l->done != NULL)
+            kube_lookup_cancel(l);
+    }
+    d->is_closed = true;
+    free_if_unused(d);
     return NULL;
 }
 
@@ -65,12 +75,11 @@ static void on_resolved(int error, struct evutil_addrinfo *addresses, void *arg)
     struct kube_lookup *l = arg;
     struct kube_lookup was = *l;
 
-    if (was.dns != NULL) {
-        LIST_REMOVE(l, link);
-        was.dns->stale = was.dns->stale || error != 0;
-    }
+    LIST_REMOVE(l, link);
     free(l);
-    if (was.dns != NULL && was.done != NULL)
+    was.dns->stale = was.dns->stale || error != 0;
+    free_if_unused(was.dns);
+    if (was.done != NULL)
         was.done(was.arg, error == 0 ? addresses : NULL, evutil_gai_strerror(error));
     else if (addresses != NULL)
         evutil_freeaddrinfo(addresses);

@@ -9,7 +9,8 @@
 struct kube_dns;
 
 struct kube_dns *kube_dns_new(struct event_base *base);
-struct kube_dns *kube_dns_free(struct kube_dns *d); /* cancels all lookups */
+/* Cancels all lookups. If there were any, the loop frees the memory later (loop_free). */
+struct kube_dns *kube_dns_free(struct kube_dns *d);
 
 /* The receiver frees `addresses` with evutil_freeaddrinfo; NULL: `text` has the error. If it is
  * called before kube_dns_lookup returns, that returns NULL. */

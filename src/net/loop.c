@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/mono.h"
 
+#include <signal.h>
 #include <stddef.h>
 #include <sys/epoll.h>
 #include <sys/resource.h>
@@ -111,4 +112,14 @@ void loop_free(struct event_base *base)
     xfreep(&left.items);
     (void)event_base_loop(base, EVLOOP_NONBLOCK);
     event_base_free(base);
+}
+
+void loop_mute_signal(struct event *e)
+{
+    sigset_t set;
+
+    sigemptyset(&set);
+    sigaddset(&set, event_get_signal(e));
+    sigprocmask(SIG_BLOCK, &set, NULL);
+    event_del(e);
 }

@@ -18,9 +18,12 @@
 
 /* The caller frees it with event_base_free. NULL when the system is out of resources. */
 struct event_base *loop_new(void);
-/* Like event_base_free, which leaks a freed bufferevent if its deferred callback has not run yet.
- * It calls no callback of an event. Accepts NULL. */
+/* Like event_base_free, which leaks a freed bufferevent or a cancelled DNS lookup if its deferred
+ * callback has not run yet. It calls no callback of an event. Accepts NULL. */
 void loop_free(struct event_base *base);
+/* For a process that exits: removes a signal's event, and blocks that signal. With event_del alone,
+ * a repeated signal would kill the process in the middle of its cleanup. */
+void loop_mute_signal(struct event *e);
 
 /*
  * Statistics: how long the loop was busy between two polls. During that time no ARP request is

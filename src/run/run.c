@@ -261,10 +261,10 @@ static void add_signals(struct run *run)
 
 static void remove_signals(struct run *run)
 {
-    for (size_t i = 0; i < RUN_SIGNALS; i++) {
-        if (event_initialized(&run->on_signal[i]))
-            event_del(&run->on_signal[i]);
-    }
+    if (run->options->respawn)
+        event_del(&run->on_signal[0]);
+    for (size_t i = 0; i < RUN_SIGNALS && !run->options->respawn; i++)
+        loop_mute_signal(&run->on_signal[i]);
 }
 
 /* --- privileges --- */

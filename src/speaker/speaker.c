@@ -424,8 +424,8 @@ int speaker_main(int argc, char **argv)
     if (!rules_process_stop())
         status = 1;
     for (size_t i = 0; i < ARRAY_SIZE(ends); i++)
-        event_del(&signals[i]);
+        loop_mute_signal(&signals[i]);
     log_output_free(log);
-    event_base_free(sp.base);
+    loop_free(sp.base);
     return status;
 }

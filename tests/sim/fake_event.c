@@ -324,6 +324,16 @@ int event_base_update_cache_time(struct event_base *base)
     return 0;
 }
 
+void loop_free(struct event_base *base)
+{
+    event_base_free(base);
+}
+
+void loop_mute_signal(struct event *e)
+{
+    event_del(e);
+}
+
 /* A simulated loop is never busy. */
 
 const int64_t loop_busy_bounds_ns[LOOP_BUSY_BOUNDS] = {0};
