@@ -216,8 +216,6 @@ static void name_timeout(struct detector *d, int64_t timeout_ns)
 {
     int64_t interval_ns = 2 * timeout_ns / (2 * d->options.count + 1);
 
-    if (!d->options.is_auto)
-        return;
     d->timeout_ns = timeout_ns;
     heartbeat_name_interval(d->mesh, interval_ns);
     ring_name_interval(d->ring, interval_ns);
@@ -225,13 +223,14 @@ static void name_timeout(struct detector *d, int64_t timeout_ns)
 
 void detector_request_timeout(struct detector *d, int64_t timeout_ns)
 {
-    if (timeout_ns != d->timeout_ns && d->timeout_ns != PATIENCE_MAX_NS)
+    if (d->options.is_auto && timeout_ns != d->timeout_ns && d->timeout_ns != PATIENCE_MAX_NS)
         name_timeout(d, timeout_ns);
 }
 
 void detector_announce_restart(struct detector *d)
 {
-    name_timeout(d, PATIENCE_MAX_NS);
+    if (d->options.interval_ns * (2 * d->options.count + 1) / 2 < PATIENCE_MAX_NS)
+        name_timeout(d, PATIENCE_MAX_NS);
 }
 
 /* --- the clock --- */

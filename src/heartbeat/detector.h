@@ -40,7 +40,7 @@ void detector_set_no_carrier(struct detector *d, bool no_carrier); /* heartbeat_
 /* With --fast-detect=auto: asks the others to wait at least that long before they miss this node.
  * PATIENCE_MAX_NS is final, so this does not undo the announcement of a restart. */
 void detector_request_timeout(struct detector *d, int64_t timeout_ns);
-/* With --fast-detect=auto: asks the others to wait PATIENCE_MAX_NS for our next process. */
+/* Asks the others to wait at least PATIENCE_MAX_NS for our next process. */
 void detector_announce_restart(struct detector *d);
 
 /* Call it at detector_deadline, after detector_on_packet for all datagrams that have arrived. */

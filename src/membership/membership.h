@@ -125,7 +125,7 @@ void membership_note(struct membership *m, const char *node, const uint8_t *byte
 
 /* Tells whether a needless failover would spare our connections, for `min_timeout_ns`. */
 void membership_set_forwarding(struct membership *m, bool is_active);
-/* With --fast-detect=auto: the others wait for our next process about as long as gossip does. */
+/* The others wait for our next process about as long as gossip does. */
 void membership_announce_restart(struct membership *m);
 
 /* Tells every member that we leave. Calls `left` when that is sent, at most a second later. */

@@ -31,9 +31,9 @@ def member_line(nodes, at, name):
     return next(line for line in text.splitlines() if line.startswith(f"  {name} at "))
 
 
-def started(net):
+def started(net, *flags):
     """The nodes, with heartbeats between all, and the owner."""
-    nodes = Nodes(net, list(NODES)).start_all()
+    nodes = Nodes(net, list(NODES)).start_all(*flags)
     until(nodes.all_fast, PATIENCE, "heartbeats between all")
     until_all_say(nodes, "on")
     owner = nodes.owner()
@@ -154,14 +154,15 @@ def test_status_shows_a_node_that_is_kept_out(net):
     until(lambda: ": alive" in member_line(nodes, owner, slow), PATIENCE, "its return")
 
 
-def test_announced_restart_moves_nothing(net):
-    """SIGUSR1, as from `systemctl restart`."""
-    nodes, owner = started(net)
+@pytest.mark.parametrize("flags", [(), ("--fast-detect=100msx5",)], ids=["default", "as for the control plane"])
+def test_announced_restart_moves_nothing(net, flags):
+    """SIGUSR1, as from `systemctl restart`. The restart takes longer than the usual timeout."""
+    nodes, owner = started(net, *flags)
     other = next(name for name in NODES if name != owner)
     nodes.processes[owner].signal(signal.SIGUSR1)
     assert nodes.processes[owner].until_exit() == 0
     nodes.processes[other].until_status(lambda s: any(m["node"] == owner and m["heartbeatAgeMs"] > 700 for m in s["members"]))
-    nodes.start(owner)
+    nodes.start(owner, *flags)
     nodes.processes[owner].ready()
     until(nodes.all_alive, PATIENCE, "its return")
     assert_stayed(nodes, owner)
