@@ -22,6 +22,7 @@
  * notice that at once, because a search would then end there with a reset. */
 #define UNHEARD_NS (240 * NS_PER_SEC)
 _Static_assert(ROUTINE_MAX_NS < UNHEARD_NS, "a healthy peer is heard in time");
+#define FIRST_HELLO_NS (10 * NS_PER_SEC) /* a new speaker is greeted several times by then */
 
 #define NUDGE_NS (3 * RELAY_ROUND_NS / 2)
 enum { NUDGES = 3 };
@@ -131,6 +132,12 @@ void relay_fsm_on_link(struct relay_fsm *f)
 bool relay_peer_is_unheard(const struct relay_peer *p, struct mono now)
 {
     return !mono_is_set(p->heard) || mono_sub(now, p->heard) >= UNHEARD_NS;
+}
+
+bool relay_peer_is_abandoned(const struct relay_peer *p, struct mono now)
+{
+    return p->member == RELAY_MEMBER_ALIVE && !mono_is_set(p->heard) &&
+           mono_sub(now, p->member_since) >= FIRST_HELLO_NS;
 }
 
 /* --- results --- */

@@ -85,6 +85,9 @@ bool relay_peer_has_failed(const struct relay_peer *p);                   /* sev
 bool relay_peer_only_seems_dead(const struct relay_peer *p);              /* relay_is_answering */
 /* Whether no recent hello shows that the peer's speaker still renews its rules. */
 bool relay_peer_is_unheard(const struct relay_peer *p, struct mono now);
+/* Whether the peer has a new speaker that does not forward, such as MetalLB's. The rules of its
+ * previous speaker return tests until they expire. */
+bool relay_peer_is_abandoned(const struct relay_peer *p, struct mono now);
 
 void relay_fsm_order(const struct relay_fsm *f, struct relay_order *ret);
 bool relay_order_eq(const struct relay_order *a, const struct relay_order *b);

@@ -252,6 +252,25 @@ static void a_peer_is_watched_before_its_rules_can_expire(void **state)
     assert_int_equal(r->tests['c'], 10);
 }
 
+static void a_speaker_that_returns_without_forwarding_is_noticed(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
+    const struct relay_peer *c = relay_fsm_find(&r->fsm, "c");
+
+    (void)state;
+    set_member(r, "c", RELAY_MEMBER_NO_SPEAKER);
+    seconds(r, 20, NULL);
+    assert_false(relay_peer_is_abandoned(c, r->fsm.read));
+    set_member(r, "c", RELAY_MEMBER_ALIVE);
+    seconds(r, 5, NULL);
+    assert_false(relay_peer_is_abandoned(c, r->fsm.read));
+    seconds(r, 6, NULL);
+    assert_true(relay_peer_is_abandoned(c, r->fsm.read));
+    assert_true(c->is_verified); /* its old rules still serve its connections */
+    hello(r, 'c', 'c', 'c');
+    assert_false(relay_peer_is_abandoned(c, r->fsm.read));
+}
+
 static void a_lost_search_has_all_peers_tested(void **state)
 {
     CLEANUP(xfreep) struct rig *r = with_three_peers();
@@ -317,6 +336,7 @@ int main(void)
         cmocka_unit_test(the_clients_of_a_lost_peer_get_resets),
         cmocka_unit_test(many_healthy_peers_take_turns),
         cmocka_unit_test(a_peer_is_watched_before_its_rules_can_expire),
+        cmocka_unit_test(a_speaker_that_returns_without_forwarding_is_noticed),
         cmocka_unit_test(a_lost_search_has_all_peers_tested),
         cmocka_unit_test(a_restart_keeps_the_peers_that_may_have_been_verified),
         cmocka_unit_test(no_name_or_address_appears_twice),
