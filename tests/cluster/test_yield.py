@@ -87,5 +87,5 @@ def test_yield_and_timeout_follow_forwarding(net):
             case.check(wires, speakers, is_early=False)
         name = next(case.name for case in cases if case.counts and case.first != "fir")
         explain = (binary(), "explain", name, "--kubeconfig", plane.kubeconfig("admin"))
-        until(lambda: "forwarding is not active on fir" in " ".join(net.run("plane", *explain, check=False).split()), PATIENCE,
+        until(lambda: "fir no longer forwards connections" in " ".join(net.run("plane", *explain, check=False).split()), PATIENCE,
               "explain names the node", step=0.5)
