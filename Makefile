@@ -120,11 +120,11 @@ test-all test-rest: deps build-all
 	@tools/run-tests $(@:test-%=%)
 
 test-slow: deps build-all
-	@tools/deps arm64 slow
+	@tools/deps arm64 guest slow
 	@tools/run-tests slow
 
 test-release: deps build-all
-	@tools/deps install amd64 arm64 armv7 emulator portable slow release
+	@tools/deps install amd64 arm64 armv7 emulator guest portable slow release
 	@tools/run-tests release
 
 test-plugins:
