@@ -249,7 +249,8 @@ void relay_start(struct relay *r)
     r->is_started = true;
     r->trusted_until = mono_add(mono_now(), GRACE_NS);
     survey(r, mono_now());
-    closed_flows_add(&r->closed, r->addresses.items, r->links.count > 0 ? r->addresses.count : 0);
+    relay_on_withdrawn(r, r->addresses.items, r->addresses.count); /* they may have moved since */
+    r->forget_at = mono_now(); /* later, new flows would be lost too */
     closed_flows_flush(&r->closed, mono_add(mono_now(), START_WAIT_NS / 2));
     for (int i = 0; i < 2; i++) { /* the first round reads, and the second one writes */
         begin_round(r);

@@ -149,7 +149,8 @@ def owner(site):
     return next((name for name in site.names if any(a["address"] == VIPS[0] for a in site.whole_status(name)["announcing"])), None)
 
 
-def test_a_withdrawal_forgets_the_flows_of_its_ip(site):
+@pytest.mark.parametrize("event", ["withdrawal", "crash"])
+def test_a_node_forgets_the_flows_of_an_ip_that_may_have_left(site, event):
     """They may have returned to their entry node. A later outage of that node must not reset them from here."""
     def flows():
         return site.net.run(name, "nft", "list", "ruleset").count(" . 80 . 0x")
@@ -159,7 +160,11 @@ def test_a_withdrawal_forgets_the_flows_of_its_ip(site):
     site.steer(name)
     assert broken(connections) == 0
     assert flows() == len(connections)
-    site.api.put("nodes", node(name, labels=EXCLUDED))
+    if event == "withdrawal":
+        site.api.put("nodes", node(name, labels=EXCLUDED))
+    else:
+        site.kill(name)
+        site.start(name)
     until(lambda: flows() == 0, 20, "the deletion")
     assert broken(connections) == 0
 
