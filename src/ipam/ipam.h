@@ -124,7 +124,7 @@ enum ipam_event_kind {
     IPAM_EVENT_LOAD_BALANCER_FAILED,   /* LoadBalancerFailed */
     IPAM_EVENT_ADDITIONAL_FAILED,      /* AdditionalAssignFailed */
     IPAM_EVENT_ALLOCATION_FAILED,      /* AllocationFailed */
-    IPAM_EVENT_ADDITIONAL_ALLOCATED,   /* IPAllocated: the second address of PreferDualStack */
+    IPAM_EVENT_ADDITIONAL_ALLOCATED,   /* IPAllocated: the second address of a dual-stack Service */
     IPAM_EVENT_ALLOCATED,              /* IPAllocated */
     IPAM_EVENT_NO_POOLS,      /* SteelLB only: MetalLB releases the address without an Event */
     IPAM_EVENT_NO_CLUSTER_IP, /* SteelLB only */

@@ -13,8 +13,11 @@
  *   C8b  they are not in the requested pool: release
  *   C8c  the requested addresses are invalid: keep the held ones, done
  *   C8d  they differ from the requested addresses: release
- *   C9   PreferDualStack with one address: add one of the other family
+ *   C9   dual-stack with one address: add one of the other family
  *   C10  holds nothing by now: allocate
+ *
+ * Unlike in MetalLB, C7 and C8a release only the address that is no longer valid, and C9 replaces
+ * it. RequireDualStack gives up the other address only if its pool has no replacement.
  *
  * A Service with several addresses takes the steps once for each part (ipam_parts.c). All parts
  * take those up to C8 before any of them gets a new address.
@@ -110,6 +113,13 @@ static void keep_held(struct run *r, struct ipam_held held, bool is_valid)
         conclude(r);
 }
 
+/* A request names the addresses of both families, so those are assigned together. */
+static bool may_keep_one(const struct claim *c)
+{
+    return c->ip_count == 0 && c->bad_ips.code == IPAM_OK && c->gateway == NULL &&
+           (c->families != STACK_DUAL || c->policy != POLICY_SINGLE);
+}
+
 /* False: the run ends here. */
 static bool check_families(struct run *r, struct ipam_held held)
 {
@@ -117,7 +127,7 @@ static bool check_families(struct run *r, struct ipam_held held)
     const struct claim *c = &r->claim;
     struct ipam_reason why = {0};
     enum stack stack = STACK_NONE;
-    bool is_valid;
+    bool is_valid, keeps;
 
     held.addrs = arena_memdup(r->a, held.addrs, held.count * sizeof(*held.addrs));
     is_valid = stack_of_ips(&stack, held.addrs, held.count, &why) == IPAM_OK;
@@ -131,13 +141,14 @@ static bool check_families(struct run *r, struct ipam_held held)
         keep_held(r, held, is_valid);
         return false;
     }
-    if (!is_valid ||
-        (stack != c->families && !(c->families == STACK_DUAL && c->policy == POLICY_PREFER))) {
-        clear(r);
-        return true;
+    keeps = is_valid && (stack == c->families || may_keep_one(c) ||
+                         (c->families == STACK_DUAL && c->policy == POLICY_PREFER));
+    for (size_t i = 0; keeps && i < held.count; i++) {
+        if ((stack_of_family(held.addrs[i].family) & c->families) != 0)
+            r->ips[r->count++] = held.addrs[i];
     }
-    memcpy(r->ips, held.addrs, held.count * sizeof(*r->ips));
-    r->count = held.count;
+    if (r->count == 0)
+        clear(r);
     return true;
 }
 
@@ -166,12 +177,34 @@ static void compare_with_request(struct run *r)
         memcpy(holder_find(r->m, r->claim.key)->ips, r->ips, sizeof(r->ips));
 }
 
+/* Of a pair that is not valid, keeps the first address that is valid by itself. */
+static bool keep_one(struct run *r, struct ipam_reason why)
+{
+    struct ipam_reason unused;
+
+    for (size_t i = 0; i < r->count && r->count == 2 && may_keep_one(&r->claim); i++) {
+        if (claim_assign(r->m, &r->claim, &r->ips[i], 1, r->a, &unused) != IPAM_OK)
+            continue;
+        if (why.code == IPAM_NOT_IN_ANY_POOL) {
+            why.addrs = arena_memdup(r->a, &r->ips[1 - i], sizeof(*r->ips));
+            why.addr_count = 1;
+        }
+        event_addrs(r, emit(r, IPAM_EVENT_CLEAR_ASSIGNMENT, &why), &r->ips[1 - i], 1);
+        r->ips[0] = r->ips[i];
+        r->count = 1;
+        return true;
+    }
+    return false;
+}
+
 /* False: the run ends here. */
 static bool check_held(struct run *r)
 {
     struct ipam_reason why;
     enum ipam_code code = claim_assign(r->m, &r->claim, r->ips, r->count, r->a, &why);
 
+    if (code != IPAM_OK && keep_one(r, why))
+        return true;
     if (code != IPAM_OK && code != IPAM_NOT_IN_REQUESTED_POOL) /* C8b has no Event */
         event_addrs(r, emit(r, IPAM_EVENT_CLEAR_ASSIGNMENT, &why), r->ips, r->count);
     if (code != IPAM_OK)
@@ -186,7 +219,7 @@ static bool check_held(struct run *r)
     return true;
 }
 
-/* --- C9: a second family for PreferDualStack --- */
+/* --- C9: a second family --- */
 
 /*
  * MetalLB also adds one when the Service has cluster IPs of one family or requests a single
@@ -194,22 +227,29 @@ static bool check_held(struct run *r)
  */
 static bool wants_second(const struct run *r)
 {
-    return r->count == 1 && r->claim.policy == POLICY_PREFER && r->claim.families == STACK_DUAL &&
+    return r->count == 1 && r->claim.policy != POLICY_SINGLE && r->claim.families == STACK_DUAL &&
            r->claim.ip_count == 0;
 }
 
 static void add_second(struct run *r)
 {
     const struct ipam_reason none = {0};
-    const struct holder *h;
     struct ipam_reason why;
+    struct holder *h;
 
     if (claim_second_family(r->m, &r->claim, r->ips[0], r->a, &why) != IPAM_OK) {
-        emit(r, IPAM_EVENT_ADDITIONAL_FAILED, &why);
+        if (r->claim.policy == POLICY_REQUIRE)
+            clear(r);
+        else
+            emit(r, IPAM_EVENT_ADDITIONAL_FAILED, &why);
         return;
     }
     h = holder_find(r->m, r->claim.key);
     event_addrs(r, emit(r, IPAM_EVENT_ADDITIONAL_ALLOCATED, &none), &h->ips[1], 1);
+    if (!ip_eq(r->held.addrs[0], r->ips[0])) { /* a replacement takes the same place */
+        h->ips[0] = h->ips[1];
+        h->ips[1] = r->ips[0];
+    }
 }
 
 /* --- C10: allocation --- */

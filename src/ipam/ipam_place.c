@@ -483,7 +483,7 @@ bool claim_reserved(struct ipam *m, const struct claim *c, struct arena *a)
     return count > 0 && claim_assign(m, &in_pool, ips, count, a, &why) == IPAM_OK;
 }
 
-/* --- the second family of PreferDualStack --- */
+/* --- the second family of a dual-stack Service --- */
 
 enum ipam_code claim_second_family(struct ipam *m, const struct claim *c, struct ip held,
                                    struct arena *a, struct ipam_reason *why)

@@ -40,7 +40,10 @@
  *                                                               changed after the edit of one on
  *                                                               its address, and another
  *                                                               controller has begun.
- *   A2-renumbered   After a change of prefix, a Service has     The same.
+ *   A2-family       A Service gets another IPv4 address of the  The Service was edited. It has a
+ *                   same pool, although only the pool's IPv6    sharing key or several addresses.
+ *                   range has changed.
+ *   A2-renumbered   After a change of prefix, a Service has     Those of A2-changed.
  *                   another pool or host part.
  *   A3-reserved     It gives a Service an address that is       It was not reserved at some time
  *                   reserved for others.                        since the last rest. It still had

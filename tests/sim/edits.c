@@ -173,12 +173,12 @@ static json_t *build_pool(int index, const json_t *settings)
         json_object_set_new(annotations, "steellb.io/prefix-from",
                             json_sprintf("eth%d", index - 2));
     } else {
-        int net = index % 4 + 1;
+        int net = index % 4 + 1, net6 = has(settings, "moved") ? net + 10 : net;
 
         json_object_set_new(spec, "addresses",
                             json_pack("[o, o]",
                                       json_sprintf("198.18.%d.1-198.18.%d.%s", net, net, size),
-                                      json_sprintf("2001:db8::%d:1-2001:db8::%d:3", net, net)));
+                                      json_sprintf("2001:db8::%d:1-2001:db8::%d:3", net6, net6)));
     }
     if (has(settings, "namespace"))
         json_object_set_new(spec, "serviceAllocation",

@@ -16,9 +16,10 @@ static struct {
     struct facts *versions;
     size_t count, cap;
     unsigned edited_services, edited_pools, renumbered_pools; /* since then */
-    int64_t busy_at;                                          /* the last time that was no rest */
-    int64_t retries_until;                                    /* of writes that have failed */
-    unsigned writes[HOSTS];                                   /* since the last step */
+    unsigned reshaped_pools; /* those of edited_pools where more than the IPv6 range has changed */
+    int64_t busy_at;         /* the last time that was no rest */
+    int64_t retries_until;   /* of writes that have failed */
+    unsigned writes[HOSTS];  /* since the last step */
     /* The controller that was watching when the Service lost ANNOTATION_FROM_POOL, or NULL. */
     const struct process *witnesses[SERVICES];
     /* What a Service had before the controller's last write, and at the last edit of it or of a
@@ -187,6 +188,25 @@ static bool is_later_of_two(int service, const struct service_facts *was)
     return false;
 }
 
+static struct ip ipv4_of(const struct service_facts *s)
+{
+    return s->ips[s->ips[0].family != IP_V4];
+}
+
+/* A change to the IPv6 range of a pool leaves its IPv4 addresses where they are. */
+static void check_other_family(int service, const struct service_facts *was)
+{
+    const struct service_facts *now = &facts()->services[service];
+
+    if (was->ip_count != 2 || now->ip_count != 2 || now->wanted != 1 || *now->sharing_key != '\0' ||
+        pools_of(was) != pools_of(now) || (state.reshaped_pools & pools_of(now)) != 0)
+        return;
+    if (!ip_eq(ipv4_of(was), ipv4_of(now)))
+        verdict_fail("A2-family",
+                     "s%d goes from %s to %s, although only the IPv6 range has changed", service,
+                     ip_format(ipv4_of(was)).s, ip_format(ipv4_of(now)).s);
+}
+
 static void check_kept_by(int service, const struct service_facts *was)
 {
     const struct service_facts *now = &facts()->services[service];
@@ -197,6 +217,7 @@ static void check_kept_by(int service, const struct service_facts *was)
     if (keeps(was, now, false) || (state.edited_services & 1U << service) != 0 ||
         is_later_of_two(service, was))
         return;
+    check_other_family(service, was);
     from = pools_of(was);
     to = pools_of(now);
     if (from == 0 || (state.edited_pools & (from | to | requested_pools(now))) != 0)
@@ -252,6 +273,17 @@ static void note_addresses(int service)
     state.at_edit[service] = is_unconfirmed ? state.overwritten[service] : *s;
 }
 
+/* The second range of a pool with fixed addresses is IPv6. */
+static bool changes_only_ipv6(const struct api_change *c)
+{
+    CLEANUP(json_decrefp) json_t *before = json_deep_copy(json_at(c->before->json, "spec"));
+    CLEANUP(json_decrefp) json_t *after = json_deep_copy(json_at(c->after->json, "spec"));
+
+    return json_array_remove(json_object_get(before, "addresses"), 1) == 0 &&
+           json_array_remove(json_object_get(after, "addresses"), 1) == 0 &&
+           json_equal(before, after);
+}
+
 static void on_pool_changed(const struct api_change *c, int pool)
 {
     if (c->before == NULL || c->after == NULL ||
@@ -260,6 +292,8 @@ static void on_pool_changed(const struct api_change *c, int pool)
         unsigned requesters = 0;
 
         state.edited_pools |= 1U << pool;
+        if (c->before == NULL || c->after == NULL || !changes_only_ipv6(c))
+            state.reshaped_pools |= 1U << pool;
         for (int service = 0; service < SERVICES; service++) {
             note_addresses(service);
             requesters |= (requested_pools(&facts()->services[service]) >> pool & 1) << service;
@@ -492,7 +526,7 @@ bool addresses_look(void)
     kept_at_rest();
     if (verdict_counts("A4-plan"))
         check_plan();
-    state.edited_services = state.edited_pools = state.renumbered_pools = 0;
+    state.edited_services = state.edited_pools = state.renumbered_pools = state.reshaped_pools = 0;
     memset(state.at_edit, 0, sizeof(state.at_edit));
     memset(state.earlier, 0, sizeof(state.earlier));
     memset(state.failing_since, 0, sizeof(state.failing_since));

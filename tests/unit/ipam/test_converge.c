@@ -301,6 +301,25 @@ static void test_requests(void **state)
            ""});
 }
 
+static void test_a_valid_address_stays(void **state)
+{
+    (void)state;
+    TURNS("removing a family keeps the other address",
+          {"a", {.status = "1.2.3.7,1000::"}, "default: 1.2.3.7", "", ""});
+    TURNS("adding a family keeps the address",
+          {"a",
+           {.policy = RDS, .cluster = DUAL, .status = "1.2.3.7"},
+           "default: 1.2.3.7 1000::",
+           "IPAllocated",
+           ""});
+    TURNS("only the invalid address is replaced",
+          {"a",
+           {.policy = RDS, .cluster = DUAL, .status = "2000::1,1.2.3.7"},
+           "default: 1000:: 1.2.3.7",
+           "ClearAssignment,IPAllocated",
+           ""});
+}
+
 static void test_families(void **state)
 {
     (void)state;
@@ -344,7 +363,7 @@ static void test_families(void **state)
         {NULL, {.policy = PDS, .cluster = DUAL, .lb_ip = "1.2.3.9"}, "-", "AllocationFailed", "r"});
     TURNS("dual to single",
           {"a", {.policy = RDS, .cluster = DUAL}, "default: 1.2.3.0 1000::", "IPAllocated", ""},
-          {NULL, {.status = "1.2.3.0,1000::"}, "default: 1.2.3.0", "IPAllocated", "r"});
+          {NULL, {.status = "1.2.3.0,1000::"}, "default: 1.2.3.0", "", "r"});
     TURNS("bad status",
           {"a", {.status = "junk"}, "default: 1.2.3.0", "nolbIPsIPFamily,IPAllocated", ""});
     TURNS("RDS needs two",
@@ -447,9 +466,13 @@ static void test_class(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_mutation), cmocka_unit_test(test_pool_changes),
-        cmocka_unit_test(test_requests), cmocka_unit_test(test_families),
-        cmocka_unit_test(test_sharing),  cmocka_unit_test(test_class),
+        cmocka_unit_test(test_mutation),
+        cmocka_unit_test(test_pool_changes),
+        cmocka_unit_test(test_requests),
+        cmocka_unit_test(test_families),
+        cmocka_unit_test(test_a_valid_address_stays),
+        cmocka_unit_test(test_sharing),
+        cmocka_unit_test(test_class),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
