@@ -30,3 +30,5 @@ int netlink_receive(struct mnl_socket *nl, size_t max, netlink_fn fn, void *arg)
 
 /* The part of a message after the netlink header and `head_len` more bytes. */
 struct rd netlink_payload(const struct nlmsghdr *message, size_t head_len);
+/* IP_NONE unless the attribute has 4 or 16 bytes. */
+struct ip netlink_ip(const struct nlattr *attr);

@@ -33,17 +33,6 @@ struct routes {
 
 /* --- queries --- */
 
-/* The address in an attribute of 4 or 16 bytes; IP_NONE for any other length. */
-static struct ip netlink_ip(const struct nlattr *attr)
-{
-    const uint8_t *bytes = mnl_attr_get_payload(attr);
-    struct rd r = rd_from(bytes, mnl_attr_get_payload_len(attr));
-
-    if (r.left == 4)
-        return ip_v4(rd_u32(&r));
-    return r.left == 16 ? ip_v6(bytes) : (struct ip){0};
-}
-
 static int read_attr(const struct nlattr *attr, void *arg)
 {
     struct route_reply *a = arg;

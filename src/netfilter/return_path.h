@@ -11,8 +11,12 @@
  *
  *     nftables, chain requests   by the interface, to the addresses: mark the connection
  *     nftables, both chains      a reply: copy the mark of the connection to the packet
+ *     rule 1789 for the mark     to a subnet of the interface: the table of the interface
  *     rule 1790 for the mark     table main without its default routes: specific routes come first
  *     rule 1791 for the mark     the table of the interface: the routers there
+ *
+ * A client in a subnet of the interface may reach the node through the router, or directly. Its
+ * connection has the mark only while the requests come from the MAC of a router.
  *
  * The mark is in the bits 0x3000; the others stay as they are. kube-proxy has 0x4000 and 0x8000,
  * Calico 0xffff0000, and Cilium 0xffff0fff. Two other uses of our bits are harmless. Cilium keeps

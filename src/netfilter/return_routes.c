@@ -16,7 +16,8 @@
 
 enum {
     /* After the VRF rule (1000), and before the priorities that `ip rule` assigns. */
-    MAIN_PRIORITY = 1790,
+    SUBNET_PRIORITY = 1789,
+    MAIN_PRIORITY,
     WAY_PRIORITY,
     TABLE = 17900, /* of the first interface */
     FAMILIES = 2,
@@ -26,9 +27,9 @@ static const enum ip_family families[FAMILIES] = {IP_V4, IP_V6};
 
 struct return_routes {
     struct mnl_socket *routing, *filter;
-    uint32_t ifindexes[RETURN_INTERFACES_MAX];        /* of the marks; 0: free */
-    uint32_t marked[FAMILIES][RETURN_INTERFACES_MAX]; /* those in nftables */
-    struct return_route *routes;                      /* in force */
+    uint32_t ifindexes[RETURN_INTERFACES_MAX];                 /* of the marks; 0: free */
+    struct return_link links[FAMILIES][RETURN_INTERFACES_MAX]; /* those in nftables */
+    struct return_route *routes;                               /* in force */
     size_t route_count;
     struct prefix *addresses;
     size_t address_count;
@@ -43,12 +44,13 @@ static uint8_t protocol_family(enum ip_family family)
     return family == IP_V4 ? AF_INET : AF_INET6;
 }
 
-/* `priority` says which of the two rules for a mark. */
-static int change_rule(const struct return_routes *p, uint16_t type, size_t i,
-                       enum ip_family family, uint32_t priority)
+/* `priority` says which of the rules for a mark. `to` has the length 0 for any destination. */
+static int change_rule_to(const struct return_routes *p, uint16_t type, size_t i, struct prefix to,
+                          uint32_t priority)
 {
     CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
-    const struct fib_rule_hdr rule = {.family = protocol_family(family), .action = FR_ACT_TO_TBL};
+    const struct fib_rule_hdr rule = {
+        .family = protocol_family(to.addr.family), .dst_len = to.len, .action = FR_ACT_TO_TBL};
     bool is_main = priority == MAIN_PRIORITY;
 
     netlink_begin(&w, type, type == RTM_NEWRULE ? NLM_F_CREATE | NLM_F_EXCL : 0, &rule,
@@ -59,7 +61,23 @@ static int change_rule(const struct return_routes *p, uint16_t type, size_t i,
     netlink_put_u32(&w, FRA_TABLE, is_main ? RT_TABLE_MAIN : TABLE + (uint32_t)i);
     if (is_main)
         netlink_put_u32(&w, FRA_SUPPRESS_PREFIXLEN, 0);
+    if (to.len > 0)
+        netlink_put_ip(&w, FRA_DST, to.addr);
     return netlink_exchange(p->routing, &w, NULL, NULL);
+}
+
+static int change_rule(const struct return_routes *p, uint16_t type, size_t i,
+                       enum ip_family family, uint32_t priority)
+{
+    return change_rule_to(p, type, i, (struct prefix){.addr.family = family}, priority);
+}
+
+static void remove_subnet_rules(const struct return_routes *p, size_t i, enum ip_family family)
+{
+    for (size_t k = 0; k < RETURN_SUBNETS_MAX; k++) {
+        if (change_rule(p, RTM_DELRULE, i, family, SUBNET_PRIORITY) < 0)
+            break;
+    }
 }
 
 static void begin_route(struct netlink_writer *w, uint16_t type, uint16_t flags, size_t i,
@@ -127,7 +145,8 @@ static int put_route(const struct return_routes *p, size_t i, enum ip_family fam
     return netlink_exchange(p->routing, &w, NULL, NULL);
 }
 
-static int put_way(const struct return_routes *p, size_t i, enum ip_family family, uint16_t flags)
+static int put_way(const struct return_routes *p, size_t i, enum ip_family family,
+                   const struct return_link *link, uint16_t flags)
 {
     int r = put_route(p, i, family, flags);
 
@@ -135,6 +154,8 @@ static int put_way(const struct return_routes *p, size_t i, enum ip_family famil
         r = change_rule(p, RTM_NEWRULE, i, family, MAIN_PRIORITY);
     if (r == 0 || r == -EEXIST)
         r = change_rule(p, RTM_NEWRULE, i, family, WAY_PRIORITY);
+    for (size_t k = 0; k < link->subnet_count && (r == 0 || r == -EEXIST); k++)
+        r = change_rule_to(p, RTM_NEWRULE, i, link->subnets[k], SUBNET_PRIORITY);
     return r == -EEXIST ? 0 : r;
 }
 
@@ -146,6 +167,7 @@ static int remove_way(const struct return_routes *p, size_t i, enum ip_family fa
     if (change_rule(p, RTM_DELRULE, i, family, WAY_PRIORITY) == -EPERM)
         return -EPERM;
     (void)change_rule(p, RTM_DELRULE, i, family, MAIN_PRIORITY);
+    remove_subnet_rules(p, i, family);
     begin_route(&w, RTM_DELROUTE, 0, i, family);
     (void)netlink_exchange(p->routing, &w, NULL, NULL);
     return 0;
@@ -155,7 +177,7 @@ static int remove_way(const struct return_routes *p, size_t i, enum ip_family fa
 
 static int remove_all(const struct return_routes *p)
 {
-    static const uint32_t none[RETURN_INTERFACES_MAX];
+    static const struct return_link none[RETURN_INTERFACES_MAX];
 
     for (size_t f = 0; f < FAMILIES; f++) {
         for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++) {
@@ -224,29 +246,35 @@ static int worse(int a, int b)
     return a == 0 || (b < 0 && is_passing(a)) ? b : a;
 }
 
-/* Leaves nftables alone when only routers have changed: a change there waits for those of
- * kube-proxy. */
+/* Writes to nftables only if necessary: a change there waits for those of kube-proxy. */
 static int put_family(struct return_routes *p, size_t f, struct news news)
 {
-    uint32_t marked[RETURN_INTERFACES_MAX] = {0};
-    bool any = false;
+    bool any = false, is_changed = news.addresses;
     int result = 0, r;
 
     for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++) {
-        if (p->ifindexes[i] == 0 || !has_way(p, i, families[f])) {
+        struct return_link link = {0};
+
+        if (p->ifindexes[i] != 0 && has_way(p, i, families[f]))
+            link = return_link_read(p->routing, p->ifindexes[i], families[f], p->routes,
+                                    p->route_count);
+        if (!return_link_eq(&link, &p->links[f][i])) {
+            remove_subnet_rules(p, i, families[f]);
+            p->links[f][i] = link;
+            is_changed = true;
+        }
+        if (link.ifindex == 0) {
             if (news.routes)
                 (void)remove_way(p, i, families[f]);
             continue;
         }
         any = true;
-        marked[i] = p->ifindexes[i];
-        r = put_way(p, i, families[f], news.routes ? NLM_F_REPLACE : NLM_F_EXCL);
+        r = put_way(p, i, families[f], &link, news.routes ? NLM_F_REPLACE : NLM_F_EXCL);
         result = worse(result, r);
     }
-    if (!news.addresses && memcmp(marked, p->marked[f], sizeof(marked)) == 0)
+    if (!is_changed)
         return result;
-    memcpy(p->marked[f], marked, sizeof(marked));
-    r = return_table_write(p->filter, families[f], marked, p->addresses, p->address_count);
+    r = return_table_write(p->filter, families[f], p->links[f], p->addresses, p->address_count);
     return any ? worse(result, r) : result; /* a kernel without IPv6 has no table to remove */
 }
 
@@ -280,7 +308,7 @@ static void read_rule(void *arg, const struct nlmsghdr *nlh)
     if (mnl_nlmsg_get_payload_len(nlh) < sizeof(struct fib_rule_hdr))
         return;
     (void)mnl_attr_parse(nlh, sizeof(struct fib_rule_hdr), read_rule_attr, &rule);
-    if (rule.priority != MAIN_PRIORITY && rule.priority != WAY_PRIORITY &&
+    if ((rule.priority < SUBNET_PRIORITY || rule.priority > WAY_PRIORITY) &&
         (rule.mark & rule.mask & RETURN_MARKS) != 0)
         *ret_used = true;
 }

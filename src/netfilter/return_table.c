@@ -6,6 +6,8 @@
  *         set addresses { type ipv4_addr; flags interval; elements = { 198.18.0.0/24 } }
  *         chain requests {
  *             type filter hook prerouting priority mangle;
+ *             iifname eth1 ct direction original ip daddr @addresses ip saddr SUBNET
+ *                 ether saddr != ROUTER ct mark set ct mark & MASK accept
  *             iifname eth1 ct direction original ip daddr @addresses
  *                 ct mark set ct mark & MASK | 0x1000
  *             ct direction reply ct mark & 0x3000 == 0x1000 meta mark set meta mark & MASK | 0x1000
@@ -72,8 +74,7 @@ static void if_direction(struct nft_batch *b, uint8_t direction)
     nft_if_equal(b, &direction, sizeof(direction));
 }
 
-static void put_request_rule(struct nft_batch *b, enum ip_family family, uint32_t ifindex,
-                             uint32_t mark)
+static void if_request(struct nft_batch *b, enum ip_family family, uint32_t ifindex)
 {
     char name[IF_NAMESIZE] = "";
 
@@ -89,9 +90,44 @@ static void put_request_rule(struct nft_batch *b, enum ip_family family, uint32_
     if_direction(b, ORIGINAL);
     nft_load_destination(b, NFT_KEY, family);
     nft_if_in(b, SET);
+}
+
+static void set_mark(struct nft_batch *b, uint32_t mark)
+{
     nft_load_ct(b, NFT_KEY, NFT_CT_MARK);
     nft_bitwise(b, ~RETURN_MARKS, mark);
     nft_store_ct(b, NFT_CT_MARK);
+}
+
+static void if_source(struct nft_batch *b, uint32_t op, struct ip ip)
+{
+    uint8_t bytes[16];
+
+    nft_load_source(b, NFT_KEY, ip.family);
+    nft_if(b, op, bytes, netlink_write_ip(bytes, ip));
+}
+
+/* Each request decides again, since a client may follow a redirect within a connection. */
+static void put_direct_rule(struct nft_batch *b, const struct return_link *l, struct prefix subnet)
+{
+    if_request(b, subnet.addr.family, l->ifindex);
+    if_source(b, NFT_CMP_GTE, prefix_first(subnet));
+    if_source(b, NFT_CMP_LTE, prefix_last(subnet));
+    for (size_t i = 0; i < l->mac_count; i++) {
+        nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_LL_HEADER, MAC_LEN, MAC_LEN);
+        nft_if(b, NFT_CMP_NEQ, l->macs[i], MAC_LEN);
+    }
+    set_mark(b, 0);
+    nft_verdict(b, NF_ACCEPT);
+}
+
+static void put_request_rules(struct nft_batch *b, enum ip_family family,
+                              const struct return_link *l, uint32_t mark)
+{
+    for (size_t i = 0; i < l->subnet_count; i++)
+        put_direct_rule(b, l, l->subnets[i]);
+    if_request(b, family, l->ifindex);
+    set_mark(b, mark);
     nft_end(b);
 }
 
@@ -110,7 +146,7 @@ static void put_reply_rule(struct nft_batch *b, const char *chain, uint32_t mark
 
 struct content {
     enum ip_family family;
-    const uint32_t *ifindexes;
+    const struct return_link *links;
     const struct prefix *addresses;
     size_t count;
 };
@@ -128,28 +164,28 @@ static void fill(struct nft_batch *b, const void *arg)
     nft_add_base_chain(b, "requests", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_MANGLE);
     nft_add_base_chain(b, "replies", "route", NF_INET_LOCAL_OUT, NF_IP_PRI_MANGLE);
     for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++) {
-        if (c->ifindexes[i] == 0)
+        if (c->links[i].ifindex == 0)
             continue;
-        put_request_rule(b, c->family, c->ifindexes[i], return_mark(i));
+        put_request_rules(b, c->family, &c->links[i], return_mark(i));
         put_reply_rule(b, "requests", return_mark(i));
         put_reply_rule(b, "replies", return_mark(i));
     }
 }
 
-static bool is_any(const uint32_t ifindexes[RETURN_INTERFACES_MAX])
+static bool is_any(const struct return_link links[RETURN_INTERFACES_MAX])
 {
     for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++) {
-        if (ifindexes[i] != 0)
+        if (links[i].ifindex != 0)
             return true;
     }
     return false;
 }
 
 int return_table_write(struct mnl_socket *nl, enum ip_family family,
-                       const uint32_t ifindexes[RETURN_INTERFACES_MAX],
+                       const struct return_link links[RETURN_INTERFACES_MAX],
                        const struct prefix *addresses, size_t count)
 {
-    const struct content c = {family, ifindexes, addresses, count};
+    const struct content c = {family, links, addresses, count};
 
-    return nft_replace_table(nl, TABLE, nft_family(family), is_any(ifindexes) ? fill : NULL, &c);
+    return nft_replace_table(nl, TABLE, nft_family(family), is_any(links) ? fill : NULL, &c);
 }

@@ -158,6 +158,41 @@ def test_answers(net):
         until(lambda: answered(net, [POD]) == set(), PATIENCE, "no answers")
 
 
+def test_a_client_in_the_subnet_of_the_node():
+    """The router has a stateful firewall, so it must see both directions of a connection, or neither."""
+    with Net() as net:
+        namespaces(net, "node", "west", "client")
+        forward(net, "node", "west")
+        net.bridge("west", "br0")
+        address(net, "west", "br0", "198.18.1.1/24", "2001:db8:1::1/64")
+        for ns, n in (("node", 2), ("client", 9)):
+            net.veth(ns, "eth0", "west", ns)
+            net.run("west", "ip", "link", "set", ns, "master", "br0")
+            address(net, ns, "eth0", f"198.18.1.{n}/24", f"2001:db8:1::{n}/64")
+        address(net, "node", "lo", VIP + "/32", VIP6 + "/128")
+        net.run("west", "nft", "table inet wall { chain f { type filter hook forward priority 0; ct state invalid drop; };"
+                               " chain o { type filter hook output priority 0; icmp type redirect drop; icmpv6 type nd-redirect drop; }; }")
+        net.run("west", "sh", "-c", "for f in /proc/sys/net/bridge/bridge-nf-call-ip*tables; do [ ! -e $f ] || echo 0 >$f; done")
+        Frr(net, "west", PEER_AS, "198.18.1.1",
+            [Neighbor("198.18.1.2", asn=MY_AS), Neighbor("2001:db8:1::2", asn=MY_AS, families=("ipv6",))]).start()
+        server = net.popen("node", "python3", "-c", SERVER, stdout=subprocess.PIPE)
+        server.stdout.readline()
+        both = {(VIP, LOCAL), (VIP6, LOCAL)}
+
+        def client_sends_to(n):
+            net.run("client", "ip", "route", "replace", "default", "via", f"198.18.1.{n}")
+            net.run("client", "ip", "-6", "route", "replace", "default", "via", f"2001:db8:1::{n}")
+
+        client_sends_to(1)
+        with running(net, *peers(value=None, routers=["west"])) as s:
+            until_up(s, "west", "west-v6")
+            assert answered(net, [LOCAL]) == set()
+            s.put(*SERVICE, *peers(routers=["west"]))
+            until(lambda: answered(net, [LOCAL]) == both, PATIENCE, "answers through the router")
+            client_sends_to(2)
+            assert answered(net, [LOCAL]) == both
+
+
 def test_another_router_takes_over(net):
     client_uses(net, "west")
     with running(net, *peers()) as s:

@@ -196,10 +196,10 @@ def test_interfaces_of_the_return_table(net, links):
     process = Process(net, "oak", folder.path, "--return-path")
     try:
         for family, option in zip(FAMILIES, ("-4", "-6"), strict=True):
-            until(lambda family=family: listing(net, family, "chain", None, "requests").count("iifname") == RETURN_INTERFACES_MAX, PATIENCE,
-                  "a rule for each interface")
+            until(lambda family=family: listing(net, family, "chain", None, "requests").count("iifname") == 2 * RETURN_INTERFACES_MAX,
+                  PATIENCE, "a rule for each interface, and one for its subnet")
             assert set(ips[family]) <= set(re.findall(r"[\w.:]+", listing(net, family, "set", None, "addresses")))
-            assert net.run("oak", "ip", option, "rule").count("fwmark") == 2 * RETURN_INTERFACES_MAX
+            assert net.run("oak", "ip", option, "rule").count("fwmark") == 3 * RETURN_INTERFACES_MAX
         assert process.status() and ("3 other interfaces, which is the limit" in process.log()) == (links > RETURN_INTERFACES_MAX)
     finally:
         process.stop()
