@@ -351,9 +351,10 @@ static void change_connect_retry(struct bgp_fsm *f, struct mono now)
 
 /* --- the end of a connection --- */
 
-static void end_session(struct bgp_fsm *f, struct mono now, enum bgp_side c)
+static void end_session(struct bgp_fsm *f, struct mono now, enum bgp_side c,
+                        const struct bgp_error *sent)
 {
-    bgp_fsm_add_action(f, BGP_DO_DOWN, c);
+    bgp_fsm_add_action(f, BGP_DO_DOWN, c)->error = sent != NULL ? *sent : (struct bgp_error){0};
     f->counts.prefixes_received = 0;
     if (mono_sub(now, f->established) >= BGP_STABLE_S * NS_PER_SEC)
         f->idle_s = BGP_RETRY_FIRST_S;
@@ -362,12 +363,13 @@ static void end_session(struct bgp_fsm *f, struct mono now, enum bgp_side c)
 }
 
 /* Ends the session, if the connection had one. */
-static void clear_conn(struct bgp_fsm *f, struct mono now, enum bgp_side c)
+static void clear_conn(struct bgp_fsm *f, struct mono now, enum bgp_side c,
+                       const struct bgp_error *sent)
 {
     enum bgp_phase phase = f->conns[c].phase;
 
     if (phase == BGP_PHASE_ESTABLISHED)
-        end_session(f, now, c);
+        end_session(f, now, c, sent);
     if (phase == BGP_PHASE_DIALING)
         f->retry = (struct mono){0};
     f->conns[c] = (struct bgp_fsm_conn){0};
@@ -379,7 +381,7 @@ void bgp_fsm_close(struct bgp_fsm *f, struct mono now, enum bgp_side c, const st
 
     if (phase == BGP_PHASE_NONE)
         return;
-    clear_conn(f, now, c);
+    clear_conn(f, now, c, e);
     if (e != NULL && phase >= BGP_PHASE_OPEN_SENT)
         send_notification(f, c, e);
     bgp_fsm_add_action(f, BGP_DO_CLOSE, c);
@@ -511,7 +513,7 @@ void bgp_fsm_lost(struct bgp_fsm *f, struct mono now, enum bgp_side c, int error
     bgp_fsm_set_errno(f, c, error);
     if (from == BGP_PHASE_DIALING && is_unreachable_error(error))
         note_absent_peer(f, now);
-    clear_conn(f, now, c);
+    clear_conn(f, now, c, NULL);
     bgp_fsm_conn_ended(f, now, c, from, BGP_ENDED_BY_TCP);
     bgp_fsm_update_state(f, now);
 }

@@ -129,7 +129,7 @@ struct bgp_action {
     bool enhanced;
     const uint8_t *bytes; /* valid until the next call of bgp_fsm_next */
     size_t len;
-    struct bgp_error error;
+    struct bgp_error error; /* of BGP_DO_DOWN: the one that we send, or the code 0 */
 };
 
 bool bgp_fsm_next(struct bgp_fsm *f, struct bgp_action *ret);

@@ -77,10 +77,19 @@ static void bgp_session_log_up(const struct bgp_session *s)
     log_info("BGP session established", F_S("event", "sessionUp"), F_PEER(s));
 }
 
-static void bgp_session_log_down(const struct bgp_session *s)
+/* A cease of ours is no failure, except for BFD: it follows from the configuration, a shutdown or a
+ * collision. */
+static bool is_failure(const struct bgp_error *e)
 {
-    log_warn("BGP session down", F_S("event", "sessionDown"), F_PEER(s),
-             F_S("error", bgp_session_error(s)));
+    const struct bgp_error_code why = bgp_error_reason(e);
+
+    return why.code != BGP_ERR_CEASE || why.subcode == BGP_CEASE_BFD_DOWN;
+}
+
+static void bgp_session_log_down(const struct bgp_session *s, const struct bgp_error *sent)
+{
+    LOG_AT(is_failure(sent) ? LOG_WARN : LOG_INFO, "BGP session down", F_S("event", "sessionDown"),
+           F_PEER(s), F_S("error", bgp_session_error(s)));
 }
 
 /* Logs an error once, until there is another: a peer that is down would fill the log. */
@@ -93,14 +102,15 @@ static void bgp_session_log_dial(struct bgp_session *s, const char *error)
     log_error("failed to connect to peer", F_S("op", "connect"), F_PEER(s), F_S("error", error));
 }
 
-static void bgp_session_log_error(struct bgp_session *s, const char *error, bool sent)
+static void bgp_session_log_error(struct bgp_session *s, const struct bgp_error *e,
+                                  const char *error, bool sent)
 {
     if (!log_limit_pass(sent ? &s->limit_sent : &s->limit_received, mono_now().ns,
                         ERROR_INTERVAL_NS))
         return;
     if (sent)
-        log_warn("sent notification to peer, closing session", F_S("event", "notificationSent"),
-                 F_PEER(s), F_S("error", error));
+        LOG_AT(is_failure(e) ? LOG_WARN : LOG_INFO, "sent notification to peer, closing session",
+               F_S("event", "notificationSent"), F_PEER(s), F_S("error", error));
     else
         log_warn("peer sent notification, closing session", F_S("event", "peerNotification"),
                  F_PEER(s), F_S("error", error));
@@ -400,7 +410,7 @@ static void session_up(struct bgp_session *s, enum bgp_side on)
     session_tell(s, BGP_PEER_UP, "");
 }
 
-static void session_down(struct bgp_session *s)
+static void session_down(struct bgp_session *s, const struct bgp_error *sent)
 {
     if (!s->up)
         return;
@@ -409,17 +419,8 @@ static void session_down(struct bgp_session *s)
     memset(s->no_next_hop, 0, sizeof(s->no_next_hop));
     s->complete_at = (struct mono){0};
     bgp_rib_peer_down(s->engine->rib, s->id);
-    bgp_session_log_down(s);
+    bgp_session_log_down(s, sent);
     session_tell(s, BGP_PEER_DOWN, bgp_session_error(s));
-}
-
-/* A cease of ours is no failure, except for BFD: it follows from the configuration, a shutdown or a
- * collision. */
-static bool is_failure(const struct bgp_error *e)
-{
-    const struct bgp_error_code why = bgp_error_reason(e);
-
-    return why.code != BGP_ERR_CEASE || why.subcode == BGP_CEASE_BFD_DOWN;
 }
 
 static void session_error(struct bgp_session *s, const struct bgp_error *e, bool sent)
@@ -429,7 +430,7 @@ static void session_error(struct bgp_session *s, const struct bgp_error *e, bool
     forget_dial_error(s);
     *(sent ? &s->last_sent : &s->last_received) = *e;
     bgp_error_print(&text, e);
-    bgp_session_log_error(s, text_str(&text), sent);
+    bgp_session_log_error(s, e, text_str(&text), sent);
     if (!sent)
         session_tell(s, BGP_PEER_GOT_ERROR, text_str(&text));
     else if (is_failure(e))
@@ -454,7 +455,7 @@ static void session_perform(struct bgp_session *s, const struct bgp_action *a)
         session_up(s, a->conn);
         return;
     case BGP_DO_DOWN:
-        session_down(s);
+        session_down(s, &a->error);
         return;
     case BGP_DO_REFRESH:
         bgp_send_refresh(s, a->family, a->enhanced);

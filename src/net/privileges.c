@@ -124,8 +124,7 @@ void realtime_begin(void)
                  "packets may be late",
                  F_S("op", "startup"), F_S("error", strerror(errno)));
     else
-        log_warn("the kernel refused real-time priority, and a nice value has no effect against "
-                 "other cgroups: make sure that the Pod has a CPU request, or the systemd unit a "
-                 "CPUWeight",
+        log_info("the kernel refused real-time priority, so the CPU request of the Pod or the "
+                 "CPUWeight of the systemd unit decides its share of a busy machine",
                  F_S("op", "startup"));
 }

@@ -133,11 +133,22 @@ static void log_faults(const struct fault_list *faults)
                   F_S("error", faults->items[i].message));
 }
 
-static void log_warnings(const struct fault_list *warnings)
+/* A warning of the previous configuration is not logged again. */
+static void log_warnings(struct speaker_config *c, const struct fault_list *warnings)
 {
-    for (size_t i = 0; i < warnings->count; i++)
-        log_warn(warnings->items[i].message, F_S("controller", "ConfigReconciler"),
-                 F_S("kind", warnings->items[i].kind), F_S("name", warnings->items[i].name));
+    CLEANUP(map_done) struct map before = TAKE_STRUCT(c->warned);
+    CLEANUP(arena_freep) struct arena *old_keys = TAKE(c->warned_keys);
+
+    c->warned_keys = arena_new();
+    for (size_t i = 0; i < warnings->count; i++) {
+        const struct fault *f = &warnings->items[i];
+        char *key = arena_printf(c->warned_keys, "%s/%s: %s", f->kind, f->name, f->message);
+
+        (void)map_put_str(&c->warned, key, key);
+        if (map_find_str(&before, key) == NULL)
+            log_warn(f->message, F_S("controller", "ConfigReconciler"), F_S("kind", f->kind),
+                     F_S("name", f->name));
+    }
 }
 
 /* MetalLB's text. The Service has to release its addresses first. */
@@ -209,7 +220,7 @@ static void adopt(struct speaker *sp, struct reading *r, uint64_t hash)
     };
     speaker_report_interfaces(sp);
     speaker_config_refresh_nodes(sp);
-    log_warnings(&r->warnings);
+    log_warnings(c, &r->warnings);
     log_info("config reloaded", F_S("controller", "ConfigReconciler"), F_S("event", "configLoaded"),
              F_U("pools", c->cfg->pool_count), F_U("nodes", c->cfg->nodes.count));
     if (is_first && sp->discovery != NULL)

@@ -692,6 +692,8 @@ void speaker_feed_done(struct speaker *sp)
     speaker_rules_done(sp);
     snapshot_unref(sp->config.cfg);
     fault_list_done(&sp->config.skipped);
+    map_done(&sp->config.warned);
+    arena_free(sp->config.warned_keys);
     ranking_free(sp->config.ranking);
     free(sp->config.nodes);
     arena_free(sp->config.heard);

@@ -148,6 +148,8 @@ struct speaker_config {
     bool is_refused;      /* the newest set would leave an announced Service without a pool */
 
     struct fault_list skipped; /* invalid objects that `cfg` lacks; empty after a valid set */
+    struct map warned;         /* the set of warnings about `cfg` */
+    struct arena *warned_keys;
 
     struct decide_node *nodes; /* of cfg->nodes, as they are now */
     struct arena *heard;       /* memory that `nodes` point to */
