@@ -27,6 +27,7 @@ struct response_memory {
     struct timer timer;
     struct mono due; /* of the next sync; unset: none is needed */
     bool is_syncing, has_warned_full;
+    bool lacks_result;  /* the object, as of the last read */
     int64_t backoff_ns; /* 0: the last sync succeeded */
     uint64_t random;
 };
@@ -72,6 +73,7 @@ static enum kube_edit edit(void *arg, json_t *object)
     const char *before = json_string_value(json_object_get(annotations, ANNOTATION_RESPONDED));
     CLEANUP(xfreep) char *after = NULL;
 
+    m->lacks_result = json_object_get(json_object_get(object, "status"), "result") == NULL;
     merge(m, before);
     after = response_set_format(&m->stored);
     if (str_eq(before != NULL ? before : "", after))
@@ -83,6 +85,37 @@ static enum kube_edit edit(void *arg, json_t *object)
     return KUBE_EDIT_WRITE;
 }
 
+static enum kube_edit edit_result(void *arg, json_t *object)
+{
+    (void)arg;
+    if (json_object_get(json_object_get(object, "status"), "result") != NULL)
+        return KUBE_EDIT_NOTHING;
+    json_object_set_new(object, "status", json_pack("{s:s}", "result", "Valid"));
+    return KUBE_EDIT_WRITE;
+}
+
+static void on_result(void *arg, const struct kube_reply *reply)
+{
+    (void)arg;
+    (void)reply; /* the next sync tries again */
+}
+
+/* Scripts expect each ConfigurationState to have a result. */
+static void write_result(struct response_memory *m)
+{
+    m->lacks_result = false;
+    kube_writer_edit(m->options.writer, &(struct kube_edit_request){
+                                            .kind = OBJ_CONFIGURATION_STATE,
+                                            .namespace = m->options.namespace,
+                                            .name = OBJECT_NAME,
+                                            .subresource = "status",
+                                            .is_exact = true,
+                                            .edit = edit_result,
+                                            .done = on_result,
+                                            .arg = m,
+                                        });
+}
+
 static void on_synced(void *arg, const struct kube_reply *reply)
 {
     struct response_memory *m = arg;
@@ -90,6 +123,8 @@ static void on_synced(void *arg, const struct kube_reply *reply)
     m->is_syncing = false;
     if (reply->code == 0 && reply->status < 300) {
         m->backoff_ns = 0;
+        if (m->lacks_result)
+            write_result(m);
         if (mono_is_set(m->due)) /* keys may have been added since the edit */
             timer_at(&m->timer, m->due);
         else
@@ -123,6 +158,7 @@ static void create(struct response_memory *m)
         request.body_len = strlen(body);
         kube_writer_send(m->options.writer, OBJECT_NAME, &request, on_synced, m);
     } else {
+        m->lacks_result = false;
         on_synced(m, &(struct kube_reply){0});
     }
     json_decref(object);

@@ -129,7 +129,7 @@ static void test_a_restart_and_a_silent_port_write_nothing(void **state)
         assert_false(response_memory_has(f.speakers[1], key("mail", 25)));
         pass(30);
     }
-    assert_int_equal(f.writes, 1);
+    assert_int_equal(f.writes, 2);              /* the object and its result */
     assert_in_range(fake_server.count, 10, 16); /* one read in five minutes */
 }
 
