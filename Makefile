@@ -70,7 +70,8 @@ install:
 ifeq ($(CONTAINER_TOOL),)
 	@tools/deps build image install
 endif
-	@$(if $(CONTAINER_TOOL),python3) tools/install --registry="$$REGISTRY" --import="$$IMPORT" --namespace="$${NAMESPACE:-metallb-system}" -- $(HELM_FLAGS)
+	@$(if $(CONTAINER_TOOL),python3) tools/install --registry="$$REGISTRY" --import="$$IMPORT" --pool="$$POOL" \
+		--namespace="$${NAMESPACE:-metallb-system}" -- $(HELM_FLAGS)
 
 release:
 	@tools/deps build image install amd64 arm64 armv7 emulator portable

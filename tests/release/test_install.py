@@ -13,7 +13,6 @@ from lab.admission import enforcing
 from lab.helm import NAMESPACE
 from lab.kubelets import Lab, first_process
 from lab.netns import until
-from lab.objects import l2_advertisement, pool
 from lab.programs import PATIENCE, ROOT
 from lab.registry import Registry
 from lab.releases import clone, git, make, run
@@ -90,15 +89,17 @@ def test_registry_that_the_nodes_cannot_reach(install, tmp_path):
 
 
 def test_with_a_registry(install, lab, registry, tree):
-    image = image_of_all(lab, install(REGISTRY=registry.host, HELM_FLAGS="--set speaker.logLevel=debug"))
+    done = install(REGISTRY=registry.host, POOL="192.0.2.240/32", HELM_FLAGS="--set speaker.logLevel=debug")
+    image = image_of_all(lab, done)
+    assert "default (192.0.2.240/32)\nConnection forwarding: it will be tested with the first Service" in done.stdout, done.stdout
     assert re.fullmatch(f"{registry.host}/steellb:{version(tree)}-[0-9a-f]{{7}}", image)
     pods = lab.kubectl("get", "pods", "-n", NAMESPACE, "-o", "name")
     assert image_of_all(lab, install(REGISTRY=registry.host)) == image and lab.kubectl("get", "pods", "-n", NAMESPACE, "-o", "name") == pods
     assert run(tree, "tools/release", "--check", "--registry", registry.host).returncode == 0
     lab.kubectl("label", "namespace", "default", "pod-security.kubernetes.io/enforce=baseline")
-    for obj in pool("home", "192.0.2.240/32"), l2_advertisement():
-        lab.plane.admin.create(obj)
     assert web.start(lab) == "192.0.2.240"
+    done = install(REGISTRY=registry.host, POOL="192.0.2.240-192.0.2.249")
+    assert "default (192.0.2.240-192.0.2.249)\nConnection forwarding: active" in done.stdout, done.stdout
 
 
 def test_upgrade_by_import_keeps_the_values(install, lab, tree):

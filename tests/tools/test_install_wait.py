@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`make install` names the cause of a rollout that has stopped."""
+"""`make install` names the cause of a rollout that has stopped, and checks POOL before it builds anything."""
 import json
 import os
 import pathlib
 import subprocess
 import sys
+
+import pytest
 
 TOOLS = pathlib.Path(__file__).resolve().parents[2] / "tools"
 WAIT = """import importlib.machinery
@@ -29,3 +31,10 @@ esac
                           text=True)
     assert done.returncode != 0
     assert "for 0 s\noak: not ready: a bad peer\nelm: cannot start: port in use\nFix that" in done.stderr
+
+
+@pytest.mark.parametrize("pool", ["192.0.2.240", "192.0.2.9-192.0.2.1", "192.0.2.240-249", "192.0.2.0/33", "192.0.2.1-2001:db8::1"])
+def test_an_invalid_pool(pool):
+    done = subprocess.run([sys.executable, "-B", TOOLS / "install", "--import=true", "--pool=198.18.0.0/24, " + pool], env={"PATH": ""},
+                          capture_output=True, text=True)
+    assert done.returncode != 0 and f"POOL has '{pool}'; use a range such as" in done.stderr

@@ -8,6 +8,22 @@ image:
   tag: null # Defaults to the packaged chart's image tag, or to appVersion in a clone.
   pullPolicy: null
 
+# [steellb] Objects to install with the release. Each key is the name of an object. Its value has `spec`, and optionally `labels` and
+# `annotations`. For example:
+#
+#   config:
+#     ipAddressPools:
+#       home: {spec: {addresses: [192.0.2.240-192.0.2.249]}}
+#     l2Advertisements:
+#       lan: {}
+config:
+  ipAddressPools: {}
+  l2Advertisements: {}
+  bgpAdvertisements: {}
+  bgpPeers: {}
+  bfdProfiles: {}
+  communities: {}
+
 imagePullSecrets: []
 nameOverride: ""
 fullnameOverride: ""

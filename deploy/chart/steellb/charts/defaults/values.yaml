@@ -5,6 +5,13 @@ exports:
     image:
       tag: null # Defaults to the packaged chart's image tag, or to appVersion in a clone.
       pullPolicy: null
+    config:
+      ipAddressPools: {}
+      l2Advertisements: {}
+      bgpAdvertisements: {}
+      bgpPeers: {}
+      bfdProfiles: {}
+      communities: {}
     imagePullSecrets: []
     nameOverride: ""
     fullnameOverride: ""
