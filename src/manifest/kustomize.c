@@ -353,6 +353,23 @@ static void patch_one(struct built *b, struct document *d, const struct document
     d->line = patch->line;
 }
 
+/* A target without a kind may be of any kind. */
+static bool may_change_an_ip(const char *kind, const json_t *patch)
+{
+    static const enum object_kind kinds[] = {OBJ_IP_ADDRESS_POOL, OBJ_L2_ADVERTISEMENT,
+                                             OBJ_BGP_ADVERTISEMENT, OBJ_BGP_PEER};
+    CLEANUP(xfreep) char *text = json_dumps(patch, 0);
+
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+        if (str_eq(kind, object_kind_name(kinds[i])))
+            return true;
+    }
+    if (text == NULL || (*kind != '\0' && !str_eq(kind, object_kind_name(OBJ_SERVICE))))
+        return false;
+    return strcasestr(text, "loadBalancer") != NULL || strstr(text, "metallb") != NULL ||
+           (*kind == '\0' && strstr(text, "addresses") != NULL);
+}
+
 static void check_targets(struct built *b, size_t from, const struct document *patch)
 {
     const char *kind =
@@ -365,6 +382,8 @@ static void check_targets(struct built *b, size_t from, const struct document *p
         else if (!manifest_is_settled(b->items[i].json))
             note_unsupported(b, kustomize_unsupported_target(patch, &b->items[i]));
     }
+    if (matches == 0 && b->has_unknown_objects && may_change_an_ip(kind, patch->json))
+        note_unsupported(b, "a patch for an object of a remote resource or a chart");
     if (patch->target == NULL && matches > 1)
         note_unsupported(b, "a patch whose name exists in several namespaces");
     if (b->selects_namespaces && (*kind == '\0' || str_eq(kind, "Namespace")))
@@ -434,7 +453,8 @@ static void build(struct built *b, const struct repository *r, int folder, unsig
     b->current = f;
     note_unsupported(b, is_too_deep ? "deeply nested bases" : f->unsupported);
     note_unsupported(b, kustomize_unsupported_field(&f->kustomization));
-    b->has_unknown_objects |= f->unsupported != NULL || is_too_deep ||
+    note_unsupported(b, repository_unsupported_configurations(f));
+    b->has_unknown_objects |= f->unsupported != NULL || f->has_unread_resource || is_too_deep ||
                               json_object_get(f->kustomization.json, "helmCharts") != NULL ||
                               json_object_get(f->kustomization.json, "generators") != NULL;
     own = b->count;

@@ -4,9 +4,10 @@
 #include "base/text.h"
 #include "model/annotations.h"
 
-/* These fields either list resources, or change nothing that a load balancer reads. */
+/* These fields either add objects, or change nothing that a load balancer reads. The files in
+ * `configurations` are checked separately. */
 #define NEUTRAL_FIELDS                                                                             \
-    " apiVersion kind metadata resources bases components images replicas configMapGenerator secretGenerator generatorOptions buildMetadata sortOptions "
+    " apiVersion kind metadata resources bases components images replicas configMapGenerator secretGenerator generatorOptions buildMetadata sortOptions helmCharts helmGlobals configurations "
 #define EDITING_FIELDS                                                                             \
     " namespace namePrefix nameSuffix commonLabels labels commonAnnotations patches patchesStrategicMerge patchesJson6902 "
 

@@ -6,6 +6,7 @@
 #include "manifest/apply.h"
 #include "manifest/kustomize.h"
 #include "manifest/manifest_documents.h"
+#include "manifest/placeholder.h"
 #include "manifest/repository_int.h"
 #include "model/decode.h"
 
@@ -292,9 +293,7 @@ static int load_resource(const struct walk *w, const char *folder, int at, const
     struct stat st;
 
     if (stat(path, &st) < 0) {
-        /* MetalLB's own manifests contain neither configuration nor a LoadBalancer Service. */
-        if (strstr(name, ".com/metallb/metallb/") == NULL || strstr(name, "/config/") == NULL)
-            w->m->repository->folders[at].unsupported = "a remote or missing resource";
+        w->m->repository->folders[at].has_unread_resource = true;
         if (is_remote(name))
             repository_note_remote(w->m->repository, name);
         else
@@ -490,6 +489,10 @@ struct repository *repository_free(struct repository *r)
     for (size_t i = 0; i < r->document_count; i++)
         json_decref(r->documents[i].json);
     free(r->documents);
+    for (size_t i = 0; i < r->value_count; i++)
+        json_decref(r->values[i].json);
+    free(r->values);
+    map_done(&r->templates);
     for (size_t i = 0; i < r->folder_count; i++) {
         kustomization_done(&r->folders[i].kustomization);
         free(r->folders[i].below);
@@ -540,64 +543,6 @@ static bool is_no_object(const json_t *doc, const char *path)
            is_of_a_tool(path);
 }
 
-/* Placeholders for values. */
-static const struct {
-    const char *sign;
-    enum skip_reason as;
-} marks[] = {
-    {"{{", SKIP_TEMPLATE},    /* Helm, Jinja */
-    {"ENC[", SKIP_ENCRYPTED}, /* SOPS */
-    {"${", SKIP_VARIABLE},    /* Flux, envsubst */
-};
-
-static enum skip_reason mark_in(const json_t *value)
-{
-    const char *text = json_string_value(value), *key;
-    enum skip_reason found = SKIP_NONE;
-    json_t *item;
-    size_t i;
-
-    for (i = 0; text != NULL && i < ARRAY_SIZE(marks); i++) {
-        if (strstr(text, marks[i].sign) != NULL)
-            return marks[i].as;
-    }
-    json_array_foreach(value, i, item)
-    {
-        found = found != SKIP_NONE ? found : mark_in(item);
-    }
-    json_object_foreach((json_t *)(uintptr_t)value, key, item)
-    {
-        found = found != SKIP_NONE ? found : mark_in(item);
-    }
-    return found;
-}
-
-/* Considers only MetalLB's annotations, since those of other programs may contain templates. */
-static enum skip_reason mark_in_annotations(const json_t *annotations)
-{
-    const char *key;
-    json_t *value;
-
-    json_object_foreach((json_t *)(uintptr_t)annotations, key, value)
-    {
-        if (strncmp(key, "metallb.", strlen("metallb.")) == 0 && mark_in(value) != SKIP_NONE)
-            return mark_in(value);
-    }
-    return SKIP_NONE;
-}
-
-static enum skip_reason mark_of(const json_t *doc)
-{
-    const json_t *metadata = json_object_get(doc, "metadata");
-    const json_t *read[] = {json_object_get(metadata, "name"),
-                            json_object_get(metadata, "namespace"), json_object_get(doc, "spec")};
-    enum skip_reason found = mark_in_annotations(json_object_get(metadata, "annotations"));
-
-    for (size_t i = 0; i < ARRAY_SIZE(read) && found == SKIP_NONE; i++)
-        found = mark_in(read[i]);
-    return found;
-}
-
 /* Kinds whose definition may be merged with that of another folder. */
 static bool is_layered(const json_t *doc)
 {
@@ -632,7 +577,7 @@ static void warn_placeholder(struct load *l, const json_t *doc)
             "with `flux build kustomization` or `envsubst`",
     };
     const json_t *metadata = json_object_get(doc, "metadata");
-    enum skip_reason as = mark_of(doc);
+    enum skip_reason as = placeholder_of_object(doc);
 
     if (as != SKIP_NONE)
         fault_add_named(&l->warnings, json_member_text(doc, "kind"),
@@ -640,9 +585,26 @@ static void warn_placeholder(struct load *l, const json_t *doc)
                         "%s", texts[as]);
 }
 
-/* A kustomization.yaml has no object either, but is followed. */
-static void skip(struct load *l, const json_t *doc, enum skip_reason as)
+static void keep_values(struct load *l, json_t *doc, unsigned line)
 {
+    struct repository *r = l->m->repository;
+
+    r->values = array_grow(r->values, &r->value_cap, r->value_count + 1, sizeof(*r->values));
+    r->values[r->value_count++] =
+        (struct document){.json = json_incref(doc),
+                          .file = arena_strdup(r->arena, l->file),
+                          .line = line,
+                          .folder = r->is_in_folder ? r->folder : NO_FOLDER};
+}
+
+/* A kustomization.yaml has no object either, but is followed. */
+static void skip(struct load *l, json_t *doc, unsigned line, enum skip_reason as)
+{
+    if (as == SKIP_NO_OBJECT)
+        keep_values(l, doc, line);
+    if (as == SKIP_NO_OBJECT && repository_has_chart_objects(doc) &&
+        !unrendered_has_load_balancer(&l->m->repository->unrendered, doc))
+        return;
     if (as == SKIP_NO_OBJECT)
         repository_note_values(l->m->repository, l->file, doc);
     else
@@ -660,12 +622,13 @@ static bool repository_take(struct load *l, json_t *doc, unsigned line)
         add_waiting(l, doc, line);
         return true;
     }
-    if (r->is_in_folder && is_no_object(doc, l->file))
+    if (is_no_object(doc, l->file) && (r->is_in_folder || repository_has_chart_objects(doc)))
         as = SKIP_NO_OBJECT;
     else if (r->is_in_folder)
-        as = is_layered(doc) ? mark_of(doc) : mark_in(json_object_get(doc, "kind"));
+        as = is_layered(doc) ? placeholder_of_object(doc)
+                             : placeholder_in(json_object_get(doc, "kind"));
     if (as != SKIP_NONE) {
-        skip(l, doc, as);
+        skip(l, doc, line, as);
         return true;
     }
     if (!r->is_in_folder && manifest_is_config(doc))
@@ -737,6 +700,8 @@ static bool can_skip(struct repository *r, const char *path)
     if (has_objects || strstr(manifest_file_name(path), "values") != NULL ||
         strstr(path, "values/") != NULL)
         repository_note_bytes(r, path, &s);
+    if (has_objects && (holds(&s, "metallb.io/v1beta")))
+        repository_note_template(r, repository_below_root(r, path), s.bytes, s.len);
     add_skipped(r, has_objects ? SKIP_TEMPLATE : SKIP_NO_OBJECT, path);
     return true;
 }
@@ -960,6 +925,8 @@ void repository_settle(struct manifest *m)
     settle_unlisted(m);
     repository_note_folders(m->repository);
     repository_build(m);
+    repository_add_chart_objects(m);
+    repository_digest_templates(m->repository);
     if (m->repository->finds_namespace)
         find_namespace(m);
     repository_choose(m);

@@ -15,8 +15,9 @@ struct repository_folder {
     const char *path; /* from realpath */
     const char *name; /* below the folder that the user named */
     struct kustomization kustomization;
-    const char *unsupported; /* why its resources may differ from what Kustomize reads, or NULL */
-    int *below;              /* the folders that it names; owned */
+    const char *unsupported;  /* why its resources may differ from what Kustomize reads, or NULL */
+    bool has_unread_resource; /* one is remote or missing */
+    int *below;               /* the folders that it names; owned */
     size_t below_count, below_cap;
     bool is_below;     /* another folder names it */
     size_t path_named; /* number of the user's path through which it was found */
@@ -42,6 +43,12 @@ struct repository {
     struct unrendered_list unrendered;
     struct unrendered_list loose; /* files without objects, which may be values of a release */
 
+    /* Documents that are no objects, such as the values of charts; owned, with their JSON. */
+    struct document *values;
+    size_t value_count, value_cap;
+    /* Skipped configuration: the message of its struct unrendered -> its text. */
+    struct map templates;
+
     /* The current input. */
     const char *root; /* the folder that the user named, or NULL */
     bool is_in_folder, is_patch;
@@ -66,6 +73,19 @@ struct unrendered *repository_note_unsupported(struct repository *r,
                                                const char *feature);
 /* Adds part of a kustomization.yaml, and the files that it names, to the digest. */
 void repository_digest(struct unrendered *u, const struct repository_folder *f, json_t *value);
+
+/* The feature to report if the files in `configurations` may affect our objects, or NULL. */
+const char *repository_unsupported_configurations(const struct repository_folder *f);
+/* Adds configuration that was skipped because of a placeholder. It must not change unnoticed. */
+void repository_note_template(struct repository *r, const char *name, const char *text, size_t len);
+/* Adds the values of their placeholders to the digests. Requires that all files were read. */
+void repository_digest_templates(struct repository *r);
+
+/* --- repository_chart.c --- */
+
+/* Adds the objects that SteelLB's chart would render from its values. After repository_build. */
+void repository_add_chart_objects(struct manifest *m);
+bool repository_has_chart_objects(json_t *values);
 
 /* --- repository_unrendered.c --- */
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Records the inputs that `plan` has not evaluated, and therefore must not approve. */
 #include "base/text.h"
+#include "manifest/manifest_documents.h"
 #include "manifest/repository_int.h"
+#include "model/decode.h"
 
 #include <string.h>
 
@@ -53,4 +55,125 @@ void repository_digest(struct unrendered *u, const struct repository_folder *f, 
     if (text != NULL)
         unrendered_read_bytes(u, text, strlen(text));
     read_named_files(u, f->path, value);
+}
+
+/* --- `configurations` of Kustomize --- */
+
+static bool refers_from_our_kinds(const json_t *reference)
+{
+    const json_t *specs = json_object_get(reference, "fieldSpecs");
+
+    for (size_t i = 0; i < json_array_size(specs); i++) {
+        const char *kind = json_member_text(json_array_get(specs, i), "kind");
+
+        if (*kind == '\0' || object_kind_is_read(kind))
+            return true;
+    }
+    return false;
+}
+
+static int check_configuration(void *arg, json_t *doc, unsigned line, struct err *err)
+{
+    const json_t *references = json_object_get(doc, "nameReference");
+    bool *matters = arg;
+
+    (void)line;
+    (void)err;
+    *matters |= references == NULL || json_object_size(doc) > 1;
+    for (size_t i = 0; i < json_array_size(references); i++)
+        *matters |= refers_from_our_kinds(json_array_get(references, i));
+    return 0;
+}
+
+const char *repository_unsupported_configurations(const struct repository_folder *f)
+{
+    const json_t *files = json_object_get(f->kustomization.json, "configurations");
+    bool matters = false;
+
+    for (size_t i = 0; i < json_array_size(files) && !matters; i++) {
+        const char *name = json_string_value(json_array_get(files, i));
+        CLEANUP(xfreep) char *path = xasprintf("%s/%s", f->path, name != NULL ? name : "");
+        CLEANUP(input_bytes_done) struct input_bytes s = {0};
+        CLEANUP(err_done) struct err err = {0};
+
+        if (input_bytes_open(&s, path, INPUT_BYTES_FILE_ONLY, &err) < 0 ||
+            documents_read_yaml(&s, check_configuration, &matters, &err) < 0)
+            matters = true;
+    }
+    return matters ? "configurations" : NULL;
+}
+
+/* --- templates and variables --- */
+
+#define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
+
+void repository_note_template(struct repository *r, const char *name, const char *text, size_t len)
+{
+    const char *message = arena_printf(
+        r->arena,
+        "%s has a placeholder, and it or one of its values has changed. Render both versions, and compare the output.",
+        name);
+    const char *before = map_find_str(&r->templates, message);
+
+    (void)map_put_str(
+        &r->templates, message,
+        arena_printf(r->arena, "%s%.*s", before != NULL ? before : "", (int)len, text));
+}
+
+/* Collects NAME of ${NAME}, .Values.NAME and {{ NAME }}. */
+static void find_names(struct map *ret, const char *text, struct arena *a)
+{
+    static const char *const signs[] = {"${", ".Values.", "{{"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(signs); i++) {
+        for (const char *at = text; (at = strstr(at, signs[i])) != NULL;) {
+            char *name;
+
+            at += strlen(signs[i]);
+            at += strspn(at, " ");
+            name = arena_strndup(a, at, strspn(at, NAME_CHARS));
+            (void)map_put_str(ret, name, name);
+        }
+    }
+}
+
+/* Which file supplies a value is not known, so every member with one of the names counts. */
+static void digest_members(struct unrendered *u, const struct map *names, json_t *value)
+{
+    const char *key;
+    json_t *member;
+    size_t i;
+
+    json_array_foreach(value, i, member) digest_members(u, names, member);
+    json_object_foreach(value, key, member)
+    {
+        CLEANUP(xfreep)
+        char *text = map_find_str(names, key) != NULL
+                         ? json_dumps(member, JSON_SORT_KEYS | JSON_ENCODE_ANY)
+                         : NULL;
+
+        if (text != NULL)
+            unrendered_read_bytes(u, text, strlen(text));
+        else
+            digest_members(u, names, member);
+    }
+}
+
+void repository_digest_templates(struct repository *r)
+{
+    MAP_EACH (&r->templates, e) {
+        CLEANUP(map_done) struct map names = {0};
+        struct unrendered *u = repository_note_unevaluated(r, e->key);
+
+        u->is_indirect = true;
+        unrendered_read_bytes(u, e->value, strlen(e->value));
+        find_names(&names, e->value, r->arena);
+        for (size_t i = 0; i < r->value_count; i++)
+            digest_members(u, &names, r->values[i].json);
+        for (size_t i = 0; i < r->document_count; i++) {
+            if (manifest_is_settled(r->documents[i].json) ||
+                unrendered_is_release(r->documents[i].json))
+                digest_members(u, &names, r->documents[i].json);
+        }
+    }
 }

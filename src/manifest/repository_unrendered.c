@@ -41,8 +41,15 @@ static bool may_concern_addresses(const json_t *doc)
 
 void repository_note_object(struct repository *r, const json_t *doc)
 {
-    if (may_concern_addresses(doc))
-        unrendered_read(&r->unrendered, add_object(r, doc), "", doc);
+    CLEANUP(xfreep) char *text = json_dumps(doc, JSON_SORT_KEYS);
+    struct unrendered *u;
+
+    if (!may_concern_addresses(doc))
+        return;
+    u = add_object(r, doc);
+    unrendered_read(&r->unrendered, u, "", doc);
+    if (manifest_is_config(doc) && text != NULL)
+        repository_note_template(r, u->name, text, strlen(text));
 }
 
 static bool is_gateway(const json_t *doc)

@@ -7,6 +7,7 @@ import pytest
 from lab.objects import gateway, l2_advertisement, pool, service
 
 HOME, OTHER = "192.0.2.0/28", "198.51.100.0/28"
+REMOTE = "https://example.com/x.yaml"
 PATCH = json.dumps([{"op": "replace", "path": "/spec/addresses", "value": [OTHER]}])
 
 
@@ -21,8 +22,9 @@ def checkout(tmp_path, write):
 
 @pytest.mark.parametrize("fields", [
     {"patches": [{"target": {"labelSelector": "a!=b"}, "patch": PATCH}]}, {"patches": [{"target": {"name": "ho.*"}, "patch": PATCH}]},
-    {"patches": [{"path": "absent.yaml"}]}, {"replacements": [{"path": "r"}]}, {"helmCharts": [{"name": "x"}]}, {"futureField": 1},
-    {"resources": ["all.yaml", "https://example.com/x.yaml"]}])
+    {"patches": [{"path": "absent.yaml"}]}, {"replacements": [{"path": "r"}]}, {"futureField": 1}, {"configurations": ["absent.yaml"]},
+    {"helmCharts": [{"name": "x"}], "patches": [{"target": {"kind": "IPAddressPool", "name": "theirs"}, "patch": PATCH}]},
+    {"resources": ["all.yaml", REMOTE], "patches": [{"target": {"kind": "IPAddressPool", "name": "theirs"}, "patch": PATCH}]}])
 def test_unsupported_kustomize_feature(steellb, checkout, fields):
     plain, used, edited = checkout("plain"), checkout("used", **fields), checkout("edited", "192.0.2.0/27", **fields)
     for old, new in (plain, used), (used, plain), (used, edited):
@@ -31,6 +33,34 @@ def test_unsupported_kustomize_feature(steellb, checkout, fields):
     assert steellb("plan", "-f", used).status == 4
     assert steellb("check", "-f", used, "-o", "json").json["notEvaluated"]
     assert steellb("plan", "--against", used, "-f", used).status == 0
+
+
+@pytest.mark.parametrize("fields", [{"helmCharts": [{"name": "x"}]}, {"resources": ["all.yaml", REMOTE]},
+                                    {"configurations": ["names.yaml"]}])
+def test_an_unrelated_edit_beside_an_unchanged_input_passes(steellb, checkout, write, fields):
+    old, new = checkout("old", **fields), checkout("new", user=service("web", "shop", selector={"app": "other"}), **fields)
+    moved = checkout("moved", OTHER, **fields)
+    for name in "old", "new", "moved":
+        write(f"{name}/names.yaml", {"nameReference": [{"kind": "ConfigMap", "fieldSpecs": [{"kind": "HelmRelease", "path": "spec/a"}]}]})
+    assert steellb("plan", "--against", old, "-f", new).status == 0
+    assert steellb("plan", "--against", old, "-f", moved).status == 3
+
+
+POOL_TEMPLATE = "apiVersion: metallb.io/v1beta1\nkind: IPAddressPool\nmetadata:\n  name: home\nspec:\n  addresses:\n  - %s\n"
+SETTINGS = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings}\ndata: {RANGE: %s, OTHER: %s}\n"
+
+
+@pytest.mark.parametrize("files", [
+    {"chart/templates/pool.yaml": POOL_TEMPLATE % "{{ .Values.range }}", "chart/values.yaml": "range: %s\nother: %s\n"},
+    {"pool.yaml": POOL_TEMPLATE % "${RANGE}", "settings.yaml": SETTINGS}], ids=["Helm", "Flux"])
+def test_the_values_of_a_templated_pool_count(steellb, tmp_path, files):
+    def status(*values):
+        for name, filled in ("old", (HOME, "a")), ("new", values):
+            for path, text in files.items():
+                (tmp_path / name / path).parent.mkdir(parents=True, exist_ok=True)
+                (tmp_path / name / path).write_text(text % filled if "%s" in text else text)
+        return steellb("plan", "-R", "--against", tmp_path / "old", "-f", tmp_path / "new").status
+    assert (status(HOME, "a"), status(HOME, "b"), status(OTHER, "a")) == (0, 0, 4)
 
 
 def test_a_patch_for_other_kinds_does_not_matter(steellb, checkout):

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manifest/placeholder.h"
+
+#include <string.h>
+
+static const struct {
+    const char *sign;
+    enum skip_reason as;
+} marks[] = {
+    {"{{", SKIP_TEMPLATE},    /* Helm, Jinja */
+    {"ENC[", SKIP_ENCRYPTED}, /* SOPS */
+    {"${", SKIP_VARIABLE},    /* Flux, envsubst */
+};
+
+enum skip_reason placeholder_in(const json_t *value)
+{
+    const char *text = json_string_value(value), *key;
+    enum skip_reason found = SKIP_NONE;
+    json_t *item;
+    size_t i;
+
+    for (i = 0; text != NULL && i < ARRAY_SIZE(marks); i++) {
+        if (strstr(text, marks[i].sign) != NULL)
+            return marks[i].as;
+    }
+    json_array_foreach(value, i, item)
+    {
+        found = found != SKIP_NONE ? found : placeholder_in(item);
+    }
+    json_object_foreach((json_t *)(uintptr_t)value, key, item)
+    {
+        found = found != SKIP_NONE ? found : placeholder_in(item);
+    }
+    return found;
+}
+
+/* Considers only MetalLB's annotations, since those of other programs may contain templates. */
+static enum skip_reason mark_in_annotations(const json_t *annotations)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach((json_t *)(uintptr_t)annotations, key, value)
+    {
+        if (strncmp(key, "metallb.", strlen("metallb.")) == 0 && placeholder_in(value) != SKIP_NONE)
+            return placeholder_in(value);
+    }
+    return SKIP_NONE;
+}
+
+enum skip_reason placeholder_of_object(const json_t *doc)
+{
+    const json_t *metadata = json_object_get(doc, "metadata");
+    const json_t *read[] = {json_object_get(metadata, "name"),
+                            json_object_get(metadata, "namespace"), json_object_get(doc, "spec")};
+    enum skip_reason found = mark_in_annotations(json_object_get(metadata, "annotations"));
+
+    for (size_t i = 0; i < ARRAY_SIZE(read) && found == SKIP_NONE; i++)
+        found = placeholder_in(read[i]);
+    return found;
+}

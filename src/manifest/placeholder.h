@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the placeholders that another program would replace. SKIP_NONE means that there is none. */
+#pragma once
+
+#include "manifest/manifest_int.h"
+
+enum skip_reason placeholder_in(const json_t *value);
+/* Looks only at the fields that a load balancer reads. */
+enum skip_reason placeholder_of_object(const json_t *doc);
