@@ -11,6 +11,8 @@
 
 #include <errno.h>
 #include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
 
 #define EXTRAS "bgpextras" /* the ConfigMap with raw configuration for FRR */
 
@@ -207,6 +209,68 @@ static void find_single_routes(struct adopt_plan *p, struct sync_api *api)
     (void)adopt_sessions_each_single(&c, p->in->plan, p->speaker, add_single_route, p, &ignored);
 }
 
+/* An image whose tag shows no version may be of any release. */
+static bool may_be_before_0_15(const json_t *speaker)
+{
+    const char *tag = strstr(workload_image(speaker, ADOPT_SPEAKER), ":v0.");
+    unsigned minor;
+
+    if (tag != NULL && sscanf(tag, ":v0.%u", &minor) == 1)
+        return minor < 15;
+    return workload_is_before_0_16(speaker, ADOPT_SPEAKER);
+}
+
+/* Whether an IP is advertised to the peer, although the session does not carry its family. */
+static bool would_lose_family(const struct adopt_plan *p, const struct peer *peer)
+{
+    const struct plan *plan = p->in->plan;
+
+    for (const struct decide_service *s = plan->services; s < plan->services + plan->count; s++) {
+        for (size_t i = 0; i < s->addr_count; i++) {
+            for (size_t k = 0; !peer_carries(peer, s->addrs[i].family) && k < s->pool->bgp_count;
+                 k++) {
+                if (decide_adv_allows_peer(s->pool->bgp[k], peer))
+                    return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool has_peer_of_other_family(const struct snapshot *cfg, const struct peer *peer)
+{
+    for (const struct peer *other = cfg->peers; other < cfg->peers + cfg->peer_count; other++) {
+        if (peer_carries(other, peer->address.family == IP_V4 ? IP_V6 : IP_V4) &&
+            other->peer_asn == peer->peer_asn)
+            return true;
+    }
+    return false;
+}
+
+/* Before 0.15, FRR sent both families over each session, unless the peer had disableMP. */
+static void find_lost_families(struct adopt_plan *p)
+{
+    const struct snapshot *cfg = p->in->plan->cfg;
+
+    for (size_t i = 0; cfg != NULL && may_be_before_0_15(p->speaker) && i < cfg->peer_count; i++) {
+        const struct peer *peer = &cfg->peers[i];
+        const struct object *o =
+            store_find(p->in->manifest.store, OBJ_BGP_PEER, p->in->namespace, peer->name);
+        bool is_lost;
+
+        if (o == NULL || o->peer.disable_mp || !would_lose_family(p, peer))
+            continue;
+        is_lost = !has_peer_of_other_family(cfg, peer);
+        p->disturbs |= is_lost;
+        add_setting(
+            p, is_lost,
+            "BGPPeer %s: MetalLB before 0.15 sends IPv%d routes over this session, but SteelLB "
+            "does so only with spec.dualStackAddressFamily; set that field, which needs the CRD "
+            "of 0.15 or later, or add a BGPPeer for that family",
+            peer->name, peer->address.family == IP_V4 ? 6 : 4);
+    }
+}
+
 NODISCARD static int find_mode(struct adopt_plan *p, struct sync_api *api, struct err *err)
 {
     CLEANUP(xfreep) char *mode = workload_bgp_type(p->speaker);
@@ -220,8 +284,10 @@ NODISCARD static int find_mode(struct adopt_plan *p, struct sync_api *api, struc
             "METALLB_BGP_TYPE=frr: the containers of FRR are left out of the speakers' Pods, for "
             "BGP and BFD are in the speaker itself");
     }
-    if (p->has_frr && !p->is_frr_k8s_idle && !workload_is_adopted(p->speaker))
+    if (p->has_frr && !p->is_frr_k8s_idle && !workload_is_adopted(p->speaker)) {
         find_single_routes(p, api);
+        find_lost_families(p);
+    }
     return r;
 }
 

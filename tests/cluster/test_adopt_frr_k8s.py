@@ -181,6 +181,22 @@ def test_configuration_in_another_namespace(cluster, tag, is_read):
     assert ("obstacle FRRConfiguration default/mine" in said) == is_read, said
 
 
+@pytest.mark.parametrize("tag, spec, is_lost", [("v0.14.9", {}, True), ("v0.15.2", {}, False), ("v0.14.9", {"disableMP": True}, False),
+                                                ("v0.14.9", {"dualStackAddressFamily": True}, False)])
+def test_ipv6_routes_over_an_ipv4_session(cluster, tag, spec, is_lost):
+    containers = cluster.daemon_set("speaker")["spec"]["template"]["spec"]["containers"]
+    cluster.patch({"spec": {"template": {"spec": {"containers": [dict(c, image="quay.io/metallb/speaker:" + tag) for c in containers]}}}},
+                  "speaker")
+    for obj in pool("six", "2001:db8:ff::/120"), bgp_peer("tor", ROUTER, 64513, 64512, **spec):
+        cluster.admin.apply(obj)
+    six = cluster.admin.apply(service("six", ipFamilies=["IPv6"]))
+    cluster.admin.set_status(six, {"loadBalancer": {"ingress": [{"ip": "2001:db8:ff::1"}]}})
+    said = cluster.run()
+    cluster.admin.delete("Service", "six", "default")
+    assert ("obstacle BGPPeer tor: MetalLB before 0.15 sends IPv6 routes" in said) == is_lost, said
+    assert not (is_lost and "Nothing would change" in said)
+
+
 def test_keeps_what_another_installation_wrote(cluster):
     cluster.admin.remove_all("Pod")
     cluster.configure("metallb-elm", "default", nodeSelector={"matchLabels": {HOSTNAME: "elm"}})
