@@ -22,7 +22,8 @@ static uint32_t keeping_asker(const struct announcer *a, const struct announced 
     return decide_announcer_hash(peer);
 }
 
-/* A node gets no answer for an address that it announces itself. */
+/* A node gets no answer for an address that it announces itself. Pods that are published before
+ * they serve may refuse connections, so the ports are not probed meanwhile. */
 static struct monitor_wish wish_of(const struct announcer *a, const struct announced *s,
                                    const struct node_verdict *verdict,
                                    uint16_t ports[DECIDE_PORTS_MAX])
@@ -35,7 +36,9 @@ static struct monitor_wish wish_of(const struct announcer *a, const struct annou
         .ips = verdict->ips,
         .ip_count = verdict->ip_count,
         .ports = ports,
-        .port_count = decide_asked_ports(ports, &verdict->service.service->service),
+        .port_count = decide_starting_endpoint(verdict->service.slices) == NULL
+                          ? decide_asked_ports(ports, &verdict->service.service->service)
+                          : 0,
         .is_routed = verdict->askers.is_routed,
         .keeps_source = decide_is_local(&verdict->service),
         .announcer = keeper != 0 ? keeper : verdict->askers.announcer,

@@ -41,6 +41,15 @@ void system_tcp_timeouts(int fd, int idle_s, int unacknowledged_s)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof(ms));
 }
 
+bool system_tcp_awaits_ack(int fd)
+{
+    struct tcp_info info = {0};
+    socklen_t len = sizeof(info);
+
+    return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
+           info.tcpi_state != TCP_CLOSE && info.tcpi_unacked > 0;
+}
+
 const char *system_opener(void)
 {
     return "xdg-open";

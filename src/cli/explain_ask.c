@@ -192,6 +192,7 @@ struct probing {
     const struct plan *plan;
     const struct cluster_access *access;
     struct arena *arena;
+    struct port_list unused; /* of the IP that is being probed */
     struct answer_sources sources;
     struct witnessed *results; /* sources.probed, with room for all addresses */
 };
@@ -235,21 +236,20 @@ static struct probe_fsm probe_of(const json_t *answer, struct ip ip)
     return f;
 }
 
+static bool is_known_to_fail(const struct finding *known, uint16_t port)
+{
+    return known->port == port && known->cause >= CAUSE_SILENT && known->cause <= CAUSE_DEGRADED;
+}
+
 /* The speaker's finding is the evidence that a port has answered before. */
 static struct observation observation_of(const struct probe_fsm *f, const struct service *s,
                                          const struct asker *asker, const struct finding *known)
 {
-    uint16_t ports[DECIDE_PORTS_MAX];
-    bool is_optional = diagnosis_is_optional(ports, decide_asked_ports(ports, s), f->question.port);
-
     return (struct observation){
         .probe = f,
         .announcer = asker->announcer,
         .is_routed = asker->announcer == NULL,
-        .has_answered = (known->cause == CAUSE_ACCEPTED && !is_optional) ||
-                        (known->port == f->question.port && known->cause >= CAUSE_SILENT &&
-                         known->cause <= CAUSE_DEGRADED),
-        .is_optional = is_optional,
+        .has_answered = known->cause == CAUSE_ACCEPTED || is_known_to_fail(known, f->question.port),
         .keeps_source = str_eq(s->external_traffic_policy, "Local"),
     };
 }
@@ -290,17 +290,40 @@ static struct finding known_of(const struct probing *p, size_t service, struct i
         .finding;
 }
 
-/* The worst of the ports. */
-static struct witnessed finding_of(const struct probing *p, size_t service, struct ip ip,
+static bool any_accepts(const json_t *answers, struct ip ip)
+{
+    for (size_t i = 0; i < json_array_size(answers); i++) {
+        if (probe_of(json_array_get(answers, i), ip).result == PROBE_ANSWERS)
+            return true;
+    }
+    return false;
+}
+
+static void note_unused(const struct probing *p)
+{
+    CLEANUP(text_done) struct text t = {0};
+
+    for (size_t i = 0; i < p->unused.count; i++)
+        text_printf(&t, "%s%u", i > 0 ? ", " : "", p->unused.ports[i]);
+    if (t.len > 0)
+        p->steps->evidence.unused_ports = arena_printf(
+            p->arena,
+            "Nothing accepts connections on port%s %s. If clients need that, check the targetPort and the Pods",
+            p->unused.count > 1 ? "s" : "", text_str(&t));
+}
+
+/* The worst of the ports that are in use. */
+static struct witnessed finding_of(struct probing *p, size_t service, struct ip ip,
                                    const struct asker *asker, const json_t *answers)
 {
     const struct finding known = known_of(p, service, ip);
-    CLEANUP(text_done) struct text unused = {0};
+    const bool has_used_port = any_accepts(answers, ip);
     struct finding worst = {.ip = ip, .text = ""};
     unsigned hosts = 0;
     const json_t *answer;
     size_t i;
 
+    p->unused.count = 0;
     json_array_foreach(answers, i, answer)
     {
         const struct probe_fsm f = probe_of(answer, ip);
@@ -310,8 +333,11 @@ static struct witnessed finding_of(const struct probing *p, size_t service, stru
 
         identify(&o, p, &known);
         hosts = diagnosis_owners(&o) > hosts ? diagnosis_owners(&o) : hosts;
-        if (diagnose(&o) == CAUSE_NOT_PROBED)
-            text_printf(&unused, " %u", f.question.port);
+        if (has_used_port && diagnosis_may_be_unused(&o) &&
+            !is_known_to_fail(&known, f.question.port) && p->unused.count < DECIDE_PORTS_MAX) {
+            p->unused.ports[p->unused.count++] = f.question.port;
+            continue;
+        }
         if (cause_severity(diagnose(&o)) <= cause_severity(worst.cause))
             continue;
         diagnosis_add_text(&text, &o);
@@ -319,10 +345,7 @@ static struct witnessed finding_of(const struct probing *p, size_t service, stru
         worst.port = f.question.port;
         worst.text = arena_strdup(p->arena, text_str(&text));
     }
-    if (worst.cause == CAUSE_ACCEPTED && unused.len > 0)
-        worst.text = arena_printf(p->arena, "%s (Istio does not listen on%s)", worst.text,
-                                  text_str(&unused));
-    else if (worst.cause == CAUSE_ACCEPTED && json_array_size(answers) > 1)
+    if (worst.cause == CAUSE_ACCEPTED && p->unused.count == 0 && json_array_size(answers) > 1)
         worst.text = arena_printf(p->arena, "%s, as do all %zu TCP ports", worst.text,
                                   json_array_size(answers));
     if (hosts > 1 && asker->has_two_owners &&
@@ -405,14 +428,16 @@ static void probe_part(struct probing *p, size_t service)
         struct witnessed *result = &p->results[p->sources.probed_count];
         CLEANUP(err_done) struct err err = {0};
 
+        p->unused.count = 0;
         *result =
             (struct witnessed){.finding = {.ip = s->addrs[i], .text = ""}, .node = asker.node};
         if (asker.node != NULL && probe_address(p, &asker, service, s->addrs[i], &err) < 0)
             p->sources.not_probed =
                 arena_printf(p->arena, "no probe could be started there: %s", err_text(&err));
+        note_unused(p);
         if ((err.code == 0 || err.code == -ENETUNREACH || err.code == -EIO) &&
             p->hop_tests++ < HOP_TESTS_MAX)
-            explain_hops(p->steps, p->plan, service, p->access, result);
+            explain_hops(p->steps, p->plan, service, p->access, &p->unused, result);
         p->sources.probed_count += result->finding.cause != CAUSE_NOT_PROBED;
     }
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/explain_hops.h"
 
+#include "cli/own_connection.h"
 #include "cli/pod_exec.h"
 #include "cli/tcp_connect.h"
 #include "decide/decide_asker.h"
@@ -9,13 +10,14 @@
 #include "model/json_text.h"
 #include "plan/plan_answers.h"
 #include "plan/plan_hops.h"
+#include "plan/plan_setup.h"
 #include "plan/workloads.h"
-#include "probe/diagnosis.h"
+#include "probe/probe_fsm.h"
 
-#include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 
-enum { POD_PORTS_MAX = 16, CLIENT_PAUSE_MS = 400, CLIENT_ROUNDS = 10 };
+enum { POD_PORTS_MAX = 16 };
 enum { WAITING_SHARE = 5 }; /* a warning needs one in so many connections */
 
 struct testing {
@@ -26,7 +28,6 @@ struct testing {
     struct arena *arena;
     struct tcp_attempt targets[DECIDE_PORTS_MAX]; /* the Service IP with the ports to test */
     size_t target_count;
-    size_t required_count; /* the first ones; the Pods need not listen on the others */
 };
 
 /* --- `steellb probe` in the Pod of a speaker --- */
@@ -88,9 +89,9 @@ static int weight_of(const struct finding *f)
     return f->cause != CAUSE_NOT_PROBED ? 1 + (f->cause == CAUSE_ACCEPTED) : 0;
 }
 
-/* With `as_client`, this machine connects during the test, so that the capture sees a client. */
+/* With `own`, this machine connects during the test, so that the capture sees a client. */
 static bool test_hops(struct finding *ret, struct testing *t, const char *const nodes[2],
-                      bool as_client)
+                      const struct own_connection *own)
 {
     struct pod_exec runs[2];
     size_t count = 0;
@@ -98,10 +99,8 @@ static bool test_hops(struct finding *ret, struct testing *t, const char *const 
 
     for (size_t i = 0; i < ARRAY_SIZE(runs); i++)
         count += begin_probe(&runs[count], t, nodes[i], "--hops", t->targets, t->target_count);
-    for (int i = 0; as_client && i < CLIENT_ROUNDS && t->targets[0].error == 0; i++) {
-        (void)poll(NULL, 0, CLIENT_PAUSE_MS);
-        tcp_connect_all(t->targets, 1, NULL);
-    }
+    if (own != NULL && count > 0)
+        own_connection_repeat(own, runs[0].out);
     for (size_t i = 0; i < count; i++) {
         struct finding f;
 
@@ -113,42 +112,121 @@ static bool test_hops(struct finding *ret, struct testing *t, const char *const 
     return has_result;
 }
 
-/* This machine need not be a client, so its failure is only a reservation. */
-static bool connect_from_here(struct testing *t)
-{
-    const struct tcp_attempt *a = &t->targets[0];
-    const char *text;
+/* --- from this machine --- */
 
-    tcp_connect_all(t->targets, 1, NULL);
-    text = arena_printf(t->arena, "%s port %u", ip_format(a->ip).s, a->port);
-    if (a->error == 0) {
-        plan_step_add(t->steps, "client", MARK_OK, "this machine can connect to %s", text);
-        return true;
+/* The proxy of a node takes the connections of the node and its Pods before they reach a link. */
+static bool is_in_cluster(const struct testing *t, struct ip source)
+{
+    return getenv("KUBERNETES_SERVICE_HOST") != NULL ||
+           decide_address_owner(&t->plan->world, source) >= 0;
+}
+
+static const char *certain_cause(const struct testing *t, size_t service,
+                                 const struct own_connection *own, bool is_near)
+{
+    const struct view v = view_of(t->plan, service, t->arena);
+
+    if (own->result != OWN_ONE_WAY)
+        return own->is_refused ? NULL : setup_inside(&v, own->ip, own->source, t->arena);
+    if (v.owner == NULL && is_near)
+        return "the routing is asymmetric: requests pass the router, but replies go straight to this machine, so the router's stateful firewall drops the connection; accept traffic to the pool before the router's rule for invalid packets, or set " ANNOTATION_RETURN
+               ": same-way on the BGPPeer together with the chart value speaker.returnPath";
+    return "the handshake succeeds, but later packets are lost, as when the routing is asymmetric and a stateful firewall sees only one direction; check that requests and replies take the same way";
+}
+
+static bool is_allowed(const struct service *s, struct ip source)
+{
+    for (size_t i = 0; i < s->source_ranges.count; i++) {
+        struct prefix p;
+
+        if (prefix_parse(&p, s->source_ranges.items[i]) && prefix_contains(p, source))
+            return true;
     }
-    if (!a->was_sent) {
+    return s->source_ranges.count == 0;
+}
+
+static const char *failure_text(const struct testing *t, const struct own_connection *own,
+                                const char *why)
+{
+    return arena_printf(t->arena, "connecting to %s port %u fails (%s)%s", ip_format(own->ip).s,
+                        own->port, own->error, why);
+}
+
+static void note_failure(const struct testing *t, size_t service, const struct own_connection *own,
+                         const char *target)
+{
+    const struct prefix host = prefix_of(own->source, (uint8_t)ip_bits(own->source.family));
+    struct evidence *e = &t->steps->evidence;
+
+    plan_step_add(t->steps, "client", MARK_ATTENTION, "this machine cannot connect to %s (%s)",
+                  target, own->error);
+    if (e->not_from_here != NULL)
+        return;
+    e->not_from_here = failure_text(
+        t, own,
+        is_allowed(&t->service->service->service, own->source)
+            ? ". If this machine should have access, check the routes, ARP caches and firewalls between it and the nodes"
+            : arena_printf(
+                  t->arena,
+                  ", and this machine's IP %s is not in loadBalancerSourceRanges. If it should have access, add its subnet there",
+                  ip_format(own->source).s));
+    e->unreached_ip = own->ip;
+    e->is_near = decide_subnet_at(&t->plan->world, host).len > 0;
+    e->own_cause = certain_cause(t, service, own, e->is_near);
+}
+
+/* Returns whether a capture could tell more about such connections than `hops` does. */
+static bool note_own(const struct testing *t, size_t service, const struct own_connection *own,
+                     const struct finding *hops)
+{
+    const char *target = arena_printf(t->arena, "%s port %u", ip_format(own->ip).s, own->port);
+
+    if (own->result == OWN_NOT_SENT) {
         plan_step_add(
             t->steps, "client", MARK_UNKNOWN,
             "not tested from outside the cluster, because this machine has no route to %s",
-            ip_format(a->ip).s);
+            ip_format(own->ip).s);
         return false;
     }
-    t->steps->evidence.not_from_here = arena_printf(
-        t->arena,
-        "connecting to %s fails (%s). If this machine should have access, check the routes, ARP caches and firewalls between it and the nodes",
-        text, strerror(a->error));
-    plan_step_add(t->steps, "client", MARK_ATTENTION, "this machine cannot connect to %s (%s)",
-                  text, strerror(a->error));
-    return false;
+    if (own->result != OWN_SERVED) {
+        note_failure(t, service, own, target);
+        return is_allowed(&t->service->service->service, own->source) &&
+               t->steps->evidence.own_cause == NULL && cause_outcome(hops->cause) != OUTCOME_FAILS;
+    }
+    if (is_in_cluster(t, own->source)) {
+        plan_step_add(t->steps, "client", MARK_UNKNOWN,
+                      "this machine can connect to %s, but it is part of the cluster", target);
+        return false;
+    }
+    plan_step_add(t->steps, "client", MARK_OK, "this machine can connect to %s", target);
+    t->steps->evidence.is_reached_from_here = true;
+    return hops->cause == CAUSE_NOT_PROBED;
+}
+
+/* The capture has followed the probes, so it would also have found the connections that fail. */
+static void note_arrival(const struct testing *t, const struct own_connection *own,
+                         const struct finding *hops)
+{
+    struct evidence *e = &t->steps->evidence;
+
+    if (own->result == OWN_FAILED && hops->cause == CAUSE_ACCEPTED && hops->edge_count > 0 &&
+        ip_eq(e->unreached_ip, own->ip) && hops->clients_served == 0)
+        e->not_from_here = failure_text(
+            t, own,
+            arena_printf(
+                t->arena,
+                ", and no node saw a packet of this machine (%s). If it should have access, check the routes, ARP caches and firewalls of the routers between it and the nodes",
+                ip_format(own->source).s));
 }
 
 /* Probes come from inside the cluster and carry no data, so only clients test the whole path. */
-static void note_clients(const struct testing *t, const struct finding *hops,
-                         bool is_reached_from_here)
+static void note_clients(const struct testing *t, const struct finding *hops)
 {
     struct evidence *e = &t->steps->evidence;
     unsigned all = hops->clients_served + hops->clients_waiting;
 
-    e->is_reached_from_here |= is_reached_from_here;
+    if (all == 0 && e->is_reached_from_here)
+        return;
     if (all == 0 && hops->cause == CAUSE_ACCEPTED)
         plan_step_add(t->steps, "client", MARK_UNKNOWN,
                       "the path from your clients was not tested, because none of them reached %s",
@@ -156,8 +234,8 @@ static void note_clients(const struct testing *t, const struct finding *hops,
     if (all == 0)
         e->no_clients = arena_printf(
             t->arena,
-            "No %sclient reached %s during the test. If one is trying, check its DNS and ARP entries, and the routers and firewalls on its way",
-            is_reached_from_here ? "other " : "", ip_format(hops->ip).s);
+            "No client reached %s during the test. If one is trying, check its DNS and ARP entries, and the routers and firewalls on its way",
+            ip_format(hops->ip).s);
     else if (hops->clients_waiting * WAITING_SHARE >= all)
         e->doubt = arena_printf(
             t->arena,
@@ -215,7 +293,7 @@ static size_t choose_pods(struct pod_port ret[POD_PORTS_MAX], const struct testi
     size_t count = 0;
 
     for (size_t i = 0; i < total; i++) {
-        for (size_t k = 0; k < t->required_count && count < POD_PORTS_MAX; k++) {
+        for (size_t k = 0; k < t->target_count && count < POD_PORTS_MAX; k++) {
             if (all[i].service_port == t->targets[k].port &&
                 (!decide_is_local(t->service) || str_eq(all[i].node, node)))
                 ret[count++] = all[i];
@@ -248,6 +326,16 @@ static const char *describe_pods(const struct testing *t, const char *node,
     return arena_strdup(t->arena, text_str(&text));
 }
 
+/* A node that forwards nothing explains the failure, whatever its direct connections do. */
+static bool has_closed_proxy(const struct finding *f)
+{
+    for (size_t i = 0; i < f->edge_count; i++) {
+        if (f->edges[i].hop == HOP_PROXY && f->edges[i].tried > 0 && f->edges[i].passed == 0)
+            return true;
+    }
+    return false;
+}
+
 /* A policy may block direct connections alone. So they only decide where the test through the
  * Service IP could not cover the endpoints, and only a refusal proves a failure. */
 static void test_pods(const struct testing *t, const char *node, struct finding *f)
@@ -262,8 +350,11 @@ static void test_pods(const struct testing *t, const char *node, struct finding 
         return;
     text = describe_pods(t, node, &r);
     plan_step_add(t->steps, "pod", r.failed == NULL ? MARK_OK : MARK_ATTENTION, "%s", text);
-    if (r.failed == NULL || is_covered)
+    if (r.failed == NULL || is_covered ||
+        (r.refused == 0 && cause_outcome(f->cause) == OUTCOME_FAILS && has_closed_proxy(f)))
         return;
+    if (r.refused > 0)
+        t->steps->evidence.starting = NULL; /* only Pods that serve are tested */
     if (cause_outcome(f->cause) == OUTCOME_FAILS)
         f->text = arena_printf(t->arena, "%s. %s", f->text, strstr(text, "Node "));
     else if (r.refused == 0)
@@ -279,8 +370,18 @@ static void test_pods(const struct testing *t, const char *node, struct finding 
 
 /* --- all of them --- */
 
-/* The port that has failed, or else all of them. */
-static void choose_ports(struct testing *t, const struct finding *probe)
+static bool is_listed(const struct port_list *list, uint16_t port)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (list->ports[i] == port)
+            return true;
+    }
+    return false;
+}
+
+/* The port that has failed, or else all that are in use. */
+static void choose_ports(struct testing *t, const struct finding *probe,
+                         const struct port_list *unused)
 {
     struct service open = t->service->service->service;
     bool has_failed = probe->port != 0 && (cause_outcome(probe->cause) == OUTCOME_FAILS ||
@@ -291,12 +392,7 @@ static void choose_ports(struct testing *t, const struct finding *probe)
     open.source_ranges.count = 0;
     count = decide_asked_ports(ports, &open);
     for (size_t i = 0; i < count; i++) {
-        if (has_failed ? ports[i] == probe->port : !diagnosis_is_optional(ports, count, ports[i]))
-            t->targets[t->target_count++] = (struct tcp_attempt){.ip = probe->ip, .port = ports[i]};
-    }
-    t->required_count = t->target_count;
-    for (size_t i = 0; i < count && !has_failed; i++) {
-        if (diagnosis_is_optional(ports, count, ports[i]))
+        if (has_failed ? ports[i] == probe->port : !is_listed(unused, ports[i]))
             t->targets[t->target_count++] = (struct tcp_attempt){.ip = probe->ip, .port = ports[i]};
     }
 }
@@ -321,7 +417,8 @@ static const char *announcer_of(const struct testing *t, size_t service, const s
 }
 
 void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,
-                  const struct cluster_access *access, struct witnessed *result)
+                  const struct cluster_access *access, const struct port_list *unused,
+                  struct witnessed *result)
 {
     struct testing t = {.steps = h,
                         .plan = plan,
@@ -330,19 +427,22 @@ void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,
                         .arena = h->arena};
     struct finding *f = &result->finding, hops;
     const char *nodes[2] = {result->node != NULL ? result->node : announcer_of(&t, service, f)};
-    bool is_reached;
+    struct own_connection own;
+    bool is_worth_a_capture;
 
     if (!decide_is_monitored(&t.service->service->meta, t.service->pool) ||
         cause_is_conflict(f->cause) || f->cause == CAUSE_UNRESOLVED)
         return;
-    choose_ports(&t, f);
+    choose_ports(&t, f, unused);
     nodes[1] = second_prober(&t, service, nodes[0]);
-    if (!test_hops(&hops, &t, nodes, false))
+    if (!test_hops(&hops, &t, nodes, NULL))
         return;
-    is_reached = connect_from_here(&t);
-    note_clients(&t, &hops, is_reached);
-    if (is_reached && hops.cause == CAUSE_NOT_PROBED)
-        (void)test_hops(&hops, &t, nodes, true);
+    own = own_connection_try(t.targets, t.target_count);
+    is_worth_a_capture = note_own(&t, service, &own, &hops);
+    if (own.result == OWN_SERVED || !is_worth_a_capture)
+        note_clients(&t, &hops); /* before this machine adds its connections */
+    if (is_worth_a_capture && test_hops(&hops, &t, nodes, &own))
+        note_arrival(&t, &own, &hops);
     *f = finding_merge(f, &hops, t.arena);
     result->node = nodes[0];
     test_pods(&t, announcer_of(&t, service, f), f);

@@ -6,8 +6,15 @@
 #pragma once
 
 #include "cli/cluster_access.h"
+#include "decide/decide_asker.h"
 #include "plan/plan_steps.h"
+
+struct port_list {
+    uint16_t ports[DECIDE_PORTS_MAX];
+    size_t count;
+};
 
 /* Refines `result`, which is that of a single probe. Its node is NULL if no node could probe. */
 void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,
-                  const struct cluster_access *access, struct witnessed *result);
+                  const struct cluster_access *access, const struct port_list *unused,
+                  struct witnessed *result);

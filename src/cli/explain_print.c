@@ -4,6 +4,10 @@
 #include "cli/print.h"
 #include "cli/status_history.h"
 
+#include <string.h>
+
+enum { KEY_FACTS_MAX = 4 };
+
 /* JSON has only the first three words: its readers may know no others. */
 static const struct {
     const char *word, *json, *sign;
@@ -63,16 +67,56 @@ static void print_verdict(const struct term *t, const struct plan_steps *h)
         [SERVICE_BROKEN] = TERM_BAD,
     };
 
-    term_print(t, styles[h->state], "%s\n", h->verdict);
+    report_verdict(t, styles[h->state], h->summary, h->detail);
+    for (size_t i = 0; i < h->notes.count; i++)
+        term_print(t, TERM_PLAIN, "Note:  %s.\n", h->notes.items[i]);
+    if (*h->releases != '\0')
+        term_print(t, TERM_NOTICE, "Note:  %s\n", h->releases);
 }
 
-static void print_step(const struct term *t, const struct plan_step *step)
+static void print_step(const struct term *t, const struct plan_step *step, bool is_verbose)
 {
     term_print(t, marks[step->mark].style, t->unicode ? "  %s" : "  %-9s",
                t->unicode ? marks[step->mark].sign : marks[step->mark].word);
-    term_print(t, TERM_DIM, " %-9s %-13s", step->mark == MARK_UNKNOWN ? "-" : explain_basis(step),
-               explain_label(step));
+    if (is_verbose)
+        term_print(t, TERM_DIM, " %-9s", step->mark == MARK_UNKNOWN ? "-" : explain_basis(step));
+    term_print(t, TERM_DIM, " %-13s", explain_label(step));
     term_print(t, TERM_PLAIN, " %s\n", step->text);
+}
+
+static void print_all_steps(const struct term *t, const struct plan_steps *h)
+{
+    for (const struct plan_step *step = h->items; step < h->items + h->count; step++) {
+        if (step->shown != STEP_IMPLIED)
+            print_step(t, step, true);
+    }
+}
+
+/* A step that has not passed, and says something that the verdict does not. */
+static bool is_key_fact(const struct plan_steps *h, const struct plan_step *step)
+{
+    if (step->mark == MARK_OK || step->shown != STEP_ALWAYS ||
+        strstr(h->verdict, step->text) != NULL)
+        return false;
+    if (step->mark == MARK_INFO && plan_steps_fail(h))
+        return false;
+    if (*h->detail == '\0')
+        return h->state != SERVICE_HEALTHY || step->mark != MARK_UNKNOWN;
+    return step->mark != MARK_UNKNOWN && !str_eq(step->link, "answer") &&
+           !str_eq(step->link, "announcer") && !str_eq(step->link, "network") &&
+           strstr(step->text, h->detail) == NULL;
+}
+
+static void print_key_facts(const struct term *t, const struct plan_steps *h)
+{
+    size_t count = 0;
+
+    for (const struct plan_step *step = h->items; step < h->items + h->count; step++) {
+        if (is_key_fact(h, step) && count++ < KEY_FACTS_MAX)
+            print_step(t, step, false);
+    }
+    if (count > KEY_FACTS_MAX)
+        term_print(t, TERM_DIM, "  and %zu more (-v shows all steps)\n", count - KEY_FACTS_MAX);
 }
 
 void explain_print_text(const struct plan_steps *h, bool is_verbose, const json_t *history)
@@ -80,21 +124,16 @@ void explain_print_text(const struct plan_steps *h, bool is_verbose, const json_
     struct term t = term_for(stdout);
 
     print_verdict(&t, h);
-    for (const struct plan_step *step = h->items; step < h->items + h->count; step++) {
-        if (step->shown == STEP_IMPLIED || step->shown == (is_verbose ? STEP_SUMMARY : STEP_DETAIL))
-            continue;
-        print_step(&t, step);
-    }
+    if (is_verbose)
+        print_all_steps(&t, h);
+    else
+        print_key_facts(&t, h);
     if (h->announced && !h->was_asked)
-        print_step(&t, &explain_step_of_files);
-    if (*h->releases != '\0')
-        term_print(&t, TERM_NOTICE, "%s\n", h->releases);
+        print_step(&t, &explain_step_of_files, is_verbose);
     if (history != NULL) {
         puts(json_array_size(history) > 0 ? "" : "\nno speaker has recorded a change");
         status_history_print(history, true);
-        puts("");
     }
-    print_verdict(&t, h);
 }
 
 static json_t *hops_of(const struct plan_steps *h)
@@ -118,7 +157,8 @@ static json_t *hops_of(const struct plan_steps *h)
 
 void explain_print_json(const struct plan_steps *h, const struct meta *service, json_t *history)
 {
-    bool answers = h->cause == CAUSE_ACCEPTED && !plan_steps_fail(h);
+    bool answers =
+        (h->cause == CAUSE_ACCEPTED || h->state == SERVICE_HEALTHY) && !plan_steps_fail(h);
     json_t *o = json_object();
 
     report_json_put(o, "kind", "Explanation");
@@ -131,6 +171,7 @@ void explain_print_json(const struct plan_steps *h, const struct meta *service, 
     report_json_put(o, "state", service_state_name(h->state));
     report_json_put(o, "cause", cause_name(h->cause));
     report_json_put(o, "verdict", h->verdict);
+    json_object_set_new_nocheck(o, "summary", report_json_verdict(h->summary, h->detail));
     report_json_put(o, "releases", h->releases);
     json_object_set_new_nocheck(o, "hops", hops_of(h));
     if (history != NULL)

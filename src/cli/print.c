@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "cli/cli.h"
 #include "model/json_text.h"
+#include "model/remedy.h"
 
 #include <errno.h>
 #include <langinfo.h>
@@ -287,4 +288,29 @@ void report_json_unless_empty(FILE *out, const char *key, json_t *array_take)
         return;
     fprintf(out, ",\n\"%s\": ", key);
     report_json_dump(out, array, 0);
+}
+
+void report_verdict(const struct term *t, enum term_style style, const char *summary,
+                    const char *detail)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct remedy r = remedy_split(detail, a);
+
+    term_print(t, style, "%s.\n", summary);
+    if (*r.cause != '\0')
+        term_print(t, TERM_PLAIN, "Cause: %s\n", r.cause);
+    if (*r.next != '\0')
+        term_print(t, TERM_PLAIN, "Next:  %s\n", r.next);
+}
+
+json_t *report_json_verdict(const char *summary, const char *detail)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct remedy r = remedy_split(detail, a);
+    json_t *o = json_object();
+
+    report_json_put(o, "state", arena_printf(a, "%s.", summary));
+    report_json_put(o, "cause", r.cause);
+    report_json_put(o, "next", r.next);
+    return o;
 }

@@ -79,3 +79,9 @@ void report_json_dump_take(FILE *out, json_t *value);
 void report_json_unless_empty(FILE *out, const char *key, json_t *array_take);
 /* Adds `,\n"assumed": [sentence, ...]` to an object that is being printed, if there is any. */
 void report_json_assumed(FILE *out, const struct fault_list *assumed);
+
+/* Prints the state of a Service, and below it the cause and the next step that `detail` has. */
+void report_verdict(const struct term *t, enum term_style style, const char *summary,
+                    const char *detail);
+/* The same as {"state", "cause", "next"}. */
+json_t *report_json_verdict(const char *summary, const char *detail);

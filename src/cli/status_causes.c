@@ -21,7 +21,10 @@ void status_causes_print(const struct term *t, const struct cluster_status *s)
         const struct root_cause *c = s->causes[i];
         const struct service_summary *service = is_one_verdict(c) ? NULL : c->first;
 
-        term_print(t, TERM_NOTICE, "%s\n", text_of(c));
+        if (is_one_verdict(c))
+            report_verdict(t, TERM_NOTICE, c->first->summary, c->first->detail);
+        else
+            term_print(t, TERM_NOTICE, "%s\n", c->text);
         for (size_t k = 0; service != NULL && k < SERVICES_SHOWN; k++, service = service->next)
             term_print(t, TERM_PLAIN, "  %s\n", service->symptom);
         if (service != NULL)

@@ -25,8 +25,7 @@ static int connect_to(int fd, const struct tcp_attempt *a)
     return connect(fd, (const struct sockaddr *)&v4, sizeof(v4));
 }
 
-/* Returns the socket, or -1 with a->error. */
-static int begin(struct tcp_attempt *a, void (*prepare)(int fd))
+int tcp_connect_begin(struct tcp_attempt *a, void (*prepare)(int fd))
 {
     const struct linger reset = {.l_onoff = 1};
     int fd = socket(a->ip.family == IP_V4 ? AF_INET : AF_INET6, SOCK_STREAM, 0);
@@ -59,7 +58,8 @@ void tcp_connect_all(struct tcp_attempt *attempts, size_t count, void (*prepare)
     size_t open = 0;
 
     for (size_t i = 0; i < count; i++) {
-        polls[i] = (struct pollfd){.fd = begin(&attempts[i], prepare), .events = POLLOUT};
+        polls[i] =
+            (struct pollfd){.fd = tcp_connect_begin(&attempts[i], prepare), .events = POLLOUT};
         open += polls[i].fd >= 0;
     }
     while (open > 0) {

@@ -15,3 +15,5 @@ struct tcp_attempt {
 
 /* Tries all at the same time, for at most 1.5 s. `prepare` may set socket options, or be NULL. */
 void tcp_connect_all(struct tcp_attempt *attempts, size_t count, void (*prepare)(int fd));
+/* Starts one attempt. Returns its non-blocking socket, or -1 with a->error. */
+int tcp_connect_begin(struct tcp_attempt *a, void (*prepare)(int fd));

@@ -32,6 +32,9 @@ struct endpoint_verdict {
 };
 
 struct endpoint_verdict decide_endpoint(const struct endpoint *e);
+/* The first endpoint that is published (publishNotReadyAddresses) before it serves, or NULL. It
+ * gets connections, and may well refuse them. */
+const struct endpoint *decide_starting_endpoint(struct object_list slices);
 const char *endpoint_rule_name(enum endpoint_rule rule); /* "ready-absent" */
 
 /* --- nodes --- */
@@ -428,6 +431,15 @@ struct route_table *route_table_new(const struct decide_world *w,
 struct bgp_route *route_table_of(const struct route_table *t, size_t service, struct arena *a,
                                  size_t *ret_count);
 
+struct route_span {
+    const struct bgp_route *items;
+    size_t count;
+};
+
+/* Finds an aggregate that leads the traffic of a Service with policy Local to a node without its
+ * endpoints, because that node announces it for another Service. */
+bool route_table_finds_stray(struct bgp_route *ret, const struct route_table *t, size_t service);
+
 /* --- warnings: configuration that does not match the nodes --- */
 
 #define DECIDE_OUTSIDE_TEXT                                                                        \
@@ -436,11 +448,26 @@ struct bgp_route *route_table_of(const struct route_table *t, size_t service, st
     "nodes' network; set spec.interfaces in the L2Advertisement, so that a lost link always "      \
     "causes a failover"
 
+/* Its arguments are a name for the pool, and the subnet. */
+#define DECIDE_INSIDE_TEXT                                                                         \
+    "%s is announced only by BGP, but lies in the nodes' subnet %s, whose hosts look for its IPs " \
+    "with ARP or NDP and get no reply; add an L2Advertisement, or use IPs outside that subnet"
+
+enum advice_level {
+    ADVICE_NOTE,    /* it works if the network is set up for it */
+    ADVICE_WARNING, /* some IPs or some clients fail */
+    ADVICE_PROBLEM,
+};
+
 /* Reports warnings about L2Advertisements and IPAddressPools; the text is borrowed. */
-typedef void decide_advice_fn(void *arg, enum object_kind kind, const char *name, const char *text);
+typedef void decide_advice_fn(void *arg, enum advice_level level, enum object_kind kind,
+                              const char *name, const char *text);
 void decide_advise(const struct decide_world *w, decide_advice_fn *fn, void *arg);
 /* True when no node that may announce the pool by layer 2 has an address in its network. */
 bool decide_is_outside(const struct decide_world *w, const struct pool *p);
+/* The subnet of a live node that overlaps `range`. Its length is 0 if there is none. */
+struct prefix decide_subnet_at(const struct decide_world *w, struct prefix range);
+bool decide_is_broadcast(const struct decide_world *w, struct ip ip);
 
 /* --- why a Service is not announced --- */
 
@@ -449,3 +476,10 @@ bool decide_is_outside(const struct decide_world *w, const struct pool *p);
 const char *decide_missing_step(const struct decide_world *w, const struct decide_service *s,
                                 const struct l2_verdict *l2, const struct bgp_verdict *bgp,
                                 size_t route_count, struct arena *a);
+
+/* The same for one IP of a Service whose other IP is announced. Sets *ret_ip unless it returns
+ * NULL. `routes` are those of the Service. */
+const char *decide_missing_ip(struct ip *ret_ip, const struct decide_world *w,
+                              const struct decide_service *s, const struct l2_verdict *l2,
+                              const struct bgp_verdict *bgp, struct route_span routes,
+                              struct arena *a);

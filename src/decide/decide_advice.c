@@ -61,7 +61,7 @@ static void check_interface(const struct advice *g, const struct l2_attachment *
     add_present(g, att->adv, &t);
     text_add(&t, "; correct spec.interfaces " DECIDE_USABLE_INTERFACES);
     for (size_t i = 0; i < att->names.count; i++)
-        g->fn(g->arg, OBJ_L2_ADVERTISEMENT, att->names.items[i], text_str(&t));
+        g->fn(g->arg, ADVICE_PROBLEM, OBJ_L2_ADVERTISEMENT, att->names.items[i], text_str(&t));
 }
 
 /* True for the first pool to which the advertisement is attached, so that it is reported once. */
@@ -131,6 +131,61 @@ bool decide_is_outside(const struct decide_world *w, const struct pool *p)
     return selected > 0;
 }
 
+struct prefix decide_subnet_at(const struct decide_world *w, struct prefix range)
+{
+    for (const struct decide_node *n = w->nodes; n < w->nodes + w->cfg->nodes.count; n++) {
+        for (size_t i = 0; n->liveness == NODE_ALIVE && i < n->address_count; i++) {
+            const struct prefix subnet = prefix_of(n->addresses[i].ip, n->addresses[i].len);
+
+            if (prefix_overlaps(subnet, range))
+                return subnet;
+        }
+    }
+    return (struct prefix){0};
+}
+
+/* A /31 has no broadcast address (RFC 3021). */
+bool decide_is_broadcast(const struct decide_world *w, struct ip ip)
+{
+    struct prefix subnet;
+
+    if (ip.family != IP_V4 || (ip_to_v4(ip) & 3) != 3)
+        return false;
+    subnet = decide_subnet_at(w, prefix_of(ip, 32));
+    return subnet.len > 0 && subnet.len <= 30 && ip_eq(prefix_last(subnet), ip);
+}
+
+static void check_inside(const struct advice *g, const struct pool *p)
+{
+    for (size_t i = 0; p->bgp_count > 0 && p->l2_count == 0 && i < p->prefix_count; i++) {
+        const struct prefix subnet = decide_subnet_at(g->w, p->prefixes[i]);
+
+        if (subnet.len == 0)
+            continue;
+        g->fn(g->arg, ADVICE_WARNING, OBJ_IP_ADDRESS_POOL, p->name,
+              arena_printf(g->arena, DECIDE_INSIDE_TEXT, "it", prefix_format(subnet).s));
+        return;
+    }
+}
+
+static void check_broadcast(const struct advice *g, const struct pool *p)
+{
+    for (size_t i = 0; p->l2_count > 0 && i < p->prefix_count; i++) {
+        const struct prefix subnet = decide_subnet_at(g->w, p->prefixes[i]);
+
+        if (subnet.len == 0 || !pool_contains(p, prefix_last(subnet)) ||
+            !decide_is_broadcast(g->w, prefix_last(subnet)))
+            continue;
+        g->fn(
+            g->arg, ADVICE_WARNING, OBJ_IP_ADDRESS_POOL, p->name,
+            arena_printf(g->arena,
+                         "it contains %s, the broadcast address of the nodes' subnet %s, which no "
+                         "client can reach; remove that IP from spec.addresses",
+                         ip_format(prefix_last(subnet)).s, prefix_format(subnet).s));
+        return;
+    }
+}
+
 /* --- addresses of nodes --- */
 
 /* config_pool.c reports the addresses of Node objects. */
@@ -144,7 +199,7 @@ static void check_node_addresses(const struct advice *g, const struct pool *p)
 
             if (ip_eq(ip, n->internal_v4) || ip_eq(ip, n->internal_v6) || !pool_contains(p, ip))
                 continue;
-            g->fn(g->arg, OBJ_IP_ADDRESS_POOL, p->name,
+            g->fn(g->arg, ADVICE_PROBLEM, OBJ_IP_ADDRESS_POOL, p->name,
                   arena_printf(g->arena, POOL_NODE_ADDRESS_TEXT, ip_format(ip).s,
                                g->w->cfg->nodes.items[i]));
             return; /* one suffices to show the mistake */
@@ -162,7 +217,9 @@ void decide_advise(const struct decide_world *w, decide_advice_fn *fn, void *arg
     for (size_t i = 0; i < w->cfg->pool_count; i++) {
         check_interfaces(&g, i);
         if (decide_is_outside(w, &w->cfg->pools[i]))
-            fn(arg, OBJ_IP_ADDRESS_POOL, w->cfg->pools[i].name, DECIDE_OUTSIDE_TEXT);
+            fn(arg, ADVICE_NOTE, OBJ_IP_ADDRESS_POOL, w->cfg->pools[i].name, DECIDE_OUTSIDE_TEXT);
+        check_inside(&g, &w->cfg->pools[i]);
+        check_broadcast(&g, &w->cfg->pools[i]);
         check_node_addresses(&g, &w->cfg->pools[i]);
     }
 }

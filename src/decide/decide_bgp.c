@@ -391,6 +391,58 @@ struct bgp_route *route_table_of(const struct route_table *t, size_t service, st
     return arena_memdup(a, list.items, list.count * sizeof(*list.items));
 }
 
+/* --- aggregates --- */
+
+/* Routers use the longest prefix. */
+static bool is_longest(const struct service_part *part, const struct contribution *c,
+                       const struct peer *peer)
+{
+    for (const struct contribution *o = part->items; o < part->items + part->count; o++) {
+        if (o->group->prefix.len > c->group->prefix.len &&
+            prefix_overlaps(o->group->prefix, c->group->prefix) &&
+            decide_adv_allows_peer(o->adv, peer))
+            return false;
+    }
+    return decide_adv_allows_peer(c->adv, peer) && peer_carries(peer, c->group->prefix.addr.family);
+}
+
+/* A node that sends the prefix to the peer although it has no endpoint in `v`, or -1. */
+static int stray_node(const struct prefix_group *g, const struct peer *peer,
+                      const struct bgp_verdict *v)
+{
+    for (const struct prefix_adv *pa = g->advs; pa != NULL; pa = pa->next) {
+        for (size_t n = 0; decide_adv_allows_peer(pa->adv, peer) && n < pa->nodes.size; n++) {
+            if (bitset_has(&pa->nodes, n) && bitset_has(&peer->nodes, n) &&
+                v->nodes[n].reason == BGP_NO_LOCAL_ENDPOINTS && !v->nodes[n].is_yielding)
+                return (int)n;
+        }
+    }
+    return -1;
+}
+
+bool route_table_finds_stray(struct bgp_route *ret, const struct route_table *t, size_t service)
+{
+    const struct service_part *part = &t->parts[service];
+    const struct snapshot *cfg = t->w->cfg;
+
+    for (size_t i = 0; i < part->count; i++) {
+        const struct contribution *c = &part->items[i];
+        const struct prefix p = c->group->prefix;
+
+        for (size_t k = 0; p.len < ip_bits(p.addr.family) && k < cfg->peer_count; k++) {
+            const struct peer *peer = &cfg->peers[k];
+            int node =
+                is_longest(part, c, peer) ? stray_node(c->group, peer, &t->verdicts[service]) : -1;
+
+            if (node < 0)
+                continue;
+            *ret = (struct bgp_route){.node = (size_t)node, .peer = peer, .prefix = p};
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- the verdict about each node --- */
 
 /* Two advertisements of the Service with different values for the same route. */

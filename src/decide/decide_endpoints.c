@@ -32,6 +32,21 @@ struct endpoint_verdict decide_endpoint(const struct endpoint *e)
     };
 }
 
+const struct endpoint *decide_starting_endpoint(struct object_list slices)
+{
+    for (size_t i = 0; i < slices.count; i++) {
+        const struct endpoint_slice *slice = &slices.items[i]->slice;
+
+        for (size_t k = 0; k < slice->endpoint_count; k++) {
+            const struct endpoint *e = &slice->endpoints[k];
+
+            if (e->ready != TRI_FALSE && e->serving == TRI_FALSE && e->terminating != TRI_TRUE)
+                return e;
+        }
+    }
+    return NULL;
+}
+
 const char *endpoint_rule_name(enum endpoint_rule rule)
 {
     switch (rule) {

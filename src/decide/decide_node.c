@@ -213,8 +213,9 @@ static const char *refuse_l2(const struct inquiry *in, const struct l2_own *own,
 
 /* --- the verdict --- */
 
-/* Does our node announce a route to a peer? Then the other nodes need not be checked. */
-static bool reaches_a_peer(const struct inquiry *in, const struct node_verdict *ret)
+/* Does our node announce a route of the family to a peer? */
+static bool reaches_a_peer(const struct inquiry *in, const struct node_verdict *ret,
+                           enum ip_family family)
 {
     const struct snapshot *cfg = in->q->world->cfg;
 
@@ -224,7 +225,7 @@ static bool reaches_a_peer(const struct inquiry *in, const struct node_verdict *
         if (!bitset_has(&p->nodes, (size_t)in->me))
             continue;
         for (size_t k = 0; k < ret->ad_count; k++) {
-            if (peer_carries(p, ret->ads[k].prefix.addr.family) &&
+            if (ret->ads[k].prefix.addr.family == family && peer_carries(p, family) &&
                 decide_adv_allows_peer(ret->ads[k].adv, p))
                 return true;
         }
@@ -232,21 +233,33 @@ static bool reaches_a_peer(const struct inquiry *in, const struct node_verdict *
     return false;
 }
 
+/* If so, the other nodes need not be checked. */
+static bool routes_all_ips(const struct inquiry *in, const struct node_verdict *ret)
+{
+    bool does = ret->refusals[ANNOUNCE_BGP] == NULL;
+
+    for (size_t i = 0; does && i < ret->ip_count; i++)
+        does = reaches_a_peer(in, ret, ret->ips[i].family);
+    return does;
+}
+
 /* `w`: the world with our node marked alive. */
 static void find_missing_step(const struct inquiry *in, const struct decide_world *w,
                               struct node_verdict *ret)
 {
     const struct l2_verdict *l2 = &ret->l2;
-    struct route_table *routes;
+    struct route_span routes;
     struct bgp_verdict bgp;
-    size_t route_count;
 
-    if (l2->eligible_count > 0 || (ret->refusals[ANNOUNCE_BGP] == NULL && reaches_a_peer(in, ret)))
+    if ((l2->eligible_count > 0 && !l2->any_address) || routes_all_ips(in, ret))
         return;
     decide_bgp(w, &in->service, in->a, &bgp);
-    routes = route_table_new(in->q->world, &in->service, &bgp, 1, in->a);
-    route_table_of(routes, 0, in->a, &route_count);
-    ret->missing = decide_missing_step(in->q->world, &in->service, l2, &bgp, route_count, in->a);
+    routes.items = route_table_of(route_table_new(in->q->world, &in->service, &bgp, 1, in->a), 0,
+                                  in->a, &routes.count);
+    ret->missing = decide_missing_step(in->q->world, &in->service, l2, &bgp, routes.count, in->a);
+    if (ret->missing == NULL)
+        ret->missing = decide_missing_ip(&ret->missing_ip, in->q->world, &in->service, l2, &bgp,
+                                         routes, in->a);
     ret->is_reporter =
         ret->missing != NULL && is_reporter(in->q->world, in->q->node, in->service.addrs[0]);
 }

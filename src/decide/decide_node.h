@@ -95,9 +95,10 @@ struct node_verdict {
     uint16_t health_port;
     bool is_ready_here; /* it may announce, and has a ready endpoint */
 
-    /* Why no node announces the Service, or NULL. */
+    /* Why no node announces the Service or one of its IPs, or NULL. */
     const char *missing;
-    bool is_reporter; /* this node reports `missing` for all */
+    struct ip missing_ip; /* IP_NONE: all of them */
+    bool is_reporter;     /* this node reports `missing` for all */
 };
 
 void announce_decide(const struct announce_question *q, struct arena *a, struct node_verdict *ret);

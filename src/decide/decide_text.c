@@ -162,7 +162,7 @@ static const struct {
     [STEP_NO_LOCAL_ENDPOINT] =
         {"without a ready or serving endpoint (externalTrafficPolicy: Local)",
          "has no ready or serving endpoint (externalTrafficPolicy: Local)",
-         "run a Pod of the Service there, or set externalTrafficPolicy: "
+         "run a Pod of the Service on a node that may announce it, or set externalTrafficPolicy: "
          "Cluster"},
     [STEP_NO_ENDPOINT] = {"waiting for a ready or serving endpoint of the Service",
                           "waits for a ready or serving endpoint of the Service",
@@ -747,7 +747,7 @@ static void add_peer_step(struct text *t, const struct decide_world *w,
         text_add(t, "no BGPPeer selects a node that may announce; widen the nodeSelectors of a "
                     "BGPPeer or label a node");
         return;
-    case PEER_LACKS_FAMILY: /* the Service has a single family then */
+    case PEER_LACKS_FAMILY: /* all IPs in question have the same family */
         text_printf(t,
                     "no BGPPeer of the nodes that may announce carries IPv%d; set "
                     "dualStackAddressFamily or add a peer of that family",
@@ -870,4 +870,39 @@ const char *decide_missing_step(const struct decide_world *w, const struct decid
         return NULL;
     add_missing_step(&t, w, s, l2, bgp);
     return arena_strdup(a, text_str(&t));
+}
+
+static bool is_routed(struct ip ip, struct route_span routes)
+{
+    for (size_t i = 0; i < routes.count; i++) {
+        if (prefix_contains(routes.items[i].prefix, ip))
+            return true;
+    }
+    return false;
+}
+
+const char *decide_missing_ip(struct ip *ret_ip, const struct decide_world *w,
+                              const struct decide_service *s, const struct l2_verdict *l2,
+                              const struct bgp_verdict *bgp, struct route_span routes,
+                              struct arena *a)
+{
+    const bool has_owner = l2->eligible_count > 0;
+    const struct decide_node *owner = has_owner ? &w->nodes[l2->candidates[0].node] : NULL;
+
+    for (size_t i = 0; i < s->addr_count && (has_owner ? l2->any_address : routes.count > 0); i++) {
+        struct decide_service one = *s;
+
+        if (is_routed(s->addrs[i], routes) ||
+            (has_owner && (owner->report != REPORT_RECEIVED ||
+                           (s->addrs[i].family == IP_V4 ? owner->answers_v4 : owner->answers_v6))))
+            continue;
+        *ret_ip = s->addrs[i];
+        if (has_owner)
+            return arena_printf(a, "node %s %s; %s", node_name(w, l2->candidates[0].node),
+                                step_words[STEP_NO_SOURCE].one, decide_step_advice(STEP_NO_SOURCE));
+        one.addrs = &s->addrs[i];
+        one.addr_count = 1;
+        return decide_missing_step(w, &one, l2, bgp, 0, a);
+    }
+    return NULL;
 }

@@ -45,6 +45,10 @@ bool cause_is_conflict(enum cause cause); /* another host has the address */
 const char *cause_name(enum cause cause); /* "never-answered" */
 bool cause_parse(enum cause *ret, const char *name);
 
+/* The connections of `explain` start with this TTL, while systems use 64, 128 or 255. Its machine
+ * may be excluded on purpose, so only the hop tests that it asks for count them. */
+enum { FINDING_OWN_TTL = 192, FINDING_OWN_HOPS_MAX = 40 };
+
 /* The hops of a connection, in order. */
 enum hop {
     HOP_NETWORK,  /* between the client network or router and an announcing node */

@@ -126,6 +126,10 @@ char *speaker_report_encode(const struct speaker_report *r)
         add_strings(&t, "proxyArp", &r->proxies);
     if (r->lacks.count > 0)
         add_strings(&t, "lacks", &r->lacks);
+    if (r->refuse_v4.count > 0)
+        add_strings(&t, "refuseIPv4", &r->refuse_v4);
+    if (r->refuse_v6.count > 0)
+        add_strings(&t, "refuseIPv6", &r->refuse_v6);
     if (r->session_down_count > 0)
         add_sessions(&t, r);
     add_findings(&t, r);
@@ -193,6 +197,8 @@ static void decode_lists(struct speaker_report *r, const json_t *o, struct arena
     r->findings = findings;
     r->has_gossip = json_is_array(json_object_get(o, "unreached"));
     r->unreached = strings_of(o, "unreached", a);
+    r->refuse_v4 = strings_of(o, "refuseIPv4", a);
+    r->refuse_v6 = strings_of(o, "refuseIPv6", a);
     r->avoided = strings_of(o, "avoided", a);
     r->undiverted = strings_of(o, "undiverted", a);
     r->no_carrier = strings_of(o, "noCarrier", a);

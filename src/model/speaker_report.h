@@ -10,6 +10,7 @@
  *      "lastResort": ["eth1"], "left": ["192.0.2.13"], "otherKey": true,
  *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...", "forwarding": "",
  *      "diversionObstacle": "...", "avoided": ["fir"], "undiverted": ["default/media"],
+ *      "refuseIPv4": [], "refuseIPv6": ["tor"],
  *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
  *                    "cause": "refused", "text": "...", "since": 1797861727}],
  *      "history": [as `status history -o json`]}
@@ -64,6 +65,8 @@ struct speaker_report {
     struct string_list lacks;   /* a sentence for each feature that a missing permission prevents */
     const struct session_down *sessions_down;
     size_t session_down_count;
+    /* The BGPPeers whose established session lacks a family that this node has offered. */
+    struct string_list refuse_v4, refuse_v6;
     const struct finding *findings;
     size_t finding_count;
     const char *history; /* a JSON array, oldest first; NULL: none */

@@ -127,18 +127,47 @@ static bool ask_next_hop(struct asking *asking)
                       on_next_hop, asking) >= 0;
 }
 
+static struct monitor_target target_of(const struct asking *asking, const struct observation *o)
+{
+    const struct probe_question *q = &o->probe->question;
+
+    return (struct monitor_target){asking->watched->holder, q->ip, q->via, q->port,
+                                   o->keeps_source};
+}
+
+static bool has_never_accepted(const struct asking *asking, const struct observation *o)
+{
+    const struct monitor_memory *memory = &asking->monitor->options.memory;
+    const struct monitor_target target = target_of(asking, o);
+
+    return asking->watched->port_count > 1 && diagnosis_may_be_unused(o) &&
+           (asking->watched->used >> asking->port & 1) == 0 &&
+           (memory->has == NULL || !memory->has(memory->arg, &target));
+}
+
+static void note_accepted(struct asking *asking, const struct probe_fsm *f)
+{
+    struct watched *w = asking->watched;
+
+    w->used |= UINT64_C(1) << asking->port;
+    w->ports[w->port_count + asking->port] = f->from_port;
+    count_time(asking->monitor, f->took_ns);
+    if (!asking->worst.may_be_unused)
+        return;
+    asking->worst.cause = CAUSE_NOT_PROBED;
+    asking->lossy_port = f->tries > 1 ? f->question.port : 0;
+}
+
 /* Like diagnose, but also counts the responses that other nodes and earlier processes have seen. */
 static enum cause diagnose_with_memory(struct asking *asking, struct observation *o)
 {
     const struct monitor_memory *memory = &asking->monitor->options.memory;
-    const struct probe_question *q = &o->probe->question;
-    const struct monitor_target target = {asking->watched->holder, q->ip, q->via, q->port,
-                                          o->keeps_source};
+    const struct monitor_target target = target_of(asking, o);
     enum cause cause = diagnose(o);
 
     if (memory->add == NULL || o->has_answered)
         return cause;
-    if (cause == CAUSE_ACCEPTED || cause == CAUSE_REFUSED)
+    if (cause == CAUSE_ACCEPTED || (cause == CAUSE_REFUSED && asking->watched->port_count == 1))
         memory->add(memory->arg, &target);
     o->has_answered = true; /* the memory is asked only if that makes a difference */
     o->has_answered = diagnose(o) != cause && memory->has(memory->arg, &target);
@@ -146,37 +175,41 @@ static enum cause diagnose_with_memory(struct asking *asking, struct observation
     return diagnose(o);
 }
 
+/* Returns CAUSE_NOT_PROBED for a port that may be unused, so that the round goes on. */
 static enum cause note_result(struct asking *asking, struct observation *o)
 {
     struct watched *w = asking->watched;
     const struct probe_fsm *f = o->probe;
+    bool may_be_unused;
     enum cause cause;
 
     o->is_routed = w->is_routed;
     o->has_answered = (w->answered >> asking->port & 1) != 0;
-    o->is_optional = diagnosis_is_optional(w->ports, w->port_count, f->question.port);
     o->keeps_source = w->keeps_source;
+    may_be_unused = has_never_accepted(asking, o);
+    if (may_be_unused && w->used != 0)
+        return CAUSE_NOT_PROBED;
     cause = diagnose_with_memory(asking, o);
     if (has_lost_syn(f) && cause != CAUSE_NOT_PROBED && !cause_is_conflict(cause))
         asking->lossy_port = f->question.port;
     if (o->announcer_hash != 0)
         w->last_hop = o->announcer_hash;
     w->was_resolved = w->was_resolved || f->station_count > 0;
-    if (f->result == PROBE_ANSWERS || (f->result == PROBE_RESET && !o->is_optional))
+    if (f->result == PROBE_ANSWERS || f->result == PROBE_RESET)
         w->answered |= UINT64_C(1) << asking->port;
-    if (f->result == PROBE_ANSWERS) {
-        w->ports[w->port_count + asking->port] = f->from_port;
-        count_time(asking->monitor, f->took_ns);
-    }
-    if (cause_severity(cause) <= cause_severity(asking->worst.cause))
-        return cause;
+    if (f->result == PROBE_ANSWERS)
+        note_accepted(asking, f);
+    if (cause_severity(cause) <= cause_severity(asking->worst.cause) &&
+        (may_be_unused || !asking->worst.may_be_unused))
+        return may_be_unused ? CAUSE_NOT_PROBED : cause;
     text_done(&asking->worst.text);
     diagnosis_add_text(&asking->worst.text, o);
     asking->worst.cause = cause;
     asking->worst.result = f->result;
     asking->worst.port = asking->port;
     asking->worst.took_ns = f->took_ns;
-    return cause;
+    asking->worst.may_be_unused = may_be_unused;
+    return may_be_unused ? CAUSE_NOT_PROBED : cause;
 }
 
 static void on_control(void *arg, const struct probe_fsm *f)

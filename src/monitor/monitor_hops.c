@@ -91,8 +91,7 @@ struct ip monitor_next_hop(const struct monitor *m, struct watched *w,
 static void add_ports(struct capture_target *t, const struct watched *w, uint16_t only)
 {
     for (size_t i = 0; i < w->port_count; i++) {
-        bool is_unused = (w->answered >> i & 1) == 0 &&
-                         diagnosis_is_optional(w->ports, w->port_count, w->ports[i]);
+        bool is_unused = w->used != 0 && (w->used >> i & 1) == 0;
 
         if (only != 0 ? w->ports[i] == only : !is_unused)
             t->ports[t->port_count++] = w->ports[i];
@@ -198,8 +197,10 @@ struct trace_query *monitor_test_hops(struct monitor *m, const struct capture_ta
     if (w == NULL || w->port_count == 0) {
         test.evidence.target = *target;
         test.evidence.is_restricted = true;
-        return tracer_query(m->tracer, NULL, &test);
     }
+    test.evidence.target.is_requested = true;
+    if (test.evidence.is_restricted)
+        return tracer_query(m->tracer, NULL, &test);
     if (w->traced == NULL)
         w->traced = tracer_add(m->tracer, w);
     return tracer_query(m->tracer, w->traced, &test);

@@ -16,6 +16,7 @@ struct watched {
     struct ip ip;
     char *text;            /* of the cause in `scheduled`; owned; NULL while it answers */
     uint64_t answered;     /* the ports that have ever accepted or refused a probe, by index */
+    uint64_t used;         /* those that have ever accepted one */
     struct traced *traced; /* NULL until a probe is lost; the tracer owns it */
     uint32_t announcer;
     uint32_t last_hop; /* hash of the node that answered last, or of the next hop probed last */
@@ -45,6 +46,7 @@ struct asking {
     struct {
         enum cause cause;
         enum probe_result result;
+        bool may_be_unused; /* it stops counting when another port accepts */
         size_t port;
         int64_t took_ns;
         struct text text;

@@ -264,6 +264,13 @@ static void view_peer(void *arg, const struct bgp_peer_view *bgp)
     w->fn(w->arg, &v);
 }
 
+bool peering_peer_refuses(const struct peering_peer_view *v, enum ip_family family)
+{
+    const enum bgp_family f = bgp_family_of(family);
+
+    return v->bgp.agreement != NULL && v->bgp.options->family[f] && !v->bgp.agreement->family[f];
+}
+
 void peering_each_peer(const struct peering *peering, peering_view_fn fn, void *arg)
 {
     struct peer_walk w = {.peering = peering, .fn = fn, .arg = arg};

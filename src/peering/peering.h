@@ -98,6 +98,9 @@ struct peering_peer_view {
     const char *return_obstacle; /* why replies may not do so, or NULL */
 };
 
+/* The session is established, but the peer has not accepted that family from our offer. */
+bool peering_peer_refuses(const struct peering_peer_view *v, enum ip_family family);
+
 typedef void (*peering_view_fn)(void *arg, const struct peering_peer_view *v);
 void peering_each_peer(const struct peering *peering, peering_view_fn fn, void *arg); /* by name */
 

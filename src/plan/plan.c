@@ -8,6 +8,7 @@
 #include "plan/plan_external.h"
 #include "plan/plan_frr.h"
 #include "plan/plan_place.h"
+#include "plan/plan_setup.h"
 #include "plan/plan_unrendered.h"
 
 #include <stdlib.h>
@@ -366,6 +367,8 @@ static void warn_about_service(struct plan *p, size_t i)
         decide_missing_step(&p->world, v.decided, &p->l2[i], &p->bgp[i], v.route_count, scratch);
     if (missing != NULL)
         fault_add(&p->warnings, v.service, PLAN_UNANNOUNCED_TEXT "%s", missing);
+    else if ((missing = setup_partial_defect(&v, scratch)) != NULL)
+        fault_add(&p->warnings, v.service, "%s", missing);
 }
 
 static void warn_frr(void *arg, const struct frr_loss *loss)
@@ -402,10 +405,12 @@ struct advice_target {
     const char *namespace;
 };
 
-static void add_advice(void *arg, enum object_kind kind, const char *name, const char *text)
+static void add_advice(void *arg, enum advice_level level, enum object_kind kind, const char *name,
+                       const char *text)
 {
     const struct advice_target *a = arg;
 
+    (void)level;
     fault_add_named(a->warnings, object_kind_name(kind), a->namespace, name, "%s", text);
 }
 

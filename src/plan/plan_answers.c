@@ -159,8 +159,12 @@ static void add_step(struct plan_steps *h, const struct witnessed *w, int64_t no
                                                : " by Neighbor Discovery");
     text_add(&t, cause_outcome(f->cause) == OUTCOME_ANSWERS ? ", " : "; ");
     add_source(&t, w, now_s);
-    plan_step_add(h, "answer", marks[cause_outcome(f->cause)], "%s", text_str(&t));
-    if (f->cause == CAUSE_RESOLVED)
+    plan_step_add(h, "answer",
+                  h->is_starting && cause_outcome(f->cause) == OUTCOME_FAILS
+                      ? MARK_UNKNOWN
+                      : marks[cause_outcome(f->cause)],
+                  "%s", text_str(&t));
+    if (f->cause == CAUSE_RESOLVED && !h->is_starting)
         plan_step_add(h, "answer", MARK_UNKNOWN, "no port of %s was tested: the Service %s",
                       ip_format(f->ip).s,
                       h->evidence.source_ranges != NULL

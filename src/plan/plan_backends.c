@@ -217,7 +217,8 @@ static void check_target(struct plan_steps *h, const struct service *s,
     add_suspect(h, text);
     if (is_tcp ? s->source_ranges.count == 0 : !d.has_protocol && has_tcp_port(s))
         return; /* probes decide, or the Pod declares only its TCP ports */
-    h->evidence.doubt = text;
+    h->evidence.doubt =
+        arena_printf(h->arena, "%s; set targetPort to the port on which the Pods listen", text);
     plan_step_add(h, "port", MARK_ATTENTION, "%s", text);
 }
 
@@ -264,9 +265,9 @@ static void explain_ports(struct plan_steps *h, const struct view *v, const json
         defect = text;
         defects++;
     }
-    if (defects == s->port_count)
+    if (defect != NULL && defects == s->port_count)
         h->evidence.defect = defect;
-    else
+    else if (defect != NULL)
         h->evidence.partial_defect = defect;
 }
 
@@ -303,18 +304,23 @@ static void suspect_policies(struct plan_steps *h, const struct view *v, const j
 }
 
 /* With publishNotReadyAddresses, Pods that are not ready get connections. */
-static void suspect_unready(struct plan_steps *h, const json_t *pods)
+static void explain_starting(struct plan_steps *h, const struct view *v, const json_t *pods)
 {
-    for (size_t i = 0; i < json_array_size(pods); i++) {
-        const json_t *pod = json_array_get(pods, i);
-        const char *problem = has_ended(pod) ? NULL : pod_problem(pod, h->arena);
+    const struct endpoint *e = decide_starting_endpoint(v->slices);
+    const char *problem = NULL;
 
-        if (problem != NULL) {
-            add_suspect(h,
-                        arena_printf(h->arena, "publishNotReadyAddresses is set, and %s", problem));
-            return;
-        }
+    for (size_t i = 0; e != NULL && problem == NULL && i < json_array_size(pods); i++) {
+        if (!has_ended(json_array_get(pods, i)))
+            problem = pod_problem(json_array_get(pods, i), h->arena);
     }
+    if (problem != NULL)
+        h->evidence.starting =
+            arena_printf(h->arena, "publishNotReadyAddresses is set, and %s", problem);
+    else if (e != NULL)
+        h->evidence.starting = arena_printf(
+            h->arena,
+            "publishNotReadyAddresses is set, and %s%s is not serving yet; wait until it is ready",
+            str_empty(e->pod) ? "an endpoint" : "Pod ", str_empty(e->pod) ? "" : e->pod);
 }
 
 static void suspect_nodes(struct plan_steps *h, const struct view *v)
@@ -389,7 +395,6 @@ void plan_explain_backends(struct plan_steps *h, const struct view *v)
     suspect_nodes(h, v);
     if (!suspect_proxies(h, v->plan, OBJ_SERVICE_L2_STATUS))
         (void)suspect_proxies(h, v->plan, OBJ_SERVICE_BGP_STATUS);
-    if (v->service->service.publish_not_ready_addresses)
-        suspect_unready(h, pods);
+    explain_starting(h, v, pods);
     suspect_policies(h, v, pods);
 }

@@ -426,16 +426,11 @@ const char *cluster_root_cause(const struct plan *p, const struct plan_steps *h)
 }
 
 static void add_affected(struct cluster_status *s, struct service_summary *service,
-                         const char *root, const char *implied)
+                         const char *root, bool is_implied)
 {
     struct root_cause *c = cause_for(s, root != NULL ? root : service->verdict, true);
-    const char *end = root != NULL && implied != NULL
-                          ? strstr(service->verdict, arena_printf(s->arena, ": %s", implied))
-                          : NULL;
 
-    service->symptom =
-        end != NULL ? arena_strndup(s->arena, service->verdict, (size_t)(end - service->verdict))
-                    : service->verdict;
+    service->symptom = root != NULL && is_implied ? service->summary : service->verdict;
     if (c->last != NULL)
         c->last->next = service;
     else
@@ -464,14 +459,17 @@ static void check_services(struct cluster_status *s, const struct plan *p,
         service = &s->services[s->service_count++];
         *service = (struct service_summary){.name = arena_strdup(s->arena, h.evidence.service),
                                             .state = h.state,
-                                            .verdict = arena_strdup(s->arena, h.verdict)};
-        s->doubtful_count += h.state == SERVICE_UNTESTED &&
+                                            .verdict = arena_strdup(s->arena, h.verdict),
+                                            .summary = arena_strdup(s->arena, h.summary),
+                                            .detail = arena_strdup(s->arena, h.detail)};
+        s->doubtful_count += h.state == SERVICE_UNTESTED && !h.is_starting &&
                              (h.cause == CAUSE_NEVER_ANSWERED || h.evidence.doubt != NULL);
         if (h.state == SERVICE_BROKEN || h.state == SERVICE_DEGRADED)
             add_affected(s, service, root_of(s, p, &h, config_problem),
-                         !h.announced || h.cause == CAUSE_GOSSIP ? h.reason : NULL);
-        else if (h.state == SERVICE_IDLE || h.is_unreported || h.cause == CAUSE_NEVER_ANSWERED ||
-                 h.evidence.ignored != NULL || h.evidence.source_ranges != NULL ||
+                         !h.announced || h.cause == CAUSE_GOSSIP);
+        else if (h.state == SERVICE_IDLE || h.is_unreported || h.is_starting ||
+                 h.cause == CAUSE_NEVER_ANSWERED || h.evidence.ignored != NULL ||
+                 h.evidence.source_ranges != NULL ||
                  (h.evidence.doubt != NULL && h.evidence.doubt != h.evidence.shared))
             note_add(s, service->verdict);
     }
@@ -523,17 +521,17 @@ static void note_unanswered(struct cluster_status *s, const struct plan *p)
     }
 }
 
-/* A pool outside of the nodes' networks is a note, not a problem: a router may forward its traffic
- * to the nodes. */
-static void add_advice(void *arg, enum object_kind kind, const char *name, const char *text)
+/* Only a problem affects the exit status. The verdicts show whether a lesser one harms a Service.
+ */
+static void add_advice(void *arg, enum advice_level level, enum object_kind kind, const char *name,
+                       const char *text)
 {
     struct cluster_status *s = arg;
 
-    if (!str_eq(text, DECIDE_OUTSIDE_TEXT)) {
+    if (level == ADVICE_PROBLEM)
         problem_add(s, "%s %s: %s", object_kind_name(kind), name, text);
-        return;
-    }
-    note_add(s, arena_printf(s->arena, "%s %s: %s", object_kind_name(kind), name, text));
+    else
+        note_add(s, arena_printf(s->arena, "%s %s: %s", object_kind_name(kind), name, text));
 }
 
 /* Two Services on one address work if their ports differ. */

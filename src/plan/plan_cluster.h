@@ -26,9 +26,9 @@ struct node_status {
 struct service_summary {
     const char *name; /* "namespace/name" */
     enum service_state state;
-    const char *verdict;
-    const char *symptom;          /* the verdict without the text of its root cause */
-    struct service_summary *next; /* with the same root cause */
+    const char *verdict, *summary, *detail; /* as in struct service_verdict */
+    const char *symptom;                    /* the verdict without the text of its root cause */
+    struct service_summary *next;           /* with the same root cause */
 };
 
 struct root_cause {

@@ -9,6 +9,7 @@
 #include "plan/plan_backends.h"
 #include "plan/plan_external.h"
 #include "plan/plan_now.h"
+#include "plan/plan_setup.h"
 #include "plan/releases.h"
 
 #include <inttypes.h>
@@ -403,9 +404,10 @@ static bool explain_allocation(struct plan_steps *h, const struct view *v)
                                "it has no address, since pool %s is full; add addresses to "
                                "that IPAddressPool",
                                v->full_pool)
-                : arena_printf(h->arena, "it has no address (%s: %s)%s%s", v->pending,
-                               v->why_pending, v->remedy != NULL ? "; " : "",
-                               v->remedy != NULL ? v->remedy : "");
+            : v->remedy != NULL
+                ? arena_printf(h->arena, "it has no address (%s: %s); %s", v->pending,
+                               v->why_pending, v->remedy)
+                : arena_printf(h->arena, "it has no address (%s): %s", v->pending, v->why_pending);
         return false;
     }
     if (h->is_brief)
@@ -644,7 +646,9 @@ static void explain_owner(struct plan_steps *h, const struct view *v)
         text_add_names(&where, interfaces.items, interfaces.count);
     if (!all)
         h->evidence.if_unresolved = arena_printf(
-            h->arena, "spec.interfaces of the L2Advertisement allows only %s", text_str(&where));
+            h->arena,
+            "spec.interfaces of the L2Advertisement allows only %s. Correct that field if the clients are on another link",
+            text_str(&where));
     plan_step_add(h, "announcer", MARK_OK, "%s answers for %s on %s", owner, text_str(&addresses),
                   text_str(&where));
 }
@@ -717,12 +721,28 @@ static void explain_announcers(struct plan_steps *h, const struct view *v)
         explain_other_parts(h, v);
 }
 
+static void explain_setup(struct plan_steps *h, const struct view *v)
+{
+    struct evidence *e = &h->evidence;
+    const char *broadcast = setup_broadcast(v, h->arena);
+
+    e->outside = setup_outside(v, h->arena);
+    if (broadcast != NULL && v->decided->addr_count == 1)
+        e->defect = broadcast;
+    else
+        e->partial_defect = broadcast != NULL ? broadcast : setup_partial_defect(v, h->arena);
+    if (e->defect != NULL || e->partial_defect != NULL)
+        plan_step_add(h, "network", MARK_BROKEN, "%s",
+                      e->defect != NULL ? e->defect : e->partial_defect);
+}
+
 static void explain_announcement(struct plan_steps *h, const struct view *v)
 {
     if (!h->is_brief)
         explain_announcers(h, v);
     if (v->is_announced) {
         note_planned(h, v);
+        explain_setup(h, v);
         return;
     }
     h->evidence.no_announcer = decide_missing_step(&v->plan->world, v->decided,

@@ -19,7 +19,7 @@ static struct ip ip_of(const struct endpoint *e)
 
 static bool is_target(const struct endpoint *e, struct ip service_ip)
 {
-    return decide_endpoint(e).counts && e->terminating != TRI_TRUE &&
+    return decide_endpoint(e).counts && e->terminating != TRI_TRUE && e->serving != TRI_FALSE &&
            ip_of(e).family == service_ip.family;
 }
 
@@ -140,7 +140,7 @@ static const char *name_of(const struct path_edge *e, const struct decide_servic
 void plan_explain_hops(struct plan_steps *h, const struct finding *f,
                        const struct decide_service *s)
 {
-    enum plan_mark lossy = cause_outcome(f->cause) == OUTCOME_FAILS ? MARK_BROKEN : MARK_ATTENTION;
+    enum plan_mark lossy = plan_steps_fail(h) ? MARK_BROKEN : MARK_ATTENTION;
 
     for (size_t i = 0; i < f->edge_count && !h->is_brief; i++) {
         const struct path_edge *e = &f->edges[i];

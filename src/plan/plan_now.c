@@ -168,6 +168,46 @@ static bool is_any_sent(const struct view *v)
     return false;
 }
 
+/* A peer that refuses the family, if no route of that family is sent at all; or NULL. */
+static const char *refusing_peer(const struct view *v, enum ip_family family)
+{
+    const char *found = NULL;
+
+    for (const struct bgp_route *r = v->routes; r < v->routes + v->route_count; r++) {
+        const struct speaker_report *report = node_reports_of(&v->plan->reports, v->nodes[r->node]);
+
+        if (r->prefix.addr.family != family ||
+            node_reports_session_down(&v->plan->reports, v->nodes[r->node], r->peer->name) != NULL)
+            continue;
+        if (report == NULL ||
+            !string_list_has(family == IP_V4 ? &report->refuse_v4 : &report->refuse_v6,
+                             r->peer->name))
+            return NULL;
+        found = r->peer->name;
+    }
+    return found;
+}
+
+static void explain_families(struct plan_steps *h, const struct view *v)
+{
+    for (size_t i = 0; v->owner == NULL && v->route_count > 0 && i < v->decided->addr_count; i++) {
+        const struct ip ip = v->decided->addrs[i];
+        const char *peer = refusing_peer(v, ip.family),
+                   *family = ip.family == IP_V4 ? "IPv4" : "IPv6";
+
+        if (peer == NULL)
+            continue;
+        plan_step_add(
+            h, "session", MARK_BROKEN,
+            "no route to %s is sent, because the router of BGPPeer %s has not negotiated %s; on the router, activate %s unicast for the nodes",
+            ip_format(ip).s, peer, family, family);
+        if (v->decided->addr_count == 1)
+            h->evidence.defect = h->items[h->count - 1].text;
+        else
+            h->evidence.partial_defect = h->items[h->count - 1].text;
+    }
+}
+
 /* A ServiceBGPStatus lists the peers that should get the route, whether or not they have a session.
  */
 static void explain_sessions(struct plan_steps *h, const struct view *v)
@@ -400,9 +440,12 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
         (p->cfg == NULL || !l2.is_as_expected || !bgp.is_as_expected))
         note_reported(h, &l2, &bgp);
     h->evidence.split = v->l2 != NULL ? overview_key_mismatch(p, h->arena) : NULL;
+    if (h->evidence.split == NULL && l2.reported.count > 0 && !l2.is_as_expected)
+        h->evidence.split = overview_gossip_failure(p, h->arena);
     note_nodes(h, p, &l2);
     note_nodes(h, p, &bgp);
     explain_sessions(h, v);
+    explain_families(h, v);
     plan_steps_conclude(h);
     if (h->announced && !h->is_brief) {
         explain_rules(h, v, l2.reported.count > 0 ? l2.reported : bgp.reported);

@@ -157,6 +157,13 @@ static struct overview_line gossip_line(const struct plan *p, const struct node_
     return (struct overview_line){"gossip", arena_strdup(a, text_str(&t)), lacking > 0};
 }
 
+const char *overview_gossip_failure(const struct plan *p, struct arena *a)
+{
+    const struct overview_line line = gossip_line(p, &p->reports, a);
+
+    return line.is_problem ? line.text : NULL;
+}
+
 static const char *fast_text(const struct node_reports *reports, struct arena *a)
 {
     const char *text = reports->whole_count > 0 ? "off" : "not known";

@@ -19,3 +19,5 @@ struct overview {
 struct overview overview_of(const struct plan *p, struct arena *a);
 /* The sentences about speakers with different gossip keys, or NULL. */
 const char *overview_key_mismatch(const struct plan *p, struct arena *a);
+/* The sentences about speakers that cannot reach each other, or NULL. */
+const char *overview_gossip_failure(const struct plan *p, struct arena *a);

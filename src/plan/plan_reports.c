@@ -457,7 +457,7 @@ void session_down_add_text(struct text *t, const struct session_down *s, struct 
         text_add(t, groups++ > 0 ? ", nor on " : "");
         add_group(t, group, count, is_rest ? "other reasons" : s[i].why);
     }
-    text_add(t, "; see that BGPPeer and the router");
+    text_add(t, "; compare the addresses, AS numbers and password of that BGPPeer with the router");
     if (nodes.count > 0 && strstr(s->why, "no answer") != NULL)
         text_add(
             t,

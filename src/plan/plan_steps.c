@@ -64,6 +64,11 @@ void plan_steps_conclude(struct plan_steps *h)
 
     h->state = v.state;
     h->verdict = v.text;
+    h->summary = v.summary;
+    h->detail = v.detail;
+    h->notes.items = arena_memdup(h->arena, v.notes, v.note_count * sizeof(*v.notes));
+    h->notes.count = v.note_count;
+    h->is_starting = v.is_starting;
     h->reason = v.reason;
     h->cause = v.cause;
     h->announced = v.announced;

@@ -42,9 +42,10 @@ struct plan_steps {
 
     /* The members of struct service_verdict. Only plan_steps_conclude assigns them. */
     enum service_state state;
-    const char *verdict, *reason;
+    const char *verdict, *summary, *detail, *reason;
+    struct string_list notes;
     enum cause cause;
-    bool announced, is_unreported, is_in_doubt;
+    bool announced, is_starting, is_unreported, is_in_doubt;
 };
 
 /* Updates the verdict. Call it after a change of h->evidence. */

@@ -52,7 +52,8 @@ static struct service_verdict failure(const struct evidence *e, enum service_sta
 {
     return (struct service_verdict){
         .state = state,
-        .text = arena_printf(a, "%s%s: %s", e->service, symptom, reason),
+        .summary = arena_printf(a, "%s%s", e->service, symptom),
+        .detail = reason,
         .reason = reason,
     };
 }
@@ -86,10 +87,11 @@ static struct service_verdict unannounced(const struct evidence *e, struct arena
     if (e->unreadable != NULL)
         return (struct service_verdict){
             .is_in_doubt = true,
-            .text = arena_printf(
+            .summary = arena_printf(a, "the state of %s is unknown", e->service),
+            .detail = arena_printf(
                 a,
-                "the state of %s is unknown: this account may not list %s objects. Bind the ClusterRole steellb-viewer to it",
-                e->service, e->unreadable)};
+                "this account may not list %s objects. Bind the ClusterRole steellb-viewer to it",
+                e->unreadable)};
     if (e->obstacle != NULL)
         return broken(e, " is not announced", e->obstacle, a);
     if (e->config_error != NULL && e->idle == NULL && e->no_endpoints == NULL)
@@ -117,8 +119,8 @@ static struct service_verdict unannounced(const struct evidence *e, struct arena
     if (e->idle != NULL)
         return (struct service_verdict){
             .state = SERVICE_IDLE,
-            .text =
-                arena_printf(a, "%s is idle: %s, so no node announces it", e->service, e->idle)};
+            .summary = arena_printf(a, "%s is idle", e->service),
+            .detail = arena_printf(a, "%s, so no node announces it", e->idle)};
     if (e->lost != NULL)
         return broken(e, " is announced by no reachable node", e->lost, a);
     if (e->no_endpoints != NULL)
@@ -146,7 +148,7 @@ static const char *announcement(const struct evidence *e, struct arena *a)
 static const char *with_suspects(const struct evidence *e, const struct finding *f, struct arena *a)
 {
     if (e->partial_defect != NULL)
-        return arena_printf(a, "%s. Probe result: %s", e->partial_defect, f->text);
+        return e->partial_defect;
     if (e->suspects != NULL && f->cause != CAUSE_UNRESOLVED)
         return arena_printf(a, "%s. %s", f->text, e->suspects);
     if (e->if_unresolved != NULL && f->cause == CAUSE_UNRESOLVED)
@@ -170,54 +172,190 @@ static struct service_verdict failed_probe(const struct evidence *e, const struc
     return failure(e, SERVICE_DEGRADED, " is degraded", with_suspects(e, f, a), a);
 }
 
-/* The end of the sentence about a Service without a known failure, or NULL if it is healthy. */
-static const char *reservation(const struct evidence *e, const struct witnessed *worst,
+/* --- the machine that runs the command --- */
+
+static const struct finding *unreached_finding(const struct evidence *e)
+{
+    for (size_t i = 0; e->not_from_here != NULL && i < e->result_count; i++) {
+        if (ip_eq(e->results[i].finding.ip, e->unreached_ip))
+            return &e->results[i].finding;
+    }
+    return NULL;
+}
+
+static bool do_probes_fail(const struct finding *f)
+{
+    return f->cause == CAUSE_NEVER_ANSWERED || f->cause == CAUSE_ONLY_ROUTER;
+}
+
+/* This machine need not be a client, so its failure counts only beside other evidence. */
+static bool is_unreachable(const struct evidence *e, const struct finding *f)
+{
+    return f != NULL && e->source_ranges == NULL && f->clients_served == 0 &&
+           cause_outcome(f->cause) != OUTCOME_FAILS &&
+           (do_probes_fail(f) || e->is_near || (e->outside != NULL && f->cause != CAUSE_ACCEPTED));
+}
+
+static struct service_verdict unreachable(const struct evidence *e, const struct finding *f,
+                                          struct arena *a)
+{
+    const char *cause = e->own_cause != NULL ? e->own_cause
+                        : e->outside != NULL ? e->outside
+                        : do_probes_fail(f)  ? with_suspects(e, f, a)
+                                             : e->not_from_here;
+
+    return failure(
+        e, f->clients_served > 0 ? SERVICE_DEGRADED : SERVICE_BROKEN,
+        arena_printf(a, " is not reachable at %s%s", ip_format(f->ip).s,
+                     do_probes_fail(f) && e->own_cause == NULL ? "" : " from this machine"),
+        cause, a);
+}
+
+/* --- Pods that are starting --- */
+
+/* A Pod on the announcing node itself looks like a refusal by that node. */
+static bool may_be_the_pods(const struct finding *f)
+{
+    for (size_t i = 0; i < f->edge_count && f->cause != CAUSE_REFUSED; i++) {
+        if (f->edges[i].hop == HOP_NETWORK && f->edges[i].passed < f->edges[i].tried)
+            return false;
+    }
+    return f->cause != CAUSE_UNRESOLVED && !cause_is_conflict(f->cause);
+}
+
+static bool is_starting(const struct evidence *e, const struct witnessed *worst)
+{
+    if (e->starting == NULL || e->defect != NULL || e->partial_defect != NULL ||
+        e->own_cause != NULL)
+        return false;
+    return worst == NULL ||
+           (worst->finding.cause != CAUSE_ACCEPTED && may_be_the_pods(&worst->finding));
+}
+
+/* --- a Service without a known failure --- */
+
+struct ending {
+    const char *end; /* of the summary */
+    const char *detail;
+    bool is_healthy;
+};
+
+static struct ending ending_of(const struct evidence *e, const struct witnessed *worst,
                                struct arena *a)
 {
     const struct finding *f = &worst->finding;
+    const bool is_reached = e->is_reached_from_here && e->not_from_here == NULL;
 
-    if (f->cause == CAUSE_NEVER_ANSWERED && f->clients_served > 0 && worst->interval_ms == 0)
-        return arena_printf(a, ", and answers clients: %s", f->text); /* seen just now */
-    if (f->cause == CAUSE_NEVER_ANSWERED)
-        return arena_printf(
-            a, ", but it does not respond to probes from node %s, so test it from a client: %s",
-            worst->node, with_suspects(e, f, a));
+    if (f->cause == CAUSE_NEVER_ANSWERED && !is_reached && f->clients_served > 0 &&
+        worst->interval_ms == 0) /* seen just now */
+        return (struct ending){.end = ", and answers clients", .detail = f->text};
+    if (f->cause == CAUSE_NEVER_ANSWERED && !is_reached)
+        return (struct ending){
+            .end = arena_printf(
+                a, ", but it does not respond to probes from node %s, so test it from a client",
+                worst->node),
+            .detail = e->outside != NULL ? e->outside : with_suspects(e, f, a)};
     if (e->not_from_here != NULL && !(e->source_ranges != NULL && f->clients_served > 0))
-        return arena_printf(a, "; it %s this machine: %s",
-                            f->cause == CAUSE_ACCEPTED ? "responds to nodes, but not to"
-                                                       : "does not respond to",
-                            e->not_from_here);
+        return (struct ending){.end = f->cause == CAUSE_ACCEPTED
+                                          ? "; it responds to nodes, but not to this machine"
+                                          : "; it does not respond to this machine",
+                               .detail = e->not_from_here};
     if (e->doubt != NULL)
-        return arena_printf(a, ", but clients may be affected: %s", e->doubt);
+        return (struct ending){.end = ", but clients may be affected", .detail = e->doubt};
     if (e->no_announcer != NULL)
-        return arena_printf(a, ", but that report may be out of date: %s", e->no_announcer);
+        return (struct ending){.end = ", but that report may be out of date",
+                               .detail = e->no_announcer};
+    if (is_reached)
+        return (struct ending){.end = e->unused_ports != NULL
+                                          ? ", and answers this machine, but not on every port"
+                                          : ", and answers this machine",
+                               .is_healthy = true};
     if (f->cause == CAUSE_RESOLVED)
-        return arena_printf(a, "; it responds to %s, but its ports were not tested",
-                            f->ip.family == IP_V4 ? "ARP" : "NDP");
-    if (f->cause == CAUSE_NOT_PROBED)
-        return "; it was not tested";
-    if (f->cause == CAUSE_ACCEPTED && e->no_clients != NULL)
-        return e->is_reached_from_here ? ", and answers this machine"
-                                       : ", and answers probes from nodes";
-    return f->cause == CAUSE_ACCEPTED ? NULL : "; the test was inconclusive";
+        return (struct ending){
+            .end = arena_printf(a, "; it responds to %s, but its ports were not tested",
+                                f->ip.family == IP_V4 ? "ARP" : "NDP")};
+    if (f->cause != CAUSE_ACCEPTED)
+        return (struct ending){.end = f->cause == CAUSE_NOT_PROBED ? "; it was not tested"
+                                                                   : "; the test was inconclusive"};
+    if (e->no_clients != NULL)
+        return (struct ending){.end = ", and answers probes from nodes"};
+    return (struct ending){.end = ", and answers", .is_healthy = true};
+}
+
+static struct service_verdict unharmed(const struct evidence *e, struct ending r, struct arena *a)
+{
+    return (struct service_verdict){
+        .state = r.is_healthy ? SERVICE_HEALTHY : SERVICE_UNTESTED,
+        .summary = arena_printf(
+            a, "%s%s%s", announcement(e, a), r.end,
+            r.is_healthy && e->other_protocol != NULL
+                ? arena_printf(a, " on TCP; its %s ports were not tested", e->other_protocol)
+                : ""),
+        .detail = r.detail,
+    };
 }
 
 static struct service_verdict announced(const struct evidence *e, const struct witnessed *worst,
                                         struct arena *a)
 {
-    const char *end;
+    const struct finding *unreached = unreached_finding(e);
+    struct service_verdict v;
 
     if (e->defect != NULL)
         return broken(e, " does not answer", e->defect, a);
+    if (is_starting(e, worst)) {
+        v = unharmed(
+            e, (struct ending){.end = ", and its Pods are starting", .detail = e->starting}, a);
+        v.is_starting = true;
+        return v;
+    }
+    if (unreached != NULL && e->own_cause != NULL)
+        return unreachable(e, unreached, a);
     if (worst != NULL && cause_outcome(worst->finding.cause) == OUTCOME_FAILS)
         return failed_probe(e, &worst->finding, a);
     if (e->partial_defect != NULL)
         return failure(e, SERVICE_DEGRADED, " is degraded", e->partial_defect, a);
-    end = worst != NULL ? reservation(e, worst, a) : "";
-    return (struct service_verdict){
-        .state = end == NULL ? SERVICE_HEALTHY : SERVICE_UNTESTED,
-        .text = arena_printf(a, "%s%s", announcement(e, a), end == NULL ? ", and answers" : end),
-    };
+    if (is_unreachable(e, unreached))
+        return unreachable(e, unreached, a);
+    return unharmed(e, worst != NULL ? ending_of(e, worst, a) : (struct ending){.end = ""}, a);
+}
+
+/* --- the whole verdict --- */
+
+static void add_note(struct service_verdict *v, const char *text)
+{
+    if (text != NULL && v->note_count < VERDICT_NOTES_MAX)
+        v->notes[v->note_count++] = text;
+}
+
+static void add_notes(struct service_verdict *v, const struct evidence *e, struct arena *a)
+{
+    if (v->state == SERVICE_UNTESTED && v->cause == CAUSE_ACCEPTED && e->not_from_here == NULL)
+        add_note(v, e->no_clients);
+    if (v->state == SERVICE_UNTESTED && v->cause == CAUSE_NEVER_ANSWERED && !v->is_starting)
+        add_note(v, "A policy or tunnel that concerns only nodes looks the same");
+    if (v->is_starting && e->not_from_here != NULL)
+        add_note(v, "This machine cannot connect yet");
+    add_note(v, e->unused_ports);
+    if (v->announced && e->source_ranges != NULL)
+        add_note(v, arena_printf(a, "Only clients in %s may connect (loadBalancerSourceRanges)",
+                                 e->source_ranges));
+    if (v->cause != CAUSE_GOSSIP && v->state != SERVICE_IDLE)
+        add_note(v, e->split);
+    if (v->announced && e->config_error != NULL)
+        add_note(v, arena_printf(a, "The current configuration is invalid: %s", e->config_error));
+    if (e->ignored != NULL)
+        add_note(v, arena_printf(a, "Warning: %s", e->ignored));
+}
+
+static const char *one_line(const struct service_verdict *v, struct arena *a)
+{
+    CLEANUP(text_done) struct text t = {0};
+
+    text_printf(&t, "%s%s%s", v->summary, *v->detail != '\0' ? ": " : "", v->detail);
+    for (size_t i = 0; i < v->note_count; i++)
+        text_printf(&t, ". %s", v->notes[i]);
+    return arena_strdup(a, text_str(&t));
 }
 
 struct service_verdict verdict_of(const struct evidence *e, struct arena *a)
@@ -236,21 +374,8 @@ struct service_verdict verdict_of(const struct evidence *e, struct arena *a)
         v = unannounced(e, a);
     }
     v.is_unreported = is_unreported(e);
-    if (v.state == SERVICE_HEALTHY && e->other_protocol != NULL)
-        v.text =
-            arena_printf(a, "%s on TCP; its %s ports were not tested", v.text, e->other_protocol);
-    if (v.state <= SERVICE_HEALTHY && v.cause == CAUSE_ACCEPTED && e->no_clients != NULL &&
-        e->not_from_here == NULL)
-        v.text = arena_printf(a, "%s. %s", v.text, e->no_clients);
-    if (v.announced && e->source_ranges != NULL)
-        v.text = arena_printf(a, "%s. Only clients in %s may connect (loadBalancerSourceRanges)",
-                              v.text, e->source_ranges);
-    if (e->split != NULL && v.cause != CAUSE_GOSSIP && v.state != SERVICE_IDLE)
-        v.text = arena_printf(a, "%s. %s", v.text, e->split);
-    if (v.announced && e->config_error != NULL)
-        v.text = arena_printf(a, "%s. The current configuration is invalid: %s", v.text,
-                              e->config_error);
-    if (e->ignored != NULL)
-        v.text = arena_printf(a, "%s. Warning: %s", v.text, e->ignored);
+    v.detail = v.detail != NULL ? v.detail : "";
+    add_notes(&v, e, a);
+    v.text = one_line(&v, a);
     return v;
 }

@@ -29,8 +29,10 @@ struct evidence {
     const char *source_ranges;  /* "192.0.2.0/24" */
     const char *ignored;        /* a misspelled annotation */
     const char *other_protocol; /* of a port that probes cannot test: "UDP" */
+    const char *outside;        /* the cause if packets are lost: setup_outside */
 
     /* From its Pods and their nodes. */
+    const char *starting;       /* a published endpoint that does not serve yet */
     bool lacks_endpoints;       /* none is ready or serving */
     const char *idle;           /* "Deployment web is scaled to zero" */
     const char *no_endpoints;   /* why no endpoint is ready */
@@ -55,17 +57,30 @@ struct evidence {
     /* From probes: one result for each IP, with CAUSE_NOT_PROBED if it was not tested. */
     const struct witnessed *results;
     size_t result_count;
-    const char *no_clients;    /* a hop test saw no client, and what that can mean */
-    bool is_reached_from_here; /* the machine that runs the command could connect */
-    const char *not_from_here; /* what the machine that runs the command saw, if it failed */
+    const char *no_clients;   /* a hop test saw no client, and what that can mean */
+    const char *unused_ports; /* those that accept no connection, while another one does */
+
+    /* From the machine that runs the command, unless it is part of the cluster. */
+    bool is_reached_from_here; /* it could connect */
+    const char *not_from_here; /* what it saw, if it could not; the rest requires this */
+    struct ip unreached_ip;
+    const char *own_cause; /* why it could not, if that is certain */
+    bool is_near;          /* it is in the subnet of a node */
 };
+
+enum { VERDICT_NOTES_MAX = 8 };
 
 struct service_verdict {
     enum service_state state;
-    const char *text;   /* begins with the Service, unless `is_in_doubt` */
-    const char *reason; /* the part of the text that other Services may share; NULL: no failure */
+    const char *summary; /* the state in a sentence: "default/web is not announced" */
+    const char *detail;  /* the cause and the next step (model/remedy.h), or "" */
+    const char *notes[VERDICT_NOTES_MAX];
+    size_t note_count;
+    const char *text; /* all of these in one line; begins with the Service, unless `is_in_doubt` */
+    const char *reason; /* the detail of a failure, which other Services may share; or NULL */
     enum cause cause;   /* of the worst IP */
     bool announced;
+    bool is_starting;   /* its state is untested for that reason */
     bool is_unreported; /* it should be announced, and no speaker reports that */
     bool is_in_doubt;   /* objects that the verdict needs may not be read */
 };

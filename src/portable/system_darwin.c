@@ -42,6 +42,16 @@ void system_tcp_timeouts(int fd, int idle_s, int unacknowledged_s)
                      sizeof(unacknowledged_s));
 }
 
+bool system_tcp_awaits_ack(int fd)
+{
+    enum { FIN_WAIT_1 = 6, LAST_ACK = 8 }; /* of netinet/tcp_fsm.h, with CLOSING between them */
+    struct tcp_connection_info info = {0};
+    socklen_t len = sizeof(info);
+
+    return getsockopt(fd, IPPROTO_TCP, TCP_CONNECTION_INFO, &info, &len) == 0 &&
+           info.tcpi_state >= FIN_WAIT_1 && info.tcpi_state <= LAST_ACK;
+}
+
 const char *system_opener(void)
 {
     return "open";

@@ -118,15 +118,11 @@ unsigned diagnosis_owners(const struct observation *o)
     return count;
 }
 
-bool diagnosis_is_optional(const uint16_t *ports, size_t count, uint16_t port)
+bool diagnosis_may_be_unused(const struct observation *o)
 {
-    enum { ISTIO_STATUS_PORT = 15021 };
+    const enum probe_result r = o->probe->result;
 
-    for (size_t i = 0; i < count && port != ISTIO_STATUS_PORT; i++) {
-        if (ports[i] == ISTIO_STATUS_PORT)
-            return true;
-    }
-    return false;
+    return (r == PROBE_RESET || r == PROBE_SILENT || r == PROBE_REJECTED) && find_rival(o) < 0;
 }
 
 /* The node's gateway need not lead to the network of the clients. kube-router, which k3s has,
@@ -162,7 +158,7 @@ enum cause diagnose(const struct observation *o)
     case PROBE_SILENT:
         return o->has_answered ? CAUSE_SILENT : CAUSE_NEVER_ANSWERED;
     case PROBE_RESET:
-        return o->is_optional && !o->has_answered ? CAUSE_NOT_PROBED : CAUSE_REFUSED;
+        return CAUSE_REFUSED;
     case PROBE_REJECTED:
         return rejection_cause(o);
     case PROBE_RETURNED:
@@ -236,12 +232,6 @@ static void add_silent_port(struct text *t, const struct observation *o)
         text_printf(t, "%s port %u is silent behind the router %s", ip_format(q->ip).s, q->port,
                     ip_format(q->via).s);
     }
-    if (!o->has_answered)
-        text_add(t,
-                 o->probe->result == PROBE_REJECTED
-                     ? ". A policy that admits only clients looks the same, so try it from a client"
-                     : ". No probe has ever succeeded. A policy or tunnel that concerns only nodes "
-                       "looks the same, so try it from a client");
     text_printf(t, FINDING_GUESS "%skube-proxy, the network plugin and firewalls on %s",
                 is_on_link(o) ? "" : "whether the router has the route, and ",
                 is_on_link(o) ? "that node" : "the nodes");

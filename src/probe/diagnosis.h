@@ -49,15 +49,13 @@ struct observation {
     uint32_t announcer_hash;                     /* of its name; 0: not known */
     bool is_routed;                              /* by BGP, to the router that was asked */
     bool has_answered; /* this port has accepted or refused a probe of this node */
-    bool is_optional;  /* diagnosis_is_optional */
     bool keeps_source; /* policy Local: a network policy sees the node's address, not a client's */
 };
 
-/* The Service of Istio's gateway chart has fixed ports, and its Pods listen only on those that a
- * Gateway uses. It is known by its status port. */
-bool diagnosis_is_optional(const uint16_t *ports, size_t count, uint16_t port);
+/* Whether the probe has reached the IP, but the port has accepted no connection. Many charts list
+ * ports on which nothing listens, so that is no failure while another port accepts. */
+bool diagnosis_may_be_unused(const struct observation *o);
 
-/* CAUSE_NOT_PROBED: the port is optional, and not in use. */
 enum cause diagnose(const struct observation *o);
 /* "192.0.2.240 port 443 answers in 0.4 ms" */
 void diagnosis_add_text(struct text *t, const struct observation *o);

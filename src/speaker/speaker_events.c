@@ -38,10 +38,10 @@ static bool is_first_alive(const struct speaker *sp)
     return i < w->cfg->nodes.count && str_eq(w->cfg->nodes.items[i], sp->options->node);
 }
 
-static void tell(struct speaker *sp, enum object_kind kind, const char *name, const char *text)
+static void tell(struct speaker *sp, bool is_note, enum object_kind kind, const char *name,
+                 const char *text)
 {
     const struct object *o = store_find(sp->cluster.store, kind, sp->cluster.namespace, name);
-    bool is_note = str_eq(text, DECIDE_OUTSIDE_TEXT); /* a router may lead there */
 
     LOG_AT(is_note ? LOG_INFO : LOG_WARN, "the configuration does not fit the nodes",
            F_S("kind", object_kind_name(kind)), F_S("name", name), F_S("reason", text));
@@ -50,7 +50,8 @@ static void tell(struct speaker *sp, enum object_kind kind, const char *name, co
                    "doesNotFitNodes", "%s", text);
 }
 
-static void on_advice(void *arg, enum object_kind kind, const char *name, const char *text)
+static void on_advice(void *arg, enum advice_level level, enum object_kind kind, const char *name,
+                      const char *text)
 {
     struct speaker *sp = arg;
     CLEANUP(xfreep) char *key = xasprintf("%s/%s: %s", object_kind_name(kind), name, text);
@@ -60,7 +61,7 @@ static void on_advice(void *arg, enum object_kind kind, const char *name, const 
         a = xcalloc(1, sizeof(*a));
         a->key = TAKE(key);
         (void)map_put_str(&sp->advice, a->key, a); /* it is new */
-        tell(sp, kind, name, text);
+        tell(sp, level == ADVICE_NOTE, kind, name, text);
     }
     a->holds = true;
 }
@@ -281,12 +282,14 @@ void service_note_missing(struct speaker *sp, struct speaker_service *s, const c
 
 /* Why no node announces the Service, if this node is the one to tell, else NULL. The caller frees
  * it. */
-static char *missing_step(const struct speaker *sp, const struct speaker_service *s)
+static char *missing_step(const struct speaker *sp, const struct speaker_service *s,
+                          struct ip *ret_ip)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     struct node_verdict verdict;
 
     service_decide(sp, s, a, &verdict);
+    *ret_ip = verdict.missing_ip;
     return verdict.is_reporter ? xstrdup(verdict.missing) : NULL;
 }
 
@@ -294,10 +297,11 @@ static void report(struct speaker *sp, struct speaker_service *s)
 {
     const struct membership *m = announcer_membership(sp->announcer);
     CLEANUP(xfreep) char *missing = NULL;
+    struct ip ip;
 
     if (s->missing_hash == 0 || s->record == NULL)
         return; /* a node announces it now */
-    missing = missing_step(sp, s);
+    missing = missing_step(sp, s, &ip);
     if (missing == NULL)
         return;
     s->missing_hash = hash_text(HASH_START, missing); /* an evaluation may be still to come */
@@ -312,7 +316,8 @@ static void report(struct speaker *sp, struct speaker_service *s)
                 sp->options->node, missing));
     else
         tell_service(sp, s, KUBE_EVENT_WARNING, "notAnnounced",
-                     xasprintf("no node announces the addresses: %s", missing));
+                     xasprintf("no node announces %s: %s",
+                               ip.family != IP_NONE ? ip_format(ip).s : "the addresses", missing));
 }
 
 static void on_report_timer(void *arg)

@@ -27,6 +27,7 @@ struct collected {
     struct finding *findings; /* owned */
     size_t count, cap;
     struct string_list unreached, left;
+    struct string_list refuse_v4, refuse_v6;
     const struct session_errors *errors;
     struct session_down *sessions; /* owned */
     size_t session_count, session_cap;
@@ -85,11 +86,25 @@ static void add_silent(const struct membership_peer *p, void *arg)
         add_unreached(s->collected, p->addr, has_left);
 }
 
+static void add_name(struct string_list *list, const char *name, struct arena *a)
+{
+    const char **items = arena_calloc(a, list->count + 1, sizeof(*items));
+
+    for (size_t i = 0; i < list->count; i++)
+        items[i] = list->items[i];
+    items[list->count++] = arena_strdup(a, name);
+    list->items = items;
+}
+
 static void add_session(void *arg, const struct peering_peer_view *v)
 {
     struct collected *c = arg;
     const char *why = session_errors_find(c->errors, v->bgp.name);
 
+    if (peering_peer_refuses(v, IP_V4))
+        add_name(&c->refuse_v4, v->bgp.name, c->arena);
+    if (peering_peer_refuses(v, IP_V6))
+        add_name(&c->refuse_v6, v->bgp.name, c->arena);
     if (why == NULL)
         return;
     c->sessions =
@@ -180,6 +195,8 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
     r->findings = c->findings;
     r->finding_count = c->count;
     peering_each_peer(announcer_peering(sp->announcer), add_session, c);
+    r->refuse_v4 = c->refuse_v4;
+    r->refuse_v6 = c->refuse_v6;
     r->sessions_down = c->sessions;
     r->session_down_count = c->session_count;
     if (sp->options->forwards_connections) {

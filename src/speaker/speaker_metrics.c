@@ -48,18 +48,48 @@ static bool reports_services(const struct speaker *sp)
     return ahead < REPORTERS;
 }
 
+struct bgp_families {
+    bool is_refused[BGP_FAMILIES], is_carried[BGP_FAMILIES]; /* by some session */
+};
+
+static void add_families(void *arg, const struct peering_peer_view *v)
+{
+    struct bgp_families *f = arg;
+
+    f->is_refused[BGP_IPV4] |= peering_peer_refuses(v, IP_V4);
+    f->is_refused[BGP_IPV6] |= peering_peer_refuses(v, IP_V6);
+    for (size_t i = 0; i < BGP_FAMILIES; i++)
+        f->is_carried[i] |= v->bgp.agreement != NULL && v->bgp.agreement->family[i];
+}
+
+/* Routers usually treat all nodes alike. A node that announces on Layer 2 overrules this. */
+static bool is_refused(const struct bgp_families *f, const struct announced *s)
+{
+    for (size_t i = 0; announced_by(s, ANNOUNCE_BGP) && i < s->ip_count; i++) {
+        const enum bgp_family family = bgp_family_of(announced_ips(s)[i].family);
+
+        if (f->is_refused[family] && !f->is_carried[family])
+            return true;
+    }
+    return false;
+}
+
 static void emit_unannounced(struct exposition *x, unsigned which, const void *owner)
 {
     const struct speaker *sp = owner;
     bool reports = reports_services(sp);
+    struct bgp_families families = {0};
 
     (void)which;
+    peering_each_peer(announcer_peering(sp->announcer), add_families, &families);
     MAP_EACH (&sp->services.by_key, e) {
         const struct speaker_service *s = e->value;
 
-        if (announced_by(&s->announced, ANNOUNCE_LAYER2) && part_index(s->key) == 0)
+        if (announced_by(&s->announced, ANNOUNCE_LAYER2) && part_index(s->key) == 0 &&
+            !s->is_unannounced)
             exposition_uint(x, 0, {"service", s->key}); /* overrules a speaker that is cut off */
-        else if (s->is_unannounced && reports)
+        else if (reports && (s->is_unannounced ||
+                             (part_index(s->key) == 0 && is_refused(&families, &s->announced))))
             exposition_uint(x, 1, {"service", s->key});
     }
 }

@@ -2,6 +2,7 @@
 #include "trace/capture_fsm.h"
 
 #include "base/mem.h"
+#include "model/finding.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -188,6 +189,9 @@ static void begin_flow(struct capture_fsm *c, const struct segment *s, struct mo
         !ip_eq(s->to, c->target.ip) || !has_port(&c->target, s->to_port) || c->count == FLOWS_MAX ||
         (s->has_options ? c->client_count == CLIENT_FLOWS_MAX : !is_of_burst(&c->target, s)))
         return;
+    if (s->ttl <= FINDING_OWN_TTL && s->ttl >= FINDING_OWN_TTL - FINDING_OWN_HOPS_MAX &&
+        !c->target.is_requested)
+        return;
     c->client_count += s->has_options;
     c->flows[c->count] = (struct flow){.client = s->from,
                                        .client_port = s->from_port,
@@ -343,16 +347,44 @@ static bool is_scan(const struct capture_fsm *c, const struct flow *f, enum fate
     return serves_others;
 }
 
+/* A client that never gets through while all others do is probably excluded by a policy. Returns
+ * its IP, or IP_NONE. */
+static struct ip excluded_client(const struct capture_fsm *c, struct mono now)
+{
+    struct ip failing = {0};
+    bool serves_others = false;
+
+    for (const struct flow *f = c->flows; f < c->flows + c->count; f++) {
+        const enum fate fate = f->is_probe ? FATE_UNKNOWN : fate_of(c, f, now);
+
+        if (!fate_is_failure(fate))
+            continue;
+        if (fate > FATE_ENDPOINT_REFUSED ||
+            (failing.family != IP_NONE && !ip_eq(failing, f->client)))
+            return (struct ip){0};
+        failing = f->client;
+    }
+    for (const struct flow *f = c->flows; f < c->flows + c->count; f++) {
+        if (f->is_probe || !f->is_confirmed)
+            continue;
+        if (ip_eq(f->client, failing))
+            return (struct ip){0};
+        serves_others = true;
+    }
+    return serves_others ? failing : (struct ip){0};
+}
+
 struct capture_summary capture_fsm_summary(const struct capture_fsm *c, struct mono now)
 {
     struct capture_summary s = {.is_partial = c->is_partial};
+    const struct ip excluded = c->target.is_requested ? (struct ip){0} : excluded_client(c, now);
     enum fate fates[FLOWS_MAX] = {FATE_UNKNOWN};
 
     for (size_t i = 0; i < c->count; i++) {
         const struct flow *f = &c->flows[i];
 
         fates[i] = fate_of(c, f, now);
-        if (is_scan(c, f, fates[i]))
+        if (is_scan(c, f, fates[i]) || (!f->is_probe && ip_eq(f->client, excluded)))
             fates[i] = FATE_UNKNOWN;
         (f->is_probe ? s.probes : s.clients)[fates[i]]++;
         if (!f->is_probe && is_waiting(c, f) && mono_sub(now, f->began) >= OVERDUE_NS)

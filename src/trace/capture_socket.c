@@ -108,16 +108,22 @@ static bool leads_to(const struct capture *c, uint32_t ifindex, struct ip ip)
            route.ifindex == ifindex;
 }
 
-/* A Pod of this node is directly connected, on a link that leads nowhere else. */
-static bool is_on_this_node(const struct capture *c, struct ip client)
+static bool leads_outside(const struct capture *c, uint32_t ifindex)
+{
+    return leads_to(c, ifindex, c->ip) || leads_to(c, ifindex, c->prober) ||
+           leads_to(c, ifindex, routes_far_address(c->ip.family));
+}
+
+/* A Pod of this node is directly connected, on a link that leads nowhere else. The subnet of such a
+ * link may overlap that of real clients, as with docker0, so the link of the packet counts too. */
+static bool is_on_this_node(const struct capture *c, const struct segment *s)
 {
     struct route_reply route;
 
-    if (!routes_ask(c->routes, &(struct route_question){.to = client}, &route))
+    if (!routes_ask(c->routes, &(struct route_question){.to = s->from}, &route))
         return false;
-    return route.local || (route.on_link && !leads_to(c, route.ifindex, c->ip) &&
-                           !leads_to(c, route.ifindex, c->prober) &&
-                           !leads_to(c, route.ifindex, routes_far_address(client.family)));
+    return route.local ||
+           (route.on_link && !leads_outside(c, route.ifindex) && !leads_outside(c, s->ifindex));
 }
 
 /* The proxy serves the Pods of its node even while no client outside can reach the IP. */
@@ -131,7 +137,7 @@ static bool is_internal_syn(struct capture *c, const struct segment *s)
         i++;
     if (i == c->link_count && i < LINKS_MAX) {
         c->links[c->link_count++].ifindex = s->ifindex;
-        c->links[i].is_internal = is_on_this_node(c, s->from);
+        c->links[i].is_internal = is_on_this_node(c, s);
     }
     return i == LINKS_MAX || c->links[i].is_internal;
 }

@@ -30,7 +30,7 @@ static void add_dropped(struct text *t, const struct path_evidence *e, const str
     if (s->cannot_forward && !(hop->is_of_clients && s->probes[FATE_PASSED] > 0))
         text_printf(
             t,
-            ". The sysctl %s is 0 there. Set it to 1, or check the firewall if the server uses the host network",
+            ". The sysctl %s is 0 there. Set that sysctl to 1, or check the firewall if the server uses the host network",
             e->target.ip.family == IP_V4 ? "net.ipv4.ip_forward" : "net.ipv6.conf.all.forwarding");
     else if (hop->is_of_clients && s->lacks_route)
         text_add(t, ". It has no route back to that client. Add one");
@@ -46,7 +46,8 @@ static void add_dropped(struct text *t, const struct path_evidence *e, const str
     else
         text_printf(
             t,
-            ". Run `(iptables-save; nft list ruleset; ipvsadm -Ln) | grep %s` there. If kube-proxy has no rule for the IP, check kube-proxy. Otherwise check the firewall, NetworkPolicies and the routes to the Pods",
+            ". Check that the firewall of that node allows forwarded traffic%s, and check NetworkPolicies and the routes to the Pods. If `(iptables-save; nft list ruleset; ipvsadm -Ln) | grep %s` shows no rule there, check kube-proxy",
+            e->target.ip.family == IP_V6 ? " and incoming ICMPv6 (Neighbor Discovery)" : "",
             ip_format(e->target.ip).s);
 }
 
@@ -100,6 +101,11 @@ static void add_reply(struct text *t, const struct path_evidence *e, const struc
             t,
             "The replies leave node %s, but do not even reach a node in the same subnet. Check its cable and switch port, and source IP filters in the switch or hypervisor",
             node);
+    else if (hop->fate == FATE_REPLY_LOST && e->is_bgp && hop->is_of_clients)
+        text_printf(
+            t,
+            "The replies leave node %s, but the client does not acknowledge them. Check the return route of that node, and whether a stateful firewall sees only one direction (asymmetric routing)",
+            node);
     else if (hop->fate == FATE_REPLY_LOST)
         text_printf(
             t,
@@ -111,7 +117,7 @@ static void add_reply(struct text *t, const struct path_evidence *e, const struc
     else
         text_printf(
             t,
-            "The Pods reply, but node %s does not send the replies on from the Service IP. Check its firewall, its conntrack rules and its route to the client",
+            "The Pods reply, but node %s does not send the replies on from the Service IP. Check its route to the client (`ip route get CLIENT_IP`), its firewall and its conntrack rules",
             node);
 }
 

@@ -374,6 +374,7 @@ struct path_verdict path_judge(const struct path_evidence *e, struct arena *a)
     struct counted probes = count_probes(e), clients = count_clients(e);
     const struct counted *evidence = choose(&v.finding.cause, e, &probes, &clients);
 
+    v.do_clients_fail = do_clients_fail(e, &clients);
     if (evidence != NULL)
         describe(&v.finding, e, evidence, a);
     else if (v.finding.cause == CAUSE_NEVER_ANSWERED)

@@ -55,6 +55,7 @@ struct path_verdict {
      *   CAUSE_NOT_PROBED             no conclusion; a text says where the probes were lost
      */
     struct finding finding;
+    bool do_clients_fail;
     bool is_seen_by_probes; /* no probe got through, so one that does shows the recovery */
 };
 

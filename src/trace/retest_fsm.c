@@ -5,12 +5,16 @@
  *   probes are blocked, or lost  kept                          every interval while probes fail
  *   inconclusive, up to 3 times  unchanged                     after 5 s
  *   anything else                none                          at the next doubt, with a backoff
+ *
+ * While a result does not change, the interval doubles. Each test sends dozens of SYNs, which a
+ * rate limit would deduct from those of clients.
  */
 #include "trace/retest_fsm.h"
 
 #define CONFIRM_NS (5 * NS_PER_SEC)
 
 enum { INCONCLUSIVE_MAX = 3 };
+enum { REPEATS_MAX = 2 }; /* doublings: 4 intervals */
 enum { BACKOFF_MAX = 6 }; /* doublings: 63 intervals */
 
 void retest_hint(struct retest *r, enum retest_hint hint, struct mono now)
@@ -58,6 +62,7 @@ bool retest_end(struct retest *r, const struct path_verdict *v, const struct ret
     int64_t interval_ns = c->interval_ns > CONFIRM_NS ? c->interval_ns : CONFIRM_NS;
     bool fails = cause_outcome(v->finding.cause) == OUTCOME_FAILS;
     bool replaces = fails || !retest_is_passive(r), is_first = !r->has_result;
+    const unsigned repeats = c->is_unchanged ? r->repeats + (r->repeats < REPEATS_MAX) : 0;
 
     if (is_inconclusive(v) && cause_outcome(r->cause) == OUTCOME_FAILS &&
         r->inconclusive++ < INCONCLUSIVE_MAX) {
@@ -73,9 +78,10 @@ bool retest_end(struct retest *r, const struct path_verdict *v, const struct ret
                              .is_confirmed = !fails || cause_outcome(r->cause) == OUTCOME_FAILS,
                              .is_seen_by_probes = v->is_seen_by_probes,
                              .cause = v->finding.cause};
+    r->repeats = repeats;
     r->due = (struct mono){0};
     if (fails || c->do_probes_fail || is_first)
-        r->due = mono_add(c->now, r->is_confirmed ? interval_ns : CONFIRM_NS);
+        r->due = mono_add(c->now, r->is_confirmed ? interval_ns << repeats : CONFIRM_NS);
     return replaces;
 }
 

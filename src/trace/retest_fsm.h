@@ -18,6 +18,7 @@ struct retest {
     struct mono due;         /* of the next test; unset: none */
     struct mono quiet_until; /* doubts start no test before */
     unsigned false_alarms;
+    unsigned repeats;      /* tests in a row that have not changed the result */
     unsigned inconclusive; /* tests in a row since the result */
     bool has_result, is_confirmed, is_seen_by_probes;
     enum cause cause; /* of the result */
@@ -30,6 +31,7 @@ struct retest_context {
     bool do_probes_fail; /* the background probes count as failed */
     bool is_requested;   /* a user asked for this test */
     struct mono now;
+    bool is_unchanged; /* the verdict is like the confirmed result */
 };
 
 /* True if the verdict replaces the previous result. */

@@ -24,7 +24,7 @@ static size_t read_ip(struct segment *s, struct rd *r)
         rd_skip(r, 3);
         len = rd_u16(r);
         is_tcp = rd_u8(r) == PROTOCOL_TCP;
-        rd_skip(r, 1);
+        s->ttl = rd_u8(r);
         s->from = rd_ip(r, IP_V6);
         s->to = rd_ip(r, IP_V6);
         return is_tcp ? len : 0;
@@ -34,7 +34,7 @@ static size_t read_ip(struct segment *s, struct rd *r)
     if (first >> 4 != 4 || header < IP4_HEADER || len < header ||
         (rd_u32(r) & FRAGMENT_OFFSET) != 0)
         return 0;
-    rd_skip(r, 1);
+    s->ttl = rd_u8(r);
     is_tcp = rd_u8(r) == PROTOCOL_TCP;
     rd_skip(r, 2);
     s->from = rd_ip(r, IP_V4);

@@ -13,6 +13,7 @@ struct segment {
     uint32_t sequence, acknowledged;
     uint32_t payload_len;
     uint8_t flags;
+    uint8_t ttl;
     /* Besides the MSS, which a router may add. The SYNs of probes and port scanners have none. */
     bool has_options;
     bool is_request; /* the payload starts like HTTP or TLS, so the sender expects a response */

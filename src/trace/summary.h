@@ -20,6 +20,7 @@ struct capture_target {
     uint16_t ports[CAPTURE_PORTS_MAX];
     size_t port_count;
     bool keeps_source; /* the policy is Local */
+    bool is_requested; /* by a user, whose own connections count too (FINDING_OWN_TTL) */
 };
 
 /* How far a connection got, in the order of the path. The values are sent to other speakers. */

@@ -8,6 +8,7 @@
 
 #define MAGIC UINT32_C(0x534c4254) /* "SLBT" */
 
+enum { KEEPS_SOURCE = 1, REQUESTED = 2 };
 enum { PARTIAL = 1, DSR = 2, NEXT_HOP = 4, CANNOT_FORWARD = 8, LACKS_ROUTE = 16 };
 
 static void write_target(struct wr *w, const struct capture_target *t)
@@ -15,7 +16,7 @@ static void write_target(struct wr *w, const struct capture_target *t)
     wr_tagged_ip(w, t->ip);
     wr_tagged_ip(w, t->prober);
     wr_u8(w, t->burst);
-    wr_u8(w, t->keeps_source);
+    wr_u8(w, (uint8_t)(t->keeps_source * KEEPS_SOURCE | t->is_requested * REQUESTED));
     wr_u8(w, (uint8_t)t->port_count);
     for (size_t i = 0; i < t->port_count; i++)
         wr_u16(w, t->ports[i]);
@@ -23,10 +24,14 @@ static void write_target(struct wr *w, const struct capture_target *t)
 
 static bool read_target(struct capture_target *t, struct rd *r)
 {
+    uint8_t flags;
+
     t->ip = rd_tagged_ip(r);
     t->prober = rd_tagged_ip(r);
     t->burst = rd_u8(r);
-    t->keeps_source = (rd_u8(r) & 1) != 0;
+    flags = rd_u8(r);
+    t->keeps_source = (flags & KEEPS_SOURCE) != 0;
+    t->is_requested = (flags & REQUESTED) != 0;
     t->port_count = rd_u8(r);
     if (t->port_count > CAPTURE_PORTS_MAX)
         return false;

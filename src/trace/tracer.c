@@ -75,14 +75,22 @@ static bool is_alike(const struct finding *a, const struct finding *b)
 static void take_result(struct traced *s, const struct path_evidence *e, bool is_requested)
 {
     const struct tracer_options *o = &s->tracer->options;
-    const struct retest_context context = {o->interval_ns, o->do_probes_fail(s->subject),
-                                           is_requested, mono_now()};
+    struct retest_context context = {.interval_ns = o->interval_ns,
+                                     .do_probes_fail = o->do_probes_fail(s->subject),
+                                     .is_requested = is_requested,
+                                     .now = mono_now()};
     CLEANUP(arena_freep) struct arena *a = arena_new();
     const struct path_verdict v = path_judge(e, a);
     const struct retest before = s->retest;
-    bool is_new = retest_end(&s->retest, &v, &context) &&
-                  !(before.is_confirmed && is_alike(&s->finding, &v.finding));
+    bool is_new;
 
+    /* The client may be the user's machine. A test in the background does not count that one. */
+    if (is_requested && v.do_clients_fail) {
+        traced_hint(s, HINT_DOUBT, v.finding.port);
+        return;
+    }
+    context.is_unchanged = before.is_confirmed && is_alike(&s->finding, &v.finding);
+    is_new = retest_end(&s->retest, &v, &context) && !context.is_unchanged;
     if (is_new) {
         arena_free(s->arena);
         s->arena = TAKE(a);

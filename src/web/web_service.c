@@ -91,7 +91,8 @@ json_t *web_row(const struct web_source *s, size_t service)
                     report_json_strings(&by.layer2), "bgp", report_json_strings(&by.bgp));
     json_object_set_new(row, "ports", ports_of(&v.service->service, h.arena));
     report_json_put(row, "policy", decide_is_local(v.decided) ? "Local" : "Cluster");
-    if (str_eq(state, "pending") || (plan_steps_fail(&h) && !str_eq(state, "unknown")))
+    if (str_eq(state, "pending") || h.is_starting ||
+        (plan_steps_fail(&h) && !str_eq(state, "unknown")))
         report_json_put(row, "verdict", h.verdict);
     root = h.reason != NULL ? cluster_root_cause(p, &h) : NULL;
     if (root != NULL)
@@ -230,8 +231,10 @@ json_t *web_service(const struct web_source *s, const char *key)
     plan_explain(&h, p, p->allocations[service].service);
     s->ops->complete(s, &h);
     v = view_of(p, (size_t)service, h.arena);
-    return json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "key", json_text(key), "state",
-                     state_of(s, &h), "verdict", json_text(h.verdict), "releases",
-                     json_text(h.releases), "paths", web_paths(s, &h), "steps", steps_of(&h),
-                     "history", s->ops->history(s, key), "objects", objects_of(&v, h.arena));
+    return json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "key", json_text(key),
+                     "state", state_of(s, &h), "verdict", json_text(h.verdict), "summary",
+                     report_json_verdict(h.summary, h.detail), "notes",
+                     report_json_strings(&h.notes), "releases", json_text(h.releases), "paths",
+                     web_paths(s, &h), "steps", steps_of(&h), "history", s->ops->history(s, key),
+                     "objects", objects_of(&v, h.arena));
 }

@@ -26,7 +26,7 @@ def test_bird_and_tshark_read_them(net):
                                               "generic, 0x380dead, 0xbeefcafe")
         shown = json.loads(steellb("status", "routes", "-o", "json", "--control-socket", s.socket_path).stdout)
         assert sorted(shown[0]["communities"]) == sorted(PRINTED)
-        text = steellb("explain", "web", "-f", s.folder.path, "--control-socket", s.socket_path).stdout
+        text = steellb("explain", "web", "-v", "-f", s.folder.path, "--control-socket", s.socket_path).stdout
         assert "soo:192.0.2.1:7" in text and "ext:0x0380deadbeefcafe" in text
         plan = json.loads(steellb("plan", "-f", s.folder.path, "-o", "json").stdout)
         assert plan["services"][0]["bgp"][0]["communities"] == sorted(PRINTED)

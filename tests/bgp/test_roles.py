@@ -33,7 +33,7 @@ def test_status_tells_of_peers_and_routes(net):
             assert (f"{ADDRESS} to router: sent" in text) == found, words
         routes = json.loads(steellb("status", "routes", "--json", "--control-socket", s.socket_path).stdout)
         assert [r["prefix"] for r in routes] == [ADDRESS]
-        text = steellb("explain", "web", "-f", s.folder.path, "--control-socket", s.socket_path).stdout
+        text = steellb("explain", "web", "-v", "-f", s.folder.path, "--control-socket", s.socket_path).stdout
         assert f"{ADDRESS} to router: sent" in text
 
 

@@ -120,6 +120,25 @@ def test_the_state_follows_the_probe(cluster, cause, state, words):
     assert ("show no problem" in cluster.ask("status").out) == (cause in ("accepted", "resolved", None))
 
 
+@pytest.mark.parametrize("cause", [None, "refused", "never-answered", "degraded"])
+def test_a_published_pod_that_does_not_serve_yet_is_starting(cluster, cause):
+    cluster.service(publishNotReadyAddresses=True)
+    starting = endpoints("web", ["elm"])
+    starting["endpoints"][0]["conditions"] = {"ready": True, "serving": False, "terminating": False}
+    cluster.api.put("endpointslices", starting)
+    cluster.report(cluster.prober, cause, finding={"tried": 8, "passed": 3})
+    cluster.expect("untested", "its Pods are starting", "publishNotReadyAddresses")
+    status = cluster.ask("status")
+    assert status.status == 0 and "its Pods are starting" in status.out
+
+
+def test_unexpected_announcer_with_a_gossip_failure(cluster):
+    cluster.api.delete("servicel2statuses", cluster.owner + "web", NAMESPACE)
+    cluster.announce(cluster.third)
+    cluster.report(cluster.third, misses=[cluster.owner])
+    assert "gossip fails from" in cluster.ask("explain", "web").out
+
+
 def container(**status):
     return {"containerStatuses": [{"name": "main", "image": "web:2", **status}]}
 
@@ -192,7 +211,7 @@ def test_a_dual_stack_pod_counts_once(cluster):
     second = {**endpoints("web"), "addressType": "IPv6"}
     second["metadata"]["name"] = "web-2"
     cluster.api.put("endpointslices", second)
-    assert "3 of 3 endpoints are ready" in cluster.ask("explain", "web").out
+    assert "3 of 3 endpoints are ready" in cluster.ask("explain", "web", "-v").out
 
 
 def test_unready_speakers_serve_with_an_invalid_configuration(cluster):

@@ -7,7 +7,9 @@ from manifests import SYSTEM, bgp, cluster, endpoint, endpoints, l2, metallb, no
 def explain(steellb, path, name="default/web"):
     result = steellb("explain", name, "-f", path, "-o", "json")
     doc = result.json
-    assert set(doc) == {"kind", "version", "namespace", "name", "announced", "answers", "state", "cause", "verdict", "releases", "hops"}
+    assert set(doc) == {"kind", "version", "namespace", "name", "announced", "answers", "state", "cause", "verdict", "summary", "releases",
+                        "hops"}
+    assert doc["verdict"].startswith(doc["summary"]["state"].rstrip("."))
     assert (doc["kind"], doc["version"]) == ("Explanation", 1)
     assert all(set(h) == {"link", "mark", "text", "basis"} for h in doc["hops"])
     assert {h["mark"] for h in doc["hops"]} <= {"ok", "attention", "broken"}
@@ -57,16 +59,26 @@ def test_text_has_words_when_piped(steellb, write):
     result = steellb("explain", "web", "-f", path)
     assert result.status == 0
     assert result.out == """\
-default/web is announced: 192.0.2.0 by n1 on Layer 2
-  ok        predicted allocation    192.0.2.0 from pool home
-  ok        read      endpoint      1 of 1 endpoint is ready
-  ok        predicted announcer     n1 answers for 192.0.2.0 on all interfaces
-  unknown   -         probe         not tested: files do not show whether an IP responds
-default/web is announced: 192.0.2.0 by n1 on Layer 2
+default/web is announced: 192.0.2.0 by n1 on Layer 2.
+  unknown   probe         not tested: files do not show whether an IP responds
 """
     unfolded = steellb("explain", "web", "-v", "-f", path).out
-    assert "type LoadBalancer, no class" in unfolded and "10.0.0.5 on n1 counts" in unfolded and "1 of 1" not in unfolded
+    assert "type LoadBalancer, no class" in unfolded and "10.0.0.5 on n1 counts" in unfolded and "1 of 1" in unfolded
     assert result.out.isascii()
+
+
+@pytest.mark.parametrize("objects, printed", [
+    ([pool("home", "192.0.2.0/29")], ["default/web: no node announces it.",
+                                      "Cause: No L2Advertisement and no BGPAdvertisement covers pool home.",
+                                      "Next:  Create one, or list home in its ipAddressPools."]),
+    ([], ["default/web is not announced.", "Cause: It has no address (NoPools): there is no IPAddressPool in the configuration.",
+          "Next:  Create one."])])
+def test_a_verdict_has_three_parts(steellb, write, objects, printed):
+    path = write("in.yaml", *cluster("n1"), *objects, *web())
+    out = steellb("explain", "web", "-f", path).out
+    assert out.splitlines()[:3] == printed and out.count(printed[0][:-1]) == 1 and "  ok " not in out
+    assert explain(steellb, path)["summary"] == {"state": printed[0], "cause": printed[1][7:], "next": printed[2][7:]}
+    assert "\n  ok        read      service " in steellb("explain", "web", "-v", "-f", path).out
 
 
 def test_other_names_of_a_service(steellb, write):
@@ -306,8 +318,8 @@ def test_says_why_a_sharing_key_has_no_effect(steellb, write):
 def test_a_selector_without_a_pod_is_told_once(steellb, write):
     path = write("in.yaml", *cluster(), pool("home", "192.0.2.0/29"), l2(), service("web", selector={"app": "wbe"}), endpoints("web"))
     out = steellb("explain", "web", "-f", path).out
-    assert out.count("no Pod has the labels app=wbe") == 2  # in the first and the last line
-    assert "default/web: no node announces it: no Pod has the labels app=wbe" in out
+    assert out.count("Pod has the labels app=wbe") == 1
+    assert "default/web: no node announces it.\nCause: No Pod has the labels app=wbe" in out
     assert "no-endpoint" not in out  # per-node reasons appear only in the JSON output
     assert "n1 may not announce by Layer 2 (no-endpoint)" in " ".join(texts(explain(steellb, path), "node"))
 

@@ -107,7 +107,7 @@ def test_what_has_no_effect(planned, value, more, why):
 
 def test_explain(steellb, write):
     objects = write("all.yaml", *around(), several())
-    whole = steellb("explain", "web", "-f", objects)
+    whole = steellb("explain", "web", "-v", "-f", objects)
     assert whole.status == 0
     assert "192.0.2.1 (web#2) is announced by " in whole.out and "192.0.2.2 (web#3) is announced by " in whole.out
     part = steellb("explain", "web#2", "-f", objects)

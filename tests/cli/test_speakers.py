@@ -124,7 +124,7 @@ def test_a_node_that_waits_for_its_proxy(cluster, tmp_path):
     result = cluster("explain", "web")
     assert f"proxy         {owner} waits for the proxy: it does not forward the Service yet\n" in result.out
     assert result.out.count("waits for the proxy") == 1  # the others are not to announce it
-    assert result.out.endswith(f"\ndefault/web is not announced yet: it will be announced when the proxy of {owner} forwards it\n")
+    assert result.out.startswith(f"default/web is not announced yet.\nCause: It will be announced when the proxy of {owner} forwards it.\n")
     (tmp_path / f"speaker-{owner}" / "waiting").write_text('["default/db"]')
     assert "proxy" not in cluster("explain", "web").out
 
@@ -148,7 +148,7 @@ def test_a_failure_that_an_earlier_release_reports(steellb, tmp_path):
     result = steellb("status", "--kubeconfig", tmp_path / "kubeconfig")
     api.shutdown()
     api.server_close()
-    assert "default/web does not answer: a speaker of an earlier release" in result.out
+    assert "default/web does not answer.\nCause: A speaker of an earlier release" in result.out
 
 
 @pytest.mark.parametrize("words", [("a/b/c",), ("Web",), ("web", "db")], ids=" ".join)

@@ -16,7 +16,7 @@ CHECK = "\N{CHECK MARK}"
 def on_terminal(binary, write):
     path = write("in.yaml", *cluster("n1"), pool("home", "192.0.2.0/29"), l2(), *web())
 
-    def run(command=("explain", "web"), **env):
+    def run(command=("explain", "web", "-v"), **env):
         ours, theirs = pty.openpty()
         base = {k: v for k, v in os.environ.items() if k not in ("NO_COLOR", "TERM", "LC_ALL", "LANG", "LC_CTYPE")}
         process = subprocess.Popen(

@@ -178,9 +178,10 @@ def test_rows_are_those_of_plan_and_explain(page, steellb, manifests):
     for key, row in rows.items():
         explained, shown = steellb("explain", key, "-f", manifests, "-o", "json").json, page.service(key)
         assert shown["verdict"] == explained["verdict"] == row.get("verdict", explained["verdict"])
-        printed = steellb("explain", key, "-f", manifests).out.splitlines()[1:-1]
-        assert [[s["mark"], s["basis"], s["link"], s["text"]] for s in shown["steps"] if not s["isDetail"]] == [
-            line.split(None, 3) for line in printed]
+        printed = steellb("explain", key, "-v", "-f", manifests).out.splitlines()
+        assert [[s["mark"], s["basis"], s["link"], s["text"]] for s in shown["steps"]] == [
+            line.split(None, 3) for line in printed if line.startswith("  ")]
+        assert shown["summary"] == explained["summary"]
     row = rows["default/web"]
     assert f"{row['addresses'][0]} by {row['layer2'][0]} on Layer 2" in page.service("default/web")["verdict"]
     assert sorted(row["layer2"] + row["standbys"]) == row["bgp"] == ["n1", "n2", "n3"]

@@ -404,7 +404,7 @@ def test_ports_without_a_rule_of_the_proxy_are_not_refused(site):
 
 def test_explain_says_why_there_are_no_rules(site):
     def until_explained(text):
-        explain = (binary(), "explain", "default/web", "--kubeconfig", site.plane.kubeconfig("admin"))
+        explain = (binary(), "explain", "default/web", "-v", "--kubeconfig", site.plane.kubeconfig("admin"))
         until(lambda: text in " ".join(site.net.run("plane", *explain, check=False).split()), PATIENCE, text, step=0.3)
 
     site.start()
@@ -453,7 +453,7 @@ def test_nothing_changes_without_the_options(site):
 def test_defaults_without_support_are_no_fault(site):
     """The nodes have no address on the LAN, so connection forwarding is not active."""
     site.start((*FLAGS[1:], "--forward-connections"))
-    explain = (binary(), "explain", "default/web", "--kubeconfig", site.plane.kubeconfig("admin"))
+    explain = (binary(), "explain", "default/web", "-v", "--kubeconfig", site.plane.kubeconfig("admin"))
     text = "info observed forwarding connection forwarding is not active on oak"
     until(lambda: text in " ".join(site.net.run("plane", *explain, check=False).split()), PATIENCE, text, step=0.3)
     status = (binary(), "status", "--cluster", "--kubeconfig", site.plane.kubeconfig("admin"))

@@ -2,6 +2,7 @@
 """Speakers probe the addresses through real kube-proxies, and for BGP through a real router. Events on the Service
 name the part that fails."""
 import contextlib
+import json
 
 import pytest
 
@@ -99,7 +100,7 @@ def test_lost_and_found(cluster, protocol):
     with lost_replies(net):
         until_event(plane, protocol, "addressSilent", f"answers for {address}, but port {PORT} does not" if protocol == "layer2"
                     else f"{address} port {PORT} ")  # a hop test or the third probe comes first
-        until(lambda: f"default/{protocol} does not answer: " in status(net, plane), PATIENCE, "status says so")
+        until(lambda: f"default/{protocol} does not answer.\nCause: " in status(net, plane), PATIENCE, "status says so")
     until_event(plane, protocol, "addressAnswers", f"{address} port {PORT} answers in")
     until(lambda: "does not answer" not in status(net, plane), PATIENCE, "status has nothing to say")
 
@@ -138,7 +139,8 @@ def status(net, plane):
 
 
 def explain(net, plane, name):
-    return net.run("plane", binary(), "explain", name, "--kubeconfig", plane.kubeconfig("admin"), check=False).partition("\n")[0]
+    said = net.run("plane", binary(), "explain", name, "-ojson", "--kubeconfig", plane.kubeconfig("admin"), check=False)
+    return json.loads(said)["verdict"]
 
 
 def test_sessions_that_are_down(cluster):
@@ -152,7 +154,7 @@ def test_sessions_that_are_down(cluster):
     plane.admin.patch("BGPPeer", "router", {"spec": {"peerASN": ROUTER_AS + 7}}, NAMESPACE)
     try:
         until(lambda: explain(net, plane, "bgp").startswith("default/bgp is not announced: " + down), PATIENCE, "explain names the session")
-        until(lambda: down in status(net, plane), PATIENCE, "status names it, once all nodes have the same error")
+        until(lambda: down.removeprefix("the") in status(net, plane), PATIENCE, "status names it, with one error for all nodes")
     finally:
         print(explain(net, plane, "bgp"))
         plane.admin.patch("BGPPeer", "router", {"spec": {"peerASN": ROUTER_AS}}, NAMESPACE)

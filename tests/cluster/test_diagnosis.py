@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A table of healthy and of broken set-ups, each with a Service of its own and in both families, beside real speakers. A healthy one
-gets no Warning. For a broken one, the first line of `explain` names the cause: for an administrator, and for a viewer without kubectl."""
+gets no Warning. For a broken one, the verdict of `explain` names the cause: for an administrator, and for a viewer without kubectl."""
 import contextlib
 import dataclasses
 import ipaddress
@@ -60,11 +60,13 @@ HEALTHY = {
     "two-ports": SetUp(ANSWERS, spec=TWO_PORTS),
     "udp": SetUp(ON_THE_LINK, spec=UDP),
     "local": SetUp(ANSWERS, spec=LOCAL),
-    "publish-not-ready": SetUp(ANSWERS, spec={"publishNotReadyAddresses": True}, conditions={"ready": True, "serving": False}),
+    "publish-not-ready": SetUp("its Pods are starting", RESET, spec={"publishNotReadyAddresses": True},
+                               conditions={"ready": True, "serving": False}),
     "source-ranges": SetUp(ON_THE_LINK, DROP, spec={"loadBalancerSourceRanges": ["203.0.113.0/24"]}),
     "policy-for-clients": SetUp(UNTOLD, DROP),
-    "policy-on-one-port": SetUp(UNTOLD, "filter {ip} daddr {address} tcp dport 81 drop", spec=TWO_PORTS),
+    "policy-on-one-port": SetUp(ANSWERS, "filter {ip} daddr {address} tcp dport 81 drop", spec=TWO_PORTS),
     "policy-that-rejects": SetUp(UNTOLD, "filter {ip} daddr {address} tcp dport 80 reject", spec=LOCAL),
+    "unused-second-port": SetUp(ANSWERS, RESET.replace("80", "81"), spec=TWO_PORTS),
     "istio-with-unused-port": SetUp(ANSWERS, RESET, spec=ISTIO),
     "replies-in-a-tunnel": SetUp(UNTOLD, "replies {ip} saddr {address} drop"),
     "service-opts-out": SetUp(NOT_ASKED, RESET, spec={"annotations": MONITOR_OFF}),
@@ -75,7 +77,7 @@ HEALTHY = {
 BROKEN = {
     "refused": SetUp("port 80 refuses connections", RESET),
     "refused-later": SetUp("port 80 refuses connections", then=RESET),
-    "second-port-refused": SetUp("port 81 refuses connections", RESET.replace("80", "81"), spec=TWO_PORTS),
+    "second-port-refused": SetUp("port 81 refuses connections", then=RESET.replace("80", "81"), spec=TWO_PORTS),
     "silent": SetUp("receives the packets, but does not forward them", then=DROP),
     "second-port-silent": SetUp("port 81 failed. Node", then=DROP.replace("80", "81"), spec=TWO_PORTS),
     "replies-lost": SetUp("port 80 failed. Node", then="replies {ip} saddr {address} drop"),
@@ -118,16 +120,18 @@ class Lab:
                               text=True, check=False)
 
     def until_verdict(self, who, name, verdict):
-        last = []
+        """Returns the JSON output, with the exit status and the texts of all steps."""
+        last = {}
 
         def is_given():
-            last[:] = [self.ask(who, "explain", f"default/{name}")]
-            return verdict in last[0].stdout.partition("\n")[0]
+            done = self.ask(who, "explain", f"default/{name}", "-ojson")
+            last.update(json.loads(done.stdout), status=done.returncode)
+            return verdict in last["verdict"]
         try:
             until(is_given, PATIENCE, verdict, step=0.5)
         except AssertionError:
-            raise AssertionError(f"{verdict!r} is not in the first line of\n{last[0].stdout}{last[0].stderr}") from None
-        return last[0]
+            raise AssertionError(f"{verdict!r} is not in {last}") from None
+        return {**last, "steps": "\n".join(hop["text"] for hop in last["hops"])}
 
     def give(self, ns, address):
         self.net.run(ns, "ip", "addr", "add", address, "dev", "eth0", *(["nodad"] if ":" in address else ["noprefixroute"]))
@@ -227,8 +231,7 @@ def cases_of(table):
 def test_broken(lab, name):
     for who in ("viewer", "admin"):
         answer = lab.until_verdict(who, name, CASES[name][0].verdict)
-        lines = answer.stdout.splitlines()
-        assert (answer.returncode, lines[0]) == (1, lines[-1]), answer.stdout
+        assert answer["status"] == 1 and answer["summary"]["cause"] and answer["summary"]["next"], answer
     problems = json.loads(lab.ask("viewer", "status", "-o", "json").stdout)["problems"]
     assert any(f"default/{name}" in line and CASES[name][0].verdict in line for line in problems)
 
@@ -238,7 +241,7 @@ def test_healthy(lab, name):
     """After the broken ones, so that a false alarm has had its time."""
     for who in ("viewer", "admin"):
         answer = lab.until_verdict(who, name, CASES[name][0].verdict)
-        assert answer.returncode == 0, answer.stdout
+        assert answer["status"] == 0, answer
     assert [e["message"] for e in lab.plane.admin.list("Event") if e["type"] == "Warning" and
             (e["involvedObject"]["name"] == name or e["reason"] == "doesNotFitNodes")] == []
 
@@ -246,11 +249,10 @@ def test_healthy(lab, name):
 def test_a_healthy_service_is_short(lab):
     address = address_of("plain-v4")
     lines = lab.ask("viewer", "explain", address).stdout.splitlines()
-    assert [line.split()[:3] for line in lines[1:-1]] == [
-        ["ok", "predicted", "allocation"], ["ok", "read", "endpoint"], ["ok", "predicted", "announcer"], ["ok", "observed", "speaker"],
-        ["info", "observed", "failover"], ["ok", "observed", "probe"]]
-    assert lines[2].endswith("3 of 3 endpoints are ready") and " every 1 s, unchanged for " in lines[6]
-    assert f"{address} port 80 answers in " in lab.ask("admin", "explain", "default/plain-v4").stdout
+    assert lines[0].endswith(ANSWERS + ".") and [line.split()[:2] for line in lines[1:]] == [["info", "failover"]]
+    steps = lab.ask("viewer", "explain", address, "-v").stdout
+    assert "3 of 3 endpoints are ready" in steps and " every 1 s, unchanged for " in steps
+    assert f"{address} port 80 answers in " in lab.ask("admin", "explain", "default/plain-v4", "-v").stdout
 
 
 def test_a_viewer_gets_the_history(lab):
@@ -274,7 +276,7 @@ def test_an_administrator_sees_another_host_at_once(lab):
     address = address_of("two-ports-v4")
     lab.give_to_client(address)
     try:
-        first = lab.ask("admin", "explain", address).stdout.partition("\n")[0]
+        first = lab.ask("admin", "explain", address).stdout.splitlines()[1]
         assert f"is announced by {natural_owner(address, NODES)}, but an unknown host ({lab.net.mac('client', 'eth0')})" in first
     finally:
         lab.net.run("client", "ip", "addr", "del", address + "/32", "dev", "eth0")
@@ -291,7 +293,7 @@ def test_a_router_with_proxy_arp(lab):
     try:
         until(lambda: any(lab.net.mac("router", "eth0") in r.get("proxyArp", ()) for r in lab.reports().values()), PATIENCE, "it is known")
         for who in ("viewer", "admin"):
-            assert lab.ask(who, "explain", "default/udp-v4").stdout.partition("\n")[0].endswith(ON_THE_LINK)
+            assert lab.ask(who, "explain", "default/udp-v4").stdout.partition("\n")[0].endswith(ON_THE_LINK + ".")
     finally:
         lab.net.run("lan", "ip", "link", "set", "router", "nomaster")
 
@@ -303,9 +305,9 @@ def test_after_a_failover(lab):
     try:
         second = natural_owner(address_of("plain-v4"), [n for n in NODES if n != owner])
         answer = lab.until_verdict("viewer", "plain-v4", f"by {second} on Layer 2, and answers")
-        assert f"{owner} may not announce by Layer 2 (link-down)" in answer.stdout
+        assert f"{owner} may not announce by Layer 2 (link-down)" in answer["steps"]
         assert f"{owner} has no carrier towards 198.18.0.0/21, 2001:db8::/64, " in lab.ask("viewer", "status").stdout
-        assert lab.until_verdict("admin", "plain-v4", ", and answers").returncode == 0
+        assert lab.until_verdict("admin", "plain-v4", ", and answers")["status"] == 0
     finally:
         lab.net.run("lan", "ip", "link", "set", owner, "up")
     lab.until_verdict("viewer", "plain-v4", f"by {owner} on Layer 2, and answers")
@@ -323,8 +325,8 @@ def test_a_node_that_has_stopped(lab):
     os.kill(lab.speakers.programs["fir"].process.pid, signal.SIGSTOP)
     try:
         answer = lab.until_verdict("viewer", "only-on-fir", "by no reachable node: the other speakers have lost fir")
-        assert answer.returncode == 1 and "but the other speakers have lost it" in answer.stdout
-        symptom, _, cause = answer.stdout.partition("\n")[0].partition(": ")
+        assert answer["status"] == 1 and "but the other speakers have lost it" in answer["steps"]
+        symptom, _, cause = answer["verdict"].partition(": ")
         status = lab.ask("viewer", "status").stdout.splitlines()
         assert status.index(cause) < status.index("  " + symptom)
         until_event(lab.plane, "notAnnounced", "whether the port of gossip is open", "only-on-fir")

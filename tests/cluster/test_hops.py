@@ -24,6 +24,7 @@ PODS = {4: {name: f"198.18.{10 + i}.2" for i, name in enumerate(NODES)},
         6: {name: f"2001:db8:{10 + i}::2" for i, name in enumerate(NODES)}}
 HOOKS = "".join(f"chain {name} {{ type filter hook {hook} priority {priority}; }}; " for name, hook, priority in (
     ("arrives", "prerouting", -300), ("passes", "forward", -5), ("sends", "output", 0), ("leaves", "postrouting", 300)))
+RBAC = "rbac.authorization.k8s.io"
 LOCAL = {"externalTrafficPolicy": "Local"}
 
 
@@ -119,8 +120,8 @@ def serve(net, ns, port):
 
 
 class Lab:
-    def __init__(self, net, plane, folder):
-        self.net, self.plane, self.folder = net, plane, folder
+    def __init__(self, net, plane, router, folder):
+        self.net, self.plane, self.router, self.folder = net, plane, router, folder
         self.kubeconfig = plane.kubeconfig("admin")
         # There is no kubelet, so this runs the command in the namespace of the Pod's node.
         nodes = "".join(f'*speaker-{n}*) at="{shlex.join(net.command(n, binary()))}" node={n};; ' for n in NODES)
@@ -129,18 +130,21 @@ class Lab:
                                         f'exec $at "$@" --control-socket={net.folder}/$node.sock\n')
         (folder / "kubectl").chmod(0o755)
 
-    def explain(self, name, viewer=""):
+    def explain(self, name, viewer="", ns="plane"):
         env = {**ENV, "KUBECONFIG": self.kubeconfig, "PATH": f"{self.folder}:{ENV['PATH']}", "VIEWER": viewer}
-        done = subprocess.run(self.net.command("plane", binary(), "explain", f"default/{name}", "--cluster", "-ojson"), env=env,
+        done = subprocess.run(self.net.command(ns, binary(), "explain", f"default/{name}", "--cluster", "-ojson"), env=env,
                               timeout=2 * PATIENCE, capture_output=True, text=True, check=False)
         return {**json.loads(done.stdout), "status": done.returncode}
 
-    def publish(self, name, ip, port, **spec):
+    def publish(self, name, ip, port, conditions=(), unused=(), **spec):
         family = 6 if ":" in ip else 4
-        made = self.plane.admin.create(service(name, ports=[{"port": 80, "targetPort": port}], selector={"app": "web"}, **spec))
-        slice_ = dict(endpoints(name, NODES), addressType=f"IPv{family}", ports=[{"port": port, "protocol": "TCP", "name": ""}])
+        ports = [{"name": f"p{at}", "port": at, "targetPort": to} for at, to in ((80, port), *((n, n) for n in unused))]
+        made = self.plane.admin.create(service(name, ports=ports, selector={"app": "web"}, **spec))
+        slice_ = dict(endpoints(name, NODES), addressType=f"IPv{family}",
+                      ports=[{"port": p["targetPort"], "protocol": "TCP", "name": p["name"]} for p in ports])
         for e in slice_["endpoints"]:
             e.update(addresses=[PODS[family][e["nodeName"]]], targetRef={"kind": "Pod", "name": "web-" + e["nodeName"]})
+            e["conditions"].update(conditions)
         self.plane.admin.apply(slice_)
         self.plane.admin.set_status(made, {"loadBalancer": {"ingress": [{"ip": ip}]}})
 
@@ -176,16 +180,16 @@ def lab(tmp_path_factory):
     reason = netns.missing(("ip", "nft")) or routed.Frr.missing()
     if reason:
         pytest.skip(reason)
-    with routed.built() as (net, plane, _), Speakers(net, plane, NODES) as speakers, contextlib.ExitStack() as stack:
-        made = Lab(net, plane, tmp_path_factory.mktemp("hops"))
+    with routed.built() as (net, plane, router), Speakers(net, plane, NODES) as speakers, contextlib.ExitStack() as stack:
+        made = Lab(net, plane, router, tmp_path_factory.mktemp("hops"))
         add_pods(net, plane)
         for ns in ("router", "client", *NODES, *("pod-" + name for name in NODES)):
             net.run(ns, "nft", f"table inet t {{ {HOOKS} }}")
         net.run("lan", "nft", "table bridge t { chain passes { type filter hook forward priority 0; }; }")
         for name in NODES:
-            speakers.start(name, "--probe-interval=1s", f"--control-socket={net.folder}/{name}.sock")
-        for o in (pool("lan", "203.0.113.192/26", "2001:db8::200/120"), pool("bgp", "198.18.0.0/24"),
-                  l2_advertisement(ipAddressPools=["lan"]),
+            speakers.start(name, "--probe-interval=1s", "--port=9120", f"--control-socket={net.folder}/{name}.sock")
+        for o in (pool("lan", "203.0.113.192/26", "2001:db8::200/120"), pool("bgp", "198.18.0.0/24"), pool("far", "198.18.77.0/24"),
+                  l2_advertisement(ipAddressPools=["lan", "far"]),
                   {"apiVersion": "metallb.io/v1beta1", "kind": "BGPAdvertisement", "metadata": {"name": "bgp", "namespace": NAMESPACE},
                    "spec": {"ipAddressPools": ["bgp"]}},
                   {"apiVersion": "metallb.io/v1beta2", "kind": "BGPPeer", "metadata": {"name": "router", "namespace": NAMESPACE},
@@ -242,11 +246,55 @@ def test_the_first_explain_names_the_hop(verdicts, name):
     assert [w for w in case.words if w.format(**facts(name)) not in said["verdict"]] == []
 
 
+# IP, a rule of the router, arguments of `publish`, state, words
+ALONE = {
+    "alone": ("198.18.0.1", "", {}, "healthy", "and answers this machine"),
+    "unused-port": ("203.0.113.251", "", {"unused": [443]}, "healthy", "Nothing accepts connections on port 443"),
+    "starting": ("203.0.113.252", "", {"port": 9, "publishNotReadyAddresses": True, "conditions": {"serving": False}}, "untested",
+                 "its Pods are starting"),
+    "outside": ("198.18.77.1", "", {}, "broken", "is outside the nodes' subnet 203.0.113.0/24"),
+    "filtered": ("198.18.0.2", "drop", {}, "broken", "is not reachable at 198.18.0.2"),
+    "excluded": ("198.18.0.4", "", {"loadBalancerSourceRanges": ["198.51.100.0/24"]}, "untested", "IP 198.18.1.2 is not in loadBalancer"),
+    "blocked": ("198.18.0.5", "ip saddr 198.18.1.2 drop", {}, "untested", "no node saw a packet of this machine"),
+    "one-way": ("198.18.0.3", "ip saddr 198.18.1.2 tcp flags & syn == 0 drop", {}, "broken", "the routing is asymmetric"),
+}
+
+
+def test_the_machine_that_runs_explain_is_the_only_client(lab):
+    lab.net.veth("client", "eth1", "plane", "client")
+    lab.net.run("plane", "ip", "link", "set", "client", "master", "mgmt")
+    address(lab.net, "client", "eth1", "192.0.2.50/24")
+    for name, (ip, rule, more, _, _) in ALONE.items():
+        if rule:
+            lab.net.run("router", "nft", f"add rule inet t passes ip daddr {ip} {rule}")
+        lab.publish(name, ip, **{"port": facts("healthy")["port"], **more})
+    until(lambda: all(lab.explain(name, "yes")["announced"] for name in ALONE), PATIENCE, "the announcements", step=0.5)
+    with concurrent.futures.ThreadPoolExecutor(3) as threads:
+        said = dict(zip(ALONE, threads.map(lambda name: lab.explain(name, ns="client"), ALONE), strict=True))
+    for name, (_, _, _, state, words) in ALONE.items():
+        assert (said[name]["state"], said[name]["status"]) == (state, state == "broken") and words in said[name]["verdict"], said[name]
+    quiet = ("alone", "unused-port", "starting", "excluded", "blocked", "one-way")
+    assert [e["message"] for e in lab.plane.admin.list("Event") if e["type"] == "Warning" and e["involvedObject"]["name"] in quiet] == []
+    assert [a for name in NODES for a in ask(f"{lab.net.folder}/{name}.sock")["asking"]
+            if a["cause"] in ("silent", "refused", "degraded") and a["address"] in [ALONE[n][0] for n in quiet]] == []
+
+
+def test_a_bridge_of_the_node_overlaps_the_subnet_of_the_client(lab):
+    owner = facts("healthy")["owner"]
+    lab.net.bridge(owner, "docker0")
+    address(lab.net, owner, "docker0", "198.18.1.254/24")
+    try:
+        said = lab.play("healthy")
+    finally:
+        lab.net.run(owner, "ip", "link", "del", "docker0")
+    assert said["status"] == 1 and "route to the client" in said["verdict"], said["verdict"]
+
+
 def test_only_ports_of_selected_pods_are_probed_directly(lab):
     """A hand-written EndpointSlice lists another host, and another port of a real Pod."""
     port = facts("healthy")["port"]
     for name, ip, listed in (("host", routed.CLIENT, port), ("port", PODS[4]["oak"], 22)):
-        slice_ = dict(endpoints("healthy", ["oak"]), ports=[{"port": listed, "protocol": "TCP", "name": ""}])
+        slice_ = dict(endpoints("healthy", ["oak"]), ports=[{"port": listed, "protocol": "TCP", "name": "p80"}])
         slice_["metadata"]["name"] = name
         slice_["endpoints"][0].update(addresses=[ip], targetRef={"kind": "Pod", "name": "web-oak"})
         lab.plane.admin.apply(slice_)
@@ -262,3 +310,20 @@ def test_monitor_off_sends_nothing(lab):
     (lab.folder / "calls").write_text("")
     lab.explain("healthy")
     assert " probe " not in (lab.folder / "calls").read_text()
+
+
+def test_a_router_that_refuses_ipv6(lab):
+    lab.plane.admin.apply(pool("bgp", "198.18.0.0/24", "2001:db8:ff::/120"))
+    lab.plane.admin.patch("BGPPeer", "router", {"spec": {"dualStackAddressFamily": True}}, NAMESPACE)
+    for node in routed.AT.values():
+        lab.router.configure(f"router bgp {routed.ROUTER_AS}", "address-family ipv6 unicast", f"no neighbor {node} activate")
+    lab.publish("six", "2001:db8:ff::1", facts("healthy")["port"], ipFamilies=["IPv6"])
+    until(lambda: "has not negotiated IPv6" in lab.explain("six", "yes")["verdict"], PATIENCE, "the cause", step=0.5)
+    assert lab.explain("six", "yes")["status"] == 1
+    scraper = {"kind": "ServiceAccount", "name": "scraper", "namespace": NAMESPACE}
+    lab.plane.create_account("scraper")
+    lab.plane.admin.apply({"apiVersion": RBAC + "/v1", "kind": "ClusterRoleBinding", "metadata": {"name": "scraper"}, "subjects": [scraper],
+                           "roleRef": {"apiGroup": RBAC, "kind": "ClusterRole", "name": "system:monitoring"}})
+    metrics = lab.net.run("elm", "curl", "-sfk", "--oauth2-bearer", lab.plane.token("scraper"), "https://127.0.0.1:9120/metrics")
+    assert [line for line in metrics.splitlines() if line.startswith("steellb_service_unannounced") and line.endswith(" 1")] == [
+        'steellb_service_unannounced{service="default/six"} 1']

@@ -156,14 +156,14 @@ def test_explain(running, viewer):
     """A read-only user gets the same output as the admin, except for the probe from a Pod."""
     owner = natural_owner(running.address("web"), NODES)
     until(lambda: "was inconclusive" in running.ask("explain", "web").out, PATIENCE, "a speaker has tried to probe it")
-    answer = running.ask("explain", "web", config=viewer)
+    answer = running.ask("explain", "web", "-v", config=viewer)
     assert (answer.status, answer.err) == (0, ""), answer
     assert f"{owner} reports that it announces by Layer 2\n" in answer.out
     assert f"default/web is announced: {running.address('web')} by {owner} on Layer 2; the test was inconclusive" in answer.out
     assert "cannot be read" not in answer.out
     assert "pool home: no node that announces it has an address in its network" in answer.out
     for words in (["web"], ["-n", "default", "web"], ["web", "--namespace=default"], ["default/web"]):
-        assert without_the_wire(running.ask("explain", *words).out) == without_the_wire(answer.out)
+        assert without_the_wire(running.ask("explain", *words, "-v").out) == without_the_wire(answer.out)
 
 
 def test_explain_elsewhere(running):
@@ -334,7 +334,7 @@ def test_status_of_a_refused_configuration(running):
         answer = running.ask("status")
         assert answer.status == 1 and "elm, fir, oak refuse the configuration, and keep the last good one: " in answer.out
         owner = natural_owner(running.address("web"), NODES)
-        assert f"{owner} reports that it announces by Layer 2\n" in running.ask("explain", "web").out
+        assert f"{owner} reports that it announces by Layer 2\n" in running.ask("explain", "web", "-v").out
         mended = running.ask("plan", "-f", running.write(peer(bfdProfile="")))
         assert mended.status == 0 and "the cluster has a fault that this corrects" in mended.out, mended
         assert answer.out.count("refuse") == 1, "it is said once"
@@ -426,13 +426,13 @@ def test_without_some_rights(running):
     rules = [{"apiGroups": [""], "resources": ["services", "nodes", "namespaces"], "verbs": ["list"]},
              {"apiGroups": ["discovery.k8s.io"], "resources": ["endpointslices"], "verbs": ["list"]},
              {"apiGroups": ["metallb.io"], "resources": ["ipaddresspools", "l2advertisements"], "verbs": ["list"]}]
-    answer = running.ask("explain", "web", config=running.reader("half", rules))
+    answer = running.ask("explain", "web", "-v", config=running.reader("half", rules))
     assert answer.status == 0 and "default/web is announced: " in answer.out, answer
     assert "pods cannot be read, so every node is assumed to have a speaker: pods is forbidden" in answer.out
     assert "bgppeers cannot be read" in answer.out and "reports that it announces" not in answer.out
     rules[-1]["resources"] = ["ipaddresspools"]
     assert running.ask("explain", "web", config=running.reader("less", rules)).out.startswith(
-        "the state of default/web is unknown: this account may not list L2Advertisement objects")
+        "the state of default/web is unknown.\nCause: This account may not list L2Advertisement objects")
     running.plane.create_account("none", "default")
     assert "may not list the Services" in running.ask("explain", "web", config=running.plane.kubeconfig("none", "default")).err
 

@@ -171,7 +171,7 @@ def test_commands_know_the_interfaces(plane, speakers):
         assert outside in ask(plane, *words)
     until(lambda: "oak reports " in ask(plane, "explain", "web"), PATIENCE, "oak has written its status")
     said = ask(plane, "explain", "web")
-    assert "default/web: no node announces it: no node has the interface eno1" in said
+    assert "default/web: no node announces it.\nCause: No node has the interface eno1" in said
     assert "oak reports that it is elected, but has no interface to announce on" in said and "reports that it announces" not in said
     for words in (missing, outside):
         until(lambda w=words: any(e["reason"] == "doesNotFitNodes" and w in e["message"]

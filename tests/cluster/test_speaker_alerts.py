@@ -46,6 +46,9 @@ def test_only_services_with_ready_endpoints_are_unannounced(lab_plane, until_met
     assign(lab_plane)
     owner = natural_owner(VIP, PAIR)
     until_metric(owner, "steellb_service_unannounced", {"default/web": 0, "default/pending": 1})
+    for interfaces, is_unannounced in (["ens18"], 1), (None, 0):
+        lab_plane.admin.patch("L2Advertisement", "lan", {"spec": {"interfaces": interfaces}}, NAMESPACE)
+        until_metric(owner, "steellb_service_unannounced", {"default/web": is_unannounced, "default/pending": 1})
     lab_plane.admin.delete("L2Advertisement", "lan", NAMESPACE)
     until_metric(owner, "steellb_service_unannounced", {"default/web": 1, "default/pending": 1})
 
@@ -65,7 +68,7 @@ def test_a_speaker_is_lost_unless_its_node_is_out_of_service(lab_plane, speakers
 def test_an_outage_outlasts_all_speakers_and_a_move(lab_plane, speakers, until_metric, request):
     def remembered():
         state = lab_plane.admin.find("ConfigurationState", "steellb-probes", NAMESPACE)
-        return state and state["metadata"]["annotations"]["steellb.io/responded"]
+        return state and state.get("status") == {"result": "Valid"} and state["metadata"]["annotations"]["steellb.io/responded"]
 
     net, owner = speakers.net, natural_owner(VIP, PAIR)
     [other] = set(PAIR) - {owner}
@@ -81,6 +84,7 @@ def test_an_outage_outlasts_all_speakers_and_a_move(lab_plane, speakers, until_m
         until_metric(other, "steellb_address_success_ratio", {"default/web": 1})
         until(remembered, PATIENCE, "the response is saved")
     for name in PAIR:
+        until(lambda name=name: lab_plane.admin.find("ConfigurationState", f"speaker-{name}", NAMESPACE), PATIENCE, "its report")
         speakers.stop(name)
         lab_plane.admin.delete("ConfigurationState", f"speaker-{name}", NAMESPACE)  # as the garbage collector would
     lab_plane.admin.patch("Node", owner, {"metadata": {"labels": {"node.kubernetes.io/exclude-from-external-load-balancers": ""}}})

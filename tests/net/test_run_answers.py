@@ -111,7 +111,7 @@ def test_explain_has_the_result_of_this_node(cluster):
     def explain(process):
         return steellb("explain", "web", "--control-socket", process.socket_path, "-f", cluster.folder.path)
     answer = explain(asker)
-    assert answer.returncode == 1 and answer.stdout.startswith(f"default/web does not answer: {VIP} port 80 refuses connections")
+    assert answer.returncode == 1 and answer.stdout.startswith(f"default/web does not answer.\nCause: {VIP} port 80 refuses")
     assert f"{VIP} was not tested: the speaker on this machine has no result" in explain(cluster.processes[owner]).stdout
 
 

@@ -44,7 +44,7 @@ def test_an_address_is_given_and_answered(lab, source):
             check_log(lab, pod, source)
         if source in ("ours", "full"):
             texts = ("open TCP connections survive", "new connections avoid dead nodes", "ping gets no answer")
-            until(lambda: all(text in lab.kubectl("steellb", "explain", "web") for text in texts), PATIENCE, "the defaults", step=0.5)
+            until(lambda: all(text in lab.kubectl("steellb", "explain", "web", "-v") for text in texts), PATIENCE, "the defaults", step=0.5)
 
 
 def test_speakers_are_replaced_at_once(lab):

@@ -24,9 +24,9 @@ def test_a_node_dies(lab):
         until(lambda: answers() == set(pods), PATIENCE, "an answer of each Pod")
         assert f"from {VIP}:" in lab.net.run("client", "ping", "-n", "-c1", "-W2", VIP)
         assert "refused" in lab.net.run("client", "curl", "-sv", "--max-time", "2", f"http://{VIP}:81/", check=False)
-        until(lambda: "ping is answered, and new connections avoid dead nodes" in lab.kubectl("steellb", "explain", "web"), PATIENCE,
+        until(lambda: "ping is answered, and new connections avoid dead nodes" in lab.kubectl("steellb", "explain", "web", "-v"), PATIENCE,
               "the report of the speaker", step=0.5)
-        until(lambda: "open TCP connections survive" in lab.kubectl("steellb", "explain", "web"), PATIENCE, "forwarding", step=0.5)
+        until(lambda: "open TCP connections survive" in lab.kubectl("steellb", "explain", "web", "-v"), PATIENCE, "forwarding", step=0.5)
         dead = owner()
         try:
             assert f"open connections through node {dead}: " in lab.kubectl("steellb", "drain", dead)

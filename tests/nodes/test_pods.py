@@ -92,7 +92,7 @@ def test_status_of_a_node(cluster, address):
 
 def test_explain_asks_from_another_node(cluster, address):
     """As a client would: by ARP, then a SYN, from the Pod of a speaker that does not announce the address."""
-    said = cluster.kubectl("steellb", "explain", "web")
+    said = cluster.kubectl("steellb", "explain", "web", "-v")
     asked = re.search(rf"{re.escape(address)} port 80 answers in \S+ ms, probed from (\w+)", said)
     assert asked, said
     assert f"{asked[1]} answers for {address}" not in said
@@ -114,7 +114,7 @@ def test_the_log_level(cluster):
 
 
 def test_capturing_packets(cluster, address):
-    node = re.search(r"announcer +(\w+)", cluster.kubectl("steellb", "explain", "web"))[1]
+    node = re.search(r"announcer +(\w+)", cluster.kubectl("steellb", "explain", "web", "-v"))[1]
     with HttpProber(cluster.net, "client", address):
         assert f"> {address}.80: " in cluster.net.run(node, *troubleshooting("Capture packets").replace("192.0.2.240", address).split())
 

@@ -104,7 +104,7 @@ def test_status_and_explain_say_whether_connections_are_forwarded(served):
     for node in NODES:
         assert ("steellb_relay" in served.net.run(node, "nft", "list", "tables")) == (reason is None)
     for s in services(policy="Cluster", pods="everywhere"):
-        until(lambda: (reason or "open TCP connections survive") in served.lab.kubectl("steellb", "explain", s.name), PATIENCE,
+        until(lambda: (reason or "open TCP connections survive") in served.lab.kubectl("steellb", "explain", s.name, "-v"), PATIENCE,
               "explain agrees", 1)
         assert None not in served.fetch_many(s, 10)
 
@@ -219,7 +219,7 @@ def test_a_node_dies(served, net_admin):
     [first] = services(protocol="layer2", policy="Cluster", pods="everywhere")
     [dead] = served.owners(first)
     live = {name for name, node in served.pods("everywhere").items() if node != dead}
-    assert "avoid dead nodes if kube-proxy forwards them" in served.lab.kubectl("steellb", "explain", first.name)
+    assert "avoid dead nodes if kube-proxy forwards them" in served.lab.kubectl("steellb", "explain", first.name, "-v")
     with served.cut_off(dead):
         for s in services(pods="everywhere"):
             until(lambda: (owners := served.owners(s)) - {dead} and (s.protocol == "layer2" or dead not in owners), 30,

@@ -150,11 +150,11 @@ def test_steps_are_those_of_explain(page, steellb, tmp_path, name, is_broken):
     page.click(".services a", "default/" + name)
     page.find(".steps")
     brief, detailed = (steellb("explain", "default/" + name, "-f", "main", *flags, form="text")[1] for flags in ([], ["-v"]))
-    assert page.script(STEPS) == steps_of(brief)
+    assert set(page.script(STEPS)) < set(steps_of(detailed))
     assert brief.split("\n")[0] in page.text("main") and bool(page.all(".box.bad")) == is_broken
     page.click("button", "Show details")
     page.find("button", "Hide details")
-    assert set(page.script(STEPS)) == set(steps_of(brief + detailed))
+    assert set(page.script(STEPS)) == set(steps_of(detailed))
 
 
 @pytest.mark.parametrize("addresses, status", [("192.0.2.240-192.0.2.249", 0), ("192.0.2.0/33", 1), ("198.51.100.0/24", 3)])

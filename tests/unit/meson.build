@@ -229,6 +229,7 @@ foreach name, deps : {
   'model/decode_metallb': [model],
   'model/fault': [model],
   'model/pack': [model],
+  'model/remedy': [model],
   'model/selector': [model],
   'model/snapshot': [model],
   'model/store': [model],

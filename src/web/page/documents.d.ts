@@ -112,7 +112,7 @@ export type State = "healthy" | "degraded" | "broken" | "idle" | "untested" | "p
 export interface Row {
   key: Key;
   state: State;
-  /** Only if it is pending, broken, degraded or idle. */
+  /** Only if it is pending, broken, degraded or idle, or if its Pods are starting. */
   verdict?: string;
   /** The root cause, which other Services may share. */
   reason?: string;
@@ -136,6 +136,9 @@ export interface Service {
   key: Key;
   state: State;
   verdict: string;
+  /** The verdict in three parts, of which the last two may be "". */
+  summary: { state: string; cause: string; next: string };
+  notes: string[];
   /** What some releases of MetalLB would do instead, or "". */
   releases: string;
   /** One for each IP, or a single one with the address "". */

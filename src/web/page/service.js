@@ -76,6 +76,12 @@ function facts({ addresses, ports, policy, pool, layer2, bgp, standbys, standbyC
     fact("Layer 2 node", names(layer2)), fact("Standby nodes", names(standbys, standbyCount)), fact("BGP nodes", names(bgp)));
 }
 
+/** @param {import("./documents.js").Service} service */
+function verdict({ state, summary }) {
+  const part = (/** @type {string} */ label, /** @type {string} */ text) => text && h("p", null, h("b", null, `${label}: `), prose(text));
+  return notice(STATE_TONES[state], "verdict", summary.state, part("Cause", summary.cause), part("Next", summary.next));
+}
+
 export function serviceView() {
   const key = parameter("key");
   const { service, error } = loaded.key === key ? loaded : { service: undefined, error: "" };
@@ -84,7 +90,8 @@ export function serviceView() {
     h("section", null, heading(1, key || "Service", service && stateBadge(service.state)),
       error && !store.lost && notice("bad", "error", error),
       service === null && empty("There is no such Service of type LoadBalancer, or it has another loadBalancerClass."),
-      service && notice(STATE_TONES[service.state], "verdict", service.verdict),
+      service && verdict(service),
+      service?.notes.map((text) => notice("plain", "note", `${text}.`)),
       service?.releases && notice("plain", "note", service.releases),
       row && facts(row)),
     service && pathSection(service.paths),

@@ -90,7 +90,7 @@ static const struct chain_row chains[] = {
      {.labels = "app=web", .policy = "Local", .endpoints = "c/r"},
      {"1 node without a live speaker, 1 not selected by nodeSelectors, "
       "1 without a ready or serving endpoint (externalTrafficPolicy: Local)",
-      "the port of gossip is open; else run a Pod of the Service there"}},
+      "the port of gossip is open; else run a Pod of the Service on"}},
     {"all excluded",
      "all",
      "",

@@ -249,9 +249,10 @@ static void test_name_of_a_missing_family(void **state)
     assert_string_equal(l2_reason_name(v.candidates[0].reason), "no-source-address");
 }
 
-static void add_advice(void *arg, enum object_kind kind, const char *name, const char *text)
+static void add_advice(void *arg, enum advice_level level, enum object_kind kind, const char *name,
+                       const char *text)
 {
-    if (kind == OBJ_L2_ADVERTISEMENT)
+    if (kind == OBJ_L2_ADVERTISEMENT && level == ADVICE_PROBLEM)
         text_printf(arg, "%s: %s", name, text);
 }
 
@@ -286,6 +287,46 @@ static void test_advice_on_an_interface(void **state)
     }
 }
 
+static void add_warning(void *arg, enum advice_level level, enum object_kind kind, const char *name,
+                        const char *text)
+{
+    if (level == ADVICE_WARNING)
+        text_printf(arg, "%s %s: %s", object_kind_name(kind), name, text);
+}
+
+/* The pool is 10.20.30.0/24. */
+static void test_advice_on_a_pool(void **state)
+{
+    static const struct {
+        const char *node;
+        bool has_l2, has_bgp;
+        const char *want;
+    } cases[] = {
+        {"10.20.0.1/16", false, true, "only by BGP, but lies in the nodes' subnet 10.20.0.0/16"},
+        {"10.20.0.1/16", true, true, ""},
+        {"192.0.2.1/24", false, true, ""},
+        {"10.20.28.1/22", true, false, ""},
+        {"10.20.30.1/24", true, false, "10.20.30.255, the broadcast address"},
+        {"10.20.30.254/31", true, false, ""},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        CLEANUP(fixture_done) struct fixture f;
+        CLEANUP(text_done) struct text t = {0};
+
+        fixture_init(&f, "a");
+        if (cases[i].has_l2)
+            fixture_l2(&f, "adv", "a");
+        if (cases[i].has_bgp)
+            fixture_bgp(&f, "adv", "a");
+        tell(&f, &f.nodes[0], cases[i].node);
+        decide_advise(&f.world, add_warning, &t);
+        assert_non_null(strstr(text_str(&t), cases[i].want));
+        assert_int_equal(t.len > 0, *cases[i].want != '\0');
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -295,6 +336,7 @@ int main(void)
         cmocka_unit_test(test_no_wait_without_an_endpoint),
         cmocka_unit_test(test_name_of_a_missing_family),
         cmocka_unit_test(test_advice_on_an_interface),
+        cmocka_unit_test(test_advice_on_a_pool),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

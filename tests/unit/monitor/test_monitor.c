@@ -301,8 +301,11 @@ static void every_port_is_asked(void **state)
     let_oak_answer(f);
     f->second_port = PORT + 1;
     put(f, V4, NULL, false);
-    pass(f, 20000);
-    assert_string_equal(views(f), V4 " never-answered, 1 owners\n");
+    pass(f, 200000);
+    assert_string_equal(views(f), V4 " accepted, 1 owners\n"); /* the second port is unused */
+    f->hosts[OAK].port = PORT + 1;
+    pass(f, 200000);
+    assert_string_equal(views(f), V4 " silent, 1 owners\n"); /* the first one has accepted before */
 }
 
 static void another_host_has_the_address(void **state)

@@ -87,7 +87,7 @@ static void test_sessions_are_grouped_by_error(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         CLEANUP(xfreep)
         char *want = xasprintf(
-            "the BGP session with peer tor is not established on %s; see that BGPPeer and the router",
+            "the BGP session with peer tor is not established on %s; compare the addresses, AS numbers and password of that BGPPeer with the router",
             rows[i].want);
         CLEANUP(text_done) struct text t = {0};
         struct session_down down[ARRAY_SIZE(names)];

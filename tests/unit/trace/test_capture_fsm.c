@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "trace/capture_fsm.h"
 
+#include "model/finding.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -133,11 +135,46 @@ static void probes_and_direct_server_return(void **state)
     assert_false(summary_of(play("SfpsR", true, 7), 0).has_dsr);
 }
 
+/* Counts the clients whose SYN the node does not forward. */
+static unsigned dropped(bool is_requested, uint8_t ttl, const char *others)
+{
+    struct capture_fsm *c = capture_fsm_new(&(struct capture_target){
+        .ip = host(VIP), .ports = {VIP}, .port_count = 1, .is_requested = is_requested});
+    struct segment syn = segment_of('S', false);
+    struct capture_summary s;
+    unsigned count = 0;
+
+    syn.ttl = ttl;
+    for (int i = 0; i < 2; i++) /* a client retransmits */
+        capture_fsm_see(c, &syn, (struct mono){NS_PER_SEC});
+    for (; *others != '\0'; others++) {
+        const struct segment other = segment_of(*others, false);
+
+        capture_fsm_see(c, &other, (struct mono){NS_PER_SEC});
+    }
+    s = summary_of(c, 5);
+    for (size_t i = 0; i < sizeof(s.clients) / sizeof(*s.clients); i++)
+        count += fate_is_failure((enum fate)i) ? s.clients[i] : 0;
+    return count;
+}
+
+static void excluded_clients_count_only_on_request(void **state)
+{
+    (void)state;
+    assert_int_equal(dropped(false, 63, ""), 1);
+    assert_int_equal(dropped(false, 254, ""), 1);
+    assert_int_equal(dropped(false, FINDING_OWN_TTL - 3, ""), 0);
+    assert_int_equal(dropped(true, FINDING_OWN_TTL - 3, ""), 1);
+    assert_int_equal(dropped(false, 63, "Oo"), 0);
+    assert_int_equal(dropped(true, 63, "Oo"), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(fates_of_clients),
         cmocka_unit_test(a_young_connection_extends_the_capture),
+        cmocka_unit_test(excluded_clients_count_only_on_request),
         cmocka_unit_test(probes_and_direct_server_return),
     };
 

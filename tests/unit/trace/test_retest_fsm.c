@@ -45,6 +45,24 @@ static void partial_loss_counts_twice_and_outlasts_a_lucky_probe(void **state)
     assert_false(r.has_result || mono_is_set(r.due));
 }
 
+static void an_unchanged_result_backs_off(void **state)
+{
+    static const struct {
+        bool is_unchanged;
+        int due_s;
+    } tests[] = {{false, 5}, {false, 30}, {true, 60}, {true, 120}, {true, 120}, {false, 30}};
+    struct retest r = {0};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(tests) / sizeof(*tests); i++) {
+        retest_end(&r, &(struct path_verdict){.finding.cause = CAUSE_DEGRADED},
+                   &(struct retest_context){.interval_ns = 30 * NS_PER_SEC,
+                                            .now = at(1),
+                                            .is_unchanged = tests[i].is_unchanged});
+        assert_int_equal(r.due.ns, at(1 + tests[i].due_s).ns);
+    }
+}
+
 static void false_alarms_back_off(void **state)
 {
     struct retest r = {0};
@@ -78,6 +96,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(partial_loss_counts_twice_and_outlasts_a_lucky_probe),
+        cmocka_unit_test(an_unchanged_result_backs_off),
         cmocka_unit_test(false_alarms_back_off),
         cmocka_unit_test(blocked_probes_stay_known_until_clients_fail),
     };
