@@ -122,6 +122,7 @@ static void simplify_steps(struct shrinking *s, size_t count)
     }
 }
 
+/* Fast detection stays as it is, so that a failure with default settings remains one. */
 static void simplify_shape(struct shrinking *s)
 {
     const struct topology *t = &s->best.shape.topology;
@@ -136,10 +137,6 @@ static void simplify_shape(struct shrinking *s)
     }
     if (s->best.shape.controllers > 1) {
         begin_candidate(s)->shape.controllers = 1;
-        (void)try_candidate(s);
-    }
-    if (s->best.shape.fast != FAST_OFF) {
-        begin_candidate(s)->shape.fast = FAST_OFF;
         (void)try_candidate(s);
     }
 }
