@@ -2,12 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Count the addresses that move while no node fails, with busy CPUs, loss and jitter.
 
-    bench/false_moves.py [--steellb build/src/steellb] [--seconds 3600] [--loss 1] [--jitter 20] [--hogs 4] [--nodes 3]
+    bench/false_moves.py [--steellb build/src/steellb] [--seconds 3600] [--loss 1] [--jitter 20] [--pause 0] [--hogs 4] [--nodes 3]
 
 Each node runs `steellb run --peers` with default options and at the usual priority; there are six IPv4 and six IPv6 addresses. The
 nodes have one link, a TAP device. This process is their switch: it drops --loss percent of all frames, ARP and NDP included, and delays
 each of the others by 0 to --jitter ms, so that they also overtake each other. It has a real-time priority if it may, since a switch does
 not wait for a CPU. A move is an ARP frame or a Neighbor Advertisement for an address from another node than the last one, lost or not.
+
+With --pause, the link of the first node also holds its frames for 0 to that many ms every five seconds, as Wi-Fi does during a scan.
 
 --hogs processes compute all the time, by default two for each CPU; with 0 that is left to other load. The exit status is 1 after a move.
 """
@@ -33,6 +35,7 @@ EACH_FAMILY = 6
 FIRST = (ipaddress.ip_address("198.18.0.200"), ipaddress.ip_address("2001:db8::200"))
 ADDRESSES = {(first + i).packed for first in FIRST for i in range(EACH_FAMILY)}
 LOOK_S = 5
+PAUSE_EVERY_S = 5
 
 
 def announced(frame: bytes) -> bytes:
@@ -50,13 +53,20 @@ class Switch(threading.Thread):
     def __init__(self, ports: dict[int, str]) -> None:
         super().__init__(daemon=True)
         self.ports = ports
-        self.loss, self.jitter_s = 0.0, 0.0
+        self.loss, self.jitter_s, self.pause_s = 0.0, 0.0, 0.0
         self.learned: dict[bytes, int] = {}
         self.queue: list[tuple[float, int, bytes]] = []
         self.owners: dict[bytes, str] = {}
         self.moves: list[str] = []
         self.frames = self.lost = 0
-        self.late_s = 0.0
+        self.late_s = self.began = 0.0
+
+    def leaves_at(self, ports: tuple[int, int]) -> float:
+        """The length of each pause is the same in every run."""
+        now = time.monotonic()
+        number = int((now - self.began) / PAUSE_EVERY_S)
+        end = self.began + number * PAUSE_EVERY_S + random.Random(number).uniform(0, self.pause_s)
+        return (max(now, end) if min(self.ports) in ports and self.pause_s else now) + random.uniform(0, self.jitter_s)
 
     def take(self, port: int, frame: bytes) -> None:
         address, node = announced(frame), self.ports[port]
@@ -70,7 +80,7 @@ class Switch(threading.Thread):
             if random.random() < self.loss:
                 self.lost += 1
             else:
-                heapq.heappush(self.queue, (time.monotonic() + random.uniform(0, self.jitter_s), to, frame))
+                heapq.heappush(self.queue, (self.leaves_at((port, to)), to, frame))
 
     def run(self) -> None:
         try:
@@ -127,7 +137,8 @@ def cpu_ticks() -> tuple[int, int]:
 def watch(speakers: list[folder.Process], switch: Switch, a: argparse.Namespace) -> None:
     switch.moves.clear()
     switch.frames = switch.lost = 0
-    switch.loss, switch.jitter_s = a.loss / 100, a.jitter / 1000
+    switch.began = time.monotonic()
+    switch.loss, switch.jitter_s, switch.pause_s = a.loss / 100, a.jitter / 1000, a.pause / 1000
     (idle_before, all_before), end = cpu_ticks(), time.monotonic() + a.seconds
     statuses = []
     while time.monotonic() < end:
@@ -150,6 +161,7 @@ def main() -> int:
     ap.add_argument("--seconds", type=int, default=60)
     ap.add_argument("--loss", type=float, default=1, help="percent")
     ap.add_argument("--jitter", type=float, default=20, help="milliseconds")
+    ap.add_argument("--pause", type=float, default=0, help="milliseconds")
     ap.add_argument("--hogs", type=int, default=2 * len(os.sched_getaffinity(0)))
     ap.add_argument("--nodes", type=int, default=3, choices=range(2, 100), metavar="2..99")
     a = ap.parse_args()
