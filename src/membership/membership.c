@@ -24,7 +24,6 @@
 #define BLOCKED_WAIT_NS (2 * NS_PER_MS) /* for each speaker of a large cluster */
 
 enum { PEERS_FEW = 16 };
-enum { UNHEARD_HEALTH = 3 };      /* a single false suspicion gives 1 */
 #define SEEK_NS (200 * NS_PER_MS) /* least time between two runs of membership_seek */
 
 struct membership {
@@ -487,14 +486,9 @@ bool membership_is_unsure(const struct membership *m)
     return roster_is_unsure(m->roster);
 }
 
-/* A bad health score means that the others do not hear this node. It changes without an event. */
 struct self_health membership_self(const struct membership *m)
 {
-    struct self_health self = m->self;
-
-    if (gossip_health(gossip_session_state(m->gossip)) >= UNHEARD_HEALTH)
-        self.has_majority = false;
-    return self;
+    return m->self;
 }
 
 bool membership_has_resumed(const struct membership *m, int64_t ns)
@@ -507,15 +501,9 @@ bool membership_has_resumed(const struct membership *m, int64_t ns)
     return mono_is_set(ended) && mono_sub(now, ended) < ns;
 }
 
-bool membership_any_is_dead(const struct membership *m, size_t confirmed)
+bool membership_any_is_dead(const struct membership *m)
 {
-    const struct self_evidence kernels = {.heard = m->states.peers.count - m->states.dead,
-                                          .lost = m->states.dead - confirmed};
-    /* The detector knows whether the nodes fell silent together, or one after the other. */
-    const bool died_in_turn = roster_obstacle(m->roster) == NULL &&
-                              !detector_is_isolated(heartbeat_session_state(m->heartbeat));
-
-    return kernels.lost > 0 && (died_in_turn || !self_evidence_isolates(kernels));
+    return m->states.dead > 0;
 }
 
 bool membership_peer_state(const struct membership *m, const char *node, enum peer_state *ret)

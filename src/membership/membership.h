@@ -83,10 +83,7 @@ bool membership_has_resumed(const struct membership *m, int64_t ns);
 
 /* Returns false for this node, and for one whose speaker it has never heard. */
 bool membership_peer_state(const struct membership *m, const char *node, enum peer_state *ret);
-/* Whether a peer is PEER_DEAD, apart from `confirmed` ones whose death is known from another
- * source. False while most of the remaining nodes seem to have died at once, since the fault is
- * then probably ours. */
-bool membership_any_is_dead(const struct membership *m, size_t confirmed);
+bool membership_any_is_dead(const struct membership *m); /* whether a peer is PEER_DEAD */
 /* A node without a speaker is probed until `exists` says that it has left the cluster. */
 void membership_set_node_check(struct membership *m, bool (*exists)(void *arg, const char *node),
                                void *arg);

@@ -123,34 +123,22 @@ void speaker_rules_on_members(struct speaker *sp)
 
 /* --- diversions --- */
 
-/* What this speaker and Kubernetes know about dead nodes. */
-struct deaths {
-    const struct speaker *sp;
-    bool trusts_probes; /* a node can be dead before Kubernetes notices */
-};
-
-static struct deaths deaths_now(const struct speaker *sp)
-{
-    size_t confirmed = 0;
-
-    MAP_EACH (&sp->silent_nodes, e)
-        confirmed += seems_dead(sp, e->value);
-    return (struct deaths){sp, sp->dead_nodes != NULL &&
-                                   membership_any_is_dead(sp->dead_nodes, confirmed)};
-}
-
 /* A node that answers is alive whatever Kubernetes says, because Pods run without a kubelet. */
 static bool is_dead(const void *arg, const char *node)
 {
-    const struct deaths *d = arg;
-    const bool is_silent = map_find_str(&d->sp->silent_nodes, node) != NULL;
-    const struct dead_peer *p = map_find_str(&d->sp->suspects, node);
+    const struct speaker *sp = arg;
+    const struct dead_peer *p = map_find_str(&sp->suspects, node);
     enum peer_state state;
 
-    if (!membership_peer_state(d->sp->dead_nodes, node, &state))
-        return is_silent;
-    return state == PEER_DEAD && (is_silent || d->trusts_probes) &&
-           (p == NULL || !p->suspect.is_alive);
+    if (!membership_peer_state(sp->dead_nodes, node, &state))
+        return map_find_str(&sp->silent_nodes, node) != NULL;
+    return state == PEER_DEAD && (p == NULL || !p->suspect.is_alive);
+}
+
+static bool may_any_be_dead(const struct speaker *sp)
+{
+    return sp->dead_nodes != NULL &&
+           (membership_any_is_dead(sp->dead_nodes) || sp->silent_nodes.count > 0);
 }
 
 void speaker_rules_start(struct speaker *sp)
@@ -216,15 +204,14 @@ static void set_state(struct speaker *sp, struct speaker_service *s,
 /* Sets the state, and returns the ports of the Service at its addresses that no node has. */
 static struct address_wish ports_of(struct speaker *sp, struct speaker_service *s, struct arena *a)
 {
-    const struct deaths deaths = deaths_now(sp);
     struct diversion_question q = {
         .service = service_record_read_ports(s->record, a),
         .is_dead = is_dead,
-        .arg = &deaths,
+        .arg = sp,
     };
     const struct service *service = &q.service->service;
-    const bool may_divert = s->announced.protocols != 0 && !s->record->is_local &&
-                            (deaths.trusts_probes || sp->silent_nodes.count > 0);
+    const bool may_divert =
+        s->announced.protocols != 0 && !s->record->is_local && may_any_be_dead(sp);
     struct address_port *ports =
         arena_calloc(a, service->ingress_count * service->port_count, sizeof(*ports));
     size_t count = 0;
@@ -268,12 +255,11 @@ void speaker_rules_put(struct speaker *sp, struct speaker_service *s, struct are
 
 static void report_diversions(const struct speaker *sp, struct speaker_report *r, struct arena *a)
 {
-    const struct deaths deaths = deaths_now(sp);
     const struct object_list nodes = store_list(sp->cluster.store, OBJ_NODE);
 
     r->avoided.items = arena_calloc(a, nodes.count, sizeof(char *));
     for (size_t i = 0; i < nodes.count; i++) {
-        if (is_dead(&deaths, nodes.items[i]->meta.name))
+        if (is_dead(sp, nodes.items[i]->meta.name))
             r->avoided.items[r->avoided.count++] = nodes.items[i]->meta.name;
     }
     r->undiverted.items = arena_calloc(a, sp->services.by_key.count, sizeof(char *));

@@ -280,11 +280,13 @@ def test_a_node_lives_without_its_speaker(site, signum):
     until(lambda: "steellb" not in site.net.run(OWNER, "nft", "list", "tables"), 5, "the end of the table")
 
 
-def test_nothing_is_diverted_if_most_nodes_fall_silent_together(site):
+def test_nodes_that_die_together_are_avoided(site):
+    """Nobody sets their Ready condition, as when the API server dies with them."""
     site.start()
-    site.net.run("plane", "ip", "-batch", "-", stdin=f"link set {OWNER} down\nlink set fir down\n")
-    until(lambda: sum(m["alive"] for m in site.status("elm")["members"]) == 1, PATIENCE, "the loss of both", step=0.2)
-    assert site.diverted() == 0
+    site.set_links(OWNER, "down")
+    site.set_links("fir", "down")
+    site.speakers.until_owned(WEB, "elm")
+    until(lambda: set(site.pods(WEB, 20, timeout=0.1)) == {"elm"}, PATIENCE, "answers from the last node")
 
 
 def test_nodes_that_die_in_turn_are_avoided(site):
