@@ -190,6 +190,7 @@ static void session_start(struct heartbeat_session *s)
         .interval_ns = o->interval_ns,
         .count = o->count,
         .is_auto = o->is_auto,
+        .is_timeout_fixed = o->is_timeout_fixed,
         .boot = random_boot(),
         .clock_us = wall_clock_us(),
         .key = heartbeat_key_from_secret(o->secret, o->secret_len),

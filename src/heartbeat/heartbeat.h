@@ -17,7 +17,7 @@ struct heartbeat_session_options {
     size_t secret_len;
     int64_t interval_ns;
     unsigned count;
-    bool is_auto;
+    bool is_auto, is_timeout_fixed;
     /* With `is_auto`: sends the bytes through the gossip, to the node with that heartbeat_id. */
     void (*note)(void *arg, uint64_t id, const uint8_t *bytes, size_t len);
     /* With `is_auto`: probes the kernel of that node, for heartbeat_session_on_kernel. */

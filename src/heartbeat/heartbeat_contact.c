@@ -19,11 +19,13 @@ enum { BLOCKED_ANSWERS = 4, OPEN_BEATS = 20 };
 #define HOLD_NS (3 * NS_PER_SEC)
 #define HOLD_MAX_NS (60 * NS_PER_SEC)
 
-void contact_begin(struct heartbeat_contact *c, struct mono now, uint64_t seq, bool asks)
+void contact_begin(struct heartbeat_contact *c, struct mono now, uint64_t seq,
+                   const struct heartbeat_options *own)
 {
     c->echo_floor = seq;
     c->heard = c->proven = now;
-    c->asks = c->due = asks;
+    c->asks = c->due = own->is_auto;
+    c->adapts = own->is_auto && !own->is_timeout_fixed;
 }
 
 void contact_end(struct heartbeat_contact *c)
@@ -48,7 +50,7 @@ static bool is_delay(const struct heartbeat_contact *c)
 /* Only a silence of the whole node lengthens its timeout, and only if this node was listening. */
 static void end_silence(struct heartbeat_contact *c, struct mono now, uint64_t boot)
 {
-    if (c->asks && c->met && boot == c->boot && !c->blocked && !c->is_excused && is_delay(c))
+    if (c->adapts && c->met && boot == c->boot && !c->blocked && !c->is_excused && is_delay(c))
         patience_note(&c->patience, now, mono_sub(now, last_sign(c)) - FAST_AUTO_INTERVAL_NS);
     c->is_excused = c->is_quiet = false;
 }

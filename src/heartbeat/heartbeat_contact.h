@@ -37,6 +37,8 @@
 #include "heartbeat/heartbeat_patience.h"
 #include "heartbeat/question_wire.h"
 
+struct heartbeat_options;
+
 struct heartbeat_addr {
     struct ip ip;
     uint16_t port;
@@ -59,6 +61,7 @@ struct heartbeat_contact {
 
     /* Only with --fast-detect=auto. */
     bool asks;           /* it is asked if it is late; set by contact_begin */
+    bool adapts;         /* delays lengthen its timeout */
     bool question_due;   /* a question is to be sent to it */
     bool blocked;        /* it lives, but its heartbeats do not arrive */
     unsigned answers;    /* since the last heartbeat */
@@ -72,7 +75,8 @@ struct heartbeat_contact {
 };
 
 /* The peer takes part from now on. `seq`: that of our last heartbeat. */
-void contact_begin(struct heartbeat_contact *c, struct mono now, uint64_t seq, bool asks);
+void contact_begin(struct heartbeat_contact *c, struct mono now, uint64_t seq,
+                   const struct heartbeat_options *own);
 /* Heartbeats are no longer exchanged with the peer. */
 void contact_end(struct heartbeat_contact *c);
 
@@ -130,12 +134,13 @@ int64_t heartbeat_hold_ns(uint8_t level);
 /* --- inputs and outputs of the state machines --- */
 
 struct heartbeat_options {
-    const char *name;    /* copied */
-    int64_t interval_ns; /* within HEARTBEAT_INTERVAL_MIN_US and _MAX_US */
-    unsigned count;      /* at least 1 */
-    bool is_auto;        /* with the interval and count of FAST_DETECT_AUTO */
-    uint64_t boot;       /* random, not 0 */
-    uint64_t clock_us;   /* wall clock at the start, for the verdict stamps of ring_fsm.h */
+    const char *name;      /* copied */
+    int64_t interval_ns;   /* within HEARTBEAT_INTERVAL_MIN_US and _MAX_US */
+    unsigned count;        /* at least 1 */
+    bool is_auto;          /* with the interval and count of FAST_DETECT_AUTO */
+    bool is_timeout_fixed; /* with `is_auto`: heartbeat_patience.h is not used */
+    uint64_t boot;         /* random, not 0 */
+    uint64_t clock_us;     /* wall clock at the start, for the verdict stamps of ring_fsm.h */
     struct heartbeat_key key;
 };
 

@@ -460,7 +460,7 @@ static void node_enter(struct heartbeat *h, struct mono now, const struct heartb
     if (n->present)
         return;
     n->present = true;
-    contact_begin(&n->c, now, h->seq, h->options.is_auto);
+    contact_begin(&n->c, now, h->seq, &h->options);
     h->version++;
 }
 

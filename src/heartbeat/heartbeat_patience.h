@@ -3,6 +3,9 @@
  * How long a node may be silent with --fast-detect=auto: three times the longest recent delay of a
  * heartbeat, in addition to the interval. Pure.
  *
+ * Only `steellb run` uses this. It has a short timeout and no connection forwarding, so each
+ * needless move breaks connections.
+ *
  * A delay counts half after 30 s, a quarter after 60 s, and so on. If delays recur at longer
  * distances, as from a periodic job, that distance is the half-life, up to 10 minutes.
  */

@@ -398,7 +398,7 @@ static void contact_enter(struct ring *r, const struct heartbeat_peer *peer)
     if (n == NULL) {
         n = contact_slot(r);
         *n = (struct contact){.c = {.id = peer->id}};
-        contact_begin(&n->c, r->now, r->seq, r->options.is_auto);
+        contact_begin(&n->c, r->now, r->seq, &r->options);
     }
     n->c.addr = peer->addr;
     n->is_near = true;

@@ -833,6 +833,7 @@ static int open_heartbeat(struct membership *m, struct err *err)
         .interval_ns = o->fast.interval_ns,
         .count = o->fast.count,
         .is_auto = o->fast.is_auto,
+        .is_timeout_fixed = o->outlives_speaker,
         .note = send_question,
         .probe_kernel = probe_kernel,
         .changed = on_heartbeat,

@@ -135,7 +135,7 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
          "Wait this long before a drained node withdraws its routes."},
         {"enable-pprof", FLAG_BOOL, &s->enable_pprof, NULL, UNUSED_FLAG_HELP},
         {"fast-detect", FLAG_STRING, &o->fast_detect, NULL,
-         "Configure heartbeats. With auto, the timeout adapts to delays. With 50msx3, a node fails after missing 3 heartbeats sent 50 ms apart. With off, only gossip detects failures."},
+         "Configure heartbeats. With auto, a node fails after a timeout that depends on connection forwarding. With 50msx3, a node fails after missing 3 heartbeats sent 50 ms apart. With off, only gossip detects failures."},
         {"fast-detect-min-timeout", FLAG_STRING, &o->min_timeout, NULL,
          "Set the minimum timeout of the auto mode, from 350ms to 5s. The default is 350ms while connection forwarding is active, and 3s otherwise."},
         {"frrk8s-namespace", FLAG_STRING, &s->frrk8s_namespace, "FRRK8S_NAMESPACE",

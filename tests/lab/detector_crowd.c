@@ -177,6 +177,7 @@ static void start(struct crowd *c, size_t i, int64_t clock_error_us)
         .interval_ns = c->options.is_auto ? FAST_AUTO_INTERVAL_NS : INTERVAL_NS,
         .count = MISSING_MAX,
         .is_auto = c->options.is_auto,
+        .is_timeout_fixed = c->options.is_timeout_fixed,
         .boot = 1 + sim_net_random(c->net, UINT64_MAX),
         .clock_us = (uint64_t)(CLOCK_US + now.ns / NS_PER_US + clock_error_us),
         .key = c->key,

@@ -13,9 +13,10 @@ struct crowd;
 
 struct crowd_options {
     size_t nodes;
-    size_t later; /* how many of them crowd_join adds; the last ones */
-    size_t old;   /* how many have a release without rings; the first ones */
-    bool is_auto; /* --fast-detect=auto */
+    size_t later;          /* how many of them crowd_join adds; the last ones */
+    size_t old;            /* how many have a release without rings; the first ones */
+    bool is_auto;          /* --fast-detect=auto */
+    bool is_timeout_fixed; /* as in a speaker */
     uint64_t seed;
     int64_t delay_ns, jitter_ns; /* sim_net.h */
     unsigned loss_ppm;

@@ -219,7 +219,7 @@ speaker:
   # command: /speaker
   tolerateMaster: true # also run on control plane nodes
   # [steellb] Detect dead nodes with heartbeats. They use the UDP port memberlist.mlBindPort + 1.
-  # auto: A node is dead after fastDetectMinTimeout. The timeout grows when heartbeats arrive late.
+  # auto: A node is dead after fastDetectMinTimeout.
   # 50msx3 (for example): Speakers send a heartbeat every 50 ms. A node is dead when it misses 3 in a row.
   # off or empty: Only gossip detects dead nodes, which takes several seconds.
   fastDetect: auto

@@ -210,6 +210,28 @@ static void a_link_that_keeps_flapping_stops_causing_failovers(void **state)
     }
 }
 
+static void a_fixed_timeout_survives_a_flapping_link(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 3; i++) {
+        CLEANUP(crowd_freep)
+        struct crowd *c = crowd_new(&(struct crowd_options){.nodes = sizes[i],
+                                                            .is_auto = true,
+                                                            .is_timeout_fixed = true,
+                                                            .seed = 1,
+                                                            .delay_ns = MS});
+
+        for (int flap = 0; flap < 4; flap++) {
+            sim_net_set_side(crowd_net(c), 0, 1);
+            crowd_pass(c, 1500 * MS, NULL);
+            sim_net_set_side(crowd_net(c), 0, 0);
+            crowd_pass(c, 1500 * MS, NULL);
+        }
+        assert_true(crowd_until(c, 0, false, 61 * SEC).all_ns >= 0);
+        expect_detected(c, 250 * MS, 365 * MS);
+    }
+}
+
 static void a_node_without_peers_needs_no_timer(void **state)
 {
     CLEANUP(crowd_freep) struct crowd *c = lan(1);
@@ -336,6 +358,7 @@ int main(void)
         cmocka_unit_test(a_flapping_node_does_not_put_its_only_peer_out),
         cmocka_unit_test(a_new_speaker_gets_no_vote_from_a_returning_node),
         cmocka_unit_test(a_link_that_keeps_flapping_stops_causing_failovers),
+        cmocka_unit_test(a_fixed_timeout_survives_a_flapping_link),
         cmocka_unit_test(a_node_without_peers_needs_no_timer),
         cmocka_unit_test(a_stall_does_not_delay_the_verdict_about_another),
         cmocka_unit_test(a_closed_port_puts_nobody_out),
