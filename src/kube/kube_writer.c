@@ -28,6 +28,7 @@ enum {
     /* After this many queues at a time, free heap is returned to the kernel. */
     MANY = 256,
 };
+#define HOLD_NS NS_PER_SEC
 #define FIRST_PAUSE_NS (10 * NS_PER_MS)
 
 enum priority { PRIORITY_NORMAL, PRIORITY_LOW };
@@ -69,8 +70,9 @@ struct kube_writer {
     struct kube_client *client;
     struct event_base *base;
     struct timer wake;
-    struct map queues; /* by key */
-    size_t burst;      /* number of queues created since there was none */
+    struct mono held_until; /* unset: not held */
+    struct map queues;      /* by key */
+    size_t burst;           /* number of queues created since there was none */
     struct ready ready[PRIORITIES];
     struct write *first_canceled, *last_canceled;
     size_t in_flight, pending, known_bytes;
@@ -451,10 +453,22 @@ static void on_wake(void *arg)
 {
     struct kube_writer *w = arg;
 
+    if (mono_is_set(w->held_until) && mono_before(mono_now(), w->held_until)) {
+        timer_at(&w->wake, w->held_until);
+        return;
+    }
     for (int i = 0; i < STARTS_A_ROUND; i++) {
         if (!report_one_canceled(w) && !start_one(w))
             return;
     }
+    wake(w);
+}
+
+void kube_writer_hold(struct kube_writer *w, bool is_held)
+{
+    if (is_held == mono_is_set(w->held_until))
+        return;
+    w->held_until = is_held ? mono_add(mono_now(), HOLD_NS) : (struct mono){0};
     wake(w);
 }
 

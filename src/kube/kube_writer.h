@@ -17,6 +17,10 @@ struct kube_writer *kube_writer_new(struct event_base *base, struct kube_client 
 struct kube_writer *kube_writer_free(struct kube_writer *w);
 DEFINE_CLEANUP(struct kube_writer, kube_writer_free);
 
+/* While held, no write starts, so that the caller can finish more urgent work. One hold delays the
+ * writes by at most a second, however long it lasts. */
+void kube_writer_hold(struct kube_writer *w, bool is_held);
+
 enum kube_edit {
     KUBE_EDIT_WRITE,
     KUBE_EDIT_NOTHING, /* nothing to write */

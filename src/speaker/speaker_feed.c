@@ -296,6 +296,9 @@ static bool evaluate(struct speaker *sp)
     if (sp->dirty.head == NULL)
         sp->evaluated = view_now(sp);
     announcer_flush(sp->announcer, true);
+    /* Clients wait for the first frames, but nobody waits for Events and statuses. */
+    if (sp->cluster.writer != NULL)
+        kube_writer_hold(sp->cluster.writer, sp->dirty.head != NULL);
     findings_changed(sp, false);
     return sp->dirty.head != NULL;
 }

@@ -124,6 +124,34 @@ static void reads_edits_and_puts(void **state)
     assert_int_equal(kube_writer_count(f->w), 1);
 }
 
+static void a_hold_postpones_writes_for_a_while(void **state)
+{
+    struct fixture *f = *state;
+    struct result r = {.label = "x"};
+    const struct kube_edit_request e = edit_of("a", &r);
+
+    kube_writer_hold(f->w, true);
+    kube_writer_edit(f->w, &e);
+    turn(f);
+    assert_null(fake_first());
+    kube_writer_hold(f->w, true);
+    assert_non_null(await(f));
+}
+
+static void a_release_starts_the_writes(void **state)
+{
+    struct fixture *f = *state;
+    struct result r = {.label = "x"};
+    const struct kube_edit_request e = edit_of("a", &r);
+
+    kube_writer_hold(f->w, true);
+    kube_writer_edit(f->w, &e);
+    turn(f);
+    kube_writer_hold(f->w, false);
+    turn(f);
+    assert_non_null(fake_first());
+}
+
 static void puts_what_is_known(void **state)
 {
     struct fixture *f = *state;
@@ -484,6 +512,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(reads_edits_and_puts),
+        TEST(a_hold_postpones_writes_for_a_while),
+        TEST(a_release_starts_the_writes),
         TEST(puts_what_is_known),
         TEST(compares_unless_exact),
         TEST(completes_the_object),
