@@ -54,6 +54,7 @@ class Lab:
             self.serve(name, 22, "sshd")
             self.serve(name, 6443, "apiserver")
             self.set_ready(name, "True")
+            self.plane.proxies[name] = self.plane.run_proxy(name, net, name, self.mode)
             self.speakers.start(name, "--forward-connections", "--avoid-dead-nodes")
         self.admin.apply(l2_advertisement(interfaces=["eth0"]))
         self.admin.apply(pool("lan", VIP + "/32", autoAssign=False))
@@ -124,7 +125,7 @@ class Lab:
 
 @pytest.fixture(scope="module")
 def cluster():
-    with routed.built() as (net, plane, _), Speakers(net, plane, NODES) as speakers, contextlib.ExitStack() as closing:
+    with routed.built(None) as (net, plane, _), Speakers(net, plane, NODES) as speakers, contextlib.ExitStack() as closing:
         made = Lab(net, plane, speakers, closing)
         made.build()
         yield made

@@ -166,7 +166,9 @@ def expect_bfd(router, is_expected):
 
 @contextlib.contextmanager
 def built(proxy_mode="nftables"):
-    """(net, plane, router), with nodes, kube-proxies (plane.proxies) and servers; no speaker."""
+    """(net, plane, router), with nodes, kube-proxies (plane.proxies) and servers; no speaker.
+
+    kube-proxy exits when the addresses of its Node change. A test that changes them passes None, and starts kube-proxy afterwards."""
     with Net() as net, contextlib.ExitStack() as closing:
         build_wires(net)
         for name in NODES:
@@ -177,5 +179,6 @@ def built(proxy_mode="nftables"):
         plane.install()
         for name in NODES:
             plane.admin.create(node_at(name, AT[name]))
-            plane.proxies[name] = plane.run_proxy(name, net, name, proxy_mode)
+            if proxy_mode:
+                plane.proxies[name] = plane.run_proxy(name, net, name, proxy_mode)
         yield net, plane, router
