@@ -245,7 +245,7 @@ static void random_event(struct machine *m, uint64_t *random, bool is_heard)
     if (random_below(random, 8) == 0)
         reachability_fsm_on_complaint(&m->f, m->now);
     if (reachability_fsm_tick(&m->f, m->now))
-        reachability_fsm_on_asked(&m->f, random_below(random, WITNESSES_MAX + 1), m->now);
+        reachability_fsm_on_asked(&m->f, (size_t)random_below(random, WITNESSES_MAX + 1), m->now);
     reachability_fsm_on_answers(&m->f, (int)random_below(random, WITNESSES_MAX + 1) - 1, answers,
                                 m->now);
 }
