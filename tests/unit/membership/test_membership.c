@@ -145,6 +145,8 @@ static void run_for(struct fixture *f, int64_t ns)
 
     event_base_loopexit(f->base, &tv);
     event_base_dispatch(f->base);
+    /* On a busy machine, the time can be up before events of a low priority have run. */
+    event_base_loop(f->base, EVLOOP_NONBLOCK);
 }
 
 static bool all_alive(const struct fixture *f)
