@@ -100,7 +100,7 @@ static const char *last_to_fail(const struct run_endpoints *e, const struct prob
     return last;
 }
 
-static void report(struct run_endpoints *e)
+static void tell_members(struct run_endpoints *e)
 {
     struct member_unready u = {0};
     /* Earlier releases would take the Service that the marker replaces for ready. */
@@ -119,7 +119,21 @@ static void report(struct run_endpoints *e)
     }
     if (e->options.membership != NULL)
         membership_set_unready(e->options.membership, &u);
+}
+
+static void report(struct run_endpoints *e)
+{
+    tell_members(e);
     e->options.changed(e->options.arg);
+}
+
+void run_endpoints_on_members(struct run_endpoints *e)
+{
+    const struct membership *m = e->options.membership;
+    const struct member_unready *own = m != NULL ? membership_unready(m, e->options.node) : NULL;
+
+    if (own != NULL && own->count == MEMBER_UNREADY_MAX)
+        tell_members(e);
 }
 
 static void on_gone(void *arg)

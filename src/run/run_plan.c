@@ -45,6 +45,7 @@ static void copy_known(struct decision *d, struct store *store)
 {
     struct object_list nodes = store_list(store, OBJ_NODE);
 
+    run_endpoints_on_members(d->run->endpoints);
     d->known = arena_new();
     for (size_t i = 0; i < nodes.count; i++) {
         struct decide_node *n = arena_alloc(d->known, sizeof(*n));

@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """`steellb run --peers`: a node with very many or no usable interfaces does not turn off features of the other nodes."""
+import os
 import socket
+import subprocess
 
 import pytest
 
 from lab import lan
-from lab.folder import NODES, binary, endpoints, l2_advertisement, pool, service
+from lab.folder import NODES, PATIENCE, binary, endpoints, l2_advertisement, pool, service
+from lab.netns import until
 from lab.switched import batch
 
 TAKEN = "198.18.0.70"
+PROBED = 40
 OWN = {name: f"198.18.2.{i + 1}" for i, name in enumerate(NODES)}
 ARGS = ["--peers=" + ",".join(OWN.values()), "--fast-detect=off"]
 
@@ -27,11 +31,11 @@ def make_cluster(net):
     cluster.close()
 
 
-def start(cluster, **advertisement):
+def start(cluster, *nodes, **advertisement):
     home = pool("home", "198.18.0.64/26")
     home["metadata"]["annotations"] = {"steellb.io/in-use": "hold"}
     cluster.folder.put("cluster.yaml", home, l2_advertisement(**advertisement))
-    cluster.start(args=ARGS)
+    cluster.start(*nodes, args=ARGS)
     cluster.until_adopted(lambda status: sum(m["alive"] for m in status["members"]) == len(NODES))
 
 
@@ -52,15 +56,37 @@ def test_conflicts_are_found(net, cluster, changes, advertisement):
     assert "  conflict-detection: active\n" in text and "  fast-detection: inactive\n" in text
 
 
-def test_more_failed_endpoints_than_a_node_can_list(net, cluster):
-    names = [f"web{i}" for i in range(40)]
+@pytest.fixture(name="probed")
+def make_probed(net):
+    """40 Services with endpoints on oak and elm. Only those on elm pass their probes."""
+    names = [f"web{i}" for i in range(PROBED)]
     slices = [endpoints(name, ["oak", "elm"]) for name in names]
     for endpoint in (e for s in slices for e in s["endpoints"]):
         endpoint["addresses"] = [OWN[endpoint["nodeName"]]]
     probe = {"steellb.io/probe": "tcp:8080"}
-    cluster.folder.put("web.yaml", *slices, *(service(name, annotations=probe, externalTrafficPolicy="Local") for name in names))
     with net.socket("elm", None, socket.AF_INET, socket.SOCK_STREAM) as server:
         server.bind(("", 8080))
         server.listen(4096)
-        start(cluster)
-        cluster.until_adopted(lambda status: [s.get("node") for s in status["services"]] == ["elm"] * len(names))
+        yield [*slices, *(service(name, annotations=probe, externalTrafficPolicy="Local") for name in names)]
+
+
+def all_on_elm(status):
+    return [s.get("node") for s in status["services"]] == ["elm"] * PROBED
+
+
+def test_more_failed_endpoints_than_a_node_can_list(cluster, probed):
+    cluster.folder.put("web.yaml", *probed)
+    start(cluster)
+    cluster.until_adopted(all_on_elm)
+
+
+def test_the_endpoints_failed_while_an_older_node_was_a_member(net, cluster, probed):
+    """fir is a member without metadata. While it is there, oak may not mark its list as truncated."""
+    older = net.popen("fir", os.environ["GOSSIP_TOOL"], "fir", OWN["fir"], "7946", "", stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    assert older.stdout.readline() == b"join fir\n"
+    start(cluster, "oak", "elm")
+    cluster.until_adopted(lambda status: {"name": "last-resort", "active": False, "blockedBy": "fir"} in status["features"])
+    cluster.folder.put("web.yaml", *probed)
+    until(lambda: cluster.processes["oak"].log().count("endpointNotReady") == PROBED, PATIENCE, "all probes on oak to fail")
+    older.communicate(b"quit\n", PATIENCE)
+    cluster.until_adopted(all_on_elm)
