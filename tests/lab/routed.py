@@ -10,6 +10,7 @@
 Each node has a server at an address of its own, which the others reach through it: what a Pod network would do.
 """
 import contextlib
+import itertools
 import socket
 import threading
 import time
@@ -30,6 +31,9 @@ AT6 = {name: f"2001:db8::{11 + i}" for i, name in enumerate(NODES)}
 ENDPOINTS = {name: f"198.18.254.{1 + i}" for i, name in enumerate(NODES)}
 PORT = 80
 ANSWER_S = 3  # a missing route is reported at once; a SYN lost on a busy machine is retransmitted after a second
+# A SYN that arrives before kube-proxy's rules leaves a conntrack entry without DNAT. For two minutes, that entry also breaks every new
+# connection from the same port. So the client takes its ports in turn, from below the ephemeral range.
+SOURCE_PORTS = itertools.cycle(range(10000, 32000))
 
 
 # --- wires ---
@@ -99,6 +103,8 @@ def serve(net, name):
 def _ask(address):
     with socket.socket() as s:
         s.settimeout(ANSWER_S)
+        s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        s.bind(("", next(SOURCE_PORTS)))
         try:
             s.connect((address, PORT))
             return tuple(s.recv(64).decode().split())
