@@ -139,6 +139,7 @@ static void log_warnings(struct speaker_config *c, const struct fault_list *warn
     CLEANUP(map_done) struct map before = TAKE_STRUCT(c->warned);
     CLEANUP(arena_freep) struct arena *old_keys = TAKE(c->warned_keys);
 
+    (void)old_keys; /* clang does not count the cleanup as a use */
     c->warned_keys = arena_new();
     for (size_t i = 0; i < warnings->count; i++) {
         const struct fault *f = &warnings->items[i];

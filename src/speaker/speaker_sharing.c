@@ -204,6 +204,7 @@ void sharers_update(struct speaker *sp)
     CLEANUP(map_done) struct map before = sp->sharers.by_key;
     CLEANUP(arena_freep) struct arena *old = sp->sharers.arena;
 
+    (void)old; /* clang does not count the cleanup as a use */
     sp->sharers.by_key = (struct map){0};
     sp->sharers.arena = arena_new();
     sp->sharers.is_outdated = false;
