@@ -127,7 +127,7 @@ static void report(struct run_endpoints *e)
     e->options.changed(e->options.arg);
 }
 
-void run_endpoints_on_members(struct run_endpoints *e)
+void run_endpoints_update_truncation(struct run_endpoints *e)
 {
     const struct membership *m = e->options.membership;
     const struct member_unready *own = m != NULL ? membership_unready(m, e->options.node) : NULL;

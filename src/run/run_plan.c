@@ -45,7 +45,6 @@ static void copy_known(struct decision *d, struct store *store)
 {
     struct object_list nodes = store_list(store, OBJ_NODE);
 
-    run_endpoints_on_members(d->run->endpoints);
     d->known = arena_new();
     for (size_t i = 0; i < nodes.count; i++) {
         struct decide_node *n = arena_alloc(d->known, sizeof(*n));
@@ -217,6 +216,7 @@ static void begin(struct run *run, struct manifest *m, struct store *store,
     else if (run->state != NULL)
         d->how.held_from = run->state->plan;
     if (announcer_membership(run->announcer) != NULL || run_endpoints_any(run->endpoints)) {
+        run_endpoints_update_truncation(run->endpoints);
         copy_known(d, store);
         d->how.node_known = on_node;
         d->how.arg = d;
