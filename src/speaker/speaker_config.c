@@ -137,9 +137,8 @@ static void log_faults(const struct fault_list *faults)
 static void log_warnings(struct speaker_config *c, const struct fault_list *warnings)
 {
     CLEANUP(map_done) struct map before = TAKE_STRUCT(c->warned);
-    CLEANUP(arena_freep) struct arena *old_keys = TAKE(c->warned_keys);
+    struct arena *old_keys = c->warned_keys;
 
-    (void)old_keys; /* clang does not count the cleanup as a use */
     c->warned_keys = arena_new();
     for (size_t i = 0; i < warnings->count; i++) {
         const struct fault *f = &warnings->items[i];
@@ -150,6 +149,7 @@ static void log_warnings(struct speaker_config *c, const struct fault_list *warn
             log_warn(f->message, F_S("controller", "ConfigReconciler"), F_S("kind", f->kind),
                      F_S("name", f->name));
     }
+    arena_free(old_keys);
 }
 
 /* MetalLB's text. The Service has to release its addresses first. */

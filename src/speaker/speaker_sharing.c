@@ -202,14 +202,14 @@ bool service_is_sharer(const struct speaker *sp, const struct speaker_service *s
 void sharers_update(struct speaker *sp)
 {
     CLEANUP(map_done) struct map before = sp->sharers.by_key;
-    CLEANUP(arena_freep) struct arena *old = sp->sharers.arena;
+    struct arena *old = sp->sharers.arena;
 
-    (void)old; /* clang does not count the cleanup as a use */
     sp->sharers.by_key = (struct map){0};
     sp->sharers.arena = arena_new();
     sp->sharers.is_outdated = false;
     sp->sharers.switch_at = (struct mono){0};
     regroup(sp, &before);
+    arena_free(old);
     if (mono_is_set(sp->sharers.switch_at))
         timer_at(&sp->sharers.switching, sp->sharers.switch_at);
     if (sp->sharers.by_key.count > 0 && !timer_is_pending(&sp->sharers.look))
