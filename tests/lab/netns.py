@@ -38,6 +38,7 @@ GO_SETTINGS = {name: os.environ["PEER_" + name] for name in ("GOMAXPROCS", "GOGC
 ENV.update(GO_SETTINGS)
 TIMEOUT = 30
 SHORTEST_PAUSE, LONGEST_PAUSE = 0.02, 0.2  # seconds between two checks of until()
+LONGEST_PAUSE_OF_SLOW_CHECK = 1.0  # seconds
 CAP_SYS_ADMIN = 21
 SANITIZER_STATUS = 99  # set by tools/run-tests
 CRASHES = (signal.SIGILL, signal.SIGTRAP, signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGSEGV, signal.SIGSYS)
@@ -72,8 +73,9 @@ def missing(tools=("ip", "tcpdump", "arping", "ndisc6")):
 
 def pause_after(waited, check_took):
     """Seconds until the next check. A check that asks a server or starts a process is repeated less often as the wait goes on. One that
-    only reads a file or a socket is not."""
-    return max(SHORTEST_PAUSE, min(waited / 5, check_took * 30, LONGEST_PAUSE))
+    only reads a file or a socket is not. A slow check, such as a list of 1,000 objects, must leave the processor to what it waits for."""
+    longest = max(LONGEST_PAUSE, min(check_took * 5, LONGEST_PAUSE_OF_SLOW_CHECK))
+    return max(SHORTEST_PAUSE, min(waited / 5, check_took * 30, longest))
 
 
 def until(check, timeout=10.0, what=None, step=None):
