@@ -19,7 +19,7 @@ from lab.programs import PATIENCE, ROOT
 MODULES = {"kube": "v1.37.1", "kube-1.24": "v1.24.3"}
 
 
-@pytest.fixture(scope="module", params=["kube", pytest.param("kube-1.24", marks=pytest.mark.old_versions)])
+@pytest.fixture(scope="module", params=["kube", pytest.param("kube-1.24", marks=pytest.mark.portability)])
 def own_plane(request):
     """A separate control plane for each Kubernetes version, since these tests stop it."""
     with plane_or_skip(request.param) as p:

@@ -67,7 +67,7 @@ def is_established(crd):
     return "Established" in true
 
 
-@pytest.fixture(scope="module", params=["kube", pytest.param("kube-1.24", marks=pytest.mark.old_versions)])
+@pytest.fixture(scope="module", params=["kube", pytest.param("kube-1.24", marks=pytest.mark.portability)])
 def api(request):
     """A server with the resources and their namespace in it."""
     with plane_or_skip(request.param) as plane:

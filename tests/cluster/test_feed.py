@@ -346,7 +346,7 @@ def test_no_watch_lists(old_plane):
     feed.until(f"new Service {ns}/db")
 
 
-@pytest.mark.old_versions
+@pytest.mark.portability
 def test_older_release():
     with plane_or_skip("kube-1.24") as plane:
         ns = in_namespace(plane, "release")

@@ -137,6 +137,7 @@ def test_over_the_chart(plane, values, tmp_path):
     check_replaced(plane, before, ("metallb-controller", "metallb-speaker"), made)
 
 
+@pytest.mark.portability
 @pytest.mark.parametrize("theirs, flags", [("metallb-chart", ""), ("metallb-0.14.9", " --force-conflicts")])
 def test_over_the_chart_by_helm_4(plane, tmp_path, theirs, flags):
     """Helm 4 uses server-side apply, where each field has a manager. That of the certificate is MetalLB's controller, and ours after the
@@ -230,6 +231,7 @@ def test_fresh(plane):
     assert made == {"metallb-controller": [IMAGE], "metallb-speaker": [IMAGE]}
 
 
+@pytest.mark.portability
 def test_oldest_kubernetes():
     """The chart's minimum kubeVersion. Helm validates against that server's schemas, which have fewer fields."""
     oldest = re.search(r"^kubeVersion: .>= (1\.\d+)\.", (OURS / "Chart.yaml").read_text(), re.MULTILINE).group(1)

@@ -9,7 +9,7 @@ from lab.earlier import program_of
 from lab.folder import NODES, PATIENCE, binary
 from lab.forwarding import Site, broken
 
-pytestmark = [pytest.mark.old_versions, pytest.mark.skipif(bool(netns.missing(("ip", "nft"))), reason="needs ip, nft and root")]
+pytestmark = [pytest.mark.portability, pytest.mark.skipif(bool(netns.missing(("ip", "nft"))), reason="needs ip, nft and root")]
 
 FOUR = (*NODES, "ash")
 

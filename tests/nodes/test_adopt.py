@@ -27,7 +27,7 @@ REPORTED = {"servicel2statuses.metallb.io", "servicebgpstatuses.metallb.io", "co
 
 @pytest.fixture(scope="module")
 def cluster(request):
-    with_old = any(test.get_closest_marker("old_versions") for test in request.session.items)
+    with_old = any(test.get_closest_marker("portability") for test in request.session.items)
     with Lab(lambda folder: pack_all(folder, RELEASES if with_old else [METALLB])) as lab:
         yield Adoption(lab)
 
@@ -42,7 +42,7 @@ def all_of(image):
     return {**dict.fromkeys(NODES, image), "controller": image}
 
 
-@pytest.mark.parametrize("version", [v if v == METALLB else pytest.param(v, marks=pytest.mark.old_versions) for v in RELEASES])
+@pytest.mark.parametrize("version", [v if v == METALLB else pytest.param(v, marks=pytest.mark.portability) for v in RELEASES])
 def test_there_and_back_under_traffic(cluster, version):
     if RELEASES[version].missing:
         pytest.skip(RELEASES[version].missing)

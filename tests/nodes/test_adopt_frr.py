@@ -20,6 +20,8 @@ from lab.peers import Frr
 from lab.programs import PATIENCE, folder_or_skip
 from routed_adoption import FRR_API, MY_AS, ROUTER_AS, SHARED, SINGLE, RoutedAdoption, peer, traffic
 
+pytestmark = pytest.mark.portability
+
 NODES = ["elm", "oak"]  # with two, the router depends on each step
 APPLY = ("--apply", "--image", OURS)
 WAY_BACK = {"apiVersion": FRR_API, "kind": "FRRConfiguration", "metadata": {"name": "way-back", "namespace": NAMESPACE},

@@ -11,6 +11,8 @@ from lab.netns import until
 from lab.objects import NAMESPACE
 from lab.programs import PATIENCE, folder_or_skip
 
+pytestmark = pytest.mark.portability
+
 ADDRESS = "192.0.2.240"
 WITH_OURS = {role: {"command": "/" + role, "image": {"repository": "registry.example/steellb", "tag": VERSION}}
              for role in ("controller", "speaker")}

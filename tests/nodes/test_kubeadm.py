@@ -12,6 +12,8 @@ from lab.netns import until
 from lab.pages import ROOT, blocks
 from lab.programs import PATIENCE
 
+pytestmark = pytest.mark.portability
+
 PAGE = ROOT / "docs" / "control-plane.md"
 ADDRESS = ADDRESSES[0]
 

@@ -321,10 +321,10 @@ def test_all_cluster_tests_run_with_the_sanitizers():
     assert set(run_tests.files_of("cluster")) <= files
 
 
-def test_the_slow_suites_have_the_old_versions_that_ci_leaves_out():
+def test_the_slow_suites_have_the_portability_that_ci_leaves_out():
     marked = {str(path.relative_to(ROOT)) for path in ROOT.glob("tests/*/test_*.py")
-              if path.parent.name != "tools" and "mark.old_versions" in path.read_text()}
-    assert marked == {word for one in run_tests.slow_suites() if "old_versions" in one.command for word in one.command if ".py" in word}
+              if path.parent.name != "tools" and "mark.portability" in path.read_text()}
+    assert marked == {word for one in run_tests.slow_suites() if "portability" in one.command for word in one.command if ".py" in word}
     assert {one.name for one in run_tests.slow_suites()} < {one.name for one in run_tests.release_suites()}
 
 
