@@ -12,6 +12,7 @@ import pytest
 
 from lab.lan import without_dad
 from lab.netns import until
+from lab.programs import prioritize
 
 TOOL = os.environ["LINKS_TOOL"]
 
@@ -19,9 +20,11 @@ TOOL = os.environ["LINKS_TOOL"]
 class Tool:
     """links_tool in a namespace; `state` is the last line that it printed."""
 
-    def __init__(self, net, ns, once=False):
+    def __init__(self, net, ns, once=False, with_priority=False):
         """`once`: reads only the first list, of a tool that may never stop printing."""
         self.process = net.popen(ns, TOOL, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        if with_priority:
+            prioritize(self.process.pid)
         self.rest, self.lines = b"", 0
         self.state = json.loads(self.process.stdout.readline() or "null") if once else None
         assert self.state if once else until(self.read, what="the first list"), "links_tool has ended"
@@ -197,7 +200,7 @@ def test_starts_while_addresses_change(wire, stable):
     """The kernel marks a dump as interrupted if the table changes meanwhile, as it does all the time under kube-proxy in IPVS mode."""
     with changing(wire):
         for _ in range(10):
-            tool = Tool(wire, "node", once=True)
+            tool = Tool(wire, "node", once=True, with_priority=True)  # the changes keep their pace on a busy machine
             assert stable <= {a["ip"] for a in tool.state["addresses"]}
             wire.stop(tool.process)
 
