@@ -321,7 +321,7 @@ def test_all_cluster_tests_run_with_the_sanitizers():
     assert set(run_tests.files_of("cluster")) <= files
 
 
-def test_the_slow_suites_have_the_portability_that_ci_leaves_out():
+def test_the_slow_suites_have_the_portability_tests_that_ci_leaves_out():
     marked = {str(path.relative_to(ROOT)) for path in ROOT.glob("tests/*/test_*.py")
               if path.parent.name != "tools" and "mark.portability" in path.read_text()}
     assert marked == {word for one in run_tests.slow_suites() if "portability" in one.command for word in one.command if ".py" in word}
