@@ -25,6 +25,7 @@ from lab.objects import endpoints, ips, l2_advertisement, pool, service
 from lab.pages import ROOT, blocks
 from lab.plane import PLANE
 from lab.programs import PATIENCE
+from lab.speakers import natural_owner
 from machine import Machine
 
 # Patterns and replacements for placeholder names, and for steps that other tests cover.
@@ -138,16 +139,23 @@ def add_router(net):
 
 # --- with MetalLB ---
 
+def is_settled(admin, names):
+    """Until MetalLB's speakers have all found each other, a node that has not won the election can announce a Service."""
+    statuses = [status.get("status", {}) for status in admin.list("ServiceL2Status", NAMESPACE)]
+    elected = {(name, natural_owner(ip, NODES)) for name in names for ip in ips(admin.get("Service", name))}
+    return len(elected) == len(names) and {(status.get("serviceName"), status.get("node")) for status in statuses} == elected
+
+
 @contextlib.contextmanager
 def metallb():
     """With three Services. All of it runs in Pods."""
-    release = RELEASES["0.16.2"]
+    release, names = RELEASES["0.16.2"], ("api", "shop", "web")
     with kubelets(lambda folder: pack_images(folder, release)) as lab, Machine(lab.net, "plane", lab.plane.kubeconfig("admin")) as desk:
         release.install(lab.plane, pool("home", "192.0.2.240-192.0.2.249"), l2_advertisement())
-        for obj in (make(name) for name in ("api", "shop", "web") for make in (service, endpoints)):
+        for obj in (make(name) for name in names for make in (service, endpoints)):
             lab.plane.admin.create(obj)
         until_rolled_out(lab)
-        netns.until(lambda: len(lab.plane.admin.list("ServiceL2Status", NAMESPACE)) == 3, PATIENCE, "all Services are announced")
+        netns.until(lambda: is_settled(lab.plane.admin, names), PATIENCE, "the elected nodes announce all Services")
         yield World({"desk": desk}, plane=lab.plane)
 
 

@@ -358,6 +358,7 @@ def test_end(oak, number):
             oak.until_answered("198.18.0.15", "oak")
             put_web(oak, loadBalancerIP=VIP)
             ear.until_gratuitous(VIP, oak.mac_of("oak"))
+            process.status()  # a round has two frames, and the process answers only after it has sent both
             ear.frames()
             clock = time.monotonic()
             process.signal(number)

@@ -74,6 +74,8 @@ def test_frr_k8s_there_and_back(cluster):
     """With BFD, whose port FRR must have given up, and with a peer that is down all the time."""
     cluster.apply_manifests("metallb-frr-k8s.yaml", with_webhooks=False)
     cluster.configure(bfdProfile="usual")
+    # The router can have the routes before the Pods are ready and frr-k8s reports its sessions. Until then, `adopt --apply` refuses.
+    until(lambda: "obstacle" not in cluster.run(), PATIENCE, "the dry run finds no obstacle", 1)
 
     def daemon_set():
         return cluster.admin.get("DaemonSet", "frr-k8s-daemon", NAMESPACE, "apps/v1")
