@@ -43,7 +43,7 @@ struct probed {
 struct run_endpoints {
     struct run_endpoints_options options;
     struct map services; /* by key: struct probed */
-    struct timer gone;   /* an endpoint that was not ready has gone */
+    struct timer stale;  /* the last election is out of date, and no probe will report that */
 };
 
 /* --- readiness reported by the nodes --- */
@@ -136,7 +136,7 @@ void run_endpoints_update_truncation(struct run_endpoints *e)
         tell_members(e);
 }
 
-static void on_gone(void *arg)
+static void on_stale(void *arg)
 {
     report(arg);
 }
@@ -284,7 +284,9 @@ static void begin_probe(struct run_endpoints *e, struct probed *s, const char *a
     s->probe = endpoint_probe_new(&o);
 }
 
-/* Returns true if an endpoint that was not ready has gone. */
+/* Returns true if the election must be repeated. That is so if an endpoint that was not ready has
+ * gone. It is also so for a new Service without a local probe, because the election that came with
+ * the Service did not know which of its endpoints the other nodes have reported as failed. */
 static bool follow_one(struct run_endpoints *e, const struct object *service, struct store *store)
 {
     CLEANUP(err_done) struct err err = {0};
@@ -292,6 +294,7 @@ static bool follow_one(struct run_endpoints *e, const struct object *service, st
     CLEANUP(xfreep) char *target = NULL;
     const char *address;
     struct probed *s;
+    size_t known_count = e->services.count;
     bool was_unready;
 
     if (readiness_probe_of(&how, service, &err) <= 0)
@@ -302,7 +305,7 @@ static bool follow_one(struct run_endpoints *e, const struct object *service, st
     if (address != NULL)
         target = readiness_probe_key(&how, address);
     if (str_eq(target, s->target))
-        return false;
+        return e->services.count > known_count;
     was_unready = s->is_unready;
     end_probe(s);
     s->is_unready = false;
@@ -315,23 +318,23 @@ static bool follow_one(struct run_endpoints *e, const struct object *service, st
 void run_endpoints_follow(struct run_endpoints *e, struct store *store)
 {
     struct object_list services = store_list(store, OBJ_SERVICE);
-    bool has_fewer_unready = false;
+    bool is_stale = false;
 
     MAP_EACH (&e->services, entry)
         ((struct probed *)entry->value)->is_seen = false;
     for (size_t i = 0; i < services.count; i++)
-        has_fewer_unready |= follow_one(e, services.items[i], store);
+        is_stale |= follow_one(e, services.items[i], store);
     MAP_EACH (&e->services, entry) {
         struct probed *s = entry->value;
 
         if (s->is_seen)
             continue;
-        has_fewer_unready |= s->is_unready;
+        is_stale |= s->is_unready;
         (void)map_del_str(&e->services, s->key); /* it is `s` */
         probed_free(s);
     }
-    if (has_fewer_unready) /* not at once: the caller has yet to apply its plan */
-        timer_soon(&e->gone);
+    if (is_stale) /* not at once: the caller has yet to apply its plan */
+        timer_soon(&e->stale);
 }
 
 /* NULL unless it has a probe of a local endpoint. */
@@ -402,7 +405,7 @@ struct run_endpoints *run_endpoints_new(const struct run_endpoints_options *opti
     struct run_endpoints *e = xcalloc(1, sizeof(*e));
 
     e->options = *options;
-    timer_init(&e->gone, options->base, LOOP_PRIORITY_USUAL, on_gone, e);
+    timer_init(&e->stale, options->base, LOOP_PRIORITY_USUAL, on_stale, e);
     return e;
 }
 
@@ -410,7 +413,7 @@ struct run_endpoints *run_endpoints_free(struct run_endpoints *e)
 {
     if (e == NULL)
         return NULL;
-    timer_stop(&e->gone);
+    timer_stop(&e->stale);
     MAP_EACH (&e->services, entry)
         probed_free(entry->value);
     map_done(&e->services);

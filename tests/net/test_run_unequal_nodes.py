@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """`steellb run --peers`: a node with very many or no usable interfaces does not turn off features of the other nodes."""
 import os
+import shutil
 import socket
 import subprocess
+import time
 
 import pytest
 
 from lab import lan
-from lab.folder import NODES, PATIENCE, binary, endpoints, l2_advertisement, pool, service
+from lab.folder import NODES, PATIENCE, Folder, Process, binary, endpoints, l2_advertisement, pool, service
 from lab.netns import until
 from lab.switched import batch
 
@@ -78,6 +80,21 @@ def test_more_failed_endpoints_than_a_node_can_list(cluster, probed):
     cluster.folder.put("web.yaml", *probed)
     start(cluster)
     cluster.until_adopted(all_on_elm)
+
+
+def test_a_node_without_an_endpoint_reads_the_service_last(net, cluster, probed):
+    """fir has a folder of its own. It has the reports of oak and elm before it knows the Services, and no further report follows."""
+    late = Folder(os.path.join(net.folder, "late"))
+    cluster.folder.put("cluster.yaml", pool("home", "198.18.0.64/26"), l2_advertisement())
+    cluster.folder.put("web.yaml", *probed)
+    shutil.copytree(cluster.folder.path, late.path, dirs_exist_ok=True, ignore=shutil.ignore_patterns("web.yaml"))
+    cluster.start("oak", "elm", args=ARGS)
+    cluster.until_adopted(all_on_elm)
+    fir = cluster.processes["fir"] = Process(net, "fir", late.path, *ARGS).ready()
+    fir.until_status(lambda status: sum(m["alive"] for m in status["members"]) == len(NODES))
+    time.sleep(3)  # until the elections that follow the join have ended
+    late.put("web.yaml", *probed)
+    fir.until_status(all_on_elm)
 
 
 def test_the_endpoints_failed_while_an_older_node_was_a_member(net, cluster, probed):
