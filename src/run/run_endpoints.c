@@ -240,6 +240,21 @@ static struct probed *probed_get(struct run_endpoints *e, const struct object *s
     return s;
 }
 
+static bool has_same_nodes(const struct probed *s, struct object_list slices)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < slices.count; i++) {
+        const struct endpoint_slice *slice = &slices.items[i]->slice;
+
+        for (size_t k = 0; k < slice->endpoint_count; k++) {
+            if (n == s->node_count || !str_eq(s->nodes[n++], slice->endpoints[k].node))
+                return false;
+        }
+    }
+    return n == s->node_count;
+}
+
 /* Records the nodes with endpoints. Returns the first endpoint address on this node, or NULL. */
 static const char *take_slices(struct run_endpoints *e, struct probed *s, struct object_list slices)
 {
@@ -285,8 +300,8 @@ static void begin_probe(struct run_endpoints *e, struct probed *s, const char *a
 }
 
 /* Returns true if the election must be repeated. That is so if an endpoint that was not ready has
- * gone. It is also so for a new Service without a local probe, because the election that came with
- * the Service did not know which of its endpoints the other nodes have reported as failed. */
+ * gone. It is also so if other nodes have the endpoints now, because the election that came with
+ * the change still used the old list. A new probe repeats the election itself when it answers. */
 static bool follow_one(struct run_endpoints *e, const struct object *service, struct store *store)
 {
     CLEANUP(err_done) struct err err = {0};
@@ -294,25 +309,27 @@ static bool follow_one(struct run_endpoints *e, const struct object *service, st
     CLEANUP(xfreep) char *target = NULL;
     const char *address;
     struct probed *s;
-    size_t known_count = e->services.count;
-    bool was_unready;
+    struct object_list slices;
+    bool was_unready, has_moved;
 
     if (readiness_probe_of(&how, service, &err) <= 0)
         return false; /* `check` and the log of the folder warn about faults */
     s = probed_get(e, service);
     s->is_seen = true;
-    address = take_slices(e, s, store_slices(store, service->meta.namespace, service->meta.name));
+    slices = store_slices(store, service->meta.namespace, service->meta.name);
+    has_moved = !has_same_nodes(s, slices);
+    address = take_slices(e, s, slices);
     if (address != NULL)
         target = readiness_probe_key(&how, address);
     if (str_eq(target, s->target))
-        return e->services.count > known_count;
+        return has_moved;
     was_unready = s->is_unready;
     end_probe(s);
     s->is_unready = false;
     if (address != NULL)
         begin_probe(e, s, address, &how);
     s->target = TAKE(target);
-    return was_unready && !s->is_unready;
+    return (was_unready || has_moved) && !s->is_unready;
 }
 
 void run_endpoints_follow(struct run_endpoints *e, struct store *store)

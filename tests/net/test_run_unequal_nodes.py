@@ -97,6 +97,19 @@ def test_a_node_without_an_endpoint_reads_the_service_last(net, cluster, probed)
     fir.until_status(all_on_elm)
 
 
+def test_a_ready_endpoint_is_added_to_a_failed_one(cluster, probed):
+    """oak keeps the addresses while it has the only endpoints. It must give them up although its own probes do not change."""
+    count = 8  # few enough for oak to list them all
+    slices, services = probed[:count], probed[PROBED:PROBED + count]
+    cluster.folder.put("web.yaml", *services, *({**s, "endpoints": s["endpoints"][:1]} for s in slices))
+    start(cluster)
+    until(lambda: cluster.processes["oak"].log().count("endpointNotReady") == count, PATIENCE, "all probes on oak to fail")
+    cluster.until_adopted(lambda status: [s.get("node") for s in status["services"]] == ["oak"] * count)
+    time.sleep(3)  # until the elections that follow the start have ended
+    cluster.folder.put("web.yaml", *services, *slices)
+    cluster.until_adopted(lambda status: [s.get("node") for s in status["services"]] == ["elm"] * count)
+
+
 def test_the_endpoints_failed_while_an_older_node_was_a_member(net, cluster, probed):
     """fir is a member without metadata. While it is there, oak may not mark its list as truncated."""
     older = net.popen("fir", os.environ["GOSSIP_TOOL"], "fir", OWN["fir"], "7946", "", stdin=subprocess.PIPE, stdout=subprocess.PIPE)
