@@ -236,6 +236,19 @@ static void add_known(struct plan *p, const struct plan_options *options)
     p->world.nodes = nodes;
 }
 
+/* Files usually have no reports of speakers. Those speakers are assumed to support a drain. */
+static void assume_drain_support(struct plan *p)
+{
+    struct decide_node *nodes =
+        arena_memdup(p->arena, p->world.nodes, p->cfg->nodes.count * sizeof(*p->world.nodes));
+
+    for (size_t i = 0; i < p->cfg->nodes.count; i++) {
+        if (nodes[i].report == REPORT_UNKNOWN)
+            nodes[i].capabilities |= CAPABILITY(FEATURE_DRAIN);
+    }
+    p->world.nodes = nodes;
+}
+
 static void add_reported(struct plan *p)
 {
     struct decide_node *nodes =
@@ -492,6 +505,8 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
         add_known(p, options);
     else if (p->is_cluster)
         add_reported(p);
+    else if (!options->is_standalone)
+        assume_drain_support(p);
     decide_advise(&p->world, add_advice, &(struct advice_target){&p->warnings, options->namespace});
     decide_all(p);
     external_each(p, warn_external, p);

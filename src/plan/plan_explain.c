@@ -590,10 +590,11 @@ static void explain_candidates(struct plan_steps *h, const struct view *v)
 
             text_add_names(&names, advs.items, advs.count);
             plan_step_add(h, "node", MARK_OK,
-                          "%s may announce by Layer 2: %s%s; L2Advertisement %s %s it", name,
+                          "%s may announce by Layer 2: %s%s%s; L2Advertisement %s %s it", name,
                           i == 0 ? "first in the election" : "standby",
-                          c->is_near ? ", with an address in the network" : "", text_str(&names),
-                          advs.count > 1 ? "admit" : "admits");
+                          c->is_near ? ", with an address in the network" : "",
+                          c->is_drained ? "; it is drained, so it ranks last" : "",
+                          text_str(&names), advs.count > 1 ? "admit" : "admits");
             continue;
         }
         l2_candidate_text(&sentence, &v->plan->world, v->decided, c);

@@ -220,7 +220,8 @@ struct plan_options run_evaluation_options(const struct run_options *o)
 {
     return (struct plan_options){.namespace = o->namespace,
                                  .lb_class = o->lb_class,
-                                 .ignore_exclude_lb = o->ignore_exclude_lb};
+                                 .ignore_exclude_lb = o->ignore_exclude_lb,
+                                 .is_standalone = true};
 }
 
 int run_options_parse(struct run_options *ret, int argc, char **argv, int *ret_exit)

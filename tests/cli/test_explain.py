@@ -221,6 +221,28 @@ def test_a_drained_node(steellb, write):
     assert "n1 is being drained" in texts(doc, "node")[0] and "attention" in [h["mark"] for h in doc["hops"]]
 
 
+@pytest.mark.parametrize("value", ["true", "force"])
+def test_files_show_that_a_drain_moves_a_layer2_ip(steellb, write, value):
+    """Files have no reports in which the speakers say that they support a drain."""
+    def manifests(name, *drained):
+        nodes = cluster("n1", "n2")
+        for o in nodes:
+            o["metadata"]["annotations"] = {"steellb.io/drain": value} if o["metadata"]["name"] in drained else {}
+        return write(name, *nodes, pool("home", "192.0.2.0/32"), l2(), *web())
+
+    def owner(path):
+        return steellb("plan", "-f", path, "-o", "json").json["services"][0]["layer2"][0]["node"]
+
+    before = manifests("before.yaml")
+    first = owner(before)
+    (other,) = {"n1", "n2"} - {first}
+    after = manifests("after.yaml", first)
+    assert owner(after) == other
+    assert f"{first} -> {other}" in steellb("plan", "-f", after, "--against", before).out
+    assert "it is drained, so it ranks last" in steellb("explain", "web", "-v", "-f", after).out
+    assert owner(manifests("both.yaml", "n1", "n2")) == first
+
+
 def test_not_a_load_balancer(steellb, write):
     doc = explain(steellb, write("in.yaml", *cluster("n1"), service("web", kind="ClusterIP")))
     assert links(doc, "broken") == ["service"]

@@ -96,6 +96,16 @@ def settled_owner(cluster):
     return elected
 
 
+def test_explain_names_the_owner_after_a_drain(cluster):
+    start(cluster)
+    first = settled_owner(cluster)
+    cluster.folder.put(f"node-{first}.yaml", drained("true", first))
+    until(lambda: owner(cluster) != first, PATIENCE, "the drain has moved the IP")
+    second = owner(cluster)
+    told = steellb("explain", "web", "-v", "-f", cluster.folder.path, "--control-socket", cluster.processes[second].socket_path).stdout
+    assert f"{second} answers for {VIP}" in told, told
+
+
 def cut_off(cluster, name):
     """The node keeps its carrier."""
     cluster.net.run("lan", "ip", "link", "set", name, "nomaster")
