@@ -68,7 +68,8 @@ def browser():
 
 
 @pytest.fixture
-def site(release, tmp_path):
+def site(release, browser, tmp_path):
+    browser.devtools("Network.clearBrowserCache")  # an earlier test may have served its files on the same port
     with Site(release, tmp_path / "site") as started:
         yield started
 
