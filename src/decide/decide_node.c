@@ -44,7 +44,7 @@ static bool is_covered(const struct drain_question *q, struct arena *a)
     return true;
 }
 
-static enum drain_step drain_decide(const struct drain_question *q, struct arena *a)
+enum drain_step drain_decide(const struct drain_question *q, struct arena *a)
 {
     enum node_drain drain = q->world->nodes[q->node].drain;
 

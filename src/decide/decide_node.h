@@ -27,6 +27,8 @@ struct drain_question {
     bool others_unknown;               /* advertisements for other nodes may be missing */
 };
 
+enum drain_step drain_decide(const struct drain_question *q, struct arena *a);
+
 /* --- announcing --- */
 
 /* In the order of processing, which is MetalLB's. */

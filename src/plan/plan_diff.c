@@ -3,6 +3,7 @@
 
 #include "base/map.h"
 #include "base/text.h"
+#include "decide/decide_node.h"
 #include "plan/plan.h"
 
 #include <stdlib.h>
@@ -102,6 +103,39 @@ static void compare_owners(struct diff *d, size_t i, size_t k)
     }
 }
 
+static bool is_withdrawn(const struct plan *p, size_t service, size_t node)
+{
+    const struct drain_question q = {.world = &p->world,
+                                     .service = &p->services[service],
+                                     .verdict = &p->bgp[service],
+                                     .node = node,
+                                     .drain_delay_over = true};
+    struct arena *a;
+    enum drain_step step;
+
+    if (p->world.nodes[node].drain == NODE_DRAIN_NO)
+        return false;
+    a = arena_new();
+    step = drain_decide(&q, a);
+    arena_free(a);
+    return step == DRAIN_WITHDRAW;
+}
+
+/* The routes of a Service that remain after the drained nodes have withdrawn theirs. */
+static const struct bgp_route *lasting_routes(const struct plan *p, size_t service, struct arena *a,
+                                              size_t *ret_count)
+{
+    size_t count, kept = 0;
+    struct bgp_route *routes = route_table_of(p->routes, service, a, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        if (!is_withdrawn(p, service, routes[i].node))
+            routes[kept++] = routes[i];
+    }
+    *ret_count = kept;
+    return routes;
+}
+
 /* Is the address announced by any node, by layer 2 or BGP? */
 static bool is_announced(const struct diff *d, const struct plan *p, size_t i, struct ip address)
 {
@@ -112,7 +146,7 @@ static bool is_announced(const struct diff *d, const struct plan *p, size_t i, s
         return true;
     if (p->services[i].addr_count == 0)
         return false;
-    routes = route_table_of(p->routes, i, d->arena, &count);
+    routes = lasting_routes(p, i, d->arena, &count);
     for (size_t k = 0; k < count; k++) {
         if (prefix_contains(routes[k].prefix, address))
             return true;
@@ -209,7 +243,7 @@ static struct wire_routes wire_routes_of(const struct plan *p, struct arena *a)
 
         if (p->services[i].addr_count == 0)
             continue;
-        routes = route_table_of(p->routes, i, a, &n);
+        routes = lasting_routes(p, i, a, &n);
         all.items = array_grow(all.items, &all.cap, all.count + n, sizeof(*all.items));
         for (size_t k = 0; k < n; k++)
             all.items[all.count++] =

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """plan --against: the effect of an edit on a running system."""
+import pytest
 from manifests import bgp, cluster, l2, node, peer, pool, service, web
 
 EMPTY = {"addresses": [], "owners": [], "routes": []}
@@ -110,6 +111,23 @@ def test_the_owner_goes(steellb, write):
     assert text.status == 3
     assert "n1 -> none" in text.out
     assert "no longer announced\n  default/web  192.0.2.0\n" in text.out
+
+
+@pytest.mark.parametrize("drains, withdrawn, status", [
+    ({"n1": "true"}, ["n1"], 0),
+    ({"n1": "true", "n2": "true"}, [], 0),
+    ({"n1": "true", "n2": "force"}, ["n2"], 0),
+    ({"n1": "force", "n2": "force"}, ["n1", "n2"], 3),
+])
+def test_drained_nodes_withdraw_their_routes(steellb, write, drains, withdrawn, status):
+    """The last route stays unless the drain is forced."""
+    nodes, rest = cluster("n1", "n2"), [pool("home", "192.0.2.0/29"), bgp(), peer("tor", "198.18.0.1"), *web()]
+    old = write("old.yaml", *nodes, *rest)
+    for o in nodes:
+        o["metadata"]["annotations"] = {"steellb.io/drain": drains.get(o["metadata"]["name"], "false")}
+    result = compare(steellb, old, write("new.yaml", *nodes, *rest))
+    assert [(r["change"], r["node"]) for r in result.json["routes"]] == [("removed", name) for name in withdrawn]
+    assert result.status == status
 
 
 def test_from_layer_2_to_bgp(steellb, write):
