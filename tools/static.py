@@ -114,7 +114,8 @@ def emulator(arch: Arch) -> list[str]:
     command = "qemu-" + arch.cpu_family
     if shutil.which(command) is None:
         raise Cannot("%s is not installed; run `tools/deps emulator`" % command)
-    return [command]
+    # Our code signs its return addresses. QEMU's own algorithm for that still checks them, and runs the tests four times as fast.
+    return [command, "-cpu", "max,pauth-impdef=on"] if arch.cpu_family == "aarch64" else [command]
 
 
 def put_program(arch: Arch, target: pathlib.Path) -> None:
