@@ -2,7 +2,6 @@
 #include "cli/status_nodes.h"
 
 #include "base/text.h"
-#include "model/feature.h"
 #include "model/json_text.h"
 
 static const json_t *find_member(const json_t *status, const char *node)
@@ -54,7 +53,7 @@ static void add_unreachable(struct decide_node *node, const char *name, const js
     }
 }
 
-static bool is_active(const json_t *status, enum feature feature)
+enum tri status_is_active(const json_t *status, enum feature feature)
 {
     const json_t *features = json_object_get(status, "features");
 
@@ -62,9 +61,9 @@ static bool is_active(const json_t *status, enum feature feature)
         const json_t *f = json_array_get(features, i);
 
         if (str_eq(json_member_text(f, "name"), feature_name(feature)))
-            return json_is_true(json_object_get(f, "active"));
+            return json_is_true(json_object_get(f, "active")) ? TRI_TRUE : TRI_FALSE;
     }
-    return false;
+    return TRI_ABSENT;
 }
 
 void status_know_node(const json_t *status, const char *name, struct decide_node *node,
@@ -73,7 +72,7 @@ void status_know_node(const json_t *status, const char *name, struct decide_node
     add_cut_off(node, json_object_get(find_member(status, name), "noCarrier"), a);
     node->weak_cut_off = json_array_size(json_object_get(find_member(status, name), "lastResort"));
     add_unreachable(node, name, json_object_get(status, "unreachable"), a);
-    if (is_active(status, FEATURE_DRAIN))
+    if (status_is_active(status, FEATURE_DRAIN) == TRI_TRUE)
         node->capabilities |= CAPABILITY(FEATURE_DRAIN);
     if (status_sees(status, name) != TRI_FALSE)
         return;

@@ -10,6 +10,7 @@
 #include "cli/print.h"
 #include "cli/speaker_socket.h"
 #include "cli/status_history.h"
+#include "cli/status_nodes.h"
 #include "model/json_text.h"
 #include "status/control.h"
 
@@ -685,15 +686,9 @@ static void add_rules(struct text *out, const json_t *rules)
 /* A node can be able to forward while the feature is inactive, because that takes all nodes. */
 static void add_connection_forwarding(struct text *out, const json_t *status)
 {
-    const json_t *forwarding = json_object_get(status, "connectionForwarding"), *f;
-    bool is_everywhere = true;
-    size_t i;
+    const json_t *forwarding = json_object_get(status, "connectionForwarding");
+    bool is_everywhere = status_is_active(status, FEATURE_FORWARDING) != TRI_FALSE;
 
-    json_array_foreach(json_object_get(status, "features"), i, f)
-    {
-        if (str_eq(json_member_text(f, "name"), "connection-forwarding"))
-            is_everywhere = json_is_true(json_object_get(f, "active"));
-    }
     if (json_is_true(json_object_get(forwarding, "active")))
         text_add(
             out,

@@ -31,12 +31,10 @@ struct folder_state *folder_state_free(struct folder_state *f)
 struct folder_state *folder_state_new(struct manifest *m, const struct plan_options *how)
 {
     struct folder_state *f = xcalloc(1, sizeof(*f));
-    struct plan_options standalone = *how;
 
-    standalone.is_standalone = true;
     f->store = TAKE(m->store);
     assume_defaults(f->store, how->held_from); /* nothing else is assumed */
-    f->plan = plan_new(f->store, &standalone, &m->faults, &m->warnings);
+    f->plan = plan_new(f->store, how, &m->faults, &m->warnings);
     return f;
 }
 

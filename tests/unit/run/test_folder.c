@@ -28,6 +28,7 @@ static struct folder_state *read_text(const char *yaml, const struct folder_stat
     const struct plan_options how = {
         .namespace = "metallb-system",
         .lb_class = "",
+        .is_standalone = true,
         .held_from = before != NULL ? before->plan : NULL,
     };
 
