@@ -114,7 +114,7 @@ def emulator(arch: Arch) -> list[str]:
     command = "qemu-" + arch.cpu_family
     if shutil.which(command) is None:
         raise Cannot("%s is not installed; run `tools/deps emulator`" % command)
-    # Our code signs its return addresses. QEMU's own algorithm for that still checks them, and runs the tests four times as fast.
+    # The arm64 build signs its return addresses. This option makes QEMU check them with a much faster algorithm than its default.
     return [command, "-cpu", "max,pauth-impdef=on"] if arch.cpu_family == "aarch64" else [command]
 
 

@@ -236,7 +236,8 @@ static void add_known(struct plan *p, const struct plan_options *options)
     p->world.nodes = nodes;
 }
 
-/* Files usually have no reports of speakers. Those speakers are assumed to support a drain. */
+/* A drain moves Layer 2 IPs only if all speakers support it. Manifests usually contain no
+ * ConfigurationState that says so, and the preview then assumes that they do. */
 static void assume_drain_support(struct plan *p)
 {
     struct decide_node *nodes =
