@@ -6,12 +6,6 @@
 - op: add
   path: /spec/template/spec/containers/0/securityContext/capabilities/add/-
   value: SYS_NICE
-# Sets the default hold time and TTL of a BGPPeer to 180 s and 1; with `native`, they are 90 s and 64.
-- op: add
-  path: /spec/template/spec/containers/0/env/-
-  value:
-    name: METALLB_BGP_TYPE
-    value: frr-k8s
 # Dead-node avoidance and connection forwarding need NET_ADMIN. Without it, they stay off.
 - op: add
   path: /spec/template/spec/containers/0/securityContext/capabilities/add/-

@@ -561,7 +561,6 @@ NODISCARD static int open_peering(struct announcer *a, struct err *err)
         .base = a->options.base,
         .node = a->options.node,
         .interfaces = l2_interfaces(a->l2),
-        .defaults = a->options.bgp,
         .listen_port = a->options.bgp_listen_port,
         .return_path = a->options.return_path,
         .role = a->options.bgp_role,

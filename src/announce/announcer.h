@@ -88,8 +88,7 @@ struct announcer_options {
                                                     loop and callbacks are filled in */
     struct string_list exclude;                  /* interfaces: l2_options */
     int64_t gratuitous_interval_ns;
-    int64_t gratuitous_rate; /* l2_options */
-    struct peering_defaults bgp;
+    int64_t gratuitous_rate;  /* l2_options */
     uint16_t bgp_listen_port; /* 0: does not listen */
     bool return_path;         /* peering_options */
     enum peering_role bgp_role;

@@ -33,7 +33,7 @@ struct bgp_peer_options {
     uint32_t vrf_ifindex; /* sockets do not follow a VRF that is created again */
     struct bgp_fsm_options fsm;
     const char *password; /* TCP MD5; "": none */
-    uint8_t ttl;          /* of packets that we send: 1 or 255 */
+    uint8_t ttl;          /* of packets that we send */
     uint8_t min_ttl;      /* of packets that we accept (GTSM, RFC 5082); 0: any */
     const char *refused;  /* why this node cannot have the peer, as without VRF support; or NULL */
     const char *blocked;  /* for a new peer: as if bgp_peer_blocked followed at once */

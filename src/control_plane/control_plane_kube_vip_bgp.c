@@ -235,7 +235,7 @@ int kube_vip_take_bgp(struct kube_vip *k, struct control_plane *c, struct err *e
         change_note(k->ch, own->label, CHANGE_NOT_NEEDED, "--local-as takes precedence");
     if (c->local_as == 0)
         c->local_as = take_number(k, "bgp_as", KUBE_VIP_AS, 1, UINT32_MAX);
-    /* With the default of a BGPPeer, the router would keep the route of a dead node for 180 s. */
+    /* With the default of a BGPPeer, the router would keep the route of a dead node for 90 s. */
     c->hold_s = take_number(k, "bgp_hold_time", KUBE_VIP_HOLD_S, 3, UINT16_MAX);
     c->keepalive_s = take_number(k, "bgp_keepalive_interval", c->hold_s / 3, 1, c->hold_s);
     c->needs_from = true;

@@ -271,9 +271,9 @@ static void view_peer(void *arg, const struct bgp_peer_view *bgp)
 
     if (p != NULL) {
         v.has_bfd = p->bfd != NULL && peering_peer_has_bfd(p) && bfd_view(p->bfd, &v.bfd);
-        if (bgp->state != BGP_STATE_ESTABLISHED && peering_peer_is_far(w->peering, p))
-            v.hint = "the peer is not on a connected network and ebgpMultiHop is false";
         v.advice = resolve_advice(p, bgp);
+        if (v.advice == NULL && v.bfd.state != BFD_UP && peering_peer_is_beyond_bfd(p))
+            v.advice = "the peer is not on a connected network, so BFD needs ebgpMultiHop";
         v.peer_from = peer_from(p->cfg);
         v.source_from = p->cfg->source_from;
         v.has_node_asn =

@@ -19,15 +19,6 @@
 
 struct peering;
 
-/* Defaults that depend on METALLB_BGP_TYPE. */
-struct peering_defaults {
-    uint16_t hold_s, keepalive_s; /* for a BGPPeer without holdTime */
-    uint8_t ebgp_ttl;             /* for eBGP without ebgpMultiHop */
-};
-
-/* "native": 90/30 and 64; "frr", "frr-k8s", "" and NULL: 180/60 and 1. False for others. */
-bool peering_defaults_of(struct peering_defaults *ret, const char *bgp_type);
-
 /* In sessions that two processes of this host want: see peering_share.h. */
 enum peering_role { PEERING_ALONE, PEERING_CARRIER, PEERING_LENDER };
 
@@ -35,8 +26,7 @@ struct peering_options {
     struct event_base *base;
     const char *node;
     const struct interfaces
-        *interfaces; /* must outlive the peering; call peering_on_interfaces after changes */
-    struct peering_defaults defaults;
+        *interfaces;      /* must outlive the peering; call peering_on_interfaces after changes */
     uint16_t listen_port; /* --bgp-listen-port; 0: does not listen */
     bool return_path;     /* --return-path: the annotation steellb.io/return has an effect */
     enum peering_role role;
@@ -94,8 +84,6 @@ struct peering_peer_view {
     struct bgp_peer_view bgp;
     bool has_bfd;
     struct bfd_view bfd;
-    const char *hint;   /* a likely cause why there is no session, or NULL: "the peer is not on a
-                           connected network and ebgpMultiHop is false" */
     const char *advice; /* a possible cause, to be shown with the last error; or NULL */
     const char *peer_from, *source_from; /* the annotations, or NULL */
     bool has_node_asn;                   /* ANNOTATION_ASN replaces myASN */

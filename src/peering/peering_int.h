@@ -194,7 +194,7 @@ struct peering_place {
 };
 
 void peering_peer_options(struct bgp_peer_options *ret, const struct peer *p,
-                          const struct peering_place *place, const struct peering_defaults *d);
+                          const struct peering_place *place);
 uint16_t peering_peer_port(const struct peer *p);
 struct bfd_params peering_bfd_params(const struct bfd_profile *p, bool multihop);
 bool peering_bfd_params_eq(const struct bfd_params *a, const struct bfd_params *b);
@@ -239,8 +239,8 @@ void peering_peers_done(struct peering *peering);
 /* Those of its BFDProfile, or else of a lender; multiplier 0: the peer has no BFD. */
 struct bfd_params peering_peer_bfd(const struct peering_peer *p);
 bool peering_peer_has_bfd(const struct peering_peer *p);
-/* An eBGP peer without ebgpMultiHop that is not directly connected. */
-bool peering_peer_is_far(const struct peering *peering, const struct peering_peer *p);
+/* Whether the peer has single-hop BFD, although it is not directly connected. */
+bool peering_peer_is_beyond_bfd(const struct peering_peer *p);
 
 void peering_unnumbered_init(struct peering *peering);
 void peering_unnumbered_done(struct peering *peering);

@@ -2,27 +2,18 @@
 /* Converts BGPPeers and BFDProfiles to the options of the BGP and BFD engines. Pure. */
 #include "peering/peering_int.h"
 
-#include "base/text.h"
-
 #include <stdio.h>
 
 enum {
     DEFAULT_PORT = 179,
     RESTART_S = 120,
     MAX_TTL = 255,
+    /* The shortest timers and the highest TTL among MetalLB's BGP modes, so that the peers of each
+     * mode stay reachable and fail over no later. */
+    HOLD_S = 90,
+    KEEPALIVE_S = 30,
+    EBGP_TTL = 64,
 };
-
-bool peering_defaults_of(struct peering_defaults *ret, const char *bgp_type)
-{
-    if (str_eq(bgp_type, "native")) {
-        *ret = (struct peering_defaults){.hold_s = 90, .keepalive_s = 30, .ebgp_ttl = 64};
-        return true;
-    }
-    if (!str_empty(bgp_type) && !str_eq(bgp_type, "frr") && !str_eq(bgp_type, "frr-k8s"))
-        return false;
-    *ret = (struct peering_defaults){.hold_s = 180, .keepalive_s = 60, .ebgp_ttl = 1};
-    return true;
-}
 
 static uint16_t whole_seconds(struct opt_duration d)
 {
@@ -32,12 +23,11 @@ static uint16_t whole_seconds(struct opt_duration d)
 }
 
 /* A keepalive time below a second becomes 1 s: with 0 the peer's hold timer would expire. */
-static void set_timers(struct bgp_fsm_options *o, const struct peer *p,
-                       const struct peering_defaults *d)
+static void set_timers(struct bgp_fsm_options *o, const struct peer *p)
 {
     o->connect_s = whole_seconds(p->connect_time);
-    o->hold_s = d->hold_s;
-    o->keepalive_s = d->keepalive_s;
+    o->hold_s = HOLD_S;
+    o->keepalive_s = KEEPALIVE_S;
     if (!p->hold_time.set)
         return;
     o->hold_s = whole_seconds(p->hold_time);
@@ -83,10 +73,9 @@ static uint32_t router_id(const struct peer *p, uint32_t otherwise)
 }
 
 /* GTSM (RFC 5082): both ends send with TTL 255, and a packet may have passed `hops` - 1 routers. */
-static void set_ttl(struct bgp_peer_options *o, const struct peer *p, bool is_far,
-                    const struct peering_defaults *d)
+static void set_ttl(struct bgp_peer_options *o, const struct peer *p, bool is_far)
 {
-    o->ttl = is_far || p->ttl_security_hops > 0 ? MAX_TTL : d->ebgp_ttl;
+    o->ttl = is_far || p->ttl_security_hops > 0 ? MAX_TTL : EBGP_TTL;
     o->min_ttl = p->ttl_security_hops > 0 ? (uint8_t)(MAX_TTL + 1 - p->ttl_security_hops) : 0;
 }
 
@@ -96,7 +85,7 @@ uint16_t peering_peer_port(const struct peer *p)
 }
 
 void peering_peer_options(struct bgp_peer_options *ret, const struct peer *p,
-                          const struct peering_place *place, const struct peering_defaults *d)
+                          const struct peering_place *place)
 {
     *ret = (struct bgp_peer_options){
         .name = p->name,
@@ -113,9 +102,9 @@ void peering_peer_options(struct bgp_peer_options *ret, const struct peer *p,
         .refused = place->refused,
         .blocked = place->blocked,
     };
-    set_ttl(ret, p, place->is_far, d);
+    set_ttl(ret, p, place->is_far);
     set_as(&ret->fsm, p);
-    set_timers(&ret->fsm, p, d);
+    set_timers(&ret->fsm, p);
     set_families(&ret->fsm, p, place->address);
     ret->fsm.id = router_id(p, place->id);
     ret->fsm.graceful = p->graceful_restart;

@@ -775,20 +775,20 @@ static uint32_t router_id_in(struct peering *peering, const struct peering_peer 
     return id;
 }
 
-static void warn_if_far(struct peering *peering, struct peering_peer *p)
+static void warn_if_far(struct peering_peer *p)
 {
     struct ip_text room;
 
-    if (p->hinted || !peering_peer_is_far(peering, p))
+    if (p->hinted || !peering_peer_is_beyond_bfd(p))
         return;
     p->hinted = true;
-    log_warn("peer not directly connected and ebgpMultiHop is false",
+    log_warn("peer not directly connected and ebgpMultiHop is false, so BFD may stay down",
              F_S("peer", peer_text(p->cfg, &room)), F_S("name", p->cfg->name));
 }
 
-bool peering_peer_is_far(const struct peering *peering, const struct peering_peer *p)
+bool peering_peer_is_beyond_bfd(const struct peering_peer *p)
 {
-    return peering->options.defaults.ebgp_ttl == 1 && p->address.family != IP_NONE && !p->on_link &&
+    return peering_peer_has_bfd(p) && p->address.family != IP_NONE && !p->on_link &&
            !ip_is_link_local(p->address) && p->vrf_there && !p->may_be_far &&
            !p->cfg->ebgp_multi_hop && p->cfg->ttl_security_hops == 0;
 }
@@ -826,8 +826,8 @@ static void declare(struct peering *peering)
         };
 
         if (!p->duplicate)
-            peering_peer_options(&options[n++], p->cfg, &where, &peering->options.defaults);
-        warn_if_far(peering, p);
+            peering_peer_options(&options[n++], p->cfg, &where);
+        warn_if_far(p);
     }
     bgp_set_peers(peering->bgp, options, n);
     for (size_t i = 0; i < peering->peer_count; i++) {

@@ -411,7 +411,6 @@ static int open_announcer(struct run *run, struct err *err)
         .each = run_each_announced,
         .arg = run,
     };
-    (void)peering_defaults_of(&how.bgp, NULL); /* a missing type is always valid */
     if (o->peers != NULL) {
         r = membership_addrs_parse(&run->peers, &run->peer_count, o->peers, MEMBERSHIP_PORT, err);
         if (r < 0)

@@ -54,7 +54,7 @@ static bool outage_note(struct outage *o, const char *error, struct mono now)
 
 static void note_session(void *arg, const struct peering_peer_view *v)
 {
-    const char *error = v->hint != NULL ? v->hint : v->bgp.last_error;
+    const char *error = v->bgp.last_error;
     struct update *u = arg;
     struct outage *o;
 

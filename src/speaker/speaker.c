@@ -256,7 +256,6 @@ static int open_announcer(struct speaker *sp, struct err *err)
         .node = o->node,
         .gratuitous_interval_ns = o->gratuitous_interval_ns,
         .gratuitous_rate = o->gratuitous_rate,
-        .bgp = o->bgp,
         .bgp_listen_port = o->bgp_listen_port,
         .return_path = o->return_path,
         .bgp_role = PEERING_CARRIER,

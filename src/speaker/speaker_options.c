@@ -264,7 +264,7 @@ static bool check_mark(struct speaker_options *o)
     return true;
 }
 
-static bool check_bgp(struct speaker_options *o, const struct side_flags *s)
+static bool check_bgp(const struct side_flags *s)
 {
     const char *type = getenv("METALLB_BGP_TYPE");
     int64_t ms;
@@ -275,7 +275,8 @@ static bool check_bgp(struct speaker_options *o, const struct side_flags *s)
                   F_S("op", "startup"), F_S("provided", s->bgp_debounce));
         return false;
     }
-    if (!peering_defaults_of(&o->bgp, type)) {
+    if (!str_empty(type) && !str_eq(type, "native") && !str_eq(type, "frr") &&
+        !str_eq(type, "frr-k8s")) {
         log_error("METALLB_BGP_TYPE must be native, frr or frr-k8s", F_S("op", "startup"),
                   F_S("provided", type));
         return false;
@@ -375,7 +376,7 @@ static bool check_node(const struct speaker_options *o)
 
 static bool check(struct speaker_options *o, const struct side_flags *s)
 {
-    if (!check_tls(o) || !check_bgp(o, s) || !check_listen(o) || !check_drain(o) ||
+    if (!check_tls(o) || !check_bgp(s) || !check_listen(o) || !check_drain(o) ||
         !check_min_timeout(o) || !check_probes(o) || !check_interval(o, s) || !check_node(o) ||
         !check_port("--port", o->port) || !check_port("--health-probe-port", o->health_port) ||
         !check_membership(o) || !check_mark(o))

@@ -32,13 +32,12 @@ struct speaker_options {
     int64_t gratuitous_rate;
     struct gossip_addr bind; /* without an address: membership is off */
     struct fast_detect fast;
-    int64_t min_timeout_ns;      /* 0: not given */
-    struct peering_defaults bgp; /* of METALLB_BGP_TYPE */
-    uint16_t bgp_listen_port;    /* 0: does not listen */
-    uint32_t masquerade_mark;    /* of --masquerade-bit */
-    int64_t proxy_wait_ns;       /* --wait-for-proxy; 0: off */
-    int64_t probe_interval_ns;   /* between probes of each address; 0: off */
-    int64_t drain_delay_ns;      /* from the start of a drain to the withdrawal */
+    int64_t min_timeout_ns;    /* 0: not given */
+    uint16_t bgp_listen_port;  /* 0: does not listen */
+    uint32_t masquerade_mark;  /* of --masquerade-bit */
+    int64_t proxy_wait_ns;     /* --wait-for-proxy; 0: off */
+    int64_t probe_interval_ns; /* between probes of each address; 0: off */
+    int64_t drain_delay_ns;    /* from the start of a drain to the withdrawal */
 };
 
 /* Reads the command line and sets up the log. 0, or -1 when the process should end with *ret_exit;

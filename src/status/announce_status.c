@@ -396,7 +396,7 @@ static void put_obstacles(json_t *o, const struct peering_peer_view *v)
     json_t *no_next_hop = json_object();
 
     put_text(o, "lastError", v->bgp.last_error);
-    put_text(o, "hint", v->hint != NULL ? v->hint : v->advice);
+    put_text(o, "hint", v->advice);
     for (int i = 0; i < BGP_FAMILIES; i++)
         put_text(no_next_hop, bgp_family_name((enum bgp_family)i), v->bgp.no_next_hop[i]);
     put_take(o, "noNextHop", no_next_hop);

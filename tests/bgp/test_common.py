@@ -131,15 +131,9 @@ HOPS = {Bird: {"multihop": 2}, GoBgp: {"multihop": 2}, ExaBgp: {}, OpenBgpd: {"m
 
 @daemons
 def test_two_hops(net, daemon):
-    """An external peer behind a router needs ebgpMultiHop; an internal one does not."""
+    """As in MetalLB's native mode, an external peer behind a router needs no ebgpMultiHop."""
     router = start(net, daemon, far=True, **HOPS[daemon])
-
-    def objects(**more):
-        return [bgp_peer("far", FAR, connectTime="1s", **more), *announced(WEB4)]
-    with dissected(net), speaker(net, *objects()) as s:
-        s.until_peer("far", lambda p: p.get("hint"), "hint")
-        assert s.bgp()["far"]["established"] == 0
-        s.put(*objects(ebgpMultiHop=True))
+    with dissected(net), speaker(net, bgp_peer("far", FAR, connectTime="1s"), *announced(WEB4)):
         router.until_routes("ipv4", [WEB4_NET])
 
 

@@ -351,14 +351,13 @@ def test_a_peer_that_refuses_our_as(net):
 # --- multihop and TTL ---
 
 
-def test_multihop_needs_its_option(net):
+@pytest.mark.parametrize("spec", [{}, {"ebgpMultiHop": True}], ids=["defaults", "ebgpMultiHop"])
+def test_ebgp_over_two_hops(net, spec):
     two_hops(net)
-    router = frr(net, to_speaker(multihop=2), ns="far", router_id=FAR)
-    with dissected(net), speaker(net, peer(FAR), *web()) as s:
-        s.until_peer("router", lambda p: "ebgpMultiHop" in p.get("hint", "") and p.get("lastError"))
-        assert s.bgp()["router"]["established"] == 0
-        s.put(peer(FAR, ebgpMultiHop=True), *web())
+    router = frr(net, to_speaker(multihop=2, hold=180, keepalive=60), ns="far", router_id=FAR)
+    with dissected(net), speaker(net, peer(FAR, **spec), *web()):
         router.until_established(SPEAKER)
+        assert router.neighbor(SPEAKER)["bgpTimerHoldTimeMsecs"] == 90000
         route = router.until_routes("ipv4", [ROUTE])[ROUTE][0]
         assert route.next_hops == (SPEAKER,)
 

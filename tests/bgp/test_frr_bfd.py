@@ -140,7 +140,7 @@ def test_silence_of_bfd_alone_is_told_to_the_peer(net):
 
 
 def test_a_black_hole_ends_bgp_at_once(net):
-    """The link stays up but drops all packets: the session ends before the hold time of 180 s expires."""
+    """The link stays up but drops all packets: the session ends before the hold time of 90 s expires."""
     bridge(net, ("speaker",))
     of = "192.0.2.11"
     router = frr(net, to_speaker(of, bfd=True))

@@ -55,7 +55,7 @@ def test_address_goes_and_comes_back(net):
 
 
 def test_address_is_replaced(net):
-    """A new address in the same network, as with a new lease: the old connection receives nothing more. The hold time is 180 s."""
+    """A new address in the same network, as with a new lease: the old connection receives nothing more. The hold time is 90 s."""
     cable(net)
     router = frr(net, to_speaker(), to_speaker("192.0.2.3"))
     with speaker(net, peer(), *announced(ADDRESS)) as s:
@@ -125,7 +125,7 @@ def test_edits_that_change_nothing(net):
     with dissected(net), speaker(net, peer(bfdProfile="fast"), bfd_profile(), *common) as s:
         until_up(router, s, bfd=True)
         with undisturbed(router, s):
-            for spec in ({"sourceAddress": SPEAKER}, {}, {"peerPort": 179}, {"holdTime": "180s", "keepaliveTime": "60s"},
+            for spec in ({"sourceAddress": SPEAKER}, {}, {"peerPort": 179}, {"holdTime": "90s", "keepaliveTime": "30s"},
                          {"localASN": MY_AS}, {"routerID": router.neighbor(SPEAKER)["remoteRouterId"]}, {"bfdProfile": "alike"},
                          {"passwordSecret": {"name": "none"}},
                          {"nodeSelectors": [{"matchExpressions": [{"key": "rack", "operator": "DoesNotExist"}]}]}):

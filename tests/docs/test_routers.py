@@ -16,7 +16,7 @@ ROUTER, STRANGER = "203.0.113.1", "203.0.113.99"
 NODES = {"oak": "203.0.113.11", "elm": "203.0.113.12"}
 ROUTE = "198.18.0.0/32"
 FOREIGN = "198.51.100.7"  # the routers' filters refuse it
-WITH_BFD_S = 10  # without BFD, the route would stay for the hold time of 180 s
+WITH_BFD_S = 10  # without BFD, the route would stay for the hold time of 90 s
 
 
 @pytest.fixture(name="net")

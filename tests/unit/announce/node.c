@@ -110,7 +110,6 @@ void node_begin(struct node_under_test *n, bool has_members)
     struct announcer_options options = {
         .node = "oak",
         .membership = has_members ? &membership : NULL,
-        .bgp = {180, 60, 1},
         .bgp_listen_port = 179,
         .feed = &n->feed,
     };

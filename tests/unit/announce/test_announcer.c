@@ -42,7 +42,7 @@ static void starts_the_engines(void **state)
     assert_int_equal(fake_tcp.listens, 179);
     fixture_peer(&n->f, "tor", "198.18.0.2", NULL);
     node_configure(n, NULL);
-    assert_non_null(strstr(bench_options(&n->b, "tor"), " 180/60 "));
+    assert_non_null(strstr(bench_options(&n->b, "tor"), " 90/30 "));
     node_start_elm(n, true);
     bench_pass(&n->b, 2000);
     assert_true(membership_is_alive(n->elm, "oak")); /* the secret is the same */
@@ -81,7 +81,7 @@ static void tells_the_peering_of_our_node(void **state)
     node_configure(n, &me);
     assert_string_equal(bench_peers(&n->b), "ours");
     assert_string_equal(bench_options(&n->b, "ours"),
-                        "198.18.0.2 64512>64500 ttl 1 180/60 v4 v6 id 192.0.2.1");
+                        "198.18.0.2 64512>64500 ttl 64 90/30 v4 v6 id 192.0.2.1");
     assert_non_null(bench_view(&n->b, "ours").bgp.no_next_hop[BGP_IPV6]);
     me.node.internal_v6 = fixture_ip("2001:db8::1");
     node_configure(n, &me);

@@ -25,7 +25,6 @@ int stage_set_up(void **state)
     struct stage *s = xcalloc(1, sizeof(*s));
     struct peering_options options = {.node = STAGE_NODE, .holder_changed = on_changed, .arg = s};
 
-    assert_true(peering_defaults_of(&options.defaults, NULL));
     bench_begin(&s->b, &options);
     fixture_init(&s->f, "iris " STAGE_NODE);
     *state = s;

@@ -70,9 +70,9 @@ static const struct {
     {"SingleEBGPSessionMultiHop", PEER("a", AS("100", "200") V4 BASE MULTIHOP),
      "a 10.2.2.254 100>200 ttl 255 3/1 v4" TOLD},
     {"SingleEBGPSessionOneHop", PEER("a", AS("100", "200") AT("127.0.0.2") BASE),
-     "a 127.0.0.2 100>200 ttl 1 3/1 v4" TOLD},
+     "a 127.0.0.2 100>200 ttl 64 3/1 v4" TOLD},
     {"SingleIPv6EBGPSessionOneHop", PEER("a", AS("100", "200") V6 TIMES),
-     "a 2001:db8:2::254 100>200 ttl 1 3/1 v6 id 10.1.1.254"},
+     "a 2001:db8:2::254 100>200 ttl 64 3/1 v6 id 10.1.1.254"},
     {"SingleIBGPSession", PEER("a", AS("100", "100") V4 BASE),
      "a 10.2.2.254 100>100 ttl 255 3/1 v4" TOLD},
     {"SingleIPv6IBGPSession", PEER("a", AS("100", "100") V6 TIMES ",'connectTime':'1s'"),
@@ -80,44 +80,44 @@ static const struct {
     {"SingleSessionClose", "", ""},
     {"SingleSessionWithGracefulRestart",
      PEER("a", AS("100", "200") V4 ",'enableGracefulRestart':true"),
-     "a 10.2.2.254 100>200 ttl 1 180/60 v4 id 10.1.1.254 graceful 120"},
+     "a 10.2.2.254 100>200 ttl 64 90/30 v4 id 10.1.1.254 graceful 120"},
     {"SingleSessionWithLocalASN", PEER("a", AS("100", "200") V4 ",'localASN':65410" TIMES),
-     "a 10.2.2.254 100/65410>200 ttl 1 3/1 v4 id 10.1.1.254"},
+     "a 10.2.2.254 100/65410>200 ttl 64 3/1 v4 id 10.1.1.254"},
     {"TwoSessions",
      PEER("a", AS("100", "200") V4 BASE)
          PEER("b", AS("300", "400") AT("10.4.4.255") ID("10.3.3.254") TIMES),
-     "a 10.2.2.254 100>200 ttl 1 3/1 v4" TOLD "\n"
-     "b 10.4.4.255 300>400 ttl 1 3/1 v4 id 10.3.3.254"},
+     "a 10.2.2.254 100>200 ttl 64 3/1 v4" TOLD "\n"
+     "b 10.4.4.255 300>400 ttl 64 3/1 v4 id 10.3.3.254"},
     {"TwoIPv6Sessions",
      PEER("a", AS("100", "200") V6 TIMES)
          PEER("b", AS("300", "400") AT("2001:db8:4::255") ID("10.3.3.254") TIMES),
-     "a 2001:db8:2::254 100>200 ttl 1 3/1 v6 id 10.1.1.254\n"
-     "b 2001:db8:4::255 300>400 ttl 1 3/1 v6 id 10.3.3.254"},
+     "a 2001:db8:2::254 100>200 ttl 64 3/1 v6 id 10.1.1.254\n"
+     "b 2001:db8:4::255 300>400 ttl 64 3/1 v6 id 10.3.3.254"},
     {"IPv4AndIPv6SessionsDualStackFamily",
      PEER("a", AS("100", "200") V6 DUAL TIMES) PEER("b", AS("100", "200") V4 DUAL TIMES),
-     "a 2001:db8:2::254 100>200 ttl 1 3/1 v4 v6 8950 id 10.1.1.254\n"
-     "b 10.2.2.254 100>200 ttl 1 3/1 v4 v6 id 10.1.1.254"},
+     "a 2001:db8:2::254 100>200 ttl 64 3/1 v4 v6 8950 id 10.1.1.254\n"
+     "b 10.2.2.254 100>200 ttl 64 3/1 v4 v6 id 10.1.1.254"},
     {"TwoSessionsDuplicateRouter",
      PEER("a", AS("100", "200") V4 BASE) PEER("b", AS("100", "400") AT("10.4.4.255") BASE),
-     "a 10.2.2.254 100>200 ttl 1 3/1 v4" TOLD "\nb 10.4.4.255 100>400 ttl 1 3/1 v4" TOLD},
+     "a 10.2.2.254 100>200 ttl 64 3/1 v4" TOLD "\nb 10.4.4.255 100>400 ttl 64 3/1 v4" TOLD},
     {"SingleSessionWithNoTimers", PEER("a", AS("100", "200") V4),
-     "a 10.2.2.254 100>200 ttl 1 180/60 v4 id 10.1.1.254"},
+     "a 10.2.2.254 100>200 ttl 64 90/30 v4 id 10.1.1.254"},
     {"SingleSessionWithZeroTimers",
      PEER("a", AS("100", "200") V4 ",'holdTime':'0s','keepaliveTime':'0s'"),
-     "a 10.2.2.254 100>200 ttl 1 0/0 v4 id 10.1.1.254"},
+     "a 10.2.2.254 100>200 ttl 64 0/0 v4 id 10.1.1.254"},
     {"SingleSessionWithInternalASN", PEER("a", "'myASN':100,'dynamicASN':'internal'" V4),
-     "a 10.2.2.254 100>internal ttl 255 180/60 v4 id 10.1.1.254"},
+     "a 10.2.2.254 100>internal ttl 255 90/30 v4 id 10.1.1.254"},
     {"SingleSessionWithExternalASN", PEER("a", "'myASN':100,'dynamicASN':'external'" V4),
-     "a 10.2.2.254 100>external ttl 1 180/60 v4 id 10.1.1.254"},
+     "a 10.2.2.254 100>external ttl 64 90/30 v4 id 10.1.1.254"},
     {"UnnumberedSession", PEER("a", "'myASN':100,'dynamicASN':'external','interface':'net0'" TIMES),
-     "a net0 100>external ttl 1 3/1 v4 v6 8950 id 10.1.1.254"},
+     "a net0 100>external ttl 64 3/1 v4 v6 8950 id 10.1.1.254"},
     {"SingleSessionWithInterface",
      PEER("a", "'myASN':100,'dynamicASN':'internal','interface':'net0'"),
-     "a net0 100>internal ttl 255 180/60 v4 v6 8950 id 10.1.1.254"},
+     "a net0 100>internal ttl 255 90/30 v4 v6 8950 id 10.1.1.254"},
     {"a port, and a source",
      PEER("a", AS("100", "200") V4 SOURCE ",'peerPort':1179") PEER("b", AS("100", "200") V4),
-     "a 10.2.2.254:1179 100>200 ttl 1 180/60 v4 id 10.1.1.254 from 10.1.1.254\n"
-     "b 10.2.2.254 100>200 ttl 1 180/60 v4 id 10.1.1.254"},
+     "a 10.2.2.254:1179 100>200 ttl 64 90/30 v4 id 10.1.1.254 from 10.1.1.254\n"
+     "b 10.2.2.254 100>200 ttl 64 90/30 v4 id 10.1.1.254"},
     {"VRFSingleEBGPSessionMultiHop", PEER("a", AS("100", "200") V4 RED BASE MULTIHOP),
      "a 10.2.2.254%red 100>200 ttl 255 3/1 v4" TOLD},
     {"SingleVRFIBGPSession", PEER("a", AS("100", "100") V4 RED BASE),
@@ -125,23 +125,23 @@ static const struct {
     {"TwoSessionsOneVRF",
      PEER("a", AS("100", "200") V4 BASE)
          PEER("b", AS("300", "400") AT("10.4.4.255") ID("10.3.3.254") RED TIMES),
-     "a 10.2.2.254 100>200 ttl 1 3/1 v4" TOLD "\n"
-     "b 10.4.4.255%red 300>400 ttl 1 3/1 v4 id 10.3.3.254"},
+     "a 10.2.2.254 100>200 ttl 64 3/1 v4" TOLD "\n"
+     "b 10.4.4.255%red 300>400 ttl 64 3/1 v4 id 10.3.3.254"},
     {"TwoSessionsSameIPVRF",
      PEER("a", AS("100", "200") V4 BASE) PEER("b", AS("300", "400") V4 ID("10.3.3.254") RED TIMES),
-     "a 10.2.2.254 100>200 ttl 1 3/1 v4" TOLD "\n"
-     "b 10.2.2.254%red 300>400 ttl 1 3/1 v4 id 10.3.3.254"},
+     "a 10.2.2.254 100>200 ttl 64 3/1 v4" TOLD "\n"
+     "b 10.2.2.254%red 300>400 ttl 64 3/1 v4 id 10.3.3.254"},
     /* The VRF has no loopback address, so the router ID there is that of the node. */
     {"TwoSessionsSameIPRouterIDASNVRF",
      PEER("a", AS("100", "200") V4) PEER("b", AS("100", "200") V4 RED),
-     "a 10.2.2.254 100>200 ttl 1 180/60 v4 id 10.1.1.254\n"
-     "b 10.2.2.254%red 100>200 ttl 1 180/60 v4 id 198.18.0.1"},
+     "a 10.2.2.254 100>200 ttl 64 90/30 v4 id 10.1.1.254\n"
+     "b 10.2.2.254%red 100>200 ttl 64 90/30 v4 id 198.18.0.1"},
     {"my AS is another one on each node",
      "node iris {'n':'1'}\n" PEER("a", AS("64513", "200") V4 ",'nodeSelectors':[{'matchLabels':"
                                                              "{'n':'1'}}]")
          PEER("b", AS("64512", "200") V4 ",'nodeSelectors':[{'matchExpressions':[{'key':'n',"
                                          "'operator':'DoesNotExist'}]}]"),
-     "b 10.2.2.254 64512>200 ttl 1 180/60 v4 id 10.1.1.254"},
+     "b 10.2.2.254 64512>200 ttl 64 90/30 v4 id 10.1.1.254"},
 };
 
 static void test_sessions(void **state)

@@ -27,7 +27,7 @@ static const struct {
 
 static void says_so_in_first_sessions(void **state)
 {
-    const struct peering_options options = {.node = "A", .defaults = {180, 60, 1}};
+    const struct peering_options options = {.node = "A"};
     struct fixture f;
 
     (void)state;

@@ -65,8 +65,7 @@ static void end_config(struct world *w)
 static int setup(void **state)
 {
     struct world *w = xcalloc(1, sizeof(*w));
-    const struct peering_options options = {
-        .node = "A", .defaults = {180, 60, 1}, .holder_changed = on_changed, .arg = w};
+    const struct peering_options options = {.node = "A", .holder_changed = on_changed, .arg = w};
 
     fake_interface_put("eth0", 2, "198.18.0.1/24 2001:db8::1/64");
     bench_begin(&w->b, &options);

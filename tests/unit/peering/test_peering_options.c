@@ -147,38 +147,38 @@ static const struct {
     void (*change)(struct peer *p);
     const char *want;
 } rows[] = {
-    {"plain eBGP", change_nothing, "198.18.0.2 64512>64500 ttl 1 180/60 v4 id 192.0.2.16"},
-    {"iBGP", make_ibgp, "198.18.0.2 64512>64512 ttl 255 180/60 v4 id 192.0.2.16"},
-    {"multihop", make_multihop, "198.18.0.2 64512>64500 ttl 255 180/60 v4 id 192.0.2.16"},
-    {"GTSM", make_secure, "198.18.0.2 64512>64500 ttl 255>=255 180/60 v4 id 192.0.2.16"},
-    {"unnumbered", make_unnumbered, "eth7 64512>64500 ttl 1 180/60 v4 v6 8950 id 192.0.2.16"},
+    {"plain eBGP", change_nothing, "198.18.0.2 64512>64500 ttl 64 90/30 v4 id 192.0.2.16"},
+    {"iBGP", make_ibgp, "198.18.0.2 64512>64512 ttl 255 90/30 v4 id 192.0.2.16"},
+    {"multihop", make_multihop, "198.18.0.2 64512>64500 ttl 255 90/30 v4 id 192.0.2.16"},
+    {"GTSM", make_secure, "198.18.0.2 64512>64500 ttl 255>=255 90/30 v4 id 192.0.2.16"},
+    {"unnumbered", make_unnumbered, "eth7 64512>64500 ttl 64 90/30 v4 v6 8950 id 192.0.2.16"},
     {"unnumbered ignores multihop", make_unnumbered_multihop,
-     "eth7 64512>64500 ttl 1 180/60 v4 v6 8950 id 192.0.2.16"},
-    {"IPv6", make_v6, "2001:db8::2 64512>64500 ttl 1 180/60 v6 id 192.0.2.16"},
-    {"both over IPv4", make_dual_v4, "198.18.0.2 64512>64500 ttl 1 180/60 v4 v6 id 192.0.2.16"},
+     "eth7 64512>64500 ttl 64 90/30 v4 v6 8950 id 192.0.2.16"},
+    {"IPv6", make_v6, "2001:db8::2 64512>64500 ttl 64 90/30 v6 id 192.0.2.16"},
+    {"both over IPv4", make_dual_v4, "198.18.0.2 64512>64500 ttl 64 90/30 v4 v6 id 192.0.2.16"},
     {"both over IPv6", make_dual_v6,
-     "2001:db8::2 64512>64500 ttl 1 180/60 v4 v6 8950 id 192.0.2.16"},
-    {"localASN", set_local_as, "198.18.0.2 64512/64520>64500 ttl 1 180/60 v4 id 192.0.2.16"},
+     "2001:db8::2 64512>64500 ttl 64 90/30 v4 v6 8950 id 192.0.2.16"},
+    {"localASN", set_local_as, "198.18.0.2 64512/64520>64500 ttl 64 90/30 v4 id 192.0.2.16"},
     {"localASN is myASN", set_same_local_as,
-     "198.18.0.2 64512>64500 ttl 1 180/60 v4 id 192.0.2.16"},
+     "198.18.0.2 64512>64500 ttl 64 90/30 v4 id 192.0.2.16"},
     {"localASN makes it internal", make_internal_by_local_as,
-     "198.18.0.2 64512/64500>64500 ttl 255 180/60 v4 id 192.0.2.16"},
+     "198.18.0.2 64512/64500>64500 ttl 255 90/30 v4 id 192.0.2.16"},
     {"localASN makes it external: the TTL goes by myASN", make_external_by_local_as,
-     "198.18.0.2 64512/64520>64512 ttl 255 180/60 v4 id 192.0.2.16"},
-    {"internal", make_internal, "198.18.0.2 64512>internal ttl 255 180/60 v4 id 192.0.2.16"},
-    {"external", make_external, "198.18.0.2 64512>external ttl 1 180/60 v4 id 192.0.2.16"},
+     "198.18.0.2 64512/64520>64512 ttl 255 90/30 v4 id 192.0.2.16"},
+    {"internal", make_internal, "198.18.0.2 64512>internal ttl 255 90/30 v4 id 192.0.2.16"},
+    {"external", make_external, "198.18.0.2 64512>external ttl 64 90/30 v4 id 192.0.2.16"},
     {"timers are cut to seconds", set_timers,
-     "198.18.0.2 64512>64500 ttl 1 57/13 connect 10 v4 id 192.0.2.16"},
-    {"no timers", set_no_timers, "198.18.0.2 64512>64500 ttl 1 0/0 v4 id 192.0.2.16"},
+     "198.18.0.2 64512>64500 ttl 64 57/13 connect 10 v4 id 192.0.2.16"},
+    {"no timers", set_no_timers, "198.18.0.2 64512>64500 ttl 64 0/0 v4 id 192.0.2.16"},
     {"a keepalive below 1 s", set_short_keepalive,
-     "198.18.0.2 64512>64500 ttl 1 3/1 v4 id 192.0.2.16"},
+     "198.18.0.2 64512>64500 ttl 64 3/1 v4 id 192.0.2.16"},
     {"a keepalive of 0 with a hold time", set_no_keepalive,
-     "198.18.0.2 64512>64500 ttl 1 30/10 v4 id 192.0.2.16"},
+     "198.18.0.2 64512>64500 ttl 64 30/10 v4 id 192.0.2.16"},
     {"port, id, source, graceful", set_port_and_id,
-     "198.18.0.2:1179 64512>64500 ttl 1 180/60 v4 id 192.0.2.9 from 198.18.0.1 graceful 120"},
-    {"id 0.0.0.0 is none", set_null_id, "198.18.0.2 64512>64500 ttl 1 180/60 v4 id 192.0.2.16"},
+     "198.18.0.2:1179 64512>64500 ttl 64 90/30 v4 id 192.0.2.9 from 198.18.0.1 graceful 120"},
+    {"id 0.0.0.0 is none", set_null_id, "198.18.0.2 64512>64500 ttl 64 90/30 v4 id 192.0.2.16"},
     {"VRF and password", set_vrf_and_password,
-     "198.18.0.2%red 64512>64500 ttl 1 180/60 v4 id 192.0.2.16 password secret"},
+     "198.18.0.2%red 64512>64500 ttl 64 90/30 v4 id 192.0.2.16 password secret"},
 };
 
 /* The node A with a loopback address, an interface without a network, and a VRF. */
@@ -195,7 +195,6 @@ static int setup(void **state)
     struct world *w = xcalloc(1, sizeof(*w));
     struct peering_options options = {.node = "A"};
 
-    assert_true(peering_defaults_of(&options.defaults, "frr-k8s"));
     fake_interface_put("lo", 1, "192.0.2.16/32");
     fake_interface_put("eth0", 2, "198.18.0.1/24 2001:db8::1/64");
     fake_interface_put("eth7", ETH7, "fe80::7/64");
@@ -249,7 +248,7 @@ static void test_place(void **state)
     struct world *w = *state;
     const struct bgp_fsm_options *o;
 
-    bench_restart(&w->b, &(struct peering_options){.node = name, .defaults = {180, 60, 1}});
+    bench_restart(&w->b, &(struct peering_options){.node = name});
     fake_interface_del("eth7");
     fake_interface_put("eth7", ETH7, "198.18.7.3/31");
     make_unnumbered(w->peer);
@@ -257,32 +256,10 @@ static void test_place(void **state)
     configure(w);
     /* With a /31 network the peer has an address, and the session both families. */
     assert_string_equal(bench_options(&w->b, "tor"),
-                        "198.18.7.2 64512>64500 ttl 1 180/60 v4 v6 id 192.0.2.16");
+                        "198.18.7.2 64512>64500 ttl 64 90/30 v4 v6 id 192.0.2.16");
     o = bench_view(&w->b, "tor").bgp.options;
     assert_int_equal(strlen(o->hostname), 64);
     assert_memory_equal(o->hostname, name, 64);
-}
-
-static const struct {
-    const char *type;
-    bool good;
-    struct peering_defaults want;
-} types[] = {
-    {"native", true, {90, 30, 64}}, {"frr", true, {180, 60, 1}}, {"frr-k8s", true, {180, 60, 1}},
-    {"", true, {180, 60, 1}},       {NULL, true, {180, 60, 1}},  {"quagga", false, {0}},
-};
-
-static void test_defaults(void **state)
-{
-    (void)state;
-    for (size_t i = 0; i < ARRAY_SIZE(types); i++) {
-        struct peering_defaults d = {0};
-
-        assert_int_equal(peering_defaults_of(&d, types[i].type), types[i].good);
-        assert_int_equal(d.hold_s, types[i].want.hold_s);
-        assert_int_equal(d.keepalive_s, types[i].want.keepalive_s);
-        assert_int_equal(d.ebgp_ttl, types[i].want.ebgp_ttl);
-    }
 }
 
 static struct bfd_params bfd_params_of(struct world *w, const struct bfd *profile)
@@ -354,8 +331,10 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        TEST(test_options),    TEST(test_place),     cmocka_unit_test(test_defaults),
-        TEST(test_bfd_params), TEST(test_other_end),
+        TEST(test_options),
+        TEST(test_place),
+        TEST(test_bfd_params),
+        TEST(test_other_end),
     };
 
     log_set_silent();

@@ -23,7 +23,7 @@ struct world {
     struct bfd profile;
 };
 
-static const struct peering_options options = {.node = "A", .defaults = {180, 60, 1}};
+static const struct peering_options options = {.node = "A"};
 
 static int setup(void **state)
 {
@@ -633,7 +633,7 @@ static void test_shutdown(void **state)
 static void on_view(void *arg, const struct peering_peer_view *v)
 {
     text_printf(arg, "%s%s %s, ", v->bgp.name, v->has_bfd ? " bfd" : "",
-                v->hint != NULL ? v->hint : "-");
+                v->advice != NULL ? v->advice : "-");
 }
 
 static void test_view(void **state)
@@ -646,11 +646,13 @@ static void test_view(void **state)
     peer(w, "b", "198.18.1.2");
     make_ibgp(peer(w, "c", "198.18.1.3"));
     peer(w, "d", "198.18.1.4")->ebgp_multi_hop = true;
+    peer(w, "e", "198.18.1.5")->bfd = &w->profile;
+    w->b.deaf = true;
     expect_config(w, "");
     peering_each_peer(w->b.peering, on_view, &t);
-    assert_string_equal(text_str(&t),
-                        "a bfd -, b the peer is not on a connected network and ebgpMultiHop is "
-                        "false, c -, d -, ");
+    assert_string_equal(
+        text_str(&t), "a bfd -, b -, c -, d -, "
+                      "e bfd the peer is not on a connected network, so BFD needs ebgpMultiHop, ");
 }
 
 int main(void)

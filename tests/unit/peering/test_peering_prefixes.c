@@ -26,7 +26,7 @@ static int setup(void **state)
 {
     struct world *w = xcalloc(1, sizeof(*w));
 
-    bench_begin(&w->b, &(struct peering_options){.node = "A", .defaults = {180, 60, 1}});
+    bench_begin(&w->b, &(struct peering_options){.node = "A"});
     fixture_init(&w->f, "A");
     fixture_peer(&w->f, "tor", "198.18.0.2", NULL);
     fixture_bgp(&w->f, "all", NULL);

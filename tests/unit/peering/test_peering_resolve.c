@@ -30,7 +30,7 @@ static void route(const char *gateway, uint32_t ifindex)
 
 static int setup(void **state)
 {
-    static const struct peering_options options = {.node = "A", .defaults = {180, 60, 1}};
+    static const struct peering_options options = {.node = "A"};
     struct world *w = xcalloc(1, sizeof(*w));
 
     fake_interface_put("lo", 1, "127.0.0.1/8 ::1/128");

@@ -21,8 +21,7 @@ struct world {
     struct fixture f;
 };
 
-static const struct peering_options options = {
-    .node = "A", .defaults = {180, 60, 1}, .return_path = true};
+static const struct peering_options options = {.node = "A", .return_path = true};
 
 static int setup(void **state)
 {

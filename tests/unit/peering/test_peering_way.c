@@ -73,7 +73,7 @@ static int setup(void **state)
     struct peer *p;
 
     fake_interface_put("lo", LO, "192.0.2.1/32");
-    bench_begin(&w->b, &(struct peering_options){.node = "A", .defaults = {180, 60, 1}});
+    bench_begin(&w->b, &(struct peering_options){.node = "A"});
     fixture_init(&w->f, "A");
     p = fixture_peer(&w->f, "a", "198.18.0.2", NULL);
     /* The loopback interface's address, so that the session depends only on the route. */

@@ -29,7 +29,7 @@ struct world {
 static int setup(void **state)
 {
     struct world *w = xcalloc(1, sizeof(*w));
-    const struct peering_options options = {.node = "A", .defaults = {180, 60, 1}};
+    const struct peering_options options = {.node = "A"};
 
     fake_interface_put("eth0", 2, "198.18.0.1/24");
     bench_begin(&w->b, &options);

@@ -30,7 +30,7 @@ static int set_up(void **state)
     struct world *w = xcalloc(1, sizeof(*w));
 
     fake_interface_put("eth0", ETH0, "198.18.0.1/24");
-    bench_begin(&w->b, &(struct peering_options){.node = "A", .defaults = {180, 60, 1}});
+    bench_begin(&w->b, &(struct peering_options){.node = "A"});
     fixture_init(&w->f, "A");
     *state = w;
     return 0;
@@ -294,7 +294,6 @@ static void reports_an_idle_peer(void **state)
            "\"offeredFamilies\":[\"ipv4\",\"ipv6\"],\"prefixesWanted\":0,\"prefixesSent\":0,"
            "\"prefixesTooLong\":0,\"prefixesReceived\":0,\"updatesSent\":2,\"updatesReceived\":4,"
            "\"established\":3,\"holdExpirations\":1,\"lastError\":\"Connection refused\","
-           "\"hint\":\"the peer is not on a connected network and ebgpMultiHop is false\","
            "\"noNextHop\":{}}");
 }
 
