@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "base/wire.h"
+#include "netfilter/node_proxy.h"
 #include "netfilter/rules_process.h"
 #include "netfilter/stale_flows.h"
 
@@ -442,14 +443,6 @@ static void consider(const struct host_address *a, void *arg)
         *best = *a;
 }
 
-static void find_ipvs(const struct interface *i, void *arg)
-{
-    struct address_rules *r = arg;
-
-    if (str_eq(i->name, "kube-ipvs0") || str_eq(i->name, "kube-dummy-if"))
-        r->has_ipvs = true;
-}
-
 void address_rules_set_host(struct address_rules *r, const struct interfaces *interfaces)
 {
     struct address_entry *before = r->host;
@@ -457,8 +450,7 @@ void address_rules_set_host(struct address_rules *r, const struct interfaces *in
     const struct host_address *best = search.best;
     struct draft d;
 
-    r->has_ipvs = false;
-    interfaces_each(interfaces, find_ipvs, r);
+    r->has_ipvs = node_proxy_identify(interfaces).has_ipvs;
     interfaces_each_host_address(interfaces, consider, &search);
     r->host = entry_new(ARRAY_SIZE(search.best));
     for (size_t i = 0; i < ARRAY_SIZE(search.best); i++) {

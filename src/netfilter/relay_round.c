@@ -5,9 +5,8 @@
 #include "base/hash.h"
 #include "base/ip_wire.h"
 #include "base/mem.h"
-#include "net/sysctl.h"
 #include "net/tcp.h"
-#include "netfilter/iptables_legacy.h"
+#include "netfilter/node_proxy.h"
 #include "netfilter/relay_rule.h"
 #include "netfilter/relay_steering.h"
 
@@ -19,45 +18,6 @@
 #include <string.h>
 
 enum { SEND_BUFFER = 16 * RELAY_PEERS_MAX * RELAY_TEST_MAX }; /* one round on 16 full links */
-
-/* Chains of the table "filter" that only one mode of kube-proxy has. */
-#define IPTABLES_CHAIN "KUBE-EXTERNAL-SERVICES"
-#define IPVS_CHAIN "KUBE-IPVS-FILTER"
-#define OLD_IPVS_CHAIN "KUBE-NODE-PORT" /* older releases lack the other one */
-
-static int find_chain(struct mnl_socket *nl, enum ip_family family, const char *table,
-                      const char *chain)
-{
-    struct nft_batch b = {.table = table, .family = nft_family(family)};
-
-    nft_begin(&b, NFT_MSG_GETCHAIN, 0);
-    nft_put_text(&b, NFTA_CHAIN_NAME, chain);
-    return nft_query(nl, &b, NULL, NULL);
-}
-
-static int find_filter_chain(struct mnl_socket *nl, enum ip_family family, const char *chain)
-{
-    const int r = find_chain(nl, family, "filter", chain);
-
-    return r == -ENOENT && iptables_legacy_has_chain(family, chain) ? 0 : r;
-}
-
-/* Returns 0 if kube-proxy's connections are in conntrack, -ENOENT if not, or another -errno. */
-static int find_proxy(struct mnl_socket *nl, enum ip_family family, struct relay_memory *m)
-{
-    const bool has_ipvs = sysctl_digit("/proc/sys/net/ipv4/vs/conntrack") == '1' &&
-                          (find_filter_chain(nl, family, IPVS_CHAIN) == 0 ||
-                           find_filter_chain(nl, family, OLD_IPVS_CHAIN) == 0);
-    int r = has_ipvs ? 0 : find_chain(nl, family, "kube-proxy", "services");
-
-    if (r == -ENOENT)
-        r = find_filter_chain(nl, family, IPTABLES_CHAIN);
-    if (r == 0) {
-        m->has_proxy = true;
-        m->has_ipvs = has_ipvs;
-    }
-    return r;
-}
 
 static void on_rule(void *arg, const struct nlmsghdr *nlh)
 {
@@ -352,7 +312,8 @@ int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet
 
     /* The proxy's rules are missing for a while after a firewall has reloaded. */
     if (!round->memory.has_proxy || round->writes)
-        r = find_proxy(nl, round->table.family, &round->memory);
+        r = node_proxy_find_rules(nl, round->table.family, &round->memory.has_ipvs);
+    round->memory.has_proxy |= r == 0;
     if (!round->memory.has_proxy)
         return r == -ENOENT ? 0 : r;
     round->table.has_ipvs = round->memory.has_ipvs;

@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "relay/other_proxy.h"
+#include "netfilter/node_proxy.h"
 
 #define FRESH_NS NS_PER_SEC
 
@@ -38,7 +38,7 @@ enum handoff_result handoff_checks_obstacle(struct handoff_checks *c)
         if (c->links->items[i]->round.memory.has_ipvs)
             return HANDOFF_OTHER_PROXY;
     }
-    if (other_proxy_has_cilium(c->options->interfaces))
+    if (node_proxy_identify(c->options->interfaces).cilium_host != NULL)
         return HANDOFF_OTHER_PROXY;
     return membership_has_key(c->options->membership) ? HANDOFF_OK : HANDOFF_NO_KEY;
 }

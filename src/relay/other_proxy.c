@@ -15,6 +15,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "netfilter/node_proxy.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -142,51 +143,18 @@ static char *test_cilium(struct other_proxy *p, const struct interfaces *interfa
 
 /* --- all proxies --- */
 
-struct search {
-    const char *reason;
-    const struct interface *cilium_host;
-};
-
-/* These proxies keep connections outside of conntrack. */
-static void find_by_name(const struct interface *i, void *arg)
-{
-    static const struct {
-        const char *interface, *reason;
-    } proxies[] = {
-        {"kube-dummy-if", "IPVS is not supported (found the interface kube-dummy-if)"},
-        {"bpfin.cali", "Calico's eBPF mode is not supported (found the interface bpfin.cali)"},
-    };
-    struct search *s = arg;
-
-    for (size_t k = 0; k < ARRAY_SIZE(proxies); k++) {
-        if (str_eq(i->name, proxies[k].interface))
-            s->reason = proxies[k].reason;
-    }
-    if (str_eq(i->name, "cilium_host"))
-        s->cilium_host = i;
-}
-
-bool other_proxy_has_cilium(const struct interfaces *interfaces)
-{
-    struct search s = {0};
-
-    interfaces_each(interfaces, find_by_name, &s);
-    return s.cilium_host != NULL;
-}
-
 const char *other_proxy_find(struct other_proxy *p, const struct interfaces *interfaces,
                              struct mono now)
 {
-    struct search s = {0};
+    const struct node_proxy found = node_proxy_identify(interfaces);
     bool was_dropped = false;
 
-    interfaces_each(interfaces, find_by_name, &s);
-    if (s.reason != NULL || s.cilium_host == NULL)
-        return s.reason;
+    if (found.untracked != NULL || found.cilium_host == NULL)
+        return found.untracked;
     if (mono_before(now, p->next_test))
         return p->reason;
     free(p->reason);
-    p->reason = test_cilium(p, interfaces, s.cilium_host, &was_dropped);
+    p->reason = test_cilium(p, interfaces, found.cilium_host, &was_dropped);
     if (!was_dropped)
         p->pause_ns = PAUSE_NS;
     p->next_test = mono_add(now, p->pause_ns);

@@ -17,4 +17,3 @@ struct other_proxy *other_proxy_free(struct other_proxy *p); /* accepts and retu
  */
 const char *other_proxy_find(struct other_proxy *p, const struct interfaces *interfaces,
                              struct mono now);
-bool other_proxy_has_cilium(const struct interfaces *interfaces); /* in any of its modes */

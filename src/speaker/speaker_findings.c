@@ -11,6 +11,7 @@
 #include "model/service_parts.h"
 #include "model/speaker_report.h"
 #include "monitor/monitor.h"
+#include "netfilter/node_proxy.h"
 #include "status/history_reply.h"
 
 #include <stdlib.h>
@@ -200,18 +201,9 @@ static void add_links(struct speaker_report *r, const struct speaker *sp, struct
     r->unreachable_count = me.unreachable_count;
 }
 
-/* kube-proxy and kube-router bind the IPs of Services to these interfaces in IPVS mode. */
-static void find_ipvs(const struct interface *i, void *found)
-{
-    *(bool *)found |= str_eq(i->name, "kube-ipvs0") || str_eq(i->name, "kube-dummy-if");
-}
-
 static bool has_ipvs(const struct speaker *sp)
 {
-    bool found = false;
-
-    interfaces_each(l2_interfaces(announcer_l2(sp->announcer)), find_ipvs, &found);
-    return found;
+    return node_proxy_identify(l2_interfaces(announcer_l2(sp->announcer))).has_ipvs;
 }
 
 static void add_unsteered(const struct speaker *sp, struct speaker_report *r, struct arena *a)
