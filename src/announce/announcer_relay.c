@@ -59,15 +59,6 @@ static void each_address(void *arg, relay_ip_fn fn, void *fn_arg)
     ip_list_done(&f.of_nodes);
 }
 
-static void each_host_address(void *arg, relay_ip_fn fn, void *fn_arg)
-{
-    const struct announcer *a = arg;
-    struct ip ips[NODE_IPS_MAX];
-
-    for (size_t i = a->cfg->has_node_pools ? node_ips(ips, &a->node) : 0; i-- > 0;)
-        fn(fn_arg, ips[i]);
-}
-
 static bool announces(void *arg, struct ip ip)
 {
     return l2_has(((const struct announcer *)arg)->l2, ip);
@@ -145,7 +136,6 @@ void announcer_open_relay(struct announcer *a, void (*changed)(void *arg))
         .membership = a->membership,
         .interfaces = l2_interfaces(a->l2),
         .each_address = each_address,
-        .each_host_address = each_host_address,
         .each_link = each_link,
         .is_rival = is_rival,
         .drain_of = drain_of,

@@ -28,8 +28,8 @@ static const char drain_help[] =
     "      --undo                Remove the annotation, so that the node announces again.\n"
     "      --force               Also withdraw routes that no other node announces, and stop\n"
     "                            forwarding UDP flows to the node.\n"
-    "      --wait                Wait until the node can be switched off: it announces nothing, and\n"
-    "                            has no TCP connection. This requires connection forwarding.\n"
+    "      --wait                Wait until the node can be switched off: no Service or connection\n"
+    "                            depends on it. This requires connection forwarding.\n"
     "      --timeout=DURATION    Stop waiting after this long (default: 10m).\n" HELP_ACCESS
     "  -n, --namespace=NS        This option is ignored, because Nodes have no namespace.\n" HELP_OUTPUT
     "  -h, --help                Show the help.\n"
@@ -66,10 +66,12 @@ static void print_success(const struct drain_options *o)
 static void print_json(const struct drain_options *o, json_t *value, const struct drain_state *s)
 {
     report_json_dump_take(stdout,
-                          json_pack("{s:s, s:i, s:s, s:O, s:o*, s:O*}", "kind", "Drain", "version",
-                                    1, "node", o->node, "drain", value, "connections",
+                          json_pack("{s:s, s:i, s:s, s:O, s:o*, s:O*, s:O*, s:O*}", "kind", "Drain",
+                                    "version", 1, "node", o->node, "drain", value, "connections",
                                     s != NULL ? json_integer(s->connections) : NULL, "handOff",
-                                    s != NULL ? s->handoff : NULL));
+                                    s != NULL ? s->handoff : NULL, "dependents",
+                                    s != NULL ? s->dependents : NULL, "warnings",
+                                    s != NULL ? s->warnings : NULL));
     fputs("\n", stdout);
 }
 
@@ -85,8 +87,7 @@ static int write_annotation(struct sync_api *api, const char *node, json_t *valu
     return r;
 }
 
-/* Prints the result, with the connections that still depend on the node. Returns the exit status.
- */
+/* Prints the result, with what still depends on the node. Returns the exit status. */
 static int report(struct sync_api *api, const struct drain_options *o, json_t *value)
 {
     CLEANUP(err_done) struct err err = {0};
@@ -99,6 +100,7 @@ static int report(struct sync_api *api, const struct drain_options *o, json_t *v
         .progress = is_json ? stderr : stdout,
     };
     CLEANUP(drain_state_done) struct drain_state state = {0};
+    CLEANUP(text_done) struct text warnings = {0};
     int r;
 
     if (!is_json)
@@ -109,6 +111,8 @@ static int report(struct sync_api *api, const struct drain_options *o, json_t *v
     if (r < 0 && (o->waits || r != -ENOTSUP))
         fprintf(stderr, "steellb drain: cannot count the connections of node %s: %s\n", o->node,
                 err_text(&err));
+    drain_add_entries(&warnings, "steellb drain: warning: ", state.warnings);
+    fputs(text_str(&warnings), stderr);
     if (!o->waits)
         return CLI_OK;
     if (r < 0)

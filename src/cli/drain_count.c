@@ -8,6 +8,7 @@
 #include "plan/plan_reports.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 enum { TRIES = 3 }; /* the speaker counts only after it has seen the annotation */
 #define PAUSE_NS (2 * NS_PER_SEC)
@@ -15,26 +16,57 @@ enum { TRIES = 3 }; /* the speaker counts only after it has seen the annotation 
 void drain_state_done(struct drain_state *s)
 {
     json_decref(TAKE(s->handoff));
+    json_decref(TAKE(s->dependents));
+    json_decref(TAKE(s->warnings));
 }
 
 bool drain_state_is_idle(const struct drain_state *s)
 {
-    return s->connections == 0 && s->ips == 0 && s->routes == 0;
+    return s->connections == 0 && json_array_size(s->dependents) == 0;
+}
+
+/* Speakers of earlier releases list no dependents. */
+static json_t *announcements_of(const json_t *status)
+{
+    json_t *all = json_array();
+
+    if (json_array_size(json_object_get(status, "announcing")) > 0)
+        json_array_append_new(all, json_pack("{s:s, s:s, s:s}", "kind", "layer2", "text",
+                                             "this node still announces Layer 2 IPs", "remedy",
+                                             "let another node serve them"));
+    if (json_integer_value(json_object_get(json_object_get(status, "bgp"), "prefixes")) > 0)
+        json_array_append_new(
+            all, json_pack("{s:s, s:s, s:s}", "kind", "routes", "text",
+                           "this node still advertises routes", "remedy",
+                           "wait for the drain delay, or let another node serve them"));
+    return all;
 }
 
 static bool read_state(struct drain_state *ret, json_t *status)
 {
-    json_int_t routes = 0;
-    json_t *handoff = NULL;
+    json_t *handoff = NULL, *dependents = NULL, *warnings = NULL;
 
-    if (json_unpack(status, "{s:{s:i, s?o}, s?{s?I}}", "connectionForwarding", "connections",
-                    &ret->connections, "handOff", &handoff, "bgp", "prefixes", &routes) < 0)
+    if (json_unpack(status, "{s:{s:i, s?o}, s?{s?o, s?o}}", "connectionForwarding", "connections",
+                    &ret->connections, "handOff", &handoff, "drain", "dependents", &dependents,
+                    "warnings", &warnings) < 0)
         return false;
     drain_state_done(ret);
     ret->handoff = json_incref(handoff);
-    ret->ips = handoff != NULL ? json_array_size(json_object_get(status, "announcing")) : 0;
-    ret->routes = handoff != NULL ? (size_t)routes : 0;
+    ret->warnings = json_incref(warnings);
+    /* A release without the hand-off keeps its Layer 2 IPs in a drain. */
+    ret->dependents =
+        dependents == NULL && handoff != NULL ? announcements_of(status) : json_incref(dependents);
     return ret->connections >= 0;
+}
+
+void drain_add_entries(struct text *t, const char *prefix, const json_t *entries)
+{
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        const json_t *e = json_array_get(entries, i);
+
+        text_printf(t, "%s%s; %s\n", prefix, json_member_text(e, "text"),
+                    json_member_text(e, "remedy"));
+    }
 }
 
 static void describe(struct text *t, const char *node, const struct drain_state *s)
@@ -51,21 +83,14 @@ static void describe(struct text *t, const char *node, const struct drain_state 
         text_printf(t, "  %lld cannot be handed off: %s\n",
                     json_integer_value(json_object_get(r, "count")), json_member_text(r, "reason"));
     }
-    if (s->ips > 0) {
-        text_add(t, "  it still announces ");
-        text_add_count(t, s->ips, "Layer 2 IP", "Layer 2 IPs");
-        text_add(t, "; an IP stays if no other node can serve it\n");
-    }
-    if (s->routes > 0) {
-        text_add(t, "  it still advertises ");
-        text_add_count(t, s->routes, "route", "routes");
-        text_add(t, "; a route stays for the drain delay, or if no other node has it\n");
-    }
+    drain_add_entries(t, "  ", s->dependents);
 }
 
 static int ask(struct drain_state *ret, const struct drain_count_options *o, char **argv,
                struct err *err)
 {
+    CLEANUP(xfreep) char *why = NULL;
+
     for (int i = 0; i < TRIES; i++) {
         CLEANUP(text_done) struct text reply = {0};
         int r = pod_exec_read(&reply, argv, err);
@@ -76,13 +101,15 @@ static int ask(struct drain_state *ret, const struct drain_count_options *o, cha
             return r;
         status = json_loads(text_str(&reply), 0, NULL);
         is_read = read_state(ret, status);
+        free(why);
+        why = xstrdup(json_member_text(json_object_get(status, "drain"), "error"));
         json_decref(status);
         if (is_read)
             return 0;
         sync_api_pause(o->api, PAUSE_NS / 2);
     }
-    return err_set(err, -EIO, "its speaker reports no count; check `steellb status --node %s`",
-                   o->node);
+    return err_set(err, -EIO, "%s; check `steellb status --node %s`",
+                   str_empty(why) ? "its speaker reports no count" : why, o->node);
 }
 
 /* The chart enables forwarding with a variable, also where it cannot work. A speaker on which it is

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "base/text.h"
 #include "cli/sync_api.h"
 
 struct drain_count_options {
@@ -17,12 +18,14 @@ struct drain_count_options {
 
 struct drain_state {
     int connections;
-    size_t ips, routes; /* that it announces; 0 for a release that does not hand off connections */
-    json_t *handoff;    /* owned; the member "handOff" of its status, or NULL */
+    json_t *handoff;               /* owned; the member "handOff" of its status, or NULL */
+    json_t *dependents, *warnings; /* owned; arrays of speaker/drain_report.h, or NULL */
 };
 
 void drain_state_done(struct drain_state *s);
 bool drain_state_is_idle(const struct drain_state *s);
+/* Adds a line for each of the dependents or warnings. */
+void drain_add_entries(struct text *t, const char *prefix, const json_t *entries);
 
 /* Stores the last state. Returns 0 or -errno. -ENOTSUP: found no speaker there that forwards
  * connections. */

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "netfilter/connection_count.h"
 
+#include "base/mem.h"
 #include "netfilter/rules_process.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 #define PATIENCE_NS (8 * NS_PER_SEC) /* `steellb status` waits for 10 s */
 
@@ -12,7 +14,7 @@ static void end_wait(struct connection_count *c, int result)
     void (*done)(void *arg) = c->done;
 
     timer_stop(&c->patience);
-    c->last = result;
+    c->result = result;
     c->done = NULL;
     if (done != NULL)
         done(c->arg);
@@ -20,8 +22,15 @@ static void end_wait(struct connection_count *c, int result)
 
 static void on_reply(void *arg, int result, struct rd rest)
 {
-    (void)rest;
-    end_wait(arg, result);
+    struct connection_count *c = arg;
+
+    if (c->done == NULL) /* the wait has timed out */
+        return;
+    for (c->count = 0; result == 0 && rest.left > 0; c->count++) {
+        c->groups = array_grow(c->groups, &c->cap, c->count + 1, sizeof(*c->groups));
+        c->groups[c->count] = flow_group_read(&rest);
+    }
+    end_wait(c, result == 0 && rest.bad ? -EBADMSG : result);
 }
 
 /* An old count of 0 would tell an operator that the node can be rebooted. */
@@ -48,12 +57,13 @@ void connection_count_ask(struct connection_count *c, const struct ip *ips, size
 
 void connection_count_init(struct connection_count *c, struct event_base *base)
 {
-    *c = (struct connection_count){.last = -1};
+    *c = (struct connection_count){.result = -EAGAIN};
     timer_init(&c->patience, base, LOOP_PRIORITY_USUAL, on_timeout, c);
 }
 
 void connection_count_done(struct connection_count *c)
 {
     timer_stop(&c->patience);
+    free(c->groups);
     rules_channel_end(rules_process_channel(RULES_COUNT));
 }

@@ -110,35 +110,6 @@ int conntrack_delete_closed(struct ip *ips, size_t count)
     return conntrack_each(delete_if_closed, &s);
 }
 
-/* --- counting --- */
-
-struct tally {
-    const struct ip *ips;
-    size_t ip_count;
-    int connections;
-};
-
-static void count_entry(void *arg, const struct nlmsghdr *entry)
-{
-    struct tally *t = arg;
-    struct flow f;
-
-    if (flow_decode(&f, netlink_payload(entry, 0)) && f.is_established &&
-        !ip_eq(f.path.ip, f.path.endpoint) &&
-        bsearch(&f.path.ip, t->ips, t->ip_count, sizeof(*t->ips), ip_cmp_ptr) != NULL)
-        t->connections++;
-}
-
-int conntrack_count(struct ip *ips, size_t count)
-{
-    struct tally t = {.ips = ips, .ip_count = count};
-    int r;
-
-    qsort(ips, count, sizeof(*ips), ip_cmp_ptr);
-    r = conntrack_each(count_entry, &t);
-    return r < 0 ? r : t.connections;
-}
-
 bool conntrack_adopts_connections(void)
 {
     return !sysctl_is_off("/proc/sys/net/netfilter/nf_conntrack_tcp_loose");

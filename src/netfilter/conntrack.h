@@ -15,8 +15,6 @@ int conntrack_delete_stale(struct flow_key *paths, size_t count);
 /* Deletes the closed TCP connections to these IPs that have been silent for CONNTRACK_SILENT_S.
  * Sorts the array. Returns 0 or -errno. */
 int conntrack_delete_closed(struct ip *ips, size_t count);
-/* Returns the number of established TCP connections to these IPs, or -errno. Sorts the array. */
-int conntrack_count(struct ip *ips, size_t count);
 
 /* Whether conntrack treats an ACK of an unknown TCP connection as new, rather than as invalid. */
 bool conntrack_adopts_connections(void);

@@ -32,12 +32,15 @@ static bool read_address(struct ip *ret, struct rd tuple, uint16_t type_v4, uint
 
 bool flow_decode(struct flow *ret, struct rd payload)
 {
-    struct rd original, protocol, port, status, state, timeout;
+    struct rd original, reply, protocol, port, endpoint_port, status, state, timeout;
     struct flow f = {0};
+    uint32_t flags;
     uint8_t tcp_state;
 
     rd_skip(&payload, sizeof(struct nfgenmsg));
     original = attribute_find(payload, CTA_TUPLE_ORIG);
+    reply = attribute_find(payload, CTA_TUPLE_REPLY);
+    endpoint_port = attribute_find(attribute_find(reply, CTA_TUPLE_PROTO), CTA_PROTO_SRC_PORT);
     protocol = attribute_find(attribute_find(original, CTA_TUPLE_PROTO), CTA_PROTO_NUM);
     port = attribute_find(attribute_find(original, CTA_TUPLE_PROTO), CTA_PROTO_DST_PORT);
     status = attribute_find(payload, CTA_STATUS);
@@ -46,7 +49,10 @@ bool flow_decode(struct flow *ret, struct rd payload)
                        CTA_PROTOINFO_TCP_STATE);
     f.path.protocol = rd_u8(&protocol);
     f.path.port = rd_u16(&port);
-    f.is_answered = (rd_u32(&status) & IPS_SEEN_REPLY) != 0;
+    f.endpoint_port = rd_u16(&endpoint_port);
+    flags = rd_u32(&status);
+    f.is_masqueraded = (flags & IPS_SRC_NAT) != 0;
+    f.is_answered = (flags & IPS_SEEN_REPLY) != 0;
     tcp_state = rd_u8(&state);
     f.is_established = f.is_answered && tcp_state == TCP_CONNTRACK_ESTABLISHED;
     f.is_time_wait = tcp_state == TCP_CONNTRACK_TIME_WAIT;
@@ -55,9 +61,34 @@ bool flow_decode(struct flow *ret, struct rd payload)
     f.expires_s = rd_u32(&timeout);
     if (!rd_done(&protocol) || !rd_done(&port) || !rd_done(&status) ||
         !read_address(&f.path.ip, original, CTA_IP_V4_DST, CTA_IP_V6_DST) ||
-        !read_address(&f.path.endpoint, attribute_find(payload, CTA_TUPLE_REPLY), CTA_IP_V4_SRC,
-                      CTA_IP_V6_SRC))
+        !read_address(&f.client, original, CTA_IP_V4_SRC, CTA_IP_V6_SRC) ||
+        !read_address(&f.path.endpoint, reply, CTA_IP_V4_SRC, CTA_IP_V6_SRC))
         return false;
     *ret = f;
     return true;
+}
+
+void flow_group_write(struct wr *w, const struct flow_group *g)
+{
+    wr_tagged_ip(w, g->path.ip);
+    wr_tagged_ip(w, g->path.endpoint);
+    wr_u8(w, g->path.protocol);
+    wr_u16(w, g->path.port);
+    wr_u32(w, g->client_link);
+    wr_u32(w, g->open);
+    wr_u32(w, g->masqueraded);
+}
+
+struct flow_group flow_group_read(struct rd *r)
+{
+    struct flow_group g;
+
+    g.path.ip = rd_tagged_ip(r);
+    g.path.endpoint = rd_tagged_ip(r);
+    g.path.protocol = rd_u8(r);
+    g.path.port = rd_u16(r);
+    g.client_link = rd_u32(r);
+    g.open = rd_u32(r);
+    g.masqueraded = rd_u32(r);
+    return g;
 }

@@ -22,7 +22,9 @@ struct flow_key flow_key_of(const struct flow_path *path);
 
 struct flow {
     struct flow_path path;
-    bool is_answered;
+    struct ip client;
+    uint16_t endpoint_port;
+    bool is_answered, is_masqueraded;
     bool is_established; /* a TCP connection that neither side has closed */
     bool is_time_wait;   /* one with two FINs, which may have come from the same side */
     bool is_reset;
@@ -31,3 +33,15 @@ struct flow {
 
 /* `payload` follows the netlink header. Returns false if it is malformed or has no ports. */
 bool flow_decode(struct flow *ret, struct rd payload);
+
+/* Flows that differ only in their clients. */
+struct flow_group {
+    struct flow_path path; /* with the port of the endpoint */
+    uint32_t client_link;  /* the ifindex of the clients' link; 0: they are behind a gateway */
+    uint32_t open;         /* how many are established TCP connections */
+    uint32_t masqueraded;  /* how many of those have source NAT */
+};
+
+void flow_group_write(struct wr *w, const struct flow_group *g);
+/* Marks the reader as bad if the bytes are invalid. */
+struct flow_group flow_group_read(struct rd *r);

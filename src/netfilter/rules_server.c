@@ -4,8 +4,10 @@
 #include "base/fd.h"
 #include "base/hash.h"
 #include "netfilter/conntrack.h"
+#include "netfilter/flow_groups.h"
 #include "netfilter/handover_table.h"
 #include "netfilter/nft.h"
+#include "netfilter/node_proxy.h"
 
 #include <errno.h>
 #include <linux/netfilter.h>
@@ -26,6 +28,7 @@ struct rules_server {
     unsigned features; /* without those that the kernel does not support */
     bool has_table;
 
+    bool has_proxy;               /* RULES_COUNT: kube-proxy's rules were seen */
     int packet_fd;                /* RULES_RELAY */
     struct wr last_dnat;          /* RULES_DNAT: the request whose rules are in the kernel */
     struct return_routes *routes; /* RULES_RETURN; NULL before the first request */
@@ -183,12 +186,27 @@ static int sweep(struct rd request, struct arena *a)
     return sweep_request_read(&q, request, a) ? conntrack_delete_stale(q.paths, q.count) : -EINVAL;
 }
 
-static int with_ips(int (*fn)(struct ip *ips, size_t count), struct rd request, struct arena *a)
+static int delete_closed(struct rd request, struct arena *a)
 {
     struct ip *ips;
     size_t n;
 
-    return ips_request_read(&ips, &n, request, a) ? fn(ips, n) : -EINVAL;
+    return ips_request_read(&ips, &n, request, a) ? conntrack_delete_closed(ips, n) : -EINVAL;
+}
+
+/* Without kube-proxy, an empty conntrack table would prove nothing. */
+static int count_flows(struct rules_server *s, struct rd request, struct wr *reply, struct arena *a)
+{
+    struct ip_list ips = {0};
+    const int r = ips_request_read(&ips.items, &ips.count, request, a) ? open_netlink(s) : -EINVAL;
+    bool use_ipvs;
+
+    if (r < 0)
+        return r;
+    s->has_proxy = s->has_proxy || node_proxy_find_rules(s->nl, IP_V4, &use_ipvs) == 0 ||
+                   node_proxy_find_rules(s->nl, IP_V6, &use_ipvs) == 0;
+    ip_list_sort(&ips);
+    return s->has_proxy ? flow_groups_list(&ips, reply) : -ESRCH;
 }
 
 static int hand_off(struct rules_server *s, struct rd request, struct wr *reply, struct arena *a)
@@ -217,9 +235,9 @@ int rules_server_do(struct rules_server *s, struct rd request, struct wr *reply)
     case RULES_SWEEP:
         return sweep(request, a);
     case RULES_COUNT:
-        return with_ips(conntrack_count, request, a);
+        return count_flows(s, request, reply, a);
     case RULES_CLOSED:
-        return with_ips(conntrack_delete_closed, request, a);
+        return delete_closed(request, a);
     case RULES_HANDOFF:
         return hand_off(s, request, reply, a);
     }

@@ -25,7 +25,7 @@ enum rules_job {
     RULES_RETURN,    /* return_routes.h */
     RULES_HOST,      /* host_kernel.h */
     RULES_SWEEP,     /* conntrack_delete_stale */
-    RULES_COUNT,     /* conntrack_count */
+    RULES_COUNT,     /* flow_groups.h */
     RULES_CLOSED,    /* conntrack_delete_closed */
     RULES_HANDOFF,   /* handoff_kernel.h */
 };

@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "netfilter/closed_flows.h"
-#include "netfilter/connection_count.h"
 #include "netfilter/rules_process.h"
 #include "relay/handoff.h"
 #include "relay/other_proxy.h"
@@ -26,7 +25,6 @@ struct relay {
     struct relay_options options;
     struct rules_channel *channel;
     struct relay_members members;
-    struct connection_count connections;
     struct closed_flows closed;
     struct handoff *handoff;
     struct timer next_round;
@@ -419,27 +417,14 @@ const struct relay_link *relay_link_at(const struct relay *r, size_t i)
     return i < r->links.count ? r->links.items[i] : NULL;
 }
 
-static bool can_count(const struct relay *r)
+const struct ip_list *relay_addresses(const struct relay *r)
 {
-    return r->links.count > 0 && r->links.items[0]->round.memory.has_proxy;
+    return &r->addresses;
 }
 
-bool relay_count_connections(struct relay *r, void (*done)(void *arg), void *arg)
+const char *relay_other_proxy(const struct relay *r)
 {
-    CLEANUP(ip_list_done) struct ip_list all = {0};
-
-    if (!can_count(r))
-        return false;
-    for (size_t i = 0; i < r->addresses.count; i++)
-        ip_list_add(&all, r->addresses.items[i]);
-    r->options.each_host_address(r->options.arg, add_address, &all);
-    connection_count_ask(&r->connections, all.items, all.count, done, arg);
-    return true;
-}
-
-int relay_connections(const struct relay *r)
-{
-    return can_count(r) ? r->connections.last : -1;
+    return r->other_proxy;
 }
 
 const struct handoff_report *relay_handoff(const struct relay *r)
@@ -459,7 +444,6 @@ struct relay *relay_new(const struct relay_options *options)
     r->handoff = handoff_new(&(struct handoff_checks){
         .options = &r->options, .links = &r->links, .addresses = &r->addresses});
     closed_flows_init(&r->closed, options->base);
-    connection_count_init(&r->connections, options->base);
     timer_init(&r->next_round, options->base, LOOP_PRIORITY_USUAL, begin_round, r);
     return r;
 }
@@ -471,7 +455,6 @@ struct relay *relay_free(struct relay *r)
     rules_channel_end(r->channel);
     handoff_free(r->handoff);
     closed_flows_done(&r->closed);
-    connection_count_done(&r->connections);
     timer_stop(&r->next_round);
     for (size_t i = 0; i < r->links.count; i++)
         free(r->links.items[i]);

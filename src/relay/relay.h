@@ -33,8 +33,6 @@ struct relay_options {
     /* The endpoints of all Services, each with its node. */
     void (*each_endpoint)(void *arg, void (*fn)(void *fn_arg, struct ip ip, const char *node),
                           void *fn_arg);
-    /* The IPs of this node, if Services may list them (model/node_pool.h). */
-    void (*each_host_address)(void *arg, relay_ip_fn fn, void *fn_arg);
     bool (*stands_aside)(void *arg); /* other nodes announce IPs, and ours cannot */
     void (*changed)(void *arg);      /* relay_obstacle or relay_is_advertised */
     void *arg;
@@ -81,8 +79,6 @@ const char *relay_steering_obstacle(const struct relay *r, const struct ip *ips,
                                     const struct string_list *nodes);
 const struct relay_link *relay_link_at(const struct relay *r, size_t i); /* NULL after the last */
 
-/* Starts to count the connections that have entered through this node, and calls `done` later.
- * Returns false instead where conntrack may not have them. */
-bool relay_count_connections(struct relay *r, void (*done)(void *arg), void *arg);
-int relay_connections(const struct relay *r); /* the latest count; negative: unknown */
+const struct ip_list *relay_addresses(const struct relay *r); /* the forwarded IPs, sorted */
+const char *relay_other_proxy(const struct relay *r);         /* other_proxy_find */
 const struct handoff_report *relay_handoff(const struct relay *r);

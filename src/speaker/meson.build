@@ -1,6 +1,9 @@
 lib_speaker = static_library('speaker',
   files(
     'diversion.c',
+    'drain_flows.c',
+    'drain_report.c',
+    'gone_pods.c',
     'port_record.c',
     'report_budget.c',
     'response_memory.c',

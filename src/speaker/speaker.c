@@ -11,11 +11,12 @@
 #include "net/privileges.h"
 #include "net/syscall_filter.h"
 #include "netfilter/rules_process.h"
+#include "speaker/drain_flows.h"
+#include "speaker/drain_report.h"
 #include "speaker/speaker_int.h"
 #include "status/announce_metrics.h"
 #include "status/announce_status.h"
 #include "status/control.h"
-#include "status/relay_status.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -63,8 +64,11 @@ NODISCARD static int speaker_metrics_open(struct speaker *sp, struct err *err)
 static json_t *on_question(void *arg)
 {
     const struct speaker *sp = arg;
+    json_t *status = announcer_status(sp->announcer, sp->started);
 
-    return announcer_status(sp->announcer, sp->started);
+    if (sp->drain_flows != NULL && announcer_is_draining(sp->announcer))
+        drain_report_add(status, sp);
+    return status;
 }
 
 static void on_prepared(void *arg)
@@ -79,7 +83,7 @@ static struct control_reply *on_request(void *arg, const char *request)
     struct speaker *sp = arg;
     struct control_reply *reply = announcer_reply(sp->announcer, request);
 
-    if (reply == NULL && relay_status_prepare(sp->announcer, on_prepared, sp))
+    if (reply == NULL && sp->drain_flows != NULL && drain_flows_count(sp->drain_flows))
         control_hold(sp->control, true);
     return reply;
 }
@@ -281,6 +285,8 @@ static int open_announcer(struct speaker *sp, struct err *err)
         return err_wrap(err, "failed to parse announcedInterfacesToExclude from configMap");
     r = announcer_new(&sp->announcer, &how, err);
     sp->services.announcer = sp->announcer;
+    if (r == 0 && announcer_relay(sp->announcer) != NULL)
+        sp->drain_flows = drain_flows_new(sp, on_prepared, sp);
     return r;
 }
 
@@ -362,6 +368,7 @@ static void speaker_close(struct speaker *sp)
 {
     metrics_server_free(sp->metrics);
     control_close(sp->control);
+    drain_flows_free(sp->drain_flows);
     if (sp->announcer != NULL)
         announcer_stop(sp->announcer); /* stop answering when the leave message is sent */
     discovery_free(sp->discovery);

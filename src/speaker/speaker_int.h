@@ -217,7 +217,8 @@ struct speaker {
     bool cluster_open;
     struct announcer *announcer;
     struct announce_feed feed;
-    struct control *control; /* NULL: off */
+    struct control *control;         /* NULL: off */
+    struct drain_flows *drain_flows; /* NULL: there is no connection forwarding */
     struct mono started;
     struct discovery *discovery; /* NULL: off, or not yet */
     struct health *health;

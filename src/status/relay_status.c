@@ -26,15 +26,10 @@ static json_t *link_status(const struct relay_link *l)
                      "reason", relay_link_obstacle(l), "peers", peers, "packets", packets);
 }
 
-bool relay_status_prepare(const struct announcer *a, void (*done)(void *arg), void *arg)
-{
-    return announcer_relay(a) != NULL && announcer_is_draining(a) &&
-           relay_count_connections(announcer_relay(a), done, arg);
-}
-
 /* With an obstacle, all connections remain for that reason. */
-static json_t *handoff_status(const struct handoff_report *h, int connections)
+json_t *relay_handoff_status(const struct relay *relay, json_int_t connections)
 {
+    const struct handoff_report *h = relay_handoff(relay);
     json_t *remaining = json_array();
 
     for (enum handoff_result r = 0; (int)r < HANDOFF_RESULTS; r++) {
@@ -52,15 +47,12 @@ json_t *relay_status(const struct announcer *a)
 {
     const char *reason = announcer_forwarding_obstacle(a);
     const struct relay *r = announcer_relay(a);
-    const int connections = r != NULL && announcer_is_draining(a) ? relay_connections(r) : -1;
     json_t *links = json_array();
 
     for (size_t i = 0; r != NULL && relay_link_at(r, i) != NULL; i++)
         json_array_append_new(links, link_status(relay_link_at(r, i)));
-    return json_pack("{s:b, s:s*, s:o, s:o*, s:o*}", "active", reason == NULL, "reason", reason,
-                     "links", links, "connections",
-                     connections >= 0 ? json_integer(connections) : NULL, "handOff",
-                     connections >= 0 ? handoff_status(relay_handoff(r), connections) : NULL);
+    return json_pack("{s:b, s:s*, s:o}", "active", reason == NULL, "reason", reason, "links",
+                     links);
 }
 
 static void emit_active(struct exposition *x, unsigned which, const void *owner)

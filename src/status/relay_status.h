@@ -7,8 +7,7 @@
 #include "announce/announcer.h"
 #include "base/metrics.h"
 
-/* A drained node counts its connections for the status. If this returns true, wait for the call of
- * `done` before calling relay_status. */
-bool relay_status_prepare(const struct announcer *a, void (*done)(void *arg), void *arg);
 json_t *relay_status(const struct announcer *a);
+/* For a drained node that still has this many connections. */
+json_t *relay_handoff_status(const struct relay *relay, json_int_t connections);
 struct metric_group relay_metrics_group(const struct relay *r);

@@ -195,16 +195,14 @@ const struct relay_link *relay_link_at(const struct relay *r, size_t i)
     return NULL;
 }
 
-bool relay_count_connections(struct relay *r, void (*done)(void *arg), void *arg)
+const struct ip_list *relay_addresses(const struct relay *r)
 {
     (void)r;
-    (void)done;
-    (void)arg;
-    return false;
+    return NULL;
 }
 
-int relay_connections(const struct relay *r)
+const char *relay_other_proxy(const struct relay *r)
 {
     (void)r;
-    return -1;
+    return "the simulation has no conntrack";
 }

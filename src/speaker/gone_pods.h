@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Finds out whether the Pod at the end of a conntrack entry still exists. An idle connection keeps
+ * its entry for days after the Pod's node has crashed. The EndpointSlices cannot tell, because a
+ * Pod that has left its Service keeps its connections, too.
+ */
+#pragma once
+
+#include <event2/event.h>
+
+#include "base/ip.h"
+
+struct gone_pods;
+
+struct gone_pods *gone_pods_new(struct event_base *base);
+struct gone_pods *gone_pods_free(struct gone_pods *g); /* accepts and returns NULL */
+
+/* Sends a SYN to the Pod, unless it has just had one. A reset counts as an answer. */
+void gone_pods_probe(struct gone_pods *g, struct ip pod, uint16_t port);
+/* Forgets the Pods that were not passed to gone_pods_probe since the last call. */
+void gone_pods_sweep(struct gone_pods *g);
+/* Whether several probes in a row have had no answer. */
+bool gone_pods_has(const struct gone_pods *g, struct ip pod);
