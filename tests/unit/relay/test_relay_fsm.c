@@ -123,6 +123,7 @@ static void a_silent_peer_is_asked_last_and_then_not_at_all(void **state)
     CLEANUP(xfreep) struct rig *r = with_a_silent_peer("bc");
 
     (void)state;
+    set_member(r, "a", RELAY_MEMBER_NO_SPEAKER);
     for (int i = 0; i < 3; i++) {
         seconds(r, 1, "bc");
         assert_asked(r, "bca");
@@ -144,6 +145,7 @@ static void the_clients_of_a_lost_peer_get_resets(void **state)
     CLEANUP(xfreep) struct rig *r = with_a_silent_peer("bc");
 
     (void)state;
+    set_member(r, "a", RELAY_MEMBER_DEAD);
     seconds(r, 3, "bc");
     r->nudges['a'] = 0;
     assert_int_equal(relay_fsm_reset_ms(&r->fsm, r->fsm.read), 0);
@@ -161,6 +163,9 @@ static void a_node_that_hears_nothing_keeps_its_peers(void **state)
     CLEANUP(xfreep) struct rig *r = with_a_silent_peer("");
 
     (void)state;
+    set_member(r, "a", RELAY_MEMBER_DEAD);
+    set_member(r, "b", RELAY_MEMBER_DEAD);
+    set_member(r, "c", RELAY_MEMBER_DEAD);
     seconds(r, 60, "");
     assert_true(r->nudges['a'] > 0);
     r->traffic.arrivals++;
