@@ -52,7 +52,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         url = urllib.parse.urlparse(self.path)
         query = dict(urllib.parse.parse_qsl(url.query))
         found = PATH.fullmatch(url.path)
-        if not found or found[3]:
+        if found and found[2] == "pods" and (pod := self.server.objects.get(("pods", found[1], found[3]))):
+            self.answer(200, pod)
+        elif not found or found[3]:
             self.refuse(404, "NotFound")
         elif "sendInitialEvents" in query:
             self.refuse(422, "Invalid", 'ListOptions.meta.k8s.io "" is invalid: sendInitialEvents: Forbidden: sendInitialEvents is '

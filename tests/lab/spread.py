@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The lab of forwarding.py with the traffic policy Cluster: each node masquerades TCP and UDP, and sends them to the Pod of any node."""
+import contextlib
 import pathlib
 import socket
+import threading
 
-from lab.folder import endpoints, node
-from lab.forwarding import VIPS, Site
+from lab.folder import NAMESPACE, PATIENCE, endpoints, node
+from lab.forwarding import VIPS, Site, broken
 from lab.netns import InNamespace
 
 UDP_PORTS = (53, 443)
@@ -50,7 +52,17 @@ class Spread(Site):
 
     def start(self, *names, flags=(), has_key=True, **options):
         key = ["--ml-secret-key-path", self.net.folder] if has_key else []
-        super().start(*names, flags=("--forward-connections", "--forward-udp", *key, *flags), **options)
+        for name in names or self.names:
+            super().start(name, flags=("--forward-connections", "--forward-udp", f"--pod-name=speaker-{name}", *key, *flags), **options)
+
+    def stop(self, name, deletes_pod=False):
+        """Sends SIGTERM, as a shutdown does. An upgrade deletes the Pod first."""
+        pod = self.api.objects["pods", NAMESPACE, f"speaker-{name}"]
+        if deletes_pod:
+            self.api.put("pods", {**pod, "metadata": {**pod["metadata"], "deletionTimestamp": "2026-01-01T00:00:00Z"}})
+        self.processes[name].terminate()
+        assert self.processes[name].wait(PATIENCE) == 0
+        self.api.put("pods", pod)
 
     def drain(self, name, value="true"):
         made = node(name)
@@ -62,3 +74,36 @@ class Spread(Site):
 
     def mend(self, name):
         self.net.run("lan", "ip", "link", "set", name, "master", "br0")
+
+
+def drop(site, name, match, hook="input"):
+    site.net.run(name, "nft", "-f", "-", stdin=f"table inet wall {{ chain c {{ type filter hook {hook} priority 0; {match} drop; }}; }}")
+
+
+def pass_again(site, name):
+    site.net.run(name, "nft", "delete", "table", "inet", "wall")
+
+
+def entries(site, name):
+    """The number of connections to the Service in the node's conntrack."""
+    lines = site.net.run(name, "cat", "/proc/net/nf_conntrack").splitlines()
+    return sum("ESTABLISHED" in line and "dport=80 " in line and "UNREPLIED" not in line for line in lines)
+
+
+@contextlib.contextmanager
+def busy(connections):
+    """Exchanges messages on all connections meanwhile. Afterwards, none must have been reset."""
+    stop, resets = threading.Event(), []
+
+    def talk():
+        while not stop.is_set():
+            resets.append(None)
+            resets[-1] = broken(connections, 3000)
+    thread = threading.Thread(target=talk)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
+    assert set(resets) == {0}

@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A drained node hands its TCP connections to the nodes of their Pods, so that it can be switched off."""
-import contextlib
 import re
 import signal
 import socket
-import threading
 import time
 
 import pytest
@@ -14,7 +12,7 @@ from lab.folder import NODES, PATIENCE, binary, node, pool
 from lab.forwarding import VIPS, broken, readable
 from lab.netns import InNamespace, until
 from lab.objects import node_at
-from lab.spread import Spread
+from lab.spread import Spread, busy, drop, entries, pass_again
 
 GOSSIP_NOTES = "udp dport 7946 udp length > 200"  # only the messages of a hand-off are that long here
 
@@ -47,39 +45,6 @@ def until_remaining(site, count, words):
 def switch_off(site, name="oak", to="elm"):
     site.steer(to)
     site.cut(name)
-
-
-def drop(site, name, match, hook="input"):
-    site.net.run(name, "nft", "-f", "-", stdin=f"table inet wall {{ chain c {{ type filter hook {hook} priority 0; {match} drop; }}; }}")
-
-
-def pass_again(site, name):
-    site.net.run(name, "nft", "delete", "table", "inet", "wall")
-
-
-def entries(site, name):
-    """The number of connections to the Service in the node's conntrack."""
-    lines = site.net.run(name, "cat", "/proc/net/nf_conntrack").splitlines()
-    return sum("ESTABLISHED" in line and "dport=80 " in line and "UNREPLIED" not in line for line in lines)
-
-
-@contextlib.contextmanager
-def busy(connections):
-    """Exchanges messages on all connections meanwhile. Afterwards, none must have been reset."""
-    stop, resets = threading.Event(), []
-
-    def talk():
-        while not stop.is_set():
-            resets.append(None)
-            resets[-1] = broken(connections, 3000)
-    thread = threading.Thread(target=talk)
-    thread.start()
-    try:
-        yield
-    finally:
-        stop.set()
-        thread.join()
-    assert set(resets) == {0}
 
 
 def test_the_node_can_be_switched_off_and_come_back(site, tmp_path):
@@ -144,9 +109,8 @@ def test_a_client_can_close_through_the_drained_node(site):
 
 def test_a_restart_hands_off_nothing_and_a_cordon_only_on_request(site):
     connections = site.open_through("oak")
+    site.stop("oak", deletes_pod=True)
     site.api.put("nodes", {**node("oak"), "spec": {"unschedulable": True}})
-    site.processes["oak"].terminate()
-    site.processes["oak"].wait()
     site.start("oak")
     site.until_active()
     time.sleep(1)
