@@ -145,7 +145,9 @@ def test_an_interrupted_handoff(idle, lost):
             if victim:
                 site.kill(victim)
             if victim == "oak":
-                until(lambda: entries(site, "elm") == 0, PATIENCE, "elm has restored its entries")
+                # A message for a single connection is short enough to pass, and that hand-off is complete.
+                until(lambda: entries(site, "elm") + entries(site, "oak") == 20, PATIENCE, "elm has restored its entries")
+                assert entries(site, "oak") > 0
             pass_again(site, "oak")
             if victim:
                 site.start(victim)
