@@ -72,7 +72,7 @@ void relay_count_in(struct nft_batch *b, const char *counter)
     nft_close(b);
 }
 
-/* Writes NFT_KEY into the packet. Only a change of the IPv4 header needs a new checksum here. */
+/* Writes NFT_KEY into the packet. Some network cards discard a frame with a wrong checksum. */
 static void store(struct nft_batch *b, uint32_t base, uint32_t offset, uint32_t len)
 {
     nft_open(b, "payload");
@@ -84,6 +84,8 @@ static void store(struct nft_batch *b, uint32_t base, uint32_t offset, uint32_t 
         nft_put_u32(b, NFTA_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET);
         nft_put_u32(b, NFTA_PAYLOAD_CSUM_OFFSET, 10);
     }
+    if (base == NFT_PAYLOAD_TRANSPORT_HEADER)
+        nft_put_u32(b, NFTA_PAYLOAD_CSUM_FLAGS, NFT_PAYLOAD_L4CSUM_PSEUDOHDR);
     nft_close(b);
 }
 
