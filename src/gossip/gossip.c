@@ -546,6 +546,10 @@ static void session_perform(struct gossip_session *s, const struct gossip_action
         if (s->options.message != NULL)
             s->options.message(s->options.arg, a->bytes);
         return;
+    case GOSSIP_TELL_PARTING:
+        if (s->options.parting != NULL)
+            s->options.parting(s->options.arg, a->bytes);
+        return;
     case GOSSIP_TELL_FULL:
         log_full(s, a);
         return;

@@ -34,6 +34,7 @@ struct gossip_session_options {
     void (*shared)(void *arg, struct gossip_part bytes, int64_t age_ns);
     void (*message)(void *arg,
                     struct gossip_part bytes); /* from a peer's gossip_hand_on or gossip_note */
+    void (*parting)(void *arg, struct gossip_part bytes); /* a note from a peer that has left */
     void (*left)(void *arg); /* after gossip_session_leave: the others have been told */
     void *arg;
 };

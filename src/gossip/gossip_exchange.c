@@ -837,7 +837,7 @@ void gossip_note(struct gossip *g, struct mono now, const char *name, struct gos
     wr_u8(&w, GOSSIP_USER);
     wr_bytes(&w, bytes.bytes, bytes.len);
     assert(!w.bad);
-    if (m != NULL && m != g->me && gossip_is_live(m->state) && m->meta != NULL)
+    if (m != NULL && m != g->me && m->state != GOSSIP_IS_DEAD && m->meta != NULL)
         gossip_send(g, m->addr, (struct gossip_part){message, w.len}, m->vsn.pmax >= PROTOCOL_CRC);
 }
 

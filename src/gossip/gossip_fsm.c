@@ -531,20 +531,22 @@ static bool is_live_member(const struct gossip *g, struct ip ip)
 /* Handles a datagram from a peer's gossip_note. */
 static void on_note(const struct arrival *a, struct rd body)
 {
+    const bool is_live = is_live_member(a->g, a->from.ip);
     struct gossip_blob copy;
 
-    if (!is_live_member(a->g, a->from.ip)) {
+    if (!is_live) {
         const struct member *lost = gossip_next_at(a->g, NULL, a->from.ip);
 
         if (lost != NULL && !a->g->leaving) /* it is back, and refutes that */
             gossip_accuse(a->g, lost->addr, lost->name, lost->incarnation);
         else if (!a->g->leaving) /* a member at a new address; such a ping gets its alive message */
             gossip_send_bare_ping(a->g, a->from, ++a->g->seq, "");
-        return;
+        if (lost == NULL || lost->state != GOSSIP_HAS_LEFT)
+            return;
     }
     copy = (struct gossip_blob){xmalloc(body.left + 1), body.left};
     rd_copy(&body, copy.bytes, copy.len);
-    gossip_add_action(a->g, GOSSIP_TELL_MESSAGE)->addr = a->from;
+    gossip_add_action(a->g, is_live ? GOSSIP_TELL_MESSAGE : GOSSIP_TELL_PARTING)->addr = a->from;
     gossip_set_action_bytes(a->g, copy);
 }
 

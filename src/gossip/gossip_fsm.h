@@ -111,8 +111,8 @@ void gossip_share(struct gossip *g, struct mono now);
  */
 void gossip_hand_on(struct gossip *g, struct mono now, struct gossip_part bytes);
 
-/* Sends at most GOSSIP_NOTE_MAX bytes to one member that is alive or suspect, at once and in one
- * datagram. */
+/* Sends at most GOSSIP_NOTE_MAX bytes to one member, at once and in one datagram. The member must
+ * be alive or suspect, or have left by itself. */
 #define GOSSIP_NOTE_MAX ((size_t)512)
 void gossip_note(struct gossip *g, struct mono now, const char *name, struct gossip_part bytes);
 
@@ -143,6 +143,7 @@ enum gossip_action_kind {
     GOSSIP_TELL_ANSWER,      /* the seed at `addr` answered our ping */
     GOSSIP_TELL_STATE,       /* a push/pull with the peer at `addr`, which shares `bytes` */
     GOSSIP_TELL_MESSAGE,     /* the peer at `addr` sends `bytes` */
+    GOSSIP_TELL_PARTING,     /* the same from a peer that has left, but still runs */
     GOSSIP_TELL_FULL,        /* the node limit is reached: `name` is ignored */
     GOSSIP_TELL_UDP_ONLY,    /* the seed at `addr` answers over UDP, but not over TCP */
 };

@@ -417,6 +417,14 @@ static void on_message(void *arg, struct gossip_part bytes)
         m->options.message(m->options.arg, bytes.bytes, bytes.len);
 }
 
+static void on_parting(void *arg, struct gossip_part bytes)
+{
+    const struct membership *m = arg;
+
+    if (m->options.parting != NULL)
+        m->options.parting(m->options.arg, bytes.bytes, bytes.len);
+}
+
 static void on_share(void *arg)
 {
     const struct membership *m = arg;
@@ -887,6 +895,7 @@ static int open_gossip(struct membership *m, struct err *err)
         .missed = on_missed,
         .shared = on_shared,
         .message = on_message,
+        .parting = on_parting,
         .left = on_gossip_left,
         .arg = m,
     };

@@ -43,6 +43,8 @@ struct membership_options {
     /* A message from a peer's membership_hand_on or membership_note. May be NULL; must not free the
      * membership. */
     void (*message)(void *arg, const uint8_t *bytes, size_t len);
+    /* The same for a note that a peer sends after its membership_leave. */
+    void (*parting)(void *arg, const uint8_t *bytes, size_t len);
     void *arg;
 };
 

@@ -133,6 +133,7 @@ static void perform(struct crowd *c, size_t i, const struct gossip_action *a)
     case GOSSIP_TELL_ANSWER:
     case GOSSIP_TELL_STATE:
     case GOSSIP_TELL_MESSAGE:
+    case GOSSIP_TELL_PARTING:
     case GOSSIP_TELL_UDP_ONLY:
         return;
     }

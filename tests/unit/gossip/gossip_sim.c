@@ -167,6 +167,7 @@ static void sim_tell(struct sim *s, struct sim_node *n, const struct gossip_acti
     case GOSSIP_TELL_ANSWER:
     case GOSSIP_TELL_STATE:
     case GOSSIP_TELL_MESSAGE:
+    case GOSSIP_TELL_PARTING:
     case GOSSIP_TELL_FULL:
     case GOSSIP_TELL_UDP_ONLY:
         return;
