@@ -390,7 +390,8 @@ void announcer_configure(struct announcer *a, struct snapshot *cfg, const struct
     link_warnings_log(&a->links_told, a->l2, cfg, a->options.node);
     snapshot_unref(old);
     relay_start(a->relay);
-    relay_set_draining(a->relay, a->drain.is_draining && !a->shutdown.is_leaving);
+    if (!a->shutdown.is_leaving)
+        relay_set_draining(a->relay, a->drain.is_draining);
 }
 
 static void decide_again(const struct announcer *a)
@@ -456,6 +457,13 @@ static void on_message(void *arg, const uint8_t *bytes, size_t len)
         (a->reachability != NULL && reachability_heard(a->reachability, bytes, len)))
         return;
     moves_heard(&a->moves, bytes, len);
+}
+
+static void on_parting(void *arg, const uint8_t *bytes, size_t len)
+{
+    const struct announcer *a = arg;
+
+    relay_heard_parting(a->relay, bytes, len);
 }
 
 /* --- the engines --- */
@@ -531,6 +539,7 @@ NODISCARD static int open_membership(struct announcer *a, struct err *err)
     how.returned = on_returned;
     how.shared = a->feed->shared != NULL ? on_shared : NULL;
     how.message = on_message;
+    how.parting = on_parting;
     how.arg = a;
     r = membership_new(&a->membership, &how, err);
     a->moves.membership = a->membership;
@@ -783,16 +792,16 @@ struct announcer *announcer_free(struct announcer *a)
     return NULL;
 }
 
-static void leave(struct announcer *a, struct membership *members)
+static void leave(struct announcer *a, struct membership *members, struct mono deadline)
 {
     handover_freeze(a->handover);
-    relay_on_leave(a->relay);
-    relay_set_draining(a->relay, false); /* the exit could interrupt a hand-off */
     shutdown_begin(&a->shutdown, a->options.base,
                    &(struct shutdown_parts){
                        .l2 = a->l2,
                        .membership = members,
                        .peering = a->peering,
+                       .relay = a->relay,
+                       .deadline = deadline,
                        .history = a->moves.history,
                        /* Routers must not keep the routes of a drained node. */
                        .routes = a->drain.is_draining ? BGP_SHUTDOWN_CEASE : BGP_SHUTDOWN_RESTART,
@@ -801,12 +810,22 @@ static void leave(struct announcer *a, struct membership *members)
 
 void announcer_leave(struct announcer *a)
 {
-    leave(a, a->membership);
+    leave(a, a->membership, mono_now());
+}
+
+void announcer_leave_by(struct announcer *a, struct mono deadline)
+{
+    leave(a, a->membership, deadline);
+}
+
+void announcer_set_departure(struct announcer *a, struct departure d)
+{
+    shutdown_set_departure(&a->shutdown, d);
 }
 
 void announcer_leave_routes(struct announcer *a)
 {
-    leave(a, NULL);
+    leave(a, NULL, mono_now());
 }
 
 /* --- queries --- */

@@ -11,6 +11,7 @@
 #pragma once
 
 #include "announce/announced.h"
+#include "announce/departure.h"
 #include "announce/handover_wire.h"
 #include "announce/history.h"
 #include "announce/med_failover.h"
@@ -156,6 +157,10 @@ void announcer_forget(struct announcer *a, struct announced *s);
 
 /* Hands over routes and addresses, then ends the loop. A second call ends it at once. */
 void announcer_leave(struct announcer *a);
+/* The same for a speaker, which will be killed at `deadline`. announcer_set_departure must follow,
+ * and decides whether it hands off its connections. */
+void announcer_leave_by(struct announcer *a, struct mono deadline);
+void announcer_set_departure(struct announcer *a, struct departure d); /* may be repeated */
 /*
  * Before a restart: hands over the routes, then ends the loop. Other nodes take over the addresses
  * only if they consider this node failed.

@@ -4,6 +4,7 @@
 #include "announce/history_wire.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "relay/relay.h"
 
 /* Counted from the leave message. The next owner needs milliseconds, unless its machine is busy. */
 #define LONGEST_NS NS_PER_SEC
@@ -11,10 +12,41 @@
 /* Time for the nodes that stand by, being drained or with terminating endpoints, to send routes. */
 #define ROUTES_WAIT_NS (100 * NS_PER_MS)
 
-static void end_when_given(const struct shutdown *s)
+static bool hands_off(const struct shutdown *s)
 {
-    if (s->addresses_given && s->routes_given)
+    return s->parts.relay != NULL && (s->departure.may_shut_down || s->departure.is_out_of_service);
+}
+
+static void on_handed_off(void *arg)
+{
+    const struct shutdown *s = arg;
+
+    if (s->departure.may_shut_down)
+        relay_tell_shutdown(s->parts.relay);
+    event_base_loopbreak(s->base);
+}
+
+static void end_when_given(struct shutdown *s)
+{
+    if (!s->addresses_given || !s->routes_given || s->is_finishing ||
+        (s->parts.relay != NULL && !s->has_departure))
+        return;
+    s->is_finishing = true;
+    if (s->parts.relay != NULL)
+        relay_finish_handoff(s->parts.relay, on_handed_off, s);
+    else
         event_base_loopbreak(s->base);
+}
+
+void shutdown_set_departure(struct shutdown *s, struct departure d)
+{
+    s->departure = d;
+    s->has_departure = true;
+    /* Graceful restart would keep routes to a node that is off. */
+    if (d.may_shut_down && d.is_out_of_service)
+        s->parts.routes = BGP_SHUTDOWN_CEASE;
+    relay_set_draining(s->parts.relay, hands_off(s));
+    end_when_given(s);
 }
 
 static void end_addresses(struct shutdown *s)
@@ -91,6 +123,9 @@ void shutdown_begin(struct shutdown *s, struct event_base *base, const struct sh
     bool has_session = false;
 
     if (s->is_leaving) {
+        /* Both the kubelet and systemd can send a signal during one shutdown. */
+        if (s->parts.relay != NULL && (!s->has_departure || hands_off(s)))
+            return;
         if (timer_is_pending(&s->routes_due)) {
             timer_stop(&s->routes_due);
             end_routes(s);
@@ -103,6 +138,7 @@ void shutdown_begin(struct shutdown *s, struct event_base *base, const struct sh
     s->parts = *parts;
     timer_init(&s->bound, base, LOOP_PRIORITY_USUAL, on_bound, s);
     timer_init(&s->routes_due, base, LOOP_PRIORITY_USUAL, on_routes_due, s);
+    relay_on_leave(parts->relay, parts->deadline);
     peering_each_peer(parts->peering, find_session, &has_session);
     if (has_session && parts->membership != NULL)
         timer_in(&s->routes_due, ROUTES_WAIT_NS);

@@ -4,19 +4,28 @@
  * each address until its next owner announces it, for at most a second. After 0.1 s, in which other
  * nodes can send their routes, it ends its BGP sessions. Peers with graceful restart keep the
  * routes until it is back.
+ *
+ * Unless it only restarts, it also hands off its connections (relay/handoff.h). That ends after the
+ * traffic has moved, so that it includes the last connections that have entered here.
  */
 #pragma once
 
+#include "announce/departure.h"
 #include "announce/history.h"
 #include "base/timer.h"
 #include "l2/l2.h"
 #include "membership/membership.h"
 #include "peering/peering.h"
 
+struct relay;
+
 struct shutdown_parts {
     struct l2 *l2;
     struct membership *membership; /* NULL: no other node takes over */
     struct peering *peering;
+    struct relay
+        *relay; /* NULL: off. Otherwise, the loop ends only after shutdown_set_departure. */
+    struct mono deadline; /* the process will be killed then; only needed with `relay` */
     enum bgp_shutdown routes;
     const struct history *history; /* its newest entries are sent to other members */
 };
@@ -26,11 +35,15 @@ struct shutdown {
     struct shutdown_parts parts;
     bool is_leaving; /* the shutdown has begun: no new announcements */
     bool addresses_given, routes_given;
+    struct departure departure;
+    bool has_departure, is_finishing;
     struct timer bound, routes_due;
 };
 
-/* All parts are borrowed. A second call ends the loop at once. */
+/* All parts are borrowed. A second call ends the loop at once, unless that would cut a hand-off
+ * short. */
 void shutdown_begin(struct shutdown *s, struct event_base *base,
                     const struct shutdown_parts *parts);
-void shutdown_on_rival(struct shutdown *s, struct ip ip); /* l2_options.rival */
-void shutdown_done(struct shutdown *s);                   /* also when it never began */
+void shutdown_set_departure(struct shutdown *s, struct departure d); /* may be corrected later */
+void shutdown_on_rival(struct shutdown *s, struct ip ip);            /* l2_options.rival */
+void shutdown_done(struct shutdown *s);                              /* also when it never began */

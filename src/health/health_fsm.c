@@ -115,6 +115,8 @@ const char *self_state_name(enum self_state state)
 /* --- a peer --- */
 
 enum { PROBE_TRIES = 4, PEERS_AT_FULL_RATE = 32 };
+/* Clients wait for their resets until a node that shuts down is known to be off. */
+enum { PEERS_AT_FULL_RATE_AFTER_LEAVE = 128 };
 
 #define PROBE_NS (250 * NS_PER_MS)
 /* A reboot follows the shutdown of the speaker within minutes. Later probes are less urgent. */
@@ -169,7 +171,9 @@ bool peer_health_update(struct peer_health *p, struct mono now, enum speaker_evi
 
 bool peer_health_take_probe(struct peer_health *p, struct mono now, size_t peers)
 {
-    int64_t interval_ns = PROBE_NS * (int64_t)(1 + peers / PEERS_AT_FULL_RATE);
+    const bool is_urgent = p->speaker == SPEAKER_LEFT && peers < PEERS_AT_FULL_RATE_AFTER_LEAVE;
+    int64_t interval_ns =
+        is_urgent ? PROBE_NS : PROBE_NS * (int64_t)(1 + peers / PEERS_AT_FULL_RATE);
 
     if (!mono_is_due(p->next_probe, now))
         return false;

@@ -132,6 +132,7 @@ static void pod_learn(struct own_pod *p, const struct kube_reply *reply)
 {
     CLEANUP(kube_body_done) struct kube_body j = {0};
     CLEANUP(err_done) struct err err = {0};
+    const json_t *grace;
     const char *uid;
 
     if (kube_body_read(&j, reply->bytes, reply->len, &err) < 0) {
@@ -144,6 +145,9 @@ static void pod_learn(struct own_pod *p, const struct kube_reply *reply)
         return;
     }
     p->cluster->pod_uid = xstrdup(uid);
+    grace = json_object_get(json_object_get(j.value, "spec"), "terminationGracePeriodSeconds");
+    p->cluster->has_grace = json_is_integer(grace);
+    p->cluster->grace_s = json_integer_value(grace);
     p->is_done = true;
 }
 

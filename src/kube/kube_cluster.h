@@ -40,9 +40,11 @@ struct cluster {
     struct kube_watch *watch; /* NULL until cluster_watch */
     const char *namespace;
     const char *pod_name, *pod_uid; /* for owner references; "" outside a Pod */
-    const char *identity;           /* unique to this process, for Leases */
-    struct kube_pods peers;         /* the Pods with pod_labels, when this one started */
-    bool has_peers;                 /* false: the list failed, or we do not run in a Pod */
+    int64_t grace_s;                /* terminationGracePeriodSeconds of our Pod */
+    bool has_grace;
+    const char *identity;   /* unique to this process, for Leases */
+    struct kube_pods peers; /* the Pods with pod_labels, when this one started */
+    bool has_peers;         /* false: the list failed, or we do not run in a Pod */
 };
 
 /*

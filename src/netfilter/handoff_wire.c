@@ -23,6 +23,7 @@ const char *handoff_result_text(enum handoff_result r)
         [HANDOFF_KERNEL] =
             "a kernel has rejected the change; check the module nf_conntrack_netlink",
         [HANDOFF_NO_ANSWER] = "their Pod's node does not answer in time",
+        [HANDOFF_NO_TIME] = "the grace period is too short; use steellb drain before a shutdown",
     };
 
     return texts[r];

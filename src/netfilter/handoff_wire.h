@@ -29,8 +29,9 @@ enum handoff_result {
     HANDOFF_UNTRACKED,
     HANDOFF_KERNEL,
     HANDOFF_NO_ANSWER,
+    HANDOFF_NO_TIME,
 };
-enum { HANDOFF_RESULTS = HANDOFF_NO_ANSWER + 1 };
+enum { HANDOFF_RESULTS = HANDOFF_NO_TIME + 1 };
 
 const char *handoff_result_text(enum handoff_result r); /* "their Pods run on this node" */
 

@@ -174,8 +174,34 @@ static void read_table(struct mnl_socket *nl, struct relay_round *round)
 
 /* --- forgetting --- */
 
+struct marks {
+    uint32_t items[RELAY_PEERS_MAX];
+    size_t count;
+};
+
+static struct marks marks_with(const struct relay_round *round, enum relay_work work)
+{
+    struct marks m = {0};
+
+    for (size_t i = 0; i < round->table.peers.count; i++) {
+        if ((round->work[i] & work) != 0)
+            m.items[m.count++] = relay_mark_of(&round->table.peers.hosts[i]);
+    }
+    return m;
+}
+
+static bool marks_have(const struct marks *m, uint32_t mark)
+{
+    for (size_t i = 0; i < m->count; i++) {
+        if (m->items[i] == mark)
+            return true;
+    }
+    return false;
+}
+
 struct forgetting {
     const struct relay_round *round;
+    struct marks peers;
     struct wr keys; /* all of the same length */
     size_t key_len;
 };
@@ -186,7 +212,7 @@ static void note_withdrawn(void *arg, struct rd key)
     struct relay_flow flow;
 
     if (!relay_flow_read(&flow, key, f->round->table.family) ||
-        !ip_list_has(&f->round->withdrawn, flow.service))
+        !(ip_list_has(&f->round->withdrawn, flow.service) || marks_have(&f->peers, flow.mark)))
         return;
     f->key_len = key.left;
     wr_bytes(&f->keys, key.pos, key.left);
@@ -209,9 +235,11 @@ static void delete_flows(struct nft_batch *b, const void *arg)
 static void forget_flows(struct mnl_socket *nl, const struct relay_round *round)
 {
     const struct relay_table *t = &round->table;
-    struct forgetting f = {.round = round, .keys = wr_growing()};
+    struct forgetting f = {
+        .round = round, .peers = marks_with(round, RELAY_FORGET), .keys = wr_growing()};
 
-    (void)read_set(nl, t, RELAY_FLOW_SET, on_keys, &(struct key_walk){note_withdrawn, &f});
+    if (round->withdrawn.count + f.peers.count > 0)
+        (void)read_set(nl, t, RELAY_FLOW_SET, on_keys, &(struct key_walk){note_withdrawn, &f});
     if (f.keys.len > 0)
         (void)nft_change_table(nl, t->name, nft_family(t->family), delete_flows, &f);
     wr_done(&f.keys);
@@ -259,8 +287,7 @@ static void send_test(int fd, const struct relay_round *round, const struct rela
 struct nudging {
     int fd;
     enum ip_family family;
-    uint32_t marks[RELAY_PEERS_MAX];
-    size_t count;
+    struct marks peers;
 };
 
 static void nudge_flow(void *arg, struct rd key)
@@ -271,13 +298,8 @@ static void nudge_flow(void *arg, struct rd key)
     struct sockaddr_storage to;
     struct relay_flow flow;
     socklen_t to_len;
-    size_t i = 0;
 
-    if (!relay_flow_read(&flow, key, n->family))
-        return;
-    while (i < n->count && n->marks[i] != flow.mark)
-        i++;
-    if (i == n->count)
+    if (!relay_flow_read(&flow, key, n->family) || !marks_have(&n->peers, flow.mark))
         return;
     to = endpoint_to_sockaddr((struct endpoint){.ip = flow.client}, &to_len);
     relay_nudge_write(&w, &flow);
@@ -289,14 +311,10 @@ static void nudge_flow(void *arg, struct rd key)
 static void nudge_clients(struct mnl_socket *nl, const struct relay_round *round)
 {
     const struct relay_table *t = &round->table;
-    struct nudging n = {.family = t->family};
+    struct nudging n = {.family = t->family, .peers = marks_with(round, RELAY_NUDGE)};
     CLEANUP(fd_closep) int fd = -1;
 
-    for (size_t i = 0; i < t->peers.count; i++) {
-        if ((round->work[i] & RELAY_NUDGE) != 0)
-            n.marks[n.count++] = relay_mark_of(&t->peers.hosts[i]);
-    }
-    if (n.count == 0)
+    if (n.peers.count == 0)
         return;
     n.fd = fd = socket(t->family == IP_V4 ? AF_INET : AF_INET6,
                        SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_RAW);
@@ -329,8 +347,7 @@ int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet
         if ((round->work[i] & RELAY_TEST) != 0)
             send_test(packet_fd, round, &round->table.peers.hosts[i]);
     }
-    if (round->withdrawn.count > 0)
-        forget_flows(nl, round);
+    forget_flows(nl, round);
     nudge_clients(nl, round);
     return 0;
 }

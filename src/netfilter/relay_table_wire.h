@@ -50,8 +50,9 @@ struct relay_order {
 /* Bits that say what a round does for one peer, or has seen of it. */
 enum relay_work {
     RELAY_TEST = 1,
-    RELAY_NUDGE = 2, /* relay_nudge_write, for each flow that was forwarded to it */
-    RELAY_USED = 4,  /* packets were forwarded to it just now */
+    RELAY_NUDGE = 2,  /* relay_nudge_write, for each flow that was forwarded to it */
+    RELAY_USED = 4,   /* packets were forwarded to it just now */
+    RELAY_FORGET = 8, /* delete the TCP flows that were learned at it */
 };
 
 /* Counters of the table that tell when peers must be tested. */

@@ -8,20 +8,18 @@
 #include "base/timer.h"
 #include "netfilter/rules_process.h"
 #include "relay/handoff_fsm.h"
+#include "relay/handoff_pace_fsm.h"
 
 #include <errno.h>
 #include <event2/util.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define PAUSE_MIN_NS (250 * NS_PER_MS) /* between passes; it doubles while they achieve nothing */
-#define PAUSE_MAX_NS (8 * NS_PER_SEC)
 #define REST_NS ((HANDOFF_FREEZE_MS + 1000) * NS_PER_MS)
 
 enum {
     WINDOW = 256,      /* offers at a time. Their messages fit into a socket's default buffer. */
     CHECKS_MAX = 2048, /* connections that one round of the loop looks at */
-    LIST_FACTOR = 10,  /* a pass reads all of conntrack, so the pause is this much longer */
 };
 
 struct flows {
@@ -41,7 +39,8 @@ struct handoff {
     const struct relay_options *options;
     struct rules_channel *channel;
     struct handoff_fsm fsm;
-    struct timer work, tick, next_pass, rest;
+    struct handoff_pace pace;
+    struct timer work, tick, next_pass, rest, finish;
     bool is_draining, has_frozen;
 
     struct flows waiting[HANDOFF_ACTIONS]; /* for the rules process */
@@ -54,7 +53,7 @@ struct handoff {
     struct flows listed;
     size_t offered; /* of `listed` */
     uint32_t attempt;
-    int64_t pause_ns, list_ns;
+    int64_t list_ns;
     size_t results[HANDOFF_RESULTS];
     struct handoff_report report;
 };
@@ -122,9 +121,11 @@ static void on_send(void *arg, uint64_t peer, enum handoff_kind kind, const stru
 
 static bool is_dead(void *arg, uint64_t peer)
 {
-    const struct known_node *n = node_with(arg, peer);
+    const struct handoff *h = arg;
+    const struct known_node *n = node_with(h, peer);
 
-    return n == NULL || !n->is_watched || n->health.state == PEER_DEAD;
+    return n == NULL || !n->is_watched || n->health.state == PEER_DEAD ||
+           relay_member_has_left(h->options->membership, n->name);
 }
 
 bool handoff_heard(struct handoff *h, const uint8_t *bytes, size_t len)
@@ -232,6 +233,14 @@ static void on_listed(void *arg, int result, struct rd rest)
     timer_soon(&h->work);
 }
 
+/* An unset time ends the passes. */
+static void plan_pass(struct handoff *h, struct mono at)
+{
+    timer_at(&h->next_pass, at);
+    if (!mono_is_set(at) && timer_is_pending(&h->finish))
+        timer_in(&h->finish, 0);
+}
+
 static void begin_pass(void *arg)
 {
     struct handoff *h = arg;
@@ -239,19 +248,26 @@ static void begin_pass(void *arg)
 
     if (obstacle != HANDOFF_OK) {
         h->report.obstacle = obstacle;
-        timer_in(&h->next_pass, PAUSE_MAX_NS);
+        plan_pass(h, handoff_pace_on_obstacle(&h->pace, mono_now()));
         return;
     }
     h->report.obstacle = HANDOFF_OK;
     h->pass_began = mono_now();
     h->is_listing = true;
     h->attempt++;
+    h->fsm.silent_count = 0;
     ask(h, &(struct handoff_request){.step = HANDOFF_LIST, .ips = *h->checks.addresses}, on_listed);
 }
 
 static void end_pass(struct handoff *h)
 {
     const size_t done = h->results[HANDOFF_OK];
+    const struct handoff_pass pass = {
+        .began = h->pass_began,
+        .list_ns = h->list_ns,
+        .has_progress = done > 0,
+        .needs_retry = h->results[HANDOFF_NO_ANSWER] + h->results[HANDOFF_NOT_DRAINED] > 0,
+    };
 
     if (done > 0)
         log_info("handed connections to the nodes of their Pods", F_S("event", "handOff"),
@@ -262,15 +278,14 @@ static void end_pass(struct handoff *h)
     flows_done(&h->listed);
     h->offered = 0;
     h->pass_began = (struct mono){0};
-    h->pause_ns = done > 0 || h->pause_ns == 0     ? PAUSE_MIN_NS
-                  : 2 * h->pause_ns < PAUSE_MAX_NS ? 2 * h->pause_ns
-                                                   : PAUSE_MAX_NS;
-    if (h->is_draining)
-        timer_in(&h->next_pass, h->pause_ns + (done > 0 ? 0 : LIST_FACTOR * h->list_ns));
+    plan_pass(h,
+              h->is_draining ? handoff_pace_on_pass(&h->pace, mono_now(), pass) : (struct mono){0});
 }
 
 static void offer_some(struct handoff *h)
 {
+    const bool is_late = !handoff_pace_may_offer(&h->pace, mono_now());
+
     for (size_t n = 0; h->is_draining && h->offered < h->listed.count && h->fsm.offers < WINDOW;
          n++) {
         struct handoff_flow *f = &h->listed.items[h->offered];
@@ -284,6 +299,10 @@ static void offer_some(struct handoff *h)
         f->attempt = h->attempt;
         if (f->result == HANDOFF_OK)
             f->result = handoff_checks_give(&h->checks, f, &node);
+        if (f->result == HANDOFF_OK && is_late)
+            f->result = HANDOFF_NO_TIME;
+        if (f->result == HANDOFF_OK && handoff_fsm_is_silent(&h->fsm, id_of(node)))
+            f->result = HANDOFF_NO_ANSWER;
         if (f->result == HANDOFF_OK)
             handoff_fsm_offer(&h->fsm, mono_now(), id_of(node), f);
         else
@@ -328,9 +347,10 @@ static void on_rest(void *arg)
 
 void handoff_hurry(struct handoff *h)
 {
-    h->pause_ns = 0;
-    if (h->is_draining && !mono_is_set(h->pass_began))
-        timer_in(&h->next_pass, PAUSE_MIN_NS);
+    const struct mono at = handoff_pace_hurry(&h->pace, mono_now());
+
+    if (!mono_is_set(h->pass_began))
+        plan_pass(h, h->is_draining ? at : (struct mono){0});
 }
 
 void handoff_set_draining(struct handoff *h, bool is_draining)
@@ -339,8 +359,35 @@ void handoff_set_draining(struct handoff *h, bool is_draining)
         return;
     h->is_draining = is_draining;
     h->report = (struct handoff_report){0};
-    timer_stop(&h->next_pass);
     handoff_hurry(h);
+}
+
+void handoff_leave(struct handoff *h, struct mono deadline)
+{
+    h->checks.is_leaving = true;
+    h->pace.deadline = deadline;
+    handoff_hurry(h);
+}
+
+void handoff_finish(struct handoff *h, void (*done)(void *arg), void *arg)
+{
+    timer_init(&h->finish, h->options->base, LOOP_PRIORITY_USUAL, done, arg);
+    timer_at(&h->finish, handoff_pace_on_moved(&h->pace, mono_now()));
+    handoff_hurry(h);
+}
+
+void handoff_log_remaining(const struct handoff *h)
+{
+    static const char *const text = "connections stay on this node";
+
+    if (h->report.obstacle != HANDOFF_OK)
+        log_info(text, F_S("op", "shutdown"),
+                 F_S("reason", handoff_result_text(h->report.obstacle)));
+    for (int i = 0; i < HANDOFF_RESULTS; i++) {
+        if (h->report.remaining[i] > 0)
+            log_info(text, F_S("op", "shutdown"), F_U("count", h->report.remaining[i]),
+                     F_S("reason", handoff_result_text((enum handoff_result)i)));
+    }
 }
 
 const struct handoff_report *handoff_report(const struct handoff *h)
@@ -373,6 +420,7 @@ struct handoff *handoff_free(struct handoff *h)
     timer_stop(&h->tick);
     timer_stop(&h->next_pass);
     timer_stop(&h->rest);
+    timer_stop(&h->finish);
     handoff_fsm_done(&h->fsm);
     handoff_checks_rest(&h->checks);
     for (size_t i = 0; i < HANDOFF_ACTIONS; i++)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * While this node is drained, it hands its open TCP connections to the nodes of their Pods, so that
- * it can be switched off. It also takes the connections that drained peers offer.
+ * While this node is drained or shuts down, it hands its open TCP connections to the nodes of their
+ * Pods, so that it can be switched off. It also takes the connections that such peers offer.
  *
  * The Pod goes on replying to the address of the entry node. Its own node now undoes that NAT, so
  * the replies never go there. Connection forwarding finds the connection at its new place.
@@ -24,7 +24,14 @@ struct handoff *handoff_free(struct handoff *h);
 
 void handoff_set_draining(struct handoff *h, bool is_draining);
 void handoff_hurry(struct handoff *h); /* an obstacle may have gone */
+/* The process will be killed at `deadline`. It takes no more connections, and hurries its passes.
+ */
+void handoff_leave(struct handoff *h, struct mono deadline);
+/* After handoff_leave, when the traffic has moved away. Calls `done` later, but before the
+ * deadline. */
+void handoff_finish(struct handoff *h, void (*done)(void *arg), void *arg);
 /* Handles a member's message. Returns false if it is of another kind. */
 bool handoff_heard(struct handoff *h, const uint8_t *bytes, size_t len);
 
+void handoff_log_remaining(const struct handoff *h); /* what a power-off would break */
 const struct handoff_report *handoff_report(const struct handoff *h);

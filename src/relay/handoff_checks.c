@@ -61,6 +61,12 @@ static const char *node_of(const struct handoff_checks *c, struct ip pod)
     return map_find(&c->pods, &key, sizeof(key));
 }
 
+static bool is_usable(const struct handoff_checks *c, const struct relay_peer *p)
+{
+    return p != NULL && p->is_verified &&
+           (!c->is_leaving || (p->hears_leaving && p->member != RELAY_MEMBER_DEAD));
+}
+
 /* The route to the client must use a link on which the two nodes forward to each other. That of a
  * client on this node, or in one of its Pods, does not. */
 static enum handoff_result find_next_hop(struct handoff_checks *c, struct ip client,
@@ -79,13 +85,18 @@ static enum handoff_result find_next_hop(struct handoff_checks *c, struct ip cli
         const struct relay_peer *p = relay_fsm_find(&l->fsm, peer);
 
         if (l->ifindex == route.ifindex && l->family == client.family)
-            return l->has_table && p != NULL && p->is_verified ? HANDOFF_OK : HANDOFF_NO_PEER;
+            return l->has_table && is_usable(c, p) ? HANDOFF_OK : HANDOFF_NO_PEER;
     }
     return HANDOFF_NO_ROUTE;
 }
 
-static bool can_take(const struct membership *m, const char *node)
+/* A speaker that has left gets no heartbeats, so all others may seem dead to it. */
+static bool can_take(const struct handoff_checks *c, const char *node)
 {
+    const struct membership *m = c->options->membership;
+
+    if (c->is_leaving)
+        return !relay_member_has_left(m, node);
     return membership_is_alive(m, node) &&
            (member_capabilities(&membership_interfaces(m, node)->report) &
             CAPABILITY(FEATURE_DRAIN)) != 0;
@@ -107,8 +118,7 @@ enum handoff_result handoff_checks_give(struct handoff_checks *c, struct handoff
         return HANDOFF_ANNOUNCED;
     if (o->drain_of(o->arg, node) != RELAY_IN_SERVICE)
         return HANDOFF_BOTH_DRAINED;
-    return can_take(o->membership, node) ? find_next_hop(c, f->client.ip, node, &f->via)
-                                         : HANDOFF_NO_PEER;
+    return can_take(c, node) ? find_next_hop(c, f->client.ip, node, &f->via) : HANDOFF_NO_PEER;
 }
 
 enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct handoff_flow *f,
@@ -121,9 +131,10 @@ enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct h
     refresh(c);
     if (c->obstacle != HANDOFF_OK)
         return c->obstacle;
-    if (o->drain_of(o->arg, from) == RELAY_IN_SERVICE)
+    if (o->drain_of(o->arg, from) == RELAY_IN_SERVICE &&
+        !relay_member_has_left(o->membership, from))
         return HANDOFF_NOT_DRAINED;
-    if (o->drain_of(o->arg, o->node) != RELAY_IN_SERVICE)
+    if (c->is_leaving || o->drain_of(o->arg, o->node) != RELAY_IN_SERVICE)
         return HANDOFF_BOTH_DRAINED;
     if (!ip_list_has(c->addresses, f->service.ip) || !str_eq(node_of(c, f->pod.ip), o->node))
         return HANDOFF_NO_ENDPOINT;

@@ -12,6 +12,7 @@ struct handoff_checks {
     const struct relay_links *links;
     const struct ip_list *addresses; /* the LoadBalancer IPs, sorted */
 
+    bool is_leaving;       /* this speaker is about to exit */
     struct routes *routes; /* NULL until it is needed */
     struct arena *arena;   /* of `pods` */
     struct map pods;       /* struct ip_key -> the name of its node */

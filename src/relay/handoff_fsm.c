@@ -6,8 +6,6 @@
 
 #include <stdlib.h>
 
-#define OFFER_NS NS_PER_SEC
-
 enum {
     /* This counts messages, not time. A stalled process thus reads the reply before it gives up. */
     TAKEN_TRIES = 25,
@@ -102,6 +100,27 @@ static void end_offer(struct handoff_fsm *f, struct item *i, enum handoff_result
     f->hooks.ended(f->hooks.arg, result);
 }
 
+static size_t find_silent(const struct handoff_fsm *f, uint64_t peer)
+{
+    size_t i = 0;
+
+    while (i < f->silent_count && f->silent[i] != peer)
+        i++;
+    return i;
+}
+
+bool handoff_fsm_is_silent(const struct handoff_fsm *f, uint64_t peer)
+{
+    return find_silent(f, peer) < f->silent_count;
+}
+
+static void expire_offer(struct handoff_fsm *f, struct item *i)
+{
+    if (!handoff_fsm_is_silent(f, i->peer) && f->silent_count < HANDOFF_SILENT_MAX)
+        f->silent[f->silent_count++] = i->peer;
+    end_offer(f, i, HANDOFF_NO_ANSWER);
+}
+
 void handoff_fsm_offer(struct handoff_fsm *f, struct mono now, uint64_t peer,
                        const struct handoff_flow *flow)
 {
@@ -112,7 +131,7 @@ void handoff_fsm_offer(struct handoff_fsm *f, struct mono now, uint64_t peer,
         return;
     }
     i = item_new(f, peer, flow);
-    i->deadline = mono_add(now, OFFER_NS);
+    i->deadline = mono_add(now, HANDOFF_OFFER_NS);
     f->offers++;
     send_item(f, now, i, HANDOFF_OFFER);
 }
@@ -172,7 +191,10 @@ void handoff_fsm_on_note(struct handoff_fsm *f, uint64_t peer, enum handoff_kind
                          const struct handoff_flow *flow)
 {
     struct item *i = item_find(f, flow);
+    const size_t silent = find_silent(f, peer);
 
+    if (silent < f->silent_count)
+        f->silent[silent] = f->silent[--f->silent_count];
     if (i != NULL && i->peer != peer)
         return;
     if (kind == HANDOFF_OFFER)
@@ -209,7 +231,7 @@ void handoff_fsm_tick(struct handoff_fsm *f, struct mono now)
         if ((i->state != OFFERING && i->state != TAKEN) || mono_sub(now, i->sent) < HANDOFF_TICK_NS)
             continue;
         if (i->state == OFFERING && !mono_before(now, i->deadline))
-            end_offer(f, i, HANDOFF_NO_ANSWER);
+            expire_offer(f, i);
         else if (i->state == TAKEN && i->tries >= TAKEN_TRIES)
             give_up(f, i);
         else

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The hand-off of each connection from a drained entry node to the node of its Pod. Pure.
+ * The hand-off of each connection from its entry node to the node of its Pod. Pure.
  *
  *     entry node                          the Pod's node
  *                       -- OFFER -->      freezes the connection, and replaces its entry
@@ -29,23 +29,31 @@ struct handoff_hooks {
     void (*act)(void *arg, enum handoff_action action, const struct handoff_flow *f,
                 struct mono deadline);
     void (*ended)(void *arg, enum handoff_result result); /* once for each offer */
-    bool (*is_dead)(void *arg, uint64_t peer);
+    bool (*is_dead)(void *arg, uint64_t peer);            /* or it shuts down */
     void *arg;
 };
+
+enum { HANDOFF_SILENT_MAX = 16 };
 
 /* Start with zeros, except for `hooks`. */
 struct handoff_fsm {
     struct handoff_hooks hooks;
     struct map items; /* the connections that are under way, in either role */
     size_t offers;    /* those of them that this node has offered */
+    /* Peers that have let an offer expire, and have sent nothing since. The caller may clear it. */
+    uint64_t silent[HANDOFF_SILENT_MAX];
+    size_t silent_count;
 };
 
+#define HANDOFF_OFFER_NS NS_PER_SEC
 #define HANDOFF_TICK_NS (100 * NS_PER_MS)
 
 void handoff_fsm_done(struct handoff_fsm *f);
 
 void handoff_fsm_offer(struct handoff_fsm *f, struct mono now, uint64_t peer,
                        const struct handoff_flow *flow);
+/* Further offers to such a peer would only delay those to the others. */
+bool handoff_fsm_is_silent(const struct handoff_fsm *f, uint64_t peer);
 /* For an offer, the caller sets `flow->result` to the result of its own checks. */
 void handoff_fsm_on_note(struct handoff_fsm *f, uint64_t peer, enum handoff_kind kind,
                          const struct handoff_flow *flow);

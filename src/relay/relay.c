@@ -169,7 +169,8 @@ static void end_round(struct relay *r)
             pause_ns = RELAY_FAST_ROUND_NS;
     }
     timer_in(&r->next_round, pause_ns);
-    report(r, now, obstacle);
+    if (!r->members.is_leaving)
+        report(r, now, obstacle);
 }
 
 /* The replies come in the order of the links. */
@@ -323,10 +324,15 @@ void relay_set_draining(struct relay *r, bool is_draining)
         handoff_set_draining(r->handoff, is_draining);
 }
 
-void relay_on_leave(struct relay *r)
+void relay_on_leave(struct relay *r, struct mono deadline)
 {
-    if (r == NULL || !r->is_started)
+    if (r == NULL)
         return;
+    r->members.is_leaving = true;
+    handoff_leave(r->handoff, deadline);
+    if (!r->is_started)
+        return;
+    /* Commit a522f3e0 adopts only the peers that have passed a test in our last seconds. */
     for (size_t i = 0; i < r->links.count; i++) {
         struct relay_fsm *fsm = &r->links.items[i]->fsm;
 
@@ -334,6 +340,27 @@ void relay_on_leave(struct relay *r)
             fsm->peers[k].needs_test = true;
     }
     hurry(r);
+}
+
+void relay_finish_handoff(struct relay *r, void (*done)(void *arg), void *arg)
+{
+    handoff_finish(r->handoff, done, arg);
+}
+
+void relay_tell_shutdown(const struct relay *r)
+{
+    relay_members_tell_shutdown(&r->members);
+    handoff_log_remaining(r->handoff);
+}
+
+/* An ordinary hello would mean that the sender goes on renewing its rules. */
+void relay_heard_parting(struct relay *r, const uint8_t *bytes, size_t len)
+{
+    struct rd rd = rd_from(bytes, len);
+    struct relay_hello hello;
+
+    if (relay_hello_read(&hello, &rd) < 0 || hello.shuts_down)
+        (void)relay_heard(r, bytes, len); /* other kinds of message no longer count */
 }
 
 bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len)

@@ -55,11 +55,16 @@ void relay_on_withdrawn(struct relay *r, const struct ip *ips, size_t count);
 /* They are borrowed until the next call. */
 void relay_set_shares(struct relay *r, struct relay_shares shares);
 void relay_set_draining(struct relay *r, bool is_draining); /* relay/handoff.h */
-/* Call it when the speaker begins to shut down. Commit a522f3e0 adopts only the peers that have
- * passed a test within its predecessor's last seconds. */
-void relay_on_leave(struct relay *r);
+/* Call it when the speaker begins to shut down. It will be killed at `deadline`. */
+void relay_on_leave(struct relay *r, struct mono deadline);
+/* Handles a message from a speaker that has left the gossip. */
+void relay_heard_parting(struct relay *r, const uint8_t *bytes, size_t len);
 /* Handles a member's message. Returns false if it is of another kind. */
 bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len);
+
+void relay_finish_handoff(struct relay *r, void (*done)(void *arg), void *arg); /* handoff_finish */
+/* Call it afterwards if the node shuts down. The peers then stop relying on it. */
+void relay_tell_shutdown(const struct relay *r);
 
 /*
  * NULL while this node forwards to every live rival on every link. Otherwise the first reason why

@@ -5,6 +5,9 @@
 
 #define SUSPECT_NS (RELAY_ROUND_NS / 2)
 #define GIVE_UP_NS (7 * RELAY_ROUND_NS / 2)
+#define GIVE_UP_ALIVE_NS (30 * NS_PER_SEC)
+#define GIVE_UP_OFF_NS (150 * NS_PER_MS) /* the membership has already probed it for a second */
+#define DOUBT_NS (2 * NS_PER_SEC)        /* on a full link, a peer can seem dead for a moment */
 #define FORGET_NS (RELAY_LEASE_MS * NS_PER_MS)
 #define HOLD_START_NS (3 * NS_PER_SEC) /* to join the other speakers and test them */
 #define HOLD_PEER_NS (1 * NS_PER_SEC)  /* to test a new peer */
@@ -27,6 +30,7 @@ _Static_assert(ROUTINE_MAX_NS < UNHEARD_NS, "a healthy peer is heard in time");
 #define FIRST_HELLO_NS (10 * NS_PER_SEC) /* a new speaker is greeted several times by then */
 
 #define NUDGE_NS (3 * RELAY_ROUND_NS / 2)
+#define FIRST_NUDGE_NS (5 * HOLD_MIN_NS / 2)
 enum { NUDGES = 3 };
 
 /* --- the list of peers --- */
@@ -85,11 +89,23 @@ struct relay_peer *relay_fsm_find(struct relay_fsm *f, const char *node)
     return NULL;
 }
 
+/* The learned flows lead to a node that has handed most of them off. After its power-off, it could
+ * no longer tell us so. */
+static bool on_shutdown(struct relay_peer *p)
+{
+    if (p == NULL || p->shuts_down)
+        return false;
+    p->shuts_down = p->has_stale_flows = true;
+    return true;
+}
+
 bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay_hello *h)
 {
     struct relay_peer *p = relay_fsm_find(f, h->node);
     bool is_new, took_udp;
 
+    if (h->shuts_down)
+        return on_shutdown(p);
     if (p != NULL && !relay_host_eq(&p->host, &h->host))
         remove_peer(f, (size_t)(p - f->peers));
     p = find_host(f, &h->host);
@@ -100,6 +116,8 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
         return false;
     memcpy(p->node, h->node, sizeof(p->node));
     p->is_blocked = h->is_blocked;
+    p->hears_leaving = h->hears_leaving;
+    p->shuts_down = p->has_stale_flows = false;
     took_udp = p->takes_udp;
     p->takes_udp = h->takes_udp;
     p->heard = now;
@@ -111,6 +129,12 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
     return is_new || took_udp != p->takes_udp;
 }
 
+/* A node that dies after its speaker has shut down will return without its connections. */
+static bool is_off(const struct relay_peer *p)
+{
+    return p->has_left && p->member == RELAY_MEMBER_DEAD;
+}
+
 void relay_fsm_on_member(struct relay_peer *p, struct mono now, enum relay_member member)
 {
     if (p->member == member)
@@ -118,12 +142,16 @@ void relay_fsm_on_member(struct relay_peer *p, struct mono now, enum relay_membe
     if (p->member == RELAY_MEMBER_ALIVE)
         p->heard = (struct mono){0};
     if (member == RELAY_MEMBER_ALIVE)
-        p->hurry_until = mono_add(now, HOLD_PEER_NS);
+        p->has_left = p->shuts_down = false;
+    if (member == RELAY_MEMBER_LEFT)
+        p->has_left = true;
     if (p->member == RELAY_MEMBER_DEAD)
         p->revived = now;
     p->member = member;
     p->member_since = now;
     p->needs_test = true;
+    if (member == RELAY_MEMBER_ALIVE || is_off(p))
+        p->hurry_until = mono_add(now, HOLD_PEER_NS);
 }
 
 /* A speaker is greeted until its reply names its peer again. */
@@ -177,12 +205,24 @@ static void adopt(struct relay_fsm *f, const struct relay_echo *echoes, size_t c
     }
 }
 
+/* How long the tests of a verified peer may fail before its connections are reset. */
+static int64_t patience_ns(const struct relay_peer *p, struct mono now)
+{
+    if (is_off(p))
+        return GIVE_UP_OFF_NS;
+    if (p->node[0] == '\0' || p->is_cut_off || p->shuts_down)
+        return GIVE_UP_NS;
+    if (p->member == RELAY_MEMBER_ALIVE || p->member == RELAY_MEMBER_LEFT)
+        return GIVE_UP_ALIVE_NS;
+    return mono_sub(now, p->member_since) < DOUBT_NS ? GIVE_UP_ALIVE_NS : GIVE_UP_NS;
+}
+
 /* The nudges wait for the next table, which no longer has the peer. */
 static void give_up(struct relay_fsm *f, struct relay_peer *p)
 {
     p->is_verified = false;
     p->nudges = NUDGES;
-    p->nudge_at = mono_add(f->read, SUSPECT_NS);
+    p->nudge_at = mono_add(f->read, FIRST_NUDGE_NS);
     if (mono_is_set(p->passed)) /* an adopted peer may have failed long ago */
         f->reset_until = mono_add(f->read, RESET_NS);
 }
@@ -213,7 +253,7 @@ void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay
         }
         /* However long this process has stalled, only one test was lost. */
         p->silent_ns += elapsed_ns < RELAY_ROUND_NS ? elapsed_ns : RELAY_ROUND_NS;
-        if (p->is_verified && relay_peer_has_failed(p))
+        if (p->is_verified && p->silent_ns >= patience_ns(p, now))
             give_up(f, p);
         if (p->silent_ns >= FORGET_NS)
             remove_peer(f, i);
@@ -307,7 +347,7 @@ void relay_fsm_on_traffic(struct relay_fsm *f, struct relay_traffic traffic)
 
 static bool is_hurried(const struct relay_peer *p, struct mono now)
 {
-    return !p->is_verified && mono_before(now, p->hurry_until);
+    return (!p->is_verified || is_off(p)) && mono_before(now, p->hurry_until);
 }
 
 static bool is_healthy(const struct relay_peer *p, struct mono now)
@@ -363,6 +403,8 @@ bool relay_fsm_plan(const struct relay_fsm *f, struct mono now, const struct rel
             ret[i] |= RELAY_TEST;
         if (p->nudges > 0 && !mono_before(now, p->nudge_at))
             ret[i] |= RELAY_NUDGE;
+        if (p->has_stale_flows && i >= order->responsive) /* no guess can bring them back */
+            ret[i] |= RELAY_FORGET;
         has_work = has_work || ret[i] != 0;
     }
     return has_work;
@@ -396,6 +438,8 @@ void relay_fsm_on_work(struct relay_fsm *f, const struct relay_order *order, con
             p->nudges--;
             p->nudge_at = mono_add(f->read, NUDGE_NS);
         }
+        if ((work[i] & RELAY_FORGET) != 0)
+            p->has_stale_flows = false;
         if ((work[i] & RELAY_USED) != 0)
             p->used_until = mono_add(f->read, RECENT_NS);
     }
@@ -421,18 +465,18 @@ static enum rank rank_of(const struct relay_peer *p)
     if (!p->is_verified)
         return NOT_ASKED;
     if (p->member != RELAY_MEMBER_DEAD && !is_suspect(p))
-        return ASKED_FIRST;
+        return p->shuts_down ? ASKED_LAST : ASKED_FIRST;
     return p->drain != RELAY_IN_SERVICE ? NOT_AWAITED : ASKED_LAST;
 }
 
 /* A UDP client gets no error from a node that answers our tests but cannot reach the Pod. So flows
- * wait for a dead node only briefly, and not at all for one that keeps failing. */
+ * wait only briefly for a node that is dead or shuts down, and not for one that keeps failing. */
 static bool keeps_udp(const struct relay_peer *p, struct mono now)
 {
     const bool flaps = mono_is_set(p->revived) && mono_sub(now, p->revived) < FLAP_NS;
 
     return p->drain != RELAY_DRAINED_BY_FORCE &&
-           (p->member != RELAY_MEMBER_DEAD ||
+           ((p->member != RELAY_MEMBER_DEAD && !p->shuts_down) ||
             (!flaps && mono_sub(now, p->member_since) < UDP_WAIT_NS));
 }
 

@@ -5,7 +5,8 @@
  *
  * A peer is verified while its kernel returns our test packets, with or without a speaker. A peer
  * that falls silent is asked last for a few seconds. Packets that no other node knows are then lost
- * there instead of causing a reset, so its connections survive if it returns.
+ * there instead of causing a reset, so its connections survive if it returns. A full link also
+ * loses tests, so that time is much longer while the membership sees nothing wrong with the peer.
  *
  * The tests have a foreign source IP, so a healthy peer gets few of them. A peer is tested in every
  * round while packets are forwarded to it, or while there is a reason to doubt it.
@@ -16,10 +17,15 @@
 #include "relay/relay_wire.h"
 
 #define RELAY_ROUND_NS NS_PER_SEC
-#define RELAY_FAST_ROUND_NS (50 * NS_PER_MS) /* while a new peer is unverified */
+#define RELAY_FAST_ROUND_NS (50 * NS_PER_MS) /* while a peer comes or goes */
 
 /* What the membership knows. It notices a failure before the tests do. */
-enum relay_member { RELAY_MEMBER_ALIVE, RELAY_MEMBER_NO_SPEAKER, RELAY_MEMBER_DEAD };
+enum relay_member {
+    RELAY_MEMBER_ALIVE,
+    RELAY_MEMBER_NO_SPEAKER, /* it has crashed or stalls */
+    RELAY_MEMBER_LEFT,       /* its speaker has shut down gracefully */
+    RELAY_MEMBER_DEAD,
+};
 
 enum relay_drain { RELAY_IN_SERVICE, RELAY_DRAINED, RELAY_DRAINED_BY_FORCE };
 
@@ -27,7 +33,10 @@ struct relay_peer {
     struct relay_host host;
     char node[RELAY_NAME_SIZE]; /* "": no hello since our start, or our new address */
     bool is_verified;
-    bool is_blocked, takes_udp; /* relay_hello */
+    bool is_blocked, takes_udp, hears_leaving, shuts_down; /* relay_hello */
+    bool is_cut_off;      /* its speaker reports that it has lost this link */
+    bool has_left;        /* RELAY_MEMBER_LEFT, and not alive since */
+    bool has_stale_flows; /* RELAY_FORGET is due */
     enum relay_drain drain;
     enum relay_member member;
     struct mono member_since;

@@ -14,6 +14,8 @@
 #define HURRIED_HELLO_COST_NS (10 * NS_PER_MS)
 #define HELLO_COST_NS (250 * NS_PER_MS)
 
+enum { SHUTDOWN_HELLOS = 2 }; /* nothing confirms them */
+
 bool relay_links_are_blocked(const struct relay_links *links)
 {
     for (size_t i = 0; i < links->count; i++) {
@@ -32,6 +34,8 @@ static void send_hello(const struct relay_members *m, const struct relay_link *l
                                 .is_blocked = m->is_blocked,
                                 .takes_udp =
                                     l->round.table.forwards_udp && !l->round.memory.has_ipvs,
+                                .hears_leaving = true,
+                                .shuts_down = m->is_leaving,
                                 .host = l->self};
     uint8_t bytes[RELAY_HELLO_MAX];
     struct wr w = wr_to(bytes, sizeof(bytes));
@@ -51,10 +55,22 @@ bool relay_members_on_hello(struct relay_members *m, struct mono now, const stru
         if (!l->has_table || !relay_link_reaches(l, m->options->interfaces, &h->host))
             continue;
         is_new = relay_fsm_on_hello(&l->fsm, now, h) || is_new;
-        if (h->wants_reply)
+        if (h->wants_reply && !m->is_leaving)
             send_hello(m, l, h->node, false);
     }
     return is_new;
+}
+
+void relay_members_tell_shutdown(const struct relay_members *m)
+{
+    for (size_t i = 0; i < SHUTDOWN_HELLOS * m->links->count; i++) {
+        const struct relay_link *l = m->links->items[i % m->links->count];
+
+        for (const struct relay_peer *p = l->fsm.peers; p < l->fsm.peers + l->fsm.count; p++) {
+            if (p->hears_leaving && l->self.ip.family != IP_NONE)
+                send_hello(m, l, p->node, false);
+        }
+    }
 }
 
 void relay_members_hurry(struct relay_members *m, struct mono now)
@@ -107,7 +123,7 @@ static char *fault_of(const struct relay_link *l, const struct relay_peer *p, st
                   "give the two nodes different pools or exclude one");
     if (relay_peer_is_abandoned(p, now))
         return xstrdup("no longer forwards connections; enable that for its speaker");
-    if (p->is_verified)
+    if (p->is_verified && !relay_peer_has_failed(p))
         return p->is_blocked ? xstrdup("has clients on another link, but no address there") : NULL;
     if (!relay_peer_has_failed(p))
         return xstrdup("is being tested");
@@ -117,11 +133,51 @@ static char *fault_of(const struct relay_link *l, const struct relay_peer *p, st
                      ip_format(l->test_to).s);
 }
 
-static enum relay_member state_of(const struct membership_peer *m)
+bool relay_member_has_left(const struct membership *m, const char *node)
 {
-    if (m->state == PEER_DEAD)
-        return RELAY_MEMBER_DEAD;
-    return m->state == PEER_SPEAKER_DOWN ? RELAY_MEMBER_NO_SPEAKER : RELAY_MEMBER_ALIVE;
+    int64_t silent_ns;
+    bool has_left;
+
+    return membership_loss(m, node, &has_left, &silent_ns) && has_left;
+}
+
+/* A shutdown can take longer than gossip remembers the node. */
+static enum relay_member state_of(const struct membership *m, const struct relay_peer *p)
+{
+    enum peer_state state;
+
+    if (!peer_states_find(membership_peers(m), p->node, &state))
+        return membership_is_alive(m, p->node) ? RELAY_MEMBER_ALIVE : RELAY_MEMBER_DEAD;
+    if (state != PEER_SPEAKER_DOWN)
+        return state == PEER_DEAD ? RELAY_MEMBER_DEAD : RELAY_MEMBER_ALIVE;
+    return p->has_left || relay_member_has_left(m, p->node) ? RELAY_MEMBER_LEFT
+                                                            : RELAY_MEMBER_NO_SPEAKER;
+}
+
+static bool is_cut_off(const struct membership *m, const struct relay_peer *p)
+{
+    const struct member_interfaces *told = membership_interfaces(m, p->node);
+
+    for (size_t i = 0; told != NULL && i < told->cut_off_count; i++) {
+        if (prefix_contains(told->cut_off[i], p->host.ip))
+            return true;
+    }
+    for (size_t i = 0; told != NULL && i < told->unreachable.count; i++) {
+        if (prefix_contains(told->unreachable.items[i].prefix, p->host.ip))
+            return true;
+    }
+    return false;
+}
+
+static void update_peers(const struct relay_options *o, struct relay_fsm *f, struct mono now)
+{
+    for (struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
+        if (p->node[0] == '\0')
+            continue;
+        relay_fsm_on_member(p, now, state_of(o->membership, p));
+        p->drain = o->drain_of(o->arg, p->node);
+        p->is_cut_off = is_cut_off(o->membership, p);
+    }
 }
 
 static void check_member(const struct membership_peer *m, void *arg)
@@ -131,10 +187,6 @@ static void check_member(const struct membership_peer *m, void *arg)
     struct relay_peer *p = relay_fsm_find(&c->link->fsm, m->node);
     CLEANUP(xfreep) char *fault = NULL;
 
-    if (p != NULL) {
-        relay_fsm_on_member(p, c->now, state_of(m));
-        p->drain = o->drain_of(o->arg, m->node);
-    }
     if (str_eq(m->node, o->node) || (!m->alive && !m->is_kept_out))
         return;
     if (membership_interfaces(o->membership, m->node)->report.capabilities != 0)
@@ -178,8 +230,10 @@ char *relay_members_check(struct relay_members *m, struct mono now)
     }
     for (size_t i = 0; i < m->links->count; i++) {
         c.link = m->links->items[i];
-        if (relay_link_obstacle(c.link) == NULL)
-            membership_each(m->options->membership, check_member, &c);
+        if (relay_link_obstacle(c.link) != NULL || m->is_leaving)
+            continue;
+        update_peers(m->options, &c.link->fsm, now);
+        membership_each(m->options->membership, check_member, &c);
     }
     if (c.greets)
         plan_next_greeting(m, now, c.hellos);

@@ -21,12 +21,17 @@ struct relay_members {
     struct mono hellos_paid; /* no greeting starts before this, even in a hurry */
     bool has_missing;        /* the last check found a speaker to greet */
     bool is_blocked;         /* as the peers were last told */
+    bool is_leaving; /* the others no longer talk to this speaker, so its view of them is frozen */
 };
 
 /* Members or links have changed, so the missing speakers are greeted sooner. */
 void relay_members_hurry(struct relay_members *m, struct mono now);
 /* Returns whether a peer should be tested now. */
 bool relay_members_on_hello(struct relay_members *m, struct mono now, const struct relay_hello *h);
+
+/* Tells all peers that this node is about to be switched off. */
+void relay_members_tell_shutdown(const struct relay_members *m);
+bool relay_member_has_left(const struct membership *m, const char *node); /* gracefully */
 
 /* Sends the hellos that are due. Returns the first obstacle, which the caller frees, or NULL. */
 char *relay_members_check(struct relay_members *m, struct mono now);

@@ -6,13 +6,15 @@
 #include <errno.h>
 #include <string.h>
 
-enum { MAGIC = 0x534c4246, WANTS_REPLY = 1, IS_BLOCKED = 2, TAKES_UDP = 4 };
+enum { MAGIC = 0x534c4246 };
+enum { WANTS_REPLY = 1, IS_BLOCKED = 2, TAKES_UDP = 4, HEARS_LEAVING = 8, SHUTS_DOWN = 16 };
 
 void relay_hello_write(struct wr *w, const struct relay_hello *h)
 {
     wr_u32(w, MAGIC);
     wr_u8(w, (h->wants_reply ? WANTS_REPLY : 0) | (h->is_blocked ? IS_BLOCKED : 0) |
-                 (h->takes_udp ? TAKES_UDP : 0));
+                 (h->takes_udp ? TAKES_UDP : 0) | (h->hears_leaving ? HEARS_LEAVING : 0) |
+                 (h->shuts_down ? SHUTS_DOWN : 0));
     wr_u8(w, (uint8_t)h->host.ip.family);
     wr_ip(w, h->host.ip);
     wr_bytes(w, h->host.mac, MAC_LEN);
@@ -31,6 +33,8 @@ int relay_hello_read(struct relay_hello *ret, struct rd *r)
     h.wants_reply = (flags & WANTS_REPLY) != 0;
     h.is_blocked = (flags & IS_BLOCKED) != 0;
     h.takes_udp = (flags & TAKES_UDP) != 0;
+    h.hears_leaving = (flags & HEARS_LEAVING) != 0;
+    h.shuts_down = (flags & SHUTS_DOWN) != 0;
     family = rd_u8(r);
     if (family != IP_V4 && family != IP_V6)
         return -EBADMSG;

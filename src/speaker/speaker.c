@@ -183,22 +183,13 @@ static unsigned address_features(const struct speaker_options *o)
            (o->avoids_dead_nodes ? ADDRESS_DIVERT : 0u);
 }
 
-static void leave(void *arg)
-{
-    struct speaker *sp = arg;
-
-    sp->is_leaving = true;
-    if (sp->announcer != NULL)
-        announcer_leave(sp->announcer);
-}
-
-/* A second call of `leave` would cut the handover short. */
+/* A second call of speaker_leave would cut the handover short. */
 static void on_rules_died(void *arg)
 {
     const struct speaker *sp = arg;
 
     if (!sp->is_leaving)
-        leave(arg);
+        speaker_leave(arg, true);
 }
 
 static int start_rules_process(struct speaker *sp, struct err *err)
@@ -361,7 +352,7 @@ static void on_signal(evutil_socket_t signal_number, short what, void *arg)
 {
     (void)what;
     log_info("starting shutdown", F_S("op", "shutdown"), F_I("signal", signal_number));
-    leave(arg);
+    speaker_leave(arg, false);
 }
 
 static void speaker_close(struct speaker *sp)
@@ -372,6 +363,7 @@ static void speaker_close(struct speaker *sp)
     if (sp->announcer != NULL)
         announcer_stop(sp->announcer); /* stop answering when the leave message is sent */
     discovery_free(sp->discovery);
+    speaker_leave_done(sp);
     speaker_responses_done(sp);
     config_state_free(sp->config_state);
     health_free(sp->health);

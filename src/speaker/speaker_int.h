@@ -232,10 +232,12 @@ struct speaker {
     struct timer writes;            /* runs while they are held */
     struct handover_view evaluated; /* when no Service was left to evaluate */
     bool is_evaluating;
-    bool synced;     /* the feed has everything */
-    bool settled;    /* the first join has succeeded or timed out */
-    bool passed;     /* all Services were evaluated once */
-    bool is_leaving; /* the process is shutting down */
+    bool synced;                /* the feed has everything */
+    bool settled;               /* the first join has succeeded or timed out */
+    bool passed;                /* all Services were evaluated once */
+    bool is_leaving;            /* the process is shutting down */
+    struct kube_fetch *own_pod; /* speaker_leave.c; NULL: no request is pending */
+    struct timer own_pod_due;
 
     struct speaker_config config;
     struct service_table services;
@@ -379,6 +381,10 @@ bool budget_takes_event(struct speaker *sp);
 void peer_event(void *arg, enum bgp_event event, const char *peer, const char *text);
 
 /* --- other speakers --- */
+
+/* speaker_leave.c. `restarts`: the speaker exits by itself, so its node stays up. */
+void speaker_leave(struct speaker *sp, bool restarts);
+void speaker_leave_done(struct speaker *sp);
 
 /* speaker_discovery.c: finds the other speakers; `settled` is called once, when the first join has
  * succeeded or timed out. */

@@ -154,6 +154,17 @@ def test_a_silent_node_keeps_its_connections_and_a_dead_one_does_not(site):
     assert broken(at_fir) == 0
 
 
+def test_lost_test_packets_reset_nothing_while_the_speakers_live(site):
+    """A full link loses them."""
+    def has_noticed(status):
+        assert broken(connections) == 0
+        return "does not return test packets" in status.get("reason", "")
+    connections = site.open_through("oak")
+    site.steer("elm")
+    site.net.run("elm", "nft", "table inet loss { chain c { type filter hook prerouting priority raw; tcp dport 9 drop; }; }")
+    site.until_status("elm", has_noticed)
+
+
 def test_a_node_that_was_cut_off_resets_nothing_on_its_return(site):
     connections = site.open_through("oak")
     site.steer("elm")

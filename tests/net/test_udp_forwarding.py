@@ -56,12 +56,12 @@ def exchange(site, flows, size=1, patience=PATIENCE):
     return seen
 
 
-def long_flows(site, port=443):
+def long_flows(site, port=443, size=1):
     site.steer("oak")
     flows = new_flows(site, port=port)
     first = exchange(site, flows)
     time.sleep(ASSURED_S)
-    assert all(first) and exchange(site, flows) == first
+    assert all(first) and exchange(site, flows, size) == first
     return flows, first
 
 
@@ -161,6 +161,28 @@ def test_flows_do_not_wait_for_a_drained_node(site):
     site.cut("oak")
     until(lambda: all(exchange(site, flows, patience=0.02)), PATIENCE, "the flows have new Pods")
     assert verified(site.status("elm")) == 2 * (len(NODES) - 1), "they have waited until oak was no longer asked"
+
+
+def test_flows_stay_during_an_upgrade_and_leave_a_node_that_shuts_down(site):
+    flows, first = long_flows(site)
+    site.steer("elm")
+    site.stop("oak", deletes_pod=True)
+    time.sleep(5)  # the new image is pulled
+    assert exchange(site, flows) == first
+    site.start("oak")
+    site.until_active()
+    site.stop("oak")
+    until(lambda: not set(exchange(site, flows)) & set(first), PATIENCE, "the flows have new Pods", step=0.2)
+
+
+def test_network_cards_may_discard_wrong_checksums(site):
+    """The sender computes real checksums for fragmented datagrams, and conntrack verifies them."""
+    for name in NODES:
+        site.net.run(name, "nft", "table inet card { chain c { type filter hook prerouting priority -199; "
+                                  "meta l4proto udp ct state invalid drop; }; }")
+    flows, first = long_flows(site, size=2000)
+    site.steer("elm")
+    assert exchange(site, flows) == first
 
 
 def test_a_forced_drain_frees_the_flows(site):

@@ -27,7 +27,7 @@ bool forwarding_was_off(int64_t since)
 
 struct relay {
     struct relay_options options;
-    struct timer look;
+    struct timer look, finish;
     struct relay_shares shares;
     bool is_broken, lacks_rival, stands_aside;
 };
@@ -90,6 +90,7 @@ struct relay *relay_free(struct relay *r)
 {
     if (r != NULL) {
         timer_stop(&r->look);
+        timer_stop(&r->finish);
         relays[process_current()->options.host] = NULL;
     }
     free(r);
@@ -168,9 +169,29 @@ const struct handoff_report *relay_handoff(const struct relay *r)
     return NULL;
 }
 
-void relay_on_leave(struct relay *r)
+void relay_on_leave(struct relay *r, struct mono deadline)
 {
     (void)r;
+    (void)deadline;
+}
+
+/* The speaker runs on for a moment, as during the last pass of a hand-off. */
+void relay_finish_handoff(struct relay *r, void (*done)(void *arg), void *arg)
+{
+    timer_init(&r->finish, r->options.base, LOOP_PRIORITY_USUAL, done, arg);
+    timer_in(&r->finish, MS(250));
+}
+
+void relay_tell_shutdown(const struct relay *r)
+{
+    (void)r;
+}
+
+void relay_heard_parting(struct relay *r, const uint8_t *bytes, size_t len)
+{
+    (void)r;
+    (void)bytes;
+    (void)len;
 }
 
 bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len)

@@ -238,6 +238,21 @@ static void a_replayed_offer_does_not_undo_a_finished_handoff(void **state)
     assert_ends_on(POD);
 }
 
+static void a_peer_is_silent_from_an_expired_offer_to_its_next_message(void **state)
+{
+    (void)state;
+    begin(1);
+    lab.is_stopped[POD] = true;
+    offer();
+    pass(900);
+    assert_false(handoff_fsm_is_silent(&lab.fsms[ENTRY], POD));
+    pass(300);
+    assert_true(handoff_fsm_is_silent(&lab.fsms[ENTRY], POD));
+    lab.is_stopped[POD] = false;
+    pass(100);
+    assert_false(handoff_fsm_is_silent(&lab.fsms[ENTRY], POD));
+}
+
 static int end(void **state)
 {
     (void)state;
@@ -254,6 +269,7 @@ int main(void)
         cmocka_unit_test(a_stalled_node_does_not_act_on_old_messages),
         cmocka_unit_test(either_speaker_can_restart_at_any_step),
         cmocka_unit_test(a_replayed_offer_does_not_undo_a_finished_handoff),
+        cmocka_unit_test(a_peer_is_silent_from_an_expired_offer_to_its_next_message),
     };
 
     return cmocka_run_group_tests(tests, NULL, end);

@@ -158,6 +158,68 @@ static void the_clients_of_a_lost_peer_get_resets(void **state)
     assert_int_equal(relay_fsm_reset_ms(&r->fsm, r->fsm.read), 0);
 }
 
+static void a_live_peer_may_miss_tests_for_half_a_minute(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_a_silent_peer("bc");
+
+    (void)state;
+    seconds(r, 10, "bc");
+    set_member(r, "a", RELAY_MEMBER_DEAD); /* its heartbeats are lost, too */
+    seconds(r, 1, "bc");
+    set_member(r, "a", RELAY_MEMBER_ALIVE);
+    seconds(r, 7, "bc");
+    set_member(r, "a", RELAY_MEMBER_LEFT); /* an upgrade */
+    seconds(r, 10, "bc");
+    assert_asked(r, "bca");
+    seconds(r, 3, "bc");
+    assert_asked(r, "bc");
+}
+
+static void a_live_peer_that_has_lost_the_link_gets_no_extra_time(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_a_silent_peer("bc");
+
+    (void)state;
+    relay_fsm_find(&r->fsm, "a")->is_cut_off = true;
+    seconds(r, 4, "bc");
+    assert_asked(r, "bc");
+}
+
+static void nothing_waits_for_a_node_that_dies_after_its_speaker_has_left(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
+
+    (void)state;
+    set_member(r, "a", RELAY_MEMBER_LEFT);
+    set_member(r, "b", RELAY_MEMBER_LEFT);
+    seconds(r, 60, NULL);
+    set_member(r, "a", RELAY_MEMBER_DEAD);
+    set_member(r, "b", RELAY_MEMBER_DEAD); /* a firewall hides its kernel */
+    for (int i = 0; i < 10; i++) {
+        assert_true(relay_fsm_is_hurried(&r->fsm, r->fsm.read));
+        one_round(r, RELAY_FAST_ROUND_NS, "bc");
+    }
+    assert_asked(r, "cb");
+    assert_int_equal(r->nudges['a'], 1);
+}
+
+static void a_node_that_shuts_down_is_asked_last_until_it_is_back(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
+    const struct relay_hello last = {.host = host('a', 'a'), .node = "a", .shuts_down = true};
+
+    (void)state;
+    set_member(r, "a", RELAY_MEMBER_LEFT);
+    assert_true(relay_fsm_on_hello(&r->fsm, r->fsm.read, &last));
+    seconds(r, 4, NULL);
+    assert_asked(r, "bca");
+    assert_false(r->order.keeps_udp[2]);
+    set_member(r, "a", RELAY_MEMBER_ALIVE);
+    seconds(r, 1, NULL);
+    assert_asked(r, "abc");
+    assert_true(r->order.keeps_udp[0]);
+}
+
 static void a_node_that_hears_nothing_keeps_its_peers(void **state)
 {
     CLEANUP(xfreep) struct rig *r = with_a_silent_peer("");
@@ -354,6 +416,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_peer_is_asked_last_and_then_not_at_all),
+        cmocka_unit_test(a_live_peer_may_miss_tests_for_half_a_minute),
+        cmocka_unit_test(a_live_peer_that_has_lost_the_link_gets_no_extra_time),
+        cmocka_unit_test(nothing_waits_for_a_node_that_dies_after_its_speaker_has_left),
+        cmocka_unit_test(a_node_that_shuts_down_is_asked_last_until_it_is_back),
         cmocka_unit_test(a_node_that_hears_nothing_keeps_its_peers),
         cmocka_unit_test(a_peer_or_a_client_shows_that_the_others_have_failed),
         cmocka_unit_test(udp_flows_do_not_stay_on_a_node_that_may_not_reach_their_pods),

@@ -1,0 +1,92 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A node shuts down and boots without `steellb drain`. bench/clients.py measures the same on real kubelets."""
+import signal
+import time
+
+import pytest
+
+from lab import netns
+from lab.folder import NODES, PATIENCE, node
+from lab.forwarding import VIPS, Counter, broken, readable
+from lab.netns import until
+from lab.spread import Spread, busy, drop, entries
+
+
+@pytest.fixture
+def idle(net):
+    if reason := netns.missing(("ip", "nft")):
+        pytest.skip(reason)
+    with Spread(net, NODES, ["elm", "fir"]) as made:
+        yield made
+
+
+@pytest.fixture
+def site(idle):
+    idle.start()
+    idle.until_active()
+    return idle
+
+
+@pytest.mark.parametrize("case", ["plain", "no API server", "cordoned, and its Pod is deleted", "two signals"])
+def test_a_shutdown_breaks_no_connection(site, case):
+    if "cordoned" in case:
+        site.api.put("nodes", {**node("oak"), "spec": {"unschedulable": True}})
+    active, quiet = site.open_through("oak", 20), site.open_through("oak", 10)
+    if "API" in case:
+        drop(site, "oak", "tcp sport 8001")
+    with busy(active):
+        if "signals" in case:
+            site.processes["oak"].send_signal(signal.SIGINT)
+        site.stop("oak", deletes_pod="deleted" in case)
+        site.steer("elm")
+        site.cut("oak")
+    assert broken(active + quiet) == 0
+
+
+def test_connections_that_enter_during_the_shutdown_are_handed_off_too(site):
+    connections = site.open_through("oak", 2)
+    site.processes["oak"].terminate()
+    for _ in range(10):
+        connections.append(site.connect(VIPS[0]))
+        time.sleep(0.03)
+    assert site.processes["oak"].wait(PATIENCE) == 0
+    site.steer("elm")
+    site.cut("oak")
+    assert broken(connections) == 0
+
+
+def test_no_packet_of_a_handed_off_connection_goes_to_the_old_node(site):
+    """After the power-off, it would be lost until the others have noticed that."""
+    learned, unknown = site.open_through("oak"), site.open_through("oak")
+    site.steer("elm")
+    assert broken(learned) == 0
+    site.stop("oak")
+    until(lambda: " . 80 . " not in site.net.run("elm", "nft", "list", "ruleset"), PATIENCE, "elm has forgotten the flows")
+    at_oak = Counter(site.net, ["oak"], "tcp dport 80")
+    assert (broken(unknown + learned), at_oak()) == (0, 0)
+
+
+def test_a_stalled_peer_does_not_hold_up_the_others(site):
+    site.open_through("oak", 600)  # more than four windows of offers
+    site.processes["fir"].send_signal(signal.SIGSTOP)
+    site.stop("oak")
+    assert (entries(site, "elm"), entries(site, "oak")) == (600, 600)
+
+
+def test_clients_of_a_local_pod_are_served_until_the_power_off_and_then_reset(idle):
+    site = idle
+    site.pod_nodes = ["oak"]
+    site.add_proxy("oak")
+    site.start()
+    site.until_active()
+    connections = site.open_through("oak")
+    site.stop("oak")
+    site.steer("elm")
+    for _ in range(5):
+        assert broken(connections) == 0
+        time.sleep(0.2)
+    site.cut("oak")
+    for client, _ in connections:
+        assert readable([client], PATIENCE)
+        with pytest.raises(ConnectionResetError):
+            client.recv(1)
