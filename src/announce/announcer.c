@@ -390,6 +390,7 @@ void announcer_configure(struct announcer *a, struct snapshot *cfg, const struct
     link_warnings_log(&a->links_told, a->l2, cfg, a->options.node);
     snapshot_unref(old);
     relay_start(a->relay);
+    proxy_startup_watch_rules(a->proxy_startup, a->relay);
     if (!a->shutdown.is_leaving)
         relay_set_draining(a->relay, a->drain.is_draining);
 }

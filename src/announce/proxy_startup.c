@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timer.h"
+#include "relay/relay.h"
 
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -19,6 +20,10 @@ struct proxy_startup {
     struct timer next_check; /* not pending while a check runs */
     size_t address;          /* the one that the running check has reached */
     bool peer_has_port;
+
+    const struct relay *relay; /* NULL: the rules are not watched */
+    struct proxy_rules_fsm rules;
+    struct timer next_look;
 };
 
 /* kube-proxy listens on all addresses by default, and some distributions bind it to one. */
@@ -31,8 +36,16 @@ static struct ip address_of(const struct proxy_startup *p)
     return addresses[p->address];
 }
 
-static void log_change(enum proxy_startup_state before, enum proxy_startup_state now)
+static void log_if_started(const struct proxy_startup *p)
 {
+    if (!proxy_startup_is_late(p))
+        log_info("kube-proxy has started; this node takes traffic", F_S("event", "proxyStarted"));
+}
+
+static void log_change(const struct proxy_startup *p, enum proxy_startup_state before)
+{
+    const enum proxy_startup_state now = p->fsm.state;
+
     if (now == PROXY_STARTUP_MISSING)
         log_info(
             "kube-proxy's health check fails here and passes on other nodes; leaving traffic to them",
@@ -42,7 +55,7 @@ static void log_change(enum proxy_startup_state before, enum proxy_startup_state
             "kube-proxy's health check still fails, announcing anyway; check kube-proxy on this node",
             F_S("event", "proxyOverdue"), F_I("port", HEALTHZ_PORT));
     else if (before == PROXY_STARTUP_SYNCING)
-        log_info("kube-proxy has started; this node takes traffic", F_S("event", "proxyStarted"));
+        log_if_started(p);
 }
 
 static void finish_check(struct proxy_startup *p, bool is_open)
@@ -54,7 +67,7 @@ static void finish_check(struct proxy_startup *p, bool is_open)
              proxy_startup_fsm_on_check(&p->fsm, mono_now(), is_open, p->peer_has_port));
     if (p->fsm.state == before)
         return;
-    log_change(before, p->fsm.state);
+    log_change(p, before);
     p->options.changed(p->options.arg);
 }
 
@@ -97,15 +110,48 @@ void proxy_startup_on_members(struct proxy_startup *p)
         timer_in(&p->next_check, 0);
 }
 
+static void look_at_rules(void *arg)
+{
+    struct proxy_startup *p = arg;
+    const enum proxy_rules_state before = p->rules.state;
+
+    timer_at(&p->next_look,
+             proxy_rules_fsm_on_check(&p->rules, mono_now(), relay_readiness(p->relay),
+                                      membership_is_unsure(p->options.membership)));
+    if (p->rules.state == before)
+        return;
+    if (p->rules.state == PROXY_RULES_MISSING)
+        log_info("kube-proxy has no rules here yet; leaving traffic to the other nodes",
+                 F_S("event", "proxyStarting"));
+    else if (p->rules.state == PROXY_RULES_OVERDUE)
+        log_warn("kube-proxy still has no rules, announcing anyway; check kube-proxy on this node",
+                 F_S("event", "proxyOverdue"));
+    else if (before == PROXY_RULES_MISSING)
+        log_if_started(p);
+    p->options.changed(p->options.arg);
+}
+
+void proxy_startup_watch_rules(struct proxy_startup *p, const struct relay *relay)
+{
+    if (p == NULL || relay == NULL || p->relay != NULL)
+        return;
+    p->relay = relay;
+    if (relay_readiness(relay) == RELAY_READY) /* a plain restart */
+        return;
+    p->rules = (struct proxy_rules_fsm){.began = mono_now(), .since = mono_now()};
+    timer_in(&p->next_look, 0);
+}
+
 bool proxy_startup_is_late(const struct proxy_startup *p)
 {
     return p != NULL &&
-           (p->fsm.state == PROXY_STARTUP_MISSING || p->fsm.state == PROXY_STARTUP_SYNCING);
+           (p->fsm.state == PROXY_STARTUP_MISSING || p->fsm.state == PROXY_STARTUP_SYNCING ||
+            p->rules.state == PROXY_RULES_MISSING);
 }
 
 bool proxy_startup_may_be_late(const struct proxy_startup *p)
 {
-    return proxy_startup_is_late(p) ||
+    return proxy_startup_is_late(p) || (p != NULL && p->rules.state == PROXY_RULES_UNDECIDED) ||
            (p != NULL && p->fsm.state == PROXY_STARTUP_UNKNOWN && p->peer_has_port);
 }
 
@@ -123,6 +169,8 @@ struct proxy_startup *proxy_startup_new(const struct proxy_startup_options *opti
     p->health = proxy_health_new(
         &(struct proxy_health_options){.base = options->base, .changed = on_answer, .arg = p});
     timer_init(&p->next_check, options->base, LOOP_PRIORITY_USUAL, check, p);
+    p->rules.state = PROXY_RULES_DONE;
+    timer_init(&p->next_look, options->base, LOOP_PRIORITY_USUAL, look_at_rules, p);
     check(p);
     return p;
 }
@@ -132,6 +180,7 @@ struct proxy_startup *proxy_startup_free(struct proxy_startup *p)
     if (p == NULL)
         return NULL;
     timer_stop(&p->next_check);
+    timer_stop(&p->next_look);
     proxy_health_free(p->health);
     free(p);
     return NULL;

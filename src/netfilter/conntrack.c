@@ -86,12 +86,19 @@ static bool has_ended(const struct closed_sweep *s, const struct flow *f)
                                                    (f->is_reset ? s->close_s : s->time_wait_s);
 }
 
+/* A packet has arrived before the proxy had its rules. Later ones would bypass NAT and forwarding.
+ */
+static bool is_stuck(const struct flow *f)
+{
+    return !f->is_answered && ip_eq(f->path.ip, f->path.endpoint);
+}
+
 static void delete_if_closed(void *arg, const struct nlmsghdr *entry)
 {
     const struct closed_sweep *s = arg;
     struct flow f;
 
-    if (flow_decode(&f, netlink_payload(entry, 0)) && has_ended(s, &f) &&
+    if (flow_decode(&f, netlink_payload(entry, 0)) && (has_ended(s, &f) || is_stuck(&f)) &&
         bsearch(&f.path.ip, s->ips, s->count, sizeof(*s->ips), ip_cmp_ptr) != NULL)
         delete_entry(s->deleter, entry);
 }

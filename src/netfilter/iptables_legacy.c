@@ -75,11 +75,10 @@ bool iptables_legacy_drops_forwarded(enum ip_family family)
 }
 
 /* Each such chain begins with a rule that contains its name. */
-bool iptables_legacy_has_chain(enum ip_family family, const char *chain)
+bool iptables_legacy_mentions(enum ip_family family, const char *text)
 {
     struct ipt_getinfo info = {.name = TABLE};
     CLEANUP(xfreep) struct ipt_get_entries *rules = read_rules(family, &info);
 
-    return rules != NULL &&
-           memmem(rules, sizeof(*rules) + info.size, chain, strlen(chain) + 1) != NULL;
+    return rules != NULL && memmem(rules, sizeof(*rules) + info.size, text, strlen(text)) != NULL;
 }

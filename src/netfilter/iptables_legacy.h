@@ -10,5 +10,5 @@
  * with NET_ADMIN. */
 bool iptables_legacy_drops_forwarded(enum ip_family family);
 
-/* Whether that table has a user-defined chain of this name. */
-bool iptables_legacy_has_chain(enum ip_family family, const char *chain);
+/* Whether the name of a user-defined chain, or the comment of a rule, contains this text. */
+bool iptables_legacy_mentions(enum ip_family family, const char *text);

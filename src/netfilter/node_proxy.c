@@ -55,7 +55,7 @@ static int find_filter_chain(struct mnl_socket *nl, enum ip_family family, const
 {
     const int r = find_chain(nl, family, "filter", chain);
 
-    return r == -ENOENT && iptables_legacy_has_chain(family, chain) ? 0 : r;
+    return r == -ENOENT && iptables_legacy_mentions(family, chain) ? 0 : r;
 }
 
 int node_proxy_find_rules(struct mnl_socket *nl, enum ip_family family, bool *ret_use_ipvs)
@@ -70,4 +70,24 @@ int node_proxy_find_rules(struct mnl_socket *nl, enum ip_family family, bool *re
     if (r == 0)
         *ret_use_ipvs = has_ipvs;
     return r;
+}
+
+static void note_rule(void *arg, const struct nlmsghdr *rule)
+{
+    (void)rule;
+    *(bool *)arg = true;
+}
+
+/* iptables-legacy can only be read a whole table at a time, and "nat" may be huge. */
+bool node_proxy_has_synced(struct mnl_socket *nl, enum ip_family family)
+{
+    struct nft_batch b = {.table = "nat", .family = nft_family(family)};
+    bool has_rule = false;
+
+    if (find_chain(nl, family, "kube-proxy", "services") == 0)
+        return true;
+    nft_begin(&b, NFT_MSG_GETRULE, NLM_F_DUMP);
+    nft_put_text(&b, NFTA_RULE_CHAIN, "KUBE-SERVICES");
+    (void)nft_query(nl, &b, note_rule, &has_rule); /* the next round asks again */
+    return has_rule || iptables_legacy_mentions(family, "kubernetes forwarding conntrack");
 }

@@ -334,6 +334,8 @@ int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet
     round->memory.has_proxy |= r == 0;
     if (!round->memory.has_proxy)
         return r == -ENOENT ? 0 : r;
+    if (!round->memory.has_synced)
+        round->memory.has_synced = node_proxy_has_synced(nl, round->table.family);
     round->table.has_ipvs = round->memory.has_ipvs;
     if (round->writes)
         keep_targets(nl, &round->table);

@@ -128,6 +128,7 @@ static void read_host(struct relay_host *ret, struct rd *r, enum ip_family famil
 static void write_memory(struct wr *w, const struct relay_memory *m)
 {
     wr_u8(w, m->has_proxy);
+    wr_u8(w, m->has_synced);
     wr_u8(w, m->has_ipvs);
     wr_u64(w, m->handle);
     wr_u64(w, m->inputs_hash);
@@ -143,6 +144,7 @@ static void write_memory(struct wr *w, const struct relay_memory *m)
 static void read_memory(struct relay_memory *ret, struct rd *r)
 {
     ret->has_proxy = read_bool(r);
+    ret->has_synced = read_bool(r);
     ret->has_ipvs = read_bool(r);
     ret->handle = rd_u64(r);
     ret->inputs_hash = rd_u64(r);

@@ -178,12 +178,15 @@ static void on_reply(void *arg, int result, struct rd rest)
 {
     struct relay *r = arg;
     struct relay_link **l = r->links.items;
-    bool had_table;
+    bool had_table, had_synced;
 
     while (!(*l)->is_running)
         l++;
     had_table = (*l)->has_table;
+    had_synced = (*l)->round.memory.has_synced;
     relay_link_end_round(*l, mono_now(), result, rest);
+    if ((*l)->has_table && (*l)->round.memory.has_synced && !(had_table && had_synced))
+        closed_flows_add(&r->closed, r->addresses.items, r->addresses.count);
     closed_flows_add(&r->closed, (*l)->round.moved.items, (*l)->round.moved.count);
     ip_list_done(&(*l)->round.moved);
     if ((*l)->has_table && !had_table)
@@ -377,6 +380,11 @@ bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len)
 const char *relay_obstacle(const struct relay *r)
 {
     return r->obstacle;
+}
+
+enum relay_readiness relay_readiness(const struct relay *r)
+{
+    return relay_members_readiness(&r->members, r->obstacle == NULL);
 }
 
 bool relay_is_advertised(const struct relay *r)

@@ -9,6 +9,7 @@
 #include "base/ip_list.h"
 #include "membership/membership.h"
 #include "relay/relay_link.h"
+#include "relay/relay_readiness.h"
 
 struct handoff_report;
 struct relay;
@@ -72,6 +73,7 @@ void relay_tell_shutdown(const struct relay *r);
  * NULL, so a joining node does not cause one. A new link that cannot be used counts at once.
  */
 const char *relay_obstacle(const struct relay *r);
+enum relay_readiness relay_readiness(const struct relay *r); /* after relay_start */
 /* Whether this speaker has the capability FEATURE_FORWARDING. A new speaker has it for its first
  * seconds, so that a restart does not change the timeouts and elections of the whole cluster. */
 bool relay_is_advertised(const struct relay *r);

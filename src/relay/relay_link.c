@@ -197,6 +197,9 @@ void relay_link_end_round(struct relay_link *l, struct mono now, int result, str
         l->retry_at = mono_add(now, RETRY_NS);
     l->error = result;
     l->has_table = result == 0 && round->has_table;
+    if (!l->has_run)
+        l->is_inherited = l->has_table && m->has_synced;
+    l->has_run = true;
     if (result < 0 || !m->has_proxy)
         return;
     relay_fsm_on_round(&l->fsm, m->read_at, round->echoes, round->echo_count);

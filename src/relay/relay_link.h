@@ -25,6 +25,8 @@ struct relay_link {
     struct mono retry_at; /* after an error */
     int error;
     bool has_table;
+    bool has_run;      /* a round has ended */
+    bool is_inherited; /* the first one has found the table of an earlier speaker */
 
     bool is_running; /* the rules process has not answered yet */
     struct relay_round round;

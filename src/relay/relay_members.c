@@ -49,6 +49,7 @@ bool relay_members_on_hello(struct relay_members *m, struct mono now, const stru
 {
     bool is_new = false;
 
+    m->has_heard[h->host.ip.family == IP_V6] = true;
     for (size_t i = 0; i < m->links->count; i++) {
         struct relay_link *l = m->links->items[i];
 
@@ -82,6 +83,35 @@ void relay_members_hurry(struct relay_members *m, struct mono now)
 int64_t relay_members_pause_ns(const struct relay_members *m, struct mono now)
 {
     return m->has_missing && mono_before(now, m->hurry_until) ? HURRIED_HELLO_NS : RELAY_ROUND_NS;
+}
+
+/* --- after a boot --- */
+
+/* Only a speaker that has found kube-proxy's rules sends hellos. */
+static enum relay_readiness readiness_of(const struct relay_members *m, const struct relay_link *l,
+                                         bool is_active)
+{
+    if (l->is_inherited || l->error < 0 || l->self.ip.family == IP_NONE)
+        return RELAY_READY;
+    if (!l->round.memory.has_synced)
+        return l->has_run && m->has_heard[l->family == IP_V6] ? RELAY_LACKS_PROXY : RELAY_UNSURE;
+    for (const struct relay_peer *p = l->fsm.peers; p < l->fsm.peers + l->fsm.count; p++) {
+        if (!p->is_verified && p->member == RELAY_MEMBER_ALIVE)
+            return RELAY_TESTING;
+    }
+    return is_active ? RELAY_READY : RELAY_UNSURE;
+}
+
+enum relay_readiness relay_members_readiness(const struct relay_members *m, bool is_active)
+{
+    enum relay_readiness worst = RELAY_READY;
+
+    for (size_t i = 0; i < m->links->count; i++) {
+        const enum relay_readiness r = readiness_of(m, m->links->items[i], is_active);
+
+        worst = r > worst ? r : worst;
+    }
+    return worst;
 }
 
 /* --- the check --- */

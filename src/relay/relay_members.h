@@ -21,6 +21,7 @@ struct relay_members {
     struct mono hellos_paid; /* no greeting starts before this, even in a hurry */
     bool has_missing;        /* the last check found a speaker to greet */
     bool is_blocked;         /* as the peers were last told */
+    bool has_heard[2];       /* a hello for IPv4, and one for IPv6 */
     bool is_leaving; /* the others no longer talk to this speaker, so its view of them is frozen */
 };
 
@@ -32,6 +33,8 @@ bool relay_members_on_hello(struct relay_members *m, struct mono now, const stru
 /* Tells all peers that this node is about to be switched off. */
 void relay_members_tell_shutdown(const struct relay_members *m);
 bool relay_member_has_left(const struct membership *m, const char *node); /* gracefully */
+
+enum relay_readiness relay_members_readiness(const struct relay_members *m, bool is_active);
 
 /* Sends the hellos that are due. Returns the first obstacle, which the caller frees, or NULL. */
 char *relay_members_check(struct relay_members *m, struct mono now);

@@ -7,8 +7,9 @@ import pytest
 
 from lab import netns
 from lab.folder import NODES, PATIENCE, node
-from lab.forwarding import VIPS, Counter, broken, readable
+from lab.forwarding import VIPS, Counter, broken, readable, verified
 from lab.netns import until
+from lab.speakers import natural_owner
 from lab.spread import Spread, busy, drop, entries
 
 
@@ -90,3 +91,43 @@ def test_clients_of_a_local_pod_are_served_until_the_power_off_and_then_reset(id
         assert readable([client], PATIENCE)
         with pytest.raises(ConnectionResetError):
             client.recv(1)
+
+
+@pytest.mark.parametrize("missing", ["all rules", "IPv6", "the contents of its iptables chains"])
+def test_a_booting_node_waits_for_the_rules_of_kube_proxy(idle, missing):
+    site, name = idle, natural_owner(VIPS[0], NODES)
+    others = [n for n in NODES if n != name]
+    site.net.run(name, "nft", "delete table ip6 kube-proxy" if missing == "IPv6" else "flush ruleset")
+    for ip in ("ip", "ip6") * ("iptables" in missing):
+        site.net.run(name, "nft", f"table {ip} filter {{ chain KUBE-EXTERNAL-SERVICES {{ }}; }}; "
+                                  f"table {ip} nat {{ chain KUBE-SERVICES {{ }}; chain OTHER {{ counter; }}; }}")
+    site.start(*others)
+    site.until_status(others[0], lambda s: verified(s) == 2)
+    until(lambda: any(site.whole_status(n)["announcing"] for n in others), PATIENCE, "another node has the IPs")
+    site.start(name)
+    until(lambda: any(m.get("waitsForProxy") for m in site.whole_status(others[0])["members"]), PATIENCE, "the status shows the wait")
+    assert not site.whole_status(name)["announcing"]
+    if "iptables" in missing:
+        site.net.run(name, "nft", "add rule ip nat KUBE-SERVICES counter; add rule ip6 nat KUBE-SERVICES counter")
+    else:
+        site.add_proxy(name)
+    until(lambda: site.whole_status(name)["announcing"], PATIENCE, "the IPs return")
+    assert verified(site.status(name)) == 4
+
+
+def test_packets_that_arrive_before_the_rules_leave_no_trace(idle):
+    """A router can still have a route to the booting node. Its firewall already uses conntrack."""
+    def write_rules():
+        until(lambda: site.net.run("oak", "cat", "/proc/net/nf_conntrack").count("dport=80 ") == len(connections), PATIENCE, "the entries")
+        site.add_proxy("oak")
+    site = idle
+    site.net.run("oak", "nft", "flush ruleset")
+    drop(site, "oak", "ct state invalid")
+    site.net.run("oak", "ip", "-batch", "-", stdin="".join(f"neigh add {ip} lladdr 02:00:00:00:00:99 dev eth0\n" for ip in VIPS))
+    site.net.run("oak", "nft", "table inet quiet { chain c { type filter hook output priority 0; "
+                               "icmp type redirect drop; icmpv6 type nd-redirect drop; }; }")
+    site.start()
+    site.until_members("oak")
+    connections = site.open_through("elm")
+    site.steer("oak")
+    assert broken(connections, meanwhile=write_rules) == 0

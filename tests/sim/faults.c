@@ -40,7 +40,9 @@ static void stop(const struct fault *f)
         return;
     cluster_stop(f->host, way, f->duration, step_number(f->step, "renumber", 0) != 0);
     if (way == STOP_CRASH && f->host < NODES_MAX && proxy_ns > 0) {
-        proxy_start_at(f->host, clock_now() + f->duration + proxy_ns);
+        /* Only connection forwarding can see the rules. */
+        proxy_start_at(f->host, clock_now() + f->duration + proxy_ns,
+                       step_number(f->step, "early", 0) != 0 && !cluster_shape()->no_forwarding);
         last_end = later_of(last_end, clock_now() + f->duration + proxy_ns);
     }
 }

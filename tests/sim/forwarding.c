@@ -5,6 +5,7 @@
 #include "base/timer.h"
 #include "cluster.h"
 #include "facts.h"
+#include "proxy.h"
 #include "relay/relay.h"
 
 #include <stdlib.h>
@@ -106,6 +107,24 @@ void relay_start(struct relay *r)
 const char *relay_obstacle(const struct relay *r)
 {
     return r->is_broken || r->lacks_rival ? "a step has broken it" : NULL;
+}
+
+static void find_proxy(const struct membership_peer *m, void *arg)
+{
+    const int node = index_of_name(m->node, NODES_MAX);
+
+    if (m->alive && node >= 0 && proxy_forwards(node))
+        *(enum relay_readiness *)arg = RELAY_LACKS_PROXY;
+}
+
+enum relay_readiness relay_readiness(const struct relay *r)
+{
+    enum relay_readiness readiness = RELAY_UNSURE;
+
+    if (proxy_forwards(process_current()->options.host))
+        return RELAY_READY;
+    membership_each(r->options.membership, find_proxy, &readiness);
+    return readiness;
 }
 
 bool relay_is_advertised(const struct relay *r)

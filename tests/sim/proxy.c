@@ -28,6 +28,7 @@ struct proxy {
     enum proxy_fault fault;
     int64_t lag, until;
     int64_t starts_at;
+    bool opens_early;
 };
 
 static struct proxy proxies[NODES_MAX];
@@ -52,8 +53,9 @@ int64_t proxy_disturbed_until(int node)
                     p->starts_at == 0 ? LONG_AGO : p->starts_at);
 }
 
-void proxy_start_at(int node, int64_t at)
+void proxy_start_at(int node, int64_t at, bool opens_early)
 {
+    proxies[node].opens_early = opens_early;
     proxies[node].starts_at = at;
 }
 
@@ -192,7 +194,8 @@ static int status_of(const struct proxy *p, const struct evhttp_connection *c)
     int service = c->port - FIRST_HEALTH_PORT;
     const struct port *port = service >= 0 && service < SERVICES ? &p->ports[service] : NULL;
 
-    if (clock_now() < p->starts_at || has_fault(p, PROXY_SILENT) || has_fault(p, PROXY_CLOSED))
+    if ((clock_now() < p->starts_at && !(p->opens_early && c->port == HEALTHZ_PORT)) ||
+        has_fault(p, PROXY_SILENT) || has_fault(p, PROXY_CLOSED))
         return 0;
     if (c->port == HEALTHZ_PORT)
         return has_fault(p, PROXY_FAILING) ? HTTP_SERVUNAVAIL : HTTP_OK;

@@ -19,8 +19,9 @@ enum proxy_fault {
 void proxy_disturb(int node, enum proxy_fault fault, int64_t lag, int64_t duration);
 int64_t proxy_disturbed_until(int node);
 
-/* After a reboot: until then, the node forwards nothing, and all ports of the proxy are closed. */
-void proxy_start_at(int node, int64_t at);
+/* After a reboot: until then, the node forwards nothing, and all ports of the proxy are closed.
+ * With `opens_early`, port 10256 already answers. */
+void proxy_start_at(int node, int64_t at, bool opens_early);
 bool proxy_forwards(int node);
 bool proxy_is_healthy(int node); /* port 10256 answers 200 */
 
