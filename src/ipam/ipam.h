@@ -249,17 +249,18 @@ const char *ipam_holder_of(const struct ipam *m, struct ip ip, struct arena *a,
 struct ipam_service {
     const struct object *service;
     struct ipam_held held;
-    bool goes_first; /* takes precedence: it is pinned or announced */
+    bool goes_first;   /* takes precedence: it is pinned or announced */
+    bool waits_by_age; /* a request for an address gives it no precedence */
     struct ipam_verdict verdict;
 };
 
 /*
  * Runs ipam_converge for all Services until nothing changes. Services with goes_first come first,
- * then those that hold more addresses, then by creation time, namespace and name; the order of the
- * array does not matter, and is kept. Every Service that may keep its addresses gets them before
- * new ones are allocated; of two that can no longer share, the one that was edited later loses. A
- * verdict has the events of the last pass that changed it, and is `released` if any pass released
- * something.
+ * then those that hold more addresses, then those that hold none and request one, then by creation
+ * time, namespace and name; the order of the array does not matter, and is kept. Every Service that
+ * may keep its addresses gets them before new ones are allocated; of two that can no longer share,
+ * the one that was edited later loses. A verdict has the events of the last pass that changed it,
+ * and is `released` if any pass released something.
  */
 void ipam_settle(struct ipam *m, struct ipam_service *services, size_t count, struct arena *a);
 

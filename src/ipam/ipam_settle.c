@@ -19,6 +19,7 @@ struct turn {
     size_t rank;         /* number of addresses held; higher comes first */
     const char *version; /* resource version if it may share; NULL: it may not, or has none */
     enum adoption adoption;
+    bool awaits_request; /* it has no address, and requests a particular one */
 };
 
 static int turn_cmp(const void *a, const void *b)
@@ -31,6 +32,8 @@ static int turn_cmp(const void *a, const void *b)
         return x->service->goes_first ? -1 : 1;
     if (x->rank != y->rank)
         return x->rank > y->rank ? -1 : 1;
+    if (x->awaits_request != y->awaits_request)
+        return x->awaits_request ? -1 : 1;
     if (m->created_ns != n->created_ns)
         return m->created_ns < n->created_ns ? -1 : 1;
     c = strcmp(m->namespace, n->namespace);
@@ -130,6 +133,16 @@ static size_t first_rank(const struct ipam_service *s)
     return entries > s->held.count ? entries : s->held.count;
 }
 
+static bool awaits_request(const struct ipam *m, const struct ipam_service *s)
+{
+    const struct object *o = s->service;
+
+    return s->held.count == 0 && !s->waits_by_age &&
+           (!str_empty(o->service.load_balancer_ip) ||
+            !str_empty(annotation_find(&o->meta, ANNOTATION_IPS)) ||
+            (m->cfg != NULL && snapshot_gateway_of(m->cfg, &o->meta) != NULL));
+}
+
 /* Reserves held addresses, and releases those that may not be kept. So the free addresses are the
  * same in a process that has been running as in one that has just started. */
 static void adopt_in_order(struct ipam *m, struct turn *turns, size_t count)
@@ -215,8 +228,9 @@ void ipam_settle(struct ipam *m, struct ipam_service *services, size_t count, st
         for (size_t i = 0; i < count; i++) {
             struct ipam_service *s = &services[i];
 
-            turns[i] =
-                (struct turn){.service = s, .rank = pass == 0 ? first_rank(s) : s->held.count};
+            turns[i] = (struct turn){.service = s,
+                                     .rank = pass == 0 ? first_rank(s) : s->held.count,
+                                     .awaits_request = awaits_request(m, s)};
         }
         qsort(turns, count, sizeof(*turns), turn_cmp);
         is_unsorted = pass == 0 && adopt_all(m, turns, count);

@@ -116,6 +116,8 @@ static void collect_services(struct plan *p, const struct plan_options *options)
         if (!wants_address(all.items[i], options))
             continue;
         p->allocations[p->count].service = all.items[i];
+        /* `steellb run` computes unpinned IPs at each start, so another order would move them. */
+        p->allocations[p->count].waits_by_age = options->is_standalone || p->is_standalone;
         set_held(&p->allocations[p->count++], options, p->arena);
     }
 }
