@@ -439,6 +439,18 @@ static void check_weight(const struct object *o, struct fault_list *warnings)
                   excerpt_of(value).s, NODE_WEIGHT_MAX);
 }
 
+static void check_drain(const struct object *o, struct fault_list *warnings)
+{
+    const char *value = label_find(&o->meta.annotations, ANNOTATION_DRAIN);
+
+    if (o->kind == OBJ_NODE && value != NULL && !str_eq(value, "true") && !str_eq(value, "false") &&
+        !str_eq(value, "force"))
+        fault_add(warnings, o,
+                  "annotation " ANNOTATION_DRAIN
+                  " is \"%s\", which drains the node; use \"false\", \"true\" or force",
+                  excerpt_of(value).s);
+}
+
 void lint_values(const struct object *o, struct fault_list *warnings)
 {
     check_yield(o, warnings);
@@ -454,6 +466,7 @@ void lint_annotations(const struct object *o, struct fault_list *warnings)
     lint_values(o, warnings);
     check_probe(o, warnings);
     check_weight(o, warnings);
+    check_drain(o, warnings);
     for (size_t i = 0; i < o->meta.annotations.count; i++) {
         const char *key = o->meta.annotations.items[i].key;
         size_t len = prefix_len(key);

@@ -287,3 +287,9 @@ def same_way(value="same-way", **spec):
 ])
 def test_the_way_of_replies(warnings, written, told):
     assert [w for w in warnings(written) if "return" in w] == [f"BGPPeer a: annotation steellb.io/return {t}" for t in told]
+
+
+@pytest.mark.parametrize("value", ["False", "no", "0", "", "false", "true", "force"])
+def test_an_unknown_value_drains_the_node(warnings, value):
+    found = warnings({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "oak", "annotations": {"steellb.io/drain": value}}})
+    assert any(f'is "{value}", which drains the node' in w for w in found) == (value not in ("false", "true", "force"))
