@@ -8,6 +8,7 @@
 #include "manifest/manifest_documents.h"
 #include "manifest/placeholder.h"
 #include "manifest/repository_int.h"
+#include "manifest/unrelated.h"
 #include "model/decode.h"
 
 #include <dirent.h>
@@ -627,6 +628,8 @@ static bool repository_take(struct load *l, json_t *doc, unsigned line)
     else if (r->is_in_folder)
         as = is_layered(doc) ? placeholder_of_object(doc)
                              : placeholder_in(json_object_get(doc, "kind"));
+    if (as == SKIP_NONE && r->is_in_folder && unrelated_is_object(doc))
+        as = SKIP_TEMPLATE;
     if (as != SKIP_NONE) {
         skip(l, doc, line, as);
         return true;
@@ -694,7 +697,7 @@ static bool can_skip(struct repository *r, const char *path)
     if (input_bytes_open(&s, path, INPUT_BYTES_FILE_ONLY, &err) < 0)
         return false;
     has_objects = holds(&s, "apiVersion") && holds(&s, "kind");
-    if (has_objects && !holds(&s, "{{"))
+    if (has_objects && !holds(&s, "{{") && !unrelated_is_file(s.bytes, s.len))
         return false;
     r->file_count++;
     if (has_objects || strstr(manifest_file_name(path), "values") != NULL ||

@@ -566,6 +566,23 @@ def test_a_mistake_in_an_object_that_is_read_is_not_skipped(steellb, tmp_path, t
     assert steellb("check", "-f", tmp_path).status == 2
 
 
+@pytest.mark.parametrize("name", ['"{{ .Release.Name }}-a"', "{{ name }}", "@NAME@", "%NAME%", "${NAME}", "$NAME", "<name>", "APP_NAME"])
+def test_an_unrelated_template_is_skipped(steellb, tmp_path, write, name):
+    write("pool.yaml", pool("home", "192.0.2.0/29"), l2())
+    for kind, version in {"Pod": "v1", "Namespace": "v1", "Service": "v1", "Secret": "v1", "Job": "batch/v1",
+                          "Gateway": "gateway.networking.k8s.io/v1"}.items():
+        (tmp_path / f"{kind}.yaml").write_text(f"apiVersion: {version}\nkind: {kind}\nmetadata:\n  name: {name}\n")
+    for command in (["check"], ["plan"], ["plan", "--against", tmp_path]):
+        result = steellb(*command, "-f", tmp_path)
+        assert result.status == 0, result.out + result.err
+
+
+@pytest.mark.parametrize("name", ["@NAME@", "APP_NAME"])
+def test_an_invalid_load_balancer_is_not_unrelated(steellb, tmp_path, name):
+    (tmp_path / "web.yaml").write_text(f"apiVersion: v1\nkind: Service\nmetadata:\n  name: {name}\nspec: {{type: LoadBalancer}}\n")
+    assert steellb("check", "-f", tmp_path).status != 0
+
+
 @pytest.mark.parametrize("more", [{"stringData": {"password": "x"}}, {"sops": {}, "data": {"password": "ENC[AES256_GCM,data:x]"}}],
                          ids=["plain", "encrypted"])
 def test_a_secret_in_another_namespace_is_a_fault(steellb, write, more):
@@ -579,3 +596,14 @@ def test_a_secret_in_another_namespace_is_a_fault(steellb, write, more):
     assert result.status == 1
     assert "Secret bgp is in namespace network, but is read only from that of MetalLB: put it into metallb-system" in result.out
     assert (check().status, check("network", "metallb-system").status) == (0, 0)
+
+
+@pytest.mark.linux
+def test_a_request_goes_first_except_with_run(steellb, tmp_path, write):
+    """`run` computes unpinned IPs at each start, so it keeps the order of earlier releases."""
+    dns = written("dns")
+    dns["metadata"]["annotations"] = {"metallb.universe.tf/loadBalancerIPs": "192.0.2.0"}
+    write("all.yaml", pool("home", "192.0.2.0/29"), l2(), written("any"), dns)
+    assert services(steellb("plan", "-f", tmp_path, "-o", "json").json)["default/dns"][0] == ["192.0.2.0"]
+    steellb("pin", "-f", tmp_path)
+    assert services(steellb("plan", "-f", tmp_path, "-o", "json").json)["default/any"][0] == ["192.0.2.0"]
