@@ -201,7 +201,7 @@ static bool holds_back(struct announcer *a, struct ip ip)
 {
     const struct pool *p = pool_of(a, ip);
 
-    return p != NULL && p->in_use == IN_USE_HOLD;
+    return (p != NULL && p->in_use == IN_USE_HOLD) || announcer_spares_gateway(a, p, ip);
 }
 
 static void add_taken_text(struct text *t, struct announcer *a, struct ip ip,
@@ -209,6 +209,13 @@ static void add_taken_text(struct text *t, struct announcer *a, struct ip ip,
 {
     const struct station s = mac_owners_look(a->mac_owners, mac, ip, SEEN_BY_CONFLICT_PROBE);
 
+    if (announcer_spares_gateway(a, pool_of(a, ip), ip)) {
+        text_printf(
+            t,
+            "the default gateway (%s) has %s, which is therefore not announced: take it out of the pool",
+            mac_format(mac).s, ip_format(ip).s);
+        return;
+    }
     add_rival_text(t, &s, mac, "has", ip,
                    holds_back(a, ip) ? "is therefore not announced (annotation " ANNOTATION_IN_USE
                                        ")"

@@ -67,6 +67,8 @@ void announcer_tell_feed(const struct announcer *a, struct announced *s,
                          enum announce_protocol protocol, enum announce_change change);
 void announcer_note_start(struct announcer *a); /* sets `started` when that is due */
 void announcer_forget_rerouted(struct announcer *a);
+/* Whether the IP is a default gateway of this node, and is held while another host has it. */
+bool announcer_spares_gateway(struct announcer *a, const struct pool *p, struct ip ip);
 /* announcer_guard.c */
 struct l2_guard_options announcer_guard_options(const struct announcer *a);
 bool announcer_may_begin(void *arg, const struct node_verdict *verdict, struct ip ip);

@@ -315,6 +315,24 @@ static bool is_in_use(struct announcer *a, struct announced *s, const struct poo
     return state == CONFLICT_PROBING || (state == CONFLICT_FOUND && pool->in_use == IN_USE_HOLD);
 }
 
+bool announcer_spares_gateway(struct announcer *a, const struct pool *p, struct ip ip)
+{
+    return a->conflicts != NULL && p != NULL &&
+           (p->in_use == IN_USE_DEFAULT || p->in_use == IN_USE_HOLD) &&
+           conflict_probes_is_gateway(a->conflicts, ip);
+}
+
+/* Answering for the router would cut the whole network off. Its address is therefore probed by
+ * every node that could take it, and also after a restart. */
+static bool is_of_gateway(struct announcer *a, struct announced *s, const struct pool *pool,
+                          struct ip ip)
+{
+    if (!announcer_spares_gateway(a, pool, ip) || l2_has(a->l2, ip))
+        return false;
+    s->probes_gateway = true;
+    return conflict_probes_look(a->conflicts, s, ip) != CONFLICT_NONE;
+}
+
 /* Ends conflict detection: the addresses no longer count as new. */
 static void end_conflict_probes(struct announcer *a, struct announced *s)
 {
@@ -403,8 +421,10 @@ static void describe_address(struct announcer *a, const struct handover_service 
             wish->role = ROLE_BARRED;
     } else if (handover_is_left_to_others(verdict, ret->ip)) {
         *wish = (struct handover_wish){.role = ROLE_BARRED};
-    } else if ((wish->role == ROLE_ELECTED || handover_holds_any(a->handover, verdict)) &&
-               is_in_use(a, s->announced, verdict->pool, ret->ip)) {
+    } else if ((wish->role >= ROLE_ABLE &&
+                is_of_gateway(a, s->announced, verdict->pool, ret->ip)) ||
+               ((wish->role == ROLE_ELECTED || handover_holds_any(a->handover, verdict)) &&
+                is_in_use(a, s->announced, verdict->pool, ret->ip))) {
         wish->obstacle = OBSTACLE_IN_USE;
     }
 }
@@ -523,6 +543,9 @@ static void end_waiting(struct announcer *a, struct announced *s)
 {
     announcer_watch(a, s, NULL);
     end_conflict_probes(a, s);
+    if (s->probes_gateway && a->conflicts != NULL)
+        conflict_probes_forget(a->conflicts, s);
+    s->probes_gateway = false;
     handover_forget(a->handover, s);
     defer_note(a, s, false);
     if (a->proxies != NULL)

@@ -603,8 +603,8 @@ static enum in_use in_use_of(struct subject *s)
     const char *value = label_find(&s->o->meta.annotations, ANNOTATION_IN_USE);
 
     if (value == NULL)
-        return IN_USE_WARN;
-    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
+        return IN_USE_DEFAULT;
+    for (size_t i = IN_USE_WARN; i < ARRAY_SIZE(words); i++) {
         if (str_eq(value, words[i]))
             return (enum in_use)i;
     }
@@ -612,7 +612,7 @@ static enum in_use in_use_of(struct subject *s)
                             ANNOTATION_IN_USE " is \"%s\", which counts as warn; use warn, "
                                               "hold or ignore",
                             value);
-    return IN_USE_WARN;
+    return IN_USE_DEFAULT;
 }
 
 static void add_pool(struct builder *b, size_t i, struct ranges *ranges)

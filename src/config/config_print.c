@@ -257,14 +257,16 @@ static void print_node_pool(struct text *t, const struct pool *p)
 
 static void print_pool_annotations(struct text *t, const struct pool *p)
 {
-    if (p->in_use == IN_USE_WARN && !p->is_unmonitored && !p->moves_by_port &&
+    if (p->in_use == IN_USE_DEFAULT && !p->is_unmonitored && !p->moves_by_port &&
         p->reserved_count == 0 && p->keep_ns == 0 && str_empty(p->follows.interface) &&
         p->from_nodes == NULL && p->allowed_ports.count == 0)
         return;
     text_add(t, "\n  annotations:");
-    if (p->in_use != IN_USE_WARN)
+    if (p->in_use != IN_USE_DEFAULT)
         text_printf(t, "\n    " ANNOTATION_IN_USE ": %s",
-                    p->in_use == IN_USE_HOLD ? "hold" : "ignore");
+                    p->in_use == IN_USE_HOLD   ? "hold"
+                    : p->in_use == IN_USE_WARN ? "warn"
+                                               : "ignore");
     if (p->is_unmonitored)
         text_add(t, "\n    " ANNOTATION_MONITOR ": \"" MONITOR_OFF "\"");
     if (p->moves_by_port)

@@ -89,8 +89,9 @@ struct pool_entry {
 };
 
 /* The annotation steellb.io/in-use, for a new address that another host already uses: announce it
- * with a warning, do not announce it, or skip the check. */
-enum in_use { IN_USE_WARN, IN_USE_HOLD, IN_USE_IGNORE };
+ * with a warning, do not announce it, or skip the check. The default is to hold a default gateway
+ * of the node, and to warn about other addresses. */
+enum in_use { IN_USE_DEFAULT, IN_USE_WARN, IN_USE_HOLD, IN_USE_IGNORE };
 
 /* The annotation steellb.io/reserve: only that Service gets the address, unless another one has it
  * already. A shared address is listed once per Service. */

@@ -17,6 +17,7 @@
 #include <string.h>
 
 #define AGAIN_NS (10 * NS_PER_SEC) /* RFC 5227 section 2.1.1, RATE_LIMIT_INTERVAL is 60 s */
+#define GATEWAYS_NS NS_PER_SEC     /* a pass over all Services must not ask the kernel for each */
 
 struct conflict_probe {
     struct conflict_probe *next;
@@ -34,7 +35,57 @@ struct conflict_probes {
     struct conflict_probes_options options;
     struct conflict_probe *first;
     struct timer timer;
+    struct ip *gateways; /* owned; of the default routes */
+    size_t gateway_count, gateway_cap;
+    struct mono gateways_read;
 };
+
+static bool has_gateway(const struct conflict_probes *c, struct ip ip)
+{
+    for (size_t i = 0; i < c->gateway_count; i++) {
+        if (ip_eq(c->gateways[i], ip))
+            return true;
+    }
+    return false;
+}
+
+struct gateway_search {
+    struct conflict_probes *conflicts;
+    struct route_question last;
+};
+
+static void add_gateway(const struct host_address *own, void *arg)
+{
+    struct gateway_search *s = arg;
+    struct conflict_probes *c = s->conflicts;
+    const struct route_question q = {
+        .to = routes_far_address(own->ip.family), .from = own->ip, .device = own->ifindex};
+    struct route_reply reply;
+
+    /* A node can have hundreds of interfaces of Pods, and thousands of addresses of IPVS. */
+    if (ip_is_link_local(own->ip) || (q.device == s->last.device && ip_eq(q.to, s->last.to)))
+        return;
+    s->last = q;
+    if (!routes_ask(c->options.tools->routes, &q, &reply) || reply.gateway.family == IP_NONE ||
+        has_gateway(c, reply.gateway))
+        return;
+    c->gateways =
+        array_grow(c->gateways, &c->gateway_cap, c->gateway_count + 1, sizeof(*c->gateways));
+    c->gateways[c->gateway_count++] = reply.gateway;
+}
+
+bool conflict_probes_is_gateway(struct conflict_probes *c, struct ip ip)
+{
+    struct mono now = mono_now();
+
+    if (!mono_is_set(c->gateways_read) || mono_sub(now, c->gateways_read) >= GATEWAYS_NS) {
+        c->gateways_read = now;
+        c->gateway_count = 0;
+        interfaces_each_host_address(c->options.tools->interfaces, add_gateway,
+                                     &(struct gateway_search){.conflicts = c});
+    }
+    return has_gateway(c, ip);
+}
 
 static void arm(struct conflict_probes *c)
 {
@@ -66,6 +117,8 @@ static bool is_taken(struct conflict_probe *p)
             .kind;
 
     p->awaits_station = kind == STATION_SUSPECT;
+    if (conflict_probes_is_gateway(p->conflicts, p->ip)) /* even if that router has proxy ARP */
+        return kind != STATION_NODE && kind != STATION_LOST_NODE;
     return kind == STATION_STRANGER || kind == STATION_SUSPECT;
 }
 
@@ -122,7 +175,10 @@ enum conflict_state conflict_probes_look(struct conflict_probes *c, const void *
     *p = (struct conflict_probe){.next = c->first, .conflicts = c, .holder = holder, .ip = ip};
     c->first = p;
     p->state =
-        mac_owners_tell_apart(c->options.mac_owners) && ask(p) ? CONFLICT_PROBING : CONFLICT_NONE;
+        (mac_owners_tell_apart(c->options.mac_owners) || conflict_probes_is_gateway(c, ip)) &&
+                ask(p)
+            ? CONFLICT_PROBING
+            : CONFLICT_NONE;
     return p->state;
 }
 
@@ -189,6 +245,7 @@ struct conflict_probes *conflict_probes_free(struct conflict_probes *c)
         c->first = p->next;
         conflict_probe_free(p);
     }
+    free(c->gateways);
     free(c);
     return NULL;
 }

@@ -32,9 +32,13 @@ struct conflict_probes *conflict_probes_new(const struct conflict_probes_options
 struct conflict_probes *
 conflict_probes_free(struct conflict_probes *c); /* before the prober; accepts and returns NULL */
 
+/* Whether a default route of this node leads through that address. */
+bool conflict_probes_is_gateway(struct conflict_probes *c, struct ip ip);
+
 /*
  * The first call for an address starts the probe. Returns CONFLICT_NONE if probing is pointless:
- * the address is in no network of this node, or nodes cannot be distinguished from other hosts.
+ * the address is in no network of this node, or it is no gateway and nodes cannot be distinguished
+ * from other hosts.
  */
 enum conflict_state conflict_probes_look(struct conflict_probes *c, const void *holder,
                                          struct ip ip);

@@ -3,7 +3,7 @@
 import pytest
 
 from lab import lan, netns
-from lab.folder import NODES, endpoints, l2_advertisement, pool, service
+from lab.folder import NODES, endpoints, l2_advertisement, node, pool, service
 
 VIP, VIP6 = "198.18.0.10", "2001:db8::10"
 NODE = "oak"
@@ -85,3 +85,59 @@ def test_a_router_with_proxy_arp(cluster):
     add_service(cluster)
     process.until_status(is_announced, "it is announced")
     assert "addressInUse" not in process.log()
+
+
+def add_gateway(cluster, family="IPv4", nodes=(NODE,)):
+    address = SIX[family][0]
+    lan.address(cluster.net, "client", "eth0", address + ("/32" if family == "IPv4" else "/128"))
+    for name in nodes:
+        cluster.net.run(name, "ip", "route", "replace", "default", "via", address, "dev", "eth0", "onlink")
+
+
+@pytest.mark.parametrize("family", SIX)
+def test_the_default_gateway_is_held_also_after_a_restart(cluster, family):
+    add_gateway(cluster, family)
+    start(cluster, family)
+    add_service(cluster, family)
+    for is_last in (False, True):
+        process = cluster.processes[NODE]
+        process.until_log("event=addressInUse", "the default gateway", "not announced")
+        assert not is_announced(process.status())
+        if not is_last:
+            process.stop()
+            cluster.start(NODE)
+
+
+def test_a_gateway_that_no_other_host_has_is_announced(cluster):
+    add_gateway(cluster)
+    cluster.net.run("client", "ip", "addr", "del", VIP + "/32", "dev", "eth0")
+    add_service(cluster)
+    start(cluster).until_status(is_announced, "it is announced")
+
+
+def test_an_explicit_warn_announces_the_gateway(cluster):
+    add_gateway(cluster)
+    process = start(cluster, in_use="warn")
+    add_service(cluster)
+    process.until_status(is_announced, "it is announced")
+
+
+def test_no_other_node_takes_the_gateway(cluster, tmp_path):
+    at = {name: f"198.18.2.{i}" for i, name in enumerate(NODES, 1)}
+    (tmp_path / "secret").write_text("MDEyMzQ1Njc4OWFiY2RlZg")
+    add_gateway(cluster, nodes=NODES)
+    cluster.folder.put("cluster.yaml", pool("home", VIP + "/29"), l2_advertisement())
+    for name in NODES:
+        cluster.folder.put(f"node-{name}.yaml", node(name))
+        lan.address(cluster.net, name, "eth0", at[name] + "/15")
+    add_service(cluster)
+    for name in NODES:
+        cluster.start(name, args=("--peers=" + ",".join(at.values()), "--bind=" + at[name], f"--secret-file={tmp_path}/secret"))
+    cluster.until_adopted(lambda status: sum(member["alive"] for member in status["members"]) == len(NODES))
+    while cluster.processes:
+        elected = netns.until(lambda: [n for n, p in cluster.processes.items() if p.status()["services"][0].get("node") == n])[0]
+        process = cluster.processes[elected]
+        process.until_log("event=addressInUse", "the default gateway")
+        process.stop()
+        assert "serviceAnnounced" not in process.log()
+        del cluster.processes[elected]
