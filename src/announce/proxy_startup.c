@@ -138,7 +138,8 @@ void proxy_startup_watch_rules(struct proxy_startup *p, const struct relay *rela
     p->relay = relay;
     if (relay_readiness(relay) == RELAY_READY) /* a plain restart */
         return;
-    p->rules = (struct proxy_rules_fsm){.began = mono_now(), .since = mono_now()};
+    p->rules = (struct proxy_rules_fsm){.deadline = mono_add(mono_now(), PROXY_STARTUP_MAX_NS),
+                                        .since = mono_now()};
     timer_in(&p->next_look, 0);
 }
 

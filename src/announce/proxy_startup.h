@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks kube-proxy's own health port and its rules until both are there, and runs
- * proxy_startup_fsm.h. */
+ * proxy_startup_fsm.h and relay/proxy_rules_fsm.h. */
 #pragma once
 
 #include "membership/membership.h"

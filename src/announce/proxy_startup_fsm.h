@@ -4,14 +4,10 @@
  *
  * A closed health port alone means nothing, because some proxies have none. It counts only while a
  * live peer reports that its own port is open.
- *
- * An open port does not show that the proxy has rules. Connection forwarding looks for those, and
- * struct proxy_rules_fsm waits for its result.
  */
 #pragma once
 
 #include "base/mono.h"
-#include "relay/relay_readiness.h"
 
 #define PROXY_STARTUP_MAX_NS (120 * NS_PER_SEC) /* after that, the node announces anyway */
 /* kube-proxy reports that it is healthy before it has written its first rules. */
@@ -34,22 +30,3 @@ struct proxy_startup_fsm {
 /* Takes the result of a check of the port. Returns the time of the next check; unset: none. */
 struct mono proxy_startup_fsm_on_check(struct proxy_startup_fsm *f, struct mono now, bool is_open,
                                        bool peer_has_port);
-
-enum proxy_rules_state {
-    PROXY_RULES_UNDECIDED,
-    PROXY_RULES_MISSING, /* they were, and the node cannot forward yet */
-    PROXY_RULES_OVERDUE, /* final */
-    PROXY_RULES_DONE,    /* final */
-};
-
-/* Zeroed, with both times set to the start of connection forwarding. */
-struct proxy_rules_fsm {
-    enum proxy_rules_state state;
-    struct mono began;
-    struct mono since; /* the node has been able to greet its peers */
-};
-
-/* `is_joining`: the other speakers have not been heard yet. Returns the time of the next check;
- * unset: none. */
-struct mono proxy_rules_fsm_on_check(struct proxy_rules_fsm *f, struct mono now,
-                                     enum relay_readiness readiness, bool is_joining);

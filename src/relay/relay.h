@@ -8,8 +8,8 @@
 
 #include "base/ip_list.h"
 #include "membership/membership.h"
+#include "relay/proxy_rules_fsm.h"
 #include "relay/relay_link.h"
-#include "relay/relay_readiness.h"
 
 struct handoff_report;
 struct relay;
