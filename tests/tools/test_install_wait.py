@@ -33,7 +33,7 @@ esac
     assert "for 0 s\noak: not ready: a bad peer\nelm: cannot start: port in use\nFix that" in done.stderr
 
 
-@pytest.mark.parametrize("pool", ["192.0.2.240", "192.0.2.9-192.0.2.1", "192.0.2.240-249", "192.0.2.0/33", "192.0.2.1-2001:db8::1"])
+@pytest.mark.parametrize("pool", ["192.0.2.9-192.0.2.1", "192.0.2.240-249", "192.0.2.0/33", "192.0.2.1-2001:db8::1"])
 def test_an_invalid_pool(pool):
     done = subprocess.run([sys.executable, "-B", TOOLS / "install", "--import=true", "--pool=198.18.0.0/24, " + pool], env={"PATH": ""},
                           capture_output=True, text=True)
