@@ -38,3 +38,17 @@ def test_an_invalid_pool(pool):
     done = subprocess.run([sys.executable, "-B", TOOLS / "install", "--import=true", "--pool=198.18.0.0/24, " + pool], env={"PATH": ""},
                           capture_output=True, text=True)
     assert done.returncode != 0 and f"POOL has '{pool}'; use a range such as" in done.stderr
+
+
+def ranges_in(pool):
+    code = "import runpy, sys; print(*runpy.run_path('install')['ranges_in'](sys.argv[1]))"
+    return subprocess.run([sys.executable, "-Bc", code, pool], cwd=TOOLS, capture_output=True, text=True)
+
+
+def test_a_pool_of_single_ips():
+    assert ranges_in("192.0.2.240, 2001:db8::1,198.18.0.0/24").stdout == "192.0.2.240/32 2001:db8::1/128 198.18.0.0/24\n"
+
+
+@pytest.mark.parametrize("pool, network", [("192.0.2.240/24", "192.0.2.0/24"), ("2001:db8::f0/64", "2001:db8::/64")])
+def test_a_pool_with_host_bits(pool, network):
+    assert f"POOL has '{pool}', which means all of {network}" in ranges_in(pool).stderr
