@@ -28,6 +28,7 @@
 #include "ipam/kept_wire.h"
 #include "kube/kube_config_state.h"
 #include "kube/kube_events.h"
+#include "kube/kube_upgrade.h"
 #include "model/foreign.h"
 #include "model/gateway.h"
 #include "model/lint.h"
@@ -60,6 +61,7 @@ struct reconciler {
     bool config_due;        /* pools, communities or namespaces have changed */
     bool is_stale;          /* the latest configuration is invalid */
     bool is_stopped;
+    struct timer upgrade;  /* kube_upgrade.h */
     struct timer patience; /* ends the wait for a prefix that a pool has lost */
     bool is_impatient;     /* that wait is over */
 };
@@ -487,6 +489,11 @@ static void on_gone(struct reconciler *r, const struct object *service)
 
 static void read_config(struct reconciler *r);
 
+static bool is_paused(const struct reconciler *r)
+{
+    return r->is_stopped || pool_wait_is_asking(r->pool_wait) || timer_is_pending(&r->upgrade);
+}
+
 /*
  * A pool, reservation or Gateway that has arrived before a change of a Service counts for it. While
  * we are stopped, the configuration is not read. Nor can it be while the allocator has a verdict
@@ -496,7 +503,7 @@ static void before_decision(struct reconciler *r, const struct object *service, 
 {
     if (!r->config_due || r->cfg == NULL || !str_eq(service->service.type, "LoadBalancer"))
         return;
-    if (r->is_stopped || is_replaced || pool_wait_is_asking(r->pool_wait))
+    if (is_paused(r) || is_replaced)
         allocator_postpone(r->allocator);
     else
         read_config(r);
@@ -569,6 +576,8 @@ static void on_change(void *arg, const struct kube_change *change)
         prefixes_on_pools(r->prefixes);
     if (change->kind == OBJ_IP_ADDRESS_POOL && change->after == NULL)
         pool_wait_on_deletion(r->pool_wait);
+    if (r->cfg != NULL)
+        kube_upgrade_on_change(&r->upgrade, change);
     if (!concerns_config(r, change))
         return;
     r->config_due = true;
@@ -763,7 +772,7 @@ static void on_work(void *arg)
     struct reconciler *r = arg;
     enum allocator_step step;
 
-    if (r->is_stopped || !r->is_synced || pool_wait_is_asking(r->pool_wait))
+    if (!r->is_synced || is_paused(r))
         return;
     if (r->config_due)
         read_config(r);
@@ -840,6 +849,7 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
     r->pool_wait = pool_wait_new(cluster, on_pool_wait, r);
     r->config_state = config_state_new(cluster, CONFIG_STATE_CONTROLLER, "");
     timer_init(&r->work, cluster->base, LOOP_PRIORITY_WORK, on_work, r);
+    timer_init(&r->upgrade, cluster->base, LOOP_PRIORITY_WORK, on_work, r);
     timer_init(&r->patience, cluster->base, LOOP_PRIORITY_USUAL, on_patience_over, r);
     return r;
 }
@@ -849,6 +859,7 @@ struct reconciler *reconciler_free(struct reconciler *r)
     if (r == NULL)
         return NULL;
     timer_stop(&r->work);
+    timer_stop(&r->upgrade);
     timer_stop(&r->patience);
     config_state_free(r->config_state);
     pool_wait_free(r->pool_wait);

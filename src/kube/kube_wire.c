@@ -304,7 +304,8 @@ static void set_type(struct arena *a, struct value *doc, enum object_kind kind)
 
 static bool is_annotation_kept(const char *key)
 {
-    static const char *const prefixes[] = {"metallb.io/", "metallb.universe.tf/", "steellb.io/"};
+    static const char *const prefixes[] = {"metallb.io/", "metallb.universe.tf/", "steellb.io/",
+                                           "chart.steellb.io/", "helm.sh/resource-policy"};
 
     for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
         if (strncmp(key, prefixes[i], strlen(prefixes[i])) == 0)

@@ -72,7 +72,7 @@ NODISCARD int kube_list_meta_read(struct kube_list_meta *ret, struct arena *a, c
  * have another. Values outside the schema are ignored, since the server validates objects. -EINVAL
  * with the field.
  *
- * Omits annotations other than those of metallb.io, metallb.universe.tf and steellb.io (the last
+ * Omits annotations other than those of MetalLB, SteelLB and its chart (the last
  * applied configuration would double the size of an object), and the uid and annotations of an
  * EndpointSlice.
  */

@@ -28,7 +28,7 @@ lib_kube = static_library('kube',
     'kube_wire.c',
   ),
   is_whole ? files('kube_cluster.c', 'kube_events.c', 'kube_events_fsm.c', 'kube_lease.c',
-    'kube_lease_fsm.c', 'kube_writer.c') : [],
+    'kube_lease_fsm.c', 'kube_upgrade.c', 'kube_writer.c') : [],
   dependencies: [model, libevent, libevent_extra, libevent_openssl, libssl, libcrypto, libnghttp2, zlib],
   include_directories: src_inc)
 kube = declare_dependency(link_with: lib_kube, dependencies: [model, libevent, libevent_extra, libevent_openssl, libssl, libcrypto, libnghttp2, zlib], include_directories: src_inc)

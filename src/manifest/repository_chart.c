@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "manifest/placeholder.h"
 #include "manifest/repository_int.h"
+#include "model/chart_upgrade.h"
 #include "model/yaml_json.h"
 
 #include <string.h>
@@ -59,9 +60,9 @@ static json_t *object_of(const struct chart_kind *k, const char *name, json_t *e
             (void)json_object_set(o, key, value);
     }
     (void)json_object_update_missing_new(metadata, json_pack("{s:{}}", "labels"));
-    (void)json_object_update_missing_new(
-        json_object_get(metadata, "labels"),
-        json_pack("{s:s}", "app.kubernetes.io/managed-by", "Helm"));
+    (void)json_object_update_missing_new(json_object_get(metadata, "labels"),
+                                         json_pack("{s:s, s:s}", "app.kubernetes.io/managed-by",
+                                                   "Helm", CHART_LABEL_CONFIG, "true"));
     return o;
 }
 

@@ -9,6 +9,7 @@
 #include "decide/decide_node.h"
 #include "decide/decide_sharing.h"
 #include "decide/ranking.h"
+#include "kube/kube_upgrade.h"
 #include "model/annotations.h"
 #include "model/service_parts.h"
 #include "net/loop.h"
@@ -357,7 +358,8 @@ static void on_work(void *arg)
     if (!sp->synced || sp->is_leaving)
         return;
     sp->todo = 0;
-    if ((todo & TODO_CONFIG) != 0 && speaker_config_rebuild(sp)) {
+    if ((todo & TODO_CONFIG) != 0 && !timer_is_pending(&sp->config.upgrade) &&
+        speaker_config_rebuild(sp)) {
         todo |= TODO_EVALUATE;
     } else if ((todo & TODO_NODES) != 0) {
         speaker_config_refresh_nodes(sp);
@@ -382,6 +384,11 @@ static void on_work(void *arg)
             first_pass_ended(sp);
     }
     statuses_work(sp);
+}
+
+static void on_upgraded(void *arg)
+{
+    speaker_schedule(arg, TODO_CONFIG);
 }
 
 /* --- the watch --- */
@@ -412,6 +419,8 @@ static void on_change(void *arg, const struct kube_change *c)
     case OBJ_BFD_PROFILE:
     case OBJ_COMMUNITY:
     case OBJ_SECRET:
+        if (sp->config.cfg != NULL)
+            kube_upgrade_on_change(&sp->config.upgrade, c);
         note_edit(sp, c);
         speaker_schedule(sp, TODO_CONFIG);
         return;
@@ -759,6 +768,7 @@ void speaker_feed_init(struct speaker *sp)
     sp->dirty.tail = &sp->dirty.head;
     sharers_init(sp);
     timer_init(&sp->writes, sp->base, LOOP_PRIORITY_WORK, release_writes, sp);
+    timer_init(&sp->config.upgrade, sp->base, LOOP_PRIORITY_WORK, on_upgraded, sp);
     timer_init(&sp->work, sp->base, LOOP_PRIORITY_WORK, on_work, sp);
 }
 
@@ -778,6 +788,7 @@ void speaker_feed_done(struct speaker *sp)
 {
     timer_stop(&sp->work);
     timer_stop(&sp->writes);
+    timer_stop(&sp->config.upgrade);
     speaker_rules_done(sp);
     sharers_done(sp);
     snapshot_unref(sp->config.cfg);

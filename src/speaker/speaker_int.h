@@ -147,6 +147,7 @@ struct speaker_config {
     uint64_t refusals;    /* how often `is_refused` became true */
     bool is_refused;      /* the newest set would leave an announced Service without a pool */
 
+    struct timer upgrade;      /* kube/kube_upgrade.h */
     struct fault_list skipped; /* invalid objects that `cfg` lacks; empty after a valid set */
     struct map warned;         /* the set of warnings about `cfg` */
     struct arena *warned_keys;

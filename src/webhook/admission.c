@@ -4,6 +4,8 @@
 
 #include "base/text.h"
 #include "config/config.h"
+#include "model/chart_upgrade.h"
+#include "webhook/admission_upgrade.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -111,8 +113,9 @@ static struct config_input input_of(const struct admission_set *set)
 
 /* --- building the configuration --- */
 
-static void build(const struct admission_set *set, bool for_advice, struct fault_list *faults,
-                  struct fault_list *warnings)
+/* Returns NULL if there are faults. */
+static struct snapshot *build(const struct admission_set *set, bool for_advice,
+                              struct fault_list *faults, struct fault_list *warnings)
 {
     CLEANUP(arena_freep) struct arena *arena = arena_new();
     struct config_input in = input_of(set);
@@ -121,8 +124,7 @@ static void build(const struct admission_set *set, bool for_advice, struct fault
     in.pools_await_advs = set->pools_await_advs;
     reset_all(arena, &in.peers, for_advice);
     reset_all(arena, &in.bgp_advs, for_advice);
-    if (config_build(&snapshot, &in, faults, warnings) == 0)
-        snapshot_unref(snapshot);
+    return config_build(&snapshot, &in, faults, warnings) == 0 ? snapshot : NULL;
 }
 
 /* Adds the faults that MetalLB would report: without references to Secrets, BFD profiles and
@@ -131,7 +133,7 @@ static void admission_set_faults(struct fault_list *ret, const struct admission_
 {
     CLEANUP(fault_list_done) struct fault_list warnings = {0};
 
-    build(set, false, ret, &warnings);
+    snapshot_unref(build(set, false, ret, &warnings));
 }
 
 /* Adds all faults and warnings, without references to Secrets. */
@@ -139,7 +141,7 @@ static void admission_set_advice(struct fault_list *ret, const struct admission_
 {
     CLEANUP(fault_list_done) struct fault_list warnings = {0};
 
-    build(set, true, ret, &warnings);
+    snapshot_unref(build(set, true, ret, &warnings));
     fault_move_all(ret, &warnings);
 }
 
@@ -489,6 +491,73 @@ void admission_judge(struct admission_verdict *ret, bool *ret_is_advised,
         return;
     case ADMISSION_OTHER:
         return;
+    }
+}
+
+/* --- Helm upgrades --- */
+
+#define WHOLE (POOLS | L2_ADVS | BGP_ADVS | PEERS | BFD_PROFILES | COMMUNITIES | NODES)
+
+unsigned admission_upgrade_needs(const struct admission_question *q,
+                                 const struct admission_verdict *v, const char *namespace)
+{
+    const struct object *o = q->object != NULL ? q->object : q->old;
+
+    if (o == NULL || !str_eq(o->meta.namespace, namespace))
+        return 0;
+    if (chart_upgrade_objects(q->object) != NULL)
+        return v->code == 200 ? WHOLE | SET(OBJ_SERVICE) : 0;
+    return (v->code != 200 || v->warning_count > 0) &&
+                   label_find(&o->meta.labels, CHART_LABEL_CONFIG) != NULL
+               ? WHOLE
+               : 0;
+}
+
+static void judge_notice(struct admission_verdict *v, const struct object *notice,
+                         const struct admission_world *world)
+{
+    const struct admission_set set = {
+        .store = world->store, .namespace = world->namespace, .kinds = WHOLE};
+    CLEANUP(findings_done) struct findings old = {0};
+    CLEANUP(findings_done) struct findings new = {0};
+    CLEANUP(snapshot_unrefp) struct snapshot *before = build(&set, true, &old.faults, &old.advice);
+    CLEANUP(snapshot_unrefp) struct snapshot *after = NULL;
+
+    admission_upgrade_apply(world->store, notice, &new.faults);
+    after = build(&set, true, &new.faults, &new.advice);
+    if (before != NULL && after != NULL)
+        admission_upgrade_losses(&new.faults, world->store, before, after);
+    refuse(v, &new.faults, &old.faults, &notice->meta);
+}
+
+void admission_judge_upgrade(struct admission_verdict *v, const struct admission_question *q,
+                             const struct admission_world *world)
+{
+    bool is_notice = chart_upgrade_objects(q->object) != NULL, was_admitted = v->code == 200,
+         is_advised;
+    const struct object *notice =
+        is_notice ? q->object : admission_upgrade_find_notice(world->store);
+    CLEANUP(fault_list_done) struct fault_list unused = {0};
+
+    if (notice == NULL)
+        return;
+    admission_verdict_done(v);
+    *v = (struct admission_verdict){.code = 200};
+    if (is_notice) {
+        judge_notice(v, notice, world);
+        return;
+    }
+    /* A hook can delete an object only by creating it once more. */
+    if (q->object != NULL &&
+        label_find(&q->object->meta.annotations, "helm.sh/hook-delete-policy") != NULL)
+        return;
+    admission_upgrade_apply(world->store, notice, &unused);
+    if (q->object != NULL) /* or its faults would count as old ones */
+        (void)store_del(world->store, q->object->kind, world->namespace, q->object->meta.name);
+    admission_judge(v, &is_advised, q, world);
+    if (was_admitted && v->code != 200) { /* only its warnings were in doubt */
+        admission_verdict_done(v);
+        *v = (struct admission_verdict){.code = 200};
     }
 }
 

@@ -40,5 +40,15 @@ void admission_judge(struct admission_verdict *ret, bool *ret_is_advised,
 unsigned admission_doubt(const struct admission_question *q, struct store *store,
                          const struct admission_verdict *v);
 
+/* Kinds that must be read because a Helm upgrade (model/chart_upgrade.h) could change the verdict;
+ * 0: it is final. */
+unsigned admission_upgrade_needs(const struct admission_question *q,
+                                 const struct admission_verdict *v, const char *namespace);
+
+/* During an upgrade, replaces the verdict with one about the upgrade's result, and leaves that
+ * result in the store. */
+void admission_judge_upgrade(struct admission_verdict *v, const struct admission_question *q,
+                             const struct admission_world *world);
+
 /* Sets a refusal. */
 void admission_refuse(struct admission_verdict *ret, unsigned code, const char *message);

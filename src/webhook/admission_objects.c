@@ -84,6 +84,7 @@ struct admission_lists *admission_lists_start(const struct admission_lists_optio
     *l = (struct admission_lists){.needed = o->needed, .fn = fn, .arg = arg};
     for (unsigned i = 0; i < OBJECT_KINDS; i++) {
         what.kind = (enum object_kind)i;
+        what.namespace = what.kind == OBJ_SERVICE ? "" : o->namespace;
         what.only_metadata = !object_kind_is_config(what.kind) && (o->whole & 1u << i) == 0;
         l->lists[i] = (struct list){.owner = l, .kind = what.kind};
         if (((o->needed | o->wanted) & 1u << i) != 0)

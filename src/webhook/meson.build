@@ -2,6 +2,7 @@ lib_webhook = static_library('webhook',
   files(
     'admission.c',
     'admission_objects.c',
+    'admission_upgrade.c',
     'conversion.c',
     'review_wire.c',
     'webhook.c',

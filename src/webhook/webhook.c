@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "http/http_server.h"
+#include "model/chart_upgrade.h"
 #include "webhook/admission_objects.h"
 #include "webhook/review_wire.h"
 #include "webhook/webhook_certs_session.h"
@@ -62,10 +63,11 @@ struct inquiry {
     struct webhook_server *server;
     struct evhttp_request *request;
     struct admission_question question;
-    struct store *store;           /* the existing objects */
-    struct admission_lists *lists; /* NULL: not reading */
-    bool has_all;                  /* `store` also has the watched kinds */
-    bool lacks_advice;             /* an object kind for warnings could not be read */
+    struct store *store;              /* the existing objects */
+    struct admission_lists *lists;    /* NULL: not reading */
+    struct admission_verdict verdict; /* while the objects for a Helm upgrade are read */
+    bool has_all;                     /* `store` also has the watched kinds */
+    bool lacks_advice;                /* an object kind for warnings could not be read */
 };
 
 static void reply(struct evhttp_request *request, const char *json)
@@ -110,6 +112,7 @@ static void drop(struct inquiry *i)
     if (i->lists != NULL)
         admission_lists_cancel(i->lists);
     admission_question_done(&i->question);
+    admission_verdict_done(&i->verdict);
     store_free(i->store);
     free(i);
 }
@@ -169,6 +172,43 @@ static void read_lists(struct inquiry *i, unsigned needed, unsigned wanted)
         i->lists = admission_lists_start(&what, on_lists, i);
 }
 
+/* An admission_lists_fn. */
+static void on_upgrade_lists(void *arg, const char *error, bool is_complete)
+{
+    struct inquiry *i = arg;
+    struct admission_verdict verdict = TAKE_STRUCT(i->verdict);
+    const struct admission_world world = {.store = i->store,
+                                          .namespace = i->server->namespace,
+                                          .with_advice = is_complete && !i->lacks_advice};
+
+    i->lists = NULL;
+    if (error == NULL) {
+        admission_judge_upgrade(&verdict, &i->question, &world);
+    } else if (chart_upgrade_objects(i->question.object) != NULL) {
+        admission_verdict_done(&verdict);
+        admission_refuse(&verdict, 403, error);
+    }
+    respond(i, &verdict);
+}
+
+static void conclude(struct inquiry *i, struct admission_verdict *v_take)
+{
+    const struct admission_lists_options what = {
+        .client = i->server->client,
+        .store = i->store,
+        .namespace = i->server->namespace,
+        .needed = admission_upgrade_needs(&i->question, v_take, i->server->namespace),
+        .whole = 1u << OBJ_SERVICE | 1u << OBJ_NODE,
+    };
+
+    if (what.needed == 0) {
+        respond(i, v_take);
+        return;
+    }
+    i->verdict = *v_take;
+    i->lists = admission_lists_start(&what, on_upgrade_lists, i);
+}
+
 /*
  * Most verdicts are final after the first read. But a warning that depends on watched objects may
  * be wrong, since the watch may not have received the latest ones: before such a warning is given,
@@ -192,7 +232,7 @@ static void judge(struct inquiry *i)
     doubt = admission_doubt(&i->question, i->store, &verdict);
     if (i->has_all || needs.rule == 0 ||
         (doubt == 0 && (verdict.code != 200 || (knows_watched && !is_advised)))) {
-        respond(i, &verdict);
+        conclude(i, &verdict);
         return;
     }
     admission_verdict_done(&verdict);

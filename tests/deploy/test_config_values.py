@@ -93,6 +93,13 @@ def test_an_offline_render_has_no_hooks():
         "steellb.io/return", *CONFIG["bgpPeers"]["tor"]["annotations"]}
 
 
+def test_a_kept_pool_keeps_its_definition():
+    keep = {"helm.sh/resource-policy": "keep"}
+    made = chart(OURS, {"config": {"ipAddressPools": {"home": {**CONFIG["ipAddressPools"]["home"], "annotations": keep}}}})
+    assert {o["metadata"]["name"] for o in made if keep.items() <= o["metadata"].get("annotations", {}).items()} == {
+        "home", "ipaddresspools.metallb.io"}
+
+
 def test_a_misspelled_key_is_refused():
     with pytest.raises(Refused, match="addresses"):
         chart(OURS, {"config": {"ipAddressPools": {"home": {"addresses": ["192.0.2.0/24"]}}}})

@@ -24,6 +24,8 @@ static void ask(enum object_kind kind, const char *bytes, size_t len)
         admission_refuse(&verdict, 400, err_text(&err));
     else
         admission_judge(&verdict, &is_advised, &q, &world);
+    if (verdict.code != 400 && admission_upgrade_needs(&q, &verdict, world.namespace) != 0)
+        admission_judge_upgrade(&verdict, &q, &world);
     answer = admission_response(&q, &verdict);
     review = json_loadb(answer, strlen(answer), JSON_ALLOW_NUL, NULL);
     assert(json_is_boolean(json_object_get(json_object_get(review, "response"), "allowed")));

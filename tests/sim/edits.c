@@ -218,6 +218,13 @@ static json_t *build_peer(int index, const json_t *settings)
                      ip_format(network_host(HOST_ROUTER)->v4).s, "dualStackAddressFamily", true);
 }
 
+static json_t *build_notice(int index, const json_t *settings)
+{
+    (void)index;
+    (void)settings;
+    return json_pack("{s:{s:{s:s}}}", "metadata", "annotations", "chart.steellb.io/objects", "[]");
+}
+
 static json_t *build_node(int index, const json_t *settings)
 {
     json_t *labels = json_pack("{s:s}", "kubernetes.io/hostname", host_name(index));
@@ -242,6 +249,7 @@ static const struct builder builders[] = {
     {'l', OBJ_L2_ADVERTISEMENT, 1, build_advertisement},
     {'b', OBJ_BGP_ADVERTISEMENT, 1, build_advertisement},
     {'r', OBJ_BGP_PEER, 1, build_peer},
+    {'u', OBJ_COMMUNITY, 1, build_notice},
     {'n', OBJ_NODE, NODES_MAX, build_node},
 };
 

@@ -520,7 +520,8 @@ bool addresses_look(void)
         state.poolless = acting_controller();
     if (state.edited_pools != 0)
         state.pools_awaited_until = clock_now() + NEXT_POOL_NS + SECONDS(1); /* timestamps */
-    if (!has_able_controller() || !facts()->is_valid || clock_now() < state.retries_until)
+    if (!has_able_controller() || !facts()->is_valid || clock_now() < state.retries_until ||
+        api_at(OBJ_COMMUNITY, 0) != NULL) /* the notice of a Helm upgrade */
         state.busy_at = clock_now();
     if (clock_now() < state.busy_at + REST_NS)
         return false;

@@ -14,6 +14,7 @@ DEFINITION = re.compile(r'#define \w*ANNOTATION\w*\s+(?:\\\s+)?"([^"]+)"|"(steel
 NOT_IN_STEPS = {
     "steellb.io/prefix-from": "the pools p2 and p3 always have it",
     "steellb.io/from-nodes": "the pool p5 always has it",
+    "chart.steellb.io/objects": "the notice u0 always has it",
     "steellb.io/allow-host-ports": "no Service of the simulation has a reserved port",
     "steellb.io/instead-of": "speakers write it",
     "steellb.io/interfaces": "speakers write it",

@@ -901,6 +901,34 @@ static void test_twenty_faults_are_listed(void **state)
     world_done(&w);
 }
 
+static void test_waits_for_helm(void **state)
+{
+    static const char notice[] =
+        "{\"apiVersion\":\"metallb.io/v1beta1\",\"kind\":\"Community\",\"metadata\":{\"name\":\"up\","
+        "\"namespace\":\"metallb-system\",\"annotations\":{\"chart.steellb.io/objects\":\"[]\"}}}";
+    struct world w;
+
+    (void)state;
+    for (int is_abandoned = 0; is_abandoned <= 1; is_abandoned++) {
+        begin_with(&w, TWO, "web");
+        world_put(&w, notice);
+        world_settle(&w);
+        world_pool(&w, "home", ONE);
+        world_settle(&w);
+        world_pass(&w, 10000);
+        world_pool(&w, "split", "\"192.0.2.0/32\"");
+        if (!is_abandoned)
+            world_delete(OBJ_COMMUNITY, "metallb-system", "up");
+        world_settle(&w);
+        assert_string_equal(world_annotation("web", POOL_KEY), "home");
+        world_pass(&w, is_abandoned ? 20100 : 1100);
+        world_settle(&w);
+        check_ips("web", "192.0.2.0");
+        assert_string_equal(world_annotation("web", POOL_KEY), "split");
+        world_done(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -935,6 +963,7 @@ int main(void)
         cmocka_unit_test(test_envoy_gateway_moves),
         cmocka_unit_test(test_deleted_during_writes),
         cmocka_unit_test(test_pool_renamed_between_turns),
+        cmocka_unit_test(test_waits_for_helm),
     };
 
     log_set_silent();

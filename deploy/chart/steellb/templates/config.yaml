@@ -6,10 +6,13 @@ step. It has Helm's ownership labels, so the next upgrade takes it over as an or
 always renders ordinary objects.
 
 A hook is not part of its revision, so a rollback to that revision would delete the object. The resource policy `keep` prevents that. When
-the entry of such an object is removed, a hook with the same name deletes it.
+the entry of such an object is removed, a hook with the same name deletes it. The object is wrapped in a List, where `helm uninstall` does
+not see the policy. It would otherwise report the object as kept, while deleting it with its CRD.
 
 Without server-side apply, as in Helm 3, the upgrade that takes an object over does not change it, and neither does a later upgrade with
 the same values. That upgrade therefore fails if it has an edit. A revision with hooks has a ConfigMap, by which the next one knows that.
+
+Two more hooks enclose an upgrade or a rollback, so that it is checked and applied as a whole. See src/model/chart_upgrade.h.
 */}}
 {{- $kinds := list
   (list "ipAddressPools" "metallb.io/v1beta1" "IPAddressPool" "ipaddresspools")
@@ -22,6 +25,11 @@ the same values. That upgrade therefore fails if it has an edit. A revision with
 {{- $marker := "chart.steellb.io/created-by-hook" }}
 {{- $hooks := printf "%s-config-hooks" (include "steellb.fullname" .) }}
 {{- $hasHooks := false }}
+{{- $label := "chart.steellb.io/config" }}
+{{- $objects := list }}
+{{- $hasEdits := false }}
+{{- $editedKinds := list }}
+{{- $unlabeled := "" }}
 {{- $defaults := dict "autoAssign" true "avoidBuggyIPs" false "aggregationLength" 32 "aggregationLengthV6" 128 "peerPort" 179
   "disableMP" false "dualStackAddressFamily" false }}
 {{- range $weight, $row := $kinds }}
@@ -30,26 +38,44 @@ the same values. That upgrade therefore fails if it has an edit. A revision with
 {{- $kind := index $row 2 }}
 {{- $hasType := $.Capabilities.APIVersions.Has (printf "%s/%s" $version $kind) }}
 {{- $kept := dict }}
+{{- $existing := dict }}
 {{- /* A BGPPeer is listed in its storage version, which needs no conversion webhook. */}}
 {{- if and $hasType $.Release.IsUpgrade }}
 {{- range (lookup $version $kind $namespace "").items }}
 {{- if eq (dig "metadata" "annotations" $marker "" .) $.Release.Name }}{{ $_ := set $kept .metadata.name . }}{{ end }}
+{{- $_ := set $existing .metadata.name . }}
+{{- if and (dig "metadata" "labels" $label "" .) (not (kindIs "map" (get $entries .metadata.name))) }}{{ $hasEdits = true }}{{ end }}
 {{- end }}
 {{- end }}
 
 {{- range $name, $entry := $entries }}
 {{- if not (kindIs "invalid" $entry) }}
 {{- $annotations := include "steellb.strings" $entry.annotations | fromYaml }}
+{{- $labels := include "steellb.strings" $entry.labels | fromYaml }}
 {{- $isHook := false }}
 {{- if not $hasType }}
 {{- $crd := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" (printf "%s.metallb.io" (index $row 3)) }}
 {{- $isHook = and (not $crd) (lookup "v1" "Namespace" "" "kube-system") }}
 {{- end }}
+{{- $wanted := mergeOverwrite (deepCopy $defaults) ($entry.spec | default dict) | toJson }}
+{{- $live := "" }}
+{{- with get $existing $name }}
+{{- $live = mergeOverwrite (deepCopy $defaults) (.spec | default dict) | toJson }}
+{{- range $key, $value := $labels }}
+{{- $hasEdits = or $hasEdits (ne $value (dig $name "metadata" "labels" $key "" $existing)) }}
+{{- end }}
+{{- range $key, $value := $annotations }}
+{{- $hasEdits = or $hasEdits (ne $value (dig $name "metadata" "annotations" $key "" $existing)) }}
+{{- end }}
+{{- end }}
+{{- if ne $wanted $live }}
+{{- $hasEdits = true }}
+{{- $editedKinds = append $editedKinds $kind }}
+{{- if and $live (not (dig $name "metadata" "labels" $label "" $existing)) }}{{ $unlabeled = printf "%s/%s" (lower $kind) $name }}{{ end }}
+{{- end }}
 {{- with get $kept $name }}
 {{- $isApplied := false }}
 {{- range .metadata.managedFields }}{{ $isApplied = or $isApplied (eq .operation "Apply") }}{{ end }}
-{{- $wanted := mergeOverwrite (deepCopy $defaults) ($entry.spec | default dict) | toJson }}
-{{- $live := mergeOverwrite (deepCopy $defaults) (.spec | default dict) | toJson }}
 {{- if and (not $isApplied) (ne $wanted $live) (lookup "v1" "ConfigMap" $namespace $hooks) }}
 {{- fail (printf "config.%s.%s: this upgrade takes the %s over from a hook, and Helm 3 cannot change it in the same step. Upgrade once with its current spec, or make the same change with `kubectl edit` first. Its current spec is %s" (index $row 0) $name $kind (toJson .spec)) }}
 {{- end }}
@@ -63,20 +89,19 @@ the same values. That upgrade therefore fails if it has an edit. A revision with
 {{- $_ := merge $annotations (dict "helm.sh/hook" "post-install,post-upgrade" "helm.sh/hook-weight" (toString (sub 9 $weight))
   "meta.helm.sh/release-name" $.Release.Name "meta.helm.sh/release-namespace" $namespace) }}
 {{- end }}
+{{- $_ := merge $labels (dict "app.kubernetes.io/managed-by" $.Release.Service $label "true") }}
+{{- $metadata := dict "name" $name "namespace" $namespace "labels" $labels }}
+{{- with $annotations }}{{ $_ := set $metadata "annotations" . }}{{ end }}
+{{- $object := dict "apiVersion" $version "kind" $kind "metadata" $metadata "spec" ($entry.spec | default dict) }}
+{{- $public := deepCopy $object }}
+{{- if and $public.spec.password (kindIs "string" $public.spec.password) }}{{ $_ := set $public.spec "password" "hidden" }}{{ end }}
+{{- $objects = append $objects $public }}
 ---
-apiVersion: {{ $version }}
-kind: {{ $kind }}
-metadata:
-  name: {{ $name | quote }}
-  namespace: {{ $namespace }}
-  labels:
-    {{- merge (include "steellb.strings" $entry.labels | fromYaml) (dict "app.kubernetes.io/managed-by" $.Release.Service) | toYaml | nindent 4 }}
-  {{- with $annotations }}
-  annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-spec:
-  {{- $entry.spec | default dict | toYaml | nindent 2 }}
+{{- if and (hasKey $annotations $marker) (not $isHook) (not (hasKey ($entry.annotations | default dict) "helm.sh/resource-policy")) }}
+{{ toYaml (dict "apiVersion" "v1" "kind" "List" "items" (list $object)) }}
+{{- else }}
+{{ toYaml $object }}
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -87,12 +112,51 @@ kind: {{ $kind }}
 metadata:
   name: {{ $name | quote }}
   namespace: {{ $namespace }}
+  labels:
+    {{ $label }}: "true"
   annotations:
-    helm.sh/hook: post-upgrade
+    helm.sh/hook: post-upgrade,post-rollback
     helm.sh/hook-weight: {{ $weight | quote }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   {{- $live.spec | default dict | toYaml | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{- if and $unlabeled (gt (len $editedKinds) 1) (or (has "IPAddressPool" $editedKinds) (has "BGPPeer" $editedKinds)) }}
+{{- fail (printf "config: %s comes from an earlier release, which cannot apply several changes together. First upgrade without changing config. If you have done that, run `kubectl label -n %s %s %s=true`" $unlabeled $namespace $unlabeled $label) }}
+{{- end }}
+
+{{- /*
+With the policy Fail, the hooks need a working controller, and must not prevent the rollback of a broken one. The annotations of an object
+are limited to 256 KiB. The last lookup is empty without a cluster.
+*/}}
+{{- $notice := printf "%s-config-upgrade" (include "steellb.fullname" .) }}
+{{- if and (or $objects $hasEdits) (not $hasHooks) (lt (len (toJson $objects)) 250000) (.Capabilities.APIVersions.Has "metallb.io/v1beta1/Community") (lookup "v1" "Namespace" "" "kube-system") }}
+{{- $events := list }}
+{{- if or $hasEdits (lookup "metallb.io/v1beta1" "Community" $namespace $notice) }}{{ $events = append $events "upgrade" }}{{ end }}
+{{- if ne .Values.crds.validationFailurePolicy "Fail" }}{{ $events = append $events "rollback" }}{{ end }}
+{{- range $event := $events }}
+{{- range $phase := list "pre" "post" }}
+---
+apiVersion: metallb.io/v1beta1
+kind: Community
+metadata:
+  name: {{ $notice }}
+  namespace: {{ $namespace }}
+  {{- if and (eq $event "upgrade") (not (hasPrefix "v3" $.Capabilities.HelmVersion.Version)) }}
+  labels:
+    chart.steellb.io/strict: "true"
+  {{- end }}
+  annotations:
+    helm.sh/hook: {{ $phase }}-{{ $event }}
+    helm.sh/hook-weight: "10"
+    {{- if eq $phase "pre" }}
+    chart.steellb.io/objects: {{ toJson $objects | quote }}
+    {{- else }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    {{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 

@@ -2,6 +2,12 @@
 {{- if .Values.crds.enabled }}
 {{- range $path, $_ := .Files.Glob "files/crds/metallb.io_*.yaml" }}
 {{- $crd := $.Files.Get $path | fromYaml }}
+{{- /* An object can only be kept together with its definition. */}}
+{{- range $key, $entries := $.Values.config }}
+{{- if and (eq (lower $key) $crd.spec.names.plural) (contains `"helm.sh/resource-policy":"keep"` (toJson $entries)) }}
+{{- $_ := merge $crd.metadata (dict "annotations" (dict "helm.sh/resource-policy" "keep")) }}
+{{- end }}
+{{- end }}
 {{- if semverCompare "< 1.23.0-0" $.Capabilities.KubeVersion.Version }}
 {{- include "steellb.removeRules" $crd }}
 {{- end }}

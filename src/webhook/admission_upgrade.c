@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "webhook/admission_upgrade.h"
+
+#include "base/mem.h"
+#include "model/annotations.h"
+#include "model/chart_upgrade.h"
+#include "model/decode.h"
+#include "model/lint.h"
+#include "model/selector.h"
+
+#include <stdlib.h>
+
+const struct object *admission_upgrade_find_notice(struct store *live)
+{
+    struct object_list all = store_list(live, OBJ_COMMUNITY);
+
+    for (size_t i = 0; i < all.count; i++) {
+        if (chart_upgrade_objects(all.items[i]) != NULL)
+            return all.items[i];
+    }
+    return NULL;
+}
+
+/* Helm leaves an object with the policy `keep`. If the chart has set that, a hook deletes it. */
+static bool ends_with_entry(const struct meta *m)
+{
+    return label_find(&m->labels, CHART_LABEL_CONFIG) != NULL &&
+           (!str_eq(label_find(&m->annotations, "helm.sh/resource-policy"), "keep") ||
+            label_find(&m->annotations, "chart.steellb.io/created-by-hook") != NULL);
+}
+
+static void remove_entries(struct store *store, enum object_kind kind)
+{
+    struct object_list all = store_list(store, kind);
+    CLEANUP(xfreep) const struct meta **ending = xcalloc(all.count + 1, sizeof(*ending));
+    size_t count = 0;
+
+    for (size_t i = 0; i < all.count; i++) {
+        if (ends_with_entry(&all.items[i]->meta))
+            ending[count++] = &all.items[i]->meta;
+    }
+    for (size_t i = 0; i < count; i++)
+        object_free(store_remove(store, kind, ending[i]->namespace, ending[i]->name));
+}
+
+static void add_entry(struct store *store, const json_t *doc, bool is_strict,
+                      struct fault_list *faults)
+{
+    CLEANUP(object_freep) struct object *o = NULL;
+    CLEANUP(err_done) struct err err = {0};
+
+    if (object_decode(&o, doc, (struct origin){.file = ""}, faults, &err) != DECODE_OK ||
+        !object_kind_is_config(o->kind))
+        return;
+    if (selector_check(&(struct selector){.labels = o->meta.labels}, &err) < 0)
+        fault_add(faults, o, "metadata.labels: %s", err_text(&err));
+    if (is_strict)
+        lint_fields(doc, faults);
+    store_put_take(store, TAKE(o));
+}
+
+void admission_upgrade_apply(struct store *store, const struct object *notice,
+                             struct fault_list *faults)
+{
+    json_t *objects = json_loads(chart_upgrade_objects(notice), 0, NULL);
+
+    if (!json_is_array(objects))
+        fault_add(faults, notice,
+                  "annotation " CHART_ANNOTATION_OBJECTS " is not a JSON array; remove it");
+    for (unsigned kind = OBJ_IP_ADDRESS_POOL; kind <= OBJ_COMMUNITY; kind++)
+        remove_entries(store, (enum object_kind)kind);
+    for (size_t i = 0; i < json_array_size(objects); i++)
+        add_entry(store, json_array_get(objects, i),
+                  label_find(&notice->meta.labels, CHART_LABEL_STRICT) != NULL, faults);
+    json_decref(objects);
+}
+
+/* --- what still depends on an old name --- */
+
+static void check_move(struct fault_list *faults, const struct object *service,
+                       const struct pool *from, const struct pool *to)
+{
+    if (str_eq(annotation_find(&service->meta, ANNOTATION_POOL), from->name))
+        fault_add(
+            faults, service,
+            "Service \"%s\" in namespace %s requests pool %s, but its IP would be in pool %s; "
+            "first remove its annotation metallb.io/address-pool",
+            service->meta.name, service->meta.namespace, from->name, to->name);
+    if ((from->l2_count > 0 && to->l2_count == 0) || (from->bgp_count > 0 && to->bgp_count == 0))
+        fault_add(faults, service,
+                  "an IP would move from pool %s to pool %s, which has no %s; add the pool to one",
+                  from->name, to->name,
+                  from->l2_count > 0 && to->l2_count == 0 ? "L2Advertisement" : "BGPAdvertisement");
+}
+
+static void check_service(struct fault_list *faults, const struct object *o,
+                          const struct snapshot *before, const struct snapshot *after)
+{
+    const struct pool *first = NULL;
+    struct ip ip;
+
+    for (size_t i = 0; i < o->service.ingress_count; i++) {
+        const struct pool *from =
+            ip_parse(&ip, o->service.ingress[i].ip) ? snapshot_pool_of(before, &ip, 1) : NULL;
+        const struct pool *to = from != NULL ? snapshot_pool_of(after, &ip, 1) : NULL;
+
+        if (to == NULL || to == first)
+            continue;
+        if (first != NULL) {
+            fault_add(
+                faults, o,
+                "the IPs of one Service would be in the pools %s and %s; keep them in one pool",
+                first->name, to->name);
+            return;
+        }
+        first = to;
+        if (!str_eq(from->name, to->name))
+            check_move(faults, o, from, to);
+    }
+}
+
+/* The new name of a peer that was renamed, or NULL. */
+static const char *new_name_of(const char *name, const struct snapshot *before,
+                               const struct snapshot *after)
+{
+    const struct peer *old = snapshot_peer_find(before, name);
+
+    if (old == NULL || snapshot_peer_find(after, name) != NULL)
+        return NULL;
+    for (size_t i = 0; i < after->peer_count; i++) {
+        const struct peer *p = &after->peers[i];
+
+        if (ip_eq(p->address, old->address) && snapshot_peer_find(before, p->name) == NULL)
+            return p->name;
+    }
+    return NULL;
+}
+
+static void check_peers(struct fault_list *faults, const struct object *adv,
+                        const struct snapshot *before, const struct snapshot *after)
+{
+    const struct string_list *peers = &adv->bgp_adv.peers;
+
+    for (size_t i = 0; i < peers->count; i++) {
+        const char *name = new_name_of(peers->items[i], before, after);
+
+        if (name != NULL && !string_list_has(peers, name))
+            fault_add(faults, adv, "spec.peers has %s, which would be renamed; add %s",
+                      peers->items[i], name);
+    }
+}
+
+void admission_upgrade_losses(struct fault_list *faults, struct store *result,
+                              const struct snapshot *before, const struct snapshot *after)
+{
+    struct object_list services = store_list(result, OBJ_SERVICE);
+    struct object_list advs = store_list(result, OBJ_BGP_ADVERTISEMENT);
+
+    for (size_t i = 0; i < services.count; i++)
+        check_service(faults, services.items[i], before, after);
+    for (size_t i = 0; i < advs.count; i++)
+        check_peers(faults, advs.items[i], before, after);
+}

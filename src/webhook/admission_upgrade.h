@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Computes the result of a Helm upgrade from its notice (model/chart_upgrade.h). Pure. */
+#pragma once
+
+#include "model/fault.h"
+#include "model/snapshot.h"
+#include "model/store.h"
+
+const struct object *admission_upgrade_find_notice(struct store *live);
+
+/* Replaces the chart's objects in the store with those of the notice. Adds a fault for each one
+ * that violates its schema. */
+void admission_upgrade_apply(struct store *store, const struct object *notice,
+                             struct fault_list *faults);
+
+/* Adds a fault for each Service or advertisement in `result` that a renamed, split or merged object
+ * would leave behind. Merely deleting a pool, a peer or an advertisement is no fault. */
+void admission_upgrade_losses(struct fault_list *faults, struct store *result,
+                              const struct snapshot *before, const struct snapshot *after);

@@ -1,0 +1,175 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Edits of the chart value `config`, with the real Helm and `tools/install`, the webhook, a speaker and its BGP router.
+
+There are no kubelets. The test starts the controller and the speaker itself, and stubs replace the build and the rollout."""
+import base64
+import json
+import pathlib
+import subprocess
+
+import pytest
+import yaml
+
+from lab import netns, routed
+from lab.certificates import Authority
+from lab.client import ApiError
+from lab.cluster import DEPLOY, NAMESPACE, ControlPlane
+from lab.helm import OURS, Refused
+from lab.netns import until
+from lab.objects import endpoints, ips, pool, service
+from lab.programs import PATIENCE, ROOT, folder_of, folder_or_skip
+from lab.roles import STEELLB
+
+WHOLE, LOW, HIGH = "198.18.0.10-198.18.0.19", "198.18.0.10-198.18.0.14", "198.18.0.15-198.18.0.19"
+IPS = {"low": "198.18.0.12", "high": "198.18.0.17"}
+# Without Pods, `--wait` waits only for the CRDs.
+FLAGS = ("--wait", "--set=controller.enabled=false,speaker.enabled=false,frrk8s.enabled=false")
+
+
+def config(peer="router", **pools):
+    return {"ipAddressPools": {name: {"spec": {"addresses": [addresses]}} for name, addresses in pools.items()},
+            "bgpAdvertisements": {"routed": {"spec": {"ipAddressPools": list(pools), "peers": [peer]}}},
+            "bgpPeers": {peer: {"spec": {"myASN": routed.MY_AS, "peerASN": routed.ROUTER_AS, "peerAddress": routed.ROUTER}}}}
+
+
+class Site:
+    def __init__(self, net, plane, module):
+        self.net, self.plane, self.admin, self.folder = net, plane, plane.admin, pathlib.Path(plane.folder)
+        self.module = module
+        stubs, real = self.folder / "stubs", folder_of("kubectl")
+        stubs.mkdir()
+        (stubs / "make").write_text("#!/bin/sh\n")
+        (stubs / "kubectl").write_text(f'#!/bin/sh\ncase "$*" in *rollout*) exit 1;; *) exec {real}/kubectl "$@";; esac\n')
+        for stub in stubs.iterdir():
+            stub.chmod(0o755)
+        self.env = dict(netns.ENV, HOME=plane.folder, KUBECONFIG=plane.kubeconfig("admin"), PYTHONDONTWRITEBYTECODE="1",
+                        PATH=f"{stubs}:{folder_or_skip(module)}/bin:{real}:{netns.ENV['PATH']}")
+        node = routed.node_at("oak", routed.AT["oak"])
+        node["status"]["nodeInfo"] = {"operatingSystem": "linux", "architecture": "amd64"}
+        self.admin.create(node)
+
+    def run(self, *argv):
+        done = subprocess.run(self.net.command("plane", *map(str, argv)), env=self.env, text=True, capture_output=True,
+                              timeout=5 * PATIENCE)
+        if done.returncode != 0:
+            raise Refused(done.stderr)
+        return done.stdout
+
+    def helm(self, command, *args):
+        return self.run("helm", *command.split(), "metallb", *args, "--namespace", NAMESPACE)
+
+    def values(self, objects):
+        (self.folder / "values.json").write_text(json.dumps({"config": objects}))
+        return f"--values={self.folder}/values.json"
+
+    def upgrade(self, objects):
+        self.helm("upgrade", OURS, FLAGS[1], self.values(objects))
+
+    def install(self, *flags, addresses=""):
+        self.run(ROOT / "tools" / "install", "--import=true", "--pool=" + addresses, "--", *FLAGS, *flags)
+
+    def start_controller(self):
+        self.plane.apply(*(DEPLOY / "rbac" / f"{name}.yaml" for name in ("shared", "controller", "speaker")))
+        authority = Authority(str(self.folder / "webhooks"))
+        authority.server("tls", ["127.0.0.1"])
+        STEELLB.controller(self.plane, "--webhook-mode=enabled", "--disable-cert-rotation", f"--cert-dir={authority.folder}")
+        hooks = yaml.safe_load((OURS / "files" / "webhooks" / "validation.yaml").read_text())
+        for hook in hooks["webhooks"]:
+            hook["clientConfig"] = {"url": "https://127.0.0.1:9443" + hook["clientConfig"]["service"]["path"],
+                                    "caBundle": base64.b64encode(authority.read("ca.crt")).decode()}
+        self.admin.apply(hooks)
+        until(self.refuses_overlap, PATIENCE, "the webhook")
+
+    def refuses_overlap(self):
+        try:
+            self.admin.request("POST", self.admin.path("IPAddressPool", NAMESPACE) + "?dryRun=All", pool("overlap", WHOLE))
+        except ApiError as error:
+            return "overlaps" in error.message
+        return False
+
+    def specs(self):
+        return {o["metadata"]["name"]: o.get("spec") for kind in ("IPAddressPool", "BGPAdvertisement", "BGPPeer", "Community")
+                for o in self.admin.list(kind, NAMESPACE)}
+
+    def assigned(self):
+        found = [self.admin.get("Service", name, "default") for name in IPS]
+        return [(*ips(s), s["metadata"].get("annotations", {}).get("metallb.io/ip-allocated-from-pool")) for s in found]
+
+
+@pytest.fixture(params=["kubectl", pytest.param("helm-4", marks=pytest.mark.portability)], ids=["helm 3", "helm 4"])
+def site(request):
+    reason = netns.missing() or routed.Frr.missing()
+    if reason:
+        pytest.skip(reason)
+    with netns.Net() as net:
+        routed.build_wires(net)
+        with ControlPlane(net=net, ns="plane", address=routed.PLANE) as plane:
+            yield Site(net, plane, request.param)
+
+
+def test_an_upgrade_works_or_changes_nothing(site):
+    router = routed.Frr(site.net, "router", routed.ROUTER_AS, routed.ROUTER, routed.neighbors()).start()
+    routed.expect_bfd(router, False)
+    site.install(site.values(config(first=WHOLE)))
+    site.start_controller()
+    speaker = STEELLB.speaker(site.plane, site.net, "oak", routed.AT["oak"])
+    for name, ip in IPS.items():
+        site.admin.create(service(name, loadBalancerIP=ip))
+        site.admin.create(endpoints(name, ["oak"]))
+
+    def check(*pools):
+        until(lambda: site.assigned() == list(zip(IPS.values(), pools, strict=True)), PATIENCE, f"the Services are in {pools}")
+        until(lambda: all(ip + "/32" in router.kernel_routes() for ip in IPS.values()), PATIENCE, "the routes")
+        assert "serviceWithdrawn" not in speaker.log()
+        assert not [e for e in site.admin.list("Event", "default") if e["reason"] == "ClearAssignment"]
+
+    def check_refused(objects, why):
+        before = site.specs()
+        with pytest.raises(Refused, match=why):
+            site.upgrade(objects)
+        assert site.specs() == before
+
+    check("first", "first")
+    monitor = site.net.popen("router", "ip", "-4", "monitor", "route", stdout=subprocess.PIPE, text=True)
+    site.upgrade(config("tor", main=WHOLE))  # renames the pool and the peer
+    check("main", "main")
+    site.upgrade(config("tor", main=LOW, second=HIGH))
+    check("main", "second")
+    site.upgrade(config("tor", second=WHOLE))
+    check("second", "second")
+    site.helm("rollback", 2)
+    check("first", "first")
+    assert set(site.specs()) == {"first", "routed", "router"}
+
+    old = {"bgpAdvertisements": config(first=WHOLE)["bgpAdvertisements"]}
+    check_refused(config(a=WHOLE, b=HIGH), "overlaps")
+    check_refused(config(a="198.18.0.10-19"), "invalid CIDR")
+    check_refused(config("tor", a=WHOLE) | old, "(?s)pool a, which has no BGPAdvertisement.*router, which would be renamed")
+    renamed = config(a=WHOLE)
+    renamed["ipAddressPools"]["a"] = {"labels": {"a b": "c"}, "spec": {"addresses": [WHOLE], "autoassign": False}}
+    check_refused(renamed, "(?s)metadata.labels" + (".*autoassign" if site.module == "helm-4" else ""))
+    site.admin.patch("Service", "low", {"metadata": {"annotations": {"metallb.io/address-pool": "first"}}}, "default")
+    check_refused(config(a=WHOLE), "requests pool first")
+    site.install()  # with the values of the last revision that was not refused
+    check("first", "first")
+    monitor.terminate()
+    assert "Deleted" not in monitor.communicate()[0]
+
+    assert "kept" not in site.helm("uninstall")
+
+
+@pytest.mark.portability
+def test_a_failed_installation_does_not_affect_the_next(site):
+    with pytest.raises(Refused, match="aggregationLength"):
+        site.install("--set=config.bgpAdvertisements.bad.spec.aggregationLength=x", addresses=LOW)
+    site.install(addresses=WHOLE)
+    site.start_controller()
+    before = site.specs(), site.helm("get values")
+    assert before[0]["default"]["addresses"] == [WHOLE]
+    speakers = ("--wait=false", "--set=speaker.enabled=true")
+    with pytest.raises(Refused, match="kubectl failed"):  # in the rollout
+        site.install(*speakers, "--set=speaker.nodeSelector.no=where")
+    with pytest.raises(Refused, match="priorityClassName"):  # Helm goes on, and changes the pool
+        site.install(*speakers, "--set=speaker.priorityClassName=A_B", addresses=LOW)
+    site.install()
+    assert (site.specs(), site.helm("get values")) == before
