@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "adopt/adopt.h"
+#include "base/crash.h"
 #include "base/mem.h"
 #include "base/similar.h"
 #include "base/text.h"
@@ -233,8 +234,10 @@ static int run(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-    int status = run(argc, argv);
-    int written = term_finish(stdout);
+    int status, written;
 
+    crash_install();
+    status = run(argc, argv);
+    written = term_finish(stdout);
     return written != 0 ? written : status;
 }

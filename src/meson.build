@@ -52,7 +52,7 @@ endif
 static_link_args = meson.get_external_property('static_link_args', [])
 steellb = executable('steellb', 'main.c', this_build,
   static_link_args == [] ? [] : 'net/host_modules.c',
-  link_args: static_link_args,
+  link_args: static_link_args + ['-static-libgcc'], # the unwinder of base/crash.c
   dependencies: [cli, adopt, control_plane, controller, speaker, run, web],
   include_directories: src_inc,
   install: true)

@@ -22,6 +22,18 @@ body:
       render: text
     validations:
       required: true
+  - type: input
+    id: kernel
+    attributes:
+      label: Kernel version
+      description: The output of `uname -srm` on an affected node. `kubectl get nodes -o wide` also shows the version.
+  - type: textarea
+    id: log
+    attributes:
+      label: Log
+      description: >-
+        The end of the log. After a crash, use `kubectl logs --previous`, and include the whole line "steellb crashed" with its backtrace.
+      render: text
   - type: textarea
     id: explain
     attributes:

@@ -32,7 +32,7 @@ lib_base = static_library('base',
     'wire.c',
   ),
   has_sockets ? files('timer.c') : [],
-  is_whole ? files('system_linux.c', 'thread.c') : [],
+  is_whole ? files('crash.c', 'system_linux.c', 'thread.c') : [],
   host_machine.system() == 'linux' ? files('system_glibc.c') : [],
   dependencies: libevent,
   include_directories: src_inc)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/thread.h"
 
+#include "base/crash.h"
+
 #include <signal.h>
 #include <sys/stat.h>
 
@@ -12,13 +14,22 @@
 #    endif
 #endif
 
+static void *run(void *arg)
+{
+    const struct thread *t = arg;
+
+    return crash_guard(t->job, t->arg);
+}
+
 void thread_start(struct thread *t, void *(*job)(void *arg), void *arg)
 {
     sigset_t all, before;
 
+    t->job = job;
+    t->arg = arg;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    t->exists = pthread_create(&t->id, NULL, job, arg) == 0;
+    t->exists = pthread_create(&t->id, NULL, run, t) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (!t->exists)
         (void)job(arg);

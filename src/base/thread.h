@@ -9,11 +9,13 @@
 struct thread {
     pthread_t id;
     bool exists;
+    void *(*job)(void *arg);
+    void *arg;
 };
 
 /*
- * Runs `job` in a thread with all signals blocked, since the loop handles them. If no thread can be
- * created, runs it before returning.
+ * Runs `job` in a thread that leaves all signals but its own faults to the loop. If no thread can
+ * be created, runs it before returning. `t` must not move until the job has ended.
  */
 void thread_start(struct thread *t, void *(*job)(void *arg), void *arg);
 /* Call once the job has reported its end. */

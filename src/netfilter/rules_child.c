@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "netfilter/rules_child.h"
 
+#include "base/crash.h"
 #include "base/fd.h"
 #include "net/syscall_filter.h"
 
@@ -97,6 +98,11 @@ static void *serve(void *job)
     return NULL;
 }
 
+static void *run_thread(void *job)
+{
+    return crash_guard(serve, job);
+}
+
 /* --- capture sockets --- */
 
 /* Enlarges the receive buffer of a socket that the parent has passed. False at the end of file. */
@@ -184,7 +190,7 @@ static int start_threads(struct job jobs[RULES_JOBS], struct err *err)
         r = pthread_attr_setstacksize(&small, STACK_BYTES);
     for (size_t i = 0; i < RULES_JOBS && r == 0; i++) {
         if (jobs[i].server != NULL)
-            r = pthread_create(&jobs[i].thread, &small, serve, &jobs[i]);
+            r = pthread_create(&jobs[i].thread, &small, run_thread, &jobs[i]);
     }
     (void)pthread_attr_destroy(&small);
     return r != 0 ? err_set(err, -r, "cannot start a thread: %s", strerror(r)) : 0;

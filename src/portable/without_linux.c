@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The commands that work on a node. On macOS and in WebAssembly they only say so. */
+#include "base/crash.h"
 #include "cli/cli.h"
 #include "cli/edition.h"
 #include "controller/controller_main.h"
@@ -50,4 +51,9 @@ int edition_check_speaker(const char *command)
         "steellb %s: asking a speaker on this machine needs Linux; to ask those of a cluster, use `kubectl steellb %s`\n",
         command, command);
     return CLI_UNREADABLE;
+}
+
+/* macOS and WebAssembly runtimes write their own crash reports. */
+void crash_install(void)
+{
 }
