@@ -57,6 +57,16 @@ endif
 add_project_arguments(cc.get_supported_arguments(warnings + hardening), language: 'c')
 add_project_link_arguments(cc.get_supported_link_arguments(link_hardening), language: 'c')
 
+# The static program gets line tables for its symbol file. They must not depend on where it is built.
+if meson.get_external_property('static_link_args', []) != []
+  add_project_arguments('-g1', '-fdebug-prefix-map=' + meson.project_source_root() + '=.',
+    '-fdebug-prefix-map=' + meson.get_external_property('sys_root') + '=', language: 'c')
+endif
+# Backtraces need these tables, which the other architectures have by default.
+if host_machine.cpu_family() == 'arm'
+  add_project_arguments('-funwind-tables', language: 'c')
+endif
+
 # Packed relocations (DT_RELR) save 45 KiB in each process. The loader supports them since glibc 2.36.
 if cc.get_id() == 'gcc' and cc.compiles('#include <features.h>\n_Static_assert(__GLIBC_PREREQ(2, 36), "");', name: 'glibc 2.36')
   add_project_link_arguments(cc.get_supported_link_arguments('-Wl,-z,pack-relative-relocs'), language: 'c')

@@ -118,13 +118,24 @@ def emulator(arch: Arch) -> list[str]:
     return [command, "-cpu", "max,pauth-impdef=on"] if arch.cpu_family == "aarch64" else [command]
 
 
-def put_program(arch: Arch, target: pathlib.Path) -> None:
-    """Writes the program without its symbols."""
+def built_program(arch: Arch) -> pathlib.Path:
     built = ROOT / ("build-linux-" + arch.name) / "src" / "steellb"
     if not built.exists():
         raise Cannot("there is no program for %s; run `tools/build linux-%s src/steellb`" % (arch.name, arch.name))
+    return built
+
+
+def put_program(arch: Arch, target: pathlib.Path) -> None:
+    """Writes the program without its symbols."""
+    built = built_program(arch)
     target.parent.mkdir(parents=True, exist_ok=True)
     subprocess.run([tool(arch, "strip"), "--remove-section=.comment", "-o", target, built], check=True)
+
+
+def put_symbols(arch: Arch, target: pathlib.Path) -> None:
+    """Writes the symbols and line tables that put_program leaves out."""
+    subprocess.run([tool(arch, "objcopy"), "--only-keep-debug", built_program(arch), target], check=True)
+    target.chmod(0o644)
 
 
 def is_library(package: str) -> bool:

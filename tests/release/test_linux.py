@@ -4,9 +4,11 @@ import concurrent.futures
 import filecmp
 import json
 import os
+import pathlib
 import re
 import shlex
 import shutil
+import signal
 import ssl
 import subprocess
 import sys
@@ -87,6 +89,25 @@ def test_package(release, version, arch, tmp_path):
     assert filecmp.cmp(tmp_path / "usr/bin/steellb", program_of(release, arch), shallow=False)
     lintian = subprocess.run(["lintian", "--allow-root", "--fail-on=error", deb], capture_output=True, text=True, check=False)
     assert lintian.returncode == 0, lintian.stdout + lintian.stderr
+
+
+@ARCHES
+def test_a_crash_resolves_to_a_source_line(release, version, arch, tmp_path):
+    """The signal arrives while the program waits for the rest of its input, which is larger than a pipe."""
+    command = ["prlimit", "--core=0", *static.emulator(arch), program_of(release, arch), "check", "-f", "-"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True, cwd=tmp_path) as process:
+        process.stdin.write("\n" * 200000)
+        process.stdin.flush()
+        state = pathlib.Path(f"/proc/{process.pid}/stat")
+        netns.until(lambda: ") S " in state.read_text(), netns.TIMEOUT, "the wait for more input")
+        process.send_signal(signal.SIGABRT)
+        assert process.wait(netns.TIMEOUT) == -signal.SIGABRT
+        log = process.stderr.read()
+    assert f"version={version} arch={arch.name}" in log
+    lines = output(static.tool(arch, "addr2line"), "-ie", f"{program_of(release, arch)}.debug", *re.findall(r"0x\w+", log))
+    source = (ROOT / "src/main.c").read_text().splitlines()
+    assert "status = run(argc, argv);" in source[int(re.findall(r"src/main\.c:(\d+)", lines)[-1]) - 1], lines
+    assert not re.search(r"\.debug_|\.symtab", output("readelf", "--sections", program_of(release, arch)))
 
 
 # --- on other systems ---
