@@ -11,12 +11,17 @@
 #include <sys/queue.h>
 #include <sys/socket.h>
 
+enum { SERVERS_MAX = 8 };
+
 struct kube_dns {
     struct event_base *base;
-    struct evdns_base *resolver; /* NULL before the first lookup */
-    bool stale;                  /* a lookup has failed: read resolv.conf again, it may have
-                                    changed */
-    bool is_closed;              /* it is freed with its last lookup */
+    /* One for each name server. A single one would spread the queries of a lookup over all servers,
+     * although often only the first knows the local names. */
+    struct evdns_base *resolvers[SERVERS_MAX];
+    int count;      /* 0 before the first lookup */
+    bool stale;     /* a lookup has failed: read resolv.conf again, it may have
+                       changed */
+    bool is_closed; /* it is freed with its last lookup */
     LIST_HEAD(, kube_lookup) lookups;
 };
 
@@ -27,6 +32,8 @@ struct kube_lookup {
     struct evdns_getaddrinfo_request *request;
     kube_dns_fn done; /* NULL: cancelled */
     void *arg;
+    char *name, *port;
+    int server;
 };
 
 /* Messages about nameservers that fail and recover. Without this function libevent writes them to
@@ -47,13 +54,18 @@ struct kube_dns *kube_dns_new(struct event_base *base)
     return d;
 }
 
+static void free_resolvers(struct kube_dns *d)
+{
+    while (d->count > 0)
+        evdns_base_free(d->resolvers[--d->count], 0);
+}
+
 /* libevent uses the resolver until it has called back for each cancelled lookup. */
 static void free_if_unused(struct kube_dns *d)
 {
     if (!d->is_closed || !LIST_EMPTY(&d->lookups))
         return;
-    if (d->resolver != NULL)
-        evdns_base_free(d->resolver, 0);
+    free_resolvers(d);
     free(d);
 }
 
@@ -70,12 +82,38 @@ struct kube_dns *kube_dns_free(struct kube_dns *d)
     return NULL;
 }
 
+static const struct evutil_addrinfo tcp_hints = {
+    .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_protocol = IPPROTO_TCP};
+
+static void on_resolved(int error, struct evutil_addrinfo *addresses, void *arg);
+
+/* Returns false if the lookup has ended at once, which has freed it. */
+static bool ask(struct kube_lookup *l)
+{
+    struct evdns_getaddrinfo_request *request;
+
+    l->request = NULL;
+    request = evdns_getaddrinfo(l->dns->resolvers[l->server], l->name, l->port, &tcp_hints,
+                                on_resolved, l);
+    if (request != NULL)
+        l->request = request;
+    return request != NULL;
+}
+
 static void on_resolved(int error, struct evutil_addrinfo *addresses, void *arg)
 {
     struct kube_lookup *l = arg;
     struct kube_lookup was = *l;
 
+    /* Without a request, the error is not that of a server. */
+    if (error != 0 && l->done != NULL && l->request != NULL && ++l->server < l->dns->count) {
+        l->dns->stale = true;
+        (void)ask(l);
+        return;
+    }
     LIST_REMOVE(l, link);
+    free(l->name);
+    free(l->port);
     free(l);
     was.dns->stale = was.dns->stale || error != 0;
     free_if_unused(was.dns);
@@ -85,22 +123,50 @@ static void on_resolved(int error, struct evutil_addrinfo *addresses, void *arg)
         evutil_freeaddrinfo(addresses);
 }
 
-/* Creates the resolver, or a new one after a failed lookup, unless lookups are still in
+/* The timeout lets a connection attempt reach the third server. */
+static void keep_one_server(struct evdns_base *resolver, int index)
+{
+    struct sockaddr_storage room;
+    struct sockaddr *server = (struct sockaddr *)&room;
+    const int len = evdns_base_get_nameserver_addr(resolver, index, server, sizeof(room));
+
+    if (len <= 0)
+        return;
+    /* If one of these fails, so does the lookup. */
+    (void)evdns_base_clear_nameservers_and_suspend(resolver);
+    (void)evdns_base_nameserver_sockaddr_add(resolver, server, (ev_socklen_t)len, 0);
+    (void)evdns_base_set_option(resolver, "timeout:", "1.5");
+    (void)evdns_base_set_option(resolver, "attempts:", "2");
+    (void)evdns_base_resume(resolver);
+}
+
+static void add_resolvers(struct kube_dns *d)
+{
+    for (int servers = 1; d->count < servers && d->count < SERVERS_MAX; d->count++) {
+        struct evdns_base *resolver = evdns_base_new(d->base, EVDNS_BASE_DISABLE_WHEN_INACTIVE);
+
+        if (resolver == NULL)
+            return;
+        /* If the file is missing or has no server, /etc/hosts and a local server remain. */
+        (void)evdns_base_resolv_conf_parse(resolver, DNS_OPTIONS_ALL, "/etc/resolv.conf");
+        servers = evdns_base_count_nameservers(resolver);
+        if (servers > 1) /* libevent lists those after the first in reverse order */
+            keep_one_server(resolver, (servers - d->count) % servers);
+        d->resolvers[d->count] = resolver;
+    }
+}
+
+/* Creates the resolvers, or new ones after a failed lookup, unless lookups are still in
  * progress. */
 static bool resolver_ready(struct kube_dns *d)
 {
-    if (d->stale && LIST_EMPTY(&d->lookups) && d->resolver != NULL) {
-        evdns_base_free(d->resolver, 0);
-        d->resolver = NULL;
-    }
-    if (d->resolver == NULL) {
-        d->resolver = evdns_base_new(d->base, EVDNS_BASE_DISABLE_WHEN_INACTIVE);
-        /* If the file is missing or has no server, /etc/hosts and a local server remain. */
-        if (d->resolver != NULL)
-            (void)evdns_base_resolv_conf_parse(d->resolver, DNS_OPTIONS_ALL, "/etc/resolv.conf");
+    if (d->stale && LIST_EMPTY(&d->lookups))
+        free_resolvers(d);
+    if (d->count == 0) {
+        add_resolvers(d);
         d->stale = false;
     }
-    return d->resolver != NULL;
+    return d->count > 0;
 }
 
 /* Handles a numeric address without creating a resolver. */
@@ -130,15 +196,12 @@ static void resolve_by_system(const char *name, const char *port,
 struct kube_lookup *kube_dns_lookup(struct kube_dns *d, const char *name, const char *port,
                                     kube_dns_fn done, void *arg)
 {
-    struct evutil_addrinfo hints = {
-        .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_protocol = IPPROTO_TCP};
-    struct evdns_getaddrinfo_request *request;
     struct kube_lookup *l;
 
-    if (resolve_numeric(name, port, &hints, done, arg))
+    if (resolve_numeric(name, port, &tcp_hints, done, arg))
         return NULL;
     if (system_resolves_names()) {
-        resolve_by_system(name, port, &hints, done, arg);
+        resolve_by_system(name, port, &tcp_hints, done, arg);
         return NULL;
     }
 
@@ -147,13 +210,10 @@ struct kube_lookup *kube_dns_lookup(struct kube_dns *d, const char *name, const 
         return NULL;
     }
     l = xcalloc(1, sizeof(*l));
-    *l = (struct kube_lookup){.dns = d, .done = done, .arg = arg};
+    *l = (struct kube_lookup){
+        .dns = d, .done = done, .arg = arg, .name = xstrdup(name), .port = xstrdup(port)};
     LIST_INSERT_HEAD(&d->lookups, l, link);
-    request = evdns_getaddrinfo(d->resolver, name, port, &hints, on_resolved, l);
-    if (request == NULL)
-        return NULL; /* on_resolved has freed `l` */
-    l->request = request;
-    return l;
+    return ask(l) ? l : NULL;
 }
 
 void kube_lookup_cancel(struct kube_lookup *l)

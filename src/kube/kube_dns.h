@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The resolver (libevent's): /etc/hosts, then the servers of /etc/resolv.conf. Reads nothing before
- * the first lookup. */
+/* The resolver (libevent's): /etc/hosts, then the servers of /etc/resolv.conf, one at a time.
+ * Reads nothing before the first lookup. */
 #pragma once
 
 #include <event2/event.h>
