@@ -174,15 +174,31 @@ static void find_source(const struct peering_peer *p, struct ip present, struct 
 
 /* --- the gateway --- */
 
+/* The interface of ANNOTATION_SOURCE_FROM comes first, so that a tunnel or another uplink does not
+ * take the session. It has no gateway if it is a loopback interface. */
+static bool find_gateway(const struct peering_peer *p, struct route_reply *ret)
+{
+    const struct peer *d = p->declared;
+    struct route_question q = {.to = routes_far_address(d->gateway)};
+    struct interface named;
+
+    if (d->source_from != NULL && p->vrf_ifindex == 0 &&
+        host_interface(p->peering->options.interfaces, d->source_from, &named) && !named.in_vrf) {
+        q.device = named.ifindex;
+        if (routes_ask(p->peering->routes, &q, ret) && ret->gateway.family == d->gateway)
+            return true;
+    }
+    q.device = p->vrf_ifindex;
+    return routes_ask(p->peering->routes, &q, ret) && ret->gateway.family == d->gateway;
+}
+
 static struct choice find_choice(const struct peering_peer *p, struct ip present)
 {
     const enum ip_family family = p->declared->gateway;
-    const struct route_question q = {.to = routes_far_address(family), .device = p->vrf_ifindex};
     struct route_reply a = {0};
     struct choice c;
 
-    if (family != IP_NONE &&
-        (!p->vrf_there || !routes_ask(p->peering->routes, &q, &a) || a.gateway.family != family))
+    if (family != IP_NONE && (!p->vrf_there || !find_gateway(p, &a)))
         return (struct choice){.missing = family == IP_V4 ? no_gateway_v4 : no_gateway_v6};
     c = (struct choice){
         .gateway = a.gateway, .ifindex = a.ifindex, .source = p->declared->source_address};

@@ -71,3 +71,13 @@ def test_gateways_that_appear_later(net):
         assert router.until_routes("ipv6", [VIP6 + "/128"])[VIP6 + "/128"][0].next_hops[0] == SPEAKER6
         until(lambda: return_routers() == {ROUTER, "fe80::1"}, PATIENCE, "the return routes")
         assert advertisements.bytes() == [], "only a peer with spec.interface needs router advertisements"
+
+
+def test_the_gateway_of_the_source_interface_comes_first(net):
+    cable(net)
+    net.veth("speaker", "eth1", "router", "eth1")
+    address(net, "speaker", "eth1", "198.51.100.2/24")
+    net.run("speaker", "ip", "route", "add", "default", "via", "198.51.100.1", "metric", "10")
+    net.run("speaker", "ip", "route", "add", "default", "via", ROUTER, "metric", "20")
+    with speaker(net, annotated(gateway_peer("router", "gateway", PEER_AS), source_from="eth0")) as s:
+        s.until_peer("router", lambda p: ROUTER in p.values())
