@@ -66,7 +66,7 @@ enum ipam_code {
 
     /* A node pool cannot serve the Service (ipam/ipam_nodes.h). */
     IPAM_HOST_PORT,        /* nodes use one of its ports */
-    IPAM_NODE_PORT_IN_USE, /* an older Service has one of its ports */
+    IPAM_NODE_PORT_IN_USE, /* another Service has one of its ports */
     IPAM_NODES_UNKNOWN,
     IPAM_PROXY_UNKNOWN, /* no speaker has reported the mode of kube-proxy */
     IPAM_PROXY_IS_IPVS,
@@ -75,6 +75,7 @@ enum ipam_code {
     IPAM_NO_NODE_ADDRESS,
     IPAM_NO_NODE_READY,
     IPAM_NO_NODE_ENDPOINT,
+    IPAM_BLOCKS_PROBES, /* of its hostNetwork Pods */
 };
 
 /* Why a pool did not provide an address. */

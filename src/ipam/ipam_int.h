@@ -251,12 +251,16 @@ struct ipam_verdict claim_from_nodes(struct ipam *m, const struct claim *c, cons
 NODISCARD enum ipam_code claim_check_host_ports(const struct claim *c, const struct pool *p,
                                                 struct arena *a, struct ipam_reason *why);
 bool node_holder_release(struct ipam *m, const char *key); /* false when it held nothing */
+/* Gives Services the ports that they already use, before any other can ask for them. */
+void node_holders_adopt(struct ipam *m, const struct ipam_service *services, size_t count);
 void node_holders_done(struct ipam *m);
 
 /* ipam_node_list.c: sets the addresses and nodes of the verdict. The Nodes must be known. */
 NODISCARD enum ipam_code claim_list_nodes(const struct ipam *m, const struct claim *c,
                                           const struct pool *p, struct arena *a,
                                           struct ipam_verdict *v, struct ipam_reason *why);
+/* Whether one of its Pods uses hostNetwork, and listens on a port of the Service itself. */
+bool has_host_endpoint(const struct ipam *m, const struct object *service);
 
 /* ipam_prefix.c. Both copy into `a` what they change. */
 /* Sets `had`: the held addresses, under the current prefix of their pool. */

@@ -8,13 +8,15 @@
 #include "ipam/ipam_int.h"
 #include "model/selector.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* Only the nodes of the best grade are listed. */
 enum grade {
     GRADE_NONE,
     /* It is listed, and it or its Pods are not ready. After an outage of the API server, that can
-     * be true of all nodes, although they still serve clients. */
+     * be true of all nodes, although they still serve clients. The same goes for a node whose Pod
+     * is gone, because kube-proxy moves UDP flows to the next Pod only at listed IPs. */
     GRADE_DOUBTFUL,
     GRADE_LEAVING, /* it is drained, or has only terminating endpoints */
     GRADE_READY,
@@ -33,7 +35,88 @@ struct candidates {
     size_t count;
     size_t selected;
     enum stack families; /* of their IPs */
+    bool spares_probes;  /* a node is left out for them */
 };
+
+/* --- Pods with hostNetwork --- */
+
+static bool has_service_port(const struct endpoint_slice *slice, const struct service *s)
+{
+    for (size_t k = 0; k < s->port_count; k++) {
+        const struct service_port *p = &s->ports[k];
+
+        for (size_t i = 0; i < slice->port_count && str_eq(p->protocol, "TCP"); i++) {
+            if (slice->ports[i].port == p->port && str_eq(slice->ports[i].protocol, "TCP"))
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool admits(const struct service *s, struct ip source)
+{
+    bool is_restricted = false;
+
+    for (size_t i = 0; i < s->source_ranges.count; i++) {
+        char text[64];
+        struct prefix range;
+
+        /* The API server allows blanks around a range. */
+        if (sscanf(s->source_ranges.items[i], "%63s", text) != 1 || !prefix_parse(&range, text) ||
+            range.addr.family != source.family)
+            continue;
+        if (prefix_contains(range, source))
+            return true;
+        is_restricted = true;
+    }
+    return !is_restricted;
+}
+
+enum host_pod { HOST_POD_NONE, HOST_POD_SERVED, HOST_POD_BLOCKED };
+
+/* The kubelet probes such a Pod at the node's IP. If that is listed, kube-proxy treats the probe as
+ * a client of the Service: it applies the source ranges, and passes it only to a ready Pod. */
+static enum host_pod host_pod_on(const struct ipam *m, const struct object *service,
+                                 const struct object *node)
+{
+    const struct object_list slices =
+        store_slices(m->nodes.store, service->meta.namespace, service->meta.name);
+    enum host_pod found = HOST_POD_NONE;
+    struct ip own[NODE_IPS_MAX], ip;
+    const size_t own_count = node_ips(own, &node->node);
+
+    for (size_t i = 0; i < slices.count; i++) {
+        const struct endpoint_slice *slice = &slices.items[i]->slice;
+        const size_t count = has_service_port(slice, &service->service) ? slice->endpoint_count : 0;
+
+        for (size_t k = 0; k < count; k++) {
+            const struct endpoint *e = &slice->endpoints[k];
+
+            if (!str_eq(e->node, node->meta.name) || e->addresses.count == 0 ||
+                !ip_parse(&ip, e->addresses.items[0]) || !ips_have(own, own_count, ip))
+                continue;
+            if ((e->ready == TRI_FALSE && e->terminating != TRI_TRUE) ||
+                !admits(&service->service, ip))
+                return HOST_POD_BLOCKED;
+            found = HOST_POD_SERVED;
+        }
+    }
+    return found;
+}
+
+bool has_host_endpoint(const struct ipam *m, const struct object *service)
+{
+    const struct object_list nodes =
+        m->nodes.store != NULL ? store_list(m->nodes.store, OBJ_NODE) : (struct object_list){0};
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        if (host_pod_on(m, service, nodes.items[i]) != HOST_POD_NONE)
+            return true;
+    }
+    return false;
+}
+
+/* --- the list --- */
 
 static enum grade grade_of_endpoint(const struct endpoint *e)
 {
@@ -44,7 +127,7 @@ static enum grade grade_of_endpoint(const struct endpoint *e)
 
 static enum grade best_endpoint(struct object_list slices, const char *node)
 {
-    enum grade best = GRADE_NONE;
+    enum grade best = GRADE_DOUBTFUL;
 
     for (size_t i = 0; i < slices.count; i++) {
         const struct endpoint_slice *slice = &slices.items[i]->slice;
@@ -123,7 +206,10 @@ static struct candidates candidates_of(const struct ipam *m, const struct claim 
             continue;
         for (size_t k = 0; k < n.ip_count; k++)
             all.families |= stack_of_family(n.ips[k].family);
-        n.grade = grade_of(m, c, &n);
+        if (host_pod_on(m, c->service, n.node) == HOST_POD_BLOCKED)
+            all.spares_probes = true;
+        else
+            n.grade = grade_of(m, c, &n);
         all.items[all.count++] = n;
     }
     return all;
@@ -153,6 +239,8 @@ static enum ipam_code why_none(const struct claim *c, const struct candidates *a
         return IPAM_NO_NODE_SELECTED;
     if (all->count == 0 || (c->policy == POLICY_REQUIRE && all->families != STACK_DUAL))
         return IPAM_NO_NODE_ADDRESS;
+    if (all->spares_probes)
+        return IPAM_BLOCKS_PROBES;
     return str_eq(c->service->service.external_traffic_policy, "Local") ? IPAM_NO_NODE_ENDPOINT
                                                                         : IPAM_NO_NODE_READY;
 }

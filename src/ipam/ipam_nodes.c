@@ -162,18 +162,20 @@ static const struct claim_port *contested_port(const struct ipam *m, const struc
     return NULL;
 }
 
-/* The older Service gets a port. Of two that were created in the same second, the holder keeps it.
- */
+/* The holder keeps a port. Two Services hold the same one only if their pools have just got a
+ * common node, and then the older one keeps it. */
 static enum ipam_code check_holders(const struct ipam *m, const struct claim *c,
                                     const struct pool *p, struct arena *a, struct ipam_reason *why)
 {
-    const struct node_holder *winner = NULL;
+    const struct node_holder *own = map_find_str(&m->node_holders, c->owner), *winner = NULL;
+    const bool is_holder = own != NULL && holds_as_claimed(own, c, p);
     const struct claim_port *port;
 
     MAP_EACH (&m->node_holders, e) {
         const struct node_holder *h = e->value;
 
-        if (h->created_ns <= c->service->meta.created_ns && contested_port(m, c, p, h) != NULL &&
+        if ((!is_holder || h->created_ns <= own->created_ns) &&
+            contested_port(m, c, p, h) != NULL &&
             (winner == NULL || strcmp(h->key, winner->key) < 0))
             winner = h;
     }
@@ -206,26 +208,42 @@ enum ipam_code claim_check_host_ports(const struct claim *c, const struct pool *
     return IPAM_OK;
 }
 
-/* *released is set if a Service has lost ports, so that the others must be decided again. */
+/* Drops the ports that the Service no longer wants, and returns whether there were any. */
+static bool trim_ports(struct node_holder *h, const struct claim *c)
+{
+    const size_t before = h->port_count;
+
+    h->port_count = 0;
+    for (size_t i = 0; i < before; i++) {
+        size_t k = 0;
+
+        while (k < c->port_count && !same_port(&h->ports[i], &c->ports[k]))
+            k++;
+        if (k < c->port_count)
+            h->ports[h->port_count++] = h->ports[i];
+    }
+    return h->port_count < before;
+}
+
+/* *released is set if the Service has lost ports, so that the others must be decided again. After a
+ * refused edit it keeps those that it had, so that the edit can be undone. */
 static enum ipam_code hold_ports(struct ipam *m, const struct claim *c, const struct pool *p,
                                  struct arena *a, bool *released, struct ipam_reason *why)
 {
-    const struct node_holder *own = map_find_str(&m->node_holders, c->owner);
+    struct node_holder *own = map_find_str(&m->node_holders, c->owner);
+    const bool is_edited = own != NULL && !holds_as_claimed(own, c, p);
     enum ipam_code code = claim_check_host_ports(c, p, a, why);
 
     if (code == IPAM_OK)
         code = check_holders(m, c, p, a, why);
-    if (code != IPAM_OK || own == NULL || !holds_as_claimed(own, c, p)) {
-        *released |= node_holder_release(m, c->owner);
-        if (code != IPAM_OK)
-            return code;
-        node_holder_add(m, c, p);
+    if (code != IPAM_OK) {
+        *released |= is_edited ? trim_ports(own, c) : node_holder_release(m, c->owner);
+        return code;
     }
-    MAP_EACH (&m->node_holders, e) {
-        const struct node_holder *h = e->value;
-
-        if (contested_port(m, c, p, h) != NULL)
-            *released |= node_holder_release(m, h->key);
+    /* A newcomer waits for the endpoints, which may show that the port is in use. */
+    if (is_edited || (own == NULL && (c->had.count > 0 || m->nodes.store != NULL))) {
+        *released |= node_holder_release(m, c->owner);
+        node_holder_add(m, c, p);
     }
     return IPAM_OK;
 }
@@ -295,6 +313,53 @@ const struct pool *claim_node_pool(const struct ipam *m, const struct claim *c, 
         return claim_spare_node_pool(m, c);
     first = scopes_next(m, &c->service->meta, 0);
     return first < m->cfg->pool_count ? if_node_pool(&m->cfg->pools[m->ranking[first]], c) : NULL;
+}
+
+/* --- after a restart --- */
+
+/* Services with IPs come first. Of two with the same port, the one that was edited later has added
+ * it. A manifest without a resource version is an edit that `plan` previews. */
+static int incumbent_cmp(const void *x, const void *y)
+{
+    const struct claim *c = x, *d = y;
+    const struct meta *a = &c->service->meta, *b = &d->service->meta;
+    const size_t a_len = str_empty(a->resource_version) ? SIZE_MAX : strlen(a->resource_version);
+    const size_t b_len = str_empty(b->resource_version) ? SIZE_MAX : strlen(b->resource_version);
+
+    if ((c->had.count > 0) != (d->had.count > 0))
+        return c->had.count > 0 ? -1 : 1;
+    if (a_len != b_len)
+        return a_len < b_len ? -1 : 1;
+    if (a_len != SIZE_MAX && !str_eq(a->resource_version, b->resource_version))
+        return strcmp(a->resource_version, b->resource_version);
+    if (a->created_ns != b->created_ns)
+        return a->created_ns < b->created_ns ? -1 : 1;
+    return strcmp(c->owner, d->owner);
+}
+
+void node_holders_adopt(struct ipam *m, const struct ipam_service *services, size_t count)
+{
+    CLEANUP(arena_freep) struct arena *a = NULL;
+    struct claim *claims;
+    struct ipam_reason why;
+    bool released = false;
+    size_t n = 0;
+
+    if (!m->cfg->has_node_pools || count == 0)
+        return;
+    a = arena_new();
+    claims = arena_calloc(a, count, sizeof(*claims));
+    for (const struct ipam_service *s = services; s < services + count; s++) {
+        if (ipam_uses_nodes(m, s->service->meta.namespace, s->service->meta.name) ||
+            (s->held.count == 0 && !has_host_endpoint(m, s->service)))
+            continue;
+        claim_init(&claims[n], m->cfg, s->service, a);
+        claim_set_had(m, &claims[n], s->held, a);
+        n += if_node_pool(claim_node_pool(m, &claims[n], a), &claims[n]) != NULL;
+    }
+    qsort(claims, n, sizeof(*claims), incumbent_cmp);
+    for (size_t i = 0; i < n; i++) /* claim_from_nodes reports a refusal */
+        (void)hold_ports(m, &claims[i], claim_node_pool(m, &claims[i], a), a, &released, &why);
 }
 
 /* --- the verdict --- */

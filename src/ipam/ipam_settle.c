@@ -221,6 +221,7 @@ void ipam_settle(struct ipam *m, struct ipam_service *services, size_t count, st
     CLEANUP(xfreep) struct turn *turns = xcalloc(count, sizeof(*turns));
     bool changed = true;
 
+    node_holders_adopt(m, services, count);
     for (int pass = 0; pass < MAX_PASSES && changed; pass++) {
         CLEANUP(arena_freep) struct arena *own = arena_new();
         bool kept, is_unsorted;

@@ -306,6 +306,12 @@ static void add_sentence(struct text *t, const struct ipam_reason *r)
     case IPAM_NO_NODE_READY:
         text_printf(t, "no node of pool %s is ready", r->pool);
         return;
+    case IPAM_BLOCKS_PROBES:
+        text_printf(
+            t,
+            "its hostNetwork Pod uses the Service's port on a node of pool %s, where kube-proxy would block the Pod's probes",
+            r->pool);
+        return;
     case IPAM_NO_NODE_ENDPOINT:
         text_printf(
             t, "externalTrafficPolicy is Local, and no ready node of pool %s has a ready endpoint",
@@ -381,6 +387,8 @@ const char *ipam_remedy(enum ipam_code code)
         return "compare ipFamilies with status.addresses of the Nodes, and take these out of other pools";
     case IPAM_NO_NODE_READY:
         return "check the nodes with `kubectl get nodes`";
+    case IPAM_BLOCKS_PROBES:
+        return "wait until the Pod is ready, and if spec.loadBalancerSourceRanges is set, add the IPs of the nodes";
     case IPAM_NO_NODE_ENDPOINT:
         return "check the Service's Pods, and that they run on those nodes";
     }
