@@ -77,7 +77,9 @@ def test_policy_local(plan):
     assert listed(ending, endpoint("198.18.0.2", "elm", ready=True)) == [ELM]
     assert listed(ending, endpoint("198.18.0.2", "elm", ready=False)) == [OAK]
     assert listed(endpoint("198.18.0.1", "oak", ready=False), endpoint("198.18.0.2", "elm", ready=False)) == [OAK]
-    assert "no ready node of pool nodes has a ready endpoint" in listed()
+    assert listed() == [OAK]
+    new = service("web", externalTrafficPolicy="Local")
+    assert "no ready node of pool nodes has a ready endpoint" in plan(node_pool(), *hosts(), new, endpoints("web"))["web"]
 
 
 def test_a_full_list_is_stable(plan):
@@ -88,11 +90,34 @@ def test_a_full_list_is_stable(plan):
     assert plan(node_pool(), *nodes[:-1], listing(*ips[14:])) == {"web": [ips[0], *ips[14:-1]]}
 
 
-def test_the_older_service_gets_a_port(plan):
-    got = plan(node_pool("role=edge"), *hosts(), on_port("a-young", 53, year=2022, status=[OAK]), on_port("old", 53, year=2021),
+def test_the_holder_keeps_a_port(plan):
+    got = plan(node_pool("role=edge"), *hosts(), on_port("young", 53, year=2022, status=[OAK]), on_port("old", 53, year=2021),
                on_port("udp", 53, "UDP", year=2023))
-    assert got["old"] == got["udp"] == [OAK]
-    assert "port TCP/53 is already in use on the nodes of pool nodes by default/old" in got["a-young"]
+    assert got["young"] == got["udp"] == [OAK]
+    assert "port TCP/53 is already in use on the nodes of pool nodes by default/young" in got["old"]
+
+
+@pytest.mark.parametrize("version", ["100", ""])
+def test_a_port_that_was_added_while_no_controller_ran(plan, version):
+    holder, edited = on_port("holder", 443, year=2022, status=[OAK]), on_port("edited", 443, status=[OAK, ELM])
+    holder["metadata"]["resourceVersion"], edited["metadata"]["resourceVersion"] = "99", version
+    assert "by default/holder" in plan(node_pool(), *hosts(), holder, edited)["edited"]
+
+
+def on_host(ready, port=80):
+    return {**endpoints("web", endpoint(OAK, "oak", ready=ready)), "ports": [{"port": port, "protocol": "TCP"}]}
+
+
+@pytest.mark.parametrize("pod, ranges, is_listed", [
+    (on_host(False), [], False), (on_host(True), [], True), (on_host(False, 8080), [], True),
+    (on_host(True), ["198.51.100.0/24"], False), (on_host(True), ["198.51.100.0/24", " 192.0.2.0/24 "], True)])
+def test_the_probes_of_a_pod_with_host_network(plan, pod, ranges, is_listed):
+    assert plan(node_pool(), *hosts(), listing(OAK, loadBalancerSourceRanges=ranges), pod)["web"] == [ELM, FIR] + [OAK] * is_listed
+
+
+def test_a_pod_with_host_network_keeps_its_port_while_it_starts(plan):
+    got = plan(node_pool(), *hosts(), on_port("web", 80, year=2022, externalTrafficPolicy="Local"), on_host(False), on_port("old", 80))
+    assert "would block the Pod's probes" in got["web"] and "by default/web" in got["old"]
 
 
 @pytest.mark.parametrize("selector, is_free", [("role=db", True), ("role", False)])

@@ -71,11 +71,11 @@
  *                                                               within NEXT_POOL_NS.
  *   A5-list         At rest, a Service of the node pool lists   No node is ready, undrained and,
  *                   other nodes than the ready ones that can    with Local, has a ready endpoint.
- *                   serve it, or too few of them.               For an empty list: an older
+ *                   serve it, or too few of them.               For an empty list: another
  *                                                               Service has its port, or a speaker
  *                                                               has not reported.
  *   A5-port         At rest, two of them have the same port.
- *   A5-emptied      With policy Cluster, it loses all its IPs.  A Service or pool was edited, or
+ *   A5-emptied      It loses all its IPs.                       It or a pool was edited, or
  *                                                               the labels or IPs of a node.
  *   N1-two-owners   Two attached nodes answer for OVERLAP_NS.   Split.
  *   N1-neighbour    One answers, and for NEIGHBOUR_NS the       Split; the other one has failed

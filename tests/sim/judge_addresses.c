@@ -250,7 +250,7 @@ static void on_service_written(int service, const struct service_facts *was, con
     }
     if (now->object != NULL)
         check_kept_by(service, was);
-    if ((state.edited_services | state.edited_pools) == 0)
+    if ((state.edited_services >> service & 1) == 0 && state.edited_pools == 0)
         node_ips_on_written(service, &state.versions[0]);
     state.overwritten[service] = *was;
     state.written_at[service] = clock_now();

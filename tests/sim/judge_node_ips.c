@@ -75,6 +75,7 @@ static bool requests_nodes(const struct service_facts *s)
            json_annotation(s->object->json, "metallb.io/" ANNOTATION_IPS) == NULL;
 }
 
+/* A younger Service may hold the port too: with its IPs, or while it waits for its first Pod. */
 static bool lacks_rival(int service)
 {
     const struct service_facts *all = facts()->services, *s = &all[service];
@@ -82,7 +83,8 @@ static bool lacks_rival(int service)
 
     for (const struct service_facts *o = all; o < all + SERVICES; o++) {
         if (o != s && o->object != NULL && o->ip_count == 0 && have_a_port_in_common(o, s) &&
-            strcmp(json_text_at(o->object->json, "metadata.creationTimestamp"), created) <= 0)
+            (o->node_ip_count > 0 || o->is_local ||
+             strcmp(json_text_at(o->object->json, "metadata.creationTimestamp"), created) <= 0))
             return false;
     }
     return true;
@@ -166,6 +168,6 @@ void node_ips_on_written(int service, const struct facts *rested)
     const struct service_facts *s = &facts()->services[service];
 
     if (node_pool() != NULL && rested->services[service].node_ip_count > 0 && s->object != NULL &&
-        !s->is_local && s->node_ip_count == 0 && !state.were_nodes_replaced && requests_nodes(s))
+        s->node_ip_count == 0 && !state.were_nodes_replaced && requests_nodes(s))
         verdict_fail("A5-emptied", "s%d has lost all node IPs", service);
 }
