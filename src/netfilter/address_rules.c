@@ -534,6 +534,11 @@ size_t address_rules_diverted(const struct address_rules *r)
     return r->failure == 0 ? r->diverted : 0;
 }
 
+struct stale_flows *address_rules_stale_flows(const struct address_rules *r)
+{
+    return r->stale;
+}
+
 unsigned address_rules_features(const struct address_rules *r)
 {
     return r->features;

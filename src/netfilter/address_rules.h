@@ -78,3 +78,5 @@ const char *address_rules_obstacle(const struct address_rules *r);
 /* Why the table lacks the requested ADDRESS_DIVERT, but has other features; or NULL. */
 const char *address_rules_diversion_obstacle(const struct address_rules *r);
 size_t address_rules_diverted(const struct address_rules *r); /* number of ports */
+/* Its sweeper of conntrack entries, which others may use too. NULL without ADDRESS_DIVERT. */
+struct stale_flows *address_rules_stale_flows(const struct address_rules *r);

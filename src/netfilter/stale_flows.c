@@ -15,12 +15,14 @@
 #define PAUSE_NS (200 * NS_PER_MS)
 /* A UDP flow may have state in its Pod, as with QUIC. A node that is briefly silent keeps it. */
 #define UDP_DELAY_NS (2 * NS_PER_SEC)
+#define REPEAT_MAX_NS (32 * NS_PER_SEC)
 
 enum { DUE_MAX = 20000 /* paths of one sweep */ };
 
 struct stale_path {
     struct flow_key key;
     struct mono due;
+    int64_t repeat_ns; /* the pause before another sweep; 0: none follows */
 };
 
 struct stale_flows {
@@ -56,10 +58,15 @@ static void on_timer(void *arg)
     size_t count = 0;
 
     MAP_EACH (&s->waiting, e) {
-        const struct stale_path *p = e->value;
+        struct stale_path *p = e->value;
 
-        if (count < DUE_MAX && mono_is_due(p->due, now)) {
-            due[count++] = p->key;
+        if (count == DUE_MAX || !mono_is_due(p->due, now))
+            continue;
+        due[count++] = p->key;
+        if (p->repeat_ns > 0 && p->repeat_ns <= REPEAT_MAX_NS) {
+            p->due = mono_add(now, p->repeat_ns);
+            p->repeat_ns *= 2;
+        } else {
             free(map_del(&s->waiting, &p->key, sizeof(p->key)));
         }
     }
@@ -82,6 +89,16 @@ void stale_flows_set(struct stale_flows *s, const struct flow_path *path, bool i
     p->due = mono_add(mono_now(), path->protocol == IPPROTO_UDP ? UDP_DELAY_NS : 0);
     (void)map_put(&s->waiting, &p->key, sizeof(p->key), p); /* it is new */
     schedule(s);
+}
+
+void stale_flows_expect(struct stale_flows *s, const struct flow_path *path)
+{
+    const struct flow_key k = flow_key_of(path);
+    struct stale_path *p;
+
+    stale_flows_set(s, path, true);
+    p = map_find(&s->waiting, &k, sizeof(k));
+    p->repeat_ns = UDP_DELAY_NS;
 }
 
 struct stale_flows *stale_flows_new(struct event_base *base)

@@ -21,3 +21,6 @@ struct stale_flows *stale_flows_free(struct stale_flows *s); /* accepts and retu
 /* Call it when the rules have stopped or resumed using a path. The entries of a stale path are
  * deleted once, after a delay, unless it is in use again by then. */
 void stale_flows_set(struct stale_flows *s, const struct flow_path *path, bool is_stale);
+/* Call it when kube-proxy is about to stop using a path. Since that may take long, the entries are
+ * deleted several times within a minute. */
+void stale_flows_expect(struct stale_flows *s, const struct flow_path *path);

@@ -561,6 +561,16 @@ static struct speaker_service *service_of_slice(struct service_table *t, const s
     return service_table_get(t, slice->meta.namespace, slice->slice.service);
 }
 
+struct speaker_service *service_table_slice_owner(const struct service_table *t,
+                                                  const struct meta *slice)
+{
+    size_t len;
+    CLEANUP(xfreep) char *key = key_of(slice, &len);
+    const struct record_link *known = map_find(&t->slices, key, len);
+
+    return known != NULL ? known->service : NULL;
+}
+
 bool service_table_has_slice(const struct service_table *t, const struct object *slice)
 {
     CLEANUP(xfreep) char *key = NULL;

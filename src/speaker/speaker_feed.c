@@ -206,6 +206,7 @@ static void on_service(struct speaker *sp, const struct kube_change *c)
 static void slices_changed(struct speaker *sp, struct speaker_service *s)
 {
     sp->sharers.is_outdated |= service_is_sharer(sp, s);
+    node_flows_set_endpoints(sp, s, false);
     if (s->record != NULL)
         mark_parts(sp, s);
     else
@@ -214,10 +215,12 @@ static void slices_changed(struct speaker *sp, struct speaker_service *s)
 
 static void on_slice(struct speaker *sp, const struct kube_change *c)
 {
+    const struct meta *m = c->after != NULL ? &c->after->meta : &c->before->meta;
     struct speaker_service *before, *after;
 
     if (sp->synced && c->after != NULL && service_table_has_slice(&sp->services, c->after))
         return;
+    node_flows_set_endpoints(sp, service_table_slice_owner(&sp->services, m), true);
     after = service_table_change_slice(&sp->services, c, &before);
     if (c->after != NULL && after == NULL)
         log_error("endpointSlice missing the kubernetes.io/service-name label",
@@ -267,6 +270,8 @@ static void service_evaluate(struct speaker *sp, struct speaker_service *s)
         break;
     }
     speaker_rules_put(sp, s, a);
+    if (s->is_edited || !sp->passed)
+        node_flows_on_service(sp, s, a);
     speaker_responses_put(sp, s, &verdict);
     speaker_metrics_put(sp, s, &verdict, a);
     service_note_missing(sp, s, verdict.is_reporter ? verdict.missing : NULL);

@@ -91,6 +91,9 @@ struct speaker_service *service_table_get(struct service_table *t, const char *n
 /* Frees the entry if nothing is left that concerns it. */
 void service_table_release(struct service_table *t, struct speaker_service *s);
 
+/* The Service under which the table has an EndpointSlice of this name, or NULL. */
+struct speaker_service *service_table_slice_owner(const struct service_table *t,
+                                                  const struct meta *slice);
 /* True if the table already has the relevant fields of this EndpointSlice. */
 bool service_table_has_slice(const struct service_table *t, const struct object *slice);
 /*
@@ -191,6 +194,7 @@ struct sharer {
     const char *key;
     const struct sharing *group;
     struct string_list targets; /* decide_steering */
+    struct string_list wanted;  /* the targets after `switch_at` */
     const struct ip *ips;
     size_t ip_count;
     const char *blocker;   /* decide_sharing_obstacle */
@@ -198,6 +202,7 @@ struct sharer {
     unsigned failed_looks;
     const char *obstacle; /* of the last look; a constant */
     bool is_unsteered;    /* the obstacle has lasted */
+    bool can_steer;       /* or need not; as of the last grouping */
 };
 
 struct sharers {
@@ -313,6 +318,13 @@ void speaker_rules_on_node(struct speaker *sp, const char *name, bool is_silent)
 void speaker_rules_on_members(struct speaker *sp); /* before all Services are evaluated */
 void speaker_rules_put(struct speaker *sp, struct speaker_service *s, struct arena *a);
 void speaker_rules_report(const struct speaker *sp, struct speaker_report *r, struct arena *a);
+
+/* --- UDP flows of node pools: node_flows.c --- */
+
+void node_flows_on_service(struct speaker *sp, const struct speaker_service *s, struct arena *a);
+/* Pass true before the endpoints change, and false afterwards. That leaves the flows to the removed
+ * ones stale. `s` may be NULL. */
+void node_flows_set_endpoints(struct speaker *sp, const struct speaker_service *s, bool is_stale);
 
 /* --- shared IPs: speaker_sharing.c --- */
 

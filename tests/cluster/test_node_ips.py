@@ -4,6 +4,8 @@
 The tests share one cluster, and each leaves it as it found it."""
 import contextlib
 import json
+import re
+import select
 import shlex
 import socket
 import subprocess
@@ -217,6 +219,61 @@ def test_a_port_passes_to_the_next_service(lab):
     assert "nodes: the IPs of all nodes" in lab.run(binary(), "status", "--cluster").stdout
     lab.control.drop_pool("nodes")
     lab.until_listed("second", set())
+
+
+def test_the_holder_keeps_a_port_through_a_refused_edit(lab):
+    def set_ports(name, *ports):
+        lab.admin.patch("Service", name, {"spec": {"ports": [{"name": f"p{port}", "port": port} for port in ports]}}, "default")
+    lab.publish("admin", 90, **DUAL)
+    lab.publish("ingress", 89, **DUAL)
+    lab.until_listed("ingress", ips_of(*NODES))
+    set_ports("admin", 89)
+    lab.until_listed("admin", set())
+    set_ports("ingress", 89, 22)
+    lab.until_listed("ingress", set())
+    set_ports("ingress", 89)
+    lab.until_listed("ingress", ips_of(*NODES))
+    assert not lab.control.ips("admin")
+
+
+@pytest.mark.parametrize("begins", ["listed", "unlisted"])
+def test_a_udp_flow_reaches_the_next_pod_of_its_node(lab, begins):
+    """elm has a ready Pod throughout, so oak leaves the list and returns."""
+    number = int(begins == "listed")
+    port, old, new = 1194 + number, f"198.18.99.{1 + number}", f"198.18.99.{11 + number}"
+
+    def place(*on_oak, **conditions):
+        pods = [{"addresses": [ip], "nodeName": "oak", "conditions": conditions} for ip in on_oak]
+        lab.admin.apply(dict(endpoints(begins, ()), ports=[{"port": 8080, "protocol": "UDP", "name": ""}],
+                             endpoints=[*pods, {"addresses": [PODS[4]["elm"]], "nodeName": "elm"}]))
+
+    def reaches(pod):
+        client.sendto(b"x", (routed.AT["oak"], port))
+        return select.select([servers[pod]], [], [], 0.1)[0]
+
+    def until_rules(check):
+        until(lambda: check(lab.rules("oak")), PATIENCE, "kube-proxy")
+    with InNamespace(lab.net._name("client")):
+        client = lab.closing.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+    with InNamespace(lab.net._name("oak")):
+        servers = {ip: lab.closing.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for ip in (old, new)}
+    for ip, server in servers.items():
+        address(lab.net, "oak", "lo", ip + "/32")
+        server.bind((ip, 8080))
+    place(old)
+    lab.admin.create(service(begins, ports=[{"port": port, "protocol": "UDP", "targetPort": 8080}], externalTrafficPolicy="Local"))
+    listed = re.compile(rf"{routed.AT['oak']} [^,\n]*\b{port}\b")
+    until_rules(listed.search)
+    if begins == "listed":
+        until(lambda: reaches(old), PATIENCE, "the first Pod")
+    place(old, ready=False, serving=True, terminating=True)
+    until_rules(lambda rules: not listed.search(rules))
+    lab.control.controllers.pop().stop()  # so that kube-proxy sees the new Pod before the new list
+    place(new)
+    until_rules(lambda rules: new in rules or new in lab.net.run("oak", "iptables-save"))
+    assert not reaches(new)
+    lab.control.start()
+    until(lambda: reaches(new), PATIENCE, "the next Pod")
 
 
 def test_nodes_that_are_not_ready(lab):

@@ -73,6 +73,11 @@ static void udp_flows_outlast_a_short_silence(void **state)
     assert_int_equal(sweeps_within(base, 1600), 0);
     assert_int_equal(sweeps_within(base, 400), 1);
     assert_int_equal(sweeps_within(base, 5000), 0);
+
+    stale_flows_expect(s, &udp);
+    assert_int_equal(sweeps_within(base, 5000), 2);
+    assert_int_equal(sweeps_within(base, 65000), 4);
+    assert_int_equal(sweeps_within(base, 70000), 0);
     stale_flows_free(s);
     event_base_free(base);
 }
