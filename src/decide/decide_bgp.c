@@ -656,7 +656,8 @@ bool decide_any_weight(const struct decide_world *w)
     return false;
 }
 
-/* The nodes that may announce a shared IP, and have endpoints of the most important Services. */
+/* The nodes that may announce a shared IP, and have endpoints of the most important Services or can
+ * steer. Without the latter, all Services could depend on the BGP session of one node. */
 static struct bitset fittest_nodes(const struct bgp_question *q, const struct sharing *group,
                                    struct arena *a)
 {
@@ -669,7 +670,8 @@ static struct bitset fittest_nodes(const struct bgp_question *q, const struct sh
             best = group->fitness[i];
     }
     for (size_t i = 0; i < nodes.size; i++) {
-        if (group->fitness[i] >= best && bitset_has(&group->nodes, i))
+        if ((group->fitness[i] >= best || bitset_has(group->steering, i)) &&
+            bitset_has(&group->nodes, i))
             bitset_add(&nodes, i);
     }
     return nodes;

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/text.h"
 #include "decide/decide_int.h"
+#include "decide/decide_sharing.h"
 #include "decide/ranking.h"
 
 #include <string.h>
@@ -25,13 +26,14 @@ static bool comes_from_another(const struct drain_question *q, struct prefix p,
 /* Does another node, which is not being drained, announce every prefix that ours announces? */
 static bool is_covered(const struct drain_question *q, struct arena *a)
 {
+    const struct decide_service plain = decide_without_steering(q->service, a);
     const struct route_table *table;
     const struct bgp_route *routes;
     struct bgp_verdict v;
     size_t count;
 
-    if (q->verdict == NULL)
-        decide_bgp(q->world, q->service, a, &v);
+    if (q->verdict == NULL || plain.sharing != NULL)
+        decide_bgp(q->world, &plain, a, &v);
     else
         v = *q->verdict;
     table = route_table_new(q->world, q->service, &v, 1, a);

@@ -87,6 +87,13 @@ static void add_member(struct member *root, const struct decide_world *w,
     root->weighed += is_local;
 }
 
+static struct bitset *no_nodes(size_t size, struct arena *a)
+{
+    const struct bitset empty = bitset_new(a, size);
+
+    return arena_memdup(a, &empty, sizeof(empty));
+}
+
 void decide_sharing(const struct decide_world *w, struct decide_service *services, size_t count,
                     struct arena *a)
 {
@@ -113,6 +120,7 @@ void decide_sharing(const struct decide_world *w, struct decide_service *service
             root->group = arena_alloc(a, sizeof(*root->group));
             root->group->nodes = bitset_new(a, w->cfg->nodes.count);
             root->group->fitness = arena_calloc(a, w->cfg->nodes.count, sizeof(uint64_t));
+            root->group->steering = no_nodes(w->cfg->nodes.count, a);
         }
         add_member(root, w, m->service);
         m->service->sharing = root->group;
@@ -120,6 +128,19 @@ void decide_sharing(const struct decide_world *w, struct decide_service *service
 }
 
 /* --- steering --- */
+
+struct decide_service decide_without_steering(const struct decide_service *s, struct arena *a)
+{
+    struct decide_service plain = *s;
+
+    if (s->sharing != NULL) {
+        struct sharing *group = arena_memdup(a, s->sharing, sizeof(*group));
+
+        group->steering = no_nodes(group->nodes.size, a);
+        plain.sharing = group;
+    }
+    return plain;
+}
 
 struct target {
     const char *name;
@@ -180,16 +201,31 @@ bool decide_has_endpoint(const struct decide_world *w, const struct decide_servi
     return at >= 0 && bitset_has(&e.nodes, (size_t)at);
 }
 
-/* All nodes that announce by BGP have endpoints of the same Services. */
+/* With BGP, it is a node without an endpoint: one that must announce, or else one that may. */
 static int announcer_of(const struct decide_world *w, const struct decide_service *s,
                         const struct l2_verdict *l2, struct arena *a)
 {
-    struct bgp_others routing;
+    const struct decide_service plain = decide_without_steering(s, a);
+    const struct bitset *takers;
+    struct endpoint_sum e;
+    struct bgp_verdict v;
+    int found = -1;
 
     if (l2->eligible_count > 0)
         return (int)l2->candidates[0].node;
-    routing = decide_bgp_own(w, s, -1, a).others;
-    return routing.any ? (int)routing.node : -1;
+    decide_bgp(w, &plain, a, &v);
+    decide_endpoints(&e, w, s, ENDPOINT_ANY, a);
+    takers = takers_of(w, s, &e);
+    for (size_t i = 0; v.nodes != NULL && i < w->cfg->nodes.count; i++) {
+        if (bitset_has(takers, i) || w->nodes[i].drain == NODE_DRAIN_FORCE)
+            continue;
+        if (v.nodes[i].reason == BGP_OK)
+            return (int)i;
+        if (found < 0 && v.nodes[i].is_yielding &&
+            (w->nodes[i].capabilities & CAPABILITY(FEATURE_FORWARDING)) != 0)
+            found = (int)i;
+    }
+    return found;
 }
 
 struct detour decide_detour(const struct decide_world *w, const struct decide_service *s,

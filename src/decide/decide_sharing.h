@@ -4,7 +4,8 @@
  *
  * They all get the same election. It prefers nodes with endpoints of all Local Services, and
  * otherwise those of the older ones. A node without an endpoint of a Local Service steers that
- * Service's packets to a node that has one (netfilter/relay_steering.h). Pure.
+ * Service's packets to a node that has one (netfilter/relay_steering.h). With BGP, the other
+ * nodes announce too if they can steer. Pure.
  */
 #pragma once
 
@@ -14,12 +15,18 @@
 struct sharing {
     struct bitset nodes; /* on which one of them can be served */
     uint64_t *fitness;   /* by node; the higher value wins */
+    /* The nodes that are known to steer all that they do not serve. The caller of decide_sharing
+     * adds them. A speaker knows that only of its own node. */
+    struct bitset *steering;
 };
 
 /* Sets `sharing` in each Service, and leaves it NULL where the ordinary election applies. The
  * result does not point into the Services. */
 void decide_sharing(const struct decide_world *w, struct decide_service *services, size_t count,
                     struct arena *a);
+
+/* The Service as it is announced if no node can steer. All speakers agree on that. */
+struct decide_service decide_without_steering(const struct decide_service *s, struct arena *a);
 
 /* The nodes to which `node` steers the Service's new connections, best first. The list is empty if
  * the node serves them itself. The names belong to the snapshot. */
@@ -30,7 +37,7 @@ struct string_list decide_steering(const struct decide_world *w, const struct de
 bool decide_has_endpoint(const struct decide_world *w, const struct decide_service *s,
                          const char *node, struct arena *a);
 
-/* A node that announces the Service's IP, and the node that probably gets its connections. */
+/* A node that may announce the Service's IP, and the node that probably gets its connections. */
 struct detour {
     int from, to; /* both -1 if the announcing nodes serve the Service themselves */
 };

@@ -323,10 +323,32 @@ static void hold_back_sharers(struct plan *p)
     }
 }
 
-static void decide_all(struct plan *p)
+/* A speaker that cannot steer shows that by not announcing. Without reports, all are assumed to. */
+static void find_steering(struct plan *p, const struct decide_service *s)
+{
+    const struct meta whole = {.namespace = s->service->meta.namespace,
+                               .name = part_service(s->service)};
+    const struct string_list nodes =
+        p->is_listed[OBJ_SERVICE_BGP_STATUS]
+            ? reported_nodes(&p->reports, OBJ_SERVICE_BGP_STATUS, &whole, p->arena)
+            : p->cfg->nodes;
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        const int at = snapshot_node_index(p->cfg, nodes.items[i]);
+
+        if (at >= 0)
+            bitset_add(s->sharing->steering, (size_t)at);
+    }
+}
+
+static void decide_all(struct plan *p, bool may_steer)
 {
     take_addresses(p);
     decide_sharing(&p->world, p->services, p->count, p->arena);
+    for (size_t i = 0; may_steer && i < p->count; i++) {
+        if (p->services[i].sharing != NULL)
+            find_steering(p, &p->services[i]);
+    }
     (void)plan_place(p);
     for (size_t i = 0; i < p->count; i++) {
         const struct decide_service *s = &p->services[i];
@@ -511,7 +533,7 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
     else if (!options->is_standalone)
         assume_drain_support(p);
     decide_advise(&p->world, add_advice, &(struct advice_target){&p->warnings, options->namespace});
-    decide_all(p);
+    decide_all(p, !options->is_standalone && !p->is_standalone);
     external_each(p, warn_external, p);
     unrendered_warn(p);
     plan_nodes_warn(p);

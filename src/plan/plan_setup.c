@@ -3,7 +3,13 @@
 
 struct detour setup_detour(const struct view *v)
 {
-    return decide_detour(&v->plan->world, v->decided, &v->plan->l2[v->decided - v->plan->services]);
+    const size_t at = (size_t)(v->decided - v->plan->services);
+    const struct detour d = decide_detour(&v->plan->world, v->decided, &v->plan->l2[at]);
+
+    if (d.from >= 0 && v->plan->l2[at].eligible_count == 0 &&
+        v->plan->bgp[at].nodes[d.from].reason != BGP_OK)
+        return (struct detour){-1, -1};
+    return d;
 }
 
 const char *setup_unsteered(const struct view *v, struct arena *a)

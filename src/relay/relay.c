@@ -447,6 +447,17 @@ const char *relay_steering_obstacle(const struct relay *r, const struct ip *ips,
     return obstacle;
 }
 
+bool relay_steers_on_all_links(const struct relay *r, struct ip ip, const struct string_list *nodes)
+{
+    for (size_t i = 0; i < r->links.count; i++) {
+        const struct relay_link *l = r->links.items[i];
+
+        if (l->family == ip.family && steering_obstacle(l, nodes) != NULL)
+            return false;
+    }
+    return obstacle_for(r, ip, nodes) == NULL;
+}
+
 const struct relay_link *relay_link_at(const struct relay *r, size_t i)
 {
     return i < r->links.count ? r->links.items[i] : NULL;

@@ -81,6 +81,9 @@ bool relay_is_advertised(const struct relay *r);
  * again once its tests fail. Only the link of the gossip counts, because it leads to the Pods.
  * Accepts NULL. */
 bool relay_is_answering(const struct relay *r, const char *node);
+/* Whether this node can steer the IP to one of the nodes, whichever link a router uses. */
+bool relay_steers_on_all_links(const struct relay *r, struct ip ip,
+                               const struct string_list *nodes);
 /* Why this node cannot steer the IPs to any of the nodes, as a constant; NULL if it can. */
 const char *relay_steering_obstacle(const struct relay *r, const struct ip *ips, size_t count,
                                     const struct string_list *nodes);

@@ -28,6 +28,24 @@ static const char *obstacle_of(const struct speaker *sp, const struct sharer *s)
     return relay_steering_obstacle(relay, s->ips, s->ip_count, &s->targets);
 }
 
+static bool can_steer(const struct speaker *sp, const struct sharer *s)
+{
+    const struct relay *relay = announcer_relay(sp->announcer);
+    bool can = relay != NULL && s->blocker == NULL;
+
+    for (size_t i = 0; can && s->wanted.count > 0 && i < s->ip_count; i++)
+        can = relay_steers_on_all_links(relay, s->ips[i], &s->wanted);
+    return can;
+}
+
+static void regroup_soon(void *arg)
+{
+    struct speaker *sp = arg;
+
+    sp->sharers.is_outdated = true;
+    speaker_schedule(sp, 0);
+}
+
 static void tell(struct speaker *sp, const struct sharer *s, const struct speaker_service *service)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
@@ -62,6 +80,8 @@ static void look(void *arg)
         s->is_unsteered = s->failed_looks >= LOOKS_BEFORE_REPORT && s->obstacle != NULL;
         if (s->is_unsteered != was_unsteered)
             findings_changed(sp, true);
+        if (!sp->is_leaving && s->can_steer != can_steer(sp, s))
+            regroup_soon(sp);
     }
     if (sp->sharers.by_key.count > 0 && !sp->is_leaving)
         timer_in(&sp->sharers.look, LOOK_NS);
@@ -129,6 +149,15 @@ static struct mono switch_time(const struct speaker *sp, const struct decide_ser
     return mono_before(now, at) ? at : (struct mono){0};
 }
 
+static struct string_list copy_names(struct string_list names, struct arena *a)
+{
+    struct string_list copy = {arena_calloc(a, names.count, sizeof(char *)), names.count};
+
+    for (size_t i = 0; i < names.count; i++)
+        copy.items[i] = arena_strdup(a, names.items[i]);
+    return copy;
+}
+
 static struct sharer *add_sharer(struct speaker *sp, const struct decide_service *d,
                                  const struct map *before, struct arena *a)
 {
@@ -147,7 +176,8 @@ static struct sharer *add_sharer(struct speaker *sp, const struct decide_service
     *s = (struct sharer){
         .key = key,
         .group = d->sharing,
-        .targets = {arena_calloc(kept, targets.count, sizeof(char *)), targets.count},
+        .targets = copy_names(targets, kept),
+        .wanted = copy_names(wanted, kept),
         .ips = d->addrs,
         .ip_count = d->addr_count,
         .blocker = decide_sharing_obstacle(&sp->config.world, d, kept),
@@ -156,11 +186,23 @@ static struct sharer *add_sharer(struct speaker *sp, const struct decide_service
         .failed_looks = old != NULL ? old->failed_looks : 0,
         .obstacle = old != NULL ? old->obstacle : NULL,
     };
-    for (size_t i = 0; i < targets.count; i++)
-        s->targets.items[i] = arena_strdup(kept, targets.items[i]);
+    s->can_steer = can_steer(sp, s);
+    if (me >= 0)
+        bitset_add(s->group->steering, (size_t)me); /* until exclude_unsteered */
     sp->sharers.switch_at = mono_earlier(sp->sharers.switch_at, switch_at);
     (void)map_put_str(&sp->sharers.by_key, key, s); /* it is new */
     return s;
+}
+
+/* One Service that this node cannot steer counts for its whole group. */
+static void exclude_unsteered(struct speaker *sp)
+{
+    MAP_EACH (&sp->sharers.by_key, e) {
+        const struct sharer *s = e->value;
+
+        if (!s->can_steer)
+            *s->group->steering = bitset_new(sp->sharers.arena, s->group->nodes.size);
+    }
 }
 
 static void regroup(struct speaker *sp, const struct map *before)
@@ -209,6 +251,7 @@ void sharers_update(struct speaker *sp)
     sp->sharers.is_outdated = false;
     sp->sharers.switch_at = (struct mono){0};
     regroup(sp, &before);
+    exclude_unsteered(sp);
     arena_free(old);
     if (mono_is_set(sp->sharers.switch_at))
         timer_at(&sp->sharers.switching, sp->sharers.switch_at);
@@ -216,17 +259,9 @@ void sharers_update(struct speaker *sp)
         timer_in(&sp->sharers.look, LOOK_NS);
 }
 
-static void on_switch_time(void *arg)
-{
-    struct speaker *sp = arg;
-
-    sp->sharers.is_outdated = true;
-    speaker_schedule(sp, 0);
-}
-
 void sharers_init(struct speaker *sp)
 {
-    timer_init(&sp->sharers.switching, sp->base, LOOP_PRIORITY_USUAL, on_switch_time, sp);
+    timer_init(&sp->sharers.switching, sp->base, LOOP_PRIORITY_USUAL, regroup_soon, sp);
     timer_init(&sp->sharers.look, sp->base, LOOP_PRIORITY_USUAL, look, sp);
 }
 

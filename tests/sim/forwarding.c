@@ -176,6 +176,11 @@ const char *relay_steering_obstacle(const struct relay *r, const struct ip *ips,
     return relay_obstacle(r);
 }
 
+bool relay_steers_on_all_links(const struct relay *r, struct ip ip, const struct string_list *nodes)
+{
+    return relay_steering_obstacle(r, &ip, 1, nodes) == NULL;
+}
+
 void relay_set_draining(struct relay *r, bool is_draining)
 {
     (void)r;
