@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+from lab.bgp import bgp_advertisement, bgp_peer
 from lab.folder import NODES, documents, endpoints, l2_advertisement, node, pool, service
 
 IP = "192.0.2.10"
@@ -53,6 +54,12 @@ def test_the_election(binary, older, younger, owner):
                     endpoints("z", older), endpoints("a", younger), endpoints("c", ["oak"]))
     assert {name: [x["node"] for x in s["layer2"] if "node" in x] for name, s in found.items()} == {
         "z": [owner] if older else [], "a": [owner], "c": [owner]}
+
+
+def test_all_nodes_with_a_pod_announce_by_bgp(binary):
+    found = planned(binary, bgp_advertisement(), bgp_peer("router", "198.51.100.1", 64500, 64501), sharer("web", "Local"),
+                    sharer("mail", "Local"), endpoints("web", ["oak", "elm"]), endpoints("mail", ["elm"]))
+    assert [{route["node"] for route in s["bgp"]} for s in found.values()] == 2 * [{"oak", "elm"}]
 
 
 @pytest.mark.parametrize(("made", "words"), [

@@ -100,7 +100,7 @@ class Lab:
         for of in POOLS:
             made = yaml.safe_load((ROOT / "docs/sharing.md").read_text().split("```yaml")[1].split("```")[0])
             made["metadata"]["name"] = f"{app}-{of}"
-            made["metadata"]["annotations"]["metallb.io/address-pool"] = of
+            made["metadata"]["annotations"]["metallb.io/loadBalancerIPs"] = ",".join(POOLS[of])
             made["spec"].update(selector={"app": app}, externalTrafficPolicy=policy, ipFamilyPolicy="RequireDualStack", **spec, ports=[
                 {"name": p.lower(), "protocol": p, "port": PORTS[app], "targetPort": 8080} for p in ("TCP", "UDP")])
             self.plane.admin.create(made)
@@ -141,8 +141,14 @@ class Lab:
 
     def until_announced(self, node):
         def announcers():
-            return [n for n in self.speakers.programs if ask(f"{self.net.folder}/{n}.sock")["announcing"]]
-        until(lambda: announcers() == [node], PATIENCE, f"only {node} announces")
+            return [n for n in self.speakers.programs if POOLS["lan"][0] in str(ask(f"{self.net.folder}/{n}.sock")["announcing"])]
+        until(lambda: announcers() == [node], PATIENCE, f"only {node} announces by Layer 2")
+
+    def until_routed(self, *nodes):
+        def next_hops():
+            words = self.net.run("router", "ip", "route", "show", POOLS["bgp"][0]).split()
+            return {n for n in NODES if routed.AT[n] in words}
+        until(lambda: next_hops() == set(nodes), PATIENCE, f"routes through {nodes}")
 
     def explain(self, name):
         env = {**ENV, "KUBECONFIG": self.plane.kubeconfig("admin"), "PATH": f"{self.net.folder}:{ENV['PATH']}"}
@@ -188,6 +194,7 @@ def apart(lab):
     lab.until_served("mail", "elm")
     lab.until_served("game", "fir", keeps_source=False)
     lab.until_announced("oak")
+    lab.until_routed(*NODES)
     return lab
 
 
@@ -276,6 +283,7 @@ def test_explain_follows_the_detour(apart):
     said = until(explained, 2 * PATIENCE, "a healthy Service")
     assert "oak has no endpoint of this Service, and steers its ports to elm" in said and "firewall and proxy of elm" in said, said
     assert not events(apart.plane, "notSteered", "mail-lan")
+    until(lambda: (told := apart.explain("mail-bgp"))[0] == 0 and "should" not in told[1], 2 * PATIENCE, "the same with BGP")
 
 
 @ONE_MODE
@@ -289,3 +297,6 @@ def test_without_forwarding_the_dead_port_is_named(apart):
     assert status == 1 and words in said, said
     assert not events(apart.plane, "notSteered", "web-lan")
     apart.until_served("web", "oak")
+    apart.place("web", *NODES)
+    apart.until_routed("elm", "fir")
+    apart.until_served("mail", "elm")
