@@ -104,7 +104,7 @@ class Lab:
             made["spec"].update(selector={"app": app}, externalTrafficPolicy=policy, ipFamilyPolicy="RequireDualStack", **spec, ports=[
                 {"name": p.lower(), "protocol": p, "port": PORTS[app], "targetPort": 8080} for p in ("TCP", "UDP")])
             self.plane.admin.create(made)
-            until(lambda of=of: ips(self.plane.admin.get("Service", f"{app}-{of}", "default")) == list(POOLS[of]), PATIENCE, "the IPs")
+            until(lambda of=of: set(ips(self.plane.admin.get("Service", f"{app}-{of}", "default"))) == set(POOLS[of]), PATIENCE, "IPs")
 
     def place(self, app, *nodes):
         for of in POOLS:
@@ -193,8 +193,8 @@ def apart(lab):
     lab.until_served("web", "oak")
     lab.until_served("mail", "elm")
     lab.until_served("game", "fir", keeps_source=False)
-    lab.until_announced("oak")
     lab.until_routed(*NODES)
+    lab.until_announced("oak")
     return lab
 
 
@@ -279,7 +279,7 @@ def handles(lab):
 def test_explain_follows_the_detour(apart):
     def explained():  # a failure from the start of kube-proxy is reported until the next hop test
         status, said = apart.explain("mail-lan")
-        return status == 0 and said
+        return status == 0 and "should be" not in said and said  # the previous test has killed its speaker
     said = until(explained, 2 * PATIENCE, "a healthy Service")
     assert "oak has no endpoint of this Service, and steers its ports to elm" in said and "firewall and proxy of elm" in said, said
     assert not events(apart.plane, "notSteered", "mail-lan")
