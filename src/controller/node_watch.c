@@ -2,6 +2,7 @@
 #include "controller/node_watch.h"
 
 #include "ipam/ipam_nodes.h"
+#include "model/node_drain.h"
 
 #include <stdlib.h>
 
@@ -36,15 +37,17 @@ static bool same_node(const struct object *x, const struct object *y)
     const struct node *a = &x->node, *b = &y->node;
 
     return a->is_unready == b->is_unready && a->network_unavailable == b->network_unavailable &&
-           a->drain == b->drain && ip_eq(a->internal_v4, b->internal_v4) &&
-           ip_eq(a->internal_v6, b->internal_v6) && ip_eq(a->external_v4, b->external_v4) &&
-           ip_eq(a->external_v6, b->external_v6) && label_set_eq(&x->meta.labels, &y->meta.labels);
+           a->drain == b->drain && a->is_cordoned == b->is_cordoned &&
+           ip_eq(a->internal_v4, b->internal_v4) && ip_eq(a->internal_v6, b->internal_v6) &&
+           ip_eq(a->external_v4, b->external_v4) && ip_eq(a->external_v6, b->external_v6) &&
+           label_set_eq(&x->meta.labels, &y->meta.labels);
 }
 
 static bool same_state(const struct object *x, const struct object *y)
 {
     return label_set_eq(&x->meta.labels, &y->meta.labels) &&
-           ipam_reported_proxy(x) == ipam_reported_proxy(y);
+           ipam_reported_proxy(x) == ipam_reported_proxy(y) &&
+           state_drains_on_cordon(x) == state_drains_on_cordon(y);
 }
 
 static bool is_used(const struct node_watch *w, const struct object *slice)

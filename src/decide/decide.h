@@ -53,7 +53,7 @@ struct decide_node {
      * the addresses that no other node can serve. */
     bool is_returning;
     bool network_unavailable;
-    bool exclude_from_lb, is_cordoned;
+    bool exclude_from_lb;
     const struct prefix *cut_off; /* networks on interfaces without carrier */
     size_t cut_off_count;
     /* Interfaces that L2Advertisements name and the node has without carrier, or does not have. */
@@ -106,10 +106,9 @@ void decide_remember(struct decide_world *w, struct arena *a);
 struct features decide_features(const struct decide_world *w);
 
 #define DECIDE_CAPABILITIES "!" /* begins their line; earlier releases ignore the rest of it */
-#define DECIDE_RANKS_LAST "ranks-last"            /* flag on that line */
-#define DECIDE_DRAINS_ON_CORDON "drain-on-cordon" /* likewise */
-#define DECIDE_KNOWS_HOMES "homes" /* flag on each interface line, for earlier releases */
-#define DECIDE_PREFIX "prefix="    /* precedes the interface's prefix, if a pool follows it */
+#define DECIDE_RANKS_LAST "ranks-last" /* flag on that line */
+#define DECIDE_KNOWS_HOMES "homes"     /* flag on each interface line, for earlier releases */
+#define DECIDE_PREFIX "prefix="        /* precedes the interface's prefix, if a pool follows it */
 
 /*
  * Reads the state of the nodes from the store; ignore_exclude_lb stays false. Every node is assumed

@@ -18,6 +18,7 @@
  */
 #include "decide/decide_int.h"
 #include "model/annotations.h"
+#include "model/node_drain.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -100,9 +101,6 @@ static void read_lines(struct decide_node *n, struct report *r, const char *text
             while ((name = cut(&line, " ")) != NULL) {
                 n->capabilities |= capability_named(name);
                 n->ranks_last = n->ranks_last || str_eq(name, DECIDE_RANKS_LAST);
-                if (n->is_cordoned && n->drain == NODE_DRAIN_NO &&
-                    str_eq(name, DECIDE_DRAINS_ON_CORDON))
-                    n->drain = NODE_DRAIN;
             }
         } else if (*name == '!') {
             r->missing.items[r->missing.count++] = name + 1;
@@ -208,7 +206,6 @@ void decide_node_set_object(struct decide_node *n, const struct node *object)
 {
     n->network_unavailable = object->network_unavailable;
     n->exclude_from_lb = object->exclude_from_lb;
-    n->is_cordoned = object->is_cordoned;
     n->drain = object->drain;
     n->weight = object->weight;
     n->internal_v4 = object->internal_v4;
@@ -223,8 +220,10 @@ static void fill_flags(struct decide_node *nodes, const struct snapshot *cfg, st
         const struct object *o = list.items[i];
         int at = snapshot_node_index(cfg, o->meta.name);
 
-        if (at >= 0)
-            decide_node_set_object(&nodes[at], &o->node);
+        if (at < 0)
+            continue;
+        decide_node_set_object(&nodes[at], &o->node);
+        nodes[at].drain = node_drain_in(store, o);
     }
 }
 

@@ -6,6 +6,7 @@
  * kube-proxy only matches listed IPs, so the Service lists both.
  */
 #include "ipam/ipam_int.h"
+#include "model/node_drain.h"
 #include "model/selector.h"
 
 #include <stdio.h>
@@ -146,7 +147,8 @@ static enum grade grade_of(const struct ipam *m, const struct claim *c, const st
 {
     const struct meta *service = &c->service->meta;
     const struct node *node = &n->node->node;
-    enum grade grade = node->drain != NODE_DRAIN_NO ? GRADE_LEAVING : GRADE_READY;
+    enum grade grade =
+        node_drain_in(m->nodes.store, n->node) != NODE_DRAIN_NO ? GRADE_LEAVING : GRADE_READY;
 
     if (node->is_unready || node->network_unavailable)
         grade = GRADE_DOUBTFUL;

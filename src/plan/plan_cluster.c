@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "base/text.h"
 #include "decide/decide.h"
+#include "model/node_drain.h"
 #include "plan/plan_answers.h"
 #include "plan/plan_backends.h"
 #include "plan/plan_external.h"
@@ -199,9 +200,7 @@ static void note_drained(struct cluster_status *s, const struct plan *p)
     CLEANUP(text_done) struct text who = {0};
 
     for (size_t i = 0; i < all.count; i++) {
-        const int at = p->cfg != NULL ? snapshot_node_index(p->cfg, all.items[i]->meta.name) : -1;
-
-        if ((at >= 0 ? p->world.nodes[at].drain : all.items[i]->node.drain) != NODE_DRAIN_NO)
+        if (node_drain_in(p->store, all.items[i]) != NODE_DRAIN_NO)
             nodes.items[nodes.count++] = all.items[i]->meta.name;
     }
     if (nodes.count == 0)

@@ -100,11 +100,15 @@ static void explain_bgp_refusal(struct plan_steps *h, const struct view *v, size
 static void explain_drain(struct plan_steps *h, const struct view *v, size_t node)
 {
     bool forced = v->plan->world.nodes[node].drain == NODE_DRAIN_FORCE;
+    const struct object *o = store_find(v->plan->store, OBJ_NODE, "", v->nodes[node]);
 
-    plan_step_add(h, "node", MARK_ATTENTION,
-                  "%s is being drained (annotation " ANNOTATION_DRAIN
-                  "): routers prefer others, and %s is withdrawn after --drain-delay",
-                  v->nodes[node], forced ? "every route" : "what another node announces");
+    plan_step_add(
+        h, "node", MARK_ATTENTION,
+        "%s is being drained (%s): routers prefer others, and %s is withdrawn after --drain-delay",
+        v->nodes[node],
+        o != NULL && o->node.drain == NODE_DRAIN_NO ? "it is cordoned"
+                                                    : "annotation " ANNOTATION_DRAIN,
+        forced ? "every route" : "what another node announces");
 }
 
 static void explain_admission(struct plan_steps *h, const struct view *v, size_t node)

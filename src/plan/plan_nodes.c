@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "plan/plan_nodes.h"
 
+#include "model/node_drain.h"
 #include "model/selector.h"
 
 /* Files say nothing about kube-proxy, so it is assumed to work. */
@@ -69,7 +70,7 @@ static void explain_node(struct plan_steps *h, const struct view *v, const struc
     const char *name = o->meta.name;
 
     if (!string_list_has(&v->verdict->nodes, name)) {
-        if (is_down || o->node.drain != NODE_DRAIN_NO)
+        if (is_down || node_drain_in(v->plan->store, o) != NODE_DRAIN_NO)
             plan_step_add(h, "node", MARK_ATTENTION, "%s is not listed, because it is %s", name,
                           is_down ? "not ready" : "drained");
     } else if (is_down) {

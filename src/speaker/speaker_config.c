@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "config/config_usable.h"
 #include "decide/ranking.h"
+#include "model/node_drain.h"
 #include "model/selector.h"
 #include "speaker/speaker_int.h"
 
@@ -169,7 +170,7 @@ void speaker_report_interfaces(const struct speaker *sp)
     if (sp->config_state == NULL)
         return; /* not yet */
     text_add(&flags, announcer_ranks_last(sp->announcer) ? " " DECIDE_RANKS_LAST : "");
-    text_add(&flags, sp->options->drains_on_cordon ? " " DECIDE_DRAINS_ON_CORDON : "");
+    text_add(&flags, sp->options->drains_on_cordon ? " " REPORT_DRAINS_ON_CORDON : "");
     text = node_report_text(announcer_l2(sp->announcer), sp->config.cfg, sp->cluster.pod_name,
                             announcer_options(sp->announcer)->probe_interval_ns > 0,
                             announcer_forwards(sp->announcer), text_str(&flags));

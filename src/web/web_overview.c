@@ -4,6 +4,7 @@
 #include "cli/print.h"
 #include "cli/status_nodes.h"
 #include "model/json_text.h"
+#include "model/node_drain.h"
 #include "plan/plan_cluster.h"
 #include "web/web_documents.h"
 
@@ -168,7 +169,7 @@ static json_t *node_json(const struct plan *p, const char *name, const char *sta
     const struct object *o = store_find(p->store, OBJ_NODE, "", name);
     json_t *details = json_array();
 
-    if (o != NULL && o->node.drain != NODE_DRAIN_NO)
+    if (o != NULL && node_drain_in(p->store, o) != NODE_DRAIN_NO)
         json_array_append_new(details, json_string("drained"));
     if (o != NULL && o->node.exclude_from_lb)
         json_array_append_new(details, json_string("excluded from load balancers"));

@@ -22,6 +22,7 @@ void api_node_note_write(json_t *json, const struct api_object *old)
     bool condition = old != NULL && differs(json, old->json, "status.conditions");
     bool addresses = old != NULL && differs(json, old->json, "status.addresses");
     const char *manager = condition ? "network" : addresses ? "kubelet" : "kubectl";
+    bool cordon = json_is_true(json_at(json, "spec.unschedulable"));
     json_t *entries = json_array(), *entry;
     size_t i;
 
@@ -36,6 +37,7 @@ void api_node_note_write(json_t *json, const struct api_object *old)
                            condition   ? "{\"f:status\":{\"f:conditions\":{\"k:{\\\"type\\\":"
                                          "\\\"NetworkUnavailable\\\"}\":{\"f:status\":{}}}}}"
                            : addresses ? "{\"f:status\":{\"f:addresses\":{}}}"
+                           : cordon    ? "{\"f:spec\":{\"f:unschedulable\":{}}}"
                                        : "{\"f:metadata\":{\"f:labels\":{}}}"));
     json_object_set_new(json_object_get(json, "metadata"), "managedFields", entries);
 }
@@ -133,11 +135,13 @@ static struct text object_meta(const json_t *meta)
 
 static struct text node_message(const json_t *node, enum api_form form)
 {
-    struct text t = {0}, status = {0};
+    struct text t = {0}, spec = {0}, status = {0};
 
     put_message(&t, 1, object_meta(json_at(node, "metadata")));
     if (form == API_PROTOBUF_METADATA)
         return t;
+    put_number(&spec, 4, json_is_true(json_at(node, "spec.unschedulable")));
+    put_message(&t, 2, spec);
     put_pairs(&status, 4, json_at(node, "status.conditions"), "status");
     put_pairs(&status, 5, json_at(node, "status.addresses"), "address");
     put_message(&t, 3, status);

@@ -144,6 +144,8 @@ static char **arguments(const struct member *m)
     *at++ = xasprintf("--ml-bindaddr=%s", ip_format(network_cluster_address(m->host, IP_V4)).s);
     *at++ = xstrdup("--ml-labels=app=metallb,component=speaker");
     *at++ = xstrdup("--control-socket=");
+    if (cluster.shape.drains_on_cordon)
+        *at++ = xstrdup("--drain-on-cordon");
     if (!cluster.shape.no_forwarding)
         *at++ = xstrdup("--forward-connections");
     if (cluster.shape.fast != FAST_AUTO)

@@ -16,6 +16,7 @@ struct cluster_shape {
     int nodes, controllers;
     enum fast_mode fast;
     bool no_forwarding; /* the speakers lack --forward-connections */
+    bool drains_on_cordon;
     struct topology topology;
 };
 

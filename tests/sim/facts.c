@@ -3,9 +3,11 @@
 
 #include "base/duration.h"
 #include "base/text.h"
+#include "cluster.h"
 #include "config/config.h"
 #include "model/decode.h"
 #include "model/followed_prefix.h"
+#include "model/node_drain.h"
 #include "verdict.h"
 
 #include <stdlib.h>
@@ -71,9 +73,28 @@ static void store_kinds(bool only_config)
     }
 }
 
+/* The store lacks the speakers' reports, from which `plan` learns this setting. */
+static void report_drain_on_cordon(void)
+{
+    json_t *json =
+        json_pack("{s:s, s:s, s:{s:s, s:s, s:{s:s}}}", "apiVersion", "metallb.io/v1beta1", "kind",
+                  "ConfigurationState", "metadata", "name", "speaker", "namespace", HOME_NAMESPACE,
+                  "annotations", ANNOTATION_INTERFACES, "speaker\n! " REPORT_DRAINS_ON_CORDON);
+    CLEANUP(fault_list_done) struct fault_list faults = {0};
+    CLEANUP(err_done) struct err err = {0};
+    struct object *decoded;
+
+    if (object_decode(&decoded, json, (struct origin){.file = ""}, &faults, &err) == DECODE_OK)
+        store_put_take(state.store, decoded);
+    json_decref(json);
+}
+
 struct store *facts_store(void)
 {
     store_kinds(false);
+    if (cluster_shape()->drains_on_cordon &&
+        store_list(state.store, OBJ_CONFIGURATION_STATE).count == 0)
+        report_drain_on_cordon();
     return state.store;
 }
 
@@ -271,6 +292,9 @@ static unsigned selected_nodes(const struct api_object *adv, enum protocol proto
         unsigned node = node_named(o->name);
 
         state.facts.draining |= !str_empty(drain) && !str_eq(drain, "false") ? node : 0;
+        if (cluster_shape()->drains_on_cordon &&
+            json_is_true(json_at(o->json, "spec.unschedulable")))
+            state.facts.draining |= node;
         state.facts.drained |= str_eq(drain, "force") ? node : 0;
         if (json_object_get(labels, "node.kubernetes.io/exclude-from-external-load-balancers") ==
                 NULL &&

@@ -609,6 +609,7 @@ static void set_world(struct generator *g)
         shape->nodes = NODES_MAX - below(g, 4); /* with 17, one failure ends the rings */
     else if (g->uses[PAIR])
         shape->nodes = 2;
+    shape->drains_on_cordon = g->uses[DRAIN] && shape->seed % 2 == 0;
     shape->no_forwarding = g->uses[UNFORWARDED];
     t->is_separate = g->uses[SEPARATE];
     for (int n = 0; n < shape->nodes && g->uses[UNEVEN]; n++) {

@@ -59,6 +59,7 @@ NODISCARD static int read_line(struct script *h, const char *line, struct err *e
         .nodes = (int)step_number(&s, "nodes", 3),
         .controllers = (int)step_number(&s, "controllers", 1),
         .fast = (enum fast_mode)step_choice(&s, "fast", FAST_NAMES),
+        .drains_on_cordon = step_number(&s, "cordons", 0) != 0,
         .no_forwarding = step_number(&s, "forwarding", 1) == 0,
         .topology = {.is_separate = step_number(&s, "separate", 0) != 0,
                      .crowded = step_nodes(&s, "crowded"),
@@ -102,6 +103,7 @@ void script_print(const struct script *h, FILE *to)
             h->shape.fast == FAST_AUTO    ? "auto"
             : h->shape.fast == FAST_FIXED ? "1"
                                           : "0");
+    fputs(h->shape.drains_on_cordon ? " cordons=1" : "", to);
     fputs(h->shape.no_forwarding ? " forwarding=0" : "", to);
     print_nodes(to, " crowded=", h->shape.topology.crowded);
     print_nodes(to, " renamed=", h->shape.topology.renamed);
