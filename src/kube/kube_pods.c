@@ -14,6 +14,9 @@
 
 void kube_pods_done(struct kube_pods *p)
 {
+    for (size_t i = 0; i < p->count; i++)
+        free(p->nodes[i]);
+    free(p->nodes);
     free(p->ips);
     *p = (struct kube_pods){0};
 }
@@ -57,22 +60,23 @@ static bool is_starting(const char *ready)
 }
 
 /* A Pod that has no address yet cannot be joined; its cell is "<none>". */
-static void add_ip(struct kube_pods *to, const char *text)
+static void add_ip(struct kube_pods *to, const char *text, const json_t *node)
 {
     if (text != NULL && ip_parse(&to->ips[to->count], text))
-        to->count++;
+        to->nodes[to->count++] = xstrdup(json_is_string(node) ? json_string_value(node) : "");
 }
 
 static void read_table(struct kube_pods *to, const json_t *table)
 {
     size_t ip = column_of(table, "IP"), ready = column_of(table, "Ready"), i;
+    const size_t node = column_of(table, "Node");
     const json_t *row;
 
     json_array_foreach(json_object_get(table, "rows"), i, row)
     {
         const json_t *cells = json_object_get(row, "cells");
 
-        add_ip(to, json_string_value(json_array_get(cells, ip)));
+        add_ip(to, json_string_value(json_array_get(cells, ip)), json_array_get(cells, node));
         to->starting += is_starting(json_string_value(json_array_get(cells, ready)));
     }
 }
@@ -83,7 +87,8 @@ static void read_list(struct kube_pods *to, const json_t *list)
     size_t i;
 
     json_array_foreach(json_object_get(list, "items"), i, pod)
-        add_ip(to, json_string_value(json_object_get(json_object_get(pod, "status"), "podIP")));
+        add_ip(to, json_string_value(json_object_get(json_object_get(pod, "status"), "podIP")),
+               json_object_get(json_object_get(pod, "spec"), "nodeName"));
 }
 
 int kube_pods_read(struct kube_pods *ret, const struct kube_reply *reply, struct err *err)
@@ -100,6 +105,7 @@ int kube_pods_read(struct kube_pods *ret, const struct kube_reply *reply, struct
     count = json_array_size(json_object_get(root, "rows")) +
             json_array_size(json_object_get(root, "items"));
     pods.ips = xcalloc(count + 1, sizeof(*pods.ips));
+    pods.nodes = xcalloc(count + 1, sizeof(*pods.nodes));
     read_table(&pods, root);
     read_list(&pods, root);
     json_decref(root);

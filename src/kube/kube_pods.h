@@ -12,6 +12,7 @@
 
 struct kube_pods {
     struct ip *ips; /* of the Pods that have one; owned */
+    char **nodes;   /* the node of each of them, or ""; owned */
     size_t count;
     size_t starting; /* Pods with a container that is not ready */
 };

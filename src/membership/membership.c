@@ -669,6 +669,12 @@ struct each {
     struct mono now;
 };
 
+static bool is_deleted(const struct membership *m, const char *node)
+{
+    return m->states.exists != NULL && roster_speaker(m->roster, node) >= SPEAKER_LEFT &&
+           !m->states.exists(m->states.exists_arg, node);
+}
+
 static void each_member(const struct roster_member *r, void *arg)
 {
     const struct each *e = arg;
@@ -680,6 +686,8 @@ static void each_member(const struct roster_member *r, void *arg)
                                 .last_heartbeat_age_ns = -1};
     struct heartbeat_view v;
 
+    if (!r->is_self && is_deleted(e->m, r->name))
+        return;
     if (!peer_states_find(&e->m->states, r->name, &p.state))
         p.state = r->is_self || p.alive ? PEER_HEALTHY : PEER_DEAD;
     if (roster_heartbeats(e->m->roster, r->name, &v)) {

@@ -9,6 +9,8 @@
  * speakers together list no more often than a hundred would. An isolated speaker returns to five
  * minutes.
  *
+ * A Pod outlives its Node by about a minute. It is left out, so that it does not count as lost.
+ *
  * The speaker joins only after it has read everything and has a usable configuration: from then on
  * the others leave to it the addresses that it wins, and it must be able to answer for them.
  * Services wait until all Pods have joined, or for half a second: a speaker that considers itself
@@ -19,23 +21,29 @@
 #include "base/timer.h"
 #include "kube/kube_pods.h"
 #include "membership/membership_options.h"
+#include "model/dns_name.h"
 #include "speaker/speaker_int.h"
 
 #include <event2/util.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { LIST_SECONDS = 300, MEMBERS_FEW = 100 };
+#define RELIST_NS (200 * NS_PER_MS) /* for each Pod; spreads the lists after a Node's deletion */
 #define SETTLE_NS (500 * NS_PER_MS)
 
 struct discovery {
     struct speaker *sp;
     struct timer list_timer, settle_timer;
+    struct mono list_at;
     struct kube_fetch *fetch; /* NULL: none under way */
     unsigned retry_s;         /* the pause after the last failure; 0: there was none */
     uint64_t random;
 
-    bool may_join;             /* a configuration is in force */
-    struct gossip_addr *peers; /* of the last complete list */
+    bool may_join;                /* a configuration is in force */
+    struct kube_pods listed;      /* owned */
+    const struct kube_pods *pods; /* the last complete list; NULL: there is none yet */
+    struct gossip_addr *peers; /* those of `pods` whose Nodes exist; NULL before the first join */
     size_t peer_count;
 
     void (*settled)(struct speaker *sp); /* NULL once it was called */
@@ -114,13 +122,27 @@ static long pause_after_success(struct discovery *d)
 
 static void list_after(struct discovery *d, long seconds)
 {
-    timer_in(&d->list_timer, seconds * NS_PER_SEC);
+    d->list_at = mono_add(mono_now(), seconds * NS_PER_SEC);
+    timer_at(&d->list_timer, d->list_at);
+}
+
+static bool has_node(const struct discovery *d, const char *node)
+{
+    return !dns_is_subdomain(node, strlen(node)) /* the list does not name it */ ||
+           store_find(d->sp->cluster.store, OBJ_NODE, "", node) != NULL;
 }
 
 static void join(struct discovery *d)
 {
-    if (!d->may_join || d->peers == NULL)
+    if (!d->may_join || d->pods == NULL)
         return;
+    d->peers = xreallocarray(d->peers, d->pods->count + 1, sizeof(*d->peers));
+    d->peer_count = 0;
+    for (size_t i = 0; i < d->pods->count; i++) {
+        if (has_node(d, d->pods->nodes[i]))
+            d->peers[d->peer_count++] =
+                (struct gossip_addr){.ip = d->pods->ips[i], .port = d->sp->options->bind.port};
+    }
     membership_set_peers(announcer_membership(d->sp->announcer), d->peers, d->peer_count);
     findings_changed(d->sp, false);
 }
@@ -128,12 +150,8 @@ static void join(struct discovery *d)
 static void take_peers(struct discovery *d, const struct kube_pods *pods)
 {
     d->retry_s = 0;
-    free(d->peers);
-    d->peer_count = pods->count;
-    d->peers = xcalloc(d->peer_count + 1, sizeof(*d->peers));
-    for (size_t i = 0; i < d->peer_count; i++)
-        d->peers[i] = (struct gossip_addr){.ip = pods->ips[i], .port = d->sp->options->bind.port};
-    kube_client_throttle(d->sp->cluster.client, d->peer_count);
+    d->pods = pods;
+    kube_client_throttle(d->sp->cluster.client, pods->count);
     join(d);
     list_after(d, pause_after_success(d));
     discovery_on_members(d);
@@ -159,8 +177,9 @@ static void on_pods(void *arg, const struct kube_reply *reply)
         list_failed(d, err_text(&err));
         return;
     }
-    take_peers(d, &pods);
-    kube_pods_done(&pods);
+    kube_pods_done(&d->listed);
+    d->listed = pods;
+    take_peers(d, &d->listed);
 }
 
 static void list_start(struct discovery *d)
@@ -211,9 +230,21 @@ void discovery_on_configured(struct discovery *d)
     discovery_on_members(d);
 }
 
+/* The last list cannot be used again, because the membership has added newer speakers to it. */
+void discovery_on_node(struct discovery *d, bool is_deleted)
+{
+    uint64_t delay_ns;
+
+    if (d->peers == NULL || d->fetch != NULL || (!is_deleted && d->peer_count == d->pods->count))
+        return;
+    delay_ns = random_below(&d->random, (d->pods->count + 1) * RELIST_NS);
+    d->list_at = mono_earlier(d->list_at, mono_add(mono_now(), (int64_t)delay_ns));
+    timer_at(&d->list_timer, d->list_at);
+}
+
 bool discovery_has_peers(const struct discovery *d)
 {
-    return d->peers != NULL;
+    return d->pods != NULL;
 }
 
 struct discovery *discovery_free(struct discovery *d)
@@ -225,6 +256,7 @@ struct discovery *discovery_free(struct discovery *d)
     membership_set_witness(announcer_membership(d->sp->announcer), NULL, NULL);
     timer_stop(&d->list_timer);
     timer_stop(&d->settle_timer);
+    kube_pods_done(&d->listed);
     free(d->peers);
     free(d);
     return NULL;

@@ -144,6 +144,8 @@ static void on_node(struct speaker *sp, const struct kube_change *c)
         speaker_rules_on_node(sp, c->after->meta.name, c->after->node.is_silent);
     else if (c->before != NULL)
         speaker_rules_on_node(sp, c->before->meta.name, false);
+    if (is_other && sp->discovery != NULL)
+        discovery_on_node(sp->discovery, c->after == NULL);
     if (todo == 0)
         return;
     note_edit(sp, c);

@@ -404,6 +404,7 @@ void speaker_leave_done(struct speaker *sp);
 struct discovery *discovery_new(struct speaker *sp, void (*settled)(struct speaker *sp));
 struct discovery *discovery_free(struct discovery *d);
 DEFINE_CLEANUP(struct discovery, discovery_free);
-void discovery_on_members(struct discovery *d);      /* members joined or left */
-void discovery_on_configured(struct discovery *d);   /* it can announce, and may join */
-bool discovery_has_peers(const struct discovery *d); /* a list of the Pods has succeeded */
+void discovery_on_members(struct discovery *d);               /* members joined or left */
+void discovery_on_configured(struct discovery *d);            /* it can announce, and may join */
+void discovery_on_node(struct discovery *d, bool is_deleted); /* or added */
+bool discovery_has_peers(const struct discovery *d);          /* a list of the Pods has succeeded */
