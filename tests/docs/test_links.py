@@ -41,11 +41,12 @@ def test_every_page_is_within_two_clicks_of_the_readme():
     assert CURRENT <= first.union(*map(linked, first))
 
 
-# What the source, man pages, install tools and deploy/ of releases 1023b5d, e0c7c35, 50a9457 and a522f3e0 refer to. Never remove an entry.
+# What the source, man pages, install tools and deploy/ of the releases from 1023b5d to 5d5c8abd refer to. Never remove an entry.
 RELEASED = ("addresses.md#the-address-of-a-gateway", "bgp.md", "connections.md", "control-plane.md#without-a-pod", "dependencies.md",
             "differences.md", "install.md#with-kustomize", "limits.md#platforms", "measurements.md#the-static-program",
             "move-in.md#if-the-file-is-lost", "protocol.md", "reference.md", "release.md", "security.md#privileges", "services.md",
             "upgrade-from-metallb.md", "upgrade.md", "web.md", "without-a-cluster.md#as-a-service",
+            "internals/dependencies.md", "internals/protocol.md", "internals/release.md", "layer2.md", "security.md#the-seccomp-filter",
             *("alerts.md#metallb" + name for name in ("addresspoolexhausted", "addresspoolusage", "bgpsessiondown", "confignotloaded",
                                                       "staleconfig")),
             *("alerts.md#steellb" + name for name in ("addressconflict", "addresssilent", "servicedegraded", "servicenotannounced",

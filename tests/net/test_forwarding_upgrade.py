@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A rolling upgrade from the first release with connection forwarding, and its rollback."""
+"""A rolling upgrade from each release with connection forwarding, and its rollback."""
 import time
 
 import pytest
@@ -14,7 +14,8 @@ pytestmark = [pytest.mark.portability, pytest.mark.skipif(bool(netns.missing(("i
 FOUR = (*NODES, "ash")
 
 
-def test_no_connection_breaks(net):
+@pytest.mark.parametrize("commit", ["a522f3e0", "5d5c8abd"])
+def test_no_connection_breaks(net, commit):
     """Each batch is silent until its turn, so no node has learned its flows."""
     def batch():
         return [c for name in FOUR for c in site.open_through(name, 2)]
@@ -23,7 +24,7 @@ def test_no_connection_breaks(net):
         site.steer(name)
         assert broken(connections, 3000) == 0
 
-    earlier = str(program_of("a522f3e0"))
+    earlier = str(program_of(commit))
     with Site(net, FOUR) as site:
         site.start(program=earlier)
         site.until_active()
