@@ -10,7 +10,6 @@ controllers. Any number of labs run at the same time. Everything ends with the b
 """
 import atexit
 import contextlib
-import itertools
 import json
 import os
 import pathlib
@@ -31,6 +30,7 @@ CLIENT6 = "2001:db8::9"
 ADDRESSES6 = {name: f"2001:db8::{11 + i}" for i, name in enumerate(NODES)}
 PODS6 = {name: f"2001:db8:{1 + i}::/64" for i, name in enumerate(NODES)}
 SERVICES = "198.19.0.0/16"  # of ControlPlane
+GRACE_S = 5  # between SIGTERM and the power-off, at most; this is the grace period of the speaker's Pod
 
 CONTAINERD_SOCKET = "/run/containerd/containerd.sock"
 CONTAINERD = """version = 2
@@ -76,6 +76,7 @@ class Lab:
         self.pack, self.proxy_mode, self.plane = pack, proxy_mode, None
         self.dual_stack, self.with_ours, self.server_args = dual_stack, with_ours, server_args
         self.names, self.nodes = nodes, {}  # Programs by name
+        self.macs = {}  # of the nodes that are off
         Lab._open.add(self)
 
     def __enter__(self):
@@ -128,6 +129,48 @@ class Lab:
             self.plane.print_logs()
         print_node_logs(self.folder, self.nodes)
 
+    # --- reboots ---
+
+    def shut_down(self, name, by_kubelet):
+        """Sends SIGTERM to kube-proxy and the containers, and waits until the containers have ended. systemd signals all their processes.
+        The kubelet's graceful shutdown reports NotReady, and signals the first process of each. It needs logind, so it is imitated."""
+        def processes():
+            return {pid for pid in cgroups.processes(f"{self.net.tag}/{name}", "pod*") if _proc(pid, "comm") not in ("", "pause\n")}
+
+        [kubelet] = [pid for pid in _children(first_process(self.nodes[name])) if "\0kubelet\0" in _proc(pid, "cmdline")]
+        os.kill(kubelet, signal.SIGKILL)  # it would restart the containers
+        if by_kubelet:
+            condition = {"type": "Ready", "status": "False", "reason": "KubeletNotReady", "message": "node is shutting down"}
+            self.kubectl("patch", "node", name, "--subresource=status", "--patch", json.dumps({"status": {"conditions": [condition]}}))
+        pids = processes()
+        for pid in pids.difference(*map(_children, pids)) if by_kubelet else pids:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGTERM)
+        self.plane.proxies[name].signal(signal.SIGTERM)
+        with contextlib.suppress(AssertionError):
+            netns.until(lambda: not any(_proc(pid, "cmdline") for pid in pids), GRACE_S)
+
+    def power_off(self, name):
+        """The node loses its network namespace, with all conntrack entries, rules and neighbors. The cable goes first, so that the
+        killed processes send nothing."""
+        self.macs[name] = self.net.mac(name, "eth0")
+        self.net.run("lan", "ip", "link", "del", name)
+        end_tree(self.nodes[name])
+        self.plane.proxies[name].kill()
+        subprocess.run(["ip", "netns", "del", self.net._name(name)], check=True, env=netns.ENV)
+        self.net.namespaces.remove(self.net._name(name))
+
+    def power_on(self, name):
+        """Sets up only the network. The caller starts nodes[name] and plane.proxies[name], in any order."""
+        net = self.net
+        net.add_ns(name)
+        net.veth(name, "eth0", "lan", name, up=False)
+        net.run(name, "ip", "link", "set", "eth0", "address", self.macs.pop(name), "up")
+        net.run("lan", "ip", "link", "set", name, "master", "br0", "up")
+        net.run(name, "ip", "addr", "add", ADDRESSES[name] + "/24", "dev", "eth0")
+        self._configure_node(name)
+        self._route_to_pods(name)
+
     # --- components ---
 
     def _build_network(self):
@@ -143,26 +186,32 @@ class Lab:
         net.bridge("lan", "br0", *hosts)
         net.run("plane", "ip", "route", "add", SERVICES, "dev", "eth0")  # kube-proxy only rewrites packets that have a route
         for name in self.names:
-            net.run(name, "sysctl", "-qw", "net.ipv4.ip_forward=1")
-            net.run(name, "ip", "route", "add", "default", "via", PLANE)
+            self._configure_node(name)
             net.run("plane", "ip", "route", "add", PODS[name], "via", ADDRESSES[name])
         if self.dual_stack:
-            self._add_ipv6()
+            lan.address(net, "client", "eth0", CLIENT6 + "/64")
 
-    def _add_ipv6(self):
-        lan.address(self.net, "client", "eth0", CLIENT6 + "/64")
-        for name in self.names:
+    def _configure_node(self, name):
+        self.net.run(name, "sysctl", "-qw", "net.ipv4.ip_forward=1")
+        self.net.run(name, "ip", "route", "add", "default", "via", PLANE)
+        if self.dual_stack:
             lan.without_dad(self.net, name)
             lan.forward(self.net, name)
             lan.address(self.net, name, "eth0", ADDRESSES6[name] + "/64")
 
+    def _families(self):
+        return [(ADDRESSES, PODS, "0.0.0.0/0"), *([(ADDRESSES6, PODS6, "::/0")] if self.dual_stack else [])]
+
+    def _route_to_pods(self, name):
+        for addresses, pods, _ in self._families():
+            for other in set(self.names) - {name}:
+                self.net.run(name, "ip", "route", "add", pods[other], "via", addresses[other])
+
     def _connect_pods(self):
         """The network plugin, without which no node becomes ready: `ptp`, and routes between the nodes."""
-        families = [(ADDRESSES, PODS, "0.0.0.0/0"), *([(ADDRESSES6, PODS6, "::/0")] if self.dual_stack else [])]
-        for addresses, pods, _ in families:
-            for name, other in itertools.permutations(self.names, 2):
-                self.net.run(name, "ip", "route", "add", pods[other], "via", addresses[other])
+        families = self._families()
         for name in self.names:
+            self._route_to_pods(name)
             self.configure_cni(name, {"type": "ptp", "ipam": {
                 "type": "host-local", "dataDir": "/run/cni", "routes": [{"dst": default} for _, _, default in families],
                 "ranges": [[{"subnet": pods[name]}] for _, pods, _ in families]}})
@@ -265,10 +314,20 @@ def for_this_machine(group):
             "localStorageCapacityIsolation": False, "imageGCHighThresholdPercent": 100, "evictionHard": dict.fromkeys(filled, "0%")}
 
 
+def _proc(pid, file):
+    """Returns an empty text if the process has ended."""
+    with contextlib.suppress(OSError):
+        return pathlib.Path(f"/proc/{pid}/{file}").read_text()
+    return ""
+
+
+def _children(pid):
+    return [int(child) for child in _proc(pid, f"task/{pid}/children").split()]
+
+
 def first_process(program):
     """PID of the first process in the namespaces of the node that `program` runs."""
-    pid = program.pid()
-    return int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()[0])
+    return _children(program.pid())[0]
 
 
 def end_tree(program):
