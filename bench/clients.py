@@ -5,10 +5,11 @@
     bench/clients.py                                                    the events of the group `health`, with SteelLB and MetalLB
     bench/clients.py --only stall2,crash --products steellb --rounds 3
     bench/clients.py --only upgrade --products 50a9457,metallb --fail-on-loss
+    bench/clients.py --only rolling-reboot --products steellb --fail-on-break
     bench/clients.py --cilium --only outages,pods                       with Cilium in place of kube-proxy
 
 It counts broken TCP connections, lost new connections and the longest gap of a UDP flow, for Layer 2 and BGP and for both traffic
-policies. docs/measurements.md describes the events and the method. A Markdown table goes to stdout, and progress goes to stderr.
+policies. docs/measurements.md describes the events and the method. Markdown tables go to stdout, and progress goes to stderr.
 The exit status is 1 if an event could not be completed.
 """
 import argparse
@@ -29,7 +30,7 @@ from clients_cluster import Cluster
 from clients_events import EVENTS, GROUPS
 from clients_meter import Meter, say
 from clients_network import BRIDGE, Layout
-from clients_results import Result, table
+from clients_results import Result, table, totals
 from lab import runtime
 from lab.client import ApiError
 from lab.folder import NODES
@@ -120,7 +121,7 @@ def parse_options() -> argparse.Namespace:
     ap.add_argument("--services", type=int, default=0, help="additional Services, which slow kube-proxy down")
     ap.add_argument("--ipv6", action="store_true", help="dual-stack nodes and IPv6 Services")
     ap.add_argument("--proxy-mode", default="nftables", choices=("nftables", "iptables"))
-    ap.add_argument("--cilium", action="store_true", help="use Cilium in place of kube-proxy; leaves out the event reboot")
+    ap.add_argument("--cilium", action="store_true", help="use Cilium in place of kube-proxy; leaves out the events that need it")
     ap.add_argument("--image", type=pathlib.Path, help="an archive from `make image`; by default the nodes run the program of `make build`")
     ap.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="a value for the chart of this tree")
     ap.add_argument("--annotation", action="append", default=[], type=lambda text: text.partition("=")[::2], metavar="KEY=VALUE",
@@ -128,6 +129,7 @@ def parse_options() -> argparse.Namespace:
     ap.add_argument("--raw", type=argparse.FileType("a"), metavar="FILE", help="append each result to this file, as a line of JSON")
     ap.add_argument("--logs", type=pathlib.Path, metavar="FOLDER", help="save the logs of the speakers and controllers")
     ap.add_argument("--fail-on-loss", action="store_true", help="exit with 1 if a new connection is lost")
+    ap.add_argument("--fail-on-break", action="store_true", help="exit with 1 if an open connection breaks or hangs")
     options = ap.parse_args()
     if not plan(options):
         ap.error("these events do not apply to these products; --products must name the product to upgrade from")
@@ -152,10 +154,12 @@ def main() -> int:
                     if step := play(layout, steps, images, options, results):
                         failed.append(step)
     finally:
-        print(table(results))
+        print(table(results), totals(results), sep="\n\n")
     for step in failed:
         print(f"\nThe event {step.event} could not be completed with {step.product}.")
-    return int(bool(failed) or (options.fail_on_loss and any(result.counts.lost for result in results)))
+    has_loss = any(result.counts.lost for result in results)
+    has_break = any(result.counts.broken or result.counts.hung for result in results)
+    return int(bool(failed) or (options.fail_on_loss and has_loss) or (options.fail_on_break and has_break))
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 """The Kubernetes side of clients.py: the installed load balancer, its configuration, the Services and their Pods."""
 import argparse
 import contextlib
+import json
 import time
 import typing
 
@@ -104,6 +105,19 @@ class Cluster:
     def speaker(self, node: str) -> dict:
         return until(lambda: self.admin.list("Pod", NAMESPACE, labelSelector="app.kubernetes.io/component=speaker",
                                              fieldSelector="spec.nodeName=" + node), PATIENCE, f"{node} has a speaker", step=0.5)[0]
+
+    @contextlib.contextmanager
+    def hand_offs(self, *nodes: str) -> typing.Iterator[list[int]]:
+        """After the block, the list has the size of each hand-off that the current speakers of these nodes have logged in it."""
+        counts: list[int] = []
+        with contextlib.ExitStack() as stack:
+            logs = []
+            for node in nodes:
+                paths = self.lab.folder.glob(f"nodes/{node}/log/pods/*_{self.speaker(node)['metadata']['uid']}/speaker/*.log")
+                logs.append(stack.enter_context(max(paths, key=lambda path: int(path.stem)).open()))  # the kubelet may delete it
+                logs[-1].read()
+            yield counts
+            counts.extend(json.loads(line[line.index("{"):])["count"] for log in logs for line in log if '"handOff"' in line)
 
     # --- the workload ---
 

@@ -16,9 +16,13 @@ from clients_products import OUR_IMAGE, TITLES
 from lab import cgroups, earlier, kubelets
 from lab.netns import until
 from lab.objects import NAMESPACE, pool
+from lab.programs import PATIENCE
 
 GIVE_UP_S = 60
 SPREAD_S = 3  # for a change of one node to reach the other speakers
+IDLE = 50  # connections to each IP, in addition to the busy ones; that makes 1,200 to the eight IPs of three nodes
+MIN_PASSING = 20  # with fewer connections through a node in one of the modes, its reboot would prove little
+BOOT_ORDERS = ("together", "speaker first", "kube-proxy first")
 
 
 def neighbor_of(cluster: Cluster, node: str) -> str:
@@ -109,10 +113,11 @@ def busy(cluster: Cluster, meter: Meter, node: str) -> None:
 
 
 def restart(cluster: Cluster, meter: Meter, _node: str) -> None:
-    with meter.measure("rolling restart of the speakers", *cluster.nodes):
+    with meter.measure("rolling restart of the speakers", *cluster.nodes), cluster.hand_offs(*cluster.nodes) as counts:
         cluster.lab.kubectl("rollout", "restart", "daemonset/metallb-speaker", "--namespace", NAMESPACE)
         cluster.until_rolled_out()
         recover(cluster)
+    assert not counts, f"a restart has handed off {sum(counts)} connections"
 
 
 def upgrade(cluster: Cluster, meter: Meter, _node: str) -> None:
@@ -120,6 +125,24 @@ def upgrade(cluster: Cluster, meter: Meter, _node: str) -> None:
         cluster.helm("upgrade", "steellb")
         recover(cluster)
     assert all(cluster.speaker(node)["spec"]["containers"][0]["image"] == OUR_IMAGE for node in cluster.nodes)
+
+
+def rollback(cluster: Cluster, meter: Meter, _node: str) -> None:
+    def images() -> set[str]:
+        return {cluster.speaker(node)["spec"]["containers"][0]["image"] for node in cluster.nodes}
+
+    product, before = cluster.installed, images()
+    with meter.measure("`helm upgrade` to this release, and `helm rollback`", *cluster.nodes, idle=IDLE):
+        cluster.helm("upgrade", "steellb")
+        recover(cluster)
+        assert images() == {OUR_IMAGE}
+        with cluster.hand_offs(*cluster.nodes) as counts:
+            cluster.lab.run("plane", "helm", "rollback", "metallb", "--namespace", NAMESPACE)
+            cluster.installed = product
+            cluster.until_rolled_out()
+        recover(cluster)
+    assert images() == before
+    assert not counts, f"a rollback has handed off {sum(counts)} connections"
 
 
 def adopt(cluster: Cluster, meter: Meter, _node: str) -> None:
@@ -177,6 +200,63 @@ def reboot(cluster: Cluster, meter: Meter, node: str) -> None:
             time.sleep(20)
             lab.plane.proxies[node].start()
             recover(cluster)
+
+
+def shut_down(cluster: Cluster, node: str, by_kubelet: bool) -> None:
+    network = cluster.network
+    layer2 = network.passing_through(node, [ip for pair in network.layer2.values() for ip in pair])
+    bgp = network.passing_through(node, network.bgp)
+    say(f"{node} shuts down as with {'the kubelet' if by_kubelet else 'systemd'}; "
+        f"{layer2} Layer 2 and {bgp} BGP connections pass through it to Pods on other nodes")
+    assert min(layer2, bgp) >= MIN_PASSING, f"too few connections depend on {node}"
+    with cluster.hand_offs(node) as counts:
+        cluster.lab.shut_down(node, by_kubelet)
+        cluster.lab.power_off(node)
+    say(f"{node} is off; its speaker has logged the hand-off of {sum(counts)} connections")
+
+
+def boot(cluster: Cluster, node: str, order: str) -> None:
+    def container_of(pod: dict) -> str | None:
+        return pod["status"]["containerStatuses"][0].get("containerID")
+
+    lab, proxy, pod = cluster.lab, cluster.lab.plane.proxies[node], cluster.speaker(node)
+    say(f"{node} boots: {order}")
+    lab.power_on(node)
+    if order == "kube-proxy first":
+        proxy.start()
+        wait(lambda: cluster.network.bgp[0] in lab.net.run(node, "nft", "list", "ruleset"), "kube-proxy has written its rules")
+    lab.nodes[node].start()
+    if order == "together":  # the speaker follows its sandbox, and may find a kube-proxy that has no rules yet
+        until(lambda: cgroups.processes(f"{lab.net.tag}/{node}", "pod" + pod["metadata"]["uid"]), PATIENCE, "the sandbox starts", step=0.2)
+        proxy.start()
+    elif order == "speaker first":
+        wait(lambda: processes(cluster, pod), "the speaker starts")
+        time.sleep(5)
+        proxy.start()
+    wait(lambda: is_running(now := cluster.speaker(node)) and container_of(now) != container_of(pod), "the new speaker is ready")
+    cluster.admin.until(kubelets.is_ready, "Node", node)
+
+
+def rolling_reboot(cluster: Cluster, meter: Meter, first: str) -> None:
+    """Each round begins with another node, so three rounds combine both kinds of shutdown with each order of the boot."""
+    def reboot_one(node: str, by_kubelet: bool) -> None:
+        meter.tell("stop", *(pod["metadata"]["name"] for pod in cluster.pods() if pod["spec"]["nodeName"] == node))
+        say(f"{node} is drained")
+        cluster.lab.kubectl("drain", node, "--ignore-daemonsets", "--delete-emptydir-data")
+        shut_down(cluster, node, by_kubelet)
+        time.sleep(15)
+        boot(cluster, node, BOOT_ORDERS[nodes.index(node)])
+        cluster.lab.kubectl("uncordon", node)
+        wait(lambda: network.next_hops(network.bgp[0]) == len(nodes) and network.owners(network.layer2[node][:1]) == [node],
+             f"{node} announces the IPs with the policy Cluster")
+        cluster.until_deployed(len(nodes))
+        meter.tell("wake")  # otherwise the next drain would hide the idle connections that this reboot has broken
+
+    nodes, network = cluster.nodes, cluster.network
+    cluster.deploy(len(nodes))
+    with meter.measure("each node is rebooted after `kubectl drain`", *nodes, idle=IDLE):
+        for i in range(len(nodes)):
+            reboot_one(nodes[(nodes.index(first) + i) % len(nodes)], by_kubelet=i == 1)
 
 
 def maintenance(cluster: Cluster, meter: Meter, node: str) -> None:
@@ -373,6 +453,7 @@ GROUPS = {
                 "death": Event(death),
                 "death-med": Event(death_with_med),
                 "maintenance": Event(maintenance, needs_kube_proxy=True),
+                "rolling-reboot": Event(rolling_reboot, needs_kube_proxy=True),
                 "uplink": Event(functools.partial(client_link, keeps_carrier=False), SPLIT),
                 "port": Event(functools.partial(client_link, keeps_carrier=True), SPLIT)},
     "pods": {"rollout": Event(functools.partial(rollout, replicas=2)),
@@ -382,5 +463,6 @@ GROUPS = {
              "drain": Event(drain)},
     "upgrades": {"restart": Event(restart),
                  "upgrade": Event(upgrade, products=("metallb", *earlier.COMMITS)),
+                 "rollback": Event(rollback, products=earlier.COMMITS),
                  "adopt": Event(adopt, products=("metallb",))}}
 EVENTS = {name: event for group in GROUPS.values() for name, event in group.items()}

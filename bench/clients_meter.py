@@ -27,27 +27,35 @@ class Meter:
     def __init__(self, network: Network, product: str, rate: int, results: list[Result], raw: typing.TextIO | None):
         self.network, self.product, self.rate, self.results, self.raw = network, product, rate, results, raw
         self.neighbors = pathlib.Path(network.net.folder, "neighbors")
+        self.client: typing.Any = None
+
+    def tell(self, *words: str) -> None:
+        """Sends a command to the client of the current measurement."""
+        print(*words, file=self.client.stdin, flush=True)
+        assert self.client.stdout.readline() == "ok\n", "the client has ended"
 
     def owners(self, ip: str) -> list[str]:
         """The nodes to which the client has sent traffic for a Layer 2 IP during this measurement, in order."""
         macs = re.findall(rf"^{re.escape(ip)} .*lladdr (\S+) ", self.neighbors.read_text(), re.MULTILINE)
         return [self.network.macs.get(mac, "another host") for mac, _ in itertools.groupby(macs)]
 
-    def measure(self, event: str, *nodes: str) -> typing.ContextManager[None]:
-        """Measures the Layer 2 IPs of these nodes and the BGP IPs during a block."""
-        return self.measure_ips(event, [ip for node in nodes for ip in self.network.layer2[node]] + self.network.bgp)
+    def measure(self, event: str, *nodes: str, idle: int = 0) -> typing.ContextManager[None]:
+        """Measures the Layer 2 IPs of these nodes and the BGP IPs during a block. `idle` adds idle connections to each IP."""
+        return self.measure_ips(event, [ip for node in nodes for ip in self.network.layer2[node]] + self.network.bgp, idle=idle)
 
     @contextlib.contextmanager
-    def measure_ips(self, event: str, ips: list[str], ns: str = "user") -> typing.Iterator[None]:
+    def measure_ips(self, event: str, ips: list[str], ns: str = "user", idle: int = 0) -> typing.Iterator[None]:
         network, net = self.network, self.network.net
         sources = {ip: next(network.sources) for ip in ips}
         network.ip(ns, *(f"addr replace {source}{network.length} dev eth0" for source, _ in sources.values()), "neigh flush dev eth0")
         with self.neighbors.open("w") as log:
             monitor = net.popen(ns, "ip", "monitor", "neigh", stdout=log)
-        client = net.popen(ns, sys.executable, clients_traffic.__file__, self.rate,
-                           *(f"{ip},{source},{port}" for ip, (source, port) in sources.items()), stdout=subprocess.PIPE, text=True)
+        targets = [f"{ip},{source},{port},{idle}" for ip, (source, port) in sources.items()]
+        client = self.client = net.popen(ns, sys.executable, clients_traffic.__file__, self.rate, *targets,
+                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         assert client.stdout.readline() == "ready\n", "the client did not start"
         yield
+        self.tell("wake")
         time.sleep(TAIL_S)
         client.terminate()
         counts = json.load(client.stdout)

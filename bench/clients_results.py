@@ -35,10 +35,25 @@ def row(results: list[Result]) -> str:
     return f"| {results[0].event} | {TITLES[results[0].product]} | {' | '.join(cells)} | {moves} |"
 
 
+def _markdown(head: tuple[str, ...], rows: list[str]) -> str:
+    return "\n".join([f"| {' | '.join(head)} |", "|---" * len(head) + "|", *rows])
+
+
+def totals(results: list[Result]) -> str:
+    """What became of the open connections, summed over the IPs and rounds of each mode."""
+    groups: dict[tuple[str, ...], list[Counts]] = {}
+    for result in results:
+        groups.setdefault((result.event, TITLES[result.product], result.column.split(",")[0]), []).append(result.counts)
+    rows = []
+    for key, counts in groups.items():
+        sums = [f"{sum(getattr(c, field) for c in counts):,}" for field in ("opened", "stopped", "broken", "hung")]
+        rows.append(f"| {' | '.join([*key, *sums])} | {max(max(c.longest_pause, c.longest_hang) for c in counts):.1f} s |")
+    return _markdown(("event", "product", "mode", "open", "ended with their Pod", "broken", "hung", "longest pause"), rows)
+
+
 def table(results: list[Result]) -> str:
     events: dict[str, dict[str, list[Result]]] = {}
     for result in results:
         events.setdefault(result.event, {}).setdefault(result.product, []).append(result)
     head = ("open connections broken / new connections lost / longest UDP gap", "product", *COLUMNS, "Layer 2 moves")
-    return "\n".join([f"| {' | '.join(head)} |", "|---" * len(head) + "|",
-                      *(row(group) for products in events.values() for group in products.values())])
+    return _markdown(head, [row(group) for products in events.values() for group in products.values()])

@@ -1,10 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """The client of clients.py. It runs in the client's network namespace and talks to tests/lab/echo.c.
 
-    clients_traffic.py RATE IP,SOURCE,FIRST_PORT...
+    clients_traffic.py RATE IP,SOURCE,FIRST_PORT[,IDLE_CONNECTIONS]...
 
 It prints "ready" and starts to count when every IP has answered without a fault for a second, or after WARM_UP_S. After SIGTERM it waits
 for outstanding answers and prints a JSON list with the Counts of each IP.
+
+It reads commands from stdin, one on each line, and replies "ok":
+
+    wake            sends one request on each idle connection
+    stop POD...     announces that these Pods will be stopped, so that their connections do not count as broken
 """
 import contextlib
 import dataclasses
@@ -12,6 +17,7 @@ import errno
 import itertools
 import json
 import resource
+import select
 import selectors
 import signal
 import socket
@@ -34,6 +40,9 @@ TCP_ESTABLISHED = 1
 class Counts:
     opened: int = 0  # connections that were open at the start
     broken: int = 0  # includes the connections that replaced broken ones
+    stopped: int = 0  # connections that a Pod closed gracefully, or that failed after the command `stop` for their Pod
+    hung: int = 0  # broken or stopped connections that got neither an answer nor a reset
+    longest_pause: float = 0  # the slowest answer on an open connection
     tried: int = 0
     lost: int = 0
     late: int = 0  # lost connections that succeeded with a retransmitted SYN
@@ -48,6 +57,7 @@ class Connection:
     def __init__(self, target: "Target", stays_open: bool):
         self.target, self.stays_open = target, stays_open
         self.is_connected = self.was_answered = False
+        self.pod = ""
         self.asked, self.is_waiting = time.monotonic(), True
         self.socket = target.connect(socket.SOCK_STREAM)
         # Close with a reset. A Pod that has the connection in TIME_WAIT can drop a later SYN that NAT maps to the same port.
@@ -62,28 +72,34 @@ class Connection:
         self.target.selector.unregister(self.socket)
         self.socket.close()
 
-    def fail(self) -> None:
+    def fail(self, has_hung: bool = False) -> None:
         if not self.stays_open:
             self.target.count_loss(self.asked)
         elif self.was_answered:
-            self.target.counts.broken += 1
-            self.target.counts.longest_hang = max(self.target.counts.longest_hang, round(time.monotonic() - self.asked, 2))
+            counts, now = self.target.counts, time.monotonic()
+            since = self.asked if self.is_waiting else now
+            if self.target.stops.get(self.pod, now) < since:
+                counts.stopped += 1
+            else:
+                counts.broken += 1
+            counts.hung += has_hung
+            counts.longest_hang = max(counts.longest_hang, round(now - since, 2))
         self.close()
 
     def send(self) -> None:
         try:
-            self.socket.send(b"?")
+            self.socket.send(b"?" if self.was_answered else b"N")
         except OSError:
             self.fail()
 
     def ask(self, now: float) -> None:
-        if not self.is_waiting:
+        if not self.is_waiting and not self.is_closed():
             self.asked, self.is_waiting = now, True
             self.send()
 
     def expire(self, now: float) -> None:
         if self.is_waiting and now - self.asked > (OPEN_TIMEOUT_S if self.was_answered else NEW_TIMEOUT_S):
-            self.fail()
+            self.fail(has_hung=True)
 
     def on_handshake(self) -> None:
         state, retransmits = TCP_INFO.unpack(self.socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCP_INFO.size))
@@ -106,13 +122,19 @@ class Connection:
             return
         answer = b""
         with contextlib.suppress(OSError):
-            answer = self.socket.recv(64)
+            answer = self.socket.recv(128)
         if not answer:
             self.fail()
             return
         self.target.count_success()
+        counts = self.target.counts
+        if self.was_answered:
+            counts.longest_pause = max(counts.longest_pause, round(time.monotonic() - self.asked, 2))
+        else:
+            self.pod = answer[1:].decode()
         self.was_answered, self.is_waiting = True, False
-        if b"E" in answer:
+        if answer.startswith(b"E"):
+            counts.stopped += 1
             self.close()
 
 
@@ -139,13 +161,14 @@ class Flow:
 class Target:
     """All traffic to one IP. Each has its own source IP, because after DNAT equal source ports would collide."""
 
-    def __init__(self, selector: selectors.BaseSelector, rate: int, ip: str, source: str, first_port: str):
+    def __init__(self, selector: selectors.BaseSelector, rate: int, ip: str, source: str, first_port: str, idle: str = "0"):
         # The kernel would reuse the port of a broken connection. Its Pod still has that connection, and rejects the first SYN.
         self.ports = itertools.cycle([*range(int(first_port), 65536), *range(1024, int(first_port))])
         self.selector, self.rate, self.ip, self.source = selector, rate, ip, source
         self.counts, self.start, self.credit = Counts(), time.monotonic(), 0.0
         self.flows = [Flow(self) for _ in range(FLOWS)]
-        self.open = [Connection(self, stays_open=True) for _ in range(OPEN)]
+        self.open = [Connection(self, stays_open=True) for _ in range(OPEN + int(idle))]
+        self.stops: dict[str, float] = {}  # the time of the command `stop` for each Pod
         self.new: list[Connection] = []
 
     def connect(self, kind: int) -> socket.socket:
@@ -182,11 +205,12 @@ class Target:
     def send(self, tick: int, now: float) -> None:
         for flow in self.flows[tick % FLOW_TICKS::FLOW_TICKS]:
             flow.ask(now)
-        for i in range(tick % OPEN_TICKS, OPEN, OPEN_TICKS):
+        for i in range(tick % OPEN_TICKS, len(self.open), OPEN_TICKS):
             self.open[i].expire(now)
             if self.open[i].is_closed():
                 self.open[i] = Connection(self, stays_open=True)
-            self.open[i].ask(now)
+            if i < OPEN:
+                self.open[i].ask(now)
         for connection in self.new:
             connection.expire(now)
         due, self.credit = divmod(self.credit + self.rate * TICK_S, 1)
@@ -212,6 +236,15 @@ class Client:
         self.ticks += 1
         for target in self.targets:
             target.send(self.ticks, now)
+
+    def obey(self, verb: str, *pods: str) -> None:
+        for target in self.targets:
+            if verb == "stop":
+                target.stops.update(dict.fromkeys(pods, time.monotonic()))
+            else:
+                for connection in target.open[OPEN:]:
+                    connection.ask(time.monotonic())
+        print("ok", flush=True)
 
     def warm_up(self) -> None:
         for _ in range(WARM_UP_S // CALM_S):
@@ -240,6 +273,8 @@ def main() -> None:
     print("ready", flush=True)
     while not stop.is_set():
         client.tick()
+        if select.select([sys.stdin], [], [], 0)[0] and (words := sys.stdin.readline().split()):
+            client.obey(*words)
     seconds = int(time.monotonic() - client.targets[0].start)
     client.finish()
     for target in client.targets:

@@ -2,6 +2,7 @@
 
 // A server for Pods that answers each TCP or UDP message with ".". For two seconds after SIGTERM it
 // answers "E", which asks the client to close its connection. "echo busy" only uses CPU time.
+// The TCP message "N" also gets the host's name, after that character.
 #include <arpa/inet.h>
 #include <signal.h>
 #include <stdio.h>
@@ -41,6 +42,15 @@ static int open_port(int poll, int type)
     return fd;
 }
 
+static ssize_t answer_tcp(int fd, char request)
+{
+    char reply[128] = {is_ending ? 'E' : '.'};
+
+    if (request == 'N')
+        gethostname(reply + 1, sizeof(reply) - 2);
+    return send(fd, reply, strlen(reply), MSG_NOSIGNAL);
+}
+
 static void answer(int poll, int tcp, int udp, int fd)
 {
     struct sockaddr_in6 from;
@@ -53,8 +63,7 @@ static void answer(int poll, int tcp, int udp, int fd)
     } else if (fd == udp) {
         while (recvfrom(udp, message, sizeof(message), 0, (struct sockaddr *)&from, &len) >= 0)
             sendto(udp, ".", 1, 0, (struct sockaddr *)&from, len);
-    } else if (read(fd, message, sizeof(message)) <= 0 ||
-               send(fd, is_ending ? "E" : ".", 1, MSG_NOSIGNAL) < 0) {
+    } else if (read(fd, message, sizeof(message)) <= 0 || answer_tcp(fd, message[0]) < 0) {
         close(fd);
     }
 }

@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The client of bench/clients.py must count faults, or the benchmark would report zeros for every product."""
 import json
+import socket
 import subprocess
 import sys
+
+import pytest
 
 from lab import images, lan
 from lab.netns import until
@@ -25,3 +28,27 @@ def test_faults_are_counted_for_the_ip_that_has_them(net):
     good, bad = json.load(client.stdout)
     assert (good["opened"], good["broken"], good["lost"]) == (100, 0, 0) and good["tried"] > 0
     assert (bad["opened"], bad["broken"]) == (100, 100) and bad["lost"] > 0 and bad["gap"] > 0
+
+
+@pytest.mark.parametrize("is_stopped", [True, False])
+def test_only_connections_to_a_stopped_pod_are_excused(net, is_stopped):
+    lan.namespaces(net, "host")
+    lan.address(net, "host", "lo", "192.0.2.1")
+    server = net.popen("host", images.compiled("echo", net.folder))
+    client = net.popen("host", sys.executable, ROOT / "bench" / "clients_traffic.py", 1, "192.0.2.1,192.0.2.1,10000,20",
+                       stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def tell(*words):
+        print(*words, file=client.stdin, flush=True)
+        assert client.stdout.readline() == "ok\n"
+
+    assert client.stdout.readline() == "ready\n"
+    tell("stop", socket.gethostname() if is_stopped else "another-pod")
+    tell("wake")
+    until(lambda: net.run("host", "ss", "-Htni", "sport", "8080").count(" bytes_received:2 ") >= 20, PATIENCE, "the idle connections send")
+    server.kill()
+    server.wait()
+    until(lambda: not net.run("host", "ss", "-Htn", "state", "close-wait"), PATIENCE, "the client has seen the end")
+    client.terminate()
+    [counts] = json.load(client.stdout)
+    assert (counts["stopped"], counts["broken"], counts["hung"]) == ((120, 0, 0) if is_stopped else (0, 120, 0))
