@@ -317,6 +317,7 @@ static int change(const struct scene *s, const struct adopt_options *o)
         .patience_ns = o->timeout_ns,
         .access = o->access,
         .is_forced = o->force,
+        .has_peers = s->plan.has_peers,
         .has_frr = meets_frr && s->plan.has_frr,
         .returns_same_way = s->plan.returns_same_way,
         .frr_k8s = meets_frr ? s->plan.frr_k8s : NULL,

@@ -419,13 +419,15 @@ static int has_sessions(const struct adopt_change *c, void *arg, struct err *err
     return r < 0 ? r : adopt_sessions_check(c, arg, v.daemon_set, &v.pods, err);
 }
 
-/* `node` NULL: of all nodes. */
+/* `node` NULL: of all nodes. A rollback to the native mode does not wait: earlier releases did not
+ * save which of its sessions were down. */
 NODISCARD static int wait_for_sessions(const struct adopt_change *c, const char *node,
                                        struct err *err)
 {
     struct adopt_sessions s = {.node = node};
+    bool waits = c->image != NULL ? c->has_peers : c->has_frr;
 
-    return c->has_frr ? adopt_wait_until(c, has_sessions, &s, err) : 0;
+    return waits ? adopt_wait_until(c, has_sessions, &s, err) : 0;
 }
 
 /* The replacement of a Pod. */
@@ -518,7 +520,7 @@ static const struct adopt_pod *find_outdated(const struct adopt_pods *p, bool is
 }
 
 /* Finds a Pod to replace at once, without waiting for the others: one that is not ready, for
- * instance because its image cannot be pulled, one that lacks a BGP session of FRR, and with --undo
+ * instance because its image cannot be pulled, one that lacks a BGP session, and with --undo
  * one that announces nothing. */
 NODISCARD static int find_urgent(const struct adopt_pod **ret, const struct adopt_change *c,
                                  const struct cluster_view *v, struct err *err)
@@ -526,7 +528,7 @@ NODISCARD static int find_urgent(const struct adopt_pod **ret, const struct adop
     int r = 0;
 
     *ret = find_outdated(&v->pods, true);
-    if (*ret == NULL && c->has_frr)
+    if (*ret == NULL && c->has_peers)
         r = adopt_sessions_find_lacking(ret, c, v->daemon_set, &v->pods, err);
     if (r < 0 || *ret != NULL || c->image != NULL)
         return r;
@@ -664,10 +666,10 @@ NODISCARD static int prepare(struct adopt_change *c, struct err *err)
         adopt_say("MetalLB does not report %zu announcements; at most %d can be exempted, so each "
                   "new speaker must report all of its own (--force continues without them)",
                   json_object_size(c->unreported), UNREPORTED_MAX);
-    if (r == 0 && elected != NULL && c->has_frr)
+    if (r == 0 && elected != NULL && c->has_peers)
         r = adopt_pods_read(&pods, c, speaker, err);
     if (r == 0 && pods.count > 0)
-        r = adopt_sessions_read_down(&c->sessions_down, c, &pods, err);
+        r = adopt_sessions_read_down(&c->sessions_down, c, speaker, &pods, err);
     if (r == 0)
         r = adopt_webhook_service(&c->webhook_service, c->api, err);
     if (r == 0)

@@ -5,7 +5,7 @@
  * First it creates types and roles that MetalLB's release lacks; --undo removes them at the end.
  * Then it changes the containers of the DaemonSet, whose update strategy OnDelete keeps the Pods
  * unchanged. It deletes each outdated Pod, and continues with the next node when the new Pod is
- * ready and announces what it should. With FRR, it also waits for the node's BGP sessions
+ * ready and announces what it should. It also waits for the node's BGP sessions
  * (adopt/adopt_sessions.h), and frr-k8s leaves each node with MetalLB (adopt/adopt_frr_k8s.h). The
  * controller comes last. All state is read from the cluster, so an interrupted run continues when
  * it is started again.
@@ -24,13 +24,13 @@ struct adopt_change {
     int64_t patience_ns;   /* timeout for each Pod */
     struct cluster_access access;
     bool is_forced; /* continue after a speaker that does not announce what it should */
-    bool has_frr, returns_same_way; /* as in struct adopt_plan */
-    const json_t *frr_k8s;          /* likewise */
+    bool has_peers, has_frr, returns_same_way; /* as in struct adopt_plan */
+    const json_t *frr_k8s;                     /* likewise */
 
     /* Filled in by adopt_change_run. */
     char *webhook_service; /* owned; see adopt_webhook_service */
     json_t *unreported;    /* owned; what no speaker reported before the first change */
-    json_t *sessions_down; /* owned; those that FRR did not have then */
+    json_t *sessions_down; /* owned; those that MetalLB did not have then */
 };
 
 /* Reads the DaemonSet or Deployment of a role; a new reference. */

@@ -43,6 +43,7 @@ struct adopt_plan {
     size_t service_count;
     struct adopt_setting *settings;
     size_t setting_count, setting_cap;
+    bool has_peers;        /* there is a BGPPeer */
     bool has_frr;          /* MetalLB has BGP peers, and FRR has or had the sessions */
     json_t *frr_k8s;       /* owned; the DaemonSet in which that FRR runs, or NULL */
     bool is_frr_k8s_idle;  /* MetalLB has no sessions there: only --undo concerns it */

@@ -2,6 +2,7 @@
 #include "adopt/adopt_sessions.h"
 
 #include "adopt/adopt_frr_k8s.h"
+#include "adopt/adopt_native.h"
 #include "base/duration.h"
 #include "base/text.h"
 #include "cli/pod_exec.h"
@@ -270,32 +271,50 @@ static const char *frr_lacks(const struct expected *e, const char *node, const j
 /* --- sessions that are not waited for --- */
 
 struct down_search {
+    const json_t *daemon_set;
     const struct adopt_pods *speakers;
     json_t *by_node;
 };
 
-/* Adds the sessions that FRR lacks on a node. */
-NODISCARD static int find_down(json_t *by_node, const struct adopt_change *c,
+/* Adds the sessions that a node lacks. One of which nothing is known counts as established. */
+NODISCARD static int find_down(const struct down_search *s, const struct adopt_change *c,
                                const struct expected *e, const struct frr_source *f,
-                               const char *node, struct err *err)
+                               const struct adopt_pod *p, struct err *err)
 {
+    const char *node = p->node;
+    bool is_ours = !c->has_frr && adopt_pod_has_reported(p, e->in.plan);
     bool is_sampled = false, has_any = false;
-    json_t *sessions = frr_sessions(c, f, node, &is_sampled);
+    json_t *by_node = s->by_node, *sessions = NULL;
     const struct peer *peer;
 
+    if (c->has_frr) {
+        sessions = frr_sessions(c, f, node, &is_sampled);
+    } else if (!is_ours) {
+        sessions = adopt_native_sessions(c, p);
+        is_sampled = adopt_native_is_quiet(s->daemon_set);
+    }
     for (size_t at = 0; (peer = next_peer(e, node, &at)) != NULL;) {
         const char *neighbor = neighbor_of(peer, e->arena);
 
-        if (!json_is_null(json_object_get(sessions, neighbor))) {
+        if (is_ours ? node_reports_session_down(&e->in.plan->reports, node, peer->name) == NULL
+                    : !json_is_null(json_object_get(sessions, neighbor))) {
             has_any = true;
             continue;
         }
         json_object_set_new(workload_member(by_node, node, json_object()), neighbor, json_null());
-        adopt_say("%s: FRR has no session with %s, so none is waited for", node, neighbor);
+        adopt_say("%s: %s has no session with %s, so none is waited for", node,
+                  c->has_frr ? "FRR" : "the speaker", neighbor);
     }
     json_decref(sessions);
     if (has_any || !is_sampled || c->is_forced || json_object_get(by_node, node) == NULL)
         return 0;
+    if (!c->has_frr)
+        return err_set(
+            err, -ECANCELED,
+            "no BGP session would be waited for on %s, but the speaker's --log-level hides "
+            "whether one has recovered; try again in three minutes, set the level to "
+            "info, or use --force",
+            node);
     return err_set(err, -ECANCELED,
                    "no BGP session would be waited for on %s, but its BGPSessionStates can be two "
                    "minutes late; try again then, run `steellb adopt --apply` where `kubectl exec` "
@@ -313,14 +332,15 @@ static int is_down_read(const struct adopt_change *c, void *arg, struct err *err
     if (r == 0)
         r = frr_source_read(&f, c, s->speakers, err);
     for (size_t i = 0; r == 0 && i < s->speakers->count; i++)
-        r = find_down(s->by_node, c, &e, &f, s->speakers->items[i].node, err);
+        r = find_down(s, c, &e, &f, &s->speakers->items[i], err);
     return r < 0 ? r : 1;
 }
 
-int adopt_sessions_read_down(json_t **ret, const struct adopt_change *c,
+int adopt_sessions_read_down(json_t **ret, const struct adopt_change *c, const json_t *daemon_set,
                              const struct adopt_pods *speakers, struct err *err)
 {
-    struct down_search s = {.speakers = speakers, .by_node = json_object()};
+    struct down_search s = {
+        .daemon_set = daemon_set, .speakers = speakers, .by_node = json_object()};
     int r = adopt_wait_until(c, is_down_read, &s, err);
 
     if (r < 0)
@@ -443,7 +463,7 @@ struct route_search {
     const struct adopt_change *change;
     const struct adopt_pods *speakers; /* NULL: not known */
     const struct frr_source *frr;
-    json_t *asked; /* {node: {sessions, sampled}}, so that each FRR is asked at most once */
+    json_t *asked; /* {node: {sessions, sampled}}, so that each node is asked at most once */
     struct arena *arena;
 };
 
@@ -464,8 +484,9 @@ static bool announces(const struct route_search *s, const struct plan *plan, con
     if (adopt_pod_has_reported(p, plan))
         return node_reports_session_down(&plan->reports, node, peer->name) == NULL;
     if (json_object_get(s->asked, node) == NULL) {
-        bool is_sampled = false;
-        json_t *found = frr_sessions(s->change, s->frr, node, &is_sampled);
+        bool is_sampled = !s->change->has_frr;
+        json_t *found = s->change->has_frr ? frr_sessions(s->change, s->frr, node, &is_sampled)
+                                           : adopt_native_sessions(s->change, p);
 
         json_object_set_new(s->asked, node,
                             json_pack("{s:o*, s:b}", "sessions", found, "sampled", is_sampled));
@@ -520,9 +541,10 @@ int adopt_sessions_each_single(const struct adopt_change *c, const struct plan *
                arena_printf(
                    a,
                    "Service %s/%s: only %s announces it by BGP, so it has no route for some "
-                   "seconds while that node changes; let a second node announce it, or set "
-                   "enableGracefulRestart in BGPPeers without bfdProfile",
-                   v.service->meta.namespace, v.service->meta.name, node));
+                   "seconds while that node changes; let a second node announce it%s",
+                   v.service->meta.namespace, v.service->meta.name, node,
+                   c->has_frr ? ", or set enableGracefulRestart in BGPPeers without bfdProfile"
+                              : ""));
     }
     json_decref(s.asked);
     return r;

@@ -1,21 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The BGP sessions of nodes that change between FRR and SteelLB. A ServiceBGPStatus names peers
+ * The BGP sessions of nodes that change between MetalLB and SteelLB. A ServiceBGPStatus names peers
  * even without a session, so it does not show that a router has the routes of a node again.
  *
  * SteelLB's speakers report their sessions in their ConfigurationState. FRR is asked by `kubectl
  * exec`; if that fails, the BGPSessionStates of frr-k8s count, which can be two minutes late.
+ * For the native mode, see adopt/adopt_native.h.
  */
 #pragma once
 
 #include "adopt/adopt_change.h"
 #include "base/mono.h"
 
-/* Returns {node: {neighbor: null}} for the sessions of FRR that are not established, as far as
+/* Returns {node: {neighbor: null}} for the sessions of MetalLB that are not established, as far as
  * known, and prints them. They are not waited for later. A new reference. Unless it is forced,
- * fails if BGPSessionStates leave a node none to wait for. */
+ * fails if information that may be outdated leaves a node none to wait for. */
 NODISCARD int adopt_sessions_read_down(json_t **ret, const struct adopt_change *c,
-                                       const struct adopt_pods *speakers, struct err *err);
+                                       const json_t *daemon_set, const struct adopt_pods *speakers,
+                                       struct err *err);
 
 /* For --undo: the patch after which those sessions are waited for that SteelLB's speakers have got
  * since. NULL with an unset `err`: nothing to change. */

@@ -194,17 +194,23 @@ NODISCARD static int find_frr_k8s(struct adopt_plan *p, struct sync_api *api, bo
     return has_configuration(p, false) ? find_lone_frr(p, api, err) : 0;
 }
 
-static void add_single_route(void *plan, const char *node, const char *text)
+/* The native mode has no graceful restart, so each restart of its speaker has the same gap. */
+static void add_single_route(void *arg, const char *node, const char *text)
 {
+    struct adopt_plan *p = arg;
+
     (void)node;
-    add_setting(plan, true, "%s", text);
+    add_setting(p, p->has_frr, "%s", text);
 }
 
 static void find_single_routes(struct adopt_plan *p, struct sync_api *api)
 {
     CLEANUP(err_done) struct err ignored = {0}; /* a viewer may not be allowed to find out */
-    const struct adopt_change c = {
-        .api = api, .namespace = p->in->namespace, .access = *p->access, .frr_k8s = p->frr_k8s};
+    const struct adopt_change c = {.api = api,
+                                   .namespace = p->in->namespace,
+                                   .access = *p->access,
+                                   .has_frr = p->has_frr,
+                                   .frr_k8s = p->frr_k8s};
 
     (void)adopt_sessions_each_single(&c, p->in->plan, p->speaker, add_single_route, p, &ignored);
 }
@@ -277,6 +283,11 @@ NODISCARD static int find_mode(struct adopt_plan *p, struct sync_api *api, struc
     bool has_peers = store_list(p->in->manifest.store, OBJ_BGP_PEER).count > 0;
     int r = str_eq(mode, "frr-k8s") ? find_frr_k8s(p, api, has_peers, err) : 0;
 
+    p->has_peers = has_peers;
+    if (has_peers && (*mode == '\0' || str_eq(mode, "native")) &&
+        !workload_is_adopted(p->speaker)) {
+        find_single_routes(p, api);
+    }
     if (str_eq(mode, "frr")) {
         p->has_frr = has_peers;
         add_setting(

@@ -63,6 +63,7 @@ fuzz_targets = {
   'config': [config, model, jansson],
   'configmaptocrs': [adopt],
   'frr_summary': [adopt, jansson],
+  'native_log': [adopt, jansson],
   'keepalived': [control_plane],
   'kube_vip': [control_plane],
   'decode': [model],

@@ -115,6 +115,7 @@ foreach name, deps : {
   'bgp/bgp_update': [bgp],
   'bgp/bgp_update_check': [bgp],
   'bgp/bgp_wire': [bgp],
+  'adopt/adopt_native': [adopt],
   'adopt/adopt_reason': [adopt],
   'adopt/adopt_workload': [adopt],
   'cli/help_text': [cli],
