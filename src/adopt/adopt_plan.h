@@ -108,6 +108,8 @@ bool workload_is_observed(const json_t *workload); /* its controller has seen th
 const char *workload_flag(const json_t *workload, enum adopt_role role, const char *name);
 /* The value of an environment variable of the container, or NULL. */
 const char *workload_env(const json_t *workload, enum adopt_role role, const char *name);
+/* Also true for a variable that takes its value from another object. */
+bool workload_has_env(const json_t *workload, enum adopt_role role, const char *name);
 /* METALLB_BGP_TYPE of MetalLB's speaker, also after it was replaced; "" without. The caller frees
  * it. */
 char *workload_bgp_type(const json_t *workload);

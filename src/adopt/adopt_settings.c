@@ -4,6 +4,7 @@
 #include "adopt/adopt_frr_k8s.h"
 #include "adopt/adopt_plan.h"
 #include "adopt/adopt_sessions.h"
+#include "base/mono.h"
 #include "base/text.h"
 #include "kube/kube_api.h"
 #include "model/json_text.h"
@@ -216,13 +217,13 @@ static void find_single_routes(struct adopt_plan *p, struct sync_api *api)
 }
 
 /* An image whose tag shows no version may be of any release. */
-static bool may_be_before_0_15(const json_t *speaker)
+static bool may_be_before(const json_t *speaker, unsigned minor, unsigned patch)
 {
     const char *tag = strstr(workload_image(speaker, ADOPT_SPEAKER), ":v0.");
-    unsigned minor;
+    unsigned its_minor, its_patch = 0;
 
-    if (tag != NULL && sscanf(tag, ":v0.%u", &minor) == 1)
-        return minor < 15;
+    if (tag != NULL && sscanf(tag, ":v0.%u.%u", &its_minor, &its_patch) >= 1)
+        return its_minor < minor || (its_minor == minor && its_patch < patch);
     return workload_is_before_0_16(speaker, ADOPT_SPEAKER);
 }
 
@@ -258,7 +259,8 @@ static void find_lost_families(struct adopt_plan *p)
 {
     const struct snapshot *cfg = p->in->plan->cfg;
 
-    for (size_t i = 0; cfg != NULL && may_be_before_0_15(p->speaker) && i < cfg->peer_count; i++) {
+    for (size_t i = 0; cfg != NULL && may_be_before(p->speaker, 15, 0) && i < cfg->peer_count;
+         i++) {
         const struct peer *peer = &cfg->peers[i];
         const struct object *o =
             store_find(p->in->manifest.store, OBJ_BGP_PEER, p->in->namespace, peer->name);
@@ -277,6 +279,53 @@ static void find_lost_families(struct adopt_plan *p)
     }
 }
 
+static void find_local_preference(struct adopt_plan *p)
+{
+    const struct snapshot *cfg = p->in->plan->cfg;
+
+    for (size_t i = 0; cfg != NULL && i < cfg->peer_count; i++) {
+        if (peer_is_ibgp(&cfg->peers[i]))
+            add_setting(p, false,
+                        "BGPPeer %s: routes without localPref get 100 instead of the native mode's "
+                        "0, so this peer prefers migrated nodes; to avoid that, set spec.localPref "
+                        "in each BGPAdvertisement first",
+                        cfg->peers[i].name);
+    }
+}
+
+/* Before 0.14.9, a holdTime that was absent or 0 meant 90 s, whatever the keepaliveTime. */
+static void find_longer_hold_times(struct adopt_plan *p)
+{
+    const struct snapshot *cfg = p->in->plan->cfg;
+
+    for (size_t i = 0; cfg != NULL && may_be_before(p->speaker, 14, 9) && i < cfg->peer_count;
+         i++) {
+        const struct peer *peer = &cfg->peers[i];
+        const struct object *o =
+            store_find(p->in->manifest.store, OBJ_BGP_PEER, p->in->namespace, peer->name);
+
+        if (o != NULL && o->peer.hold_time.ns == 0 && peer->hold_time.set &&
+            (peer->hold_time.ns == 0 || peer->hold_time.ns > 90 * NS_PER_SEC))
+            add_setting(
+                p, true,
+                "BGPPeer %s: its timers mean a hold time of 90s only in MetalLB before "
+                "0.14.9, so the routes of a dead node would stay longer; set spec.holdTime to 90s",
+                peer->name);
+    }
+}
+
+/* MetalLB has ignored this variable since 0.13.8, but some installers still set it. */
+static void find_gossip_key(struct adopt_plan *p)
+{
+    if (workload_has_env(p->speaker, ADOPT_SPEAKER, "METALLB_ML_SECRET_KEY") &&
+        !workload_has_env(p->speaker, ADOPT_SPEAKER, "METALLB_ML_SECRET_KEY_PATH"))
+        add_setting(
+            p, may_be_before(p->speaker, 13, 8),
+            "speaker: METALLB_ML_SECRET_KEY has no effect, so gossip would be unencrypted and "
+            "would not reach MetalLB before 0.13.8; SteelLB's chart and manifests mount the "
+            "key, and can be applied without `steellb adopt`");
+}
+
 NODISCARD static int find_mode(struct adopt_plan *p, struct sync_api *api, struct err *err)
 {
     CLEANUP(xfreep) char *mode = workload_bgp_type(p->speaker);
@@ -287,6 +336,7 @@ NODISCARD static int find_mode(struct adopt_plan *p, struct sync_api *api, struc
     if (has_peers && (*mode == '\0' || str_eq(mode, "native")) &&
         !workload_is_adopted(p->speaker)) {
         find_single_routes(p, api);
+        find_local_preference(p);
     }
     if (str_eq(mode, "frr")) {
         p->has_frr = has_peers;
@@ -412,6 +462,10 @@ int adopt_settings_find(struct adopt_plan *p, struct sync_api *api, struct err *
     r = find_mode(p, api, err);
     if (r < 0)
         return r;
+    if (!workload_is_adopted(p->speaker)) {
+        find_longer_hold_times(p);
+        find_gossip_key(p);
+    }
     find_return_path(p);
     find_flags(p, p->speaker, ADOPT_SPEAKER);
     find_flags(p, p->controller, ADOPT_CONTROLLER);

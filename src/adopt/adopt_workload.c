@@ -110,9 +110,11 @@ json_t *workload_find(const json_t *list, enum adopt_role role, const char *name
         found = item;
     }
     if (found == NULL)
-        (void)err_set(err, -ENOENT,
-                      "namespace %s has no %s of a MetalLB %s; --namespace says where it runs",
-                      namespace, adopt_role_kind(role), adopt_role_name(role));
+        (void)err_set(
+            err, -ENOENT,
+            "namespace %s has no %s of a MetalLB %s; --namespace says where it runs. "
+            "With Bitnami's chart or without speakers, switch to SteelLB's chart directly",
+            namespace, adopt_role_kind(role), adopt_role_name(role));
     return found;
 }
 
@@ -146,6 +148,11 @@ const char *workload_env(const json_t *workload, enum adopt_role role, const cha
     const json_t *env = json_object_get(workload_container(workload, role), "env");
 
     return json_string_value(json_object_get(named(env, name), "value"));
+}
+
+bool workload_has_env(const json_t *workload, enum adopt_role role, const char *name)
+{
+    return named(json_object_get(workload_container(workload, role), "env"), name) != NULL;
 }
 
 char *workload_bgp_type(const json_t *workload)

@@ -101,7 +101,7 @@ struct side_flags {
     const char *host, *log_level, *log_format, *pprof;
     const char *bgp_debounce, *frrk8s_namespace;
     bool frrk8s_passthrough;
-    bool disable_epslices, enable_pprof; /* of MetalLB before 0.16 */
+    bool disable_epslices, enable_l2_status, enable_pprof; /* of MetalLB before 0.16 */
     int64_t gratuitous_seconds;
 };
 
@@ -136,6 +136,7 @@ static int parse_flags(struct speaker_options *o, struct side_flags *s, int argc
          "Wait this long before a drained node withdraws its routes."},
         {"drain-on-cordon", FLAG_BOOL, &o->drains_on_cordon, "STEELLB_DRAIN_ON_CORDON",
          "Treat a cordoned node as drained. Set it on all speakers."},
+        {"enable-l2-service-status", FLAG_BOOL, &s->enable_l2_status, NULL, UNUSED_FLAG_HELP},
         {"enable-pprof", FLAG_BOOL, &s->enable_pprof, NULL, UNUSED_FLAG_HELP},
         {"fast-detect", FLAG_STRING, &o->fast_detect, NULL,
          "Configure heartbeats. With auto, a node fails after a timeout that depends on connection forwarding. With 50msx3, a node fails after missing 3 heartbeats sent 50 ms apart. With off, only gossip detects failures."},

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What `steellb adopt` decides about frr-k8s, with MetalLB's manifests and an API server alone: the tests write Pods and statuses, so
-a change times out at its first node. tests/nodes has the whole change."""
+"""What `steellb adopt` decides about frr-k8s and BGP, with MetalLB's manifests and an API server alone: the tests write Pods and statuses,
+so a change times out at its first node. tests/nodes has the whole change."""
 import json
 import subprocess
 
@@ -295,3 +295,45 @@ def test_undo_needs_routes_for_replies(cluster):
     cluster.configure("way-back", bgp={"routers": [{"asn": 64512, "neighbors": [neighbor]}]})
     said = cluster.run("--undo")
     assert "MetalLB ignores steellb.io/return" not in said and cluster.avoided(), said
+
+
+# --- other modes and releases ---
+
+def make_native(cluster, tag="v0.16.2", env=()):
+    speaker = {"name": "speaker", "image": "quay.io/metallb/speaker:" + tag, "env": list(env)}
+    cluster.patch({"spec": {"template": {"spec": {"containers": [speaker]}}}}, "speaker")
+
+
+@pytest.mark.parametrize("env", [[], [{"name": "METALLB_BGP_TYPE", "value": "native"}]], ids=["absent", "native"])
+@pytest.mark.parametrize("was_down", [False, True])
+def test_native_mode_stops_at_a_lost_session(cluster, env, was_down):
+    make_native(cluster, env=env)
+    cluster.admin.remove_all("Service")
+    cluster.mark_adopted(sessionsDown={"elm": {ROUTER: None}} if was_down else {})
+    cluster.admin.patch("Pod", "speaker-elm", {"metadata": {"labels": {REVISION: "current"}}}, NAMESPACE)
+    cluster.report("elm", sessionsDown=[{"peer": "tor", "why": "refused"}])
+    said = cluster.run(*APPLY)
+    assert ("oak: replacing" in said, "session with peer tor is not established on elm" in said) == (was_down, not was_down), said
+
+
+def test_notes_for_the_native_mode(cluster):
+    make_native(cluster)
+    assert "note" not in cluster.run()
+    cluster.admin.apply(bgp_peer("tor", ROUTER, 64512, 64512, nodeSelectors=[{"matchLabels": {HOSTNAME: "oak"}}]))
+    said = cluster.run()
+    assert "note BGPPeer tor: routes without localPref" in said and "note Service default/web: only oak" in said, said
+
+
+@pytest.mark.parametrize("tag, spec, is_longer", [
+    ("v0.14.8", {"holdTime": "0s"}, True), ("v0.13.12", {"keepaliveTime": "60s"}, True), ("v0.14.9", {"holdTime": "0s"}, False),
+    ("v0.14.8", {"holdTime": "180s"}, False), ("v0.14.8", {}, False)])
+def test_timers_of_earlier_releases(cluster, tag, spec, is_longer):
+    make_native(cluster, tag)
+    cluster.admin.apply(bgp_peer("tor", ROUTER, 64513, 64512, **spec))
+    assert ("obstacle BGPPeer tor: its timers" in cluster.run()) == is_longer
+
+
+@pytest.mark.parametrize("tag, label", [("v0.13.7", "obstacle"), ("v0.13.9", "note")])
+def test_gossip_key_in_a_variable(cluster, tag, label):
+    make_native(cluster, tag, [{"name": "METALLB_ML_SECRET_KEY", "valueFrom": {"secretKeyRef": {"name": "memberlist", "key": "k"}}}])
+    assert f"{label} speaker: METALLB_ML_SECRET_KEY" in cluster.run()
