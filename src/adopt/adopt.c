@@ -238,6 +238,7 @@ static const char adopt_help[] =
     "      --apply               Replace the speakers one node at a time, and then the controller. Run it\n"
     "                            again to resume after an interruption.\n"
     "      --image=IMAGE         Use this SteelLB image.\n"
+    "      --node=NODE           Replace only the speaker on this node, to try SteelLB there.\n"
     "      --undo                Restore MetalLB in the same way.\n"
     "      --from=SOURCE         Print the manifests and steps for migrating from kube-vip, cilium or\n"
     "                            external-ips without changing IPs.\n"
@@ -254,7 +255,7 @@ static const char adopt_help[] =
     "       stop responding.\n";
 
 struct adopt_options {
-    const char *output, *image, *timeout, *from;
+    const char *output, *image, *node, *timeout, *from;
     struct cluster_access access;
     bool apply, undo, force;
     int64_t timeout_ns;
@@ -314,6 +315,7 @@ static int change(const struct scene *s, const struct adopt_options *o)
         .api = s->api,
         .namespace = s->in.namespace,
         .image = o->undo ? NULL : o->image,
+        .only_node = o->node,
         .patience_ns = o->timeout_ns,
         .access = o->access,
         .is_forced = o->force,
@@ -333,6 +335,11 @@ static int change(const struct scene *s, const struct adopt_options *o)
     }
     if (o->undo)
         puts("MetalLB is restored.");
+    else if (o->node != NULL)
+        printf("SteelLB runs on %s. Any speaker Pod that is created from now on also runs it.\n"
+               "To migrate all nodes, run the same command without --node.\n"
+               "To restore MetalLB: steellb adopt --undo\n",
+               o->node);
     else
         puts(
             "SteelLB has taken over. Put its image into your manifests or Helm values too: what is\n"
@@ -432,6 +439,8 @@ static const char *problem_of(struct adopt_options *o, int operands)
         return "--apply and --undo exclude each other";
     if (o->apply != (*o->image != '\0'))
         return "--apply and --image must be used together";
+    if (o->node != NULL && !o->apply)
+        return "--node requires --apply";
     if (!duration_parse(&o->timeout_ns, o->timeout) || o->timeout_ns <= 0)
         return "--timeout is a duration such as 5m";
     return NULL;
@@ -444,6 +453,7 @@ int adopt_main(int argc, char **argv)
         {"output,o", FLAG_STRING, .value = &o.output},
         {"apply", FLAG_BOOL, .value = &o.apply},
         {"image", FLAG_STRING, .value = &o.image},
+        {"node", FLAG_STRING, .value = &o.node},
         {"undo", FLAG_BOOL, .value = &o.undo},
         {"from", FLAG_STRING, .value = &o.from},
         {"force", FLAG_BOOL, .value = &o.force},

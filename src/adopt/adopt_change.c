@@ -510,10 +510,11 @@ NODISCARD static int replace(const struct adopt_change *c, const struct adopt_po
 }
 
 /* Finds a Pod that does not match the current DaemonSet, or NULL. */
-static const struct adopt_pod *find_outdated(const struct adopt_pods *p, bool is_broken)
+static const struct adopt_pod *find_outdated(const struct adopt_change *c,
+                                             const struct adopt_pods *p, bool is_broken)
 {
     for (size_t i = 0; i < p->count; i++) {
-        if (!p->items[i].is_current && (!is_broken || p->items[i].trouble != NULL))
+        if (adopt_pod_is_due(&p->items[i], c) && (!is_broken || p->items[i].trouble != NULL))
             return &p->items[i];
     }
     return NULL;
@@ -527,7 +528,7 @@ NODISCARD static int find_urgent(const struct adopt_pod **ret, const struct adop
 {
     int r = 0;
 
-    *ret = find_outdated(&v->pods, true);
+    *ret = find_outdated(c, &v->pods, true);
     if (*ret == NULL && c->has_peers)
         r = adopt_sessions_find_lacking(ret, c, v->daemon_set, &v->pods, err);
     if (r < 0 || *ret != NULL || c->image != NULL)
@@ -594,7 +595,7 @@ NODISCARD static int replace_next(const struct adopt_change *c, bool *are_checke
         *are_checked = true;
         if (r == 0)
             r = view_read(&v, c, err);
-        next = find_outdated(&v.pods, false);
+        next = find_outdated(c, &v.pods, false);
         if (next != NULL && c->image != NULL && c->has_frr && !c->is_forced)
             r = adopt_wait_until(c, is_spare, &(struct spare_search){.view = &v, .pod = next}, err);
     }
@@ -666,9 +667,14 @@ NODISCARD static int prepare(struct adopt_change *c, struct err *err)
         adopt_say("MetalLB does not report %zu announcements; at most %d can be exempted, so each "
                   "new speaker must report all of its own (--force continues without them)",
                   json_object_size(c->unreported), UNREPORTED_MAX);
-    if (r == 0 && elected != NULL && c->has_peers)
+    if (r == 0)
         r = adopt_pods_read(&pods, c, speaker, err);
-    if (r == 0 && pods.count > 0)
+    if (r == 0 && c->only_node != NULL && adopt_pods_find(&pods, c->only_node) == NULL)
+        r = err_set(
+            err, -ENOENT,
+            "--node: no speaker runs on \"%s\"; `kubectl get pods -n %s -o wide` lists their nodes",
+            c->only_node, c->namespace);
+    if (r == 0 && elected != NULL && c->has_peers)
         r = adopt_sessions_read_down(&c->sessions_down, c, speaker, &pods, err);
     if (r == 0)
         r = adopt_webhook_service(&c->webhook_service, c->api, err);
@@ -691,6 +697,8 @@ NODISCARD static int change_all(const struct adopt_change *c, struct err *err)
     do {
         r = replace_next(c, &are_checked, err);
     } while (r > 0);
+    if (c->only_node != NULL)
+        return r;
     if (r == 0)
         r = adopt_frr_k8s_finish(c, err);
     if (r == 0)

@@ -21,7 +21,9 @@ struct adopt_change {
     struct sync_api *api;
     const char *namespace; /* MetalLB's */
     const char *image;     /* SteelLB's; NULL: undo */
-    int64_t patience_ns;   /* timeout for each Pod */
+    const char
+        *only_node; /* replace only the speaker there, and leave the change unfinished; NULL: all */
+    int64_t patience_ns; /* timeout for each Pod */
     struct cluster_access access;
     bool is_forced; /* continue after a speaker that does not announce what it should */
     bool has_peers, has_frr, returns_same_way; /* as in struct adopt_plan */
@@ -101,6 +103,8 @@ NODISCARD int adopt_elected_read(json_t **ret, const struct adopt_change *c, str
 
 /* accepts a zeroed one */
 void adopt_pods_done(struct adopt_pods *p);
+/* Whether the Pod is outdated, and the change includes its node. */
+bool adopt_pod_is_due(const struct adopt_pod *p, const struct adopt_change *c);
 /* Reads the Pods of a DaemonSet, without those being deleted. */
 NODISCARD int adopt_pods_read(struct adopt_pods *ret, const struct adopt_change *c,
                               const json_t *daemon_set, struct err *err);

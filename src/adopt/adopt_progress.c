@@ -331,6 +331,11 @@ const struct adopt_pod *adopt_pods_find(const struct adopt_pods *p, const char *
     return NULL;
 }
 
+bool adopt_pod_is_due(const struct adopt_pod *p, const struct adopt_change *c)
+{
+    return !p->is_current && (c->only_node == NULL || str_eq(p->node, c->only_node));
+}
+
 bool adopt_pod_has_reported(const struct adopt_pod *p, const struct plan *plan)
 {
     const struct speaker_report *r = node_reports_of(&plan->reports, p->node);

@@ -451,7 +451,8 @@ int adopt_sessions_find_lacking(const struct adopt_pod **ret, const struct adopt
     for (size_t i = 0; r == 0 && *ret == NULL && i < speakers->count; i++) {
         const struct adopt_pod *p = &speakers->items[i];
 
-        if (!p->is_current && adopt_pod_has_reported(p, e.in.plan) && speaker_lacks(&e, p) != NULL)
+        if (adopt_pod_is_due(p, c) && adopt_pod_has_reported(p, e.in.plan) &&
+            speaker_lacks(&e, p) != NULL)
             *ret = p;
     }
     return r;

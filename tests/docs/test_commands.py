@@ -45,6 +45,7 @@ PLACES = {
     },
     "docs/upgrade-from-metallb.md": {
         "What would change": "metallb desk",
+        "Try one node": ELSEWHERE,  # tests/nodes/test_adopt.py
         "Node by node": "metallb desk",
         "Roll back": "metallb desk",
         "The chart": "chart desk",

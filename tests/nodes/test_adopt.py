@@ -82,6 +82,20 @@ def test_there_and_back_under_traffic(cluster, version):
     assert "nothing to undo" in cluster.run("--undo")
 
 
+def test_one_node_and_back(adoption):
+    def others():
+        return {name: pod["metadata"]["uid"] for name, pod in adoption.pods().items() if name != "fir"}
+    before = others()
+    assert 'no speaker runs on "ash"' in adoption.run("--apply", "--image", OURS, "--node", "ash", status=1)
+    assert "Nothing would change" in adoption.run()
+    with Clients(adoption.lab) as clients:
+        adoption.run("--apply", "--image", OURS, "--node", "fir")
+    assert clients.longest_silences()["ARP"] < 1
+    assert adoption.images() == {**adoption.theirs(), "fir": OURS} and adoption.is_settled()
+    adoption.run("--undo")
+    assert adoption.images() == adoption.theirs() and others() == before
+
+
 def test_goes_on_after_an_interruption(adoption):
     process = adoption.start("--apply", "--image", OURS)
     adoption.until(lambda: adoption.stops, "the first speaker is stopped")

@@ -79,7 +79,10 @@ def test_frr_k8s_there_and_back(cluster):
 
     def daemon_set():
         return cluster.admin.get("DaemonSet", "frr-k8s-daemon", NAMESPACE, "apps/v1")
-    before = daemon_set()
+    before, untouched = daemon_set(), uids(cluster.with_container("frr"))["elm"]
+    with always_routed(cluster, "--node"):
+        cluster.run(*APPLY, "--node=oak")
+        assert cluster.routed() == NODES and uids(cluster.with_container("frr")) == {"elm": untouched}
     there(cluster)
     cluster.until_bfd()
     assert cluster.frr_configurations() == []
