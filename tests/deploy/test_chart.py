@@ -4,6 +4,7 @@ import pytest
 import yaml
 
 from lab.helm import OURS, THEIRS, VALUES, VERSION, Refused, chart, container, helm, kustomize, merged, objects, one, run
+from lab.programs import folder_or_skip
 
 BEFORE = {name: values for name, values in VALUES.items() if name != "ours"}  # what users of MetalLB may have
 ROLES = {"Deployment": "controller", "DaemonSet": "speaker"}
@@ -285,14 +286,9 @@ def test_the_rate_of_gratuitous_arp():
 
 MONITOR = {"enabled": True}
 REFUSED = {
-    "speaker.frr.enabled and frrk8s.enabled / external are mutually exclusive!": {"speaker": {"frr": {"enabled": True}}},
-    "frrk8s.enabled frrk8s.external are mutually exclusive!": {"frrk8s": {"external": True, "namespace": "x"}},
-    "frrk8s requires speaker to be enabled. Set frrk8s.enabled=false when disabling speaker.": {"speaker": {"enabled": False}},
     "nodeSelector must be empty when memberlist is disabled":
         {"speaker": {"nodeSelector": {"a": "b"}, "memberlist": {"enabled": False}}},
     "namespace is required when frrk8s is external": {"frrk8s": {"enabled": False, "external": True}},
-    "prometheus.serviceMonitor.enabled and prometheus.podMonitor.enabled cannot both be set":
-        {"prometheus": {"serviceMonitor": MONITOR, "podMonitor": MONITOR, "serviceAccount": "a", "namespace": "b"}},
     ".Values.prometheus.serviceAccount must be defined when .Values.prometheus.podMonitor.enabled == true":
         {"prometheus": {"podMonitor": MONITOR, "namespace": "b"}},
     ".Values.prometheus.namespace must be defined when .Values.prometheus.serviceMonitor.enabled == true":
@@ -317,6 +313,7 @@ def test_refused(folder, message):
 
 @pytest.mark.parametrize("message, values", [
     ("fastDetect", {"speaker": {"fastDetect": "fast"}}), ("replicas", {"controller": {"replicas": "two"}}),
+    ("extraDeploy.*resource-policy=keep", {"extraDeploy": ["kind: IPAddressPool"]}),
     ("metricsPort is 0", merged(VALUES["pod-monitor"], {"prometheus": {"metricsPort": 0}}))])
 def test_ours_refused(message, values):
     with pytest.raises(Refused, match=message):
@@ -326,6 +323,22 @@ def test_ours_refused(message, values):
 def test_values_of_their_chart_whole():
     """A full copy of MetalLB's values.yaml, which is common, is accepted and does not bring back MetalLB's images."""
     made = chart(OURS, yaml.safe_load((THEIRS / "values.yaml").read_text()))
+    assert {container(o)["image"] for o in made if o["kind"] in ROLES} == {"steellb:" + VERSION}
+
+
+@pytest.mark.parametrize("values", [
+    {"speaker": {"frr": {"enabled": True}}}, {"speaker": {"enabled": False}},
+    {"speaker": {"frr": {"enabled": False}}, "frrk8s": {"external": True, "namespace": "x"}},
+    {"prometheus": {"serviceMonitor": MONITOR, "podMonitor": MONITOR, "serviceAccount": "a", "namespace": "b"}}])
+def test_values_of_earlier_charts(values):
+    names = [(o["kind"], o["metadata"]["name"]) for o in chart(OURS, values)]
+    assert len(set(names)) == len(names)
+
+
+@pytest.mark.portability
+@pytest.mark.parametrize("version", ["0.13.12", "0.14.9", "0.15.2"])
+def test_values_of_an_earlier_chart_whole(version):
+    made = chart(OURS, yaml.safe_load((folder_or_skip("metallb-" + version) / "chart" / "values.yaml").read_text()))
     assert {container(o)["image"] for o in made if o["kind"] in ROLES} == {"steellb:" + VERSION}
 
 

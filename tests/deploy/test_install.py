@@ -77,6 +77,7 @@ def test_notes(shared_plane):
                        "old-images": ("controller.image (mirror.example/metallb/controller)", "speaker.image.tag (v0.15.2)")}.items():
         text = notes(VALUES[name], config)
         assert "no effect" in text and all(words in text for words in said), text
+    assert "controller.tlsMinVersion: use tls.minVersion" in notes({"controller": {"tlsMinVersion": "VersionTLS12"}}, config)
 
 
 # --- over MetalLB ---
@@ -151,6 +152,32 @@ def test_over_the_chart_by_helm_4(plane, tmp_path, theirs, flags):
     for step in (upgrade, upgrade, "helm rollback metallb 1 --namespace metallb-system" + flags, upgrade):
         run("sh", "-ec", step, config=config, folder=ROOT, module="helm-4")
     check_replaced(plane, before, ("metallb-controller", "metallb-speaker"), made)
+
+
+def test_objects_of_bitnamis_extra_deploy(plane):
+    """The release stands in for Bitnami's: it owns a pool, and its controller has Bitnami's container name."""
+    config, values = plane.kubeconfig("admin"), {"crds": {"enabled": False}, "controller": {"webhookMode": "disabled"}}
+    with_pool = {**values, "config": {"ipAddressPools": {"home": {"spec": {"addresses": ["198.18.0.0/24"]}}}}}
+    plane.apply_objects([o for o in chart(OURS, {}) if o["kind"] == "CustomResourceDefinition"])
+    helm("install", OURS, with_pool, "--create-namespace", config=config)
+    kubectl(plane, "patch", "-n", NAMESPACE, "deployment/metallb-controller", "--type=json", "-p",
+            json.dumps([{"op": "replace", "path": "/spec/template/spec/containers/0/name", "value": "metallb-controller"}]))
+    with pytest.raises(Refused, match="would delete IPAddressPool/home, from .*resource-policy=keep"):
+        helm("upgrade", OURS, values, config=config)
+    helm("upgrade", OURS, with_pool, "--dry-run=server", config=config)
+    kubectl(plane, "annotate", "-n", NAMESPACE, "IPAddressPool/home", "helm.sh/resource-policy=keep")
+    helm("upgrade", OURS, values, config=config)
+    assert plane.admin.get("IPAddressPool", "home", NAMESPACE)
+
+
+@pytest.mark.portability
+def test_selected_nodes_without_gossip(plane):
+    config = plane.kubeconfig("admin")
+    speaker = {"nodeSelector": {"rack": "a"}, "memberlist": {"enabled": False}}
+    helm("install", folder_or_skip("metallb-0.14.9") / "chart", {"speaker": speaker}, "--create-namespace", config=config)
+    helm("upgrade", OURS, {"speaker": speaker}, config=config)
+    with pytest.raises(Refused, match="nodeSelector must be empty"):
+        helm("upgrade", OURS, {"speaker": {**speaker, "nodeSelector": {"rack": "b"}}}, config=config)
 
 
 def test_over_the_chart_by_argo_cd(plane):

@@ -312,8 +312,7 @@ speaker:
     successThreshold: 1
     timeoutSeconds: 1
   extraContainers: []
-  # SteelLB does not run FRR, so it ignores reloader, frrMetrics, initContainers, startupProbe and bgpDebounceTimeout. frr.enabled only
-  # selects BGP defaults. See frrk8s below.
+  # SteelLB does not run FRR, so it ignores frr, reloader, frrMetrics, initContainers, startupProbe and bgpDebounceTimeout.
   frr:
     enabled: false
 
@@ -326,8 +325,7 @@ crds:
   # server-side apply. Otherwise, the API server rejects the BGPPeer CRD.
   conversionWebhook: false
 
-# SteelLB does not run FRR. These values select the BGP defaults that your MetalLB had. With frrk8s or speaker.frr enabled, the hold time
-# is 180 s and the TTL is 1. Otherwise, they are 90 s and 64. A migration from MetalLB's chart looks for frr-k8s in `namespace`.
+# SteelLB does not run FRR. A migration from MetalLB's chart looks for frr-k8s in `namespace`.
 frrk8s:
   enabled: true
   external: false

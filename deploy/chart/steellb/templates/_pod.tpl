@@ -119,7 +119,7 @@ imagePullSecrets:
 {{- end }}
 {{- end }}
 
-{{- /* METALLB_BGP_TYPE, which only sets the default hold time and TTL of BGP peers. */}}
+{{- /* METALLB_BGP_TYPE, from which the image of an earlier release takes its BGP defaults. */}}
 {{- define "steellb.bgpType" -}}
 {{- if .Values.speaker.frr.enabled }}frr{{ else if or .Values.frrk8s.enabled .Values.frrk8s.external }}frr-k8s{{ else }}native{{ end }}
 {{- end }}

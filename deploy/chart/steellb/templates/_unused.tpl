@@ -25,6 +25,17 @@ speaker.bgpDebounceTimeout: BGP changes are sent at once
 {{- if or .Values.frrk8s.external .Values.frrk8s.namespace .Values.frrk8s.secretPassthrough }}
 frrk8s.external, frrk8s.namespace, frrk8s.secretPassthrough: frr-k8s is not used
 {{- end }}
+{{- range $old, $new := dict "controller.tlsMinVersion" "tls.minVersion" "controller.tlsCipherSuites" "tls.cipherSuites"
+  "prometheus.controllerMetricsTLSSecret" "tls.controllerMetricsTLSSecret" "prometheus.speakerMetricsTLSSecret" "tls.speakerMetricsTLSSecret"
+  "prometheus.secureMetricsPort" "prometheus.metricsPort" }}
+{{- $path := splitList "." $old }}
+{{- if index $root.Values (first $path) (last $path) }}
+{{ $old }}: use {{ $new }}, as in MetalLB 0.16
+{{- end }}
+{{- end }}
+{{- if .Values.prometheus.rbacProxy }}
+prometheus.rbacProxy: the metrics server checks permissions itself
+{{- end }}
 {{- if index .Values "frr-k8s" }}
 frr-k8s: this chart does not install it
 {{- end }}

@@ -4,23 +4,16 @@
 {{- if .configInline }}
 {{- fail "Starting from v0.13.0 configInline is no longer supported. Please see https://metallb.universe.tf/#backward-compatibility" }}
 {{- end }}
-{{- if and .speaker.frr.enabled (or .frrk8s.enabled .frrk8s.external) }}
-{{- fail "speaker.frr.enabled and frrk8s.enabled / external are mutually exclusive!" }}
-{{- end }}
-{{- if and .frrk8s.enabled .frrk8s.external }}
-{{- fail "frrk8s.enabled frrk8s.external are mutually exclusive!" }}
-{{- end }}
-{{- if and .frrk8s.enabled (not .speaker.enabled) }}
-{{- fail "frrk8s requires speaker to be enabled. Set frrk8s.enabled=false when disabling speaker." }}
-{{- end }}
 {{- if and .frrk8s.external (not .frrk8s.namespace) }}
 {{- fail "namespace is required when frrk8s is external" }}
 {{- end }}
 {{- if and .speaker.nodeSelector (not .speaker.memberlist.enabled) }}
-{{- fail "nodeSelector must be empty when memberlist is disabled" }}
+{{- /* MetalLB's charts before 0.15 allowed this, and BGP works with it. An installation that already has it may keep it. */}}
+{{- $live := lookup "apps/v1" "DaemonSet" $.Release.Namespace (printf "%s-speaker" (include "steellb.fullname" $)) | dig "spec" "template" "spec" dict }}
+{{- $selector := (include "steellb.podSpec" (list $ "speaker") | fromYaml).nodeSelector }}
+{{- if or (ne (toJson $live.nodeSelector) (toJson $selector)) (contains "METALLB_ML_LABELS" (toJson $live)) }}
+{{- fail "speaker.nodeSelector must be empty when memberlist is disabled, because a node without a speaker could be elected for a Layer 2 IP. Set speaker.memberlist.enabled=true. If you use only BGP, you can select the nodes with speaker.affinity instead." }}
 {{- end }}
-{{- if and $prometheus.serviceMonitor.enabled $prometheus.podMonitor.enabled }}
-{{- fail "prometheus.serviceMonitor.enabled and prometheus.podMonitor.enabled cannot both be set" }}
 {{- end }}
 {{- range $monitor := list "podMonitor" "serviceMonitor" }}
 {{- range $name := list "serviceAccount" "namespace" }}
