@@ -428,6 +428,9 @@ static void on_proxy_startup(void *arg)
 {
     struct announcer *a = arg;
 
+    /* A waiting node sends the routes that no other node has, and keeps them when one returns. */
+    if (a->relay != NULL && !a->shutdown.is_leaving)
+        peering_set_last_resort(a->peering, proxy_startup_is_late(a->proxy_startup));
     tell_members(a, false);
     if (a->feed->interfaces != NULL && !a->shutdown.is_leaving)
         a->feed->interfaces(a->feed->arg);

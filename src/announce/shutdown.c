@@ -72,8 +72,13 @@ static void on_routes_given(void *arg)
     end_when_given(s);
 }
 
+/* With graceful restart, the routes outlive this process. Sending the traffic elsewhere is safe
+ * even if the node stays up, as long as connections are forwarded. */
 static void end_routes(struct shutdown *s)
 {
+    if (s->parts.relay != NULL && relay_obstacle(s->parts.relay) == NULL &&
+        (!s->has_departure || s->departure.may_shut_down))
+        peering_set_last_resort(s->parts.peering, true);
     peering_shutdown(s->parts.peering, s->parts.routes, "the speaker ends", on_routes_given, s);
 }
 

@@ -216,6 +216,15 @@ void peering_set_failover_med(struct peering *peering, uint32_t med)
     arm_settle(peering);
 }
 
+void peering_set_last_resort(struct peering *peering, bool is_last_resort)
+{
+    if (is_last_resort == peering->is_last_resort)
+        return;
+    peering->is_last_resort = is_last_resort;
+    route_groups_renew(peering);
+    arm_settle(peering);
+}
+
 void peering_on_interfaces(struct peering *peering)
 {
     if (host_read(&peering->host, peering->options.interfaces, mono_now()))

@@ -54,6 +54,8 @@ void peering_set_config(struct peering *peering, struct snapshot *cfg, int node,
                         struct ip node_v6);
 /* Sets the MED for peers with ANNOTATION_FAILOVER, unless an advertisement has one. */
 void peering_set_failover_med(struct peering *peering, uint32_t med);
+/* Makes routers prefer any other node, with GRACEFUL_SHUTDOWN and a high MED on all routes. */
+void peering_set_last_resort(struct peering *peering, bool is_last_resort);
 void peering_on_interfaces(struct peering *peering);
 
 /* The privileges to keep (net/privileges.h): raw sockets for interfaces that appear later, and

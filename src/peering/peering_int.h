@@ -157,6 +157,7 @@ struct peering {
     int node_index;
     struct ip node_v4, node_v6;
     uint32_t failover_med;
+    bool is_last_resort;
 
     struct bgp *bgp;
     struct bgp_rib *rib;    /* of `bgp` */

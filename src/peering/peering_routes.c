@@ -100,6 +100,8 @@ struct wish {
 /* GRACEFUL_SHUTDOWN, 65535:0 (RFC 8326 section 4.1). */
 static const struct bgp_community graceful_shutdown = {.a = UINT32_C(0xffff0000)};
 static const struct bgp_adv drain = {.communities = &graceful_shutdown, .community_count = 1};
+/* For routers that ignore the community. Some take the highest value for infinity (RFC 4451). */
+#define LAST_RESORT_MED (UINT32_MAX - 1)
 
 /* All fields that concern a route, as a text. */
 static void wish_key(struct text *t, const struct bgp_ad *ad)
@@ -195,7 +197,7 @@ static void warn_once(struct demand *d, const struct peer *p, const struct bgp_w
 
 /* False: the peer does not get the route. LOCAL_PREF is for iBGP only, prepending for eBGP only:
  * our own AS in a path inside the AS would be a loop. */
-static bool attrs_for(struct demand *d, const struct peer *p, struct arena *a,
+static bool attrs_for(struct demand *d, const struct peer *p, bool is_last_resort, struct arena *a,
                       struct bgp_attrs *ret)
 {
     bool ibgp = peer_is_ibgp(p), draining = true;
@@ -211,12 +213,12 @@ static bool attrs_for(struct demand *d, const struct peer *p, struct arena *a,
             continue;
         bgp_wishes_add(&w, adv, a);
         bgp_wishes_weigh(&w, d->parts[i].weight);
-        draining = draining && d->parts[i].draining;
+        draining = draining && (is_last_resort || d->parts[i].draining);
     }
     if (!w.any)
         return false;
     warn_once(d, p, &w);
-    med = w.med; /* before `drain`, which has no MED */
+    med = is_last_resort ? LAST_RESORT_MED : w.med; /* before `drain`, which has no MED */
     if (draining)
         bgp_wishes_add(&w, &drain, a);
     *ret = (struct bgp_attrs){
@@ -251,7 +253,7 @@ static struct bgp_offer *demand_offer(struct peering *peering, struct demand *d)
     for (size_t i = 0; i < peering->peer_count; i++) {
         const struct peering_peer *p = peering->peers[i];
 
-        if (p->id < 0 || !attrs_for(d, p->cfg, a, &shares[count].attrs))
+        if (p->id < 0 || !attrs_for(d, p->cfg, peering->is_last_resort, a, &shares[count].attrs))
             continue;
         if (p->cfg->fails_over_by_med && shares[count].attrs.med == 0)
             shares[count].attrs.med = peering->failover_med;
