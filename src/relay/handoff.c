@@ -383,6 +383,10 @@ void handoff_log_remaining(const struct handoff *h)
     if (h->report.obstacle != HANDOFF_OK)
         log_info(text, F_S("op", "shutdown"),
                  F_S("reason", handoff_result_text(h->report.obstacle)));
+    if (mono_is_set(h->pass_began)) { /* the deadline has interrupted it */
+        log_info(text, F_S("op", "shutdown"), F_S("reason", handoff_result_text(HANDOFF_NO_TIME)));
+        return;
+    }
     for (int i = 0; i < HANDOFF_RESULTS; i++) {
         if (h->report.remaining[i] > 0)
             log_info(text, F_S("op", "shutdown"), F_U("count", h->report.remaining[i]),

@@ -9,10 +9,12 @@
 #define GIVE_UP_OFF_NS (150 * NS_PER_MS) /* the membership has already probed it for a second */
 #define DOUBT_NS (2 * NS_PER_SEC)        /* on a full link, a peer can seem dead for a moment */
 #define FORGET_NS (RELAY_LEASE_MS * NS_PER_MS)
-#define HOLD_START_NS (3 * NS_PER_SEC) /* to join the other speakers and test them */
-#define HOLD_PEER_NS (1 * NS_PER_SEC)  /* to test a new peer */
-#define HOLD_MIN_NS (100 * NS_PER_MS)  /* a search skips peers if their order changes under it */
-#define RESET_NS (30 * NS_PER_SEC)     /* each client with data has retransmitted by then */
+#define HOLD_START_NS (3 * NS_PER_SEC)   /* to join the other speakers and test them */
+#define HOLD_PEER_NS (1 * NS_PER_SEC)    /* to test a new peer */
+#define HOLD_MIN_NS (100 * NS_PER_MS)    /* a search skips peers if their order changes under it */
+#define HOLD_LEFT_NS (4 * NS_PER_SEC)    /* the hand-off of a shutdown */
+#define HOLD_QUEUES_NS (750 * NS_PER_MS) /* afterwards, for searches that wait on full links */
+#define RESET_NS (30 * NS_PER_SEC)       /* each client with data has retransmitted by then */
 
 #define TICK_NS (9 * RELAY_ROUND_NS / 10)   /* "in every round", even if one is a little early */
 #define ROUTINE_NS (30 * NS_PER_SEC)        /* between the tests of one healthy peer */
@@ -91,11 +93,12 @@ struct relay_peer *relay_fsm_find(struct relay_fsm *f, const char *node)
 
 /* The learned flows lead to a node that has handed most of them off. After its power-off, it could
  * no longer tell us so. */
-static bool on_shutdown(struct relay_peer *p)
+static bool on_shutdown(struct relay_peer *p, struct mono now)
 {
     if (p == NULL || p->shuts_down)
         return false;
     p->shuts_down = p->has_stale_flows = true;
+    p->hold_until = mono_add(now, HOLD_QUEUES_NS);
     return true;
 }
 
@@ -105,7 +108,7 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
     bool is_new, took_udp;
 
     if (h->shuts_down)
-        return on_shutdown(p);
+        return on_shutdown(p, now);
     if (p != NULL && !relay_host_eq(&p->host, &h->host))
         remove_peer(f, (size_t)(p - f->peers));
     p = find_host(f, &h->host);
@@ -149,6 +152,7 @@ void relay_fsm_on_member(struct relay_peer *p, struct mono now, enum relay_membe
         p->revived = now;
     p->member = member;
     p->member_since = now;
+    p->hold_until = member == RELAY_MEMBER_LEFT ? mono_add(now, HOLD_LEFT_NS) : (struct mono){0};
     p->needs_test = true;
     if (member == RELAY_MEMBER_ALIVE || is_off(p))
         p->hurry_until = mono_add(now, HOLD_PEER_NS);
@@ -514,9 +518,20 @@ bool relay_order_eq(const struct relay_order *a, const struct relay_order *b)
     return is_same;
 }
 
+struct mono relay_fsm_hold_until(const struct relay_fsm *f)
+{
+    struct mono until = f->hold_until;
+
+    for (const struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
+        if (p->is_verified && mono_before(until, p->hold_until))
+            until = p->hold_until;
+    }
+    return until;
+}
+
 uint32_t relay_fsm_hold_ms(const struct relay_fsm *f, struct mono now)
 {
-    const int64_t left_ns = mono_sub(f->hold_until, now);
+    const int64_t left_ns = mono_sub(relay_fsm_hold_until(f), now);
 
     return (uint32_t)((left_ns > HOLD_MIN_NS ? left_ns : HOLD_MIN_NS) / NS_PER_MS);
 }

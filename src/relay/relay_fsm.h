@@ -48,6 +48,7 @@ struct relay_peer {
     struct mono tested, passed; /* when the last test was sent, and the last one that it returned */
     int64_t silent_ns;          /* how long its tests have failed */
     struct mono hurry_until, used_until;
+    struct mono hold_until; /* it may be handing off connections, which a search can then miss */
 
     unsigned nudges; /* RELAY_NUDGE is still due so many times */
     struct mono nudge_at;
@@ -106,6 +107,7 @@ void relay_fsm_order(const struct relay_fsm *f, struct relay_order *ret);
 bool relay_order_eq(const struct relay_order *a, const struct relay_order *b);
 /* How long new rules drop the TCP packets that no node knows, so that the client repeats them. */
 uint32_t relay_fsm_hold_ms(const struct relay_fsm *f, struct mono now);
+struct mono relay_fsm_hold_until(const struct relay_fsm *f);
 /* How long new rules reset the connections for which they cannot search, or 0. After the loss of a
  * peer, there can be more dead connections than the rate limit lets us search for. */
 uint32_t relay_fsm_reset_ms(const struct relay_fsm *f, struct mono now);

@@ -141,7 +141,8 @@ static bool must_write(const struct relay_link *l, struct mono now)
     relay_fsm_order(&l->fsm, &peers);
     return !l->has_table || l->round.is_replaced || !mono_before(now, l->renew_at) ||
            !relay_order_eq(&peers, &t->peers) || memcmp(t->mac, l->self.mac, MAC_LEN) != 0 ||
-           relay_shares_hash(l->shares, &l->fsm, now) != l->shares_hash;
+           relay_shares_hash(l->shares, &l->fsm, now) != l->shares_hash ||
+           mono_before(l->hold_until, relay_fsm_hold_until(&l->fsm));
 }
 
 bool relay_link_has_work(const struct relay_link *l, struct mono now)
@@ -171,6 +172,7 @@ void relay_link_begin_round(struct relay_link *l, struct mono now, const struct 
         ports = relay_shares_ports(l->shares, &l->fsm, l->family, now, &t->port_count);
         t->ports = ports;
         l->shares_hash = relay_shares_hash(l->shares, &l->fsm, now);
+        l->hold_until = relay_fsm_hold_until(&l->fsm);
         t->hold_ms = relay_fsm_hold_ms(&l->fsm, now);
         t->reset_ms = relay_fsm_reset_ms(&l->fsm, now);
         relay_fsm_order(&l->fsm, &t->peers);

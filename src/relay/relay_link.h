@@ -20,6 +20,7 @@ struct relay_link {
     struct relay_fsm fsm;
     struct relay_shares shares; /* borrowed */
     uint64_t shares_hash;       /* at the last write */
+    struct mono hold_until;     /* likewise */
 
     struct mono renew_at; /* unset: the table must be written now */
     struct mono retry_at; /* after an error */

@@ -220,6 +220,22 @@ static void a_node_that_shuts_down_is_asked_last_until_it_is_back(void **state)
     assert_true(r->order.keeps_udp[0]);
 }
 
+/* A search can pass the Pod's node before the hand-off, and the entry node after it. */
+static void resets_are_held_back_while_a_peer_may_hand_off_connections(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
+    const struct relay_hello last = {.host = host('a', 'a'), .node = "a", .shuts_down = true};
+
+    (void)state;
+    seconds(r, 5, NULL);
+    set_member(r, "a", RELAY_MEMBER_LEFT);
+    assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 4000);
+    assert_true(relay_fsm_on_hello(&r->fsm, r->fsm.read, &last));
+    assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 750);
+    set_member(r, "a", RELAY_MEMBER_DEAD);
+    assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 100);
+}
+
 static void a_node_that_hears_nothing_keeps_its_peers(void **state)
 {
     CLEANUP(xfreep) struct rig *r = with_a_silent_peer("");
@@ -420,6 +436,7 @@ int main(void)
         cmocka_unit_test(a_live_peer_that_has_lost_the_link_gets_no_extra_time),
         cmocka_unit_test(nothing_waits_for_a_node_that_dies_after_its_speaker_has_left),
         cmocka_unit_test(a_node_that_shuts_down_is_asked_last_until_it_is_back),
+        cmocka_unit_test(resets_are_held_back_while_a_peer_may_hand_off_connections),
         cmocka_unit_test(a_node_that_hears_nothing_keeps_its_peers),
         cmocka_unit_test(a_peer_or_a_client_shows_that_the_others_have_failed),
         cmocka_unit_test(udp_flows_do_not_stay_on_a_node_that_may_not_reach_their_pods),
