@@ -34,7 +34,8 @@ def configuration(kind):
     if kind == "layer2":
         return [pool(kind, IPS[kind] + "/32"), l2_advertisement(interfaces=["eth0"])]
     return [pool(kind, IPS[kind] + "/32"), made("BGPAdvertisement", "v1beta1"),
-            made("BGPPeer", "v1beta2", myASN=routed.MY_AS, peerASN=routed.ROUTER_AS, peerAddress=routed.ROUTER)]
+            made("BGPPeer", "v1beta2", myASN=routed.MY_AS, peerASN=routed.ROUTER_AS, peerAddress=routed.ROUTER,
+                 enableGracefulRestart=True)]
 
 
 class Lab:
@@ -133,8 +134,8 @@ def stack(lab):
     lab.admin.patch("Node", "oak", {"metadata": {"annotations": {"steellb.io/drain": None}}, "spec": {"unschedulable": False}})
 
 
-def until_oak_has_left(lab):
-    until(lambda: "oak" not in (lab.serving() or {"oak"}), PATIENCE, "only other nodes serve clients", 0.2)
+def until_oak_has_left(lab, patience=PATIENCE):
+    until(lambda: "oak" not in (lab.serving() or {"oak"}), patience, "only other nodes serve clients", 0.2)
 
 
 def test_a_cordon_alone_moves_nothing(lab, stack):
@@ -148,12 +149,13 @@ def test_a_cordon_alone_moves_nothing(lab, stack):
 
 
 def test_a_shutdown(lab, stack):
+    """Kubernetes learns of it too late for the speaker. With graceful restart, the router would keep using the node for 120 s."""
     lab.start()
     connections = lab.connect(stack)
-    lab.set_ready("oak", "False")
     assert lab.speakers.stop("oak") == 0
     routed.cut(lab.net, "oak")
-    until_oak_has_left(lab)
+    lab.set_ready("oak", "False")
+    until_oak_has_left(lab, 60)
     assert lab.kind == "nodes" or broken(connections) == 0
 
 

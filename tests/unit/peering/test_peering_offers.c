@@ -269,6 +269,17 @@ static void test_draining(void **state)
     expect_changed(w, "ab"); /* the peers stay the same */
 }
 
+static void test_last_resort(void **state)
+{
+    struct world *w = *state;
+
+    put(w, 0, "10.20.30.1/32=0", false);
+    peering_set_last_resort(w->b.peering, true);
+    assert_non_null(strstr(bench_routes(&w->b), "65535:0"));
+    peering_set_last_resort(w->b.peering, false);
+    assert_null(strstr(bench_routes(&w->b), "65535:0"));
+}
+
 /* A peer gets GRACEFUL_SHUTDOWN if all holders whose route it gets are draining. */
 static void test_draining_for_one_peer(void **state)
 {
@@ -479,15 +490,15 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        TEST(test_families),       TEST(test_classes),
-        TEST(test_lists_of_peers), TEST(test_merging),
-        TEST(test_no_news),        TEST(test_change_of_address),
-        TEST(test_draining),       TEST(test_draining_for_one_peer),
-        TEST(test_same_config),    TEST(test_other_peers),
-        TEST(test_renamed_peer),   TEST(test_no_node),
-        TEST(test_view_of_routes), TEST(test_counts),
-        TEST(test_many),           TEST(test_end_with_holders),
-        TEST(test_memory),
+        TEST(test_families),         TEST(test_classes),
+        TEST(test_lists_of_peers),   TEST(test_merging),
+        TEST(test_no_news),          TEST(test_change_of_address),
+        TEST(test_draining),         TEST(test_draining_for_one_peer),
+        TEST(test_last_resort),      TEST(test_same_config),
+        TEST(test_other_peers),      TEST(test_renamed_peer),
+        TEST(test_no_node),          TEST(test_view_of_routes),
+        TEST(test_counts),           TEST(test_many),
+        TEST(test_end_with_holders), TEST(test_memory),
     };
 
     log_set_silent();
