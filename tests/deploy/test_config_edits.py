@@ -133,6 +133,10 @@ def test_an_upgrade_works_or_changes_nothing(site):
     monitor = site.net.popen("router", "ip", "-4", "monitor", "route", stdout=subprocess.PIPE, text=True)
     site.upgrade(config("tor", main=WHOLE))  # renames the pool and the peer
     check("main", "main")
+    # Flux passes the hooks through Kustomize, which refuses two objects with the same name and namespace.
+    (site.folder / "hooks.yaml").write_text(site.helm("get hooks"))
+    (site.folder / "kustomization.yaml").write_text("resources: [hooks.yaml]\n")
+    assert "pre-upgrade" in site.run("kubectl", "kustomize", site.folder)
     site.upgrade(config("tor", main=LOW, second=HIGH))
     check("main", "second")
     site.upgrade(config("tor", second=WHOLE))

@@ -1,7 +1,7 @@
 {{- /* Helm deletes the objects that a new revision lacks. Those of `extraDeploy` in Bitnami's chart are often the whole configuration. */}}
 {{- $keep := "`kubectl annotate --namespace NAMESPACE KIND/NAME helm.sh/resource-policy=keep`" }}
 {{- if .Values.extraDeploy }}
-{{- fail (printf "extraDeploy: only Bitnami's chart has this value, so Helm would delete its objects. Keep each of them with %s, and then remove extraDeploy from the values." $keep) }}
+{{- fail (printf "extraDeploy: only Bitnami's chart has this value, so Helm would delete its objects. Keep each of them with %s, and then remove extraDeploy from the values. With Argo CD, move the objects to your own manifests instead." $keep) }}
 {{- end }}
 
 {{- /* New values do not mention the objects, so look for them in the cluster. In a wrapper chart, they may be the wrapper's own. */}}

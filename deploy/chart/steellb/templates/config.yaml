@@ -136,20 +136,23 @@ are limited to 256 KiB. The last lookup is empty without a cluster.
 {{- $events := list }}
 {{- if or $hasEdits (lookup "metallb.io/v1beta1" "Community" $namespace $notice) }}{{ $events = append $events "upgrade" }}{{ end }}
 {{- if ne .Values.crds.validationFailurePolicy "Fail" }}{{ $events = append $events "rollback" }}{{ end }}
-{{- range $event := $events }}
+{{- if $events }}
 {{- range $phase := list "pre" "post" }}
 ---
 apiVersion: metallb.io/v1beta1
 kind: Community
 metadata:
   name: {{ $notice }}
+  {{- /* Flux passes hooks through Kustomize, which refuses the same object twice. Helm adds the namespace afterwards. */}}
+  {{- if eq $phase "pre" }}
   namespace: {{ $namespace }}
-  {{- if and (eq $event "upgrade") (not (hasPrefix "v3" $.Capabilities.HelmVersion.Version)) }}
+  {{- end }}
+  {{- if and (has "upgrade" $events) (not (hasPrefix "v3" $.Capabilities.HelmVersion.Version)) }}
   labels:
     chart.steellb.io/strict: "true"
   {{- end }}
   annotations:
-    helm.sh/hook: {{ $phase }}-{{ $event }}
+    helm.sh/hook: {{ $phase }}-{{ join (printf ",%s-" $phase) $events }}
     helm.sh/hook-weight: "10"
     {{- if eq $phase "pre" }}
     chart.steellb.io/objects: {{ toJson $objects | quote }}
