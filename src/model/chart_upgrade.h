@@ -15,6 +15,9 @@
 
 #define CHART_LABEL_CONFIG "chart.steellb.io/config" /* on the objects of the value `config` */
 #define CHART_LABEL_STRICT "chart.steellb.io/strict" /* on a notice: unknown fields are faults */
+/* On the notice of a rollback to a revision whose objects were hooks. That rollback restores none
+ * of them, and deletes those that were added later. */
+#define CHART_LABEL_FIRST "chart.steellb.io/first-revision"
 #define CHART_ANNOTATION_OBJECTS "chart.steellb.io/objects"
 
 /* The objects of a notice as a JSON array; NULL for any other object, and for NULL. */

@@ -526,7 +526,7 @@ static void judge_notice(struct admission_verdict *v, const struct object *notic
     admission_upgrade_apply(world->store, notice, &new.faults);
     after = build(&set, true, &new.faults, &new.advice);
     if (before != NULL && after != NULL)
-        admission_upgrade_losses(&new.faults, world->store, before, after);
+        admission_upgrade_losses(&new.faults, world->store, notice, before, after);
     refuse(v, &new.faults, &old.faults, &notice->meta);
 }
 

@@ -21,22 +21,28 @@ const struct object *admission_upgrade_find_notice(struct store *live)
     return NULL;
 }
 
+static bool is_of_first_revision(const struct object *notice)
+{
+    return label_find(&notice->meta.labels, CHART_LABEL_FIRST) != NULL;
+}
+
 /* Helm leaves an object with the policy `keep`. If the chart has set that, a hook deletes it. */
-static bool ends_with_entry(const struct meta *m)
+static bool ends_with_entry(const struct meta *m, const struct object *notice)
 {
     return label_find(&m->labels, CHART_LABEL_CONFIG) != NULL &&
            (!str_eq(label_find(&m->annotations, "helm.sh/resource-policy"), "keep") ||
-            label_find(&m->annotations, "chart.steellb.io/created-by-hook") != NULL);
+            (label_find(&m->annotations, "chart.steellb.io/created-by-hook") != NULL &&
+             !is_of_first_revision(notice)));
 }
 
-static void remove_entries(struct store *store, enum object_kind kind)
+static void remove_entries(struct store *store, enum object_kind kind, const struct object *notice)
 {
     struct object_list all = store_list(store, kind);
     CLEANUP(xfreep) const struct meta **ending = xcalloc(all.count + 1, sizeof(*ending));
     size_t count = 0;
 
     for (size_t i = 0; i < all.count; i++) {
-        if (ends_with_entry(&all.items[i]->meta))
+        if (ends_with_entry(&all.items[i]->meta, notice))
             ending[count++] = &all.items[i]->meta;
     }
     for (size_t i = 0; i < count; i++)
@@ -68,7 +74,7 @@ void admission_upgrade_apply(struct store *store, const struct object *notice,
         fault_add(faults, notice,
                   "annotation " CHART_ANNOTATION_OBJECTS " is not a JSON array; remove it");
     for (unsigned kind = OBJ_IP_ADDRESS_POOL; kind <= OBJ_COMMUNITY; kind++)
-        remove_entries(store, (enum object_kind)kind);
+        remove_entries(store, (enum object_kind)kind, notice);
     for (size_t i = 0; i < json_array_size(objects); i++)
         add_entry(store, json_array_get(objects, i),
                   label_find(&notice->meta.labels, CHART_LABEL_STRICT) != NULL, faults);
@@ -150,12 +156,40 @@ static void check_peers(struct fault_list *faults, const struct object *adv,
     }
 }
 
+static bool goes_down(const struct service *s, const struct snapshot *before,
+                      const struct snapshot *after)
+{
+    struct ip ip;
+
+    for (size_t i = 0; i < s->ingress_count; i++) {
+        const struct pool *from =
+            ip_parse(&ip, s->ingress[i].ip) ? snapshot_pool_of(before, &ip, 1) : NULL;
+        const struct pool *to = from != NULL ? snapshot_pool_of(after, &ip, 1) : NULL;
+
+        if (from != NULL && (to == NULL || (from->l2_count > 0 && to->l2_count == 0) ||
+                             (from->bgp_count > 0 &&
+                              (to->bgp_count == 0 || after->peer_count < before->peer_count))))
+            return true;
+    }
+    return s->ingress_count > 0 && before->has_node_pools && !after->has_node_pools;
+}
+
 void admission_upgrade_losses(struct fault_list *faults, struct store *result,
-                              const struct snapshot *before, const struct snapshot *after)
+                              const struct object *notice, const struct snapshot *before,
+                              const struct snapshot *after)
 {
     struct object_list services = store_list(result, OBJ_SERVICE);
     struct object_list advs = store_list(result, OBJ_BGP_ADVERTISEMENT);
 
+    for (size_t i = 0; is_of_first_revision(notice) && i < services.count; i++) {
+        if (!goes_down(&services.items[i]->service, before, after))
+            continue;
+        fault_add(
+            faults, services.items[i],
+            "a rollback to the first revision cannot restore config, and would delete objects that a Service needs; run `kubectl delete secret -n %s -l status=pending-rollback`, and then upgrade with the earlier values",
+            notice->meta.namespace);
+        return;
+    }
     for (size_t i = 0; i < services.count; i++)
         check_service(faults, services.items[i], before, after);
     for (size_t i = 0; i < advs.count; i++)

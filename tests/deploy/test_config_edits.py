@@ -137,6 +137,9 @@ def test_an_upgrade_works_or_changes_nothing(site):
     (site.folder / "hooks.yaml").write_text(site.helm("get hooks"))
     (site.folder / "kustomization.yaml").write_text("resources: [hooks.yaml]\n")
     assert "pre-upgrade" in site.run("kubectl", "kustomize", site.folder)
+    with pytest.raises(Refused, match="cannot restore config") as refusal:
+        site.helm("rollback", 1)
+    site.run(*str(refusal.value).split("`")[1].split())  # the remedy
     site.upgrade(config("tor", main=LOW, second=HIGH))
     check("main", "second")
     site.upgrade(config("tor", second=WHOLE))

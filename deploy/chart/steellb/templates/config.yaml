@@ -164,6 +164,20 @@ metadata:
 {{- end }}
 
 {{- if $hasHooks }}
+{{- if ne .Values.crds.validationFailurePolicy "Fail" }}
+---
+apiVersion: metallb.io/v1beta1
+kind: Community
+metadata:
+  name: {{ $notice }}
+  namespace: {{ $namespace }}
+  labels:
+    chart.steellb.io/first-revision: "true"
+  annotations:
+    helm.sh/hook: pre-rollback
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    chart.steellb.io/objects: "[]"
+{{- end }}
 ---
 apiVersion: v1
 kind: ConfigMap
