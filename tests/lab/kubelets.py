@@ -148,7 +148,7 @@ class Lab:
                 os.kill(pid, signal.SIGTERM)
         self.plane.proxies[name].signal(signal.SIGTERM)
         with contextlib.suppress(AssertionError):
-            netns.until(lambda: not any(_proc(pid, "cmdline") for pid in pids), GRACE_S)
+            netns.until(lambda: not any(_proc(pid, "comm") for pid in pids), GRACE_S)  # only then are their sockets closed
 
     def power_off(self, name):
         """The node loses its network namespace, with all conntrack entries, rules and neighbors. The cable goes first, so that the
