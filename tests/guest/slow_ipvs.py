@@ -2,6 +2,7 @@
 """Connection forwarding with kube-proxy in IPVS mode. tests/plugins/test_guest.py runs this file and sets KUBE_PROXY."""
 import os
 import shlex
+import time
 
 from lab import lan
 from lab.api_server import ApiServer
@@ -73,3 +74,11 @@ def test_connections_survive_moves(net):
         site.until_status("oak", lambda s: "IPVS" in str(s.get("handOff")))
         site.steer("elm")
         assert broken(connections, 10000) == 0, "a drain leaves the connections where they are"
+        through_oak = site.open_through("oak")
+        site.steer("elm")
+        site.processes["oak"].terminate()
+        assert (site.processes["oak"].wait(START_S), broken(through_oak)) == (0, 0), "so does a shutdown"
+        net.run("lan", "ip", "link", "set", "oak", "nomaster")
+        began = time.monotonic()
+        assert broken(through_oak) == len(through_oak)
+        print(f"the resets came {time.monotonic() - began:.1f} s after the power-off")
