@@ -70,12 +70,11 @@ def test_connections_survive_moves(net):
             for name in NODES * 2:
                 site.steer(name)
                 assert broken(connections, 10000) == 0, f"policy {policy}, through {name}"
+        through_oak = site.open_through("oak")  # later, the Pods' listeners could accept the probes of the drain instead
         site.api.put("nodes", {**node("oak"), "metadata": {"name": "oak", "annotations": {"steellb.io/drain": "true"}}})
         site.until_status("oak", lambda s: "IPVS" in str(s.get("handOff")))
         site.steer("elm")
         assert broken(connections, 10000) == 0, "a drain leaves the connections where they are"
-        through_oak = site.open_through("oak")
-        site.steer("elm")
         site.processes["oak"].terminate()
         assert (site.processes["oak"].wait(START_S), broken(through_oak)) == (0, 0), "so does a shutdown"
         net.run("lan", "ip", "link", "set", "oak", "nomaster")
