@@ -14,7 +14,7 @@
 #define HURRIED_HELLO_COST_NS (10 * NS_PER_MS)
 #define HELLO_COST_NS (250 * NS_PER_MS)
 
-enum { SHUTDOWN_HELLOS = 2 }; /* nothing confirms them */
+enum { SHUTDOWN_HELLOS = 2 }; /* peers do not reply, so the hello is sent twice */
 
 bool relay_links_are_blocked(const struct relay_links *links)
 {
