@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Encoders for the few BGP messages (RFC 4271 4) that the benchmark programs send. They do not use
- * src/bgp, so that they are independent of the code being measured.
+ * src/protocols/bgp, so that they are independent of the code being measured.
  */
 #pragma once
 

@@ -1,47 +1,47 @@
 # One static library per module, in dependency order: a module links only modules above it in this list.
-src_inc = include_directories('.')
+src_inc = include_directories('core', 'policy', 'system', 'members', 'protocols', 'probing', 'node', 'daemons', 'commands')
 
-subdir('base')
-subdir('model')
-subdir('config')
-subdir('ipam')
-subdir('decide')
-subdir('plan')
-subdir('manifest')
+subdir('core/base')
+subdir('core/model')
+subdir('policy/config')
+subdir('policy/ipam')
+subdir('policy/decide')
+subdir('policy/plan')
+subdir('system/manifest')
 if has_sockets
-  subdir('kube')
+  subdir('system/kube')
 endif
 if is_whole
-  subdir('net')
-  subdir('netfilter')
-  subdir('health')
-  subdir('l2')
-  subdir('probe')
-  subdir('trace')
-  subdir('bgp')
-  subdir('bfd')
-  subdir('peering')
-  subdir('gossip')
-  subdir('heartbeat')
-  subdir('membership')
-  subdir('monitor')
-  subdir('relay')
-  subdir('announce')
-  subdir('status')
-  subdir('http')
-  subdir('webhook')
-  subdir('controller')
-  subdir('speaker')
-  subdir('run')
+  subdir('system/net')
+  subdir('system/netfilter')
+  subdir('members/health')
+  subdir('protocols/l2')
+  subdir('probing/probe')
+  subdir('probing/trace')
+  subdir('protocols/bgp')
+  subdir('protocols/bfd')
+  subdir('protocols/peering')
+  subdir('members/gossip')
+  subdir('members/heartbeat')
+  subdir('members/membership')
+  subdir('probing/monitor')
+  subdir('node/relay')
+  subdir('node/announce')
+  subdir('node/status')
+  subdir('system/http')
+  subdir('daemons/webhook')
+  subdir('daemons/controller')
+  subdir('daemons/speaker')
+  subdir('daemons/run')
 endif
-subdir('cli')
-subdir('web')
+subdir('commands/cli')
+subdir('commands/web')
 if has_sockets
-  subdir('migrate')
-  subdir('adopt')
-  subdir('control_plane')
+  subdir('commands/migrate')
+  subdir('commands/adopt')
+  subdir('commands/control_plane')
 endif
-subdir('portable')
+subdir('commands/portable')
 
 if not is_whole
   executable('steellb', this_build, dependencies: portable, name_suffix: has_sockets ? [] : 'wasm')
@@ -51,7 +51,7 @@ endif
 # The cross files of tools/sysroot link the program statically. The tests stay dynamic, for cmocka.
 static_link_args = meson.get_external_property('static_link_args', [])
 steellb = executable('steellb', 'main.c', this_build,
-  static_link_args == [] ? [] : 'net/host_modules.c',
+  static_link_args == [] ? [] : 'system/net/host_modules.c',
   link_args: static_link_args + ['-static-libgcc'], # the unwinder of base/crash.c
   dependencies: [cli, adopt, control_plane, controller, speaker, run, web],
   include_directories: src_inc,

@@ -1,6 +1,6 @@
 # Decodes UPDATE messages as a peer would: for unit tests and fuzz targets.
-rib_message = declare_dependency(include_directories: include_directories('unit/bgp'), dependencies: [bgp],
-  link_with: static_library('rib_message', 'unit/bgp/rib_message.c', dependencies: [bgp]))
+rib_message = declare_dependency(include_directories: include_directories('unit/protocols/bgp'), dependencies: [bgp],
+  link_with: static_library('rib_message', 'unit/protocols/bgp/rib_message.c', dependencies: [bgp]))
 # State machines on a simulated network: for unit tests and benchmarks.
 sim_net = declare_dependency(include_directories: include_directories('lab'), dependencies: [base],
   link_with: static_library('sim_net', 'lab/sim_net.c', dependencies: [base]))

@@ -19,7 +19,7 @@ from source import ROOT, Cannot
 
 CHART = ROOT / "deploy" / "chart" / "steellb"
 KREW = ROOT / "deploy" / "krew" / "steellb.yaml.in"
-WEB = ROOT / "src" / "web"
+WEB = ROOT / "src" / "commands" / "web"
 KREW_PLATFORM = """\
     - selector:
         matchLabels: {os: %s, arch: %s}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""In a large cluster, a speaker gets the changes of Nodes as metadata, and still sees those of their status (src/kube/kube_nodes_fsm.h)."""
+"""In a large cluster, a speaker gets the changes of Nodes as metadata, and still sees those of their status (kube/kube_nodes_fsm.h)."""
 import json
 import time
 

@@ -8,7 +8,7 @@ import pytest
 import source
 from lab import crd_schema
 
-MODEL = crd_schema.ROOT / "src" / "model"
+MODEL = crd_schema.ROOT / "src" / "core" / "model"
 
 TYPES = {
     "FIELD_STRING": {"string"},

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Input: a script for a server's behaviour, two bytes for each step. reflector_server.h has the
  * invariants. */
-#include "../unit/kube/reflector_server.h"
+#include "../unit/system/kube/reflector_server.h"
 
 #include "fuzz.h"
 

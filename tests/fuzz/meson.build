@@ -1,6 +1,6 @@
 # One target per decoder. With -Dfuzzing=true (clang) each is a libFuzzer program; otherwise a plain driver replays the
 # saved corpus, tests/fuzz/corpus/NAME, in every test run and with both compilers.
-fake_reviews = declare_dependency(sources: '../unit/kube/fake_client.c', include_directories: include_directories('../unit/kube'),
+fake_reviews = declare_dependency(sources: '../unit/system/kube/fake_client.c', include_directories: include_directories('../unit/system/kube'),
   # The metrics of the watches also link kube_fetch.c. The first definition takes precedence.
   link_args: '-Wl,--allow-multiple-definition')
 wrapped_listener = declare_dependency(link_args: '-Wl,--wrap=listen_open')

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The seccomp filter in each daemon. tests/unit/net/test_syscall_filter.c tests which calls it refuses."""
+"""The seccomp filter in each daemon. tests/unit/system/net/test_syscall_filter.c tests which calls it refuses."""
 import json
 import os
 import signal

@@ -248,7 +248,7 @@ def test_unit_tests(checkout, arch, tmp_path):
     build = checkout / f"build-linux-{arch.name}"
     built()
     tests = [t for t in json.loads(output("meson", "introspect", "--tests", build)) if t["cmd"][0].endswith("/run-tap")]
-    assert len(tests) >= len(list(checkout.glob("tests/unit/*/test_*.c")))
+    assert len(tests) >= len(list(checkout.glob("tests/unit/*/*/test_*.c")))
     built(*(test["cmd"][1] for test in tests))
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as workers:
         failures = "".join(workers.map(failure, tests))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The files of src/net that ask the kernel about the host, or change the process. */
+/* The files of src/system/net that ask the kernel about the host, or change the process. */
 #include "fake_host.h"
 
 #include "base/log.h"

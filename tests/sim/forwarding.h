@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The stand-in for src/relay/relay.c. It forwards no packets. It only tells each speaker whether
- * its connection forwarding works, which sets the timeouts and the default yield.
+ * The stand-in for src/node/relay/relay.c. It forwards no packets. It only tells each speaker
+ * whether its connection forwarding works, which sets the timeouts and the default yield.
  */
 #pragma once
 

@@ -1,4 +1,4 @@
-# The simulation: see README.md. Its definitions take the place of files of src/net, of kube_client.c and of libevent; the linker
+# The simulation: see README.md. Its definitions take the place of files of src/system/net, of kube_client.c and of libevent; the linker
 # directs these calls to its own functions.
 sim_wrapped = ['accept4', 'bind', 'clock_gettime', 'close', 'connect', 'exit', 'getrandom', 'getsockname', 'getsockopt', 'listen',
   'malloc_trim', 'recv', '__recv_chk', 'recvfrom', '__recvfrom_chk', 'sendmsg', 'sendto', 'setsockopt', 'shutdown', 'socket', 'time',

@@ -20,16 +20,16 @@ def rows(text):
 
 
 def files_of(name):
-    return list(SRC.glob(name if name.endswith((".c", ".h", ".build")) else name + ".[ch]"))
+    return list(SRC.glob("*/" + name + ("" if name.endswith((".c", ".h", ".build")) else ".[ch]")))
 
 
 def test_every_module_has_a_row():
     listed = [name for row in rows(section("Find something by its name")) for name in row[0]]
-    assert sorted(listed) == sorted([path.name for path in SRC.iterdir() if path.is_dir()] + ["main.c"])
+    assert sorted(listed) == sorted([path.name for path in SRC.glob("*/*") if path.is_dir()] + ["main.c"])
 
 
 def test_named_files_exist():
-    names = [name for name in re.findall(r"`(\w+/[\w.*]+)`", PAGE) if (SRC / name.split("/")[0]).is_dir()]
+    names = [name for name in re.findall(r"`(\w+/[\w.*]+)`", PAGE) if any(SRC.glob("*/" + name.split("/")[0]))]
     assert len(names) > 30
     assert [name for name in names if not files_of(name)] == []
 
@@ -39,7 +39,7 @@ def test_functions_of_a_path_are_defined_in_its_files(row):
     module, text = "", ""
     for name in row[0]:
         module = name.split("/")[0] if "/" in name else module
-        text += (SRC / module / (name.split("/")[-1] + ".c")).read_text()
+        text += files_of("%s/%s.c" % (module, name.split("/")[-1]))[0].read_text()
     for function in (name for name in row[1] if re.fullmatch(r"\w+_\w+", name)):
         assert re.search(r"^\w[^;(]*\b%s\([^;]*?\)\n\{" % function, text, re.MULTILINE), function
 

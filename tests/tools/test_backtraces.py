@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""src/base/crash.c in a small program. It is no unit test, because cmocka and the sanitizers handle these signals themselves."""
+"""src/core/base/crash.c in a small program. It is no unit test, because cmocka and the sanitizers handle these signals themselves."""
 import fcntl
 import os
 import re
@@ -10,13 +10,14 @@ import pytest
 
 from lab.programs import ROOT
 
-SOURCES = ["tests/tools/crasher.c", *(f"src/base/{name}.c" for name in ("crash", "fd", "system_linux", "thread"))]
+SOURCES = ["tests/tools/crasher.c", *(f"src/core/base/{name}.c" for name in ("crash", "fd", "system_linux", "thread"))]
 
 
 @pytest.fixture(scope="module")
 def program(tmp_path_factory):
     made = tmp_path_factory.mktemp("crasher") / "crasher"
-    subprocess.run(["cc", "-D_GNU_SOURCE", "-Isrc", "-funwind-tables", "-ffunction-sections", "-Wl,--gc-sections", *SOURCES, "-o", made],
+    subprocess.run(["cc", "-D_GNU_SOURCE", "-Isrc/core", "-funwind-tables", "-ffunction-sections", "-Wl,--gc-sections", *SOURCES,
+                    "-o", made],
                    cwd=ROOT, check=True)
     return made
 

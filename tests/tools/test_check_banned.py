@@ -22,17 +22,17 @@ def test_found(tmp_path, call, word):
 
 
 def test_also_in_tests(tmp_path):
-    write(tmp_path, {"tests/unit/base/test_x.c": "int x = atoi(a);\n"})
+    write(tmp_path, {"tests/unit/core/base/test_x.c": "int x = atoi(a);\n"})
     assert check("banned", tmp_path)[0] == 1
 
 
 @pytest.mark.parametrize("name, text", [
-    ("src/base/a.c", "/* strcpy(a, b) is\n * banned, atoi(x) too */\n// rand()\n"),
-    ("src/base/b.c", 'const char *s = "sleep(1) \\" gets(x)";\n'),
-    ("src/base/c.c", "snprintf(a, 1, b); my_strcpy(a); x_rand(); asleep(1); strtok_free(); int rand;\n"),
-    ("src/base/d.c", "char *a = xstrdup(ip_format(b).s);\n"),
-    ("src/net/raw.c", "htons(ETH_P_ARP);\n"),
-    ("src/l2/arp.c", "#include <linux/if_ether.h>\nhtons(ETH_P_ARP);\n"),
+    ("src/core/base/a.c", "/* strcpy(a, b) is\n * banned, atoi(x) too */\n// rand()\n"),
+    ("src/core/base/b.c", 'const char *s = "sleep(1) \\" gets(x)";\n'),
+    ("src/core/base/c.c", "snprintf(a, 1, b); my_strcpy(a); x_rand(); asleep(1); strtok_free(); int rand;\n"),
+    ("src/core/base/d.c", "char *a = xstrdup(ip_format(b).s);\n"),
+    ("src/system/net/raw.c", "htons(ETH_P_ARP);\n"),
+    ("src/protocols/l2/arp.c", "#include <linux/if_ether.h>\nhtons(ETH_P_ARP);\n"),
 ])
 def test_not_a_call(tmp_path, name, text):
     write(tmp_path, {name: text})

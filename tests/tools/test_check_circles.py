@@ -6,7 +6,7 @@ from tree import ROOT
 
 def check(build, module="a", **files):
     """The exit status and output for one module of C files, each compiled by itself."""
-    folder = build / "src" / module
+    folder = build / "src" / "group" / module
     folder.mkdir(parents=True)
     objects = []
     for name, text in files.items():

@@ -9,22 +9,22 @@ from tree import check, write
 
 GOOD = {
     "src/main.c": '#include "cli/cli.h"\n#include "speaker/speaker.h"\n#include <stdio.h>\n',
-    "src/base/ip.h": "#pragma once\n",
-    "src/model/object.h": '#include "base/ip.h"\n',
-    "src/decide/decide.h": '#include "model/object.h"\n',
-    "src/decide/l2.c": '#include "decide/decide.h"\n#include "base/ip.h"\n',
-    "src/net/link.h": '#include "model/object.h"\n#include <event2/event.h>\n',
-    "src/l2/arp_wire.h": '#include "base/ip.h"\n',
-    "src/l2/arp_wire.c": '#include "l2/arp_wire.h"\n',
-    "src/l2/arp.h": '#include "net/link.h"\n',
-    "src/l2/arp.c": '#include "l2/arp.h"\n#include "l2/arp_wire.h"\n',
-    "src/bgp/bgp.h": '#include "net/link.h"\n',
-    "src/announce/announce.h": '#include "l2/arp.h"\n#include "bgp/bgp.h"\n#include "decide/decide.h"\n',
-    "src/speaker/speaker.h": '#include "announce/announce.h"\n',
-    "src/bgp/bgp_int.h": '#include "bgp/bgp.h"\n',
-    "src/bgp/bgp.c": '#include "bgp/bgp_int.h"\n',
-    "tests/unit/bgp/test_bgp.c": '#include "bgp/bgp.h"\n#include "fixture.h"\n/* #include "bgp/bgp_int.h" */\n',
-    "src/cli/cli.h": '#include "decide/decide.h"\n// #include "main/nothing.h"\n/* #include "x.h" */\n',
+    "src/core/base/ip.h": "#pragma once\n",
+    "src/core/model/object.h": '#include "base/ip.h"\n',
+    "src/policy/decide/decide.h": '#include "model/object.h"\n',
+    "src/policy/decide/l2.c": '#include "decide/decide.h"\n#include "base/ip.h"\n',
+    "src/system/net/link.h": '#include "model/object.h"\n#include <event2/event.h>\n',
+    "src/protocols/l2/arp_wire.h": '#include "base/ip.h"\n',
+    "src/protocols/l2/arp_wire.c": '#include "l2/arp_wire.h"\n',
+    "src/protocols/l2/arp.h": '#include "net/link.h"\n',
+    "src/protocols/l2/arp.c": '#include "l2/arp.h"\n#include "l2/arp_wire.h"\n',
+    "src/protocols/bgp/bgp.h": '#include "net/link.h"\n',
+    "src/node/announce/announce.h": '#include "l2/arp.h"\n#include "bgp/bgp.h"\n#include "decide/decide.h"\n',
+    "src/daemons/speaker/speaker.h": '#include "announce/announce.h"\n',
+    "src/protocols/bgp/bgp_int.h": '#include "bgp/bgp.h"\n',
+    "src/protocols/bgp/bgp.c": '#include "bgp/bgp_int.h"\n',
+    "tests/unit/protocols/bgp/test_bgp.c": '#include "bgp/bgp.h"\n#include "fixture.h"\n/* #include "bgp/bgp_int.h" */\n',
+    "src/commands/cli/cli.h": '#include "decide/decide.h"\n// #include "main/nothing.h"\n/* #include "x.h" */\n',
 }
 
 
@@ -34,15 +34,15 @@ def test_good_tree(tmp_path):
 
 
 @pytest.mark.parametrize("name, text, want", [
-    ("src/base/ip.c", '#include "model/object.h"\n', "src/base/ip.c:1: base must not include"),
-    ("src/model/object.c", '\n#  include "decide/decide.h"\n', "src/model/object.c:2: model must not include"),
-    ("src/ipam/ipam.c", '#include "decide/decide.h"\n', "src/ipam/ipam.c:1: ipam must not include"),
-    ("src/decide/bgp.c", '#include "net/link.h"\n', "decide must not include"),
-    ("src/manifest/files.c", '#include "net/link.h"\n', "manifest must not include"),
-    ("src/net/raw.c", '#include "l2/arp.h"\n', "net must not include"),
-    ("src/bgp/bgp_session.c", '#include "l2/arp_wire.h"\n', "bgp must not include"),
-    ("src/speaker/speaker.c", '#include "cli/cli.h"\n', "speaker must not include"),
-    ("src/l2/x.c", '#include "arp.h"\n', '"arp.h" is not a file of src'),
+    ("src/core/base/ip.c", '#include "model/object.h"\n', "src/core/base/ip.c:1: base must not include"),
+    ("src/core/model/object.c", '\n#  include "decide/decide.h"\n', "src/core/model/object.c:2: model must not include"),
+    ("src/policy/ipam/ipam.c", '#include "decide/decide.h"\n', "src/policy/ipam/ipam.c:1: ipam must not include"),
+    ("src/policy/decide/bgp.c", '#include "net/link.h"\n', "decide must not include"),
+    ("src/system/manifest/files.c", '#include "net/link.h"\n', "manifest must not include"),
+    ("src/system/net/raw.c", '#include "l2/arp.h"\n', "net must not include"),
+    ("src/protocols/bgp/bgp_session.c", '#include "l2/arp_wire.h"\n', "bgp must not include"),
+    ("src/daemons/speaker/speaker.c", '#include "cli/cli.h"\n', "speaker must not include"),
+    ("src/protocols/l2/x.c", '#include "arp.h"\n', '"arp.h" is not a file of src'),
     ("src/attic/x.c", "\n", "no module named attic"),
 ])
 def test_module_that_is_not_known(tmp_path, name, text, want):
@@ -51,7 +51,7 @@ def test_module_that_is_not_known(tmp_path, name, text, want):
     assert status == 1 and want in output
 
 
-@pytest.mark.parametrize("name", ["tests/unit/bgp/test_bgp.c", "tests/unit/peering/world.h"])
+@pytest.mark.parametrize("name", ["tests/unit/protocols/bgp/test_bgp.c", "tests/unit/protocols/peering/world.h"])
 def test_private_header_in_a_unit_test(tmp_path, name):
     write(tmp_path, dict(GOOD, **{name: '#include "base/ip.h"\n#include "bgp/bgp_int.h"\n'}))
     status, output = check("layers", tmp_path)
@@ -60,12 +60,12 @@ def test_private_header_in_a_unit_test(tmp_path, name):
 
 
 @pytest.mark.parametrize("name, text, want", [
-    ("src/l2/arp_wire.c", '#include "net/link.h"\n', 'src/l2/arp_wire.c: pure, but reaches "net/link.h"\n'),
-    ("src/l2/arp_fsm.c", '#include "l2/arp.h"\n', 'pure, but reaches "net/link.h" (through l2/arp.h)'),
-    ("src/l2/arp_responder.c", '#include "decide/decide.h"\n', 'pure, but reaches "decide/decide.h"'),
-    ("src/l2/arp_wire.c", "#include <event2/event.h>\n", "pure, but includes <event2/event.h>"),
-    ("src/decide/l2.c", "#include <sys/socket.h>\n", "pure, but includes <sys/socket.h>"),
-    ("src/ipam/ipam.c", "#include <time.h>\n", "pure, but includes <time.h>"),
+    ("src/protocols/l2/arp_wire.c", '#include "net/link.h"\n', 'src/protocols/l2/arp_wire.c: pure, but reaches "net/link.h"\n'),
+    ("src/protocols/l2/arp_fsm.c", '#include "l2/arp.h"\n', 'pure, but reaches "net/link.h" (through l2/arp.h)'),
+    ("src/protocols/l2/arp_responder.c", '#include "decide/decide.h"\n', 'pure, but reaches "decide/decide.h"'),
+    ("src/protocols/l2/arp_wire.c", "#include <event2/event.h>\n", "pure, but includes <event2/event.h>"),
+    ("src/policy/decide/l2.c", "#include <sys/socket.h>\n", "pure, but includes <sys/socket.h>"),
+    ("src/policy/ipam/ipam.c", "#include <time.h>\n", "pure, but includes <time.h>"),
 ])
 def test_impure(tmp_path, name, text, want):
     write(tmp_path, dict(GOOD, **{name: text}))

@@ -10,7 +10,7 @@ TWICE = "/** @param {number} n */\nexport const twice = (n) => 2 * n;\n"
 
 
 def linted(tree, files):
-    write(tree / "src/web", files)
+    write(tree / "src/commands/web", files)
     status, output = check("page", tree)
     if status == 77:
         pytest.skip(output)
@@ -30,14 +30,14 @@ def test_findings_of_eslint_and_tsc(tmp_path):
             ("page/twice.js:4:", "implicitly has an 'any' type"), ("static/backend.js:3:", "not assignable")]
     assert (status, lines[-1]) == (1, "page: 2 files, 4 findings")
     for line, (place, words) in zip(lines[:-1], want, strict=True):
-        assert line.startswith("src/web/" + place) and words in line
+        assert line.startswith("src/commands/web/" + place) and words in line
 
 
 @pytest.mark.parametrize("size, status", [(49_999, 0), (50_000, 1)])
 def test_size_is_that_of_the_files_in_the_program(tmp_path, size, status):
-    write(tmp_path / "src/web", {"page/a.css": " " * 50_000, "page/b.html": " " * size, "page/c.d.ts": " ", "static/d.html": " "})
+    write(tmp_path / "src/commands/web", {"page/a.css": " " * 50_000, "page/b.html": " " * size, "page/c.d.ts": " ", "static/d.html": " "})
     got, output = check("page", tmp_path)
-    assert (got, "src/web/page: 100000 bytes" in output) == (status, status == 1)
+    assert (got, "src/commands/web/page: 100000 bytes" in output) == (status, status == 1)
 
 
 @pytest.mark.parametrize("line, url", [
@@ -47,14 +47,15 @@ def test_size_is_that_of_the_files_in_the_program(tmp_path, size, status):
     ('<svg xmlns="http://www.w3.org/2000/svg"><a href="#/pools"> // a comment', None),
 ])
 def test_other_origins(tmp_path, line, url):
-    write(tmp_path, {"src/web/static/a.html": "\n" + line})
+    write(tmp_path, {"src/commands/web/static/a.html": "\n" + line})
     status, output = check("page", tmp_path)
-    assert (status, output.splitlines()[:-1]) == ((1, [f"src/web/static/a.html:2: {url} is of another origin"]) if url else (0, []))
+    finding = f"src/commands/web/static/a.html:2: {url} is of another origin"
+    assert (status, output.splitlines()[:-1]) == ((1, [finding]) if url else (0, []))
 
 
 @pytest.mark.parametrize("text, status", [("", 77), ('"https://cdn.example"', 1)])
 def test_without_node_only_the_linters_are_skipped(tmp_path, text, status):
-    write(tmp_path, {"src/web/page/a.js": text})
+    write(tmp_path, {"src/commands/web/page/a.js": text})
     run = subprocess.run([sys.executable, ROOT / "tools/check-page", tmp_path], env={"PATH": str(tmp_path)}, capture_output=True, text=True)
     assert run.returncode == status and run.stdout.startswith("skipped: node is not installed\n")
 

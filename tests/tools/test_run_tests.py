@@ -175,7 +175,7 @@ def test_only_suites_with_real_peers_are_repeated():
 
 
 @pytest.mark.parametrize("line, is_crash", [
-    ("src/base/ip.c:10:5: runtime error: signed integer overflow", True),
+    ("src/core/base/ip.c:10:5: runtime error: signed integer overflow", True),
     ("==7==ERROR: LeakSanitizer: detected memory leaks", True),
     ("--- speaker (exit status -11), last lines of its log", True),
     ("--- speaker (exit status 99), last lines of its log", True),

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""deploy/image/seccomp.json has the system calls of src/net/syscall_list.c."""
+"""deploy/image/seccomp.json has the system calls of src/system/net/syscall_list.c."""
 import json
 import shutil
 import subprocess
 
 from tree import ROOT
 
-TOOL, LIST, PROFILE = "tools/seccomp-profile", "src/net/syscall_list.c", "deploy/image/seccomp.json"
+TOOL, LIST, PROFILE = "tools/seccomp-profile", "src/system/net/syscall_list.c", "deploy/image/seccomp.json"
 
 
 def run(tree, *options):

@@ -1,6 +1,24 @@
 # One program per source file, named after its module; it includes public headers only (tools/check-layers). A stand-in replaces whole
 # files of src at the edge (sockets, interfaces, the clock, the client of the API server), and is linked before their library.
 
+# The directory of each module. The lists below omit the group, as #include lines do.
+folder_of = {}
+foreach group, modules : {
+  'core': ['base', 'model'],
+  'policy': ['config', 'ipam', 'decide', 'plan'],
+  'system': ['manifest', 'kube', 'net', 'netfilter', 'http'],
+  'members': ['health', 'gossip', 'heartbeat', 'membership'],
+  'protocols': ['l2', 'bgp', 'bfd', 'peering'],
+  'probing': ['probe', 'trace', 'monitor'],
+  'node': ['relay', 'announce', 'status'],
+  'daemons': ['webhook', 'controller', 'speaker', 'run'],
+  'commands': ['cli', 'adopt', 'web', 'portable'],
+}
+  foreach module : modules
+    folder_of += {module: group / module}
+  endforeach
+endforeach
+
 # --- stand-ins and fixtures ---
 
 # Each is a library, so that it is compiled only once. With link_whole, the linker finds its functions before those that it replaces.
@@ -12,7 +30,8 @@ foreach file : ['announce/node', 'bfd/fake_bfd_socket', 'bgp/bgp_fsm_script', 'b
     'l2/fake_responders', 'gossip/gossip_sim', 'heartbeat/heartbeat_sim', 'net/fake_addr_filter', 'net/fake_clock',
     'net/fake_interfaces', 'net/fake_packet', 'net/fake_privileges', 'netfilter/fake_return_path', 'net/fake_tcp', 'peering/bench',
     'peering/bgp_stage', 'peering/fake_ra_socket', 'probe/fake_hosts', 'speaker/bench', 'speaker/owner_sim', 'speaker/router']
-  whole += {file: declare_dependency(link_whole: static_library(file.underscorify(), file + '.c', dependencies: headers))}
+  path = folder_of[file.split('/')[0]] / file.split('/')[1] + '.c'
+  whole += {file: declare_dependency(link_whole: static_library(file.underscorify(), path, dependencies: headers))}
 endforeach
 
 bgp_fsm_script = [whole['bgp/bgp_fsm_script'], bgp]
@@ -46,7 +65,7 @@ wrapped_threads = declare_dependency(link_args: '-Wl,--wrap=pthread_create')
 wrapped_time = declare_dependency(link_args: '-Wl,--wrap=time')
 
 run_tap = find_program('run-tap')
-tap_env = {'CMOCKA_MESSAGE_OUTPUT': 'TAP', 'KUBECONFIGS': meson.current_source_dir() / 'kube/kubeconfigs'}
+tap_env = {'CMOCKA_MESSAGE_OUTPUT': 'TAP', 'KUBECONFIGS': meson.current_source_dir() / 'system/kube/kubeconfigs'}
 # Sanitizers take ten times as long. `make test-slow` runs these tests with 1,000 nodes.
 tap_env += {'CROWD_NODES': sanitized ? '100' : '250'}
 
@@ -308,7 +327,7 @@ foreach name, deps : {
   'webhook/conversion_wire': [webhook],
   'webhook/webhook_certs': [webhook],
 }
-  program = executable(name.replace('/', '_'), name.split('/')[0] / 'test_' + name.split('/')[1] + '.c',
+  program = executable(name.replace('/', '_'), folder_of[name.split('/')[0]] / 'test_' + name.split('/')[1] + '.c',
     dependencies: deps + [cmocka])
   test(name, run_tap, args: program, suite: 'unit', protocol: 'tap', timeout: 120,
     env: tap_env)

@@ -12,7 +12,7 @@ not see the policy. It would otherwise report the object as kept, while deleting
 Without server-side apply, as in Helm 3, the upgrade that takes an object over does not change it, and neither does a later upgrade with
 the same values. That upgrade therefore fails if it has an edit. A revision with hooks has a ConfigMap, by which the next one knows that.
 
-Two more hooks enclose an upgrade or a rollback, so that it is checked and applied as a whole. See src/model/chart_upgrade.h.
+Two more hooks enclose an upgrade or a rollback, so that it is checked and applied as a whole. See src/core/model/chart_upgrade.h.
 */}}
 {{- $kinds := list
   (list "ipAddressPools" "metallb.io/v1beta1" "IPAddressPool" "ipaddresspools")
