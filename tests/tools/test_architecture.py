@@ -28,6 +28,15 @@ def test_every_module_has_a_row():
     assert sorted(listed) == sorted([path.name for path in SRC.glob("*/*") if path.is_dir()] + ["main.c"])
 
 
+def test_the_picture_and_the_tables_have_the_groups_of_the_tree():
+    """tools/check-layers lets a module include only earlier rows. With the tables in this order, a group uses only those below it."""
+    picture = [(group, set(modules.split())) for group, modules in re.findall(r"^src/(\w+)/ .*  (.+)$", PAGE, re.MULTILINE)]
+    tables = [(part.split()[0].lower(), {row[0][0] for row in rows(part)} - {"main.c"})
+              for part in section("Find something by its name").split("\n### ") if rows(part)]
+    assert tables == picture[::-1]
+    assert dict(picture) == {group.name: {module.name for module in group.iterdir()} for group in SRC.iterdir() if group.is_dir()}
+
+
 def test_named_files_exist():
     names = [name for name in re.findall(r"`(\w+/[\w.*]+)`", PAGE) if any(SRC.glob("*/" + name.split("/")[0]))]
     assert len(names) > 30
