@@ -466,6 +466,7 @@ MANY = range(60000)
     lambda: instance(address="\n".join(f"198.18.{i >> 8}.{i & 255}" for i in MANY)) + server(80, 80) * 10000,
     lambda: json.dumps(pod({**ARP, **{f"v{i}": f"$(v{i - 1})" for i in MANY}}, args=[f"--f{i}" for i in MANY])),
 ], ids=["blank lines", "statements", "addresses", "variables"])
+@pytest.mark.timed
 def test_work_is_linear(read, make):
     before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime
     assert read(make(), "192.0.2.10", "--force").status == 0

@@ -115,6 +115,7 @@ def report(what, seconds):
 
 
 @pytest.mark.parametrize("options, bound", [((), 3), (("--probe-interval=200ms",), 1)], ids=["1s", "200ms"])
+@pytest.mark.timed
 def test_api_server_is_killed(ready, options, bound):
     with Announcers(ready, *options).start() as announcers:
         owner = announcers.settled()
@@ -128,6 +129,7 @@ def test_api_server_is_killed(ready, options, bound):
         assert announcers.owner() != owner
 
 
+@pytest.mark.timed
 def test_node_is_silent(ready):
     """No packet from the node reaches the others, as after a power failure."""
     with Announcers(ready, "--fast-detect=50msx3").start() as announcers:
@@ -144,6 +146,7 @@ def test_node_is_silent(ready):
         assert silence < 0.25 + BUSY
 
 
+@pytest.mark.timed
 def test_planned_end(ready):
     """As when the kubelet ends the Pod. Requests that are open when the address moves get their answer, too."""
     with Announcers(ready).start() as announcers:
@@ -185,6 +188,7 @@ def test_restart_moves_nothing(ready, planned):
         assert not failures
 
 
+@pytest.mark.timed
 def test_cold_start(plane):
     """All nodes get power at once. The address answers as soon as the first API server has been ready for three seconds."""
     plane.stop()
@@ -266,6 +270,7 @@ def make_keepalived(ready):
 
 
 @pytest.mark.skipif(shutil.which("keepalived") is None, reason="keepalived is missing")
+@pytest.mark.timed
 def test_change_from_keepalived(ready, keepalived):
     """The steps that `steellb control-plane --from` prints. kube-vip has the address on an interface in the same way."""
     for program in keepalived.values():

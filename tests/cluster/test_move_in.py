@@ -194,6 +194,7 @@ def assert_serves(c, before):
     assert addresses(c)["web"] == before["web"]
 
 
+@pytest.mark.timed
 def test_from_kube_vip(cluster):
     c = cluster
     create(c.admin, kube_vip(), provider({"range-default": "198.18.1.5-198.18.1.9,2001:db8:0:1::1-2001:db8:0:1::9",
@@ -210,6 +211,7 @@ def test_from_kube_vip(cluster):
     assert_serves(c, before)
 
 
+@pytest.mark.timed
 def test_from_kube_vip_by_bgp(cluster):
     c = cluster
     daemon_set = kube_vip(vip_arp="false", bgp_enable="true", bgp_as=str(MY_AS), bgp_peers=f"{ROUTER['ipv4']}:{ROUTER_AS}:{PASSWORD}:false")
@@ -239,6 +241,7 @@ def is_switched_off(c):
     return c.old.get("ConfigMap", "cilium-config", SYSTEM)["data"]["enable-lb-ipam"] == "false"
 
 
+@pytest.mark.timed
 def test_from_cilium(cluster):
     c = cluster
     key = {"lbipam.cilium.io/sharing-key": "web"}
@@ -259,6 +262,7 @@ def test_from_cilium(cluster):
     assert_serves(c, before)
 
 
+@pytest.mark.timed
 def test_from_cilium_by_bgp(cluster):
     c = cluster
     peer = {"name": "tor", "peerASN": ROUTER_AS, "peerAddress": ROUTER["ipv4"], "peerConfigRef": {"name": "tor"}}
@@ -284,6 +288,7 @@ def test_from_cilium_by_bgp(cluster):
     assert c.admin.get("BGPPeer", "cilium-tor", NAMESPACE)["spec"]["nodeSelectors"] == [{}]
 
 
+@pytest.mark.timed
 def test_from_external_ips(cluster):
     c = cluster
     of_node = c.admin.get("Node", "oak")["status"]["addresses"][0]["address"]

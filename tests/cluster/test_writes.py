@@ -304,6 +304,7 @@ def test_lease_changes_hands(plane, probe):
     assert holder(plane, "l") == "d" and not [x for x in c.lines if "held" in x]
 
 
+@pytest.mark.timed
 def test_lease_of_a_server_that_hangs(plane, probe):
     a = probe(account="admin")
     a.say("lease", NAMESPACE, "h", "a")

@@ -63,7 +63,10 @@ def kube_command(name, module="kube"):
 
 
 def prioritize(pid):
-    """Gives a process real-time priority where that is allowed, so that other load on the machine does not delay its timers."""
+    """Gives a process real-time priority where that is allowed, so that other load on the machine does not delay its timers.
+    A sanitizer's runtime can spin while it waits for another thread, and could stall the machine at that priority."""
+    if sanitizers.is_instrumented(f"/proc/{pid}/exe"):
+        return
     with contextlib.suppress(PermissionError):
         os.sched_setscheduler(pid, os.SCHED_RR | os.SCHED_RESET_ON_FORK, os.sched_param(1))
 

@@ -257,6 +257,7 @@ def check_rhythm(times):
         assert abs(t - times[0] - 1.1 * i) < 0.15, times
 
 
+@pytest.mark.timed
 def test_burst_is_exact(lan):
     tool = Tool(lan, "node")
     node = mac_bytes(lan.mac("node", "eth0"))
@@ -295,6 +296,7 @@ def test_withdrawal_is_silent(lan):
     assert tool.status()["addresses"] == {}
 
 
+@pytest.mark.timed
 def test_interval(lan):
     tool = Tool(lan, "node", "-i", "400")
     node = mac_bytes(lan.mac("node", "eth0"))
@@ -492,6 +494,7 @@ def answers(net, tool_ns, ip, node_if="eth0", client_if="eth0"):
     return net.mac(tool_ns, node_if) in out
 
 
+@pytest.mark.timed
 def test_interface_comes_later(lan):
     tool = Tool(lan, "node")
     tool.set(VIP4, VIP6)
@@ -600,6 +603,7 @@ def test_events_are_lost(lan):
 # --- many addresses ---
 
 
+@pytest.mark.timed
 def test_two_thousand_addresses(lan):
     tool = Tool(lan, "node")
     addresses = many(2000)

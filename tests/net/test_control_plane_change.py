@@ -228,6 +228,7 @@ def gap(client, what):
 
 
 @needs_keepalived
+@pytest.mark.timed
 def test_from_keepalived_on_the_nodes(site):
     steps = site.read_steps("--from", site.start_keepalived(NODES, "cp2"), f"--nodes={listed(NODES)}")
     with Readyz(site.net, "client", ADDRESS, site.ca, every=EVERY) as client:
@@ -241,6 +242,7 @@ def test_from_keepalived_on_the_nodes(site):
 
 
 @needs_keepalived
+@pytest.mark.timed
 def test_from_keepalived_on_hosts_of_its_own(site):
     for ns in HOSTS:
         site.net.run(ns, "sysctl", "-w", "net.ipv4.ip_forward=0")
@@ -286,6 +288,7 @@ def kube_vip(path, peer):
 
 
 @pytest.mark.parametrize("kind, count", [(Frr, 3), (Frr, 1), (Bird, 1)], ids=["frr-3", "frr-1", "bird-1"])
+@pytest.mark.timed
 def test_from_kube_vip_by_bgp(site, kind, count):
     """With one node, nothing else has a route while the session changes hands."""
     if kind.missing() or Bird.missing():

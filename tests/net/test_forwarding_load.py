@@ -197,6 +197,7 @@ def test_few_tests_while_pods_start_and_a_peer_cannot_forward(site):
     assert tests() <= 3, "at most one routine test for each peer"
 
 
+@pytest.mark.timed
 def test_a_peer_that_breaks_quietly_does_not_make_searches_hang(site):
     """Its speaker stays healthy, so only the lost searches reveal it."""
     start(site)

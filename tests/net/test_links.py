@@ -196,6 +196,7 @@ def changing(net):
         net.stop(other)
 
 
+@pytest.mark.timed
 def test_starts_while_addresses_change(wire, stable):
     """The kernel marks a dump as interrupted if the table changes meanwhile, as it does all the time under kube-proxy in IPVS mode."""
     with changing(wire):

@@ -67,6 +67,7 @@ def test_no_packet_of_a_handed_off_connection_goes_to_the_old_node(site):
     assert (broken(unknown + learned), at_oak()) == (0, 0)
 
 
+@pytest.mark.timed
 def test_a_stalled_peer_does_not_hold_up_the_others(site):
     site.open_through("oak", 600)  # more than four windows of offers
     site.processes["fir"].send_signal(signal.SIGSTOP)

@@ -59,6 +59,7 @@ def close(net, name, hooks):
     net.run(name, "nft", "-f", "-", stdin=f"table inet firewall {{ {chains} }}")
 
 
+@pytest.mark.timed
 def test_failure_is_detected_before_gossip(net):
     nodes, owner = started(net)
     since = time.monotonic()

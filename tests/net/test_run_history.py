@@ -118,6 +118,7 @@ def test_the_view_of_a_node_that_is_cut_off_is_marked(cluster):
     until_told(cluster.processes[cut], rf"-> {cut}  as seen by {cut}, which was cut off from the others$")
 
 
+@pytest.mark.timed
 def test_the_time_without_an_answer_is_what_a_client_measures(cluster):
     start(cluster)
     cut = settled_owner(cluster)

@@ -127,6 +127,7 @@ def make_three(net):
             p.stop()
 
 
+@pytest.mark.timed
 def test_killed_owner(three):
     lost = three.owner()
     since = time.monotonic()
@@ -143,6 +144,7 @@ def test_killed_owner(three):
 
 
 @pytest.mark.parametrize("is_dead", [False, True], ids=["at once", "after gossip has declared it dead"])
+@pytest.mark.timed
 def test_owner_returns_with_another_address(three, is_dead):
     lost = three.owner()
     other = three.processes[next(n for n in three.names if n != lost)]
@@ -161,6 +163,7 @@ def test_owner_returns_with_another_address(three, is_dead):
     assert "conflicting address" not in other.log()
 
 
+@pytest.mark.timed
 def test_frozen_owner(three):
     """After SIGSTOP and SIGCONT, the node learns from the others that it is considered failed."""
     lost = three.owner()
@@ -176,6 +179,7 @@ def test_frozen_owner(three):
     assert three.owner() == lost
 
 
+@pytest.mark.timed
 def test_owner_without_lan(three):
     """Its gossip goes on, so it can say that it cannot serve."""
     lost = three.owner()
@@ -189,6 +193,7 @@ def test_owner_without_lan(three):
     until(lambda: three.owners() == [lost], PATIENCE, "it is the owner again")
 
 
+@pytest.mark.timed
 def test_owner_without_gossip(three):
     """An isolated node is considered failed; after reconnecting, it learns that before it announces again."""
     lost = three.owner()
@@ -201,6 +206,7 @@ def test_owner_without_gossip(three):
     assert three.owner() == lost
 
 
+@pytest.mark.timed
 def test_farewell(three):
     """The next owner starts before the one that leaves has stopped."""
     lost = three.owner()

@@ -70,6 +70,7 @@ def test_crash_moves_nothing(web):
 
 
 @needs_nft
+@pytest.mark.timed
 def test_restart_moves_nothing(web):
     owner = web.owner()
     began = time.monotonic()

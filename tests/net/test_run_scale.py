@@ -113,6 +113,7 @@ def scrape(cluster, name):
     return Turns(samples(text))
 
 
+@pytest.mark.timed
 def test_no_long_turns(cluster):
     """Reading, deciding and announcing 10,000 Services leaves the loop time for the network."""
     count = 10000

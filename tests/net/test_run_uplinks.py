@@ -23,6 +23,7 @@ def add_container(lab, name, bridge):
     lab.ip("switch", f"link set of-{name} up")
 
 
+@pytest.mark.timed
 def test_bridge_without_uplink(lab):
     for name in NODES:
         lab.cable(name, "eth0")

@@ -75,6 +75,7 @@ def speaker(net):
     api.shutdown()
 
 
+@pytest.mark.timed
 def test_no_long_turns(speaker):
     """A change of a node or of the configuration re-evaluates every Service."""
     oak, api = speaker
@@ -88,6 +89,7 @@ def test_no_long_turns(speaker):
     Turns(oak.metrics()).check()
 
 
+@pytest.mark.timed
 def test_no_long_turns_with_rules(net):
     """Half of the addresses fail over, and all Services are diverted."""
     with SpeakerPair(net) as pair:

@@ -43,6 +43,7 @@ def all_of(image):
 
 
 @pytest.mark.parametrize("version", [v if v == METALLB else pytest.param(v, marks=pytest.mark.portability) for v in RELEASES])
+@pytest.mark.timed
 def test_there_and_back_under_traffic(cluster, version):
     if RELEASES[version].missing:
         pytest.skip(RELEASES[version].missing)
@@ -82,6 +83,7 @@ def test_there_and_back_under_traffic(cluster, version):
     assert "nothing to undo" in cluster.run("--undo")
 
 
+@pytest.mark.timed
 def test_one_node_and_back(adoption):
     def others():
         return {name: pod["metadata"]["uid"] for name, pod in adoption.pods().items() if name != "fir"}

@@ -68,6 +68,7 @@ def test_pods_answer_a_client_outside(cluster, address):
     assert re.search(r"lladdr (\S+)", neighbour)[1] in {cluster.net.mac(node, "eth0") for node in NODES}
 
 
+@pytest.mark.timed
 def test_restart_of_all_speakers(cluster, address):
     before = speakers(cluster)
     with Prober(cluster.net, [address]) as prober, HttpProber(cluster.net, "client", address) as asker:

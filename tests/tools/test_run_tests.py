@@ -208,6 +208,28 @@ def test_a_repeat_is_shown_and_counted(fails_once, monkeypatch, capsys):
     assert out.splitlines()[-2:] == ["tests that were run again: 1, of which 1 passed then", "1 passed, 0 failed"]
 
 
+def test_a_retry_waits_for_all_other_suites(fails_once, logs):
+    later = suite("later", f"test ! -e {logs}/net-again.log && echo 1 passed, 0 failed")
+    total = run_tests.run_all([fails_once("net", "late"), later])
+    assert (total.passed, total.failed, total.recovered) == (2, 0, 1)
+
+
+def test_the_release_list_counts_every_failure():
+    assert not any(one.has_peers for one in run_tests.timed_last(run_tests.release_suites(), []))
+
+
+def test_timed_tests_run_once_and_last_with_the_plain_build(logs, monkeypatch):
+    body = "():\n    print('%s', os.environ['STEELLB'].split('/')[-3], file=open('order', 'a'))\n"
+    write(logs, {"tests/net/test_a.py": "import os, pytest\n" + "".join(
+        f"@pytest.mark.{name}\ndef test_{name}" + body % name for name in ("timed", "portability", "usual"))})
+    monkeypatch.setattr(run_tests, "ROOT", logs)
+    suites = [run_tests.marked("not portability", run_tests.pytest("net-" + name, "tests/net", name)) for name in ("asan", "tsan")]
+    run_tests.run_all(run_tests.timed_last(suites, []), 4)
+    *first, last = (logs / "order").read_text().splitlines()
+    assert (sorted(first), last) == (["usual asan", "usual tsan"], "timed build")
+    assert len(run_tests.timed_last(suites, suites)) == 2
+
+
 def test_nothing_runs_on_a_broken_build(logs, monkeypatch):
     monkeypatch.delenv("NO_BUILD", raising=False)
     total = run_tests.run_all([suite("build-x", "exit 1", "build-x", True), suite("unit-x", "echo 9 passed, 0 failed", "build-x"),

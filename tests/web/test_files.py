@@ -3,6 +3,8 @@
 import json
 import signal
 
+import pytest
+
 from lab.folder import EXCLUDE_LABEL, NODES, Process, documents, endpoints, l2_advertisement, node, pool, service
 from lab.speakers import natural_owner
 from scene import Web
@@ -146,6 +148,7 @@ def test_a_hidden_tab_catches_up(page, serve, folder):
     page.until_text("default/db")
 
 
+@pytest.mark.timed
 def test_ten_thousand_services_make_a_small_document(page, serve, folder):
     """Half of them are in a pool without an advertisement."""
     nodes = [f"node-{i:03}" for i in range(200)]
