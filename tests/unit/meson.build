@@ -69,6 +69,9 @@ tap_env = {'CMOCKA_MESSAGE_OUTPUT': 'TAP', 'KUBECONFIGS': meson.current_source_d
 # Sanitizers take ten times as long. `make test-slow` runs these tests with 1,000 nodes.
 tap_env += {'CROWD_NODES': sanitized ? '100' : '250'}
 
+# With sanitizers, these simulations take minutes, so they are part of `make test-slow`. tests/sim runs the same code.
+long_runs = ['gossip/gossip_crowd', 'heartbeat/detector', 'heartbeat/detector_auto', 'heartbeat/heartbeat_cluster']
+
 # --- programs ---
 
 foreach name, deps : {
@@ -329,7 +332,7 @@ foreach name, deps : {
 }
   program = executable(name.replace('/', '_'), folder_of[name.split('/')[0]] / 'test_' + name.split('/')[1] + '.c',
     dependencies: deps + [cmocka])
-  test(name, run_tap, args: program, suite: 'unit', protocol: 'tap', timeout: 120,
+  test(name, run_tap, args: program, suite: sanitized and name in long_runs ? 'long' : 'unit', protocol: 'tap', timeout: 120,
     env: tap_env)
   if name == 'kube/kube_exec'
     test(name + '_old_kernel', find_program('/usr/bin/python3', 'python3'), suite: 'unit',
