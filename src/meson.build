@@ -34,6 +34,7 @@ if is_whole
   subdir('daemons/speaker')
   subdir('daemons/run')
 endif
+subdir('commands/diagnose')
 subdir('commands/cli')
 subdir('commands/web')
 if has_sockets

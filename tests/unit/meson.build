@@ -12,7 +12,7 @@ foreach group, modules : {
   'probing': ['probe', 'trace', 'monitor'],
   'node': ['relay', 'announce', 'status'],
   'daemons': ['webhook', 'controller', 'speaker', 'run'],
-  'commands': ['cli', 'adopt', 'web', 'portable'],
+  'commands': ['diagnose', 'cli', 'adopt', 'web', 'portable'],
 }
   foreach module : modules
     folder_of += {module: group / module}
@@ -174,6 +174,10 @@ foreach name, deps : {
   'decide/routes_properties': [decide_fixture],
   'decide/weights': [decide_fixture],
   'decide/yields': [decide_fixture, decide],
+  'diagnose/plan_path': [diagnose, manifest],
+  'diagnose/releases': [diagnose],
+  'diagnose/remedy': [diagnose],
+  'diagnose/reported': [diagnose],
   'http/health': [http],
   'http/http_limits': [fake_clock, http],
   'http/review_wire': [http],
@@ -258,7 +262,6 @@ foreach name, deps : {
   'model/decode_metallb': [model],
   'model/fault': [model],
   'model/pack': [model],
-  'model/remedy': [model],
   'model/selector': [model],
   'model/snapshot': [model],
   'model/store': [model],
@@ -300,9 +303,6 @@ foreach name, deps : {
   'peering/peering_weights': [peering_bench, decide_fixture, peering],
   'plan/plan': [run],
   'plan/holdings_wire': [plan],
-  'plan/plan_path': [run],
-  'plan/releases': [plan],
-  'plan/reported': [plan],
   'portable/stable_sort': [declare_dependency(sources: stable_sort), base],
   'probe/diagnosis': [probe],
   'probe/mac_vendor': [probe],

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `steellb explain`: finds the Service, and puts together the steps of plan/plan_explain.h and
+/* `steellb explain`: finds the Service, and puts together the steps of diagnose/plan_explain.h and
  * cli/explain_ask.h. */
 #include "base/err.h"
 #include "base/mem.h"

@@ -7,11 +7,11 @@
 #include "cli/pod_exec.h"
 #include "cli/status_speaker.h"
 #include "decide/decide_asker.h"
+#include "diagnose/plan_answers.h"
+#include "diagnose/plan_peers.h"
 #include "model/finding_json.h"
 #include "model/json_text.h"
 #include "model/service_parts.h"
-#include "plan/plan_answers.h"
-#include "plan/plan_peers.h"
 #include "probe/diagnosis.h"
 #include "probe/schedule.h"
 

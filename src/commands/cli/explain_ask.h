@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "cli/cli.h"
-#include "plan/plan_explain.h"
+#include "diagnose/plan_explain.h"
 
 /* The routes that the speaker at that socket sends. -errno with `err` if none answers there. */
 NODISCARD int explain_sent(struct plan_steps *h, const struct decide_service *s,

@@ -5,13 +5,13 @@
 #include "cli/pod_exec.h"
 #include "cli/tcp_connect.h"
 #include "decide/decide_asker.h"
+#include "diagnose/plan_answers.h"
+#include "diagnose/plan_hops.h"
+#include "diagnose/workloads.h"
 #include "model/finding_json.h"
 #include "model/finding_merge.h"
 #include "model/json_text.h"
-#include "plan/plan_answers.h"
-#include "plan/plan_hops.h"
 #include "plan/plan_setup.h"
-#include "plan/workloads.h"
 #include "probe/probe_fsm.h"
 
 #include <stdlib.h>

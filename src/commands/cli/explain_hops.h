@@ -7,7 +7,7 @@
 
 #include "cli/cluster_access.h"
 #include "decide/decide_asker.h"
-#include "plan/plan_steps.h"
+#include "diagnose/plan_steps.h"
 
 struct port_list {
     uint16_t ports[DECIDE_PORTS_MAX];

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "plan/plan_explain.h"
+#include "diagnose/plan_explain.h"
 
 const char *explain_label(const struct plan_step *step); /* for people; JSON has step->link */
 const char *explain_mark(const struct plan_step *step);  /* "ok", "broken" */

@@ -3,8 +3,8 @@
 
 #include "base/map.h"
 #include "base/mono.h"
-#include "plan/plan_answers.h"
-#include "plan/plan_backends.h"
+#include "diagnose/plan_answers.h"
+#include "diagnose/plan_backends.h"
 
 #include <stdlib.h>
 #include <string.h>

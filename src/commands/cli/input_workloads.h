@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the objects of plan/workloads.h. A list that cannot be read is left out. */
+/* Reads the objects of diagnose/workloads.h. A list that cannot be read is left out. */
 #pragma once
 
+#include "diagnose/workloads.h"
 #include "kube/kube_client.h"
-#include "plan/workloads.h"
 
 struct workload_reading;
 

@@ -1,5 +1,5 @@
 # Three libraries, by what they need: files, a cluster, or a node with Linux.
-cli_files = declare_dependency(dependencies: [plan, manifest],
+cli_files = declare_dependency(dependencies: [diagnose, manifest],
   link_with: static_library('cli_files',
     files(
       'check.c',
@@ -15,7 +15,7 @@ cli_files = declare_dependency(dependencies: [plan, manifest],
       'status_nodes.c',
       'version.c',
     ),
-    dependencies: [plan, manifest]))
+    dependencies: [diagnose, manifest]))
 if not has_sockets
   subdir_done()
 endif

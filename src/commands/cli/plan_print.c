@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/plan_print.h"
 
+#include "diagnose/plan_peers.h"
+#include "diagnose/releases.h"
 #include "plan/plan.h"
 #include "plan/plan_nodes.h"
-#include "plan/plan_peers.h"
 #include "plan/plan_unrendered.h"
-#include "plan/releases.h"
 
 #include <inttypes.h>
 #include <jansson.h>

@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "cli/cli.h"
+#include "diagnose/remedy.h"
 #include "model/json_text.h"
-#include "model/remedy.h"
 
 #include <errno.h>
 #include <langinfo.h>

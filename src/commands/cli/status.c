@@ -11,8 +11,8 @@
 #include "cli/status_causes.h"
 #include "cli/status_history.h"
 #include "cli/status_speaker.h"
+#include "diagnose/plan_cluster.h"
 #include "model/json_text.h"
-#include "plan/plan_cluster.h"
 
 #include <errno.h>
 #include <stdbool.h>

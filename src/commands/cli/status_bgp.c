@@ -2,9 +2,9 @@
 #include "cli/status_bgp.h"
 
 #include "cli/print.h"
+#include "diagnose/plan_cluster.h"
+#include "diagnose/plan_peers.h"
 #include "model/json_text.h"
-#include "plan/plan_cluster.h"
-#include "plan/plan_peers.h"
 
 struct session {
     const char *state, *reason;

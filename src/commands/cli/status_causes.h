@@ -3,7 +3,7 @@
 #pragma once
 
 #include "cli/print.h"
-#include "plan/plan_cluster.h"
+#include "diagnose/plan_cluster.h"
 
 void status_causes_print(const struct term *t, const struct cluster_status *s);
 void status_causes_put(json_t *o, const struct cluster_status *s); /* state, causes, services */

@@ -6,11 +6,11 @@
 #include "base/timer.h"
 #include "cli/input_workloads.h"
 #include "cli/status_history.h"
+#include "diagnose/plan_answers.h"
 #include "ipam/kept_wire.h"
 #include "kube/kube_api.h"
 #include "kube/kube_read.h"
 #include "kube/kube_watch.h"
-#include "plan/plan_answers.h"
 #include "web/web_source.h"
 
 #include <stdlib.h>

@@ -3,9 +3,9 @@
 #include "base/build.h"
 #include "cli/print.h"
 #include "cli/status_nodes.h"
+#include "diagnose/plan_cluster.h"
 #include "model/json_text.h"
 #include "model/node_drain.h"
-#include "plan/plan_cluster.h"
 #include "web/web_documents.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The traffic paths of a Service, one for each of its IPs. */
+#include "diagnose/plan_path.h"
 #include "model/json_text.h"
-#include "plan/plan_path.h"
 #include "web/web_documents.h"
 
 static json_t *link_json(const struct path_link *l, size_t from)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The BGP peers, with the session and the routes of each node. */
 #include "cli/print.h"
+#include "diagnose/plan_peers.h"
 #include "model/json_text.h"
-#include "plan/plan_peers.h"
 #include "web/web_documents.h"
 
 #include <inttypes.h>

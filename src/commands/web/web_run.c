@@ -6,11 +6,11 @@
 #include "cli/explain_ask.h"
 #include "cli/status_nodes.h"
 #include "cli/status_speaker.h"
+#include "diagnose/plan_answers.h"
 #include "model/json_text.h"
 #include "model/readiness.h"
 #include "model/service_parts.h"
 #include "plan/assume.h"
-#include "plan/plan_answers.h"
 #include "web/web_documents.h"
 
 #include <errno.h>

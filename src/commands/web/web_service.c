@@ -2,9 +2,9 @@
 /* One Service: its row in the first view, and its explanation. */
 #include "cli/explain_print.h"
 #include "cli/print.h"
+#include "diagnose/plan_cluster.h"
 #include "model/json_text.h"
 #include "model/settings.h"
-#include "plan/plan_cluster.h"
 #include "web/web_documents.h"
 
 #include <string.h>

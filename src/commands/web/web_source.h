@@ -5,7 +5,7 @@
 #include <jansson.h>
 
 #include "cli/input.h"
-#include "plan/plan_steps.h"
+#include "diagnose/plan_steps.h"
 
 enum web_kind { WEB_CLUSTER, WEB_RUN, WEB_FILES };
 

@@ -102,7 +102,7 @@ struct plan {
     struct ipam *ipam;    /* NULL without a snapshot */
     struct decide_world world;
     struct node_reports reports; /* of a cluster's speakers */
-    const json_t *workloads;     /* plan/workloads.h; borrowed; NULL: not read */
+    const json_t *workloads;     /* diagnose/workloads.h; borrowed; NULL: not read */
 
     /* The load balancers of our class, by namespace and name, in parallel arrays. One with several
      * addresses is there as its parts (model/service_parts.h). */

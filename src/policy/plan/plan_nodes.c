@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "plan/plan_nodes.h"
 
-#include "model/node_drain.h"
 #include "model/selector.h"
 
 /* Files say nothing about kube-proxy, so it is assumed to work. */
@@ -62,36 +61,4 @@ const char *plan_listed_nodes(const struct view *v, struct arena *a)
 
     text_add_names(&t, v->verdict->nodes.items, v->verdict->nodes.count);
     return arena_strdup(a, text_str(&t));
-}
-
-static void explain_node(struct plan_steps *h, const struct view *v, const struct object *o)
-{
-    const bool is_down = o->node.is_unready || o->node.network_unavailable;
-    const char *name = o->meta.name;
-
-    if (!string_list_has(&v->verdict->nodes, name)) {
-        if (is_down || node_drain_in(v->plan->store, o) != NODE_DRAIN_NO)
-            plan_step_add(h, "node", MARK_ATTENTION, "%s is not listed, because it is %s", name,
-                          is_down ? "not ready" : "drained");
-    } else if (is_down) {
-        plan_step_add(h, "node", MARK_ATTENTION,
-                      "%s is not ready, but stays listed because no other node can serve it", name);
-        h->evidence.doubt = h->items[h->count - 1].text;
-    }
-}
-
-void plan_explain_nodes(struct plan_steps *h, const struct view *v)
-{
-    const struct object_list nodes = store_list(v->plan->store, OBJ_NODE);
-    const struct pool *pool = v->verdict->pool;
-
-    h->evidence.has_node_ips = true;
-    h->evidence.planned = plan_listed_nodes(v, h->arena);
-    for (size_t i = 0; i < nodes.count; i++) {
-        if (selector_matches(&pool->node_selector, &nodes.items[i]->meta.labels))
-            explain_node(h, v, nodes.items[i]);
-    }
-    plan_step_add(h, "announcer", MARK_OK,
-                  "none is needed: pool %s has %s, and kube-proxy serves it on %s", pool->name,
-                  plan_node_pool_text(pool, h->arena), h->evidence.planned);
 }

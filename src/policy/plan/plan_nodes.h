@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Node pools (model/node_pool.h) in a plan: their input, their warnings and their explanation. */
+/* Node pools (model/node_pool.h) in a plan: their input and their warnings. */
 #pragma once
 
 #include "ipam/ipam_nodes.h"
-#include "plan/plan_steps.h"
+#include "plan/plan.h"
 
 struct ipam_nodes plan_nodes_of(const struct plan *p);
 
@@ -17,6 +17,3 @@ void plan_nodes_warn(struct plan *p);
 
 const char *plan_node_pool_text(const struct pool *p, struct arena *a); /* "the IPs of all nodes" */
 const char *plan_listed_nodes(const struct view *v, struct arena *a);   /* "elm, oak" */
-
-/* The steps for a Service that has IPs from a node pool. */
-void plan_explain_nodes(struct plan_steps *h, const struct view *v);

@@ -51,7 +51,7 @@ static void add_dropped(struct text *t, const struct path_evidence *e, const str
             ip_format(e->target.ip).s);
 }
 
-/* plan/plan_hops.c looks for "endpoint IP:PORT", and adds the name of the Pod. */
+/* diagnose/plan_hops.c looks for "endpoint IP:PORT", and adds the name of the Pod. */
 static void add_failing_endpoints(struct text *t, const struct capture_summary *s)
 {
     size_t count = 0;

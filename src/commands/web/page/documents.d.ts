@@ -111,7 +111,7 @@ export interface Rows {
   drop: Key[];
 }
 
-/** As in plan/plan_verdict.h. "pending": it has no IP. "unknown": the manifests have errors, or a permission is missing. */
+/** As in diagnose/plan_verdict.h. "pending": it has no IP. "unknown": the manifests have errors, or a permission is missing. */
 export type State = "healthy" | "degraded" | "broken" | "idle" | "untested" | "pending" | "unknown";
 
 export interface Row {
@@ -156,7 +156,7 @@ export interface Service {
   objects: { kind: string; name: string; origin: string; fields: { name: string; value: string }[] }[];
 }
 
-/** See plan/plan_path.h. The tiers are sources, nodes, proxies and endpoints. */
+/** See diagnose/plan_path.h. The tiers are sources, nodes, proxies and endpoints. */
 export interface Path {
   address: string;
   /** The result for the IP as a whole. */

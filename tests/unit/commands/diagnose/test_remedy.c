@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "model/remedy.h"
+#include "diagnose/remedy.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

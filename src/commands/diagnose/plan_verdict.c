@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "plan/plan_verdict.h"
+#include "diagnose/plan_verdict.h"
 
 #include "base/text.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "plan/plan_peers.h"
+#include "diagnose/plan_peers.h"
 
 #include <inttypes.h>
 

@@ -74,7 +74,7 @@ enum { VERDICT_NOTES_MAX = 8 };
 struct service_verdict {
     enum service_state state;
     const char *summary; /* the state in a sentence: "default/web is not announced" */
-    const char *detail;  /* the cause and the next step (model/remedy.h), or "" */
+    const char *detail;  /* the cause and the next step (diagnose/remedy.h), or "" */
     const char *notes[VERDICT_NOTES_MAX];
     size_t note_count;
     const char *text; /* all of these in one line; begins with the Service, unless `is_in_doubt` */

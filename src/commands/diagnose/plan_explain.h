@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "plan/plan_steps.h"
+#include "diagnose/plan_steps.h"
 
 /* `service` must be in the store of `p`. When that has the objects of a cluster, the reports of
  * speakers count, too. */

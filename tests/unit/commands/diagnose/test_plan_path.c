@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
+#include "diagnose/plan_explain.h"
+#include "diagnose/plan_path.h"
 #include "manifest/manifest.h"
-#include "plan/plan_explain.h"
-#include "plan/plan_path.h"
 
 #include <string.h>
 

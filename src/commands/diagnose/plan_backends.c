@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "plan/plan_backends.h"
+#include "diagnose/plan_backends.h"
 
+#include "diagnose/plan_answers.h"
+#include "diagnose/workloads.h"
 #include "model/selector.h"
-#include "plan/plan_answers.h"
-#include "plan/workloads.h"
 
 #define LABEL_PROXY_NAME "service.kubernetes.io/service-proxy-name"
 

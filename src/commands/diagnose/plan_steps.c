@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "plan/plan_steps.h"
+#include "diagnose/plan_steps.h"
 
 #include "model/service_parts.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "plan/workloads.h"
+#include "diagnose/workloads.h"
 
 #include "model/service_parts.h"
 

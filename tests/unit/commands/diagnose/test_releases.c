@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/macro.h"
-#include "plan/releases.h"
+#include "diagnose/releases.h"
 
 enum { MAX = 3 };
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "plan/plan_answers.h"
+#include "diagnose/plan_answers.h"
 
 #include "base/text.h"
 #include "decide/decide_asker.h"
+#include "diagnose/plan_hops.h"
 #include "model/service_parts.h"
-#include "plan/plan_hops.h"
 
 static const char *planned_asker(const struct plan *p, size_t service, const char **ret_why_not)
 {

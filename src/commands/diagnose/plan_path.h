@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "plan/plan_steps.h"
+#include "diagnose/plan_steps.h"
 
 enum path_tier { TIER_SOURCE, TIER_NODE, TIER_PROXY, TIER_ENDPOINT };
 enum { PATH_TIERS = TIER_ENDPOINT + 1 };

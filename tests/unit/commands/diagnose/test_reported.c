@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/mono.h"
-#include "plan/plan_cluster.h"
+#include "diagnose/plan_cluster.h"
 
 static void put(struct store *s, enum object_kind kind, const char *name, int64_t created_s)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "plan/plan_path.h"
-#include "plan/plan_peers.h"
+#include "diagnose/plan_path.h"
+#include "diagnose/plan_peers.h"
 
 #include "decide/decide_sharing.h"
 #include <stdlib.h>

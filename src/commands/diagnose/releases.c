@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "plan/releases.h"
+#include "diagnose/releases.h"
 
 #include "base/mem.h"
 #include "decide/decide.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "plan/plan_hops.h"
+#include "diagnose/plan_hops.h"
 
-#include "plan/workloads.h"
+#include "diagnose/workloads.h"
 
 #include <string.h>
 

@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "plan/plan_explain.h"
+#include "diagnose/plan_explain.h"
 
 #include "base/mem.h"
 #include "decide/decide.h"
+#include "diagnose/node_steps.h"
+#include "diagnose/plan_backends.h"
+#include "diagnose/plan_now.h"
+#include "diagnose/plan_peers.h"
+#include "diagnose/releases.h"
 #include "model/gateway.h"
 #include "model/lint.h"
 #include "model/selector.h"
-#include "plan/plan_backends.h"
 #include "plan/plan_external.h"
 #include "plan/plan_nodes.h"
-#include "plan/plan_now.h"
-#include "plan/plan_peers.h"
 #include "plan/plan_setup.h"
-#include "plan/releases.h"
 
 #include <inttypes.h>
 #include <string.h>

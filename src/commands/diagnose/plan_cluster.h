@@ -3,10 +3,10 @@
 #pragma once
 
 #include "base/map.h"
+#include "diagnose/plan_overview.h"
+#include "diagnose/plan_verdict.h"
 #include "model/store.h"
 #include "plan/plan.h"
-#include "plan/plan_overview.h"
-#include "plan/plan_verdict.h"
 
 enum speaker_state { SPEAKER_NONE, SPEAKER_NOT_READY, SPEAKER_READY };
 

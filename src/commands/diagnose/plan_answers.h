@@ -2,7 +2,7 @@
 /* The last step of an explanation, in a cluster or beside `run`: whether the addresses answer. */
 #pragma once
 
-#include "plan/plan_explain.h"
+#include "diagnose/plan_explain.h"
 #include "plan/plan_reports.h"
 
 struct answer_sources {

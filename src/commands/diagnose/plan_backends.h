@@ -2,7 +2,7 @@
 /* Evidence from what is behind a Service in a cluster: its ports, Pods, workloads and proxies. */
 #pragma once
 
-#include "plan/plan_steps.h"
+#include "diagnose/plan_steps.h"
 
 void plan_explain_backends(struct plan_steps *h, const struct view *v);
 

@@ -2,7 +2,7 @@
 /* Relates the results of a hop test to the objects: endpoints become Pods on their nodes. */
 #pragma once
 
-#include "plan/plan_steps.h"
+#include "diagnose/plan_steps.h"
 
 /* "Pod web-7c9 on fir (198.18.2.7:8080)" */
 const char *plan_endpoint_name(struct object_list slices, struct ip ip, uint16_t port,

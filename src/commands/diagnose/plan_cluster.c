@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "plan/plan_cluster.h"
+#include "diagnose/plan_cluster.h"
 
 #include "base/map.h"
 #include "base/text.h"
 #include "decide/decide.h"
+#include "diagnose/plan_answers.h"
+#include "diagnose/plan_backends.h"
+#include "diagnose/plan_peers.h"
 #include "model/node_drain.h"
-#include "plan/plan_answers.h"
-#include "plan/plan_backends.h"
 #include "plan/plan_external.h"
-#include "plan/plan_peers.h"
 
 #include <stdio.h>
 #include <stdlib.h>

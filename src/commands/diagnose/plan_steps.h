@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The result of plan/plan_explain.h: a list of steps, and a verdict. */
+/* The result of diagnose/plan_explain.h: a list of steps, and a verdict. */
 #pragma once
 
 #include <stdbool.h>
 
 #include "base/text.h"
+#include "diagnose/plan_verdict.h"
 #include "model/finding.h"
 #include "model/object.h"
 #include "plan/plan.h"
-#include "plan/plan_verdict.h"
 
 enum plan_mark {
     MARK_OK,

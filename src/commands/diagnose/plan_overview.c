@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "plan/plan_overview.h"
+#include "diagnose/plan_overview.h"
 
 #include "base/text.h"
 #include "decide/decide.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "plan/plan_now.h"
+#include "diagnose/plan_now.h"
 
+#include "diagnose/plan_overview.h"
 #include "model/service_parts.h"
-#include "plan/plan_overview.h"
 #include "plan/plan_reports.h"
 
 /* The nodes that should announce by one protocol, and those that report to do so; sorted. */

@@ -1,0 +1,20 @@
+lib_diagnose = static_library('diagnose',
+  files(
+    'node_steps.c',
+    'plan_answers.c',
+    'plan_backends.c',
+    'plan_cluster.c',
+    'plan_explain.c',
+    'plan_hops.c',
+    'plan_now.c',
+    'plan_overview.c',
+    'plan_path.c',
+    'plan_peers.c',
+    'plan_steps.c',
+    'plan_verdict.c',
+    'releases.c',
+    'remedy.c',
+    'workloads.c',
+  ),
+  dependencies: [plan])
+diagnose = declare_dependency(link_with: lib_diagnose, dependencies: [plan])
