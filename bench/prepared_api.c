@@ -10,8 +10,7 @@
  * watch-lists are served, and each Service by name. A write to the status of a Service is kept, and
  * reaches the watches of Services; all other writes are echoed. "ready" is printed
  * when the port is open, and "written" when every Service has been written. A line "RESOURCE JSON"
- * on stdin sends an ADDED event to the watches. A line "listed" is answered with the time at which
- * the end of a list was last sent, in nanoseconds of CLOCK_MONOTONIC.
+ * on stdin sends an ADDED event to the watches.
  */
 #include <arpa/inet.h>
 #include <event2/buffer.h>
@@ -27,7 +26,6 @@
 
 #include "base/map.h"
 #include "base/mem.h"
-#include "base/mono.h"
 #include "base/text.h"
 
 enum { OUTPUT_ENOUGH = 256 << 10, STREAMS_MAX = 250, WINDOW = 8 << 20 };
@@ -61,7 +59,6 @@ struct server {
     LIST_HEAD(, stream) watches;
     LIST_HEAD(, peer) peers;
     uint64_t version;
-    struct mono listed;
 };
 
 /* Bytes to send. If `owned` is NULL, they belong to a resource. */
@@ -92,12 +89,6 @@ struct peer {
 static void tell(const char *line)
 {
     puts(line);
-    fflush(stdout);
-}
-
-static void tell_time(struct mono time)
-{
-    printf("%lld\n", (long long)time.ns);
     fflush(stdout);
 }
 
@@ -226,8 +217,6 @@ static ssize_t on_room(nghttp2_session *session, int32_t id, uint8_t *to, size_t
         p->len -= len;
         if (p->len > 0)
             break;
-        if (p->owned == NULL)
-            s->peer->server->listed = mono_now();
         STAILQ_REMOVE_HEAD(&s->pieces, link);
         free(p->owned);
         free(p);
@@ -558,8 +547,6 @@ static void on_line(struct bufferevent *input, void *arg)
 
         if (json != NULL)
             tell_watches(server, resource_of(server, name), "ADDED", json);
-        else if (str_eq(name, "listed"))
-            tell_time(server->listed);
         LIST_FOREACH(p, &server->peers, link)
         peer_write(p);
         free(line);

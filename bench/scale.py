@@ -24,8 +24,8 @@ import statistics
 import subprocess
 import time
 
-import busy
 import common
+import scale_contestant
 from lab.certificates import Authority
 from lab.folder import l2_advertisement, node, pool
 from lab.netns import ENV, InNamespace, until
@@ -35,7 +35,7 @@ PORT = 6443
 VERSION, LATEST = 7, 2_000_000  # resource versions of the initial objects and of later ones
 PATIENCE_S = 120
 QUIET_S = 2  # without a gratuitous frame: rounds are 1.1 s apart
-POOL = pool("home", f"{busy.FIRST}-{busy.POOL[-1]}")
+POOL = pool("home", f"{scale_contestant.FIRST}-{scale_contestant.POOL[-1]}")
 
 # managedFields. The roles do not read it, but it is half of the data that they receive.
 MANAGED = json.dumps({"f:spec": {
@@ -81,7 +81,7 @@ def service_proto(i: int) -> bytes:
             + FROM_POOL + MANAGERS)
     spec = (PORTS + field(2, field(1, "app") + field(2, name)) + field(3, cluster_ip) + field(4, "LoadBalancer") + field(7, "None")
             + field(11, "Cluster") + field(17, "SingleStack") + field(18, cluster_ip) + field(19, "IPv4") + field(22, "Cluster"))
-    return field(1, meta) + field(2, spec) + field(3, field(1, field(1, field(1, str(busy.FIRST + i)) + field(3, "VIP"))))
+    return field(1, meta) + field(2, spec) + field(3, field(1, field(1, field(1, str(scale_contestant.FIRST + i)) + field(3, "VIP"))))
 
 
 def slice_proto(i: int, nodes: int) -> bytes:
@@ -171,7 +171,7 @@ def write_kubeconfig(path: str, authority: Authority, port: int) -> None:
                    "users": [{"name": "a", "user": {"token": "anybody"}}]}, f)
 
 
-class Contest(busy.Contestant):
+class Contest(scale_contestant.Contestant):
     """A role and its API server, in a node of their own."""
     serial = 0
 
@@ -251,7 +251,7 @@ def measure_speaker(contest: Contest, program: str) -> dict[str, float]:
     found = {**frames_until_quiet(contest), **costs(contest)}
     announced = contest.wait_announced()
     before, turns = spent_s(contest.process.pid), contest.long_turns()
-    waits = busy.ask_during(contest, announced, lambda: contest.change(1))
+    waits = scale_contestant.ask_during(contest, announced, lambda: contest.change(1))
     return {**found, "all again, CPU s": spent_s(contest.process.pid) - before, "longest ARP ms": 1e3 * max(waits),
             "turns above 5 ms then": contest.long_turns() - turns}
 

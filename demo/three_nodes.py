@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The network of the demo, of bench/failover.py and of bench/fast_detect.py: three nodes and a client on one bridge, each in
+"""The network of the demo and of bench/fast_detect.py: three nodes and a client on one bridge, each in
 a network namespace of its own, and a second network where the nodes find each other; on every node a `steellb run` on the
 same folder of Kubernetes YAML, and an HTTP server that says which node it is.
 """

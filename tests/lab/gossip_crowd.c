@@ -13,7 +13,6 @@ enum {
     PORT = 7946,
     PERCENT = 100,
     MOST_PERCENT = 99,
-    ROOM = 256, /* bytes per node in a push/pull */
 };
 #define REJOIN_NS (60 * NS_PER_SEC) /* as membership.c does, and MetalLB */
 
@@ -209,7 +208,7 @@ static void join(struct crowd *c, size_t i)
     (void)gossip_join(c->nodes[i].g, now, chosen, contacts);
 }
 
-static void start_alone(struct crowd *c, size_t i)
+static void start(struct crowd *c, size_t i)
 {
     struct node *n = &c->nodes[i];
     struct gossip_options o = {.profile = gossip_profile_lan(),
@@ -227,11 +226,6 @@ static void start_alone(struct crowd *c, size_t i)
     set_state(c, i, NODE_RUNS);
     n->g = gossip_new(&o, sim_net_now(c->net));
     set_meta(c, i);
-}
-
-static void start(struct crowd *c, size_t i)
-{
-    start_alone(c, i);
     join(c, i);
     act(c, i);
 }
@@ -422,71 +416,6 @@ int64_t crowd_start(struct crowd *c, int64_t max_ns)
     return run_until_agreed(c, now, max_ns);
 }
 
-/* A push/pull reply that lists all nodes. */
-static struct gossip_blob frame_with_all(struct crowd *c)
-{
-    size_t room = (c->options.nodes + 1) * (ROOM + c->options.meta_len);
-    CLEANUP(xfreep) uint8_t *bytes = xmalloc(room);
-    struct wr w = wr_to(bytes, room);
-    struct gossip_wrap wrap = {.key = c->keys.count > 0 ? &c->keys.keys[0] : NULL};
-    struct gossip_blob frame;
-
-    gossip_write_header(&w, &(struct gossip_header){.nodes = (int64_t)c->options.nodes});
-    for (size_t i = 0; i < c->options.nodes; i++) {
-        struct gossip_member m = gossip_member_at(c->nodes[i].g, 0); /* itself */
-        struct gossip_record r = {.addr = m.addr,
-                                  .incarnation = m.incarnation,
-                                  .vsn = {GOSSIP_VSN_LEN, .pmin = 1, .pmax = 5, .pcur = 2}};
-        struct rd meta = rd_from(m.meta.bytes, m.meta.len);
-
-        memcpy(r.name.s, m.name, strlen(m.name) + 1);
-        r.meta.len = (uint16_t)m.meta.len;
-        rd_copy(&meta, r.meta.bytes, m.meta.len);
-        gossip_write_state(&w, &r);
-    }
-    random_bytes(c->net, wrap.nonce, sizeof(wrap.nonce));
-    if (w.bad || gossip_frame_write(&frame, &wrap, (struct gossip_part){bytes, w.len}) < 0)
-        abort();
-    return frame;
-}
-
-/* The other nodes already know this one, so its messages to them are dropped. */
-static void learn_all(struct crowd *c, size_t i, const struct gossip_blob *frame)
-{
-    struct node *n = &c->nodes[i];
-    struct mono now = sim_net_now(c->net);
-    struct gossip_action a;
-    uint32_t stream = 0;
-
-    (void)gossip_join(n->g, now, &c->addrs[i == 0 ? 1 : 0], 1);
-    while (gossip_next_action(n->g, &a)) {
-        if (a.kind == GOSSIP_DO_CONNECT)
-            stream = a.stream;
-        else
-            perform(c, i, &a);
-    }
-    gossip_on_reply(n->g, now, stream, (struct gossip_part){frame->bytes, frame->len});
-    while (gossip_next_action(n->g, &a)) {
-        if (a.kind != GOSSIP_DO_SEND)
-            perform(c, i, &a);
-    }
-    join(c, i);
-    n->rejoin = mono_add(now, 1 + (int64_t)sim_net_random(c->net, REJOIN_NS));
-    act(c, i);
-}
-
-void crowd_form(struct crowd *c)
-{
-    CLEANUP(gossip_blob_done) struct gossip_blob frame = {0};
-
-    for (size_t i = 0; i < c->options.nodes; i++)
-        start_alone(c, i);
-    frame = frame_with_all(c);
-    for (size_t i = 0; i < c->options.nodes; i++)
-        learn_all(c, i, &frame);
-    assert(agrees(c));
-}
-
 struct crowd_times crowd_join(struct crowd *c, int64_t max_ns)
 {
     size_t i = c->options.nodes;
@@ -559,11 +488,6 @@ uint64_t crowd_pass(struct crowd *c, int64_t ns, const struct crowd_stalls *stal
         sim_net_run(c->net, step_ns);
     }
     return c->failures - before;
-}
-
-void crowd_set_loss(struct crowd *c, unsigned ppm)
-{
-    sim_net_set_loss(c->net, ppm);
 }
 
 /* --- traffic --- */

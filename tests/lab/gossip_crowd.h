@@ -3,9 +3,8 @@
  * Runs thousands of gossip state machines on a simulated network (sim_net.h), and measures how fast
  * events propagate. Packets use the real codecs.
  *
- * A cluster is made by crowd_new, and crowd_start or crowd_form. Each scene then begins and ends
- * with a cluster whose nodes agree; if they do not within the time given to the scene, a time is
- * -1.
+ * A cluster is made by crowd_new, and crowd_start. Each scene then begins and ends with a cluster
+ * whose nodes agree; if they do not within the time given to the scene, a time is -1.
  */
 #pragma once
 
@@ -36,9 +35,6 @@ struct crowd_times {
 
 /* Starts all nodes. Returns the time until each knows all. */
 int64_t crowd_start(struct crowd *c, int64_t max_ns);
-/* Alternative to crowd_start: all nodes run and know each other, as after a push/pull with a
- * running cluster. Saves much CPU time, which is quadratic in the number of nodes. */
-void crowd_form(struct crowd *c);
 /* A new node starts. */
 struct crowd_times crowd_join(struct crowd *c, int64_t max_ns);
 /* A node loses its power. */
@@ -59,7 +55,6 @@ struct crowd_stalls {
 
 /* Advances time; `stalls` may be NULL. Returns how often a running node was declared dead. */
 uint64_t crowd_pass(struct crowd *c, int64_t ns, const struct crowd_stalls *stalls);
-void crowd_set_loss(struct crowd *c, unsigned ppm);
 
 /* --- traffic --- */
 

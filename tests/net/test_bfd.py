@@ -513,7 +513,7 @@ def test_stall_is_not_silence(cable):
 
 
 def test_ten_ms(cable):
-    """10 ms x 3 under the machine's current load; results are printed, not asserted. bench/bfd.py measures for longer."""
+    """10 ms x 3 under the machine's current load; results are printed, not asserted."""
     seconds = 2
     node, peer = Tool(cable), Tool(cable, "peer")
     node.join("a", PEER, local=OURS, interface="eth0", rx=10, tx=10, mult=3)

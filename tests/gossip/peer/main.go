@@ -3,7 +3,6 @@
 // A node of the real memberlist, set up as MetalLB sets it up, and driven by lines on stdin.
 //
 //	peer NAME IP PORT KEY       KEY: 32 bytes in hexadecimal, or - for none
-//	peer crowd ...              many nodes in one process: see crowd.go
 //
 //	join IP...     prints "joined N"
 //	members        prints "members NAME..."
@@ -53,10 +52,6 @@ func printMeta(list *memberlist.Memberlist, name string) {
 }
 
 func main() {
-	if len(os.Args) > 1 && os.Args[1] == "crowd" {
-		runCrowd(os.Args[2:])
-		return
-	}
 	if len(os.Args) != 5 {
 		log.Fatal("usage: peer NAME IP PORT KEY")
 	}
