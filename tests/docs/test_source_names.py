@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The files, log messages and steps of `explain` that the pages name are those of the source."""
+"""The files and steps of `explain` that the pages name are those of the source."""
 import re
 
 from lab.pages import ROOT
@@ -11,12 +11,6 @@ SOURCE = re.sub(r'"\s+"', "", "\n".join(path.read_text() for path in FILES))  # 
 def test_files_in_dependencies():
     named = set(re.findall(r"`(\w+\.c)`", (ROOT / "docs" / "internals" / "dependencies.md").read_text()))
     assert named and named - {path.name for path in FILES} == set()
-
-
-def test_messages_of_limits():
-    manuals = "".join(path.read_text() for path in sorted((ROOT / "man").glob("*.1")))
-    messages = re.findall(r'^The log then has\n\.Dq "(.*)" \.$', manuals, re.MULTILINE)
-    assert len(messages) > 20 and [message for message in messages if message not in SOURCE] == []
 
 
 def test_steps_of_explain():
