@@ -377,6 +377,19 @@ def test_status_says_why_it_is_off(idle):
     idle.until_status("oak", lambda s: "does not forward connections in this subnet" in s.get("reason", ""))
 
 
+def test_the_first_service_brings_no_advice(idle):
+    """elm finds kube-proxy's rules later than oak."""
+    [web] = idle.api.list("services")["items"]
+    idle.api.delete("services", "web", "default")
+    idle.net.run("elm", "nft", "flush", "ruleset")
+    idle.start("oak", "elm")
+    until(lambda: "no Service has an IP yet" in idle.status("oak").get("reason", ""), 2 * PATIENCE, "the reason", step=0.1)
+    until(lambda: sum(m["alive"] for m in idle.whole_status("oak")["members"]) == 2, 2 * PATIENCE, "elm", step=0.1)
+    idle.api.put("services", web)
+    first = until(lambda: re.search("elm .*", idle.status("oak")["reason"]), 2 * PATIENCE, "oak misses elm", step=0.1)
+    assert first[0] == "elm has not replied yet"
+
+
 @pytest.mark.parametrize("interface", ["cilium_host", "bpfin.cali"])
 def test_rules_of_kube_proxy_do_not_count_beside_an_ebpf_proxy(idle, interface):
     idle.net.run("oak", "ip", "link", "add", interface, "type", "bridge")

@@ -115,6 +115,8 @@ static char *find_obstacle(struct relay *r, struct mono now)
 {
     if (r->other_proxy != NULL)
         return xstrdup(r->other_proxy);
+    if (r->addresses.count == 0)
+        return xstrdup("no Service has an IP yet that needs it");
     if (r->links.count == 0)
         return xstrdup("this node has no route to a LoadBalancer IP");
     if (relay_links_are_blocked(&r->links))
@@ -189,8 +191,10 @@ static void on_reply(void *arg, int result, struct rd rest)
         closed_flows_add(&r->closed, r->addresses.items, r->addresses.count);
     closed_flows_add(&r->closed, (*l)->round.moved.items, (*l)->round.moved.count);
     ip_list_done(&(*l)->round.moved);
-    if ((*l)->has_table && !had_table)
+    if ((*l)->has_table && !had_table) {
+        r->members.replies_due = mono_add(mono_now(), GRACE_NS);
         relay_members_hurry(&r->members, mono_now());
+    }
     if (!rules_channel_is_busy(r->channel))
         end_round(r);
 }

@@ -142,8 +142,12 @@ static void greet(struct census *c, const char *node, struct relay_peer *p)
 }
 
 /* Why we cannot rely on that node, or NULL. */
-static char *fault_of(const struct relay_link *l, const struct relay_peer *p, struct mono now)
+static char *fault_of(const struct census *c, const struct relay_peer *p)
 {
+    const struct relay_link *l = c->link;
+
+    if (p == NULL && mono_before(c->now, c->members->replies_due))
+        return xstrdup("has not replied yet");
     _Static_assert(RELAY_PEERS_MAX == 127, "the number in the message");
     if (p == NULL)
         return xstrdup(
@@ -151,7 +155,7 @@ static char *fault_of(const struct relay_link *l, const struct relay_peer *p, st
                 ? "is beyond the limit of 127 peers in one subnet"
                 : "does not forward connections in this subnet; if it is in another one, "
                   "give the two nodes different pools or exclude one");
-    if (relay_peer_is_abandoned(p, now))
+    if (relay_peer_is_abandoned(p, c->now))
         return xstrdup("no longer forwards connections; enable that for its speaker");
     if (p->is_verified && !relay_peer_has_failed(p))
         return p->is_blocked ? xstrdup("has clients on another link, but no address there") : NULL;
@@ -221,7 +225,7 @@ static void check_member(const struct membership_peer *m, void *arg)
         return;
     if (membership_interfaces(o->membership, m->node)->report.capabilities != 0)
         greet(c, m->node, p);
-    fault = c->obstacle == NULL ? fault_of(c->link, p, c->now) : NULL;
+    fault = c->obstacle == NULL ? fault_of(c, p) : NULL;
     if (fault != NULL && o->is_rival(o->arg, m->node))
         c->obstacle =
             xasprintf("IPv%d on %s: %s %s", (int)c->link->family, c->link->name, m->node, fault);
