@@ -2,10 +2,22 @@
 """A session that the speaker closes on purpose causes no warning."""
 import pytest
 
-from lab.bgp import MY_AS, PEER_AS, bgp_peer, speaker
+from lab.bgp import MY_AS, PEER_AS, bgp_peer, cable, peer, speaker
 from lab.lan import address, namespaces
 from lab.netns import Net
 from lab.peers import Frr, Neighbor
+from lab.script_peer import IPV4, Ear, graceful, usual
+
+
+def test_a_stop_with_graceful_restart(net):
+    cable(net)
+    with Ear(net, "router") as ear, speaker(net, peer(enableGracefulRestart=True)) as s, ear.accept() as wire:
+        wire.establish(PEER_AS, usual(PEER_AS) + graceful(120, IPV4))
+        s.until_peer("router")
+        s.process.terminate()
+        s.until_log("sessionDown")
+        [line] = [line for line in s.log().splitlines() if "sessionDown" in line]
+    assert "stopped" in line and "warn" not in line.lower()
 
 
 @pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missing()))

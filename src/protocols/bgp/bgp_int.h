@@ -77,7 +77,7 @@ struct bgp_session {
     struct ip address; /* of the peer; IP_NONE: not known yet */
     uint32_t ifindex;
     const char *blocked;  /* why it cannot be dialled, or NULL */
-    bool resetting;       /* connections close for a reset: do not log that as a failed dial */
+    bool resetting;       /* connections close for a reset or a stop, which is no failure */
     bool kept;            /* bgp_set_peers: the peer is in the new list */
     struct ip listen_key; /* the address for which the listener has an MD5 key; IP_NONE: none */
 

@@ -88,8 +88,8 @@ static bool is_failure(const struct bgp_error *e)
 
 static void bgp_session_log_down(const struct bgp_session *s, const struct bgp_error *sent)
 {
-    LOG_AT(is_failure(sent) ? LOG_WARN : LOG_INFO, "BGP session down", F_S("event", "sessionDown"),
-           F_PEER(s), F_S("error", bgp_session_error(s)));
+    LOG_AT(is_failure(sent) && !s->resetting ? LOG_WARN : LOG_INFO, "BGP session down",
+           F_S("event", "sessionDown"), F_PEER(s), F_S("error", bgp_session_error(s)));
 }
 
 /* Logs an error once, until there is another: a peer that is down would fill the log. */
@@ -602,6 +602,7 @@ void bgp_session_reset(struct bgp_session *s, const struct bgp_error *why)
 
 void bgp_session_stop(struct bgp_session *s, const struct bgp_error *why)
 {
+    s->resetting = true;
     bgp_fsm_stop(s->fsm, mono_now(), why);
     bgp_session_act(s);
 }
