@@ -2,6 +2,9 @@
 /* Messages that the state machine of a peer receives (RFC 4271 section 8.2.2, RFC 6608). */
 #include "bgp/bgp_fsm_int.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 /* RFC 6608: the subcode is the state, the data is the type of the message. */
 static void unexpected(struct bgp_fsm *f, struct mono now, enum bgp_side c, enum bgp_type type)
 {
@@ -15,19 +18,19 @@ static void unexpected(struct bgp_fsm *f, struct mono now, enum bgp_side c, enum
 
 static void on_open(struct bgp_fsm *f, struct mono now, enum bgp_side c, struct rd body)
 {
-    struct bgp_refusal refusal = {0};
+    struct bgp_error refusal = {0};
     struct bgp_agreement a;
     struct bgp_open open;
     struct rd r = body;
 
     f->counts.opens_received++;
-    if (!bgp_open_read(&open, body.pos, body.left, &refusal.error)) {
-        bgp_fsm_fail(f, now, c, &refusal.error, NULL);
+    if (!bgp_open_read(&open, body.pos, body.left, &refusal)) {
+        bgp_fsm_fail(f, now, c, &refusal, NULL);
         return;
     }
     rd_skip(&r, 1); /* version */
     if (!bgp_agree(&a, &f->options, &open, rd_u16(&r), &refusal)) {
-        bgp_fsm_fail(f, now, c, &refusal.error, refusal.why);
+        bgp_fsm_fail(f, now, c, &refusal, refusal.why);
         return;
     }
     bgp_fsm_got_open(f, now, c, &a);
@@ -41,12 +44,27 @@ static bool is_refusal(const struct bgp_error *e)
            (e->subcode == BGP_CEASE_COLLISION || e->subcode == BGP_CEASE_REJECTED);
 }
 
+/* The data does not tell which number the peer expects. Routers repeat ours, or send nothing. */
+static void explain_bad_as(struct bgp_error *e, const struct bgp_fsm *f, enum bgp_side c)
+{
+    if (f->conns[c].phase >= BGP_PHASE_OPEN_CONFIRM)
+        snprintf(e->why, sizeof(e->why), "peer has AS %" PRIu32 ", and rejects our AS %" PRIu32,
+                 f->conns[c].agreed.peer_as, f->options.local_as);
+    else if (f->options.peer_as == BGP_AS_IS)
+        snprintf(e->why, sizeof(e->why), "peer rejects our AS %" PRIu32 " (peerASN is %" PRIu32 ")",
+                 f->options.local_as, f->options.asn);
+    else
+        snprintf(e->why, sizeof(e->why), "peer rejects our AS %" PRIu32, f->options.local_as);
+}
+
 static void on_notification(struct bgp_fsm *f, struct mono now, enum bgp_side c, struct rd body)
 {
     enum bgp_phase from = f->conns[c].phase;
     struct bgp_error e;
 
     bgp_notification_read(&e, body.pos, body.left);
+    if (e.code == BGP_ERR_OPEN && e.subcode == BGP_OPEN_BAD_AS)
+        explain_bad_as(&e, f, c);
     f->counts.notifications_received++;
     bgp_fsm_add_action(f, BGP_TELL_RECEIVED, c)->error = e;
     bgp_fsm_set_notification(f, c, is_refusal(&e) ? BGP_WHY_CLOSED : BGP_WHY_MESSAGE, "peer", &e);

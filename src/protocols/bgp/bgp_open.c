@@ -439,13 +439,13 @@ bool bgp_agree_is_ibgp(const struct bgp_fsm_options *o)
 }
 
 static bool refuse_as(const struct bgp_fsm_options *o, uint32_t asn, uint16_t as_field,
-                      struct bgp_refusal *ret)
+                      struct bgp_error *ret)
 {
-    struct bgp_refusal r = {.error = bgp_error_of(BGP_ERR_OPEN, BGP_OPEN_BAD_AS)};
+    struct bgp_error r = bgp_error_of(BGP_ERR_OPEN, BGP_OPEN_BAD_AS);
 
-    r.error.data[0] = (uint8_t)(as_field >> 8);
-    r.error.data[1] = (uint8_t)as_field;
-    r.error.data_len = 2;
+    r.data[0] = (uint8_t)(as_field >> 8);
+    r.data[1] = (uint8_t)as_field;
+    r.data_len = 2;
     switch (o->peer_as) {
     case BGP_AS_IS:
         snprintf(r.why, sizeof(r.why), "peer has AS %" PRIu32 ", expected %" PRIu32, asn, o->asn);
@@ -462,9 +462,9 @@ static bool refuse_as(const struct bgp_fsm_options *o, uint32_t asn, uint16_t as
     return false;
 }
 
-static bool refuse_id(uint32_t id, struct bgp_refusal *ret)
+static bool refuse_id(uint32_t id, struct bgp_error *ret)
 {
-    struct bgp_refusal r = {.error = bgp_error_of(BGP_ERR_OPEN, BGP_OPEN_BAD_ID)};
+    struct bgp_error r = bgp_error_of(BGP_ERR_OPEN, BGP_OPEN_BAD_ID);
 
     snprintf(r.why, sizeof(r.why), "peer has our router ID, %s", ip_format(ip_v4(id)).s);
     *ret = r;
@@ -485,20 +485,20 @@ static void print_families(char *to, size_t size, const bool family[BGP_FAMILIES
 
 /* RFC 5492 section 5: the data are the missing capabilities. */
 static bool refuse_families(const bool ours[BGP_FAMILIES], const bool theirs[BGP_FAMILIES],
-                            struct bgp_refusal *ret)
+                            struct bgp_error *ret)
 {
     static const uint8_t multiprotocol[BGP_FAMILIES][6] = {
         [BGP_IPV4] = {1, 4, 0, 1, 0, 1},
         [BGP_IPV6] = {1, 4, 0, 2, 0, 1},
     };
-    struct bgp_refusal r = {.error = bgp_error_of(BGP_ERR_OPEN, OPEN_NO_CAPABILITY)};
+    struct bgp_error r = bgp_error_of(BGP_ERR_OPEN, OPEN_NO_CAPABILITY);
     char we[16], they[16];
 
     for (unsigned i = 0; i < BGP_FAMILIES; i++) {
         if (!ours[i])
             continue;
-        memcpy(r.error.data + r.error.data_len, multiprotocol[i], sizeof(multiprotocol[i]));
-        r.error.data_len += sizeof(multiprotocol[i]);
+        memcpy(r.data + r.data_len, multiprotocol[i], sizeof(multiprotocol[i]));
+        r.data_len += sizeof(multiprotocol[i]);
     }
     print_families(we, sizeof(we), ours);
     print_families(they, sizeof(they), theirs);
@@ -516,7 +516,7 @@ static uint16_t keepalive_of(const struct bgp_fsm_options *o, uint16_t hold_s)
 }
 
 bool bgp_agree(struct bgp_agreement *ret, const struct bgp_fsm_options *o,
-               const struct bgp_open *theirs, uint16_t as_field, struct bgp_refusal *ret_refusal)
+               const struct bgp_open *theirs, uint16_t as_field, struct bgp_error *ret_refusal)
 {
     const struct bgp_capabilities *caps = &theirs->caps;
     struct bgp_agreement a = {

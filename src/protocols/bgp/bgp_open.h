@@ -10,15 +10,9 @@ struct bgp_restart_bits {
 
 struct bgp_open bgp_agree_offer(const struct bgp_fsm_options *o, struct bgp_restart_bits bits);
 
-/* Why an OPEN is rejected. */
-struct bgp_refusal {
-    struct bgp_error error;
-    char why[128]; /* the reason as text */
-};
-
 /* Checks the peer's OPEN against our options. `as_field`: its 2-byte AS, for the NOTIFICATION. */
 bool bgp_agree(struct bgp_agreement *ret, const struct bgp_fsm_options *o,
-               const struct bgp_open *theirs, uint16_t as_field, struct bgp_refusal *ret_refusal);
+               const struct bgp_open *theirs, uint16_t as_field, struct bgp_error *ret_refusal);
 
 /* Whether the peer may have that AS. `internal` and `external` compare with myASN, as FRR does,
  * even if localASN is set. */

@@ -233,7 +233,9 @@ void bgp_error_print(struct text *t, const struct bgp_error *e)
         text_add(t, ": ");
         print_number(t, code, subcode);
     }
-    if (carries_text(code, subcode))
+    if (e->why[0] != '\0')
+        text_printf(t, ": %s", e->why);
+    else if (carries_text(code, subcode))
         print_text(t, data);
     else
         print_data(t, data);

@@ -75,6 +75,7 @@ struct bgp_error {
     uint8_t code, subcode;
     uint16_t data_len;
     uint8_t data[BGP_ERROR_DATA_MAX];
+    char why[96]; /* our explanation, which is printed in place of the data; never sent */
 };
 
 struct bgp_error bgp_error_of(uint8_t code, uint8_t subcode);

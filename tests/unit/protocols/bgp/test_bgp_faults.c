@@ -181,6 +181,8 @@ static void test_wrong_as(void **state)
     router_send(&r, w.start, w.len);
     assert_true(router_expect_error(f, &r, BGP_ERR_OPEN, 2));
     assert_string_equal(engine_view(f, "r").last_error, reason);
+    assert_string_equal(last_text(f, BGP_PEER_SENT_ERROR),
+                        "0x0202 (bad peer AS): peer has AS 64513, expected 64514");
     close(r.listener);
     r.listener = -1;
     while (engine_view(f, "r").counts->transitions < 6) /* another dial has failed */

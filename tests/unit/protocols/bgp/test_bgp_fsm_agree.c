@@ -133,7 +133,7 @@ static void test_no_common_family(void **state)
         12};
     struct bgp_fsm_options o = script_options();
     struct bgp_agreement a;
-    struct bgp_refusal refusal;
+    struct bgp_error refusal;
     struct bgp_open peer = script_peer();
 
     (void)state;
@@ -146,9 +146,9 @@ static void test_no_common_family(void **state)
     peer.caps.multiprotocol = true;
     assert_false(bgp_agree(&a, &o, &peer, OTHER_AS, &refusal));
     assert_string_equal(refusal.why, others.error);
-    assert_int_equal(refusal.error.subcode, others.subcode);
-    assert_int_equal(refusal.error.data_len, others.data_len);
-    assert_memory_equal(refusal.error.data, others.data, others.data_len);
+    assert_int_equal(refusal.subcode, others.subcode);
+    assert_int_equal(refusal.data_len, others.data_len);
+    assert_memory_equal(refusal.data, others.data, others.data_len);
 }
 
 static void test_hold_of_one_second(void **state)
@@ -179,7 +179,7 @@ static void test_timers(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         struct bgp_fsm_options o = script_options();
         struct bgp_open peer = script_peer();
-        struct bgp_refusal refusal;
+        struct bgp_error refusal;
         struct bgp_agreement a;
 
         o.hold_s = rows[i].hold;
@@ -231,7 +231,7 @@ static void test_not_offered(void **state)
 {
     struct bgp_fsm_options o = script_options();
     struct bgp_open peer = script_peer();
-    struct bgp_refusal refusal;
+    struct bgp_error refusal;
     struct bgp_agreement a;
 
     (void)state;
