@@ -478,6 +478,12 @@ static bool is_starting_up(struct kube_reflector *r, const struct failure *f)
            ++r->refusals <= REFUSALS_MAX;
 }
 
+/* The first requests for a new CRD arrive before the server has filled its cache. */
+static bool is_filling_cache(struct kube_reflector *r, const struct failure *f)
+{
+    return strstr(f->text, "storage is (re)initializing") != NULL && ++r->refusals == 1;
+}
+
 /* A 403 to a watch does not count: listing may still be allowed. */
 static bool is_refused(const struct kube_reflector *r, const struct failure *f)
 {
@@ -532,7 +538,10 @@ static void fail(struct kube_reflector *r, struct mono now, const struct failure
         on_forbidden(r, now, f);
         return;
     }
-    warn_once(r, "%s", f->text);
+    if (is_filling_cache(r, f))
+        log_take(r, false, xasprintf("the server is not ready yet: %s", f->text));
+    else
+        warn_once(r, "%s", f->text);
     if (f->status == 429) {
         wait_for(r, now, f->retry_after_ns);
         return;
