@@ -70,6 +70,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             document["status"] = {"authenticated": True, "user": {"username": "reader"}}
         elif self.path.endswith("/subjectaccessreviews"):
             document["status"] = {"allowed": True}
+        elif self.path.partition("?")[0].endswith("/events"):
+            self.server.posted_events.append(document)
         self.answer(201, document)
 
     do_PUT = do_PATCH = do_POST
@@ -92,6 +94,7 @@ class ApiServer(Server):
         self.changed = threading.Condition()
         self.objects, self.log, self.version, self.has_ended = {}, [], 1, False
         self.authorizations = set()  # of all GET requests; None stands for a missing header
+        self.posted_events = []
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def shutdown(self):

@@ -146,8 +146,7 @@ void peer_event(void *arg, enum bgp_event event, const char *peer, const char *t
  * node announces an assigned one.
  *
  * The latter comes from one speaker, the live one of the lowest rank for the address, once for each
- * text and only after five seconds: between the assignment and the first ready endpoint nothing is
- * wrong.
+ * text and only after five seconds. It is no Warning while Pods are starting or scaled to zero.
  */
 
 #define REPORT_AFTER_NS (5 * NS_PER_SEC)
@@ -280,44 +279,33 @@ void service_note_missing(struct speaker *sp, struct speaker_service *s, const c
         report_add(sp, s);
 }
 
-/* Why no node announces the Service, if this node is the one to tell, else NULL. The caller frees
- * it. */
-static char *missing_step(const struct speaker *sp, const struct speaker_service *s,
-                          struct ip *ret_ip)
-{
-    CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct node_verdict verdict;
-
-    service_decide(sp, s, a, &verdict);
-    *ret_ip = verdict.missing_ip;
-    return verdict.is_reporter ? xstrdup(verdict.missing) : NULL;
-}
-
 static void report(struct speaker *sp, struct speaker_service *s)
 {
     const struct membership *m = announcer_membership(sp->announcer);
-    CLEANUP(xfreep) char *missing = NULL;
-    struct ip ip;
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    struct node_verdict v;
 
     if (s->missing_hash == 0 || s->record == NULL)
         return; /* a node announces it now */
-    missing = missing_step(sp, s, &ip);
-    if (missing == NULL)
+    service_decide(sp, s, a, &v);
+    if (!v.is_reporter)
         return;
-    s->missing_hash = hash_text(HASH_START, missing); /* an evaluation may be still to come */
-    log_warn("no node announces the service", F_S("event", "notAnnounced"), F_S("service", s->key),
-             F_S("reason", missing));
+    s->missing_hash = hash_text(HASH_START, v.missing); /* an evaluation may be still to come */
+    LOG_AT(v.lacks_only_endpoints ? LOG_INFO : LOG_WARN, "no node announces the service",
+           F_S("event", "notAnnounced"), F_S("service", s->key), F_S("reason", v.missing));
     /* Other nodes may well announce what an isolated node cannot. */
     if (m != NULL && membership_self(m).state == SELF_ISOLATED)
         tell_service(
             sp, s, KUBE_EVENT_NORMAL, "notAnnounced",
             xasprintf(
                 "as seen by node \"%s\", which has lost the other speakers, no node announces the addresses: %s",
-                sp->options->node, missing));
+                sp->options->node, v.missing));
     else
-        tell_service(sp, s, KUBE_EVENT_WARNING, "notAnnounced",
-                     xasprintf("no node announces %s: %s",
-                               ip.family != IP_NONE ? ip_format(ip).s : "the addresses", missing));
+        tell_service(
+            sp, s, v.lacks_only_endpoints ? KUBE_EVENT_NORMAL : KUBE_EVENT_WARNING, "notAnnounced",
+            xasprintf("no node announces %s: %s",
+                      v.missing_ip.family != IP_NONE ? ip_format(v.missing_ip).s : "the addresses",
+                      v.missing));
 }
 
 static void on_report_timer(void *arg)

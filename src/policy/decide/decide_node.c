@@ -267,6 +267,8 @@ static void find_missing_step(const struct inquiry *in, const struct decide_worl
                                          routes, in->a);
     ret->is_reporter =
         ret->missing != NULL && is_reporter(in->q->world, in->q->node, in->service.addrs[0]);
+    ret->lacks_only_endpoints =
+        ret->is_reporter && decide_lacks_only_endpoints(in->q->world, &in->service, l2, &bgp);
 }
 
 static void find_health_port(const struct inquiry *in, struct node_verdict *ret)

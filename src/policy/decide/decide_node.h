@@ -99,8 +99,9 @@ struct node_verdict {
 
     /* Why no node announces the Service or one of its IPs, or NULL. */
     const char *missing;
-    struct ip missing_ip; /* IP_NONE: all of them */
-    bool is_reporter;     /* this node reports `missing` for all */
+    struct ip missing_ip;      /* IP_NONE: all of them */
+    bool is_reporter;          /* this node reports `missing` for all */
+    bool lacks_only_endpoints; /* with `is_reporter`: the configuration is not at fault */
 };
 
 void announce_decide(const struct announce_question *q, struct arena *a, struct node_verdict *ret);

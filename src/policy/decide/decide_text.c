@@ -817,21 +817,29 @@ static void add_bgp_step(struct text *t, const struct decide_world *w,
 
 /* --- why no node announces a Service: both protocols --- */
 
-/* Reports missing endpoints once for both protocols, unless no node would announce even with
- * endpoints. */
-static bool lacks_only_endpoints(const struct l2_verdict *l2, const struct bgp_verdict *bgp,
-                                 size_t nodes)
+/* What BGP would decide for a Service without endpoints if it had one on every node. */
+static struct bgp_verdict with_endpoints(const struct bgp_verdict *bgp, size_t nodes,
+                                         struct arena *a)
 {
-    struct step_counts n = count_l2(l2);
+    struct bgp_verdict v = *bgp;
 
-    if (!l2->no_endpoint)
-        return false;
-    if (n.of[STEP_NO_ENDPOINT] > 0)
-        return true;
-    if (bgp->nodes == NULL)
-        return false;
-    n = count_bgp(bgp, nodes);
-    return n.of[STEP_NO_ENDPOINT] + n.of[STEP_NO_LOCAL_ENDPOINT] > 0;
+    if (v.nodes != NULL)
+        v.nodes = arena_memdup(a, v.nodes, nodes * sizeof(*v.nodes));
+    for (size_t i = 0; v.nodes != NULL && i < nodes; i++) {
+        if (v.nodes[i].reason == BGP_NO_ENDPOINTS || v.nodes[i].reason == BGP_NO_LOCAL_ENDPOINTS)
+            v.nodes[i].reason = BGP_OK;
+    }
+    return v;
+}
+
+bool decide_lacks_only_endpoints(const struct decide_world *w, const struct decide_service *s,
+                                 const struct l2_verdict *l2, const struct bgp_verdict *bgp)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct bgp_verdict later = with_endpoints(bgp, w->cfg->nodes.count, a);
+
+    return l2->no_endpoint && (count_l2(l2).of[STEP_NO_ENDPOINT] > 0 ||
+                               (later.nodes != NULL && best_peer_step(w, s, &later) == PEER_OK));
 }
 
 static void add_missing_step(struct text *t, const struct decide_world *w,
@@ -851,7 +859,7 @@ static void add_missing_step(struct text *t, const struct decide_world *w,
         text_add(t, "there is no Node");
         return;
     }
-    if (lacks_only_endpoints(l2, bgp, w->cfg->nodes.count)) {
+    if (decide_lacks_only_endpoints(w, s, l2, bgp)) {
         decide_add_no_endpoint(t, w, s, ENDPOINT_ANY);
         return;
     }
@@ -872,10 +880,12 @@ const char *decide_missing_step(const struct decide_world *w, const struct decid
                                 size_t route_count, struct arena *a)
 {
     CLEANUP(text_done) struct text t = {0};
+    struct bgp_verdict later;
 
     if (!decide_has_address(s) || l2->eligible_count > 0 || route_count > 0)
         return NULL;
-    add_missing_step(&t, w, s, l2, bgp);
+    later = l2->no_endpoint ? with_endpoints(bgp, w->cfg->nodes.count, a) : *bgp;
+    add_missing_step(&t, w, s, l2, &later);
     return arena_strdup(a, text_str(&t));
 }
 
