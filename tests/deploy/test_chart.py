@@ -173,9 +173,20 @@ def net_admin_features(made):
     ({"speaker": {"forwardConnections": False}}, {"NET_ADMIN", AVOID}),
     ({"speaker": {"avoidDeadNodes": False}}, {"NET_ADMIN", FORWARD}),
     ({"openshift": True}, set()),
-    ({"openshift": True, "speaker": {"netAdmin": True}}, {"NET_ADMIN", AVOID, FORWARD, "--answer-ping"})])
+    ({"openshift": True, "speaker": {"netAdmin": True}}, {"NET_ADMIN", AVOID, FORWARD, "--answer-ping"}),
+    ({"speaker": {"answerPing": True}}, {"NET_ADMIN", AVOID, FORWARD, "--answer-ping"}),
+    ({"speaker": {"answerPing": False}}, {"NET_ADMIN", AVOID, FORWARD}),
+    ({"speaker": {"answerPing": None, "netAdmin": True}}, {"NET_ADMIN", AVOID, FORWARD, "--answer-ping"}),
+    ({"speaker": {"answerPing": False, "netAdmin": True}}, {"NET_ADMIN", AVOID, FORWARD}),
+    ({"speaker": {"answerPing": True, "netAdmin": False}}, {"NET_ADMIN", "--answer-ping"}),
+    ({"openshift": True, "speaker": {"answerPing": True}}, {"NET_ADMIN", "--answer-ping"})])
 def test_net_admin(values, features):
     assert net_admin_features(chart(OURS, values)) == features
+
+
+def test_answer_ping_is_a_boolean():
+    with pytest.raises(Refused, match="answerPing"):
+        chart(OURS, {"speaker": {"answerPing": "false"}})
 
 
 @pytest.mark.parametrize("avoids", [True, False])

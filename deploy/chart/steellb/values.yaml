@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Value names and defaults match MetalLB's chart, so you can reuse your MetalLB values. [steellb] marks the values that only this chart
-# has.
+# Value names match MetalLB's chart, so you can reuse your MetalLB values. docs/differences.md lists the defaults that differ.
+# [steellb] marks the values that only this chart has.
 
 # [steellb] The container image. Build it with `make image`, and push it to a registry that the nodes can reach.
 image:
@@ -234,10 +234,13 @@ speaker:
   # [steellb] Send replies back through the router that delivered the request. This applies to BGPPeers with the annotation
   # steellb.io/return, and gives the speaker the NET_ADMIN capability.
   returnPath: false
-  # [steellb] Whether the speaker gets the NET_ADMIN capability.
+  # [steellb] Answer ping for LoadBalancer IPs, and refuse connections to their unused ports. This gives the speaker the NET_ADMIN
+  # capability. With null, it is on only if netAdmin is true.
+  answerPing: null
+  # [steellb] Whether the speaker gets the NET_ADMIN capability for connection forwarding and dead-node avoidance.
   # null: yes, except on OpenShift. Open TCP connections survive a move to another node, and new connections avoid the Pods of a dead node.
-  # true: yes. In addition, LoadBalancer IPs answer ping, and their unused ports are refused.
-  # false: no, and all of these features are off.
+  # true: yes. This also turns on answerPing, unless that is false.
+  # false: no, and both features are off.
   netAdmin: null
   # [steellb] Set it to false to turn off only connection forwarding.
   forwardConnections: true

@@ -8,6 +8,7 @@
 {{- $fast := toString $own.fastDetect }}
 {{- $fastIsFixed := contains "x" $fast }}
 {{- $netAdmin := kindIs "bool" $own.netAdmin | ternary $own.netAdmin (not (include "steellb.isOpenshift" .)) }}
+{{- $pings := kindIs "bool" $own.answerPing | ternary $own.answerPing $own.netAdmin }}
 {{- $avoids := ne (toString $own.avoidDeadNodes) "false" }}
 apiVersion: apps/v1
 kind: DaemonSet
@@ -82,11 +83,11 @@ spec:
             {{- if $own.returnPath }}
             - --return-path
             {{- end }}
-            {{- if $own.netAdmin }}
+            {{- if $pings }}
             - --answer-ping
-            {{- if $avoids }}
-            - --avoid-dead-nodes
             {{- end }}
+            {{- if and $own.netAdmin $avoids }}
+            - --avoid-dead-nodes
             {{- end }}
             {{- if or $own.drainDelay (eq (toString $own.drainDelay) "0") }}
             - --drain-delay={{ $own.drainDelay }}
@@ -179,7 +180,7 @@ spec:
                 {{- if $listensLow }}
                 - NET_BIND_SERVICE
                 {{- end }}
-                {{- if or $own.returnPath $netAdmin }}
+                {{- if or $own.returnPath $pings $netAdmin }}
                 - NET_ADMIN
                 {{- end }}
           volumeMounts:

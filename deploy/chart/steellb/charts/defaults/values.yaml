@@ -175,6 +175,7 @@ exports:
       realtime: false
       bgpListenPort: 0
       returnPath: false
+      answerPing: null
       netAdmin: null
       forwardConnections: true
       forwardUDP: false
