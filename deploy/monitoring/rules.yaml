@@ -46,6 +46,7 @@ spec:
           annotations:
             runbook_url: docs/alerts.md#metallbaddresspoolusage
             summary: 'Pool {{ $labels.pool }} is nearly full'
+            description: 'More than 75 % of the addresses of {{ $labels.pool }} are in use.'
             message: 'More than 75 % of the addresses of {{ $labels.pool }} are in use.'
         - alert: MetalLBAddressPoolUsage85Percent
           expr: >-
@@ -55,6 +56,7 @@ spec:
           annotations:
             runbook_url: docs/alerts.md#metallbaddresspoolusage
             summary: 'Pool {{ $labels.pool }} is nearly full'
+            description: 'More than 85 % of the addresses of {{ $labels.pool }} are in use.'
             message: 'More than 85 % of the addresses of {{ $labels.pool }} are in use.'
         - alert: MetalLBAddressPoolUsage95Percent
           expr: >-
@@ -64,6 +66,7 @@ spec:
           annotations:
             runbook_url: docs/alerts.md#metallbaddresspoolusage
             summary: 'Pool {{ $labels.pool }} is nearly full'
+            description: 'More than 95 % of the addresses of {{ $labels.pool }} are in use.'
             message: 'More than 95 % of the addresses of {{ $labels.pool }} are in use.'
         - alert: MetalLBBGPSessionDown
           expr: metallb_bgp_session_up == 0
@@ -73,6 +76,7 @@ spec:
           annotations:
             runbook_url: docs/alerts.md#metallbbgpsessiondown
             summary: 'The BGP session of {{ $labels.pod }} with {{ $labels.peer }} is down'
+            description: '{{ $labels.pod }} has no BGP session with {{ $labels.peer }}; run "steellb status bgp" in that Pod for the reason.'
             message: '{{ $labels.pod }} has no BGP session with {{ $labels.peer }}; run "steellb status bgp" in that Pod for the reason.'
         - alert: SteelLBAddressSilent
           # The last result counts for three minutes, because a speaker that has just restarted has none.
@@ -84,6 +88,7 @@ spec:
           annotations:
             runbook_url: docs/alerts.md#steellbaddresssilent
             summary: '{{ $labels.ip }} of Service {{ $labels.service }} does not answer'
+            description: '{{ $labels.ip }} keeps failing its probes; the Events of Service {{ $labels.service }} name the part that fails.'
             message: '{{ $labels.ip }} keeps failing its probes; the Events of Service {{ $labels.service }} name the part that fails.'
         - alert: SteelLBAddressConflict
           expr: max by (namespace, service, ip) (steellb_address_owners) > 1
@@ -93,6 +98,7 @@ spec:
           annotations:
             runbook_url: docs/alerts.md#steellbaddressconflict
             summary: 'Several hosts have {{ $labels.ip }} of Service {{ $labels.service }}'
+            description: 'More than one host answers ARP or Neighbor Discovery for {{ $labels.ip }}; the Events of Service {{ $labels.service }} name them.'
             message: 'More than one host answers ARP or Neighbor Discovery for {{ $labels.ip }}; the Events of Service {{ $labels.service }} name them.'
         - alert: SteelLBServiceDegraded
           expr: >-

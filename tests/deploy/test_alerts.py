@@ -65,6 +65,13 @@ def test_when_alerts_fire(tmp_path):
     assert done.returncode == 0, done.stdout
 
 
+def test_each_alert_has_a_description():
+    """Some also keep `message`, which the Alertmanager templates of existing installations read."""
+    texts = [rule["annotations"] for rule in alerts(chart(OURS, {"prometheus": {"prometheusRule": {"enabled": True}}}))]
+    assert all(text["summary"] and text["description"] for text in texts)
+    assert [text["message"] == text["description"] for text in texts if "message" in text] == [True] * 6
+
+
 def test_each_alert_links_to_its_runbook():
     page = "https://wiki.example/alerts"
     rules = alerts(chart(OURS, {"prometheus": {"prometheusRule": {"enabled": True, "runbookURL": page}}}))

@@ -70,6 +70,7 @@ spec:
           annotations:
             runbook_url: {{ printf "%s#metallbaddresspoolusage" $rule.runbookURL | quote }}
             summary: {{ `'Pool {{ $labels.pool }} is nearly full'` }}
+            description: {{ printf "'More than %d %% of the addresses of {{ $labels.pool }} are in use.'" (int .percent) }}
             message: {{ printf "'More than %d %% of the addresses of {{ $labels.pool }} are in use.'" (int .percent) }}
         {{- end }}
         {{- end }}
@@ -84,6 +85,7 @@ spec:
           annotations:
             runbook_url: {{ printf "%s#metallbbgpsessiondown" $rule.runbookURL | quote }}
             summary: {{ `'The BGP session of {{ $labels.pod }} with {{ $labels.peer }} is down'` }}
+            description: {{ `'{{ $labels.pod }} has no BGP session with {{ $labels.peer }}; run "steellb status bgp" in that Pod for the reason.'` }}
             message: {{ `'{{ $labels.pod }} has no BGP session with {{ $labels.peer }}; run "steellb status bgp" in that Pod for the reason.'` }}
         {{- end }}
         {{- end }}
@@ -99,6 +101,7 @@ spec:
           annotations:
             runbook_url: {{ printf "%s#steellbaddresssilent" $rule.runbookURL | quote }}
             summary: {{ `'{{ $labels.ip }} of Service {{ $labels.service }} does not answer'` }}
+            description: {{ `'{{ $labels.ip }} keeps failing its probes; the Events of Service {{ $labels.service }} name the part that fails.'` }}
             message: {{ `'{{ $labels.ip }} keeps failing its probes; the Events of Service {{ $labels.service }} name the part that fails.'` }}
         {{- end }}
         {{- end }}
@@ -112,6 +115,7 @@ spec:
           annotations:
             runbook_url: {{ printf "%s#steellbaddressconflict" $rule.runbookURL | quote }}
             summary: {{ `'Several hosts have {{ $labels.ip }} of Service {{ $labels.service }}'` }}
+            description: {{ `'More than one host answers ARP or Neighbor Discovery for {{ $labels.ip }}; the Events of Service {{ $labels.service }} name them.'` }}
             message: {{ `'More than one host answers ARP or Neighbor Discovery for {{ $labels.ip }}; the Events of Service {{ $labels.service }} name them.'` }}
         {{- end }}
         {{- end }}
