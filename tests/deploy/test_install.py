@@ -166,6 +166,12 @@ def test_objects_of_bitnamis_extra_deploy(plane):
         helm("upgrade", OURS, values, config=config)
     helm("upgrade", OURS, with_pool, "--dry-run=server", config=config)
     kubectl(plane, "annotate", "-n", NAMESPACE, "IPAddressPool/home", "helm.sh/resource-policy=keep")
+    kubectl(plane, "create", "-n", "default", "service", "loadbalancer", "api", "--tcp=443")
+    kubectl(plane, "annotate", "-n", "default", "Service/api", "meta.helm.sh/release-name=metallb",
+            "meta.helm.sh/release-namespace=" + NAMESPACE)
+    with pytest.raises(Refused, match="would delete Service/api in the namespace default, from"):
+        helm("upgrade", OURS, values, config=config)
+    kubectl(plane, "annotate", "-n", "default", "Service/api", "helm.sh/resource-policy=keep")
     helm("upgrade", OURS, values, config=config)
     assert plane.admin.get("IPAddressPool", "home", NAMESPACE)
 

@@ -27,6 +27,15 @@
 {{- end }}
 {{- end }}
 {{- end }}
+{{- if $isBitnami }}
+{{- range (lookup "v1" "Service" "" "").items }}
+{{- $notes := .metadata.annotations | default dict }}
+{{- if and (eq .spec.type "LoadBalancer") (eq (get $notes "meta.helm.sh/release-name") $.Release.Name)
+  (eq (get $notes "meta.helm.sh/release-namespace") $.Release.Namespace) (ne (get $notes "helm.sh/resource-policy") "keep") }}
+{{- $lost = append $lost (printf "Service/%s in the namespace %s" .metadata.name .metadata.namespace) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- with $lost }}
 {{- fail (printf "This upgrade would delete %s, from the value extraDeploy of Bitnami's chart. First keep each object of that value with %s." (join ", " .) $keep) }}
 {{- end }}
