@@ -94,12 +94,15 @@ def test_clients_of_a_local_pod_are_served_until_the_power_off_and_then_reset(id
             client.recv(1)
 
 
-@pytest.mark.parametrize("missing", ["all rules", "IPv6", "the contents of its iptables chains"])
+@pytest.mark.parametrize("missing", ["all rules", "IPv6", "the contents of its iptables chains", "the rules in iptables-legacy"])
 def test_a_booting_node_waits_for_the_rules_of_kube_proxy(idle, missing):
     site, name = idle, natural_owner(VIPS[0], NODES)
     others = [n for n in NODES if n != name]
     site.net.run(name, "nft", "delete table ip6 kube-proxy" if missing == "IPv6" else "flush ruleset")
-    for ip in ("ip", "ip6") * ("iptables" in missing):
+    legacy = ("iptables-legacy", "ip6tables-legacy") * ("legacy" in missing)
+    for program in legacy:
+        site.net.run(name, program, "-N", "KUBE-EXTERNAL-SERVICES")
+    for ip in ("ip", "ip6") * ("chains" in missing):
         site.net.run(name, "nft", f"table {ip} filter {{ chain KUBE-EXTERNAL-SERVICES {{ }}; }}; "
                                   f"table {ip} nat {{ chain KUBE-SERVICES {{ }}; chain OTHER {{ counter; }}; }}")
     site.start(*others)
@@ -108,9 +111,11 @@ def test_a_booting_node_waits_for_the_rules_of_kube_proxy(idle, missing):
     site.start(name)
     until(lambda: any(m.get("waitsForProxy") for m in site.whole_status(others[0])["members"]), PATIENCE, "the status shows the wait")
     assert not site.whole_status(name)["announcing"]
-    if "iptables" in missing:
+    for program in legacy:
+        site.net.run(name, program, "-A", "FORWARD", "-m", "comment", "--comment", "kubernetes forwarding conntrack rule", "-j", "ACCEPT")
+    if "chains" in missing:
         site.net.run(name, "nft", "add rule ip nat KUBE-SERVICES counter; add rule ip6 nat KUBE-SERVICES counter")
-    else:
+    elif not legacy:
         site.add_proxy(name)
     until(lambda: site.whole_status(name)["announcing"], PATIENCE, "the IPs return")
     assert verified(site.status(name)) == 4
