@@ -20,7 +20,7 @@ help:
 	@echo 'make build         the program, build/src/steellb'
 	@echo 'make build-all     also the programs of the tests and benchmarks'
 	@echo 'make demo          see it work in network namespaces'
-	@echo 'make install       into the cluster of kubectl: REGISTRY=HOST/PATH or IMPORT=COMMAND; NAMESPACE, HELM_FLAGS'
+	@echo 'make install       into the cluster of kubectl: REGISTRY=HOST/PATH or IMPORT=COMMAND; POOL, NAMESPACE, HELM_FLAGS'
 	@echo 'make image         the container image, in build/image; ARCH=amd64, arm64 or armv7'
 	@echo 'make cli           the CLI for this machine, which needs no libraries: build/cli/steellb'
 	@echo 'make deb           the Debian package, in build/deb; ARCH'

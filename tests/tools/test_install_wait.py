@@ -52,3 +52,19 @@ def test_a_pool_of_single_ips():
 @pytest.mark.parametrize("pool, network", [("192.0.2.240/24", "192.0.2.0/24"), ("2001:db8::f0/64", "2001:db8::/64")])
 def test_a_pool_with_host_bits(pool, network):
     assert f"POOL has '{pool}', which means all of {network}" in ranges_in(pool).stderr
+
+
+@pytest.mark.parametrize("programs, command", [
+    ({"amd64": "for another machine", "arm64": "#!/bin/sh\necho steellb 0.2.0"}, "sudo install build/image/arm64/root/steellb"),
+    ({"amd64": "#!/bin/sh\necho steellb 0.2.0-dev"}, "make cli && sudo install build/cli/steellb"),
+    ({}, "make cli && sudo install build/cli/steellb")])
+def test_how_to_get_the_plugin(tmp_path, programs, command):
+    for arch, text in programs.items():
+        program = tmp_path / "build" / "image" / arch / "root" / "steellb"
+        program.parent.mkdir(parents=True)
+        program.write_text(text)
+        program.chmod(0o755)
+    code = ("import pathlib, runpy, source, sys; source.ROOT = pathlib.Path(sys.argv[1]); "
+            "print(runpy.run_path('install')['plugin_command']('0.2.0'))")
+    done = subprocess.run([sys.executable, "-Bc", code, tmp_path], cwd=TOOLS, capture_output=True, text=True)
+    assert done.stdout == command + " /usr/local/bin/kubectl-steellb\n", done.stderr
