@@ -315,6 +315,7 @@ foreach name, deps : {
   'trace/retest_fsm': [trace],
   'run/folder': [run],
   'run/folder_reader': [wrapped_threads, run],
+  'run/run_endpoints': [run],
   'run/run_options': [cli, run],
   'speaker/diversion': [speaker],
   'speaker/owners': [owner_sim, sim_net, speaker],

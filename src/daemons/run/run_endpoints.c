@@ -27,8 +27,7 @@ struct probed {
     char *key;    /* "namespace/name"; owned */
     char *target; /* address and annotations of our endpoint, to see changes; owned; NULL: none */
     uint32_t id;
-    char **nodes; /* with an endpoint; owned */
-    size_t node_count;
+    struct object_list slices;    /* borrowed from the store */
     struct endpoint_probe *probe; /* NULL: this node has no endpoint */
     struct run_credentials credentials;
     bool has_result; /* of `probe` */
@@ -43,7 +42,7 @@ struct probed {
 struct run_endpoints {
     struct run_endpoints_options options;
     struct map services; /* by key: struct probed */
-    struct timer stale;  /* the last election is out of date, and no probe will report that */
+    struct timer gone;   /* an endpoint that was not ready has gone */
 };
 
 /* --- readiness reported by the nodes --- */
@@ -85,16 +84,21 @@ static const char *last_to_fail(const struct run_endpoints *e, const struct prob
     const char *last = NULL;
     unsigned latest = 0;
 
-    for (size_t i = 0; i < s->node_count; i++) {
-        unsigned failure = failure_on(e, s, s->nodes[i]);
+    for (size_t i = 0; i < s->slices.count; i++) {
+        const struct endpoint_slice *slice = &s->slices.items[i]->slice;
 
-        if (!is_alive(e, s->nodes[i]))
-            continue;
-        if (failure == 0)
-            return NULL;
-        if (failure > latest || (failure == latest && strcmp(s->nodes[i], last) < 0)) {
-            last = s->nodes[i];
-            latest = failure;
+        for (size_t k = 0; k < slice->endpoint_count; k++) {
+            const char *node = slice->endpoints[k].node;
+            unsigned failure = failure_on(e, s, node);
+
+            if (!is_alive(e, node))
+                continue;
+            if (failure == 0)
+                return NULL;
+            if (failure > latest || (failure == latest && strcmp(node, last) < 0)) {
+                last = node;
+                latest = failure;
+            }
         }
     }
     return last;
@@ -136,7 +140,7 @@ void run_endpoints_update_truncation(struct run_endpoints *e)
         tell_members(e);
 }
 
-static void on_stale(void *arg)
+static void on_gone(void *arg)
 {
     report(arg);
 }
@@ -145,11 +149,15 @@ static uint16_t next_order(const struct run_endpoints *e, const struct probed *s
 {
     unsigned latest = 0;
 
-    for (size_t i = 0; i < s->node_count; i++) {
-        unsigned failure = failure_on(e, s, s->nodes[i]);
+    for (size_t i = 0; i < s->slices.count; i++) {
+        const struct endpoint_slice *slice = &s->slices.items[i]->slice;
 
-        if (failure > latest && failure <= ORDER_FAILED_MAX + 1)
-            latest = failure;
+        for (size_t k = 0; k < slice->endpoint_count; k++) {
+            unsigned failure = failure_on(e, s, slice->endpoints[k].node);
+
+            if (failure > latest && failure <= ORDER_FAILED_MAX + 1)
+                latest = failure;
+        }
     }
     return (uint16_t)(latest < ORDER_FAILED_MAX ? latest : ORDER_FAILED_MAX);
 }
@@ -200,15 +208,6 @@ static void on_unauthorized(void *arg)
 
 /* --- the current Services --- */
 
-static void forget_nodes(struct probed *s)
-{
-    for (size_t i = 0; i < s->node_count; i++)
-        free(s->nodes[i]);
-    free(s->nodes);
-    s->nodes = NULL;
-    s->node_count = 0;
-}
-
 static void end_probe(struct probed *s)
 {
     s->probe = endpoint_probe_free(s->probe);
@@ -219,7 +218,6 @@ static void end_probe(struct probed *s)
 static void probed_free(struct probed *s)
 {
     end_probe(s);
-    forget_nodes(s);
     free(s->key);
     free(s);
 }
@@ -240,40 +238,20 @@ static struct probed *probed_get(struct run_endpoints *e, const struct object *s
     return s;
 }
 
-static bool has_same_nodes(const struct probed *s, struct object_list slices)
+/* The first endpoint address on this node, or NULL. */
+static const char *own_address(const struct run_endpoints *e, struct object_list slices)
 {
-    size_t n = 0;
-
-    for (size_t i = 0; i < slices.count; i++) {
-        const struct endpoint_slice *slice = &slices.items[i]->slice;
-
-        for (size_t k = 0; k < slice->endpoint_count; k++) {
-            if (n == s->node_count || !str_eq(s->nodes[n++], slice->endpoints[k].node))
-                return false;
-        }
-    }
-    return n == s->node_count;
-}
-
-/* Records the nodes with endpoints. Returns the first endpoint address on this node, or NULL. */
-static const char *take_slices(struct run_endpoints *e, struct probed *s, struct object_list slices)
-{
-    const char *ours = NULL;
-
-    forget_nodes(s);
     for (size_t i = 0; i < slices.count; i++) {
         const struct endpoint_slice *slice = &slices.items[i]->slice;
 
         for (size_t k = 0; k < slice->endpoint_count; k++) {
             const struct endpoint *p = &slice->endpoints[k];
 
-            s->nodes = xreallocarray(s->nodes, s->node_count + 1, sizeof(*s->nodes));
-            s->nodes[s->node_count++] = xstrdup(p->node);
-            if (ours == NULL && str_eq(p->node, e->options.node) && p->addresses.count > 0)
-                ours = p->addresses.items[0];
+            if (str_eq(p->node, e->options.node) && p->addresses.count > 0)
+                return p->addresses.items[0];
         }
     }
-    return ours;
+    return NULL;
 }
 
 /* Until the first answer the endpoint counts as not ready, and as the one that failed first. */
@@ -299,9 +277,7 @@ static void begin_probe(struct run_endpoints *e, struct probed *s, const char *a
     s->probe = endpoint_probe_new(&o);
 }
 
-/* Returns true if the election must be repeated. That is so if an endpoint that was not ready has
- * gone. It is also so if other nodes have the endpoints now, because the election that came with
- * the change still used the old list. A new probe repeats the election itself when it answers. */
+/* Returns true if an endpoint that was not ready has gone. */
 static bool follow_one(struct run_endpoints *e, const struct object *service, struct store *store)
 {
     CLEANUP(err_done) struct err err = {0};
@@ -309,49 +285,47 @@ static bool follow_one(struct run_endpoints *e, const struct object *service, st
     CLEANUP(xfreep) char *target = NULL;
     const char *address;
     struct probed *s;
-    struct object_list slices;
-    bool was_unready, has_moved;
+    bool was_unready;
 
     if (readiness_probe_of(&how, service, &err) <= 0)
         return false; /* `check` and the log of the folder warn about faults */
     s = probed_get(e, service);
     s->is_seen = true;
-    slices = store_slices(store, service->meta.namespace, service->meta.name);
-    has_moved = !has_same_nodes(s, slices);
-    address = take_slices(e, s, slices);
+    s->slices = store_slices(store, service->meta.namespace, service->meta.name);
+    address = own_address(e, s->slices);
     if (address != NULL)
         target = readiness_probe_key(&how, address);
     if (str_eq(target, s->target))
-        return has_moved;
+        return false;
     was_unready = s->is_unready;
     end_probe(s);
     s->is_unready = false;
     if (address != NULL)
         begin_probe(e, s, address, &how);
     s->target = TAKE(target);
-    return (was_unready || has_moved) && !s->is_unready;
+    return was_unready && !s->is_unready;
 }
 
 void run_endpoints_follow(struct run_endpoints *e, struct store *store)
 {
     struct object_list services = store_list(store, OBJ_SERVICE);
-    bool is_stale = false;
+    bool has_fewer_unready = false;
 
     MAP_EACH (&e->services, entry)
         ((struct probed *)entry->value)->is_seen = false;
     for (size_t i = 0; i < services.count; i++)
-        is_stale |= follow_one(e, services.items[i], store);
+        has_fewer_unready |= follow_one(e, services.items[i], store);
     MAP_EACH (&e->services, entry) {
         struct probed *s = entry->value;
 
         if (s->is_seen)
             continue;
-        is_stale |= s->is_unready;
+        has_fewer_unready |= s->is_unready;
         (void)map_del_str(&e->services, s->key); /* it is `s` */
         probed_free(s);
     }
-    if (is_stale) /* not at once: the caller has yet to apply its plan */
-        timer_soon(&e->stale);
+    if (has_fewer_unready) /* not at once: the caller has yet to apply its plan */
+        timer_soon(&e->gone);
 }
 
 /* NULL unless it has a probe of a local endpoint. */
@@ -399,19 +373,38 @@ bool run_endpoints_is_pending(const struct run_endpoints *e, const struct meta *
     return s != NULL && s->probe != NULL && !s->has_result;
 }
 
-void run_endpoints_know(const struct run_endpoints *e, const char *node, struct decide_node *ret,
+static void add_unready(struct decide_node *n, uint32_t id, size_t room, struct arena *to)
+{
+    uint32_t *ids = n->unready_count == 0 ? arena_calloc(to, room, sizeof(id))
+                                          : (uint32_t *)(uintptr_t)n->unready;
+
+    ids[n->unready_count++] = id;
+    n->unready = ids;
+}
+
+void run_endpoints_know(const struct run_endpoints *e, struct store *store, const struct map *nodes,
                         struct arena *to)
 {
-    uint32_t *unready = arena_calloc(to, e->services.count, sizeof(*unready));
+    const struct object_list services = store_list(store, OBJ_SERVICE);
 
-    ret->unready = unready;
-    ret->unready_count = 0;
-    MAP_EACH (&e->services, entry) {
-        const struct probed *s = entry->value;
-        const char *last = last_to_fail(e, s);
+    for (size_t i = 0; i < services.count; i++) {
+        const struct meta *m = &services.items[i]->meta;
+        CLEANUP(err_done) struct err err = {0};
+        struct readiness_probe how;
+        const struct probed *running;
+        struct probed s;
+        const char *last;
 
-        if (failure_on(e, s, node) > 0 && (last == NULL || !str_eq(last, node)))
-            unready[ret->unready_count++] = s->id;
+        if (readiness_probe_of(&how, services.items[i], &err) <= 0)
+            continue;
+        running = probed_find(e, m);
+        s = running != NULL ? *running : (struct probed){.id = readiness_id(m->namespace, m->name)};
+        s.slices = store_slices(store, m->namespace, m->name);
+        last = last_to_fail(e, &s);
+        MAP_EACH (nodes, entry) {
+            if (failure_on(e, &s, entry->key) > 0 && !str_eq(last, entry->key))
+                add_unready(entry->value, s.id, services.count, to);
+        }
     }
 }
 
@@ -422,7 +415,7 @@ struct run_endpoints *run_endpoints_new(const struct run_endpoints_options *opti
     struct run_endpoints *e = xcalloc(1, sizeof(*e));
 
     e->options = *options;
-    timer_init(&e->stale, options->base, LOOP_PRIORITY_USUAL, on_stale, e);
+    timer_init(&e->gone, options->base, LOOP_PRIORITY_USUAL, on_gone, e);
     return e;
 }
 
@@ -430,7 +423,7 @@ struct run_endpoints *run_endpoints_free(struct run_endpoints *e)
 {
     if (e == NULL)
         return NULL;
-    timer_stop(&e->stale);
+    timer_stop(&e->gone);
     MAP_EACH (&e->services, entry)
         probed_free(entry->value);
     map_done(&e->services);

@@ -9,6 +9,7 @@
 
 #include <event2/event.h>
 
+#include "base/map.h"
 #include "decide/decide.h"
 #include "membership/membership.h"
 #include "probe/host_check.h"
@@ -26,7 +27,8 @@ struct run_endpoints_options {
 struct run_endpoints *run_endpoints_new(const struct run_endpoints_options *options);
 struct run_endpoints *run_endpoints_free(struct run_endpoints *e); /* accepts NULL */
 
-/* Updates the probes from the Services in `store`; unchanged probes keep running. */
+/* Updates the probes from the Services in `store`; unchanged probes keep running. Borrows `store`
+ * until the next call. */
 void run_endpoints_follow(struct run_endpoints *e, struct store *store);
 
 /* Call this before an election. Whether this node may mark its list of failed endpoints as
@@ -46,6 +48,8 @@ enum tri run_endpoints_answers(const struct run_endpoints *e, const struct meta 
 /* The first probe of that endpoint has no result yet. */
 bool run_endpoints_is_pending(const struct run_endpoints *e, const struct meta *service);
 
-/* Sets ret->unready to the Services that are not ready on `node`; allocates the list in `to`. */
-void run_endpoints_know(const struct run_endpoints *e, const char *node, struct decide_node *ret,
+/* Adds to each struct decide_node in `nodes`, which is by name, the Services that are not ready
+ * there. The lists are in `to`. The Services and their endpoints are those of `store`, which need
+ * not be in force yet. */
+void run_endpoints_know(const struct run_endpoints *e, struct store *store, const struct map *nodes,
                         struct arena *to);

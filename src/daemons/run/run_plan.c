@@ -53,9 +53,9 @@ static void copy_known(struct decision *d, struct store *store)
         *n = (struct decide_node){0};
         decide_node_set_object(n, &nodes.items[i]->node);
         announcer_know(d->run->announcer, name, n, d->known);
-        run_endpoints_know(d->run->endpoints, name, n, d->known);
         (void)map_put_str(&d->nodes, name, n); /* names are unique */
     }
+    run_endpoints_know(d->run->endpoints, store, &d->nodes, d->known);
     run_host_keep_owners(&d->nodes, d->known);
 }
 
