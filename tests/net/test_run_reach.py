@@ -9,7 +9,7 @@ import socket
 import pytest
 
 from lab import lan
-from lab.folder import PATIENCE, Folder, Process, endpoints, l2_advertisement, node, pool, service
+from lab.folder import PATIENCE, Folder, Process, endpoints, l2_advertisement, node, pool, service, steellb
 from lab.lan import ETH_P_IPV6, Ear, Wire, icmp6
 from lab.netns import mac_bytes, until
 
@@ -100,6 +100,22 @@ def racks(net):
 
 def test_a_node_in_the_network(racks):
     racks.start().until_all_answered()
+
+
+def explain(racks, name):
+    return steellb("explain", name, "-v", "-f", racks.folder.path, "--control-socket", racks.processes["oak"].socket_path)
+
+
+def test_explain_names_the_elected_node(racks):
+    """The files show neither the subnets nor the interfaces of the nodes."""
+    racks.start().until_all_answered()
+    for side, i in ((side, i) for side in NICS for i in range(SERVICES)):
+        name, ip = f"{side}{i}", f"{NETWORKS[side]}.{200 + i}"
+        until(lambda name=name, ip=ip: f"{racks.owner(name)} answers for {ip}" in explain(racks, name).stdout, PATIENCE, name, step=0.2)
+    racks.configure(l2_advertisement(interfaces=["eht0"]))
+    racks.processes["oak"].until_status(lambda status: not any("node" in s for s in status["services"]))
+    told = explain(racks, "a0")
+    assert told.returncode == 1 and "is not elected" in told.stdout and "answers for" not in told.stdout
 
 
 def test_named_interfaces(racks):

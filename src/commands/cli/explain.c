@@ -263,12 +263,7 @@ static int explain_in(const struct question *q, const struct input *in, const st
     return plan_steps_fail(&h) ? CLI_FAULTS : CLI_OK;
 }
 
-static void know_node(void *status, const char *name, struct decide_node *node, struct arena *a)
-{
-    status_know_node(status, name, node, a);
-}
-
-static int explain_with(const struct cli_options *o)
+static int explain_with(const struct cli_options *o, const json_t *status)
 {
     CLEANUP(err_done) struct err err = {0};
     CLEANUP(question_done) struct question q = {0};
@@ -278,23 +273,23 @@ static int explain_with(const struct cli_options *o)
         fprintf(stderr, "steellb explain: %s\n", err_text(&err));
         return CLI_UNREADABLE;
     }
+    status_take_owners(in->plan, status);
     return explain_in(&q, in, o);
 }
 
-/* Files do not say which nodes have failed; the speaker on this machine does. */
+/* Files do not say which nodes have failed or were elected. The speaker on this machine does. */
 static int explain(const struct cli_options *o)
 {
     json_t *status =
         o->control_socket != NULL && !o->in_cluster ? explain_status(o->control_socket) : NULL;
+    CLEANUP(arena_freep) struct arena *a = arena_new();
     struct cli_options known = *o;
     int result;
 
     known.plan.diagnosed = o->service;
-    if (status != NULL) {
-        known.plan.node_known = know_node;
-        known.plan.arg = status;
-    }
-    result = explain_with(&known);
+    if (status != NULL)
+        status_take_input(&known.plan, status, a);
+    result = explain_with(&known, status);
     json_decref(status);
     return result;
 }

@@ -3,6 +3,10 @@
 
 #include "base/text.h"
 #include "model/json_text.h"
+#include "model/readiness.h"
+
+#include <stdlib.h>
+#include <string.h>
 
 static const json_t *find_member(const json_t *status, const char *node)
 {
@@ -66,16 +70,142 @@ enum tri status_is_active(const json_t *status, enum feature feature)
     return TRI_ABSENT;
 }
 
-void status_know_node(const json_t *status, const char *name, struct decide_node *node,
-                      struct arena *a)
+struct string_list status_strings(const json_t *array, struct arena *a)
 {
-    add_cut_off(node, json_object_get(find_member(status, name), "noCarrier"), a);
-    node->weak_cut_off = json_array_size(json_object_get(find_member(status, name), "lastResort"));
-    add_unreachable(node, name, json_object_get(status, "unreachable"), a);
-    if (status_is_active(status, FEATURE_DRAIN) == TRI_TRUE)
-        node->capabilities |= CAPABILITY(FEATURE_DRAIN);
-    if (status_sees(status, name) != TRI_FALSE)
+    struct string_list list = {.items = arena_calloc(a, json_array_size(array), sizeof(char *))};
+
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        list.items[list.count] = json_string_value(json_array_get(array, i));
+        list.count += list.items[list.count] != NULL;
+    }
+    return list;
+}
+
+/* An earlier release reports only its own endpoint. */
+struct string_list status_unready_nodes(const json_t *status, const json_t *entry, struct arena *a)
+{
+    const json_t *nodes = json_object_get(entry, "notReadyOn");
+    const char *own = json_member_text(status, "node");
+
+    if (nodes == NULL && json_is_false(json_object_get(entry, "endpointHereIsReady")))
+        return (struct string_list){arena_memdup(a, &own, sizeof(own)), 1};
+    return status_strings(nodes, a);
+}
+
+/* --- the input of the plan --- */
+
+struct known {
+    const json_t *status;
+    const json_t **failing; /* the Services with an endpoint that fails its probe */
+    size_t failing_count;
+};
+
+static void add_unready(struct decide_node *node, const char *name, const struct known *k,
+                        struct arena *a)
+{
+    uint32_t *ids = arena_calloc(a, k->failing_count, sizeof(*ids));
+
+    node->unready = ids;
+    for (size_t i = 0; i < k->failing_count; i++) {
+        const json_t *entry = k->failing[i];
+        const struct string_list nodes = status_unready_nodes(k->status, entry, a);
+
+        if (string_list_has(&nodes, name))
+            ids[node->unready_count++] =
+                readiness_id(json_member_text(entry, "namespace"), json_member_text(entry, "name"));
+    }
+}
+
+static void know_node(void *arg, const char *name, struct decide_node *node, struct arena *a)
+{
+    const struct known *k = arg;
+    const json_t *member = find_member(k->status, name);
+
+    add_unready(node, name, k, a);
+    add_cut_off(node, json_object_get(member, "noCarrier"), a);
+    node->weak_cut_off = json_array_size(json_object_get(member, "lastResort"));
+    add_unreachable(node, name, json_object_get(k->status, "unreachable"), a);
+    if (status_sees(k->status, name) != TRI_FALSE)
         return;
     node->liveness = NODE_NO_SPEAKER;
     node->liveness_detail = "it is no live member";
+}
+
+static int by_service(const void *a, const void *b)
+{
+    return strcmp(((const struct holding *)a)->service, ((const struct holding *)b)->service);
+}
+
+void status_take_input(struct plan_options *how, const json_t *status, struct arena *a)
+{
+    const json_t *services = json_object_get(status, "services");
+    struct holding *items = arena_calloc(a, json_array_size(services), sizeof(*items));
+    struct known k = {status, arena_calloc(a, json_array_size(services), sizeof(json_t *)), 0};
+    struct holdings held = {.items = items};
+
+    for (size_t i = 0; i < json_array_size(services); i++) {
+        const json_t *entry = json_array_get(services, i);
+        const struct string_list texts = status_strings(json_object_get(entry, "addresses"), a);
+        struct holding *h = &items[held.count];
+
+        h->service = arena_printf(a, "%s/%s", json_member_text(entry, "namespace"),
+                                  json_member_text(entry, "name"));
+        for (size_t n = 0; n < texts.count && h->count < HOLDING_ADDRS_MAX; n++)
+            h->count += ip_parse(&h->addrs[h->count], texts.items[n]);
+        held.count += h->count > 0;
+        if (status_unready_nodes(status, entry, a).count > 0)
+            k.failing[k.failing_count++] = entry;
+    }
+    qsort(items, held.count, sizeof(*items), by_service);
+    how->agreed = arena_memdup(a, &held, sizeof(held));
+    how->node_known = know_node;
+    how->arg = arena_memdup(a, &k, sizeof(k));
+}
+
+/* --- the owners --- */
+
+static void elect_nobody(struct l2_verdict *v)
+{
+    for (size_t i = 0; i < v->candidate_count && v->candidates[i].reason == L2_OK; i++)
+        v->candidates[i].reason = L2_NOT_ELECTED;
+    v->counts[L2_NOT_ELECTED] = v->counts[L2_OK];
+    v->eligible_count = v->counts[L2_OK] = 0;
+}
+
+/* A short verdict may not list the node. */
+static void elect(struct plan *p, size_t service, size_t node)
+{
+    struct l2_verdict *v = &p->l2[service];
+    struct l2_candidate *all = arena_calloc(p->arena, v->candidate_count + 1, sizeof(*all));
+    const enum l2_reason predicted = decide_l2_reason(&p->world, &p->services[service], v, node);
+    size_t count = 1;
+
+    all[0].node = node;
+    for (size_t i = 0; i < v->candidate_count; i++)
+        all[v->candidates[i].node == node ? 0 : count++] = v->candidates[i];
+    all[0].reason = L2_OK;
+    v->counts[predicted]--;
+    v->eligible_count = ++v->counts[L2_OK];
+    v->candidates = all;
+    v->candidate_count = count;
+}
+
+void status_take_owners(struct plan *p, const json_t *status)
+{
+    const json_t *services = json_object_get(status, "services");
+
+    for (size_t k = 0; p->cfg != NULL && k < json_array_size(services); k++) {
+        const json_t *entry = json_array_get(services, k);
+        const int node = snapshot_node_index(p->cfg, json_member_text(entry, "node"));
+        const int i =
+            plan_find(p, json_member_text(entry, "namespace"), json_member_text(entry, "name"));
+
+        if (i < 0 || p->l2[i].adv_count == 0 ||
+            json_array_size(json_object_get(entry, "addresses")) == 0)
+            continue; /* the files differ from those of the process */
+        if (node < 0)
+            elect_nobody(&p->l2[i]);
+        else if (!str_eq(plan_owner(p, (size_t)i), p->cfg->nodes.items[node]))
+            elect(p, (size_t)i, (size_t)node);
+    }
 }

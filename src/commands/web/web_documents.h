@@ -39,4 +39,3 @@ bool web_is_session_down(const struct web_source *s, const char *node, const cha
 /* --- the status of `steellb run` --- */
 
 bool web_run_is_established(const json_t *peer);
-struct string_list web_strings(const json_t *array, struct arena *a); /* borrows the strings */

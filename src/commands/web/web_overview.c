@@ -34,17 +34,6 @@ bool web_run_is_established(const json_t *peer)
     return str_eq(json_member_text(peer, "state"), "Established");
 }
 
-struct string_list web_strings(const json_t *array, struct arena *a)
-{
-    struct string_list list = {.items = arena_calloc(a, json_array_size(array), sizeof(char *))};
-
-    for (size_t i = 0; i < json_array_size(array); i++) {
-        list.items[list.count] = json_string_value(json_array_get(array, i));
-        list.count += list.items[list.count] != NULL;
-    }
-    return list;
-}
-
 /* --- what needs attention --- */
 
 PRINTF_LIKE(3, 4) static void add_item(json_t *items, const char *level, const char *fmt, ...)
@@ -112,7 +101,7 @@ static void add_cluster(json_t *items, json_t *parts, const struct cluster_statu
 static void add_run(json_t *items, json_t *parts, const json_t *status)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    const struct string_list faults = web_strings(json_object_get(status, "hostFaults"), a);
+    const struct string_list faults = status_strings(json_object_get(status, "hostFaults"), a);
     CLEANUP(xfreep) char *refused = web_unquoted(json_member_text(status, "refused"));
     const json_t *peer, *entry;
     size_t i;

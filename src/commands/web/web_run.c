@@ -15,7 +15,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum { PATIENCE_S = 2 }; /* the page gives up on this process after six */
 
@@ -26,7 +25,6 @@ struct run_source {
     const char *folder;
     bool is_silent;   /* it has not answered the last request */
     json_t *services; /* by key: the entry of the status */
-    json_t *failing;  /* the array of those with an endpoint that fails its probe */
     json_t *asking;   /* by key, without parts: an array of the entries of the status */
 };
 
@@ -44,7 +42,6 @@ static void index_status(struct run_source *r)
 
     json_object_clear(r->services);
     json_object_clear(r->asking);
-    json_array_clear(r->failing);
     json_array_foreach(json_object_get(r->source.speaker, "services"), i, entry)
     {
         CLEANUP(xfreep)
@@ -52,9 +49,6 @@ static void index_status(struct run_source *r)
                               json_member_text(entry, "name"));
 
         json_object_set(r->services, key, entry);
-        if (json_object_get(entry, "notReadyOn") != NULL ||
-            json_is_false(json_object_get(entry, "endpointHereIsReady")))
-            json_array_append(r->failing, entry);
     }
     json_array_foreach(json_object_get(r->source.speaker, "asking"), i, entry)
     {
@@ -65,70 +59,6 @@ static void index_status(struct run_source *r)
             json_object_set_new(r->asking, key, json_array());
         json_array_append(json_object_get(r->asking, key), entry);
     }
-}
-
-static int by_service(const void *a, const void *b)
-{
-    return strcmp(((const struct holding *)a)->service, ((const struct holding *)b)->service);
-}
-
-static const struct holdings *holdings_of_status(json_t *services, struct arena *a)
-{
-    struct holding *items = arena_calloc(a, json_object_size(services), sizeof(*items));
-    size_t count = 0;
-    const char *key;
-    json_t *entry;
-
-    json_object_foreach(services, key, entry)
-    {
-        const struct string_list texts = web_strings(json_object_get(entry, "addresses"), a);
-        struct holding *h = &items[count];
-
-        h->service = arena_strdup(a, key);
-        for (size_t i = 0; i < texts.count && h->count < HOLDING_ADDRS_MAX; i++)
-            h->count += ip_parse(&h->addrs[h->count], texts.items[i]);
-        count += h->count > 0;
-    }
-    qsort(items, count, sizeof(*items), by_service);
-    return arena_memdup(a, &(struct holdings){.items = items, .count = count},
-                        sizeof(struct holdings));
-}
-
-/* The nodes whose endpoints fail their probe. An earlier release reports only its own. */
-static struct string_list unready_nodes(const json_t *status, const json_t *entry, struct arena *a)
-{
-    const char *own = json_member_text(status, "node");
-
-    if (json_object_get(entry, "notReadyOn") == NULL &&
-        json_is_false(json_object_get(entry, "endpointHereIsReady")))
-        return (struct string_list){arena_memdup(a, &own, sizeof(own)), 1};
-    return web_strings(json_object_get(entry, "notReadyOn"), a);
-}
-
-static void add_unready(struct decide_node *node, const char *name, const struct run_source *r,
-                        struct arena *a)
-{
-    uint32_t *ids = arena_calloc(a, json_array_size(r->failing), sizeof(*ids));
-    const json_t *entry;
-    size_t i;
-
-    node->unready = ids;
-    json_array_foreach(r->failing, i, entry)
-    {
-        const struct string_list nodes = unready_nodes(r->source.speaker, entry, a);
-
-        if (string_list_has(&nodes, name))
-            ids[node->unready_count++] =
-                readiness_id(json_member_text(entry, "namespace"), json_member_text(entry, "name"));
-    }
-}
-
-static void on_node(void *arg, const char *name, struct decide_node *node, struct arena *a)
-{
-    const struct run_source *r = arg;
-
-    add_unready(node, name, r, a);
-    status_know_node(r->source.speaker, name, node, a);
 }
 
 /* A process of an earlier release does not report its options. */
@@ -146,9 +76,7 @@ static void take_options(struct run_source *r, struct arena *a)
         r->how.ignore_exclude_lb = json_is_true(json_object_get(told, "ignoreExcludeLB"));
     }
     r->folder = arena_strdup(a, o->files.count > 0 ? o->files.items[0] : r->folder);
-    r->how.agreed = holdings_of_status(r->services, a);
-    r->how.node_known = on_node;
-    r->how.arg = r;
+    status_take_input(&r->how, status, a);
 }
 
 NODISCARD static int ask(struct run_source *r, struct err *err)
@@ -205,6 +133,8 @@ static void evaluate(struct run_source *r)
     r->source.name = xasprintf("%s: %s", json_member_text(r->source.speaker, "node"), r->folder);
     if (read_folder(&in, r, NULL, &err) < 0 && err.code == -ENOENT)
         (void)err_wrap(&err, "name the folder of `steellb run` with -f");
+    if (in.plan != NULL)
+        status_take_owners(in.plan, r->source.speaker);
     web_source_take(&r->source, &in, &err);
     if (r->source.in.plan == NULL)
         (void)web_source_set_old(&r->source, r->source.unreadable); /* it is polled */
@@ -233,35 +163,8 @@ static struct announcers announcers(const struct web_source *s, size_t service, 
 
     return (struct announcers){
         .layer2 = {arena_memdup(a, &owner, sizeof(owner)), owner != NULL},
-        .bgp = web_strings(json_object_get(entry, "bgpNodes"), a),
+        .bgp = status_strings(json_object_get(entry, "bgpNodes"), a),
     };
-}
-
-/* The process also knows the links of the nodes, and where steady addresses have stayed. */
-static void compare(const struct web_source *s, struct plan_steps *h)
-{
-    const struct plan *p = s->in.plan;
-    const struct view v = view_of(p, (size_t)h->service, h->arena);
-    const struct announcers now = announcers(s, (size_t)h->service, h->arena);
-    const char *node = json_member_text(s->speaker, "node");
-    bool is_announced = now.layer2.count > 0 || (now.bgp.count > 0 && v.route_count > 0);
-    CLEANUP(text_done) struct text who = {0};
-
-    if (p->cfg == NULL || (is_announced == v.is_announced && str_eq(now.layer2.items[0], v.owner)))
-        return;
-    if (!is_announced)
-        text_add(&who, "no node");
-    else if (now.layer2.count > 0)
-        text_add(&who, now.layer2.items[0]);
-    else
-        text_add_names(&who, now.bgp.items, now.bgp.count);
-    plan_step_add(h, "now", is_announced ? MARK_ATTENTION : MARK_BROKEN,
-                  "%s has elected %s, by what the nodes tell it and the files do not show", node,
-                  text_str(&who));
-    h->evidence.planned = NULL;
-    h->evidence.reported = is_announced ? arena_printf(h->arena, "by %s", text_str(&who)) : "";
-    h->evidence.no_announcer = is_announced ? NULL : "run `steellb status` on each node";
-    plan_steps_conclude(h);
 }
 
 static bool has_ready_endpoint(const struct object_list *slices, const struct string_list *unready)
@@ -282,7 +185,7 @@ static void add_probes(const struct web_source *s, struct plan_steps *h)
 {
     const char *key = web_key(s->in.plan, (size_t)h->service, h->arena);
     const struct string_list nodes =
-        unready_nodes(s->speaker, json_object_get(run_of(s)->services, key), h->arena);
+        status_unready_nodes(s->speaker, json_object_get(run_of(s)->services, key), h->arena);
     CLEANUP(text_done) struct text names = {0};
     bool has_others;
 
@@ -304,7 +207,6 @@ static void complete(const struct web_source *s, struct plan_steps *h)
     const size_t service = (size_t)h->service;
     CLEANUP(err_done) struct err err = {0};
 
-    compare(s, h);
     web_follow_announcers(s, h);
     add_probes(s, h);
     if (!h->is_brief && !run_of(s)->is_silent && view_of(p, service, h->arena).route_count > 0 &&
@@ -327,7 +229,11 @@ static json_t *history(const struct web_source *s, const char *key)
 static const struct plan *change(struct question *ret, const struct web_source *s,
                                  const struct path_list *files, struct err *err)
 {
-    return read_folder(&ret->files, run_of(s), files, err) == 0 ? s->in.plan : NULL;
+    /* The owners after the change can only be predicted, so they are compared with a prediction. */
+    if (read_folder(&ret->below, run_of(s), NULL, err) < 0 ||
+        read_folder(&ret->files, run_of(s), files, err) < 0)
+        return NULL;
+    return ret->below.plan;
 }
 
 static void run_free(struct web_source *s)
@@ -336,7 +242,6 @@ static void run_free(struct web_source *s)
 
     json_decref(r->services);
     json_decref(r->asking);
-    json_decref(r->failing);
     arena_free(r->arena);
 }
 
@@ -351,7 +256,6 @@ int web_run_new(struct web_source **ret, const struct cli_options *o, struct err
     *r = (struct run_source){.source = {.ops = &ops, .kind = WEB_RUN, .options = o},
                              .arena = arena_new(),
                              .services = json_object(),
-                             .failing = json_array(),
                              .asking = json_object()};
     code = ask(r, err);
     if (code < 0)

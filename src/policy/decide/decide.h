@@ -181,8 +181,9 @@ enum l2_reason {
     L2_NO_LOCAL_ENDPOINT, /* externalTrafficPolicy: Local */
     L2_NO_ENDPOINT,       /* no endpoint is ready or serving, on any node */
     L2_UNREACHABLE,       /* other nodes get no answer from it, and another one can serve */
+    L2_NOT_ELECTED,       /* the files would elect it, but the running process elects no node */
 };
-enum { L2_REASONS = L2_UNREACHABLE + 1 };
+enum { L2_REASONS = L2_NOT_ELECTED + 1 };
 
 struct l2_candidate {
     size_t node; /* index in cfg->nodes */

@@ -34,6 +34,8 @@ const char *l2_reason_name(enum l2_reason r)
         return "no-endpoint";
     case L2_UNREACHABLE:
         return "unreachable";
+    case L2_NOT_ELECTED:
+        return "not-elected";
     }
     return "";
 }
@@ -92,6 +94,8 @@ static enum decide_step decide_l2_step(enum l2_reason r)
         return STEP_NO_ENDPOINT;
     case L2_UNREACHABLE:
         return STEP_UNREACHABLE;
+    case L2_NOT_ELECTED:
+        return STEP_NOT_ELECTED;
     }
     return STEP_OK;
 }
@@ -159,6 +163,9 @@ static const struct {
                        "lengths apart"},
     [STEP_UNREACHABLE] = {"that other nodes do not reach", "does not answer other nodes",
                           "see `status`"},
+    [STEP_NOT_ELECTED] =
+        {"that `steellb run` does not elect", "is not elected by `steellb run`",
+         "compare the L2Advertisement with the node's interfaces, and see `steellb status`"},
     [STEP_NO_LOCAL_ENDPOINT] =
         {"without a ready or serving endpoint (externalTrafficPolicy: Local)",
          "has no ready or serving endpoint (externalTrafficPolicy: Local)",
@@ -450,6 +457,7 @@ void l2_candidate_text(struct text *t, const struct decide_world *w, const struc
     case L2_EXCLUDED:
     case L2_INTERFACE_DOWN:
     case L2_NO_SOURCE:
+    case L2_NOT_ELECTED:
     case L2_NO_LOCAL_ENDPOINT:
         add_node_sentence(t, w, s, c->node, decide_l2_step(c->reason));
         return;

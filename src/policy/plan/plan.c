@@ -530,7 +530,7 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
         add_known(p, options);
     else if (p->is_cluster)
         add_reported(p);
-    else if (!options->is_standalone)
+    if (!p->is_cluster && !options->is_standalone)
         assume_drain_support(p);
     decide_advise(&p->world, add_advice, &(struct advice_target){&p->warnings, options->namespace});
     decide_all(p, !options->is_standalone && !p->is_standalone);
