@@ -4,7 +4,9 @@
 There are no kubelets. The test starts the controller and the speaker itself, and stubs replace the build and the rollout."""
 import base64
 import json
+import os
 import pathlib
+import signal
 import subprocess
 
 import pytest
@@ -178,5 +180,20 @@ def test_a_failed_installation_does_not_affect_the_next(site):
         site.install(*speakers, "--set=speaker.nodeSelector.no=where")
     with pytest.raises(Refused, match="priorityClassName"):  # Helm goes on, and changes the pool
         site.install(*speakers, "--set=speaker.priorityClassName=A_B", addresses=LOW)
+    site.install()
+    assert (site.specs(), site.helm("get values")) == before
+
+
+@pytest.mark.portability
+def test_an_interrupted_installation_does_not_affect_the_next(site):
+    site.install(addresses=WHOLE)
+    before = site.specs(), site.helm("get values")
+    command = [ROOT / "tools" / "install", "--import=true", "--pool=" + LOW, "--", *FLAGS, "--set=controller.enabled=true"]
+    with subprocess.Popen(site.net.command("plane", *map(str, command)), env=site.env, start_new_session=True) as install:
+        try:
+            until(lambda: site.specs()["default"]["addresses"] == [LOW], 5 * PATIENCE, "Helm waits for the controller's Pod")
+        finally:
+            os.killpg(install.pid, signal.SIGINT)  # as Ctrl-C does
+    assert install.returncode == 130
     site.install()
     assert (site.specs(), site.helm("get values")) == before
