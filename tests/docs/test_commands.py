@@ -28,7 +28,6 @@ PLACES = {
         "With helm": "bare desk",
         "Change a chart value": "bare desk",
         "With kustomize": "bare desk",
-        "The first address": "bare desk",
         "The kubectl plugin": "bare desk",
         "Metrics": "bare desk",
         "Uninstall": "bare desk",
@@ -62,7 +61,7 @@ PLACES = {
         ("Reserve an address", "Reserve all addresses in use", "Keep the addresses of deleted Services",
          "The address of a Gateway", "Follow a prefix that changes"), "installed desk"),
     "docs/getting-started.md": {
-        **dict.fromkeys(("Install", "Create a Service", "Add a pool", "Announce the pool", "Move the address"), "installed desk"),
+        **dict.fromkeys(("Install", "The Pods", "Create a Service", "Move the address"), "installed desk"),
         "Connect": "installed client",
     },
     "docs/services.md": dict.fromkeys(

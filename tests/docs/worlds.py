@@ -31,7 +31,9 @@ from machine import Machine
 # Patterns and replacements for placeholder names, and for steps that other tests cover.
 INSTALL = next(c for b in blocks(ROOT / "docs" / "install.md") if b.section == "With helm" for c, _ in b.commands())
 STAND_INS = {
-    r"make install\b.*": r"make --dry-run install; " + INSTALL.replace("\\\n", ""),  # tests/release
+    r"make install\b.* POOL=(\S+)": "make --dry-run install; install -D $STEELLB build/image/amd64/root/steellb; "  # tests/release
+        + INSTALL.replace("\\\n", "") + r" --set 'config.ipAddressPools.default.spec.addresses={\1}'"
+        " --set 'config.l2Advertisements.default.spec.ipAddressPools={default}'",
     r"make image\b.*": "make --dry-run image; mkdir -p build/image/amd64; umoci init --layout empty; umoci new --image empty:0.2.0; "
                        "skopeo copy oci:empty:0.2.0 docker-archive:build/image/amd64/steellb.tar:steellb:0.2.0",  # tests/image
     r"make deb": "make --dry-run deb; mkdir -p package/DEBIAN build/deb; "
