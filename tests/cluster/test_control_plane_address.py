@@ -111,7 +111,7 @@ def report(what, seconds):
     return seconds
 
 
-# --- in the order of the table in bench/README.md ---
+# --- failures and restarts ---
 
 
 @pytest.mark.parametrize("options, bound", [((), 3), (("--probe-interval=200ms",), 1)], ids=["1s", "200ms"])
