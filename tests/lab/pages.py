@@ -70,6 +70,11 @@ def blocks(page):
     return found
 
 
+def first_pool():
+    """The manifest of the tutorial's pool and its advertisement."""
+    return next(block.text for block in blocks(ROOT / "docs" / "getting-started.md") if block.section == "The pool")
+
+
 def anchors(page):
     """The anchors that GitHub generates for the headings."""
     headings = re.findall(r"^#+ (.*)$", without_blocks(page.read_text()), re.MULTILINE)

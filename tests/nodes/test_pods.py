@@ -12,7 +12,7 @@ from lab.folder import NODES
 from lab.metallb_installed import until_rolled_out
 from lab.netns import until
 from lab.objects import NAMESPACE
-from lab.pages import ROOT, blocks
+from lab.pages import ROOT, blocks, first_pool
 from lab.prober import HttpProber, Prober
 from lab.programs import PATIENCE
 
@@ -41,9 +41,8 @@ def run(lab, name):
 def install(lab):
     run(lab, "With helm")
     until_rolled_out(lab, "metallb-")
-    name, text = section("The first address", "yaml").file()
-    (lab.folder / name).write_text(text)
-    lab.kubectl("apply", "-f", lab.folder / name)
+    (lab.folder / "pool.yaml").write_text(first_pool())
+    lab.kubectl("apply", "-f", lab.folder / "pool.yaml")
 
 
 @pytest.fixture(scope="module")
@@ -122,7 +121,7 @@ def test_capturing_packets(cluster, address):
 
 def test_webhook_refuses_a_wrong_pool(cluster):
     """The API server reaches the controller's Pod by its Service, and trusts its certificate."""
-    pool = yaml.safe_load(section("The first address", "yaml").text.split("---")[0])
+    pool = yaml.safe_load(first_pool().split("---")[0])
     pool["metadata"]["name"] = "again"
     path = cluster.folder / "again.yaml"
     path.write_text(yaml.safe_dump(pool))
