@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "cli/pod_exec.h"
 #include "model/json_text.h"
+#include "model/problem.h"
 #include "plan/plan_frr.h"
 
 #include <errno.h>
@@ -221,14 +222,11 @@ static const char *speaker_lacks(const struct expected *e, const struct adopt_po
     for (size_t at = 0; (peer = next_peer(e, node, &at)) != NULL;) {
         const struct session_down *down =
             node_reports_session_down(&e->in.plan->reports, node, peer->name);
-        CLEANUP(text_done) struct text t = {0};
 
         if (!adopt_pod_has_reported(p, e->in.plan))
             return arena_printf(e->arena, "Pod %s has not reported its BGP sessions", p->name);
-        if (down == NULL)
-            continue;
-        session_down_add_text(&t, down, (struct string_list){&node, 1});
-        return arena_strdup(e->arena, text_str(&t));
+        if (down != NULL)
+            return session_down_problem(down, (struct string_list){&node, 1}, e->arena)->text;
     }
     return NULL;
 }

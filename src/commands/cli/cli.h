@@ -49,7 +49,7 @@ struct cli_options {
     const char *object_namespace; /* in a cluster: for objects that name none, or NULL */
     struct plan_options plan;
     const char *control_socket; /* explain, web: --control-socket, or NULL */
-    bool is_verbose;            /* explain: -v */
+    bool is_verbose;            /* -v */
     bool history;               /* explain: --history */
     bool apply;                 /* rebalance: --apply */
     uint16_t port;              /* web: --port */
@@ -62,7 +62,7 @@ struct command {
     const char *name;
     const char *help; /* what --help prints */
     int (*run)(const struct cli_options *o);
-    bool takes_files, takes_against, takes_service, takes_apply;
+    bool takes_files, takes_against, takes_service, takes_apply, takes_verbose;
     bool serves; /* it prints no result, but serves a page */
 };
 

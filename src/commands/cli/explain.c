@@ -26,7 +26,7 @@ static const char explain_help[] =
     "\n" HELP_FILES HELP_CLUSTER HELP_EVALUATION HELP_OUTPUT
     "      --control-socket=PATH Query the speaker on this machine for its BGP routes and probe results.\n"
     "      --history             Also show when and why the IPs moved between nodes.\n"
-    "  -v, --verbose             Show every step, including those that passed.\n"
+    "  -v, --verbose             Also show the evidence, and every step.\n"
     "  -h, --help                Show the help.\n"
     "\n"
     "Exit status:\n"

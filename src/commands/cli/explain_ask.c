@@ -144,7 +144,7 @@ static void add_if_waiting(struct plan_steps *h, struct pod_exec *run, const cha
             continue;
         plan_step_add(h, "proxy", MARK_ATTENTION,
                       "%s waits for the proxy: it does not forward the Service yet", node);
-        h->evidence.waiting = node;
+        h->evidence.waiting = PROBLEM(h->arena, PROXY_NOT_FORWARDING, node);
         plan_steps_conclude(h);
     }
     json_decref(waiting);
@@ -344,6 +344,7 @@ static struct witnessed finding_of(struct probing *p, size_t service, struct ip 
         diagnosis_add_text(&text, &o);
         worst.cause = diagnose(&o);
         worst.port = f.question.port;
+        worst.problem = diagnosis_problem(&o, p->arena);
         worst.text = arena_strdup(p->arena, text_str(&text));
     }
     if (worst.cause == CAUSE_ACCEPTED && p->unused.count == 0 && json_array_size(answers) > 1)
@@ -351,7 +352,7 @@ static struct witnessed finding_of(struct probing *p, size_t service, struct ip 
                                   json_array_size(answers));
     if (hosts > 1 && asker->has_two_owners &&
         (cause_outcome(worst.cause) != OUTCOME_FAILS || worst.cause == CAUSE_SECOND_NODE))
-        worst = plan_two_owners(ip, p->arena);
+        worst = plan_two_owners(p->plan, service, ip, p->arena);
     return (struct witnessed){.finding = worst, .node = asker->node, .hosts = hosts};
 }
 
@@ -440,7 +441,7 @@ static void probe_part(struct probing *p, size_t service)
             (struct witnessed){.finding = {.ip = s->addrs[i], .text = ""}, .node = asker.node};
         if (asker.node != NULL && probe_address(p, &asker, service, s->addrs[i], &err) < 0)
             p->sources.not_probed =
-                arena_printf(p->arena, "no probe could be started there: %s", err_text(&err));
+                arena_printf(p->arena, "No probe could be started there: %s", err_text(&err));
         note_unused(p);
         if ((err.code == 0 || err.code == -ENETUNREACH || err.code == -EIO) &&
             p->hop_tests++ < HOP_TESTS_MAX)

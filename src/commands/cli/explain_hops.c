@@ -15,7 +15,6 @@
 #include "probe/probe_fsm.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 enum { POD_PORTS_MAX = 16 };
 enum { WAITING_SHARE = 5 }; /* a warning needs one in so many connections */
@@ -121,17 +120,15 @@ static bool is_in_cluster(const struct testing *t, struct ip source)
            decide_address_owner(&t->plan->world, source) >= 0;
 }
 
-static const char *certain_cause(const struct testing *t, size_t service,
-                                 const struct own_connection *own, bool is_near)
+static const struct problem *certain_cause(const struct testing *t, size_t service,
+                                           const struct own_connection *own, bool is_near)
 {
     const struct view v = view_of(t->plan, service, t->arena);
 
     if (own->result != OWN_ONE_WAY)
         return own->is_refused ? NULL : setup_inside(&v, own->ip, own->source, t->arena);
-    if (v.owner == NULL && is_near)
-        return "the routing is asymmetric: requests pass the router, but replies go straight to this machine, so the router's stateful firewall drops the connection; accept traffic to the pool before the router's rule for invalid packets, or set " ANNOTATION_RETURN
-               ": same-way on the BGPPeer together with the chart value speaker.returnPath";
-    return "the handshake succeeds, but later packets are lost, as when the routing is asymmetric and a stateful firewall sees only one direction; check that requests and replies take the same way";
+    return v.owner == NULL && is_near ? PROBLEM(t->arena, ASYMMETRIC_ROUTING)
+                                      : PROBLEM(t->arena, ONE_WAY);
 }
 
 static bool is_allowed(const struct service *s, struct ip source)
@@ -145,13 +142,6 @@ static bool is_allowed(const struct service *s, struct ip source)
     return s->source_ranges.count == 0;
 }
 
-static const char *failure_text(const struct testing *t, const struct own_connection *own,
-                                const char *why)
-{
-    return arena_printf(t->arena, "connecting to %s port %u fails (%s)%s", ip_format(own->ip).s,
-                        own->port, own->error, why);
-}
-
 static void note_failure(const struct testing *t, size_t service, const struct own_connection *own,
                          const char *target)
 {
@@ -162,14 +152,10 @@ static void note_failure(const struct testing *t, size_t service, const struct o
                   target, own->error);
     if (e->not_from_here != NULL)
         return;
-    e->not_from_here = failure_text(
-        t, own,
-        is_allowed(&t->service->service->service, own->source)
-            ? ". If this machine should have access, check the routes, ARP caches and firewalls between it and the nodes"
-            : arena_printf(
-                  t->arena,
-                  ", and this machine's IP %s is not in loadBalancerSourceRanges. If it should have access, add its subnet there",
-                  ip_format(own->source).s));
+    e->not_from_here = is_allowed(&t->service->service->service, own->source)
+                           ? PROBLEM(t->arena, CANNOT_CONNECT, ip_format(own->ip).s,
+                                     arena_printf(t->arena, "%u", own->port), own->error)
+                           : PROBLEM(t->arena, CLIENT_EXCLUDED, ip_format(own->source).s);
     e->unreached_ip = own->ip;
     e->is_near = decide_subnet_at(&t->plan->world, host).len > 0;
     e->own_cause = certain_cause(t, service, own, e->is_near);
@@ -204,19 +190,18 @@ static bool note_own(const struct testing *t, size_t service, const struct own_c
 }
 
 /* The capture has followed the probes, so it would also have found the connections that fail. */
-static void note_arrival(const struct testing *t, const struct own_connection *own,
+static void note_arrival(const struct testing *t, size_t service, const struct own_connection *own,
                          const struct finding *hops)
 {
     struct evidence *e = &t->steps->evidence;
 
     if (own->result == OWN_FAILED && hops->cause == CAUSE_ACCEPTED && hops->edge_count > 0 &&
         ip_eq(e->unreached_ip, own->ip) && hops->clients_served == 0)
-        e->not_from_here = failure_text(
-            t, own,
-            arena_printf(
-                t->arena,
-                ", and no node saw a packet of this machine (%s). If it should have access, check the routes, ARP caches and firewalls of the routers between it and the nodes",
-                ip_format(own->source).s));
+        e->not_from_here = problem_with(
+            e->is_near && plan_owner(t->plan, service) != NULL
+                ? PROBLEM(t->arena, STALE_NEIGHBOR, ip_format(own->source).s, ip_format(own->ip).s)
+                : PROBLEM(t->arena, NEVER_ARRIVES, ip_format(own->source).s),
+            e->not_from_here->cause, t->arena);
 }
 
 /* Probes come from inside the cluster and carry no data, so only clients test the whole path. */
@@ -232,15 +217,11 @@ static void note_clients(const struct testing *t, const struct finding *hops)
                       "the path from your clients was not tested, because none of them reached %s",
                       ip_format(hops->ip).s);
     if (all == 0)
-        e->no_clients = arena_printf(
-            t->arena,
-            "No client reached %s during the test. If one is trying, check its DNS and ARP entries, and the routers and firewalls on its way",
-            ip_format(hops->ip).s);
+        e->no_clients = PROBLEM(t->arena, NO_CLIENTS, ip_format(hops->ip).s);
     else if (hops->clients_waiting * WAITING_SHARE >= all)
-        e->doubt = arena_printf(
-            t->arena,
-            "%u of %u client connections were opened, but got no data from the Pods. If they expect a quick response, check the application, and the MTU between the clients and the Pods",
-            hops->clients_waiting, all);
+        e->doubt =
+            PROBLEM(t->arena, CLIENTS_WAIT, arena_printf(t->arena, "%u", hops->clients_waiting),
+                    arena_printf(t->arena, "%u", all));
     else
         plan_step_add(t->steps, "client", MARK_OK,
                       "%u client connections were served during the test", hops->clients_served);
@@ -302,28 +283,21 @@ static size_t choose_pods(struct pod_port ret[POD_PORTS_MAX], const struct testi
     return count;
 }
 
-static const char *describe_pods(const struct testing *t, const char *node,
-                                 const struct pod_results *r)
+/* Whether the Pod's own node can connect tells the Pod network from the Pod. */
+static const struct problem *pod_problem(const struct testing *t, const char *node,
+                                         const struct pod_results *r)
 {
-    CLEANUP(text_done) struct text text = {0};
-    struct pod_results own = {0};
+    const struct pod_port *pod = r->failed;
+    const char *name = plan_endpoint_name(t->service->slices, pod->ip, pod->port, t->arena);
+    const struct pod_results own =
+        str_eq(pod->node, node) ? (struct pod_results){0} : connect_to_pods(t, pod->node, pod, 1);
 
-    text_printf(&text, "%zu of %zu tested Pod ports respond to a direct connection from %s",
-                r->passed, r->tried, node);
-    if (r->failed == NULL)
-        return arena_strdup(t->arena, text_str(&text));
-    text_printf(&text, ". Node %s cannot connect to %s: %s", node,
-                plan_endpoint_name(t->service->slices, r->failed->ip, r->failed->port, t->arena),
-                r->error);
-    if (!str_eq(r->failed->node, node))
-        own = connect_to_pods(t, r->failed->node, r->failed, 1);
     if (own.passed > 0)
-        text_printf(&text,
-                    ". Node %s can, so check the Pod network between them, and NetworkPolicies",
-                    r->failed->node);
-    else if (own.tried > 0)
-        text_printf(&text, ". Node %s cannot either, so check the Pod", r->failed->node);
-    return arena_strdup(t->arena, text_str(&text));
+        return PROBLEM(t->arena, POD_NETWORK, node, name, pod->node);
+    return PROBLEM(
+        t->arena, POD_UNREACHABLE, node, name,
+        own.tried > 0 ? arena_printf(t->arena, "%s, and node %s cannot either", r->error, pod->node)
+                      : r->error);
 }
 
 /* A node that forwards nothing explains the failure, whatever its direct connections do. */
@@ -344,28 +318,35 @@ static void test_pods(const struct testing *t, const char *node, struct finding 
     const struct pod_results r = connect_to_pods(t, node, ports, choose_pods(ports, t, node, f));
     bool is_covered = f->cause == CAUSE_ACCEPTED && f->tried >= 4 * r.tried &&
                       !str_eq(t->service->service->service.session_affinity, "ClientIP");
-    const char *text;
+    const struct problem *p = r.failed != NULL ? pod_problem(t, node, &r) : NULL;
 
     if (r.tried == 0)
         return;
-    text = describe_pods(t, node, &r);
-    plan_step_add(t->steps, "pod", r.failed == NULL ? MARK_OK : MARK_ATTENTION, "%s", text);
-    if (r.failed == NULL || is_covered ||
+    plan_step_add(t->steps, "pod", p == NULL ? MARK_OK : MARK_ATTENTION,
+                  "%zu of %zu tested Pod ports respond to a direct connection from %s%s%s",
+                  r.passed, r.tried, node, p != NULL ? ". " : "", p != NULL ? p->cause : "");
+    if (p == NULL || is_covered ||
         (r.refused == 0 && cause_outcome(f->cause) == OUTCOME_FAILS && has_closed_proxy(f)))
         return;
     if (r.refused > 0)
         t->steps->evidence.starting = NULL; /* only Pods that serve are tested */
-    if (cause_outcome(f->cause) == OUTCOME_FAILS)
-        f->text = arena_printf(t->arena, "%s. %s", f->text, strstr(text, "Node "));
-    else if (r.refused == 0)
-        t->steps->evidence.doubt = text;
-    else
+    if (cause_outcome(f->cause) == OUTCOME_FAILS) {
+        f->text = arena_printf(t->arena, "%s. %s", f->text, p->cause);
+        if (p->code == PROBLEM_POD_NETWORK &&
+            (f->problem == NULL || f->problem->code == PROBLEM_POD_SILENT ||
+             f->problem->code == PROBLEM_NODE_DROPS_SOME || f->tried == 0))
+            f->problem = p;
+    } else if (r.refused == 0) {
+        t->steps->evidence.doubt = p;
+    } else {
         *f = (struct finding){.ip = f->ip,
                               .port = r.failed->service_port,
                               .cause = r.passed > 0 ? CAUSE_DEGRADED : CAUSE_REFUSED,
-                              .text = text,
+                              .text = p->text,
+                              .problem = p,
                               .tried = (unsigned)r.tried,
                               .passed = (unsigned)r.passed};
+    }
 }
 
 /* --- all of them --- */
@@ -445,7 +426,7 @@ void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,
     if (own.result == OWN_SERVED || !is_worth_a_capture)
         note_clients(&t, &hops); /* before this machine adds its connections */
     if (is_worth_a_capture && test_hops(&hops, &t, nodes, &own))
-        note_arrival(&t, &own, &hops);
+        note_arrival(&t, service, &own, &hops);
     *f = finding_merge(f, &hops, t.arena);
     result->node = nodes[0];
     test_pods(&t, announcer_of(&t, service, f), f);

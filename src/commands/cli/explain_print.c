@@ -4,10 +4,6 @@
 #include "cli/print.h"
 #include "cli/status_history.h"
 
-#include <string.h>
-
-enum { KEY_FACTS_MAX = 4 };
-
 /* JSON has only the first three words: its readers may know no others. */
 static const struct {
     const char *word, *json, *sign;
@@ -59,7 +55,7 @@ const char *explain_label(const struct plan_step *step)
     return step->link;
 }
 
-static void print_verdict(const struct term *t, const struct plan_steps *h)
+static void print_verdict(const struct term *t, const struct plan_steps *h, bool is_verbose)
 {
     static const enum term_style styles[] = {
         [SERVICE_UNTESTED] = TERM_NOTICE, [SERVICE_HEALTHY] = TERM_GOOD,
@@ -67,7 +63,7 @@ static void print_verdict(const struct term *t, const struct plan_steps *h)
         [SERVICE_BROKEN] = TERM_BAD,
     };
 
-    report_verdict(t, styles[h->state], h->summary, h->detail);
+    report_verdict(t, styles[h->state], h->summary, h->problem, is_verbose);
     for (size_t i = 0; i < h->notes.count; i++)
         term_print(t, TERM_PLAIN, "Note:  %s.\n", h->notes.items[i]);
     if (*h->releases != '\0')
@@ -92,42 +88,13 @@ static void print_all_steps(const struct term *t, const struct plan_steps *h)
     }
 }
 
-/* A step that has not passed, and says something that the verdict does not. */
-static bool is_key_fact(const struct plan_steps *h, const struct plan_step *step)
-{
-    if (step->mark == MARK_OK || step->shown != STEP_ALWAYS ||
-        strstr(h->verdict, step->text) != NULL)
-        return false;
-    if (step->mark == MARK_INFO && plan_steps_fail(h))
-        return false;
-    if (*h->detail == '\0')
-        return h->state != SERVICE_HEALTHY || step->mark != MARK_UNKNOWN;
-    return step->mark != MARK_UNKNOWN && !str_eq(step->link, "answer") &&
-           !str_eq(step->link, "announcer") && !str_eq(step->link, "network") &&
-           strstr(step->text, h->detail) == NULL;
-}
-
-static void print_key_facts(const struct term *t, const struct plan_steps *h)
-{
-    size_t count = 0;
-
-    for (const struct plan_step *step = h->items; step < h->items + h->count; step++) {
-        if (is_key_fact(h, step) && count++ < KEY_FACTS_MAX)
-            print_step(t, step, false);
-    }
-    if (count > KEY_FACTS_MAX)
-        term_print(t, TERM_DIM, "  and %zu more (-v shows all steps)\n", count - KEY_FACTS_MAX);
-}
-
 void explain_print_text(const struct plan_steps *h, bool is_verbose, const json_t *history)
 {
     struct term t = term_for(stdout);
 
-    print_verdict(&t, h);
+    print_verdict(&t, h, is_verbose);
     if (is_verbose)
         print_all_steps(&t, h);
-    else
-        print_key_facts(&t, h);
     if (h->announced && !h->was_asked)
         print_step(&t, &explain_step_of_files, is_verbose);
     if (history != NULL) {
@@ -171,7 +138,7 @@ void explain_print_json(const struct plan_steps *h, const struct meta *service, 
     report_json_put(o, "state", service_state_name(h->state));
     report_json_put(o, "cause", cause_name(h->cause));
     report_json_put(o, "verdict", h->verdict);
-    json_object_set_new_nocheck(o, "summary", report_json_verdict(h->summary, h->detail));
+    json_object_set_new_nocheck(o, "summary", report_json_verdict(h->summary, h->problem));
     report_json_put(o, "releases", h->releases);
     json_object_set_new_nocheck(o, "hops", hops_of(h));
     if (history != NULL)

@@ -5,6 +5,8 @@
 #include "base/mono.h"
 #include "diagnose/plan_answers.h"
 #include "diagnose/plan_backends.h"
+#include "diagnose/plan_now.h"
+#include "diagnose/plan_obstacles.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -45,10 +47,16 @@ static void want(struct workload_reading *r, enum workload_list list, const stru
     r->paths[r->count++] = path;
 }
 
-static void want_service(struct workload_reading *r, const struct decide_service *s)
+static void want_service(struct workload_reading *r, const struct plan *p, size_t i)
 {
+    const struct decide_service *s = &p->services[i];
+    const struct object *node = plan_node_without_speaker(p, s);
     bool is_ready = plan_has_ready_endpoint(s->slices);
 
+    if (node != NULL)
+        want(r, LIST_NODE, node);
+    if (plan_foreign_address(p, i) != NULL)
+        want(r, LIST_SERVICE, s->service);
     if (is_ready)
         want(r, LIST_PROXIES, s->service);
     if (s->service->service.selector.count == 0)
@@ -76,7 +84,7 @@ static bool want_named(struct workload_reading *r, const struct plan *p, const c
                     : -1;
 
     if (exact >= 0) {
-        want_service(r, &p->services[exact]);
+        want_service(r, p, (size_t)exact);
         return true;
     }
     for (size_t i = 0; i < p->count; i++) {
@@ -84,7 +92,7 @@ static bool want_named(struct workload_reading *r, const struct plan *p, const c
 
         if (is_ip ? service_status_has(&o->service, ip)
                   : str_eq(o->meta.name, slash != NULL ? slash + 1 : word)) {
-            want_service(r, &p->services[i]);
+            want_service(r, p, i);
             is_found = true;
         }
     }
@@ -101,14 +109,15 @@ static void want_unhealthy(struct workload_reading *r, const struct plan *p)
 
         plan_explain_verdict(&h, p, p->services[i].service);
         plan_explain_answers(&h, p, &(struct answer_sources){0});
-        if (plan_steps_fail(&h))
-            want_service(r, &p->services[i]);
+        if (plan_steps_fail(&h) || plan_foreign_address(p, i) != NULL)
+            want_service(r, p, i);
         else
-            is_untested[i] = h.state != SERVICE_HEALTHY || h.evidence.other_protocol != NULL;
+            is_untested[i] = h.state != SERVICE_HEALTHY || h.evidence.other_protocol != NULL ||
+                             h.evidence.starting != NULL;
     }
     for (size_t i = 0; i < p->count; i++) {
         if (is_untested[i])
-            want_service(r, &p->services[i]);
+            want_service(r, p, i);
     }
 }
 

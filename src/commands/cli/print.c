@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "cli/cli.h"
-#include "diagnose/remedy.h"
 #include "model/json_text.h"
+#include "model/problem.h"
 
 #include <errno.h>
 #include <langinfo.h>
@@ -291,26 +291,28 @@ void report_json_unless_empty(FILE *out, const char *key, json_t *array_take)
 }
 
 void report_verdict(const struct term *t, enum term_style style, const char *summary,
-                    const char *detail)
+                    const struct problem *p, bool with_evidence)
 {
-    CLEANUP(arena_freep) struct arena *a = arena_new();
-    const struct remedy r = remedy_split(detail, a);
-
-    term_print(t, style, "%s.\n", summary);
-    if (*r.cause != '\0')
-        term_print(t, TERM_PLAIN, "Cause: %s\n", r.cause);
-    if (*r.next != '\0')
-        term_print(t, TERM_PLAIN, "Next:  %s\n", r.next);
+    if (summary != NULL)
+        term_print(t, style, "%s.\n", summary);
+    if (p == NULL)
+        return;
+    term_print(t, summary != NULL ? TERM_PLAIN : style, "%s%s\n", summary != NULL ? "Cause: " : "",
+               p->cause);
+    term_print(t, TERM_PLAIN, "Next:  %s\n", p->next);
+    if (with_evidence && *p->evidence != '\0')
+        term_print(t, TERM_PLAIN, "Evidence: %s\n", p->evidence);
 }
 
-json_t *report_json_verdict(const char *summary, const char *detail)
+json_t *report_json_verdict(const char *summary, const struct problem *p)
 {
-    CLEANUP(arena_freep) struct arena *a = arena_new();
-    const struct remedy r = remedy_split(detail, a);
+    CLEANUP(xfreep) char *state = summary != NULL ? xasprintf("%s.", summary) : xstrdup("");
     json_t *o = json_object();
 
-    report_json_put(o, "state", arena_printf(a, "%s.", summary));
-    report_json_put(o, "cause", r.cause);
-    report_json_put(o, "next", r.next);
+    report_json_put(o, "state", state);
+    report_json_put(o, "code", p != NULL ? p->name : "");
+    report_json_put(o, "cause", p != NULL ? p->cause : "");
+    report_json_put(o, "next", p != NULL ? p->next : "");
+    report_json_put(o, "evidence", p != NULL ? p->evidence : "");
     return o;
 }

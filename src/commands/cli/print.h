@@ -80,8 +80,10 @@ void report_json_unless_empty(FILE *out, const char *key, json_t *array_take);
 /* Adds `,\n"assumed": [sentence, ...]` to an object that is being printed, if there is any. */
 void report_json_assumed(FILE *out, const struct fault_list *assumed);
 
-/* Prints the state of a Service, and below it the cause and the next step that `detail` has. */
+struct problem;
+/* Prints a state, and below it the cause and the next step of `p`, which may be NULL. Without a
+ * state, the cause takes its place. */
 void report_verdict(const struct term *t, enum term_style style, const char *summary,
-                    const char *detail);
-/* The same as {"state", "cause", "next"}. */
-json_t *report_json_verdict(const char *summary, const char *detail);
+                    const struct problem *p, bool with_evidence);
+/* The same as {"state", "code", "cause", "next", "evidence"}, of which each may be "". */
+json_t *report_json_verdict(const char *summary, const struct problem *p);

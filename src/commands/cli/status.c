@@ -81,7 +81,7 @@ static void add_row(struct table *table, const struct node_status *n, bool has_b
 
 /* `now_ns` counts from 1970 UTC. */
 static void cluster_status_print(const struct term *t, const struct cluster_status *s,
-                                 int64_t now_ns)
+                                 int64_t now_ns, bool is_verbose)
 {
     static const char *const heads[] = {"NODE",   "SPEAKER",  "SINCE",     "IMAGE",
                                         "CONFIG", "L2 ADDRS", "BGP PEERS", "BGP SERVICES"};
@@ -101,10 +101,10 @@ static void cluster_status_print(const struct term *t, const struct cluster_stat
             term_print(t, TERM_DIM, "%-*s", PART_WIDTH, line->part);
         else
             term_print(t, TERM_DIM, "%s: ", line->part);
-        term_print(t, TERM_PLAIN, "%s\n", line->is_problem ? "see below" : line->text);
+        term_print(t, TERM_PLAIN, "%s\n", line->problem != NULL ? "see below" : line->text);
     }
     term_print(t, TERM_PLAIN, "\n");
-    status_causes_print(t, s);
+    status_causes_print(t, s, is_verbose);
     for (size_t i = 0; i < s->note_count; i++)
         term_print(t, TERM_PLAIN, "note: %s\n", s->notes[i]);
     if (s->problem_count == 0 && s->doubtful_count > 0)
@@ -358,7 +358,7 @@ static int show_cluster(const struct cli_options *o, enum status_part part)
     if (o->json)
         cluster_status_print_json(stdout, &s);
     else
-        cluster_status_print(&t, &s, wall_clock_ns());
+        cluster_status_print(&t, &s, wall_clock_ns(), o->is_verbose);
     return s.problem_count > 0 ? CLI_FAULTS : CLI_OK;
 }
 
@@ -371,6 +371,7 @@ static const struct command status_command = {
     .name = "status",
     .help = status_help,
     .run = status,
+    .takes_verbose = true,
 };
 
 /* Is there a subcommand, such as "bgp"? The value of an option is not one. */

@@ -13,7 +13,7 @@ struct session {
 /* A speaker reports only the sessions that are down. That proves the others to be established only
  * if the speaker is running and has accepted the configuration. */
 static struct session session_of(const struct plan *p, const struct node_status *n, size_t at,
-                                 const struct peer *peer)
+                                 const struct peer *peer, struct arena *a)
 {
     const struct session_down *down = node_reports_session_down(&p->reports, n->name, peer->name);
     const struct object *node = store_find(p->store, OBJ_NODE, "", n->name);
@@ -24,7 +24,8 @@ static struct session session_of(const struct plan *p, const struct node_status 
     if (node_reports_is_lost(&p->reports, n->name) || (node != NULL && node->node.is_silent))
         return (struct session){"unknown", "the node is unreachable"};
     if (unapplied != NULL)
-        return (struct session){down != NULL ? "down" : "unknown", unapplied};
+        return (struct session){down != NULL ? "down" : "unknown",
+                                arena_printf(a, PEER_UNAPPLIED_TEXT, unapplied)};
     if (down != NULL)
         return (struct session){"down", down->why};
     if (n->speaker == SPEAKER_NOT_READY)
@@ -50,17 +51,19 @@ static void put_addresses(json_t *o, const struct peer *peer, const struct resol
     json_object_set_new(o, "localASN", json_integer(r->asn));
 }
 
-static void add_sessions(json_t *all, const struct plan *p, const struct node_status *n)
+static void add_sessions(json_t *all, const struct plan *p, const struct node_status *n,
+                         struct arena *a)
 {
     size_t at = 0;
 
     while (at < p->cfg->nodes.count && !str_eq(p->cfg->nodes.items[at], n->name))
         at++;
-    if (at == p->cfg->nodes.count || (n->speaker == SPEAKER_NONE && !p->is_refused[OBJ_POD]))
+    if (at == p->cfg->nodes.count || n->is_in_maintenance ||
+        (n->speaker == SPEAKER_NONE && !p->is_refused[OBJ_POD]))
         return;
     for (size_t i = 0; i < p->cfg->peer_count; i++) {
         const struct peer *peer = &p->cfg->peers[i];
-        const struct session s = session_of(p, n, at, peer);
+        const struct session s = session_of(p, n, at, peer, a);
         json_t *o;
 
         if (!bitset_has(&peer->nodes, at))
@@ -151,7 +154,7 @@ static int show(const struct plan *p, bool as_json)
 
     cluster_status_fill(&s, p, WITHOUT_VERDICTS);
     for (size_t i = 0; i < s.node_count; i++)
-        add_sessions(sessions, p, &s.nodes[i]);
+        add_sessions(sessions, p, &s.nodes[i], s.arena);
     for (size_t i = 0; i < json_array_size(sessions); i++) {
         if (!str_eq(json_member_text(json_array_get(sessions, i), "state"), "established"))
             status = CLI_FAULTS;

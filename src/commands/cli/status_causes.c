@@ -7,26 +7,27 @@ enum { SERVICES_SHOWN = 20 }; /* for each cause */
 
 static bool is_one_verdict(const struct root_cause *c)
 {
-    return c->is_inferred && c->service_count == 1;
+    return c->of_first != NULL && c->service_count == 1;
 }
 
-static const char *text_of(const struct root_cause *c)
+/* NULL without Services. */
+static const char *summary_of(const struct root_cause *c, struct arena *a)
 {
-    return is_one_verdict(c) ? c->first->verdict : c->text;
+    if (c->service_count <= 1)
+        return c->first != NULL ? c->first->summary : NULL;
+    return arena_printf(a, "%zu Services are affected", c->service_count);
 }
 
-void status_causes_print(const struct term *t, const struct cluster_status *s)
+void status_causes_print(const struct term *t, const struct cluster_status *s, bool is_verbose)
 {
     for (size_t i = 0; i < s->cause_count; i++) {
         const struct root_cause *c = s->causes[i];
-        const struct service_summary *service = is_one_verdict(c) ? NULL : c->first;
+        const struct service_summary *service = c->service_count > 1 ? c->first : NULL;
 
-        if (is_one_verdict(c))
-            report_verdict(t, TERM_NOTICE, c->first->summary, c->first->detail);
-        else
-            term_print(t, TERM_NOTICE, "%s\n", c->text);
+        report_verdict(t, TERM_NOTICE, summary_of(c, s->arena),
+                       is_one_verdict(c) ? c->of_first : c->problem, is_verbose);
         for (size_t k = 0; service != NULL && k < SERVICES_SHOWN; k++, service = service->next)
-            term_print(t, TERM_PLAIN, "  %s\n", service->symptom);
+            term_print(t, TERM_PLAIN, "  %s\n", service->summary);
         if (service != NULL)
             term_print(t, TERM_PLAIN, "  and %zu more (-o json lists all)\n",
                        c->service_count - SERVICES_SHOWN);
@@ -38,13 +39,17 @@ void status_causes_put(json_t *o, const struct cluster_status *s)
     json_t *causes = json_array(), *services = json_array();
 
     for (size_t i = 0; i < s->cause_count; i++) {
+        const struct root_cause *c = s->causes[i];
         json_t *names = json_array();
 
-        for (const struct service_summary *v = s->causes[i]->first; v != NULL; v = v->next)
+        for (const struct service_summary *v = c->first; v != NULL; v = v->next)
             json_array_append_new(names, json_text(v->name));
         json_array_append_new(
-            causes,
-            json_pack("{s:o, s:o}", "text", json_text(text_of(s->causes[i])), "services", names));
+            causes, json_pack("{s:o, s:o, s:o}", "text",
+                              json_text(is_one_verdict(c) ? c->first->verdict : c->problem->text),
+                              "services", names, "summary",
+                              report_json_verdict(summary_of(c, s->arena),
+                                                  is_one_verdict(c) ? c->of_first : c->problem)));
     }
     for (size_t i = 0; i < s->service_count; i++) {
         const struct service_summary *v = &s->services[i];

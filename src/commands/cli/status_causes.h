@@ -5,5 +5,5 @@
 #include "cli/print.h"
 #include "diagnose/plan_cluster.h"
 
-void status_causes_print(const struct term *t, const struct cluster_status *s);
+void status_causes_print(const struct term *t, const struct cluster_status *s, bool is_verbose);
 void status_causes_put(json_t *o, const struct cluster_status *s); /* state, causes, services */

@@ -356,6 +356,7 @@ const char status_help[] =
     "      --control-socket=PATH Query the local process at this socket. The default is\n"
     "                            " DEFAULT_CONTROL_SOCKET ", or otherwise " SPEAKER_CONTROL_SOCKET
     ".\n"
+    "  -v, --verbose             For a cluster, also show the evidence for each problem.\n"
     "  -o, --output=FORMAT       Print text (the default) or json.\n"
     "  -h, --help                Show the help.\n"
     "\n"

@@ -15,9 +15,8 @@ static void explain_node(struct plan_steps *h, const struct view *v, const struc
             plan_step_add(h, "node", MARK_ATTENTION, "%s is not listed, because it is %s", name,
                           is_down ? "not ready" : "drained");
     } else if (is_down) {
-        plan_step_add(h, "node", MARK_ATTENTION,
-                      "%s is not ready, but stays listed because no other node can serve it", name);
-        h->evidence.doubt = h->items[h->count - 1].text;
+        h->evidence.doubt = plan_step_problem(h, "node", MARK_ATTENTION,
+                                              PROBLEM(h->arena, LISTED_NODE_NOT_READY, name));
     }
 }
 

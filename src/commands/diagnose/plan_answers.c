@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "decide/decide_asker.h"
+#include "diagnose/earlier_report.h"
 #include "diagnose/plan_hops.h"
 #include "model/service_parts.h"
 
@@ -104,22 +105,22 @@ static struct witnessed best_of(const struct plan *p, const struct answer_source
              cause != CAUSE_UNRESOLVED && !cause_is_conflict(cause)))
             break; /* one probe does not refute a hop test */
         if (cause == known && now.finding.port == reported.finding.port &&
-            *reported.finding.text != '\0')
+            *reported.finding.text != '\0' && reported.finding.problem != NULL) {
             now.finding.text = reported.finding.text;
+            now.finding.problem = reported.finding.problem;
+        }
         return now;
     }
     return reported;
 }
 
-struct finding plan_two_owners(struct ip ip, struct arena *a)
+struct finding plan_two_owners(const struct plan *p, size_t service, struct ip ip, struct arena *a)
 {
-    return (struct finding){
-        .ip = ip,
-        .cause = CAUSE_GOSSIP,
-        .text = arena_printf(
-            a,
-            "several nodes announce %s. Check that they are all running, and that the gossip port (7946 by default, TCP and UDP) is open between them",
-            ip_format(ip).s)};
+    const struct string_list nodes = plan_reporters(p, service, OBJ_SERVICE_L2_STATUS, a);
+    const struct problem *two =
+        PROBLEM(a, TWO_OWNERS, ip_format(ip).s, problem_names(nodes.items, nodes.count, a));
+
+    return (struct finding){.ip = ip, .cause = CAUSE_GOSSIP, .text = two->text, .problem = two};
 }
 
 static void add_source(struct text *t, const struct witnessed *w, int64_t now_s)
@@ -172,23 +173,22 @@ static void add_step(struct plan_steps *h, const struct witnessed *w, int64_t no
                           : "has no TCP port, so TCP clients cannot connect");
 }
 
-static const char *why_not_asked(const struct plan *p, size_t service, struct ip ip,
-                                 const struct answer_sources *from, struct arena *a)
+static const struct problem *not_probed(const struct plan *p, size_t service, struct ip ip,
+                                        const struct answer_sources *from, struct arena *a)
 {
     const struct asker asker = plan_asker(p, service, ip, a);
     const struct speaker_report *report = node_reports_of(&p->reports, asker.node);
-    const char *node = asker.node, *state = "has no report";
+    const char *state = "has no report";
 
-    if (!p->is_cluster)
-        return from->not_probed;
-    if (node == NULL)
-        return asker.why_not;
+    if (!p->is_cluster || asker.node == NULL)
+        return PROBLEM(a, NOT_PROBED, ip_format(ip).s,
+                       p->is_cluster ? asker.why_not : from->not_probed);
     if (report != NULL)
-        state = report->probe_interval_ms > 0 ? "reports no result for it yet"
+        state = report->probe_interval_ms > 0 ? "reports none yet"
                                               : "does not probe (--probe-interval)";
-    return arena_printf(a, "the speaker on %s %s%s%s", node, state,
-                        from->not_probed != NULL ? ", and " : "",
-                        from->not_probed != NULL ? from->not_probed : "");
+    return problem_with(PROBLEM(a, NOT_PROBED, ip_format(ip).s,
+                                arena_printf(a, "the speaker on %s %s", asker.node, state)),
+                        from->not_probed, a);
 }
 
 static struct witnessed result_for(const struct plan *p, size_t part, struct ip ip,
@@ -199,10 +199,18 @@ static struct witnessed result_for(const struct plan *p, size_t part, struct ip 
 
     if (w.finding.cause == CAUSE_NOT_PROBED && p->is_cluster &&
         plan_asker(p, part, ip, a).has_two_owners)
-        w.finding = plan_two_owners(ip, a);
+        w.finding = plan_two_owners(p, part, ip, a);
     w.finding.service = key;
     if (w.finding.edge_count > 0 && p->cfg != NULL)
-        w.finding.text = plan_hops_text(&w.finding, &p->services[part], a);
+        plan_hops_name(&w.finding, &p->services[part], a);
+    if (w.finding.problem != NULL || cause_outcome(w.finding.cause) == OUTCOME_ANSWERS)
+        return w;
+    if (cause_outcome(w.finding.cause) == OUTCOME_FAILS || w.finding.cause == CAUSE_NEVER_ANSWERED)
+        w.finding.problem = earlier_report_split(w.node, w.finding.text, a);
+    else if (w.finding.cause != CAUSE_NOT_PROBED)
+        w.finding.problem = PROBLEM(a, INCONCLUSIVE, w.finding.text);
+    else
+        w.finding.problem = not_probed(p, part, ip, from, a);
     return w;
 }
 
@@ -216,9 +224,9 @@ void plan_explain_answers(struct plan_steps *h, const struct plan *p,
     if (h->service < 0)
         return;
     if (p->allocations[h->service].verdict.nodes.count > 0) {
-        plan_step_add(
-            h, "answer", MARK_UNKNOWN,
-            "node IPs are not probed, because each node's own kube-proxy would answer; test them from a client");
+        h->evidence.untestable =
+            plan_step_problem(h, "answer", MARK_UNKNOWN, PROBLEM(h->arena, NODE_IPS));
+        plan_steps_conclude(h);
         return;
     }
     for (size_t i = (size_t)h->service; i < p->count; i = plan_explained_after(h, p, i))
@@ -240,9 +248,7 @@ void plan_explain_answers(struct plan_steps *h, const struct plan *p,
             if (w.finding.cause != CAUSE_NOT_PROBED)
                 add_step(h, &w, from->now_s);
             else
-                plan_step_add(h, "answer", MARK_UNKNOWN, "%s was not tested: %s",
-                              ip_format(v->addrs[k]).s,
-                              why_not_asked(p, i, v->addrs[k], from, h->arena));
+                (void)plan_step_problem(h, "answer", MARK_UNKNOWN, w.finding.problem);
         }
     }
 }

@@ -30,6 +30,7 @@ struct asker {
 
 /* Speakers know of failures before the objects do, so their reports come before the plan. */
 struct asker plan_asker(const struct plan *p, size_t service, struct ip ip, struct arena *a);
-struct finding plan_two_owners(struct ip ip, struct arena *a); /* for has_two_owners */
+/* For has_two_owners. */
+struct finding plan_two_owners(const struct plan *p, size_t service, struct ip ip, struct arena *a);
 /* "namespace/name", also for a part. */
 const char *plan_service_key(const struct plan *p, size_t service, struct arena *a);

@@ -9,15 +9,6 @@
 
 enum { NODES_CHECKED = 16 }; /* of those that announce a Service by BGP */
 
-static void add_suspect(struct plan_steps *h, const char *text)
-{
-    const char *before = h->evidence.suspects;
-
-    h->evidence.suspects =
-        arena_printf(h->arena, "%s%sPossible cause: %s", before != NULL ? before : "",
-                     before != NULL ? ". " : "", text);
-}
-
 static bool has_ready(const struct endpoint_slice *slice)
 {
     for (size_t i = 0; i < slice->endpoint_count; i++) {
@@ -66,16 +57,13 @@ static bool has_ended(const json_t *pod)
            str_eq(phase, "Failed");
 }
 
-static const char *pod_problem(const json_t *pod, struct arena *a)
+static const struct problem *pod_problem(const json_t *pod, struct arena *a)
 {
-    const char *name = workload_text(pod, "metadata.name"), *problem = workload_pod_problem(pod, a);
-    CLEANUP(text_done) struct text line = {0};
+    const char *why = workload_pod_problem(pod, a);
 
-    if (problem == NULL)
-        return NULL;
-    text_add_one_line(&line, problem);
-    return arena_printf(a, "Pod %s %s. Run `kubectl describe pod -n %s %s`", name, text_str(&line),
-                        workload_text(pod, "metadata.namespace"), name);
+    return why != NULL ? PROBLEM(a, POD_NOT_READY, workload_text(pod, "metadata.name"),
+                                 workload_text(pod, "metadata.namespace"), why)
+                       : NULL;
 }
 
 static const json_t *first_live(const json_t *pods)
@@ -96,19 +84,13 @@ static void explain_no_pods(struct plan_steps *h, const struct view *v, const js
 
     selector_print_short(&labels, &(struct selector){.labels = v->service->service.selector});
     if (active == NULL && idle != NULL)
-        h->evidence.idle = arena_printf(h->arena, "%s is scaled to zero", idle);
+        h->evidence.idle = PROBLEM(h->arena, IDLE, idle);
     else if (json_array_size(pods) > 0)
         h->evidence.no_endpoints = pod_problem(json_array_get(pods, 0), h->arena);
     else if (pods != NULL && active != NULL)
-        h->evidence.no_endpoints = arena_printf(
-            h->arena,
-            "%s has not created any Pod. Run `kubectl get events -n %s` to see whether a quota or an admission rule prevents it",
-            active, namespace);
+        h->evidence.no_endpoints = PROBLEM(h->arena, NO_POD_CREATED, active, namespace);
     else if (pods != NULL)
-        h->evidence.no_endpoints = arena_printf(
-            h->arena,
-            "no Pod has the labels %s. Compare the selector of the Service with `kubectl get pods -n %s --show-labels`",
-            text_str(&labels), namespace);
+        h->evidence.no_endpoints = PROBLEM(h->arena, NO_POD, text_str(&labels), namespace);
 }
 
 static void explain_no_endpoints(struct plan_steps *h, const struct view *v, const json_t *pods)
@@ -123,7 +105,7 @@ static void explain_no_endpoints(struct plan_steps *h, const struct view *v, con
     else
         h->evidence.no_endpoints = pod_problem(pod, h->arena);
     if (h->evidence.no_endpoints != NULL)
-        plan_step_add(h, "endpoint", MARK_BROKEN, "%s", h->evidence.no_endpoints);
+        plan_step_add(h, "endpoint", MARK_BROKEN, "%s", h->evidence.no_endpoints->text);
     for (size_t i = 0; h->evidence.idle != NULL && i < h->count; i++) {
         if (h->items[i].mark == MARK_BROKEN)
             h->items[i].mark = MARK_ATTENTION;
@@ -153,16 +135,22 @@ static enum port_listing listing_of(struct object_list slices, const struct serv
     return found;
 }
 
+/* The ports that a Pod declares for one protocol. */
 struct declared {
-    const char *text; /* "8080/TCP (http), 53/UDP" */
-    bool has_protocol, has_port;
+    const char *numbers; /* "8080, 9090" */
+    const char *advice;  /* continues "set targetPort" */
+    const char *all;     /* those of any protocol: "8080/TCP (http), 53/UDP" */
+    size_t count;
+    bool has_port;
 };
 
-static struct declared declared_by(const json_t *pod, const char *protocol, unsigned target,
+static struct declared declared_by(const json_t *pod, const struct service_port *wanted,
                                    struct arena *a)
 {
-    CLEANUP(text_done) struct text t = {0};
+    CLEANUP(text_done) struct text all = {0};
+    CLEANUP(xfreep) const char **numbers = NULL;
     struct declared d = {0};
+    size_t cap = 0;
 
     for (size_t i = 0; workload_pod_container(pod, i) != NULL; i++) {
         const json_t *ports = workload_at(workload_pod_container(pod, i), "ports");
@@ -172,14 +160,20 @@ static struct declared declared_by(const json_t *pod, const char *protocol, unsi
             unsigned number = (unsigned)json_integer_value(workload_at(port, "containerPort"));
             const char *its = workload_text(port, "protocol"), *name = workload_text(port, "name");
 
-            text_printf(&t, "%s%u/%s", t.len > 0 ? ", " : "", number, its);
+            text_printf(&all, "%s%u/%s", all.len > 0 ? ", " : "", number, its);
             if (*name != '\0')
-                text_printf(&t, " (%s)", name);
-            d.has_protocol |= str_eq(its, protocol);
-            d.has_port |= str_eq(its, protocol) && number == target;
+                text_printf(&all, " (%s)", name);
+            if (!str_eq(its, wanted->protocol))
+                continue;
+            d.has_port |= number == wanted->target;
+            numbers = array_grow(numbers, &cap, d.count + 1, sizeof(*numbers));
+            numbers[d.count++] = arena_printf(a, "%u", number);
         }
     }
-    d.text = arena_strdup(a, text_str(&t));
+    d.all = arena_strdup(a, text_str(&all));
+    d.numbers = d.count > 0 ? problem_names(numbers, d.count, a) : d.all;
+    d.advice = d.count == 0 ? " to a port on which the Pods listen"
+                            : arena_printf(a, d.count == 1 ? ": %s" : " to one of %s", d.numbers);
     return d;
 }
 
@@ -196,73 +190,68 @@ static bool has_tcp_port(const struct service *s)
 static void check_target(struct plan_steps *h, const struct service *s,
                          const struct service_port *port, const json_t *pod)
 {
-    const struct declared d = declared_by(pod, port->protocol, port->target, h->arena);
-    bool is_tcp = str_eq(port->protocol, "TCP");
-    const char *text;
+    const struct declared d = declared_by(pod, port, h->arena);
+    const char *from = arena_printf(h->arena, "%u", port->port),
+               *to = arena_printf(h->arena, "%u%s%s", port->target,
+                                  d.count == 0 && *d.all != '\0' ? "/" : "",
+                                  d.count == 0 && *d.all != '\0' ? port->protocol : "");
+    const bool is_tcp = str_eq(port->protocol, "TCP");
+    const struct problem *p;
 
     if (pod == NULL || port->target == 0 || d.has_port)
         return;
-    text =
-        arena_printf(h->arena, "port %u has targetPort %u/%s, but Pod %s declares %s%s", port->port,
-                     port->target, port->protocol, workload_text(pod, "metadata.name"),
-                     *d.text != '\0' ? "only " : "no ports", d.text);
-    if (*d.text == '\0') {
-        h->evidence.if_refused =
-            h->evidence.if_refused != NULL
-                ? "check that the Pods listen on the targetPort of each port"
-                : arena_printf(h->arena, "check that the Pods listen on targetPort %u",
-                               port->target);
-        return;
-    }
-    add_suspect(h, text);
-    if (is_tcp ? s->source_ranges.count == 0 : !d.has_protocol && has_tcp_port(s))
+    p = *d.all != '\0' ? PROBLEM(h->arena, TARGET_PORT, from, to, d.numbers, d.advice)
+                       : PROBLEM(h->arena, TARGET_PORT_UNDECLARED, from, to);
+    p = problem_with(p,
+                     arena_printf(h->arena, "Pod %s declares %s",
+                                  workload_text(pod, "metadata.name"),
+                                  *d.all != '\0' ? d.all : "no ports"),
+                     h->arena);
+    if (is_tcp)
+        plan_suspect(h, (struct suspect){.problem = p, .when = IF_REFUSED, .port = port->port});
+    if (*d.all == '\0' || (is_tcp ? s->source_ranges.count == 0 : d.count == 0 && has_tcp_port(s)))
         return; /* probes decide, or the Pod declares only its TCP ports */
-    h->evidence.doubt =
-        arena_printf(h->arena, "%s; set targetPort to the port on which the Pods listen", text);
-    plan_step_add(h, "port", MARK_ATTENTION, "%s", text);
+    h->evidence.doubt = plan_step_problem(h, "port", MARK_ATTENTION, p);
 }
 
 /* Why port `i` of the Service leads nowhere, or NULL. */
-static const char *port_defect(const struct view *v, size_t i, const json_t *pod, struct arena *a)
+static const struct problem *port_defect(const struct view *v, size_t i, const json_t *pod,
+                                         struct arena *a)
 {
     const struct service_port *port = &v->service->service.ports[i];
     const enum port_listing listing = listing_of(v->slices, port);
-    const char *name, *declared;
+    const char *name, *number;
     const json_t *service;
+    struct declared d;
 
     if (listing == PORT_LISTED)
         return NULL;
-    service = json_array_get(workloads_list(v->plan, LIST_SERVICE, v->service, a), 0);
+    service = workloads_object(v->plan, LIST_SERVICE, v->service, a);
     name = workload_text(json_array_get(workload_at(service, "spec.ports"), i), "targetPort");
-    declared = declared_by(pod, port->protocol, 0, a).text;
+    number = arena_printf(a, "%u", port->port);
+    d = declared_by(pod, port, a);
     if (*name != '\0')
-        return arena_printf(
-            a, "port %u has targetPort \"%s\", but no ready Pod has a %s port with that name%s%s",
-            port->port, name, port->protocol, *declared != '\0' ? ". The Pods declare " : "",
-            declared);
-    if (listing == OTHER_PORTS)
-        return arena_printf(
-            a,
-            "port %u has no endpoints, because no EndpointSlice lists a %s port with the name \"%s\"",
-            port->port, port->protocol, port->name);
-    return NULL;
+        return problem_with(PROBLEM(a, TARGET_PORT_NAME, number, name, port->protocol, d.advice),
+                            *d.all != '\0' ? arena_printf(a, "The Pods declare %s", d.all) : NULL,
+                            a);
+    return listing == OTHER_PORTS ? PROBLEM(a, PORT_NOT_LISTED, number, port->protocol, port->name)
+                                  : NULL;
 }
 
 static void explain_ports(struct plan_steps *h, const struct view *v, const json_t *pod)
 {
     const struct service *s = &v->service->service;
-    const char *defect = NULL;
+    const struct problem *defect = NULL;
     size_t defects = 0;
 
     for (size_t i = 0; i < s->port_count; i++) {
-        const char *text = port_defect(v, i, pod, h->arena);
+        const struct problem *p = port_defect(v, i, pod, h->arena);
 
-        if (text == NULL) {
+        if (p == NULL) {
             check_target(h, s, &s->ports[i], pod);
             continue;
         }
-        plan_step_add(h, "port", MARK_BROKEN, "%s", text);
-        defect = text;
+        defect = plan_step_problem(h, "port", MARK_BROKEN, p);
         defects++;
     }
     if (defect != NULL && defects == s->port_count)
@@ -286,41 +275,63 @@ static void suspect_policies(struct plan_steps *h, const struct view *v, const j
 {
     const json_t *all = workloads_list(v->plan, LIST_POLICIES, v->service, h->arena);
     const char **names = arena_calloc(h->arena, json_array_size(all), sizeof(*names));
-    CLEANUP(text_done) struct text t = {0};
     size_t count = 0;
 
     for (size_t i = 0; i < json_array_size(all); i++) {
         if (restricts_any(json_array_get(all, i), pods))
             names[count++] = workload_text(json_array_get(all, i), "metadata.name");
     }
-    text_add_names(&t, names, count);
     if (count > 0)
-        add_suspect(
-            h,
-            arena_printf(
-                h->arena,
-                "the Pods are selected by NetworkPolicy %s. Run `kubectl describe networkpolicy -n %s`",
-                text_str(&t), v->service->meta.namespace));
+        plan_suspect(h, (struct suspect){.problem = PROBLEM(h->arena, NETWORK_POLICY,
+                                                            problem_names(names, count, h->arena),
+                                                            v->service->meta.namespace),
+                                         .when = IF_BLOCKED});
+}
+
+static bool has_serving(struct object_list slices)
+{
+    for (size_t i = 0; i < slices.count; i++) {
+        for (size_t k = 0; k < slices.items[i]->slice.endpoint_count; k++) {
+            const struct endpoint *e = &slices.items[i]->slice.endpoints[k];
+
+            if (decide_endpoint(e).counts && e->serving != TRI_FALSE)
+                return true;
+        }
+    }
+    return false;
 }
 
 /* With publishNotReadyAddresses, Pods that are not ready get connections. */
 static void explain_starting(struct plan_steps *h, const struct view *v, const json_t *pods)
 {
     const struct endpoint *e = decide_starting_endpoint(v->slices);
-    const char *problem = NULL;
+    struct evidence *to = &h->evidence;
 
-    for (size_t i = 0; e != NULL && problem == NULL && i < json_array_size(pods); i++) {
-        if (!has_ended(json_array_get(pods, i)))
-            problem = pod_problem(json_array_get(pods, i), h->arena);
+    if (e == NULL)
+        return;
+    for (size_t i = 0; to->failing == NULL && i < json_array_size(pods); i++) {
+        const json_t *pod = json_array_get(pods, i);
+        const char *why = has_ended(pod) ? NULL : workload_pod_problem(pod, h->arena);
+
+        if (why != NULL && workload_pod_fails(pod))
+            to->failing = plan_step_problem(h, "endpoint", MARK_BROKEN, pod_problem(pod, h->arena));
+        else if (why != NULL && to->starting == NULL)
+            to->starting =
+                PROBLEM(h->arena, POD_STARTING,
+                        arena_printf(h->arena, "Pod %s", workload_text(pod, "metadata.name")), why);
     }
-    if (problem != NULL)
-        h->evidence.starting =
-            arena_printf(h->arena, "publishNotReadyAddresses is set, and %s", problem);
-    else if (e != NULL)
-        h->evidence.starting = arena_printf(
-            h->arena,
-            "publishNotReadyAddresses is set, and %s%s is not serving yet; wait until it is ready",
-            str_empty(e->pod) ? "an endpoint" : "Pod ", str_empty(e->pod) ? "" : e->pod);
+    if (to->starting == NULL)
+        to->starting =
+            PROBLEM(h->arena, POD_STARTING,
+                    str_empty(e->pod) ? "an endpoint" : arena_printf(h->arena, "Pod %s", e->pod),
+                    "is not serving yet");
+    to->lacks_serving = !has_serving(v->slices);
+}
+
+static void suspect_shared(struct plan_steps *h, const struct problem *p)
+{
+    plan_suspect(h, (struct suspect){.problem = p, .when = IF_PORT_FAILS});
+    h->evidence.shared = p;
 }
 
 static void suspect_nodes(struct plan_steps *h, const struct view *v)
@@ -330,35 +341,40 @@ static void suspect_nodes(struct plan_steps *h, const struct view *v)
 
         for (size_t k = 0; k < slice->endpoint_count; k++) {
             const struct endpoint *e = &slice->endpoints[k];
-            const char *trouble = decide_endpoint(e).counts
-                                      ? node_reports_trouble(&v->plan->reports, e->node, h->arena)
-                                      : NULL;
+            const struct problem *trouble =
+                decide_endpoint(e).counts
+                    ? node_reports_trouble(&v->plan->reports, e->node, h->arena)
+                    : NULL;
 
             if (trouble == NULL)
                 continue;
             plan_step_add(h, "endpoint", MARK_ATTENTION,
-                          "an endpoint on %s counts as ready, but %s", e->node, trouble);
-            add_suspect(h, trouble);
-            h->evidence.shared = trouble;
+                          "an endpoint on %s counts as ready, but %s", e->node, trouble->text);
+            suspect_shared(h, trouble);
             return;
         }
     }
 }
 
 /* NULL if kube-proxy is ready on the node, or if the cluster has no such Pods. */
-static const char *proxy_problem(const struct plan *p, const char *node, struct arena *a)
+static const struct problem *proxy_problem(const struct plan *p, const char *node, struct arena *a)
 {
     const json_t *pods = workloads_list(p, LIST_PROXIES, NULL, a);
-    const char *problem =
-        "the node has no kube-proxy Pod. Run `kubectl get pods -n kube-system -l k8s-app=kube-proxy -o wide`";
+    const struct problem *problem = NULL;
 
-    for (size_t i = 0; problem != NULL && i < json_array_size(pods); i++) {
-        if (str_eq(workload_text(json_array_get(pods, i), "spec.nodeName"), node))
-            problem = pod_problem(json_array_get(pods, i), a);
-    }
-    if (problem == NULL || json_array_size(pods) == 0 || string_list_has(&p->reports.silent, node))
+    if (json_array_size(pods) == 0 || string_list_has(&p->reports.silent, node))
         return NULL;
-    return arena_printf(a, "kube-proxy is not ready on %s: %s", node, problem);
+    for (size_t i = 0; i < json_array_size(pods); i++) {
+        const json_t *pod = json_array_get(pods, i);
+
+        if (!str_eq(workload_text(pod, "spec.nodeName"), node))
+            continue;
+        if (workload_pod_problem(pod, a) == NULL)
+            return NULL;
+        problem = PROBLEM(a, PROXY_NOT_READY, node, workload_text(pod, "metadata.name"),
+                          workload_pod_problem(pod, a));
+    }
+    return problem != NULL ? problem : PROBLEM(a, NO_PROXY, node);
 }
 
 /* The rules of a proxy stay in the kernel, so traffic may go on without it. */
@@ -367,13 +383,11 @@ static bool suspect_proxies(struct plan_steps *h, const struct plan *p, enum obj
     const struct string_list nodes = plan_reporters(p, (size_t)h->service, kind, h->arena);
 
     for (size_t i = 0; i < nodes.count && i < NODES_CHECKED; i++) {
-        const char *problem = proxy_problem(p, nodes.items[i], h->arena);
+        const struct problem *problem = proxy_problem(p, nodes.items[i], h->arena);
 
         if (problem == NULL)
             continue;
-        plan_step_add(h, "proxy", MARK_ATTENTION, "%s", problem);
-        add_suspect(h, problem);
-        h->evidence.shared = problem;
+        suspect_shared(h, plan_step_problem(h, "proxy", MARK_ATTENTION, problem));
         return true;
     }
     return false;
@@ -389,9 +403,11 @@ void plan_explain_backends(struct plan_steps *h, const struct view *v)
             explain_no_endpoints(h, v, pods);
         return;
     }
-    explain_ports(h, v, first_live(pods));
     if (label_find(&v->service->meta.labels, LABEL_PROXY_NAME) != NULL)
-        add_suspect(h, "the Service has the label " LABEL_PROXY_NAME ", so kube-proxy ignores it");
+        plan_suspect(h,
+                     (struct suspect){.problem = PROBLEM(h->arena, OTHER_PROXY, LABEL_PROXY_NAME),
+                                      .when = IF_PORT_FAILS});
+    explain_ports(h, v, first_live(pods));
     suspect_nodes(h, v);
     if (!suspect_proxies(h, v->plan, OBJ_SERVICE_L2_STATUS))
         (void)suspect_proxies(h, v->plan, OBJ_SERVICE_BGP_STATUS);

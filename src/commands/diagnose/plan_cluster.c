@@ -16,15 +16,28 @@
 
 /* --- problems --- */
 
-static struct root_cause *cause_for(struct cluster_status *s, const char *text, bool is_inferred)
+/* A copy that outlives the arena of `p`. */
+static const struct problem *keep(struct cluster_status *s, const struct problem *p)
 {
-    struct root_cause *c = map_find_str(&s->causes_by_text, text);
+    struct problem *copy = problem_new(s->arena, p->code, p->args);
+
+    copy->evidence = arena_strdup(s->arena, p->evidence);
+    copy->text = arena_strdup(s->arena, p->text);
+    return copy;
+}
+
+/* Problems with the same key are one cause. */
+static struct root_cause *cause_for(struct cluster_status *s, const char *key,
+                                    const struct problem *p, const struct problem *of_first)
+{
+    struct root_cause *c = map_find_str(&s->causes_by_text, key);
 
     if (c != NULL)
         return c;
     c = arena_alloc(s->arena, sizeof(*c));
-    *c = (struct root_cause){.text = arena_strdup(s->arena, text), .is_inferred = is_inferred};
-    (void)map_put_str(&s->causes_by_text, c->text, c); /* the key is new */
+    *c = (struct root_cause){.problem = keep(s, p),
+                             .of_first = of_first != NULL ? keep(s, of_first) : NULL};
+    (void)map_put_str(&s->causes_by_text, arena_strdup(s->arena, key), c); /* the key is new */
     s->causes =
         array_grow(s->causes, &s->cause_cap, s->cause_count + 1, sizeof(struct root_cause *));
     s->causes[s->cause_count++] = c;
@@ -39,25 +52,28 @@ static void problem_append(struct cluster_status *s, const char *text)
 }
 
 /* The problem of a part of the overview, or NULL. */
-static const char *problem_of(const struct cluster_status *s, const char *part)
+static const struct problem *problem_of(const struct cluster_status *s, const char *part)
 {
     for (size_t i = 0; i < s->overview.count; i++) {
-        if (s->overview.lines[i].is_problem && str_eq(s->overview.lines[i].part, part))
-            return s->overview.lines[i].text;
+        if (str_eq(s->overview.lines[i].part, part))
+            return s->overview.lines[i].problem;
     }
     return NULL;
 }
 
-PRINTF_LIKE(2, 3) static void problem_add(struct cluster_status *s, const char *fmt, ...)
+static void problem_add(struct cluster_status *s, const struct problem *p)
 {
-    const char *text;
-    va_list ap;
+    problem_append(s, p->text);
+    (void)cause_for(s, p->text, p, NULL);
+}
 
-    va_start(ap, fmt);
-    text = arena_vprintf(s->arena, fmt, ap);
-    va_end(ap);
-    problem_append(s, text);
-    (void)cause_for(s, text, false);
+static void add_fault(struct cluster_status *s, enum problem_code code, const struct fault *f)
+{
+    CLEANUP(text_done) struct text line = {0};
+
+    fault_add_text(&line, f);
+    problem_add(s, problem_new(s->arena, code,
+                               (const char * [PROBLEM_ARGS_MAX + 1]){NULL, text_str(&line)}));
 }
 
 static void note_add(struct cluster_status *s, const char *text)
@@ -66,25 +82,14 @@ static void note_add(struct cluster_status *s, const char *text)
     s->notes[s->note_count++] = text;
 }
 
-/* Names of all nodes or Services with the same problem, reported in one sentence. */
-struct names {
-    struct string_list list; /* in the arena, with sufficient capacity */
-};
-
-static struct names names_new(struct arena *a, size_t room)
+static struct string_list names_new(struct arena *a, size_t room)
 {
-    return (struct names){{.items = arena_calloc(a, room, sizeof(char *))}};
+    return (struct string_list){.items = arena_calloc(a, room, sizeof(char *))};
 }
 
-static void report_names(struct cluster_status *s, const struct names *n, const char *one,
-                         const char *many)
+static const char *names_text(struct cluster_status *s, struct string_list names)
 {
-    CLEANUP(text_done) struct text who = {0};
-
-    if (n->list.count == 0)
-        return;
-    text_add_names(&who, n->list.items, n->list.count);
-    problem_add(s, "%s %s", text_str(&who), n->list.count == 1 ? one : many);
+    return problem_names(names.items, names.count, s->arena);
 }
 
 /* --- problems: Pods --- */
@@ -92,39 +97,35 @@ static void report_names(struct cluster_status *s, const struct names *n, const 
 /* A node without a speaker is no problem, since it may be intended. */
 static void check_speakers(struct cluster_status *s, const struct plan *p)
 {
-    struct names waiting = names_new(s->arena, s->node_count);
+    struct string_list waiting = names_new(s->arena, s->node_count);
     size_t count = 0;
 
     for (size_t i = 0; i < s->node_count; i++) {
         const struct node_status *n = &s->nodes[i];
 
         count += n->speaker != SPEAKER_NONE;
-        if (n->speaker != SPEAKER_NONE && (node_reports_is_lost(&p->reports, n->name) ||
-                                           string_list_has(&p->reports.silent, n->name)))
-            problem_add(s, "%s", node_reports_trouble(&p->reports, n->name, s->arena));
+        if (n->is_in_maintenance)
+            note_add(s, arena_printf(s->arena, "%s is drained or cordoned, and is off", n->name));
+        else if (n->speaker != SPEAKER_NONE && (node_reports_is_lost(&p->reports, n->name) ||
+                                                string_list_has(&p->reports.silent, n->name)))
+            problem_add(s, node_reports_trouble(&p->reports, n->name, s->arena));
         else if (n->speaker == SPEAKER_NOT_READY)
-            waiting.list.items[waiting.list.count++] = n->name;
+            waiting.items[waiting.count++] = n->name;
     }
     if (count == 0)
-        problem_add(
-            s,
-            "no node has a speaker Pod, so that nothing is announced: see the DaemonSet of the speakers");
-    report_names(s, &waiting, "has a speaker that is not ready: see its Pod, its log and the node",
-                 "have speakers that are not ready: see their Pods, their logs and the nodes");
+        problem_add(s, PROBLEM(s->arena, NO_SPEAKERS));
+    if (waiting.count > 0)
+        problem_add(s, PROBLEM(s->arena, SPEAKERS_NOT_READY, names_text(s, waiting)));
 }
 
 static void check_links(struct cluster_status *s, const struct plan *p)
 {
     for (size_t i = 0; i < p->reports.whole_count; i++) {
         const struct string_list *links = &p->reports.items[i].report.no_carrier;
-        CLEANUP(text_done) struct text names = {0};
 
-        text_add_names(&names, links->items, links->count);
         if (links->count > 0)
-            problem_add(s,
-                        "%s has no carrier towards %s, and announces nothing there: see its cable, "
-                        "switch port or bond",
-                        p->reports.items[i].node, text_str(&names));
+            problem_add(
+                s, PROBLEM(s->arena, NO_CARRIER, p->reports.items[i].node, names_text(s, *links)));
     }
 }
 
@@ -134,25 +135,19 @@ static void check_reachability(struct cluster_status *s, const struct plan *p)
         const struct node_report *r = &p->reports.items[i];
 
         if (r->report.is_kept_out && !node_reports_is_lost(&p->reports, r->node))
+            problem_add(s, PROBLEM(s->arena, NODE_KEPT_OUT, r->node));
+        for (size_t k = 0; k < r->report.unreachable_count; k++)
             problem_add(
-                s,
-                "%s is back after a failure, and is kept out of elections for up to a minute: if that recurs, see its network and load",
-                r->node);
-        for (size_t k = 0; k < r->report.unreachable_count; k++) {
-            CLEANUP(text_done) struct text t = {0};
-
-            unreachable_add_text(&t, r->node, &r->report.unreachable[k]);
-            problem_add(s, "%s. It returns 30 s to 8 minutes after it answers again", text_str(&t));
-        }
+                s, problem_with(unreachable_problem(r->node, &r->report.unreachable[k], s->arena),
+                                "It returns 30 s to 8 minutes after it answers again", s->arena));
     }
 }
 
 static void check_sessions(struct cluster_status *s, const struct plan *p)
 {
     for (size_t i = 0; p->cfg != NULL && i < p->cfg->peer_count; i++) {
-        struct names nodes = names_new(s->arena, p->reports.count);
+        struct string_list nodes = names_new(s->arena, p->reports.count);
         struct session_down *sessions = arena_calloc(s->arena, p->reports.count, sizeof(*sessions));
-        CLEANUP(text_done) struct text t = {0};
 
         for (size_t k = 0; k < p->reports.whole_count; k++) {
             const char *node = p->reports.items[k].node;
@@ -161,20 +156,17 @@ static void check_sessions(struct cluster_status *s, const struct plan *p)
 
             if (down == NULL || p->reports.items[k].is_lost)
                 continue;
-            sessions[nodes.list.count] = *down;
-            nodes.list.items[nodes.list.count++] = node;
+            sessions[nodes.count] = *down;
+            nodes.items[nodes.count++] = node;
         }
-        if (nodes.list.count == 0)
-            continue;
-        session_down_add_text(&t, sessions, nodes.list);
-        problem_add(s, "%s", text_str(&t));
+        if (nodes.count > 0)
+            problem_add(s, plan_peer_down(p, &p->cfg->peers[i], sessions, nodes, s->arena));
     }
 }
 
 static void check_unapplied(struct cluster_status *s, const struct plan *p, const struct peer *peer)
 {
-    struct names nodes = names_new(s->arena, p->cfg->nodes.count);
-    CLEANUP(text_done) struct text who = {0};
+    struct string_list nodes = names_new(s->arena, p->cfg->nodes.count);
     const char *why = NULL;
 
     for (size_t i = 0; i < p->cfg->nodes.count; i++) {
@@ -184,20 +176,18 @@ static void check_unapplied(struct cluster_status *s, const struct plan *p, cons
         if (unapplied == NULL)
             continue;
         why = unapplied;
-        nodes.list.items[nodes.list.count++] = p->cfg->nodes.items[i];
+        nodes.items[nodes.count++] = p->cfg->nodes.items[i];
     }
-    if (why == NULL)
-        return;
-    text_add_names(&who, nodes.list.items, nodes.list.count);
-    problem_add(s, "BGPPeer %s on %s: %s", peer->name, text_str(&who), why);
+    if (why != NULL)
+        problem_add(
+            s, PROBLEM(s->arena, ANNOTATION_NOT_APPLIED, peer->name, names_text(s, nodes), why));
 }
 
 /* A note, not a problem: a drain is intended, but easily forgotten. */
 static void note_drained(struct cluster_status *s, const struct plan *p)
 {
     struct object_list all = store_list(p->store, OBJ_NODE);
-    struct string_list nodes = names_new(s->arena, all.count).list;
-    CLEANUP(text_done) struct text who = {0};
+    struct string_list nodes = names_new(s->arena, all.count);
 
     for (size_t i = 0; i < all.count; i++) {
         if (node_drain_in(p->store, all.items[i]) != NODE_DRAIN_NO)
@@ -205,13 +195,12 @@ static void note_drained(struct cluster_status *s, const struct plan *p)
     }
     if (nodes.count == 0)
         return;
-    text_add_names(&who, nodes.items, nodes.count);
     note_add(
         s,
         arena_printf(
             s->arena,
             "%s %s drained; `steellb drain NODE --undo` ends that, or `kubectl uncordon` with drainOnCordon",
-            text_str(&who), nodes.count == 1 ? "is" : "are"));
+            names_text(s, nodes), nodes.count == 1 ? "is" : "are"));
 }
 
 static void note_diversion(struct cluster_status *s, const struct plan *p)
@@ -227,7 +216,7 @@ static void check_rights(struct cluster_status *s, const struct plan *p)
     const struct string_list lacks = reported_lacks(p->store, p->namespace, s->arena);
 
     for (size_t i = 0; i < lacks.count; i++)
-        problem_add(s, "%s: apply the roles of this release", lacks.items[i]);
+        problem_add(s, PROBLEM(s->arena, MISSING_PERMISSION, lacks.items[i]));
 }
 
 /* --- problems: configuration --- */
@@ -235,19 +224,17 @@ static void check_rights(struct cluster_status *s, const struct plan *p)
 /* Reports speakers without a ConfigurationState: they announce nothing. */
 static void check_reports(struct cluster_status *s)
 {
-    struct names silent = names_new(s->arena, s->node_count);
+    struct string_list silent = names_new(s->arena, s->node_count);
 
     for (size_t i = 0; i < s->node_count; i++) {
         const struct node_status *n = &s->nodes[i];
 
         if (n->speaker == SPEAKER_READY && *n->configuration == '\0' &&
             reported_has_state(n->image))
-            silent.list.items[silent.list.count++] = n->name;
+            silent.items[silent.count++] = n->name;
     }
-    report_names(
-        s, &silent,
-        "has a speaker that has not reported a configuration since it started: see its log",
-        "have speakers that have not reported a configuration since they started: see their logs");
+    if (silent.count > 0)
+        problem_add(s, PROBLEM(s->arena, NO_CONFIG_REPORT, names_text(s, silent)));
 }
 
 static bool is_invalid(const struct object *state)
@@ -276,9 +263,7 @@ static bool any_is_unready(const struct cluster_status *s, const struct string_l
 static void add_refusals(struct cluster_status *s, struct object_list states, size_t first)
 {
     const char *reason = states.items[first]->configuration_state.error_summary;
-    struct names who = names_new(s->arena, states.count);
-    CLEANUP(text_done) struct text refuse = {0};
-    CLEANUP(text_done) struct text refuses = {0};
+    struct string_list who = names_new(s->arena, states.count);
 
     for (size_t i = 0; i < states.count; i++) {
         if (!is_invalid(states.items[i]) ||
@@ -286,20 +271,12 @@ static void add_refusals(struct cluster_status *s, struct object_list states, si
             continue;
         if (i < first)
             return; /* reported already */
-        who.list.items[who.list.count++] = who_reports(states.items[i]);
+        who.items[who.count++] = who_reports(states.items[i]);
     }
-    if (any_is_unready(s, &who.list)) {
-        text_add(
-            &refuse,
-            "refuse the configuration; speakers that are not ready use only its valid objects: ");
-        text_add(&refuses, "refuses the configuration, and uses only its valid objects: ");
-    } else {
-        text_add(&refuse, "refuse the configuration, and keep the last good one: ");
-        text_add(&refuses, "refuses the configuration, and keeps the last good one: ");
-    }
-    text_add_one_line(&refuse, reason);
-    text_add_one_line(&refuses, reason);
-    report_names(s, &who, text_str(&refuses), text_str(&refuse));
+    problem_add(s, PROBLEM(s->arena, CONFIG_REFUSED, names_text(s, who), reason,
+                           any_is_unready(s, &who)
+                               ? "speakers that are not ready use only the valid objects"
+                               : "the last good configuration stays in use"));
 }
 
 static void check_configuration(struct cluster_status *s, const struct plan *p)
@@ -312,12 +289,8 @@ static void check_configuration(struct cluster_status *s, const struct plan *p)
         if (is_invalid(states.items[i]))
             add_refusals(s, states, i);
     }
-    for (size_t i = 0; i < faults->count && s->problem_count == before; i++) {
-        CLEANUP(text_done) struct text line = {0};
-
-        fault_add_text(&line, &faults->items[i]);
-        problem_add(s, "%s", text_str(&line));
-    }
+    if (faults->count > 0 && s->problem_count == before)
+        add_fault(s, PROBLEM_INVALID_CONFIG, &faults->items[0]);
 }
 
 /* --- problems: Services --- */
@@ -364,10 +337,8 @@ static void check_owners(struct cluster_status *s, const struct plan *p)
             plan_find(p, status->service_namespace, status->service) >= 0 && !is_apart(p, status) &&
             reported_now(&p->reports, all.items[i], status->node) &&
             !node_reports_is_lost(&p->reports, status->node))
-            problem_add(
-                s,
-                "%s and %s both report that they announce %s by Layer 2. If that lasts, check both nodes and the gossip port (7946 by default)",
-                first, status->node, key);
+            problem_add(s, PROBLEM(s->arena, TWO_OWNERS, key,
+                                   arena_printf(s->arena, "%s and %s", first, status->node)));
     }
     map_done(&l2);
 }
@@ -403,7 +374,8 @@ static const struct path_edge *worst_edge(const struct finding *f)
 }
 
 /* The failed hop, if other Services may use it too, or NULL. */
-static const char *failed_hop(const struct finding *f, struct object_list slices, struct arena *a)
+static const struct problem *failed_hop(const struct finding *f, struct object_list slices,
+                                        struct arena *a)
 {
     const struct path_edge *e = worst_edge(f);
     const char *to;
@@ -412,51 +384,56 @@ static const char *failed_hop(const struct finding *f, struct object_list slices
         cause_outcome(f->cause) != OUTCOME_FAILS)
         return NULL;
     if (e->hop != HOP_ENDPOINT)
-        return arena_printf(a, "connections %s node %s fail",
-                            e->hop == HOP_NETWORK ? "to" : "through", e->node);
+        return PROBLEM(
+            a, HOP_FAILS,
+            arena_printf(a, "%s node %s", e->hop == HOP_NETWORK ? "to" : "through", e->node));
     to = node_of_endpoint(slices, e->endpoint);
-    return *to != '\0' ? arena_printf(a, "connections from node %s to Pods on %s fail", e->node, to)
-                       : NULL;
+    return *to != '\0'
+               ? PROBLEM(a, HOP_FAILS, arena_printf(a, "from node %s to Pods on %s", e->node, to))
+               : NULL;
 }
 
 /* The cause that a failing Service may share with others, or NULL if the fault is its own. */
-static const char *root_of(const struct cluster_status *s, const struct plan *p,
-                           const struct plan_steps *h, const char *config_problem)
+static const struct problem *root_of(const struct cluster_status *s, const struct plan *p,
+                                     const struct plan_steps *h,
+                                     const struct problem *config_problem)
 {
     const struct object_list slices = p->services[h->service].slices;
     const struct evidence *e = &h->evidence;
-    const char *root = e->shared;
+    const struct problem *root = e->shared;
 
     if (!h->announced) {
         if (e->config_error != NULL && e->no_endpoints == NULL)
             return config_problem;
         if (h->is_unreported && e->split != NULL)
             return problem_of(s, "gossip");
-        if (e->is_unassigned && problem_of(s, "controller") != NULL)
-            return problem_of(s, "controller");
-        return e->obstacle != NULL || e->lost != NULL || plan_has_ready_endpoint(slices) ? h->reason
-                                                                                         : NULL;
+        return e->obstacle != NULL || e->unassigned != NULL || e->lost != NULL ||
+                       plan_has_ready_endpoint(slices)
+                   ? h->problem
+                   : NULL;
     }
     if (h->cause == CAUSE_GOSSIP)
         return problem_of(s, "gossip");
-    if (e->defect != NULL || e->partial_defect != NULL || cause_is_conflict(h->cause))
+    if (e->defect != NULL || e->partial_defect != NULL || e->failing != NULL ||
+        cause_is_conflict(h->cause))
         return NULL;
     for (size_t i = 0; root == NULL && i < e->result_count; i++)
         root = failed_hop(&e->results[i].finding, slices, h->arena);
     return root;
 }
 
-const char *cluster_root_cause(const struct plan *p, const struct plan_steps *h)
+const struct problem *cluster_root_cause(const struct plan *p, const struct plan_steps *h)
 {
-    return root_of(&(struct cluster_status){0}, p, h, h->reason);
+    return h->state >= SERVICE_DEGRADED ? root_of(&(struct cluster_status){0}, p, h, h->problem)
+                                        : NULL;
 }
 
 static void add_affected(struct cluster_status *s, struct service_summary *service,
-                         const char *root, bool is_implied)
+                         const struct problem *root, const struct problem *own)
 {
-    struct root_cause *c = cause_for(s, root != NULL ? root : service->verdict, true);
+    struct root_cause *c = root != NULL ? cause_for(s, root->text, root, own)
+                                        : cause_for(s, service->verdict, own, own);
 
-    service->symptom = root != NULL && is_implied ? service->summary : service->verdict;
     if (c->last != NULL)
         c->last->next = service;
     else
@@ -467,7 +444,7 @@ static void add_affected(struct cluster_status *s, struct service_summary *servi
 }
 
 static void check_services(struct cluster_status *s, const struct plan *p,
-                           const char *config_problem)
+                           const struct problem *config_problem)
 {
     bool is_first_announced = false; /* the first part of the current Service */
 
@@ -486,13 +463,11 @@ static void check_services(struct cluster_status *s, const struct plan *p,
         *service = (struct service_summary){.name = arena_strdup(s->arena, h.evidence.service),
                                             .state = h.state,
                                             .verdict = arena_strdup(s->arena, h.verdict),
-                                            .summary = arena_strdup(s->arena, h.summary),
-                                            .detail = arena_strdup(s->arena, h.detail)};
+                                            .summary = arena_strdup(s->arena, h.summary)};
         s->doubtful_count += h.state == SERVICE_UNTESTED && !h.is_starting &&
                              (h.cause == CAUSE_NEVER_ANSWERED || h.evidence.doubt != NULL);
         if (h.state == SERVICE_BROKEN || h.state == SERVICE_DEGRADED)
-            add_affected(s, service, root_of(s, p, &h, config_problem),
-                         !h.announced || h.cause == CAUSE_GOSSIP);
+            add_affected(s, service, root_of(s, p, &h, config_problem), h.problem);
         else if (h.state == SERVICE_IDLE || h.is_unreported || h.is_starting ||
                  h.cause == CAUSE_NEVER_ANSWERED || h.evidence.ignored != NULL ||
                  h.evidence.source_ranges != NULL ||
@@ -555,7 +530,9 @@ static void add_advice(void *arg, enum advice_level level, enum object_kind kind
     struct cluster_status *s = arg;
 
     if (level == ADVICE_PROBLEM)
-        problem_add(s, "%s %s: %s", object_kind_name(kind), name, text);
+        problem_add(
+            s, PROBLEM(s->arena, OBJECT_WARNING,
+                       arena_printf(s->arena, "%s %s: %s", object_kind_name(kind), name, text)));
     else
         note_add(s, arena_printf(s->arena, "%s %s: %s", object_kind_name(kind), name, text));
 }
@@ -575,8 +552,8 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
     size_t before;
 
     for (size_t i = 0; i < s->overview.count; i++) {
-        if (s->overview.lines[i].is_problem)
-            problem_add(s, "%s", s->overview.lines[i].text);
+        if (s->overview.lines[i].problem != NULL)
+            problem_add(s, s->overview.lines[i].problem);
     }
     if (p->is_listed[OBJ_POD])
         check_speakers(s, p);
@@ -590,10 +567,10 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
     note_drained(s, p);
     note_diversion(s, p);
     check_rights(s, p);
-    before = s->problem_count;
+    before = s->cause_count;
     check_configuration(s, p);
     if (verdicts == WITH_VERDICTS)
-        check_services(s, p, s->problem_count > before ? s->problems[before] : NULL);
+        check_services(s, p, s->cause_count > before ? s->causes[before]->problem : NULL);
     else
         note_unanswered(s, p);
     if (problem_of(s, "gossip") == NULL)
@@ -601,12 +578,8 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
     external_each(p, add_external, s);
     if (p->cfg != NULL)
         decide_advise(&p->world, add_advice, s);
-    for (size_t i = 0; i < p->read_warnings; i++) {
-        CLEANUP(text_done) struct text line = {0};
-
-        fault_add_text(&line, &p->warnings.items[i]);
-        problem_add(s, "%s", text_str(&line));
-    }
+    for (size_t i = 0; i < p->read_warnings; i++)
+        add_fault(s, PROBLEM_OBJECT_WARNING, &p->warnings.items[i]);
 }
 
 /* --- the state of each node --- */
@@ -634,6 +607,18 @@ static struct draft *draft_of(struct drafts *d, const char *node)
     draft->status->image = draft->status->configuration = "";
     (void)map_put_str(&d->by_name, node, draft); /* returns NULL: the key is new */
     return draft;
+}
+
+/* After an orderly shutdown, a node is not ready before it is silent. */
+static void add_node(struct drafts *d, const struct plan *p, const struct object *o)
+{
+    struct node_status *s = draft_of(d, o->meta.name)->status;
+    const bool is_lost = node_reports_is_lost(&p->reports, s->name);
+
+    s->is_down = o->node.is_silent && is_lost;
+    s->is_in_maintenance =
+        (o->node.is_cordoned || o->node.drain != NODE_DRAIN_NO) &&
+        (is_lost || (o->node.is_unready && node_reports_is_stopped(&p->reports, s->name)));
 }
 
 /* During an update a node may have several Pods; the one closest to ready counts. */
@@ -783,10 +768,7 @@ void cluster_status_fill(struct cluster_status *ret, const struct plan *p, enum 
     struct object_list nodes = store_list(p->store, OBJ_NODE);
 
     for (size_t i = 0; i < nodes.count; i++)
-        /* This also lists nodes without a speaker. */
-        draft_of(&d, nodes.items[i]->meta.name)->status->is_down =
-            nodes.items[i]->node.is_silent &&
-            node_reports_is_lost(&p->reports, nodes.items[i]->meta.name);
+        add_node(&d, p, nodes.items[i]); /* this also lists nodes without a speaker */
     add_pods(&d, p);
     add_states(&d, p);
     add_l2(&d, p);

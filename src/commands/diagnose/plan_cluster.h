@@ -14,6 +14,7 @@ struct node_status {
     const char *name;
     enum speaker_state speaker;
     bool is_down;                 /* the node is lost, and its kubelet does not report */
+    bool is_in_maintenance;       /* it is drained or cordoned, and switched off */
     const char *image;            /* of the speaker; "" without one */
     int64_t since_ns;             /* start of that state, since 1970 UTC; 0: unknown */
     const char *configuration;    /* result of its ConfigurationState; "" without one */
@@ -26,14 +27,15 @@ struct node_status {
 struct service_summary {
     const char *name; /* "namespace/name" */
     enum service_state state;
-    const char *verdict, *summary, *detail; /* as in struct service_verdict */
-    const char *symptom;                    /* the verdict without the text of its root cause */
-    struct service_summary *next;           /* with the same root cause */
+    const char *verdict, *summary; /* as in struct service_verdict */
+    struct service_summary *next;  /* with the same root cause */
 };
 
 struct root_cause {
-    const char *text;
-    bool is_inferred; /* from its Services, so the verdict of a single one says it all */
+    const struct problem *problem;
+    /* If it is inferred from its Services, the problem of the first one. For a single Service, that
+     * says it all. */
+    const struct problem *of_first;
     struct service_summary *first, *last;
     size_t service_count;
 };
@@ -67,4 +69,4 @@ void cluster_status_done(struct cluster_status *s); /* accepts a zeroed one */
 
 struct plan_steps;
 /* The cause by which a failing Service is grouped with others, or NULL. It lives as long as `h`. */
-const char *cluster_root_cause(const struct plan *p, const struct plan_steps *h);
+const struct problem *cluster_root_cause(const struct plan *p, const struct plan_steps *h);

@@ -6,8 +6,10 @@
 #include "diagnose/node_steps.h"
 #include "diagnose/plan_backends.h"
 #include "diagnose/plan_now.h"
+#include "diagnose/plan_obstacles.h"
 #include "diagnose/plan_peers.h"
 #include "diagnose/releases.h"
+#include "model/foreign.h"
 #include "model/gateway.h"
 #include "model/lint.h"
 #include "model/selector.h"
@@ -16,7 +18,6 @@
 #include "plan/plan_setup.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 /* --- shared addresses --- */
 
@@ -200,8 +201,8 @@ static void explain_peer(struct plan_steps *h, const struct view *v, size_t node
     const char *unapplied = plan_peer_unapplied(v->plan, node, peer);
 
     if (unapplied != NULL)
-        plan_step_add(h, "route", MARK_ATTENTION, "%s to %s: %s", v->nodes[node], peer->name,
-                      unapplied);
+        plan_step_add(h, "route", MARK_ATTENTION, "%s to %s: " PEER_UNAPPLIED_TEXT, v->nodes[node],
+                      peer->name, unapplied);
     for (size_t i = 0; i < count; i++) {
         bool again = i > 0 && prefix_eq(ads[i].prefix, ads[i - 1].prefix);
 
@@ -272,12 +273,27 @@ static void note_unreadable(struct plan_steps *h, const struct plan *p)
     for (size_t i = 0; h->service >= 0 && i < ARRAY_SIZE(needed); i++) {
         if (!p->is_refused[needed[i]])
             continue;
-        h->evidence.unreadable = object_kind_name(needed[i]);
+        h->evidence.unreadable = PROBLEM(h->arena, NOT_PERMITTED, object_kind_name(needed[i]));
         return;
     }
 }
 
 /* --- the Service and its address --- */
+
+static void note_other_class(struct plan_steps *h, const struct service *s, const char *lb_class)
+{
+    const char *class = s->load_balancer_class != NULL ? s->load_balancer_class : "(none)";
+
+    if (str_eq(class, NGINX_GATEWAY_CLASS))
+        h->evidence.obstacle = PROBLEM(h->arena, NGINX_CLASS, NGINX_GATEWAY_REMEDY);
+    else if (s->ingress_count > 0)
+        h->evidence.foreign = PROBLEM(h->arena, OTHER_LOAD_BALANCER, class);
+    else
+        h->evidence.obstacle = PROBLEM(
+            h->arena, OTHER_CLASS, class,
+            *lb_class != '\0' ? arena_printf(h->arena, "with loadBalancerClass: %s", lb_class)
+                              : "without loadBalancerClass");
+}
 
 static void explain_service(struct plan_steps *h, const struct object *o, const char *lb_class)
 {
@@ -288,19 +304,16 @@ static void explain_service(struct plan_steps *h, const struct object *o, const 
         plan_step_add(h, "service", MARK_BROKEN,
                       "it is of type %s; only Services of type LoadBalancer get an address",
                       s->type);
-        h->evidence.obstacle = "it is not of type LoadBalancer";
+        h->evidence.obstacle = PROBLEM(h->arena, NOT_LOAD_BALANCER);
         return;
     }
     if (h->service < 0) {
-        plan_step_add(h, "service", MARK_BROKEN,
+        note_other_class(h, s, lb_class);
+        plan_step_add(h, "service", h->evidence.foreign != NULL ? MARK_INFO : MARK_BROKEN,
                       "its loadBalancerClass is %s, but %s%s are served (--lb-class)",
                       class != NULL ? class : "not set",
                       *lb_class != '\0' ? "only Services of class " : "only those without a class",
                       lb_class);
-        h->evidence.obstacle =
-            str_eq(class, NGINX_GATEWAY_CLASS)
-                ? "NGINX Gateway Fabric has given it a loadBalancerClass of its own; " NGINX_GATEWAY_REMEDY
-                : "its loadBalancerClass belongs to another load balancer";
         return;
     }
     plan_step_add(h, "service", MARK_OK, "type LoadBalancer, %s%s, externalTrafficPolicy %s",
@@ -311,14 +324,14 @@ static void explain_service(struct plan_steps *h, const struct object *o, const 
 static void explain_annotations(struct plan_steps *h, const struct object *o)
 {
     CLEANUP(fault_list_done) struct fault_list warnings = {0};
+    CLEANUP(fault_list_done) struct fault_list foreign = {0};
 
+    /* Annotations of other load balancers come first. They are common, and are no mistake. */
+    foreign_warn(o, &foreign);
     lint_annotations(o, &warnings);
     for (size_t i = 0; i < warnings.count; i++) {
-        const char *text = warnings.items[i].message;
-
-        plan_step_add(h, "service", MARK_ATTENTION, "%s", text);
-        /* Annotations of other load balancers are common, and are no mistake. */
-        if (strstr(text, "has no effect") != NULL && strstr(text, "another load balancer") == NULL)
+        plan_step_add(h, "service", MARK_ATTENTION, "%s", warnings.items[i].message);
+        if (i >= foreign.count)
             h->evidence.ignored = h->items[h->count - 1].text;
     }
 }
@@ -327,16 +340,14 @@ static void explain_annotations(struct plan_steps *h, const struct object *o)
 static void explain_clients(struct plan_steps *h, const struct object *o)
 {
     const struct service *s = &o->service;
-    CLEANUP(text_done) struct text ranges = {0};
 
     for (size_t i = 0; i < s->port_count; i++) {
         if (!str_eq(s->ports[i].protocol, "TCP"))
             h->evidence.other_protocol = s->ports[i].protocol;
     }
-    if (s->source_ranges.count == 0)
-        return;
-    text_add_names(&ranges, s->source_ranges.items, s->source_ranges.count);
-    h->evidence.source_ranges = arena_strdup(h->arena, text_str(&ranges));
+    if (s->source_ranges.count > 0)
+        h->evidence.source_ranges =
+            problem_names(s->source_ranges.items, s->source_ranges.count, h->arena);
 }
 
 static void explain_faults(struct plan_steps *h, const struct view *v)
@@ -350,7 +361,7 @@ static void explain_faults(struct plan_steps *h, const struct view *v)
         fault_add_text(&line, &faults->items[i]);
         plan_step_add(h, "configuration", MARK_BROKEN, "%s", text_str(&line));
         if (i == 0)
-            h->evidence.config_error = h->items[h->count - 1].text;
+            h->evidence.config_error = PROBLEM(h->arena, INVALID_CONFIG, text_str(&line));
     }
     if (v->verdict->addr_count > 0) {
         text_add_ips(&held, v->verdict->addrs, v->verdict->addr_count);
@@ -418,16 +429,7 @@ static bool explain_allocation(struct plan_steps *h, const struct view *v)
     if (v->pending != NULL) {
         if (!h->is_brief)
             explain_pools(h, v);
-        h->evidence.obstacle =
-            v->full_pool != NULL
-                ? arena_printf(h->arena,
-                               "it has no address, since pool %s is full; add addresses to "
-                               "that IPAddressPool",
-                               v->full_pool)
-            : v->remedy != NULL
-                ? arena_printf(h->arena, "it has no address (%s: %s); %s", v->pending,
-                               v->why_pending, v->remedy)
-                : arena_printf(h->arena, "it has no address (%s): %s", v->pending, v->why_pending);
+        h->evidence.obstacle = plan_why_pending(v, h->arena);
         return false;
     }
     if (h->is_brief)
@@ -667,10 +669,9 @@ static void explain_owner(struct plan_steps *h, const struct view *v)
     else
         text_add_names(&where, interfaces.items, interfaces.count);
     if (!all)
-        h->evidence.if_unresolved = arena_printf(
-            h->arena,
-            "spec.interfaces of the L2Advertisement allows only %s. Correct that field if the clients are on another link",
-            text_str(&where));
+        plan_suspect(
+            h, (struct suspect){.problem = PROBLEM(h->arena, OTHER_INTERFACE, text_str(&where)),
+                                .when = IF_UNRESOLVED});
     plan_step_add(h, "announcer", MARK_OK, "%s answers for %s on %s", owner, text_str(&addresses),
                   text_str(&where));
 }
@@ -753,14 +754,12 @@ static void explain_announcers(struct plan_steps *h, const struct view *v)
 static void explain_setup(struct plan_steps *h, const struct view *v)
 {
     struct evidence *e = &h->evidence;
-    const char *broadcast = setup_broadcast(v, h->arena);
-    const char *unsteered = setup_unsteered(v, h->arena);
+    const struct problem *broadcast = setup_broadcast(v, h->arena);
+    const struct problem *unsteered = setup_unsteered(v, h->arena);
     const struct detour detour = setup_detour(v);
 
     if (detour.to >= 0 && v->plan->world.nodes[detour.to].liveness != NODE_ALIVE)
-        e->doubt = arena_printf(
-            h->arena, "its ports are steered to node %s, which is down or has no running speaker",
-            v->nodes[detour.to]);
+        e->doubt = PROBLEM(h->arena, STEERED_TO_DEAD_NODE, v->nodes[detour.to]);
     e->outside = setup_outside(v, h->arena);
     if (broadcast != NULL && v->decided->addr_count == 1)
         e->defect = broadcast;
@@ -770,7 +769,7 @@ static void explain_setup(struct plan_steps *h, const struct view *v)
         e->partial_defect = broadcast != NULL ? broadcast : setup_partial_defect(v, h->arena);
     if (e->defect != NULL || e->partial_defect != NULL)
         plan_step_add(h, "network", MARK_BROKEN, "%s",
-                      e->defect != NULL ? e->defect : e->partial_defect);
+                      (e->defect != NULL ? e->defect : e->partial_defect)->text);
 }
 
 static void explain_announcement(struct plan_steps *h, const struct view *v)
@@ -782,9 +781,7 @@ static void explain_announcement(struct plan_steps *h, const struct view *v)
         explain_setup(h, v);
         return;
     }
-    h->evidence.no_announcer = decide_missing_step(&v->plan->world, v->decided,
-                                                   v->l2 != NULL ? v->l2 : &(struct l2_verdict){0},
-                                                   v->bgp, v->route_count, h->arena);
+    h->evidence.no_announcer = plan_why_unannounced(v, h->arena);
 }
 
 static void explain_node_ips(struct plan_steps *h, const struct view *v)

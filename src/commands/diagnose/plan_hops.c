@@ -3,8 +3,6 @@
 
 #include "diagnose/workloads.h"
 
-#include <string.h>
-
 enum {
     PODS_NAMED = 3,
     TRIES_EACH = 6 /* with so many connections per endpoint, each almost surely gets one */
@@ -61,16 +59,27 @@ const char *plan_endpoint_name(struct object_list slices, struct ip ip, uint16_t
         at);
 }
 
-static const char *with_name(const char *text, const struct path_edge *e, struct object_list slices,
-                             struct arena *a)
+/* The problem of a hop between a node and its endpoints, with the name of the first that fails. */
+static const struct problem *with_pod(const struct finding *f, struct object_list slices,
+                                      struct arena *a)
 {
-    const char *word = arena_printf(a, "endpoint %s:%u", ip_format_host(e->endpoint).s, e->port);
-    const char *at = strstr(text, word), *rest = at != NULL ? at + strlen(word) : "";
+    const struct problem *p = f->problem;
+    const char *name = NULL;
+    size_t count = 0;
 
-    if (at == NULL || strspn(rest, "0123456789") > 0 || strncmp(rest, " on ", 4) == 0)
-        return text;
-    return arena_printf(a, "%.*s%s%s", (int)(at - text), text,
-                        plan_endpoint_name(slices, e->endpoint, e->port, a), rest);
+    if (p == NULL || (p->code != PROBLEM_POD_SILENT && p->code != PROBLEM_POD_REFUSES &&
+                      p->code != PROBLEM_POD_HANGS))
+        return p;
+    for (const struct path_edge *e = f->edges; e < f->edges + f->edge_count; e++) {
+        if (e->hop == HOP_ENDPOINT && e->passed < e->tried && str_eq(e->node, p->args[1]) &&
+            count++ == 0)
+            name = plan_endpoint_name(slices, e->endpoint, e->port, a);
+    }
+    if (count > 1)
+        name = arena_printf(a, "%s and others", name);
+    return count > 0 ? problem_new(a, p->code,
+                                   (const char * [PROBLEM_ARGS_MAX + 1]){NULL, p->args[1], name})
+                     : p;
 }
 
 /* A packet that the node drops shows no endpoint, but the endpoints that got nothing stand out.
@@ -106,21 +115,19 @@ static void add_unreached(struct text *t, const struct finding *f, const struct 
     text_add_names(t, names, count);
 }
 
-const char *plan_hops_text(const struct finding *f, const struct decide_service *s, struct arena *a)
+void plan_hops_name(struct finding *f, const struct decide_service *s, struct arena *a)
 {
     CLEANUP(text_done) struct text more = {0};
-    const char *text = f->text;
 
     for (size_t i = 0; i < f->edge_count; i++) {
         const struct path_edge *e = &f->edges[i];
 
-        if (e->hop == HOP_ENDPOINT)
-            text = with_name(text, e, s->slices, a);
         if (e->hop == HOP_PROXY && f->cause == CAUSE_DEGRADED && e->passed > 0 &&
             e->passed < e->tried && more.len == 0)
             add_unreached(&more, f, e, s, a);
     }
-    return more.len > 0 ? arena_printf(a, "%s%s", text, text_str(&more)) : text;
+    f->text = arena_printf(a, "%s%s", f->text, text_str(&more));
+    f->problem = with_pod(f, s->slices, a);
 }
 
 /* --- steps --- */
@@ -152,8 +159,7 @@ void plan_explain_hops(struct plan_steps *h, const struct finding *f,
             h->items[h->count - 1].shown = STEP_DETAIL;
     }
     if (f->cause == CAUSE_ACCEPTED && f->tried > 0 && !h->is_brief)
-        plan_step_add(h, "hop", MARK_OK,
-                      "%u of %u tested connections to %s reached a Pod; -v lists the hops",
+        plan_step_add(h, "hop", MARK_OK, "%u of %u tested connections to %s reached a Pod",
                       f->passed, f->tried, ip_format(f->ip).s);
 }
 

@@ -7,9 +7,8 @@
 /* "Pod web-7c9 on fir (198.18.2.7:8080)" */
 const char *plan_endpoint_name(struct object_list slices, struct ip ip, uint16_t port,
                                struct arena *a);
-/* The text of the finding with such names, and with the Pods that a lossy node never reached. */
-const char *plan_hops_text(const struct finding *f, const struct decide_service *s,
-                           struct arena *a);
+/* Puts such names into the finding, and adds the Pods that a lossy node never reached. */
+void plan_hops_name(struct finding *f, const struct decide_service *s, struct arena *a);
 void plan_explain_hops(struct plan_steps *h, const struct finding *f,
                        const struct decide_service *s);
 

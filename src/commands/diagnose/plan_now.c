@@ -2,7 +2,10 @@
 #include "diagnose/plan_now.h"
 
 #include "diagnose/plan_overview.h"
+#include "diagnose/plan_peers.h"
+#include "diagnose/workloads.h"
 #include "model/service_parts.h"
+#include "model/status_writer.h"
 #include "plan/plan_reports.h"
 
 /* The nodes that should announce by one protocol, and those that report to do so; sorted. */
@@ -197,14 +200,9 @@ static void explain_families(struct plan_steps *h, const struct view *v)
 
         if (peer == NULL)
             continue;
-        plan_step_add(
-            h, "session", MARK_BROKEN,
-            "no route to %s is sent, because the router of BGPPeer %s has not negotiated %s; on the router, activate %s unicast for the nodes",
-            ip_format(ip).s, peer, family, family);
-        if (v->decided->addr_count == 1)
-            h->evidence.defect = h->items[h->count - 1].text;
-        else
-            h->evidence.partial_defect = h->items[h->count - 1].text;
+        *(v->decided->addr_count == 1 ? &h->evidence.defect : &h->evidence.partial_defect) =
+            plan_step_problem(h, "session", MARK_BROKEN,
+                              PROBLEM(h->arena, FAMILY_REFUSED, ip_format(ip).s, peer, family));
     }
 }
 
@@ -213,19 +211,18 @@ static void explain_families(struct plan_steps *h, const struct view *v)
 static void explain_sessions(struct plan_steps *h, const struct view *v)
 {
     bool is_sent = is_any_sent(v), is_dead = !is_sent && v->owner == NULL;
-    const char *cause = NULL;
+    const struct problem *cause = NULL, *p;
 
     for (size_t i = 0; v->route_count > 0 && i < v->plan->cfg->peer_count; i++) {
         struct string_list nodes = {.items =
                                         arena_calloc(h->arena, v->route_count, sizeof(char *))};
         const struct session_down *down = down_with(&nodes, v, &v->plan->cfg->peers[i], h->arena);
-        CLEANUP(text_done) struct text t = {0};
 
         if (nodes.count == 0)
             continue;
-        session_down_add_text(&t, down, nodes);
-        plan_step_add(h, "session", is_dead ? MARK_BROKEN : MARK_ATTENTION, "%s", text_str(&t));
-        cause = cause != NULL ? cause : h->items[h->count - 1].text;
+        p = plan_peer_down(v->plan, &v->plan->cfg->peers[i], down, nodes, h->arena);
+        plan_step_add(h, "session", is_dead ? MARK_BROKEN : MARK_ATTENTION, "%s", p->text);
+        cause = cause != NULL ? cause : p;
     }
     h->evidence.no_session = is_sent ? NULL : cause;
     h->evidence.needs_session = v->owner == NULL;
@@ -356,40 +353,36 @@ static void explain_forwarding(struct plan_steps *h, const struct view *v, struc
                       "open TCP connections survive when traffic moves to another node");
 }
 
-static const char *first_trouble(const struct plan *p, struct string_list nodes, struct arena *a)
+static const struct problem *first_trouble(const struct plan *p, struct string_list nodes,
+                                           struct arena *a)
 {
-    const char *trouble = NULL;
+    const struct problem *trouble = NULL;
 
     for (size_t i = 0; trouble == NULL && i < nodes.count; i++)
         trouble = node_reports_trouble(&p->reports, nodes.items[i], a);
     return trouble;
 }
 
-static const char *why_silent(const struct plan *p, const char *node, struct arena *a)
+static const struct problem *why_silent(const struct plan *p, const char *node, struct arena *a)
 {
     const struct object *state = store_find(p->store, OBJ_CONFIGURATION_STATE, p->namespace,
                                             arena_printf(a, "speaker-%s", node));
     const struct object *pod = node_reports_pod(&p->reports, node);
-    const char *trouble = node_reports_trouble(&p->reports, node, a);
-    CLEANUP(text_done) struct text error = {0};
+    const struct problem *trouble = node_reports_trouble(&p->reports, node, a);
 
     if (trouble != NULL || pod == NULL)
         return trouble;
     if (state == NULL || str_empty(state->configuration_state.error_summary))
-        return arena_printf(
-            a,
-            "no speaker reports it. The speaker on %s may be starting or stuck, or may have lost its connection to the API server. Run `kubectl logs -n %s %s` to see which",
-            node, pod->meta.namespace, pod->meta.name);
-    text_add_one_line(&error, state->configuration_state.error_summary);
-    return arena_printf(a, "the speaker on %s refuses the configuration: %s", node,
-                        text_str(&error));
+        return PROBLEM(a, SPEAKER_SILENT, node, pod->meta.namespace, pod->meta.name);
+    return PROBLEM(a, CONFIG_REFUSED, arena_printf(a, "the speaker on %s", node),
+                   state->configuration_state.error_summary, "that speaker does not apply it");
 }
 
 /* Adds what is known about the nodes that announce the Service, have done so, or should. */
 static void note_nodes(struct plan_steps *h, const struct plan *p, const struct comparison *c)
 {
     struct evidence *e = &h->evidence;
-    const char *outdated = first_trouble(p, c->reported, h->arena);
+    const struct problem *outdated = first_trouble(p, c->reported, h->arena);
 
     if (e->lost == NULL && e->no_endpoints == NULL)
         e->lost = first_trouble(p, c->lost, h->arena);
@@ -397,18 +390,52 @@ static void note_nodes(struct plan_steps *h, const struct plan *p, const struct 
         e->why_silent = why_silent(p, c->expected.items[0], h->arena);
     if (outdated == NULL)
         return;
-    plan_step_add(h, "now", MARK_ATTENTION, "%s", outdated);
-    e->doubt = e->shared = outdated;
-    if (e->suspects == NULL)
-        e->suspects = arena_printf(h->arena, "Possible cause: %s", outdated);
+    e->doubt = e->shared = plan_step_problem(h, "now", MARK_ATTENTION, outdated);
+    plan_suspect(h, (struct suspect){.problem = outdated, .when = IF_PORT_FAILS});
 }
 
 /* The controller has not yet assigned the planned address. */
-static void explain_unassigned(struct plan_steps *h)
+static void explain_unassigned(struct plan_steps *h, const struct plan *p)
 {
+    const struct problem *none = overview_no_controller(p, h->arena);
+
     plan_step_add(h, "now", MARK_BROKEN,
                   "its status has no address: the controller has not assigned it yet");
-    h->evidence.is_unassigned = true;
+    h->evidence.unassigned = none != NULL ? none : PROBLEM(h->arena, NOT_ASSIGNED);
+}
+
+const char *plan_foreign_address(const struct plan *p, size_t service)
+{
+    const struct ipam_service *s = &p->allocations[service];
+
+    for (size_t i = 0; s->verdict.addr_count > 0 && s->verdict.nodes.count == 0 &&
+                       i < s->service->service.ingress_count;
+         i++) {
+        const struct ingress *in = &s->service->service.ingress[i];
+        struct ip ip;
+
+        if (!ip_parse(&ip, in->ip))
+            return in->hostname;
+        if (!ips_have(s->verdict.addrs, s->verdict.addr_count, ip))
+            return in->ip;
+    }
+    return NULL;
+}
+
+/* Our own controller, or MetalLB's, may have written an address whose pool is gone since. */
+static bool explain_rival(struct plan_steps *h, const struct view *v)
+{
+    const char *address = plan_foreign_address(v->plan, (size_t)h->service);
+    const char *writer =
+        address != NULL
+            ? service_status_writer(workloads_object(v->plan, LIST_SERVICE, v->service, h->arena))
+            : NULL;
+
+    if (writer == NULL || str_eq(writer, "steellb-controller") || str_eq(writer, "controller"))
+        return false;
+    h->evidence.obstacle = plan_step_problem(h, "now", MARK_BROKEN,
+                                             PROBLEM(h->arena, STATUS_CONFLICT, writer, address));
+    return true;
 }
 
 void plan_explain_now(struct plan_steps *h, const struct view *v)
@@ -420,13 +447,14 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
     size_t first = (size_t)h->service - v->service->service.part;
     struct string_list owners;
     struct comparison l2, bgp;
+    const struct problem *split;
 
     if (p->is_listed[OBJ_SERVICE] && v->service->service.ingress_count == 0) {
         if (v->verdict->addr_count > 0)
-            explain_unassigned(h);
+            explain_unassigned(h, p);
         return;
     }
-    if (h->evidence.has_node_ips)
+    if (h->evidence.has_node_ips || explain_rival(h, v))
         return; /* speakers report nothing about it */
     owners = owners_of(v, first, h->arena);
     l2 = compare(p, OBJ_SERVICE_L2_STATUS, "by Layer 2", m, owners, h->arena);
@@ -441,9 +469,10 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
     if (l2.is_known && bgp.is_known &&
         (p->cfg == NULL || !l2.is_as_expected || !bgp.is_as_expected))
         note_reported(h, &l2, &bgp);
-    h->evidence.split = v->l2 != NULL ? overview_key_mismatch(p, h->arena) : NULL;
-    if (h->evidence.split == NULL && l2.reported.count > 0 && !l2.is_as_expected)
-        h->evidence.split = overview_gossip_failure(p, h->arena);
+    split = v->l2 != NULL ? overview_gossip_failure(p, h->arena) : NULL;
+    if (split != NULL &&
+        (split->code == PROBLEM_GOSSIP_KEYS || (l2.reported.count > 0 && !l2.is_as_expected)))
+        h->evidence.split = split;
     note_nodes(h, p, &l2);
     note_nodes(h, p, &bgp);
     explain_sessions(h, v);

@@ -4,10 +4,10 @@
 #include "base/text.h"
 #include "decide/decide.h"
 #include "decide/decide_rivals.h"
+#include "diagnose/earlier_report.h"
 #include "plan/plan_nodes.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 static bool is_ready(const struct plan *p, const struct object *pod, const char *component)
 {
@@ -29,23 +29,26 @@ static size_t count_ready(const struct plan *p, const char *component, const cha
     return count;
 }
 
+const struct problem *overview_no_controller(const struct plan *p, struct arena *a)
+{
+    const char *image;
+
+    return p->is_listed[OBJ_POD] && count_ready(p, "controller", &image) == 0
+               ? PROBLEM(a, NO_CONTROLLER, p->namespace)
+               : NULL;
+}
+
 static struct overview_line controller_line(const struct plan *p, struct arena *a)
 {
+    const struct problem *none = overview_no_controller(p, a);
     const char *image = "";
     size_t count = count_ready(p, "controller", &image);
 
     if (!p->is_listed[OBJ_POD])
-        return (struct overview_line){"controller", "not known: Pods cannot be read", false};
-    if (count == 0)
-        return (struct overview_line){
-            "controller",
-            arena_printf(
-                a,
-                "no controller is ready in %s, so that no Service gets an address: see its Deployment and its log",
-                p->namespace),
-            true};
-    return (struct overview_line){"controller", arena_printf(a, "%zu ready, %s", count, image),
-                                  false};
+        return (struct overview_line){"controller", "not known: Pods cannot be read", NULL};
+    return (struct overview_line){
+        "controller", none != NULL ? none->text : arena_printf(a, "%zu ready, %s", count, image),
+        none};
 }
 
 /* An image's tag need not tell the version. Speakers of MetalLB and of earlier releases report
@@ -94,57 +97,41 @@ static struct string_list unreached_by(const struct plan *plan, const struct nod
     return nodes;
 }
 
-const char *overview_key_mismatch(const struct plan *p, struct arena *a)
+/* It is about the node that knows a reason, or else about the one that misses the most others. */
+const struct problem *overview_gossip_failure(const struct plan *p, struct arena *a)
 {
-    for (size_t i = 0; i < p->reports.whole_count; i++) {
-        const struct node_report *r = &p->reports.items[i];
+    const struct problem *link = NULL, *widest = NULL;
+    size_t most = 0;
 
-        if (r->report.hears_other_key && unreached_by(p, r, a).count > 0)
-            return arena_printf(
-                a,
-                "The speakers have different gossip keys (%s cannot decrypt some messages). Restart all speakers, so that they read the same memberlist Secret",
-                r->node);
+    for (const struct node_report *r = p->reports.items;
+         r < p->reports.items + p->reports.whole_count; r++) {
+        const struct string_list nodes =
+            r->report.unreached.count > 0 ? unreached_by(p, r, a) : (struct string_list){0};
+
+        if (nodes.count > 0 && r->report.hears_other_key)
+            return PROBLEM(a, GOSSIP_KEYS, r->node, problem_names(nodes.items, nodes.count, a));
+        if (nodes.count > 0 && r->report.no_carrier.count > 0 && link == NULL)
+            link = PROBLEM(a, GOSSIP_LINK, r->node, problem_names(nodes.items, nodes.count, a));
+        if (nodes.count <= most)
+            continue;
+        most = nodes.count;
+        widest = PROBLEM(a, GOSSIP_FAILS, r->node, problem_names(nodes.items, most, a));
     }
-    return NULL;
-}
-
-static const char *gossip_advice(const struct plan *p, struct arena *a)
-{
-    const char *keys = overview_key_mismatch(p, a);
-
-    if (keys != NULL)
-        return keys;
-    for (size_t i = 0; i < p->reports.whole_count; i++) {
-        const struct node_report *r = &p->reports.items[i];
-
-        if (r->report.no_carrier.count > 0 && unreached_by(p, r, a).count > 0)
-            return arena_printf(a, "A link of %s is down, so check its cable", r->node);
-    }
-    return "These nodes are down or disconnected, or a firewall blocks gossip. If `kubectl get nodes` still shows them as Ready after a minute, open the gossip port (7946 by default, TCP and UDP) between them";
+    return link != NULL ? link : widest;
 }
 
 static struct overview_line gossip_line(const struct plan *p, const struct node_reports *reports,
                                         struct arena *a)
 {
-    enum { NAMED = 3 };
+    const struct problem *failure = overview_gossip_failure(p, a);
     CLEANUP(text_done) struct text t = {0};
     const char *image;
-    size_t speakers = count_ready(p, "speaker", &image), gossips = 0, lacking = 0;
+    size_t speakers = count_ready(p, "speaker", &image), gossips = 0;
 
-    for (size_t i = 0; i < reports->whole_count; i++) {
-        struct string_list nodes = unreached_by(p, &reports->items[i], a);
-
+    for (size_t i = 0; i < reports->whole_count; i++)
         gossips += reports->items[i].report.has_gossip;
-        if (nodes.count == 0 || lacking++ >= NAMED)
-            continue;
-        text_printf(&t, "%s from %s to ", lacking == 1 ? "gossip fails" : ";",
-                    reports->items[i].node);
-        text_add_names(&t, nodes.items, nodes.count);
-    }
-    if (lacking > NAMED)
-        text_printf(&t, "; and from %zu more", lacking - NAMED);
-    if (lacking > 0)
-        text_printf(&t, ", so several nodes may announce one IP. %s", gossip_advice(p, a));
+    if (failure != NULL)
+        text_add(&t, failure->text);
     else if (reports->lost.count > 0)
         text_add_count(&t, reports->lost.count, "speaker is unreachable",
                        "speakers are unreachable");
@@ -155,14 +142,7 @@ static struct overview_line gossip_line(const struct plan *p, const struct node_
                     reports->whole_count);
     else
         text_add(&t, "all speakers see each other");
-    return (struct overview_line){"gossip", arena_strdup(a, text_str(&t)), lacking > 0};
-}
-
-const char *overview_gossip_failure(const struct plan *p, struct arena *a)
-{
-    const struct overview_line line = gossip_line(p, &p->reports, a);
-
-    return line.is_problem ? line.text : NULL;
+    return (struct overview_line){"gossip", arena_strdup(a, text_str(&t)), failure};
 }
 
 static const char *fast_text(const struct node_reports *reports, struct arena *a)
@@ -222,20 +202,6 @@ static const char *features_text(const struct plan *p, struct arena *a)
     return t.len > 0 ? arena_strdup(a, text_str(&t)) : "supported by all speakers";
 }
 
-/* Such a reason reads "IPv4 on eth0: NODE ...". */
-static bool blames_a_node(const struct node_reports *reports, const char *reason)
-{
-    const char *rest = strstr(reason, ": ");
-
-    for (size_t i = 0; rest != NULL && i < reports->whole_count; i++) {
-        const size_t len = strlen(reports->items[i].node);
-
-        if (strncmp(rest + 2, reports->items[i].node, len) == 0 && rest[2 + len] == ' ')
-            return true;
-    }
-    return false;
-}
-
 /* One node's fault gives all nodes a reason, but only its own reason has the remedy. */
 static const struct node_report *forwarding_culprit(const struct plan *p)
 {
@@ -248,7 +214,9 @@ static const struct node_report *forwarding_culprit(const struct plan *p)
 
         if ((reason != NULL && *reason == '\0') || decide_stands_aside(&p->world, r->node))
             continue;
-        if (reason == NULL || !blames_a_node(reports, reason))
+        if (reason == NULL ||
+            !(r->report.awaits_peer != TRI_ABSENT ? r->report.awaits_peer == TRI_TRUE
+                                                  : earlier_report_blames_a_node(reports, reason)))
             return r;
         first = first != NULL ? first : r;
     }
@@ -299,14 +267,14 @@ struct overview overview_of(const struct plan *p, struct arena *a)
     struct overview o = {.lines = arena_calloc(a, 6 + pools, sizeof(*o.lines))};
 
     o.lines[o.count++] = controller_line(p, a);
-    o.lines[o.count++] = (struct overview_line){"speakers", versions_text(p, reports, a), false};
+    o.lines[o.count++] = (struct overview_line){"speakers", versions_text(p, reports, a), NULL};
     o.lines[o.count++] = gossip_line(p, reports, a);
-    o.lines[o.count++] = (struct overview_line){"fast detection", fast_text(reports, a), false};
+    o.lines[o.count++] = (struct overview_line){"fast detection", fast_text(reports, a), NULL};
     for (size_t i = 0; i < pools; i++)
         o.lines[o.count++] =
-            (struct overview_line){"pool", pool_text(p, &p->cfg->pools[i], a), false};
-    o.lines[o.count++] = (struct overview_line){"features", features_text(p, a), false};
+            (struct overview_line){"pool", pool_text(p, &p->cfg->pools[i], a), NULL};
+    o.lines[o.count++] = (struct overview_line){"features", features_text(p, a), NULL};
     o.lines[o.count++] =
-        (struct overview_line){"connection forwarding", forwarding_text(p, a), false};
+        (struct overview_line){"connection forwarding", forwarding_text(p, a), NULL};
     return o;
 }

@@ -2,13 +2,14 @@
 /* The parts of a cluster beside its nodes: the controller, gossip, fast detection, the pools. */
 #pragma once
 
+#include "model/problem.h"
 #include "plan/plan.h"
 #include "plan/plan_reports.h"
 
 struct overview_line {
     const char *part; /* "controller", "speakers", "gossip", "fast detection", "pool", "features" */
     const char *text;
-    bool is_problem;
+    const struct problem *problem; /* or NULL */
 };
 
 struct overview {
@@ -17,7 +18,6 @@ struct overview {
 };
 
 struct overview overview_of(const struct plan *p, struct arena *a);
-/* The sentences about speakers with different gossip keys, or NULL. */
-const char *overview_key_mismatch(const struct plan *p, struct arena *a);
-/* The sentences about speakers that cannot reach each other, or NULL. */
-const char *overview_gossip_failure(const struct plan *p, struct arena *a);
+const struct problem *overview_no_controller(const struct plan *p, struct arena *a); /* or NULL */
+/* Why running speakers cannot reach each other, or NULL. */
+const struct problem *overview_gossip_failure(const struct plan *p, struct arena *a);

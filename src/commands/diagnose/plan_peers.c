@@ -3,9 +3,6 @@
 
 #include <inttypes.h>
 
-#define UNAPPLIED(annotation)                                                                      \
-    "the speaker has not applied " annotation "; upgrade it if it is older than this program"
-
 static const char *comma(const struct text *t)
 {
     return t->len > 0 ? ", " : "";
@@ -61,8 +58,50 @@ const char *plan_peer_unapplied(const struct plan *p, size_t node, const struct 
     if (r == NULL || r->resolved_count > 0 || node_reports_is_lost(&p->reports, name))
         return NULL;
     if (peer->gateway != IP_NONE)
-        return UNAPPLIED(ANNOTATION_PEER_FROM);
+        return ANNOTATION_PEER_FROM;
     if (peer->source_from != NULL)
-        return UNAPPLIED(ANNOTATION_SOURCE_FROM);
-    return snapshot_node_asn(p->cfg, node).asn != 0 ? UNAPPLIED(ANNOTATION_ASN) : NULL;
+        return ANNOTATION_SOURCE_FROM;
+    return snapshot_node_asn(p->cfg, node).asn != 0 ? ANNOTATION_ASN : NULL;
+}
+
+/* Without ebgpMultiHop, the packets of an eBGP session do not pass a router. */
+static bool is_out_of_reach(const struct plan *p, const struct peer *peer, const char *node)
+{
+    const int at = snapshot_node_index(p->cfg, node);
+    const struct decide_node *n = at >= 0 ? &p->world.nodes[at] : NULL;
+
+    return n != NULL && n->address_count > 0 && !n->has_more && !peer->ebgp_multi_hop &&
+           peer->ttl_security_hops <= 1 && peer->address.family != IP_NONE && *peer->vrf == '\0' &&
+           (peer->peer_asn != 0 ? peer->peer_asn != peer->my_asn
+                                : peer->dynamic_asn == ASN_EXTERNAL) &&
+           !decide_is_near(&p->world, n, peer->address);
+}
+
+static bool has_any_session(const struct plan *p, const struct peer *peer)
+{
+    for (size_t i = 0; i < p->cfg->nodes.count; i++) {
+        const char *node = p->cfg->nodes.items[i];
+
+        if (bitset_has(&peer->nodes, i) && node_reports_of(&p->reports, node) != NULL &&
+            !node_reports_is_lost(&p->reports, node) &&
+            node_reports_session_down(&p->reports, node, peer->name) == NULL)
+            return true;
+    }
+    return false;
+}
+
+const struct problem *plan_peer_down(const struct plan *p, const struct peer *peer,
+                                     const struct session_down *s, struct string_list nodes,
+                                     struct arena *a)
+{
+    const struct problem *down = session_down_problem(s, nodes, a);
+
+    if (is_out_of_reach(p, peer, nodes.items[0]))
+        return problem_with(
+            PROBLEM(a, PEER_NOT_ADJACENT, peer->name, down->args[2], ip_format(peer->address).s),
+            down->cause, a);
+    return has_any_session(p, peer)
+               ? problem_with(problem_new(a, PROBLEM_NEIGHBOR_UNKNOWN, down->args), down->evidence,
+                              a)
+               : down;
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Describes BGPPeers whose addresses or AS number differ from node to node. */
+/* Describes BGPPeers: the values that differ from node to node, and sessions that are down. */
 #pragma once
 
 #include "base/text.h"
+#include "model/problem.h"
 #include "plan/plan.h"
 
 /* "the IPv4 default gateway, source from eth1"; "" for a BGPPeer with fixed addresses. */
@@ -17,6 +18,13 @@ const struct resolved_peer *plan_peer_resolved(const struct plan *p, size_t node
 const char *plan_peer_values(const struct plan *p, size_t node, const struct peer *peer,
                              struct arena *a);
 
-/* If the node's speaker reports no values although an annotation applies, a sentence that says so;
- * else NULL. */
+#define PEER_UNAPPLIED_TEXT                                                                        \
+    "the speaker has not applied %s; upgrade it if it is older than this program"
+/* If the node's speaker reports no values although an annotation applies, that annotation; else
+ * NULL. */
 const char *plan_peer_unapplied(const struct plan *p, size_t node, const struct peer *peer);
+
+/* Why the sessions of `nodes` with the peer are down: s[i] is that of nodes.items[i]. */
+const struct problem *plan_peer_down(const struct plan *p, const struct peer *peer,
+                                     const struct session_down *s, struct string_list nodes,
+                                     struct arena *a);

@@ -22,6 +22,22 @@ void plan_step_add(struct plan_steps *h, const char *link, enum plan_mark mark, 
         (struct plan_step){link, mark, arena_strdup(h->arena, text_str(&line)), STEP_ALWAYS};
 }
 
+const struct problem *plan_step_problem(struct plan_steps *h, const char *link, enum plan_mark mark,
+                                        const struct problem *p)
+{
+    plan_step_add(h, link, mark, "%s", p->text);
+    return p;
+}
+
+void plan_suspect(struct plan_steps *h, struct suspect s)
+{
+    struct suspect **end = &h->evidence.suspects;
+
+    while (*end != NULL)
+        end = &(*end)->next;
+    *end = arena_memdup(h->arena, &s, sizeof(s));
+}
+
 size_t plan_steps_fold(struct plan_steps *h, const char *link)
 {
     size_t count = 0;
@@ -65,11 +81,10 @@ void plan_steps_conclude(struct plan_steps *h)
     h->state = v.state;
     h->verdict = v.text;
     h->summary = v.summary;
-    h->detail = v.detail;
+    h->problem = v.problem;
     h->notes.items = arena_memdup(h->arena, v.notes, v.note_count * sizeof(*v.notes));
     h->notes.count = v.note_count;
     h->is_starting = v.is_starting;
-    h->reason = v.reason;
     h->cause = v.cause;
     h->announced = v.announced;
     h->is_unreported = v.is_unreported;
@@ -78,7 +93,8 @@ void plan_steps_conclude(struct plan_steps *h)
 
 bool plan_steps_fail(const struct plan_steps *h)
 {
-    return !h->announced || h->state == SERVICE_DEGRADED || h->state == SERVICE_BROKEN;
+    return (!h->announced && h->evidence.foreign == NULL) || h->state == SERVICE_DEGRADED ||
+           h->state == SERVICE_BROKEN;
 }
 
 void plan_steps_done(struct plan_steps *h)

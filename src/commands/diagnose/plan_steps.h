@@ -42,7 +42,8 @@ struct plan_steps {
 
     /* The members of struct service_verdict. Only plan_steps_conclude assigns them. */
     enum service_state state;
-    const char *verdict, *summary, *detail, *reason;
+    const char *verdict, *summary;
+    const struct problem *problem;
     struct string_list notes;
     enum cause cause;
     bool announced, is_starting, is_unreported, is_in_doubt;
@@ -64,6 +65,10 @@ size_t plan_explained_after(const struct plan_steps *h, const struct plan *p, si
 PRINTF_LIKE(4, 5)
 void plan_step_add(struct plan_steps *h, const char *link, enum plan_mark mark, const char *fmt,
                    ...);
+/* Adds a step with the text of `p`, and returns `p`. */
+const struct problem *plan_step_problem(struct plan_steps *h, const char *link, enum plan_mark mark,
+                                        const struct problem *p);
+void plan_suspect(struct plan_steps *h, struct suspect s); /* after the more likely ones */
 /* Makes details of the steps of that link that are in order, and returns their number. */
 size_t plan_steps_fold(struct plan_steps *h, const char *link);
 /* The same, and adds `text` in their place. */

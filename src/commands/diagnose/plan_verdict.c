@@ -47,21 +47,19 @@ static const struct witnessed *result_with(const struct evidence *e, enum cause 
     return NULL;
 }
 
-static struct service_verdict failure(const struct evidence *e, enum service_state state,
-                                      const char *symptom, const char *reason, struct arena *a)
+static struct service_verdict stated(const struct evidence *e, enum service_state state,
+                                     const char *symptom, const struct problem *problem,
+                                     struct arena *a)
 {
-    return (struct service_verdict){
-        .state = state,
-        .summary = arena_printf(a, "%s%s", e->service, symptom),
-        .detail = reason,
-        .reason = reason,
-    };
+    return (struct service_verdict){.state = state,
+                                    .summary = arena_printf(a, "%s%s", e->service, symptom),
+                                    .problem = problem};
 }
 
 static struct service_verdict broken(const struct evidence *e, const char *symptom,
-                                     const char *reason, struct arena *a)
+                                     const struct problem *problem, struct arena *a)
 {
-    return failure(e, SERVICE_BROKEN, symptom, reason, a);
+    return stated(e, SERVICE_BROKEN, symptom, problem, a);
 }
 
 /* --- a Service that is not announced --- */
@@ -73,7 +71,8 @@ static bool is_unreported(const struct evidence *e)
 
 static bool is_announced(const struct evidence *e)
 {
-    if (e->is_unassigned || e->unhealthy != NULL || (e->no_session != NULL && e->needs_session))
+    if (e->obstacle != NULL || e->unassigned != NULL || e->unhealthy != NULL ||
+        (e->no_session != NULL && e->needs_session))
         return false;
     if (e->lacks_endpoints) /* a report is then out of date */
         return false;
@@ -84,53 +83,42 @@ static bool is_announced(const struct evidence *e)
 
 static struct service_verdict unannounced(const struct evidence *e, struct arena *a)
 {
+    const struct problem *no_endpoints = e->no_endpoints;
+
     if (e->unreadable != NULL)
         return (struct service_verdict){
             .is_in_doubt = true,
             .summary = arena_printf(a, "the state of %s is unknown", e->service),
-            .detail = arena_printf(
-                a,
-                "this account may not list %s objects. Bind the ClusterRole steellb-viewer to it",
-                e->unreadable)};
+            .problem = e->unreadable};
+    if (e->foreign != NULL)
+        return stated(e, SERVICE_UNTESTED, " has an address from another load balancer", e->foreign,
+                      a);
     if (e->obstacle != NULL)
         return broken(e, " is not announced", e->obstacle, a);
-    if (e->config_error != NULL && e->idle == NULL && e->no_endpoints == NULL)
-        return broken(e, " is not announced",
-                      arena_printf(a, "the configuration is invalid: %s", e->config_error), a);
-    if (e->is_unassigned)
-        return broken(e, " has no address yet", "check that the controller is running and ready",
-                      a);
+    if (e->config_error != NULL && e->idle == NULL && no_endpoints == NULL)
+        return broken(e, " is not announced", e->config_error, a);
+    if (e->unassigned != NULL)
+        return broken(e, " has no address yet", e->unassigned, a);
     if (e->unhealthy != NULL)
         return broken(e, " has no endpoint that passes its probe (" ANNOTATION_PROBE ")",
-                      arena_printf(a, "check the servers on %s", e->unhealthy), a);
+                      e->unhealthy, a);
     if (e->waiting != NULL)
-        return broken(
-            e, " is not announced yet",
-            arena_printf(a, "it will be announced when the proxy of %s forwards it", e->waiting),
-            a);
+        return broken(e, " is not announced yet", e->waiting, a);
     if (e->no_session != NULL && e->needs_session)
         return broken(e, " is not announced", e->no_session, a);
     if (is_unreported(e))
         return broken(e, " is not announced, though it should be",
-                      e->why_silent != NULL
-                          ? e->why_silent
-                          : "no speaker reports it. Check that the speakers are running and ready",
-                      a);
+                      e->why_silent != NULL ? e->why_silent : PROBLEM(a, NOT_REPORTED), a);
     if (e->idle != NULL)
-        return (struct service_verdict){
-            .state = SERVICE_IDLE,
-            .summary = arena_printf(a, "%s is idle", e->service),
-            .detail = e->has_node_ips ? e->idle
-                                      : arena_printf(a, "%s, so no node announces it", e->idle)};
-    if (e->has_node_ips)
-        return broken(e, " does not answer",
-                      e->no_endpoints != NULL ? e->no_endpoints : "it has no ready endpoint", a);
-    if (e->lost != NULL)
+        return stated(e, SERVICE_IDLE, " is idle", e->idle, a);
+    if (e->lost != NULL && !e->has_node_ips)
         return broken(e, " is announced by no reachable node", e->lost, a);
-    if (e->no_endpoints != NULL)
-        return broken(e, ": no node announces it", e->no_endpoints, a);
-    return broken(e, ": no node announces it",
-                  e->no_announcer != NULL ? e->no_announcer : "no node is eligible", a);
+    if (no_endpoints == NULL)
+        no_endpoints = e->no_announcer != NULL && e->no_announcer->code != PROBLEM_NO_ENDPOINT
+                           ? e->no_announcer
+                           : PROBLEM(a, NO_READY_ENDPOINT);
+    return broken(e, e->has_node_ips ? " does not answer" : ": no node announces it", no_endpoints,
+                  a);
 }
 
 /* --- a Service that is announced --- */
@@ -151,31 +139,71 @@ static const char *announcement(const struct evidence *e, struct arena *a)
     return arena_strdup(a, text_str(&t));
 }
 
-static const char *with_suspects(const struct evidence *e, const struct finding *f, struct arena *a)
+/* Whether the test has left open why the connections fail where they do. */
+static bool is_open(const struct problem *p)
 {
-    if (e->partial_defect != NULL)
-        return e->partial_defect;
-    if (e->suspects != NULL && f->cause != CAUSE_UNRESOLVED)
-        return arena_printf(a, "%s. %s", f->text, e->suspects);
-    if (e->if_unresolved != NULL && f->cause == CAUSE_UNRESOLVED)
-        return arena_printf(a, "%s. Possible cause: %s", f->text, e->if_unresolved);
-    if (e->if_refused != NULL && f->cause == CAUSE_REFUSED)
-        return arena_printf(a, "%s (%s)", f->text, e->if_refused);
-    return f->text;
+    static const enum problem_code open[] = {
+        PROBLEM_UNRESOLVED,         PROBLEM_PORT_SILENT,     PROBLEM_PORT_SILENT_ROUTED,
+        PROBLEM_PORT_REFUSES,       PROBLEM_PORT_REJECTED,   PROBLEM_ONLY_ICMP,
+        PROBLEM_FIREWALL_REJECTS,   PROBLEM_NODE_DROPS,      PROBLEM_NODE_DROPS_SOME,
+        PROBLEM_NODE_WITHOUT_RULES, PROBLEM_NODE_REFUSES,    PROBLEM_POD_SILENT,
+        PROBLEM_POD_REFUSES,        PROBLEM_POD_UNREACHABLE, PROBLEM_EARLIER_REPORT,
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(open); i++) {
+        if (p->code == open[i])
+            return true;
+    }
+    return false;
+}
+
+static bool fits(const struct suspect *s, const struct finding *f)
+{
+    if (s->when == IF_UNRESOLVED || f->cause == CAUSE_UNRESOLVED)
+        return s->when == IF_UNRESOLVED && f->cause == CAUSE_UNRESOLVED;
+    if (s->when == IF_REFUSED)
+        return f->cause == CAUSE_REFUSED && (f->port == 0 || f->port == s->port);
+    return s->when == IF_PORT_FAILS || (f->cause != CAUSE_REFUSED && f->cause != CAUSE_DEGRADED);
+}
+
+/* The most specific cause of a failed probe. The other possible ones become evidence. */
+static const struct problem *cause_of(const struct evidence *e, const struct finding *f,
+                                      struct arena *a)
+{
+    const struct problem *chosen = e->partial_defect, *p;
+
+    for (const struct suspect *s = e->suspects; s != NULL && chosen == NULL; s = s->next)
+        chosen = is_open(f->problem) && fits(s, f) ? s->problem : NULL;
+    if (chosen == NULL && f->problem->code == PROBLEM_PORT_REFUSES) /* the summary says that */
+        chosen = PROBLEM(a, NOT_LISTENING, f->problem->args[2]);
+    p = chosen != NULL ? chosen : f->problem;
+    if (!str_eq(f->text, p->text))
+        p = problem_with(p, f->text, a);
+    for (const struct suspect *s = e->suspects; s != NULL; s = s->next) {
+        if (s->problem != chosen && fits(s, f))
+            p = problem_with(p, arena_printf(a, "Another possible cause: %s", s->problem->text), a);
+    }
+    return p;
 }
 
 static struct service_verdict failed_probe(const struct evidence *e, const struct finding *f,
                                            struct arena *a)
 {
-    if (f->cause == CAUSE_GOSSIP && e->split != NULL)
-        return broken(
-            e, " does not answer reliably",
-            arena_printf(a, "several nodes announce %s. %s", ip_format(f->ip).s, e->split), a);
     if (cause_is_conflict(f->cause))
-        return broken(e, " does not answer reliably", f->text, a);
-    if (f->cause != CAUSE_DEGRADED)
-        return broken(e, " does not answer", with_suspects(e, f, a), a);
-    return failure(e, SERVICE_DEGRADED, " is degraded", with_suspects(e, f, a), a);
+        return broken(e, " does not answer reliably",
+                      f->cause == CAUSE_GOSSIP && e->split != NULL
+                          ? problem_with(e->split, f->text, a)
+                          : f->problem,
+                      a);
+    if (f->cause == CAUSE_DEGRADED)
+        return stated(e, SERVICE_DEGRADED, " is degraded", cause_of(e, f, a), a);
+    if (f->cause != CAUSE_REFUSED)
+        return broken(e, " does not answer", cause_of(e, f, a), a);
+    return broken(e,
+                  f->port != 0 ? arena_printf(a, " refuses connections at %s:%u",
+                                              ip_format_host(f->ip).s, f->port)
+                               : arena_printf(a, " refuses connections at %s", ip_format(f->ip).s),
+                  cause_of(e, f, a), a);
 }
 
 /* --- the machine that runs the command --- */
@@ -205,12 +233,12 @@ static bool is_unreachable(const struct evidence *e, const struct finding *f)
 static struct service_verdict unreachable(const struct evidence *e, const struct finding *f,
                                           struct arena *a)
 {
-    const char *cause = e->own_cause != NULL ? e->own_cause
-                        : e->outside != NULL ? e->outside
-                        : do_probes_fail(f)  ? with_suspects(e, f, a)
-                                             : e->not_from_here;
+    const struct problem *cause = e->own_cause != NULL ? e->own_cause
+                                  : e->outside != NULL ? e->outside
+                                  : do_probes_fail(f)  ? cause_of(e, f, a)
+                                                       : e->not_from_here;
 
-    return failure(
+    return stated(
         e, f->clients_served > 0 ? SERVICE_DEGRADED : SERVICE_BROKEN,
         arena_printf(a, " is not reachable at %s%s", ip_format(f->ip).s,
                      do_probes_fail(f) && e->own_cause == NULL ? "" : " from this machine"),
@@ -242,7 +270,7 @@ static bool is_starting(const struct evidence *e, const struct witnessed *worst)
 
 struct ending {
     const char *end; /* of the summary */
-    const char *detail;
+    const struct problem *problem;
     bool is_healthy;
 };
 
@@ -254,23 +282,23 @@ static struct ending ending_of(const struct evidence *e, const struct witnessed 
 
     if (f->cause == CAUSE_NEVER_ANSWERED && !is_reached && f->clients_served > 0 &&
         worst->interval_ms == 0) /* seen just now */
-        return (struct ending){.end = ", and answers clients", .detail = f->text};
+        return (struct ending){.end = ", and answers clients", .problem = f->problem};
     if (f->cause == CAUSE_NEVER_ANSWERED && !is_reached)
         return (struct ending){
             .end = arena_printf(
                 a, ", but it does not respond to probes from node %s, so test it from a client",
                 worst->node),
-            .detail = e->outside != NULL ? e->outside : with_suspects(e, f, a)};
+            .problem = e->outside != NULL ? e->outside : cause_of(e, f, a)};
     if (e->not_from_here != NULL && !(e->source_ranges != NULL && f->clients_served > 0))
         return (struct ending){.end = f->cause == CAUSE_ACCEPTED
                                           ? "; it responds to nodes, but not to this machine"
                                           : "; it does not respond to this machine",
-                               .detail = e->not_from_here};
+                               .problem = e->not_from_here};
     if (e->doubt != NULL)
-        return (struct ending){.end = ", but clients may be affected", .detail = e->doubt};
+        return (struct ending){.end = ", but clients may be affected", .problem = e->doubt};
     if (e->no_announcer != NULL)
         return (struct ending){.end = ", but that report may be out of date",
-                               .detail = e->no_announcer};
+                               .problem = e->no_announcer};
     if (is_reached)
         return (struct ending){.end = e->unused_ports != NULL
                                           ? ", and answers this machine, but not on every port"
@@ -279,12 +307,15 @@ static struct ending ending_of(const struct evidence *e, const struct witnessed 
     if (f->cause == CAUSE_RESOLVED)
         return (struct ending){
             .end = arena_printf(a, "; it responds to %s, but its ports were not tested",
-                                f->ip.family == IP_V4 ? "ARP" : "NDP")};
+                                f->ip.family == IP_V4 ? "ARP" : "NDP"),
+            .problem = e->source_ranges != NULL ? PROBLEM(a, SOURCE_RANGES, e->source_ranges)
+                                                : PROBLEM(a, NO_TCP_PORT, e->other_protocol)};
     if (f->cause != CAUSE_ACCEPTED)
         return (struct ending){.end = f->cause == CAUSE_NOT_PROBED ? "; it was not tested"
-                                                                   : "; the test was inconclusive"};
+                                                                   : "; the test was inconclusive",
+                               .problem = f->problem};
     if (e->no_clients != NULL)
-        return (struct ending){.end = ", and answers probes from nodes"};
+        return (struct ending){.end = ", and answers probes from nodes", .problem = e->no_clients};
     return (struct ending){.end = ", and answers", .is_healthy = true};
 }
 
@@ -297,7 +328,7 @@ static struct service_verdict unharmed(const struct evidence *e, struct ending r
             r.is_healthy && e->other_protocol != NULL
                 ? arena_printf(a, " on TCP; its %s ports were not tested", e->other_protocol)
                 : ""),
-        .detail = r.detail,
+        .problem = r.problem,
     };
 }
 
@@ -309,9 +340,15 @@ static struct service_verdict announced(const struct evidence *e, const struct w
 
     if (e->defect != NULL)
         return broken(e, " does not answer", e->defect, a);
+    if (e->failing != NULL && e->lacks_serving)
+        return broken(e, " is announced, but none of its Pods serves", e->failing, a);
     if (is_starting(e, worst)) {
         v = unharmed(
-            e, (struct ending){.end = ", and its Pods are starting", .detail = e->starting}, a);
+            e,
+            e->failing != NULL
+                ? (struct ending){.end = ", but one of its Pods is failing", .problem = e->failing}
+                : (struct ending){.end = ", and its Pods are starting", .problem = e->starting},
+            a);
         v.is_starting = true;
         return v;
     }
@@ -320,10 +357,15 @@ static struct service_verdict announced(const struct evidence *e, const struct w
     if (worst != NULL && cause_outcome(worst->finding.cause) == OUTCOME_FAILS)
         return failed_probe(e, &worst->finding, a);
     if (e->partial_defect != NULL)
-        return failure(e, SERVICE_DEGRADED, " is degraded", e->partial_defect, a);
+        return stated(e, SERVICE_DEGRADED, " is degraded", e->partial_defect, a);
     if (is_unreachable(e, unreached))
         return unreachable(e, unreached, a);
-    return unharmed(e, worst != NULL ? ending_of(e, worst, a) : (struct ending){.end = ""}, a);
+    return unharmed(
+        e,
+        worst != NULL
+            ? ending_of(e, worst, a)
+            : (struct ending){.end = "", .problem = e->doubt != NULL ? e->doubt : e->untestable},
+        a);
 }
 
 /* --- the whole verdict --- */
@@ -336,20 +378,21 @@ static void add_note(struct service_verdict *v, const char *text)
 
 static void add_notes(struct service_verdict *v, const struct evidence *e, struct arena *a)
 {
-    if (v->state == SERVICE_UNTESTED && v->cause == CAUSE_ACCEPTED && e->not_from_here == NULL)
-        add_note(v, e->no_clients);
-    if (v->state == SERVICE_UNTESTED && v->cause == CAUSE_NEVER_ANSWERED && !v->is_starting)
-        add_note(v, "A policy or tunnel that concerns only nodes looks the same");
     if (v->is_starting && e->not_from_here != NULL)
         add_note(v, "This machine cannot connect yet");
+    if (v->state == SERVICE_HEALTHY && e->is_reached_from_here)
+        add_note(
+            v,
+            "The test sent no data. If large responses hang, check the MTU, or run this command while a client is trying");
     add_note(v, e->unused_ports);
-    if (v->announced && e->source_ranges != NULL)
+    if (v->announced && e->source_ranges != NULL &&
+        (v->problem == NULL || v->problem->code != PROBLEM_SOURCE_RANGES))
         add_note(v, arena_printf(a, "Only clients in %s may connect (loadBalancerSourceRanges)",
                                  e->source_ranges));
-    if (v->cause != CAUSE_GOSSIP && v->state != SERVICE_IDLE)
-        add_note(v, e->split);
+    if (v->cause != CAUSE_GOSSIP && v->state != SERVICE_IDLE && e->split != NULL)
+        add_note(v, arena_printf(a, "Warning: %s", e->split->brief));
     if (v->announced && e->config_error != NULL)
-        add_note(v, arena_printf(a, "The current configuration is invalid: %s", e->config_error));
+        add_note(v, arena_printf(a, "Warning: %s", e->config_error->brief));
     if (e->ignored != NULL)
         add_note(v, arena_printf(a, "Warning: %s", e->ignored));
 }
@@ -358,7 +401,9 @@ static const char *one_line(const struct service_verdict *v, struct arena *a)
 {
     CLEANUP(text_done) struct text t = {0};
 
-    text_printf(&t, "%s%s%s", v->summary, *v->detail != '\0' ? ": " : "", v->detail);
+    text_add(&t, v->summary);
+    if (v->problem != NULL)
+        text_printf(&t, ": %s", v->problem->brief);
     for (size_t i = 0; i < v->note_count; i++)
         text_printf(&t, ". %s", v->notes[i]);
     return arena_strdup(a, text_str(&t));
@@ -370,7 +415,7 @@ struct service_verdict verdict_of(const struct evidence *e, struct arena *a)
     struct service_verdict v;
 
     if (held != NULL) {
-        v = broken(e, " is not announced", held->finding.text, a);
+        v = broken(e, " is not announced", held->finding.problem, a);
         v.cause = CAUSE_HELD;
     } else if (is_announced(e)) {
         v = announced(e, worst, a);
@@ -380,7 +425,6 @@ struct service_verdict verdict_of(const struct evidence *e, struct arena *a)
         v = unannounced(e, a);
     }
     v.is_unreported = is_unreported(e);
-    v.detail = v.detail != NULL ? v.detail : "";
     add_notes(&v, e, a);
     v.text = one_line(&v, a);
     return v;

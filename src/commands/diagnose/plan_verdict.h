@@ -2,6 +2,7 @@
 /* Turns the evidence about one Service into its verdict, for `explain`, `status` and the web UI. */
 #pragma once
 
+#include "model/problem.h"
 #include "plan/plan_reports.h"
 
 /* What clients can expect of a Service. */
@@ -15,71 +16,81 @@ enum service_state {
 
 const char *service_state_name(enum service_state state); /* "untested" */
 
-/* Each string is a part of a sentence, or NULL if it does not apply. */
+/* A possible cause, which counts only if a probe fails in that way. */
+struct suspect {
+    const struct problem *problem;
+    enum { IF_UNRESOLVED, IF_REFUSED, IF_BLOCKED, IF_PORT_FAILS } when;
+    uint16_t port; /* 0: any */
+    struct suspect *next;
+};
+
+/* A member is NULL if it does not apply. */
 struct evidence {
     const char *service; /* "namespace/name" */
 
     /* From the configuration and the Service. */
-    const char *unreadable;     /* a kind that is needed, and that the account may not list */
-    const char *obstacle;       /* why it gets no IP */
-    const char *config_error;   /* the first error of an invalid configuration */
-    const char *planned;        /* "192.0.2.1 by oak on Layer 2" */
-    bool has_node_ips;          /* `planned` is then "oak, elm" */
-    const char *no_announcer;   /* why no node is eligible */
-    bool is_unassigned;         /* the controller has not written the IP */
-    const char *source_ranges;  /* "192.0.2.0/24" */
-    const char *ignored;        /* a misspelled annotation */
-    const char *other_protocol; /* of a port that probes cannot test: "UDP" */
-    const char *outside;        /* the cause if packets are lost: setup_outside */
+    const struct problem *unreadable;   /* a kind that is needed may not be listed */
+    const struct problem *foreign;      /* another load balancer serves it */
+    const struct problem *obstacle;     /* why it gets no IP */
+    const struct problem *config_error; /* the first error of an invalid configuration */
+    const struct problem *no_announcer; /* why no node is eligible */
+    const struct problem *unassigned;   /* the controller has not written the IP */
+    const struct problem *outside;      /* the cause if packets are lost: setup_outside */
+    const char *planned;                /* "192.0.2.1 by oak on Layer 2" */
+    bool has_node_ips;                  /* `planned` is then "oak, elm" */
+    const char *source_ranges;          /* "192.0.2.0/24" */
+    const char *ignored;                /* a misspelled annotation */
+    const char *other_protocol;         /* of a port that probes cannot test: "UDP" */
 
     /* From its Pods and their nodes. */
-    const char *starting;       /* a published endpoint that does not serve yet */
-    bool lacks_endpoints;       /* none is ready or serving */
-    const char *idle;           /* "Deployment web is scaled to zero" */
-    const char *no_endpoints;   /* why no endpoint is ready */
-    const char *defect;         /* why all connections to some port must fail */
-    const char *partial_defect; /* why some connections must fail */
-    const char *doubt;          /* why clients may fail although a probe succeeds */
-    const char *if_unresolved;  /* a possible cause, in case ARP or NDP gets no reply */
-    const char *suspects;       /* possible causes, in case a probe fails */
-    const char *shared;         /* one of them that also affects other Services */
-    const char *if_refused;     /* advice in case a connection is refused */
+    const struct problem *starting;       /* a published endpoint does not serve yet */
+    const struct problem *failing;        /* a published Pod crashes, or cannot start */
+    bool lacks_serving;                   /* all endpoints are only published */
+    bool lacks_endpoints;                 /* none is ready or serving */
+    const struct problem *idle;           /* its workload is scaled to zero */
+    const struct problem *no_endpoints;   /* why no endpoint is ready */
+    const struct problem *defect;         /* why all connections to some port must fail */
+    const struct problem *partial_defect; /* why some connections must fail */
+    const struct problem *doubt;          /* why clients may fail although a probe succeeds */
+    struct suspect *suspects;             /* the most likely one first */
+    const struct problem *shared;         /* one of them that also affects other Services */
 
     /* From the speakers. */
-    const char *reported;   /* "by Layer 2 from oak"; "": by no node; NULL: as planned */
-    const char *why_silent; /* why no speaker reports it */
-    const char *split;      /* why gossip fails between running speakers */
-    const char *lost;       /* what has happened to the node that announced it */
-    const char *no_session; /* why no BGP route is sent */
-    bool needs_session;     /* it is not announced by Layer 2 */
-    const char *waiting;    /* a node that waits for its proxy */
-    const char *unhealthy;  /* the nodes, if all endpoints fail ANNOTATION_PROBE */
+    const char *reported;             /* "by Layer 2 from oak"; "": by no node; NULL: as planned */
+    const struct problem *why_silent; /* why no speaker reports it */
+    const struct problem *split;      /* why gossip fails between running speakers */
+    const struct problem *lost;       /* what has happened to the node that announced it */
+    const struct problem *no_session; /* why no BGP route is sent */
+    bool needs_session;               /* it is not announced by Layer 2 */
+    const struct problem *waiting;    /* a node waits for its proxy */
+    const struct problem *unhealthy;  /* all endpoints fail ANNOTATION_PROBE */
 
-    /* From probes: one result for each IP, with CAUSE_NOT_PROBED if it was not tested. */
+    /* From probes: one result for each IP, with CAUSE_NOT_PROBED if it was not tested. Each has a
+     * problem, unless it answers. */
     const struct witnessed *results;
     size_t result_count;
-    const char *no_clients;   /* a hop test saw no client, and what that can mean */
-    const char *unused_ports; /* those that accept no connection, while another one does */
+    const struct problem *untestable; /* why there is no result */
+    const struct problem *no_clients; /* a hop test saw no client */
+    const char *unused_ports;         /* those that accept no connection, while another one does */
 
     /* From the machine that runs the command, unless it is part of the cluster. */
-    bool is_reached_from_here; /* it could connect */
-    const char *not_from_here; /* what it saw, if it could not; the rest requires this */
+    bool is_reached_from_here;           /* it could connect */
+    const struct problem *not_from_here; /* what it saw, if it could not; the rest requires this */
     struct ip unreached_ip;
-    const char *own_cause; /* why it could not, if that is certain */
-    bool is_near;          /* it is in the subnet of a node */
+    const struct problem *own_cause; /* why it could not, if that is certain */
+    bool is_near;                    /* it is in the subnet of a node */
 };
 
 enum { VERDICT_NOTES_MAX = 8 };
 
 struct service_verdict {
     enum service_state state;
-    const char *summary; /* the state in a sentence: "default/web is not announced" */
-    const char *detail;  /* the cause and the next step (diagnose/remedy.h), or "" */
+    const char *summary;           /* the state in a sentence: "default/web is not announced" */
+    const struct problem *problem; /* NULL if it is healthy, or nothing can be tested */
     const char *notes[VERDICT_NOTES_MAX];
     size_t note_count;
     const char *text; /* all of these in one line; begins with the Service, unless `is_in_doubt` */
-    const char *reason; /* the detail of a failure, which other Services may share; or NULL */
-    enum cause cause;   /* of the worst IP */
+    enum cause cause; /* of the worst IP */
     bool announced;
     bool is_starting;   /* its state is untested for that reason */
     bool is_unreported; /* it should be announced, and no speaker reports that */

@@ -33,6 +33,9 @@ const char *workloads_path(enum workload_list list, const struct object *service
     case LIST_SERVICE:
         return arena_printf(a, "/api/v1/namespaces/%s/services?fieldSelector=metadata.name%%3D%s",
                             service->meta.namespace, part_service(service));
+    case LIST_NODE:
+        return arena_printf(a, "/api/v1/nodes?fieldSelector=metadata.name%%3D%s",
+                            service->meta.name);
     case LIST_PODS:
         break;
     }
@@ -44,6 +47,22 @@ const json_t *workloads_list(const struct plan *p, enum workload_list list,
 {
     return p->workloads != NULL ? json_object_get(p->workloads, workloads_path(list, service, a))
                                 : NULL;
+}
+
+static const json_t *item_with(const json_t *array, const char *key, const char *value)
+{
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        if (str_eq(workload_text(json_array_get(array, i), key), value))
+            return json_array_get(array, i);
+    }
+    return NULL;
+}
+
+const json_t *workloads_object(const struct plan *p, enum workload_list list,
+                               const struct object *o, struct arena *a)
+{
+    return item_with(workloads_list(p, list, o, a), "metadata.name",
+                     list == LIST_SERVICE ? part_service(o) : o->meta.name);
 }
 
 const json_t *workload_at(const json_t *o, const char *path)
@@ -129,13 +148,28 @@ bool workload_is_restricted(const json_t *pod, const json_t *policy)
 
 /* --- the conditions of a Pod --- */
 
-static const json_t *item_with(const json_t *array, const char *key, const char *value)
+/* The status of a container that crashes or cannot start, or NULL. */
+static const json_t *failed_container(const json_t *pod)
 {
-    for (size_t i = 0; i < json_array_size(array); i++) {
-        if (str_eq(workload_text(json_array_get(array, i), key), value))
-            return json_array_get(array, i);
+    static const char *const lists[] = {"status.initContainerStatuses", "status.containerStatuses"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+        for (size_t k = 0; k < json_array_size(workload_at(pod, lists[i])); k++) {
+            const json_t *status = json_array_get(workload_at(pod, lists[i]), k);
+            const char *waiting = workload_text(status, "state.waiting.reason");
+
+            if (json_integer_value(workload_at(status, "state.terminated.exitCode")) != 0 ||
+                (*waiting != '\0' && !str_eq(waiting, "ContainerCreating") &&
+                 !str_eq(waiting, "PodInitializing")))
+                return status;
+        }
     }
     return NULL;
+}
+
+bool workload_pod_fails(const json_t *pod)
+{
+    return failed_container(pod) != NULL;
 }
 
 static const char *container_problem(const json_t *status, const json_t *spec, struct arena *a)
@@ -195,6 +229,8 @@ const char *workload_pod_problem(const json_t *pod, struct arena *a)
         return arena_printf(a, "cannot be scheduled (%s)", workload_text(scheduled, "message"));
     if (*workload_text(pod, "status.reason") != '\0')
         return arena_printf(a, "has failed (%s)", workload_text(pod, "status.reason"));
+    if (failed_container(pod) != NULL)
+        return container_problem(failed_container(pod), NULL, a);
     problem = containers_problem(workload_at(pod, "status.initContainerStatuses"),
                                  workload_at(pod, "spec.initContainers"), a);
     if (problem == NULL)

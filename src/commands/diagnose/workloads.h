@@ -16,6 +16,7 @@ enum workload_list {
     LIST_STATEFUL_SETS,
     LIST_POLICIES,
     LIST_SERVICE, /* the model does not keep the names of target ports */
+    LIST_NODE,    /* nor the taints of a Node, which is passed as `service` */
     LIST_PODS,    /* a sample of those that the Service selects */
 };
 
@@ -24,6 +25,9 @@ const char *workloads_path(enum workload_list list, const struct object *service
 /* The items, or NULL if the list was not read. */
 const json_t *workloads_list(const struct plan *p, enum workload_list list,
                              const struct object *service, struct arena *a);
+/* The object itself, from LIST_SERVICE or LIST_NODE; or NULL. */
+const json_t *workloads_object(const struct plan *p, enum workload_list list,
+                               const struct object *o, struct arena *a);
 
 /* The member at a path like "spec.nodeName", or NULL; as a string, or "". */
 const json_t *workload_at(const json_t *o, const char *path);
@@ -37,3 +41,5 @@ bool workload_has_labels(const json_t *labels, const struct label_set *wanted);
 bool workload_is_restricted(const json_t *pod, const json_t *policy);
 /* Why the Pod is not ready, as in "cannot be scheduled (...)", or NULL if it is ready. */
 const char *workload_pod_problem(const json_t *pod, struct arena *a);
+/* Whether a container crashes or cannot start, so that waiting does not help. */
+bool workload_pod_fails(const json_t *pod);

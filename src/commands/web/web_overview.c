@@ -47,6 +47,13 @@ PRINTF_LIKE(3, 4) static void add_item(json_t *items, const char *level, const c
     json_array_append_new(items, json_pack("{s:s, s:o}", "level", level, "text", json_text(text)));
 }
 
+static void add_problem(json_t *items, const struct problem *p)
+{
+    json_array_append_new(items,
+                          json_pack("{s:s, s:o, s:o}", "level", "problem", "text",
+                                    json_text(p->text), "summary", report_json_verdict(NULL, p)));
+}
+
 static bool is_among(const json_t *items, size_t count, const char *message)
 {
     for (size_t i = 0; i < count; i++) {
@@ -65,8 +72,7 @@ static void add_faults(json_t *items, const char *level, const struct fault_list
         const struct fault *f = &list->items[i];
         CLEANUP(text_done) struct text line = {0};
 
-        if (strncmp(f->message, PLAN_UNANNOUNCED_TEXT, strlen(PLAN_UNANNOUNCED_TEXT)) == 0 ||
-            (count < FAULTS_SHOWN && is_among(items, before, f->message)) ||
+        if (f->is_unannounced || (count < FAULTS_SHOWN && is_among(items, before, f->message)) ||
             count++ >= FAULTS_SHOWN)
             continue;
         if (f->file != NULL)
@@ -86,15 +92,15 @@ static void add_part(json_t *parts, const char *part, const char *text, bool is_
 
 static void add_cluster(json_t *items, json_t *parts, const struct cluster_status *c)
 {
-    for (size_t i = 0; i < c->problem_count; i++)
-        add_item(items, "problem", "%s", c->problems[i]);
+    for (size_t i = 0; i < c->cause_count; i++)
+        add_problem(items, c->causes[i]->problem);
     for (size_t i = 0; i < c->note_count; i++)
         add_item(items, "note", "%s", c->notes[i]);
     for (size_t i = 0; i < c->overview.count; i++) {
         const struct overview_line *l = &c->overview.lines[i];
 
         if (!str_eq(l->part, "pool")) /* pools have their own document */
-            add_part(parts, l->part, l->text, l->is_problem);
+            add_part(parts, l->part, l->text, l->problem != NULL);
     }
 }
 
@@ -117,12 +123,9 @@ static void add_run(json_t *items, json_t *parts, const json_t *status)
         const struct session_down down = {json_member_text(peer, "name"),
                                           json_member_text(peer, "lastError")};
         const char *node = json_member_text(status, "node");
-        CLEANUP(text_done) struct text t = {0};
 
-        if (web_run_is_established(peer))
-            continue;
-        session_down_add_text(&t, &down, (struct string_list){&node, 1});
-        add_item(items, "problem", "%s", text_str(&t));
+        if (!web_run_is_established(peer))
+            add_problem(items, session_down_problem(&down, (struct string_list){&node, 1}, a));
     }
     json_array_foreach(json_object_get(status, "services"), i, entry)
     {

@@ -62,7 +62,7 @@ json_t *web_paths(const struct web_source *s, const struct plan_steps *h)
     const struct ipam_verdict *v = &s->in.plan->allocations[h->service].verdict;
     json_t *all = json_array();
 
-    for (size_t i = 0; i < v->addr_count && !h->evidence.is_unassigned; i++)
+    for (size_t i = 0; i < v->addr_count && h->evidence.unassigned == NULL; i++)
         json_array_append_new(all, path_json(s, h, v->addrs[i]));
     if (json_array_size(all) == 0)
         json_array_append_new(all, path_json(s, h, (struct ip){0}));

@@ -197,7 +197,7 @@ static void add_probes(const struct web_source *s, struct plan_steps *h)
                   "the endpoints on %s fail their probe (" ANNOTATION_PROBE ")", text_str(&names));
     if (has_others)
         return;
-    h->evidence.unhealthy = arena_strdup(h->arena, text_str(&names));
+    h->evidence.unhealthy = PROBLEM(h->arena, ENDPOINTS_UNHEALTHY, text_str(&names));
     plan_steps_conclude(h);
 }
 

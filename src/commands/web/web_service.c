@@ -76,7 +76,8 @@ json_t *web_row(const struct web_source *s, size_t service)
     CLEANUP(plan_steps_done) struct plan_steps h = {0};
     const struct plan *p = s->in.plan;
     struct announcers by;
-    const char *state, *root;
+    const struct problem *root;
+    const char *state;
     struct view v;
     json_t *row;
 
@@ -92,11 +93,15 @@ json_t *web_row(const struct web_source *s, size_t service)
     json_object_set_new(row, "ports", ports_of(&v.service->service, h.arena));
     report_json_put(row, "policy", decide_is_local(v.decided) ? "Local" : "Cluster");
     if (str_eq(state, "pending") || h.is_starting ||
-        (plan_steps_fail(&h) && !str_eq(state, "unknown")))
+        (plan_steps_fail(&h) && !str_eq(state, "unknown"))) {
         report_json_put(row, "verdict", h.verdict);
-    root = h.reason != NULL ? cluster_root_cause(p, &h) : NULL;
-    if (root != NULL)
-        report_json_put(row, "reason", root);
+        json_object_set_new(row, "summary", report_json_verdict(h.summary, h.problem));
+    }
+    root = cluster_root_cause(p, &h);
+    if (root != NULL) {
+        report_json_put(row, "reason", root->text);
+        json_object_set_new(row, "root", report_json_verdict(NULL, root));
+    }
     put_standbys(row, &v, &by.layer2);
     return row;
 }
@@ -233,7 +238,7 @@ json_t *web_service(const struct web_source *s, const char *key)
     v = view_of(p, (size_t)service, h.arena);
     return json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "key", json_text(key),
                      "state", state_of(s, &h), "verdict", json_text(h.verdict), "summary",
-                     report_json_verdict(h.summary, h.detail), "notes",
+                     report_json_verdict(h.summary, h.problem), "notes",
                      report_json_strings(&h.notes), "releases", json_text(h.releases), "paths",
                      web_paths(s, &h), "steps", steps_of(&h), "history", s->ops->history(s, key),
                      "objects", objects_of(&v, h.arena));

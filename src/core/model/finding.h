@@ -72,7 +72,9 @@ struct finding {
     uint16_t port; /* 0: none */
     enum cause cause;
     const char *text; /* what a client sees, and the remedy */
-    int64_t since_s;  /* since 1970 UTC; 0: just now */
+    /* The same as data. NULL if nothing is wrong, and in reports of earlier releases. */
+    const struct problem *problem;
+    int64_t since_s; /* since 1970 UTC; 0: just now */
     /* The rest is zero unless the hops were tested separately. */
     unsigned tried, passed; /* connections along the whole path */
     /* Open connections of real clients that got data from the server, and those that got none. */

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "model/json_text.h"
+#include "model/problem.h"
 
 static const char *const hops[] = {
     [HOP_NETWORK] = "network", [HOP_PROXY] = "proxy", [HOP_ENDPOINT] = "endpoint"};
@@ -19,6 +20,28 @@ static json_t *edge_json(const struct path_edge *e)
     return o;
 }
 
+json_t *finding_problem_json(const struct problem *p)
+{
+    json_t *list = p != NULL ? json_pack("[s]", p->name) : NULL;
+    size_t last = PROBLEM_ARGS_MAX;
+
+    while (p != NULL && last > 0 && *p->args[last] == '\0')
+        last--;
+    for (size_t i = 1; p != NULL && i <= last; i++)
+        json_array_append_new(list, json_text(p->args[i]));
+    return list;
+}
+
+const struct problem *finding_problem_decode(const json_t *list, struct arena *a)
+{
+    const char *args[PROBLEM_ARGS_MAX + 1];
+    enum problem_code code;
+
+    for (size_t i = 0; i < ARRAY_SIZE(args); i++)
+        args[i] = json_string_value(json_array_get(list, i));
+    return args[0] != NULL && problem_parse(&code, args[0]) ? problem_new(a, code, args) : NULL;
+}
+
 json_t *finding_json(const struct finding *f)
 {
     json_t *o =
@@ -30,6 +53,8 @@ json_t *finding_json(const struct finding *f)
         json_object_set_new(o, "port", json_integer(f->port));
     if (*f->text != '\0')
         json_object_set_new(o, "text", json_text(f->text));
+    if (f->problem != NULL)
+        json_object_set_new(o, "problem", finding_problem_json(f->problem));
     if (f->tried > 0) {
         json_object_set_new(o, "tried", json_integer(f->tried));
         json_object_set_new(o, "passed", json_integer(f->passed));
@@ -69,6 +94,7 @@ bool finding_decode(struct finding *ret, const json_t *o, struct arena *a)
 
     *ret = (struct finding){.service = arena_strdup(a, json_member_text(o, "service")),
                             .text = arena_strdup(a, json_member_text(o, "text")),
+                            .problem = finding_problem_decode(json_object_get(o, "problem"), a),
                             .port = (uint16_t)json_member_number(o, "port", UINT16_MAX),
                             .since_s = json_member_number(o, "since", UINT32_MAX),
                             .tried = json_member_number(o, "tried", UINT16_MAX),

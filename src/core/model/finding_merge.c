@@ -1,20 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "model/finding_merge.h"
 
-#include <string.h>
+#include "model/problem.h"
 
 static bool is_about_port(enum cause cause)
 {
     return cause == CAUSE_NEVER_ANSWERED || (cause >= CAUSE_SILENT && cause <= CAUSE_REJECTED);
-}
-
-/* The text of a probe has a symptom, and may end with a guess that the hop test makes obsolete. */
-static const char *symptom_and_hop(const char *probe, const char *hops, struct arena *a)
-{
-    const char *guess = strstr(probe, FINDING_GUESS);
-
-    return arena_printf(
-        a, "%.*s. %s", (int)(guess != NULL ? (size_t)(guess - probe) : strlen(probe)), probe, hops);
 }
 
 struct finding finding_merge(const struct finding *probe, const struct finding *hops,
@@ -32,11 +23,14 @@ struct finding finding_merge(const struct finding *probe, const struct finding *
     f.since_s = probe->since_s;
     if (hops->cause == CAUSE_ACCEPTED && probe->cause == CAUSE_ACCEPTED) {
         f.text = probe->text;
+        f.problem = NULL;
     } else if (hops->cause == CAUSE_NOT_PROBED ||
                (probe_fails && (hops->cause == CAUSE_SILENT || hops->cause == CAUSE_REFUSED))) {
         f.cause = probe->cause;
         f.port = probe->port;
-        f.text = symptom_and_hop(probe->text, hops->text, a);
+        /* The hop test knows better what to do than the probe. */
+        if (probe->problem != NULL)
+            f.text = arena_printf(a, "%s %s", probe->problem->cause, hops->text);
     }
     return f;
 }

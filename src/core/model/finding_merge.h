@@ -5,8 +5,5 @@
 #include "base/mem.h"
 #include "model/finding.h"
 
-/* In the text of a probe, this separates the symptom from its possible causes. */
-#define FINDING_GUESS ": see "
-
 struct finding finding_merge(const struct finding *probe, const struct finding *hops,
                              struct arena *a);

@@ -130,6 +130,8 @@ char *speaker_report_encode(const struct speaker_report *r)
     if (r->forwarding_obstacle != NULL)
         (void)add_take(&t, ",\"forwarding\":", json_text(r->forwarding_obstacle),
                        t.len + TEXT_ROOM);
+    if (r->awaits_peer != TRI_ABSENT)
+        text_printf(&t, ",\"awaitsPeer\":%s", r->awaits_peer == TRI_TRUE ? "true" : "false");
     if (r->proxy != PROXY_UNREPORTED)
         text_printf(&t, ",\"ipvs\":%s", r->proxy == PROXY_IPVS ? "true" : "false");
     if (r->is_kept_out)
@@ -295,6 +297,9 @@ bool speaker_report_decode(struct speaker_report *ret, const char *text, struct 
         .answers_ping = json_is_true(json_object_get(o, "answersPing")),
         .avoids_dead_nodes = json_is_true(json_object_get(o, "avoidsDeadNodes")),
         .forwarding_obstacle = copy_of(json_object_get(o, "forwarding"), NULL, a),
+        .awaits_peer = !json_is_boolean(json_object_get(o, "awaitsPeer")) ? TRI_ABSENT
+                       : json_is_true(json_object_get(o, "awaitsPeer"))   ? TRI_TRUE
+                                                                          : TRI_FALSE,
         .rules_obstacle = copy_of(json_object_get(o, "rulesObstacle"), NULL, a),
         .diversion_obstacle = copy_of(json_object_get(o, "diversionObstacle"), NULL, a),
         .steering_obstacle = copy_of(json_object_get(o, "steeringObstacle"), NULL, a),

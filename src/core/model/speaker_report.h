@@ -9,6 +9,7 @@
  *      "unreachable": [{"network": "192.0.2.240/32", "port": 80}], "keptOut": true,
  *      "lastResort": ["eth1"], "left": ["192.0.2.13"], "otherKey": true,
  *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...", "forwarding": "",
+ *      "awaitsPeer": true,
  *      "diversionObstacle": "...", "avoided": ["fir"], "undiverted": ["default/media"],
  *      "unsteered": ["default/mail"], "steeringObstacle": "...",
  *      "refuseIPv4": [], "refuseIPv6": ["tor"], "ipvs": false,
@@ -67,6 +68,7 @@ struct speaker_report {
     const char *rules_obstacle;           /* why they have no effect; NULL: they have */
     const char *diversion_obstacle;       /* why only --avoid-dead-nodes has none; or NULL */
     const char *forwarding_obstacle;      /* of --forward-connections; "": active; NULL: off */
+    enum tri awaits_peer;                 /* another node causes that obstacle */
     struct string_list avoided;           /* nodes whose endpoints get no new connections from it */
     struct string_list undiverted; /* "namespace/name": Services that are too large for that */
     struct string_list unsteered;  /* Services that it announces, but can neither serve nor steer */

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/ip.h"
+#include "base/mem.h"
 #include "base/text.h"
 
 struct unreachable {
@@ -13,3 +14,5 @@ struct unreachable {
 bool unreachable_eq(const struct unreachable *a, const struct unreachable *b);
 /* "node oak does not answer ...; REMEDY" */
 void unreachable_add_text(struct text *t, const char *node, const struct unreachable *u);
+const struct problem *unreachable_problem(const char *node, const struct unreachable *u,
+                                          struct arena *a);

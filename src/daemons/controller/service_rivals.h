@@ -29,7 +29,3 @@ void service_rivals_note(struct service_rivals *r, const struct object *service,
 
 /* How long to delay the next write of the Service: 0 unless our writes keep being reverted. */
 int64_t service_rivals_pause(const struct service_rivals *r, const struct object *service);
-
-/* The manager that wrote the addresses in the status, from managedFields; borrowed from the
- * document. NULL: unknown. */
-const char *service_status_writer(const json_t *document);

@@ -8,10 +8,12 @@
 
 #include "base/build.h"
 #include "base/log.h"
+#include "model/problem.h"
 #include "model/service_parts.h"
 #include "model/speaker_report.h"
 #include "monitor/monitor.h"
 #include "netfilter/node_proxy.h"
+#include "relay/relay.h"
 #include "status/history_reply.h"
 
 #include <stdlib.h>
@@ -45,6 +47,8 @@ static void add_finding(void *arg, const struct finding *f)
         return;
     copy.service = arena_strndup(c->arena, f->service, part_service_len(f->service));
     copy.text = arena_strdup(c->arena, f->text); /* the edges outlive this turn */
+    if (f->problem != NULL)
+        copy.problem = problem_new(c->arena, f->problem->code, f->problem->args);
     c->findings = array_grow(c->findings, &c->cap, c->count + 1, sizeof(*c->findings));
     c->findings[c->count++] = copy;
 }
@@ -241,6 +245,9 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
         const char *obstacle = announcer_forwarding_obstacle(sp->announcer);
 
         r->forwarding_obstacle = obstacle != NULL ? obstacle : "";
+        if (obstacle != NULL)
+            r->awaits_peer =
+                relay_awaits_peer(announcer_relay(sp->announcer)) ? TRI_TRUE : TRI_FALSE;
     }
     r->proxy = has_ipvs(sp) ? PROXY_IPVS : PROXY_OTHER;
     r->proxies = announcer_proxies(sp->announcer, c->arena);

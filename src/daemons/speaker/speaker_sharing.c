@@ -6,6 +6,7 @@
  */
 #include "base/log.h"
 #include "decide/decide_sharing.h"
+#include "model/problem.h"
 #include "relay/relay.h"
 #include "speaker/speaker_int.h"
 
@@ -53,7 +54,8 @@ static void tell(struct speaker *sp, const struct sharer *s, const struct speake
         s->obstacle == NULL
             ? s->blocker
             : decide_unsteered_text(&service_record_read_ports(service->record, a)->service,
-                                    sp->options->node, s->obstacle, a);
+                                    sp->options->node, s->obstacle, a)
+                  ->text;
 
     log_warn("cannot steer a Service on a shared IP", F_S("event", "notSteered"),
              F_S("service", s->key), F_S("reason", text));
@@ -180,7 +182,7 @@ static struct sharer *add_sharer(struct speaker *sp, const struct decide_service
         .wanted = copy_names(wanted, kept),
         .ips = d->addrs,
         .ip_count = d->addr_count,
-        .blocker = decide_sharing_obstacle(&sp->config.world, d, kept),
+        .blocker = problem_text(decide_sharing_obstacle(&sp->config.world, d, kept)),
         .switch_at = switch_at,
         .is_unsteered = old != NULL && old->is_unsteered,
         .failed_looks = old != NULL ? old->failed_looks : 0,

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/problem.h"
 #include "relay/relay.h"
 
 #include <stdlib.h>
@@ -188,15 +189,6 @@ static void on_found_out(void *arg)
         a->feed->interfaces(a->feed->arg);
 }
 
-/* "HOST has 192.0.2.1, which is new here: REMEDY" */
-static void add_rival_text(struct text *t, const struct station *s, const uint8_t mac[ETH_ALEN],
-                           const char *verb, struct ip ip, const char *which)
-{
-    station_add_name(t, s, mac);
-    text_printf(t, " %s %s, which %s: ", verb, ip_format(ip).s, which);
-    station_add_remedy(t, s);
-}
-
 static bool holds_back(struct announcer *a, struct ip ip)
 {
     const struct pool *p = pool_of(a, ip);
@@ -204,37 +196,37 @@ static bool holds_back(struct announcer *a, struct ip ip)
     return (p != NULL && p->in_use == IN_USE_HOLD) || announcer_spares_gateway(a, p, ip);
 }
 
-static void add_taken_text(struct text *t, struct announcer *a, struct ip ip,
-                           const uint8_t mac[ETH_ALEN])
+static const struct problem *taken_problem(struct announcer *a, struct ip ip,
+                                           const uint8_t mac[ETH_ALEN], struct arena *to)
 {
     const struct station s = mac_owners_look(a->mac_owners, mac, ip, SEEN_BY_CONFLICT_PROBE);
+    CLEANUP(text_done) struct text name = {0};
+    CLEANUP(text_done) struct text remedy = {0};
 
-    if (announcer_spares_gateway(a, pool_of(a, ip), ip)) {
-        text_printf(
-            t,
-            "the default gateway (%s) has %s, which is therefore not announced: take it out of the pool",
-            mac_format(mac).s, ip_format(ip).s);
-        return;
-    }
-    add_rival_text(t, &s, mac, "has", ip,
-                   holds_back(a, ip) ? "is therefore not announced (annotation " ANNOTATION_IN_USE
-                                       ")"
-                                     : "is new here");
+    if (announcer_spares_gateway(a, pool_of(a, ip), ip))
+        return PROBLEM(to, IP_OF_GATEWAY, mac_format(mac).s, ip_format(ip).s);
+    station_add_name(&name, &s, mac);
+    station_add_remedy(&remedy, &s);
+    return holds_back(a, ip)
+               ? PROBLEM(to, IP_HELD, text_str(&name), ip_format(ip).s, text_str(&remedy))
+               : PROBLEM(to, IP_IN_USE, text_str(&name), ip_format(ip).s, text_str(&remedy));
 }
 
 static void on_conflict_probe(void *arg, const void *holder, struct ip ip,
                               enum conflict_state state, const uint8_t mac[ETH_ALEN])
 {
-    CLEANUP(text_done) struct text t = {0};
     struct announcer *a = arg;
 
     if (a->shutdown.is_leaving)
         return;
     if (state == CONFLICT_FOUND) {
-        add_taken_text(&t, a, ip, mac);
+        CLEANUP(arena_freep) struct arena *scratch = arena_new();
+
         on_monitor_change(
             a, holder,
-            &(struct monitor_change){.ip = ip, .kind = MONITOR_IN_USE, .text = text_str(&t)});
+            &(struct monitor_change){.ip = ip,
+                                     .kind = MONITOR_IN_USE,
+                                     .text = taken_problem(a, ip, mac, scratch)->text});
     }
     a->feed->again_one(a->feed->arg, (struct announced *)(uintptr_t)holder);
 }
@@ -247,16 +239,18 @@ struct held_walk {
 
 static void tell_held(void *arg, const void *holder, struct ip ip, const uint8_t mac[ETH_ALEN])
 {
-    CLEANUP(text_done) struct text t = {0};
+    CLEANUP(arena_freep) struct arena *scratch = arena_new();
     const struct held_walk *w = arg;
+    const struct problem *p;
 
     if (!holds_back(w->announcer, ip))
         return;
-    add_taken_text(&t, w->announcer, ip, mac);
+    p = taken_problem(w->announcer, ip, mac, scratch);
     w->fn(w->arg, &(struct finding){.service = w->announcer->feed->name(holder),
                                     .ip = ip,
                                     .cause = CAUSE_HELD,
-                                    .text = text_str(&t)});
+                                    .text = p->text,
+                                    .problem = p});
 }
 
 void announcer_each_held(struct announcer *a, finding_fn fn, void *arg)
@@ -515,7 +509,9 @@ static void on_rival(void *arg, const void *holder, struct ip ip, const uint8_t 
     s = mac_owners_look(a->mac_owners, mac, ip, SEEN_BY_PROBE);
     if (s.kind != STATION_STRANGER && s.kind != STATION_LOST_NODE)
         return;
-    add_rival_text(&t, &s, mac, "announces", ip, "this node announces");
+    station_add_name(&t, &s, mac);
+    text_printf(&t, " announces %s, which this node announces: ", ip_format(ip).s);
+    station_add_remedy(&t, &s);
     on_monitor_change(
         a, holder,
         &(struct monitor_change){.ip = ip, .kind = MONITOR_CONTESTED, .text = text_str(&t)});

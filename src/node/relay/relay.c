@@ -113,6 +113,7 @@ static void survey(struct relay *r, struct mono now)
 /* Returns the first obstacle, or NULL. */
 static char *find_obstacle(struct relay *r, struct mono now)
 {
+    r->members.blames_peer = false;
     if (r->other_proxy != NULL)
         return xstrdup(r->other_proxy);
     if (r->addresses.count == 0)
@@ -384,6 +385,11 @@ bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len)
 const char *relay_obstacle(const struct relay *r)
 {
     return r->obstacle;
+}
+
+bool relay_awaits_peer(const struct relay *r)
+{
+    return r != NULL && r->members.blames_peer;
 }
 
 enum relay_readiness relay_readiness(const struct relay *r)

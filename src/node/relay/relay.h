@@ -73,6 +73,7 @@ void relay_tell_shutdown(const struct relay *r);
  * NULL, so a joining node does not cause one. A new link that cannot be used counts at once.
  */
 const char *relay_obstacle(const struct relay *r);
+bool relay_awaits_peer(const struct relay *r); /* another node causes it; accepts NULL */
 enum relay_readiness relay_readiness(const struct relay *r); /* after relay_start */
 /* Whether this speaker has the capability FEATURE_FORWARDING. A new speaker has it for its first
  * seconds, so that a restart does not change the timeouts and elections of the whole cluster. */

@@ -226,9 +226,11 @@ static void check_member(const struct membership_peer *m, void *arg)
     if (membership_interfaces(o->membership, m->node)->report.capabilities != 0)
         greet(c, m->node, p);
     fault = c->obstacle == NULL ? fault_of(c, p) : NULL;
-    if (fault != NULL && o->is_rival(o->arg, m->node))
-        c->obstacle =
-            xasprintf("IPv%d on %s: %s %s", (int)c->link->family, c->link->name, m->node, fault);
+    if (fault == NULL || !o->is_rival(o->arg, m->node))
+        return;
+    c->members->blames_peer = true;
+    c->obstacle =
+        xasprintf("IPv%d on %s: %s %s", (int)c->link->family, c->link->name, m->node, fault);
 }
 
 static void plan_next_greeting(struct relay_members *m, struct mono now, int64_t hellos)

@@ -20,6 +20,7 @@ struct relay_members {
     struct mono hello_at, hurry_until;
     struct mono hellos_paid; /* no greeting starts before this, even in a hurry */
     struct mono replies_due; /* until then, the others may still be setting up a new link */
+    bool blames_peer;        /* the obstacle of the last check is another node's */
     bool has_missing;        /* the last check found a speaker to greet */
     bool is_blocked;         /* as the peers were last told */
     bool has_heard[2];       /* a hello for IPv4, and one for IPv6 */

@@ -7,6 +7,7 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "membership/member_features.h"
+#include "model/finding_json.h"
 #include "model/json_text.h"
 #include "status/history_reply.h"
 #include "status/path_reply.h"
@@ -230,6 +231,8 @@ static void add_asked(void *arg, const struct monitor_view *v)
 
     if (*f->text != '\0')
         json_object_set_new(entry, "text", json_text(f->text));
+    if (f->problem != NULL)
+        json_object_set_new(entry, "problem", finding_problem_json(f->problem));
     if (f->port != 0)
         json_object_set_new(entry, "port", json_integer(f->port));
     if (f->tried > 0) {

@@ -453,11 +453,6 @@ bool route_table_finds_stray(struct bgp_route *ret, const struct route_table *t,
     "nodes' network; set spec.interfaces in the L2Advertisement, so that a lost link always "      \
     "causes a failover"
 
-/* Its arguments are a name for the pool, and the subnet. */
-#define DECIDE_INSIDE_TEXT                                                                         \
-    "%s is announced only by BGP, but lies in the nodes' subnet %s, whose hosts look for its IPs " \
-    "with ARP or NDP and get no reply; add an L2Advertisement, or use IPs outside that subnet"
-
 enum advice_level {
     ADVICE_NOTE,    /* it works if the network is set up for it */
     ADVICE_WARNING, /* some IPs or some clients fail */
@@ -481,10 +476,15 @@ bool decide_is_broadcast(const struct decide_world *w, struct ip ip);
 const char *decide_missing_step(const struct decide_world *w, const struct decide_service *s,
                                 const struct l2_verdict *l2, const struct bgp_verdict *bgp,
                                 size_t route_count, struct arena *a);
+const struct problem *decide_missing_problem(const struct decide_world *w,
+                                             const struct decide_service *s,
+                                             const struct l2_verdict *l2,
+                                             const struct bgp_verdict *bgp, size_t route_count,
+                                             struct arena *a);
 
 /* The same for one IP of a Service whose other IP is announced. Sets *ret_ip unless it returns
  * NULL. `routes` are those of the Service. */
-const char *decide_missing_ip(struct ip *ret_ip, const struct decide_world *w,
-                              const struct decide_service *s, const struct l2_verdict *l2,
-                              const struct bgp_verdict *bgp, struct route_span routes,
-                              struct arena *a);
+const struct problem *decide_missing_ip(struct ip *ret_ip, const struct decide_world *w,
+                                        const struct decide_service *s, const struct l2_verdict *l2,
+                                        const struct bgp_verdict *bgp, struct route_span routes,
+                                        struct arena *a);

@@ -5,6 +5,8 @@
  */
 #include "decide/decide_int.h"
 
+#include "model/problem.h"
+
 struct advice {
     const struct decide_world *w;
     decide_advice_fn *fn;
@@ -163,7 +165,7 @@ static void check_inside(const struct advice *g, const struct pool *p)
         if (subnet.len == 0)
             continue;
         g->fn(g->arg, ADVICE_WARNING, OBJ_IP_ADDRESS_POOL, p->name,
-              arena_printf(g->arena, DECIDE_INSIDE_TEXT, "it", prefix_format(subnet).s));
+              PROBLEM(g->arena, INSIDE_SUBNET, p->name, prefix_format(subnet).s)->text);
         return;
     }
 }

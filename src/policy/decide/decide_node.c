@@ -7,6 +7,7 @@
 #include "decide/decide_int.h"
 #include "decide/decide_sharing.h"
 #include "decide/ranking.h"
+#include "model/problem.h"
 
 #include <string.h>
 
@@ -263,8 +264,8 @@ static void find_missing_step(const struct inquiry *in, const struct decide_worl
                                   in->a, &routes.count);
     ret->missing = decide_missing_step(in->q->world, &in->service, l2, &bgp, routes.count, in->a);
     if (ret->missing == NULL)
-        ret->missing = decide_missing_ip(&ret->missing_ip, in->q->world, &in->service, l2, &bgp,
-                                         routes, in->a);
+        ret->missing = problem_text(decide_missing_ip(&ret->missing_ip, in->q->world, &in->service,
+                                                      l2, &bgp, routes, in->a));
     ret->is_reporter =
         ret->missing != NULL && is_reporter(in->q->world, in->q->node, in->service.addrs[0]);
     ret->lacks_only_endpoints =

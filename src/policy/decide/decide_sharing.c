@@ -3,6 +3,7 @@
 
 #include "base/map.h"
 #include "decide/decide_int.h"
+#include "model/problem.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -249,32 +250,26 @@ struct detour decide_detour(const struct decide_world *w, const struct decide_se
 
 /* --- messages --- */
 
-const char *decide_sharing_obstacle(const struct decide_world *w, const struct decide_service *s,
-                                    struct arena *a)
+const struct problem *decide_sharing_obstacle(const struct decide_world *w,
+                                              const struct decide_service *s, struct arena *a)
 {
     const char *node = s->sharing != NULL && decide_l2_rules(w) != L2_RULES_PLAIN
                            ? decide_features(w).blockers[FEATURE_SHARING]
                            : NULL;
 
-    if (node == NULL)
-        return NULL;
-    return arena_printf(a,
-                        "the speaker on node %s does not support " ANNOTATION_SHARE
-                        ", so clients may reach a node without an endpoint; upgrade that speaker",
-                        node);
+    return node != NULL ? PROBLEM(a, CANNOT_SHARE, node) : NULL;
 }
 
-const char *decide_unsteered_text(const struct service *s, const char *node, const char *obstacle,
-                                  struct arena *a)
+const struct problem *decide_unsteered_text(const struct service *s, const char *node,
+                                            const char *obstacle, struct arena *a)
 {
     enum { NAMED_MAX = 4 };
     CLEANUP(text_done) struct text t = {0};
 
     for (size_t i = 0; i < s->port_count && i < NAMED_MAX; i++)
         text_printf(&t, "%s%u/%s", i > 0 ? ", " : "", s->ports[i].port, s->ports[i].protocol);
-    return arena_printf(
-        a,
-        "node %s announces the shared IP, but has no Pod for port%s %s%s and cannot pass the traffic on (%s); run the Pods of all Services of this IP on one node, use externalTrafficPolicy Cluster, or remove that cause",
-        node, s->port_count > 1 ? "s" : "", text_str(&t), s->port_count > NAMED_MAX ? ", ..." : "",
-        obstacle);
+    return PROBLEM(a, NOT_STEERED, node,
+                   arena_printf(a, "port%s %s%s", s->port_count > 1 ? "s" : "", text_str(&t),
+                                s->port_count > NAMED_MAX ? ", ..." : ""),
+                   obstacle);
 }

@@ -46,9 +46,9 @@ struct detour decide_detour(const struct decide_world *w, const struct decide_se
                             const struct l2_verdict *l2);
 
 /* Why the speakers cannot agree on one node for the Service's IP, or NULL. */
-const char *decide_sharing_obstacle(const struct decide_world *w, const struct decide_service *s,
-                                    struct arena *a);
+const struct problem *decide_sharing_obstacle(const struct decide_world *w,
+                                              const struct decide_service *s, struct arena *a);
 
 /* Names the ports that get no traffic, because `node` cannot steer them. */
-const char *decide_unsteered_text(const struct service *s, const char *node, const char *obstacle,
-                                  struct arena *a);
+const struct problem *decide_unsteered_text(const struct service *s, const char *node,
+                                            const char *obstacle, struct arena *a);

@@ -2,6 +2,8 @@
 /* Texts of the verdicts. */
 #include "decide/decide_int.h"
 
+#include "model/problem.h"
+
 #include <inttypes.h>
 
 #define EXCLUDE_LABEL "node.kubernetes.io/exclude-from-external-load-balancers"
@@ -234,40 +236,23 @@ static void decide_add_conflict(struct text *t, const struct bgp_node_verdict *v
     }
 }
 
-/* An empty EndpointSlice: no Pod has both the labels and an address. */
-static void add_no_pod(struct text *t, const struct object *service)
+/* Why no endpoint of the Service counts. */
+static const struct problem *no_endpoint(const struct decide_world *w,
+                                         const struct decide_service *s, enum endpoint_need need,
+                                         struct arena *a)
 {
-    const struct label_set *selector = &service->service.selector;
-
-    text_add(t, "no Pod has the labels ");
-    decide_add_labels(t, selector);
-    text_printf(t, ", or none has an address yet; see `kubectl get pods -n %s -l ",
-                service->meta.namespace);
-    decide_add_labels(t, selector);
-    text_add(t, "`");
-}
-
-/* Explains why no endpoint of the Service counts, and what to do. */
-static void decide_add_no_endpoint(struct text *t, const struct decide_world *w,
-                                   const struct decide_service *s, enum endpoint_need need)
-{
-    CLEANUP(arena_freep) struct arena *a = arena_new();
+    CLEANUP(text_done) struct text labels = {0};
     struct endpoint_sum sum;
 
     decide_endpoints(&sum, w, s, need, a);
     if (sum.total == 1)
-        text_add(t, "its only endpoint is neither ready nor serving; see the Pods and their "
-                    "readiness");
-    else if (sum.total > 0)
-        text_printf(
-            t, "none of its %zu endpoints is ready or serving; see the Pods and their readiness",
-            sum.total);
-    else if (s->slices.count > 0 && s->service->service.selector.count > 0)
-        add_no_pod(t, s->service);
-    else /* speakers do not store the selector */
-        text_add(
-            t,
-            "the Service has no endpoint; its Pods may be starting, unschedulable or scaled to zero, or the selector may match none. `kubectl steellb explain` shows which");
+        return PROBLEM(a, ENDPOINT_NOT_READY);
+    if (sum.total > 0)
+        return PROBLEM(a, ENDPOINTS_NOT_READY, arena_printf(a, "%zu", sum.total));
+    if (s->slices.count == 0 || s->service->service.selector.count == 0)
+        return PROBLEM(a, NO_ENDPOINT); /* speakers do not store the selector */
+    decide_add_labels(&labels, &s->service->service.selector);
+    return PROBLEM(a, NO_POD_ADDRESS, text_str(&labels), s->service->meta.namespace);
 }
 
 /* --- the reason of one node --- */
@@ -344,9 +329,9 @@ static void add_l2_not_selected(struct text *t, const struct decide_world *w,
     add_advice(t, STEP_NOT_SELECTED);
 }
 
-static void add_l2_shared(struct text *t, const struct decide_service *s)
+static const struct problem *l2_shared(const struct decide_service *s, struct arena *a)
 {
-    CLEANUP(arena_freep) struct arena *a = arena_new();
+    CLEANUP(text_done) struct text names = {0};
     const struct l2_attachment *const *advs;
     const struct l2_attachment *with_selectors = NULL;
     size_t count;
@@ -356,12 +341,8 @@ static void add_l2_shared(struct text *t, const struct decide_service *s)
         if (advs[i]->adv->service_selectors.count > 0)
             with_selectors = advs[i];
     }
-    text_add(t, "the Service carries the annotation allow-shared-ip and L2Advertisement ");
-    if (with_selectors != NULL)
-        decide_add_l2_names(t, &with_selectors, 1);
-    text_add(t, " has serviceSelectors: Services on one address could then be announced from "
-                "different nodes, so none is");
-    add_advice(t, STEP_SHARED);
+    decide_add_l2_names(&names, &with_selectors, with_selectors != NULL);
+    return PROBLEM(a, SHARED_WITH_SELECTORS, text_str(&names));
 }
 
 void decide_add_names(struct text *t, const struct string_list *names)
@@ -430,6 +411,8 @@ static void add_l2_ok(struct text *t, const struct decide_world *w, const struct
 void l2_candidate_text(struct text *t, const struct decide_world *w, const struct decide_service *s,
                        const struct l2_candidate *c)
 {
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+
     switch (c->reason) {
     case L2_OK:
         add_l2_ok(t, w, s, c);
@@ -438,7 +421,7 @@ void l2_candidate_text(struct text *t, const struct decide_world *w, const struc
         add_l2_not_selected(t, w, s, c->node);
         return;
     case L2_SHARED_SELECTORS:
-        add_l2_shared(t, s);
+        text_add(t, l2_shared(s, a)->text);
         return;
     case L2_NO_INTERFACE:
         add_l2_no_interface(t, w, s, c->node);
@@ -447,7 +430,7 @@ void l2_candidate_text(struct text *t, const struct decide_world *w, const struc
         add_l2_node_address(t, w, s, c->node);
         return;
     case L2_NO_ENDPOINT:
-        decide_add_no_endpoint(t, w, s, ENDPOINT_ANY);
+        text_add(t, no_endpoint(w, s, ENDPOINT_ANY, a)->text);
         return;
     case L2_UNREACHABLE:
         unreachable_add_text(t, node_name(w, c->node), decide_unreachable(&w->nodes[c->node], s));
@@ -476,6 +459,7 @@ static void add_bgp_not_owner(struct text *t, const struct decide_world *w,
 void bgp_node_text(struct text *t, const struct decide_world *w, const struct decide_service *s,
                    const struct bgp_verdict *v, size_t node)
 {
+    CLEANUP(arena_freep) struct arena *a = arena_new();
     const struct bgp_node_verdict *n = &v->nodes[node];
 
     switch (n->reason) {
@@ -496,7 +480,7 @@ void bgp_node_text(struct text *t, const struct decide_world *w, const struct de
         add_advice(t, STEP_CONFLICT);
         return;
     case BGP_NO_ENDPOINTS:
-        decide_add_no_endpoint(t, w, s, ENDPOINT_WITH_ADDRESS);
+        text_add(t, no_endpoint(w, s, ENDPOINT_WITH_ADDRESS, a)->text);
         return;
     case BGP_NO_SPEAKER:
     case BGP_NETWORK_UNAVAILABLE:
@@ -549,46 +533,37 @@ static enum decide_step furthest(const struct step_counts *n)
 }
 
 /* "2 nodes without a live speaker, 1 not selected by nodeSelectors; …" */
-static void add_counts(struct text *t, const struct step_counts *n)
+static const struct problem *counted(const struct step_counts *n, struct arena *a)
 {
-    const char *comma = "";
+    const char *advice = decide_step_advice(furthest(n));
+    CLEANUP(text_done) struct text t = {0};
+    struct problem *p;
 
     for (enum decide_step l = STEP_NO_SPEAKER; l <= STEP_NO_ENDPOINT; l++) {
-        if (n->of[l] == 0)
-            continue;
-        text_printf(t, "%s%zu %s%s", comma, n->of[l],
-                    *comma != '\0'  ? ""
-                    : n->of[l] == 1 ? "node "
-                                    : "nodes ",
-                    decide_step_counted(l));
-        comma = ", ";
+        if (n->of[l] > 0)
+            text_printf(&t, "%s%zu %s%s", t.len > 0 ? ", " : "", n->of[l],
+                        t.len > 0       ? ""
+                        : n->of[l] == 1 ? "node "
+                                        : "nodes ",
+                        decide_step_counted(l));
     }
-    text_add(t, "; ");
     if (n->of[STEP_NO_SPEAKER] > 0 && furthest(n) == STEP_NO_LOCAL_ENDPOINT)
-        text_add(t, "if the Pods are on a node without a live speaker, see whether it runs, and "
-                    "whether the port of gossip is open; else ");
-    text_add(t, decide_step_advice(furthest(n)));
+        advice = arena_printf(
+            a,
+            "if the Pods are on a node without a live speaker, see whether it runs, and whether the port of gossip is open; else %s",
+            advice);
+    p = PROBLEM(a, NO_ELIGIBLE_NODE, text_str(&t), advice);
+    p->text = arena_printf(a, "%s; %s", text_str(&t), advice);
+    return p;
 }
 
-static void add_uncovered(struct text *t, const struct pool *p)
+static const struct problem *labels_differ(const char *kind, const struct text *names,
+                                           const struct decide_service *s, struct arena *a)
 {
-    text_printf(t,
-                "no L2Advertisement and no BGPAdvertisement covers pool %s; create one, or list %s "
-                "in its ipAddressPools",
-                p->name, p->name);
-}
+    CLEANUP(text_done) struct text labels = {0};
 
-/* Completes "… advertisement a, b". */
-static void add_labels_differ(struct text *t, const struct decide_service *s)
-{
-    text_add(t, " match the labels of the Service (");
-    decide_add_labels(t, &s->service->meta.labels);
-    text_add(t, "); label the Service or widen serviceSelectors");
-}
-
-static void add_no_nodes(struct text *t)
-{
-    text_add(t, " match no node; label a node or widen nodeSelectors");
+    decide_add_labels(&labels, &s->service->meta.labels);
+    return PROBLEM(a, SERVICE_NOT_SELECTED, kind, text_str(names), text_str(&labels));
 }
 
 /* --- why no node announces a Service: layer 2 --- */
@@ -600,19 +575,6 @@ static bool l2_selects_any_node(const struct l2_verdict *v)
             return true;
     }
     return false;
-}
-
-static void add_l2_mismatch(struct text *t, const struct decide_service *s)
-{
-    text_add(t, "the serviceSelectors of L2Advertisement ");
-    for (size_t i = 0; i < s->pool->l2_count; i++) {
-        const struct l2_attachment *att = &s->pool->l2[i];
-
-        text_add(t, i > 0 ? ", " : "");
-        decide_add_l2_names(t, &att, 1);
-    }
-    text_add(t, " do not");
-    add_labels_differ(t, s);
 }
 
 /* The first node with this reason, or NULL. */
@@ -647,39 +609,30 @@ static void add_present_interfaces(struct text *t, const struct decide_world *w)
     decide_add_names(t, &names);
 }
 
-static void add_no_interface(struct text *t, const struct decide_world *w,
-                             const struct decide_service *s, size_t node)
+static const struct problem *l2_step(const struct decide_world *w, const struct decide_service *s,
+                                     const struct l2_verdict *v, struct arena *a)
 {
-    text_add(t, "no node has the interface ");
-    decide_add_wanted_interfaces(t, s, node);
-    add_present_interfaces(t, w);
-    text_printf(t, "; %s", decide_step_advice(STEP_NO_INTERFACE));
-}
-
-static void add_l2_step(struct text *t, const struct decide_world *w,
-                        const struct decide_service *s, const struct l2_verdict *v)
-{
+    CLEANUP(text_done) struct text t = {0};
     struct step_counts n = count_l2(v);
-    const struct l2_candidate *shared = find_reason(v, L2_SHARED_SELECTORS);
 
     if (v->adv_count == 0) {
-        add_l2_mismatch(t, s);
-        return;
+        for (size_t i = 0; i < s->pool->l2_count; i++) {
+            text_add(&t, i > 0 ? ", " : "");
+            decide_add_names(&t, &s->pool->l2[i].names);
+        }
+        return labels_differ("L2Advertisement", &t, s, a);
     }
     if (!l2_selects_any_node(v)) {
-        text_add(t, "the nodeSelectors of L2Advertisement ");
-        decide_add_l2_names(t, v->advs, v->adv_count);
-        add_no_nodes(t);
-        return;
+        decide_add_l2_names(&t, v->advs, v->adv_count);
+        return PROBLEM(a, NODE_NOT_SELECTED, "L2Advertisement", text_str(&t));
     }
-    if (shared != NULL) {
-        l2_candidate_text(t, w, s, shared);
-        return;
-    }
-    if (v->awaits_interface)
-        add_no_interface(t, w, s, v->candidates[0].node);
-    else
-        add_counts(t, &n);
+    if (find_reason(v, L2_SHARED_SELECTORS) != NULL)
+        return l2_shared(s, a);
+    if (!v->awaits_interface)
+        return counted(&n, a);
+    decide_add_wanted_interfaces(&t, s, v->candidates[0].node);
+    add_present_interfaces(&t, w);
+    return PROBLEM(a, NO_INTERFACE, text_str(&t), decide_step_advice(STEP_NO_INTERFACE));
 }
 
 /* --- why no node announces a Service: BGP --- */
@@ -746,31 +699,17 @@ static enum peer_step best_peer_step(const struct decide_world *w, const struct 
     return best;
 }
 
-static void add_peer_step(struct text *t, const struct decide_world *w,
-                          const struct decide_service *s, const struct bgp_verdict *v)
+static const struct problem *peer_step(const struct decide_world *w, const struct decide_service *s,
+                                       const struct bgp_verdict *v, struct arena *a)
 {
-    if (w->cfg->peer_count == 0) {
-        text_add(t, "there is no BGPPeer; create one");
-        return;
-    }
-    switch (best_peer_step(w, s, v)) {
-    case PEER_NOT_ALLOWED:
-        text_add(t, "the peers of the BGPAdvertisements name no BGPPeer that exists; correct the "
-                    "names or leave peers empty");
-        return;
-    case PEER_SELECTS_NO_NODE:
-        text_add(t, "no BGPPeer selects a node that may announce; widen the nodeSelectors of a "
-                    "BGPPeer or label a node");
-        return;
-    case PEER_LACKS_FAMILY: /* all IPs in question have the same family */
-        text_printf(t,
-                    "no BGPPeer of the nodes that may announce carries IPv%d; set "
-                    "dualStackAddressFamily or add a peer of that family",
-                    (int)s->addrs[0].family);
-        return;
-    case PEER_OK: /* a route exists, so this is not called */
-        return;
-    }
+    const enum peer_step step = best_peer_step(w, s, v);
+
+    if (step == PEER_NOT_ALLOWED)
+        return w->cfg->peer_count == 0 ? PROBLEM(a, NO_PEER) : PROBLEM(a, UNKNOWN_PEER);
+    if (step == PEER_SELECTS_NO_NODE)
+        return PROBLEM(a, PEER_WITHOUT_NODE);
+    /* No route exists, so all IPs in question have the same family. */
+    return PROBLEM(a, PEER_WITHOUT_FAMILY, s->addrs[0].family == IP_V4 ? "IPv4" : "IPv6");
 }
 
 static const struct bgp_node_verdict *first_conflict(const struct bgp_verdict *v, size_t nodes)
@@ -782,45 +721,29 @@ static const struct bgp_node_verdict *first_conflict(const struct bgp_verdict *v
     return NULL;
 }
 
-/* Requires that advertisements match the Service and select nodes. */
-static void add_bgp_node_step(struct text *t, const struct decide_world *w,
-                              const struct decide_service *s, const struct bgp_verdict *v)
+static const struct problem *bgp_step(const struct decide_world *w, const struct decide_service *s,
+                                      const struct bgp_verdict *v, struct arena *a)
 {
-    struct step_counts n = count_bgp(v, w->cfg->nodes.count);
+    const struct step_counts n = count_bgp(v, w->cfg->nodes.count);
     const struct bgp_node_verdict *conflict = first_conflict(v, w->cfg->nodes.count);
-
-    if (n.of[STEP_OK] > 0) {
-        add_peer_step(t, w, s, v);
-    } else if (conflict != NULL) {
-        decide_add_conflict(t, conflict);
-        text_printf(t, "; %s", decide_step_advice(STEP_CONFLICT));
-    } else {
-        add_counts(t, &n);
-    }
-}
-
-static void add_bgp_step(struct text *t, const struct decide_world *w,
-                         const struct decide_service *s, const struct bgp_verdict *v)
-{
-    CLEANUP(arena_freep) struct arena *a = arena_new();
-    const struct bgp_adv *const *advs;
+    CLEANUP(text_done) struct text t = {0};
     size_t count;
+    const struct bgp_adv *const *advs = decide_bgp_covering(s, a, &count);
 
-    advs = decide_bgp_covering(s, a, &count);
     if (count == 0) {
-        text_add(t, "the serviceSelectors of BGPAdvertisement ");
-        decide_add_bgp_names(t, s->pool->bgp, s->pool->bgp_count);
-        text_add(t, " do not");
-        add_labels_differ(t, s);
-        return;
+        decide_add_bgp_names(&t, s->pool->bgp, s->pool->bgp_count);
+        return labels_differ("BGPAdvertisement", &t, s, a);
     }
     if (!bgp_selects_any_node(advs, count)) {
-        text_add(t, "the nodeSelectors of BGPAdvertisement ");
-        decide_add_bgp_names(t, advs, count);
-        add_no_nodes(t);
-        return;
+        decide_add_bgp_names(&t, advs, count);
+        return PROBLEM(a, NODE_NOT_SELECTED, "BGPAdvertisement", text_str(&t));
     }
-    add_bgp_node_step(t, w, s, v);
+    if (n.of[STEP_OK] > 0)
+        return peer_step(w, s, v, a);
+    if (conflict == NULL)
+        return counted(&n, a);
+    decide_add_conflict(&t, conflict);
+    return PROBLEM(a, CONFLICTING_ADVERTISEMENTS, text_str(&t), decide_step_advice(STEP_CONFLICT));
 }
 
 /* --- why no node announces a Service: both protocols --- */
@@ -850,51 +773,48 @@ bool decide_lacks_only_endpoints(const struct decide_world *w, const struct deci
                                (later.nodes != NULL && best_peer_step(w, s, &later) == PEER_OK));
 }
 
-static void add_missing_step(struct text *t, const struct decide_world *w,
-                             const struct decide_service *s, const struct l2_verdict *l2,
-                             const struct bgp_verdict *bgp)
+/* The cause is that of Layer 2, unless no L2Advertisement is meant for the Service. */
+static const struct problem *of_both(const struct problem *l2, const struct problem *bgp,
+                                     struct arena *a)
+{
+    const char *text = str_eq(l2->text, bgp->text)
+                           ? arena_printf(a, "Layer 2 and BGP: %s", l2->text)
+                           : arena_printf(a, "Layer 2: %s; BGP: %s", l2->text, bgp->text);
+    struct problem *p = problem_with(l2->code != PROBLEM_SERVICE_NOT_SELECTED ? l2 : bgp, text, a);
+
+    p->text = text;
+    return p;
+}
+
+const struct problem *decide_missing_problem(const struct decide_world *w,
+                                             const struct decide_service *s,
+                                             const struct l2_verdict *l2,
+                                             const struct bgp_verdict *bgp, size_t route_count,
+                                             struct arena *a)
 {
     const struct pool *p = s->pool;
-    bool both = p->l2_count > 0 && p->bgp_count > 0;
-    CLEANUP(text_done) struct text l2_text = {0};
-    CLEANUP(text_done) struct text bgp_text = {0};
+    struct bgp_verdict later;
 
-    if (p->l2_count == 0 && p->bgp_count == 0) {
-        add_uncovered(t, p);
-        return;
-    }
-    if (w->cfg->nodes.count == 0) {
-        text_add(t, "there is no Node");
-        return;
-    }
-    if (decide_lacks_only_endpoints(w, s, l2, bgp)) {
-        decide_add_no_endpoint(t, w, s, ENDPOINT_ANY);
-        return;
-    }
-    if (p->l2_count > 0)
-        add_l2_step(&l2_text, w, s, l2);
-    if (p->bgp_count > 0)
-        add_bgp_step(&bgp_text, w, s, bgp);
-    if (!both)
-        text_printf(t, "%s%s", text_str(&l2_text), text_str(&bgp_text));
-    else if (str_eq(text_str(&l2_text), text_str(&bgp_text)))
-        text_printf(t, "Layer 2 and BGP: %s", text_str(&l2_text));
-    else
-        text_printf(t, "Layer 2: %s; BGP: %s", text_str(&l2_text), text_str(&bgp_text));
+    if (!decide_has_address(s) || l2->eligible_count > 0 || route_count > 0)
+        return NULL;
+    if (p->l2_count == 0 && p->bgp_count == 0)
+        return PROBLEM(a, NO_ADVERTISEMENT, p->name);
+    if (w->cfg->nodes.count == 0)
+        return PROBLEM(a, NO_NODE);
+    if (decide_lacks_only_endpoints(w, s, l2, bgp))
+        return no_endpoint(w, s, ENDPOINT_ANY, a);
+    if (p->bgp_count == 0)
+        return l2_step(w, s, l2, a);
+    later = l2->no_endpoint ? with_endpoints(bgp, w->cfg->nodes.count, a) : *bgp;
+    return p->l2_count == 0 ? bgp_step(w, s, &later, a)
+                            : of_both(l2_step(w, s, l2, a), bgp_step(w, s, &later, a), a);
 }
 
 const char *decide_missing_step(const struct decide_world *w, const struct decide_service *s,
                                 const struct l2_verdict *l2, const struct bgp_verdict *bgp,
                                 size_t route_count, struct arena *a)
 {
-    CLEANUP(text_done) struct text t = {0};
-    struct bgp_verdict later;
-
-    if (!decide_has_address(s) || l2->eligible_count > 0 || route_count > 0)
-        return NULL;
-    later = l2->no_endpoint ? with_endpoints(bgp, w->cfg->nodes.count, a) : *bgp;
-    add_missing_step(&t, w, s, l2, &later);
-    return arena_strdup(a, text_str(&t));
+    return problem_text(decide_missing_problem(w, s, l2, bgp, route_count, a));
 }
 
 static bool is_routed(struct ip ip, struct route_span routes)
@@ -906,10 +826,10 @@ static bool is_routed(struct ip ip, struct route_span routes)
     return false;
 }
 
-const char *decide_missing_ip(struct ip *ret_ip, const struct decide_world *w,
-                              const struct decide_service *s, const struct l2_verdict *l2,
-                              const struct bgp_verdict *bgp, struct route_span routes,
-                              struct arena *a)
+const struct problem *decide_missing_ip(struct ip *ret_ip, const struct decide_world *w,
+                                        const struct decide_service *s, const struct l2_verdict *l2,
+                                        const struct bgp_verdict *bgp, struct route_span routes,
+                                        struct arena *a)
 {
     const bool has_owner = l2->eligible_count > 0;
     const struct decide_node *owner = has_owner ? &w->nodes[l2->candidates[0].node] : NULL;
@@ -923,11 +843,11 @@ const char *decide_missing_ip(struct ip *ret_ip, const struct decide_world *w,
             continue;
         *ret_ip = s->addrs[i];
         if (has_owner)
-            return arena_printf(a, "node %s %s; %s", node_name(w, l2->candidates[0].node),
-                                step_words[STEP_NO_SOURCE].one, decide_step_advice(STEP_NO_SOURCE));
+            return PROBLEM(a, NO_SOURCE, node_name(w, l2->candidates[0].node),
+                           decide_step_advice(STEP_NO_SOURCE));
         one.addrs = &s->addrs[i];
         one.addr_count = 1;
-        return decide_missing_step(w, &one, l2, bgp, 0, a);
+        return decide_missing_problem(w, &one, l2, bgp, 0, a);
     }
     return NULL;
 }

@@ -420,10 +420,12 @@ static void warn_about_service(struct plan *p, size_t i)
     warn_about_attributes(p, v.service, v.routes, v.route_count);
     missing =
         decide_missing_step(&p->world, v.decided, &p->l2[i], &p->bgp[i], v.route_count, scratch);
-    if (missing != NULL)
+    if (missing != NULL) {
         fault_add(&p->warnings, v.service, PLAN_UNANNOUNCED_TEXT "%s", missing);
-    else if ((missing = setup_partial_defect(&v, scratch)) != NULL)
+        p->warnings.items[p->warnings.count - 1].is_unannounced = true;
+    } else if ((missing = problem_text(setup_partial_defect(&v, scratch))) != NULL) {
         fault_add(&p->warnings, v.service, "%s", missing);
+    }
 }
 
 static void warn_frr(void *arg, const struct frr_loss *loss)

@@ -3,6 +3,7 @@
 
 #include "base/map.h"
 #include "base/text.h"
+#include "model/problem.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -292,31 +293,18 @@ bool node_reports_is_stopped(const struct node_reports *r, const char *node)
            votes_on(r, node).hear == 0;
 }
 
-const char *node_reports_trouble(const struct node_reports *r, const char *node, struct arena *a)
+const struct problem *node_reports_trouble(const struct node_reports *r, const char *node,
+                                           struct arena *a)
 {
     const struct object *pod = node_reports_pod(r, node);
     bool is_silent = string_list_has(&r->silent, node), lost = node_reports_is_lost(r, node);
 
-    if (is_silent && (lost || pod == NULL))
-        return arena_printf(
-            a,
-            "node %s is down or disconnected: its Ready condition is Unknown. Check its power and its network cable",
-            node);
     if (is_silent)
-        return arena_printf(
-            a,
-            "node %s is running, but it has lost its connection to the API server, or its kubelet has stopped. Its speaker and proxy may use outdated endpoints. Run `journalctl -u kubelet` on the node to see which",
-            node);
+        return lost || pod == NULL ? PROBLEM(a, NODE_DOWN, node)
+                                   : PROBLEM(a, NODE_WITHOUT_API, node);
     if (pod != NULL && node_reports_is_stopped(r, node))
-        return arena_printf(
-            a, "%s has a speaker that is not ready. Run `kubectl describe pod -n %s %s`", node,
-            pod->meta.namespace, pod->meta.name);
-    if (lost)
-        return arena_printf(
-            a,
-            "the other speakers have lost %s: the node is down or disconnected, or its speaker is not responding. If it is the node, `kubectl get node %s` shows NotReady within a minute",
-            node, node);
-    return NULL;
+        return PROBLEM(a, SPEAKER_NOT_READY, node, pod->meta.namespace, pod->meta.name);
+    return lost ? PROBLEM(a, NODE_LOST, node) : NULL;
 }
 
 /* Adds the keys, sorted. */
@@ -425,25 +413,17 @@ const struct session_down *node_reports_session_down(const struct node_reports *
     return NULL;
 }
 
-static void add_group(struct text *t, const char *const *nodes, size_t count, const char *why)
-{
-    text_add_names(t, nodes, count);
-    if (*why == '\0')
-        return;
-    text_add(t, " (");
-    text_add_one_line(t, why);
-    text_add(t, ")");
-}
-
-void session_down_add_text(struct text *t, const struct session_down *s, struct string_list nodes)
+struct problem *session_down_problem(const struct session_down *s, struct string_list nodes,
+                                     struct arena *a)
 {
     enum { ERRORS_SHOWN = 3 };
-    CLEANUP(xfreep) const char **group = xcalloc(nodes.count, sizeof(*group));
-    CLEANUP(xfreep) bool *is_named = xcalloc(nodes.count, sizeof(*is_named));
+    const char **group = arena_calloc(a, nodes.count, sizeof(*group));
+    bool *is_named = arena_calloc(a, nodes.count, sizeof(*is_named));
+    struct problem *p = NULL;
 
-    text_printf(t, "the BGP session with peer %s is not established on ", s->peer);
     for (size_t i = 0, groups = 0; i < nodes.count; i++) {
-        bool is_rest = groups == ERRORS_SHOWN;
+        const bool is_rest = groups == ERRORS_SHOWN;
+        const char *why = is_rest ? "other reasons" : s[i].why, *names;
         size_t count = 0;
 
         if (is_named[i])
@@ -454,14 +434,12 @@ void session_down_add_text(struct text *t, const struct session_down *s, struct 
             is_named[k] = true;
             group[count++] = nodes.items[k];
         }
-        text_add(t, groups++ > 0 ? ", nor on " : "");
-        add_group(t, group, count, is_rest ? "other reasons" : s[i].why);
+        names = problem_names(group, count, a);
+        why = arena_printf(a, "(%s)", *why != '\0' ? why : "no error yet");
+        p = groups++ == 0 ? PROBLEM(a, SESSION_DOWN, s->peer, names, why)
+                          : problem_with(p, arena_printf(a, "Nor is it on %s %s", names, why), a);
     }
-    text_add(t, "; compare the addresses, AS numbers and password of that BGPPeer with the router");
-    if (nodes.count > 0 && strstr(s->why, "no answer") != NULL)
-        text_add(
-            t,
-            ". A wrong or missing BGP password, a firewall on port 179 and a router that is down all look like this. The log of the router tells them apart");
+    return p;
 }
 
 const char *reported_node_with(struct store *s, const char *mac)

@@ -48,17 +48,19 @@ const struct speaker_report *node_reports_of(const struct node_reports *r, const
 bool node_reports_is_lost(const struct node_reports *r, const char *node);
 /* Its speaker is not ready, and there is no sign that it runs. */
 bool node_reports_is_stopped(const struct node_reports *r, const char *node);
-/* What has happened to a node that is lost, silent or stopped, and what to check; else NULL. */
-const char *node_reports_trouble(const struct node_reports *r, const char *node, struct arena *a);
+/* What has happened to a node that is lost, silent or stopped; else NULL. */
+const struct problem *node_reports_trouble(const struct node_reports *r, const char *node,
+                                           struct arena *a);
 /* The speaker Pod on the node, or NULL. */
 const struct object *node_reports_pod(const struct node_reports *r, const char *node);
 
 /* NULL if the session is established, or the node does not report its sessions. */
 const struct session_down *node_reports_session_down(const struct node_reports *r, const char *node,
                                                      const char *peer);
-/* The sentence, with the remedy, for the sessions with one peer that are down: s[i] is that of
- * nodes.items[i]. At least one. Nodes with the same error are named together. */
-void session_down_add_text(struct text *t, const struct session_down *s, struct string_list nodes);
+/* For the sessions with one peer that are down: s[i] is that of nodes.items[i]. At least one. The
+ * cause names the nodes with the first error, and the evidence names the others. */
+struct problem *session_down_problem(const struct session_down *s, struct string_list nodes,
+                                     struct arena *a);
 
 /* The sentence that says which nodes' Pods are avoided by which speakers; NULL if none are. It is
  * limited to what `counts` accepts, unless that is NULL. */

@@ -12,7 +12,7 @@ struct detour setup_detour(const struct view *v)
     return d;
 }
 
-const char *setup_unsteered(const struct view *v, struct arena *a)
+const struct problem *setup_unsteered(const struct view *v, struct arena *a)
 {
     const struct node_reports *all = &v->plan->reports;
     const struct meta *m = &v->service->meta;
@@ -30,17 +30,23 @@ const char *setup_unsteered(const struct view *v, struct arena *a)
     return NULL;
 }
 
-const char *setup_partial_defect(const struct view *v, struct arena *a)
+const struct problem *setup_partial_defect(const struct view *v, struct arena *a)
 {
     const struct plan *p = v->plan;
     const size_t i = (size_t)(v->decided - p->services);
     struct bgp_route stray;
     struct ip ip;
-    const char *missing = decide_missing_ip(&ip, &p->world, v->decided, &p->l2[i], &p->bgp[i],
-                                            (struct route_span){v->routes, v->route_count}, a);
+    const struct problem *missing =
+        decide_missing_ip(&ip, &p->world, v->decided, &p->l2[i], &p->bgp[i],
+                          (struct route_span){v->routes, v->route_count}, a);
 
-    if (missing != NULL)
-        return arena_printf(a, "no node announces %s: %s", ip_format(ip).s, missing);
+    if (missing != NULL) {
+        struct problem *of_ip =
+            problem_with(missing, arena_printf(a, "No node announces %s", ip_format(ip).s), a);
+
+        of_ip->text = arena_printf(a, "no node announces %s: %s", ip_format(ip).s, missing->text);
+        return of_ip;
+    }
     if (p->is_standalone && setup_detour(v).from >= 0)
         return decide_unsteered_text(&v->service->service, v->nodes[setup_detour(v).from],
                                      "steellb run has no connection forwarding", a);
@@ -49,20 +55,14 @@ const char *setup_partial_defect(const struct view *v, struct arena *a)
     if (v->route_count == 0 || !decide_is_local(v->decided) ||
         !route_table_finds_stray(&stray, p->routes, i))
         return NULL;
-    return arena_printf(
-        a,
-        "node %s announces the aggregate %s for other Services, but drops the traffic of this one, which has externalTrafficPolicy Local and no Pod there; add a BGPAdvertisement without aggregation for pool %s",
-        v->nodes[stray.node], prefix_format(stray.prefix).s, v->pool);
+    return PROBLEM(a, AGGREGATE, v->nodes[stray.node], prefix_format(stray.prefix).s, v->pool);
 }
 
-const char *setup_broadcast(const struct view *v, struct arena *a)
+const struct problem *setup_broadcast(const struct view *v, struct arena *a)
 {
     for (size_t i = 0; v->owner != NULL && i < v->decided->addr_count; i++) {
         if (decide_is_broadcast(&v->plan->world, v->decided->addrs[i]))
-            return arena_printf(
-                a,
-                "%s is the broadcast address of the nodes' subnet; remove it from the pool \"%s\"",
-                ip_format(v->decided->addrs[i]).s, v->pool);
+            return PROBLEM(a, BROADCAST, ip_format(v->decided->addrs[i]).s, v->pool);
     }
     return NULL;
 }
@@ -82,7 +82,7 @@ static struct prefix subnet_of(const struct decide_node *n, enum ip_family famil
     return found;
 }
 
-const char *setup_outside(const struct view *v, struct arena *a)
+const struct problem *setup_outside(const struct view *v, struct arena *a)
 {
     const struct decide_world *w = &v->plan->world;
     const struct decide_node *owner;
@@ -95,21 +95,18 @@ const char *setup_outside(const struct view *v, struct arena *a)
         const struct prefix subnet = subnet_of(owner, ip.family);
 
         if (subnet.len > 0 && !decide_is_near(w, owner, ip))
-            return arena_printf(
-                a,
-                "%s is outside the nodes' subnet %s, and the router does not route it to them; change the pool \"%s\" to unused IPs in %s",
-                ip_format(ip).s, prefix_format(subnet).s, v->pool, prefix_format(subnet).s);
+            return PROBLEM(a, OUTSIDE_SUBNET, ip_format(ip).s, prefix_format(subnet).s, v->pool);
     }
     return NULL;
 }
 
-const char *setup_inside(const struct view *v, struct ip ip, struct ip client, struct arena *a)
+const struct problem *setup_inside(const struct view *v, struct ip ip, struct ip client,
+                                   struct arena *a)
 {
     const struct prefix subnet =
         decide_subnet_at(&v->plan->world, prefix_of(ip, (uint8_t)ip_bits(ip.family)));
 
     if (v->owner != NULL || subnet.len == 0 || !prefix_contains(subnet, client))
         return NULL;
-    return arena_printf(a, DECIDE_INSIDE_TEXT, arena_printf(a, "the pool \"%s\"", v->pool),
-                        prefix_format(subnet).s);
+    return PROBLEM(a, INSIDE_SUBNET, v->pool, prefix_format(subnet).s);
 }

@@ -2,6 +2,7 @@
 /* Kept small, since there may be thousands: the state of a running probe is in struct asking. */
 #include "monitor/monitor.h"
 
+#include "model/problem.h"
 #include "monitor/monitor_int.h"
 
 #include <stdlib.h>
@@ -49,6 +50,7 @@ static void stop_asking(struct monitor *m, const struct watched *w)
     m->asking_count--;
     prober_cancel(m->tools.prober, found);
     text_done(&found->worst.text);
+    json_decref(found->worst.problem);
     free(found);
 }
 
@@ -82,6 +84,10 @@ static void end_round(struct monitor *m, struct asking *asking)
         w->owners = (uint8_t)asking->owners;
         w->took_us = (uint32_t)(asking->worst.took_ns / NS_PER_US);
     }
+    if (differs) {
+        json_decref(w->problem);
+        w->problem = TAKE(asking->worst.problem);
+    }
     stop_asking(m, w);
     arm(m);
     if (counts && may_complain &&
@@ -93,6 +99,23 @@ static void end_round(struct monitor *m, struct asking *asking)
     }
     if (differs || (had_hops && *traced_finding(w->traced).text == '\0'))
         monitor_report(m, w, text);
+}
+
+/* Without `o`, the result is that this node reaches only the gateway. */
+static void describe(struct asking *asking, const struct observation *o)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct problem *p = o != NULL
+                                  ? diagnosis_problem(o, a)
+                                  : diagnosis_isolation(asking->watched->ip, asking->gateway, a);
+
+    json_decref(asking->worst.problem);
+    asking->worst.problem = finding_problem_json(p);
+    text_done(&asking->worst.text);
+    if (o != NULL)
+        diagnosis_add_text(&asking->worst.text, o);
+    else
+        text_add(&asking->worst.text, p->text);
 }
 
 static bool has_lost_syn(const struct probe_fsm *f)
@@ -202,8 +225,7 @@ static enum cause note_result(struct asking *asking, struct observation *o)
     if (cause_severity(cause) <= cause_severity(asking->worst.cause) &&
         (may_be_unused || !asking->worst.may_be_unused))
         return may_be_unused ? CAUSE_NOT_PROBED : cause;
-    text_done(&asking->worst.text);
-    diagnosis_add_text(&asking->worst.text, o);
+    describe(asking, o);
     asking->worst.cause = cause;
     asking->worst.result = f->result;
     asking->worst.port = asking->port;
@@ -221,8 +243,7 @@ static void on_control(void *arg, const struct probe_fsm *f)
         return;
     if (fits_isolation) {
         asking->worst.cause = CAUSE_ONLY_ROUTER;
-        text_done(&asking->worst.text);
-        diagnosis_add_isolation(&asking->worst.text, asking->watched->ip, asking->gateway);
+        describe(asking, NULL);
     }
     end_round(asking->monitor, asking);
 }
@@ -340,6 +361,7 @@ static void forget(struct monitor *m, struct watched *w)
     if (w->reported != CAUSE_NOT_PROBED)
         m->options.changed(m->options.arg, w->holder, &change);
     free(w->text);
+    json_decref(w->problem);
     free(w);
 }
 
@@ -428,6 +450,7 @@ struct watched *watched_free(struct watched *first)
 
         first = w->next;
         free(w->text);
+        json_decref(w->problem);
         free(w);
     }
     return NULL;
@@ -470,6 +493,7 @@ struct monitor *monitor_free(struct monitor *m)
 
         m->asking = at->next;
         text_done(&at->worst.text);
+        json_decref(at->worst.problem);
         free(at);
     }
     free(m);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/timer.h"
+#include "model/finding_json.h"
 #include "monitor/monitor.h"
 #include "probe/schedule.h"
 #include "trace/tracer.h"
@@ -15,6 +16,7 @@ struct watched {
     const void *holder;
     struct ip ip;
     char *text;            /* of the cause in `scheduled`; owned; NULL while it answers */
+    json_t *problem;       /* likewise, from finding_problem_json */
     uint64_t answered;     /* the ports that have ever accepted or refused a probe, by index */
     uint64_t used;         /* those that have ever accepted one */
     struct traced *traced; /* NULL until a probe is lost; the tracer owns it */
@@ -50,6 +52,7 @@ struct asking {
         size_t port;
         int64_t took_ns;
         struct text text;
+        json_t *problem; /* owned; may be NULL */
     } worst;
 };
 

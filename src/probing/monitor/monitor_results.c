@@ -13,6 +13,7 @@ static struct finding finding_of(const struct watched *w, struct arena *a)
                                   .port = w->port_count > 0 ? w->ports[w->port] : 0,
                                   .cause = w->scheduled.cause,
                                   .text = w->text != NULL ? w->text : "",
+                                  .problem = finding_problem_decode(w->problem, a),
                                   .since_s = w->since_s};
 
     return finding_merge(&probe, &hops, a);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "probe/diagnosis.h"
 
-#include "model/finding_merge.h"
+#include "model/problem.h"
 
 /* --- stations --- */
 
@@ -200,12 +200,9 @@ static void add_only_router(struct text *t, const struct observation *o)
         text_printf(t, "%s is behind the router %s, and there is no port to ask", ip.s, via.s);
 }
 
-void diagnosis_add_isolation(struct text *t, struct ip ip, struct ip gateway)
+const struct problem *diagnosis_isolation(struct ip ip, struct ip gateway, struct arena *a)
 {
-    text_printf(t,
-                "%s cannot be probed: the router %s answers by %s, but other nodes do not, as with "
-                "isolated switch ports. Try it from a client",
-                ip_format(ip).s, ip_format(gateway).s, resolution_of(ip));
+    return PROBLEM(a, PORTS_ISOLATED, ip_format(ip).s, ip_format(gateway).s, resolution_of(ip));
 }
 
 static void add_returned(struct text *t, const struct observation *o)
@@ -219,106 +216,88 @@ static void add_returned(struct text *t, const struct observation *o)
     text_printf(t, " sends packets for %s back to this node: ask from another", ip_format(q->ip).s);
 }
 
-static void add_silent_port(struct text *t, const struct observation *o)
-{
-    const struct probe_question *q = &o->probe->question;
-
-    if (o->probe->result == PROBE_REJECTED) {
-        text_printf(t, "%s port %u answers only with an ICMP error", ip_format(q->ip).s, q->port);
-    } else if (is_on_link(o)) {
-        add_station(t, o, 0);
-        text_printf(t, " answers for %s, but port %u does not", ip_format(q->ip).s, q->port);
-    } else {
-        text_printf(t, "%s port %u is silent behind the router %s", ip_format(q->ip).s, q->port,
-                    ip_format(q->via).s);
-    }
-    text_printf(t, FINDING_GUESS "%skube-proxy, the network plugin and firewalls on %s",
-                is_on_link(o) ? "" : "whether the router has the route, and ",
-                is_on_link(o) ? "that node" : "the nodes");
-}
-
-static void add_rejected(struct text *t, const struct observation *o)
-{
-    const struct probe_question *q = &o->probe->question;
-
-    text_printf(t, "%s port %u is rejected by an ICMP error: ", ip_format(q->ip).s, q->port);
-    if (!is_on_link(o) && o->probe->rejection == REJECTION_NO_ROUTE)
-        text_printf(t, "the router %s has no route to it%s", ip_format(q->via).s,
-                    o->is_routed ? "; see its import policy" : "");
-    else if (o->probe->rejection == REJECTION_PROHIBITED)
-        text_printf(t, "a firewall %srejects it", is_on_link(o) ? "" : "of the router or a node ");
-    else
-        text_add(t, "kube-proxy has no endpoint for it, an endpoint is on an unreachable node, "
-                    "or a firewall rejects it");
-}
-
 /* The announcer may answer, too: then a client reaches the one whose answer came last. */
-static void add_rival(struct text *t, const struct observation *o, unsigned rival)
+static const struct problem *rival_problem(const struct observation *o, unsigned rival,
+                                           struct arena *a)
 {
-    bool is_announced = false;
+    const struct ip_text ip = ip_format(o->probe->question.ip);
+    CLEANUP(text_done) struct text name = {0};
+    CLEANUP(text_done) struct text remedy = {0};
 
-    for (unsigned i = 0; i < o->probe->station_count; i++)
-        is_announced = is_announced || str_eq(o->stations[i].node, o->announcer);
-    text_printf(t, "%s %s announced by %s, but ", ip_format(o->probe->question.ip).s,
-                is_announced ? "is" : "should be", o->announcer);
-    add_station(t, o, rival);
-    text_add(t, is_announced ? " has it, too: " : " has it: ");
-    station_add_remedy(t, &o->stations[rival]);
+    add_station(&name, o, rival);
+    station_add_remedy(&remedy, &o->stations[rival]);
+    for (unsigned i = 0; i < o->probe->station_count; i++) {
+        if (str_eq(o->stations[i].node, o->announcer))
+            return PROBLEM(a, IP_CONFLICT, ip.s, o->announcer, text_str(&name), text_str(&remedy));
+    }
+    return PROBLEM(a, IP_TAKEN, ip.s, o->announcer, text_str(&name), text_str(&remedy));
 }
 
-/* long: one case for each cause */
+static const struct problem *port_problem(const struct observation *o, enum cause cause,
+                                          struct arena *a)
+{
+    const struct probe_question *q = &o->probe->question;
+    const struct ip_text ip = ip_format(q->ip), via = ip_format(q->via);
+    const char *port = arena_printf(a, "%u", q->port);
+    CLEANUP(text_done) struct text station = {0};
+
+    if (cause == CAUSE_REFUSED)
+        return PROBLEM(a, PORT_REFUSES, ip.s, port);
+    if (cause == CAUSE_REJECTED && !is_on_link(o) && o->probe->rejection == REJECTION_NO_ROUTE)
+        return PROBLEM(a, ROUTER_WITHOUT_ROUTE, ip.s, port, via.s,
+                       o->is_routed ? "import policy" : "routing table");
+    if (cause == CAUSE_REJECTED && o->probe->rejection == REJECTION_PROHIBITED)
+        return PROBLEM(a, FIREWALL_REJECTS, ip.s, port,
+                       is_on_link(o) ? "" : "of the router or a node ");
+    if (cause == CAUSE_REJECTED)
+        return PROBLEM(a, PORT_REJECTED, ip.s, port);
+    if (o->probe->result == PROBE_REJECTED)
+        return PROBLEM(a, ONLY_ICMP, ip.s, port,
+                       is_on_link(o) ? "" : "whether the router has the route, and ");
+    if (!is_on_link(o))
+        return PROBLEM(a, PORT_SILENT_ROUTED, ip.s, port, via.s);
+    add_station(&station, o, 0);
+    return PROBLEM(a, PORT_SILENT, ip.s, port, text_str(&station));
+}
+
+const struct problem *diagnosis_problem(const struct observation *o, struct arena *a)
+{
+    const enum cause cause = diagnose(o);
+    const struct ip ip = o->probe->question.ip;
+
+    if (cause_is_conflict(cause))
+        return rival_problem(o, (unsigned)find_rival(o), a);
+    if (cause == CAUSE_UNRESOLVED)
+        return PROBLEM(a, UNRESOLVED, ip_format(ip).s, resolution_of(ip),
+                       o->announcer != NULL ? o->announcer : "its node");
+    return cause_outcome(cause) == OUTCOME_FAILS || cause == CAUSE_NEVER_ANSWERED
+               ? port_problem(o, cause, a)
+               : NULL;
+}
+
 static void add_cause(struct text *t, const struct observation *o, enum cause cause)
 {
     const struct probe_question *q = &o->probe->question;
     const struct ip_text ip = ip_format(q->ip);
 
-    switch (cause) {
-    case CAUSE_DEGRADED: /* one probe cannot show it */
-    case CAUSE_NOT_PROBED:
-    case CAUSE_NO_PATH:
-    case CAUSE_HELD:
-        text_printf(t, "the node has no interface or router towards %s", ip.s);
-        break;
-    case CAUSE_ONLY_ROUTER:
-        add_only_router(t, o);
-        break;
-    case CAUSE_RETURNED:
-        add_returned(t, o);
-        break;
-    case CAUSE_UNIDENTIFIED:
-        text_printf(t, "a host answers for %s that may be a router with proxy ARP", ip.s);
-        break;
-    case CAUSE_ACCEPTED:
+    if (cause == CAUSE_ACCEPTED) {
         text_printf(t, "%s port %u answers in %.1f ms", ip.s, q->port,
                     (double)o->probe->took_ns / (double)NS_PER_MS);
-        break;
-    case CAUSE_RESOLVED:
+    } else if (cause == CAUSE_RESOLVED) {
         add_station(t, o, 0);
         text_printf(t, " answers for %s by %s", ip.s, resolution_of(q->ip));
-        break;
-    case CAUSE_UNRESOLVED:
-        text_printf(t,
-                    "no host answers for %s by %s: see the link and the interfaces of %s, and "
-                    "whether the network filters these frames (on Wi-Fi, try promiscuous mode)",
-                    ip.s, resolution_of(q->ip), o->announcer != NULL ? o->announcer : "its node");
-        break;
-    case CAUSE_NEVER_ANSWERED:
-    case CAUSE_SILENT:
-        add_silent_port(t, o);
-        break;
-    case CAUSE_REFUSED:
-        text_printf(t,
-                    "%s port %u refuses connections" FINDING_GUESS "whether the Pods listen there",
-                    ip.s, q->port);
-        break;
-    case CAUSE_REJECTED:
-        add_rejected(t, o);
-        break;
-    case CAUSE_SECOND_NODE:
-    case CAUSE_GOSSIP:
-    case CAUSE_STRANGER:
-        add_rival(t, o, (unsigned)find_rival(o));
-        break;
+    } else if (cause == CAUSE_ONLY_ROUTER) {
+        add_only_router(t, o);
+    } else if (cause == CAUSE_RETURNED) {
+        add_returned(t, o);
+    } else if (cause == CAUSE_UNIDENTIFIED) {
+        text_printf(t, "a host answers for %s that may be a router with proxy ARP", ip.s);
+    } else if (cause == CAUSE_NO_PATH) {
+        text_printf(t, "the node has no interface or router towards %s", ip.s);
+    } else {
+        CLEANUP(arena_freep) struct arena *a = arena_new();
+
+        text_add(t, diagnosis_problem(o, a)->text);
     }
 }
 

@@ -9,6 +9,7 @@
  */
 #pragma once
 
+#include "base/mem.h"
 #include "base/text.h"
 #include "model/finding.h"
 #include "probe/mac_vendor.h"
@@ -57,10 +58,12 @@ struct observation {
 bool diagnosis_may_be_unused(const struct observation *o);
 
 enum cause diagnose(const struct observation *o);
+/* NULL unless the address fails, or has never answered. */
+const struct problem *diagnosis_problem(const struct observation *o, struct arena *a);
 /* "192.0.2.240 port 443 answers in 0.4 ms" */
 void diagnosis_add_text(struct text *t, const struct observation *o);
 /* For an address that cannot be probed, because this node reaches only the gateway. */
-void diagnosis_add_isolation(struct text *t, struct ip ip, struct ip gateway);
+const struct problem *diagnosis_isolation(struct ip ip, struct ip gateway, struct arena *a);
 /* The hosts that have the address: routers with proxy ARP do not count, and a node counts once. */
 unsigned diagnosis_owners(const struct observation *o);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The sentences that name a broken hop, and say what to check there. Pure. */
+/* Names a broken hop, and what to check there. Pure. */
 #pragma once
 
-#include "base/text.h"
+#include "model/problem.h"
 #include "trace/path_verdict.h"
 
 /* The most frequent failure of a hop test. */
@@ -15,4 +15,5 @@ struct broken_hop {
     size_t other_count;
 };
 
-void path_text_add(struct text *t, const struct path_evidence *e, const struct broken_hop *hop);
+const struct problem *path_problem(const struct path_evidence *e, const struct broken_hop *hop,
+                                   struct arena *a);

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "trace/path_verdict.h"
 
+#include "base/text.h"
 #include "trace/path_text.h"
+
+#include <string.h>
 
 enum {
     FAILURES_MIN = 2,     /* one lost packet proves nothing */
@@ -248,6 +251,20 @@ static void add_target(struct text *t, const struct capture_target *target)
         text_printf(t, " port %u", target->ports[0]);
 }
 
+static void add_problem(struct text *t, const struct problem *p, const struct broken_hop *hop)
+{
+    const struct capture_summary *s = hop->node != NULL ? &hop->node->summary : NULL;
+
+    if (s != NULL && s->endpoints_passing > 0 && s->endpoints_passing < s->endpoints_seen)
+        text_printf(t, ". %u of %u tested endpoints respond", s->endpoints_passing,
+                    s->endpoints_seen);
+    text_printf(t, ". %s %.*s", p->cause, (int)strlen(p->next) - 1, p->next);
+    if (s != NULL && hop->other_count > 0) {
+        text_add(t, ". The same happens on ");
+        text_add_names(t, hop->others, hop->other_count);
+    }
+}
+
 static void describe(struct finding *f, const struct path_evidence *e, const struct counted *c,
                      struct arena *a)
 {
@@ -264,8 +281,8 @@ static void describe(struct finding *f, const struct path_evidence *e, const str
     if (!passes && c->is_of_clients && hop.node != NULL)
         text_printf(&t, ", for example from %s", ip_format(hop.node->summary.client).s);
     if (!passes) {
-        text_add(&t, ". ");
-        path_text_add(&t, e, &hop);
+        f->problem = path_problem(e, &hop, a);
+        add_problem(&t, f->problem, &hop);
     }
     f->text = arena_strdup(a, text_str(&t));
     add_edges(f, e, c, a);
@@ -329,10 +346,9 @@ static void judge_without_capture(struct finding *f, const struct path_evidence 
     if (e->front.passed == 0 || e->front.failed < FAILURES_MIN)
         return;
     f->cause = CAUSE_NEVER_ANSWERED; /* direct server return looks the same */
-    f->text = arena_printf(
-        a,
-        "%u of %u test connections to %s got no reply, and no announcing node could capture them. Try it from a client",
-        e->front.failed, e->front.passed + e->front.failed, ip_format(f->ip).s);
+    f->problem =
+        PROBLEM(a, NOT_CAPTURED, arena_printf(a, "%u", e->front.failed),
+                arena_printf(a, "%u", e->front.passed + e->front.failed), ip_format(f->ip).s);
 }
 
 /* Many routers do not send packets back into the subnet that they came from, hence the control. A
@@ -356,11 +372,9 @@ static void judge_gateway(struct finding *f, const struct path_evidence *e,
                           .passed = f->passed,
                           .edges = edge,
                           .edge_count = 1};
-    f->text = arena_printf(
-        a,
-        "%s responds in its subnet, but not through the router %s, which does forward other packets there. Check the path between the router and node %s. On the router, check the %s entry, the routes and the firewall rules for this IP",
-        ip_format(f->ip).s, ip_format(g->ip).s, edge->node,
-        f->ip.family == IP_V4 ? "ARP" : "neighbor");
+    f->problem = PROBLEM(a, LOST_AT_GATEWAY, ip_format(f->ip).s, ip_format(g->ip).s, edge->node,
+                         f->ip.family == IP_V4 ? "ARP" : "neighbor");
+    f->text = f->problem->text;
 }
 
 struct path_verdict path_judge(const struct path_evidence *e, struct arena *a)
@@ -378,11 +392,13 @@ struct path_verdict path_judge(const struct path_evidence *e, struct arena *a)
     if (evidence != NULL)
         describe(&v.finding, e, evidence, a);
     else if (v.finding.cause == CAUSE_NEVER_ANSWERED)
-        v.finding.text = arena_printf(
-            a, "probes from nodes to %s are blocked, but %u of %u client connections succeeded",
-            ip_format(e->target.ip).s, clients.passed, clients.passed + clients.failed);
+        v.finding.problem = PROBLEM(a, PROBES_BLOCKED, ip_format(e->target.ip).s,
+                                    arena_printf(a, "%u", clients.passed),
+                                    arena_printf(a, "%u", clients.passed + clients.failed));
     else
         judge_without_capture(&v.finding, e, a);
+    if (evidence == NULL && v.finding.problem != NULL)
+        v.finding.text = v.finding.problem->text;
     if (v.finding.cause == CAUSE_DEGRADED && v.finding.passed == 0) {
         v.finding.passed = probes.passed + clients.passed; /* the other kind of connection */
         v.finding.tried += v.finding.passed;

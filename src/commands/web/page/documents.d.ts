@@ -36,9 +36,12 @@ export interface Source {
   old: { sinceMs: number; text: string } | null;
 }
 
+/** A state with its cause and the next step. Each member may be "". */
+export interface Summary { state: string; code: string; cause: string; next: string; evidence: string }
+
 /** What concerns no single Service; those that fail are rows with a verdict. Each text includes its remedy. */
 export interface Attention {
-  items: { level: "problem" | "warning" | "note"; text: string }[];
+  items: { level: "problem" | "warning" | "note"; text: string; summary?: Summary }[];
   /** The lines of `status`: controller, speakers, gossip, fast detection. */
   parts: { part: string; text: string; isProblem: boolean }[];
 }
@@ -119,8 +122,10 @@ export interface Row {
   state: State;
   /** Only if it is pending, broken, degraded or idle, or if its Pods are starting. */
   verdict?: string;
+  summary?: Summary;
   /** The root cause, which other Services may share. */
   reason?: string;
+  root?: Summary;
   /** "80/TCP" */
   ports: string[];
   policy: "Cluster" | "Local";
@@ -141,8 +146,7 @@ export interface Service {
   key: Key;
   state: State;
   verdict: string;
-  /** The verdict in three parts, of which the last two may be "". */
-  summary: { state: string; cause: string; next: string };
+  summary: Summary;
   notes: string[];
   /** What some releases of MetalLB would do instead, or "". */
   releases: string;

@@ -4,7 +4,7 @@ import { h } from "./dom.js";
 import { filteredRows, isFiltered, needsAttention } from "./filter.js";
 import { count, number } from "./format.js";
 import { mapSection } from "./map.js";
-import { MEANINGS, STATE_TONES, badge, capped, heading, icon, notice, prose, serviceLink, stateWord } from "./parts.js";
+import { MEANINGS, STATE_TONES, badge, capped, heading, icon, labelled, notice, prose, serviceLink, stateWord } from "./parts.js";
 import { peersSection } from "./peers.js";
 import { poolsSection } from "./pools.js";
 import { filteredLink, link } from "./route.js";
@@ -30,11 +30,15 @@ function totals() {
   }));
 }
 
+/** @param {import("./documents.js").Summary} [summary] */
+const advice = (summary) => [labelled("Cause", summary?.cause), labelled("Next", summary?.next)];
+
 /** A verdict usually begins with the name of its Service. @param {Row} row */
-function failing({ key, state, verdict = "" }) {
-  const name = [key, key.replace(/#.*/, "")].find((each) => verdict.startsWith(each));
-  const rest = name ? verdict.slice(name.length) : `: ${verdict}`;
-  return h("li", { key }, notice(STATE_TONES[state], state, serviceLink(key), rest));
+function failing({ key, state, summary }) {
+  const text = summary?.state ?? "";
+  const name = [key, key.replace(/#.*/, "")].find((each) => text.startsWith(each));
+  const rest = name ? text.slice(name.length) : `: ${text}`;
+  return h("li", { key }, notice(STATE_TONES[state], state, serviceLink(key), rest, ...advice(summary)));
 }
 
 /** Services with the same root cause, the largest group first. @param {Row[]} rows */
@@ -50,11 +54,11 @@ function byCause(rows) {
 
 /** @param {Row[]} rows */
 function group(rows) {
-  const { key, state, reason = "", verdict } = rows.find((row) => row.state === "broken") ?? rows[0];
+  const { key, state, root, summary } = rows.find((row) => row.state === "broken") ?? rows[0];
   if (rows.length === 1) return failing(rows[0]);
-  return h("li", { key }, notice(STATE_TONES[state], state, h("b", null, `${number(rows.length)} Services are affected: `), reason,
+  return h("li", { key }, notice(STATE_TONES[state], state, h("b", null, `${number(rows.length)} Services are affected.`), ...advice(root),
     h("p.affected", null, rows.slice(0, ROWS).map((row) => serviceLink(row.key)), rows.length > ROWS && "…"),
-    !verdict?.includes(reason) && h("p.facts", null, "For example, ", prose(verdict))));
+    summary?.cause !== root?.cause && labelled("For example", summary?.cause)));
 }
 
 function calm() {
@@ -76,7 +80,8 @@ function attention() {
   return h("section.attention", null,
     heading(1, "Needs attention", totals()),
     problems.length + rows.length + warnings.length === 0 && calm(),
-    h("ul", null, problems.map(({ text }) => h("li", null, notice("bad", "problem", text)))), moreProblems,
+    h("ul", null, problems.map(({ text, summary }) =>
+      h("li", null, notice("bad", "problem", summary?.cause ?? text, labelled("Next", summary?.next))))), moreProblems,
     h("ul", null, shown.map(group)), rows.length > ROWS && all,
     h("ul", null, warnings.map(({ text }) => h("li", null, notice("warn", "warning", text)))), moreWarnings,
     h("ul.parts", null, store.attention.parts.map(({ part, text, isProblem }) =>

@@ -60,6 +60,9 @@ export const serviceLink = (key) => h("a", { href: link("service", { key }) }, k
 /** @param {Tone} tone @param {string} label @param {Child[]} content */
 export const notice = (tone, label, ...content) => h(`div.notice.${tone}`, null, icon(tone, label), h("div", null, content.map(prose)));
 
+/** One line of a verdict. @param {string} label @param {string} [text] */
+export const labelled = (label, text) => text && h("p", null, h("b", null, `${label}: `), prose(text));
+
 /** @param {string} text */
 export const empty = (text) => h("p.empty", null, text);
 

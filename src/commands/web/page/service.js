@@ -4,7 +4,7 @@ import { backend } from "./backend.js";
 import { h } from "./dom.js";
 import { message, names } from "./format.js";
 import { historySection } from "./history.js";
-import { STATE_TONES, capped, empty, heading, icon, notice, prose, stateBadge } from "./parts.js";
+import { STATE_TONES, capped, empty, heading, icon, labelled, notice, prose, stateBadge } from "./parts.js";
 import { pathSection } from "./path.js";
 import { redraw } from "./redraw.js";
 import { link, parameter, route } from "./route.js";
@@ -78,8 +78,8 @@ function facts({ addresses, ports, policy, pool, layer2, bgp, standbys, standbyC
 
 /** @param {import("./documents.js").Service} service */
 function verdict({ state, summary }) {
-  const part = (/** @type {string} */ label, /** @type {string} */ text) => text && h("p", null, h("b", null, `${label}: `), prose(text));
-  return notice(STATE_TONES[state], "verdict", summary.state, part("Cause", summary.cause), part("Next", summary.next));
+  return notice(STATE_TONES[state], "verdict", summary.state, labelled("Cause", summary.cause), labelled("Next", summary.next),
+    summary.evidence && h("details", null, h("summary", null, "Evidence"), prose(summary.evidence)));
 }
 
 export function serviceView() {

@@ -9,11 +9,11 @@ import { filteredLink, parameter } from "./route.js";
 const PAGE = 100;
 
 /** @param {import("./documents.js").Row} row */
-function cells({ key, state, addresses, ports, policy, pool, layer2, bgp, verdict }) {
+function cells({ key, state, addresses, ports, policy, pool, layer2, bgp, summary }) {
   const announcers = [layer2.length > 0 && `${names(layer2)} by Layer 2`, bgp.length > 0 && `${names(bgp)} by BGP`].filter(Boolean);
   return [
     serviceLink(key), stateBadge(state), addresses.map((address) => h("code.line", null, address)), names(ports), policy, pool,
-    [announcers.join("; "), verdict && h("span.line.facts", null, prose(verdict))],
+    [announcers.join("; "), summary && h("span.line.facts", null, prose(summary.cause))],
   ];
 }
 

@@ -73,30 +73,31 @@ static void test_releases(void **state)
 static void test_sessions_are_grouped_by_error(void **state)
 {
     static const struct {
-        const char *why[6], *want;
+        const char *why[6], *cause, *evidence;
     } rows[] = {
-        {{"x", "x", "x"}, "a, b, c (x)"},
-        {{"x", "y", "x"}, "a, c (x), nor on b (y)"},
-        {{"", "y"}, "a, nor on b (y)"},
+        {{"x", "x", "x"}, "a, b, c (x)", ""},
+        {{"x", "y", "x"}, "a, c (x)", "Nor is it on b (y)."},
+        {{"", "y"}, "a (no error yet)", "Nor is it on b (y)."},
         {{"x", "y", "z", "v", "x", "w"},
-         "a, e (x), nor on b (y), nor on c (z), nor on d, f (other reasons)"},
+         "a, e (x)",
+         "Nor is it on b (y). Nor is it on c (z). Nor is it on d, f (other reasons)."},
     };
     const char *names[] = {"a", "b", "c", "d", "e", "f"};
 
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-        CLEANUP(xfreep)
-        char *want = xasprintf(
-            "the BGP session with peer tor is not established on %s; compare the addresses, AS numbers and password of that BGPPeer with the router",
-            rows[i].want);
-        CLEANUP(text_done) struct text t = {0};
+        CLEANUP(arena_freep) struct arena *a = arena_new();
+        const struct problem *p;
         struct session_down down[ARRAY_SIZE(names)];
         size_t count = 0;
 
         for (; count < ARRAY_SIZE(names) && rows[i].why[count] != NULL; count++)
             down[count] = (struct session_down){"tor", rows[i].why[count]};
-        session_down_add_text(&t, down, (struct string_list){names, count});
-        assert_string_equal(text_str(&t), want);
+        p = session_down_problem(down, (struct string_list){names, count}, a);
+        assert_string_equal(
+            p->cause, arena_printf(a, "The BGP session with peer tor is not established on %s.",
+                                   rows[i].cause));
+        assert_string_equal(p->evidence, rows[i].evidence);
     }
 }
 

@@ -2,6 +2,7 @@
 /* How long our writes are delayed because of another controller, and how that is named. The test
  * sets the clock. */
 #include "controller/service_rivals.h"
+#include "model/status_writer.h"
 
 #include "base/log.h"
 #include "base/text.h"

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "diagnose/plan_obstacles.h"
+
+#include "diagnose/workloads.h"
+
+#include <string.h>
+
+/* --- no address --- */
+
+static const struct problem *full_pool(const struct plan *p, const char *name, struct arena *a)
+{
+    for (size_t i = 0; i < p->cfg->nodes.count; i++) {
+        const struct ip ips[] = {p->world.nodes[i].internal_v4, p->world.nodes[i].internal_v6};
+
+        for (size_t k = 0; k < ARRAY_SIZE(ips); k++) {
+            const struct pool *pool =
+                ips[k].family != IP_NONE ? snapshot_pool_of(p->cfg, &ips[k], 1) : NULL;
+
+            if (pool != NULL && str_eq(pool->name, name))
+                return PROBLEM(a, POOL_HAS_NODE, name, ip_format(ips[k]).s, p->cfg->nodes.items[i]);
+        }
+    }
+    return PROBLEM(a, POOL_FULL, name);
+}
+
+const struct problem *plan_why_pending(const struct view *v, struct arena *a)
+{
+    const struct object_list pools = store_list(v->plan->store, OBJ_IP_ADDRESS_POOL);
+    CLEANUP(text_done) struct text why = {0};
+
+    if (v->plan->cfg->pool_count == 0 && pools.count > 0)
+        return PROBLEM(a, POOL_ELSEWHERE, pools.items[0]->meta.name, pools.items[0]->meta.namespace,
+                       v->plan->namespace);
+    if (v->plan->cfg->pool_count == 0)
+        return PROBLEM(a, NO_POOL, v->plan->namespace);
+    if (v->full_pool != NULL)
+        return full_pool(v->plan, v->full_pool, a);
+    if (v->verdict->event_count > 0)
+        ipam_reason_text(&why, &v->verdict->events[v->verdict->event_count - 1].why);
+    return PROBLEM(a, NO_ADDRESS, why.len > 0 ? text_str(&why) : v->why_pending,
+                   v->remedy != NULL ? v->remedy : "see the Events of the Service");
+}
+
+/* --- no node --- */
+
+/* An advertisement that was copied from elsewhere still names the pool that it had there. */
+static const struct problem *unknown_pool(const struct view *v, enum object_kind kind,
+                                          struct arena *a)
+{
+    const struct object_list all = store_list(v->plan->store, kind);
+
+    for (size_t i = 0; i < all.count; i++) {
+        const struct object *o = all.items[i];
+        const struct string_list *names =
+            kind == OBJ_L2_ADVERTISEMENT ? &o->l2_adv.pools : &o->bgp_adv.pools;
+
+        for (size_t k = 0; str_eq(o->meta.namespace, v->plan->namespace) && k < names->count; k++) {
+            if (store_find(v->plan->store, OBJ_IP_ADDRESS_POOL, v->plan->namespace,
+                           names->items[k]) == NULL)
+                return PROBLEM(a, UNKNOWN_POOL, v->pool, object_kind_name(kind), o->meta.name,
+                               names->items[k]);
+        }
+    }
+    return NULL;
+}
+
+const struct object *plan_node_without_speaker(const struct plan *p, const struct decide_service *s)
+{
+    for (size_t i = 0; p->cfg != NULL && decide_is_local(s) && i < s->slices.count; i++) {
+        for (size_t k = 0; k < s->slices.items[i]->slice.endpoint_count; k++) {
+            const struct endpoint *e = &s->slices.items[i]->slice.endpoints[k];
+            const int at = snapshot_node_index(p->cfg, e->node);
+
+            if (at >= 0 && decide_endpoint(e).counts && p->world.nodes[at].liveness != NODE_ALIVE &&
+                node_reports_pod(&p->reports, e->node) == NULL)
+                return store_find(p->store, OBJ_NODE, "", e->node);
+        }
+    }
+    return NULL;
+}
+
+/* Every DaemonSet tolerates the taints that Kubernetes sets. */
+static const struct problem *without_speaker(const struct plan *p, const struct object *node,
+                                             struct arena *a)
+{
+    static const char own[] = "node.kubernetes.io/";
+    const json_t *taints = workload_at(workloads_object(p, LIST_NODE, node, a), "spec.taints");
+
+    for (size_t i = 0; i < json_array_size(taints); i++) {
+        const char *key = workload_text(json_array_get(taints, i), "key");
+
+        if (strncmp(key, own, strlen(own)) != 0 &&
+            !str_eq(workload_text(json_array_get(taints, i), "effect"), "PreferNoSchedule"))
+            return PROBLEM(a, TAINTED_NODE, node->meta.name, key);
+    }
+    return PROBLEM(a, POD_WITHOUT_SPEAKER, node->meta.name);
+}
+
+const struct problem *plan_why_unannounced(const struct view *v, struct arena *a)
+{
+    const struct problem *p = decide_missing_problem(
+        &v->plan->world, v->decided, v->l2 != NULL ? v->l2 : &(struct l2_verdict){0}, v->bgp,
+        v->route_count, a);
+    const struct object *node = plan_node_without_speaker(v->plan, v->decided);
+    const struct problem *closer = NULL;
+
+    if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE && node != NULL)
+        return problem_with(without_speaker(v->plan, node, a), p->cause, a);
+    if (p != NULL && p->code == PROBLEM_NO_ADVERTISEMENT &&
+        (closer = unknown_pool(v, OBJ_L2_ADVERTISEMENT, a)) == NULL)
+        closer = unknown_pool(v, OBJ_BGP_ADVERTISEMENT, a);
+    return closer != NULL ? closer : p;
+}
