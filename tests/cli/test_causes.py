@@ -87,10 +87,11 @@ class Cluster:
         self.api.put(resource, {"apiVersion": "v1", "kind": "", "metadata": {"name": name, "namespace": "default"}, "spec": spec})
 
     def expect(self, state, *words):
-        """Both commands agree. Returns the verdict."""
+        """Both commands agree. The words are in the verdict or in its evidence. Returns the verdict."""
         result = self.ask("explain", "web", "-o", "json")
-        verdict = result.json["verdict"]
-        assert result.json["state"] == state and all(word in verdict for word in words), verdict
+        verdict, summary = result.json["verdict"], result.json["summary"]
+        assert result.json["state"] == state and all(word in verdict + summary["evidence"] for word in words), (verdict, summary)
+        assert len(summary["cause"].split()) <= 30 and bool(summary["cause"]) == bool(summary["next"]) == (state != "healthy"), summary
         assert result.status == (state not in ("healthy", "untested"))
         assert ("and answers" in verdict) == (state == "healthy")
         assert {"service": "default/web", "state": state, "verdict": verdict} in self.ask("status", "-o", "json").json["services"]
@@ -117,7 +118,7 @@ def cluster(server, steellb, tmp_path):
 
 @pytest.mark.parametrize(("cause", "state", "words"), [
     ("accepted", "healthy", "and answers"), (None, "untested", "it was not tested"), ("resolved", "untested", "ports were not tested"),
-    ("never-answered", "untested", "test it from a client"), ("degraded", "degraded", "is degraded: RESULT"),
+    ("never-answered", "untested", "test it from a client"), ("degraded", "degraded", "reports: RESULT"),
     ("silent", "broken", "RESULT")])
 def test_the_state_follows_the_probe(cluster, cause, state, words):
     cluster.report(cluster.prober, cause, finding={"tried": 8, "passed": 3})
@@ -200,9 +201,9 @@ def test_workloads_are_optional(cluster):
 
 @pytest.mark.parametrize(("port", "cause", "state", "words"), [
     ({"targetPort": "htpp"}, "never-answered", "broken", ['"htpp"', "8080/TCP (http)"]),
-    ({"targetPort": 8081}, "refused", "broken", ["targetPort 8081/TCP", "8080/TCP"]),
+    ({"targetPort": 8081}, "refused", "broken", ["to port 8081 of its Pods", "8080/TCP"]),
     ({"targetPort": 8081}, "accepted", "healthy", []),
-    ({"targetPort": 8080, "protocol": "UDP"}, "resolved", "untested", ["targetPort 8080/UDP", "8080/TCP"])])
+    ({"targetPort": 8080, "protocol": "UDP"}, "resolved", "untested", ["to port 8080/UDP of its Pods", "8080/TCP"])])
 def test_target_ports(cluster, port, cause, state, words):
     cluster.service(ports=[{"port": 80, **port}])
     cluster.pod(ports=[{"name": "http", "containerPort": 8080, "protocol": "TCP"}])
@@ -230,7 +231,7 @@ def test_possible_causes_need_a_failed_probe(cluster):
     cluster.api.put("pods", pod("kube-proxy-1", cluster.owner, labels={"k8s-app": "kube-proxy"}, namespace="kube-system"))
     assert cluster.expect("healthy").endswith("and answers")
     cluster.report(cluster.prober, "silent")
-    cluster.expect("broken", "NetworkPolicy deny. ", f"kube-proxy is not ready on {cluster.owner}")
+    cluster.expect("broken", "NetworkPolicy deny; ", f"kube-proxy on {cluster.owner} is not ready")
 
 
 def test_a_dual_stack_pod_counts_once(cluster):
@@ -266,7 +267,7 @@ def test_a_node_without_the_api_server(cluster):
     cluster.expect("untested", f"by {cluster.owner} on Layer 2", "lost its connection to the API server")
     for name in (cluster.prober, cluster.third):
         cluster.report(name, left=[IPS[cluster.owner]])
-    assert f"node {cluster.owner} is down" in cluster.ask("status").out
+    assert f"Node {cluster.owner} is down" in cluster.ask("status").out
 
 
 def test_a_second_failure(cluster):
@@ -301,7 +302,7 @@ def test_one_cause_is_reported_once(cluster):
     cluster.service("wiki", "192.0.2.241")
     cluster.api.objects = {key: o for key, o in cluster.api.objects.items() if key[0] not in ("l2advertisements", "servicel2statuses")}
     lines = cluster.ask("status").out.splitlines()
-    assert "L2Advertisement" in lines[-3]
+    assert lines[-5] == "2 Services are affected." and "L2Advertisement" in lines[-4] and lines[-3].startswith("Next:  Create one")
     assert lines[-2:] == ["  default/web: no node announces it", "  default/wiki: no node announces it"]
 
 
@@ -312,8 +313,9 @@ def test_one_failed_hop_is_reported_once(cluster):
              {"hop": "endpoint", "node": "oak", "endpoint": "198.18.254.2", "port": 80, "tried": 3, "passed": 0}]
     cluster.report(cluster.prober, "degraded", finding={"edges": edges})
     cluster.report(cluster.third, "degraded", finding={"edges": edges, "service": "default/wiki", "address": "192.0.2.241"})
-    assert cluster.ask("status", "-o", "json").json["causes"] == [
-        {"text": "connections from node oak to Pods on fir fail", "services": ["default/web", "default/wiki"]}]
+    [cause] = cluster.ask("status", "-o", "json").json["causes"]
+    assert cause["text"].startswith("connections from node oak to Pods on fir fail")
+    assert cause["services"] == ["default/web", "default/wiki"]
 
 
 def test_forwarding_that_fails_on_another_node(cluster):
@@ -323,7 +325,7 @@ def test_forwarding_that_fails_on_another_node(cluster):
         obstacle, capability = (reason, "") if name == cluster.third else ("", " connection-forwarding")
         cluster.report(name, forwarding=obstacle,
                        annotations={"steellb.io/interfaces": f"speaker-{name}\neth0 192.0.2.0/24\n!{capability}"})
-    assert f"forwarding is not active on {cluster.third}: {reason}" in " ".join(cluster.ask("explain", "web").out.split())
+    assert f"forwarding is not active on {cluster.third}: {reason}" in " ".join(cluster.ask("explain", "web", "-v").out.split())
 
 
 @pytest.mark.parametrize("annotation", ["source-from", "peer-from", "asn"])
@@ -340,6 +342,6 @@ def test_a_speaker_that_ignores_the_annotations_of_a_peer(cluster, annotation):
     said = f"the speaker has not applied steellb.io/{annotation}; upgrade it if it is older than this program"
     assert [(s["node"], s["state"], s["reason"]) for s in cluster.ask("status", "bgp", "-o", "json").json["sessions"]] == [
         ("elm", "unknown", said), ("fir", "unknown", said), ("oak", "established", "")]
-    assert "elm to tor: " + said in " ".join(cluster.ask("explain", "web").out.split())
+    assert "elm to tor: " + said in " ".join(cluster.ask("explain", "web", "-v").out.split())
     assert "elm to tor: " + said in cluster.ask("status", "bgp").out
-    assert "BGPPeer tor on elm, fir: " + said in " ".join(cluster.ask("status").out.split())
+    assert "BGPPeer tor on elm, fir: " + said in cluster.ask("status", "-o", "json").json["problems"]

@@ -71,13 +71,13 @@ default/web is announced: 192.0.2.0 by n1 on Layer 2.
     ([pool("home", "192.0.2.0/29")], ["default/web: no node announces it.",
                                       "Cause: No L2Advertisement and no BGPAdvertisement covers pool home.",
                                       "Next:  Create one, or list home in its ipAddressPools."]),
-    ([], ["default/web is not announced.", "Cause: It has no address (NoPools): there is no IPAddressPool in the configuration.",
+    ([], ["default/web is not announced.", "Cause: It has no address, since there is no IPAddressPool in namespace metallb-system.",
           "Next:  Create one."])])
 def test_a_verdict_has_three_parts(steellb, write, objects, printed):
     path = write("in.yaml", *cluster("n1"), *objects, *web())
     out = steellb("explain", "web", "-f", path).out
-    assert out.splitlines()[:3] == printed and out.count(printed[0][:-1]) == 1 and "  ok " not in out
-    assert explain(steellb, path)["summary"] == {"state": printed[0], "cause": printed[1][7:], "next": printed[2][7:]}
+    assert out.splitlines() == printed and out.count(printed[0][:-1]) == 1 and "  ok " not in out
+    assert explain(steellb, path)["summary"].items() >= {"state": printed[0], "cause": printed[1][7:], "next": printed[2][7:]}.items()
     assert "\n  ok        read      service " in steellb("explain", "web", "-v", "-f", path).out
 
 

@@ -167,7 +167,7 @@ def test_a_static_pool_with_the_ip_of_a_node(steellb, write, plan):
 def test_explain(steellb, write):
     path = write("all.yaml", node_pool(), host("oak", OAK), host("elm", ELM, ready="False"), service("web"), on_port("git", 22),
                  endpoints("web", endpoint("198.18.0.1", "oak")))
-    out = steellb("explain", "web", "-f", path).out
+    out = steellb("explain", "web", "-v", "-f", path).out
     assert "default/web uses the IPs of oak" in out and "elm is not listed, because it is not ready" in out
     assert ALLOW in steellb("explain", "git", "-f", path).out
     empty = write("empty.yaml", node_pool(), *hosts(), service("web"), endpoints("web"))
@@ -176,7 +176,7 @@ def test_explain(steellb, write):
 
 def test_an_invalid_configuration_does_not_take_the_ips_away(steellb, write):
     path = write("all.yaml", node_pool(), pool("bad", "nonsense"), *hosts(), listing(OAK, ELM, FIR))
-    out = " ".join(steellb("explain", "web", "-f", path).out.split())
+    out = " ".join(steellb("explain", "web", "-v", "-f", path).out.split())
     assert "default/web uses the IPs of its nodes" in out and "configuration is invalid" in out and f"{FIR}, which it keeps" in out
 
 

@@ -10,7 +10,7 @@ DUAL = {"ipFamilyPolicy": "RequireDualStack", "ipFamilies": ["IPv4", "IPv6"], "c
 def test_an_ip_of_a_family_that_no_session_carries(steellb, write, has_both):
     path = write("in.yaml", *cluster("n1"), pool("routed", "198.18.0.0/28", "2001:db8:ff::/120"), bgp(), *web(**DUAL),
                  peer("router", "192.0.2.1", dualStackAddressFamily=has_both))
-    explained, checked = steellb("explain", "web", "-f", path), steellb("check", "-f", path)
+    explained, checked = steellb("explain", "web", "-v", "-f", path), steellb("check", "-f", path)
     assert explained.status == (0 if has_both else 1)
     for text in explained.out, checked.out + checked.err:
         assert ("announces 2001:db8:ff::" in text and "dualStackAddressFamily" in text) != has_both

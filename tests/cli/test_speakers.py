@@ -117,16 +117,16 @@ def test_nobody_tells(cluster, tmp_path):
 
 def test_a_node_that_waits_for_its_proxy(cluster, tmp_path):
     owner = cluster("plan", "-o", "json").json["services"][0]["layer2"][0]["node"]
-    assert "proxy" not in cluster("explain", "web").out
+    assert "proxy" not in cluster("explain", "web", "-v").out
     for name in ("elm", "fir", "oak"):
         (tmp_path / f"speaker-{name}").mkdir(exist_ok=True)
         (tmp_path / f"speaker-{name}" / "waiting").write_text('["default/db", "default/web"]')
-    result = cluster("explain", "web")
+    result = cluster("explain", "web", "-v")
     assert f"proxy         {owner} waits for the proxy: it does not forward the Service yet\n" in result.out
     assert result.out.count("waits for the proxy") == 1  # the others are not to announce it
-    assert result.out.startswith(f"default/web is not announced yet.\nCause: It will be announced when the proxy of {owner} forwards it.\n")
+    assert result.out.startswith(f"default/web is not announced yet.\nCause: The proxy of {owner} does not forward it yet.\n")
     (tmp_path / f"speaker-{owner}" / "waiting").write_text('["default/db"]')
-    assert "proxy" not in cluster("explain", "web").out
+    assert "proxy" not in cluster("explain", "web", "-v").out
 
 
 def test_a_failure_that_an_earlier_release_reports(steellb, tmp_path):
@@ -145,10 +145,10 @@ def test_a_failure_that_an_earlier_release_reports(steellb, tmp_path):
                                   "metadata": {"name": "web", "namespace": "metallb-system"},
                                   "status": {"node": "elm", "serviceName": "web", "serviceNamespace": "default"}})
     api.put("services", {**service("web"), "status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.240"}]}}})
-    result = steellb("status", "--kubeconfig", tmp_path / "kubeconfig")
+    result = steellb("status", "-v", "--kubeconfig", tmp_path / "kubeconfig")
     api.shutdown()
     api.server_close()
-    assert "default/web does not answer.\nCause: A speaker of an earlier release" in result.out
+    assert "default/web does not answer.\nCause: " in result.out and "a speaker of an earlier release" in result.out
 
 
 @pytest.mark.parametrize("words", [("a/b/c",), ("Web",), ("web", "db")], ids=" ".join)

@@ -434,8 +434,8 @@ def test_explain_and_status_show_a_diversion(site):
         site.set_links("fir", "down")
         text = "dead-node avoidance on {} diverts new connections away from the Pods on fir"
         until(lambda: text.format("elm, oak") in says("status", "--cluster"), PATIENCE, "the note", step=0.5)
-        assert text.format(OWNER) in says("explain", "default/web")
-        assert "diverts" not in says("explain", "default/sticky") + says("explain", "default/guarded")
+        assert text.format(OWNER) in says("explain", "default/web", "-v")
+        assert "diverts" not in says("explain", "default/sticky", "-v") + says("explain", "default/guarded", "-v")
         site.set_links("fir", "up")
         site.speakers.start("fir", "--control-socket=", *FLAGS[1:])
         until(lambda: "diverts" not in says("status", "--cluster"), PATIENCE, "the end of the note", step=0.5)

@@ -124,14 +124,14 @@ def test_a_node_without_rules_loses_an_address_that_asks_for_it(cluster):
     plane.proxies[owner].stop()
     try:
         net.run(owner, "nft", "flush", "ruleset")
-        until(lambda: cause in status(net, plane), PATIENCE, "status names the node", step=1)
+        until(lambda: cause.removeprefix("node") in status(net, plane), PATIENCE, "status names the node", step=1)
         until_event(plane, "layer2", "addressMoved", cause)
         until(lambda: explain(net, plane, "layer2").endswith(", and answers"), PATIENCE, "explain knows the new node")
         assert f"by {owner} " not in explain(net, plane, "layer2")
     finally:
         plane.proxies[owner].start()
         plane.admin.patch("Service", "layer2", {"metadata": {"annotations": {"steellb.io/monitor": None}}}, "default")
-    until(lambda: cause not in status(net, plane), PATIENCE, "it ends with the annotation", step=1)
+    until(lambda: cause.removeprefix("node") not in status(net, plane), PATIENCE, "it ends with the annotation", step=1)
 
 
 def status(net, plane):

@@ -120,13 +120,13 @@ class Lab:
                               text=True, check=False)
 
     def until_verdict(self, who, name, verdict):
-        """Returns the JSON output, with the exit status and the texts of all steps."""
+        """Waits for words in the verdict or in its evidence. Returns the JSON output, with the exit status and the texts of all steps."""
         last = {}
 
         def is_given():
             done = self.ask(who, "explain", f"default/{name}", "-ojson")
             last.update(json.loads(done.stdout), status=done.returncode)
-            return verdict in last["verdict"]
+            return verdict in last["verdict"] + last["summary"]["evidence"]
         try:
             until(is_given, PATIENCE, verdict, step=0.5)
         except AssertionError:
@@ -232,8 +232,9 @@ def test_broken(lab, name):
     for who in ("viewer", "admin"):
         answer = lab.until_verdict(who, name, CASES[name][0].verdict)
         assert answer["status"] == 1 and answer["summary"]["cause"] and answer["summary"]["next"], answer
-    problems = json.loads(lab.ask("viewer", "status", "-o", "json").stdout)["problems"]
-    assert any(f"default/{name}" in line and CASES[name][0].verdict in line for line in problems)
+        assert len(answer["summary"]["cause"].split()) <= 30
+    verdict = lab.until_verdict("viewer", name, CASES[name][0].verdict)["verdict"]
+    assert verdict in json.loads(lab.ask("viewer", "status", "-o", "json").stdout)["problems"]
 
 
 @pytest.mark.parametrize("name", cases_of(HEALTHY))
@@ -249,7 +250,7 @@ def test_healthy(lab, name):
 def test_a_healthy_service_is_short(lab):
     address = address_of("plain-v4")
     lines = lab.ask("viewer", "explain", address).stdout.splitlines()
-    assert lines[0].endswith(ANSWERS + ".") and [line.split()[:2] for line in lines[1:]] == [["info", "failover"]]
+    assert lines[0].endswith(ANSWERS + ".") and len(lines) == 1
     steps = lab.ask("viewer", "explain", address, "-v").stdout
     assert "3 of 3 endpoints are ready" in steps and " every 1 s, unchanged for " in steps
     assert f"{address} port 80 answers in " in lab.ask("admin", "explain", "default/plain-v4", "-v").stdout
@@ -326,9 +327,8 @@ def test_a_node_that_has_stopped(lab):
     try:
         answer = lab.until_verdict("viewer", "only-on-fir", "by no reachable node: the other speakers have lost fir")
         assert answer["status"] == 1 and "but the other speakers have lost it" in answer["steps"]
-        symptom, _, cause = answer["verdict"].partition(": ")
         status = lab.ask("viewer", "status").stdout.splitlines()
-        assert status.index(cause) < status.index("  " + symptom)
+        assert status.index("Cause: " + answer["summary"]["cause"]) < status.index("  " + answer["summary"]["state"][:-1])
         until_event(lab.plane, "notAnnounced", "whether the port of gossip is open", "only-on-fir")
         set_ready("False")
         assert lab.ask("viewer", "explain", "default/only-on-fir").returncode == 1
@@ -362,7 +362,7 @@ def test_a_node_that_is_kept_out(lab):
 def test_a_closed_gossip_port(lab):
     lab.net.run("oak", "nft", "table inet closed { chain i { type filter hook input priority 0; "
                               "meta l4proto { tcp, udp } th dport 7946 drop; meta l4proto { tcp, udp } th sport 7946 drop; }; }")
-    until(lambda: "gossip fails from" in lab.ask("viewer", "status").stdout, PATIENCE, "status names the gossip", step=1)
+    until(lambda: "Gossip fails from" in lab.ask("viewer", "status").stdout, PATIENCE, "status names the gossip", step=1)
     name = next(n for n in ("plain-v4", "two-ports-v4", "udp-v4", "local-v4") if natural_owner(address_of(n), NODES) != "oak")
     lab.speakers.programs["oak"].until_log("answeredElsewhere", address_of(name))
     lab.until_verdict("viewer", name, ", and answers")

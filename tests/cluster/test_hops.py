@@ -41,13 +41,14 @@ class Case:
 
 
 BGP, V6 = "198.18.0.", "2001:db8::"
-POD_NETWORK = ("degraded", ["2 of 3 tested endpoints respond", "gets no reply from Pod web-{other} on {other}", "Node {other} can,"],
+POD_NETWORK = ("degraded", ["2 of 3 tested endpoints respond", "gets no reply from endpoint",
+                            "node {owner} cannot connect to Pod web-{other} on {other}", "but node {other} can;"],
                "{other} passes tcp dport {port} drop")
 CASES = {
     "healthy": Case("healthy", [", and answers"], has_client=True),
     "healthy-bgp": Case("healthy", [", and answers"], has_client=True, subnet=BGP),
     "direct-probes-blocked": Case("healthy", [", and answers"], "{owner} sends tcp dport {port} drop", True),
-    "client-never-arrives": Case("untested", ["No client reached {ip}"], "client sends ip daddr {ip} drop", True),
+    "client-never-arrives": Case("untested", ["no client reached {ip}"], "client sends ip daddr {ip} drop", True),
     "gateway": Case("degraded", ["but not through the router 203.0.113.1"], "router passes ip daddr {ip} drop"),
     "requests-lost": Case("broken", ["their data is lost"], "router passes ip daddr {ip} tcp flags & (psh | fin) == psh drop", True),
     "only-clients-admitted": Case("untested", ["client connections succeeded"],
@@ -59,7 +60,7 @@ CASES = {
     "pod-network-v6": Case(*POD_NETWORK, subnet=V6, spec={"ipFamilies": ["IPv6"]}),
     "owner-drops-one-pod": Case("degraded", ["Node {owner} receives the packets", "No connection left {owner} for Pod web-{other}"],
                                 "{owner} passes tcp dport {port} ip daddr {pod} drop"),
-    "pod-refuses": Case("degraded", ["refused by Pod web-{other}", "Node {other} cannot either"],
+    "pod-refuses": Case("degraded", ["refused by Pod web-{other}", "node {other} cannot either"],
                         "pod-{other} arrives tcp dport {port} reject with tcp reset"),
     "owner-drops-all": Case("broken", ["Node {owner} receives the packets, but"], "{owner} arrives ip daddr {ip} drop"),
     "owner-drops-replies": Case("broken", ["The Pods reply, but node {owner}"], "{owner} leaves ip saddr {ip} drop"),
@@ -243,7 +244,8 @@ def test_the_first_explain_names_the_hop(verdicts, name):
     case, said = CASES[name], verdicts[name]
     print(said["verdict"])
     assert (said["state"], said["status"]) == (case.state, int(case.state in ("degraded", "broken")))
-    assert [w for w in case.words if w.format(**facts(name)) not in said["verdict"]] == []
+    assert [w for w in case.words if w.format(**facts(name)) not in said["verdict"] + said["summary"]["evidence"]] == []
+    assert len(said["summary"]["cause"].split()) <= 30 and bool(said["summary"]["next"]) == (case.state != "healthy")
 
 
 # IP, a rule of the router, arguments of `publish`, state, words

@@ -177,14 +177,14 @@ def test_explain_where_the_speakers_differ(running):
     running.admin.set_status(running.admin.get("Pod", f"speaker-{owner}", NAMESPACE),
                              {"conditions": [{"type": "Ready", "status": "False"}]})
     try:
-        answer = running.ask("explain", "web")
+        answer = running.ask("explain", "web", "-v")
         other = natural_owner(running.address("web"), [n for n in NODES if n != owner])
         assert answer.status == 0, answer
         assert f"{owner} reports that it announces by Layer 2, but should not\n" in answer.out
         assert f"{other} should announce by Layer 2, but does not report it\n" in answer.out
         assert f"default/web is announced by Layer 2 from {owner} (should be {other}); " in answer.out
         status = running.ask("status")
-        assert status.status == 1 and f"{owner} has a speaker that is not ready: see its Pod" in status.out, status
+        assert status.status == 1 and f"speaker is not ready on {owner}.\nNext:  See its Pod" in status.out, status
     finally:
         running.admin.set_status(running.admin.get("Pod", f"speaker-{owner}", NAMESPACE),
                                  {"conditions": [{"type": "Ready", "status": "True"}]})
@@ -328,7 +328,7 @@ def test_status_of_long_names_and_troubles(running):
         [row] = [line.split() for line in answer.out.splitlines() if line.startswith("ip-10-")]
         assert row[0].endswith(".internal") and row[1:] == ["none", "-", "-", "-", "0"]
         assert running.ask("explain", "lost").out.splitlines()[0] in answer.out.splitlines()
-        assert "AllocationFailed" in running.ask("explain", "lost").out
+        assert "AllocationFailed" in running.ask("explain", "lost", "-v").out
     finally:
         running.admin.delete("Service", "lost")
         running.admin.delete("Node", name)
@@ -337,9 +337,9 @@ def test_status_of_long_names_and_troubles(running):
 def test_status_of_a_refused_configuration(running):
     running.admin.create(peer(bfdProfile="none"))
     try:
-        until(lambda: "refuse the configuration" in running.ask("status").out, PATIENCE, "the speakers refuse it")
+        until(lambda: "is refused by" in running.ask("status").out, PATIENCE, "the speakers refuse it")
         answer = running.ask("status")
-        assert answer.status == 1 and "elm, fir, oak refuse the configuration, and keep the last good one: " in answer.out
+        assert answer.status == 1 and "is refused by elm, fir, oak: " in answer.out and "the last good configuration stays" in answer.out
         owner = natural_owner(running.address("web"), NODES)
         assert f"{owner} reports that it announces by Layer 2\n" in running.ask("explain", "web", "-v").out
         mended = running.ask("plan", "-f", running.write(peer(bfdProfile="")))
@@ -409,7 +409,7 @@ def test_status_of_a_speaker_that_is_gone(running):
     """Its reports stay behind until they are collected. They are older than the Pod that has taken its place."""
     owner = natural_owner(running.address("web"), NODES)
     name = f"speaker-{owner}"
-    until(lambda: "does not report it" not in running.ask("explain", "web").out and running.ask("status").status == 0, PATIENCE,
+    until(lambda: "does not report it" not in running.ask("explain", "web", "-v").out and running.ask("status").status == 0, PATIENCE,
           "all is reported")
     time.sleep(1.1)  # the API server counts whole seconds
     running.admin.delete("Pod", name, NAMESPACE, gracePeriodSeconds="0")
@@ -417,10 +417,10 @@ def test_status_of_a_speaker_that_is_gone(running):
     try:
         answer = running.ask("status")
         assert answer.status == 1, answer
-        assert f"{owner} has a speaker that has not reported a configuration since it started: see its log\n" in answer.out
+        assert f"speaker on {owner} has not reported a configuration since it started.\nNext:  See its log.\n" in answer.out
         [found] = [n for n in running.ask("status", "-o", "json").json["nodes"] if n["name"] == owner]
         assert (found["configuration"], found["configurationSince"], found["layer2Addresses"]) == ("", 0, [])
-        assert f"{owner} should announce by Layer 2, but does not report it\n" in running.ask("explain", "web").out
+        assert f"{owner} should announce by Layer 2, but does not report it\n" in running.ask("explain", "web", "-v").out
     finally:
         running.replace_speaker(owner)
         until(lambda: running.ask("status").status == 0, PATIENCE, "all is well")
@@ -509,15 +509,15 @@ def test_flags_of_the_speakers(running):
     other["spec"]["containers"][0]["args"] = ["--port=7472", "--lb-class=example.org/steel"]
     running.admin.create(other)
     try:
-        assert "but only Services of class example.org/steel are served" in running.ask("explain", "web").out
-        assert running.ask("explain", "web", "--lb-class=example.org/mine").out.count("example.org/mine") > 0
+        assert "but only Services of class example.org/steel are served" in running.ask("explain", "web", "-v").out
+        assert running.ask("explain", "web", "-v", "--lb-class=example.org/mine").out.count("example.org/mine") > 0
     finally:
         running.admin.delete("Pod", "speaker-other", NAMESPACE, gracePeriodSeconds=0)
 
 
 def test_as_a_speaker(running):
     """MetalLB's accounts may read its objects in its namespace only."""
-    answer = running.ask("explain", "default/web", config=running.plane.kubeconfig("speaker"))
+    answer = running.ask("explain", "default/web", "-v", config=running.plane.kubeconfig("speaker"))
     assert answer.status == 0 and "cannot be read" not in answer.out, answer
 
 
@@ -533,7 +533,7 @@ def test_without_metallb(running):
     with ControlPlane(net=running.net, ns="plane", address=PLANE) as bare:
         answer = running.ask("status", config=bare.kubeconfig("admin"))
         assert answer.status == 1 and "the custom resources of MetalLB are not installed" in answer.out, answer
-        assert "no node has a speaker Pod" in answer.out
+        assert "No node has a speaker Pod" in answer.out
         planned = running.ask("plan", "-f", running.write(POOL, l2_advertisement()), config=bare.kubeconfig("admin"))
         assert planned.status == 0, planned
 

@@ -47,12 +47,12 @@ def test_each_on_another_node(cluster, speakers):
 
     def is_explained():
         """As soon as both speakers have reported their interfaces, on which the election depends."""
-        explained = ask("explain", "default/web")
+        explained = ask("explain", "default/web", "-v")
         return "default/web is announced" in explained and "should" not in explained
     until(is_explained, PATIENCE, "explain expects what the speakers report")
-    assert "both report" not in ask("status")
+    assert "Several nodes announce" not in ask("status")
     for name in (had[1], "default/web#2"):
-        assert "is announced" in ask("explain", name) and "should" not in ask("explain", name)
+        assert "is announced" in ask("explain", name) and "should" not in ask("explain", name, "-v")
     assert all(f"{ip} by " in ask("explain", "default/web").splitlines()[0] for ip in had)
     until(lambda: had[1] in ask("status", "history", "default/web"), PATIENCE, "the history has the further address")
     speakers.stop("oak")

@@ -169,8 +169,8 @@ def test_commands_know_the_interfaces(plane, speakers):
     for words in (["plan"], ["check"], ["status", "--cluster"]):
         until(lambda w=words: missing in ask(plane, *w), PATIENCE, f"{words} tells it")
         assert outside in ask(plane, *words)
-    until(lambda: "oak reports " in ask(plane, "explain", "web"), PATIENCE, "oak has written its status")
-    said = ask(plane, "explain", "web")
+    until(lambda: "oak reports " in ask(plane, "explain", "web", "-v"), PATIENCE, "oak has written its status")
+    said = ask(plane, "explain", "web", "-v")
     assert "default/web: no node announces it.\nCause: No node has the interface eno1" in said
     assert "oak reports that it is elected, but has no interface to announce on" in said and "reports that it announces" not in said
     for words in (missing, outside):

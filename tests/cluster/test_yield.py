@@ -86,6 +86,6 @@ def test_yield_and_timeout_follow_forwarding(net):
         for case in cases:
             case.check(wires, speakers, is_early=False)
         name = next(case.name for case in cases if case.counts and case.first != "fir")
-        explain = (binary(), "explain", name, "--kubeconfig", plane.kubeconfig("admin"))
+        explain = (binary(), "explain", name, "-v", "--kubeconfig", plane.kubeconfig("admin"))
         until(lambda: "fir no longer forwards connections" in " ".join(net.run("plane", *explain, check=False).split()), PATIENCE,
               "explain names the node", step=0.5)

@@ -111,8 +111,8 @@ def test_explain_has_the_result_of_this_node(cluster):
     def explain(process):
         return steellb("explain", "web", "--control-socket", process.socket_path, "-f", cluster.folder.path)
     answer = explain(asker)
-    assert answer.returncode == 1 and answer.stdout.startswith(f"default/web does not answer.\nCause: {VIP} port 80 refuses")
-    assert f"{VIP} was not tested: the speaker on this machine has no result" in explain(cluster.processes[owner]).stdout
+    assert answer.returncode == 1 and answer.stdout.startswith(f"default/web refuses connections at {VIP}:80.\nCause: Its Pods do not")
+    assert f"no probe result for {VIP}: the speaker on this machine has no result" in explain(cluster.processes[owner]).stdout
 
 
 def test_follows_the_owner(cluster):

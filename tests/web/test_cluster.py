@@ -41,7 +41,7 @@ def listed(page):
 
 def test_the_broken_step_is_one_click_from_the_first_view(page, web):
     page.show(web)
-    assert "see the Pods and their readiness" in page.text(".attention")
+    assert "Next: See the Pods and their readiness." in page.text(".attention")
     assert PENDING in page.text(".attention") and "shop/web" not in page.text(".attention")
     page.click(".attention a", BROKEN)
     page.until_text("not ready", ".box.bad")

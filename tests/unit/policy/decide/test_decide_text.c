@@ -115,7 +115,7 @@ static const struct chain_row chains[] = {
      "",
      ANY_NODES,
      WEB(NULL),
-     {"the Service has no endpoint; its Pods may be starting, unschedulable or scaled to zero, or the selector may match none. `kubectl steellb explain` shows which"}},
+     {"the Service has no endpoint; its Pods may be starting, unschedulable or scaled to zero, or the selector may match none; in a cluster, `kubectl steellb explain` shows which"}},
     {"none ready, both protocols",
      "all",
      "all",
@@ -318,7 +318,8 @@ static void test_no_node(void **state)
     fixture_init(&f, "");
     (void)fixture_l2(&f, "lan", NULL);
     s = fixture_service(&f, &spec);
-    assert_string_equal(missing_step(&f, &s), "there is no Node");
+    assert_string_equal(missing_step(&f, &s),
+                        "there is no Node; add the Node objects to the input");
 }
 
 /* The message about node a. */
@@ -391,7 +392,7 @@ static const struct {
       {.labels = "app=web", .annotations = "metallb.io/allow-shared-ip=k", .endpoints = "a/r"},
       {NULL}},
      "the Service carries the annotation allow-shared-ip and L2Advertisement l2-0 has "
-     "serviceSelectors: ",
+     "serviceSelectors, so no node may announce it; ",
      "node a announces"},
     {{"conflict", "", "all;;;1 all;;;2", "all", ANY_NODES, WEB("a/r"), {NULL}},
      "no L2Advertisement covers pool lan",

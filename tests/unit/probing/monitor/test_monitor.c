@@ -269,7 +269,7 @@ static void an_address_is_lost_and_comes_back(void **state)
     assert_string_equal(
         told(f), V4
         " lost: no host answers for " V4
-        " by ARP: see the link and the interfaces of oak, and whether the network filters these frames (on Wi-Fi, try promiscuous mode)\n");
+        " by ARP; see the link and the interfaces of oak, and whether the network filters these frames (on Wi-Fi, try promiscuous mode)\n");
     assert_string_equal(views(f), V4 " unresolved, 0 owners\n");
     pass(f, 60000);
     assert_string_equal(told(f), ""); /* once */
@@ -295,7 +295,7 @@ static void a_port_is_silent(void **state)
     f->hosts[OAK].port = 0;
     pass(f, 50000);
     assert_string_equal(told(f), V6 " lost: oak (02:00:00:00:00:0a) answers for " V6
-                                    ", but port 80 does not: see "
+                                    ", but port 80 does not; see "
                                     "kube-proxy, the network plugin and firewalls on that node\n");
 }
 
@@ -322,7 +322,7 @@ static void another_host_has_the_address(void **state)
     put(f, V4, NULL, false);
     pass(f, 20000);
     assert_string_equal(told(f), V4 " contested: " V4 " is announced by oak, but an unknown host "
-                                    "(02:00:00:00:00:0e) has it, too: give that host another "
+                                    "(02:00:00:00:00:0e) has it, too; give that host another "
                                     "address, or take this one out of the pool\n");
     assert_string_equal(views(f), V4 " other-host, 2 owners\n");
 }

@@ -106,7 +106,7 @@ static void loss_before_the_node_needs_a_complete_capture(void **state)
     oak->probes[FATE_DROPPED] = 0;
     expect(CAUSE_DEGRADED, "lost before they reach node oak");
     e.nodes[e.node_count++].name = "elm";
-    expect(CAUSE_DEGRADED, "these nodes: elm");
+    expect(CAUSE_DEGRADED, "both the network and node elm");
     e.nodes[0] = (struct node_evidence){.name = "oak"};
     expect(CAUSE_NEVER_ANSWERED, "20 of 64 test connections");
     e.target.prober = ip_v4(0xc0000201);
