@@ -345,3 +345,207 @@ def test_a_speaker_that_ignores_the_annotations_of_a_peer(cluster, annotation):
     assert "elm to tor: " + said in " ".join(cluster.ask("explain", "web", "-v").out.split())
     assert "elm to tor: " + said in cluster.ask("status", "bgp").out
     assert "BGPPeer tor on elm, fir: " + said in cluster.ask("status", "-o", "json").json["problems"]
+
+
+# --- the printed verdict ---
+
+def printed(cluster, status=1):
+    """The lines of `explain`, which `status` has too."""
+    result = cluster.ask("explain", "web")
+    assert result.status == status, result.out
+    lines = result.out.splitlines()
+    assert lines[1].startswith("Cause: ") and len(lines[1].split()) <= 31 and lines[2].startswith("Next:  "), lines
+    assert status == 0 or "\n".join(lines[1:3]) in cluster.ask("status").out
+    return lines
+
+
+def remove(cluster, *resources):
+    cluster.api.objects = {key: o for key, o in cluster.api.objects.items() if key[0] not in resources}
+
+
+def without_address(cluster, **spec):
+    cluster.api.put("services", service("web", selector=APP, **spec))
+    remove(cluster, "servicel2statuses")
+
+
+def test_a_missing_target_port(cluster):
+    cluster.service(ports=[{"port": 80, "targetPort": 80}])  # the default of the API server
+    cluster.pod(ports=[{"name": "web", "containerPort": 8080, "protocol": "TCP"}, {"containerPort": 8080, "protocol": "UDP"}])
+    cluster.put("networkpolicies", "deny", podSelector={}, policyTypes=["Ingress"])
+    cluster.report(cluster.prober, "refused", finding={"problem": ["pod-refuses", "oak", "endpoint 198.18.254.1:80"]})
+    assert printed(cluster) == [f"default/web refuses connections at {VIP}:80.",
+                                "Cause: The Service sends port 80 to port 80 of its Pods, but they declare only 8080.",
+                                "Next:  Set targetPort: 8080."]
+    for command in (("explain", "web"), ("status",)):
+        assert "\nEvidence: Pod web-1 declares 8080/TCP (web), 8080/UDP. RESULT." in cluster.ask(*command, "-v").out
+
+
+def unknown_pool(cluster):
+    cluster.api.put("l2advertisements", {**l2_advertisement(), "spec": {"ipAddressPools": ["first-pool"]}})
+    remove(cluster, "servicel2statuses")
+
+
+def pool_elsewhere(cluster):
+    remove(cluster, "ipaddresspools", "l2advertisements")
+    astray = pool("home", VIP + "/30")
+    cluster.api.put("ipaddresspools", {**astray, "metadata": {"name": "home", "namespace": "default"}})
+    without_address(cluster)
+
+
+def named_port(cluster):
+    cluster.service(ports=[{"port": 80, "targetPort": "htpp"}])
+    cluster.pod(ports=[{"containerPort": 8000 + i, "protocol": "TCP"} for i in range(100)])
+    cluster.report(cluster.prober, "never-answered")
+
+
+def pool_with_a_node(cluster):
+    cluster.api.put("ipaddresspools", pool("home", "192.0.2.3-192.0.2.4"))
+    cluster.api.put("nodes", {**node("oak"), "status": {"addresses": [{"type": "InternalIP", "address": IPS["oak"]}]}})
+    cluster.service("wiki", "192.0.2.4")
+    without_address(cluster)
+    cluster.announce(cluster.owner, "wiki")
+
+
+def tainted_node(cluster):
+    taints = [{"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}, {"key": "gpu", "effect": "NoSchedule"}]
+    cluster.api.put("nodes", {**node("ash"), "spec": {"taints": taints}})
+    cluster.service(nodes=(), externalTrafficPolicy="Local")
+    local = endpoints("web", ["elm"])
+    local["endpoints"][0]["nodeName"] = "ash"
+    cluster.api.put("endpointslices", local)
+    remove(cluster, "servicel2statuses")
+
+
+def no_controller(cluster):
+    cluster.api.delete("pods", "controller", NAMESPACE)
+    without_address(cluster)
+
+
+def written_by(cluster, manager):
+    made = {**service("web", selector=APP), "status": {"loadBalancer": {"ingress": [{"ip": ip} for ip in IPS.values()]}}}
+    made["metadata"]["managedFields"] = [{"manager": manager, "fieldsV1": {"f:status": {"f:loadBalancer": {"f:ingress": {}}}}}]
+    cluster.api.put("services", made)
+    cluster.report(cluster.prober)
+    remove(cluster, "servicel2statuses")
+
+
+def sessions_down(cluster, nodes, address, why):
+    remove(cluster, "l2advertisements", "servicel2statuses")
+    cluster.api.put("bgppeers", bgp_peer("tor", address))
+    cluster.api.put("bgpadvertisements", bgp_advertisement())
+    cluster.service(nodes=nodes, externalTrafficPolicy="Local")
+    for name in nodes:
+        cluster.report(name, sessionsDown=[{"peer": "tor", "why": why}],
+                       annotations={"steellb.io/interfaces": f"speaker-{name}\neth0 {IPS[name]}/24\n"})
+
+
+def many_nodes(cluster):
+    """Each of three reasons excludes 100 nodes."""
+    excluded = {"node.kubernetes.io/exclude-from-external-load-balancers": ""}
+    for i in range(100):
+        cluster.api.put("nodes", node(f"bare-{i}"), {**node("x"), "metadata": {"name": f"out-{i}", "labels": excluded}},
+                        {**node(f"cut-{i}"), "status": {"conditions": [{"type": "NetworkUnavailable", "status": "True"}]}})
+        cluster.api.put("pods", *(pod(f"speaker-{name}-{i}", f"{name}-{i}") for name in ("out", "cut")))
+    cluster.api.put("l2advertisements", {**l2_advertisement(), "spec": {"nodeSelectors": [
+        {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "NotIn", "values": list(IPS)}]}]}})
+    cluster.api.put("nodes", *({**node(name), "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}}} for name in IPS))
+    remove(cluster, "servicel2statuses")
+
+
+def many_pods(cluster):
+    edges = [{"hop": "endpoint", "node": "oak", "endpoint": f"198.18.254.{i}", "port": 80, "tried": 2, "passed": 0} for i in range(2, 40)]
+    cluster.report(cluster.prober, "degraded", finding={"edges": edges, "problem": ["pod-silent", "oak", "endpoint 198.18.254.2:80"]})
+
+
+def unschedulable(cluster):
+    cluster.service(nodes=())
+    message = "0/900 nodes are available: " + "3 are full, " * 60
+    cluster.pod({"conditions": [{"type": "PodScheduled", "status": "False", "message": message}]})
+    remove(cluster, "servicel2statuses")
+
+
+@pytest.mark.parametrize(("set_up", "cause", "step"), [
+    (unknown_pool, "names pool first-pool, which does not exist", "List home in"),
+    (pool_elsewhere, "IPAddressPool home is in namespace default", "in namespace metallb-system"),
+    (named_port, 'has targetPort "htpp"', "Set targetPort to one of 8000, "),
+    (pool_with_a_node, "192.0.2.3 is the address of node oak", "Replace"),
+    (tainted_node, "node ash, which has the taint gpu and no speaker", "speaker.tolerations"),
+    (no_controller, "No controller is ready", "kubectl describe"),
+    (lambda c: written_by(c, "k3s"), "Another load balancer (k3s) has written 192.0.2.1", "--disable=servicelb"),
+    (lambda c: written_by(c, "steellb-controller"), "No speaker reports it", "kubectl logs"),
+    (lambda c: sessions_down(c, ["fir"], "192.0.2.254", "connection reset by peer"), "but other nodes have one", "add fir as a neighbor"),
+    (lambda c: sessions_down(c, list(IPS), "198.51.100.1", "no route to host"), "ebgpMultiHop is not set", "Set ebgpMultiHop: true"),
+    (lambda c: sessions_down(c, list(IPS), "192.0.2.254", "so " * 40 + "peer has AS 65001, expected 65010"), "65001, expected 65010", "AS"),
+    (many_nodes, "No node is eligible: 100 nodes without a live speaker", "label"),
+    (many_pods, "gets no reply from endpoint 198.18.254.2:80 on fir and others", "Check the Pod"),
+    (unschedulable, "cannot be scheduled (0/900 nodes are available: 3 are full", "kubectl describe pod")])
+def test_the_most_specific_cause(cluster, set_up, cause, step):
+    set_up(cluster)
+    lines = printed(cluster)
+    print(*lines, sep="\n")
+    assert len(lines) == 3 and cause in lines[1] and step in lines[2]
+
+
+def test_an_untested_service_has_a_next_step(cluster):
+    cluster.service(ports=[{"port": 53, "protocol": "UDP"}])
+    cluster.api.put("endpointslices", {**endpoints("web"), "ports": [{"name": "", "port": 53, "protocol": "UDP"}]})
+    cluster.report(cluster.prober, "resolved")
+    lines = printed(cluster, 0)
+    assert lines[1] == "Cause: Probes cannot test UDP ports." and "firewalls" in lines[2]
+
+
+def test_a_service_of_another_class(cluster):
+    cluster.service(loadBalancerClass="example.org/other")
+    assert printed(cluster, 0)[0] == "default/web has an address from another load balancer."
+    assert cluster.ask("explain", "web", "-o", "json").json["state"] == "untested"
+    without_address(cluster, loadBalancerClass="example.org/other")
+    result = cluster.ask("explain", "web")
+    assert result.status == 1
+    assert "\nNext:  Install that load balancer, or create the Service again without loadBalancerClass." in result.out
+
+
+CRASH_LOOP = {"name": "main", "state": {"waiting": {"reason": "CrashLoopBackOff"}}, "lastState": {"terminated": {"exitCode": 1}}}
+
+
+@pytest.mark.parametrize(("status", "state", "words"), [
+    ({"containerStatuses": [{"name": "first", "state": {"running": {}}}, CRASH_LOOP]}, "broken", "is in CrashLoopBackOff"),
+    ({"initContainerStatuses": [CRASH_LOOP]}, "broken", "is in CrashLoopBackOff"),
+    (container(state={"waiting": {"reason": "ErrImagePull"}}), "broken", "cannot pull the image"),
+    (container(state={"waiting": {"reason": "ContainerCreating"}}), "untested", "its Pods are starting"),
+    (container(state={"running": {}}, restartCount=2), "untested", "its Pods are starting")])
+def test_a_published_pod_that_cannot_start(cluster, status, state, words):
+    publish_before_serving(cluster, "resolved")
+    cluster.pod(status)
+    cluster.expect(state, words)
+    assert cluster.ask("explain", "web", "-o", "json").json["announced"]
+
+
+def test_a_published_pod_crashes_while_another_one_serves(cluster):
+    publish_before_serving(cluster, "resolved")
+    both = endpoints("web", ["elm", "fir"])
+    both["endpoints"][0]["conditions"] = {"ready": True, "serving": False}
+    cluster.api.put("endpointslices", both)
+    cluster.pod({"containerStatuses": [CRASH_LOOP]})
+    cluster.expect("untested", "one of its Pods is failing", "CrashLoopBackOff")
+
+
+@pytest.mark.parametrize("drain", [{"spec": {"unschedulable": True}}, {"metadata": {"annotations": {"steellb.io/drain": "true"}}}, {}])
+def test_a_node_that_is_off_is_no_problem_after_a_drain(cluster, drain):
+    off = cluster.third
+    cluster.service(nodes=[cluster.owner])
+    cluster.speaker(off, "False")
+    cluster.api.put("nodes", {**node(off), **drain, "metadata": {"name": off, **drain.get("metadata", {})}, "status": ready("Unknown")})
+    cluster.report(cluster.owner, misses=[off])
+    cluster.report(cluster.prober, "accepted", misses=[off])
+    status = cluster.ask("status")
+    assert status.status == (not drain) and (f"note: {off} is drained or cordoned, and is off" in status.out) == bool(drain), status.out
+
+
+@pytest.mark.parametrize("has_flag", [False, True])
+def test_status_names_the_node_that_blocks_forwarding(cluster, has_flag):
+    """Earlier releases say only in words that another node is at fault."""
+    for name in IPS:
+        reason = "this node has no address" if name == "oak" else "it is another node" if has_flag else "IPv4 on eth0: oak does not reply"
+        cluster.report(name, forwarding=reason, annotations={"steellb.io/interfaces": f"speaker-{name}\neth0 192.0.2.0/24\n!"},
+                       **({"awaitsPeer": name != "oak"} if has_flag else {}))
+    assert "not active, as oak reports: this node has no address" in cluster.ask("status").out
