@@ -8,7 +8,7 @@ from lab import web
 from lab.helm import NAMESPACE, ROOT
 from lab.kubelets import Lab
 from lab.netns import until
-from lab.pages import blocks
+from lab.pages import blocks, first_pool
 from lab.programs import PATIENCE
 
 # The last step of `make install`, with the patience as its argument.
@@ -34,7 +34,7 @@ def test_rollout_with_a_missing_secret():
         for command, _ in block("With helm", "sh").commands():
             lab.run("plane", "sh", "-ec", command)
         wait(120)
-        (lab.folder / "pool.yaml").write_text(block("The first address", "yaml").file()[1])
+        (lab.folder / "pool.yaml").write_text(first_pool())
         lab.kubectl("apply", "-f", lab.folder / "pool.yaml")
         address, before = web.start(lab), speakers()
         admin.create({"apiVersion": "metallb.io/v1beta2", "kind": "BGPPeer", "metadata": {"name": "tor", "namespace": NAMESPACE},
