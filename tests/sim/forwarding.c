@@ -109,6 +109,12 @@ const char *relay_obstacle(const struct relay *r)
     return r->is_broken || r->lacks_rival ? "a step has broken it" : NULL;
 }
 
+bool relay_awaits_peer(const struct relay *r)
+{
+    (void)r;
+    return false;
+}
+
 static void find_proxy(const struct membership_peer *m, void *arg)
 {
     const int node = index_of_name(m->node, NODES_MAX);
