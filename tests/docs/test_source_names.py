@@ -14,5 +14,7 @@ def test_files_in_dependencies():
 
 
 def test_steps_of_explain():
-    listed = re.search(r"^The steps are\n(.*?)^\.El", (ROOT / "man" / "steellb-explain.1").read_text(), re.MULTILINE | re.DOTALL)[1]
-    assert set(re.findall(r"^\.It Li (\w+)", listed, re.MULTILINE)) == set(re.findall(r'plan_step_add\(\s*[^,]+,\s*"(\w+)"', SOURCE))
+    manual = (ROOT / "man" / "steellb-explain.1").read_text()
+    listed = re.search(r"^In JSON, the steps\n.*?^are named\n(.*?)^\.Sh", manual, re.MULTILINE | re.DOTALL)[1]
+    names = re.findall(r"\w+", " ".join(re.findall(r"^\.Li (.*)", listed, re.MULTILINE)))
+    assert set(names) == set(re.findall(r'plan_step_(?:add|problem)\(\s*[^,]+,\s*"(\w+)"', SOURCE))
