@@ -5,6 +5,7 @@ import signal
 
 import pytest
 
+from lab.bgp import drained
 from lab.folder import EXCLUDE_LABEL, NODES, Process, documents, endpoints, l2_advertisement, node, pool, service
 from lab.speakers import natural_owner
 from scene import Web
@@ -166,6 +167,66 @@ def test_ten_thousand_services_make_a_small_document(page, serve, folder):
         assert page.script("return document.querySelectorAll('*').length") < most and page.overflow() == 0, view
     page.go("?q=s09998")
     assert len(page.announcers("default/s09998")) == 1
+
+
+def test_a_drain_is_the_state_of_the_node(page, serve, folder):
+    fill(folder)
+    folder.put("nodes.yaml", node("oak"), drained("true", "elm"), drained("true", "fir"))
+    folder.put("web.yaml", service("web", externalTrafficPolicy="Local"), endpoints("web", ["elm"]))
+    page.show(serve("-f", folder.path))
+    assert [page.text(f"[data-node={name}] .badge").strip() for name in ("oak", "elm", "fir")] == ["assumed ready", "draining", "drained"]
+
+
+def test_a_steered_port(page, serve, folder):
+    def sharer(name, port, on):
+        annotations = {"metallb.io/allow-shared-ip": "front", "steellb.io/share": "any-backends"}
+        return service(name, annotations=annotations, externalTrafficPolicy="Local", ports=[{"port": port}]), endpoints(name, [on])
+    fill(folder)
+    folder.put("web.yaml", *sharer("dns", 53, "oak"), *sharer("web", 80, "elm"))
+    page.show(serve("-f", folder.path))
+    assert page.announcers("default/web") == ["oak"]
+    page.go("service?key=default/web")
+    page.until_text("steered from oak", ".path")
+    assert page.hops("unsure")[:2] == ["oak", "Proxy on elm"] and "not on an announcing node" not in page.text(".path")
+    page.click(".summary a", "default/dns")
+    page.until_text("Proxy on oak", ".path")
+    assert "steered" not in page.text(".path")
+
+
+def test_a_node_pool_lists_its_ips(page, serve, folder):
+    def on_nodes(name, port, **spec):
+        return service(name, annotations={"metallb.io/address-pool": "edge"}, ports=[{"port": port}], **spec), endpoints(name, ["oak"])
+    edge = pool("edge")
+    edge["metadata"]["annotations"] = {"steellb.io/from-nodes": "role=edge"}
+    fill(folder)
+    hosts = ("oak", "192.0.2.1", "edge"), ("elm", "192.0.2.2", "edge"), ("fir", "192.0.2.3", "db")
+    folder.put("nodes.yaml", *({**node(name, labels={"role": role}), "status": {"addresses": [{"type": "InternalIP", "address": ip}]}}
+                               for name, ip, role in hosts))
+    folder.put("web.yaml", edge, *on_nodes("all", 80), *on_nodes("local", 81, externalTrafficPolicy="Local"))
+    page.show(serve("-f", folder.path), "pools")
+    assert [" ".join(row.text.split()) for row in page.all("[data-pool=edge] tbody tr")] == [
+        "elm 192.0.2.2 default/all", "oak 192.0.2.1 default/all, default/local"]
+    page.go("")
+    assert page.announcers("default/all") == ["elm", "oak"]
+    page.go("pools?q=local")
+    assert len(page.all("[data-pool=edge] tbody tr")) == 1
+
+
+def test_a_preview_beside_run_shows_only_the_change(page, serve, folder, net):
+    """The process elects no node, although the files alone would."""
+    net.add_ns("typo")
+    net.veth("typo", "eth0", "typo", "peer")
+    fill(folder, ["typo"])
+    folder.put("pool.yaml", HOME, l2_advertisement(interfaces=["eht0"]))
+    run = Process(net, "typo", folder.path, "--peers", "127.0.0.1", "--bind", "127.0.0.1").ready()
+    try:
+        page.show(serve("--control-socket", run.socket_path))
+        page.until_text("does not elect", ".attention")
+        page.go("what-if")
+        assert page.what_if(documents(pool("second", "198.18.1.0/28"))) == 0
+        assert "default/web" not in page.text(".result")
+    finally:
+        run.stop()
 
 
 def test_beside_run(page, serve, folder, net):

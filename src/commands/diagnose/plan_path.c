@@ -3,6 +3,7 @@
 #include "diagnose/plan_peers.h"
 
 #include "decide/decide_sharing.h"
+#include "plan/plan_setup.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,9 +14,9 @@ struct member {
     size_t box;
 
     const struct peer *peer; /* of a source; NULL: the client network */
+    const char *node;        /* of an endpoint; of a node: the one whose proxy gets its traffic */
 
     /* Of an endpoint: */
-    const char *node;
     struct ip ip;
     uint16_t port;
     const char *unusable; /* why it gets no traffic, or NULL */
@@ -35,7 +36,7 @@ struct builder {
     struct view view;
     struct arena *arena;
     struct members sources, nodes, endpoints;
-    bool is_local, is_announced, has_usable_endpoint, has_defect;
+    bool is_local, is_unsteered, is_announced, has_usable_endpoint, has_defect;
     struct path_graph *graph;
 };
 
@@ -203,6 +204,15 @@ static struct path_link network_link(const struct builder *b, const struct membe
     return link_of(PATH_ABSENT, NULL);
 }
 
+static struct member *find(const struct members *all, const char *title)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        if (str_eq(all->items[i].title, title))
+            return &all->items[i];
+    }
+    return NULL;
+}
+
 static struct path_link proxy_link(const struct builder *b, const char *node)
 {
     struct path_link link = tested(b, HOP_PROXY, node);
@@ -210,6 +220,8 @@ static struct path_link proxy_link(const struct builder *b, const char *node)
 
     if (link.state != PATH_ABSENT)
         return link;
+    if (b->is_unsteered && !str_eq(find(&b->nodes, node)->node, node))
+        return link_of(PATH_BROKEN, "cannot steer");
     if (!announces(b, node) || !has_received_probe(b, node))
         return link_of(PATH_UNTESTED, NULL);
     if (cause == CAUSE_ACCEPTED)
@@ -222,20 +234,20 @@ static struct path_link proxy_link(const struct builder *b, const char *node)
     return link;
 }
 
-static struct member *find(const struct members *all, const char *title)
-{
-    for (size_t i = 0; i < all->count; i++) {
-        if (str_eq(all->items[i].title, title))
-            return &all->items[i];
-    }
-    return NULL;
-}
-
 static bool is_in_box(const struct builder *b, const char *node, size_t box)
 {
     const struct member *m = find(&b->nodes, node);
 
     return m != NULL && m->box == box;
+}
+
+static bool has_proxy_in_box(const struct builder *b, const char *node, size_t box)
+{
+    for (size_t i = 0; i < b->nodes.count; i++) {
+        if (b->nodes.items[i].box == box && str_eq(b->nodes.items[i].node, node))
+            return true;
+    }
+    return false;
 }
 
 /* From all nodes of a box at once, so that the work does not grow with nodes times endpoints. */
@@ -244,7 +256,7 @@ static struct path_link endpoint_link(const struct builder *b, size_t box, const
     size_t senders = b->is_local ? 1 : b->graph->boxes[TIER_NODE][box].members, results = 0;
     struct path_link link = {0}, common = link_of(PATH_UNTESTED, to->untested);
 
-    if (b->is_local && b->nodes.count > 0 && !is_in_box(b, to->node, box))
+    if (b->is_local && b->nodes.count > 0 && !has_proxy_in_box(b, to->node, box))
         return link;
     if (to->unusable != NULL)
         return b->has_usable_endpoint ? link_of(PATH_UNUSED, to->unusable)
@@ -276,6 +288,22 @@ static void add(struct members *all, struct member m)
     all->items[all->count++] = m;
 }
 
+/* The node itself, unless it steers the ports of a shared IP to another one. */
+static const char *proxy_node(const struct builder *b, const char *name)
+{
+    const struct plan *p = b->view.plan;
+    const int node = p->cfg != NULL ? snapshot_node_index(p->cfg, name) : -1;
+    struct string_list to = {0};
+
+    if (node >= 0 && b->view.decided->sharing != NULL && !p->is_standalone)
+        to = decide_steering(&p->world, b->view.decided, (size_t)node, b->arena);
+    for (size_t i = 0; i < to.count; i++) {
+        if (p->world.nodes[snapshot_node_index(p->cfg, to.items[i])].liveness == NODE_ALIVE)
+            return to.items[i];
+    }
+    return to.count > 0 ? to.items[0] : name;
+}
+
 static void add_node(struct builder *b, const char *name)
 {
     const struct object *o = store_find(b->view.plan->store, OBJ_NODE, "", name);
@@ -288,6 +316,7 @@ static void add_node(struct builder *b, const char *name)
         ip = b->finding->ip.family == IP_V6 ? o->node.internal_v6 : o->node.internal_v4;
     if (ip.family != IP_NONE)
         m.detail = arena_strdup(b->arena, ip_format(ip).s);
+    m.node = proxy_node(b, name);
     add(&b->nodes, m);
 }
 
@@ -496,9 +525,14 @@ static void draw_announcers(struct builder *b)
             merge(&nodes[node->box].in[b->sources.items[k].box],
                   network_link(b, &b->sources.items[k], node->title));
         merge(&proxy->in[node->box], proxy_link(b, node->title));
-        if (proxy->members++ == 0)
-            proxy->title = arena_printf(b->arena, "Proxy on %s", nodes[node->box].title);
         proxy->detail = b->is_local ? "to local endpoints" : "to all endpoints";
+        if (proxy->members++ > 0)
+            continue;
+        proxy->title =
+            arena_printf(b->arena, "Proxy on %s",
+                         nodes[node->box].members > 1 ? nodes[node->box].title : node->node);
+        if (!str_eq(node->node, node->title))
+            proxy->detail = arena_printf(b->arena, "steered from %s", node->title);
     }
 }
 
@@ -536,12 +570,12 @@ const struct path_graph *plan_path(const struct plan *p, const struct plan_steps
         .finding = &seen->finding,
         .view = view_of(p, (size_t)h->service, h->arena),
         .arena = h->arena,
-        .is_local = decide_is_local(&p->services[h->service]) &&
-                    decide_detour(&p->world, &p->services[h->service], &p->l2[h->service])
-                        .to<0, .is_announced = seen->layer2.count + seen->bgp.count> 0,
+        .is_local = decide_is_local(&p->services[h->service]),
+        .is_announced = seen->layer2.count + seen->bgp.count > 0,
         .graph = arena_calloc(h->arena, 1, sizeof(struct path_graph)),
     };
 
+    b.is_unsteered = setup_unsteered(&b.view, h->arena) != NULL;
     b.graph->whole = link_of_probe(b.finding);
     if (b.finding->ip.family != IP_NONE)
         collect_announcers(&b);

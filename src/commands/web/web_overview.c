@@ -161,13 +161,12 @@ static json_t *node_json(const struct plan *p, const char *name, const char *sta
     const struct object *o = store_find(p->store, OBJ_NODE, "", name);
     json_t *details = json_array();
 
-    if (o != NULL && node_drain_in(p->store, o) != NODE_DRAIN_NO)
-        json_array_append_new(details, json_string("drained"));
     if (o != NULL && o->node.exclude_from_lb)
         json_array_append_new(details, json_string("excluded from load balancers"));
     if (o != NULL && o->node.network_unavailable)
         json_array_append_new(details, json_string("network unavailable"));
-    return json_pack("{s:o, s:s, s:o, s:o, s:o}", "name", json_text(name), "state", state,
+    return json_pack("{s:o, s:s, s:b, s:o, s:o, s:o}", "name", json_text(name), "state", state,
+                     "isDrained", o != NULL && node_drain_in(p->store, o) != NODE_DRAIN_NO,
                      "addresses", node_addresses(o), "image", json_text(image), "details", details);
 }
 

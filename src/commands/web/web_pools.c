@@ -4,6 +4,7 @@
 #include "cli/print.h"
 #include "ipam/kept_wire.h"
 #include "model/json_text.h"
+#include "model/node_pool.h"
 #include "web/web_documents.h"
 
 #include <stdlib.h>
@@ -105,14 +106,15 @@ static void mark_kept(struct marks *m, const struct plan *p, struct arena *a)
     }
 }
 
-static struct marks marks_of(const struct plan *p, struct arena *a)
+/* Node pools may overlap, so with `only`, the Services of other pools are left out. */
+static struct marks marks_of(const struct plan *p, const struct pool *only, struct arena *a)
 {
     struct marks m = {0};
 
     for (size_t i = 0; i < p->count; i++) {
         const struct ipam_verdict *v = &p->allocations[i].verdict;
 
-        for (size_t k = 0; k < v->addr_count; k++)
+        for (size_t k = 0; k < v->addr_count && (only == NULL || v->pool == only); k++)
             mark(&m, v->addrs[k], USE_USED, web_key(p, i, a));
     }
     for (size_t i = 0; i < p->cfg->pool_count; i++)
@@ -178,9 +180,9 @@ static int against_mark(const void *ip, const void *m)
     return ip_cmp(*(const struct ip *)ip, ((const struct mark *)m)->ip);
 }
 
-static void add_spans(struct text *spans, const struct pool_entry *e, const struct marks *all)
+static void add_spans(struct text *spans, struct ip next, struct ip last, const struct marks *all)
 {
-    struct ip next = entry_first(e), last = entry_last(e), before;
+    struct ip before;
     size_t i = lower_bound(&next, all->items, all->count, sizeof(*all->items), against_mark);
 
     while (i < all->count && ip_cmp(all->items[i].ip, last) <= 0) {
@@ -225,14 +227,37 @@ static json_t *pool_json(const struct plan *plan, const struct pool *p)
                      (json_int_t)(unused - (int64_t)(r.listed + r.kept)));
 }
 
+static void add_nodes(struct text *t, const struct plan *plan, const struct pool *p)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    CLEANUP(marks_done) struct marks marks = marks_of(plan, p, a);
+    const struct object_list nodes = store_list(plan->store, OBJ_NODE);
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        struct ip ips[NODE_IPS_MAX];
+        const size_t count = node_ips(ips, &nodes.items[i]->node);
+
+        if (!selector_matches(&p->node_selector, &nodes.items[i]->meta.labels))
+            continue;
+        add_head_take(t, json_pack("{s:o}", "text", json_text(nodes.items[i]->meta.name)), "spans");
+        for (size_t k = 0; k < count; k++) {
+            if (snapshot_pool_of(plan->cfg, &ips[k], 1) == NULL) /* else it is left to that pool */
+                add_spans(t, ips[k], ips[k], &marks);
+        }
+        text_add(t, "]}");
+    }
+}
+
 static void add_pool(struct text *t, const struct plan *plan, const struct pool *p,
                      const struct marks *marks)
 {
     add_head_take(t, pool_json(plan, p), "ranges");
+    if (p->from_nodes != NULL)
+        add_nodes(t, plan, p);
     for (const struct pool_entry *e = p->entries; e < p->entries + p->entry_count; e++) {
         add_head_take(t, json_pack("{s:o}", "text", json_text(e->text)), "spans");
         if (e->prefix_count > 0)
-            add_spans(t, e, marks);
+            add_spans(t, entry_first(e), entry_last(e), marks);
         text_add(t, "]}");
     }
     text_add(t, "]}");
@@ -247,7 +272,7 @@ char *web_pools(const struct web_source *s)
 
     if (p == NULL || p->cfg == NULL)
         return xstrdup("[]");
-    marks = marks_of(p, a);
+    marks = marks_of(p, NULL, a);
     text_add(&t, "[");
     for (size_t i = 0; i < p->cfg->pool_count; i++)
         add_pool(&t, p, &p->cfg->pools[i], &marks);

@@ -102,6 +102,8 @@ json_t *web_row(const struct web_source *s, size_t service)
         report_json_put(row, "reason", root->text);
         json_object_set_new(row, "root", report_json_verdict(NULL, root));
     }
+    if (v.verdict->nodes.count > 0)
+        json_object_set_new(row, "hosts", report_json_strings(&v.verdict->nodes));
     put_standbys(row, &v, &by.layer2);
     return row;
 }

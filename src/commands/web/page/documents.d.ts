@@ -51,11 +51,13 @@ export interface Node {
   name: string;
   /** "lost": the other speakers do not reach it. "down": its kubelet is silent too. "assumed": files do not say. */
   state: "ready" | "notReady" | "lost" | "down" | "none" | "assumed";
+  /** It was told to give up its traffic, and may still have some. */
+  isDrained?: boolean;
   /** Its internal IPs. */
   addresses?: string[];
   /** Of its speaker, or "". */
   image?: string;
-  /** Short facts, such as "drained". */
+  /** Short facts, such as "network unavailable". */
   details: string[];
 }
 
@@ -72,7 +74,7 @@ export interface Pool {
   reserved: number;
   kept: number;
   free: number;
-  /** One for each entry of spec.addresses. */
+  /** One for each entry of spec.addresses. In a node pool, one for each selected node, with its name as `text`. */
   ranges: { text: string; spans: Span[] }[];
 }
 
@@ -135,6 +137,8 @@ export interface Row {
   /** The nodes that announce it. By Layer 2 that is one, except during a handover or a fault. */
   layer2: string[];
   bgp: string[];
+  /** With a node pool: the nodes whose IPs it lists. */
+  hosts?: string[];
   /** The next ones in the election, at most five of `standbyCount`. */
   standbys: string[];
   standbyCount: number;

@@ -26,7 +26,7 @@ function refresh() {
   const rows = store.rows.filter((row) =>
     (!text || row.key.includes(text) || row.addresses.some((address) => address.includes(text))) &&
     (!namespace || row.key.startsWith(`${namespace}/`)) &&
-    (!node || row.layer2.includes(node) || row.bgp.includes(node)) &&
+    (!node || nodesOf(row).includes(node)) &&
     (!pool || row.pool === pool) &&
     (!state || row.state === state || (state === "attention" && needsAttention(row))));
   cache = { all: store.rows, filter, rows, namespaces: [...new Set(store.rows.map((row) => row.key.slice(0, row.key.indexOf("/"))))] };
@@ -72,3 +72,6 @@ export function filterBar() {
     select("state", ["attention", ...Object.keys(STATE_TONES)]),
     isFiltered() && h("button", { onclick: clear }, "Clear"));
 }
+
+/** The nodes at which the traffic of a Service arrives. @param {import("./documents.js").Row} row */
+export const nodesOf = ({ layer2, bgp, hosts }) => hosts ?? [...layer2, ...bgp.filter((node) => !layer2.includes(node))];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The map: a column for each node, with the addresses that it announces.
 import { h } from "./dom.js";
-import { filteredMoves, filteredRows, isFiltered, needsAttention } from "./filter.js";
+import { filteredMoves, filteredRows, isFiltered, needsAttention, nodesOf } from "./filter.js";
 import { count, names, number, time } from "./format.js";
 import { STATE_TONES, badge, capped, empty, heading, icon, serviceLink, stateWord } from "./parts.js";
 import { pointedService } from "./pointer.js";
@@ -37,9 +37,9 @@ function shares() {
   };
   const rank = (/** @type {Row} */ row) => (store.moves.has(row.key) ? 0 : needsAttention(row) ? 1 : row.layer2.length ? 2 : 3);
   for (const row of [0, 1, 2, 3].flatMap((wanted) => rows.filter((each) => rank(each) === wanted))) {
-    for (const node of row.layer2) add(node, row);
-    for (const node of row.bgp) if (!row.layer2.includes(node)) add(node, row);
-    if (row.addresses.length > 0 && row.layer2.length + row.bgp.length === 0) add(NO_NODE, row);
+    const nodes = nodesOf(row);
+    for (const node of nodes) add(node, row);
+    if (row.addresses.length > 0 && nodes.length === 0) add(NO_NODE, row);
   }
   return cache.shares;
 }
@@ -63,22 +63,30 @@ function chip(row, node, index) {
   return h("li", { key: row.key },
     h(`a.chip.${tone}${classes}`, { href, tabindex: index > 0 && -1, "data-service": row.key, "aria-description": describe(row) },
       icon(tone, stateWord(row.state)),
-      h("span.addresses", null, row.addresses.map((address) => h("code", null, address))),
+      h("span.addresses", null, (row.hosts ? ["node IP"] : row.addresses).map((address) => h("code", null, address))),
       h("small", null, protocols),
       h("span.name", null, row.key),
       hasMoved && h("span.from", null, `moved from ${move.from}`)));
 }
 
+/** A drained node may be switched off, so the drain is its state. @param {ClusterNode} node @returns {typeof NODE_STATES.ready} */
+function nodeState({ name, state, isDrained }) {
+  if (!isDrained) return NODE_STATES[state];
+  return store.rows.some((row) => nodesOf(row).includes(name)) ? ["warn", "draining"] : ["off", "drained"];
+}
+
 /** @param {ClusterNode} node @param {Share} share @param {number} limit @param {number} standby its rank, or 0 */
-function newColumn({ name, state, details, addresses = [], image }, { rows, total }, limit, standby) {
+function newColumn(node, { rows, total }, limit, standby) {
+  const { name, state, isDrained, details, addresses = [], image } = node;
+  const hidden = isDrained && !["ready", "assumed"].includes(state) ? [NODE_STATES[state][1]] : [];
   const amount = isFiltered() ? count(total, "match", "matches") : count(total, "Service");
-  const [tone, word] = NODE_STATES[state];
+  const [tone, word] = nodeState(node);
   const rest = { node: name, state: name === NO_NODE ? rows[limit]?.state ?? "broken" : parameter("state") };
   const classes = `${name === NO_NODE || tone === "bad" ? ".out" : ""}${standby ? ".standby" : ""}`;
   return h(`div.card.column${classes}`, { key: name, "data-node": name },
     standby > 0 && h("span.rank", null, `standby ${standby}`),
     h("div.title", null, h("b", null, name || "Not announced"), name !== NO_NODE && badge(tone, word)),
-    h("p.facts", { title: image }, [...addresses, amount, ...details].join(" · ")),
+    h("p.facts", { title: image }, [...addresses, amount, ...hidden, ...details].join(" · ")),
     h("ul.group", { "aria-label": name || "Not announced" }, rows.slice(0, limit).map((row, index) => chip(row, name, index))),
     total > limit && h("a.more", { href: filteredLink("services", rest) }, `${number(total - limit)} more`));
 }

@@ -57,6 +57,10 @@ export const stateBadge = (state) => h("span", { title: MEANINGS[state] }, badge
 /** @param {string} key */
 export const serviceLink = (key) => h("a", { href: link("service", { key }) }, key);
 
+/** @param {string[]} keys */
+export const serviceLinks = (keys) =>
+  [keys.slice(0, 8).map((key, i) => [i > 0 && ", ", serviceLink(key)]), keys.length > 8 && ` and ${number(keys.length - 8)} more`];
+
 /** @param {Tone} tone @param {string} label @param {Child[]} content */
 export const notice = (tone, label, ...content) => h(`div.notice.${tone}`, null, icon(tone, label), h("div", null, content.map(prose)));
 

@@ -3,7 +3,7 @@
 import { h } from "./dom.js";
 import { filteredRows, isFiltered, searched } from "./filter.js";
 import { count, names, number } from "./format.js";
-import { capped, heading, unconfigured } from "./parts.js";
+import { capped, heading, serviceLinks, table, unconfigured } from "./parts.js";
 import { filteredLink, link, parameter } from "./route.js";
 import { store } from "./store.js";
 
@@ -56,11 +56,15 @@ function range(name, whole, spans, limit) {
     h("div.cells.group", null, shown.map((span) => (span.use === "free" ? freeCells(span) : takenCell(span, span === firstLink)))), more);
 }
 
+/** The IPs of a node pool. @param {{ whole: Pool["ranges"][number], spans: Span[] }[]} nodes */
+const nodeTable = (nodes) => table(["Node", "IP", "Services"], nodes.flatMap(({ whole, spans }) => spans.map(({ first, services }) =>
+  ({ cells: [whole.text, h("code", null, first), services ? serviceLinks(services) : "none"] }))));
+
 /** @param {Pool} pool @param {Test} test @param {number} limit */
 function card(pool, test, limit) {
   const name = `pool ${limit} ${pool.name}`;
   const matching = pool.ranges.map((whole) => ({ whole, spans: whole.spans.filter(test) })).filter(({ spans }) => spans.length > 0);
-  const [ranges, more] = capped(name, matching, 4);
+  const [ranges, more] = capped(name, matching, pool.fromNodes === undefined ? 4 : Math.ceil(limit / 12));
   const nodes = pool.fromNodes !== undefined && `the IPs of ${pool.fromNodes ? `the nodes with ${pool.fromNodes}` : "all nodes"}`;
   const facts = [nodes || names(pool.advertisements) || "no advertisement", ...(pool.autoAssign ? [] : ["autoAssign: false"])];
   return h("div.card.pool", { key: pool.name, "data-pool": pool.name },
@@ -71,7 +75,8 @@ function card(pool, test, limit) {
       h(`span.${use}`, { style: { flexGrow: (100 * pool[use]) / pool.total } }))),
     !nodes && h("ul.legend", null, USES.map((use) => (pool[use] > 0 || use === "free") &&
       h("li", null, h(`span.cell.${use}`, { "aria-hidden": "true" }, LETTERS[use]), `${number(pool[use])} ${use}`))),
-    ranges.map(({ whole, spans }) => range(name, whole, spans, Math.ceil(limit / Math.min(4, ranges.length)))), more);
+    nodes ? ranges.length > 0 && nodeTable(ranges)
+      : ranges.map(({ whole, spans }) => range(name, whole, spans, Math.ceil(limit / Math.min(4, ranges.length)))), more);
 }
 
 /** An address as a string that sorts in numeric order within its family; "" for any other text. @param {string} text */

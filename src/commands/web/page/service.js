@@ -4,7 +4,7 @@ import { backend } from "./backend.js";
 import { h } from "./dom.js";
 import { message, names } from "./format.js";
 import { historySection } from "./history.js";
-import { STATE_TONES, capped, empty, heading, icon, labelled, notice, prose, stateBadge } from "./parts.js";
+import { STATE_TONES, capped, empty, heading, icon, labelled, notice, prose, serviceLinks, stateBadge } from "./parts.js";
 import { pathSection } from "./path.js";
 import { redraw } from "./redraw.js";
 import { link, parameter, route } from "./route.js";
@@ -67,11 +67,14 @@ function fieldsSection({ key, objects }) {
 }
 
 /** @param {import("./documents.js").Row} row */
-function facts({ addresses, ports, policy, pool, layer2, bgp, standbys, standbyCount }) {
+function facts({ key, addresses, ports, policy, pool, layer2, bgp, standbys, standbyCount }) {
   const fact = (/** @type {string} */ name, /** @type {import("./dom.js").Child} */ value) =>
     value && h("div", null, h("dt", null, name), h("dd", null, value));
+  const isOnNodes = store.pools.some(({ name, fromNodes }) => name === pool && fromNodes !== undefined);
+  const sharers = isOnNodes ? [] : store.rows.filter((row) => row.key !== key && row.addresses.some((each) => addresses.includes(each)));
   return h("dl.summary", null,
     fact("External IP", addresses.join(", ")), fact("Ports", names(ports)), fact("Traffic policy", policy),
+    fact("IP shared with", sharers.length > 0 && serviceLinks(sharers.map((row) => row.key))),
     fact("Pool", pool && h("a", { href: link("pools", { pool }) }, pool)),
     fact("Layer 2 node", names(layer2)), fact("Standby nodes", names(standbys, standbyCount)), fact("BGP nodes", names(bgp)));
 }
