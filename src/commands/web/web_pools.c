@@ -5,6 +5,7 @@
 #include "ipam/kept_wire.h"
 #include "model/json_text.h"
 #include "model/node_pool.h"
+#include "model/selector.h"
 #include "web/web_documents.h"
 
 #include <stdlib.h>
