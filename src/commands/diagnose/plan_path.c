@@ -213,14 +213,15 @@ static struct member *find(const struct members *all, const char *title)
     return NULL;
 }
 
-static struct path_link proxy_link(const struct builder *b, const char *node)
+static struct path_link proxy_link(const struct builder *b, const struct member *from)
 {
+    const char *node = from->title;
     struct path_link link = tested(b, HOP_PROXY, node);
     enum cause cause = b->finding->cause;
 
     if (link.state != PATH_ABSENT)
         return link;
-    if (b->is_unsteered && !str_eq(find(&b->nodes, node)->node, node))
+    if (b->is_unsteered && !str_eq(from->node, node))
         return link_of(PATH_BROKEN, "cannot steer");
     if (!announces(b, node) || !has_received_probe(b, node))
         return link_of(PATH_UNTESTED, NULL);
@@ -473,8 +474,7 @@ static void rank_announcers(struct builder *b)
     for (size_t i = 0; i < b->nodes.count; i++) {
         struct member *node = &b->nodes.items[i];
 
-        node->worst =
-            worse(proxy_link(b, node->title).state, tested(b, HOP_ENDPOINT, node->title).state);
+        node->worst = worse(proxy_link(b, node).state, tested(b, HOP_ENDPOINT, node->title).state);
         for (size_t k = 0; k < b->sources.count; k++) {
             struct member *source = &b->sources.items[k];
             enum path_state state = network_link(b, source, node->title).state;
@@ -524,7 +524,7 @@ static void draw_announcers(struct builder *b)
         for (size_t k = 0; k < b->sources.count; k++)
             merge(&nodes[node->box].in[b->sources.items[k].box],
                   network_link(b, &b->sources.items[k], node->title));
-        merge(&proxy->in[node->box], proxy_link(b, node->title));
+        merge(&proxy->in[node->box], proxy_link(b, node));
         proxy->detail = b->is_local ? "to local endpoints" : "to all endpoints";
         if (proxy->members++ > 0)
             continue;
