@@ -775,6 +775,27 @@ static uint32_t router_id_in(struct peering *peering, const struct peering_peer 
     return id;
 }
 
+static bool is_on_this_host(const struct peering *peering, struct ip a)
+{
+    for (size_t i = 0; i < peering->host.address_count; i++) {
+        if (ip_eq(peering->host.addresses[i].ip, a))
+            return true;
+    }
+    return a.family == IP_V4 && ip_to_v4(a) >> 24 == 127;
+}
+
+/* The ends of an iBGP session need different IDs (RFC 6286), and a daemon on this host may use any
+ * address of the host. Finding that out by trying would cost a minute: BIRD waits after an error.
+ */
+static uint32_t router_id_for(struct peering *peering, const struct peering_peer *p)
+{
+    uint32_t id = router_id_in(peering, p);
+
+    if (peer_is_ibgp(p->cfg) && p->cfg->vrf[0] == '\0' && is_on_this_host(peering, p->address))
+        return UINT32_C(127) << 24 | (id & 0xffffff);
+    return id;
+}
+
 static void warn_if_far(struct peering_peer *p)
 {
     struct ip_text room;
@@ -817,7 +838,7 @@ static void declare(struct peering *peering)
         struct peering_place where = {
             .address = p->address,
             .is_far = p->may_be_far || p->is_multihop,
-            .id = router_id_in(peering, p),
+            .id = router_id_for(peering, p),
             .vrf_ifindex = p->vrf_ifindex,
             .forwarding = peering->forwarding,
             .refused = why_refused(peering, p),

@@ -154,6 +154,25 @@ static void test_router_id(void **state)
     assert_int_equal(bench_view(&w->b, "tor").bgp.options->id, 0xc0000209);
 }
 
+/* A routing daemon on this host probably has the same default, which only iBGP forbids. */
+static void test_router_id_for_a_peer_on_this_host(void **state)
+{
+    struct world *w = *state;
+
+    fake_interface_del("lo");
+    fake_interface_put("lo", 1, "192.0.2.9/32");
+    expect_interfaces(w, "");
+    make_ibgp(peer(w, "a", "127.0.0.1"));
+    make_ibgp(peer(w, "b", "198.18.0.1"));
+    make_ibgp(peer(w, "c", "198.18.0.2"));
+    peer(w, "d", "127.0.0.2");
+    expect_config(w, "a up; b up; c up; d up");
+    assert_int_equal(bench_view(&w->b, "a").bgp.options->id, 0x7f000209);
+    assert_int_equal(bench_view(&w->b, "b").bgp.options->id, 0x7f000209);
+    assert_int_equal(bench_view(&w->b, "c").bgp.options->id, 0xc0000209);
+    assert_int_equal(bench_view(&w->b, "d").bgp.options->id, 0xc0000209);
+}
+
 /* Fast external failover: only for directly connected eBGP peers. */
 static void test_interface_down(void **state)
 {
@@ -661,6 +680,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_selection),
         TEST(test_router_id),
+        TEST(test_router_id_for_a_peer_on_this_host),
         TEST(test_interface_down),
         TEST(test_address_goes_and_comes_back),
         TEST(test_address_is_replaced),
