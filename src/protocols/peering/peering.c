@@ -201,6 +201,7 @@ void peering_set_config(struct peering *peering, struct snapshot *cfg, int node,
     peering->node_v6 = node_v6;
     bgp_set_node_v6(peering->bgp, node_v6);
     peering_peers_set(peering);
+    route_groups_rename(peering);
     snapshot_unref(old);
     route_groups_renew(peering);
     returns_renew(peering);

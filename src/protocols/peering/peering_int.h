@@ -43,6 +43,7 @@ struct peering_peer {
     const struct peer *cfg;      /* `own` */
     struct peer own; /* `declared` with the addresses and the AS of this node: peering_resolve.c */
     struct choice_fsm choice;
+    const char *former_name;          /* of a renamed peer, during peering_set_config; or NULL */
     char gateway_interface[IFNAMSIZ]; /* of a link-local gateway */
 
     int id;           /* in the BGP engine; -1: not declared */
@@ -297,5 +298,6 @@ struct demand {
 };
 
 void route_groups_init(struct peering *peering);
-void route_groups_renew(struct peering *peering); /* after a change of the peers */
+void route_groups_renew(struct peering *peering);  /* after a change of the peers */
+void route_groups_rename(struct peering *peering); /* applies and clears `former_name` */
 void route_groups_done(struct peering *peering);

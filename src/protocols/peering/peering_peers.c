@@ -509,6 +509,8 @@ static bool is_multihop(const struct peer *cfg)
 
 static void set_config(struct peering_peer *p, const struct peer *cfg)
 {
+    if (p->cfg != NULL && !str_eq(p->cfg->name, cfg->name))
+        p->former_name = p->cfg->name;
     resolve_set_config(p, cfg);
     p->bfd_key.vrf = cfg->vrf; /* of the new snapshot */
 }

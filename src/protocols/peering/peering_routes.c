@@ -176,6 +176,51 @@ static void wish_unref(struct route_groups *g, struct wish *w)
     free(w);
 }
 
+static bool wish_rename(struct wish *w, const struct peering *peering)
+{
+    bool has_changed = false;
+
+    for (size_t k = 0; k < w->adv.peers.count; k++) {
+        for (size_t i = 0; i < peering->peer_count; i++) {
+            const struct peering_peer *p = peering->peers[i];
+
+            if (p->former_name == NULL || !str_eq(p->former_name, w->adv.peers.items[k]))
+                continue;
+            w->adv.peers.items[k] = arena_strdup(w->arena, p->cfg->name);
+            has_changed = true;
+            break;
+        }
+    }
+    return has_changed;
+}
+
+/* Holders put the advertisements of a new configuration later. Until then, their wishes follow a
+ * renamed peer, so that it keeps its routes. Such a wish gets a key that no advertisement has. */
+void route_groups_rename(struct peering *peering)
+{
+    struct map *wishes = &peering->groups.wishes;
+    CLEANUP(xfreep) struct wish **renamed = NULL;
+    size_t count = 0, cap = 0;
+
+    MAP_EACH (wishes, e) {
+        if (!wish_rename(e->value, peering))
+            continue;
+        renamed = array_grow(renamed, &cap, count + 1, sizeof(struct wish *));
+        renamed[count++] = e->value;
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct wish *w = map_del_str(wishes, renamed[i]->key);
+        CLEANUP(text_done) struct text key = {0};
+
+        text_printf(&key, "renamed %p", (void *)w);
+        free(w->key);
+        w->key = text_take(&key);
+        (void)map_put_str(wishes, w->key, w); /* unique, so there is no old value */
+    }
+    for (size_t i = 0; i < peering->peer_count; i++)
+        peering->peers[i]->former_name = NULL;
+}
+
 /* --- the attributes for one peer --- */
 
 static void warn_once(struct demand *d, const struct peer *p, const struct bgp_wishes *w)

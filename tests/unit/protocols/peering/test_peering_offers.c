@@ -362,6 +362,27 @@ static void test_renamed_peer(void **state)
     assert_string_equal(peers_of(w, 0), "sixth");
 }
 
+/* The holders get the advertisements of a new configuration after the peers have changed. */
+static void test_renamed_in_a_list(void **state)
+{
+    struct world *w = *state;
+
+    w->adv[0]->peers = fixture_words(&w->f, "ext");
+    w->adv[1]->peers = fixture_words(&w->f, "edge");
+    put(w, 0, "10.20.30.1/32=0", false);
+    put(w, 1, "10.20.30.2/32=0", false);
+    assert_string_equal(bench_heard(&w->b), "198.18.0.2 +2");
+    w->f.peers[0].name = "edge";
+    set_config(w);
+    assert_string_equal(bench_heard(&w->b), "");
+    put(w, 0, "10.20.30.1/32=1", false);
+    assert_string_equal(bench_heard(&w->b), "");
+    assert_string_equal(peers_of(w, 0), "edge");
+    /* An advertisement that still has the old name selects no peer. */
+    put(w, 1, "10.20.30.2/32=0", false);
+    assert_string_equal(bench_heard(&w->b), "198.18.0.2 -1");
+}
+
 static void test_no_node(void **state)
 {
     struct world *w = *state;
@@ -490,15 +511,25 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        TEST(test_families),         TEST(test_classes),
-        TEST(test_lists_of_peers),   TEST(test_merging),
-        TEST(test_no_news),          TEST(test_change_of_address),
-        TEST(test_draining),         TEST(test_draining_for_one_peer),
-        TEST(test_last_resort),      TEST(test_same_config),
-        TEST(test_other_peers),      TEST(test_renamed_peer),
-        TEST(test_no_node),          TEST(test_view_of_routes),
-        TEST(test_counts),           TEST(test_many),
-        TEST(test_end_with_holders), TEST(test_memory),
+        TEST(test_families),
+        TEST(test_classes),
+        TEST(test_lists_of_peers),
+        TEST(test_merging),
+        TEST(test_no_news),
+        TEST(test_change_of_address),
+        TEST(test_draining),
+        TEST(test_draining_for_one_peer),
+        TEST(test_last_resort),
+        TEST(test_same_config),
+        TEST(test_other_peers),
+        TEST(test_renamed_peer),
+        TEST(test_no_node),
+        TEST(test_view_of_routes),
+        TEST(test_counts),
+        TEST(test_many),
+        TEST(test_end_with_holders),
+        TEST(test_memory),
+        TEST(test_renamed_in_a_list),
     };
 
     log_set_silent();
