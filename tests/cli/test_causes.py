@@ -486,6 +486,18 @@ def test_the_most_specific_cause(cluster, set_up, cause, step):
     assert len(lines) == 3 and cause in lines[1] and step in lines[2]
 
 
+@pytest.mark.parametrize(("other", "cause"), [("a", "the sysctl a is 0"), ("b", "Connections through node oak fail")])
+def test_status_names_the_cause_that_all_services_of_a_hop_have(cluster, other, cause):
+    cluster.service("wiki", "192.0.2.241")
+    cluster.announce(cluster.owner, "wiki")
+    edges = [{"hop": "proxy", "node": "oak", "tried": 8, "passed": 0}]
+    cluster.report(cluster.prober, "silent", finding={"edges": edges, "problem": ["forwarding-off", "oak", "a"]})
+    cluster.report(cluster.third, "silent", finding={"edges": edges, "problem": ["forwarding-off", "oak", other],
+                                                     "service": "default/wiki", "address": "192.0.2.241"})
+    [found] = cluster.ask("status", "-o", "json").json["causes"]
+    assert cause in found["summary"]["cause"]
+
+
 def test_an_untested_service_has_a_next_step(cluster):
     cluster.service(ports=[{"port": 53, "protocol": "UDP"}])
     cluster.api.put("endpointslices", {**endpoints("web"), "ports": [{"name": "", "port": 53, "protocol": "UDP"}]})

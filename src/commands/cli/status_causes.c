@@ -5,9 +5,9 @@
 
 enum { SERVICES_SHOWN = 20 }; /* for each cause */
 
-static bool is_one_verdict(const struct root_cause *c)
+static const struct problem *problem_of(const struct root_cause *c)
 {
-    return c->of_first != NULL && c->service_count == 1;
+    return c->common != NULL ? c->common : c->problem;
 }
 
 /* NULL without Services. */
@@ -24,8 +24,7 @@ void status_causes_print(const struct term *t, const struct cluster_status *s, b
         const struct root_cause *c = s->causes[i];
         const struct service_summary *service = c->service_count > 1 ? c->first : NULL;
 
-        report_verdict(t, TERM_NOTICE, summary_of(c, s->arena),
-                       is_one_verdict(c) ? c->of_first : c->problem, is_verbose);
+        report_verdict(t, TERM_NOTICE, summary_of(c, s->arena), problem_of(c), is_verbose);
         for (size_t k = 0; service != NULL && k < SERVICES_SHOWN; k++, service = service->next)
             term_print(t, TERM_PLAIN, "  %s\n", service->summary);
         if (service != NULL)
@@ -45,11 +44,12 @@ void status_causes_put(json_t *o, const struct cluster_status *s)
         for (const struct service_summary *v = c->first; v != NULL; v = v->next)
             json_array_append_new(names, json_text(v->name));
         json_array_append_new(
-            causes, json_pack("{s:o, s:o, s:o}", "text",
-                              json_text(is_one_verdict(c) ? c->first->verdict : c->problem->text),
-                              "services", names, "summary",
-                              report_json_verdict(summary_of(c, s->arena),
-                                                  is_one_verdict(c) ? c->of_first : c->problem)));
+            causes,
+            json_pack("{s:o, s:o, s:o}", "text",
+                      json_text(c->common != NULL && c->service_count == 1 ? c->first->verdict
+                                                                           : c->problem->text),
+                      "services", names, "summary",
+                      report_json_verdict(summary_of(c, s->arena), problem_of(c))));
     }
     for (size_t i = 0; i < s->service_count; i++) {
         const struct service_summary *v = &s->services[i];

@@ -28,7 +28,7 @@ static const struct problem *keep(struct cluster_status *s, const struct problem
 
 /* Problems with the same key are one cause. */
 static struct root_cause *cause_for(struct cluster_status *s, const char *key,
-                                    const struct problem *p, const struct problem *of_first)
+                                    const struct problem *p, const struct problem *common)
 {
     struct root_cause *c = map_find_str(&s->causes_by_text, key);
 
@@ -36,7 +36,7 @@ static struct root_cause *cause_for(struct cluster_status *s, const char *key,
         return c;
     c = arena_alloc(s->arena, sizeof(*c));
     *c = (struct root_cause){.problem = keep(s, p),
-                             .of_first = of_first != NULL ? keep(s, of_first) : NULL};
+                             .common = common != NULL ? keep(s, common) : NULL};
     (void)map_put_str(&s->causes_by_text, arena_strdup(s->arena, key), c); /* the key is new */
     s->causes =
         array_grow(s->causes, &s->cause_cap, s->cause_count + 1, sizeof(struct root_cause *));
@@ -434,6 +434,8 @@ static void add_affected(struct cluster_status *s, struct service_summary *servi
     struct root_cause *c = root != NULL ? cause_for(s, root->text, root, own)
                                         : cause_for(s, service->verdict, own, own);
 
+    if (c->common != NULL && !str_eq(c->common->cause, own->cause))
+        c->common = NULL;
     if (c->last != NULL)
         c->last->next = service;
     else

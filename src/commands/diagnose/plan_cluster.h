@@ -33,9 +33,8 @@ struct service_summary {
 
 struct root_cause {
     const struct problem *problem;
-    /* If it is inferred from its Services, the problem of the first one. For a single Service, that
-     * says it all. */
-    const struct problem *of_first;
+    /* If it is inferred from its Services, and all have the same cause: that one says more. */
+    const struct problem *common;
     struct service_summary *first, *last;
     size_t service_count;
 };

@@ -71,7 +71,8 @@ static bool is_out_of_reach(const struct plan *p, const struct peer *peer, const
     const struct decide_node *n = at >= 0 ? &p->world.nodes[at] : NULL;
 
     return n != NULL && n->address_count > 0 && !n->has_more && !peer->ebgp_multi_hop &&
-           peer->ttl_security_hops <= 1 && peer->address.family != IP_NONE && *peer->vrf == '\0' &&
+           peer->ttl_security_hops <= 1 && peer->address.family != IP_NONE &&
+           !ip_is_link_local(peer->address) && *peer->vrf == '\0' &&
            (peer->peer_asn != 0 ? peer->peer_asn != peer->my_asn
                                 : peer->dynamic_asn == ASN_EXTERNAL) &&
            !decide_is_near(&p->world, n, peer->address);

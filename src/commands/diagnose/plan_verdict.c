@@ -170,17 +170,21 @@ static bool fits(const struct suspect *s, const struct finding *f)
 static const struct problem *cause_of(const struct evidence *e, const struct finding *f,
                                       struct arena *a)
 {
-    const struct problem *chosen = e->partial_defect, *p;
+    const struct suspect *likely = is_open(f->problem) ? e->suspects : NULL;
+    const struct problem *p = f->problem;
 
-    for (const struct suspect *s = e->suspects; s != NULL && chosen == NULL; s = s->next)
-        chosen = is_open(f->problem) && fits(s, f) ? s->problem : NULL;
-    if (chosen == NULL && f->problem->code == PROBLEM_PORT_REFUSES) /* the summary says that */
-        chosen = PROBLEM(a, NOT_LISTENING, f->problem->args[2]);
-    p = chosen != NULL ? chosen : f->problem;
+    while (likely != NULL && !fits(likely, f))
+        likely = likely->next;
+    if (e->partial_defect != NULL)
+        p = e->partial_defect;
+    else if (likely != NULL)
+        p = likely->problem;
+    else if (p->code == PROBLEM_PORT_REFUSES) /* the summary says that */
+        p = PROBLEM(a, NOT_LISTENING, p->args[2]);
     if (!str_eq(f->text, p->text))
         p = problem_with(p, f->text, a);
     for (const struct suspect *s = e->suspects; s != NULL; s = s->next) {
-        if (s->problem != chosen && fits(s, f))
+        if (!str_eq(s->problem->text, p->text) && fits(s, f))
             p = problem_with(p, arena_printf(a, "Another possible cause: %s", s->problem->text), a);
     }
     return p;

@@ -28,9 +28,12 @@ struct finding finding_merge(const struct finding *probe, const struct finding *
                (probe_fails && (hops->cause == CAUSE_SILENT || hops->cause == CAUSE_REFUSED))) {
         f.cause = probe->cause;
         f.port = probe->port;
-        /* The hop test knows better what to do than the probe. */
-        if (probe->problem != NULL)
-            f.text = arena_printf(a, "%s %s", probe->problem->cause, hops->text);
+        if (probe->problem == NULL)
+            return f;
+        f.text = arena_printf(a, "%s %s", probe->problem->cause, hops->text);
+        /* The hop test knows where packets are lost, but the router has said why. */
+        if (probe->problem->code == PROBLEM_ROUTER_WITHOUT_ROUTE)
+            f.problem = probe->problem;
     }
     return f;
 }
