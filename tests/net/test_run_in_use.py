@@ -108,6 +108,57 @@ def test_the_default_gateway_is_held_also_after_a_restart(cluster, family):
             cluster.start(NODE)
 
 
+@pytest.mark.parametrize("family, routes", [
+    ("IPv4", ["nexthop via 198.18.0.253 nexthop via {0} nexthop via 198.18.0.254"]),
+    ("IPv6", ["via 2001:db8::fe metric 10", "metric 20 nexthop via 2001:db8::fd nexthop via {0}"]),
+    ("IPv4", ["via 198.18.0.253 metric 10", "via {0} metric 20"])], ids=["multipath", "IPv6", "backup"])
+def test_a_default_route_that_is_added_later(cluster, family, routes):
+    address = SIX[family][0]
+    lan.address(cluster.net, "client", "eth0", address + ("/32" if family == "IPv4" else "/128"))
+    add_service(cluster, family)
+    process = start(cluster, family)
+    process.until_status(is_announced, "it is announced")
+    for route in routes:
+        cluster.net.run(NODE, "ip", "-" + family[-1], "route", "add", "default", *route.format(address).split())
+    process.until_log("event=addressInUse", "the default gateway", "not announced")
+    process.until_status(lambda status: not is_announced(status), "it is held")
+
+
+def start_without_router(cluster, family):
+    cluster.net.run(NODE, "ip", "route", "replace", "default", "via", SIX[family][0], "dev", "eth0", "onlink")
+    process = start(cluster, family)
+    add_service(cluster, family)
+    process.until_status(is_announced, "it is announced")
+    return process
+
+
+def test_a_router_that_starts_later(cluster):
+    process = start_without_router(cluster, "IPv4")
+    add_gateway(cluster)
+    cluster.ear.socket.send(lan.request(cluster.mac, VIP, VIP))
+    process.until_log("event=addressInUse", "the default gateway", "not announced")
+    cluster.until_answered(VIP)
+    assert "addressConflict" not in process.log()
+
+
+def test_an_ipv6_router_that_starts_later(cluster):
+    """It does not announce its IP, so only a probe finds it. Neither an answer nor a probe may fail its duplicate address detection."""
+    def is_held():
+        if "dadfailed" in cluster.net.run("client", "ip", "addr"):  # because of the node's first announcements
+            cluster.net.run("client", "ip", "addr", "del", VIP6 + "/128", "dev", "eth0")
+            cluster.net.run("client", "ip", "addr", "add", VIP6, "dev", "eth0")
+        return not is_announced(process.status())
+
+    ear = lan.Ear(cluster.net, protocol=0x86dd)
+    process = start_without_router(cluster, "IPv6")
+    sources = [f[22:38] for f in ear.frames() if f[6:12] == cluster.mac_of(NODE) and f[20] == 58 and f[54] == 135]
+    assert sources and bytes(16) not in sources
+    cluster.net.run("client", "sysctl", "net.ipv6.conf.eth0.accept_dad=1", "net.ipv6.conf.eth0.dad_transmits=1")
+    cluster.net.run("client", "ip", "addr", "add", VIP6, "dev", "eth0")
+    netns.until(is_held, 60, "it is held", step=0.5)
+    process.until_log("event=addressInUse", "the default gateway", "not announced")
+
+
 def test_a_gateway_that_no_other_host_has_is_announced(cluster):
     add_gateway(cluster)
     cluster.net.run("client", "ip", "addr", "del", VIP + "/32", "dev", "eth0")

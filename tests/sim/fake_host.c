@@ -267,6 +267,11 @@ void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family fa
         fn(arg, network_address(HOST_ROUTER, family), 0);
 }
 
+void routes_each_gateway(enum ip_family family, gateway_fn fn, void *arg)
+{
+    (void)family, (void)fn, (void)arg; /* routes_ask finds the only one */
+}
+
 /* --- the process: it has all privileges, and is alone on its host --- */
 
 int caps_drop(uint64_t keep, const struct caps_user *user, struct err *err)

@@ -189,6 +189,11 @@ static void on_found_out(void *arg)
         a->feed->interfaces(a->feed->arg);
 }
 
+static bool is_spared(void *arg, struct ip ip)
+{
+    return announcer_spares_gateway(arg, pool_of(arg, ip), ip);
+}
+
 static bool holds_back(struct announcer *a, struct ip ip)
 {
     const struct pool *p = pool_of(a, ip);
@@ -203,7 +208,7 @@ static const struct problem *taken_problem(struct announcer *a, struct ip ip,
     CLEANUP(text_done) struct text name = {0};
     CLEANUP(text_done) struct text remedy = {0};
 
-    if (announcer_spares_gateway(a, pool_of(a, ip), ip))
+    if (is_spared(a, ip))
         return PROBLEM(to, IP_OF_GATEWAY, mac_format(mac).s, ip_format(ip).s);
     station_add_name(&name, &s, mac);
     station_add_remedy(&remedy, &s);
@@ -402,6 +407,19 @@ static void decide_again(const struct announcer *a)
         a->feed->again(a->feed->arg);
 }
 
+static void on_routes(void *arg)
+{
+    const struct announcer *a = arg;
+
+    if (a->conflicts != NULL)
+        conflict_probes_on_routes(a->conflicts);
+}
+
+static void on_gateways(void *arg)
+{
+    decide_again(arg);
+}
+
 static void on_members(void *arg)
 {
     struct announcer *a = arg;
@@ -504,6 +522,10 @@ static void on_rival(void *arg, const void *holder, struct ip ip, const uint8_t 
         return;
     if (a->membership != NULL)
         membership_seek(a->membership);
+    if (is_spared(a, ip)) {
+        conflict_probes_on_claim(a->conflicts, ip, mac);
+        return;
+    }
     if (a->monitor == NULL || !log_limit_pass(&a->rivals_told, mono_now().ns, RIVAL_NS))
         return;
     s = mac_owners_look(a->mac_owners, mac, ip, SEEN_BY_PROBE);
@@ -563,6 +585,7 @@ NODISCARD static int open_l2(struct announcer *a, struct err *err)
         .gratuitous_rate = a->options.gratuitous_rate,
         .interfaces_changed = on_interfaces,
         .rival = on_rival,
+        .yields = is_spared,
         .guard = announcer_guard_options(a),
         .arg = a,
     };
@@ -628,8 +651,9 @@ NODISCARD static int open_monitor(struct announcer *a, struct err *err)
         .found_out = on_found_out,
         .arg = a,
     };
-    struct conflict_probes_options conflicts = {.changed = on_conflict_probe, .arg = a};
-    int r = routes_new(&a->tools.routes, a->options.base, NULL, NULL, err);
+    struct conflict_probes_options conflicts = {
+        .changed = on_conflict_probe, .gateways_changed = on_gateways, .arg = a};
+    int r = routes_new(&a->tools.routes, a->options.base, on_routes, a, err);
 
     if (r < 0)
         return r;

@@ -323,14 +323,14 @@ bool announcer_spares_gateway(struct announcer *a, const struct pool *p, struct 
 }
 
 /* Answering for the router would cut the whole network off. Its address is therefore probed by
- * every node that could take it, and also after a restart. */
-static bool is_of_gateway(struct announcer *a, struct announced *s, const struct pool *pool,
-                          struct ip ip)
+ * every node that could take it, also after a restart, and while this node answers for it. */
+static enum conflict_state probe_gateway(struct announcer *a, struct announced *s,
+                                         const struct pool *pool, struct ip ip)
 {
-    if (!announcer_spares_gateway(a, pool, ip) || l2_has(a->l2, ip))
-        return false;
+    if (!announcer_spares_gateway(a, pool, ip))
+        return CONFLICT_NONE;
     s->probes_gateway = true;
-    return conflict_probes_look(a->conflicts, s, ip) != CONFLICT_NONE;
+    return conflict_probes_look(a->conflicts, s, ip);
 }
 
 /* Ends conflict detection: the addresses no longer count as new. */
@@ -421,11 +421,18 @@ static void describe_address(struct announcer *a, const struct handover_service 
             wish->role = ROLE_BARRED;
     } else if (handover_is_left_to_others(verdict, ret->ip)) {
         *wish = (struct handover_wish){.role = ROLE_BARRED};
-    } else if ((wish->role >= ROLE_ABLE &&
-                is_of_gateway(a, s->announced, verdict->pool, ret->ip)) ||
-               ((wish->role == ROLE_ELECTED || handover_holds_any(a->handover, verdict)) &&
-                is_in_use(a, s->announced, verdict->pool, ret->ip))) {
-        wish->obstacle = OBSTACLE_IN_USE;
+    } else {
+        enum conflict_state gateway = wish->role >= ROLE_ABLE
+                                          ? probe_gateway(a, s->announced, verdict->pool, ret->ip)
+                                          : CONFLICT_NONE;
+        bool answers = l2_has(a->l2, ret->ip);
+
+        if (gateway == CONFLICT_FOUND && answers)
+            wish->role = ROLE_BARRED;
+        else if ((gateway != CONFLICT_NONE && !answers) ||
+                 ((wish->role == ROLE_ELECTED || handover_holds_any(a->handover, verdict)) &&
+                  is_in_use(a, s->announced, verdict->pool, ret->ip)))
+            wish->obstacle = OBSTACLE_IN_USE;
     }
 }
 
@@ -507,8 +514,10 @@ void announcer_put(struct announcer *a, struct announced *s, const struct node_v
     bool is_elected = verdict->refusals[ANNOUNCE_LAYER2] == NULL, is_settled, was_announced;
     const char *peer = handover_peer_of(a->handover, s);
     uint32_t instead_of = handover_instead_of(s);
+    const bool probed_gateway = s->probes_gateway;
 
     a->moves.verdict = verdict;
+    s->probes_gateway = false;
     if (s->protocols != 0 &&
         !announce_same_ips(announced_ips(s), s->ip_count, verdict->ips, verdict->ip_count)) {
         note_rerouted(a, s);
@@ -529,6 +538,12 @@ void announcer_put(struct announcer *a, struct announced *s, const struct node_v
         proxy_health_forget(a->proxies, s);
     if (announced_by(s, ANNOUNCE_LAYER2) ? answers_for_all(a, s) : verdict->is_elsewhere)
         end_conflict_probes(a, s);
+    if (probed_gateway && !s->probes_gateway && a->conflicts != NULL)
+        conflict_probes_forget(a->conflicts, s);
+    /* Restarts the probes that are still needed. If the node has just given way to the router, it
+     * now waits for the address, so that no backup takes it. */
+    if (probed_gateway || s->probes_gateway)
+        (void)put_protocol(a, s, ANNOUNCE_LAYER2, verdict);
     announcer_watch(a, s, verdict);
     defer_note(a, s, !is_settled);
     if (!is_elected || announced_by(s, ANNOUNCE_LAYER2))

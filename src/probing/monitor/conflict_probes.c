@@ -6,6 +6,11 @@
  *   ASKED  a suspect answers (mac_owners.h)     ASKED  wait until it is classified
  *   TAKEN  after 10 s                         TAKEN  probe again
  *   TAKEN  0.3 s without a stranger's answer  FREE   call `changed`
+ *
+ * A router may start after this node, so there are more transitions for a default gateway:
+ *
+ *   FREE   after 10 s                         FREE   probe again
+ *   any    a stranger answers or announces    TAKEN  call `changed`
  */
 #include "monitor/conflict_probes.h"
 
@@ -17,7 +22,7 @@
 #include <string.h>
 
 #define AGAIN_NS (10 * NS_PER_SEC) /* RFC 5227 section 2.1.1, RATE_LIMIT_INTERVAL is 60 s */
-#define GATEWAYS_NS NS_PER_SEC     /* a pass over all Services must not ask the kernel for each */
+#define GATEWAYS_NS NS_PER_SEC     /* between two readings, while routes keep changing */
 
 struct conflict_probe {
     struct conflict_probe *next;
@@ -37,7 +42,8 @@ struct conflict_probes {
     struct timer timer;
     struct ip *gateways; /* owned; of the default routes */
     size_t gateway_count, gateway_cap;
-    struct mono gateways_read;
+    bool knows_gateways, has_new_routes;
+    struct timer gateways_due;
 };
 
 static bool has_gateway(const struct conflict_probes *c, struct ip ip)
@@ -54,7 +60,19 @@ struct gateway_search {
     struct route_question last;
 };
 
-static void add_gateway(const struct host_address *own, void *arg)
+static void add_gateway(void *arg, struct ip gateway)
+{
+    struct conflict_probes *c = arg;
+
+    if (gateway.family == IP_NONE || has_gateway(c, gateway))
+        return;
+    c->gateways =
+        array_grow(c->gateways, &c->gateway_cap, c->gateway_count + 1, sizeof(*c->gateways));
+    c->gateways[c->gateway_count++] = gateway;
+}
+
+/* Finds the gateway in use, even if the node has too many routes to list them. */
+static void ask_for_gateway(const struct host_address *own, void *arg)
 {
     struct gateway_search *s = arg;
     struct conflict_probes *c = s->conflicts;
@@ -66,25 +84,49 @@ static void add_gateway(const struct host_address *own, void *arg)
     if (ip_is_link_local(own->ip) || (q.device == s->last.device && ip_eq(q.to, s->last.to)))
         return;
     s->last = q;
-    if (!routes_ask(c->options.tools->routes, &q, &reply) || reply.gateway.family == IP_NONE ||
-        has_gateway(c, reply.gateway))
-        return;
-    c->gateways =
-        array_grow(c->gateways, &c->gateway_cap, c->gateway_count + 1, sizeof(*c->gateways));
-    c->gateways[c->gateway_count++] = reply.gateway;
+    if (routes_ask(c->options.tools->routes, &q, &reply))
+        add_gateway(c, reply.gateway);
+}
+
+static void read_gateways(struct conflict_probes *c)
+{
+    c->knows_gateways = true;
+    c->gateway_count = 0;
+    routes_each_gateway(IP_V4, add_gateway, c);
+    routes_each_gateway(IP_V6, add_gateway, c);
+    interfaces_each_host_address(c->options.tools->interfaces, ask_for_gateway,
+                                 &(struct gateway_search){.conflicts = c});
 }
 
 bool conflict_probes_is_gateway(struct conflict_probes *c, struct ip ip)
 {
-    struct mono now = mono_now();
-
-    if (!mono_is_set(c->gateways_read) || mono_sub(now, c->gateways_read) >= GATEWAYS_NS) {
-        c->gateways_read = now;
-        c->gateway_count = 0;
-        interfaces_each_host_address(c->options.tools->interfaces, add_gateway,
-                                     &(struct gateway_search){.conflicts = c});
-    }
+    if (!c->knows_gateways)
+        read_gateways(c);
     return has_gateway(c, ip);
+}
+
+static void on_gateways_due(void *arg)
+{
+    struct conflict_probes *c = arg;
+    CLEANUP(xfreep) struct ip *before = TAKE(c->gateways);
+    const size_t count = c->gateway_count;
+    bool is_same = true;
+
+    c->has_new_routes = false;
+    c->gateway_cap = 0;
+    read_gateways(c);
+    for (size_t i = 0; i < count; i++)
+        is_same = is_same && has_gateway(c, before[i]);
+    if (!is_same || count != c->gateway_count)
+        c->options.gateways_changed(c->options.arg);
+}
+
+void conflict_probes_on_routes(struct conflict_probes *c)
+{
+    if (!c->knows_gateways || c->has_new_routes)
+        return;
+    c->has_new_routes = true;
+    timer_in(&c->gateways_due, GATEWAYS_NS);
 }
 
 static void arm(struct conflict_probes *c)
@@ -103,7 +145,8 @@ static void settle(struct conflict_probe *p, enum conflict_state state)
 
     p->state = state;
     p->awaits_station = false;
-    p->again_at = state == CONFLICT_FOUND ? mono_add(mono_now(), AGAIN_NS) : (struct mono){0};
+    p->again_at = state == CONFLICT_FOUND || has_gateway(c, p->ip) ? mono_add(mono_now(), AGAIN_NS)
+                                                                   : (struct mono){0};
     arm(c);
     if (changes)
         c->options.changed(c->options.arg, p->holder, p->ip, state, p->mac);
@@ -116,9 +159,9 @@ static bool is_taken(struct conflict_probe *p)
         mac_owners_look(p->conflicts->options.mac_owners, p->mac, p->ip, SEEN_BY_CONFLICT_PROBE)
             .kind;
 
-    p->awaits_station = kind == STATION_SUSPECT;
     if (conflict_probes_is_gateway(p->conflicts, p->ip)) /* even if that router has proxy ARP */
         return kind != STATION_NODE && kind != STATION_LOST_NODE;
+    p->awaits_station = kind == STATION_SUSPECT;
     return kind == STATION_STRANGER || kind == STATION_SUSPECT;
 }
 
@@ -141,7 +184,14 @@ static void on_end(void *arg, const struct probe_fsm *f)
 static bool ask(struct conflict_probe *p)
 {
     const struct asking_tools *t = p->conflicts->options.tools;
-    const struct probe_question q = {.ip = p->ip, .via = p->ip, .is_conflict_probe = true};
+    /* An IPv6 router that is just starting would give up its address after a solicitation without a
+     * source (RFC 4862 section 5.4.3). */
+    const struct probe_question q = {
+        .ip = p->ip,
+        .via = p->ip,
+        .is_conflict_probe = true,
+        .keeps_source = p->ip.family == IP_V6 && has_gateway(p->conflicts, p->ip),
+    };
     struct probe_path path;
 
     p->again_at = (struct mono){0};
@@ -179,6 +229,8 @@ enum conflict_state conflict_probes_look(struct conflict_probes *c, const void *
                 ask(p)
             ? CONFLICT_PROBING
             : CONFLICT_NONE;
+    if (p->state == CONFLICT_NONE)
+        settle(p, CONFLICT_NONE); /* a gateway is probed again */
     return p->state;
 }
 
@@ -213,6 +265,22 @@ void conflict_probes_each_taken(const struct conflict_probes *c, conflict_fn fn,
     }
 }
 
+void conflict_probes_on_claim(struct conflict_probes *c, struct ip gateway,
+                              const uint8_t mac[ETH_ALEN])
+{
+    for (struct conflict_probe *p = c->first; p != NULL; p = p->next) {
+        if (!ip_eq(p->ip, gateway) || p->state == CONFLICT_FOUND)
+            continue;
+        memcpy(p->mac, mac, ETH_ALEN);
+        if (!is_taken(p))
+            continue;
+        if (p->is_asking)
+            prober_cancel(c->options.tools->prober, p);
+        p->is_asking = false;
+        settle(p, CONFLICT_FOUND);
+    }
+}
+
 void conflict_probes_found_out(struct conflict_probes *c)
 {
     for (struct conflict_probe *p = c->first; p != NULL; p = p->next) {
@@ -231,6 +299,7 @@ struct conflict_probes *conflict_probes_new(const struct conflict_probes_options
 
     c->options = *options;
     timer_init(&c->timer, options->tools->base, LOOP_PRIORITY_WORK, on_timer, c);
+    timer_init(&c->gateways_due, options->tools->base, LOOP_PRIORITY_WORK, on_gateways_due, c);
     return c;
 }
 
@@ -239,6 +308,7 @@ struct conflict_probes *conflict_probes_free(struct conflict_probes *c)
     if (c == NULL)
         return NULL;
     timer_stop(&c->timer);
+    timer_stop(&c->gateways_due);
     while (c->first != NULL) {
         struct conflict_probe *p = c->first;
 

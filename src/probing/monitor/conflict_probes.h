@@ -25,6 +25,7 @@ struct conflict_probes_options {
      */
     void (*changed)(void *arg, const void *holder, struct ip ip, enum conflict_state state,
                     const uint8_t mac[ETH_ALEN]);
+    void (*gateways_changed)(void *arg); /* follows conflict_probes_on_routes, if they have */
     void *arg;
 };
 
@@ -34,6 +35,10 @@ conflict_probes_free(struct conflict_probes *c); /* before the prober; accepts a
 
 /* Whether a default route of this node leads through that address. */
 bool conflict_probes_is_gateway(struct conflict_probes *c, struct ip ip);
+void conflict_probes_on_routes(struct conflict_probes *c); /* routes_fn */
+/* A host has announced the address of a gateway, which counts like an answer to a probe. */
+void conflict_probes_on_claim(struct conflict_probes *c, struct ip gateway,
+                              const uint8_t mac[ETH_ALEN]);
 
 /*
  * The first call for an address starts the probe. Returns CONFLICT_NONE if probing is pointless:

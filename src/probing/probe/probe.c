@@ -88,7 +88,7 @@ static void act(const struct run *r, enum probe_act what)
     case PROBE_SEND_NOTHING:
         break;
     case PROBE_SEND_REQUEST:
-        if (r->fsm.question.is_conflict_probe)
+        if (r->fsm.question.is_conflict_probe && !r->fsm.question.keeps_source)
             source.ip = (struct ip){0};
         send_frame(r, frame, probe_write_request(frame, &source, r->fsm.question.via));
         break;

@@ -20,6 +20,7 @@ struct probe_question {
      * section 2.1.1; for IPv6 duplicate address detection, RFC 4862 section 5.4).
      */
     bool is_conflict_probe;
+    bool keeps_source;     /* such a probe has a source address all the same */
     bool awaits_all;       /* stations for a second, since Linux delays replies by proxy */
     bool is_urgent;        /* its requests leave before those of other probes */
     bool ignores_refusals; /* a RST or ICMP error, which any host can forge, counts as silence */

@@ -565,6 +565,7 @@ int l2_new(struct l2 **ret, const struct l2_options *options, struct err *err)
     l2->asked = options->asked;
     l2->interfaces_changed = options->interfaces_changed;
     l2->rival = options->rival;
+    l2->yields = options->yields;
     l2->arg = options->arg;
     l2->guard =
         guard_new(l2, &options->guard,

@@ -32,6 +32,9 @@ struct l2_options {
     /* Another station has announced one of our addresses, of which `holder` is one of the holders.
      * May be NULL; must not free the object. */
     void (*rival)(void *arg, const void *holder, struct ip ip, const uint8_t mac[ETH_ALEN]);
+    /* Whether another host may take the IPv6 address: its duplicate address detection then gets no
+     * answer. May be NULL; must not change the object. */
+    bool (*yields)(void *arg, struct ip ip);
     struct l2_guard_options guard; /* its callbacks get `arg`, too */
     void *arg;
 };

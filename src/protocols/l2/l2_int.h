@@ -65,6 +65,7 @@ struct l2 {
     void (*asked)(void *arg, struct ip ip, const char *interface);
     void (*interfaces_changed)(void *arg);
     void (*rival)(void *arg, const void *holder, struct ip ip, const uint8_t mac[ETH_ALEN]);
+    bool (*yields)(void *arg, struct ip ip);
     void *arg;          /* of all callbacks */
     struct timer timer; /* the only timer */
     struct mono armed;  /* its time; unset when it is off */

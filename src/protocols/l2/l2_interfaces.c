@@ -317,7 +317,12 @@ static enum ndp_result lookup_ndp(void *arg, struct ip target)
 static bool holds_reply(void *arg, const struct l2_exchange *x)
 {
     const struct l2_interface *i = arg;
+    struct ndp_solicit s;
 
+    if (x->ip.family == IP_V6 && i->l2->yields != NULL &&
+        ndp_read(&s, x->request, x->request_len) == 0 && s.from.hi == 0 && s.from.lo == 0 &&
+        i->l2->yields(i->l2->arg, x->ip))
+        return true;
     return guard_holds_reply(i->l2->guard, i->iface.ifindex, x);
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/timer.h"
+#include "net/attribute_wire.h"
 #include "net/netlink_socket.h"
 
 #include <errno.h>
@@ -19,6 +20,7 @@
 enum {
     PAUSE_MS = 100,        /* between two reports */
     DRAIN_MAX = 1000,      /* datagrams per callback */
+    DUMP_MAX = 32,         /* datagrams of about 500 routes; a full table would stall the loop */
     EVENT_ROOM = 32 * 1024 /* buffer size in bytes; more would only take longer to discard */
 };
 
@@ -142,6 +144,53 @@ void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family fa
     netlink_begin(&w, RTM_GETNEIGH, NLM_F_DUMP, &head, sizeof(head));
     netlink_put_u32(&w, NDA_IFINDEX, ifindex);
     (void)netlink_exchange(r->ask, &w, read_neighbour, &(struct neighbour_walk){ifindex, fn, arg});
+}
+
+struct gateway_walk {
+    gateway_fn fn;
+    void *arg;
+};
+
+static void tell_gateway(const struct gateway_walk *w, struct rd attributes)
+{
+    struct rd value = attribute_find(attributes, RTA_GATEWAY);
+
+    if (value.left == 4)
+        w->fn(w->arg, ip_v4(rd_u32(&value)));
+    else if (value.left == 16)
+        w->fn(w->arg, ip_v6(value.pos));
+}
+
+static void read_gateways(void *arg, const struct nlmsghdr *nlh)
+{
+    struct rd attributes = netlink_payload(nlh, 0), hops;
+    struct rtnexthop hop;
+    struct rtmsg route;
+
+    rd_copy(&attributes, &route, sizeof(route));
+    if (attributes.bad || route.rtm_dst_len != 0)
+        return;
+    tell_gateway(arg, attributes);
+    hops = attribute_find(attributes, RTA_MULTIPATH);
+    while (!hops.bad && hops.left >= sizeof(hop)) {
+        rd_copy(&hops, &hop, sizeof(hop));
+        if (hop.rtnh_len < sizeof(hop))
+            return;
+        tell_gateway(arg, rd_sub(&hops, hop.rtnh_len - sizeof(hop)));
+    }
+}
+
+/* Uses a socket of its own, because only closing it ends an unfinished dump. */
+void routes_each_gateway(enum ip_family family, gateway_fn fn, void *arg)
+{
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+    const struct rtmsg head = {.rtm_family = family == IP_V4 ? AF_INET : AF_INET6};
+    struct mnl_socket *nl = netlink_socket_new(NETLINK_ROUTE);
+
+    netlink_begin(&w, RTM_GETROUTE, NLM_F_DUMP, &head, sizeof(head));
+    if (nl != NULL && mnl_socket_sendto(nl, w.out.start, w.out.len) >= 0)
+        (void)netlink_receive(nl, DUMP_MAX, read_gateways, &(struct gateway_walk){fn, arg});
+    netlink_socket_free(nl);
 }
 
 /* --- events --- */

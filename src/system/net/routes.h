@@ -53,3 +53,8 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
 typedef void (*neighbour_fn)(void *arg, struct ip ip, uint32_t age);
 void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
                            neighbour_fn fn, void *arg);
+
+/* The next hops of the default routes in all tables, in use or not, with repetitions. Reads only
+ * the first 15,000 routes or so. */
+typedef void (*gateway_fn)(void *arg, struct ip gateway);
+void routes_each_gateway(enum ip_family family, gateway_fn fn, void *arg);

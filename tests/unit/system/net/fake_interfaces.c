@@ -228,6 +228,11 @@ void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family fa
     (void)r, (void)ifindex, (void)family, (void)fn, (void)arg; /* the table is empty */
 }
 
+void routes_each_gateway(enum ip_family family, gateway_fn fn, void *arg)
+{
+    (void)family, (void)fn, (void)arg; /* routes_ask finds the only one */
+}
+
 void fake_route_del(uint32_t ifindex)
 {
     host.unrouted = ifindex;
