@@ -185,6 +185,26 @@ def test_a_failed_installation_does_not_affect_the_next(site):
 
 
 @pytest.mark.portability
+def test_a_rename_does_not_depend_on_other_values(site):
+    site.install(site.values(config(first=WHOLE)))
+    before = site.specs()
+    renamed = config(main=WHOLE)
+    renamed["ipAddressPools"]["first"] = None
+    mistake = ("--wait=false", "--set=speaker.enabled=true,speaker.resources.limits.memory=100MB")
+    refusal = "replaces IPAddressPool/first and also changes other values"
+    with pytest.raises(Refused, match=refusal):
+        site.install(site.values(renamed), *mistake)
+    with pytest.raises(Refused, match="quantities must match"):  # records the values, although the DaemonSet is rejected
+        site.helm("upgrade", OURS, FLAGS[1], site.values(config(first=WHOLE)), *mistake)
+    with pytest.raises(Refused, match=refusal):
+        site.helm("upgrade", OURS, FLAGS[1], site.values(renamed), *mistake)
+    assert site.specs() == before
+    site.install("--set=speaker.logLevel=debug")  # the remedy
+    site.install(site.values(renamed))
+    assert set(site.specs()) == {"main", "routed", "router"}
+
+
+@pytest.mark.portability
 def test_an_interrupted_installation_does_not_affect_the_next(site):
     site.install(addresses=WHOLE)
     before = site.specs(), site.helm("get values")

@@ -30,6 +30,7 @@ Two more hooks enclose an upgrade or a rollback, so that it is checked and appli
 {{- $hasEdits := false }}
 {{- $editedKinds := list }}
 {{- $unlabeled := "" }}
+{{- $removed := list }}
 {{- $defaults := dict "autoAssign" true "avoidBuggyIPs" false "aggregationLength" 32 "aggregationLengthV6" 128 "peerPort" 179
   "disableMP" false "dualStackAddressFamily" false }}
 {{- range $weight, $row := $kinds }}
@@ -44,7 +45,12 @@ Two more hooks enclose an upgrade or a rollback, so that it is checked and appli
 {{- range (lookup $version $kind $namespace "").items }}
 {{- if eq (dig "metadata" "annotations" $marker "" .) $.Release.Name }}{{ $_ := set $kept .metadata.name . }}{{ end }}
 {{- $_ := set $existing .metadata.name . }}
-{{- if and (dig "metadata" "labels" $label "" .) (not (kindIs "map" (get $entries .metadata.name))) }}{{ $hasEdits = true }}{{ end }}
+{{- if and (dig "metadata" "labels" $label "" .) (not (kindIs "map" (get $entries .metadata.name))) }}
+{{- $hasEdits = true }}
+{{- if or (hasKey $kept .metadata.name) (ne (dig "metadata" "annotations" "helm.sh/resource-policy" "" .) "keep") }}
+{{- $removed = append $removed (printf "%s/%s" $kind .metadata.name) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -125,6 +131,38 @@ spec:
 
 {{- if and $unlabeled (gt (len $editedKinds) 1) (or (has "IPAddressPool" $editedKinds) (has "BGPPeer" $editedKinds)) }}
 {{- fail (printf "config: %s comes from an earlier release, which cannot apply several changes together. First upgrade without changing config. If you have done that, run `kubectl label -n %s %s %s=true`" $unlabeled $namespace $unlabeled $label) }}
+{{- end }}
+
+{{- /*
+If the API server rejects any object, Helm writes the others and deletes none. A renamed pool would then overlap its old self, and Helm 3
+could not roll that back. The webhook can vouch only for `config`, so an upgrade that replaces an object must change no other values. The
+image is exempt, because the API server accepts any image, and `make install` always sets it. A ConfigMap has the checksum of the other
+values, and the revision that introduced them. They count as tested unless that revision has failed.
+*/}}
+{{- $record := printf "%s-config-values" (include "steellb.fullname" .) }}
+{{- $recorded := (lookup "v1" "ConfigMap" $namespace $record).data }}
+{{- $checksum := omit .Values "config" "image" "packaged" "defaults" | toJson | sha256sum }}
+{{- $revision := toString .Release.Revision }}
+{{- with $recorded }}
+{{- $history := lookup "v1" "Secret" $namespace (printf "sh.helm.release.v1.%s.v%s" $.Release.Name .revision) }}
+{{- if and (eq .checksum $checksum) (ne (dig "metadata" "labels" "status" "" $history) "failed") }}
+{{- $revision = .revision }}
+{{- else if and $removed $editedKinds }}
+{{- fail (printf "config: this upgrade replaces %s and also changes other values, so a failure would leave both the old and the new objects. First upgrade without changing config, and then change only config" (join ", " $removed)) }}
+{{- end }}
+{{- end }}
+{{- if or $recorded (and $objects (lookup "v1" "Namespace" "" "kube-system")) }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $record }}
+  namespace: {{ $namespace }}
+  labels:
+    {{- include "steellb.labels" . | nindent 4 }}
+data:
+  checksum: {{ $checksum | quote }}
+  revision: {{ $revision | quote }}
 {{- end }}
 
 {{- /*
