@@ -154,6 +154,8 @@ def test_an_upgrade_works_or_changes_nothing(site):
     check_refused(config(a=WHOLE, b=HIGH), "overlaps")
     check_refused(config(a="198.18.0.10-19"), "invalid CIDR")
     check_refused(config("tor", a=WHOLE) | old, "(?s)pool a, which has no BGPAdvertisement.*router, which would be renamed")
+    mistyped = {"bgpAdvertisements": {"renamed": {"spec": {"ipAddressPools": ["frist"]}}}}
+    check_refused(config(first=WHOLE) | mistyped, "has frist, which does not exist, and pool first would lose")
     renamed = config(a=WHOLE)
     renamed["ipAddressPools"]["a"] = {"labels": {"a b": "c"}, "spec": {"addresses": [WHOLE], "autoassign": False}}
     check_refused(renamed, "(?s)metadata.labels" + (".*autoassign" if site.module == "helm-4" else ""))

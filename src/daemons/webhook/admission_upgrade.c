@@ -99,6 +99,57 @@ static void check_move(struct fault_list *faults, const struct object *service,
                   from->l2_count > 0 && to->l2_count == 0 ? "L2Advertisement" : "BGPAdvertisement");
 }
 
+/* A pool has lost its last advertisement of this kind. That is no fault, unless a name is wrong. */
+static void check_pool_names(struct fault_list *faults, struct store *result, enum object_kind kind,
+                             const struct pool *lost, const struct snapshot *after)
+{
+    struct object_list advs = store_list(result, kind);
+
+    for (size_t i = 0; i < advs.count; i++) {
+        const struct object *adv = advs.items[i];
+        const struct string_list *names =
+            kind == OBJ_L2_ADVERTISEMENT ? &adv->l2_adv.pools : &adv->bgp_adv.pools;
+
+        for (size_t j = 0; j < names->count; j++) {
+            if (snapshot_pool_find(after, names->items[j]) == NULL)
+                fault_add(faults, adv,
+                          "spec.ipAddressPools has %s, which does not exist, and pool %s would "
+                          "lose its advertisement; correct or remove that name",
+                          names->items[j], lost->name);
+        }
+    }
+}
+
+static bool has_ip_in(struct object_list services, const struct pool *pool,
+                      const struct snapshot *snapshot)
+{
+    struct ip ip;
+
+    for (size_t i = 0; i < services.count; i++) {
+        const struct service *s = &services.items[i]->service;
+
+        for (size_t j = 0; j < s->ingress_count; j++) {
+            if (ip_parse(&ip, s->ingress[j].ip) && snapshot_pool_of(snapshot, &ip, 1) == pool)
+                return true;
+        }
+    }
+    return false;
+}
+
+static void check_pool(struct fault_list *faults, struct store *result, const struct pool *from,
+                       const struct snapshot *after)
+{
+    const struct pool *to = snapshot_pool_find(after, from->name);
+    struct object_list services = store_list(result, OBJ_SERVICE);
+
+    if (to == NULL)
+        return;
+    if (from->l2_count > 0 && to->l2_count == 0 && has_ip_in(services, to, after))
+        check_pool_names(faults, result, OBJ_L2_ADVERTISEMENT, to, after);
+    if (from->bgp_count > 0 && to->bgp_count == 0 && has_ip_in(services, to, after))
+        check_pool_names(faults, result, OBJ_BGP_ADVERTISEMENT, to, after);
+}
+
 static void check_service(struct fault_list *faults, const struct object *o,
                           const struct snapshot *before, const struct snapshot *after)
 {
@@ -192,6 +243,8 @@ void admission_upgrade_losses(struct fault_list *faults, struct store *result,
     }
     for (size_t i = 0; i < services.count; i++)
         check_service(faults, services.items[i], before, after);
+    for (size_t i = 0; i < before->pool_count; i++)
+        check_pool(faults, result, &before->pools[i], after);
     for (size_t i = 0; i < advs.count; i++)
         check_peers(faults, advs.items[i], before, after);
 }

@@ -14,8 +14,8 @@ void admission_upgrade_apply(struct store *store, const struct object *notice,
                              struct fault_list *faults);
 
 /* Adds a fault for each Service or advertisement in `result` that a renamed, split or merged object
- * would leave behind. Merely deleting a pool, a peer or an advertisement is no fault, except with
- * CHART_LABEL_FIRST. */
+ * or a mistyped pool name would leave behind. Merely deleting a pool, a peer or an advertisement is
+ * no fault, except with CHART_LABEL_FIRST. */
 void admission_upgrade_losses(struct fault_list *faults, struct store *result,
                               const struct object *notice, const struct snapshot *before,
                               const struct snapshot *after);
