@@ -177,6 +177,23 @@ def test_objects_of_bitnamis_extra_deploy(plane):
 
 
 @pytest.mark.portability
+def test_address_pools_of_metallb_0_13(plane):
+    config, old = plane.kubeconfig("admin"), folder_or_skip("metallb-0.13.12") / "chart"
+    helm("install", old, {"crds": {"validationFailurePolicy": "Ignore"}}, config=config)
+    kubectl(plane, "wait", "--for=condition=Established", "crd/addresspools.metallb.io")
+    kubectl(plane, "create", "-n", NAMESPACE, "-f", "-", stdin=json.dumps({
+        "apiVersion": "metallb.io/v1beta1", "kind": "AddressPool", "metadata": {"name": "home"},
+        "spec": {"protocol": "layer2", "addresses": ["198.18.0.0/24"]}}))
+    with pytest.raises(Refused, match="would lose AddressPool/home, .*IPAddressPool"):
+        helm("upgrade", OURS, {}, config=config)
+    kubectl(plane, "annotate", "crd/addresspools.metallb.io", "meta.helm.sh/release-name-")  # as with crds.enabled=false
+    with pytest.raises(Refused, match="would lose AddressPool/home"):
+        helm("upgrade", OURS, {}, config=config)
+    kubectl(plane, "delete", "-n", NAMESPACE, "addresspools.metallb.io/home")
+    helm("upgrade", OURS, {}, "--dry-run=server", config=config)
+
+
+@pytest.mark.portability
 def test_selected_nodes_without_gossip(plane):
     config = plane.kubeconfig("admin")
     speaker = {"nodeSelector": {"rack": "a"}, "memberlist": {"enabled": False}}
