@@ -361,6 +361,16 @@ def test_image(values, image):
     assert container(one(chart(OURS, values), "Deployment"))["image"] == image
 
 
+@pytest.mark.parametrize("repository, tag, common, image", [
+    ("harbor.example/metallb_image/speaker", "v0.14.5", "a/b", "a/b:" + VERSION), ("mirror/speaker", None, "a/b", "a/b:" + VERSION),
+    (None, "main", "a/b", "a/b:" + VERSION), ("mirror/speaker", None, "steellb", "mirror/speaker:" + VERSION),
+    ("mirror/speaker", "7", "a/b", "mirror/speaker:7"), ("steellb/speaker", None, "a/b", "steellb/speaker:" + VERSION)])
+def test_image_of_a_mirror(repository, tag, common, image):
+    own = {"image": {"repository": repository, "tag": tag}}
+    made = chart(OURS, {"image": {"repository": common}, "controller": own, "speaker": own})
+    assert container(one(made, "DaemonSet"))["image"] == image
+
+
 @pytest.mark.parametrize("base", ["layer2", "full"])
 def test_image_of_a_kustomization(base):
     assert {container(o)["image"] for o in kustomize(base) if o["kind"] in ROLES} == {"steellb:" + VERSION}

@@ -88,6 +88,16 @@ def test_a_chosen_image_stays(where, commit, new):
     assert speaker(check_upgrade(where, new, reused(commit, values), {}))["image"] == "registry.example/mine:" + VERSION
 
 
+@pytest.mark.portability
+@pytest.mark.parametrize("where", ["helm-3"], indirect=True)
+def test_an_installed_image_is_not_taken_for_a_mirror_of_metallb(where, new):
+    values = merged(CHOSEN, {"image": {"repository": "registry.example/mine"}, "speaker": {"image": {"repository": "mirror/speaker"}}})
+    helm("install", deploy_of(COMMITS[-1]) / "chart" / "steellb", values, **where)
+    helm("upgrade", new, values, **where)
+    made = objects(run("helm", "get", "manifest", "metallb", "--namespace", NAMESPACE, **where))
+    assert speaker(made)["image"] == "mirror/speaker:" + VERSION
+
+
 @pytest.mark.parametrize("where", HELMS, indirect=True)
 def test_the_chart_of_a_checkout_does_not_replace_a_packaged_image(where, new):
     helm("install", new, CHOSEN, **where)

@@ -1,12 +1,33 @@
 {{- /* Shared parts of the controller's and the speaker's Pods. Arguments are (list $ "controller"), or the values of that role. */}}
 
-{{- /* Whether a value from an old values file is an image of MetalLB, which this chart ignores. */}}
-{{- define "steellb.isMetallbRepository" -}}
-{{- if regexMatch "metallb[/-](controller|speaker)$" (. | default "") }}true{{ end }}
+{{- /*
+Not empty if the image of a role, from an old values file, is MetalLB's. This chart ignores it. A mirror can have any name, so it is
+recognized by its name together with its tag. Such a guess does not replace an image that this chart has already installed.
+*/}}
+{{- define "steellb.isMetallbImage" -}}
+{{- $root := index . 0 }}{{ $role := index . 1 }}{{ $own := (index $root.Values $role).image | default dict }}
+{{- $repository := $own.repository | default "" }}
+{{- $tag := $own.tag | default "" | toString }}
+{{- $common := include "steellb.repository" $root }}
+{{- $isGuessed := false }}
+{{- if or (regexMatch "metallb[/-](controller|speaker)$" $repository) (and (not $repository) (regexMatch "^v0\\.(9|1[0-9])\\.[0-9]+" $tag)) }}
+{{- true }}
+{{- else if not $repository }}
+{{- /* To set one tag of SteelLB for both roles, there is image.tag. */}}
+{{- $isGuessed = and (eq (dig "image" "tag" "" $root.Values.controller | toString) "main") (eq (dig "image" "tag" "" $root.Values.speaker | toString) "main") }}
+{{- else if and (regexMatch "metallb[^/]*$|(controller|speaker)$" $repository) (not (contains "steellb" $repository)) }}
+{{- $isGuessed = or (regexMatch "^v?0\\.(9|1[0-9])\\.[0-9]+" $tag) (and (has $tag (list "" "main" "latest")) (ne $common "steellb")) }}
 {{- end }}
-
-{{- define "steellb.isMetallbTag" -}}
-{{- if regexMatch "^v0\\.(9|1[0-9])\\.[0-9]+" (. | default "" | toString) }}true{{ end }}
+{{- if $isGuessed }}
+{{- $kind := eq $role "speaker" | ternary "DaemonSet" "Deployment" }}
+{{- $live := lookup "apps/v1" $kind $root.Release.Namespace (printf "%s-%s" (include "steellb.fullname" $root) $role) }}
+{{- $image := dig "spec" "template" "spec" "containers" (list dict) $live | first | dig "image" "" }}
+{{- /* MetalLB's versions begin with a "v". The name of the chart would not tell, because a wrapper chart can give it an alias. */}}
+{{- $isOurs := regexMatch "^[0-9]" (dig "metadata" "labels" "app.kubernetes.io/version" "" $live) }}
+{{- if not (and $isOurs (hasPrefix ($repository | empty | ternary (printf "%s:main" $common) (printf "%s:" $repository)) $image)) }}
+{{- true }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{- /* image.repository. With --reuse-values, its default is that of an earlier chart, and is replaced by that of a packaged one. */}}
@@ -33,10 +54,8 @@
 {{- $root := index . 0 }}{{ $own := (index $root.Values (index . 1)).image | default dict }}
 {{- $repository := $own.repository | default (include "steellb.repository" $root) }}
 {{- $tag := $own.tag | default $root.Values.image.tag }}
-{{- if include "steellb.isMetallbRepository" $own.repository }}
+{{- if include "steellb.isMetallbImage" . }}
 {{- $repository = include "steellb.repository" $root }}{{ $tag = $root.Values.image.tag }}
-{{- else if and (not $own.repository) (include "steellb.isMetallbTag" $own.tag) }}
-{{- $tag = $root.Values.image.tag }}
 {{- end -}}
 {{- if not $tag }}{{ $tag = include "steellb.tag" $root }}{{ end -}}
 image: {{ printf "%s:%s" $repository (toString $tag) | quote }}

@@ -3,9 +3,10 @@
 {{- $root := . }}
 {{- range $role := list "controller" "speaker" }}
 {{- $image := (index $root.Values $role).image | default dict }}
-{{- if include "steellb.isMetallbRepository" $image.repository }}
+{{- $isIgnored := include "steellb.isMetallbImage" (list $root $role) }}
+{{- if and $isIgnored $image.repository }}
 {{ $role }}.image ({{ $image.repository }}): this is MetalLB's image; set SteelLB's with image.repository
-{{- else if and (not $image.repository) (include "steellb.isMetallbTag" $image.tag) }}
+{{- else if $isIgnored }}
 {{ $role }}.image.tag ({{ $image.tag }}): this is a release of MetalLB; set SteelLB's with image.tag
 {{- end }}
 {{- end }}
