@@ -346,6 +346,22 @@ def test_values_of_earlier_charts(values):
     assert len(set(names)) == len(names)
 
 
+@pytest.mark.parametrize("empty", [[], ""])
+def test_empty_values_in_place_of_maps(empty):
+    def values(nothing):
+        metadata = {"annotations": nothing, "additionalLabels": nothing}
+        monitor = {"enabled": True, **metadata}
+        return {"controller": {"labels": nothing}, "speaker": {"labels": nothing}, "prometheus": {
+            "serviceAccount": "a", "namespace": "b", "podMonitor": monitor, "prometheusRule": monitor,
+            "serviceMonitor": {"enabled": True, "speaker": metadata, "controller": metadata}}}
+    assert chart(OURS, values(empty)) == chart(OURS, values({}))
+
+
+def test_a_section_without_a_value_has_its_defaults():
+    sections = dict.fromkeys(["image", "rbac", "tls", "crds", "frrk8s", "networkpolicies", "prometheus"])
+    assert chart(OURS, {**sections, "speaker": dict.fromkeys(["frr", "memberlist", "excludeInterfaces"])}) == chart(OURS, {})
+
+
 @pytest.mark.portability
 @pytest.mark.parametrize("version", ["0.13.12", "0.14.9", "0.15.2"])
 def test_values_of_an_earlier_chart_whole(version):

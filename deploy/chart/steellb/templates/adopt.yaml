@@ -1,5 +1,6 @@
 {{- /* An upgrade from MetalLB's chart deletes frr-k8s on all nodes at once, while speakers change one by one. So a hook first runs
 `steellb adopt`, if that release still has BGP peers and a running frr-k8s, or if an earlier run was interrupted. */}}
+{{- include "steellb.restoreSections" . }}
 {{- $namespace := .Release.Namespace }}
 {{- $ofFrr := .Values.frrk8s.namespace | default $namespace }}
 {{- $runs := false }}

@@ -1,4 +1,5 @@
 {{- /* Reject invalid combinations of values, with the messages of MetalLB's chart. */}}
+{{- include "steellb.restoreSections" . }}
 {{- with .Values }}
 {{- $prometheus := .prometheus }}
 {{- if .configInline }}

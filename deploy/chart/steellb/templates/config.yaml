@@ -14,6 +14,7 @@ the same values. That upgrade therefore fails if it has an edit. A revision with
 
 Two more hooks enclose an upgrade or a rollback, so that it is checked and applied as a whole. See src/core/model/chart_upgrade.h.
 */}}
+{{- include "steellb.restoreSections" . }}
 {{- $kinds := list
   (list "ipAddressPools" "metallb.io/v1beta1" "IPAddressPool" "ipaddresspools")
   (list "l2Advertisements" "metallb.io/v1beta1" "L2Advertisement" "l2advertisements")

@@ -1,3 +1,4 @@
+{{- include "steellb.restoreSections" . }}
 {{- if .Values.controller.enabled }}
 {{- $own := .Values.controller }}
 {{- $role := list . "controller" }}

@@ -1,4 +1,5 @@
 {{- /* The definitions are part of the release, as in MetalLB's chart. An upgrade from it would otherwise delete them, and all objects. */}}
+{{- include "steellb.restoreSections" . }}
 {{- if .Values.crds.enabled }}
 {{- range $path, $_ := .Files.Glob "files/crds/metallb.io_*.yaml" }}
 {{- $crd := $.Files.Get $path | fromYaml }}

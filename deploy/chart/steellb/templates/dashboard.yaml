@@ -1,3 +1,4 @@
+{{- include "steellb.restoreSections" . }}
 {{- with .Values.prometheus.dashboard }}
 {{- if .enabled }}
 apiVersion: v1

@@ -1,3 +1,4 @@
+{{- include "steellb.restoreSections" . }}
 {{- if .Values.networkpolicies.enabled }}
 {{- $open := list }}
 {{- if int .Values.prometheus.metricsPort }}

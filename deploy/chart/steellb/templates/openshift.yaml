@@ -1,3 +1,4 @@
+{{- include "steellb.restoreSections" . }}
 {{- define "steellb.isOpenshift" -}}
 {{- if kindIs "bool" .Values.openshift | ternary .Values.openshift (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}true{{ end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "steellb.restoreSections" . }}
 {{- $pods := .Values.prometheus.podMonitor.enabled }}
 {{- if and .Values.prometheus.rbacPrometheus (or $pods .Values.prometheus.serviceMonitor.enabled) }}
 {{- $name := printf "%s-prometheus" (include "steellb.fullname" .) }}

@@ -1,3 +1,4 @@
+{{- include "steellb.restoreSections" . }}
 {{- $rule := .Values.prometheus.prometheusRule }}
 {{- if $rule.enabled }}
 {{- $fullname := include "steellb.fullname" . }}

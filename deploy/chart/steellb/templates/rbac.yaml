@@ -1,3 +1,4 @@
+{{- include "steellb.restoreSections" . }}
 {{- if .Values.rbac.create }}
 {{- $fullname := include "steellb.fullname" . }}
 {{- $roles := list "controller" }}

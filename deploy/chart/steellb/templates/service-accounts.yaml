@@ -1,3 +1,4 @@
+{{- include "steellb.restoreSections" . }}
 {{- range $role := list "controller" "speaker" }}
 {{- $own := index $.Values $role }}
 {{- if and $own.serviceAccount.create (or (eq $role "controller") $own.enabled) }}

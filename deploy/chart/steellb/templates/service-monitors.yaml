@@ -1,3 +1,4 @@
+{{- include "steellb.restoreSections" . }}
 {{- $monitor := .Values.prometheus.serviceMonitor }}
 {{- if $monitor.enabled }}
 {{- $fullname := include "steellb.fullname" . }}

@@ -1,3 +1,4 @@
+{{- include "steellb.restoreSections" . }}
 {{- if .Values.speaker.enabled }}
 {{- $own := .Values.speaker }}
 {{- $role := list . "speaker" }}

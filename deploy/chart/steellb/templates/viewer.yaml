@@ -1,3 +1,4 @@
+{{- include "steellb.restoreSections" . }}
 {{- if .Values.rbac.create }}
 {{- /* The role may have been applied from deploy/rbac, or belong to another release; Helm would refuse to take it over. */}}
 {{- $found := lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" "steellb-viewer" | default dict }}

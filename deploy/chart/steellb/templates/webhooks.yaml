@@ -1,3 +1,4 @@
+{{- include "steellb.restoreSections" . }}
 {{- if and .Values.controller.enabled (ne (include "steellb.webhookMode" .) "disabled") }}
 # The controller puts its certificate here.
 apiVersion: v1
