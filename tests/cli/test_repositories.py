@@ -566,7 +566,8 @@ def test_a_mistake_in_an_object_that_is_read_is_not_skipped(steellb, tmp_path, t
     assert steellb("check", "-f", tmp_path).status == 2
 
 
-@pytest.mark.parametrize("name", ['"{{ .Release.Name }}-a"', "{{ name }}", "@NAME@", "%NAME%", "${NAME}", "$NAME", "<name>", "APP_NAME"])
+@pytest.mark.parametrize("name", ['"{{ .Release.Name }}-a"', "{{ name }}", "@NAME@", "%NAME%", "${NAME}", "$NAME", "<name>", "APP_NAME",
+                                  "#@ data.values.name"])
 def test_an_unrelated_template_is_skipped(steellb, tmp_path, write, name):
     write("pool.yaml", pool("home", "192.0.2.0/29"), l2())
     for kind, version in {"Pod": "v1", "Namespace": "v1", "Service": "v1", "Secret": "v1", "Job": "batch/v1",
@@ -575,6 +576,15 @@ def test_an_unrelated_template_is_skipped(steellb, tmp_path, write, name):
     for command in (["check"], ["plan"], ["plan", "--against", tmp_path]):
         result = steellb(*command, "-f", tmp_path)
         assert result.status == 0, result.out + result.err
+
+
+@pytest.mark.parametrize("text", ["# {{ a comment }}\nPOOL", "POOL---\nRULE", "RULE---\nPOOL"])
+def test_braces_elsewhere_do_not_hide_a_syntax_error(steellb, tmp_path, text):
+    misindented = "apiVersion: metallb.io/v1beta1\nkind: IPAddressPool\nmetadata:\n  name: home\n namespace: metallb-system\n"
+    rule = "apiVersion: monitoring.coreos.com/v1\nkind: PrometheusRule\nmetadata: {name: a}\nspec: {text: '{{ $labels.pool }}'}\n"
+    (tmp_path / "pool.yaml").write_text(text.replace("POOL", misindented).replace("RULE", rule))
+    result = steellb("check", "-f", tmp_path)
+    assert result.status == 2 and "pool.yaml:" in result.err
 
 
 @pytest.mark.parametrize("name", ["@NAME@", "APP_NAME"])

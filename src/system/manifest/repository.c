@@ -697,7 +697,8 @@ static bool can_skip(struct repository *r, const char *path)
     if (input_bytes_open(&s, path, INPUT_BYTES_FILE_ONLY, &err) < 0)
         return false;
     has_objects = holds(&s, "apiVersion") && holds(&s, "kind");
-    if (has_objects && !holds(&s, "{{") && !unrelated_is_file(s.bytes, s.len))
+    if (has_objects && (holds(&s, "{{") ? unrelated_hides_mistake(s.bytes, s.len)
+                                        : !unrelated_is_file(s.bytes, s.len)))
         return false;
     r->file_count++;
     if (has_objects || strstr(manifest_file_name(path), "values") != NULL ||

@@ -10,5 +10,9 @@
 /* For a file that is neither YAML nor JSON. `bytes` must not be NULL. */
 bool unrelated_is_file(const void *bytes, size_t len);
 
+/* Whether a document of a file with "{{" concerns load balancing and has a syntax error, although
+ * it has no "{{" itself, except in comments. */
+bool unrelated_hides_mistake(const char *bytes, size_t len);
+
 /* False for every valid object. */
 bool unrelated_is_object(const json_t *doc);
