@@ -64,14 +64,13 @@ const char *plan_peer_unapplied(const struct plan *p, size_t node, const struct 
     return snapshot_node_asn(p->cfg, node).asn != 0 ? ANNOTATION_ASN : NULL;
 }
 
-/* Without ebgpMultiHop, the packets of an eBGP session do not pass a router. */
-static bool is_out_of_reach(const struct plan *p, const struct peer *peer, const char *node)
+/* Our packets reach a distant eBGP peer by default, but most routers need a setting for that. */
+static bool is_distant(const struct plan *p, const struct peer *peer, const char *node)
 {
     const int at = snapshot_node_index(p->cfg, node);
     const struct decide_node *n = at >= 0 ? &p->world.nodes[at] : NULL;
 
-    return n != NULL && n->address_count > 0 && !n->has_more && !peer->ebgp_multi_hop &&
-           peer->ttl_security_hops <= 1 && peer->address.family != IP_NONE &&
+    return n != NULL && n->address_count > 0 && !n->has_more && peer->address.family != IP_NONE &&
            !ip_is_link_local(peer->address) && *peer->vrf == '\0' &&
            (peer->peer_asn != 0 ? peer->peer_asn != peer->my_asn
                                 : peer->dynamic_asn == ASN_EXTERNAL) &&
@@ -96,13 +95,10 @@ const struct problem *plan_peer_down(const struct plan *p, const struct peer *pe
                                      struct arena *a)
 {
     const struct problem *down = session_down_problem(s, nodes, a);
+    const enum problem_code code = has_any_session(p, peer)              ? PROBLEM_NEIGHBOR_UNKNOWN
+                                   : is_distant(p, peer, nodes.items[0]) ? PROBLEM_PEER_NOT_ADJACENT
+                                                                         : PROBLEM_SESSION_DOWN;
 
-    if (is_out_of_reach(p, peer, nodes.items[0]))
-        return problem_with(
-            PROBLEM(a, PEER_NOT_ADJACENT, peer->name, down->args[2], ip_format(peer->address).s),
-            down->cause, a);
-    return has_any_session(p, peer)
-               ? problem_with(problem_new(a, PROBLEM_NEIGHBOR_UNKNOWN, down->args), down->evidence,
-                              a)
-               : down;
+    return code == down->code ? down
+                              : problem_with(problem_new(a, code, down->args), down->evidence, a);
 }

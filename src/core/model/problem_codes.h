@@ -124,8 +124,8 @@ CODE(SESSION_DOWN, "the BGP session with peer $1 is not established on @2 ~3",
      "compare the addresses, AS numbers and password of that BGPPeer with the router, and check that port 179 is open")
 CODE(NEIGHBOR_UNKNOWN, "the BGP session with peer $1 is not established on @2 ~3, but other nodes have one",
      "on the router, add @2 as a neighbor, with the same settings as the other nodes")
-CODE(PEER_NOT_ADJACENT, "the BGP session with peer $1 is not established on @2: the router $3 is in another subnet, and ebgpMultiHop is not set",
-     "set ebgpMultiHop: true in that BGPPeer, and allow multihop on the router")
+CODE(PEER_NOT_ADJACENT, "the BGP session with peer $1 is not established on @2 ~3",
+     "the router is in another subnet, so allow eBGP multihop on it. Also compare the addresses, AS numbers and password")
 CODE(FAMILY_REFUSED, "no route to $1 is sent, because the router of BGPPeer $2 has not negotiated $3", "on the router, activate $3 unicast for the nodes")
 CODE(ANNOTATION_NOT_APPLIED, "BGPPeer $1 on @2: the speaker has not applied $3", "upgrade it if it is older than this program")
 
