@@ -81,6 +81,22 @@ def test_a_pod_that_other_nodes_use(site):
     until_dependents(site, "usedPods")
 
 
+@pytest.mark.parametrize(("entry", "kind"), [("fir", "usedPods"), ("oak", "connections")])
+def test_a_half_closed_connection_to_a_local_pod_that_has_left_its_service(site, entry, kind):
+    start(site, "oak")
+    site.api.put("endpointslices", *({**o, "ports": [{"port": 8080}]} for o in site.api.list("endpointslices")["items"]))
+    site.add_proxy("oak", "accept")  # no masquerading, as with the policy Local
+    for client, server in site.open_through(entry, 1):
+        client.shutdown(socket.SHUT_WR)
+        assert server.recv(1) == b""
+    site.pod_nodes = ["elm"]
+    site.put_endpoints()
+    site.drain("oak")
+    until_dependents(site, kind)
+    site.net.run("pod-oak", "ip", "link", "set", "eth0", "down")
+    until_dependents(site)
+
+
 def test_only_the_ports_of_a_pod_with_host_network_count(site):
     site.pods["oak"] = ip, _ = site.at["oak"]
     start(site, "oak", "elm")

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node shuts down and boots without `steellb drain`. bench/clients.py measures the same on real kubelets."""
 import signal
+import socket
 import time
 
 import pytest
@@ -42,6 +43,21 @@ def test_a_shutdown_breaks_no_connection(site, case):
         site.steer("elm")
         site.cut("oak")
     assert broken(active + quiet) == 0
+
+
+def test_half_closed_connections_survive(site):
+    connections = site.open_through("oak", 2)
+    pairs = connections[::2] + [c[::-1] for c in connections[1::2]]
+    for closer, sender in pairs:
+        closer.shutdown(socket.SHUT_WR)
+        assert sender.recv(1) == b""
+    site.stop("oak")
+    site.steer("elm")
+    site.cut("oak")
+    for closer, sender in pairs:
+        sender.sendall(bytes(50000))
+        sender.close()
+        assert closer.makefile("rb").read() == bytes(50000)
 
 
 def test_connections_that_enter_during_the_shutdown_are_handed_off_too(site):

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "speaker/drain_flows.h"
 
+#include "base/hash.h"
 #include "netfilter/connection_count.h"
 #include "relay/relay.h"
 #include "speaker/gone_pods.h"
@@ -8,6 +9,16 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
+
+enum { FORMER_MAX = 1024 };
+
+/* An endpoint that a Service has had on this node. */
+struct former_pod {
+    struct ip ip;
+    uint16_t port;
+    uint64_t service; /* the hash of its key */
+};
 
 struct drain_flows {
     struct speaker *sp;
@@ -17,7 +28,62 @@ struct drain_flows {
     struct gone_pods *gone;
     struct ip_list node_ips, live_pods; /* sorted */
     size_t entered;
+    struct former_pod *former; /* the oldest comes first */
+    size_t former_count, former_cap;
 };
+
+/* --- Pods that have left their Service --- */
+
+static void add_former(struct drain_flows *d, struct former_pod p)
+{
+    size_t i = 0;
+
+    while (i < d->former_count && !(ip_eq(d->former[i].ip, p.ip) && d->former[i].port == p.port &&
+                                    d->former[i].service == p.service))
+        i++;
+    i %= FORMER_MAX;
+    if (i < d->former_count)
+        memmove(d->former + i, d->former + i + 1, (--d->former_count - i) * sizeof(p));
+    d->former = array_grow(d->former, &d->former_cap, d->former_count + 1, sizeof(p));
+    d->former[d->former_count++] = p;
+}
+
+static void remember_slice(struct drain_flows *d, const struct endpoint_slice *slice,
+                           uint64_t service)
+{
+    struct ip ip;
+
+    for (size_t i = 0; i < slice->endpoint_count; i++) {
+        const struct endpoint *e = &slice->endpoints[i];
+
+        if (!str_eq(e->node, d->sp->options->node) || e->addresses.count == 0 ||
+            !ip_parse(&ip, e->addresses.items[0]))
+            continue;
+        for (size_t k = 0; k < slice->port_count; k++)
+            add_former(d, (struct former_pod){ip, slice->ports[k].port, service});
+    }
+}
+
+void drain_flows_remember(struct drain_flows *d, const struct speaker_service *s)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    struct object_list slices;
+
+    if (d == NULL || s == NULL || !service_record_has_class(s->record, d->sp->options->lb_class))
+        return;
+    slices = service_slices_with_ports(&d->sp->services, s, a);
+    for (size_t i = 0; i < slices.count; i++)
+        remember_slice(d, &slices.items[i]->slice, hash_text(HASH_START, s->key));
+}
+
+static bool is_former(const struct drain_flows *d, const struct flow_path *p)
+{
+    for (size_t i = 0; i < d->former_count; i++) {
+        if (ip_eq(d->former[i].ip, p->endpoint) && d->former[i].port == p->port)
+            return true;
+    }
+    return false;
+}
 
 /* --- clients in the Pods of this node --- */
 
@@ -73,12 +139,13 @@ static bool has_entered(const struct drain_flows *d, const struct flow_path *p)
             (d->sp->config.cfg->has_node_pools && ip_list_has(&d->node_ips, p->ip)));
 }
 
-/* A NetworkPolicy may drop the probe, unless the connections also come from this node's IP. */
+/* A NetworkPolicy may drop the probe, unless the connections also come from this node's IP, or
+ * the Pod is on this node. */
 static bool is_gone(struct drain_flows *d, const struct flow_group *g)
 {
     const struct flow_path *p = &g->path;
 
-    if (g->masqueraded == 0 || ip_list_has(&d->live_pods, p->endpoint))
+    if (ip_list_has(&d->live_pods, p->endpoint) || (g->masqueraded == 0 && !is_former(d, p)))
         return false;
     gone_pods_probe(d->gone, p->endpoint, p->port);
     return gone_pods_has(d->gone, p->endpoint);
@@ -95,10 +162,10 @@ static void on_counted(void *arg)
 
         if (leads_to_pods(d, g.client_link))
             continue;
-        if (!has_entered(d, &g.path))
+        if (has_entered(d, &g.path))
+            d->entered += is_gone(d, &g) ? 0 : g.open;
+        else if (!is_former(d, &g.path) || !is_gone(d, &g))
             d->flows.groups[kept++] = g;
-        else if (!is_gone(d, &g))
-            d->entered += g.open;
     }
     d->flows.count = kept;
     gone_pods_sweep(d->gone);
@@ -145,6 +212,8 @@ bool drain_flows_count(struct drain_flows *d)
     }
     for (size_t i = 0; i < forwarded->count; i++)
         ip_list_add(&all, forwarded->items[i]);
+    for (size_t i = 0; i < d->former_count; i++)
+        ip_list_add(&all, d->former[i].ip);
     sp->feed.each_endpoint(sp, add_pod, &(struct pod_search){d, &all});
     ip_list_sort(&d->node_ips);
     ip_list_sort(&d->live_pods);
@@ -179,6 +248,18 @@ bool drain_flows_reach(const struct drain_flows *d, struct ip pod, uint16_t port
     return false;
 }
 
+bool drain_flows_reach_former(const struct drain_flows *d, const struct speaker_service *s)
+{
+    const uint64_t service = hash_text(HASH_START, s->key);
+
+    for (size_t i = 0; i < d->former_count; i++) {
+        if (d->former[i].service == service &&
+            drain_flows_reach(d, d->former[i].ip, d->former[i].port))
+            return true;
+    }
+    return false;
+}
+
 struct drain_flows *drain_flows_new(struct speaker *sp, void (*counted)(void *arg), void *arg)
 {
     struct drain_flows *d = xcalloc(1, sizeof(*d));
@@ -197,6 +278,7 @@ struct drain_flows *drain_flows_free(struct drain_flows *d)
     gone_pods_free(d->gone);
     ip_list_done(&d->node_ips);
     ip_list_done(&d->live_pods);
+    free(d->former);
     free(d);
     return NULL;
 }

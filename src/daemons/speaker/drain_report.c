@@ -104,7 +104,7 @@ static void add_service(struct report_draft *d, const struct speaker_service *s)
     depends[ON_ROUTE] = service_announced_by(table, s, ANNOUNCE_BGP) != NULL;
     depends[ON_NODE_IP] = lists_node(&service_record_read(s->record, a)->service, d->node);
     depends[ON_LAST_POD] = pods.is_here && !pods.is_elsewhere;
-    depends[ON_USED_POD] = pods.is_used;
+    depends[ON_USED_POD] = pods.is_used || drain_flows_reach_former(d->sp->drain_flows, s);
     depends[ON_IDLE_POD] =
         pods.is_here && pods.is_elsewhere && !pods.is_used && !s->record->is_local;
     for (int i = 0; i < DEPENDENCIES; i++) {

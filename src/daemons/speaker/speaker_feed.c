@@ -13,6 +13,7 @@
 #include "model/annotations.h"
 #include "model/service_parts.h"
 #include "net/loop.h"
+#include "speaker/drain_flows.h"
 #include "speaker/speaker_int.h"
 
 #include <malloc.h>
@@ -223,6 +224,7 @@ static void on_slice(struct speaker *sp, const struct kube_change *c)
     if (sp->synced && c->after != NULL && service_table_has_slice(&sp->services, c->after))
         return;
     node_flows_set_endpoints(sp, service_table_slice_owner(&sp->services, m), true);
+    drain_flows_remember(sp->drain_flows, service_table_slice_owner(&sp->services, m));
     after = service_table_change_slice(&sp->services, c, &before);
     if (c->after != NULL && after == NULL)
         log_error("endpointSlice missing the kubernetes.io/service-name label",

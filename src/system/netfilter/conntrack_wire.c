@@ -30,6 +30,12 @@ static bool read_address(struct ip *ret, struct rd tuple, uint16_t type_v4, uint
     return rd_done(&value);
 }
 
+bool tcp_state_is_open(uint8_t conntrack_state)
+{
+    return conntrack_state == TCP_CONNTRACK_ESTABLISHED ||
+           conntrack_state == TCP_CONNTRACK_FIN_WAIT || conntrack_state == TCP_CONNTRACK_CLOSE_WAIT;
+}
+
 bool flow_decode(struct flow *ret, struct rd payload)
 {
     struct rd original, reply, protocol, port, endpoint_port, status, state, timeout;
@@ -54,7 +60,7 @@ bool flow_decode(struct flow *ret, struct rd payload)
     f.is_masqueraded = (flags & IPS_SRC_NAT) != 0;
     f.is_answered = (flags & IPS_SEEN_REPLY) != 0;
     tcp_state = rd_u8(&state);
-    f.is_established = f.is_answered && tcp_state == TCP_CONNTRACK_ESTABLISHED;
+    f.is_open = f.is_answered && tcp_state_is_open(tcp_state);
     f.is_time_wait = tcp_state == TCP_CONNTRACK_TIME_WAIT;
     f.is_reset = tcp_state == TCP_CONNTRACK_CLOSE;
     timeout = attribute_find(payload, CTA_TIMEOUT);

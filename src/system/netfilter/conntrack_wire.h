@@ -25,11 +25,14 @@ struct flow {
     struct ip client;
     uint16_t endpoint_port;
     bool is_answered, is_masqueraded;
-    bool is_established; /* a TCP connection that neither side has closed */
-    bool is_time_wait;   /* one with two FINs, which may have come from the same side */
+    bool is_open;      /* a TCP connection that at most one side has closed */
+    bool is_time_wait; /* one with two FINs, which may have come from the same side */
     bool is_reset;
     uint32_t expires_s;
 };
+
+/* After a FIN, the other side can go on sending for as long as it likes. */
+bool tcp_state_is_open(uint8_t conntrack_state);
 
 /* `payload` follows the netlink header. Returns false if it is malformed or has no ports. */
 bool flow_decode(struct flow *ret, struct rd payload);
@@ -38,7 +41,7 @@ bool flow_decode(struct flow *ret, struct rd payload);
 struct flow_group {
     struct flow_path path; /* with the port of the endpoint */
     uint32_t client_link;  /* the ifindex of the clients' link; 0: they are behind a gateway */
-    uint32_t open;         /* how many are established TCP connections */
+    uint32_t open;         /* how many are open TCP connections */
     uint32_t masqueraded;  /* how many of those have source NAT */
 };
 

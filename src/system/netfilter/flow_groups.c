@@ -56,7 +56,7 @@ static void add_entry(void *arg, const struct nlmsghdr *entry)
     struct flow_group *group;
     struct flow f;
 
-    if (!flow_decode(&f, netlink_payload(entry, 0)) || !(f.is_established || is_recent(g, &f)) ||
+    if (!flow_decode(&f, netlink_payload(entry, 0)) || !(f.is_open || is_recent(g, &f)) ||
         !(ip_list_has(g->ips, f.path.ip) || ip_list_has(g->ips, f.path.endpoint)))
         return;
     if (routes_ask(g->routes, &(struct route_question){.to = f.client}, &route) && route.local)
@@ -64,8 +64,8 @@ static void add_entry(void *arg, const struct nlmsghdr *entry)
     f.path.port = f.endpoint_port;
     group = group_get(
         g, &(struct flow_group){.path = f.path, .client_link = route.on_link ? route.ifindex : 0});
-    group->open += f.is_established;
-    group->masqueraded += f.is_established && f.is_masqueraded;
+    group->open += f.is_open;
+    group->masqueraded += f.is_open && f.is_masqueraded;
 }
 
 int flow_groups_list(const struct ip_list *ips, struct wr *reply)

@@ -35,7 +35,7 @@ static int change(struct mnl_socket *nl,
 
 static void on_found(void *arg, const struct nlmsghdr *message)
 {
-    (void)tcp_entry_decode(arg, netlink_payload(message, 0)); /* else it is not established */
+    (void)tcp_entry_decode(arg, netlink_payload(message, 0)); /* else it is not open */
 }
 
 /* The kernel also finds an entry by its reply tuple, so check `from` and `to` of the result. */
@@ -193,8 +193,7 @@ static enum handoff_result find_own(struct mnl_socket *nl, const struct handoff_
     struct tcp_entry other;
     const bool has_other = find(nl, f->client, f->service, &other) == 0;
 
-    if (find(nl, f->source, f->pod, ret) == 0 && leads(ret, f->source, f->pod) &&
-        ret->is_established) {
+    if (find(nl, f->source, f->pod, ret) == 0 && leads(ret, f->source, f->pod) && ret->is_open) {
         /* This node may still have an entry of an earlier connection with the same ports. */
         if (has_other && flow_end_eq(other.from, f->client))
             (void)change(nl, tcp_entry_write_delete, &other);
@@ -232,7 +231,7 @@ static void undo(struct mnl_socket *nl, const char *owner, const struct handoff_
         const bool has_it = find(nl, f->client, f->service, &entries[i]) == 0 &&
                             leads(&entries[i], f->client, f->pod);
 
-        f->result = has_it && entries[i].is_established ? HANDOFF_OK : HANDOFF_UNTRACKED;
+        f->result = has_it && entries[i].is_open ? HANDOFF_OK : HANDOFF_UNTRACKED;
     }
     (void)freeze(nl, owner, q, entries); /* the first freeze probably still holds */
     for (size_t i = 0; i < q->count; i++) {
@@ -258,7 +257,7 @@ static void list_entry(void *arg, const struct nlmsghdr *message)
     struct handoff_flow f;
     struct tcp_entry e;
 
-    if (!tcp_entry_decode(&e, netlink_payload(message, 0)) || !e.is_established ||
+    if (!tcp_entry_decode(&e, netlink_payload(message, 0)) || !e.is_open ||
         !ip_list_has(&l->request->ips, e.to.ip))
         return;
     f = (struct handoff_flow){e.from, e.to, e.new_to, e.new_from, .via = e.from.ip};

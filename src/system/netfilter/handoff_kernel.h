@@ -11,7 +11,7 @@
 struct mnl_socket;
 
 enum handoff_step {
-    /* Lists the established connections to `ips`. Those that can be offered are HANDOFF_OK, and
+    /* Lists the open connections to `ips`. Those that can be offered are HANDOFF_OK, and
      * conntrack stops checking their windows, because it may miss some of their packets. */
     HANDOFF_LIST,
     HANDOFF_TAKE,    /* on the Pod's node: freezes the flows, and replaces their entries */

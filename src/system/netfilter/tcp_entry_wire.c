@@ -3,6 +3,7 @@
 
 #include "base/ip_wire.h"
 #include "net/attribute_wire.h"
+#include "netfilter/conntrack_wire.h"
 
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_conntrack_common.h>
@@ -65,8 +66,8 @@ bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload)
                      attribute_find(original, CTA_TUPLE_ZONE).left +
                      attribute_find(reply, CTA_TUPLE_ZONE).left >
                  0;
-    e.is_established = find_u8(tcp, CTA_PROTOINFO_TCP_STATE) == TCP_CONNTRACK_ESTABLISHED &&
-                       (find_u32(payload, CTA_STATUS) & IPS_ASSURED) != 0;
+    e.state = find_u8(tcp, CTA_PROTOINFO_TCP_STATE);
+    e.is_open = tcp_state_is_open(e.state) && (find_u32(payload, CTA_STATUS) & IPS_ASSURED) != 0;
     e.is_liberal = (find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL) &
                     find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY) & IP_CT_TCP_FLAG_BE_LIBERAL) != 0;
     *ret = e;
@@ -128,7 +129,7 @@ static void put_liberal(struct netlink_writer *w, const struct tcp_entry *create
     const size_t info = netlink_open(w, CTA_PROTOINFO), tcp = netlink_open(w, CTA_PROTOINFO_TCP);
 
     if (created != NULL) {
-        netlink_put(w, CTA_PROTOINFO_TCP_STATE, &(uint8_t){TCP_CONNTRACK_ESTABLISHED}, 1);
+        netlink_put(w, CTA_PROTOINFO_TCP_STATE, &created->state, 1);
         netlink_put(w, CTA_PROTOINFO_TCP_WSCALE_ORIGINAL, &created->scales[0], 1);
         netlink_put(w, CTA_PROTOINFO_TCP_WSCALE_REPLY, &created->scales[1], 1);
     }

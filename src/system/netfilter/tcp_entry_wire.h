@@ -11,9 +11,10 @@ struct tcp_entry {
     struct flow_end new_from, new_to; /* of the same packets after NAT */
     uint32_t mark, expires_s;
     uint8_t scales[2]; /* of the TCP windows, in both directions */
+    uint8_t state;     /* enum tcp_conntrack */
     bool has_zone;
-    bool is_established; /* and assured */
-    bool is_liberal;     /* its TCP windows are not checked */
+    bool is_open;    /* tcp_state_is_open, and assured */
+    bool is_liberal; /* its TCP windows are not checked */
 };
 
 /* `payload` follows the netlink header. Returns false if it is malformed or not TCP. */
@@ -23,5 +24,5 @@ bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload);
 void tcp_entry_write_get(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_delete(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e);
-/* The new entry is established and liberal, because it has not seen the handshake. */
+/* The new entry is liberal, because it has not seen the handshake. */
 void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e);
