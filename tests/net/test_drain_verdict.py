@@ -134,6 +134,7 @@ def test_clients_on_the_node_do_not_count(site):
 
 def test_connections_count_until_their_pod_is_gone(site):
     start(site, "elm")
+    site.drain("elm")  # it takes no connections
     connections = site.open_through("oak", 2)
     site.pod_nodes = ["fir"]
     site.put_endpoints()

@@ -224,7 +224,7 @@ def test_the_status_says_why_connections_stay(idle, obstacle, words):
     if obstacle == "slice":
         site.pod_nodes = ["fir"]
     site.put_endpoints()
-    if obstacle == "conntrack":
+    if obstacle in ("conntrack", "slice"):
         site.net.run("elm", "nft", "-f", "-", stdin="table inet raw { chain c { type filter hook prerouting priority raw; "
                      "tcp dport 8080 notrack; tcp sport 8080 notrack; }; }")
     if obstacle == "drain":

@@ -29,11 +29,15 @@ def site(idle):
     return idle
 
 
-@pytest.mark.parametrize("case", ["plain", "no API server", "cordoned, and its Pod is deleted", "two signals"])
+@pytest.mark.parametrize("case", ["plain", "no API server", "cordoned, and its Pod is deleted", "two signals", "Pods left the Service"])
 def test_a_shutdown_breaks_no_connection(site, case):
     if "cordoned" in case:
         site.api.put("nodes", {**node("oak"), "spec": {"unschedulable": True}})
     active, quiet = site.open_through("oak", 20), site.open_through("oak", 10)
+    if "left" in case:
+        site.pod_nodes = ["oak"]
+        site.put_endpoints()
+        time.sleep(0.5)
     if "API" in case:
         drop(site, "oak", "tcp sport 8001")
     with busy(active):

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #define REST_NS ((HANDOFF_FREEZE_MS + 1000) * NS_PER_MS)
+#define SEEK_WAIT_NS NS_PER_SEC /* only the node that has the Pod replies */
 
 enum {
     WINDOW = 256,      /* offers at a time. Their messages fit into a socket's default buffer. */
@@ -49,6 +50,7 @@ struct handoff {
     size_t outbox_count, outbox_cap;
 
     struct mono pass_began; /* unset: there is none */
+    struct mono first_seek; /* since handoff_leave */
     bool is_listing;
     struct flows listed;
     size_t offered; /* of `listed` */
@@ -139,6 +141,9 @@ bool handoff_heard(struct handoff *h, const uint8_t *bytes, size_t len)
     for (size_t i = 0; i < note.count; i++) {
         if (note.kind == HANDOFF_OFFER)
             note.flows[i].result = handoff_checks_take(&h->checks, &note.flows[i], from->name);
+        if (note.kind == HANDOFF_HERE &&
+            handoff_checks_on_found(&h->checks, note.flows[i].pod.ip, from->name))
+            handoff_hurry(h);
         handoff_fsm_on_note(&h->fsm, note.sender, note.kind, &note.flows[i]);
     }
     timer_soon(&h->work);
@@ -189,10 +194,9 @@ static void on_acted(void *arg, int result, struct rd rest)
 static void act(struct handoff *h)
 {
     static const enum handoff_step steps[HANDOFF_ACTIONS] = {
-        [HANDOFF_DO_TAKE] = HANDOFF_TAKE,
-        [HANDOFF_DO_UNDO] = HANDOFF_UNDO,
-        [HANDOFF_DO_RELEASE] = HANDOFF_RELEASE,
-        [HANDOFF_DO_CHECK] = HANDOFF_CHECK,
+        [HANDOFF_DO_TAKE] = HANDOFF_TAKE,       [HANDOFF_DO_UNDO] = HANDOFF_UNDO,
+        [HANDOFF_DO_RELEASE] = HANDOFF_RELEASE, [HANDOFF_DO_CHECK] = HANDOFF_CHECK,
+        [HANDOFF_DO_FIND] = HANDOFF_FIND,
     };
 
     for (size_t i = HANDOFF_ACTIONS; i-- > 0 && h->asked.count == 0;) {
@@ -266,7 +270,9 @@ static void end_pass(struct handoff *h)
         .began = h->pass_began,
         .list_ns = h->list_ns,
         .has_progress = done > 0,
-        .needs_retry = h->results[HANDOFF_NO_ANSWER] + h->results[HANDOFF_NOT_DRAINED] > 0,
+        .needs_retry = h->results[HANDOFF_NO_ANSWER] + h->results[HANDOFF_NOT_DRAINED] > 0 ||
+                       (h->results[HANDOFF_NO_ENDPOINT] > 0 &&
+                        mono_sub(h->pass_began, h->first_seek) < SEEK_WAIT_NS),
     };
 
     if (done > 0)
@@ -280,6 +286,18 @@ static void end_pass(struct handoff *h)
     h->pass_began = (struct mono){0};
     plan_pass(h,
               h->is_draining ? handoff_pace_on_pass(&h->pace, mono_now(), pass) : (struct mono){0});
+}
+
+/* A Pod keeps its connections when it leaves the EndpointSlices, which name its node. */
+static void seek(struct handoff *h, const struct handoff_flow *f)
+{
+    const char *peers[RELAY_PEERS_MAX];
+
+    if (!handoff_checks_should_seek(&h->checks, f->pod.ip))
+        return;
+    h->first_seek = mono_earlier(h->first_seek, mono_now());
+    for (size_t i = handoff_checks_peers(&h->checks, peers); i-- > 0;)
+        on_send(h, id_of(peers[i]), HANDOFF_SEEK, f);
 }
 
 static void offer_some(struct handoff *h)
@@ -299,6 +317,8 @@ static void offer_some(struct handoff *h)
         f->attempt = h->attempt;
         if (f->result == HANDOFF_OK)
             f->result = handoff_checks_give(&h->checks, f, &node);
+        if (f->result == HANDOFF_NO_ENDPOINT)
+            seek(h, f);
         if (f->result == HANDOFF_OK && is_late)
             f->result = HANDOFF_NO_TIME;
         if (f->result == HANDOFF_OK && handoff_fsm_is_silent(&h->fsm, id_of(node)))
@@ -366,6 +386,7 @@ void handoff_leave(struct handoff *h, struct mono deadline)
 {
     h->checks.is_leaving = true;
     h->pace.deadline = deadline;
+    h->first_seek = (struct mono){0};
     handoff_hurry(h);
 }
 

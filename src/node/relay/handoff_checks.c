@@ -5,7 +5,21 @@
 #include "base/text.h"
 #include "netfilter/node_proxy.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+
 #define FRESH_NS NS_PER_SEC
+#define SEEK_NS (250 * NS_PER_MS)
+#define FOUND_NS (30 * NS_PER_SEC) /* the IP may later belong to a Pod on another node */
+
+enum { SEEKS_MAX = 3 }; /* in SEEK_NS. The Pod's node may have forgotten a connection. */
+
+struct unlisted_pod {
+    struct ip_key key;
+    char node[RELAY_NAME_SIZE]; /* "": unknown */
+    unsigned seeks;
+    struct mono until; /* both are valid until then */
+};
 
 static void forget_pods(struct handoff_checks *c)
 {
@@ -18,6 +32,9 @@ static void forget_pods(struct handoff_checks *c)
 void handoff_checks_rest(struct handoff_checks *c)
 {
     forget_pods(c);
+    MAP_EACH (&c->unlisted, e)
+        free(e->value);
+    map_done(&c->unlisted);
     c->routes = routes_free(c->routes);
 }
 
@@ -59,6 +76,57 @@ static const char *node_of(const struct handoff_checks *c, struct ip pod)
     const struct ip_key key = ip_key(pod);
 
     return map_find(&c->pods, &key, sizeof(key));
+}
+
+static struct unlisted_pod *unlisted_get(struct handoff_checks *c, struct ip pod)
+{
+    const struct ip_key key = ip_key(pod);
+    struct unlisted_pod *p = map_find(&c->unlisted, &key, sizeof(key));
+
+    if (p == NULL) {
+        p = xcalloc(1, sizeof(*p));
+        p->key = key;
+        (void)map_put(&c->unlisted, &p->key, sizeof(key), p); /* it is new */
+    }
+    if (!mono_is_set(p->until) || mono_before(p->until, mono_now()))
+        *p = (struct unlisted_pod){.key = key, .until = mono_add(mono_now(), SEEK_NS)};
+    return p;
+}
+
+bool handoff_checks_should_seek(struct handoff_checks *c, struct ip pod)
+{
+    return unlisted_get(c, pod)->seeks++ < SEEKS_MAX;
+}
+
+bool handoff_checks_on_found(struct handoff_checks *c, struct ip pod, const char *node)
+{
+    struct unlisted_pod *p = unlisted_get(c, pod);
+
+    if (p->node[0] != '\0')
+        return false;
+    (void)snprintf(p->node, sizeof(p->node), "%s", node);
+    p->until = mono_add(mono_now(), FOUND_NS);
+    return true;
+}
+
+size_t handoff_checks_peers(const struct handoff_checks *c, const char *ret[RELAY_PEERS_MAX])
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < c->links->count; i++) {
+        const struct relay_fsm *f = &c->links->items[i]->fsm;
+
+        for (const struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
+            size_t k = 0;
+
+            while (k < count && !str_eq(ret[k], p->node))
+                k++;
+            if (k == count && count < RELAY_PEERS_MAX && p->is_verified && p->hears_leaving &&
+                !relay_member_has_left(c->options->membership, p->node))
+                ret[count++] = p->node;
+        }
+    }
+    return count;
 }
 
 static bool is_usable(const struct handoff_checks *c, const struct relay_peer *p)
@@ -109,8 +177,9 @@ enum handoff_result handoff_checks_give(struct handoff_checks *c, struct handoff
     const char *node;
 
     refresh(c);
-    *ret_node = node = node_of(c, f->pod.ip);
-    if (node == NULL)
+    node = node_of(c, f->pod.ip);
+    *ret_node = node = node != NULL ? node : unlisted_get(c, f->pod.ip)->node;
+    if (node[0] == '\0')
         return HANDOFF_NO_ENDPOINT;
     if (str_eq(node, o->node))
         return HANDOFF_LOCAL_POD;
@@ -127,6 +196,7 @@ enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct h
     const struct relay_options *o = c->options;
     enum handoff_result result;
     struct ip via = {0};
+    const char *node;
 
     refresh(c);
     if (c->obstacle != HANDOFF_OK)
@@ -136,7 +206,8 @@ enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct h
         return HANDOFF_NOT_DRAINED;
     if (c->is_leaving || o->drain_of(o->arg, o->node) != RELAY_IN_SERVICE)
         return HANDOFF_BOTH_DRAINED;
-    if (!ip_list_has(c->addresses, f->service.ip) || !str_eq(node_of(c, f->pod.ip), o->node))
+    node = node_of(c, f->pod.ip); /* for an unlisted Pod, our conntrack entry is the evidence */
+    if (!ip_list_has(c->addresses, f->service.ip) || (node != NULL && !str_eq(node, o->node)))
         return HANDOFF_NO_ENDPOINT;
     result = find_next_hop(c, f->client.ip, from, &via);
     return result == HANDOFF_OK && !ip_eq(via, f->via) ? HANDOFF_NO_ROUTE : result;

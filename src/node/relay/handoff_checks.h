@@ -16,6 +16,7 @@ struct handoff_checks {
     struct routes *routes; /* NULL until it is needed */
     struct arena *arena;   /* of `pods` */
     struct map pods;       /* struct ip_key -> the name of its node */
+    struct map unlisted;   /* struct ip_key -> a Pod that is in no EndpointSlice; owned */
     struct mono read_at;   /* of `pods` and `obstacle` */
     enum handoff_result obstacle;
 };
@@ -30,3 +31,11 @@ enum handoff_result handoff_checks_give(struct handoff_checks *c, struct handoff
                                         const char **ret_node);
 enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct handoff_flow *f,
                                         const char *from);
+
+/* The peers that understand all messages, and have not left. The names last until the next round.
+ */
+size_t handoff_checks_peers(const struct handoff_checks *c, const char *ret[RELAY_PEERS_MAX]);
+/* After HANDOFF_NO_ENDPOINT: whether to ask the peers for the Pod of this connection now. */
+bool handoff_checks_should_seek(struct handoff_checks *c, struct ip pod);
+/* A peer has replied that it has the Pod. Returns whether that is news. */
+bool handoff_checks_on_found(struct handoff_checks *c, struct ip pod, const char *node);

@@ -19,6 +19,7 @@ enum state {
     TAKING,    /* the Pod's node waits for its kernel */
     TAKEN,     /* it waits for RELEASED */
     UNDOING,
+    FINDING, /* any node waits for its kernel, after SEEK */
 };
 
 struct key {
@@ -201,8 +202,10 @@ void handoff_fsm_on_note(struct handoff_fsm *f, uint64_t peer, enum handoff_kind
         on_offer(f, i, peer, flow);
     else if (kind == HANDOFF_TAKEN)
         on_taken(f, i, peer, flow);
-    else
+    else if (kind == HANDOFF_RELEASED)
         on_released(f, i, flow);
+    else if (kind == HANDOFF_SEEK && i == NULL && f->items.count < ITEMS_MAX)
+        act(f, item_new(f, peer, flow), FINDING, HANDOFF_DO_FIND);
 }
 
 void handoff_fsm_on_kernel(struct handoff_fsm *f, struct mono now, const struct handoff_flow *flow)
@@ -211,7 +214,9 @@ void handoff_fsm_on_kernel(struct handoff_fsm *f, struct mono now, const struct 
 
     i->flow.result = flow->result;
     i->tries = 0;
-    if (i->state != UNDOING)
+    if (i->state == FINDING && flow->result == HANDOFF_OK)
+        send_item(f, now, i, HANDOFF_HERE);
+    if (i->state != UNDOING && i->state != FINDING)
         send_item(f, now, i, i->state == TAKING ? HANDOFF_TAKEN : HANDOFF_RELEASED);
     if (i->state == RELEASING) {
         end_offer(f, i, flow->result);

@@ -18,8 +18,14 @@
 #include "base/mono.h"
 #include "relay/handoff_note_wire.h"
 
-enum handoff_action { HANDOFF_DO_TAKE, HANDOFF_DO_UNDO, HANDOFF_DO_RELEASE, HANDOFF_DO_CHECK };
-enum { HANDOFF_ACTIONS = HANDOFF_DO_CHECK + 1 };
+enum handoff_action {
+    HANDOFF_DO_TAKE,
+    HANDOFF_DO_UNDO,
+    HANDOFF_DO_RELEASE,
+    HANDOFF_DO_CHECK,
+    HANDOFF_DO_FIND
+};
+enum { HANDOFF_ACTIONS = HANDOFF_DO_FIND + 1 };
 
 /* None of them may call this module. `peer` is the hash of a node's name. */
 struct handoff_hooks {

@@ -186,6 +186,11 @@ static void thaw(struct mnl_socket *nl, const char *owner)
 
 /* --- the Pod's node --- */
 
+static bool has_own(struct mnl_socket *nl, const struct handoff_flow *f, struct tcp_entry *ret)
+{
+    return find(nl, f->source, f->pod, ret) == 0 && leads(ret, f->source, f->pod) && ret->is_open;
+}
+
 /* The port that the Pod sees comes from this entry, since this node may have changed it again. */
 static enum handoff_result find_own(struct mnl_socket *nl, const struct handoff_flow *f,
                                     struct tcp_entry *ret)
@@ -193,7 +198,7 @@ static enum handoff_result find_own(struct mnl_socket *nl, const struct handoff_
     struct tcp_entry other;
     const bool has_other = find(nl, f->client, f->service, &other) == 0;
 
-    if (find(nl, f->source, f->pod, ret) == 0 && leads(ret, f->source, f->pod) && ret->is_open) {
+    if (has_own(nl, f, ret)) {
         /* This node may still have an entry of an earlier connection with the same ports. */
         if (has_other && flow_end_eq(other.from, f->client))
             (void)change(nl, tcp_entry_write_delete, &other);
@@ -315,6 +320,10 @@ int handoff_kernel_do(struct mnl_socket *nl, const char *owner, const struct han
         break;
     case HANDOFF_UNDO:
         undo(nl, owner, q);
+        break;
+    case HANDOFF_FIND:
+        for (struct handoff_flow *f = q->flows; f < q->flows + q->count; f++)
+            f->result = has_own(nl, f, &(struct tcp_entry){0}) ? HANDOFF_OK : HANDOFF_UNTRACKED;
         break;
     case HANDOFF_THAW:
         thaw(nl, owner);
