@@ -126,8 +126,15 @@ static bool is_dead(void *arg, uint64_t peer)
     const struct handoff *h = arg;
     const struct known_node *n = node_with(h, peer);
 
-    return n == NULL || !n->is_watched || n->health.state == PEER_DEAD ||
-           relay_member_has_left(h->options->membership, n->name);
+    return n == NULL || !n->is_watched || n->health.state == PEER_DEAD;
+}
+
+static bool has_left(void *arg, uint64_t peer)
+{
+    const struct handoff *h = arg;
+    const struct known_node *n = node_with(h, peer);
+
+    return n != NULL && relay_member_has_left(h->options->membership, n->name);
 }
 
 bool handoff_heard(struct handoff *h, const uint8_t *bytes, size_t len)
@@ -428,7 +435,7 @@ struct handoff *handoff_new(const struct handoff_checks *checks)
     h->checks = *checks;
     h->options = checks->options;
     h->channel = rules_process_channel(RULES_HANDOFF);
-    h->fsm.hooks = (struct handoff_hooks){on_send, on_act, on_ended, is_dead, h};
+    h->fsm.hooks = (struct handoff_hooks){on_send, on_act, on_ended, is_dead, has_left, h};
     evutil_secure_rng_get_bytes(&h->attempt,
                                 sizeof(h->attempt)); /* unlike those of a predecessor */
     timer_init(&h->work, base, LOOP_PRIORITY_USUAL, on_work, h);

@@ -10,6 +10,7 @@ enum {
     /* This counts messages, not time. A stalled process thus reads the reply before it gives up. */
     TAKEN_TRIES = 25,
     ITEMS_MAX = 4096,
+    REPEATS_MIN = 4, /* in a tick */
 };
 
 enum state {
@@ -177,6 +178,12 @@ static void on_released(struct handoff_fsm *f, struct item *i, const struct hand
         act(f, i, UNDOING, HANDOFF_DO_UNDO);
 }
 
+/* After a speaker has left, either its node dies, or the next speaker says what its kernel has. */
+static bool awaits_successor(const struct handoff_fsm *f, const struct item *i)
+{
+    return f->hooks.has_left(f->hooks.arg, i->peer) && !f->hooks.is_dead(f->hooks.arg, i->peer);
+}
+
 /* If the entry node is dead, only the new entry can keep the connection alive. */
 static void give_up(struct handoff_fsm *f, struct item *i)
 {
@@ -228,18 +235,26 @@ void handoff_fsm_on_kernel(struct handoff_fsm *f, struct mono now, const struct 
     }
 }
 
+/* The repetitions are spread over the ticks, because a full link drops nearly all of a burst. */
 void handoff_fsm_tick(struct handoff_fsm *f, struct mono now)
 {
+    size_t budget = REPEATS_MIN + f->items.count / (HANDOFF_REPEAT_NS / HANDOFF_TICK_NS);
+
     MAP_EACH (&f->items, e) {
         struct item *i = e->value;
 
-        if ((i->state != OFFERING && i->state != TAKEN) || mono_sub(now, i->sent) < HANDOFF_TICK_NS)
+        if ((i->state != OFFERING && i->state != TAKEN) ||
+            mono_sub(now, i->sent) < HANDOFF_REPEAT_NS)
             continue;
-        if (i->state == OFFERING && !mono_before(now, i->deadline))
+        if (i->state == TAKEN && awaits_successor(f, i))
+            i->tries = 0;
+        if (i->state == OFFERING && !mono_before(now, i->deadline)) {
             expire_offer(f, i);
-        else if (i->state == TAKEN && i->tries >= TAKEN_TRIES)
+        } else if (i->state == TAKEN && i->tries >= TAKEN_TRIES) {
             give_up(f, i);
-        else
+        } else if (budget > 0) {
+            budget--;
             send_item(f, now, i, i->state == OFFERING ? HANDOFF_OFFER : HANDOFF_TAKEN);
+        }
     }
 }

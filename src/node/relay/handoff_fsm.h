@@ -35,7 +35,8 @@ struct handoff_hooks {
     void (*act)(void *arg, enum handoff_action action, const struct handoff_flow *f,
                 struct mono deadline);
     void (*ended)(void *arg, enum handoff_result result); /* once for each offer */
-    bool (*is_dead)(void *arg, uint64_t peer);            /* or it shuts down */
+    bool (*is_dead)(void *arg, uint64_t peer);
+    bool (*has_left)(void *arg, uint64_t peer); /* its speaker has shut down */
     void *arg;
 };
 
@@ -52,7 +53,8 @@ struct handoff_fsm {
 };
 
 #define HANDOFF_OFFER_NS NS_PER_SEC
-#define HANDOFF_TICK_NS (100 * NS_PER_MS)
+#define HANDOFF_REPEAT_NS (100 * NS_PER_MS)
+#define HANDOFF_TICK_NS (5 * NS_PER_MS)
 
 void handoff_fsm_done(struct handoff_fsm *f);
 

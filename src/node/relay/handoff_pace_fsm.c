@@ -7,7 +7,7 @@
 #define PAUSE_MAX_NS (8 * NS_PER_SEC)
 #define LEAVING_PAUSE_NS (50 * NS_PER_MS)
 /* Time for routers to follow a move, and for a peer to ask twice for a lost confirmation. */
-#define QUIET_NS (5 * HANDOFF_TICK_NS / 2)
+#define QUIET_NS (5 * HANDOFF_REPEAT_NS / 2)
 #define EXIT_NS (500 * NS_PER_MS)
 
 enum { LIST_FACTOR = 10 }; /* a pass reads all of conntrack, so the pause is this much longer */

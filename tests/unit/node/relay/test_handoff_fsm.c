@@ -27,7 +27,7 @@ static struct lab {
     struct handoff_fsm fsms[NODES];
     unsigned names[NODES];
     bool has_client[NODES]; /* the kernel has the client's entry */
-    bool is_stopped[NODES], entry_is_dead;
+    bool is_stopped[NODES], entry_is_dead, entry_has_left;
     struct event_slot events[EVENTS_MAX];
     int64_t now_ms;
     uint64_t random;
@@ -81,13 +81,19 @@ static bool is_dead(void *arg, uint64_t peer)
     return lab.entry_is_dead;
 }
 
+static bool has_left(void *arg, uint64_t peer)
+{
+    (void)arg, (void)peer;
+    return lab.entry_has_left;
+}
+
 /* The kernel keeps its entries. */
 static void restart(unsigned node)
 {
     handoff_fsm_done(&lab.fsms[node]);
     lab.names[node] = node;
-    lab.fsms[node] =
-        (struct handoff_fsm){.hooks = {on_send, on_act, on_ended, is_dead, &lab.names[node]}};
+    lab.fsms[node] = (struct handoff_fsm){
+        .hooks = {on_send, on_act, on_ended, is_dead, has_left, &lab.names[node]}};
     for (struct event_slot *e = lab.events; e < lab.events + EVENTS_MAX; e++)
         e->at_ms = e->is_kernel && e->node == node ? 0 : e->at_ms;
 }
@@ -192,6 +198,42 @@ static void without_a_reply_it_stays_unless_the_entry_node_is_dead(void **state)
     assert_ends_on(POD);
 }
 
+static void an_exit_leaves_no_connection_on_both_nodes(void **state)
+{
+    (void)state;
+    for (unsigned dies = 0; dies < 2; dies++) {
+        begin(1);
+        lab.entry_has_left = true;
+        lab.lost_kinds = 1U << HANDOFF_TAKEN;
+        offer();
+        pass(10000);
+        assert_true(lab.has_client[POD]);
+        restart(ENTRY);
+        lab.entry_has_left = lab.entry_is_dead = dies;
+        lab.has_client[ENTRY] = !dies;
+        lab.lost_kinds = dies ? lab.lost_kinds : 0;
+        assert_ends_on(dies ? POD : ENTRY);
+    }
+}
+
+static void repetitions_come_in_no_burst(void **state)
+{
+    unsigned sent = 0;
+
+    (void)state;
+    begin(1);
+    lab.lost_kinds = 1U << HANDOFF_OFFER;
+    for (uint16_t port = 0; port < 256; port++)
+        handoff_fsm_offer(&lab.fsms[ENTRY], now(), POD,
+                          &(struct handoff_flow){.client = {ip_v4(0xc0000201), port},
+                                                 .service = {ip_v4(0xc6120001), 80}});
+    lab.lost_kinds = 0;
+    handoff_fsm_tick(&lab.fsms[ENTRY], mono_add(now(), HANDOFF_REPEAT_NS));
+    for (size_t i = 0; i < EVENTS_MAX; i++)
+        sent += lab.events[i].at_ms != 0;
+    assert_in_range(sent, 13, 20);
+}
+
 static void a_stalled_node_does_not_act_on_old_messages(void **state)
 {
     (void)state;
@@ -266,6 +308,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(exactly_one_node_has_it_after_losses_and_delays),
         cmocka_unit_test(without_a_reply_it_stays_unless_the_entry_node_is_dead),
+        cmocka_unit_test(an_exit_leaves_no_connection_on_both_nodes),
+        cmocka_unit_test(repetitions_come_in_no_burst),
         cmocka_unit_test(a_stalled_node_does_not_act_on_old_messages),
         cmocka_unit_test(either_speaker_can_restart_at_any_step),
         cmocka_unit_test(a_replayed_offer_does_not_undo_a_finished_handoff),
