@@ -114,6 +114,24 @@ def test_clients_of_a_local_pod_are_served_until_the_power_off_and_then_reset(id
             client.recv(1)
 
 
+@pytest.mark.parametrize("obstacle", ["the Pod is on the node", "no key"])
+def test_silent_clients_get_a_reset_if_their_connections_remain(idle, obstacle):
+    site = idle
+    if "Pod" in obstacle:
+        site.pod_nodes = ["oak"]
+        site.add_proxy("oak")
+    site.start(has_key=obstacle != "no key")
+    site.until_active()
+    connections = site.open_through("oak", 20)
+    site.stop("oak")
+    site.steer("elm")
+    site.cut("oak")
+    for client, _ in connections:
+        assert readable([client], PATIENCE)
+        with pytest.raises(ConnectionResetError):
+            client.recv(1)
+
+
 @pytest.mark.parametrize("missing", ["all rules", "IPv6", "the contents of its iptables chains", "the rules in iptables-legacy"])
 def test_a_booting_node_waits_for_the_rules_of_kube_proxy(idle, missing):
     site, name = idle, natural_owner(VIPS[0], NODES)

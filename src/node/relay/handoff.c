@@ -9,6 +9,7 @@
 #include "netfilter/rules_process.h"
 #include "relay/handoff_fsm.h"
 #include "relay/handoff_pace_fsm.h"
+#include "relay/handoff_remnants.h"
 
 #include <errno.h>
 #include <event2/util.h>
@@ -41,6 +42,9 @@ struct handoff {
     struct rules_channel *channel;
     struct handoff_fsm fsm;
     struct handoff_pace pace;
+    struct handoff_remnants *remnants;
+    void (*finished)(void *arg);
+    void *finished_arg;
     struct timer work, tick, next_pass, rest, finish;
     bool is_draining, has_frozen;
 
@@ -52,8 +56,8 @@ struct handoff {
     struct mono pass_began; /* unset: there is none */
     struct mono first_seek; /* since handoff_leave */
     bool is_listing;
-    struct flows listed;
-    size_t offered; /* of `listed` */
+    struct flows listed; /* a speaker that leaves keeps the last list */
+    size_t offered;      /* of `listed` */
     uint32_t attempt;
     int64_t list_ns;
     size_t results[HANDOFF_RESULTS];
@@ -143,6 +147,8 @@ bool handoff_heard(struct handoff *h, const uint8_t *bytes, size_t len)
     const int r = handoff_note_read(&note, rd_from(bytes, len));
     const struct known_node *from = r == 0 ? node_with(h, note.sender) : NULL;
 
+    if (from != NULL && note.kind == HANDOFF_REMAINS)
+        handoff_remnants_heard(h->remnants, from->name, &note);
     if (from == NULL || !membership_has_key(h->options->membership))
         return r != -ENOMSG;
     for (size_t i = 0; i < note.count; i++) {
@@ -235,6 +241,7 @@ static void on_listed(void *arg, int result, struct rd rest)
     struct handoff *h = arg;
 
     h->is_listing = false;
+    h->listed.count = h->offered = 0;
     h->list_ns = mono_sub(mono_now(), h->pass_began);
     while (result == 0 && rest.left > 0) {
         const struct handoff_flow f = handoff_flow_read(&rest);
@@ -255,14 +262,13 @@ static void plan_pass(struct handoff *h, struct mono at)
 static void begin_pass(void *arg)
 {
     struct handoff *h = arg;
-    const enum handoff_result obstacle = handoff_checks_obstacle(&h->checks);
 
-    if (obstacle != HANDOFF_OK) {
-        h->report.obstacle = obstacle;
-        plan_pass(h, handoff_pace_on_obstacle(&h->pace, mono_now()));
+    h->report.obstacle = handoff_checks_obstacle(&h->checks);
+    if (h->report.obstacle != HANDOFF_OK &&
+        !h->checks.is_leaving) { /* else the remnants need the list */
+        plan_pass(h, handoff_pace_on_obstacle(mono_now()));
         return;
     }
-    h->report.obstacle = HANDOFF_OK;
     h->pass_began = mono_now();
     h->is_listing = true;
     h->attempt++;
@@ -288,8 +294,9 @@ static void end_pass(struct handoff *h)
     h->results[HANDOFF_OK] = 0;
     memcpy(h->report.remaining, h->results, sizeof(h->results));
     memset(h->results, 0, sizeof(h->results));
-    flows_done(&h->listed);
-    h->offered = 0;
+    if (!h->checks.is_leaving)
+        flows_done(&h->listed);
+    h->offered = h->listed.count;
     h->pass_began = (struct mono){0};
     plan_pass(h,
               h->is_draining ? handoff_pace_on_pass(&h->pace, mono_now(), pass) : (struct mono){0});
@@ -322,6 +329,8 @@ static void offer_some(struct handoff *h)
         }
         h->offered++;
         f->attempt = h->attempt;
+        if (h->report.obstacle != HANDOFF_OK)
+            f->result = h->report.obstacle;
         if (f->result == HANDOFF_OK)
             f->result = handoff_checks_give(&h->checks, f, &node);
         if (f->result == HANDOFF_NO_ENDPOINT)
@@ -397,10 +406,20 @@ void handoff_leave(struct handoff *h, struct mono deadline)
     handoff_hurry(h);
 }
 
+static void on_finish(void *arg)
+{
+    struct handoff *h = arg;
+
+    handoff_remnants_tell(h->remnants, h->listed.items, h->listed.count, h->finished,
+                          h->finished_arg);
+}
+
 void handoff_finish(struct handoff *h, void (*done)(void *arg), void *arg)
 {
-    timer_init(&h->finish, h->options->base, LOOP_PRIORITY_USUAL, done, arg);
-    timer_at(&h->finish, handoff_pace_on_moved(&h->pace, mono_now()));
+    h->finished = done;
+    h->finished_arg = arg;
+    timer_init(&h->finish, h->options->base, LOOP_PRIORITY_USUAL, on_finish, h);
+    timer_at(&h->finish, mono_add(handoff_pace_on_moved(&h->pace, mono_now()), -HANDOFF_TELL_NS));
     handoff_hurry(h);
 }
 
@@ -408,9 +427,6 @@ void handoff_log_remaining(const struct handoff *h)
 {
     static const char *const text = "connections stay on this node";
 
-    if (h->report.obstacle != HANDOFF_OK)
-        log_info(text, F_S("op", "shutdown"),
-                 F_S("reason", handoff_result_text(h->report.obstacle)));
     if (mono_is_set(h->pass_began)) { /* the deadline has interrupted it */
         log_info(text, F_S("op", "shutdown"), F_S("reason", handoff_result_text(HANDOFF_NO_TIME)));
         return;
@@ -435,6 +451,7 @@ struct handoff *handoff_new(const struct handoff_checks *checks)
     h->checks = *checks;
     h->options = checks->options;
     h->channel = rules_process_channel(RULES_HANDOFF);
+    h->remnants = handoff_remnants_new(&h->checks);
     h->fsm.hooks = (struct handoff_hooks){on_send, on_act, on_ended, is_dead, has_left, h};
     evutil_secure_rng_get_bytes(&h->attempt,
                                 sizeof(h->attempt)); /* unlike those of a predecessor */
@@ -453,6 +470,7 @@ struct handoff *handoff_free(struct handoff *h)
     timer_stop(&h->next_pass);
     timer_stop(&h->rest);
     timer_stop(&h->finish);
+    handoff_remnants_free(h->remnants);
     handoff_fsm_done(&h->fsm);
     handoff_checks_rest(&h->checks);
     for (size_t i = 0; i < HANDOFF_ACTIONS; i++)

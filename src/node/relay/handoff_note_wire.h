@@ -15,8 +15,9 @@ enum handoff_kind {
     HANDOFF_RELEASED, /* HANDOFF_OK if the entry node no longer has the connection */
     HANDOFF_SEEK,     /* to all peers: which of them has the Pod of this connection? */
     HANDOFF_HERE,     /* the reply of that one */
+    HANDOFF_REMAINS,  /* handoff_remnants.h */
 };
-enum { HANDOFF_KINDS = HANDOFF_HERE + 1 };
+enum { HANDOFF_KINDS = HANDOFF_REMAINS + 1 };
 
 enum { HANDOFF_NOTE_MAX = 512, HANDOFF_NOTE_FLOWS = HANDOFF_NOTE_MAX / HANDOFF_FLOW_MIN };
 

@@ -23,9 +23,9 @@ struct mono handoff_pace_hurry(struct handoff_pace *p, struct mono now)
     return mono_is_set(p->deadline) ? now : mono_add(now, PAUSE_MIN_NS);
 }
 
-struct mono handoff_pace_on_obstacle(const struct handoff_pace *p, struct mono now)
+struct mono handoff_pace_on_obstacle(struct mono now)
 {
-    return mono_is_set(p->deadline) ? (struct mono){0} : mono_add(now, PAUSE_MAX_NS);
+    return mono_add(now, PAUSE_MAX_NS);
 }
 
 struct mono handoff_pace_on_moved(struct handoff_pace *p, struct mono now)

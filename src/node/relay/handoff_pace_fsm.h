@@ -27,7 +27,7 @@ struct handoff_pass {
 
 /* These return when the next pass begins. An unset time means that there is nothing left to do. */
 struct mono handoff_pace_hurry(struct handoff_pace *p, struct mono now);
-struct mono handoff_pace_on_obstacle(const struct handoff_pace *p, struct mono now);
+struct mono handoff_pace_on_obstacle(struct mono now); /* during a drain */
 struct mono handoff_pace_on_pass(struct handoff_pace *p, struct mono now, struct handoff_pass pass);
 
 /* The node attracts no more traffic. Returns the time at which the process must exit. */

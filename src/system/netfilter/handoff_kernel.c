@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "netfilter/handoff_kernel.h"
 
+#include "base/fd.h"
 #include "base/hash.h"
 #include "base/ip_wire.h"
 #include "base/mem.h"
 #include "netfilter/conntrack.h"
+#include "netfilter/relay_round.h"
 #include "netfilter/relay_rule.h"
 #include "netfilter/tcp_entry_wire.h"
 
@@ -308,6 +310,19 @@ static void release(struct mnl_socket *nl, const char *owner, const struct hando
     forget_served(nl, owner, q);
 }
 
+static void nudge(const struct handoff_request *q, enum ip_family family)
+{
+    CLEANUP(fd_closep) int fd = relay_nudge_open(family);
+
+    for (const struct handoff_flow *f = q->flows; fd >= 0 && f < q->flows + q->count; f++) {
+        if (f->client.ip.family == family)
+            relay_nudge_send(fd, &(struct relay_flow){.client = f->client.ip,
+                                                      .service = f->service.ip,
+                                                      .client_port = f->client.port,
+                                                      .service_port = f->service.port});
+    }
+}
+
 int handoff_kernel_do(struct mnl_socket *nl, const char *owner, const struct handoff_request *q,
                       struct wr *reply)
 {
@@ -325,6 +340,10 @@ int handoff_kernel_do(struct mnl_socket *nl, const char *owner, const struct han
         for (struct handoff_flow *f = q->flows; f < q->flows + q->count; f++)
             f->result = has_own(nl, f, &(struct tcp_entry){0}) ? HANDOFF_OK : HANDOFF_UNTRACKED;
         break;
+    case HANDOFF_NUDGE:
+        nudge(q, IP_V4);
+        nudge(q, IP_V6);
+        return 0;
     case HANDOFF_THAW:
         thaw(nl, owner);
         break;

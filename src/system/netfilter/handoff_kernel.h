@@ -20,8 +20,9 @@ enum handoff_step {
     HANDOFF_RELEASE, /* on the entry node: deletes the entries, unless `deadline` has passed */
     HANDOFF_CHECK,   /* there: the result is HANDOFF_OK if the entry is gone */
     HANDOFF_FIND,    /* on any node: the result is HANDOFF_OK if it is the Pod's node */
+    HANDOFF_NUDGE,   /* on any node: makes the clients send a packet */
 };
-enum { HANDOFF_STEPS = HANDOFF_FIND + 1 };
+enum { HANDOFF_STEPS = HANDOFF_NUDGE + 1 };
 
 enum {
     HANDOFF_FREEZE_MS = 15000, /* a speaker that is killed at the worst moment restarts within it */

@@ -290,24 +290,39 @@ struct nudging {
     struct marks peers;
 };
 
+/* The socket does not block, because packets can wait seconds for a neighbor that is gone. */
+int relay_nudge_open(enum ip_family family)
+{
+    const int fd = socket(family == IP_V4 ? AF_INET : AF_INET6,
+                          SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_RAW);
+
+    if (fd >= 0)
+        (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &(int){SEND_BUFFER}, sizeof(int));
+    return fd;
+}
+
+void relay_nudge_send(int fd, const struct relay_flow *flow)
+{
+    uint8_t bytes[RELAY_TEST_MIN];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+    socklen_t to_len;
+    const struct sockaddr_storage to =
+        endpoint_to_sockaddr((struct endpoint){.ip = flow->client}, &to_len);
+
+    relay_nudge_write(&w, flow);
+    /* A packet that cannot be sent is repeated with the next nudge. */
+    (void)sendto(fd, bytes, w.len, 0, (const struct sockaddr *)&to, to_len);
+}
+
 static void nudge_flow(void *arg, struct rd key)
 {
     const struct nudging *n = arg;
-    uint8_t bytes[RELAY_TEST_MIN];
-    struct wr w = wr_to(bytes, sizeof(bytes));
-    struct sockaddr_storage to;
     struct relay_flow flow;
-    socklen_t to_len;
 
-    if (!relay_flow_read(&flow, key, n->family) || !marks_have(&n->peers, flow.mark))
-        return;
-    to = endpoint_to_sockaddr((struct endpoint){.ip = flow.client}, &to_len);
-    relay_nudge_write(&w, &flow);
-    /* A packet that cannot be sent is repeated with the next nudge. */
-    (void)sendto(n->fd, bytes, w.len, 0, (const struct sockaddr *)&to, to_len);
+    if (relay_flow_read(&flow, key, n->family) && marks_have(&n->peers, flow.mark))
+        relay_nudge_send(n->fd, &flow);
 }
 
-/* The socket does not block, because packets can wait seconds for a neighbor that is gone. */
 static void nudge_clients(struct mnl_socket *nl, const struct relay_round *round)
 {
     const struct relay_table *t = &round->table;
@@ -316,11 +331,9 @@ static void nudge_clients(struct mnl_socket *nl, const struct relay_round *round
 
     if (n.peers.count == 0)
         return;
-    n.fd = fd = socket(t->family == IP_V4 ? AF_INET : AF_INET6,
-                       SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_RAW);
+    n.fd = fd = relay_nudge_open(t->family);
     if (fd < 0)
         return;
-    (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &(int){SEND_BUFFER}, sizeof(int));
     (void)read_set(nl, t, RELAY_FLOW_SET, on_keys, &(struct key_walk){nudge_flow, &n});
 }
 

@@ -50,8 +50,6 @@ static void no_offer_can_outlast_the_grace_period(void **state)
     (void)state;
     assert_int_equal(exit_ms(100, NEVER, 0), 3700);
     assert_int_equal(exit_ms(100, 0, NEVER), 3500);
-    assert_false(mono_is_set(
-        handoff_pace_on_obstacle(&(struct handoff_pace){.deadline = at(GRACE_MS)}, at(0))));
 }
 
 static void a_drain_slows_down_but_never_ends(void **state)
@@ -67,7 +65,7 @@ static void a_drain_slows_down_but_never_ends(void **state)
         handoff_pace_on_pass(&p, at(0), (struct handoff_pass){.has_progress = true}).ns,
         at(250).ns);
     assert_true(handoff_pace_may_offer(&p, at(NEVER)));
-    assert_true(mono_is_set(handoff_pace_on_obstacle(&p, at(0))));
+    assert_true(mono_is_set(handoff_pace_on_obstacle(at(0))));
 }
 
 int main(void)
