@@ -278,6 +278,13 @@ int packet_open(uint32_t ifindex, uint16_t ethertype, struct addr_filter *filter
     return s->fd;
 }
 
+int packet_listen(int fd, uint32_t ifindex, uint16_t ethertype)
+{
+    (void)ifindex;
+    socket_find(fd)->ethertype = ethertype;
+    return 0;
+}
+
 /* The program is not run: its users check each frame again. */
 int packet_open_classic(uint32_t ifindex, uint16_t ethertype, const struct sock_fprog *program)
 {
@@ -285,10 +292,11 @@ int packet_open_classic(uint32_t ifindex, uint16_t ethertype, const struct sock_
     return packet_open(ifindex, ethertype, NULL);
 }
 
-/* There are no programs of tc here, so the other sockets get every frame, and this one none. */
-int packet_open_tap(uint32_t ifindex, const struct sock_fprog *program)
+int packet_open_ip(uint32_t ifindex, const struct sock_fprog *program)
 {
-    return packet_open_classic(ifindex, ETH_P_ALL, program);
+    (void)ifindex;
+    (void)program;
+    return -EAFNOSUPPORT;
 }
 
 int packet_open_all(uint16_t ethertype, const struct sock_fprog *program)

@@ -266,8 +266,6 @@ int prober_ask(struct prober *p, const struct probe_path *path, const struct pro
         return -EAGAIN;
     }
     r = listener_for(p, path, &at);
-    if (r >= 0 && q->port != 0)
-        r = probe_socket_tap(at->sock);
     if (r < 0)
         return r;
     run = xcalloc(1, sizeof(*run));

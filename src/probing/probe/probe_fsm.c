@@ -150,10 +150,12 @@ static enum probe_result result_of(enum probe_heard_kind kind)
 }
 
 /* A proxy with direct server return changes the destination of a SYN and keeps its source. If the
- * Pod is on this node, its reply never appears on the link. */
+ * Pod is on this node, its reply never appears on the link. The source port proves nothing:
+ * Cilium changes it on the way out if it is in use, and restores it after the sockets have seen the
+ * answer. */
 static bool is_about_syn(const struct probe_fsm *f, const struct probe_heard *h)
 {
-    if (h->from_port != f->from_port || h->sequence != f->sequence)
+    if (h->sequence != f->sequence)
         return false;
     if (ip_eq(h->ip, f->question.ip) && h->to_port == f->question.port)
         return true;

@@ -15,14 +15,12 @@
 
 enum { BATCH = 16 }; /* frames per callback */
 
-enum { ARP_SOCKET, PACKET_SOCKET, TAP_SOCKET, SOCKETS };
+enum { ARP_SOCKET, PACKET_SOCKET, SOCKETS };
 
 struct probe_socket {
     struct event events[SOCKETS];
     int fds[SOCKETS]; /* -1: none */
     struct event_base *base;
-    uint32_t ifindex;
-    enum ip_family family;
     uint16_t mark;
     probe_socket_fn fn;
     void *arg;
@@ -41,10 +39,11 @@ enum { ACCEPT = 0x40000 };
 #define LOAD16_X(at) BPF_STMT(BPF_LD | BPF_H | BPF_IND, at)
 #define LOAD8_X(at) BPF_STMT(BPF_LD | BPF_B | BPF_IND, at)
 #define IF_EQ(value, then, otherwise) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, then, otherwise)
+#define IF_ANY(bits, then, otherwise) BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, bits, then, otherwise)
 #define RETURN(value) BPF_STMT(BPF_RET | BPF_K, value)
 
 enum { ETH = ETH_HLEN, TCP_SEQUENCE = 4, TCP_ACKNOWLEDGED = 8, ICMP = 8, IP4 = 20, IP6 = 40 };
-enum { TCP_FLAGS = 13, SYN = 2 };
+enum { TCP_FLAGS = 13, SYN = 2, RST = 4 };
 
 static int open_arp(uint32_t ifindex)
 {
@@ -64,7 +63,9 @@ static int open_ip4(uint32_t ifindex, uint16_t mark)
     struct sock_filter code[] = {
         BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, ETH), /* X: length of the IP header */
         LOAD8(ETH + 9),
-        IF_EQ(IPPROTO_TCP, 0, 4),
+        IF_EQ(IPPROTO_TCP, 0, 6),
+        LOAD8_X(ETH + TCP_FLAGS),
+        IF_ANY(SYN | RST, 0, 10),
         LOAD16_X(ETH + TCP_ACKNOWLEDGED),
         IF_EQ(mark, 7, 0),
         LOAD16_X(ETH + TCP_SEQUENCE),
@@ -82,14 +83,23 @@ static int open_ip4(uint32_t ifindex, uint16_t mark)
     return packet_open_classic(ifindex, ETH_P_IP, &program);
 }
 
+/* A proxy may have added destination options to a SYN that it sends back. */
 static int open_ip6(uint32_t ifindex, uint16_t mark)
 {
     struct sock_filter code[] = {
+        BPF_STMT(BPF_LDX | BPF_IMM, 0), /* X: length of the destination options */
         LOAD8(ETH + 6),
-        IF_EQ(IPPROTO_TCP, 0, 4),
-        LOAD16(ETH + IP6 + TCP_ACKNOWLEDGED),
+        IF_EQ(IPPROTO_TCP, 5, 0),
+        IF_EQ(IPPROTO_DSTOPTS, 0, 10),
+        LOAD8(ETH + IP6 + 1),
+        BPF_STMT(BPF_ALU | BPF_ADD | BPF_K, 1),
+        BPF_STMT(BPF_ALU | BPF_MUL | BPF_K, 8),
+        BPF_STMT(BPF_MISC | BPF_TAX, 0),
+        LOAD8_X(ETH + IP6 + TCP_FLAGS),
+        IF_ANY(SYN | RST, 0, 11),
+        LOAD16_X(ETH + IP6 + TCP_ACKNOWLEDGED),
         IF_EQ(mark, 8, 0),
-        LOAD16(ETH + IP6 + TCP_SEQUENCE),
+        LOAD16_X(ETH + IP6 + TCP_SEQUENCE),
         IF_EQ(mark, 6, 7),
         IF_EQ(IPPROTO_ICMPV6, 0, 6),
         LOAD8(ETH + IP6),
@@ -103,52 +113,6 @@ static int open_ip6(uint32_t ifindex, uint16_t mark)
     const struct sock_fprog program = {ARRAY_SIZE(code), code};
 
     return packet_open_classic(ifindex, ETH_P_IPV6, &program);
-}
-
-/* Only SYNs of ours that come back. A proxy may have added options to the IP header. */
-static int open_tap4(uint32_t ifindex, uint16_t mark)
-{
-    struct sock_filter code[] = {
-        LOAD16(ETH - 2),
-        IF_EQ(ETH_P_IP, 0, 8),
-        LOAD8(ETH + 9),
-        IF_EQ(IPPROTO_TCP, 0, 6),
-        BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, ETH),
-        LOAD8_X(ETH + TCP_FLAGS),
-        IF_EQ(SYN, 0, 3),
-        LOAD16_X(ETH + TCP_SEQUENCE),
-        IF_EQ(mark, 0, 1),
-        RETURN(ACCEPT),
-        RETURN(0),
-    };
-    const struct sock_fprog program = {ARRAY_SIZE(code), code};
-
-    return packet_open_tap(ifindex, &program);
-}
-
-static int open_tap6(uint32_t ifindex, uint16_t mark)
-{
-    struct sock_filter code[] = {
-        LOAD16(ETH - 2),
-        IF_EQ(ETH_P_IPV6, 0, 13),
-        BPF_STMT(BPF_LDX | BPF_IMM, 0), /* X: length of the destination options */
-        LOAD8(ETH + 6),
-        IF_EQ(IPPROTO_TCP, 5, 0),
-        IF_EQ(IPPROTO_DSTOPTS, 0, 9),
-        LOAD8(ETH + IP6 + 1),
-        BPF_STMT(BPF_ALU | BPF_ADD | BPF_K, 1),
-        BPF_STMT(BPF_ALU | BPF_MUL | BPF_K, 8),
-        BPF_STMT(BPF_MISC | BPF_TAX, 0),
-        LOAD8_X(ETH + IP6 + TCP_FLAGS),
-        IF_EQ(SYN, 0, 3),
-        LOAD16_X(ETH + IP6 + TCP_SEQUENCE),
-        IF_EQ(mark, 0, 1),
-        RETURN(ACCEPT),
-        RETURN(0),
-    };
-    const struct sock_fprog program = {ARRAY_SIZE(code), code};
-
-    return packet_open_tap(ifindex, &program);
 }
 
 /* --- the sockets --- */
@@ -190,7 +154,7 @@ int probe_socket_new(struct probe_socket **ret, struct event_base *base, uint32_
     CLEANUP(probe_socket_freep) struct probe_socket *sock = xcalloc(1, sizeof(*sock));
     int r = 0;
 
-    *sock = (struct probe_socket){.base = base, .ifindex = ifindex, .family = family, .mark = mark};
+    *sock = (struct probe_socket){.base = base, .mark = mark};
     for (int i = 0; i < SOCKETS; i++)
         sock->fds[i] = -1;
     if (family == IP_V4)
@@ -214,15 +178,6 @@ struct probe_socket *probe_socket_free(struct probe_socket *sock)
     }
     free(sock);
     return NULL;
-}
-
-int probe_socket_tap(struct probe_socket *sock)
-{
-    if (sock->fds[TAP_SOCKET] >= 0)
-        return 0;
-    return add(sock, TAP_SOCKET,
-               sock->family == IP_V4 ? open_tap4(sock->ifindex, sock->mark)
-                                     : open_tap6(sock->ifindex, sock->mark));
 }
 
 void probe_socket_listen(struct probe_socket *sock, probe_socket_fn fn, void *arg)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Packet sockets for the answers to probes on one interface. They see frames before netfilter does:
- * connection tracking knows nothing of a SYN from a packet socket, and may drop its answer.
+ * connection tracking knows nothing of a SYN from a packet socket, and may drop its answer. They
+ * also see a SYN that comes back to this node before an eBPF proxy such as Cilium takes it.
  */
 #pragma once
 
@@ -21,11 +22,6 @@ NODISCARD int probe_socket_new(struct probe_socket **ret, struct event_base *bas
                                enum ip_family family, uint16_t mark);
 struct probe_socket *probe_socket_free(struct probe_socket *sock);
 DEFINE_CLEANUP(struct probe_socket, probe_socket_free);
-/*
- * A router or a proxy may send a SYN back to this node, where an eBPF proxy such as Cilium takes it
- * before the other sockets see it. From now on it is heard all the same. 0 or -errno.
- */
-NODISCARD int probe_socket_tap(struct probe_socket *sock);
 void probe_socket_listen(struct probe_socket *sock, probe_socket_fn fn, void *arg);
 /* 0 or -errno */
 NODISCARD int probe_socket_send(const struct probe_socket *sock, const uint8_t *frame, size_t len);

@@ -11,6 +11,7 @@
 #include "base/macro.h"
 #include "bfd/bfd_int.h"
 #include "bfd/bfd_wire.h"
+#include "net/packet.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -30,8 +31,8 @@ enum { BFD_ECHO_READ_MAX = 128 };
 /* --- the socket --- */
 
 /* Accepts control packets from `peer` and echoes from `local`, but no fragments. Offsets count from
- * the IPv4 header. */
-static int attach_filter(int fd, struct ip local, struct ip peer)
+ * the IPv4 header. Returns a descriptor or -errno. */
+NODISCARD static int bfd_echo_open(uint32_t ifindex, struct ip local, struct ip peer)
 {
     struct sock_filter code[] = {
         BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 9),
@@ -52,7 +53,7 @@ static int attach_filter(int fd, struct ip local, struct ip peer)
     };
     const struct sock_fprog program = {ARRAY_SIZE(code), code};
 
-    return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program)) < 0 ? -errno : 0;
+    return packet_open_ip(ifindex, &program);
 }
 
 static struct sockaddr_ll link_address(uint32_t ifindex)
@@ -61,24 +62,6 @@ static struct sockaddr_ll link_address(uint32_t ifindex)
                                 .sll_protocol = htons(ETH_P_IP),
                                 .sll_ifindex = (int)ifindex,
                                 .sll_halen = ETH_ALEN};
-}
-
-/* Returns a descriptor or -errno. */
-NODISCARD static int bfd_echo_open(uint32_t ifindex, struct ip local, struct ip peer)
-{
-    /* With protocol 0 it receives nothing until bind; by then it has the filter. */
-    CLEANUP(fd_closep) int fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    struct sockaddr_ll at = link_address(ifindex);
-    int r;
-
-    if (fd < 0)
-        return -errno;
-    r = attach_filter(fd, local, peer);
-    if (r < 0)
-        return r;
-    if (bind(fd, (struct sockaddr *)&at, sizeof(at)) < 0)
-        return -errno;
-    return fd_hand_over(&fd);
 }
 
 /* Returns the length of an IPv4 packet and the MAC address of its sender; 0: ignore it; or

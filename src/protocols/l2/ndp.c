@@ -23,6 +23,7 @@ struct ndp_session {
     char *name;
     int fd, loopback_fd;
     bool event_ready;
+    bool is_listening; /* from the first address on, since the filter then runs for each frame */
     struct event event;
     struct ndp_responder responder;
     struct ndp_groups *groups;
@@ -121,7 +122,7 @@ int ndp_session_new(struct ndp_session **ret, const struct ndp_session_options *
     s->responder.arg = options->arg;
     memcpy(s->responder.mac, options->mac, ETH_ALEN);
     s->groups = ndp_groups_new(options->ifindex);
-    s->fd = packet_open(options->ifindex, ETH_P_IPV6, options->filter);
+    s->fd = packet_open(options->ifindex, 0, options->filter);
     if (s->fd < 0)
         return err_set(err, s->fd, "NDP socket on %s: %s", s->name, strerror(-s->fd));
     if (event_assign(&s->event, options->base, s->fd, EV_READ | EV_PERSIST, ndp_session_on_readable,
@@ -149,8 +150,13 @@ struct ndp_session *ndp_session_free(struct ndp_session *s)
 
 void ndp_session_join(struct ndp_session *s, struct ip ip)
 {
-    int r = ndp_groups_join(s->groups, ip);
+    int r = s->is_listening ? 0 : packet_listen(s->fd, s->options.ifindex, ETH_P_IPV6);
 
+    s->is_listening = r >= 0;
+    if (r < 0 && log_limit_pass(&s->limit_error, mono_now().ns, NDP_LOG_NS))
+        log_error("cannot receive NDP requests", F_S("interface", s->name),
+                  F_S("cause", strerror(-r)));
+    r = ndp_groups_join(s->groups, ip);
     if (r < 0 && log_limit_pass(&s->limit_join, mono_now().ns, NDP_LOG_NS))
         log_error("failed to watch NDP multicast group for IP, switches may keep its requests away",
                   F_S("interface", s->name), F_S("ip", ip_format(ip).s),

@@ -36,7 +36,8 @@ NODISCARD int ndp_session_new(struct ndp_session **ret, const struct ndp_session
 struct ndp_session *ndp_session_free(struct ndp_session *s); /* leaves the groups; sends nothing */
 DEFINE_CLEANUP(struct ndp_session, ndp_session_free);
 
-/* Joins or leaves the solicited-node group of the address. Failures are logged. */
+/* Joins or leaves the solicited-node group of the address. Failures are logged. No
+ * solicitation is received before the first join. */
 void ndp_session_join(struct ndp_session *s, struct ip ip);
 void ndp_session_leave(struct ndp_session *s, struct ip ip);
 

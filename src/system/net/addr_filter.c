@@ -157,6 +157,7 @@ static void classic_match(struct classic *c, const struct shape *s, struct prefi
 size_t filter_classic(struct sock_filter ret[FILTER_CLASSIC_MAX], enum filter_kind kind,
                       const struct prefix *prefixes, size_t count)
 {
+    static const struct sock_filter vlans[] = {FILTER_DROP_VLANS};
     struct classic c = {.out = ret};
     struct shape s = shape_of(kind);
 
@@ -167,6 +168,8 @@ size_t filter_classic(struct sock_filter ret[FILTER_CLASSIC_MAX], enum filter_ki
         classic_put(&c, BPF_RET | BPF_K, 0, 0, 0);
         for (size_t i = 0; i < s.field_count; i++)
             classic_require(&c, s.fields[i]);
+        for (size_t i = 0; i < ARRAY_SIZE(vlans); i++)
+            classic_put(&c, vlans[i].code, vlans[i].jt, vlans[i].jf, vlans[i].k);
     }
     for (size_t i = 0; i < count; i++)
         classic_match(&c, &s, prefixes[i]);
@@ -206,6 +209,15 @@ static void ebpf_load(struct ebpf *e, uint32_t at, uint8_t size)
     ebpf_put(e, (struct bpf_insn){.code = code, .imm = (int32_t)at});
 }
 
+/* r0 = a member of struct __sk_buff. Requires the frame in r6. */
+static void ebpf_load_member(struct ebpf *e, size_t offset)
+{
+    ebpf_put(e, (struct bpf_insn){.code = BPF_LDX | BPF_MEM | BPF_W,
+                                  .dst_reg = BPF_REG_0,
+                                  .src_reg = BPF_REG_6,
+                                  .off = (int16_t)offset});
+}
+
 static void ebpf_return(struct ebpf *e, uint32_t value)
 {
     ebpf_put(e, (struct bpf_insn){.code = BPF_ALU64 | BPF_MOV | BPF_K,
@@ -241,10 +253,7 @@ static size_t filter_ebpf(struct bpf_insn ret[FILTER_EBPF_MAX], enum filter_kind
     ebpf_put(&e, (struct bpf_insn){.code = BPF_ALU64 | BPF_MOV | BPF_X,
                                    .dst_reg = BPF_REG_6,
                                    .src_reg = BPF_REG_1});
-    ebpf_put(&e, (struct bpf_insn){.code = BPF_LDX | BPF_MEM | BPF_W,
-                                   .dst_reg = BPF_REG_0,
-                                   .src_reg = BPF_REG_6,
-                                   .off = (int16_t)offsetof(struct __sk_buff, pkt_type)});
+    ebpf_load_member(&e, offsetof(struct __sk_buff, pkt_type));
     ebpf_drop_if(&e, BPF_JEQ, PACKET_OTHERHOST);
     for (size_t i = 0; i < s.field_count; i++) {
         ebpf_load(&e, s.fields[i].at, s.fields[i].size);
@@ -254,6 +263,10 @@ static size_t filter_ebpf(struct bpf_insn ret[FILTER_EBPF_MAX], enum filter_kind
                                            .imm = (int32_t)s.fields[i].other});
         ebpf_drop_if(&e, BPF_JNE, (int32_t)s.fields[i].value);
     }
+    ebpf_load_member(&e, offsetof(struct __sk_buff, vlan_present));
+    ebpf_put(&e, (struct bpf_insn){.code = BPF_JMP | BPF_JEQ | BPF_K, .off = 2});
+    ebpf_load_member(&e, offsetof(struct __sk_buff, vlan_tci));
+    ebpf_drop_if(&e, BPF_JSET, FILTER_VLAN_ID);
     for (uint32_t i = 0; i < s.words; i++) {
         ebpf_load(&e, s.target + i * 4, 4);
         ebpf_put(&e, (struct bpf_insn){.code = BPF_STX | BPF_MEM | BPF_W,

@@ -23,7 +23,7 @@
 
 /*
  * Pure functions that build the programs. A frame passes when its fixed fields are valid, it is not
- * addressed to another host, and its target is one of the given addresses.
+ * addressed to another host or a VLAN, and its target is one of the given addresses.
  */
 enum filter_kind { FILTER_ARP, FILTER_ND };
 
@@ -33,6 +33,15 @@ enum {
     FILTER_EBPF_MAX = 64,
     FILTER_KEY_WORDS = 4, /* in a key of the hash map: one for ARP, four for ND */
 };
+
+enum { FILTER_VLAN_ID = 0xfff }; /* 0: the tag only sets a priority */
+
+/* Instructions of classic BPF that drop a frame which has yet to be passed to its VLAN. */
+#define FILTER_DROP_VLANS                                                                          \
+    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_VLAN_TAG_PRESENT)),          \
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 3, 0),                                              \
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_VLAN_TAG)),              \
+        BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, FILTER_VLAN_ID, 0, 1), BPF_STMT(BPF_RET | BPF_K, 0)
 
 /*
  * Classic BPF for at most FILTER_PREFIXES prefixes of the kind's address family; with none, no

@@ -2,22 +2,38 @@
 #include "net/packet.h"
 
 #include "base/fd.h"
+#include "base/mem.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-static int packet_bind(int fd, uint32_t ifindex, uint16_t ethertype)
+/*
+ * Linux hands a packet to its IP stack first, and to the sockets for that EtherType afterwards. The
+ * stack must then clone each packet, and copy those that it routes, whatever the filter says. A tap
+ * is done with the packet before the stack gets it.
+ */
+static bool needs_tap(uint32_t ifindex, uint16_t ethertype)
 {
+    return ifindex != 0 && (ethertype == ETH_P_IP || ethertype == ETH_P_IPV6);
+}
+
+int packet_listen(int fd, uint32_t ifindex, uint16_t ethertype)
+{
+    const bool is_tap = needs_tap(ifindex, ethertype);
     const struct sockaddr_ll at = {
         .sll_family = AF_PACKET,
-        .sll_protocol = htons(ethertype),
+        .sll_protocol = htons(is_tap ? ETH_P_ALL : ethertype),
         .sll_ifindex = (int)ifindex,
     };
+    const int on = 1;
 
+    if (is_tap) /* saves a clone of every frame that is sent; since Linux 4.20 */
+        (void)setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof(on));
     return bind(fd, (const struct sockaddr *)&at, sizeof(at)) < 0 ? -errno : 0;
 }
 
@@ -29,6 +45,24 @@ static int packet_socket(int type)
     return fd < 0 ? -errno : fd;
 }
 
+/* A tap gets all EtherTypes, and also the frames of the VLANs above its interface. */
+static int attach(int fd, uint32_t ifindex, uint16_t ethertype, const struct sock_fprog *program)
+{
+    const struct sock_filter of_tap[] = {
+        FILTER_DROP_VLANS,
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_PROTOCOL)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ethertype, 1, 0),
+        BPF_STMT(BPF_RET | BPF_K, 0),
+    };
+    const size_t added = needs_tap(ifindex, ethertype) ? ARRAY_SIZE(of_tap) : 0;
+    CLEANUP(xfreep) struct sock_filter *code = xcalloc(added + program->len, sizeof(*code));
+    const struct sock_fprog whole = {(unsigned short)(added + program->len), code};
+
+    memcpy(code, of_tap, added * sizeof(*code));
+    memcpy(code + added, program->filter, program->len * sizeof(*code));
+    return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &whole, sizeof(whole)) < 0 ? -errno : 0;
+}
+
 static int open_classic(int type, uint32_t ifindex, uint16_t ethertype,
                         const struct sock_fprog *program)
 {
@@ -37,9 +71,9 @@ static int open_classic(int type, uint32_t ifindex, uint16_t ethertype,
 
     if (fd < 0)
         return fd;
-    if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, program, sizeof(*program)) < 0)
-        return -errno;
-    r = packet_bind(fd, ifindex, ethertype);
+    r = attach(fd, ifindex, ethertype, program);
+    if (r >= 0)
+        r = packet_listen(fd, ifindex, ethertype);
     if (r < 0)
         return r;
     return fd_hand_over(&fd);
@@ -50,14 +84,9 @@ int packet_open_classic(uint32_t ifindex, uint16_t ethertype, const struct sock_
     return open_classic(SOCK_RAW, ifindex, ethertype, program);
 }
 
-int packet_open_tap(uint32_t ifindex, const struct sock_fprog *program)
+int packet_open_ip(uint32_t ifindex, const struct sock_fprog *program)
 {
-    int fd = open_classic(SOCK_RAW, ifindex, ETH_P_ALL, program), on = 1;
-
-    /* Saves a clone of every frame that is sent; since Linux 4.20. */
-    if (fd >= 0)
-        (void)setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof(on));
-    return fd;
+    return open_classic(SOCK_DGRAM, ifindex, ETH_P_IP, program);
 }
 
 int packet_open_all(uint16_t ethertype, const struct sock_fprog *program)
@@ -74,7 +103,7 @@ int packet_open(uint32_t ifindex, uint16_t ethertype, struct addr_filter *filter
         return fd;
     r = addr_filter_attach(filter, fd);
     if (r >= 0)
-        r = packet_bind(fd, ifindex, ethertype);
+        r = packet_listen(fd, ifindex, ethertype);
     if (r < 0) {
         packet_close(fd, filter);
         return r;

@@ -188,16 +188,19 @@ static void test_foreign_answers(void **state)
     hear(&b, PROBE_HEARD_ACCEPT); /* before the SYN */
     assert_int_equal(b.f.step, PROBE_ASKING);
     hear(&b, PROBE_HEARD_STATION);
-    for (int i = 0; i < 4; i++) {
+    for (int i = 0; i < 3; i++) {
         h = heard(&b, PROBE_HEARD_ACCEPT);
         h.sequence += i == 0;
-        h.from_port = (uint16_t)(h.from_port + (i == 1));
-        h.to_port = (uint16_t)(h.to_port + (i == 2));
-        h.ip.lo += i == 3;
+        h.to_port = (uint16_t)(h.to_port + (i == 1));
+        h.ip.lo += i == 2;
         take(&b, probe_fsm_hear(&b.f, &h, b.now));
     }
     assert_int_equal(b.f.step, PROBE_KNOCKING);
     assert_int_equal(b.rsts, 0);
+    h = heard(&b, PROBE_HEARD_ACCEPT);
+    h.from_port++; /* a program of tc has changed it */
+    take(&b, probe_fsm_hear(&b.f, &h, b.now));
+    assert_int_equal(b.f.result, PROBE_ANSWERS);
 }
 
 /* For any input and timing, a probe ends within 4.1 s, sends at most 3 requests and 3 SYNs, and has

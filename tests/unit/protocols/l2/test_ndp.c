@@ -24,6 +24,7 @@ struct wire {
     int far; /* the other end of the session's socket */
     int send_error;
     int joined;
+    uint16_t ethertype; /* that the socket receives */
 };
 
 static struct wire wire; /* global, since the replaced functions have no argument for it */
@@ -34,10 +35,18 @@ int packet_open(uint32_t ifindex, uint16_t ethertype, struct addr_filter *filter
 
     (void)filter;
     assert_int_equal(ifindex, 7);
-    assert_int_equal(ethertype, ETH_P_IPV6);
+    wire.ethertype = ethertype;
     assert_int_equal(socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0, fds), 0);
     wire.far = fds[1];
     return fds[0];
+}
+
+int packet_listen(int fd, uint32_t ifindex, uint16_t ethertype)
+{
+    (void)fd;
+    assert_int_equal(ifindex, 7);
+    wire.ethertype = ethertype;
+    return 0;
 }
 
 void packet_close(int fd, struct addr_filter *filter)
@@ -177,7 +186,9 @@ static void serves(void **state)
     wire = (struct wire){0};
     assert_true(ip_parse(&ours, "2001:db8::80"));
     assert_int_equal(ndp_session_new(&s, &o, &err), 0);
+    assert_int_equal(wire.ethertype, 0);
     ndp_session_join(s, ours);
+    assert_int_equal(wire.ethertype, ETH_P_IPV6);
     assert_int_equal(wire.joined, 1);
     ndp_session_leave(s, ours);
     assert_int_equal(wire.joined, 0);

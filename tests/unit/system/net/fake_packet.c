@@ -32,6 +32,14 @@ int packet_open(uint32_t ifindex, uint16_t ethertype, struct addr_filter *filter
     return -EPERM;
 }
 
+int packet_listen(int fd, uint32_t ifindex, uint16_t ethertype)
+{
+    (void)fd;
+    (void)ifindex;
+    (void)ethertype;
+    return -EBADF;
+}
+
 void packet_close(int fd, struct addr_filter *filter)
 {
     (void)fd;
@@ -51,10 +59,11 @@ int packet_open_classic(uint32_t ifindex, uint16_t ethertype, const struct sock_
     return fds[0];
 }
 
-/* There are no programs of tc here, so the other sockets get every frame, and this one none. */
-int packet_open_tap(uint32_t ifindex, const struct sock_fprog *program)
+int packet_open_ip(uint32_t ifindex, const struct sock_fprog *program)
 {
-    return packet_open_classic(ifindex, ETH_P_ALL, program);
+    (void)ifindex;
+    (void)program;
+    return -EAFNOSUPPORT;
 }
 
 int packet_open_all(uint16_t ethertype, const struct sock_fprog *program)

@@ -48,11 +48,16 @@ static uint32_t run(const struct sock_filter *f, size_t count, const uint8_t *fr
         case BPF_JMP | BPF_JEQ | BPF_K:
             pc += a == f[pc].k ? f[pc].jt : f[pc].jf;
             break;
+        case BPF_JMP | BPF_JSET | BPF_K:
+            pc += (a & f[pc].k) != 0 ? f[pc].jt : f[pc].jf;
+            break;
         case BPF_LD | BPF_ABS | BPF_B:
         case BPF_LD | BPF_ABS | BPF_H:
         case BPF_LD | BPF_ABS | BPF_W:
             if (f[pc].k == (uint32_t)(SKF_AD_OFF + SKF_AD_PKTTYPE))
                 a = packet_type;
+            else if (f[pc].k == (uint32_t)(SKF_AD_OFF + SKF_AD_VLAN_TAG_PRESENT))
+                a = 0;
             else if (!load(&a, &f[pc], frame, len))
                 return 0;
             break;

@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What idle speakers cost their nodes and their switch, in events."""
+import ipaddress
+import socket
+
+import pytest
+
+from lab import forwarding, lan, netns
+from lab.folder import PATIENCE, endpoints, pool, service
+from lab.netns import mac_bytes, until
+
+NODES = ("n0", "n1", "n2")
+ETH_P_IP, ETH_P_IPV6 = 0x0800, 0x86DD
+
+
+@pytest.fixture(scope="module")
+def site():
+    """One dual-stack Service, whose IPs have answered their probes."""
+    with netns.Net() as net, forwarding.Site(net, NODES) as made:
+        made.start(flags=("--probe-interval=1s",))
+        for name in NODES:
+            made.until_members(name)
+        until(lambda: sum(a["answers"] is True for n in NODES for a in made.whole_status(n)["asking"]) == 2, PATIENCE, "both IPs answer")
+        yield made
+
+
+def test_no_socket_makes_the_kernel_copy_packets(site):
+    """The kernel clones every packet for a socket that is bound to its EtherType, before it runs the filter."""
+    sockets = [line.split() for name in NODES for line in site.net.run(name, "cat", "/proc/net/packet").splitlines()[1:]]
+    assert sockets and not {int(fields[3], 16) for fields in sockets} & {ETH_P_IP, ETH_P_IPV6}
+
+
+def solicited(site, address, tags):
+    """Sends a solicitation with each VLAN tag in turn, the last of which must be answered. Returns the indexes of the answered ones."""
+    mac, target = mac_bytes(site.net.mac("client", "eth0")), ipaddress.IPv6Address(address).packed
+    body, group = b"\x87" + bytes(7) + target + b"\1\1" + mac, b"\xff" + target[13:]
+    to = socket.inet_ntop(socket.AF_INET6, ipaddress.IPv6Address("ff02::1:0:0").packed[:12] + group)
+    answered = set()
+
+    def has_last():
+        answered.update(f[53] for f in ear.frames() if f[54] == 136 and f[62:78] == target and f[38:40] == b"\xfe\x80")
+        return len(tags) in answered
+    with lan.Ear(site.net, protocol=ETH_P_IPV6) as ear:
+        for i, tag in enumerate(tags, 1):
+            frame = lan.icmp6(b"\x33\x33" + group, mac, f"fe80::{i}", to, body)
+            ear.socket.send(frame[:12] + tag + frame[12:])
+        until(has_last, PATIENCE, "an advertisement")
+    return {i - 1 for i in answered}
+
+
+@pytest.mark.parametrize("more", [0, 120])
+def test_solicitations_of_a_vlan_are_not_answered_on_its_parent(site, more):
+    """A tap gets these frames. With more than 32 IPs, a node uses another filter. A tag with the ID 0 only sets a priority."""
+    ips = {f"more-{i}": f"2001:db8::65:{i:x}" for i in range(1, more + 1)}
+    site.api.put("ipaddresspools", pool("more", "2001:db8::65:0/112"))
+    for name, ip in ips.items():
+        site.api.put("endpointslices", endpoints(name, list(NODES)))
+        site.api.put("services", {**service(name, "IPv6", annotations={"steellb.io/monitor": "off"}),
+                                  "status": {"loadBalancer": {"ingress": [{"ip": ip}]}}})
+    until(lambda: sum(len(site.whole_status(n)["announcing"]) for n in NODES) > more, PATIENCE, "all IPs are announced")
+    for ip in forwarding.VIPS[1], *list(ips.values())[:6]:
+        assert solicited(site, ip, [b"\x81\x00\x00\x05", b"\x81\x00\xa0\x00", b""]) == {1, 2}
