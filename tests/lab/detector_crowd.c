@@ -3,17 +3,27 @@
 
 #include "base/mem.h"
 #include "base/random.h"
+#include "classic_bpf.h"
 #include "heartbeat/fast_detect.h"
+#include "heartbeat/news_filter.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define INTERVAL_NS (50 * NS_PER_MS)
 #define MEETING_NS (300 * NS_PER_MS) /* until all exchange heartbeats */
 #define CLOCK_US INT64_C(1800000000000000)
 
 enum { MISSING_MAX = FAST_AUTO_COUNT, GOSSIP_STEPS = 20 };
+
+/* A heartbeat that waits in the socket of a dozing node. */
+struct unread {
+    struct mono at;
+    size_t len;
+    uint8_t bytes[HEARTBEAT_PACKET_MAX];
+};
 
 struct node {
     struct detector *d; /* NULL: silent */
@@ -26,7 +36,11 @@ struct node {
     bool is_obstructed;
     bool kernel_answers;
     bool closed_in, closed_out;
+    const struct node *deaf_to;
     bool has_seen; /* the verdict that crowd_until waits for */
+    struct mono dozes_until;
+    struct unread *unread;
+    size_t unread_count, unread_cap;
 };
 
 struct crowd {
@@ -34,7 +48,9 @@ struct crowd {
     struct sim_net *net;
     struct node *nodes;
     struct heartbeat_key key;
+    struct sock_filter news[NEWS_FILTER_MAX];
     uint64_t alarms;
+    struct crowd_events events;
     size_t stalled; /* the last one */
     size_t running;
     size_t watched; /* by crowd_until; SIZE_MAX: none */
@@ -69,6 +85,31 @@ static size_t index_of(const struct crowd *c, uint64_t id)
     return i;
 }
 
+static void catch_up(struct crowd *c, struct node *n)
+{
+    c->events.wakeups++;
+    for (const struct unread *u = n->unread; u != NULL && u < n->unread + n->unread_count; u++)
+        detector_on_packet(n->d, u->at, u->bytes, u->len);
+    n->unread_count = 0;
+}
+
+/* As in heartbeat_socket.h. */
+static bool lets_wait(struct crowd *c, struct node *n, const struct sim_packet *p)
+{
+    const struct mono now = sim_net_now(c->net);
+    struct unread *u;
+
+    if (p->tag != 0 || !mono_before(now, n->dozes_until) ||
+        classic_bpf_run(c->news, p->bytes, p->len) != 0)
+        return false;
+    n->unread = array_grow(n->unread, &n->unread_cap, n->unread_count + 1, sizeof(*u));
+    u = &n->unread[n->unread_count++];
+    u->at = now;
+    u->len = p->len;
+    memcpy(u->bytes, p->bytes, p->len);
+    return true;
+}
+
 static void act(struct crowd *c, size_t i)
 {
     struct node *n = &c->nodes[i];
@@ -83,12 +124,16 @@ static void act(struct crowd *c, size_t i)
                                      .bytes = h.bytes,
                                      .len = h.len};
 
+        c->events.questions += is_gossip && h.probes_kernel;
+        c->events.confirmed += !is_gossip && h.is_confirmed;
         if (is_gossip || !(n->closed_out || c->nodes[p.to].closed_in))
             sim_net_send(c->net, &p);
         if (is_gossip && h.probes_kernel && c->nodes[p.to].kernel_answers)
             detector_on_kernel(n->d, sim_net_now(c->net), h.through_gossip);
     }
     sim_net_set_timer(c->net, i, detector_deadline(n->d));
+    n->dozes_until = i >= c->options.awake && detector_is_calm(n->d) ? detector_deadline(n->d)
+                                                                     : (struct mono){0};
     if (n->version == detector_version(n->d))
         return;
     n->version = detector_version(n->d);
@@ -99,8 +144,10 @@ static void on_packet(void *arg, const struct sim_packet *p)
 {
     struct crowd *c = arg;
 
-    if (c->nodes[p->to].d == NULL)
+    if (c->nodes[p->to].d == NULL || c->nodes[p->to].deaf_to == &c->nodes[p->from] ||
+        lets_wait(c, &c->nodes[p->to], p))
         return;
+    catch_up(c, &c->nodes[p->to]);
     if (p->tag != 0)
         detector_on_question(c->nodes[p->to].d, sim_net_now(c->net), p->bytes, p->len);
     else
@@ -114,6 +161,7 @@ static void on_timer(void *arg, size_t host)
 
     if (c->nodes[host].d == NULL)
         return;
+    catch_up(c, &c->nodes[host]);
     detector_tick(c->nodes[host].d, sim_net_now(c->net));
     act(c, host);
 }
@@ -145,6 +193,7 @@ static void tell_peers(struct crowd *c, size_t i)
                                                      .knows_rings = k >= c->options.old,
                                                      .addr = {ip_v4((uint32_t)k), 7947}};
     }
+    catch_up(c, &c->nodes[i]);
     c->nodes[i].is_obstructed =
         detector_set_peers(c->nodes[i].d, sim_net_now(c->net), peers, count) != NULL;
     free(peers);
@@ -186,6 +235,7 @@ static void start(struct crowd *c, size_t i, int64_t clock_error_us)
     assert(n->d == NULL);
     n->d = detector_new(&o, now);
     n->version = 0;
+    n->unread_count = 0;
     n->is_told = false;
     c->running++;
 }
@@ -208,6 +258,7 @@ struct crowd *crowd_new(const struct crowd_options *options)
     assert(begin > 0);
     c->options = *options;
     c->watched = SIZE_MAX;
+    (void)news_filter_write(c->news);
     c->net = sim_net_new(&net);
     c->key = heartbeat_key_from_secret((const uint8_t *)"secret", 6);
     c->nodes = xcalloc(options->nodes, sizeof(*c->nodes));
@@ -231,8 +282,10 @@ struct crowd *crowd_free(struct crowd *c)
 {
     if (c == NULL)
         return NULL;
-    for (size_t i = 0; i < c->options.nodes; i++)
+    for (size_t i = 0; i < c->options.nodes; i++) {
         detector_free(c->nodes[i].d);
+        free(c->nodes[i].unread);
+    }
     sim_net_free(c->net);
     free(c->nodes);
     free(c);
@@ -296,6 +349,11 @@ void crowd_close(struct crowd *c, size_t node, bool in, bool out)
     c->nodes[node].closed_out = out;
 }
 
+void crowd_cut(struct crowd *c, size_t from, size_t to)
+{
+    c->nodes[to].deaf_to = &c->nodes[from];
+}
+
 /* --- time passes --- */
 
 struct crowd_times crowd_until(struct crowd *c, size_t node, bool is_out, int64_t max_ns)
@@ -348,6 +406,11 @@ void crowd_pass(struct crowd *c, int64_t ns, const struct crowd_stalls *stalls)
 uint64_t crowd_alarms(const struct crowd *c)
 {
     return c->alarms;
+}
+
+struct crowd_events crowd_events(const struct crowd *c)
+{
+    return c->events;
 }
 
 size_t crowd_errors(const struct crowd *c)

@@ -15,6 +15,7 @@ struct crowd_options {
     size_t nodes;
     size_t later;          /* how many of them crowd_join adds; the last ones */
     size_t old;            /* how many have a release without rings; the first ones */
+    size_t awake;          /* how many read each heartbeat at once; the first ones */
     bool is_auto;          /* --fast-detect=auto */
     bool is_timeout_fixed; /* as in a speaker */
     uint64_t seed;
@@ -47,6 +48,8 @@ void crowd_restart(struct crowd *c, size_t node, int64_t clock_error_us);
 
 /* Closes or opens the node's port of heartbeats, for those that it receives and that it sends. */
 void crowd_close(struct crowd *c, size_t node, bool in, bool out);
+/* From now on `to` gets nothing from `from`. It can be cut off from only one node. */
+void crowd_cut(struct crowd *c, size_t from, size_t to);
 
 struct crowd_times {
     int64_t first_ns, all_ns; /* until one other node knows, and until all do; -1: not in time */
@@ -62,6 +65,14 @@ struct crowd_stalls {
 
 void crowd_pass(struct crowd *c, int64_t ns, const struct crowd_stalls *stalls); /* NULL: none */
 
+/* Of all nodes together. */
+struct crowd_events {
+    uint64_t wakeups;
+    uint64_t questions; /* to peers that are late, and not yet missed */
+    uint64_t confirmed; /* heartbeats with `is_confirmed` */
+};
+
+struct crowd_events crowd_events(const struct crowd *c);
 /* How often a running node was told that it is considered failed. */
 uint64_t crowd_alarms(const struct crowd *c);
 /* Number of pairs of running nodes in which one considers the other failed. */

@@ -3,6 +3,7 @@
  * The calls of the C library that reach the kernel: clocks, randomness, sockets, exit. The linker
  * directs them here (--wrap).
  */
+#include "base/mem.h"
 #include "base/random.h"
 #include "net/tcp.h"
 #include "sockets.h"
@@ -169,11 +170,23 @@ WRAP(int, getsockname, int fd, struct sockaddr *ret, socklen_t *ret_len)
     return 0;
 }
 
-/* No option changes what the simulated network does. */
+/* Other options change nothing in the simulated network. */
 WRAP(int, setsockopt, int fd, int level, int name, const void *value, socklen_t len)
 {
-    (void)level, (void)name, (void)value, (void)len;
-    return socket_find(fd) != NULL ? 0 : (int)result(-EBADF);
+    struct socket *s = socket_find(fd);
+
+    (void)len;
+    if (s == NULL)
+        return (int)result(-EBADF);
+    if (level == SOL_SOCKET && name == SO_REUSEPORT)
+        s->shares_port = true;
+    if (level == SOL_SOCKET && name == SO_ATTACH_REUSEPORT_CBPF) {
+        const struct sock_fprog *p = value;
+
+        s->share =
+            memcpy(xcalloc(p->len, sizeof(*p->filter)), p->filter, p->len * sizeof(*p->filter));
+    }
+    return 0;
 }
 
 WRAP(int, getsockopt, int fd, int level, int name, void *ret, socklen_t *ret_len)
@@ -237,7 +250,30 @@ WRAP(ssize_t, recv, int fd, void *bytes, size_t cap, int flags)
     return __wrap_recvfrom(fd, bytes, cap, flags, NULL, NULL);
 }
 
-/* What _FORTIFY_SOURCE makes of these two. */
+/* With SO_TIMESTAMPNS. */
+WRAP(int, recvmmsg, int fd, struct mmsghdr *all, unsigned count, int flags,
+     struct timespec *timeout)
+{
+    unsigned i = 0;
+
+    (void)timeout;
+    for (; i < count; i++) {
+        const struct msghdr *m = &all[i].msg_hdr;
+        const ssize_t n = __wrap_recv(fd, m->msg_iov->iov_base, m->msg_iov->iov_len, flags);
+        const int64_t ns = socket_find(fd)->arrived + EPOCH_NS;
+        const struct timespec stamp = {ns / NS_PER_SEC, ns % NS_PER_SEC};
+        struct cmsghdr *c = m->msg_control;
+
+        if (n < 0)
+            break;
+        all[i].msg_len = (unsigned)n;
+        *c = (struct cmsghdr){CMSG_LEN(sizeof(stamp)), SOL_SOCKET, SCM_TIMESTAMPNS};
+        memcpy(CMSG_DATA(c), &stamp, sizeof(stamp));
+    }
+    return i > 0 ? (int)i : -1;
+}
+
+/* What _FORTIFY_SOURCE makes of recv and recvfrom. */
 
 WRAP(ssize_t, __recv_chk, int fd, void *bytes, size_t cap, size_t size, int flags)
 {

@@ -1,7 +1,7 @@
 # The simulation: see README.md. Its definitions take the place of files of src/system/net, of kube_client.c and of libevent; the linker
 # directs these calls to its own functions.
 sim_wrapped = ['accept4', 'bind', 'clock_gettime', 'close', 'connect', 'exit', 'getrandom', 'getsockname', 'getsockopt', 'listen',
-  'malloc_trim', 'recv', '__recv_chk', 'recvfrom', '__recvfrom_chk', 'sendmsg', 'sendto', 'setsockopt', 'shutdown', 'socket', 'time',
+  'malloc_trim', 'recv', '__recv_chk', 'recvfrom', '__recvfrom_chk', 'recvmmsg', 'sendmsg', 'sendto', 'setsockopt', 'shutdown', 'socket', 'time',
   'held_addresses_list', 'http_port_is_taken', 'kube_config_load', 'rules_process_start', 'json_deep_copy', 'json_dumps', 'json_loadb',
   'value_parse_json']
 
@@ -46,6 +46,7 @@ sim = executable('sim',
     'wire.c',
   ),
   sanitized ? [] : files('fast_heap.c'),
+  include_directories: include_directories('../lab'),
   link_args: ['-Wl,--wrap=' + ',--wrap='.join(sim_wrapped)],
   dependencies: [controller, speaker])
 

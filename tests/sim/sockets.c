@@ -3,6 +3,7 @@
 
 #include "api_client.h"
 #include "base/mem.h"
+#include "classic_bpf.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -25,6 +26,7 @@ struct segment {
     enum segment_kind kind;
     struct socket *accepted; /* in the queue of a listener */
     struct alarm arrival;    /* of a datagram */
+    int64_t arrived;
     struct place from, to;
     size_t len, taken;
     uint8_t bytes[];
@@ -63,6 +65,7 @@ static void tell(struct socket *s)
 
 static void receive(struct socket *s, struct segment *g_take)
 {
+    g_take->arrived = clock_now();
     STAILQ_INSERT_TAIL(&s->received, g_take, link);
     tell(s);
 }
@@ -114,7 +117,7 @@ struct socket *socket_next(int host, const struct socket *after)
 static struct socket *find_bound(int host, enum socket_type type, uint16_t port)
 {
     for (struct socket *s = NULL; host >= 0 && (s = socket_next(host, s)) != NULL;) {
-        if (s->type == type && s->local.port == port && s->remote.port == 0)
+        if (s->type == type && s->local.port == port && s->remote.port == 0 && s->share == NULL)
             return s;
     }
     return NULL;
@@ -122,7 +125,9 @@ static struct socket *find_bound(int host, enum socket_type type, uint16_t port)
 
 int socket_bind(struct socket *s, struct place at)
 {
-    if (at.port != 0 && find_bound(s->host, s->type, at.port) != NULL)
+    const struct socket *first = at.port != 0 ? find_bound(s->host, s->type, at.port) : NULL;
+
+    if (first != NULL && !(first->shares_port && s->shares_port))
         return -EADDRINUSE;
     s->local.ip = network_cluster_address(s->host, s->family);
     s->local.port = at.port != 0 ? at.port : FIRST_FREE_PORT | tables[s->host].ports_given++;
@@ -143,10 +148,22 @@ static bool is_full(const struct socket *s)
     return count >= DATAGRAMS_MAX;
 }
 
+static struct socket *receiver_of(const struct segment *g)
+{
+    struct socket *first = find_bound(network_find(g->to.ip), SOCKET_DATAGRAM, g->to.port);
+
+    for (struct socket *s = NULL;
+         first != NULL && first->shares_port && (s = socket_next(first->host, s)) != NULL;) {
+        if (s->share != NULL && s->local.port == g->to.port)
+            return classic_bpf_run(s->share, g->bytes, g->len) == 1 ? s : first;
+    }
+    return first;
+}
+
 static void on_arrival(struct alarm *a)
 {
     struct segment *g = container_of(a, struct segment, arrival);
-    struct socket *s = find_bound(network_find(g->to.ip), SOCKET_DATAGRAM, g->to.port);
+    struct socket *s = receiver_of(g);
 
     if (s != NULL && !is_full(s))
         receive(s, g);
@@ -330,6 +347,7 @@ ssize_t socket_read(struct socket *s, void *bytes, size_t cap, struct place *ret
     len = g->len - g->taken < cap ? g->len - g->taken : cap;
     memcpy(bytes, g->bytes + g->taken, len);
     g->taken += len;
+    s->arrived = g->arrived;
     if (ret_from != NULL)
         *ret_from = g->from;
     if (s->type != SOCKET_STREAM || g->taken == g->len)
@@ -353,6 +371,7 @@ void socket_close(struct socket *s)
 
     tables[s->host].all[index_of(s->fd)] = NULL;
     s->is_closed = true;
+    xfreep(&s->share);
     while ((g = segments_take(&s->received)) != NULL) {
         if (g->accepted != NULL && !g->accepted->is_closed)
             socket_close(g->accepted);

@@ -5,6 +5,7 @@
 #include "network.h"
 #include "process.h"
 
+#include <linux/filter.h>
 #include <sys/queue.h>
 #include <sys/types.h>
 
@@ -29,6 +30,10 @@ struct socket {
     struct place local, remote;
     struct segments received;
     bool is_closed;
+
+    bool shares_port;          /* SO_REUSEPORT */
+    struct sock_filter *share; /* owned; returns 1 for the datagrams that this second socket gets */
+    int64_t arrived;           /* of the datagram that was read last */
 
     enum stream_state state;
     struct socket *peer;

@@ -278,7 +278,7 @@ bool detector_next(struct detector *d, struct heartbeat_datagram *ret)
         return heartbeat_next(d->mesh, ret) || ring_next(d->ring, ret);
     d->has_answer = false;
     ret->through_gossip = d->answer.head.to;
-    ret->probes_kernel = false;
+    ret->probes_kernel = ret->is_confirmed = false;
     ret->len = heartbeat_question_write(ret->bytes, &d->answer, &d->options.key);
     return true;
 }
@@ -330,6 +330,12 @@ bool detector_view(const struct detector *d, uint64_t id, struct heartbeat_view 
 bool detector_is_blocked(const struct detector *d)
 {
     return d->is_blocked;
+}
+
+bool detector_is_calm(const struct detector *d)
+{
+    return d->options.is_auto && mono_is_set(detector_deadline(d)) &&
+           (!has_mesh(d) || heartbeat_is_calm(d->mesh)) && (!has_ring(d) || ring_is_calm(d->ring));
 }
 
 struct mono detector_heard(const struct detector *d)

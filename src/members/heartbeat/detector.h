@@ -65,6 +65,9 @@ bool detector_is_mesh(const struct detector *d);     /* every node hears every o
 bool detector_view(const struct detector *d, uint64_t id, struct heartbeat_view *ret);
 /* The heartbeats of a live node do not arrive (heartbeat_contact.h). */
 bool detector_is_blocked(const struct detector *d);
+/* Heartbeats without news (news_filter.h) may wait until the next event. The caller then passes
+ * them first, each with the time of its arrival. */
+bool detector_is_calm(const struct detector *d);
 /* Time of the last heartbeat or answer from any node; unset: none. */
 struct mono detector_heard(const struct detector *d);
 

@@ -1,59 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The socket and the timer of heartbeats, and the log. */
+/* The timer of heartbeats, and the log. */
 #include "heartbeat/heartbeat.h"
 
-#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/stall.h"
 #include "base/timer.h"
-#include "net/tcp.h"
+#include "heartbeat/heartbeat_socket.h"
 
-#include <errno.h>
-#include <event2/event_struct.h>
 #include <openssl/crypto.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sys/socket.h>
 #include <time.h>
-#include <unistd.h>
 
-enum {
-    PACKET_BATCH = 4 * HEARTBEAT_NODES_MAX, /* in one callback: some intervals of all nodes */
-    RECEIVE_BUFFER = 1024 * 1024, /* for heartbeats that arrive while our process is stalled */
-    RESTART_REPEATS = 3,
-};
+enum { RESTART_REPEATS = 3 };
 #define LOG_INTERVAL_NS (10 * NS_PER_SEC)
 
 struct heartbeat_session {
     struct heartbeat_session_options options;
     struct detector *fsm;
-    int fd;
-    bool events_ready;
-    struct event readable;
+    struct heartbeat_socket *socket;
     struct timer timer;
     struct stall_watch stalls;
     struct log_limit limit_send, limit_drop;
     uint64_t version, dropped; /* at the last call of `changed`; at the last log */
 };
 
-static struct endpoint endpoint_of(struct heartbeat_addr a)
-{
-    return (struct endpoint){a.ip, a.port};
-}
-
 static void session_send(struct heartbeat_session *s, const struct heartbeat_datagram *d)
 {
-    socklen_t len;
-    struct sockaddr_storage to = endpoint_to_sockaddr(endpoint_of(d->to), &len);
+    int r = heartbeat_socket_send(s->socket, d);
 
-    if (sendto(s->fd, d->bytes, d->len, 0, (struct sockaddr *)&to, len) >= 0)
-        return;
-    if (log_limit_pass(&s->limit_send, mono_now().ns, LOG_INTERVAL_NS))
+    if (r < 0 && log_limit_pass(&s->limit_send, mono_now().ns, LOG_INTERVAL_NS))
         log_debug("heartbeat not sent", F_S("to", ip_format(d->to.ip).s),
-                  F_S("cause", strerror(errno)));
+                  F_S("cause", strerror(-r)));
 }
 
 static void log_drops(struct heartbeat_session *s)
@@ -72,7 +53,10 @@ static void log_drops(struct heartbeat_session *s)
 
 static void session_arm(struct heartbeat_session *s)
 {
-    timer_at(&s->timer, stall_expect(&s->stalls, detector_deadline(s->fsm), mono_now()));
+    const struct mono due = detector_deadline(s->fsm);
+
+    timer_at(&s->timer, stall_expect(&s->stalls, due, mono_now()));
+    heartbeat_socket_doze(s->socket, detector_is_calm(s->fsm) ? due : (struct mono){0});
 }
 
 /* Call it after every event of the state machine. Sends heartbeats before it calls `changed`. */
@@ -97,29 +81,18 @@ static void session_act(struct heartbeat_session *s)
     s->options.changed(s->options.arg);
 }
 
-/* False if there may be more. */
-static bool session_read(struct heartbeat_session *s)
+static void session_on_packet(void *arg, struct mono at, const uint8_t *bytes, size_t len)
 {
-    uint8_t bytes[HEARTBEAT_PACKET_MAX + 1]; /* one more, to recognise longer datagrams */
+    const struct heartbeat_session *s = arg;
 
-    for (int i = 0; i < PACKET_BATCH; i++) {
-        ssize_t n = recv(s->fd, bytes, sizeof(bytes), 0);
-
-        if (n < 0 && errno == EAGAIN)
-            return true;
-        if (n >= 0) /* else an ICMP error for a heartbeat that we sent; reading cleared it */
-            detector_on_packet(s->fsm, mono_now(), bytes, (size_t)n);
-    }
-    return false;
+    detector_on_packet(s->fsm, at, bytes, len);
 }
 
-static void session_on_readable(evutil_socket_t fd, short what, void *arg)
+static void session_on_readable(void *arg)
 {
     struct heartbeat_session *s = arg;
 
-    (void)fd;
-    (void)what;
-    (void)session_read(s); /* the loop calls again */
+    (void)heartbeat_socket_read(s->socket); /* the loop calls again */
     session_act(s);
 }
 
@@ -128,39 +101,11 @@ static void session_on_timer(void *arg)
 {
     struct heartbeat_session *s = arg;
 
-    if (session_read(s))
+    if (heartbeat_socket_read(s->socket))
         detector_tick(s->fsm, mono_now());
     else
         detector_beat(s->fsm, mono_now());
     session_act(s);
-}
-
-static int session_open(struct heartbeat_session *s, struct err *err)
-{
-    const struct heartbeat_addr at = s->options.bind;
-    int size = RECEIVE_BUFFER;
-
-    s->fd = endpoint_bind(endpoint_of(at), SOCK_DGRAM);
-    if (s->fd < 0)
-        return err_set(err, s->fd, "heartbeats on UDP %s port %u: %s", ip_format(at.ip).s, at.port,
-                       strerror(-s->fd));
-    /* The kernel may limit the size; a smaller buffer works, too. */
-    (void)setsockopt(s->fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
-    return 0;
-}
-
-/* With the highest priority of the loop, so that heartbeats are not late. */
-static int session_watch(struct heartbeat_session *s, struct err *err)
-{
-    struct event_base *base = s->options.base;
-
-    event_assign(&s->readable, base, s->fd, EV_READ | EV_PERSIST, session_on_readable, s);
-    timer_init(&s->timer, base, LOOP_PRIORITY_URGENT, session_on_timer, s);
-    event_priority_set(&s->readable, LOOP_PRIORITY_URGENT);
-    s->events_ready = true;
-    if (event_add(&s->readable, NULL) < 0)
-        return err_set(err, -EINVAL, "heartbeats: event loop");
-    return 0;
 }
 
 static uint64_t random_boot(void)
@@ -209,16 +154,20 @@ int heartbeat_session_new(struct heartbeat_session **ret,
                           const struct heartbeat_session_options *options, struct err *err)
 {
     CLEANUP(heartbeat_session_freep) struct heartbeat_session *s = xcalloc(1, sizeof(*s));
-    int r;
+    const struct heartbeat_socket_options how = {
+        .base = options->base,
+        .bind = options->bind,
+        .may_doze = options->is_auto,
+        .readable = session_on_readable,
+        .received = session_on_packet,
+        .arg = s,
+    };
+    int r = heartbeat_socket_new(&s->socket, &how, err);
 
+    if (r < 0)
+        return r;
     s->options = *options;
-    s->fd = -1;
-    r = session_open(s, err);
-    if (r < 0)
-        return r;
-    r = session_watch(s, err);
-    if (r < 0)
-        return r;
+    timer_init(&s->timer, options->base, LOOP_PRIORITY_URGENT, session_on_timer, s);
     session_start(s);
     session_arm(s);
     *ret = TAKE(s);
@@ -229,12 +178,9 @@ struct heartbeat_session *heartbeat_session_free(struct heartbeat_session *s)
 {
     if (s == NULL)
         return NULL;
-    if (s->events_ready) {
-        event_del(&s->readable);
-        timer_stop(&s->timer);
-    }
+    timer_stop(&s->timer);
     detector_free(s->fsm);
-    fd_closep(&s->fd);
+    heartbeat_socket_free(s->socket);
     free(s);
     return NULL;
 }
@@ -242,8 +188,10 @@ struct heartbeat_session *heartbeat_session_free(struct heartbeat_session *s)
 const char *heartbeat_session_set_peers(struct heartbeat_session *s,
                                         const struct heartbeat_peer *peers, size_t count)
 {
-    const char *obstacle = detector_set_peers(s->fsm, mono_now(), peers, count);
+    const char *obstacle;
 
+    heartbeat_socket_catch_up(s->socket);
+    obstacle = detector_set_peers(s->fsm, mono_now(), peers, count);
     session_act(s);
     return obstacle;
 }
@@ -252,6 +200,7 @@ bool heartbeat_session_take_note(struct heartbeat_session *s, const uint8_t *byt
 {
     if (!heartbeat_is(HEARTBEAT_QUESTION, bytes, len))
         return false;
+    heartbeat_socket_catch_up(s->socket);
     detector_on_question(s->fsm, mono_now(), bytes, len);
     session_act(s);
     return true;
@@ -259,6 +208,7 @@ bool heartbeat_session_take_note(struct heartbeat_session *s, const uint8_t *byt
 
 void heartbeat_session_on_kernel(struct heartbeat_session *s, uint64_t id)
 {
+    heartbeat_socket_catch_up(s->socket);
     detector_on_kernel(s->fsm, mono_now(), id);
     session_act(s);
 }

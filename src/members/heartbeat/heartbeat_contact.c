@@ -5,11 +5,14 @@
 
 enum { SLACK_DIV = 2 }; /* a heartbeat may be late by interval / SLACK_DIV */
 enum { ASK_DIV = 14 };  /* questions are timeout / ASK_DIV apart: eight before the shortest one */
+enum { QUESTIONS = 8 };
 enum { BLOCKED_ANSWERS = 4, OPEN_BEATS = 20 };
 
 #define LATE_NS (FAST_AUTO_INTERVAL_NS + FAST_AUTO_INTERVAL_NS / SLACK_DIV)
 /* If our own link fails, every peer has been silent for this long when the first one is missed. */
 #define QUIET_NS (LATE_NS + FAST_AUTO_INTERVAL_NS)
+/* Enough to reach the second round after a heartbeat, even if the next one is 5 ms late. */
+#define WAIT_MAX_NS (2 * FAST_AUTO_INTERVAL_NS + 5 * NS_PER_MS - LATE_NS)
 #define BLOCKED_NS (1 * NS_PER_SEC)
 #define ASK_SILENT_NS                                                                              \
     (250 * NS_PER_MS) /* between questions to a peer that is missed or not met                     \
@@ -111,6 +114,8 @@ enum contact_news contact_hear(struct heartbeat_contact *c, struct mono now,
     c->answers = 0;
     c->blocked = c->blocked && ++c->beats < OPEN_BEATS;
     c->seq = h->seq;
+    c->hears_us = c->hears_us || h->echo > c->echo;
+    c->echo = h->echo;
     c->interval_ns = h->interval_us * NS_PER_US;
     return news;
 }
@@ -123,7 +128,7 @@ struct heartbeat_head contact_address(struct heartbeat_contact *c, const struct 
     h.to_boot = c->boot;
     h.echo = c->seq;
     c->sent_seq = h.seq;
-    c->due = false;
+    c->due = c->hears_us = false;
     return h;
 }
 
@@ -144,6 +149,36 @@ struct mono contact_missed_at(const struct heartbeat_contact *c, unsigned count)
     return mono_add(last_sign(c), contact_timeout_ns(c, count));
 }
 
+static struct mono ask_at(const struct heartbeat_contact *c)
+{
+    struct mono late = mono_add(last_sign(c), LATE_NS), again;
+
+    if (!c->asks)
+        return (struct mono){0};
+    again = mono_add(c->asked, c->blocked ? ASK_BLOCKED_NS
+                               : !c->met || c->missed
+                                   ? ASK_SILENT_NS
+                                   : contact_timeout_ns(c, FAST_AUTO_COUNT) / ASK_DIV -
+                                         c->waited_ns / QUESTIONS);
+    return mono_before(late, again) ? again : late;
+}
+
+bool contact_is_calm(const struct heartbeat_contact *c)
+{
+    return c->met && !c->missed && !c->blocked && c->answers == 0 &&
+           mono_before(c->asked, c->heard) && mono_before(c->kernel, c->heard);
+}
+
+static void ask(struct heartbeat_contact *c, struct mono now)
+{
+    const int64_t waited_ns = mono_sub(now, ask_at(c));
+
+    if (mono_before(c->asked, last_sign(c)))
+        c->waited_ns = waited_ns < WAIT_MAX_NS ? waited_ns : WAIT_MAX_NS;
+    c->asked = now;
+    c->question_due = true;
+}
+
 bool contact_tick(struct heartbeat_contact *c, struct mono now, unsigned count)
 {
     bool times_out = mono_is_due(contact_missed_at(c, count), now);
@@ -151,10 +186,8 @@ bool contact_tick(struct heartbeat_contact *c, struct mono now, unsigned count)
     c->missed = c->missed || times_out;
     c->is_quiet =
         c->missed || (c->asks && c->met && !c->blocked && mono_sub(now, last_sign(c)) >= QUIET_NS);
-    if (mono_is_due(contact_ask_at(c), now)) {
-        c->asked = now;
-        c->question_due = true;
-    }
+    if (mono_is_due(ask_at(c), now))
+        ask(c, now);
     return times_out;
 }
 
@@ -165,17 +198,13 @@ bool contact_is_accused(const struct heartbeat_contact *c, const struct self_hea
 
 /* --- questions --- */
 
-struct mono contact_ask_at(const struct heartbeat_contact *c)
+struct mono contact_ask_by(const struct heartbeat_contact *c, struct mono round)
 {
-    struct mono late = mono_add(last_sign(c), LATE_NS), again;
+    const struct mono at = ask_at(c);
+    const bool waits = c->asks && !c->adapts && contact_is_calm(c) && mono_before(at, round) &&
+                       mono_sub(round, at) <= WAIT_MAX_NS;
 
-    if (!c->asks)
-        return (struct mono){0};
-    again = mono_add(c->asked, c->blocked ? ASK_BLOCKED_NS
-                               : !c->met || c->missed
-                                   ? ASK_SILENT_NS
-                                   : contact_timeout_ns(c, FAST_AUTO_COUNT) / ASK_DIV);
-    return mono_before(late, again) ? again : late;
+    return waits ? round : at;
 }
 
 void contact_write_question(struct heartbeat_contact *c, struct heartbeat_datagram *ret,

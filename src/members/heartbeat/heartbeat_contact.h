@@ -20,6 +20,11 @@
  * heartbeat. So neither lost heartbeats nor a closed port make a live peer missed. The timeout is
  * the longer one of that which the peer requests by its interval, and that of heartbeat_patience.h.
  *
+ * The first question waits for our next round of heartbeats if that is near. Otherwise the process
+ * would have to wake between its rounds, only to find the heartbeat in its socket. The further
+ * questions then follow more closely, so that there are as many before the timeout. It does not
+ * wait if the timeout adapts, because a lost heartbeat would then count as a longer delay.
+ *
  *   state    event                                      next
  *   open     for 1 s it answers that it sends           blocked: ask once a second
  *            heartbeats, and none is accepted
@@ -55,6 +60,8 @@ struct heartbeat_contact {
     uint64_t boot, seq;  /* of the last heartbeat; not trustworthy before `met` */
     uint64_t echo_floor; /* a new process must answer a heartbeat with a higher seq */
     uint64_t sent_seq;
+    uint64_t echo;       /* of the last heartbeat */
+    bool hears_us;       /* `echo` has grown since our last heartbeat */
     int64_t interval_ns; /* the peer's heartbeat interval */
     struct mono heard;   /* the last heartbeat or answer; before `met`, also contact_begin */
     struct mono steady;  /* start of the current run of heartbeats without a gap */
@@ -69,6 +76,7 @@ struct heartbeat_contact {
     struct mono kernel;  /* the last answer of its kernel */
     struct mono back;    /* when it was last heard again after it was missed */
     struct mono asked;   /* the last question */
+    int64_t waited_ns;   /* how long the first question of this silence was put off */
     struct mono proven;  /* the last question that it has answered */
     struct mono unheard; /* the first of `answers` */
     struct patience patience;
@@ -107,8 +115,10 @@ bool contact_tick(struct heartbeat_contact *c, struct mono now, unsigned count);
 /* Our vote: whether we miss the peer, and the fault is not likely to be our own. */
 bool contact_is_accused(const struct heartbeat_contact *c, const struct self_health *self);
 
-/* When to ask the peer; unset: never. */
-struct mono contact_ask_at(const struct heartbeat_contact *c);
+/* When to call contact_tick for a question; unset: never. `round`: our next heartbeats. */
+struct mono contact_ask_by(const struct heartbeat_contact *c, struct mono round);
+/* Its heartbeats arrive, and it has not been asked since the last one. */
+bool contact_is_calm(const struct heartbeat_contact *c);
 /* Processes an answer to this process. CONTACT_EARLY: the peer is not met. */
 enum contact_news contact_hear_answer(struct heartbeat_contact *c, struct mono now,
                                       const struct heartbeat_question *answer);
@@ -154,6 +164,7 @@ struct heartbeat_peer {
 struct heartbeat_datagram {
     uint64_t through_gossip; /* not 0: to the gossip of the node with this id, instead of `to` */
     bool probes_kernel;      /* with `through_gossip`: also probe the kernel of that node */
+    bool is_confirmed;       /* the receiver has just shown that it gets our heartbeats */
     struct heartbeat_addr to;
     uint8_t bytes[HEARTBEAT_PACKET_MAX];
     size_t len;

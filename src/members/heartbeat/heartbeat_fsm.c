@@ -667,7 +667,7 @@ struct mono heartbeat_deadline(const struct heartbeat *h)
 
     for (size_t i = 1; i < h->used; i++) {
         deadline = mono_earlier(deadline, contact_missed_at(&h->nodes[i].c, h->options.count));
-        deadline = mono_earlier(deadline, contact_ask_at(&h->nodes[i].c));
+        deadline = mono_earlier(deadline, contact_ask_by(&h->nodes[i].c, h->pace.next));
     }
     return mono_earlier(deadline, verdicts_deadline(h));
 }
@@ -757,6 +757,7 @@ bool heartbeat_next(struct heartbeat *h, struct heartbeat_datagram *ret)
     for (size_t i = 1; i < h->used; i++) {
         struct node *n = &h->nodes[i];
 
+        ret->is_confirmed = n->c.hears_us;
         if (n->c.due)
             heartbeat_to(h, n, ret);
         else if (n->c.question_due)
@@ -838,6 +839,17 @@ bool heartbeat_is_blocked(const struct heartbeat *h)
             return true;
     }
     return false;
+}
+
+bool heartbeat_is_calm(const struct heartbeat *h)
+{
+    for (size_t i = 0; i < h->used; i++) {
+        const struct node *n = &h->nodes[i];
+
+        if (n->present && (node_is_out(n) || (i > 0 && !contact_is_calm(&n->c))))
+            return false;
+    }
+    return h->self.state == SELF_CONNECTED;
 }
 
 uint64_t heartbeat_dropped(const struct heartbeat *h, enum heartbeat_drop why)

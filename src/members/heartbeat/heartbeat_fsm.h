@@ -83,5 +83,7 @@ bool heartbeat_view(const struct heartbeat *h, uint64_t id, struct heartbeat_vie
 struct mono heartbeat_heard(const struct heartbeat *h);
 /* Whether the heartbeats of any node are blocked (heartbeat_contact.h). */
 bool heartbeat_is_blocked(const struct heartbeat *h);
+/* No node is out, late or yet to be met. */
+bool heartbeat_is_calm(const struct heartbeat *h);
 
 uint64_t heartbeat_dropped(const struct heartbeat *h, enum heartbeat_drop why);

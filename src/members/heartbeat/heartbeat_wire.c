@@ -12,7 +12,7 @@
 #define MAGIC UINT32_C(0x534c4250) /* "SLBP" */
 
 enum { FLAG_NO_SECRET = 1, HMAC_BLOCK = 64 };
-enum { ENTRY_JUDGES = 1, ENTRY_MISSED = 2, ENTRY_ALONE = 4 };
+enum { ENTRY_JUDGES = 1, ENTRY_MISSED = HEARTBEAT_ENTRY_MISSED, ENTRY_ALONE = 4 };
 enum { ENTRY_LEVEL_SHIFT = 4, ENTRY_KNOWN = 0x77 };
 
 uint64_t heartbeat_id(const char *name)

@@ -587,7 +587,7 @@ struct mono ring_deadline(const struct ring *r)
         const struct contact *n = &r->contacts[i];
 
         deadline = mono_earlier(deadline, contact_missed_at(&n->c, r->options.count));
-        deadline = mono_earlier(deadline, contact_ask_at(&n->c));
+        deadline = mono_earlier(deadline, contact_ask_by(&n->c, r->pace.next));
         if (n->c.missed && mono_before(r->now, majority_at(r, n)))
             deadline = mono_earlier(deadline, majority_at(r, n));
     }
@@ -752,6 +752,7 @@ bool ring_next(struct ring *r, struct heartbeat_datagram *ret)
     for (size_t i = 0; i < r->contact_count; i++) {
         struct contact *n = &r->contacts[i];
 
+        ret->is_confirmed = n->c.due && n->c.hears_us;
         if (n->c.due) {
             heartbeat_to(r, n, ret);
             return true;
@@ -830,6 +831,15 @@ bool ring_is_blocked(const struct ring *r)
             return true;
     }
     return false;
+}
+
+bool ring_is_calm(const struct ring *r)
+{
+    for (size_t i = 0; i < r->contact_count; i++) {
+        if (!contact_is_calm(&r->contacts[i].c))
+            return false;
+    }
+    return r->outs == 0 && r->self.state == SELF_CONNECTED;
 }
 
 bool ring_sends_to(const struct ring *r, uint64_t id)

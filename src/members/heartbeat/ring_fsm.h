@@ -46,6 +46,7 @@ void ring_on_kernel(struct ring *r, struct mono now, uint64_t id);
 void ring_name_interval(struct ring *r, int64_t interval_ns);
 const struct self_health *ring_self(const struct ring *r);
 bool ring_is_blocked(const struct ring *r);
+bool ring_is_calm(const struct ring *r);
 void ring_tick(struct ring *r, struct mono now);
 void ring_beat(struct ring *r, struct mono now);
 struct mono ring_deadline(const struct ring *r);

@@ -6,13 +6,12 @@
 #include <assert.h>
 
 enum { FLAG_MISSED = 1, FLAG_LAST = 2, FLAGS_KNOWN = FLAG_MISSED | FLAG_LAST };
-enum { VERDICT_OUT = 1, VERDICT_LEVEL_SHIFT = 4, VERDICT_KNOWN = 0x71 };
+enum { VERDICT_LEVEL_SHIFT = 4, VERDICT_KNOWN = 0x71 };
 enum { V4_LEN = 4, V6_LEN = 16 };
 enum {
     WATCHER_LEN = 8 + 8 + 2 + 1 + V6_LEN,
-    VERDICT_LEN = 19,
     LONGEST = HEARTBEAT_HEAD_LEN + 10 + RING_WATCHERS_MAX * WATCHER_LEN +
-              RING_VERDICTS_MAX * VERDICT_LEN + HEARTBEAT_TAG_LEN,
+              RING_VERDICTS_MAX * RING_VERDICT_LEN + HEARTBEAT_TAG_LEN,
 };
 _Static_assert((size_t)LONGEST <= HEARTBEAT_PACKET_MAX, "a heartbeat fits into a datagram");
 
@@ -30,7 +29,7 @@ static void write_verdict(struct wr *w, const struct ring_verdict *v)
     assert(v->level <= HEARTBEAT_LEVEL_MAX);
     wr_u64(w, v->id);
     wr_u64(w, v->stamp);
-    wr_u8(w, (uint8_t)((v->is_out ? VERDICT_OUT : 0) | v->level << VERDICT_LEVEL_SHIFT));
+    wr_u8(w, (uint8_t)((v->is_out ? RING_VERDICT_OUT : 0) | v->level << VERDICT_LEVEL_SHIFT));
     wr_u16(w, v->valid_tenth);
 }
 
@@ -71,7 +70,7 @@ static bool read_verdict(struct ring_verdict *ret, struct rd *r)
     ret->id = rd_u64(r);
     ret->stamp = rd_u64(r);
     flags = rd_u8(r);
-    ret->is_out = (flags & VERDICT_OUT) != 0;
+    ret->is_out = (flags & RING_VERDICT_OUT) != 0;
     ret->level = (uint8_t)(flags >> VERDICT_LEVEL_SHIFT);
     ret->valid_tenth = rd_u16(r);
     return (flags & ~VERDICT_KNOWN) == 0;

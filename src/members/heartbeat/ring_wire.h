@@ -15,6 +15,8 @@
 enum {
     RING_WATCHERS_MAX = 8,
     RING_VERDICTS_MAX = 40,
+    RING_VERDICT_LEN = 19,
+    RING_VERDICT_OUT = 1, /* among its flags */
 };
 
 /* A node that watches the sender. */

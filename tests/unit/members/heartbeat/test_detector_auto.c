@@ -28,6 +28,17 @@ static struct crowd *lan(size_t nodes)
     return crowd_of(nodes, 400 * NS_PER_US);
 }
 
+static struct crowd *speakers(size_t nodes, size_t awake, int64_t jitter_ns)
+{
+    return crowd_new(&(struct crowd_options){.nodes = nodes,
+                                             .awake = awake,
+                                             .is_auto = true,
+                                             .is_timeout_fixed = true,
+                                             .seed = nodes,
+                                             .delay_ns = 100 * NS_PER_US,
+                                             .jitter_ns = jitter_ns});
+}
+
 /* Silences node 0, and starts it again. */
 static void expect_detected(struct crowd *c, int64_t from_ns, int64_t to_ns)
 {
@@ -59,6 +70,99 @@ static void large_clusters_cost_little(void **state)
     (void)state;
     crowd_pass(c, 1 * SEC, NULL);
     assert_in_range(sim_net_sent(crowd_net(c), 0).datagrams - before, 20, 40);
+}
+
+/* The rounds are 100 of them. */
+static void only_its_rounds_wake_an_idle_node(void **state)
+{
+    static const size_t more_sizes[] = {2, 3, DETECTOR_AUTO_MESH_MAX, 40};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(more_sizes); i++) {
+        CLEANUP(crowd_freep) struct crowd *c = speakers(more_sizes[i], 0, 400 * NS_PER_US);
+
+        for (int round = 0; round < 2; round++) {
+            uint64_t before;
+
+            crowd_pass(c, 4 * SEC, NULL);
+            before = crowd_events(c).wakeups;
+            crowd_pass(c, 10 * SEC, NULL);
+            assert_int_equal(crowd_events(c).wakeups - before, 100 * more_sizes[i]);
+            expect_detected(c, 250 * MS, 365 * MS);
+        }
+    }
+}
+
+/* How long it takes until all know that a node is out. The last node still hears it if
+ * `is_partial`. */
+static int64_t verdict_ns(size_t nodes, size_t awake, int64_t phase_ns, bool is_partial)
+{
+    CLEANUP(crowd_freep)
+    struct crowd *c = speakers(nodes, awake, 0);
+
+    crowd_pass(c, 500 * MS + phase_ns, NULL);
+    for (size_t i = 1; i < nodes - is_partial; i++)
+        crowd_cut(c, 0, i);
+    return crowd_until(c, 0, true, 2 * SEC).all_ns;
+}
+
+static void dozing_delays_no_verdict(void **state)
+{
+    static const size_t more_sizes[] = {4, DETECTOR_AUTO_MESH_MAX, 24};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(more_sizes); i++) {
+        for (int k = 0; k < 8; k++) {
+            const size_t n = more_sizes[i];
+            const int64_t awake_ns = verdict_ns(n, n, k * 27 * MS, k % 2);
+
+            assert_in_range(awake_ns, 250 * MS, 465 * MS);
+            assert_in_range(verdict_ns(n, 0, k * 27 * MS, k % 2), awake_ns - MS, awake_ns + MS);
+            assert_in_range(verdict_ns(n, n / 2, k * 27 * MS, k % 2), awake_ns - MS, awake_ns + MS);
+        }
+    }
+}
+
+/* The nodes of a crowd have their rounds at different times. */
+static void each_node_asks_a_silent_one_eight_times(void **state)
+{
+    (void)state;
+    for (size_t silent = 0; silent < 8; silent++) {
+        CLEANUP(crowd_freep) struct crowd *c = speakers(8, 0, 400 * NS_PER_US);
+        uint64_t before;
+
+        crowd_pass(c, 1 * SEC, NULL);
+        before = crowd_events(c).questions;
+        crowd_silence(c, silent);
+        crowd_pass(c, 1 * SEC, NULL);
+        assert_int_equal(crowd_events(c).questions - before, 7 * 8);
+    }
+}
+
+static void loss_puts_no_speaker_out(void **state)
+{
+    CLEANUP(crowd_freep) struct crowd *c = speakers(2, 0, 20 * MS);
+
+    (void)state;
+    sim_net_set_loss(crowd_net(c), 150000);
+    crowd_pass(c, 600 * SEC, NULL);
+    assert_int_equal(crowd_alarms(c), 0);
+}
+
+/* The kernel must check the MAC address of a peer that no longer gets our heartbeats. */
+static void only_a_peer_that_hears_us_is_confirmed(void **state)
+{
+    CLEANUP(crowd_freep) struct crowd *c = lan(2);
+    uint64_t before = crowd_events(c).confirmed;
+
+    (void)state;
+    crowd_pass(c, 1 * SEC, NULL);
+    assert_in_range(crowd_events(c).confirmed - before, 18, 20);
+    crowd_close(c, 0, true, false);
+    crowd_pass(c, 300 * MS, NULL);
+    before = crowd_events(c).confirmed;
+    crowd_pass(c, 1 * SEC, NULL);
+    assert_int_equal(crowd_events(c).confirmed, before);
 }
 
 /* Of two nodes one decides alone; with 100msx3 this loss would put one out every minute. */
@@ -349,6 +453,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(detects_each_failure_as_fast),
         cmocka_unit_test(large_clusters_cost_little),
+        cmocka_unit_test(only_its_rounds_wake_an_idle_node),
+        cmocka_unit_test(dozing_delays_no_verdict),
+        cmocka_unit_test(loss_puts_no_speaker_out),
+        cmocka_unit_test(each_node_asks_a_silent_one_eight_times),
+        cmocka_unit_test(only_a_peer_that_hears_us_is_confirmed),
         cmocka_unit_test(loss_puts_nobody_out),
         cmocka_unit_test(stalls_lengthen_the_timeout_for_a_while),
         cmocka_unit_test(a_stall_on_a_live_kernel_changes_nothing),
