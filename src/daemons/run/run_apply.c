@@ -168,7 +168,7 @@ void run_each_bgp_node(const void *arg, const struct announced *s,
 static bool is_idle(const struct announced *s)
 {
     return s->protocols == 0 && s->watched == NULL && s->parties == NULL && !s->is_given &&
-           !s->is_runner_up && !s->has_failed_port && !s->probes_gateway;
+           !s->is_runner_up && !s->has_failed_port && !s->probes_gateway && s->share.announcer == 0;
 }
 
 /* Always false for the first plan after the process has started. */

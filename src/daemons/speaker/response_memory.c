@@ -14,8 +14,10 @@
 #define OBJECT_NAME "steellb-probes"
 #define ANNOTATION_RESPONDED "steellb.io/responded"
 
-#define SPREAD_NS (250 * NS_PER_MS)         /* for each speaker */
-#define PAUSE_PER_KEY_NS (5 * NS_PER_MS)    /* a large object is written less often */
+#define SPREAD_NS (250 * NS_PER_MS)      /* for each speaker */
+#define PAUSE_PER_KEY_NS (5 * NS_PER_MS) /* a large object is written less often */
+#define IN_A_ROW_NS (5 * NS_PER_SEC)     /* from a sync to the next new key */
+#define ROW_PAUSE_MAX_NS (30 * NS_PER_SEC)
 #define LONGEST_PAUSE_NS (300 * NS_PER_SEC) /* after errors, and between reads for the same key */
 
 struct response_memory {
@@ -25,7 +27,9 @@ struct response_memory {
     struct response_set missed;  /* unknown keys that have caused a read */
     struct mono missed_until;
     struct timer timer;
-    struct mono due; /* of the next sync; unset: none is needed */
+    struct mono due;    /* of the next sync; unset: none is needed */
+    struct mono synced; /* the start of the last one */
+    int64_t row_pause_ns;
     bool is_syncing, has_warned_full;
     bool lacks_result;  /* the object, as of the last read */
     int64_t backoff_ns; /* 0: the last sync succeeded */
@@ -45,7 +49,7 @@ static void save_soon(struct response_memory *m)
 
     if (!mono_is_set(m->due))
         sync_in(m, (int64_t)random_below(&m->random, spread_ns) +
-                       (int64_t)m->stored.count * PAUSE_PER_KEY_NS);
+                       (int64_t)m->stored.count * PAUSE_PER_KEY_NS + m->row_pause_ns);
 }
 
 static void merge(struct response_memory *m, const char *text)
@@ -186,14 +190,24 @@ static void on_timer(void *arg)
     };
 
     m->due = (struct mono){0};
+    m->synced = mono_now();
     m->is_syncing = true;
     kube_writer_edit(m->options.writer, &request);
 }
 
+/* The first probes of many IPs take minutes, so the pause grows while new keys keep coming. */
 void response_memory_add(struct response_memory *m, uint64_t key)
 {
-    if (!response_set_has(&m->stored, key) && response_set_add(&m->unsaved, key))
-        save_soon(m);
+    if (response_set_has(&m->stored, key) || !response_set_add(&m->unsaved, key) ||
+        mono_is_set(m->due))
+        return;
+    if (!mono_is_set(m->synced) || mono_sub(mono_now(), m->synced) > IN_A_ROW_NS)
+        m->row_pause_ns = 0;
+    else
+        m->row_pause_ns = 2 * m->row_pause_ns + SPREAD_NS;
+    if (m->row_pause_ns > ROW_PAUSE_MAX_NS)
+        m->row_pause_ns = ROW_PAUSE_MAX_NS;
+    save_soon(m);
 }
 
 bool response_memory_has(struct response_memory *m, uint64_t key)

@@ -4,6 +4,7 @@
 
 #include "decide/decide_node.h"
 #include "l2/l2_rule.h"
+#include "monitor/monitor_share.h"
 
 struct party;
 struct watched;
@@ -20,6 +21,7 @@ struct announced {
     struct rule *rule;       /* the interfaces of Layer 2; NULL while it is not announced there */
     struct watched *watched; /* its addresses that this node probes (monitor/monitor.h) */
     struct party *parties;   /* its addresses that are not at rest (announce/handover.h) */
+    struct monitor_share share; /* its addresses that another node probes */
     uint32_t ip_count;
     uint32_t replaced;        /* number of former addresses that are still answered for */
     uint8_t protocols;        /* a bit for each enum announce_protocol */

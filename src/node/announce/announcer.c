@@ -501,6 +501,7 @@ static void on_interfaces(void *arg)
         address_rules_set_host(a->address_rules, l2_interfaces(a->l2));
     if (a->reachability != NULL)
         reachability_on_interfaces(a->reachability);
+    monitor_on_interfaces(a->monitor);
     relay_on_interfaces(a->relay);
     tell_members(a, true);
     link_warnings_log(&a->links_told, a->l2, a->cfg, a->options.node);
@@ -660,6 +661,8 @@ NODISCARD static int open_monitor(struct announcer *a, struct err *err)
     a->tools.base = a->options.base;
     a->tools.interfaces = l2_interfaces(a->l2);
     a->tools.prober = prober_new(a->options.base);
+    if (a->options.gratuitous_rate > 0)
+        prober_pace_all_arp(a->tools.prober);
     mac_owners.tools = conflicts.tools = &a->tools;
     conflicts.mac_owners = a->mac_owners = mac_owners_new(&mac_owners);
     if (how.interval_ns == 0)

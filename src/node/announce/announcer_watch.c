@@ -51,6 +51,20 @@ static struct monitor_wish wish_of(const struct announcer *a, const struct annou
     };
 }
 
+static struct monitor_others others_of(const struct announced *s,
+                                       const struct node_verdict *verdict)
+{
+    if (verdict->askers.announcer == 0 || verdict->askers.nodes[0] < 0 ||
+        announced_by(s, ANNOUNCE_LAYER2))
+        return (struct monitor_others){0};
+    return (struct monitor_others){
+        .ips = verdict->ips,
+        .ip_count = verdict->ip_count,
+        .announcer = verdict->askers.announcer,
+        .prober = decide_announcer_hash(verdict->world->cfg->nodes.items[verdict->askers.nodes[0]]),
+    };
+}
+
 static bool put_ports(struct reachability *r, const struct announced *s,
                       const struct node_verdict *verdict)
 {
@@ -65,12 +79,16 @@ static bool put_ports(struct reachability *r, const struct announced *s,
 void announcer_watch(struct announcer *a, struct announced *s, const struct node_verdict *verdict)
 {
     struct monitor_wish wish = {0};
+    struct monitor_others others = {0};
     uint16_t ports[DECIDE_PORTS_MAX];
 
     if (a->monitor == NULL)
         return;
     if (verdict != NULL)
         wish = wish_of(a, s, verdict, ports);
+    if (verdict != NULL && wish.ip_count == 0)
+        others = others_of(s, verdict);
+    monitor_count(a->monitor, &s->share, &others);
     monitor_put(a->monitor, &s->watched, s, &wish);
     s->has_failed_port = a->reachability != NULL && reachability_has_ports(a->reachability) &&
                          put_ports(a->reachability, s, verdict);

@@ -383,12 +383,16 @@ static struct watched *find(struct watched *first, struct ip ip, const struct mo
 static void update(struct monitor *m, struct watched *w, const struct monitor_wish *wish,
                    struct mono now)
 {
+    const struct schedule_place at = {wish->announcer, monitor_subnet_of(m, w->ip)};
+
     w->is_seen = true;
     w->answered = w->keeps_source == wish->keeps_source ? w->answered : 0;
     w->keeps_source = wish->keeps_source;
     w->is_steady = wish->is_steady;
     w->complaints = (uint8_t)wish->complaints;
-    if (w->scheduled.is_added && w->announcer == wish->announcer && w->is_routed == wish->is_routed)
+    if (w->scheduled.group != NULL && w->announcer == wish->announcer &&
+        w->is_routed == wish->is_routed &&
+        (at.subnet.len == 0 || schedule_is_in(&w->scheduled, at.subnet)))
         return;
     w->answered = w->is_routed == wish->is_routed ? w->answered : 0; /* else it takes another way */
     w->announcer = w->last_hop = wish->announcer;
@@ -396,7 +400,7 @@ static void update(struct monitor *m, struct watched *w, const struct monitor_wi
         traced_hint(w->traced, HINT_MOVED, 0);
     w->is_routed = wish->is_routed;
     stop_asking(m, w);
-    schedule_add(&m->schedule, &w->scheduled, now);
+    schedule_add(&m->schedule, &w->scheduled, at, now);
 }
 
 static struct watched *watched_new(const void *holder, struct ip ip,
@@ -496,6 +500,8 @@ struct monitor *monitor_free(struct monitor *m)
         json_decref(at->worst.problem);
         free(at);
     }
+    schedule_done(&m->schedule);
+    free(m->subnets);
     free(m);
     return NULL;
 }

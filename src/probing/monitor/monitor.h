@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "monitor/link_hosts.h"
 #include "monitor/mac_owners.h"
+#include "monitor/monitor_share.h"
 #include "trace/summary.h"
 
 struct monitor;
@@ -115,6 +116,16 @@ struct monitor_wish {
 /* `of` is in the holder's record, NULL at first. Costs little when nothing has changed. */
 void monitor_put(struct monitor *m, struct watched **of, const void *holder,
                  const struct monitor_wish *wish);
+
+/* The addresses of a holder that another node probes by Layer 2. They use up turns. */
+struct monitor_others {
+    const struct ip *ips;
+    size_t ip_count;
+    uint32_t announcer, prober; /* hashes of the nodes; `announcer` 0: no addresses */
+};
+
+void monitor_count(struct monitor *m, struct monitor_share *of, const struct monitor_others *o);
+void monitor_on_interfaces(struct monitor *m); /* accepts NULL */
 
 struct monitor_view {
     const void *holder;

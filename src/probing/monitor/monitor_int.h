@@ -64,6 +64,9 @@ struct monitor {
     struct tracer *tracer; /* NULL: no hop tests */
     struct asking *asking;
     size_t asking_count;
+    struct prefix *subnets; /* of this node; owned */
+    size_t subnet_count, subnet_cap;
+    bool knows_subnets;
     uint64_t counts[TIME_BOUNDS + 1];
     int64_t sum_ns;
 };
@@ -73,6 +76,9 @@ struct monitor {
 void monitor_report(struct monitor *m, struct watched *w, const char *text);
 void monitor_each_watched(const struct monitor *m, void (*fn)(void *arg, struct watched *w),
                           void *arg);
+
+/* monitor_shares.c */
+struct prefix monitor_subnet_of(struct monitor *m, struct ip ip); /* zeroed: none of this node */
 
 /* monitor_hops.c */
 bool monitor_path(const struct monitor *m, const struct watched *w, struct probe_path *ret);

@@ -95,16 +95,22 @@ void monitor_report(struct monitor *m, struct watched *w, const char *text)
 
 /* --- queries --- */
 
+struct visitor {
+    void (*fn)(void *arg, struct watched *w);
+    void *arg;
+};
+
+static void visit(void *arg, struct scheduled *a)
+{
+    const struct visitor *v = arg;
+
+    v->fn(v->arg, (struct watched *)a);
+}
+
 void monitor_each_watched(const struct monitor *m, void (*fn)(void *arg, struct watched *w),
                           void *arg)
 {
-    struct scheduled *const queues[] = {m->schedule.fresh.first, m->schedule.failed.first,
-                                        m->schedule.regular.first};
-
-    for (size_t i = 0; i < ARRAY_SIZE(queues); i++) {
-        for (struct scheduled *s = queues[i]; s != NULL; s = s->next)
-            fn(arg, (struct watched *)s);
-    }
+    schedule_each(&m->schedule, visit, &(struct visitor){fn, arg});
     for (const struct asking *at = m->asking; at != NULL; at = at->next)
         fn(arg, at->watched);
 }

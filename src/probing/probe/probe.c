@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "probe/probe.h"
 
+#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/random.h"
@@ -14,7 +15,8 @@
 
 enum {
     RUNS_MAX = 256,
-    BURST_RUNS_MAX = 160, /* hop tests leave room for the probes on which elections depend */
+    /* Hop tests and paced conflict probes leave room for the probes on which elections depend. */
+    BURST_RUNS_MAX = 160,
     /* Above Linux's range of ports for connections (32768 to 60999). Each probe takes another one,
      * as a client does: connection tracking may remember an endpoint that is gone. */
     PORT_FIRST = 61000,
@@ -36,6 +38,7 @@ struct run {
     struct probe_fsm fsm;
     struct probe_source source;
     struct listener *at;
+    int port_fd; /* probe_socket_hold_port, while a SYN is unanswered; negative: none */
     probe_fn fn; /* NULL: cancelled */
     void *arg;
 };
@@ -51,6 +54,7 @@ struct prober {
     uint64_t random;
     uint16_t mark, port;
     int64_t gap_ns;
+    bool paces_all_arp;
     struct mono next_request;
 };
 
@@ -79,7 +83,13 @@ static void send_segment(const struct run *r, enum probe_segment_kind kind)
     send_frame(r, frame, probe_write_segment(frame, &r->source, &s));
 }
 
-static void act(const struct run *r, enum probe_act what)
+static void release_port(struct run *r)
+{
+    fd_closep(&r->port_fd);
+    r->port_fd = -1;
+}
+
+static void act(struct run *r, enum probe_act what)
 {
     struct probe_source source = r->source;
     uint8_t frame[PROBE_FRAME_MAX];
@@ -93,18 +103,27 @@ static void act(const struct run *r, enum probe_act what)
         send_frame(r, frame, probe_write_request(frame, &source, r->fsm.question.via));
         break;
     case PROBE_SEND_SYN:
+        if (r->port_fd < 0)
+            r->port_fd = probe_socket_hold_port(r->source.ip, r->fsm.from_port);
         send_segment(r, PROBE_SYN);
         break;
     case PROBE_SEND_RST:
         send_segment(r, PROBE_RST);
         break;
     }
+    if (r->fsm.step != PROBE_KNOCKING)
+        release_port(r);
+}
+
+static bool is_paced(const struct prober *p, const struct probe_question *q)
+{
+    return !q->is_conflict_probe || (p->paces_all_arp && q->via.family == IP_V4);
 }
 
 /* A request that would follow the last one too soon is put off. */
 static void tick(struct prober *p, struct run *r, struct mono now)
 {
-    if (!r->fsm.question.is_conflict_probe && probe_fsm_requests(&r->fsm, now)) {
+    if (is_paced(p, &r->fsm.question) && probe_fsm_requests(&r->fsm, now)) {
         if (mono_is_set(p->next_request) && mono_before(now, p->next_request)) {
             r->fsm.due = p->next_request;
             return;
@@ -148,6 +167,7 @@ static void work(struct prober *p)
         struct run *r = p->ended;
 
         p->ended = r->next;
+        release_port(r);
         if (r->fn != NULL)
             r->fn(r->arg, &r->fsm); /* may add to p->runs */
         free(r);
@@ -257,7 +277,8 @@ int prober_ask(struct prober *p, const struct probe_path *path, const struct pro
     struct run *run;
     int r;
 
-    if (q->burst != 0 && p->run_count >= BURST_RUNS_MAX)
+    if ((q->burst != 0 || (q->is_conflict_probe && is_paced(p, q))) &&
+        p->run_count >= BURST_RUNS_MAX)
         return -EAGAIN;
     if (p->run_count == RUNS_MAX) {
         if (log_limit_pass(&p->full_logged, now.ns, 60 * NS_PER_SEC))
@@ -271,6 +292,7 @@ int prober_ask(struct prober *p, const struct probe_path *path, const struct pro
     run = xcalloc(1, sizeof(*run));
     run->source = path->source;
     run->at = at;
+    run->port_fd = -1;
     run->fn = fn;
     run->arg = arg;
     run->fsm.from = path->source.ip;
@@ -317,6 +339,11 @@ void prober_set_gap(struct prober *p, int64_t ns)
     p->gap_ns = ns;
 }
 
+void prober_pace_all_arp(struct prober *p)
+{
+    p->paces_all_arp = true;
+}
+
 struct prober *prober_free(struct prober *p)
 {
     if (p == NULL)
@@ -326,6 +353,7 @@ struct prober *prober_free(struct prober *p)
         struct run *r = p->runs;
 
         p->runs = r->next;
+        release_port(r);
         free(r);
     }
     while (p->listeners != NULL) {

@@ -22,6 +22,8 @@ DEFINE_CLEANUP(struct prober, prober_free);
 /* From now on, ARP requests and Neighbor Solicitations leave at least that far apart, except those
  * of is_conflict_probe, which an announcement waits for. */
 void prober_set_gap(struct prober *p, int64_t ns);
+/* The gap also applies to the ARP requests of is_conflict_probe, for a switch that limits them. */
+void prober_pace_all_arp(struct prober *p);
 
 /* The probe has ended; `f` is valid during the call. The callback may start another probe. */
 typedef void (*probe_fn)(void *arg, const struct probe_fsm *f);

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "probe/probe_socket.h"
 
+#include "base/fd.h"
 #include "base/mem.h"
 #include "base/timer.h"
 #include "net/packet.h"
+#include "net/tcp.h"
 
 #include <errno.h>
 #include <event2/event_struct.h>
@@ -189,4 +191,15 @@ void probe_socket_listen(struct probe_socket *sock, probe_socket_fn fn, void *ar
 int probe_socket_send(const struct probe_socket *sock, const uint8_t *frame, size_t len)
 {
     return packet_send(sock->fds[PACKET_SOCKET], frame, len);
+}
+
+/* A listener silently drops what arrives with less than its minimum TTL. */
+int probe_socket_hold_port(struct ip source, uint16_t port)
+{
+    CLEANUP(fd_closep) int fd = endpoint_bind((struct endpoint){source, port}, SOCK_STREAM);
+    int r = fd < 0 ? fd : tcp_set_ttl(fd, UINT8_MAX, UINT8_MAX);
+
+    if (r < 0)
+        return r;
+    return listen(fd, 0) < 0 ? -errno : fd_hand_over(&fd);
 }

@@ -25,3 +25,9 @@ DEFINE_CLEANUP(struct probe_socket, probe_socket_free);
 void probe_socket_listen(struct probe_socket *sock, probe_socket_fn fn, void *arg);
 /* 0 or -errno */
 NODISCARD int probe_socket_send(const struct probe_socket *sock, const uint8_t *frame, size_t len);
+
+/*
+ * Keeps the kernel from resetting the answer to a SYN from this port. For that RST it would resolve
+ * the probed address again, which doubles the ARP frames. Returns a descriptor to close, or -errno.
+ */
+NODISCARD int probe_socket_hold_port(struct ip source, uint16_t port);

@@ -297,6 +297,29 @@ static void concurrent_probes_are_bounded(void **state)
     assert_int_equal(prober_ask(f->tools.prober, &path, &q, on_unexpected_end, f), 0);
 }
 
+/* Many new addresses at once would make a switch with Dynamic ARP Inspection disable the port. */
+static void paced_conflict_probes_keep_the_gap(void **state)
+{
+    struct fixture *f = *state;
+    const struct probe_question q = {.ip = ip(V4), .via = ip(V4), .is_conflict_probe = true};
+    struct probe_path path;
+    struct fake_frame frame;
+    unsigned frames = 0;
+
+    prober_set_gap(f->tools.prober, 200 * NS_PER_MS);
+    prober_pace_all_arp(f->tools.prober);
+    assert_true(probe_path_find(&path, f->interfaces, f->routes, q.ip));
+    for (int i = 0; i < 20; i++)
+        assert_int_equal(prober_ask(f->tools.prober, &path, &q, on_unexpected_end, f), 0);
+    for (int step = 0; step < 5; step++) {
+        event_base_loop(f->base, EVLOOP_NONBLOCK);
+        while (fake_packet_take(&frame))
+            frames++;
+        fake_clock.ns += 100 * NS_PER_MS;
+    }
+    assert_int_equal(frames, 3);
+}
+
 static void subnets_of_a_link_are_bounded(void **state)
 {
     const struct fixture *f = *state;
@@ -328,6 +351,7 @@ int main(void)
         TEST(the_holder_goes_meanwhile),
         TEST(forged_stations_are_bounded),
         TEST(concurrent_probes_are_bounded),
+        TEST(paced_conflict_probes_keep_the_gap),
         TEST(subnets_of_a_link_are_bounded),
     };
 

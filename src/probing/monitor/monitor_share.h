@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+#include <stdint.h>
+
+/* In the record of a Service that another node probes (monitor_count); zeroed: none does. */
+struct monitor_share {
+    uint32_t announcer; /* 0: not counted */
+    uint16_t prober;
+    uint8_t numbers[2]; /* schedule_count of its first IPv4 and IPv6 address; 0: none */
+};
