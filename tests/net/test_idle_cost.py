@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What idle speakers cost their nodes and their switch, in events."""
 import ipaddress
+import pathlib
 import socket
 
 import pytest
@@ -28,6 +29,26 @@ def test_no_socket_makes_the_kernel_copy_packets(site):
     """The kernel clones every packet for a socket that is bound to its EtherType, before it runs the filter."""
     sockets = [line.split() for name in NODES for line in site.net.run(name, "cat", "/proc/net/packet").splitlines()[1:]]
     assert sockets and not {int(fields[3], 16) for fields in sockets} & {ETH_P_IP, ETH_P_IPV6}
+
+
+def test_probes_do_not_make_the_kernel_resolve_the_ips(site):
+    """It would do that to reset the answer."""
+    assert not [name for name in NODES for ip in forwarding.VIPS if site.net.run(name, "ip", "neigh", "show", "to", ip)]
+
+
+def wakeups(process):
+    return int(pathlib.Path(f"/proc/{process.pid}/status").read_text().split("\nvoluntary_ctxt_switches:")[1].split()[0])
+
+
+def test_heartbeats_wake_nobody(site):
+    """A node gets two heartbeats for each round of its own. Load can make a peer late, and the node then stays awake."""
+    received = forwarding.Counter(site.net, NODES, "udp dport 7947")
+
+    def is_calm():
+        before, first = sum(map(wakeups, site.processes.values())), received()
+        until(lambda: received() - first >= 120, PATIENCE, "20 rounds", step=0.5)
+        return sum(map(wakeups, site.processes.values())) - before < received() - first
+    until(is_calm, PATIENCE, "fewer wake-ups than heartbeats")
 
 
 def solicited(site, address, tags):

@@ -243,6 +243,15 @@ const struct detector *heartbeat_session_state(const struct heartbeat_session *s
     return s->fsm;
 }
 
+struct mono heartbeat_session_round_before(const struct heartbeat_session *s, struct mono at)
+{
+    const struct mono next = s->stalls.due;
+
+    if (!detector_is_calm(s->fsm) || mono_before(at, next))
+        return at;
+    return mono_add(at, -(mono_sub(at, next) % s->options.interval_ns));
+}
+
 struct mono heartbeat_session_stall_ended(const struct heartbeat_session *s, struct mono now)
 {
     return stall_ended(&s->stalls, now);

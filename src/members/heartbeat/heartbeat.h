@@ -48,5 +48,8 @@ void heartbeat_session_announce_restart(struct heartbeat_session *s);
 
 const struct detector *heartbeat_session_state(const struct heartbeat_session *s);
 
+/* The last round of heartbeats up to `at`, while only rounds wake the session; otherwise `at`. */
+struct mono heartbeat_session_round_before(const struct heartbeat_session *s, struct mono at);
+
 /* See base/stall.h. */
 struct mono heartbeat_session_stall_ended(const struct heartbeat_session *s, struct mono now);

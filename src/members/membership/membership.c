@@ -535,6 +535,12 @@ bool membership_has_resumed(const struct membership *m, int64_t ns)
     return mono_is_set(ended) && mono_sub(now, ended) < ns;
 }
 
+struct mono membership_wakeup_for(const struct membership *m, struct mono at)
+{
+    return m != NULL && m->heartbeat != NULL ? heartbeat_session_round_before(m->heartbeat, at)
+                                             : at;
+}
+
 /* During a key rotation, both groups can believe that they have the majority. The old group has
  * seen the others shut down gracefully, so it does not count them. */
 static bool is_split_by_key(const struct membership *m)

@@ -89,6 +89,11 @@ void membership_set_witness(struct membership *m, struct gossip_addr (*witness)(
 /* A stall of this process ended less than `ns` ago. It may not have read yet what it missed. */
 bool membership_has_resumed(const struct membership *m, int64_t ns);
 
+#define MEMBERSHIP_EARLY_NS FAST_AUTO_INTERVAL_NS
+/* For routine work: a time at which heartbeats wake the process anyway, less than
+ * MEMBERSHIP_EARLY_NS before `at`; or else `at`. Accepts NULL and "never". */
+struct mono membership_wakeup_for(const struct membership *m, struct mono at);
+
 const struct peer_states *membership_peers(const struct membership *m);
 /* A node without a speaker is probed until `exists` says that it has left the cluster. */
 void membership_set_node_check(struct membership *m, bool (*exists)(void *arg, const char *node),

@@ -171,7 +171,11 @@ static void end_round(struct relay *r)
         else if (relay_fsm_is_hurried(&r->links.items[i]->fsm, now))
             pause_ns = RELAY_FAST_ROUND_NS;
     }
-    timer_in(&r->next_round, pause_ns);
+    if (pause_ns == RELAY_ROUND_NS)
+        timer_at(&r->next_round,
+                 membership_wakeup_for(r->options.membership, mono_add(now, pause_ns)));
+    else
+        timer_in(&r->next_round, pause_ns);
     if (!r->members.is_leaving)
         report(r, now, obstacle);
 }

@@ -18,7 +18,8 @@ static const int64_t bounds_ns[TIME_BOUNDS] = {
 static void arm(struct monitor *m)
 {
     if (m->asking_count < ASKING_MAX)
-        timer_at(&m->timer, schedule_due(&m->schedule));
+        timer_at(&m->timer,
+                 membership_wakeup_for(m->options.membership, schedule_due(&m->schedule)));
     else
         timer_stop(&m->timer);
 }
@@ -338,11 +339,13 @@ static void ask(struct monitor *m, struct watched *w)
     end_round(m, asking);
 }
 
+/* An early probe counts as punctual, so that the rate stays the same. */
 static void on_timer(void *arg)
 {
     struct monitor *m = arg;
-    struct mono now = mono_now();
-    struct scheduled *next = schedule_next(&m->schedule, now);
+    const struct mono now = mono_now(), due = schedule_due(&m->schedule);
+    const bool is_early = mono_before(now, due) && mono_sub(due, now) <= MEMBERSHIP_EARLY_NS;
+    struct scheduled *next = schedule_next(&m->schedule, is_early ? due : now);
 
     if (next != NULL)
         ask(m, (struct watched *)next);
