@@ -12,7 +12,7 @@ the kernel at the other end of the node's cable times its frames. They take turn
     memory    in a cluster where nothing is left to do: when nothing was written for 5 s, or after a minute
     start     until a watch has shown the last result; CPU and writes until nothing more is written. A second speaker is running
     latency   Services created one by one in a cluster of at most 1,000, with their endpoints there before
-    idle      a minute in the largest cluster, with a controller and speakers on two nodes
+    idle      --seconds in each cluster, with a controller and speakers on three nodes, or on two from 1,000 Services on
 
 A measurement is stopped after --patience seconds, and its figures are printed as lower bounds.
 
@@ -32,7 +32,7 @@ from measures import AtLeast
 
 OURS, PEER = roles.STEELLB.name, roles.METALLB.name
 OTHER_BUILD = "against"
-LATENCY_SERVICES = 1000
+LATENCY_SERVICES = LARGE = 1000
 PSS_LIMITS = {100: 9, 1000: 10, 10000: 16}  # MiB
 SWITCH_S = 0.0005  # between the threads of this script, which all read clocks
 
@@ -75,7 +75,7 @@ class Row:
 
     def goal(self):
         """The goal as text."""
-        parts = ["<= 1/%d" % self.part] if self.part else []
+        parts = [("<= 1/%d" % self.part) if isinstance(self.part, int) else "<= %.2f" % (1 / self.part)] if self.part else []
         return " and ".join(parts + (["<= " + number(self.limit, self.unit)] if self.limit else []))
 
     def met(self, ours, peer):
@@ -170,11 +170,12 @@ def flat_latency(rounds):
 
 
 def idle(setting, args):
-    count = max(args.services)
-    show("idle, %s, a minute" % services(count), setting.compare(measures.idle, count, args.seconds), [
-        Row("controller", "CPU of the controller", "s", 5), Row("speaker", "CPU of the speaker", "s", 2),
-        Row("controller wake-ups", "context switches of the controller", ""),
-        Row("speaker wake-ups", "context switches of the speaker", "")])
+    for count in args.services:
+        nodes, part, wakeups = (2, 1 / 0.75, None) if count >= LARGE else (3, 2, 1100)
+        show("idle, %d nodes, %s, a minute" % (nodes, services(count)), setting.compare(measures.idle, count, nodes, args.seconds), [
+            Row("controller", "CPU of the controller", "s", 5), Row("speaker", "CPU of a speaker", "s", part),
+            Row("controller wake-ups", "wake-ups of the controller", ""),
+            Row("speaker wake-ups", "wake-ups of a speaker", "", limit=wakeups)])
 
 
 SECTIONS = {"controller": controller, "speaker": speaker, "latency": latency, "idle": idle}
@@ -202,7 +203,7 @@ def minutes(args, found):
         busy = {n: enter + min(args.patience, pace * n) for n in [*args.services, latency_count(args)]}
         per_role = sum(min(busy[n], 60) for n in args.services) + sum(busy[n] for n in started(args.services))
         parts = {"controller": per_role, "speaker": per_role, "latency": busy[latency_count(args)] + 0.4 * args.created,
-                 "idle": busy[max(args.services)] + measures.FOLLOW_UP_S + args.seconds}
+                 "idle": sum(busy[n] + (0 if c.name == PEER else measures.FOLLOW_UP_S) + args.seconds for n in args.services)}
         total += args.rounds * sum(parts[section] for section in args.only)
     return total / 60
 

@@ -283,12 +283,12 @@ def threads(pids):
     return len(_tasks(pids))
 
 
-def switches(pids):
-    """Context switches of all threads, both kinds: a process that sleeps has none."""
+def switches(pids, kind=""):
+    """Context switches of all threads, of both kinds or only "voluntary" ones: a process that sleeps has none."""
     count = 0
     for pid, task in _tasks(pids):
         with open("/proc/%d/task/%s/status" % (pid, task), encoding="ascii") as f:
-            count += sum(int(line.split()[1]) for line in f if "ctxt_switches" in line)
+            count += sum(int(line.split()[1]) for line in f if "ctxt_switches" in line and line.startswith(kind))
     return count
 
 

@@ -60,7 +60,7 @@ class Stage:
         return self._run("controller", "controller-0", ["--webhook-mode=disabled"], {}, ns="plane")
 
     def speaker(self, node=worlds.ANNOUNCER):
-        at = worlds.NODES[node]
+        at = worlds.ADDRESSES[node]
         env = {"METALLB_NODE_NAME": node, "METALLB_HOST": at, "METALLB_ML_BIND_ADDR": at,
                "METALLB_ML_LABELS": "app=metallb,component=speaker", "METALLB_ML_SECRET_KEY_PATH": self.worlds.key_folder,
                "STEELLB_FORWARD_CONNECTIONS": "true", "STEELLB_AVOID_DEAD_NODES": "true"}  # as in the chart
@@ -249,26 +249,34 @@ def latency(setting, contestant, count, created):
 
 # --- idle ---
 
-def idle(setting, contestant, count, length):
-    """CPU seconds and wake-ups per minute of the controller and of a speaker. Both nodes announce, and ours forward connections."""
+def idle(setting, contestant, count, nodes, length):
+    """CPU seconds and wake-ups per minute of the controller and of the average speaker. All announce, and ours forward connections."""
     setting.worlds.share_the_link()
     with Stage(setting, contestant, "settled", count) as stage, witness.Ear(stage.worlds.net, "wire", "lan") as ear:
-        stage.neighbour()
-        programs = [stage.controller(), stage.speaker()]
+        names, admin = list(worlds.ADDRESSES)[:nodes], stage.plane.admin
+        if worlds.THIRD in names:
+            admin.create(worlds.objects.node(worlds.THIRD))
+        for name in names[1:]:
+            stage.worlds.create_speaker_pod(name)
+        roles_of = {"controller": [stage.controller()], "speaker": [stage.speaker(name) for name in names]}
         stage.until_announced(ear, count)
-        for made in stage.plane.admin.list("L2Advertisement", NAMESPACE):
-            stage.plane.admin.patch("L2Advertisement", made["metadata"]["name"], {"spec": {"nodeSelectors": None}}, NAMESPACE)
-        time.sleep(FOLLOW_UP_S)
+        for made in admin.list("L2Advertisement", NAMESPACE):
+            admin.patch("L2Advertisement", made["metadata"]["name"], {"spec": {"nodeSelectors": None}}, NAMESPACE)
+        time.sleep(common.BURST_S if stage.is_metallb() else FOLLOW_UP_S - QUIET_S)
         quiet = stage.until_quiet(stage.deadline())
-        groups = [common.with_rules_process(program.pid()) for program in programs]
-        before = [(sum(map(witness.cpu_ns, pids)), common.switches(pids)) for pids in groups]
+        groups = [[pid for program in programs for pid in common.with_rules_process(program.pid())] for programs in roles_of.values()]
+        before = [(sum(map(witness.cpu_ns, pids)), common.switches(pids, "voluntary")) for pids in groups]
         time.sleep(length)
-        after = [(sum(map(witness.cpu_ns, pids)), common.switches(pids)) for pids in groups]
+        after = [(sum(map(witness.cpu_ns, pids)), common.switches(pids, "voluntary")) for pids in groups]
         stage.check()
-        if not stage.is_metallb():
-            forwarding = ask(stage.socket(worlds.ANNOUNCER))["connectionForwarding"]
-            assert forwarding["active"] and any(link["peers"] for link in forwarding["links"]), forwarding
+        for name in [] if stage.is_metallb() else names:
+            status = ask(stage.socket(name))
+            forwarding = status["connectionForwarding"]
+            assert forwarding["active"] and any(len(link["peers"]) == nodes - 1 for link in forwarding["links"]), forwarding
+            assert status["fastDetection"] == "on" and any(a["answers"] for a in status["asking"]), name + " lacks heartbeats or probes"
     assert quiet, "%s did not become quiet" % contestant.name
-    cpu = [seconds(a[0] - b[0]) * 60 / length for a, b in zip(after, before, strict=True)]
-    wakeups = [(a[1] - b[1]) * 60 / length for a, b in zip(after, before, strict=True)]
-    return dict(zip(("controller", "speaker", "controller wake-ups", "speaker wake-ups"), cpu + wakeups, strict=True))
+    found = {}
+    for (role, programs), a, b in zip(roles_of.items(), after, before, strict=True):
+        scale = 60 / length / len(programs)
+        found.update({role: seconds(a[0] - b[0]) * scale, role + " wake-ups": (a[1] - b[1]) * scale})
+    return found

@@ -34,6 +34,8 @@ from witness import until_idle
 PLANE = "192.0.2.1"
 NODES = {"oak": "192.0.2.11", "elm": "192.0.2.12"}
 ANNOUNCER, NEIGHBOUR = "oak", "elm"
+THIRD = "fir"  # only the idle measurement adds it to the cluster
+ADDRESSES = {**NODES, THIRD: "192.0.2.13"}
 HOST_LABEL = "kubernetes.io/hostname"
 POOL = "bench"
 POOL_RANGE = ipaddress.ip_network("198.18.0.0/16")
@@ -152,7 +154,7 @@ class Worlds:
             f.write("c3RlZWxsYiBiZW5jaCBvZiBhIGNsdXN0ZXIK")
 
     def create_speaker_pod(self, node):
-        return self.plane.create_pod(objects.pod("speaker-" + node, node), NODES[node])
+        return self.plane.create_pod(objects.pod("speaker-" + node, node), ADDRESSES[node])
 
     def _write_new(self, count):
         def write(i, client):
@@ -195,24 +197,24 @@ class Worlds:
     # --- the network ---
 
     def _build_net(self):
-        for ns in ("plane", "wire", *NODES):
+        for ns in ("plane", "wire", *ADDRESSES):
             self.net.add_ns(ns)
             self.net.run(ns, "sh", "-c", "echo 0 >/proc/sys/net/ipv6/conf/default/accept_dad")
-        for name, at in NODES.items():
+        for name, at in ADDRESSES.items():
             self.net.veth(name, "eth0", "wire", name)
             self.net.veth(name, "eth1", "plane", name)
             self.net.run(name, "ip", "addr", "add", at + "/24", "dev", "eth1")
-        self.net.bridge("plane", "mgmt", *NODES)
+        self.net.bridge("plane", "mgmt", *ADDRESSES)
         self.net.run("plane", "ip", "addr", "add", PLANE + "/24", "dev", "mgmt")
 
     def share_the_link(self) -> None:
-        """Puts both nodes into the pool's subnet, with a table like kube-proxy's, so that they can forward connections.
+        """Puts all nodes into the pool's subnet, with a table like kube-proxy's, so that they can forward connections.
         Its rule answers the probes of all Services."""
         if "lan" in self.net.run("wire", "ip", "-o", "link", "show", "type", "bridge"):
             return
-        self.net.bridge("wire", "lan", *NODES)
-        for i, name in enumerate(NODES):
+        self.net.bridge("wire", "lan", *ADDRESSES)
+        for i, name in enumerate(ADDRESSES):
             self.net.run(name, "ip", "addr", "add", f"198.19.0.{11 + i}/15", "dev", "eth0")
             self.net.run(name, "sysctl", "-qw", "net.ipv4.ip_forward=1")
             self.net.run(name, "nft", "-f", "-", stdin="table ip kube-proxy { chain services { type nat hook prerouting priority dstnat; "
-                         f"ip daddr {POOL_RANGE} tcp dport 80 dnat to {NODES[name]}:7946; }}; }}")
+                         f"ip daddr {POOL_RANGE} tcp dport 80 dnat to {ADDRESSES[name]}:7946; }}; }}")
