@@ -105,6 +105,17 @@ def test_vlan(lab):
     lab.fails_over(lab.at_rest())
 
 
+def test_probes_on_a_vlan_of_a_bond(lab):
+    """The taps on the VLAN get the answers, which arrive tagged on a port of the bond."""
+    for name in NODES:
+        lab.bond(name, BACKUP)
+        lab.ip(name, "link add bond0.10 link bond0 type vlan id 10")
+        lab.address(name, "bond0.10")
+    lab.start(10, probes="1s")
+    until(lambda: {a["address"] for p in lab.processes.values() for a in p.status()["asking"] if a["answers"]} == {V4, V6},
+          PATIENCE, "both addresses answer", 1)
+
+
 def test_vlan_aware_bridge_on_a_bond(lab):
     """As on Proxmox. The tap of a virtual machine keeps the carrier of the bridge, which does not pass on the events of the bond."""
     for name in NODES:
