@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Connection forwarding with bonds and VLANs. tests/plugins/test_guest.py runs this file."""
+"""Connection forwarding with bonds, VLANs and the fq qdisc. tests/plugins/test_guest.py runs this file."""
+import subprocess
+
 from lab import lan
 from lab.forwarding import Site, broken
 
@@ -29,3 +31,16 @@ def test_connections_survive_on_a_vlan_of_a_bond(net):
             assert broken(connections, 10000) == 0
             net.run("lan", "ip", "link", "set", name + "-a", "down")
             assert broken(connections, 10000) == 0
+
+
+def test_connections_survive_with_the_fq_qdisc(net):
+    """It would drop forwarded packets if a speaker asked the kernel for receive timestamps."""
+    subprocess.run(["modprobe", "sch_fq"], check=True)
+    with Site(net, NODES) as site:
+        for name in NODES:
+            net.run(name, "tc", "qdisc", "replace", "dev", "eth0", "root", "fq")
+        site.start()
+        site.until_active()
+        connections = site.open_through("oak")
+        site.steer("elm")
+        assert broken(connections, 10000) == 0

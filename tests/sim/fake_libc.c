@@ -5,6 +5,7 @@
  */
 #include "base/mem.h"
 #include "base/random.h"
+#include "net/arrivals.h"
 #include "net/tcp.h"
 #include "sockets.h"
 
@@ -250,27 +251,49 @@ WRAP(ssize_t, recv, int fd, void *bytes, size_t cap, int flags)
     return __wrap_recvfrom(fd, bytes, cap, flags, NULL, NULL);
 }
 
-/* With SO_TIMESTAMPNS. */
+/* The datagrams of the last call of recvmmsg, for net/arrivals.h. */
+static struct arrivals {
+    const void *bytes;
+    int64_t ns;
+} last_read[16];
+
 WRAP(int, recvmmsg, int fd, struct mmsghdr *all, unsigned count, int flags,
      struct timespec *timeout)
 {
     unsigned i = 0;
 
     (void)timeout;
-    for (; i < count; i++) {
-        const struct msghdr *m = &all[i].msg_hdr;
+    for (; i < count && i < ARRAY_SIZE(last_read); i++) {
+        struct msghdr *m = &all[i].msg_hdr;
         const ssize_t n = __wrap_recv(fd, m->msg_iov->iov_base, m->msg_iov->iov_len, flags);
-        const int64_t ns = socket_find(fd)->arrived + EPOCH_NS;
-        const struct timespec stamp = {ns / NS_PER_SEC, ns % NS_PER_SEC};
-        struct cmsghdr *c = m->msg_control;
 
         if (n < 0)
             break;
         all[i].msg_len = (unsigned)n;
-        *c = (struct cmsghdr){CMSG_LEN(sizeof(stamp)), SOL_SOCKET, SCM_TIMESTAMPNS};
-        memcpy(CMSG_DATA(c), &stamp, sizeof(stamp));
+        m->msg_controllen = 0;
+        last_read[i] = (struct arrivals){m->msg_iov->iov_base, socket_find(fd)->arrived + EPOCH_NS};
     }
     return i > 0 ? (int)i : -1;
+}
+
+struct arrivals *arrivals_new(enum ip_family family, uint16_t port)
+{
+    (void)family, (void)port;
+    return last_read;
+}
+
+struct arrivals *arrivals_free(struct arrivals *a)
+{
+    (void)a;
+    return NULL;
+}
+
+int64_t arrivals_take(struct arrivals *a, uint32_t ifindex, const uint8_t *datagram, size_t len)
+{
+    (void)ifindex, (void)len;
+    while (a->bytes != datagram)
+        a++;
+    return a->ns;
 }
 
 /* What _FORTIFY_SOURCE makes of recv and recvfrom. */

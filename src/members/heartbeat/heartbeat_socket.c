@@ -5,9 +5,11 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "heartbeat/news_filter.h"
+#include "net/arrivals.h"
 #include "net/tcp.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -19,6 +21,7 @@ enum {
     RECEIVE_BUFFER = 1024 * 1024, /* for heartbeats that arrive while our process is stalled */
 };
 #define CLOCK_STEP_NS NS_PER_MS
+#define AWAKE_NS NS_PER_SEC /* after a datagram whose time of arrival is unknown */
 
 enum { ROUTINE, NEWS, SOCKETS }; /* the results of the news filter */
 
@@ -26,7 +29,8 @@ struct heartbeat_socket {
     struct heartbeat_socket_options options;
     int fds[SOCKETS]; /* -1: none */
     struct event events[SOCKETS];
-    struct mono dozes_until;
+    struct arrivals *arrivals; /* NULL: it never dozes */
+    struct mono dozes_until, awake_until;
     struct mono read_at;
     int64_t wall_ns; /* how far the wall clock was ahead of ours at `read_at` */
     uint8_t bytes[AT_ONCE][HEARTBEAT_PACKET_MAX + 1]; /* one more, to recognise longer datagrams */
@@ -52,31 +56,39 @@ int heartbeat_socket_send(const struct heartbeat_socket *s, const struct heartbe
 
 /* --- receiving --- */
 
-static int64_t ns_of(struct timespec t)
+static uint32_t interface_of(const struct msghdr *m)
 {
-    return t.tv_sec * NS_PER_SEC + t.tv_nsec;
+    const struct cmsghdr *c = CMSG_FIRSTHDR(m);
+    struct in6_pktinfo v6 = {0};
+    struct in_pktinfo v4 = {0};
+
+    if (c != NULL && c->cmsg_len == CMSG_LEN(sizeof(v4)))
+        memcpy(&v4, CMSG_DATA(c), sizeof(v4));
+    if (c != NULL && c->cmsg_len == CMSG_LEN(sizeof(v6)))
+        memcpy(&v6, CMSG_DATA(c), sizeof(v6));
+    return (uint32_t)v4.ipi_ifindex | v6.ipi6_ifindex;
 }
 
 /* The kernel's timestamp is of the wall clock. It is useless if that clock was set meanwhile. */
-static struct mono arrival(const struct heartbeat_socket *s, const struct msghdr *m,
-                           int64_t wall_ns, struct mono now)
+static struct mono arrival(struct heartbeat_socket *s, const struct mmsghdr *m, int64_t wall_ns,
+                           struct mono now)
 {
-    const struct cmsghdr *c = CMSG_FIRSTHDR(m);
-    struct timespec stamp;
-    struct mono at;
+    const int64_t stamp_ns = arrivals_take(s->arrivals, interface_of(&m->msg_hdr),
+                                           m->msg_hdr.msg_iov->iov_base, m->msg_len);
+    const struct mono at = {stamp_ns - wall_ns};
 
-    if (!mono_is_set(s->dozes_until) || c == NULL || c->cmsg_len != CMSG_LEN(sizeof(stamp)) ||
+    if (stamp_ns == 0)
+        s->awake_until = mono_add(now, AWAKE_NS);
+    if (stamp_ns == 0 || !mono_is_set(s->dozes_until) ||
         llabs(wall_ns - s->wall_ns) > CLOCK_STEP_NS)
         return now;
-    memcpy(&stamp, CMSG_DATA(c), sizeof(stamp));
-    at.ns = ns_of(stamp) - wall_ns;
     return mono_before(at, mono_earlier(now, s->dozes_until)) ? at : now;
 }
 
 /* Returns the number of datagrams. */
 static int read_some(struct heartbeat_socket *s, int fd, int64_t wall_ns)
 {
-    _Alignas(struct cmsghdr) uint8_t stamps[AT_ONCE][CMSG_SPACE(sizeof(struct timespec))];
+    _Alignas(struct cmsghdr) uint8_t infos[AT_ONCE][CMSG_SPACE(sizeof(struct in6_pktinfo))];
     struct mmsghdr m[AT_ONCE];
     struct iovec v[AT_ONCE];
     int n;
@@ -85,12 +97,14 @@ static int read_some(struct heartbeat_socket *s, int fd, int64_t wall_ns)
         v[i] = (struct iovec){s->bytes[i], sizeof(s->bytes[i])};
         m[i].msg_hdr = (struct msghdr){.msg_iov = &v[i],
                                        .msg_iovlen = 1,
-                                       .msg_control = stamps[i],
-                                       .msg_controllen = sizeof(stamps[i])};
+                                       .msg_control = infos[i],
+                                       .msg_controllen = sizeof(infos[i])};
     }
     n = recvmmsg(fd, m, AT_ONCE, 0, NULL);
     for (int i = 0; i < n; i++) {
-        const struct mono at = arrival(s, &m[i].msg_hdr, wall_ns, mono_now());
+        const struct mono now = mono_now();
+        const struct mono at =
+            fd == s->fds[ROUTINE] && s->arrivals != NULL ? arrival(s, &m[i], wall_ns, now) : now;
 
         s->read_at = mono_before(s->read_at, at) ? at : s->read_at;
         s->options.received(s->options.arg, s->read_at, s->bytes[i], m[i].msg_len);
@@ -114,7 +128,7 @@ bool heartbeat_socket_read(struct heartbeat_socket *s)
     bool is_empty;
 
     (void)clock_gettime(CLOCK_REALTIME, &wall); /* cannot fail with this clock */
-    wall_ns = ns_of(wall) - mono_now().ns;
+    wall_ns = wall.tv_sec * NS_PER_SEC + wall.tv_nsec - mono_now().ns;
     is_empty = read_socket(s, s->fds[ROUTINE], wall_ns);
     s->read_at = mono_now(); /* news take effect when they are read */
     is_empty = read_socket(s, s->fds[NEWS], wall_ns) && is_empty;
@@ -132,6 +146,8 @@ void heartbeat_socket_doze(struct heartbeat_socket *s, struct mono until)
 {
     if (s->fds[NEWS] < 0)
         return;
+    if (mono_before(s->read_at, s->awake_until))
+        until = (struct mono){0};
     if (mono_is_set(until) && !mono_is_set(s->dozes_until))
         (void)event_del(&s->events[ROUTINE]);
     if (!mono_is_set(until) && mono_is_set(s->dozes_until))
@@ -158,9 +174,12 @@ NODISCARD static int open_news(int routine_fd, struct heartbeat_addr addr)
     socklen_t len;
     struct sockaddr_storage at = endpoint_to_sockaddr(endpoint_of(addr), &len);
     CLEANUP(fd_closep) int fd = socket(at.ss_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const bool is_v4 = at.ss_family == AF_INET;
     const int on = 1;
 
-    if (fd < 0 || setsockopt(routine_fd, SOL_SOCKET, SO_TIMESTAMPNS, &on, sizeof(on)) < 0 ||
+    if (fd < 0 ||
+        setsockopt(routine_fd, is_v4 ? IPPROTO_IP : IPPROTO_IPV6,
+                   is_v4 ? IP_PKTINFO : IPV6_RECVPKTINFO, &on, sizeof(on)) < 0 ||
         setsockopt(routine_fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on)) < 0 ||
         setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on)) < 0 ||
         bind(fd, (struct sockaddr *)&at, len) < 0 ||
@@ -197,7 +216,8 @@ int heartbeat_socket_new(struct heartbeat_socket **ret,
     if (!watch(s, ROUTINE, fd))
         return err_set(err, -EINVAL, "heartbeats: event loop");
     if (options->may_doze) {
-        fd = open_news(fd, at);
+        s->arrivals = arrivals_new(at.ip.family, at.port);
+        fd = s->arrivals != NULL ? open_news(fd, at) : -errno;
         if (fd < 0)
             log_debug("each heartbeat will wake this process", F_S("cause", strerror(-fd)));
         else if (!watch(s, NEWS, fd))
@@ -214,6 +234,8 @@ struct heartbeat_socket *heartbeat_socket_free(struct heartbeat_socket *s)
             event_del(&s->events[i]);
         fd_closep(&s->fds[i]);
     }
+    if (s != NULL)
+        arrivals_free(s->arrivals);
     free(s);
     return NULL;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The UDP port of heartbeats. While the session dozes, routine heartbeats do not wake the process.
- * They wait in the kernel until the next round, with the time of their arrival. News
+ * They wait in the kernel until the next round, and net/arrivals.h knows when they came. News
  * (news_filter.h) go to a second socket on the same port, which always wakes it.
  */
 #pragma once

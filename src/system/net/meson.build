@@ -1,6 +1,7 @@
 lib_net = static_library('net',
   files(
     'addr_filter.c',
+    'arrivals.c',
     'attribute_wire.c',
     'held_addresses.c',
     'interface_wire.c',
