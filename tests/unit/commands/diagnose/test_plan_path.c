@@ -100,7 +100,7 @@ static void check(struct setup s, const char *want_shape, const char *want_words
     if (s.is_idle)
         h.state = SERVICE_IDLE;
     if (s.lacks_port)
-        h.evidence.defect = "port 80 has no endpoints";
+        h.evidence.defect = PROBLEM(h.arena, PORT_NOT_LISTED, "80", "TCP", "http");
     v = view_of(p, 0, h.arena);
     assert_int_equal(v.verdict->addr_count, 2);
     in.finding.ip = v.verdict->addrs[s.is_ipv6];
